@@ -6,6 +6,7 @@ import type { ImageOptions } from "../host/create-backend.ts";
 import { CHECKER_NAMES, type CheckerName } from "../model/checker-name.ts";
 import type { LabSettings } from "../model/plan/lab-settings.ts";
 import { NODE_COUNT_MAX } from "../model/plan/settings-schema.ts";
+import { SEVERITIES, type Severity } from "../model/severity.ts";
 import type { Threshold } from "../report/run-result.ts";
 import { type Shard, shardFrom } from "../runner/lab-request.ts";
 import {
@@ -59,6 +60,9 @@ const LIMIT_MS = { min: 0, max: TEN_MINUTES_MS };
 const QUORUM = { min: 1, max: NODE_COUNT_MAX };
 
 const backendOption = (meaning: string): Option => choiceOption("--backend <name>", meaning, BACKEND_NAMES);
+
+export const failOnOption = (): Option =>
+  choiceOption("--fail-on <kind>", "fail on evidence of this kind or worse, and on no other", SEVERITIES);
 
 export const OUTPUT_OPTIONS: readonly Option[] = [
   new Option("--out <folder>", "results folder (default: redlock-lab-results/<time>)"),
@@ -167,6 +171,7 @@ export interface CheckOptions {
   readonly merge?: true;
   readonly clockUncertainty?: number;
   readonly only: readonly CheckerName[];
+  readonly failOn?: Severity;
   readonly json?: true;
   readonly ascii?: true;
   readonly verbose?: true;
@@ -187,6 +192,7 @@ export function addCheckOptions(command: Command): Command {
         .argParser(checkerNames)
         .default([], "all"),
     )
+    .addOption(failOnOption())
     .option("--json", "print only JSON on standard output")
     .option("-v, --verbose", "print every timeline")
     .option("--ascii", "use ASCII characters only");

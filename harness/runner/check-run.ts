@@ -11,6 +11,7 @@ import {
 import type { History } from "../model/history/history.ts";
 import type { RunPlan } from "../model/plan/run-plan.ts";
 import type { Expectation, Expectations } from "../model/plan/scenario.ts";
+import type { Severity } from "../model/severity.ts";
 import type { CheckerResult, RunOutcome, RunResult } from "../report/run-result.ts";
 import { addedCheckers, ALL_CHECKERS, checkerOf } from "../systems/all-checkers.ts";
 
@@ -27,6 +28,33 @@ export interface CheckRequest {
   readonly plan: Pick<RunPlan, "demands">;
   readonly expect: Expectations;
   readonly checkers: Checkers;
+}
+
+export interface RunToCheck {
+  readonly history: History;
+  /** Without a plan, the history must at least show contention. */
+  readonly plan?: Pick<RunPlan, "demands"> | undefined;
+  readonly expect?: Expectations | undefined;
+  /** Evidence of this kind or worse fails the run, and no other evidence does. */
+  readonly failOn?: Severity | undefined;
+  /** Verdicts that were reached outside the history, such as that of a `--verify` command. */
+  readonly observed?: Readonly<Partial<Record<CheckerId, Verdict>>> | undefined;
+  /** A reason why the run cannot pass. Only a safety violation outranks it. */
+  readonly gap?: string | undefined;
+}
+
+export function checkRun({ history, plan, expect = {}, observed = {}, gap }: RunToCheck): Evaluation {
+  const { demands } = plan ?? { demands: { contention: true, events: [] } };
+  const own = evaluateRun({ history, plan: { demands }, expect, checkers: ALL_CHECKERS }).checkers;
+  const names = new Set([...own.map(({ checker }) => checker), ...Object.keys(observed).filter(isCheckerId)]);
+  const verdicts = [...names].flatMap((checker) => {
+    const verdict = observed[checker] ?? own.find((result) => result.checker === checker)?.verdict;
+    return verdict === undefined ? [] : [{ checker, verdict }];
+  });
+  const isFenced = history.header.evidence === "sections" && history.header.fencing;
+  const evaluation = evaluateVerdicts(verdicts, { ...(isFenced && { actual: "any" }), ...expect });
+  if (gap === undefined || evaluation.outcome === "violated") return evaluation;
+  return { ...evaluation, outcome: "inconclusive", reason: gap };
 }
 
 export function evaluateRun({ history, plan, expect, checkers }: CheckRequest): Evaluation {
