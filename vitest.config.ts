@@ -2,6 +2,7 @@ import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { defineConfig } from "vitest/config";
 import { OTHER_SERVERS } from "./tests/servers/other-servers.ts";
+import { skipReporter } from "./tests/skip-reporter.ts";
 import { selectedSuite, suiteOf } from "./tests/suites.ts";
 
 const suite = selectedSuite();
@@ -52,7 +53,7 @@ const PATIENT = { timeout: 5000 };
 
 export default defineConfig({
   test: {
-    reporters: ["default", "json"],
+    reporters: ["default", "json", skipReporter],
     outputFile: { json: reportFile },
     projects: [
       {

@@ -2,7 +2,7 @@
 # Each install_* function fills $staged, which is renamed into place once its program runs. They are called in
 # conditions, where `set -e` has no effect, so every step checks its own result.
 
-readonly SERVER_NAMES=(redis-8.8 valkey-9.1 twemproxy postgres etcd zookeeper docker compose chromium go python maven node-22 node-24)
+readonly SERVER_NAMES=(redis-8.8 valkey-9.1 twemproxy postgres etcd zookeeper docker compose chromium go python maven spin node-22 node-24)
 # PostgreSQL refuses to run as root, other users cannot read root's cache, and conda-forge's build cannot be moved later.
 readonly ROOT_POSTGRES=/var/cache/redlock-lab/postgres
 readonly GO_MINOR_MIN=23
@@ -35,6 +35,7 @@ works() {
     go) is_supported_go "$2/bin/go" ;;
     python) [ -d "$2" ] && has_python ;;
     maven) [ -d "$2" ] && has_maven ;;
+    spin) "$2/bin/spin" -V ;;
     node-*) "$2/bin/node" --version ;;
   esac >/dev/null 2>&1
 }
@@ -45,6 +46,7 @@ install_server() {
     valkey-9.1) install_from_conda valkey-server=9.1.0 ;;
     twemproxy) link_from_path nutcracker || install_twemproxy ;;
     etcd) link_from_path etcd || unpack_debian_programs "$staged/bin" etcd-server etcd || install_from_conda etcd=3.4 ;;
+    spin) link_from_path spin || unpack_debian_programs "$staged/bin" spin spin ;;
     chromium) { has chromium || install_debian_packages chromium fonts-liberation; } && link_from_path chromium ;;
     node-*) install_from_conda "nodejs=${1#node-}" ;;
     *) "install_$1" ;;
@@ -61,6 +63,7 @@ remedy_for() {
     docker) echo "Docker and start its engine (Debian: docker.io)" ;;
     compose) echo "both docker-compose (Debian: docker-compose) and $micromamba" ;;
     chromium) echo "Chromium, with chromium on the PATH (Debian: chromium)" ;;
+    spin) echo "Spin, with spin on the PATH (Debian and Homebrew: spin)" ;;
     go) echo "Go 1.$GO_MINOR_MIN or newer or $micromamba" ;;
     python) echo "Python 3.10 or newer with venv (Debian: python3-venv)" ;;
     maven) echo "Maven and JDK 17 or newer (Debian: maven default-jdk-headless)" ;;

@@ -2,6 +2,7 @@
 import pLimit from "p-limit";
 import { allEnded } from "../../infra/async.ts";
 import { buildClockShim, clockShimObstacle } from "../../infra/clock/clock-shim.ts";
+import { whyNoSentinelAddresses } from "../../infra/loopback.ts";
 import { cacheFolder } from "../../infra/paths.ts";
 import { findCompiler, findToxiproxyServer, requireProgram } from "../../infra/programs.ts";
 import { LinkFaults } from "../../infra/proxy/link-faults.ts";
@@ -52,7 +53,8 @@ export async function createLocalBackend({ portBase }: LocalBackendOptions = {})
     isDeterministic: false,
     whyNot: (plan) => {
       const needsShim = plan.faults.some(({ fault }) => FAULT_CATALOGUE[fault.kind].needsShim);
-      return whyNotOnLocal(plan) ?? (needsShim ? obstacle?.sentence : undefined);
+      const noAddresses = plan.system === "sentinel" ? whyNoSentinelAddresses(plan.nodes.length) : undefined;
+      return whyNotOnLocal(plan) ?? (needsShim ? obstacle?.sentence : undefined) ?? noAddresses;
     },
     host,
     play: async (plan, context) => runOnServers({ ...(await host()), backend: "local", plan, ...context }),
