@@ -2,6 +2,7 @@
 import type { LiveCluster } from "../backends/real/live/live-cluster.ts";
 import { allEnded } from "../infra/async.ts";
 import type { Fault, PlannedFault } from "../model/faults/fault.ts";
+import { faultName } from "../model/faults/fault-names.ts";
 import { majorityOf } from "../model/plan/lab-settings.ts";
 import { RandomStream } from "../model/random-stream.ts";
 import { IncompleteRunError, type Instances } from "./instances.ts";
@@ -71,7 +72,7 @@ export class Nemesis {
         );
         if (!isDone && round === 0) {
           throw new IncompleteRunError(
-            `The ${kind} fault found no lock holder${kind === "pause" ? " with a competitor" : ""} to hit. Keep all instances competing for one lock, hold it for 10 ms or more, or raise --timeout.`,
+            `The ${faultName(kind)} fault found no lock holder${kind === "pause" ? " with a competitor" : ""} to hit. Keep all instances competing for one lock, hold it for 10 ms or more, or raise --timeout.`,
           );
         }
       }

@@ -1,12 +1,14 @@
 /** Options of `chaos`. */
 import { type Command, InvalidArgumentError } from "commander";
 import { CHAOS_FAULTS, type ChaosFault, type ChaosSettings } from "../../chaos/options.ts";
+import { faultName, findFault } from "../../model/faults/fault-names.ts";
 import { NODE_COUNT_MAX, SETTINGS_SCHEMA } from "../../model/plan/settings-schema.ts";
 import { OUTPUT_OPTIONS, type OutputOptions, seedText } from "../command-options.ts";
 import { choiceOption, commaList, durationOption, numberOption } from "../option-values.ts";
 
 export type ChaosOptions = ChaosSettings & OutputOptions;
 
+const FAULT_CHOICES = CHAOS_FAULTS.map(faultName).join(", ");
 const MINUTE_MS = 60_000;
 const TIME = { min: 1000, max: 30 * MINUTE_MS };
 
@@ -24,11 +26,7 @@ Examples:
 export function addChaosOptions(command: Command): Command {
   command
     .addOption(numberOption("--instances <n>", "copies of the service", { min: 2, max: 9 }).default(3))
-    .option("--faults <list>", `any of ${CHAOS_FAULTS.join(", ")}`, faultList, [
-      "pause",
-      "restart",
-      "partition",
-    ])
+    .option("--faults <list>", `any of ${FAULT_CHOICES}`, faultList, ["pause", "restart", "partition"])
     .addOption(
       durationOption("--duration <time>", "how long to start faults, from the first lock", TIME).default(
         MINUTE_MS,
@@ -65,10 +63,10 @@ export function addChaosOptions(command: Command): Command {
 }
 
 function faultList(text: string): readonly ChaosFault[] {
-  const names = new Set(commaList(text.toLowerCase()));
+  const names = new Set(commaList(text.toLowerCase()).map((name) => findFault(name, CHAOS_FAULTS)));
   const faults = CHAOS_FAULTS.filter((fault) => names.has(fault));
   if (faults.length > 0 && faults.length === names.size) return faults;
-  throw new InvalidArgumentError(`Give one or more of ${CHAOS_FAULTS.join(", ")}, comma-separated.`);
+  throw new InvalidArgumentError(`Give one or more of ${FAULT_CHOICES}, comma-separated.`);
 }
 
 /** An empty command, as from an unset variable, would always pass. */
