@@ -1,5 +1,6 @@
 /** The assumptions in docs/guarantees.md that `explore --allow` can lift. */
 import { UsageError } from "../model/errors.ts";
+import { findFault } from "../model/faults/fault-names.ts";
 
 export const ALLOWANCES = {
   "clock-jump": "a node's wall clock steps forward while keys live",
@@ -30,7 +31,8 @@ export function isAllowance(name: string): name is Allowance {
 
 /** @throws UsageError listing the valid names. */
 export function allowanceOf(name: string): Allowance {
-  if (isAllowance(name)) return name;
+  const allowance = findFault(name, ALLOWANCE_NAMES);
+  if (allowance !== undefined) return allowance;
   throw new UsageError(
     `Unknown assumption ${JSON.stringify(name)}. Choose from: ${ALLOWANCE_NAMES.join(", ")}.`,
   );

@@ -105,7 +105,12 @@ export const WORKER_EVENTS = [
   event("section-entered", inHold),
   event("section-left", inHold),
   event("write-invoked", write),
-  event("write-returned", { ...write, accepted: z.boolean() }),
+  event("write-returned", {
+    ...write,
+    accepted: z.boolean(),
+    /** The version that the write created, as a service reported it in `wrote`. */
+    version: token.exactOptional(),
+  }),
   event("write-skipped", inHold),
   event("release-invoked", { ...inCall, hold: name }),
   event("release-returned", {
