@@ -6,6 +6,7 @@ import type { NodeName } from "../history/event.ts";
 import type { WorkerPlan } from "../workload/worker-plan.ts";
 import type { LabSettings } from "./lab-settings.ts";
 import type { DataOf, TIMELINE_SCHEMA } from "./plan-schema.ts";
+import type { LockPromise } from "./promises.ts";
 
 /** A timeline: the workers and faults of one run. */
 export type Story = DataOf<typeof TIMELINE_SCHEMA>;
@@ -27,13 +28,21 @@ export interface RunPlan extends Story {
   /** The client: `redlock`, another built-in name, or the path of a module. */
   readonly strategy: string;
   readonly settings: LabSettings;
+  readonly promises?: readonly LockPromise[];
 }
 
 const LEAST_MS = 1;
 
-/** The maximum TTL of any acquire or extension in the plan. */
-export function longestLifetimeMs({ workers }: { readonly workers: readonly WorkerPlan[] }): number {
-  return Math.max(LEAST_MS, ...workers.map(({ ttlMs, extendMs }) => Math.max(ttlMs, extendMs)));
+/** The deployment's maximum TTL, or that of any acquire or extension in the plan if it is longer. */
+export function longestLifetimeMs({
+  workers,
+  deployment,
+}: {
+  readonly workers: readonly WorkerPlan[];
+  readonly deployment?: (object & { readonly maxTtlMs?: number }) | undefined;
+}): number {
+  const ttlsMs = workers.map(({ ttlMs, extendMs }) => Math.max(ttlMs, extendMs));
+  return Math.max(deployment?.maxTtlMs ?? LEAST_MS, ...ttlsMs);
 }
 
 /** The Redis commands that the nodes' ACL denies. */

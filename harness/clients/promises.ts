@@ -1,0 +1,30 @@
+/** The promises that each kind of client makes. */
+import type { LockPromise } from "../model/plan/promises.ts";
+import type { RunPlan } from "../model/plan/run-plan.ts";
+import { COORDINATOR, isForeignLock } from "./libraries.ts";
+
+/** The textbook algorithm sets no time limit on calls, and may leave keys to expire. */
+const TEXTBOOK: readonly LockPromise[] = ["availability"];
+
+/** The most that the plan's client promises under the plan's conditions. */
+export function promisesFor({ strategy, workers, messages }: RunPlan): readonly LockPromise[] {
+  if (isForeignLock(strategy)) return TEXTBOOK;
+  // Liveness bounds do not account for scripted message loss.
+  if (messages !== undefined) return ["cleanup"];
+  // Clients with different node lists, or without a token, must refuse to lock.
+  const hasConflict = workers.some(({ membership }) => membership !== undefined);
+  const isRepaired = workers.some(({ client }) => client?.reconfigures !== undefined);
+  const lacksTokens = workers.some(({ client }) => client?.tokenFault !== undefined);
+  return [
+    ...(hasConflict && !isRepaired ? [] : TEXTBOOK),
+    ...(hasConflict || lacksTokens ? [] : (["progress"] as const)),
+    "time-limits",
+    "cleanup",
+    ...(strategy === COORDINATOR.name ? (["api"] as const) : []),
+  ];
+}
+
+/** Holds a plan to its client's promises, unless it lists its own. */
+export function withPromises(plan: RunPlan): RunPlan {
+  return plan.promises === undefined ? { ...plan, promises: promisesFor(plan) } : plan;
+}

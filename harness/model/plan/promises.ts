@@ -1,0 +1,22 @@
+/**
+ * What a lock may promise besides mutual exclusion and calls that return:
+ * - `availability`: the lock can be acquired once all faults have healed;
+ * - `progress`: it is acquired within the bounds of the `recovery` and `progress` checkers;
+ * - `time-limits`: every call returns within the bound of the `settling` checker;
+ * - `cleanup`: it deletes its unused keys, and no others;
+ * - `restart-guard`: a node that lost its data does not vote too early;
+ * - `api`: the contract of the public coordinator.
+ */
+export const PROMISES = [
+  "availability",
+  "progress",
+  "time-limits",
+  "cleanup",
+  "restart-guard",
+  "api",
+] as const;
+
+export type LockPromise = (typeof PROMISES)[number];
+
+/** The worker that tests `availability`. It starts after all faults and waits for longer than any TTL. */
+export const PROBE = "probe";
