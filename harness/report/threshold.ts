@@ -1,5 +1,5 @@
 /** Measures runs against `--max-p99-ms` and `--max-recovery-ms`. */
-import { recoveryTimesMs } from "../checkers/liveness/recovery.ts";
+import { recoveryTimesMs } from "../systems/redis/checkers/recovery.ts";
 import { callsOf } from "../model/history/calls.ts";
 import type { History } from "../model/history/history.ts";
 import type { Measurement, RunResult, Threshold, ThresholdName, ThresholdResult } from "./run-result.ts";

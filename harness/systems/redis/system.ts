@@ -1,6 +1,6 @@
 /** Independent Redis masters: the system that Redlock is designed for. */
-import { checkProgress } from "../../checkers/liveness/progress.ts";
-import { checkRecovery } from "../../checkers/liveness/recovery.ts";
+import { checkProgress } from "./checkers/progress.ts";
+import { checkRecovery } from "./checkers/recovery.ts";
 import { withoutDeadlines, withoutValues } from "../../checkers/unreported.ts";
 import type { Client } from "../../clients/client.ts";
 import { COORDINATOR, LIBRARIES } from "../../clients/libraries.ts";

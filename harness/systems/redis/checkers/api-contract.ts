@@ -3,7 +3,7 @@
  * times, so they apply to generated schedules in whole-stack simulation.
  */
 import { formatMs } from "../../../checkers/checker.ts";
-import { RECONNECT_ALLOWANCE_MS, type SpanMs, touches } from "../../../checkers/reachability.ts";
+import { RECONNECT_ALLOWANCE_MS, type SpanMs, touches } from "./reachability.ts";
 import { type AcquireCall, acquiresOf, type Call, callsOf, partsOf } from "../../../model/history/calls.ts";
 import type { NodeName } from "../../../model/history/event.ts";
 import { eventsAmong, eventsOf } from "../../../model/history/events-of.ts";

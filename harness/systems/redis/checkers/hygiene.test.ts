@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { RECONNECT_ALLOWANCE_MS } from "../../../checkers/reachability.ts";
+import { RECONNECT_ALLOWANCE_MS } from "./reachability.ts";
 import {
   applied,
   type At,

@@ -6,12 +6,7 @@ import {
   type Verdict,
   verdictFromEvidence,
 } from "../../../checkers/checker.ts";
-import {
-  type Reachability,
-  reachabilityOf,
-  RECONNECT_ALLOWANCE_MS,
-  touches,
-} from "../../../checkers/reachability.ts";
+import { type Reachability, reachabilityOf, RECONNECT_ALLOWANCE_MS, touches } from "./reachability.ts";
 import { type AcquireCall, acquiresOf } from "../../../model/history/calls.ts";
 import type { EventOf, WorkerId } from "../../../model/history/event.ts";
 import { eventsAmong, eventsOf, hasEvent } from "../../../model/history/events-of.ts";

@@ -11,8 +11,8 @@ import {
   keySet,
   settled,
   up,
-} from "../../model/history/history.fixture.ts";
-import type { HistoryHeader } from "../../model/history/history.ts";
+} from "../../../model/history/history.fixture.ts";
+import type { HistoryHeader } from "../../../model/history/history.ts";
 import { checkRecovery } from "./recovery.ts";
 
 const VALID = { kind: "valid" };

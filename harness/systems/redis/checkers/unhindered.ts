@@ -2,14 +2,14 @@
  * Finds the spans in which nothing blocked an acquire: no lease, no contender, and a running worker that could
  * reach a quorum.
  */
-import { type AcquireCall, acquiresOf, partsOf } from "../../model/history/calls.ts";
-import type { WorkerId } from "../../model/history/event.ts";
-import { eventsAmong, eventsOf } from "../../model/history/events-of.ts";
-import { type GuardSilence, guardSilences, isGuardKey } from "../../model/history/guard-silences.ts";
-import { type History, oncePerHistory } from "../../model/history/history.ts";
-import { holdsOf } from "../../model/history/holds.ts";
-import { workerDeaths, workerPauses } from "../../model/history/outages.ts";
-import { reachabilityOf, RECONNECT_ALLOWANCE_MS, type SpanMs, touches } from "../reachability.ts";
+import { type AcquireCall, acquiresOf, partsOf } from "../../../model/history/calls.ts";
+import type { WorkerId } from "../../../model/history/event.ts";
+import { eventsAmong, eventsOf } from "../../../model/history/events-of.ts";
+import { type GuardSilence, guardSilences, isGuardKey } from "../../../model/history/guard-silences.ts";
+import { type History, oncePerHistory } from "../../../model/history/history.ts";
+import { holdsOf } from "../../../model/history/holds.ts";
+import { workerDeaths, workerPauses } from "../../../model/history/outages.ts";
+import { reachabilityOf, RECONNECT_ALLOWANCE_MS, type SpanMs, touches } from "./reachability.ts";
 
 export interface Hindrances {
   /** The unblocked parts of a call, in order. */

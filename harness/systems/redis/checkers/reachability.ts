@@ -1,8 +1,8 @@
 /** Reachability of nodes by workers over time, derived from node outages and link faults. */
-import type { NodeName, WorkerId } from "../model/history/event.ts";
-import { guardSilences } from "../model/history/guard-silences.ts";
-import { type History, oncePerHistory } from "../model/history/history.ts";
-import { linkOutages, nodeOutages } from "../model/history/outages.ts";
+import type { NodeName, WorkerId } from "../../../model/history/event.ts";
+import { guardSilences } from "../../../model/history/guard-silences.ts";
+import { type History, oncePerHistory } from "../../../model/history/history.ts";
+import { linkOutages, nodeOutages } from "../../../model/history/outages.ts";
 
 /** Half-open; `toMs` is `Infinity` if it never ended. */
 export interface SpanMs {

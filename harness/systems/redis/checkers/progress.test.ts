@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import type { NodeName } from "../../model/history/event.ts";
+import type { NodeName } from "../../../model/history/event.ts";
 import {
   applied,
   type At,
@@ -12,8 +12,8 @@ import {
   keySet,
   settled,
   up,
-} from "../../model/history/history.fixture.ts";
-import type { HistoryHeader } from "../../model/history/history.ts";
+} from "../../../model/history/history.fixture.ts";
+import type { HistoryHeader } from "../../../model/history/history.ts";
 import { checkProgress } from "./progress.ts";
 
 const VALID = { kind: "valid" };

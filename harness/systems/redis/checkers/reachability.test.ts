@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { applied, down, healed, historyOf, up } from "../model/history/history.fixture.ts";
+import { applied, down, healed, historyOf, up } from "../../../model/history/history.fixture.ts";
 import { reachabilityOf } from "./reachability.ts";
 
 describe("reachabilityOf", () => {

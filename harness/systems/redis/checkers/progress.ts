@@ -2,14 +2,14 @@
  * The `progress` checker. An uncontended worker that can reach a quorum must acquire a free lock within one retry
  * delay and one round after leftover keys expire. Contended periods are not checked, because votes may split.
  */
-import { type AcquireCall, acquiresOf, partsOf } from "../../model/history/calls.ts";
-import { eventsAmong } from "../../model/history/events-of.ts";
-import type { History } from "../../model/history/history.ts";
-import { keyLives } from "../../model/history/key-lives.ts";
-import { endOfRun } from "../../model/history/moment.ts";
-import { linkOutages } from "../../model/history/outages.ts";
-import { type Evidence, formatMs, type Verdict, verdictFromEvidence } from "../checker.ts";
-import { type SpanMs, touches } from "../reachability.ts";
+import { type AcquireCall, acquiresOf, partsOf } from "../../../model/history/calls.ts";
+import { eventsAmong } from "../../../model/history/events-of.ts";
+import type { History } from "../../../model/history/history.ts";
+import { keyLives } from "../../../model/history/key-lives.ts";
+import { endOfRun } from "../../../model/history/moment.ts";
+import { linkOutages } from "../../../model/history/outages.ts";
+import { type Evidence, formatMs, type Verdict, verdictFromEvidence } from "../../../checkers/checker.ts";
+import { type SpanMs, touches } from "./reachability.ts";
 import { areOfDifferentCallers, countFromStart, hindrancesOf } from "./unhindered.ts";
 
 /** A span in which nothing blocked a call. */

@@ -2,15 +2,15 @@
  * The `recovery` checker. After an outage, once leftover keys are gone and clients have reconnected, a worker must
  * acquire within one retry delay and one round per contender. Applies only if a worker that could succeed tried.
  */
-import { type AcquireCall, acquiresOf, partsOf } from "../../model/history/calls.ts";
-import type { WorkerId } from "../../model/history/event.ts";
-import { eventsAmong, eventsOf } from "../../model/history/events-of.ts";
-import type { History } from "../../model/history/history.ts";
-import { type Hold, holdsOf } from "../../model/history/holds.ts";
-import type { KeyLife } from "../../model/history/key-life.ts";
-import { keyLives } from "../../model/history/key-lives.ts";
-import { endOfRun } from "../../model/history/moment.ts";
-import { linkOutages, workerDeaths, workerPauses } from "../../model/history/outages.ts";
+import { type AcquireCall, acquiresOf, partsOf } from "../../../model/history/calls.ts";
+import type { WorkerId } from "../../../model/history/event.ts";
+import { eventsAmong, eventsOf } from "../../../model/history/events-of.ts";
+import type { History } from "../../../model/history/history.ts";
+import { type Hold, holdsOf } from "../../../model/history/holds.ts";
+import type { KeyLife } from "../../../model/history/key-life.ts";
+import { keyLives } from "../../../model/history/key-lives.ts";
+import { endOfRun } from "../../../model/history/moment.ts";
+import { linkOutages, workerDeaths, workerPauses } from "../../../model/history/outages.ts";
 import {
   type Evidence,
   formatMs,
@@ -19,8 +19,8 @@ import {
   VALID,
   type Verdict,
   verdictFromEvidence,
-} from "../checker.ts";
-import { contains, reachabilityOf, RECONNECT_ALLOWANCE_MS, type SpanMs, touches } from "../reachability.ts";
+} from "../../../checkers/checker.ts";
+import { contains, reachabilityOf, RECONNECT_ALLOWANCE_MS, type SpanMs, touches } from "./reachability.ts";
 import { areOfDifferentCallers, disconnectedSpans } from "./unhindered.ts";
 
 /** The span in which a worker must acquire. It starts when the lock becomes available. */
