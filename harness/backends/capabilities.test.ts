@@ -37,7 +37,7 @@ const PAUSE: Fault = { kind: "pause-worker", worker: "W1", forMs: 10 };
 const BARE = masters(planWith([]));
 const STEPPED = masters(planWith([{ kind: "jump-worker-clock", worker: "W1", byMs: 1 }]));
 
-const WORKERS_OF_A_HERD = Array.from({ length: 10 }, (_, index) =>
+const WORKERS_OF_A_HERD = Array.from({ length: 33 }, (_, index) =>
   planWorker(`W${index + 1}`, BARE.settings, { startWhen: at(0) }),
 );
 
@@ -48,6 +48,14 @@ const ASKING_FOR: Readonly<Record<string, RunPlan>> = {
     faults: [{ id: "pause", when: { kind: "before-effect", worker: "W1", effect: "send" }, fault: PAUSE }],
   },
   "timers first after a pause": masters(planWith([{ ...PAUSE, resumeWith: "timers" }])),
+  "a blocked event loop": masters(planWith([{ ...PAUSE, resumeWith: "caller" }])),
+  "older data or another persistence": masters(
+    planWith([{ kind: "crash-node", node: "A", snapshotAgeMs: 10 }]),
+  ),
+  "several maximum TTLs": {
+    ...BARE,
+    workers: BARE.workers.map((worker) => ({ ...worker, client: { restartGuard: { maxTtlMs: 1000 } } })),
+  },
   "control of individual messages": { ...BARE, messages: { promptMs: 2, lateMs: 100, unprompt: [] } },
   "commands that outlive their connection": masters(
     planWith([
@@ -56,7 +64,7 @@ const ASKING_FOR: Readonly<Record<string, RunPlan>> = {
     ]),
   ),
   "a fixed clock phase": { ...BARE, clockPhaseMs: 900 },
-  "more than nine workers": { ...BARE, workers: WORKERS_OF_A_HERD },
+  "more than 32 workers": { ...BARE, workers: WORKERS_OF_A_HERD },
   "a clock fault that outlasts a failover": planWith([
     { kind: "jump-clock", node: "A", byMs: 1 },
     { kind: "fail-over", node: "A" },

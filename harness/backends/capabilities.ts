@@ -34,7 +34,7 @@ function stepsWorkerClock({ faults }: RunPlan): boolean {
   return faults.some(({ fault }) => fault.kind === "jump-worker-clock");
 }
 
-const LOCAL_WORKERS_MAX = 9;
+const LOCAL_WORKERS_MAX = 32;
 
 const countsOnNodes = ({ tokenSource }: RunPlan["settings"]): boolean =>
   tokenSource === "node-counters" || tokenSource === "raised-counters";
@@ -60,6 +60,23 @@ const LIMITS: readonly Limit[] = [
       faults.some(({ fault }) => fault.kind === "pause-worker" && fault.resumeWith === "timers"),
   },
   {
+    what: "a blocked event loop",
+    obstacle: "the lab can only stop a real worker from outside",
+    isAskedFor: ({ faults }) =>
+      faults.some(({ fault }) => fault.kind === "pause-worker" && fault.resumeWith === "caller"),
+  },
+  {
+    what: "older data or another persistence",
+    obstacle: "the lab keeps no snapshots of a real server, and restarts it with the same options",
+    isAskedFor: ({ faults }) =>
+      faults.some(({ fault }) => "snapshotAgeMs" in fault || "persistence" in fault),
+  },
+  {
+    what: "several maximum TTLs",
+    obstacle: "the lab gives all real workers the same one",
+    isAskedFor: ({ workers }) => workers.some(({ client }) => client?.restartGuard !== undefined),
+  },
+  {
     what: "control of individual messages",
     isOfClient: true,
     obstacle: "single messages cannot be delayed or dropped on real connections",
@@ -77,8 +94,8 @@ const LIMITS: readonly Limit[] = [
     isAskedFor: ({ clockPhaseMs }) => clockPhaseMs !== undefined,
   },
   {
-    what: "more than nine workers",
-    obstacle: "each is a process, and the lab starts at most nine per run",
+    what: `more than ${LOCAL_WORKERS_MAX} workers`,
+    obstacle: `each is a process, and the lab starts at most ${LOCAL_WORKERS_MAX} per run`,
     isAskedFor: ({ workers }) => workers.length > LOCAL_WORKERS_MAX,
   },
   {

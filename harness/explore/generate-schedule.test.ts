@@ -65,8 +65,8 @@ describe("generateSchedule", () => {
     const absent = Object.keys(FAULT_CATALOGUE).filter((kind) => !new Set<string>(drawn).has(kind));
     const extraVotes = plans.map(({ settings }) => settings.quorum - majorityOf(settings.nodeCount));
 
-    // Nobody draws fencing tokens in a search.
-    expect(absent).toEqual(["suspend-worker", "evict-key", "delete-key", "rewind-counter"]);
+    // These need a lifted assumption, fencing tokens or the coordinator.
+    expect(absent).toEqual(["suspend-worker", "evict-key", "delete-key", "back-up-node", "rewind-counter"]);
     expect(new Set(extraVotes)).toEqual(new Set([0, 1]));
   });
 

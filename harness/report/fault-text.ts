@@ -1,6 +1,7 @@
 /** A fault in a few words, for the timeline and for sentences. */
 import {
   type Fault,
+  type FaultOf,
   isLinkFault,
   isWorkerFault,
   type LinkFault,
@@ -20,7 +21,7 @@ export function faultText(fault: Fault): string {
 function workerFaultText(fault: WorkerFault): string {
   switch (fault.kind) {
     case "pause-worker":
-      return `${fault.worker} paused ${fault.forMs} ms`;
+      return `${fault.worker} ${fault.resumeWith === "caller" ? "blocked" : "paused"} ${fault.forMs} ms`;
     case "suspend-worker":
       return `${fault.worker}'s machine suspended ${fault.forMs} ms`;
     case "crash-worker":
@@ -50,9 +51,9 @@ function linkFaultText(fault: LinkFault): string {
 function nodeFaultText(fault: NodeFault): string {
   switch (fault.kind) {
     case "crash-node":
-      return `${fault.node} killed`;
+      return `${fault.node} killed${restartText(fault)}`;
     case "lose-power":
-      return `${fault.node} loses power`;
+      return `${fault.node} loses power${restartText(fault)}`;
     case "stall-node":
       return `${fault.node} stalled ${fault.forMs} ms`;
     case "hold-sync":
@@ -75,9 +76,16 @@ function nodeFaultText(fault: NodeFault): string {
       return `${fault.node} fails over${fault.replica === undefined ? "" : ` to replica ${fault.replica}`}`;
     case "fail-back":
       return `${fault.node} fails over to replica ${fault.replica ?? 1} and back`;
+    case "back-up-node":
+      return `${fault.node} backed up`;
     case "hold-replication":
       return `${fault.node} stops replicating to ${fault.replica}`;
   }
+}
+
+function restartText({ snapshotAgeMs, persistence }: FaultOf<"crash-node" | "lose-power">): string {
+  const snapshot = snapshotAgeMs === undefined ? "" : `, loads data ${snapshotAgeMs} ms old`;
+  return persistence === undefined ? snapshot : `${snapshot}, persistence now ${persistence}`;
 }
 
 function waysText({ how, direction = "both" }: Extract<Fault, { readonly kind: "cut-link" }>): string {

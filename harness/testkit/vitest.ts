@@ -14,6 +14,7 @@ export type { CheckerName } from "../model/checker-name.ts";
 export type { RunResult } from "../report/run-result.ts";
 export { after, applied, at, granted, healed } from "../model/plan/builders.ts";
 export {
+  backUpNode,
   crashNode,
   crashWorker,
   cutLink,

@@ -19,7 +19,12 @@ const MEANINGS: Readonly<Record<string, string>> = {
   latencyMs: "the delay added to each message",
   jitterMs: "the random variation of that delay, up or down",
   share: "the fraction of messages dropped: 0.1 is one in ten",
-  resumeWith: "whether the resumed process handles `timers` or `replies` first; random if omitted",
+  resumeWith:
+    "whether the resumed process handles `timers` or `replies` first; random if omitted. `caller` is a blocked event loop: the caller's work ends with the pause, and its next step comes first (like `replies` for a built-in strategy)",
+  snapshotAgeMs:
+    "the node comes back with the data of this long before the fault. With `fail-back`, that is the data of its first replica, which has just attached",
+  persistence:
+    "the node's persistence from this restart on. An append-only file that is switched off stays on the disk, and is loaded when it is switched on again",
   replica: "counted from 1; `fail-over` and `fail-back` default to the first",
   outrunsReplication:
     "real backends hold the replica from the start, because no kill is faster than replication",

@@ -6,7 +6,7 @@ import { longestLifetimeMs, type RunPlan } from "../../model/plan/run-plan.ts";
 import type { RandomStream } from "../../model/random-stream.ts";
 import { ProtectedResource } from "../../model/workload/protected-resource.ts";
 import { RETRY, type WorkerPlan } from "../../model/workload/worker-plan.ts";
-import { SimulatedNode } from "../../systems/redis/simulated-node/simulated-node.ts";
+import { SimulatedNode, wholeSeconds } from "../../systems/redis/simulated-node/simulated-node.ts";
 import { simulatedStrategyOf } from "../../systems/registry.ts";
 import type { Environment } from "./fault-injector.ts";
 import { Replication } from "./replication.ts";
@@ -71,6 +71,10 @@ export function openNode(
     guard,
     wallStartMs,
     hasVariedRunId: sharedStartMs !== undefined,
+    replicaCount,
+    keepsSnapshots: plan.faults.some(({ fault }) => "snapshotAgeMs" in fault && fault.node === name),
+    // The shortest that the restart guard allows.
+    backlogTtlS: wholeSeconds(longestLifetimeMs(plan)) + 1,
     record,
     nowMs: () => queue.nowMs,
     onWrite: replicaCount === 0 ? undefined : (resource, key) => replication.noteWrite(resource, key),
@@ -100,5 +104,7 @@ export function rulesFor(names: readonly NodeName[], quorum: number, plan: RunPl
 
 /** Guard keys exist before a run starts, so workers never use `firstUse: "trust"`. */
 function restartGuardOf(plan: RunPlan): NonNullable<RedlockOptions["restartGuard"]> {
-  return plan.settings.restartGuard ? { longestLifetimeMs: longestLifetimeMs(plan) } : "off";
+  return plan.settings.restartGuard
+    ? { maxTtlMs: plan.deployment?.maxTtlMs ?? longestLifetimeMs(plan) }
+    : "off";
 }

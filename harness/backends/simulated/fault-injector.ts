@@ -163,6 +163,7 @@ export function applyToNode(fault: NodeFault, node: VirtualNode): void {
     case "evict-key":
     case "delete-key":
     case "fail-back":
+    case "back-up-node":
       node.applyDataFault(fault);
       return;
     case "exchange-node":
@@ -181,7 +182,7 @@ function healNode(fault: NodeFault, node: VirtualNode): void {
   switch (fault.kind) {
     case "crash-node":
     case "lose-power":
-      node.comeUp();
+      node.comeUp(fault);
       return;
     case "stall-node":
       node.resume();
@@ -201,6 +202,7 @@ function healNode(fault: NodeFault, node: VirtualNode): void {
     case "evict-key":
     case "delete-key":
     case "fail-back":
+    case "back-up-node":
     case "exchange-node":
     case "fail-over":
       return;
@@ -212,18 +214,21 @@ export interface WorkerTarget {
   /** Channel to the protected resource. */
   readonly resourceChannel: ServiceChannel;
   readonly record: (body: EventBody) => void;
+  /** Ends the callers' present work. Without it, a blocked event loop is a pause that ends with replies. */
+  readonly finishWork?: () => void;
 }
 
 export function applyToWorker(
   id: string,
   fault: WorkerFault,
-  { process, resourceChannel, record }: WorkerTarget,
+  { process, resourceChannel, record, finishWork }: WorkerTarget,
 ): void {
   const { worker } = fault;
   switch (fault.kind) {
     case "pause-worker":
       record({ kind: "worker-paused", worker });
       process.pause(fault.resumeWith);
+      if (fault.resumeWith === "caller" && finishWork !== undefined) process.hold(finishWork);
       return;
     case "suspend-worker":
       record({ kind: "worker-suspended", worker });

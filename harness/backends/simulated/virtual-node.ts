@@ -1,8 +1,8 @@
 /** A node on the virtual network: the server, its connections, and the commands queued while it is stalled. */
 import { GRANTED, type NodeReply } from "../../../src/internal.ts";
-import type { Fault } from "../../model/faults/fault.ts";
+import type { FaultOf } from "../../model/faults/fault.ts";
 import type { EventBody, NodeName } from "../../model/history/event.ts";
-import type { SimulatedNode } from "../../systems/redis/simulated-node/simulated-node.ts";
+import type { Restart, SimulatedNode } from "../../systems/redis/simulated-node/simulated-node.ts";
 import type { LabCommand, LabReply } from "../../systems/redis/strategies/lab-effect.ts";
 import type { Replication } from "./replication.ts";
 
@@ -15,9 +15,8 @@ export interface NodeEnd {
 }
 
 /** Faults that act on a running server's data. */
-type DataFault = Extract<
-  Fault,
-  { readonly kind: "flush-node" | "flush-scripts" | "evict-key" | "delete-key" | "fail-back" }
+type DataFault = FaultOf<
+  "flush-node" | "flush-scripts" | "evict-key" | "delete-key" | "fail-back" | "back-up-node"
 >;
 
 /** A received command and its reply callback. */
@@ -99,9 +98,9 @@ export class VirtualNode {
   }
 
   /** Restarts from persisted data; replicas resynchronise. */
-  comeUp(): void {
+  comeUp(restart?: Restart): void {
     if (this.server.isUp) return;
-    this.server.comeUp();
+    this.server.comeUp(restart);
     this.#parts.replication.noteRestart(this.server.storedKeys());
   }
 
@@ -132,7 +131,11 @@ export class VirtualNode {
         this.server.flushAll();
         return;
       case "fail-back":
-        this.server.failBack(this.#parts.replication.failBack(fault.replica ?? 1));
+        if (fault.snapshotAgeMs !== undefined) this.server.failBackToFirstReplica(fault.snapshotAgeMs);
+        else this.server.failBack(this.#parts.replication.failBack(fault.replica ?? 1));
+        return;
+      case "back-up-node":
+        this.server.backUp();
         return;
       case "flush-scripts":
         this.server.answer({ kind: "flush-scripts" });

@@ -11,7 +11,7 @@ import type { SimulatedWorker } from "../simulated/fault-injector.ts";
 import { ServiceChannel } from "../simulated/network/service-channel.ts";
 import type { ProcessClock, VirtualProcess } from "../simulated/process/virtual-process.ts";
 import type { PrepareClient, PreparedClient } from "./load-client.ts";
-import type { NodeProcess } from "./node-process.ts";
+import { type NodeProcess, VirtualTimer } from "./node-process.ts";
 import type { StreamLink } from "./sockets.ts";
 
 export interface StackWorkerParts {
@@ -34,6 +34,8 @@ export class StackWorker implements SimulatedWorker {
   readonly record: (body: EventBody) => void;
   readonly #parts: StackWorkerParts;
   client: PreparedClient | undefined;
+  /** Ends each caller's present work or idle time. */
+  readonly #sleepers = new Set<() => void>();
   #state: "working" | "finished" | "closing" | "closed" = "working";
 
   constructor(parts: StackWorkerParts) {
@@ -74,6 +76,7 @@ export class StackWorker implements SimulatedWorker {
       startLocking: client.startLocking,
       askResource: this.#askResource,
       fencing: counterUrl !== undefined,
+      sleep: this.#sleep,
     };
     node.turn(() => {
       runWorker(canExtend ? plan : { ...plan, extendMs: 0 }, host).then(
@@ -100,6 +103,23 @@ export class StackWorker implements SimulatedWorker {
     for (const handle of this.node.handles) if (isStrict || handle.hasRef()) return handle.description;
     return undefined;
   }
+
+  readonly finishWork = (): void => {
+    this.node.turn(() => {
+      for (const wake of this.#sleepers) wake();
+    });
+  };
+
+  readonly #sleep = (forMs: number): Promise<void> =>
+    new Promise((resolve) => {
+      const wake = (): void => {
+        timer.close();
+        this.#sleepers.delete(wake);
+        resolve();
+      };
+      const timer = new VirtualTimer("setTimeout", wake, forMs);
+      this.#sleepers.add(wake);
+    });
 
   readonly #askResource: AskResource = (question) =>
     new Promise((resolve) => {

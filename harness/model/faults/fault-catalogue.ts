@@ -85,6 +85,10 @@ export const FAULT_CATALOGUE: Readonly<Record<FaultKind, FaultEntry>> = {
     summary: "fails a node over and back: the same process continues with its replica's data",
     externalObstacle: MASTERS_ONLY,
   },
+  "back-up-node": {
+    summary: "backs a node up through replication, which changes its replication ID twice and loses nothing",
+    localObstacle: "the lab attaches replicas to real servers only before a run",
+  },
   "hold-replication": {
     summary: "stops replication to one replica",
     externalObstacle: MASTERS_ONLY,

@@ -40,6 +40,7 @@ export function faultTargets(fault: Fault): {
     case "exchange-node":
     case "fail-over":
     case "fail-back":
+    case "back-up-node":
     case "hold-replication":
       return { nodes: [fault.node], workers: [] };
     case "rewind-counter":
@@ -60,6 +61,7 @@ export function faultDurationMs(fault: Fault): number | undefined {
     case "exchange-node":
     case "fail-over":
     case "fail-back":
+    case "back-up-node":
     case "rewind-counter":
       return undefined;
     case "reset-link":
@@ -143,5 +145,6 @@ export const INSTANT_FAULTS: ReadonlySet<FaultKind> = new Set([
   "exchange-node",
   "fail-over",
   "fail-back",
+  "back-up-node",
   "rewind-counter",
 ]);

@@ -133,7 +133,12 @@ export const SHOP_TOTALS_SCHEMA = strictObject({
 
 const RESOURCE_EVENTS = [
   // The final rows in PostgreSQL. `fenced` is absent for clients that take no separate lock.
-  event("rows-counted", { unfenced: SHOP_TOTALS_SCHEMA, fenced: SHOP_TOTALS_SCHEMA.exactOptional() }),
+  event("rows-counted", {
+    unfenced: SHOP_TOTALS_SCHEMA,
+    fenced: SHOP_TOTALS_SCHEMA.exactOptional(),
+    /** A third copy, fenced with tokens that the database itself issues. */
+    databaseFenced: SHOP_TOTALS_SCHEMA.exactOptional(),
+  }),
   event("write-judged", {
     ...write,
     resource: text,

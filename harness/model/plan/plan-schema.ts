@@ -2,6 +2,7 @@
 import { z } from "zod";
 import type { EventKind } from "../history/event.ts";
 import { strictObject } from "../strict-object.ts";
+import { SETTINGS_SCHEMA } from "./settings-schema.ts";
 
 /** The data that a schema accepts: deeply read-only, with optional fields absent rather than `undefined`. */
 export type DataOf<Schema> = Immutable<z.infer<Schema>>;
@@ -72,6 +73,7 @@ const REPLICAS_MAX = 5;
 const ms = z.number().min(0).max(TIME_MAX_MS);
 const CLOCK_PHASE_MAX_MS = 999;
 const wholeMs = z.int().min(0).max(TIME_MAX_MS);
+const ttl = wholeMs.min(1);
 const count = z.int().min(0).max(COUNT_MAX);
 const name = z.string().min(1).max(60);
 const names = z.array(name).min(1);
@@ -126,6 +128,15 @@ const stepMs = z.number().min(-TIME_MAX_MS).max(TIME_MAX_MS);
 const rate = z.number().min(RATE_MIN).max(RATE_MAX);
 const replica = z.int().min(1).max(REPLICAS_MAX);
 
+const restart = {
+  node: name,
+  downForMs: ms.optional(),
+  /** Restarts from the data that it had this long before it went down. */
+  snapshotAgeMs: ms.optional(),
+  /** Restarts with this persistence. An append-only file that is switched off stays on the disk. */
+  persistence: SETTINGS_SCHEMA.shape.persistence.optional(),
+};
+
 const peers = z.enum(["others", "all"]).optional();
 
 const NO_LINK = { path: ["workers"], error: "must name at least one worker" };
@@ -134,11 +145,14 @@ const affectsSomeLink = (fault: { workers: readonly string[]; peers?: string | u
 
 export const FAULT_SCHEMA = z.discriminatedUnion("kind", [
   strictObject({
-    /** Pauses the process (SIGSTOP). `resumeWith` picks what it handles first afterwards; default: random. */
+    /**
+     * Pauses the process (SIGSTOP). `resumeWith` picks what it handles first afterwards; default: random. `caller` is a
+     * blocked event loop: the pause was the caller's work, so the caller goes on before any timer or reply.
+     */
     kind: z.literal("pause-worker"),
     worker: name,
     forMs: ms,
-    resumeWith: z.enum(["timers", "replies"]).optional(),
+    resumeWith: z.enum(["timers", "replies", "caller"]).optional(),
   }),
   strictObject({
     /** Kills the process (SIGKILL). It does not come back. */
@@ -179,14 +193,12 @@ export const FAULT_SCHEMA = z.discriminatedUnion("kind", [
   strictObject({
     /** Kills the server and, if `downForMs` is set, restarts it. */
     kind: z.literal("crash-node"),
-    node: name,
-    downForMs: ms.optional(),
+    ...restart,
   }),
   strictObject({
     /** Like `crash-node`, but unsynced data is lost. */
     kind: z.literal("lose-power"),
-    node: name,
-    downForMs: ms.optional(),
+    ...restart,
   }),
   strictObject({
     /** Pauses the server process. */
@@ -297,6 +309,13 @@ export const FAULT_SCHEMA = z.discriminatedUnion("kind", [
     kind: z.literal("fail-back"),
     node: name,
     replica: replica.optional(),
+    /** On a node without replicas: its first replica attaches, and takes over with the data of this long ago. */
+    snapshotAgeMs: ms.optional(),
+  }),
+  strictObject({
+    /** Copies the data as `redis-cli --rdb` does: a replica attaches and leaves, and later the backlog expires. */
+    kind: z.literal("back-up-node"),
+    node: name,
   }),
   strictObject({
     /** Stops replication to one replica, counted from 1. */
@@ -340,8 +359,17 @@ const clientUsage = strictObject({
   sharesSignal: z.boolean().optional(),
   /** With fencing: every other token request fails, is slow, or aborts its own acquire. */
   tokenFault: z.enum(["reject", "delay", "abort"]).optional(),
-  /** With the restart guard: call `reconfigure` before the first acquire. */
-  reconfigures: z.boolean().optional(),
+  /**
+   * With the restart guard: call `reconfigure` before the first acquire. `until-ready` follows docs/operations.md, and
+   * the worker counts as started when `ready` has resolved.
+   */
+  reconfigures: z.union([z.boolean(), z.literal("until-ready")]).optional(),
+  /** With the restart guard: its options, if they differ from the deployment's. */
+  restartGuard: strictObject({
+    maxTtlMs: ttl,
+    raisingToMs: ttl.optional(),
+    raisedFromMs: ttl.optional(),
+  }).optional(),
   /** The coordinator's option of this name. */
   longestDelayMs: wholeMs.optional(),
   /** Close the coordinator this long after the worker starts. */
@@ -364,7 +392,7 @@ export const WORKER_SCHEMA = strictObject({
   id: slug,
   startWhen: TRIGGER_SCHEMA,
   resource: name,
-  ttlMs: z.int().min(1).max(TIME_MAX_MS),
+  ttlMs: ttl,
   /** How long one acquire may retry; 0 means one attempt. */
   waitMs: wholeMs,
   /** The number of acquires in a row, successful or not. */
@@ -442,6 +470,10 @@ export const TIMELINE_SCHEMA = strictObject({
   deployment: strictObject({
     /** The nodes start without a restart guard, and clients have this `firstUse` option. */
     firstUse: z.enum(["wait", "trust"]).optional(),
+    /** The maximum TTL of the nodes' guards at the start, and of the clients. Default: the longest TTL in the plan. */
+    maxTtlMs: ttl.optional(),
+    /** The clients' option of this name. Default: the lab's short pauses. */
+    retryCapMs: wholeMs.min(20).optional(),
     /** Clients turn scripts off, or the nodes' ACL denies them. */
     scripts: z.enum(["never", "denied"]).optional(),
   }).optional(),

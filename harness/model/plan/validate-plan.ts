@@ -183,6 +183,10 @@ function firstReplicaMistake({ workers, faults }: Story, replicaCount: number): 
     if (fault.kind !== "fail-over" && fault.kind !== "fail-back" && fault.kind !== "hold-replication")
       continue;
     const { node, replica = 1 } = fault;
+    if ("snapshotAgeMs" in fault) {
+      if (replicaCount === 0) continue;
+      return `fault ${id} attaches a first replica, but nodes have ${replicaCount}; remove snapshotAgeMs.`;
+    }
     if (replica > replicaCount)
       return `fault ${id} needs ${replica} replicas, but nodes have ${replicaCount}.`;
     if (fault.kind !== "fail-over") continue;
@@ -309,6 +313,8 @@ export function validateClientUsage(plan: RunPlan): RunPlan {
       `"client" and "deployment" need the strategy coordinator. Remove them to run ${strategy}.`,
     );
   }
+  if (!settings.restartGuard && workers.some(({ client }) => client?.restartGuard !== undefined))
+    throw new UsageError(`"client.restartGuard" needs the restart guard. Set restartGuard in the settings.`);
   for (const { id, client, membership } of workers) {
     if (client?.entry === undefined) continue;
     const { entry, call = "using", alsoLocks, callers, ...others } = client;

@@ -2,6 +2,7 @@ import { describe, expect, test } from "vitest";
 import type { FaultKind } from "../../model/faults/fault.ts";
 import { after, at, granted } from "../../model/plan/builders.ts";
 import {
+  backUpNode,
   crashNode,
   crashWorker,
   cutLink,
@@ -55,6 +56,7 @@ const ALL: Readonly<Record<FaultKind, Injection>> = {
   "delete-key": deleteKey("A", { resource: "orders" }),
   "exchange-node": exchangeNode("A"),
   "fail-over": failOver("A"),
+  "back-up-node": backUpNode("A"),
   "fail-back": failBack("A"),
   "hold-replication": holdReplication("A", { replica: 1 }),
   "rewind-counter": rewindCounter({ lostCount: 2 }),

@@ -153,6 +153,11 @@ export function failBack(node: NodeName, options: Options<"fail-back", "node"> =
   return injection({ ...options, kind: "fail-back", node });
 }
 
+/** Backs the node up through replication, as `redis-cli --rdb` does. */
+export function backUpNode(node: NodeName, options: Moment = {}): Injection {
+  return injection({ ...options, kind: "back-up-node", node });
+}
+
 /** Stops replication to one of the node's replicas. */
 export function holdReplication(node: NodeName, options: Options<"hold-replication", "node">): Injection {
   return injection({ ...options, kind: "hold-replication", node });

@@ -18,19 +18,22 @@ import type { AskResource } from "../resource/resource-client.ts";
 
 interface WorkerWorld extends Pick<LockContext, "worker" | "note"> {
   readonly lock: WorkerLock;
+  readonly sleep: (forMs: number) => Promise<unknown>;
   readonly askResource: AskResource;
 }
 
 interface WorkerHost extends Pick<LockContext, "clock" | "note">, Pick<PreparedLock, "startLocking"> {
   readonly askResource: AskResource;
   readonly fencing: boolean;
+  /** Stands for a caller's work and idle time. Default: a timer. */
+  readonly sleep?: WorkerWorld["sleep"] | undefined;
 }
 
 const DONE: WorkerResumption = { kind: "done" };
 
 /** @throws Error what the lock or the resource threw: a fault that ends the run. */
 export async function runWorker(plan: WorkerPlan, host: WorkerHost): Promise<void> {
-  const { clock, startLocking, askResource, fencing } = host;
+  const { clock, startLocking, askResource, fencing, sleep = delay } = host;
   const worker = plan.id;
   const callers = callersOf(plan);
   let startedCount = 0;
@@ -47,7 +50,7 @@ export async function runWorker(plan: WorkerPlan, host: WorkerHost): Promise<voi
     if (delayMs > 0) await delay(delayMs);
     const lock = startLocking({ worker, clock, note, alsoLocks });
     if (lock.startUp !== undefined) await lock.startUp();
-    await drive(workload(own, { fencing }), { worker, note, lock, askResource });
+    await drive(workload(own, { fencing }), { worker, note, lock, askResource, sleep });
   });
   await Promise.all(running);
 }
@@ -71,7 +74,7 @@ async function perform(
   const { lock } = world;
   switch (effect.kind) {
     case "sleep":
-      await delay(effect.forMs);
+      await world.sleep(effect.forMs);
       return DONE;
     case "acquire":
       return await lock.acquire(effect);

@@ -3,6 +3,7 @@
  * timers or messages go first, at random unless the fault says which, because a real machine guarantees no order.
  */
 import { SuspendWatch } from "../../../../src/internal.ts";
+import type { FaultOf } from "../../../model/faults/fault.ts";
 import type { WorkerId } from "../../../model/history/event.ts";
 import { NodeClock } from "../../../model/history/node-clock.ts";
 import type { RandomStream } from "../../../model/random-stream.ts";
@@ -14,6 +15,8 @@ import {
   instantAt,
   instantsWithin,
 } from "../event-queue.ts";
+
+type ResumeWith = FaultOf<"pause-worker">["resumeWith"];
 
 /** A clock as a procedure of the process reads it. */
 export interface ProcessClock {
@@ -50,7 +53,7 @@ export class VirtualProcess implements ProcessClock {
   #suspendedAtBootMs = 0;
   #isDead = false;
   /** The queue that runs first on resume; random if unset. */
-  #resumeWith: "timers" | "replies" | undefined;
+  #resumeWith: ResumeWith;
   /** Rescheduled whenever a clock changes. */
   #timers: Timer[] = [];
   #sweepAtCount = TIMERS_LEAST;
@@ -149,7 +152,7 @@ export class VirtualProcess implements ProcessClock {
     if (!this.#isDead) this.#held.push(callback);
   }
 
-  pause(resumeWith?: "timers" | "replies"): void {
+  pause(resumeWith?: ResumeWith): void {
     if (this.#isDead) return;
     this.#isPaused = true;
     this.#resumeWith = resumeWith;

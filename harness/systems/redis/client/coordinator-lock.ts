@@ -1,4 +1,5 @@
 /** One caller of the public coordinator. A broken promise of its API throws, which ends the run. */
+import { setTimeout as delay } from "node:timers/promises";
 import { type Lock, type Redlock, RedlockError, type RedlockEvent } from "../../../../src/index.ts";
 import type {
   AcquireRequest,
@@ -52,6 +53,7 @@ export class CoordinatorLock implements WorkerLock {
   async startUp(): Promise<void> {
     const { redlock, init, isWarm, operator } = this.#client;
     if (operator !== undefined) await reconfigure(operator, redlock).catch(failed);
+    if (init.plan.client?.reconfigures === "until-ready") await reconfigureUntilReady(redlock);
     if (isWarm || (init.plan.client ?? init.deployment) === undefined) return;
     // Without scripts, a new client quarantines every node.
     await redlock.ready(init.deployment?.scripts === undefined ? { waitMs: 0 } : {}).catch(failed);
@@ -180,6 +182,22 @@ async function reconfigure(operator: Redlock, redlock: Redlock): Promise<void> {
   // Half leaves room for clock drift.
   if (performance.now() - startMs < quarantineMs / 2)
     throw new Error("API contract violated: ready() succeeded during the quarantine of reconfigure()");
+}
+
+const RECONFIGURE_TRIES_MAX = 50;
+const RECONFIGURE_PAUSE_MS = 100;
+const READY_MARGIN_MS = 10_000;
+
+/** The procedure of docs/operations.md. If it fails, the acquires that follow show it. */
+async function reconfigureUntilReady(redlock: Redlock): Promise<void> {
+  for (let tries = 0; tries < RECONFIGURE_TRIES_MAX; tries++) {
+    const result = await redlock.reconfigure().catch(failed);
+    if ("quarantineMs" in result) {
+      await redlock.ready({ waitMs: result.quarantineMs + READY_MARGIN_MS }).catch(failed);
+      return;
+    }
+    await delay(RECONFIGURE_PAUSE_MS);
+  }
 }
 
 /** Anything but the coordinator's own error is a fault of the coordinator and ends the run. */

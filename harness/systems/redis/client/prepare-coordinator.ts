@@ -83,16 +83,20 @@ function assertNoListener(signal: AbortSignal | undefined): void {
 
 function optionsOf(init: WorkerInit): RedlockOptions {
   const { plan, quorum, nodeTimeoutMs, driftFactor, longestLifetimeMs, deployment } = init;
-  const firstUse = deployment?.firstUse ?? "wait";
+  const { firstUse = "wait", maxTtlMs } = deployment ?? {};
   return {
     quorum,
     nodeTimeoutMs,
     driftFactor,
-    restartGuard: longestLifetimeMs === undefined ? "off" : { longestLifetimeMs, firstUse },
+    restartGuard:
+      longestLifetimeMs === undefined
+        ? "off"
+        : { maxTtlMs: maxTtlMs ?? longestLifetimeMs, firstUse, ...plan.client?.restartGuard },
     ...(plan.client?.startUp === "no-probe" && { startUpProbe: "off" }),
     ...(plan.client?.call === "nested-using" && { reentrant: true }),
     ...(plan.client?.longestDelayMs !== undefined && { longestDelayMs: plan.client.longestDelayMs }),
     ...RETRY,
+    ...(deployment?.retryCapMs !== undefined && { retryCapMs: deployment.retryCapMs }),
   };
 }
 

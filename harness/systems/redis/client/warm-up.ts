@@ -22,9 +22,9 @@ interface WarmUp {
   readonly isSimulated?: boolean | undefined;
 }
 
-/** Turns the restart guard off if it would refuse the worker's own node list, or if the run tests its first use. */
+/** Turns the restart guard off if the worker has its own configuration, or if the run tests its first use. */
 export function warmUpOptions(options: RedlockOptions, { plan, deployment }: WorkerInit): RedlockOptions {
-  return plan.membership === undefined && deployment?.firstUse === undefined
+  return (plan.membership ?? plan.client?.restartGuard ?? deployment?.firstUse) === undefined
     ? options
     : { ...options, restartGuard: "off" };
 }

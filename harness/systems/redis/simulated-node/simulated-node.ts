@@ -3,6 +3,7 @@
  * called. The simulated backend supplies time, connections, delays and stalls.
  */
 import { type GuardTerms, replyFromWire } from "../../../../src/internal.ts";
+import type { FaultOf } from "../../../model/faults/fault.ts";
 import type { NodeEvent, NodeName } from "../../../model/history/event.ts";
 import { NodeClock } from "../../../model/history/node-clock.ts";
 import type { Persistence } from "../../../model/plan/lab-settings.ts";
@@ -10,6 +11,7 @@ import type { KeyCommand, LabReply } from "../strategies/lab-effect.ts";
 import { BackgroundSync } from "./background-sync.ts";
 import { KeyCommands, type NodeAnswer, type NodeCommand, otherLockReply } from "./key-commands.ts";
 import { KeySpace, type StoredKey } from "./key-space.ts";
+import { ReplicationState } from "./replication-state.ts";
 
 export interface SimulatedNodeOptions {
   readonly name: NodeName;
@@ -25,7 +27,18 @@ export interface SimulatedNodeOptions {
   readonly guard?: GuardTerms | undefined;
   /** Needed by real clients, which take the default `run_id`, mostly zeros, for a placeholder. */
   readonly hasVariedRunId?: boolean;
+  /** Needed to go back to older data. */
+  readonly keepsSnapshots?: boolean;
+  /** `repl-backlog-ttl`; default one hour. */
+  readonly backlogTtlS?: number;
+  /** Default: 0. */
+  readonly replicaCount?: number;
 }
+
+/** The changes that a restart makes. */
+export type Restart = Pick<FaultOf<"crash-node">, "snapshotAgeMs" | "persistence">;
+
+type Keys = ReadonlyMap<string, StoredKey>;
 
 /** A protocol front end, which keeps per-process state of its own. */
 interface NodeFront {
@@ -39,12 +52,13 @@ export interface NodeAccess {
   readonly name: NodeName;
   readonly keys: KeySpace;
   readonly persistence: Persistence;
+  readonly persistenceNow: () => Persistence;
+  readonly promotionCount: () => number;
   readonly record: (body: NodeEvent) => void;
   /** Runs one command, script or transaction at one reading of the wall clock. */
   readonly atomically: <Result>(run: (wallMs: number) => Result) => Result;
   readonly answer: (command: NodeCommand) => NodeAnswer;
-  /** Times that the current process was promoted to master. */
-  readonly promotionCount: () => number;
+  readonly replication: () => ReplicationState;
   readonly runId: () => string;
   readonly uptimeS: () => number;
   readonly time: () => readonly string[];
@@ -59,20 +73,25 @@ export interface FoundKey {
 
 export class SimulatedNode {
   readonly name: NodeName;
-  readonly #persistence: Persistence;
+  #persistence: Persistence;
   readonly #nowMs: () => number;
   readonly #record: (body: NodeEvent) => void;
   readonly #clock = new NodeClock();
   readonly #keys: KeySpace;
   readonly #commands: KeyCommands;
   /** Only for `aof-everysec`; the other modes keep nothing or everything. */
-  readonly #sync: BackgroundSync | undefined;
+  #sync: BackgroundSync | undefined;
+  /** The append-only file, while the node runs without one. */
+  #unusedFile: Keys = new Map();
+  /** The data after each change, oldest first. */
+  readonly #snapshots: { readonly atMs: number; readonly keys: Keys }[] | undefined;
+  #downAtMs = 0;
   readonly #counters = new Counters();
   #isUp = true;
   #startCount = 1;
   #runId: string | undefined;
   #startedAtSecond: number;
-  #promotionCount = 0;
+  readonly #replication: ReplicationState;
   #front: NodeFront | undefined;
   readonly #runIdPrefix: string;
   readonly #askRunId = (): string =>
@@ -86,20 +105,29 @@ export class SimulatedNode {
     this.#persistence = persistence;
     this.#nowMs = nowMs;
     this.#record = record;
+    this.#snapshots = options.keepsSnapshots === true ? [] : undefined;
+    this.#replication = new ReplicationState(nowMs, options);
     this.#clock.jump(nowMs(), wallStartMs);
     this.#startedAtSecond = wholeSeconds(wallStartMs);
     const keys = new KeySpace((resource) => {
       this.#sync?.noteWrite(resource);
       this.#front?.onKeyChange(resource);
+      this.#snapshots?.push({ atMs: nowMs(), keys: this.storedKeys() });
       onWrite?.(resource, keys.stored(resource));
     });
     this.#keys = keys;
     this.#commands = new KeyCommands(name, keys, { record, runId: this.#askRunId });
     if (guard !== undefined) this.answer({ kind: "trust", guard });
-    if (persistence === "aof-everysec") {
-      this.#sync = new BackgroundSync((resource) => keys.stored(resource), wallStartMs);
-      for (const [resource, key] of keys.entries()) this.#sync.keep(resource, key);
-    }
+    this.#openDisk(wallStartMs);
+  }
+
+  /** The present keys count as synced. */
+  #openDisk(wallMs: number): void {
+    const isDelayed = this.#persistence === "aof-everysec";
+    this.#sync = isDelayed
+      ? new BackgroundSync((resource) => this.#keys.stored(resource), wallMs)
+      : undefined;
+    for (const [resource, key] of this.#keys.entries()) this.#sync?.keep(resource, key);
   }
 
   get isUp(): boolean {
@@ -113,6 +141,8 @@ export class SimulatedNode {
       name: this.name,
       keys: this.#keys,
       persistence: this.#persistence,
+      persistenceNow: () => this.#persistence,
+      promotionCount: () => this.#replication.read().idChangeCount,
       record: this.#record,
       atomically: (run) => {
         const wallMs = this.#beginCommand();
@@ -121,7 +151,7 @@ export class SimulatedNode {
         return result;
       },
       answer: (command) => this.#answerAt(command, this.#wallMs()),
-      promotionCount: () => this.#promotionCount,
+      replication: () => this.#replication,
       runId: this.#askRunId,
       time: () => timeParts(this.#clock.wallMs(this.#nowMs())),
       uptimeS: () => this.#uptimeS(this.#wallMs()),
@@ -152,7 +182,8 @@ export class SimulatedNode {
       this.#keys.sweep(wallMs);
       this.#sync?.stop();
       this.#isUp = false;
-      this.#promotionCount = 0;
+      this.#downAtMs = this.#nowMs();
+      this.#replication.reset();
       this.#front?.onExit();
       this.#record({ kind: "node-down", node: this.name, cause });
     }
@@ -164,8 +195,9 @@ export class SimulatedNode {
   }
 
   /** Restarts from persisted data with an empty script cache. Does nothing while up. */
-  comeUp(): void {
+  comeUp(restart: Restart = {}): void {
     if (this.#isUp) return;
+    this.#changeDisk(restart);
     this.#isUp = true;
     this.#startCount += 1;
     this.#runId = undefined;
@@ -176,18 +208,47 @@ export class SimulatedNode {
     this.#recordUp();
   }
 
+  #changeDisk({ snapshotAgeMs, persistence = this.#persistence }: Restart): void {
+    if (snapshotAgeMs === undefined && persistence === this.#persistence) return;
+    if ((persistence === "none") !== (this.#persistence === "none")) {
+      const loaded = this.#unusedFile;
+      this.#unusedFile = this.storedKeys();
+      this.#keys.replaceBy(loaded);
+    }
+    if (snapshotAgeMs !== undefined) this.#keys.replaceBy(this.#snapshotAt(this.#downAtMs - snapshotAgeMs));
+    this.#persistence = persistence;
+    this.#openDisk(this.#wallMs());
+  }
+
+  /** No snapshot is older than the node's first key. */
+  #snapshotAt(ms: number): Keys {
+    return (this.#snapshots?.findLast(({ atMs }) => atMs <= ms) ?? this.#snapshots?.[0])?.keys ?? new Map();
+  }
+
+  /** A replica attaches, copies the data and leaves. Only while up. */
+  backUp(): void {
+    this.#replication.attachBriefly();
+  }
+
+  /** Like `failBack`, with a replica that has just attached and has older data. */
+  failBackToFirstReplica(snapshotAgeMs: number): void {
+    this.#replication.attachBriefly();
+    this.failBack(this.#snapshotAt(this.#nowMs() - snapshotAgeMs));
+  }
+
   /** Resynchronises from a promoted replica and becomes the master again, in the same process. Only while up. */
-  failBack(keys: Map<string, StoredKey>): void {
+  failBack(keys: Keys): void {
     const wallMs = this.#beginCommand();
     this.#record({ kind: "node-down", node: this.name, cause: "demoted" });
     this.#load(keys);
     this.#sync?.restart(wallMs);
     this.#commands.changeReplicationId();
-    this.#promotionCount += 1;
+    this.#replication.promote();
     this.#recordUp();
   }
 
   #recordUp(): void {
+    this.#snapshots?.push({ atMs: this.#nowMs(), keys: this.storedKeys() });
     this.#record({ kind: "node-up", node: this.name });
     for (const key of this.findKeys()) {
       this.#record({ kind: "key-set", node: this.name, ...key, cause: "recovered" });
@@ -200,7 +261,7 @@ export class SimulatedNode {
   }
 
   /** All stored keys, expired or not. */
-  storedKeys(): ReadonlyMap<string, StoredKey> {
+  storedKeys(): Keys {
     return new Map(this.#keys.entries());
   }
 
@@ -211,7 +272,7 @@ export class SimulatedNode {
     this.comeUp();
   }
 
-  #load(keys: Map<string, StoredKey>): void {
+  #load(keys: Keys): void {
     for (const [resource] of [...this.#keys.entries(), ...keys]) this.#front?.onKeyChange(resource);
     this.#keys.replaceBy(keys);
     this.#counters.forget();
