@@ -1,13 +1,15 @@
 /** Events indexed by kind, once per history. */
+import { groupBy } from "../group-by.ts";
 import type { EventKind, EventOf, HistoryEvent } from "./event.ts";
-import type { History } from "./history.ts";
-import { firstScanOf } from "./quick-scan.ts";
+import { type History, oncePerHistory } from "./history.ts";
 
 const NONE: readonly never[] = [];
 
+const eventsByKind = oncePerHistory(({ events }) => groupBy(events, ({ kind }) => kind));
+
 /** In the order of the run. */
 export function eventsOf<Kind extends EventKind>(history: History, kind: Kind): readonly EventOf<Kind>[] {
-  const group = firstScanOf(history).byKind.get(kind);
+  const group = eventsByKind(history).get(kind);
   return group !== undefined && isGroupOf(group, kind) ? group : NONE;
 }
 
@@ -49,5 +51,5 @@ function inOrder<Event extends HistoryEvent>(
 }
 
 export function hasEvent(history: History, kind: EventKind): boolean {
-  return firstScanOf(history).byKind.has(kind);
+  return eventsByKind(history).has(kind);
 }

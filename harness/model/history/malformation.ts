@@ -5,7 +5,6 @@
 import type { CallId, EventOf, HistoryEvent, HoldId, NodeName, WorkerId } from "./event.ts";
 import { eventsOf } from "./events-of.ts";
 import { type History, oncePerHistory } from "./history.ts";
-import { firstScanOf } from "./quick-scan.ts";
 
 export interface Malformation {
   /** Index of the event that cannot be. */
@@ -15,7 +14,7 @@ export interface Malformation {
 
 /** The first thing that is wrong, or `undefined` for a whole history. */
 export const findMalformation = oncePerHistory((history) =>
-  firstScanOf(history).isPlainlyWhole ? undefined : readUntilMalformed(history),
+  history.isWhole === true ? undefined : readUntilMalformed(history),
 );
 
 /** Goes through all events until one cannot be. */
@@ -47,8 +46,8 @@ class Seen {
   readonly #nodes: ReadonlySet<NodeName>;
   readonly #workers: ReadonlySet<WorkerId>;
   readonly #granted = new Set<HoldId>();
-  readonly #invoked = new Map<CallId, CallKind>();
-  readonly #returned = new Set<CallId>();
+  readonly #calls = new Map<CallId, CallKind | "returned">();
+  #everGranted: ReadonlySet<HoldId> | undefined;
 
   constructor(history: History) {
     this.#history = history;
@@ -113,15 +112,11 @@ class Seen {
   }
 
   #faultProblem({ nodes, workers }: EventOf<"fault-applied" | "fault-healed">): string | undefined {
-    for (const node of nodes) {
-      const problem = this.#nodeProblem(node);
-      if (problem !== undefined) return problem;
-    }
-    for (const worker of workers) {
-      const problem = this.#workerProblem(worker);
-      if (problem !== undefined) return problem;
-    }
-    return undefined;
+    const problems = [
+      ...nodes.map((id) => this.#nodeProblem(id)),
+      ...workers.map((id) => this.#workerProblem(id)),
+    ];
+    return problems.find((problem) => problem !== undefined);
   }
 
   #nodeProblem(node: NodeName): string | undefined {
@@ -139,8 +134,8 @@ class Seen {
 
   /** Two processes stamp their events apart: the grant may come a little after what was done under it. */
   #lateGrantProblem(hold: HoldId): string | undefined {
-    const isGrantedLater = eventsOf(this.#history, "acquire-granted").some((event) => event.hold === hold);
-    return isGrantedLater ? undefined : `hold ${hold} was never granted`;
+    this.#everGranted ??= new Set(eventsOf(this.#history, "acquire-granted").map((event) => event.hold));
+    return this.#everGranted.has(hold) ? undefined : `hold ${hold} was never granted`;
   }
 
   #grant(hold: HoldId): string | undefined {
@@ -150,16 +145,16 @@ class Seen {
   }
 
   #invoke(call: CallId, kind: CallKind): string | undefined {
-    if (this.#invoked.has(call)) return `call ${call} was invoked twice`;
-    this.#invoked.set(call, kind);
+    if (this.#calls.has(call)) return `call ${call} was invoked twice`;
+    this.#calls.set(call, kind);
     return undefined;
   }
 
   #return(call: CallId, kind: CallKind): string | undefined {
-    if (this.#invoked.get(call) !== kind)
-      return `call ${call} returned as ${kind} but was not invoked as one`;
-    if (this.#returned.has(call)) return `call ${call} returned twice`;
-    this.#returned.add(call);
+    const state = this.#calls.get(call);
+    if (state === "returned") return `call ${call} returned twice`;
+    if (state !== kind) return `call ${call} returned as ${kind} but was not invoked as one`;
+    this.#calls.set(call, "returned");
     return undefined;
   }
 }
