@@ -3,7 +3,7 @@ import { UsageError } from "../model/errors.ts";
 import { planFromJson } from "../model/plan/plan-from-json.ts";
 import { WORKER_SCHEMA } from "../model/plan/plan-schema.ts";
 import type { RunPlan } from "../model/plan/run-plan.ts";
-import { firstOutside } from "./envelope.ts";
+import { firstOutside } from "../model/plan/envelope.ts";
 import { generateSchedule } from "./generate-schedule.ts";
 import { shrinkSchedule } from "./shrink-schedule.ts";
 

@@ -3,8 +3,8 @@ import { majorityOf } from "../model/plan/lab-settings.ts";
 import type { RunPlan } from "../model/plan/run-plan.ts";
 import { RandomStream } from "../model/random-stream.ts";
 import type { ClientUsage, WorkerPlan } from "../model/workload/worker-plan.ts";
-import type { Allowance } from "./allowance.ts";
-import { firstOutside } from "./envelope.ts";
+import type { Allowance } from "../model/plan/allowance.ts";
+import { firstOutside } from "../model/plan/envelope.ts";
 
 /** They sort before and after the default resource. */
 const OTHER_RESOURCES = ["invoices", "stock"];

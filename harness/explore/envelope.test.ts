@@ -2,8 +2,8 @@ import { describe, expect, test } from "vitest";
 import type { Fault } from "../model/faults/fault.ts";
 import type { LabSettings } from "../model/plan/lab-settings.ts";
 import type { RunPlan } from "../model/plan/run-plan.ts";
-import type { Allowance } from "./allowance.ts";
-import { firstOutside } from "./envelope.ts";
+import type { Allowance } from "../model/plan/allowance.ts";
+import { firstOutside } from "../model/plan/envelope.ts";
 import { generateSchedule } from "./generate-schedule.ts";
 
 const TTL_MS = 1_000;

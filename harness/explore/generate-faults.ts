@@ -3,7 +3,7 @@ import fc, { type Arbitrary } from "fast-check";
 import type { Fault, FaultOf, PlannedFault } from "../model/faults/fault.ts";
 import type { NodeName, WorkerId } from "../model/history/event.ts";
 import type { Persistence } from "../model/plan/lab-settings.ts";
-import type { Allowance } from "./allowance.ts";
+import type { Allowance } from "../model/plan/allowance.ts";
 
 export interface FaultContext {
   readonly workers: readonly WorkerId[];

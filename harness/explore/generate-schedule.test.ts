@@ -5,8 +5,8 @@ import { majorityOf } from "../model/plan/lab-settings.ts";
 import { planFromJson } from "../model/plan/plan-from-json.ts";
 import { longestLifetimeMs } from "../model/plan/run-plan.ts";
 import { unreachableNames } from "../model/plan/validate-plan.ts";
-import { type Allowance, ALLOWANCE_NAMES } from "./allowance.ts";
-import { firstOutside } from "./envelope.ts";
+import { type Allowance, ALLOWANCE_NAMES } from "../model/plan/allowance.ts";
+import { firstOutside } from "../model/plan/envelope.ts";
 import { type GeneratorOptions, generateSchedule, PROBE } from "./generate-schedule.ts";
 
 const DRAW: GeneratorOptions = { seed: "1", allow: [], faultsMax: 6, strategy: "redlock" };

@@ -4,6 +4,7 @@
  */
 import fc, { type Arbitrary } from "fast-check";
 import { COORDINATOR, isForeignLock, isWholeStack, textbookSettings } from "../clients/libraries.ts";
+import { withPromises } from "../clients/promises.ts";
 import { faultDurationMs, type PlannedFault } from "../model/faults/fault.ts";
 import type { Trigger } from "../model/faults/trigger.ts";
 import {
@@ -13,10 +14,11 @@ import {
   nodeNames,
   type Persistence,
 } from "../model/plan/lab-settings.ts";
+import { PROBE } from "../model/plan/promises.ts";
 import type { RunPlan } from "../model/plan/run-plan.ts";
 import { RandomStream } from "../model/random-stream.ts";
 import { WORKER_DEFAULTS, type WorkerPlan } from "../model/workload/worker-plan.ts";
-import { type Allowance, mayBeGuarded } from "./allowance.ts";
+import { type Allowance, mayBeGuarded } from "../model/plan/allowance.ts";
 import { withVariedUsage } from "./client-usage.ts";
 import {
   faultArbitrary,
@@ -53,8 +55,7 @@ const KINDS_MAX = 5;
 /** The limit in the schedule file format. */
 const VARIANT_CHARACTERS_MAX = 60;
 
-/** The worker that starts last, to verify that the lock can be acquired again. */
-export const PROBE = "probe";
+export { PROBE };
 
 /** The same for the same seed and index, on every machine. */
 export function generateSchedule(index: number, options: GeneratorOptions): RunPlan {
@@ -89,7 +90,7 @@ export function planFrom(
     demands: { contention: true, events: [] },
     limitMs: LIMIT_MS,
   };
-  return strategy === COORDINATOR.name ? withVariedUsage(plan, allow) : plan;
+  return withPromises(strategy === COORDINATOR.name ? withVariedUsage(plan, allow) : plan);
 }
 
 /**

@@ -1,7 +1,7 @@
 /** A node on the virtual network: the server, its connections, and the commands queued while it is stalled. */
 import { GRANTED, type NodeReply } from "../../../src/internal.ts";
 import type { FaultOf } from "../../model/faults/fault.ts";
-import type { EventBody, NodeName } from "../../model/history/event.ts";
+import type { EventBody, NodeName, WorkerId } from "../../model/history/event.ts";
 import type { Restart, SimulatedNode } from "../../systems/redis/simulated-node/simulated-node.ts";
 import type { LabCommand, LabReply } from "../../systems/redis/strategies/lab-effect.ts";
 import type { Replication } from "./replication.ts";
@@ -22,6 +22,7 @@ type DataFault = FaultOf<
 /** A received command and its reply callback. */
 export interface NodeRequest {
   readonly command: LabCommand;
+  readonly worker?: WorkerId;
   /** The connections that `end-connection` kills. */
   readonly others?: readonly NodeEnd[] | undefined;
   answer(reply: LabReply): void;
@@ -189,7 +190,7 @@ export class VirtualNode {
       request.answer(this.#end(others));
       return;
     }
-    const reply = this.server.execute(command);
+    const reply = this.server.execute(command, request.worker);
     this.#parts.afterCommand();
     if (command.kind !== "acquire-replicated" || reply.kind !== "granted") request.answer(reply);
     else this.#parts.replication.whenAcknowledged(command.replicaCount, () => request.answer(reply));

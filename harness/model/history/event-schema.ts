@@ -161,7 +161,13 @@ const RESOURCE_EVENTS = [
 
 /** `expiresInMs` counts on the node's wall clock. Keys not reported again after `node-up` are lost. */
 export const NODE_EVENTS = [
-  event("key-set", { ...key, expiresInMs: ms.nullable(), cause: z.enum(["command", "recovered"]) }),
+  event("key-set", {
+    ...key,
+    expiresInMs: ms.nullable(),
+    cause: z.enum(["command", "recovered"]),
+    /** The worker whose command set a lock's key. Simulation only. */
+    owner: name.exactOptional(),
+  }),
   event("key-raised", {
     ...key,
     /** The value that the command compared with; absent if it compared nothing. */

@@ -2,6 +2,7 @@
 import { z } from "zod";
 import type { EventKind } from "../history/event.ts";
 import { strictObject } from "../strict-object.ts";
+import { PROMISES } from "./promises.ts";
 import { SETTINGS_SCHEMA } from "./settings-schema.ts";
 
 /** The data that a schema accepts: deeply read-only, with optional fields absent rather than `undefined`. */
@@ -462,6 +463,8 @@ export const TIMELINE_SCHEMA = strictObject({
     /** Every acquire must succeed, with a median latency below this. Checked by `settling`. */
     promptAcquires: strictObject({ medianBelowMs: z.number().positive() }).optional(),
   }),
+  /** The lock is held to these and to mutual exclusion, instead of to a scenario's expectations. */
+  promises: z.array(z.enum(PROMISES)).optional(),
   /** The run ends at this time at the latest. */
   limitMs: z.number().min(1).max(TIME_MAX_MS),
   /** Each read and write also sells an item and runs a job: see workload/shop.ts. Workers need `readsFirst`. */

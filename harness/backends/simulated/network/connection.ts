@@ -43,6 +43,10 @@ class Exchange implements QueueEvent, NodeRequest {
     this.connection = connection;
   }
 
+  get worker(): string {
+    return this.connection.worker;
+  }
+
   fire(): void {
     if (this.reply === undefined) this.connection.deliverRequest(this);
     else this.connection.deliverReply(this, this.reply);
@@ -72,6 +76,10 @@ export class Connection {
     this.#requests = new Lane(parts.queue, parts.request);
     this.#replies = new Lane(parts.queue, parts.reply);
     parts.node.accept(this);
+  }
+
+  get worker(): string {
+    return this.#parts.process.id;
   }
 
   get outstandingCount(): number {

@@ -200,7 +200,7 @@ describe("Link: a reset", () => {
     at(60, () => send(DELETE_V1));
     playTo(200);
 
-    expect(events.map((event) => event.replace(/^\S+ /, ""))).toEqual(["key-set A orders v1 command"]);
+    expect(events.map((event) => event.replace(/^\S+ /, ""))).toEqual(["key-set A orders v1 command W1"]);
   });
 
   test("a worker that stands still learns of it when it goes on", () => {

@@ -4,7 +4,8 @@
  */
 import { type GuardTerms, replyFromWire } from "../../../../src/internal.ts";
 import type { FaultOf } from "../../../model/faults/fault.ts";
-import type { NodeEvent, NodeName } from "../../../model/history/event.ts";
+import type { NodeEvent, NodeName, WorkerId } from "../../../model/history/event.ts";
+import { isGuardKey } from "../../../model/history/guard-silences.ts";
 import { NodeClock } from "../../../model/history/node-clock.ts";
 import type { Persistence } from "../../../model/plan/lab-settings.ts";
 import type { KeyCommand, LabReply } from "../strategies/lab-effect.ts";
@@ -87,6 +88,8 @@ export class SimulatedNode {
   readonly #snapshots: { readonly atMs: number; readonly keys: Keys }[] | undefined;
   #downAtMs = 0;
   readonly #counters = new Counters();
+  /** The worker whose command is running. */
+  #caller: WorkerId | undefined;
   #isUp = true;
   #startCount = 1;
   #runId: string | undefined;
@@ -99,7 +102,8 @@ export class SimulatedNode {
 
   /** The node is up, has no keys, and has been idle for a while. */
   constructor(options: SimulatedNodeOptions) {
-    const { name, persistence, nowMs, record, onWrite, wallStartMs = 0, guard } = options;
+    const { name, persistence, nowMs, onWrite, wallStartMs = 0, guard } = options;
+    const record = (event: NodeEvent): void => options.record(withOwner(event, this.#caller));
     this.name = name;
     this.#runIdPrefix = options.hasVariedRunId === true ? "simulated" : "";
     this.#persistence = persistence;
@@ -159,9 +163,11 @@ export class SimulatedNode {
   }
 
   /** Answers a lock's command at the present true time. Only while up. */
-  execute(command: KeyCommand): LabReply {
+  execute(command: KeyCommand, caller?: WorkerId): LabReply {
     const wallMs = this.#beginCommand();
+    this.#caller = caller;
     const reply = this.#replyAt(command, wallMs);
+    this.#caller = undefined;
     this.#sync?.settle(wallMs);
     return reply;
   }
@@ -425,6 +431,13 @@ export class SimulatedNode {
   #wallMs(): number {
     return Math.floor(this.#clock.wallMs(this.#nowMs()));
   }
+}
+
+/** Names the worker in an event that sets a lock's key. */
+export function withOwner(event: NodeEvent, owner: WorkerId | undefined): NodeEvent {
+  if (owner !== undefined && event.kind === "key-set" && !isGuardKey(event.resource))
+    Object.assign(event, { owner });
+  return event;
 }
 
 /** Token counters on a node, separate from the lock keys. With persistence they survive restarts and power loss. */

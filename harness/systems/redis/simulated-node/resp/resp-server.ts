@@ -5,7 +5,7 @@
 import type { NodeEvent } from "../../../../model/history/event.ts";
 import { RandomStream } from "../../../../model/random-stream.ts";
 import { ReadTracker } from "../../read-tracker.ts";
-import type { SimulatedNode } from "../simulated-node.ts";
+import { type SimulatedNode, withOwner } from "../simulated-node.ts";
 import { type Args, type Command, DATA_COMMANDS, wrongArity } from "./data-commands.ts";
 import { Database } from "./database.ts";
 import type { Lua } from "./lua.ts";
@@ -129,7 +129,7 @@ export class RespServer {
     return {
       receive: (bytes) =>
         this.#ifOpen(session, () => {
-          for (const command of reader.read(bytes)) enqueue(() => this.#serve(command, session));
+          for (const command of reader.read(bytes)) enqueue(() => this.#serve(command, session, peer));
         }),
       close: () => enqueue(() => this.#server.sessions.delete(session.id)),
     };
@@ -147,7 +147,7 @@ export class RespServer {
     }
   }
 
-  #serve(command: Args, session: Session): void {
+  #serve(command: Args, session: Session, { worker }: RespPeer): void {
     const server = this.#server;
     const reply = server.node.atomically((wallMs) =>
       this.#dispatch(command, {
@@ -157,7 +157,7 @@ export class RespServer {
         isFromScript: false,
       }),
     );
-    for (const event of this.#events.splice(0)) this.#record(event);
+    for (const event of this.#events.splice(0)) this.#record(withOwner(event, worker));
     this.#options.afterCommand?.();
     this.#ifOpen(session, () => {
       session.send(reply);
