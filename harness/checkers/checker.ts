@@ -2,6 +2,7 @@
 import type { CheckerName } from "../model/checker-name.ts";
 import type { History } from "../model/history/history.ts";
 import type { VacuityDemand } from "../model/plan/run-plan.ts";
+import type { Severity } from "../model/severity.ts";
 
 /** A checker never throws. Only `vacuity` and `settling` read the coverage requirements (`demands`). */
 export type Checker = (history: History, demands: VacuityDemand) => Verdict;
@@ -10,6 +11,12 @@ export type Checkers = Readonly<Record<CheckerName, Checker>>;
 
 /** Proof of one violation. */
 export interface Evidence {
+  /** A stable name for the rule that was broken: see docs/checkers.md. Absent only in results of earlier versions. */
+  readonly code?: string;
+  /** Whether it shows a bug, a missing safeguard or a limit of any lease. `checkRun` sets it. */
+  readonly severity?: Severity;
+  /** Set by a checker that has rules of both kinds. */
+  readonly property?: "safety" | "liveness";
   /** One readable sentence with names and times. */
   readonly sentence: string;
   /** The span of run time, and the events that prove the violation. */

@@ -2,6 +2,7 @@
 import { type Checker, type Checkers, notApplicable, unknown } from "../checkers/checker.ts";
 import { checkActualOverlap, checkDeclaredOverlap } from "../checkers/exclusion/mutual-exclusion.ts";
 import { checkSettling } from "../checkers/liveness/settling.ts";
+import { checkReportedWrites } from "../checkers/resource/reported-writes.ts";
 import { checkStaleWrites } from "../checkers/resource/stale-writes.ts";
 import { checkTokenOrder } from "../checkers/resource/token-order.ts";
 import { withoutDeadlines } from "../checkers/unreported.ts";
@@ -47,6 +48,7 @@ export function checkerOf(name: CheckerId): Checker {
   const fallback = isCheckerName(name) ? SYSTEM_INDEPENDENT[name] : undefined;
   return guarded((history, demands) => {
     const { system = DEFAULT_SYSTEM, evidence } = history.header;
+    if (evidence === "sections" && name === "stale") return checkReportedWrites(history);
     if (evidence === "sections" && name !== "actual" && name !== "vacuity")
       return notApplicable("enter and leave lines show only critical sections");
     const check = findSystem(system)?.checkers[name] ?? fallback;
