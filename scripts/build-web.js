@@ -1,6 +1,6 @@
 // Bundles web/NAME/main.tsx into dist/web/NAME.js and NAME.css, and web/NAME/worker.ts into dist/web/NAME-worker.js.
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
-import { join, relative } from "node:path";
+import { basename, join } from "node:path";
 import { build } from "esbuild";
 
 const OUT = "dist/web";
@@ -49,5 +49,7 @@ function licenceNotices(inputs) {
 
 mkdirSync(OUT, { recursive: true });
 for (const { path, text } of outputFiles) {
-  writeFileSync(path, text + licenceNotices(metafile.outputs[relative(".", path)].inputs));
+  // esbuild's keys use "/" on Windows too.
+  const { inputs } = metafile.outputs[`${OUT}/${basename(path)}`];
+  writeFileSync(path, text + licenceNotices(inputs));
 }

@@ -32,7 +32,9 @@ export function writeRunFiles(folder: string, run: RunResult, labVersion: string
  */
 export function makeFolder(path: string): string | undefined {
   const missing: string[] = [];
-  for (let folder = resolve(path); !existsSync(folder); folder = dirname(folder)) missing.push(folder);
+  // On Windows the root, a drive, may be missing too.
+  for (let folder = resolve(path); !existsSync(folder) && !missing.includes(folder); folder = dirname(folder))
+    missing.push(folder);
   for (const folder of missing.toReversed()) mkdirSync(folder);
   // If it is a file, mkdir reports that.
   if (missing.length === 0) mkdirSync(path, { recursive: true });

@@ -59,7 +59,7 @@ export function cacheFolder({ env, home }: CachePlace = { env: process.env, home
 /** Level by level: asked for all levels below /proc at once, Node.js never comes back. */
 export async function makeFolder(path: string): Promise<void> {
   if (existsSync(path)) return;
-  await makeFolder(dirname(path));
+  if (dirname(path) !== path) await makeFolder(dirname(path));
   try {
     await mkdir(path);
   } catch (error) {

@@ -3,6 +3,7 @@ import { existsSync, statSync } from "node:fs";
 import { extname, resolve } from "node:path";
 import { pathToFileURL } from "node:url";
 import { UsageError } from "../model/errors.ts";
+import { packageRoot } from "./paths.ts";
 
 const TYPESCRIPT = [".ts", ".mts"];
 const JAVASCRIPT = [".js", ".mjs"];
@@ -68,7 +69,8 @@ function reasonOf(cause: unknown): string {
   const reason = cause instanceof Error ? cause.message : String(cause);
   const name = missingPackage(reason);
   if (name === undefined) return reason;
-  const remedy = name === OURS ? `; run \`npm install ${OURS}\` in its folder.` : ".";
+  const remedy =
+    name === OURS ? `; install this copy of the lab in its folder: npm install "${packageRoot()}"` : ".";
   return `it imports ${name}, which is not installed there${remedy}`;
 }
 

@@ -32,7 +32,9 @@ function githubCommands(): readonly string[] {
 }
 
 function gitlabCommands(): readonly string[] {
-  const jobs = Object.entries(gitlab as Record<string, GitlabJob>).filter(([name]) => name !== "default");
+  const jobs = Object.entries(gitlab as Record<string, GitlabJob>).filter(
+    ([name]) => !["default", "variables"].includes(name),
+  );
   return jobs.flatMap(([, { parallel = 1, script }]) =>
     Array.from({ length: parallel }, (_, at) =>
       script.map((line) =>
@@ -66,9 +68,7 @@ describe("docs/ci.md", () => {
   test("the other commands only install", () => {
     const setUp = "node_modules/redlock-lab/scripts/set-up.sh";
     expect(others(gitlabCommands())).toEqual(new Set([setUp]));
-    expect(others(githubCommands())).toEqual(
-      new Set(["npm ci", `sudo env "PATH=$PATH" "HOME=$HOME" ${setUp}`]),
-    );
+    expect(others(githubCommands())).toEqual(new Set(["npm ci", setUp]));
   });
 
   test.each(ours(githubCommands()).map((argv) => [argv.join(" "), argv] as const))(

@@ -3,6 +3,7 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { packageRoot } from "../../harness/infra/paths.ts";
 import { redlockLab } from "./redlock-lab.fixture.ts";
 
 const STOPPING: unknown = expect.stringMatching(/^Stopping.*\n$/);
@@ -93,7 +94,17 @@ describe("redlock-lab", () => {
     const { exitCode, out, err } = await redlockLab(["run", "./odd.mjs"], { cwd });
 
     expect({ exitCode, out }).toEqual({ exitCode: 70, out: "" });
-    expect(err).toMatch(/^redlock-lab: The process exited before the command finished; [^\n]+\n$/);
+    // Node 22 and later first print their own warning about the await.
+    expect(err).toMatch(/(^|\n)redlock-lab: The process exited before the command finished; [^\n]+\n$/);
+  });
+
+  test("a scenario outside a project is sent to this copy of the lab, not to the npm registry", async () => {
+    writeFileSync(join(cwd, "alone.mjs"), 'import "redlock-lab";');
+
+    expect(await redlockLab(["run", "./alone.mjs"], { cwd })).toMatchObject({
+      exitCode: 64,
+      err: expect.stringContaining(`npm install "${packageRoot()}"`),
+    });
   });
 
   test("Ctrl-C ends the runs, and what was finished is written", async () => {

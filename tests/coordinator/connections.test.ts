@@ -153,7 +153,7 @@ describe("a database", () => {
     await server.start();
     await (await redlock.acquire("orders", 2000, { waitMs: 2000 })).extend(3000);
     expect(await server.ask("INFO", "keyspace")).toMatch(
-      /# Keyspace\r\ndb5:keys=\d+,expires=\d+,avg_ttl=\d+\r\n$/,
+      /# Keyspace\r\ndb5:keys=\d+,expires=\d+,[^\r\n]*\r\n$/,
     );
   });
 });

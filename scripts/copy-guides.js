@@ -1,0 +1,12 @@
+// Copies the guides that src/README.md names into src/docs while the coordinator is packed. The pages that they link
+// to are not in the package, so their links become plain text.
+import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+
+const root = join(import.meta.dirname, "..");
+const read = (path) => readFileSync(join(root, path), "utf8");
+
+mkdirSync(join(root, "src", "docs"), { recursive: true });
+for (const guide of new Set(read("src/README.md").match(/docs\/[a-z-]+\.md/g))) {
+  writeFileSync(join(root, "src", guide), read(guide).replaceAll(/\[([^\]]+)\]\([^)#][^)]*\)/g, "$1"));
+}
