@@ -25,9 +25,11 @@ works() {
   case $1 in
     redis-*) "$2/bin/redis-server" --version ;;
     valkey-*) "$2/bin/valkey-server" --version ;;
+    redis) is_new_enough_redis "$2/bin/redis-server" ;;
+    compiler) compiles "$2/bin/cc" ;;
     twemproxy) "$2/bin/nutcracker" --version ;;
     postgres) "$2/bin/postgres" --version && [ -x "$2/bin/initdb" ] ;;
-    etcd) "$2/bin/etcd" --version ;;
+    etcd) ETCD_UNSUPPORTED_ARCH=arm64 "$2/bin/etcd" --version ;;
     zookeeper) java -cp "$2/lib/*" org.apache.zookeeper.version.VersionInfoMain ;;
     docker) "$2/dockerd" --version ;;
     compose) "$2/bin/docker-compose" version && has docker-compose ;;
@@ -44,9 +46,9 @@ install_server() {
   case $1 in
     redis-8.8) install_from_conda redis-server=8.8.0 ;;
     valkey-9.1) install_from_conda valkey-server=9.1.0 ;;
-    twemproxy) link_from_path nutcracker || install_twemproxy ;;
-    etcd) link_from_path etcd || unpack_debian_programs "$staged/bin" etcd-server etcd || install_from_conda etcd=3.4 ;;
-    spin) link_from_path spin || unpack_debian_programs "$staged/bin" spin spin ;;
+    twemproxy) link_from_path nutcracker || unpack_debian_program nutcracker nutcracker ;;
+    etcd) link_from_path etcd || unpack_debian_program etcd-server etcd || install_from_conda etcd=3.4 ;;
+    spin) link_from_path spin || unpack_debian_program spin spin ;;
     chromium) { has chromium || install_debian_packages chromium fonts-liberation; } && link_from_path chromium ;;
     node-*) install_from_conda "nodejs=${1#node-}" ;;
     *) "install_$1" ;;
@@ -56,6 +58,8 @@ install_server() {
 remedy_for() {
   local micromamba='micromamba (https://mamba.readthedocs.io)'
   case $1 in
+    redis) echo "Redis $REDIS_MAJOR_MIN or newer from its makers (https://redis.io/downloads) or $micromamba" ;;
+    compiler) echo "a C compiler (Debian: gcc libc6-dev)" ;;
     twemproxy) echo "twemproxy, with nutcracker on the PATH (Debian: nutcracker)" ;;
     postgres) echo "PostgreSQL, with initdb on the PATH (Debian and Homebrew: postgresql), or $micromamba" ;;
     etcd) echo "etcd (Debian: etcd-server, Homebrew: etcd) or $micromamba" ;;
@@ -95,26 +99,62 @@ link_from_path() { has "$1" && mkdir -p "$staged/bin" && ln -s "$(command -v "$1
 install_from_conda() {
   has micromamba || return 1
   say "installing from conda-forge: $1"
+  rm -rf "$staged"
   quietly micromamba create --yes --quiet --override-channels --channel conda-forge --root-prefix "$work/conda" \
     --prefix "$staged" --relocate-prefix "$target" "$1"
 }
 
-# Arguments: a destination, packages and programs (both space-separated). Installing the packages would start a service.
-unpack_debian_programs() {
-  local folder=$staged.debian file
-  has apt-get && mkdir -p "$folder" || return 1
-  say "unpacking from Debian: $2"
-  if can_use_apt; then update_apt || return 1; fi
-  # shellcheck disable=SC2086
-  (cd "$folder" && quietly apt-get -o APT::Sandbox::User=root download $2) || return 1
-  for file in "$folder"/*.deb; do quietly dpkg-deb -x "$file" "$folder" || return 1; done
-  mkdir -p "$1"
-  for file in $3; do find "$folder/usr" -type f -path "*bin/$file" -exec mv {} "$1/" \; || return 1; done
+# Unpacks packages, and the dependencies that this machine lacks, into $staged.debian. This needs no root and, unlike
+# installing them, starts no service.
+unpack_debian() {
+  local root=$staged.debian file
+  local apt=(apt-get -o Debug::NoLocking=1 -o APT::Sandbox::User=root -o "Dir::Cache=$work/apt" -o "Dir::State::Lists=$work/apt/lists")
+  has apt-get && mkdir -p "$root/partial" "$work/apt/lists/partial" || return 1
+  say "unpacking from Debian: $*"
+  # The machine's own package lists may be stale or missing, and only root can update them. One broken source is no obstacle.
+  [ -e "$work/apt/updated" ] || quietly "${apt[@]}" update || true
+  : >"$work/apt/updated"
+  quietly "${apt[@]}" -o "Dir::Cache::Archives=$root" install -y --download-only --reinstall --no-install-recommends "$@" || return 1
+  for file in "$root"/*.deb; do
+    # The C library must match the machine's loader.
+    [[ $file == */libc6_* ]] || quietly dpkg-deb -x "$file" "$root" || return 1
+  done
 }
 
-install_twemproxy() {
-  unpack_debian_programs "$staged/bin" nutcracker nutcracker || return 1
-  works twemproxy "$staged" || install_debian_packages libyaml-0-2
+# Unpacks program $2 of package $1 as $staged/bin/$3 (default: $2), with the libraries that this machine lacks.
+unpack_debian_program() {
+  local program=$staged/bin/${3:-$2}
+  unpack_debian "$1" && mkdir -p "$staged/bin" "$staged/lib" || return 1
+  find "$staged.debian/usr" -type f -path "*bin/$2" -exec mv {} "$program" \; && [ -x "$program" ] || return 1
+  [[ $(ldd "$program" 2>/dev/null) == *"not found"* ]] || return 0
+  find "$staged.debian" -name 'lib*.so.*' -exec cp -P {} "$staged/lib/" \; || return 1
+  # A wrapper script would not do: the program is also copied into container images.
+  staged=$work/patchelf unpack_debian patchelf &&
+    quietly "$work/patchelf.debian/usr/bin/patchelf" --force-rpath --set-rpath "\$ORIGIN/../lib:$target/lib" "$program"
+}
+
+# Debian's redis-tools has no service, and its redis-check-rdb acts as the server when called as redis-server.
+install_redis() {
+  if unpack_debian_program redis-tools redis-check-rdb redis-server; then
+    works redis "$staged" && return
+    warn_if_old_redis "$staged/bin/redis-server" "this distribution's Redis"
+  fi
+  install_from_conda redis-server=8.8.0
+}
+
+install_compiler() {
+  install_debian_packages gcc libc6-dev && link_from_path cc && return
+  unpack_debian gcc libc6-dev && mv "$staged.debian" "$staged" && mkdir -p "$staged/bin" || return 1
+  # This linker script names its neighbour by an absolute path.
+  find "$staged/usr/lib" -name libc.so -exec sed -i 's,/usr/lib/[^ ]*/\(libc_nonshared\),\1,' {} \;
+  cat >"$staged/bin/cc" <<'SCRIPT'
+#!/bin/sh
+usr=${0%/*}/../usr
+system=$(uname -m)-linux-gnu
+export PATH="$usr/bin:$PATH" LD_LIBRARY_PATH="$usr/lib/$system"
+exec gcc -B "$usr/lib/$system" -idirafter "$usr/include/$system" -idirafter "$usr/include" "$@"
+SCRIPT
+  chmod +x "$staged/bin/cc"
 }
 
 install_postgres() {
@@ -151,9 +191,12 @@ install_zookeeper() {
 
 # The engine needs iptables to resolve container names.
 install_docker() {
-  install_debian_packages iptables libdevmapper1.02.1 libseccomp2 &&
-    unpack_debian_programs "$staged" "docker.io containerd runc" \
-      "dockerd docker docker-proxy containerd containerd-shim-runc-v2 runc"
+  local file
+  install_debian_packages iptables libdevmapper1.02.1 libseccomp2 && unpack_debian docker.io containerd runc || return 1
+  mkdir -p "$staged"
+  for file in dockerd docker docker-proxy containerd containerd-shim-runc-v2 runc; do
+    find "$staged.debian/usr" -type f -path "*bin/$file" -exec mv {} "$staged/" \; || return 1
+  done
 }
 
 # The current Compose, and the old Python implementation that Debian 12 still ships.
@@ -183,10 +226,13 @@ install_go() {
 
 # The Go team publishes each toolchain as a module, which an older Go (Debian 12 has 1.19) can download and verify.
 download_go_toolchain() {
-  local module
-  has go || install_debian_packages golang-go ca-certificates || return 1
-  module=golang.org/toolchain@v0.0.1-go$GO_VERSION.$(go env GOHOSTOS)-$(go env GOHOSTARCH)
+  local module go=go
+  if ! has go; then
+    unpack_debian golang-go || return 1
+    go=$(find "$staged.debian/usr/lib" -type f -path '*/go-*/bin/go')
+  fi
+  module=golang.org/toolchain@v0.0.1-go$GO_VERSION.$("$go" env GOHOSTOS)-$("$go" env GOHOSTARCH) || return 1
   say "downloading Go $GO_VERSION"
-  quietly env GOFLAGS=-modcacherw GOPATH="$work/path" GOMODCACHE="$work/modules" go mod download "$module" &&
+  quietly env GOFLAGS=-modcacherw GOPATH="$work/path" GOMODCACHE="$work/modules" "$go" mod download "$module" &&
     rm -rf "$staged" && mv "$work/modules/$module" "$staged" && chmod -R +x "$staged/bin" "$staged/pkg/tool"
 }

@@ -57,9 +57,10 @@ import_image() {
 
 command -v docker >/dev/null || fail "there is no docker command: install Docker first."
 docker info >/dev/null 2>&1 || fail "no Docker engine answers: start it, or set DOCKER_HOST."
-compiler=$(command -v "${CC:-cc}" gcc clang | head -n 1) || true
+compiler=$(command -v "${CC:-cc}" gcc clang "$cache/servers/compiler/bin/cc" | head -n 1) || true
 redis_cli=$(program "$(command -v redis-cli || true)")
-redis=$(program "${REDIS_SERVER:-}" "$(command -v redis-server || true)" "$cache/redis-server")
+# The set-up installs a Redis only if the one on the PATH is missing or too old.
+redis=$(program "${REDIS_SERVER:-}" "$cache/servers/redis/bin/redis-server" "$(command -v redis-server || true)" "$cache/redis-server")
 toxiproxy=$(program "${TOXIPROXY_SERVER:-}" "$cache/toxiproxy-server" "$(command -v toxiproxy-server || true)")
 if [ "$(uname -s)" != Linux ] || [ -z "$compiler" ] || [ -z "$redis" ] || [ -z "$toxiproxy" ]; then
   fail "redis-server, toxiproxy-server and a C compiler for Linux are needed: bash scripts/set-up.sh installs them."
@@ -78,8 +79,9 @@ mkdir -p "$work/redis$(dirname "$SHIM_PATH")"
 "$compiler" -O2 -fPIC -shared -o "$work/redis$SHIM_PATH" "$shim_source"
 install_program "$toxiproxy" "$work/toxiproxy" /toxiproxy
 
+shim_label="LABEL $SHIM_LABEL=$(sha256sum "$shim_source" | cut -d ' ' -f 1)"
 import_image "$REDIS_IMAGE_NAME" "$work/redis" --change 'ENV PATH=/usr/bin' --change 'CMD ["redis-server"]' \
-  --change "LABEL $SHIM_LABEL=$(sha256sum "$shim_source" | cut -d ' ' -f 1)"
+  --change "$shim_label"
 import_image "$TOXIPROXY_IMAGE_NAME" "$work/toxiproxy" --change 'ENTRYPOINT ["/toxiproxy"]' --change 'CMD ["-host=0.0.0.0"]'
 
 postgres=$(program "$cache/servers/postgres/bin/postgres")
@@ -98,7 +100,7 @@ if [ -n "$postgres" ]; then
   mkdir -p "$root/etc"
   echo 'postgres:x:999:999::/tmp:/bin/sh' >"$root/etc/passwd"
   chmod -R a+rX "$root"
-  import_image "$POSTGRES_IMAGE_NAME" "$root" --change "ENV PATH=$bin:/bin"
+  import_image "$POSTGRES_IMAGE_NAME" "$root" --change "ENV PATH=$bin:/bin" --change "$shim_label"
   echo "export POSTGRES_IMAGE=$POSTGRES_IMAGE_NAME"
 fi
 

@@ -18,7 +18,7 @@ has() { command -v "$1" >/dev/null; }
 usage() {
   echo "Usage: set-up.sh [--other-servers | NAME...]
 
-Installs redis-server, toxiproxy-server and a C compiler if they are missing.
+Installs redis-server, toxiproxy-server and a C compiler if they are missing. On Debian and Ubuntu this needs no root.
 Set REDIS_SERVER or TOXIPROXY_SERVER to use your own programs.
 
   NAME             also install this into $cache/servers/NAME:
@@ -105,9 +105,16 @@ is_new_enough_redis() {
   [ -n "$version" ] && [ "${version%%.*}" -ge "$REDIS_MAJOR_MIN" ]
 }
 
+# Arguments: a program and its description.
+warn_if_old_redis() {
+  local version
+  version=$(redis_version "$1") || true
+  [ -z "$version" ] || is_new_enough_redis "$1" || warn "$2 is version $version, which is too old: the lab needs $REDIS_MAJOR_MIN or newer."
+}
+
 find_redis() {
   local candidate
-  for candidate in "$(command -v redis-server || true)" /opt/homebrew/bin/redis-server "$cache/redis-server"; do
+  for candidate in "$(command -v redis-server || true)" /opt/homebrew/bin/redis-server "$cache/redis-server" "$cache/servers/redis/bin/redis-server"; do
     if [ -x "$candidate" ] && is_new_enough_redis "$candidate"; then
       printf '%s' "$candidate"
       return
@@ -132,7 +139,7 @@ find_toxiproxy() {
 # CC is only a hint: other tools set it too, and it may contain arguments.
 find_compiler() {
   local candidate
-  for candidate in ${CC:+"$CC"} cc gcc clang; do
+  for candidate in ${CC:+"$CC"} cc gcc clang "$cache/servers/compiler/bin/cc"; do
     if command -v "$candidate" >/dev/null && compiles "$candidate"; then
       command -v "$candidate"
       return
@@ -145,17 +152,16 @@ require_own_program() {
   [ -n "$("$3" "$2")" ] || fail "$1 names $2, which does not report its version."
 }
 
-# Debian's redis-tools has no service, and its redis-check-rdb acts as the server when called as redis-server.
-link_redis() {
-  local program
-  program=$(command -v redis-check-rdb) || return 1
+# Go verifies its downloads with the system's certificates, which slim images lack. Node has its own.
+find_certificates() {
+  [ -z "${SSL_CERT_FILE:-}${SSL_CERT_DIR:-}" ] && [ ! -d /etc/ssl/certs ] && has node || return 0
   open_work_folder
-  ln -sf "$program" "$work/redis-server"
-  is_new_enough_redis "$work/redis-server" || return 1
-  mv -f "$work/redis-server" "$cache/redis-server"
+  node -p 'tls.rootCertificates.join("\n")' >"$work/certificates.pem"
+  export SSL_CERT_FILE=$work/certificates.pem
 }
 
 build_toxiproxy() {
+  find_certificates
   bring_server go || fail "building toxiproxy-server needs Go. To use an existing build instead, set TOXIPROXY_SERVER."
   say "toxiproxy-server $TOXIPROXY_VERSION: building it into $cache (about a minute)"
   quietly env -u GOROOT -u GOOS -u GOARCH -u GOFLAGS GOTOOLCHAIN=local CGO_ENABLED=0 \
@@ -181,16 +187,11 @@ install_debian_packages() {
     apt-get -o DPkg::Lock::Timeout=60 install -y --no-install-recommends "$@"
 }
 
-fail_with_install_command() {
+fail_with_homebrew_command() {
   local brew=()
   [ -n "$redis" ] || brew+=(redis)
   [ -n "$toxiproxy" ] || brew+=(toxiproxy)
-  if [ "$(uname -s)" = Darwin ]; then
-    fail "run this, then try again:  brew install ${brew[*]}"
-  elif command -v apt-get >/dev/null; then
-    fail "installing packages needs root; run this, then try again:  sudo apt-get install -y --no-install-recommends ${packages[*]}"
-  fi
-  fail "apt-get is not available: install redis-server $REDIS_MAJOR_MIN or newer, a C compiler and Go 1.$GO_MINOR_MIN or newer, then try again."
+  fail "run this, then try again:  brew install ${brew[*]}"
 }
 
 required=
@@ -212,28 +213,21 @@ if [ -n "${TOXIPROXY_SERVER:-}" ]; then require_own_program TOXIPROXY_SERVER "$T
 
 redis=${REDIS_SERVER:-$(find_redis)}
 toxiproxy=${TOXIPROXY_SERVER:-$(find_toxiproxy)}
-compiler=$(find_compiler)
+# On macOS, running cc may open a dialog that offers to install it.
+compiler=$([ "$(uname -s)" = Darwin ] || find_compiler)
+
+[ -n "$redis" ] || ! has redis-server || warn_if_old_redis redis-server "$(command -v redis-server)"
 
 if [ "$(uname -s)" = Darwin ]; then
-  if [ -z "$redis" ] || [ -z "$toxiproxy" ]; then fail_with_install_command; fi
+  if [ -z "$redis" ] || [ -z "$toxiproxy" ]; then fail_with_homebrew_command; fi
   say "no C compiler is needed: clock and power-loss faults are Linux only"
 else
-  if [ -z "$redis" ] && link_redis; then redis=$cache/redis-server; fi
-  packages=()
-  [ -n "$redis" ] || packages+=(redis-tools)
-  [ -n "$compiler" ] || packages+=(gcc libc6-dev)
-  if [ -z "$toxiproxy" ] && ! has go && ! has micromamba; then packages+=(golang-go ca-certificates); fi
-  if [ "${#packages[@]}" -gt 0 ]; then
-    can_use_apt || fail_with_install_command
-    install_debian_packages "${packages[@]}" || fail "apt-get could not install ${packages[*]}: see above."
-  fi
   if [ -z "$redis" ]; then
-    link_redis || fail "redis-tools does not provide redis-server $REDIS_MAJOR_MIN or newer: set REDIS_SERVER to one."
-    redis=$cache/redis-server
+    bring_server redis || fail "to use a server that is not on the PATH, set REDIS_SERVER."
+    redis=$(find_redis)
   fi
-  [ -n "$compiler" ] || compiler=$(find_compiler)
-  [ -n "$compiler" ] || fail "the C compiler that was installed does not compile: set CC to one that does."
-  say "C compiler: $compiler"
+  if [ -z "$compiler" ] && bring_server compiler; then compiler=$(find_compiler); fi
+  say "C compiler: ${compiler:-none, so clock and power-loss faults are unavailable and their tests fail}"
 fi
 
 if [ -z "$toxiproxy" ]; then

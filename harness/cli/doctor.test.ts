@@ -25,6 +25,7 @@ const HEALTHY: Examination = {
   toxiproxyServer: found("toxiproxy-server", "2.12.0"),
   compiler: found("C compiler", "cc 12.2.0"),
   servers: [found("etcd", "3.4.23")],
+  loopbackCommands: [],
   docker: { kind: "found", version: "28.2.2", images: ["redis:8.4.0", "toxiproxy:2.12.0"] },
 };
 
@@ -45,6 +46,15 @@ describe("doctorText", () => {
     expect(doctorText(examination)).toMatch(/^missing +zookeeper .*set-up\.sh$/m);
     expect(JSON.parse(doctorJson(examination))).toMatchObject({ servers: examination.servers });
     expect(missingPrograms(examination)).toEqual([]);
+  });
+
+  test("gives the commands for all missing loopback addresses", () => {
+    const loopbackCommands = [2, 3].map((last) => `sudo ifconfig lo0 alias 127.0.0.${last}`);
+    const examination = { ...HEALTHY, platform: "darwin", loopbackCommands };
+
+    expect(doctorText(examination)).toContain(loopbackCommands.join("\n  "));
+    expect(JSON.parse(doctorJson(examination))).toMatchObject({ loopbackCommands });
+    expect(doctorText(HEALTHY)).not.toContain("loopback");
   });
 
   test("reports the Docker engine, or why it is unavailable", () => {

@@ -3,6 +3,7 @@ import type { BackendName } from "../backends/backend.ts";
 import { type DockerExamination, examineDocker } from "../backends/docker/examine-docker.ts";
 import type { ExternalOptions } from "../backends/external/external-cluster.ts";
 import { createBackend, imageNames } from "../host/create-backend.ts";
+import { loopbackCommands } from "../infra/loopback.ts";
 import {
   findCompiler,
   findRedisServer,
@@ -15,6 +16,7 @@ import {
 } from "../infra/programs.ts";
 import { FAULT_CATALOGUE, type FaultEntry } from "../model/faults/fault-catalogue.ts";
 import { isLinkKind } from "../model/faults/fault.ts";
+import { DEFAULT_SETTINGS } from "../model/plan/lab-settings.ts";
 import { textTable } from "../report/table.ts";
 import { jsonText, paragraphs, WIDTH_DEFAULT, wrapLines } from "../report/text.ts";
 import { externalOptionsFrom } from "./backend-options.ts";
@@ -50,6 +52,7 @@ export async function runDoctor(options: DoctorOptions): Promise<Diagnosis> {
     nodeVersion: process.versions.node,
     redisServer,
     toxiproxyServer,
+    loopbackCommands: loopbackCommands(DEFAULT_SETTINGS.nodeCount),
     ...{ compiler, docker, servers },
   };
   const exitCode = isUsable(options.backend, examination) ? ALL_FOUND : SOMETHING_MISSING;
@@ -72,6 +75,8 @@ export interface Examination {
   readonly compiler: Program;
   /** The servers that `evaluate` compares Redis with. They do not affect the exit code. */
   readonly servers: readonly Program[];
+  /** The commands that add the loopback addresses for Sentinel. They do not affect the exit code. */
+  readonly loopbackCommands: readonly string[];
   /** Only for the docker backend. */
   readonly docker: DockerExamination;
 }
@@ -112,7 +117,7 @@ export function doctorText(examination: Examination): string {
     ...examination.servers.map(serverRow),
     dockerRow(examination),
   ];
-  return `${paragraphs([textTable(rows, { width: WIDTH_DEFAULT }), faultLines(examination), commandLines(examination)])}\n`;
+  return `${paragraphs([textTable(rows, { width: WIDTH_DEFAULT }), faultLines(examination), commandLines(examination), loopbackLines(examination)])}\n`;
 }
 
 /** Fields may be added to this schema but never change meaning. */
@@ -127,6 +132,7 @@ export function doctorJson(examination: Examination): string {
     docker,
     impossibleFaults: Object.fromEntries(impossibleFaults(examination)),
     commands: commandsOf(examination),
+    loopbackCommands: examination.loopbackCommands,
   };
   return jsonText(report);
 }
@@ -163,6 +169,14 @@ function commandLines(examination: Examination): readonly string[] {
   return commands.length === 0
     ? []
     : ["To install what is missing:", ...commands.map((command) => `  ${command}`)];
+}
+
+function loopbackLines({ backend, loopbackCommands: commands }: Examination): readonly string[] {
+  if (backend === "docker" || commands.length === 0) return [];
+  return [
+    "Sentinel needs a loopback address for each node. To add them until the next reboot:",
+    ...commands.map((command) => `  ${command}`),
+  ];
 }
 
 function commandsOf(examination: Examination): readonly string[] {

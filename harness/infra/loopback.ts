@@ -1,17 +1,26 @@
 /** Loopback addresses beyond 127.0.0.1. Linux has all of them; macOS has only those that the user adds. */
 import { networkInterfaces } from "node:os";
 
+interface Machine {
+  readonly platform: NodeJS.Platform;
+  /** Default: those of its network interfaces. */
+  readonly addresses?: readonly string[];
+}
+
 /** The source address of the node with this index, from 0. */
 export function nodeAddress(index: number): string {
   return `127.0.0.${index + 2}`;
 }
 
 /** The commands that add the addresses that this machine lacks for so many nodes. */
-export function loopbackCommands(nodeCount: number): readonly string[] {
-  if (process.platform === "linux") return [];
-  const present = Object.values(networkInterfaces()).flatMap((entries = []) =>
-    entries.map(({ address }) => address),
-  );
+export function loopbackCommands(
+  nodeCount: number,
+  { platform, addresses }: Machine = { platform: process.platform },
+): readonly string[] {
+  if (platform === "linux" || platform === "win32") return [];
+  const present =
+    addresses ??
+    Object.values(networkInterfaces()).flatMap((list = []) => list.map(({ address }) => address));
   return Array.from({ length: nodeCount }, (_, index) => nodeAddress(index))
     .filter((address) => !present.includes(address))
     .map((address) => `sudo ifconfig lo0 alias ${address}`);

@@ -54,6 +54,9 @@ interface Sought {
   readonly homebrewCommand?: string;
 }
 
+/** Without this, etcd 3.4 refuses to start on arm64. */
+export const ETCD_ENVIRONMENT = process.arch === "arm64" ? { ETCD_UNSUPPORTED_ARCH: "arm64" } : {};
+
 const PROBE_LIMIT_MS = 15_000;
 const REDIS_MAJOR_MIN = 7;
 const TOXIPROXY_MINOR_MIN = 12;
@@ -67,6 +70,7 @@ export function findRedisServer(search: ProgramSearch = ownSearch()): Promise<Pr
       ...onPath("redis-server", search),
       ...search.usualFolders.map((folder) => join(folder, "redis-server")),
       join(cacheFolder(search), "redis-server"),
+      join(cacheFolder(search), "servers", "redis", "bin", "redis-server"),
     ],
     versionArguments: ["--version"],
     parseVersion: (output) => /\bv=([\d.]+)/.exec(output)?.[1],
@@ -92,7 +96,11 @@ export function findToxiproxyServer(search: ProgramSearch = ownSearch()): Promis
 export function findCompiler(search: ProgramSearch = ownSearch()): Promise<Program> {
   return findProgram(search, {
     name: "C compiler",
-    candidates: [search.env["CC"] ?? "", "cc", "gcc", "clang"].flatMap((name) => onPath(name, search)),
+    candidates: [
+      // The set-up unpacks one only if the machine's is missing or has no headers.
+      join(cacheFolder(search), "servers", "compiler", "bin", "cc"),
+      ...[search.env["CC"] ?? "", "cc", "gcc", "clang"].flatMap((name) => onPath(name, search)),
+    ],
     versionArguments: ["--version"],
     parseVersion: compilerVersion,
     whyNot: () => undefined,
@@ -172,6 +180,7 @@ async function findProgram(search: ProgramSearch, sought: Sought): Promise<Progr
 }
 
 function installCommand({ platform }: ProgramSearch, { name, homebrewCommand }: Sought): string {
+  if (platform === "win32") return "run the lab in WSL, because real servers need Linux or macOS";
   const setUp = setUpCommand(process.cwd(), import.meta.dirname);
   if (homebrewCommand === undefined) return `${setUp} ${name}`;
   return platform === "darwin" ? homebrewCommand : setUp;
@@ -198,7 +207,8 @@ async function isRunnable(path: string): Promise<boolean> {
 
 function readVersion(path: string, { versionArguments, parseVersion }: Sought): Promise<string | undefined> {
   return new Promise((resolve) => {
-    execFile(path, versionArguments, { timeout: PROBE_LIMIT_MS }, (error, stdout) => {
+    const env = { ...process.env, ...ETCD_ENVIRONMENT };
+    execFile(path, versionArguments, { timeout: PROBE_LIMIT_MS, env }, (error, stdout) => {
       resolve(error === null ? parseVersion(stdout) : undefined);
     });
   });

@@ -179,6 +179,22 @@ describe("an image in which the clock shim cannot be compiled", () => {
   });
 });
 
+test("PostgreSQL never gets the clock shim of the Redis image", async () => {
+  const image = "redlock-lab/postgres:without-shim";
+  const container = engine.docker("create", engine.environment["POSTGRES_IMAGE"]!, "sh").trim();
+  engine.docker("commit", "--change", "LABEL redlock-lab.clock-shim=none", container, image);
+  engine.docker("rm", container);
+  onTestFinished(() => void engine.docker("image", "rm", image));
+  const backend = await dockerBackend();
+  vi.stubEnv("POSTGRES_IMAGE", image);
+  const plan = faultBetweenSales("postgres-advisory", { kind: "jump-clock", node: "A", byMs: 100 });
+
+  await expect(backend.play(plan, { signal: new AbortController().signal })).rejects.toMatchObject({
+    name: "UnsupportedError",
+    message: expect.stringContaining(`could not be compiled in ${image}`),
+  });
+});
+
 describe("an image that cannot be had", () => {
   /** Nobody listens there. */
   const IMAGE = "127.0.0.1:1/nobody/redis:8";

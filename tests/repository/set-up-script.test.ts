@@ -14,9 +14,13 @@ import {
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
+import { needsLinux } from "../platform.ts";
 
 const script = join(import.meta.dirname, "..", "..", "scripts", "set-up.sh");
-const TOOLS = ["bash", "sed", "mkdir", "rm", "mv", "ln", "tail", "head", "cat", "env", "find", "cp"];
+const TOOLS = ["bash", "sed", "mkdir", "rm", "mv", "ln", "tail", "head", "cat", "env", "find", "cp", "chmod"];
+
+/** On a Mac, the script would find Homebrew's Redis outside the PATH. */
+const LINUX_SOURCES = needsLinux("a machine without Homebrew");
 
 let folder: string;
 
@@ -65,19 +69,29 @@ function fakeServers() {
 
 const inCache = (path = ""): string => join(folder, ".cache", "redlock-lab", path);
 
-/** Root on Debian without Toxiproxy. The installers produce programs that only print a version. */
-function fakeInstallers(): void {
-  machine("Linux", 0);
-  rmSync(fakeServers().toxiproxy);
+const REDIS_6 = "echo 'Redis server v=6.0.16 sha=0'";
+
+/** Debian's package tools. Every package holds the same programs, which only print a version. */
+function fakeDebian(redis = "echo 'Redis server v=7.0.15'"): string {
   const built = fakeProgram("built", "echo 'version 2.12.0'");
-  fakeProgram(
-    "go",
-    `if [ $1 = env ]; then echo go1.23.0; else mkdir -p $GOBIN; cp ${built} $GOBIN/server; fi`,
-  );
+  const server = fakeProgram("packaged-redis", `case "$0" in *redis-server) ${redis} ;; esac`);
   fakeProgram("apt-get", "");
   fakeProgram(
     "dpkg-deb",
-    `mkdir -p $3/usr/bin; for name in dockerd etcd nutcracker; do cp ${built} $3/usr/bin/$name; done`,
+    `mkdir -p $3/usr/bin; cp ${server} $3/usr/bin/redis-check-rdb
+     for name in dockerd etcd nutcracker spin; do cp ${built} $3/usr/bin/$name; done`,
+  );
+  return built;
+}
+
+/** Root on Debian without Redis and Toxiproxy. */
+function fakeInstallers(): void {
+  machine("Linux", 0);
+  const { redis, toxiproxy } = fakeServers();
+  for (const program of [redis, toxiproxy]) rmSync(program);
+  fakeProgram(
+    "go",
+    `if [ $1 = env ]; then echo go1.23.0; else mkdir -p $GOBIN; cp ${fakeDebian()} $GOBIN/server; fi`,
   );
 }
 
@@ -97,15 +111,16 @@ describe("scripts/set-up.sh", () => {
     expect(existsSync(join(folder, ".cache"))).toBe(false);
   });
 
-  test("prints the commands where root's rights are needed", () => {
+  test("continues without a compiler that cannot be installed, and says what is lost", () => {
     machine("Linux", 1000);
+    rmSync(fakeServers().compiler);
     fakeProgram("apt-get", "exit 99");
 
-    const { status, stderr } = setUp({ REDIS_SERVER: fakeProgram("mine", "echo 'Redis server v=7.2.1'") });
+    const { status, stdout, stderr } = setUp();
 
-    expect(status).toBe(70);
-    expect(stderr).toMatch(/sudo apt-get install .*gcc libc6-dev golang-go ca-certificates$/m);
-    expect(stderr).not.toContain("redis");
+    expect(status).toBe(0);
+    expect(stdout).toContain("clock and power-loss faults are unavailable");
+    expect(stderr).toContain("gcc libc6-dev");
   });
 
   test("names Homebrew's packages on macOS, and no compiler", () => {
@@ -130,23 +145,35 @@ describe("scripts/set-up.sh", () => {
     );
   });
 
-  test("gives the server its own name where only redis-tools is there", () => {
+  test("unpacks Debian's Redis and Spin without root", LINUX_SOURCES, () => {
     machine("Linux", 1000);
-    const { redis } = fakeServers();
-    rmSync(redis);
-    fakeProgram("redis-check-rdb", `case "$0" in *redis-server) echo 'Redis server v=7.0.15' ;; esac`);
+    rmSync(fakeServers().redis);
+    fakeDebian();
 
-    const { status, stdout } = setUp();
+    const { status, stdout } = setUp({}, ["spin"]);
 
     expect(status).toBe(0);
-    expect(stdout).toContain(`redis-server 7.0.15: ${join(folder, ".cache", "redlock-lab", "redis-server")}`);
+    expect(stdout).toContain(`redis-server 7.0.15: ${inCache("servers/redis/bin/redis-server")}`);
+    expect(existsSync(inCache("servers/spin/bin/spin"))).toBe(true);
   });
 
-  test("under sudo, what it makes in the caller's home is the caller's", () => {
-    machine("Linux", 0);
-    const { redis } = fakeServers();
-    rmSync(redis);
-    fakeProgram("redis-check-rdb", `case "$0" in *redis-server) echo 'Redis server v=7.0.15' ;; esac`);
+  test("says that Redis 6 is too old, and names a source of a newer one", LINUX_SOURCES, () => {
+    machine("Linux", 1000);
+    fakeServers();
+    const redis = fakeProgram("redis-server", REDIS_6);
+    fakeDebian(REDIS_6);
+
+    const { status, stderr } = setUp();
+
+    expect(status).toBe(70);
+    expect(stderr).toContain(`${redis} is version 6.0.16, which is too old`);
+    expect(stderr).toContain("this distribution's Redis is version 6.0.16, which is too old");
+    expect(stderr).toMatch(/redis\.io.*micromamba/);
+    expect(stderr).not.toContain("apt-get install");
+  });
+
+  test("under sudo, what it makes in the caller's home is the caller's", LINUX_SOURCES, () => {
+    fakeInstallers();
     fakeProgram("chown", `echo "$@" >>${join(folder, "owners")}`);
     const caller = String(process.getuid?.());
     const cache = join(folder, ".cache");
@@ -196,15 +223,19 @@ describe("scripts/set-up.sh", () => {
   test.each([
     { order: "first", calls: [[], ["--other-servers"]] },
     { order: "last", calls: [["--other-servers"], []] },
-  ])("works from an empty cache with the lab's set-up $order, and installs nothing twice", ({ calls }) => {
-    fakeInstallers();
+  ])(
+    "works from an empty cache with the lab's set-up $order, and installs nothing twice",
+    LINUX_SOURCES,
+    ({ calls }) => {
+      fakeInstallers();
 
-    for (const args of calls) expect(setUp({}, args)).toMatchObject({ status: 0 });
-    expect(readdirSync(inCache()).toSorted()).toEqual(["servers", "toxiproxy-server"]);
+      for (const args of calls) expect(setUp({}, args)).toMatchObject({ status: 0 });
+      expect(readdirSync(inCache()).toSorted()).toEqual(["servers", "toxiproxy-server"]);
 
-    for (const installer of ["apt-get", "go"]) fakeProgram(installer, "exit 1");
-    expect(setUp({}, ["docker", "etcd", "twemproxy"])).toMatchObject({ status: 0, stderr: "" });
-  });
+      for (const installer of ["apt-get", "go"]) fakeProgram(installer, "exit 1");
+      expect(setUp({}, ["docker", "etcd", "twemproxy"])).toMatchObject({ status: 0, stderr: "" });
+    },
+  );
 
   test.each(["--all", "../etcd", "node-", "etcd zookeeper", ""])("rejects %j and lists the names", (name) => {
     expect(setUp({}, [name])).toMatchObject({

@@ -19,6 +19,7 @@ const PROGRAMS = {
   compose: "docker-compose",
   chromium: "chromium",
   go: "go",
+  spin: "spin",
 } as const;
 
 type ServerName = keyof typeof PROGRAMS;

@@ -1,11 +1,13 @@
 /** The docker backend: Redis and Toxiproxy in containers, worker processes on this machine. */
 import pLimit from "p-limit";
 import { availableParallelism } from "node:os";
-import { ensureClockShim } from "../../infra/docker/clock-shim.ts";
+import { type ClockShim, ensureClockShim, type MissingShim } from "../../infra/docker/clock-shim.ts";
 import { connectToEngine } from "../../infra/docker/engine.ts";
-import { ensureImage, DEFAULT_IMAGES, type ImageNames } from "../../infra/docker/images.ts";
+import { ensureImage, DEFAULT_IMAGES, type ImageNames, serverImage } from "../../infra/docker/images.ts";
 import { Supervisor } from "../../infra/supervisor/supervisor.ts";
+import { UnsupportedError } from "../../model/errors.ts";
 import { FAULT_CATALOGUE } from "../../model/faults/fault-catalogue.ts";
+import type { RunPlan } from "../../model/plan/run-plan.ts";
 import { whyNotOnDocker } from "../capabilities.ts";
 import { runOnServers, type ServerBackend, type ServerHost } from "../real/real-run.ts";
 import { openDockerServers } from "./open-servers.ts";
@@ -22,6 +24,7 @@ export interface DockerBackendOptions {
 const STARTS_MAX = 8;
 /** Starting containers takes CPU from concurrent runs, which then miss their preconditions. */
 const CORES_PER_RUN = 2;
+const POSTGRES = "postgres";
 
 /** A restart must fit into one TTL, and five containers take up to 1.4 s to restart on two busy cores. */
 const SETTINGS = { ttlMs: 3000 };
@@ -38,32 +41,43 @@ export async function createDockerBackend({
   const names = { ...DEFAULT_IMAGES, ...images };
   const engine = await connectToEngine();
   await ensureImage(engine, names.toxiproxy, tell);
-  const redis = await ensureImage(engine, names.redis, tell);
+  await ensureImage(engine, names.redis, tell);
   const supervisor = await Supervisor.start();
-  const shim = await ensureClockShim({ engine, image: redis, supervisor, tell });
+  const shimFor = async (name: string): Promise<ClockShim | MissingShim> =>
+    ensureClockShim({ engine, image: await ensureImage(engine, name, tell), supervisor, tell });
+  const redisShim = await shimFor(names.redis);
+  let postgresShim: ReturnType<typeof shimFor> | undefined;
   const startLimit = pLimit(STARTS_MAX);
   const runLimit = pLimit(Math.max(1, Math.floor(availableParallelism() / CORES_PER_RUN)));
-  const host: ServerHost = {
+  const hostWith = (shim?: ClockShim): ServerHost => ({
     startLimit,
     portBase,
     supervisor,
-    openServers: (options) =>
-      openDockerServers({
-        ...options,
-        engine,
-        images: names,
-        shim: shim.kind === "missing" ? undefined : shim,
-      }),
+    openServers: (options) => openDockerServers({ ...options, engine, images: names, shim }),
+  });
+  const host = hostWith(redisShim.kind === "found" ? redisShim : undefined);
+  /** The PostgreSQL image may have another C library than the Redis image, so it gets its own shim. */
+  const hostFor = async (plan: RunPlan): Promise<ServerHost> => {
+    if (plan.system !== POSTGRES) return host;
+    if (!needsShim(plan)) return hostWith();
+    const shim = await (postgresShim ??= shimFor(serverImage(POSTGRES)));
+    if (shim.kind === "missing") throw new UnsupportedError(shim.sentence);
+    return hostWith(shim);
   };
   return {
     name: "docker",
     isDeterministic: false,
     settings: SETTINGS,
     whyNot: (plan) => {
-      const needsShim = plan.faults.some(({ fault }) => FAULT_CATALOGUE[fault.kind].needsShim);
-      return whyNotOnDocker(plan) ?? (needsShim && shim.kind === "missing" ? shim.sentence : undefined);
+      const lacksShim = redisShim.kind === "missing" && plan.system !== POSTGRES && needsShim(plan);
+      return whyNotOnDocker(plan) ?? (lacksShim ? redisShim.sentence : undefined);
     },
     host: () => Promise.resolve(host),
-    play: (plan, context) => runLimit(() => runOnServers({ ...host, backend: "docker", plan, ...context })),
+    play: (plan, context) =>
+      runLimit(async () => runOnServers({ ...(await hostFor(plan)), backend: "docker", plan, ...context })),
   };
+}
+
+function needsShim({ faults }: RunPlan): boolean {
+  return faults.some(({ fault }) => FAULT_CATALOGUE[fault.kind].needsShim);
 }

@@ -11,7 +11,7 @@ import { z } from "zod";
 import { allEnded } from "../../../infra/async.ts";
 import { serverImage } from "../../../infra/docker/images.ts";
 import { pollUntil } from "../../../infra/poll.ts";
-import { requireServer } from "../../../infra/programs.ts";
+import { ETCD_ENVIRONMENT, requireServer } from "../../../infra/programs.ts";
 import { UnsupportedError } from "../../../model/errors.ts";
 import type { NodeName } from "../../../model/history/event.ts";
 import { consensusCluster, ELECTION_LIMIT_MS, PROBE_LIMIT_MS } from "../../consensus.ts";
@@ -135,6 +135,7 @@ class Members {
         `--initial-cluster-state=${this.#isFormed ? "existing" : "new"}`,
       ],
       environment: {
+        ...ETCD_ENVIRONMENT,
         HTTP_PROXY: `http://${proxyHost}:${ports.linkPort(name, this.#neighbour(name, -1), "peer")}`,
         NO_PROXY: new URL(this.#peerUrl(this.#neighbour(name, 1))).host,
       },
