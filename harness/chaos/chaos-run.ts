@@ -197,6 +197,7 @@ class ChaosRun {
         startedAt: new Date(this.#epochMs).toISOString(),
       },
       epochMs: Math.abs(this.#readEpoch() - this.#epochMs) < CLOCK_STEP_MS ? this.#epochMs : undefined,
+      failOn: this.#request.settings.failOn,
       events: this.#events,
       keyEvents: this.#keyEvents,
       pauses: this.#nemesis.pauses,

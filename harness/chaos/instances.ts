@@ -73,7 +73,7 @@ export class Instances {
   }
 
   hasLines(): boolean {
-    return this.logs.some(({ sections }) => sections.length > 0);
+    return this.logs.some(({ sections, openSections }) => sections.length + openSections.length > 0);
   }
 
   openSections(): readonly ReportedSection[] {

@@ -1,5 +1,6 @@
 /** The settings of a chaos run. */
 import type { Persistence } from "../model/plan/lab-settings.ts";
+import type { Severity } from "../model/severity.ts";
 
 export const CHAOS_FAULTS = ["pause", "restart", "partition", "kill", "latency", "clock"] as const;
 
@@ -16,4 +17,5 @@ export interface ChaosSettings {
   readonly faultDuration?: number;
   readonly timeout: number;
   readonly verify?: string;
+  readonly failOn?: Severity;
 }

@@ -2,6 +2,8 @@
  * Decides what enter and leave lines prove. A line without its own time may have waited in the service's buffer, so it
  * counts only if the keys on the nodes confirm it. See "How lines are timed" in docs/chaos.md.
  */
+import { groupBy } from "../model/group-by.ts";
+import { findRivals, type Interval } from "../model/logs/overlaps.ts";
 import type { Section } from "../model/logs/section-history.ts";
 import { endOf, type Lease, median } from "./leases.ts";
 import type { LineTime, ReportedSection } from "./service-log.ts";
@@ -17,16 +19,15 @@ export interface Observations {
 export interface Proof {
   /** Intervals that overlap only if the real sections did. */
   readonly certain: readonly Section[];
+  /** The other sections. */
+  readonly untimed: readonly Section[];
   readonly overlapping: readonly ReportedSection[];
   /** The reason why the lines cannot rule out an overlap. */
   readonly doubt: string | undefined;
 }
 
-/** The latest possible entry and the earliest possible exit. For a short section, `toMs` precedes `fromMs`. */
-interface Bounds {
+interface Bounds extends Interval {
   readonly section: ReportedSection;
-  readonly fromMs: number;
-  readonly toMs: number;
 }
 
 const KEY_STAMP_ERROR_MS = 2;
@@ -59,7 +60,13 @@ export function proveSections(observed: Observations): Proof {
   );
   const overlapping = overlapsAmong(proven);
   const suspect = [...overlapsAmong(apparent)].find((section) => !overlapping.has(section));
-  const proof = { certain: intervalsOf(proven), overlapping: [...overlapping] };
+  const timed = withoutDoubtfulInstants(proven);
+  const isTimed = new Set(timed.map(({ section }) => section));
+  const proof = {
+    certain: timed.map(({ section, fromMs, toMs }) => ({ ...section, fromMs, toMs: Math.max(fromMs, toMs) })),
+    untimed: sections.filter((section) => !isTimed.has(section)).map(untimedSection),
+    overlapping: [...overlapping],
+  };
   if (epochMs === undefined && late.length > 0) {
     return {
       ...proof,
@@ -86,12 +93,21 @@ function stampedBounds(section: ReportedSection, epochMs: number, openUntilMs: n
   const enteredMs = (section.enter.stamp ?? NaN) - epochMs;
   const leftMs =
     section.leave?.stamp === undefined ? Math.max(enteredMs, openUntilMs) : section.leave.stamp - epochMs;
-  return { section, fromMs: enteredMs + LINE_STAMP_ERROR_MS, toMs: leftMs - LINE_STAMP_ERROR_MS };
+  return boundsOf(section, enteredMs + LINE_STAMP_ERROR_MS, leftMs - LINE_STAMP_ERROR_MS);
 }
 
 function readBounds(section: ReportedSection): Bounds {
   const { enter, leave, stoppedMs = 0 } = section;
-  return { section, fromMs: enter.beforeMs, toMs: leave?.afterMs ?? Math.max(enter.afterMs, stoppedMs) };
+  return boundsOf(section, enter.beforeMs, leave?.afterMs ?? Math.max(enter.afterMs, stoppedMs));
+}
+
+function boundsOf(section: ReportedSection, fromMs: number, toMs: number): Bounds {
+  return { section, resource: section.resource, fromMs, toMs };
+}
+
+function untimedSection(section: ReportedSection): Section {
+  const { beforeMs } = section.leave ?? section.enter;
+  return { ...section, fromMs: beforeMs, toMs: beforeMs, isUntimed: true };
 }
 
 /** Gives each section a lease of its own that was held at the enter line and not released before the leave line. */
@@ -116,11 +132,8 @@ function confirmByLeases({ sections, leases }: Observations): ReadonlyMap<Report
       ) {
         held.delete(lease);
         // Clipped to their leases, two sections can overlap only if the first lease was still unreleased.
-        confirmed.set(section, {
-          section,
-          fromMs: Math.max(fromMs, lease.fromMs),
-          toMs: Math.min(toMs, lease.releasedMs - KEY_STAMP_ERROR_MS),
-        });
+        const untilMs = Math.min(toMs, lease.releasedMs - KEY_STAMP_ERROR_MS);
+        confirmed.set(section, boundsOf(section, Math.max(fromMs, lease.fromMs), untilMs));
         break;
       }
     }
@@ -150,55 +163,25 @@ function confirmByCrowding(sections: readonly ReportedSection[]): ReadonlyMap<Re
   return new Map(crowded.flat().map((section) => [section, readBounds(section)]));
 }
 
-/** Two sections overlapped if each had certainly begun before the other could have ended. */
 function overlapsAmong(all: readonly Bounds[]): ReadonlySet<ReportedSection> {
-  const found = new Set<ReportedSection>();
-  for (const own of groupBy(all, ({ section }) => section.resource).values()) {
-    let open: Bounds[] = [];
-    for (const later of own.sort((left, right) => left.fromMs - right.fromMs)) {
-      open = open.filter(({ toMs }) => later.fromMs < toMs);
-      for (const { section } of open.filter(({ fromMs }) => fromMs < later.toMs))
-        found.add(section).add(later.section);
-      open.push(later);
-    }
-  }
-  return found;
+  return new Set([...findRivals(all).keys()].map(({ section }) => section));
 }
 
 /**
  * A section shorter than its uncertainty becomes an instant. It is left out if that would put it inside a section
  * that it was not proven to overlap.
  */
-function intervalsOf(all: readonly Bounds[]): readonly Section[] {
-  return [...groupBy(all, ({ section }) => section.resource).values()].flatMap((own) => {
+function withoutDoubtfulInstants(all: readonly Bounds[]): readonly Bounds[] {
+  return [...groupBy(all, ({ resource }) => resource).values()].flatMap((own) => {
     let open: Bounds[] = [];
     return own
       .sort((left, right) => left.fromMs - right.fromMs || right.toMs - left.toMs)
-      .flatMap((bounds) => {
-        const {
-          section: { worker, resource },
-          fromMs,
-          toMs,
-        } = bounds;
+      .filter((bounds) => {
+        const { fromMs, toMs } = bounds;
         open = open.filter((other) => fromMs < other.toMs);
-        if (fromMs < toMs) open.push(bounds);
-        else if (open.length > 0 && !open.some((other) => other.fromMs < toMs)) return [];
-        return { worker, resource, fromMs, toMs: Math.max(fromMs, toMs), write: writeName(bounds.section) };
+        if (fromMs >= toMs) return open.length === 0 || open.some((other) => other.fromMs < toMs);
+        open.push(bounds);
+        return true;
       });
   });
-}
-
-export function writeName({ wrote, token }: ReportedSection): string | undefined {
-  if (typeof wrote !== "bigint") return undefined;
-  return token === undefined ? `version ${wrote}` : `version ${wrote}, token ${token}`;
-}
-
-export function groupBy<Item>(items: readonly Item[], keyOf: (item: Item) => string): Map<string, Item[]> {
-  const groups = new Map<string, Item[]>();
-  for (const item of items) {
-    const group = groups.get(keyOf(item));
-    if (group === undefined) groups.set(keyOf(item), [item]);
-    else group.push(item);
-  }
-  return groups;
 }

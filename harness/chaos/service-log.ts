@@ -1,8 +1,10 @@
 /** Follows the output of one process, and pairs its enter and leave lines. */
 import { closeSync, fstatSync, openSync, readSync } from "node:fs";
 import { StringDecoder } from "node:string_decoder";
+import type { Fencing } from "../model/logs/fencing.ts";
 import { type LogRecord, markerOf, nameIn, parseLogLine } from "../model/logs/log-line.ts";
 import { timeOf } from "../model/logs/log-stamp.ts";
+import { Pairing, type SectionLine } from "../model/logs/pairing.ts";
 
 /** A line was written between two reads. A slow lab widens these bounds, but cannot make them wrong. */
 export interface LineTime {
@@ -12,16 +14,17 @@ export interface LineTime {
   readonly stamp?: number | undefined;
 }
 
-export interface ReportedSection {
+export interface ReportedSection extends Fencing {
   readonly worker: string;
   readonly resource: string;
   readonly enter: LineTime;
-  leave?: LineTime;
+  readonly leave?: LineTime;
   /** When the lab began to end the process, if the section was open then. */
-  stoppedMs?: number;
-  token?: bigint | undefined;
-  /** The version that the section wrote; `null` if it wrote nothing. */
-  wrote?: bigint | null | undefined;
+  readonly stoppedMs?: number | undefined;
+}
+
+interface Line extends SectionLine {
+  readonly time: LineTime;
 }
 
 const CHUNK = Buffer.alloc(256 * 1024);
@@ -30,6 +33,7 @@ const CHUNKS_PER_POLL = 16;
 const LINE_END_CHARS = 256 * 1024;
 
 export class ServiceLog {
+  /** The sections that have ended. */
   readonly sections: ReportedSection[] = [];
   /** The first reason to think that lines are missing. */
   problem: string | undefined;
@@ -37,7 +41,7 @@ export class ServiceLog {
   readonly #file: number;
   readonly #nowMs: () => number;
   readonly #decoder = new StringDecoder();
-  readonly #open = new Map<string, ReportedSection>();
+  readonly #resources = new Map<string, Pairing<Line>>();
   #position = 0;
   /** All unread output was written after this time. */
   #drainedMs: number;
@@ -53,7 +57,7 @@ export class ServiceLog {
   }
 
   get openSections(): readonly ReportedSection[] {
-    return [...this.#open.values()];
+    return this.#unpaired().map(({ section }) => section);
   }
 
   poll(chunksMax = CHUNKS_PER_POLL): void {
@@ -75,8 +79,11 @@ export class ServiceLog {
     this.poll(Infinity);
     // A kill may cut the last line short, so damage to it is no problem.
     if (!parseLogLine(this.#partial).isDamaged) this.#take("\n");
-    if (stoppedMs !== undefined) for (const section of this.#open.values()) section.stoppedMs = stoppedMs;
-    this.#open.clear();
+    for (const { section, isBuried } of this.#unpaired()) {
+      if (isBuried) this.#reportReentry(section.resource);
+      this.sections.push(isBuried ? section : { ...section, stoppedMs });
+    }
+    this.#resources.clear();
   }
 
   close(): void {
@@ -110,25 +117,36 @@ export class ServiceLog {
       this.#report('printed a lock line without "resource"');
       return;
     }
-    const { lock, resource } = marker;
-    const { token, wrote } = record.fields;
-    const holder = `${resource}\n${nameIn([record.fields, ...record.context], ["holder", "pid"]) ?? ""}`;
-    const open = this.#open.get(holder);
-    if (lock === "enter") {
-      if (open !== undefined)
-        this.#report(
-          `entered ${resource} twice without leaving. Print leave in a finally block, and give concurrent tasks distinct "holder" fields`,
-        );
-      const section = { worker: this.#worker, resource, enter: time, token: integerOf(token) };
-      this.#open.set(holder, section);
-      this.sections.push(section);
-    } else if (open === undefined) this.#report(`left ${resource} without entering it`);
-    else {
-      open.leave = time;
-      open.token ??= integerOf(token);
-      open.wrote = wrote === null || wrote === false ? null : integerOf(wrote);
-      this.#open.delete(holder);
+    const { resource } = marker;
+    const holder = marker.holder ?? nameIn([record.fields, ...record.context], ["pid"]);
+    const line = { ...marker, holder, time, atMs: time.stamp ?? NaN };
+    const pairing = this.#resources.get(resource) ?? new Pairing<Line>();
+    this.#resources.set(resource, pairing);
+    if (marker.lock === "enter") {
+      pairing.enter(line);
+      return;
     }
+    const pair = pairing.leave(line);
+    if (pair === "duplicate") return;
+    const { enter, token, wrote, inner } = pair;
+    if (inner !== undefined) this.#reportReentry(resource);
+    if (enter === undefined) this.#report(`left ${resource} without entering it`);
+    else this.sections.push({ worker: this.#worker, resource, enter: enter.time, leave: time, token, wrote });
+  }
+
+  #unpaired(): readonly { section: ReportedSection; isBuried: boolean }[] {
+    return [...this.#resources].flatMap(([resource, { open }]) =>
+      open.map(({ enter: { time, token }, isBuried }) => ({
+        section: { worker: this.#worker, resource, enter: time, token, wrote: null },
+        isBuried,
+      })),
+    );
+  }
+
+  #reportReentry(resource: string): void {
+    this.#report(
+      `entered ${resource} twice without leaving. Print leave in a finally block, and give concurrent tasks distinct "holder" fields`,
+    );
   }
 
   #report(problem: string): void {
@@ -140,10 +158,4 @@ export class ServiceLog {
 function stampOf(record: LogRecord): number | undefined {
   const context = record.context.filter((layer) => typeof layer !== "string" && !("stream" in layer));
   return timeOf({ ...record, context }, () => undefined)?.ms;
-}
-
-/** JSON numbers above 2^53 are rounded, which would make distinct versions look equal. */
-function integerOf(value: unknown): bigint | undefined {
-  if (typeof value === "number") return Number.isSafeInteger(value) ? BigInt(value) : undefined;
-  return typeof value === "string" && /^\d{1,40}$/.test(value) ? BigInt(value) : undefined;
 }

@@ -64,12 +64,12 @@ function groupsOf(parts: readonly LogFile[]): readonly (readonly LogFile[])[] {
   return groups.filter(({ length }) => length > 0);
 }
 
-function checkOne(log: Log, { only, clockUncertainty }: CheckOptions): RunResult {
+function checkOne(log: Log, { only, failOn, clockUncertainty }: CheckOptions): RunResult {
   const [file = "", ...others] = log.files;
   const recorded = others.length === 0 ? recordedRunBeside(file) : undefined;
   const isChaosFolder = isChaosHistory(log.history) && basename(file).startsWith(RUN_FILES.history);
   const chaosResults = isChaosFolder ? readStoredResult(dirname(file))?.checkers : undefined;
-  const run = checkLog(log, { only, recorded, chaosResults });
+  const run = checkLog(log, { only, failOn, recorded, chaosResults });
   return {
     ...run,
     title: recorded?.title ?? run.title,

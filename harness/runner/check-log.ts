@@ -1,57 +1,56 @@
 /** Checks a log or a stored history. Missing evidence makes it inconclusive unless it shows a violation. */
-import { formatMs, isCrash, notApplicable, unknown, type Verdict } from "../checkers/checker.ts";
+import { formatMs, isCrash, notApplicable, unknown } from "../checkers/checker.ts";
 import { findApparentOverlap } from "../checkers/exclusion/mutual-exclusion.ts";
 import { CHECKER_NAMES, type CheckerId, type CheckerName } from "../model/checker-name.ts";
-import { hasEvent } from "../model/history/events-of.ts";
+import { eventsOf, hasEvent } from "../model/history/events-of.ts";
 import { type History, workersApartMs } from "../model/history/history.ts";
 import { filesText, type Log } from "../model/logs/read-log.ts";
-import type { RunPlan, VacuityDemand } from "../model/plan/run-plan.ts";
+import type { RunPlan } from "../model/plan/run-plan.ts";
 import type { Expectations } from "../model/plan/scenario.ts";
+import type { Severity } from "../model/severity.ts";
 import type { CheckerResult, RunResult } from "../report/run-result.ts";
-import { ALL_CHECKERS } from "../systems/all-checkers.ts";
-import { type Evaluation, evaluateRun, evaluateVerdicts } from "./check-run.ts";
+import { checkRun, type Evaluation, type RunToCheck } from "./check-run.ts";
 import { shellWord } from "./replay-command.ts";
 
 export interface LogCheck {
   /** The checkers that must pass. Default: all that the log can answer. */
   readonly only?: readonly CheckerName[];
+  readonly failOn?: Severity | undefined;
   readonly recorded?: { readonly plan: RunPlan; readonly expect: Expectations } | undefined;
   /** The recorded verdicts, if this is the history of a chaos run. */
   readonly chaosResults?: readonly CheckerResult[] | undefined;
 }
 
-/** Without a schedule, a history must at least show contention. */
-const DEFAULT_DEMANDS: VacuityDemand = { contention: true, events: [] };
-
 const CHAOS_NOTE =
-  'The history of a chaos run shows only critical sections. The verdicts on fencing tokens, "wrote" and --verify are read from its result.json, not checked again.';
+  "The history of a chaos run shows only critical sections and their writes. The other verdicts are read from its result.json, not checked again.";
 const CHAOS_RESULT_MISSING =
-  'This chaos history lacks the verdicts on "wrote" and --verify, which also decide whether fencing made an overlap harmless. Check the folder that has its result.json.';
+  "This chaos history lacks some verdicts of its run, such as that of --verify. Check the folder that has its result.json.";
 
 export function isChaosHistory({ header }: History): boolean {
   return header.scenario === "chaos" && header.evidence === "sections";
 }
 
 export function checkLog(log: Log, options: LogCheck = {}): RunResult {
-  const { only = [], recorded } = options;
+  const { only = [], recorded, failOn } = options;
   const { history, files } = log;
   const { header, events } = history;
-  const expect = { ...recorded?.expect, ...excused(only) };
-  const plan = recorded?.plan ?? { demands: DEFAULT_DEMANDS };
-  const verdicts = evaluateRun({ history, plan, expect, checkers: ALL_CHECKERS }).checkers.map((result) => {
-    const isRequired = log.isLabRun || recorded !== undefined || only.some((name) => name === result.checker);
-    return isRequired ? result : { checker: result.checker, verdict: applicableVerdict(result, history) };
-  });
   const isChaos = isChaosHistory(history);
-  const evaluation = isChaos
-    ? withChaosResults(verdicts, history, options)
-    : evaluateVerdicts(verdicts, expect);
   const notes = log.notes.list();
-  // A lost line can also make a call look late, so only a safety violation outranks a gap.
-  const gap = evaluation.outcome === "violated" ? undefined : notes.findLast(({ isGap }) => isGap);
+  const run: RunToCheck = {
+    history,
+    plan: recorded?.plan,
+    expect: isChaos
+      ? expectationsOf(only, [...CHECKER_NAMES, "service:verify"], {})
+      : expectationsOf(only, CHECKER_NAMES, recorded?.expect ?? {}),
+    failOn,
+    observed: isChaos ? recordedVerdicts(history, options.chaosResults) : {},
+    gap: notes.findLast(({ isGap }) => isGap)?.text,
+  };
+  const evaluation = log.isLabRun || recorded !== undefined ? checkRun(run) : checkPartial(run, only);
   const flags = [
     ...(files.length > 1 ? ["--merge"] : []),
     ...(only.length > 0 ? ["--only", only.join()] : []),
+    ...(failOn === undefined ? [] : ["--fail-on", failOn]),
   ];
   return {
     version: 1,
@@ -60,7 +59,6 @@ export function checkLog(log: Log, options: LogCheck = {}): RunResult {
     summary: `Read from ${filesText(files)}.`,
     repetition: 1,
     ...evaluation,
-    ...(gap === undefined ? {} : { outcome: "inconclusive", reason: gap.text }),
     stagings: [],
     notes: [
       ...(isChaos ? [CHAOS_NOTE] : []),
@@ -77,36 +75,43 @@ export function checkLog(log: Log, options: LogCheck = {}): RunResult {
 }
 
 /** A new verdict can only overturn a recorded pass, because the run had more evidence than its history keeps. */
-function withChaosResults(
-  fresh: readonly Pick<CheckerResult, "checker" | "verdict">[],
-  history: History,
-  { only = [], chaosResults }: LogCheck,
-): Evaluation {
-  const verdicts = new Map(fresh.map(({ checker, verdict }) => [checker, verdict]));
-  const hasSections = hasEvent(history, "section-entered");
-  if (chaosResults === undefined) verdicts.set("stale", unknown(CHAOS_RESULT_MISSING));
-  for (const { checker, verdict } of chaosResults ?? []) {
-    const isRechecked = hasSections && (checker === "actual" || checker === "vacuity");
-    if (!isRechecked || verdict.kind !== "valid") verdicts.set(checker, verdict);
-  }
-  const isAllowed = (checker: CheckerId): boolean =>
-    only.length > 0 ? !only.some((name) => name === checker) : checker === "actual" && history.header.fencing;
-  return evaluateVerdicts(
-    [...verdicts].map(([checker, verdict]) => ({ checker, verdict })),
-    Object.fromEntries([...verdicts.keys()].filter(isAllowed).map((checker) => [checker, "any"])),
-  );
-}
-
-function excused(only: readonly CheckerName[]): Expectations {
-  if (only.length === 0) return {};
+function recordedVerdicts(history: History, results: LogCheck["chaosResults"]): RunToCheck["observed"] {
+  if (results === undefined) return { "service:verify": unknown(CHAOS_RESULT_MISSING) };
+  const rechecked: CheckerId[] = hasEvent(history, "section-entered") ? ["actual", "vacuity"] : [];
+  if (eventsOf(history, "write-returned").some(({ version }) => version !== undefined))
+    rechecked.push("stale");
   return Object.fromEntries(
-    CHECKER_NAMES.filter((name) => !only.includes(name)).map((name) => [name, "any"]),
+    results
+      .filter(({ checker, verdict }) => verdict.kind !== "valid" || !rechecked.includes(checker))
+      .map(({ checker, verdict }) => [checker, verdict]),
   );
 }
 
-function applicableVerdict({ checker, verdict }: CheckerResult, history: History): Verdict {
-  if (verdict.kind !== "unknown" || isCrash(verdict)) return verdict;
-  return cannotAnswer(checker, history) ? notApplicable(verdict.reason) : verdict;
+/** `--only` requires the named checkers, even of a fenced overlap, and excuses the others. */
+function expectationsOf(
+  only: readonly CheckerId[],
+  names: readonly CheckerId[],
+  recorded: Expectations,
+): Expectations {
+  if (only.length === 0) return recorded;
+  const asked = names.map(
+    (name) => [name, only.includes(name) ? (recorded[name] ?? "valid") : "any"] as const,
+  );
+  return { ...recorded, ...Object.fromEntries(asked) };
+}
+
+function checkPartial(run: RunToCheck, only: readonly CheckerId[]): Evaluation {
+  const evaluation = checkRun(run);
+  const unanswered = evaluation.checkers.flatMap(({ checker, verdict }) =>
+    verdict.kind === "unknown" &&
+    !isCrash(verdict) &&
+    !only.includes(checker) &&
+    cannotAnswer(checker, run.history)
+      ? [[checker, notApplicable(verdict.reason)] as const]
+      : [],
+  );
+  if (unanswered.length === 0) return evaluation;
+  return checkRun({ ...run, observed: { ...run.observed, ...Object.fromEntries(unanswered) } });
 }
 
 /** Whether the service does not log the kind of event that the checker needs. */

@@ -7,6 +7,7 @@ import { expect, onTestFinished, test } from "vitest";
 import { packageFile, packageRoot } from "../../harness/infra/paths.ts";
 import type { LabReport } from "../../harness/report/run-result.ts";
 import { eventually, type LabProcess, redlockLab, startLab } from "../cli/redlock-lab.fixture.ts";
+import { needsLinux } from "../platform.ts";
 
 const COUNTER = [process.execPath, packageFile("tests/chaos/counter-service.fixture.mjs")];
 /** The shell stays, so the service is a child process. */
@@ -55,14 +56,17 @@ test("the stock service fails under a pause, and leaves the usual results", asyn
   expect(await redlockLab(["replay", "chaos-service-1"], { cwd: lab.out })).toMatchObject({ exitCode: 64 });
 }, 120_000);
 
-test("with fencing it passes every kind of fault", async () => {
+test("with fencing it passes every kind of fault", {
+  ...needsLinux("the clock shim"),
+  timeout: 120_000,
+}, async () => {
   const folder = copyExample();
   const lab = chaos(
     [
       "--nodes",
       "3",
       "--faults",
-      "pause,restart,partition,kill,latency,clock",
+      "pause,restart,partition,kill,latency,clock-jump",
       "--verify",
       `node ${folder}/verify.mjs`,
     ],
@@ -72,7 +76,7 @@ test("with fencing it passes every kind of fault", async () => {
   expect(await verdictsOf(lab, 0)).toMatchObject({ stale: "valid", "service:verify": "valid" });
   const history = readFileSync(join(lab.out, "chaos-service-1/history.jsonl"), "utf8");
   expect(new Set(history.match(/"fault":"[a-z]+/g)).size).toBe(6);
-}, 120_000);
+});
 
 test("plain lines of a child process prove an overlap", async () => {
   expect(await verdictsOf(chaos(["--duration", "2s"], [...WRAPPED, "lines", "600"]), 1)).toMatchObject({
@@ -112,7 +116,7 @@ test.each([
 test.each([
   ["SIGINT", 130],
   ["SIGKILL", -1],
-] as const)("%s leaves nothing behind", async (signal, exitCode) => {
+] as const)("%s leaves nothing behind", needsLinux("/proc"), async (signal, exitCode) => {
   const lab = chaos([], ["sh", "-c", 'setsid sleep 100 & "$@"', "sh", ...COUNTER, "lines", "60000"]);
   await lab.untilOut("lock:orders");
   lab.child.kill(signal);

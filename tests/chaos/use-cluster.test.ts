@@ -3,6 +3,7 @@ import { expect, test } from "vitest";
 import { UsageError } from "../../harness/model/errors.ts";
 import { askRedis } from "../../harness/systems/redis/resp/ask-redis.ts";
 import { at, crashNode, crashWorker, cutLink, pause, useCluster } from "../../harness/testkit/vitest.ts";
+import { needsLinux } from "../platform.ts";
 
 function reachable(urls: readonly string[]): Promise<boolean[]> {
   return Promise.all(
@@ -31,7 +32,7 @@ test("injects and heals faults on one instance's addresses", async () => {
   await expect.poll(() => reachable(cluster.urls("W1"))).toEqual([true, true]);
 });
 
-test("pauses and kills a spawned service with its children", async () => {
+test("pauses and kills a spawned service with its children", needsLinux("/proc"), async () => {
   const cluster = await useCluster({ nodes: 1, instances: 2 });
   const service = cluster.spawn("W1", ["sh", "-c", "sleep 60 & echo $! $REDIS_URLS; wait"]);
   await expect.poll(service.output).toContain(cluster.urls("W1").join());

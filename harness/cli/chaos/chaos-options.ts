@@ -3,7 +3,7 @@ import { type Command, InvalidArgumentError } from "commander";
 import { CHAOS_FAULTS, type ChaosFault, type ChaosSettings } from "../../chaos/options.ts";
 import { faultName, findFault } from "../../model/faults/fault-names.ts";
 import { NODE_COUNT_MAX, SETTINGS_SCHEMA } from "../../model/plan/settings-schema.ts";
-import { OUTPUT_OPTIONS, type OutputOptions, seedText } from "../command-options.ts";
+import { failOnOption, OUTPUT_OPTIONS, type OutputOptions, seedText } from "../command-options.ts";
 import { choiceOption, commaList, durationOption, numberOption } from "../option-values.ts";
 
 export type ChaosOptions = ChaosSettings & OutputOptions;
@@ -58,7 +58,7 @@ export function addChaosOptions(command: Command): Command {
     .addOption(
       choiceOption("--backend <name>", "where the servers run", ["local", "docker"]).default("local"),
     );
-  for (const option of OUTPUT_OPTIONS) command.addOption(option);
+  for (const option of [failOnOption(), ...OUTPUT_OPTIONS]) command.addOption(option);
   return command;
 }
 

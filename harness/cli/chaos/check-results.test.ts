@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync } from "node:fs";
+import { cpSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
@@ -24,7 +24,7 @@ test.each<[string, Partial<ChaosRecord>, number[]]>([
   ["a clean run", { sections: sections(50) }, [0, 2]],
   ["an overlap", { sections: sections(200) }, [1, 1]],
   ["a fenced overlap", { sections: sections(200, [null, 1n]) }, [0, 2]],
-  ["a lost update", { sections: sections(200, [1n, 1n]) }, [1, 2]],
+  ["a lost update", { sections: sections(200, [1n, 1n]) }, [1, 1]],
   ["a failed verifier", { sections: sections(50), verified: FAILED }, [1, 2]],
   ["a hung verifier", { sections: sections(50), verified: unknown("timeout") }, [2, 2]],
   ["a verifier alone", { verified: VALID }, [0, 2]],
@@ -44,4 +44,16 @@ test.each<[string, Partial<ChaosRecord>, number[]]>([
   const withResult = await main(["check", folder], fakeContext());
   rmSync(join(folder, "result.json"));
   expect([withResult, await main(["check", folder], fakeContext())]).toEqual(exitCodes);
+});
+
+test("a released chaos run keeps its verdict, with and without its result", async () => {
+  const folder = mkdtempSync(join(tmpdir(), "redlock-lab-chaos-"));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  cpSync(join(import.meta.dirname, "../../../tests/cli/released/chaos"), folder, { recursive: true });
+  const run = join(folder, "chaos-service-1");
+
+  expect(await main(["check", folder], fakeContext())).toBe(1);
+  expect(await main(["check", run, "--only", "vacuity"], fakeContext())).toBe(0);
+  rmSync(join(run, "result.json"));
+  expect(await main(["check", run], fakeContext())).toBe(1);
 });

@@ -6,6 +6,7 @@ import { eventFrom, headerFrom } from "../history/jsonl.ts";
 import { type Fields, type LogRecord, markerOf, parseLogLine } from "./log-line.ts";
 import { type LogTime, parseTime, timeOf, unrotatedName, workerOf } from "./log-stamp.ts";
 import { errorAt, Notes, type Place } from "./notes.ts";
+import type { SectionLine } from "./pairing.ts";
 import { SplitLines } from "./split-lines.ts";
 
 /** Mutable, because a copy of a million events would double the memory. */
@@ -31,11 +32,10 @@ interface Stretch {
 }
 
 /** An enter or leave line. */
-export interface Mark {
+export interface Mark extends SectionLine {
   readonly stretch: Stretch;
   readonly resource: string;
   readonly isEnter: boolean;
-  readonly atMs: number;
   readonly line: number;
 }
 
@@ -144,7 +144,17 @@ export class LogFile implements Place {
     }
     stretch.toMs = ms;
     const resource = this.#shared(marker.resource);
-    this.marks.push({ stretch, resource, isEnter: marker.lock === "enter", atMs: ms, line: this.line });
+    const { lock, token, wrote } = marker;
+    const holder = marker.holder && this.#shared(marker.holder);
+    const { line } = this;
+    const isEnter = lock === "enter";
+    if (record.fields["wrote"] !== undefined && wrote === undefined) this.notes.add("unreadable-write", this);
+    // Empty fields would add a third to the memory of a large log.
+    this.marks.push(
+      (holder ?? token ?? wrote) === undefined
+        ? { stretch, resource, isEnter, atMs: ms, line }
+        : { stretch, resource, isEnter, atMs: ms, line, holder, token, wrote },
+    );
   }
 
   #timeOf(record: LogRecord): LogTime {

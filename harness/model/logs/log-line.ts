@@ -1,5 +1,6 @@
 /** Finds the lock records in one line of a service's output, inside the prefixes and envelopes that loggers add. */
 import { EVENT_KINDS } from "../history/event-schema.ts";
+import { type Fencing, fencingIn } from "./fencing.ts";
 
 export type Fields = Readonly<Record<string, unknown>>;
 
@@ -16,9 +17,10 @@ export interface ParsedLine {
   isDamaged: boolean;
 }
 
-export interface Marker {
+export interface Marker extends Fencing {
   readonly lock: "enter" | "leave";
   readonly resource: string;
+  readonly holder: string | undefined;
 }
 
 const DEPTH_MAX = 16;
@@ -42,7 +44,8 @@ export function parseLogLine(line: string): ParsedLine {
 export function markerOf({ fields, context }: LogRecord): Marker | undefined {
   const lock = actionOf(fields);
   const resource = nameIn([fields, ...context], ["resource"]);
-  return lock === undefined || resource === undefined ? undefined : { lock, resource };
+  if (lock === undefined || resource === undefined) return undefined;
+  return { lock, resource, holder: nameIn([fields, ...context], ["holder"]), ...fencingIn(fields) };
 }
 
 /** The first of these fields that holds a name. Elastic Common Schema nests them: `host.name`, `process.pid`. */

@@ -41,6 +41,10 @@ const REMARKS = {
   nul: "Skipped NUL bytes; copytruncate leaves them and can lose lines",
   duplicate: "Skipped a duplicate record",
   "extra-field": "Ignored an unknown field",
+  "unreadable-write":
+    'Ignored a "wrote" that is neither null nor a version; print integers above 2^53 as strings',
+  "token-only":
+    'A token alone does not make an overlap harmless; log "wrote" on every leave line (docs/chaos.md#fencing)',
   merged: "Merged several files into one history",
   headers: "Merged several headers, taking all workers and the largest bounds",
   sorted: "Sorted the events by time",

@@ -1,7 +1,9 @@
-/** Pairs enter and leave lines into critical sections. */
+/** Turns the enter and leave lines of log files into critical sections on one time axis. */
+import type { Fencing } from "./fencing.ts";
 import type { Mark } from "./log-file.ts";
 import { originText, sinceOrigin } from "./log-stamp.ts";
 import { errorAt, type Notes, type Place } from "./notes.ts";
+import { Pairing } from "./pairing.ts";
 import type { Section } from "./section-history.ts";
 
 /** The smallest difference between two time zones. */
@@ -23,9 +25,8 @@ export function pairSections(marks: Mark[], notes: Notes): readonly Section[] {
   checkResolution(marks, notes);
   const sections: Section[] = [];
   const unpaired = new Map<string, string>();
-  const emit: Emit = (enter, leave) => {
+  const emit: Emit = (enter, leave, { worker, token, wrote }) => {
     const { resource, atMs } = enter;
-    const { worker } = enter.stretch;
     if (enter === leave) {
       const stem = resource
         .normalize("NFKC")
@@ -37,6 +38,8 @@ export function pairSections(marks: Mark[], notes: Notes): readonly Section[] {
     sections.push({
       worker,
       resource,
+      token,
+      wrote,
       fromMs: sinceOrigin(atMs, originMs),
       toMs: sinceOrigin(leave.atMs, originMs),
     });
@@ -51,73 +54,41 @@ export function pairSections(marks: Mark[], notes: Notes): readonly Section[] {
   );
 }
 
-type Emit = (enter: Mark, leave: Mark) => void;
+type Emit = (enter: Mark, leave: Mark, section: Fencing & { readonly worker: string }) => void;
 
-function pairResource(marks: readonly Mark[], emit: Emit, notes: Notes): void {
-  const workers = new Map<string, Pairing>();
+function pairResource(marks: readonly Mark[], emitAs: Emit, notes: Notes): void {
+  const [first, last] = [marks[0], marks.at(-1)];
+  // If one process has the resource to itself, its tasks are the competitors.
+  const isAlone = marks.every(({ stretch }) => stretch.worker === first?.stretch.worker);
+  const emit = (enter: Mark, leave: Mark, { token, wrote }: Fencing): void => {
+    const task = isAlone && enter.holder !== undefined ? `:${enter.holder}` : "";
+    emitAs(enter, leave, { worker: enter.stretch.worker + task, token, wrote });
+  };
+  const processes = new Map<string, Pairing<Mark>>();
   for (const mark of marks) {
-    const pairing = workers.get(mark.stretch.worker) ?? new Pairing(emit, notes);
-    workers.set(mark.stretch.worker, pairing);
-    if (mark.isEnter) pairing.enter(mark);
-    else if (!pairing.leave(mark)) {
-      emit(mark, mark);
-      notes.add(mark === marks[0] ? "open-start" : "missing-enter", placeOf(mark));
+    const pairing = processes.get(mark.stretch.worker) ?? new Pairing<Mark>();
+    processes.set(mark.stretch.worker, pairing);
+    if (mark.isEnter) {
+      pairing.enter(mark);
+      continue;
+    }
+    const pair = pairing.leave(mark);
+    if (pair === "duplicate") notes.add(pair, placeOf(mark));
+    else if (pair.enter === undefined) {
+      emit(mark, mark, pair);
+      notes.add(mark === first ? "open-start" : "missing-enter", placeOf(mark));
+    } else if (mayBeTwoSections(pair.enter, mark)) {
+      emit(pair.enter, pair.enter, { token: pair.enter.token, wrote: null });
+      emit(mark, mark, { token: mark.token, wrote: pair.wrote });
+    } else {
+      if (pair.inner !== undefined) notes.add("nested", placeOf(pair.inner));
+      emit(pair.enter, mark, pair);
     }
   }
-  const last = marks.at(-1);
-  for (const { mark } of [...workers.values()].flatMap(({ open }) => open)) {
-    emit(mark, mark);
-    const isLast = mark.atMs === last?.atMs && mark.stretch.worker === last.stretch.worker;
-    notes.add(isLast ? "open-end" : "missing-leave", placeOf(mark));
-  }
-}
-
-interface Entry {
-  readonly mark: Mark;
-  /** Further enters at the same time: duplicates, unless each gets a leave at another time. */
-  copies: number;
-}
-
-/** Pairs one worker's lines on one resource. A leave closes the latest enter, so a crash causes no false overlap. */
-class Pairing {
-  readonly open: Entry[] = [];
-  readonly #emit: Emit;
-  readonly #notes: Notes;
-  #closed: Entry | undefined;
-  /** The time of the previous line, if it was a leave. */
-  #leftMs: number | undefined;
-
-  constructor(emit: Emit, notes: Notes) {
-    this.#emit = emit;
-    this.#notes = notes;
-  }
-
-  enter(mark: Mark): void {
-    const top = this.open.at(-1);
-    if (top?.mark.atMs === mark.atMs) top.copies += 1;
-    else this.open.push({ mark, copies: 0 });
-    this.#closed = undefined;
-    this.#leftMs = undefined;
-  }
-
-  /** Returns false if the leave has no enter. */
-  leave(mark: Mark): boolean {
-    const copy = this.#closed !== undefined && this.#closed.copies > 0 ? this.#closed : undefined;
-    if (copy !== undefined) copy.copies -= 1;
-    if (mark.atMs === this.#leftMs && (copy !== undefined || this.open.length === 0)) {
-      this.#notes.add("duplicate", placeOf(mark));
-      return true;
-    }
-    const entry = copy ?? this.open.pop();
-    if (entry !== undefined && mayBeTwoSections(entry.mark, mark)) {
-      for (const end of [entry.mark, mark]) this.#emit(end, end);
-    } else if (entry !== undefined) {
-      if (this.#closed !== undefined) this.#notes.add("nested", placeOf(this.#closed.mark));
-      this.#emit(entry.mark, mark);
-    }
-    this.#closed = entry;
-    this.#leftMs = mark.atMs;
-    return entry !== undefined;
+  for (const { enter } of [...processes.values()].flatMap(({ open }) => open)) {
+    emit(enter, enter, { token: enter.token, wrote: null });
+    const isLast = enter.atMs === last?.atMs && enter.stretch.worker === last.stretch.worker;
+    notes.add(isLast ? "open-end" : "missing-leave", placeOf(enter));
   }
 }
 
@@ -152,8 +123,8 @@ function checkResolution(marks: readonly Mark[], notes: Notes): void {
   for (const [index, mark] of marks.entries()) {
     const next = marks[index + 1];
     if (next?.resource !== mark.resource || precise.has(mark.stretch.worker)) continue;
-    if (next.stretch.worker !== mark.stretch.worker && next.atMs - mark.atMs < 1000)
-      notes.add("coarse-time", placeOf(mark));
+    const isRival = next.stretch.worker !== mark.stretch.worker || next.holder !== mark.holder;
+    if (isRival && next.atMs - mark.atMs < 1000) notes.add("coarse-time", placeOf(mark));
   }
 }
 
@@ -165,37 +136,6 @@ function rangeOf(marks: readonly Mark[], counts: (mark: Mark) => boolean): Pick<
     range.toMs = Math.max(range.toMs, mark.atMs);
   }
   return range;
-}
-
-/**
- * Selects the sections that decide the verdicts, because each takes five events: the first `limit` pairs that overlap
- * by more than `apartMs`, that overlap by less, and that change the holder. Expects the order of `pairSections`.
- */
-export function decisiveSections(
-  sections: readonly Section[],
-  apartMs: number,
-  limit: number,
-): readonly Section[] {
-  const kept = new Set(sections.slice(0, 1));
-  const counts = { certain: 0, possible: 0, handOver: 0 };
-  const keep = (reason: keyof typeof counts, earlier: Section, later: Section): void => {
-    if (counts[reason]++ < limit) kept.add(earlier).add(later);
-  };
-  let active: Section[] = [];
-  let longest: Section | undefined;
-  for (const section of sections) {
-    const { resource, worker, fromMs, toMs } = section;
-    if (longest?.resource !== resource) longest = section;
-    else if (fromMs < longest.toMs) keep("possible", longest, section);
-    if (worker !== longest.worker) keep("handOver", longest, section);
-    if (toMs > longest.toMs) longest = section;
-    if (counts.certain >= limit) continue;
-    active = active.filter((other) => other.resource === resource && fromMs < other.toMs - apartMs);
-    const rival = active.find((other) => other.fromMs < toMs - apartMs);
-    if (rival !== undefined) keep("certain", rival, section);
-    active.push(section);
-  }
-  return [...kept];
 }
 
 function placeOf({ stretch, line }: Mark): Place {

@@ -1,11 +1,13 @@
 /** Turns log files into one history, with notes on the skipped input and the assumptions. */
 import { UsageError } from "../errors.ts";
 import { endOfRun } from "../history/moment.ts";
+import { fencedAmong, hasWritten, writeConflicts } from "./fencing.ts";
 import type { LogFile } from "./log-file.ts";
 import { activeWorkers, type MergedEvents, mergeEvents } from "./merge-events.ts";
 import { Notes } from "./notes.ts";
-import { decisiveSections, pairSections } from "./pair-sections.ts";
-import { sectionHistory } from "./section-history.ts";
+import { findRivals } from "./overlaps.ts";
+import { pairSections } from "./pair-sections.ts";
+import { type Section, sectionHistory } from "./section-history.ts";
 
 export interface Log extends MergedEvents {
   readonly files: readonly string[];
@@ -70,9 +72,36 @@ function readSections(parts: readonly LogFile[], options: LogOptions, notes: Not
     parts.flatMap(({ marks }) => marks.splice(0)),
     notes,
   );
-  const kept = all.length > sectionsMax ? decisiveSections(all, 2 * clockUncertainty, EXCERPT_PAIRS) : all;
+  const overlaps = [...findRivals(all, 2 * clockUncertainty)];
+  const isFenced = fencedAmong(all);
+  const unfenced = overlaps.filter(([section]) => !isFenced(section));
+  if (unfenced.some(([{ token }]) => token !== undefined)) notes.add("token-only");
+  const kept = all.length > sectionsMax ? excerptOf(all, [unfenced, overlaps]) : all;
   if (kept.length < all.length) notes.add("excerpt", `${kept.length} of ${all.length}`);
-  return { history: sectionHistory(kept), originMs: 0, isLabRun: false };
+  const fencing = overlaps.length > 0 && unfenced.length === 0;
+  return { history: sectionHistory(kept, { fencing }), originMs: 0, isLabRun: false };
+}
+
+type Groups = readonly (readonly Section[])[];
+
+/** Selects the sections that decide the verdicts, because each takes five events. Expects the order of `pairSections`. */
+function excerptOf(all: readonly Section[], overlaps: readonly Groups[]): readonly Section[] {
+  const handOvers: Section[][] = [];
+  for (const [index, section] of all.entries()) {
+    const next = all[index + 1];
+    if (next?.resource === section.resource && next.worker !== section.worker)
+      handOvers.push([section, next]);
+    if (handOvers.length === EXCERPT_PAIRS) break;
+  }
+  const reasons: readonly Groups[] = [
+    ...overlaps,
+    // Overlaps within the clock uncertainty get a note.
+    [...findRivals(all)],
+    handOvers,
+    writeConflicts(all).map(({ earlier, later }) => [earlier, later]),
+    [all.slice(0, 1), all.filter(hasWritten).slice(0, 1)],
+  ];
+  return [...new Set(reasons.flatMap((groups) => groups.slice(0, EXCERPT_PAIRS).flat()))];
 }
 
 function hasRecords({ segments, marks }: LogFile): boolean {

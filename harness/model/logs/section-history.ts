@@ -1,15 +1,14 @@
-/** Builds a history from critical sections alone. Only the checkers `actual` and `vacuity` apply to it. */
+/** Builds a history from critical sections alone. Only the checkers `actual`, `stale` and `vacuity` apply to it. */
 import type { EventBody, HistoryEvent } from "../history/event.ts";
 import type { History, HistoryHeader } from "../history/history.ts";
+import type { Fencing } from "./fencing.ts";
+import type { Interval } from "./overlaps.ts";
 
 /** An interval in which a worker was certainly in the critical section. It may have no length. */
-export interface Section {
+export interface Section extends Interval, Fencing {
   readonly worker: string;
-  readonly resource: string;
-  readonly fromMs: number;
-  readonly toMs: number;
-  /** Names the accepted write that the worker reported on leaving. */
-  readonly write?: string | undefined;
+  /** The times are only those of the report, so the section proves its write but no overlap. */
+  readonly isUntimed?: boolean;
 }
 
 type Timed = EventBody & { readonly atMs: number };
@@ -54,15 +53,27 @@ export function sectionHistory(
   return { header: { ...HEADER, ...header, workers }, events };
 }
 
-function sectionEvents({ worker, resource, fromMs, toMs, write }: Section, hold: string): readonly Timed[] {
-  return [
-    { atMs: fromMs, kind: "acquire-invoked", worker, call: hold, resource, ttlMs: 0, waitMs: 0 },
-    { atMs: fromMs, kind: "acquire-granted", worker, call: hold, hold, resource, deadlineMs: null },
-    { atMs: fromMs, kind: "section-entered", worker, hold },
-    ...(write === undefined
-      ? []
-      : [{ atMs: toMs, kind: "write-returned", worker, hold, write, accepted: true } as const]),
-    { atMs: toMs, kind: "section-left", worker, hold },
-    { atMs: toMs, kind: "belief-ended", worker, hold, reason: "released" },
+function sectionEvents(section: Section, hold: string): readonly Timed[] {
+  const { worker, resource, fromMs, toMs, token, wrote, isUntimed = false } = section;
+  const call = { atMs: fromMs, worker, call: hold, resource };
+  const fenced = token === undefined ? {} : { fencingToken: String(token) };
+  const events: Timed[] = [
+    { kind: "acquire-invoked", ...call, ttlMs: 0, waitMs: 0 },
+    { kind: "acquire-granted", ...call, hold, deadlineMs: null, ...fenced },
   ];
+  if (!isUntimed) events.push({ atMs: fromMs, kind: "section-entered", worker, hold });
+  if (typeof wrote === "bigint") {
+    const write = token === undefined ? `version ${wrote}` : `version ${wrote}, token ${token}`;
+    events.push({
+      atMs: toMs,
+      kind: "write-returned",
+      worker,
+      hold,
+      write,
+      accepted: true,
+      version: String(wrote),
+    });
+  }
+  if (!isUntimed) events.push({ atMs: toMs, kind: "section-left", worker, hold });
+  return [...events, { atMs: toMs, kind: "belief-ended", worker, hold, reason: "released" }];
 }
