@@ -16,6 +16,7 @@ export function checkReportedWrites(history: History): Verdict {
   if (writes.length === 0) return notApplicable('no leave line reports a version in "wrote"');
   return verdictFromEvidence(
     writeConflicts(writes).map(({ code, earlier, later }) => ({
+      code,
       sentence:
         code === "lost-update"
           ? `${earlier.worker} and ${later.worker} both wrote version ${later.wrote} of ${later.resource}, so an update was lost`
