@@ -46,9 +46,9 @@ install_server() {
   case $1 in
     redis-8.8) install_from_conda redis-server=8.8.0 ;;
     valkey-9.1) install_from_conda valkey-server=9.1.0 ;;
-    twemproxy) link_from_path nutcracker || unpack_debian_program nutcracker nutcracker ;;
-    etcd) link_from_path etcd || unpack_debian_program etcd-server etcd || install_from_conda etcd=3.4 ;;
-    spin) link_from_path spin || unpack_debian_program spin spin ;;
+    twemproxy) link_from_path nutcracker || unpack_debian_programs nutcracker nutcracker ;;
+    etcd) link_from_path etcd || unpack_debian_programs etcd-server etcd || install_from_conda etcd=3.4 ;;
+    spin) link_from_path spin || unpack_debian_programs spin spin ;;
     chromium) { has chromium || install_debian_packages chromium fonts-liberation; } && link_from_path chromium ;;
     node-*) install_from_conda "nodejs=${1#node-}" ;;
     *) "install_$1" ;;
@@ -121,21 +121,21 @@ unpack_debian() {
   done
 }
 
-# Unpacks program $2 of package $1 as $staged/bin/$3 (default: $2), with the libraries that this machine lacks.
-unpack_debian_program() {
-  local program=$staged/bin/${3:-$2}
+# Arguments: a package and its programs. They go to $staged/bin, and the libraries that this machine lacks to $staged/lib.
+unpack_debian_programs() {
+  local name
   unpack_debian "$1" && mkdir -p "$staged/bin" "$staged/lib" || return 1
-  find "$staged.debian/usr" -type f -path "*bin/$2" -exec mv {} "$program" \; && [ -x "$program" ] || return 1
-  [[ $(ldd "$program" 2>/dev/null) == *"not found"* ]] || return 0
+  for name in "${@:2}"; do find "$staged.debian/usr" -type f -path "*bin/$name" -exec mv {} "$staged/bin/" \; || return 1; done
+  [[ $(ldd "$staged"/bin/* 2>/dev/null) == *"not found"* ]] || return 0
   find "$staged.debian" -name 'lib*.so.*' -exec cp -P {} "$staged/lib/" \; || return 1
   # A wrapper script would not do: the program is also copied into container images.
   staged=$work/patchelf unpack_debian patchelf &&
-    quietly "$work/patchelf.debian/usr/bin/patchelf" --force-rpath --set-rpath "\$ORIGIN/../lib:$target/lib" "$program"
+    quietly "$work/patchelf.debian/usr/bin/patchelf" --force-rpath --set-rpath "\$ORIGIN/../lib:$target/lib" "$staged"/bin/*
 }
 
 # Debian's redis-tools has no service, and its redis-check-rdb acts as the server when called as redis-server.
 install_redis() {
-  if unpack_debian_program redis-tools redis-check-rdb redis-server; then
+  if unpack_debian_programs redis-tools redis-check-rdb redis-cli && mv "$staged"/bin/redis-{check-rdb,server}; then
     works redis "$staged" && return
     warn_if_old_redis "$staged/bin/redis-server" "this distribution's Redis"
   fi

@@ -58,7 +58,7 @@ import_image() {
 command -v docker >/dev/null || fail "there is no docker command: install Docker first."
 docker info >/dev/null 2>&1 || fail "no Docker engine answers: start it, or set DOCKER_HOST."
 compiler=$(command -v "${CC:-cc}" gcc clang "$cache/servers/compiler/bin/cc" | head -n 1) || true
-redis_cli=$(program "$(command -v redis-cli || true)")
+redis_cli=$(program "$cache/servers/redis/bin/redis-cli" "$(command -v redis-cli || true)")
 # The set-up installs a Redis only if the one on the PATH is missing or too old.
 redis=$(program "${REDIS_SERVER:-}" "$cache/servers/redis/bin/redis-server" "$(command -v redis-server || true)" "$cache/redis-server")
 toxiproxy=$(program "${TOXIPROXY_SERVER:-}" "$cache/toxiproxy-server" "$(command -v toxiproxy-server || true)")

@@ -26,14 +26,19 @@ function runLab(setUp: string, args: readonly string[] = [], failing = "nothing"
 test("runs the simulation, real servers and the evaluation", () => {
   expect(runLab("", ["S14"])).toMatchObject({
     status: 0,
-    commands: ["run --backend simulated --quiet S14", "run --backend local S14", "evaluate"],
+    commands: [
+      "run --backend simulated --quiet S14",
+      "run --backend simulated --quiet S14 --strategy coordinator",
+      "run --backend local S14",
+      "evaluate",
+    ],
   });
 });
 
 test("without servers, it still evaluates and ends with what was not run and the remedy", () => {
-  expect(runLab(NO_SERVERS)).toMatchObject({
+  expect(runLab(NO_SERVERS, ["--strategy", "naive"])).toMatchObject({
     status: 0,
-    commands: ["run --backend simulated --quiet", "evaluate"],
+    commands: ["run --backend simulated --quiet --strategy naive", "evaluate"],
     stdout: expect.stringMatching(/not run on real servers.*\nbrew install redis\n$/),
   });
 });
