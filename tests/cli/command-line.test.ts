@@ -4,6 +4,7 @@ import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { packageRoot } from "../../harness/infra/paths.ts";
+import { needsLinux } from "../platform.ts";
 import { redlockLab } from "./redlock-lab.fixture.ts";
 
 const STOPPING: unknown = expect.stringMatching(/^Stopping.*\n$/);
@@ -39,6 +40,7 @@ describe("redlock-lab", () => {
 
   test.each([[["list"]], [["run", "S07", "--json", "--out", "told-to-nobody"]]])(
     "%j to a full disk exits 70",
+    needsLinux("/dev/full"),
     async (argv) => {
       const { exitCode, err } = await redlockLab(argv, { cwd, outTo: "/dev/full" });
 

@@ -5,6 +5,7 @@ import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import type { RespValue } from "../../harness/systems/redis/resp/resp-reader.ts";
 import { openRespRig } from "../../harness/systems/redis/simulated-node/resp/resp-rig.fixture.ts";
 import { SCRIPTS } from "../../src/redis/scripts.ts";
+import { needsLinux } from "../platform.ts";
 import { type ContractRig, openContractRig } from "./contract-rig.ts";
 import { CLOCK_START_MS } from "./contract-step.ts";
 import { FrozenServer } from "./frozen-server.ts";
@@ -111,7 +112,7 @@ const LUA = [
   "return cjson.decode('{')",
 ];
 
-describe.each(["2", "3"])("RESP%s", (protocol) => {
+describe.each(["2", "3"])("RESP%s", needsLinux("the clock shim"), (protocol) => {
   const agree = (steps: fc.Arbitrary<Step[]>, readBack = READ_BACK): Promise<void> =>
     fc.assert(
       fc.asyncProperty(fc.array(steps, { maxLength: 25, size: "max" }), (all) =>

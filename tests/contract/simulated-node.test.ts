@@ -4,6 +4,7 @@
  */
 import { fc } from "@fast-check/vitest";
 import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
+import { needsLinux } from "../platform.ts";
 import { type ContractRig, openContractRig } from "./contract-rig.ts";
 import type { ContractStep } from "./contract-step.ts";
 import { type Contract, openContract } from "./contract.ts";
@@ -32,7 +33,7 @@ afterAll(async () => {
   await rig.close();
 });
 
-describe("the simulated node and real Redis", () => {
+describe("the simulated node and real Redis", needsLinux("the clock shim"), () => {
   test("answer the same to the same commands at the same times", () =>
     fc.assert(contract.commands, { numRuns: countOf(SEQUENCES) }));
 

@@ -6,6 +6,7 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { afterEach, describe, expect, test } from "vitest";
 import { eventually, type LabProcess, startLab } from "../cli/redlock-lab.fixture.ts";
+import { needsLinux } from "../platform.ts";
 
 let lab: LabProcess | undefined;
 
@@ -73,7 +74,7 @@ async function untilWorkerIsStopped(running: LabProcess): Promise<readonly numbe
   return ports;
 }
 
-describe("nothing is left", () => {
+describe("nothing is left", needsLinux("/proc"), () => {
   test("after a run that went well", async () => {
     const running = start(["run", "--backend", "local", "S19", "--variant", "refused"]);
     expect(await running.ended, running.text()).toBe(0);

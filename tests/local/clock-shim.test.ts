@@ -3,6 +3,7 @@ import { join } from "node:path";
 import { describe, expect, test } from "vitest";
 import { buildClockShim, clockShimObstacle } from "../../harness/infra/clock/clock-shim.ts";
 import { findCompiler, requireProgram } from "../../harness/infra/programs.ts";
+import { needsLinux } from "../platform.ts";
 import { useRig } from "./lab-rig.fixture.ts";
 
 const rig = useRig();
@@ -11,7 +12,7 @@ async function compilerPath(): Promise<string> {
   return requireProgram(await findCompiler()).path;
 }
 
-describe("buildClockShim", () => {
+describe("buildClockShim", needsLinux("the clock shim"), () => {
   test("built twice at once leaves one file, which is taken from then on", async () => {
     const cacheDir = join(await rig.folder(), "cache");
     const options = { compiler: await compilerPath(), cacheDir };

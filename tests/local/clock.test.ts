@@ -2,6 +2,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { describe, expect, test } from "vitest";
 import { shownAt } from "../../harness/infra/clock/node-clock.ts";
 import type { RedisProcess } from "../../harness/systems/redis/server/redis-process.ts";
+import { needsLinux } from "../platform.ts";
 import { useRig } from "./lab-rig.fixture.ts";
 
 const rig = useRig();
@@ -25,7 +26,7 @@ async function clockErrorMs(
   return Math.max(0, expectedMs[0]! - shownMs, shownMs - expectedMs[1]!);
 }
 
-describe("the wall clock of a node", () => {
+describe("the wall clock of a node", needsLinux("the clock shim"), () => {
   test("a step forward makes a key vanish at once", async () => {
     const { control, redis } = await startNode();
     await redis.set("k", "v", "PX", 10_000);

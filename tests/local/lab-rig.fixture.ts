@@ -19,6 +19,8 @@ import { CONNECTION_OPTIONS } from "../../src/redis/connection-policy.ts";
 
 export const NO_LEDGER = { watchProcess: () => undefined, forgetProcess: () => undefined };
 
+const HAS_SHIM = process.platform === "linux";
+
 type Close = () => unknown;
 
 /** Call once in a test file: what its tests open is closed after each. */
@@ -47,7 +49,7 @@ export function useRig() {
       folder: await folder(),
       persistence: "none",
       program: await redisServer(),
-      shimPath: await shim(),
+      ...(HAS_SHIM ? { shimPath: await shim() } : {}),
       runLabel: "test",
       ledger: NO_LEDGER,
       ...options,

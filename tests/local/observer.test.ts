@@ -4,6 +4,7 @@ import type { KeyEvent } from "../../harness/systems/redis/observer/key-ledger.t
 import { NodeObserver } from "../../harness/systems/redis/observer/node-observer.ts";
 import type { RedisProcessOptions } from "../../harness/systems/redis/server/redis-process.ts";
 import { DELETE_SCRIPT, EXTEND_SCRIPT } from "../../src/redis/scripts.ts";
+import { needsLinux } from "../platform.ts";
 import { useRig } from "./lab-rig.fixture.ts";
 
 const rig = useRig();
@@ -126,23 +127,27 @@ describe("NodeObserver", () => {
     ["that was not moved", undefined],
     ["that was stepped back", -3_000],
     ["that was stepped forward", 7_000],
-  ])("stamps lie within the command's round trip, on a clock %s", async (_name, byMs) => {
-    const { node, observer, events, redis, nowMs } = await watchNode();
-    if (byMs !== undefined) node.clockControl!.jump(byMs);
-    node.clockControl!.setRate(1.1);
-    const spans: [number, number][] = [];
-    for (let round = 0; round < 200; round++) {
-      const fromMs = nowMs();
-      await redis.set("orders", `v${round}`, "PX", 1_000);
-      spans.push([fromMs, nowMs()]);
-    }
-    await observer.catchUp();
-    const errors = events.map(({ atMs }, round) => {
-      const [fromMs, toMs] = spans[round]!;
-      return Math.max(0, fromMs - atMs, atMs - toMs);
-    });
-    expect(errors).toHaveLength(200);
-    // The server tells whole microseconds.
-    expect(Math.max(...errors)).toBeLessThan(0.002);
-  });
+  ])(
+    "stamps lie within the command's round trip, on a clock %s",
+    needsLinux("the clock shim"),
+    async (_name, byMs) => {
+      const { node, observer, events, redis, nowMs } = await watchNode();
+      if (byMs !== undefined) node.clockControl!.jump(byMs);
+      node.clockControl!.setRate(1.1);
+      const spans: [number, number][] = [];
+      for (let round = 0; round < 200; round++) {
+        const fromMs = nowMs();
+        await redis.set("orders", `v${round}`, "PX", 1_000);
+        spans.push([fromMs, nowMs()]);
+      }
+      await observer.catchUp();
+      const errors = events.map(({ atMs }, round) => {
+        const [fromMs, toMs] = spans[round]!;
+        return Math.max(0, fromMs - atMs, atMs - toMs);
+      });
+      expect(errors).toHaveLength(200);
+      // The server tells whole microseconds.
+      expect(Math.max(...errors)).toBeLessThan(0.002);
+    },
+  );
 });

@@ -3,6 +3,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { describe, expect, test } from "vitest";
 import type { Persistence } from "../../harness/model/plan/lab-settings.ts";
 import type { RedisProcess } from "../../harness/systems/redis/server/redis-process.ts";
+import { needsLinux } from "../platform.ts";
 import { shim, useRig } from "./lab-rig.fixture.ts";
 
 const rig = useRig();
@@ -45,7 +46,7 @@ describe("SIGKILL", () => {
   });
 });
 
-describe("the loss of power", () => {
+describe("the loss of power", needsLinux("the clock shim"), () => {
   test("under aof-always loses nothing that was acknowledged, also while syncs are held back", async () => {
     const { node, redis } = await startNode("aof-always");
     node.clockControl!.holdSync(true);

@@ -4,7 +4,8 @@ import { setTimeout as delay } from "node:timers/promises";
 import { describe, expect, test } from "vitest";
 import { processStartTime } from "../../harness/infra/supervisor/supervised.ts";
 import { InfrastructureError } from "../../harness/model/errors.ts";
-import { redisServer, shim, tookMs, useRig, within } from "./lab-rig.fixture.ts";
+import { needsLinux } from "../platform.ts";
+import { tookMs, useRig, within } from "./lab-rig.fixture.ts";
 
 const rig = useRig();
 
@@ -42,11 +43,11 @@ describe("a redis-server that cannot start", () => {
   });
 
   test("because the program is another one says how it ended", async () => {
-    const node = await rig.node({ program: "/bin/false" });
+    const node = await rig.node({ program: "false" });
     expect(await message(node.start())).toMatch("it ended with exit code 1");
   });
 
-  test("because the shim's cell is not there says so", async () => {
+  test("because the shim's cell is not there says so", needsLinux("the clock shim"), async () => {
     const node = await rig.node();
     await writeFile(node.clockControl!.path, "");
     expect(await message(node.start())).toMatch("did not start");
@@ -54,7 +55,7 @@ describe("a redis-server that cannot start", () => {
 });
 
 describe("a redis-server that runs", () => {
-  test("is found by its label, in a process group of its own", async () => {
+  test("is found by its label, in a process group of its own", needsLinux("/proc"), async () => {
     const node = await rig.startedNode({ runLabel: "label-7" });
     const environment = await readFile(`/proc/${String(node.pid)}/environ`, "latin1");
     expect(environment.split("\0")).toContain("REDLOCK_LAB_RUN=label-7");
@@ -100,7 +101,7 @@ describe("a redis-server that runs", () => {
   });
 
   test("five start together in a second or so", async () => {
-    await Promise.all([shim(), redisServer()]);
+    await rig.node();
     const nodes = await Promise.all(Array.from({ length: 5 }, () => rig.node()));
     expect(await tookMs(() => Promise.all(nodes.map((node) => node.start())))).toBeLessThan(5_000);
   });

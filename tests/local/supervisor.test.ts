@@ -31,7 +31,9 @@ const folder = await createRunFolder(supervisor);
 const node = new RedisProcess({ name: "A", port: Number(port), folder: folder.path + "/A", persistence: "none",
   program, runLabel, ledger: supervisor });
 await node.start();
-const children = [{}, { REDLOCK_LAB_RUN: runLabel }].map((label) => {
+// Only Linux lets the supervisor find a process by its label.
+const labels = ${process.platform === "linux"} ? [{}, { REDLOCK_LAB_RUN: runLabel }] : [{}];
+const children = labels.map((label) => {
   const child = spawn("sleep", ["600"], { detached: true, stdio: "ignore", env: { ...process.env, ...label } });
   child.kill("SIGSTOP");
   return child.pid;
@@ -73,7 +75,7 @@ async function awaitGone(pids: readonly number[]): Promise<readonly number[]> {
 describe("the supervisor of a laboratory", () => {
   test("that is killed ends its processes, stopped and unknown ones too, and removes its folder", async () => {
     const lab = await startLab();
-    expect(running([...lab.pids, lab.supervisor])).toHaveLength(4);
+    expect(running([...lab.pids, lab.supervisor])).toHaveLength(process.platform === "linux" ? 4 : 3);
     lab.child.kill("SIGKILL");
     expect(await awaitGone([...lab.pids, lab.supervisor])).toEqual([]);
     expect(existsSync(lab.folder)).toBe(false);
