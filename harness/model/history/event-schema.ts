@@ -234,6 +234,8 @@ export const HEADER_SCHEMA = strictObject({
   fencing: z.boolean(),
   /** The length of a quarantine. Present if the restart guard is on. */
   longestLifetimeMs: duration.exactOptional(),
+  /** The lock under test claims a restart guard of its own. */
+  claimsRestartGuard: z.literal(true).exactOptional(),
   /** The error bound of node timestamps; 0 in simulation. */
   nodeStampUncertaintyMs: duration,
   /** The error bound of worker timestamps; absent if all workers share a clock. */

@@ -3,7 +3,6 @@ import { type EndConnectionCommand, type NodeReply, ReconnectPauses } from "../.
 import type { LinkDirection, LinkFault } from "../../../model/faults/fault.ts";
 import type { NodeName } from "../../../model/history/event.ts";
 import type { RandomStream } from "../../../model/random-stream.ts";
-import { ShortMap } from "../../../model/short-map.ts";
 import type { LabCommand } from "../../../systems/redis/strategies/lab-effect.ts";
 import type { EventQueue } from "../event-queue.ts";
 import type { VirtualProcess } from "../process/virtual-process.ts";
@@ -90,7 +89,7 @@ export class Link extends FaultyLink {
   /** In FIFO order. */
   #held: HeldCommand[] = [];
   /** By owner value, the connections that broke with an acquire in flight. */
-  readonly #brokenUnder = new ShortMap<string, readonly Connection[]>();
+  readonly #brokenUnder = new Map<string, readonly Connection[]>();
   readonly #pauses = new ReconnectPauses();
   #disconnectReason = "not connected";
 
