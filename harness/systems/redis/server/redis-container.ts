@@ -3,8 +3,6 @@
  * under the same name; what it had on disk stays.
  */
 import { setTimeout as delay } from "node:timers/promises";
-import type { ClockControl } from "../../../infra/clock/clock-control.ts";
-import type { NodeClock } from "../../../infra/clock/node-clock.ts";
 import type { ClockShim } from "../../../infra/docker/clock-shim.ts";
 import type { Container, Docker } from "../../../infra/docker/engine.ts";
 import {
@@ -16,9 +14,8 @@ import {
 import { InfrastructureError } from "../../../model/errors.ts";
 import { askRedis } from "../resp/ask-redis.ts";
 import { respText } from "../resp/resp-reader.ts";
-import { onThisMachine, type ServerAddress } from "../resp/server-address.ts";
-import { CLOCK_CELL, NodeDisk } from "./node-disk.ts";
-import { type OwnedRedisServer, redisArguments, type RedisSpec } from "./redis-server.ts";
+import { CLOCK_CELL } from "./node-disk.ts";
+import { type OwnedRedisServer, redisArguments, type RedisSpec, ServerOnDisk } from "./redis-server.ts";
 
 export interface RedisContainerOptions
   extends RedisSpec,
@@ -37,35 +34,16 @@ const PROBE_LIMIT_MS = 500;
 const POLL_MS = 5;
 const POLLS_PER_LOOK = 20;
 
-export class RedisContainer implements OwnedRedisServer {
-  readonly name: string;
-  /** The port in the container, and of the lab's proxy to it on 127.0.0.1. */
-  port: number;
+export class RedisContainer extends ServerOnDisk implements OwnedRedisServer {
   readonly #options: RedisContainerOptions;
-  readonly #disk: NodeDisk;
   #container: Container | undefined;
   #containerPort: number | undefined;
   #isRunning = false;
 
   /** @throws InfrastructureError when the folder cannot be made. */
   constructor(options: RedisContainerOptions) {
+    super({ ...options, hasShim: options.shim !== undefined });
     this.#options = options;
-    this.name = options.name;
-    this.port = options.port;
-    const { name, folder, shim } = options;
-    this.#disk = new NodeDisk({ name, folder, hasShim: shim !== undefined });
-  }
-
-  get address(): ServerAddress {
-    return onThisMachine(this.port);
-  }
-
-  get clock(): NodeClock {
-    return this.#disk.clock;
-  }
-
-  get clockControl(): ClockControl | undefined {
-    return this.#disk.clockControl;
   }
 
   get isRunning(): boolean {
@@ -91,7 +69,7 @@ export class RedisContainer implements OwnedRedisServer {
       this.#container = await createContainer(this.#options.docker, this.#plan());
       this.#containerPort = this.port;
     }
-    this.#disk.beginLife();
+    this.disk.beginLife();
     await startContainer(this.#container, `node ${this.name}`);
     this.#isRunning = true;
     return this.#container.id;
@@ -113,16 +91,7 @@ export class RedisContainer implements OwnedRedisServer {
   async kill(): Promise<void> {
     if (this.#isRunning) await this.#container?.kill({ signal: "SIGKILL" });
     this.#isRunning = false;
-    this.#disk.endLife();
-  }
-
-  async losePower(): Promise<number> {
-    await this.kill();
-    return this.#disk.losePower();
-  }
-
-  forgetAll(): void {
-    this.#disk.forgetAll();
+    this.disk.endLife();
   }
 
   async stall(): Promise<void> {
@@ -135,7 +104,7 @@ export class RedisContainer implements OwnedRedisServer {
 
   /** The container itself goes with all others of its run. */
   close(): void {
-    this.#disk.close();
+    this.disk.close();
   }
 
   #plan(): ContainerPlan {

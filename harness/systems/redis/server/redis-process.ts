@@ -3,16 +3,12 @@
  * wall clock of its own. It is killed and started again under the same name; what it had on disk stays.
  */
 import { join } from "node:path";
-import type { ClockControl } from "../../../infra/clock/clock-control.ts";
-import type { NodeClock } from "../../../infra/clock/node-clock.ts";
 import { ServerProcess } from "../../../infra/server-process.ts";
 import { type ProcessLedger, RUN_LABEL } from "../../../infra/supervisor/supervised.ts";
 import { InfrastructureError } from "../../../model/errors.ts";
 import { askRedis } from "../resp/ask-redis.ts";
 import { respText } from "../resp/resp-reader.ts";
-import { onThisMachine, type ServerAddress } from "../resp/server-address.ts";
-import { NodeDisk } from "./node-disk.ts";
-import { type OwnedRedisServer, redisArguments, type RedisSpec } from "./redis-server.ts";
+import { type OwnedRedisServer, redisArguments, type RedisSpec, ServerOnDisk } from "./redis-server.ts";
 
 export interface RedisProcessOptions extends RedisSpec {
   /** The node's folder. It is created if missing; its parent must exist. */
@@ -27,32 +23,14 @@ export interface RedisProcessOptions extends RedisSpec {
 const START_LIMIT_MS = 5_000;
 const PROBE_LIMIT_MS = 500;
 
-export class RedisProcess implements OwnedRedisServer {
-  readonly name: string;
-  port: number;
+export class RedisProcess extends ServerOnDisk implements OwnedRedisServer {
   readonly #options: RedisProcessOptions;
-  readonly #disk: NodeDisk;
   #server: ServerProcess | undefined;
 
   /** @throws InfrastructureError when the folder cannot be made. */
   constructor(options: RedisProcessOptions) {
+    super({ ...options, hasShim: options.shimPath !== undefined });
     this.#options = options;
-    this.name = options.name;
-    this.port = options.port;
-    const { name, folder, shimPath } = options;
-    this.#disk = new NodeDisk({ name, folder, hasShim: shimPath !== undefined });
-  }
-
-  get address(): ServerAddress {
-    return onThisMachine(this.port);
-  }
-
-  get clock(): NodeClock {
-    return this.#disk.clock;
-  }
-
-  get clockControl(): ClockControl | undefined {
-    return this.#disk.clockControl;
   }
 
   get isRunning(): boolean {
@@ -70,7 +48,7 @@ export class RedisProcess implements OwnedRedisServer {
    */
   async start(): Promise<void> {
     if (this.isRunning) throw new Error(`node ${this.name} is running already`);
-    this.#disk.beginLife();
+    this.disk.beginLife();
     const server = new ServerProcess(this.#command(), this.#options.ledger);
     this.#server = server;
     const readiness = await server.becomeReady(() => this.#answers(server.pid), { limitMs: START_LIMIT_MS });
@@ -86,22 +64,7 @@ export class RedisProcess implements OwnedRedisServer {
   /** SIGKILL; resolves when the process is gone. What it had written to its files stays, synced or not. */
   async kill(): Promise<void> {
     await this.#server?.end();
-    this.#disk.endLife();
-  }
-
-  /**
-   * SIGKILL, and what was not synced is cut off the append-only file.
-   *
-   * @returns how many bytes are gone.
-   * @throws InfrastructureError when the node keeps such a file and runs without the shim.
-   */
-  async losePower(): Promise<number> {
-    await this.kill();
-    return this.#disk.losePower();
-  }
-
-  forgetAll(): void {
-    this.#disk.forgetAll();
+    this.disk.endLife();
   }
 
   stall(): void {
@@ -115,7 +78,7 @@ export class RedisProcess implements OwnedRedisServer {
   /** Ends the node for good. Never rejects; harmless when repeated. */
   async stop(): Promise<void> {
     await this.#server?.end();
-    this.#disk.close();
+    this.disk.close();
   }
 
   #command() {

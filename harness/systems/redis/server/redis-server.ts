@@ -1,8 +1,10 @@
 /** The server of one node, whatever runs it: a process of this machine, or a container. */
+import type { ClockControl } from "../../../infra/clock/clock-control.ts";
 import type { NodeClock } from "../../../infra/clock/node-clock.ts";
 import type { Persistence } from "../../../model/plan/lab-settings.ts";
 import type { NodeServer } from "../../system.ts";
-import type { ServerAddress } from "../resp/server-address.ts";
+import { onThisMachine, type ServerAddress } from "../resp/server-address.ts";
+import { NodeDisk, type NodeDiskOptions } from "./node-disk.ts";
 
 export interface RedisServer extends NodeServer {
   /** The lab's own route to the server, which link faults do not affect. */
@@ -17,6 +19,43 @@ export interface RedisServer extends NodeServer {
 export interface OwnedRedisServer extends RedisServer {
   /** Update it after `CONFIG SET port`. */
   port: number;
+}
+
+/** The part that processes and containers share: a port of this machine, and a folder that outlives a kill. */
+export abstract class ServerOnDisk {
+  readonly name: string;
+  port: number;
+  protected readonly disk: NodeDisk;
+
+  /** @throws InfrastructureError if the folder cannot be made. */
+  constructor(options: NodeDiskOptions & { readonly port: number }) {
+    this.name = options.name;
+    this.port = options.port;
+    this.disk = new NodeDisk(options);
+  }
+
+  get address(): ServerAddress {
+    return onThisMachine(this.port);
+  }
+
+  get clock(): NodeClock {
+    return this.disk.clock;
+  }
+
+  get clockControl(): ClockControl | undefined {
+    return this.disk.clockControl;
+  }
+
+  abstract kill(): Promise<void>;
+
+  async losePower(): Promise<number> {
+    await this.kill();
+    return this.disk.losePower();
+  }
+
+  forgetAll(): void {
+    this.disk.forgetAll();
+  }
 }
 
 export interface RedisSpec extends Omit<RedisConfiguration, "bind" | "folder"> {
