@@ -2,8 +2,8 @@
 import { fileURLToPath } from "node:url";
 import { beforeAll, describe, expect, test } from "vitest";
 import { createSimulatedBackend } from "../../harness/backends/simulated/simulated-run.ts";
-import { matrixMarkdown, type StrategyMatrix } from "../../harness/report/matrix-markdown.ts";
-import { runMatrix } from "../../harness/runner/strategy-matrix.ts";
+import { matrixMarkdown, type StrategyMatrix } from "./matrix-markdown.fixture.ts";
+import { runMatrix } from "./strategy-matrix.fixture.ts";
 import { ALL_CHECKERS } from "../../harness/systems/all-checkers.ts";
 import { STRATEGIES } from "../../harness/systems/redis/all-strategies.ts";
 import { SCENARIOS } from "../../scenarios/index.ts";

@@ -1,8 +1,8 @@
 /** Which scenario catches which strategy, as a page for readers. */
-import type { CheckerName } from "../model/checker-name.ts";
-import type { Scenario } from "../model/plan/scenario.ts";
-import type { Strategy } from "../systems/redis/strategies/strategy.ts";
-import { markdownTable } from "./table.ts";
+import type { CheckerName } from "../../harness/model/checker-name.ts";
+import type { Scenario } from "../../harness/model/plan/scenario.ts";
+import type { Strategy } from "../../harness/systems/redis/strategies/strategy.ts";
+import { markdownTable } from "../../harness/report/table.ts";
 
 /** `caught`: violated a required property. `held`: violated none. `unclear`: inconclusive. `skipped`: not run. */
 export type MatrixStatus = "caught" | "held" | "unclear" | "skipped";

@@ -1,17 +1,17 @@
 /** Runs every scenario with every strategy. */
-import type { Backend } from "../backends/backend.ts";
-import type { Checkers } from "../checkers/checker.ts";
+import type { Backend } from "../../harness/backends/backend.ts";
+import type { Checkers } from "../../harness/checkers/checker.ts";
 import {
   type CheckerName,
   isCheckerName,
   LIVENESS_CHECKERS,
   SAFETY_CHECKERS,
-} from "../model/checker-name.ts";
-import type { Scenario } from "../model/plan/scenario.ts";
-import type { MatrixCell, StrategyMatrix } from "../report/matrix-markdown.ts";
-import type { RunResult } from "../report/run-result.ts";
-import type { Strategy } from "../systems/redis/strategies/strategy.ts";
-import { runAll } from "./run-lab.ts";
+} from "../../harness/model/checker-name.ts";
+import type { Scenario } from "../../harness/model/plan/scenario.ts";
+import type { MatrixCell, StrategyMatrix } from "./matrix-markdown.fixture.ts";
+import type { RunResult } from "../../harness/report/run-result.ts";
+import type { Strategy } from "../../harness/systems/redis/strategies/strategy.ts";
+import { runAll } from "../../harness/runner/run-lab.ts";
 
 export interface MatrixRequest {
   readonly scenarios: readonly Scenario[];

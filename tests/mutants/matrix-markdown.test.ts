@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { type MatrixCell, matrixMarkdown } from "./matrix-markdown.ts";
+import { type MatrixCell, matrixMarkdown } from "./matrix-markdown.fixture.ts";
 
 const cell = (
   scenario: string,
