@@ -26,28 +26,8 @@ export function eventsAmong<Kind extends EventKind>(
   history: History,
   kinds: readonly Kind[],
 ): readonly EventOf<Kind>[] {
-  let found: readonly EventOf<Kind>[] = NONE;
-  for (const kind of kinds) found = inOrder(found, eventsOf(history, kind));
-  return found;
-}
-
-/** Merges what is in order already. */
-function inOrder<Event extends HistoryEvent>(
-  left: readonly Event[],
-  right: readonly Event[],
-): readonly Event[] {
-  if (left.length === 0) return right;
-  if (right.length === 0) return left;
-  const merged: Event[] = [];
-  let place = 0;
-  for (const event of left) {
-    for (let other = right[place]; other !== undefined && other.seq < event.seq; other = right[place]) {
-      merged.push(other);
-      place += 1;
-    }
-    merged.push(event);
-  }
-  return place < right.length ? merged.concat(right.slice(place)) : merged;
+  // The sort merges the groups, which are in order already.
+  return kinds.flatMap((kind) => eventsOf(history, kind)).sort((left, right) => left.seq - right.seq);
 }
 
 export function hasEvent(history: History, kind: EventKind): boolean {

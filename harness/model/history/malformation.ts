@@ -2,7 +2,7 @@
  * Detects incomplete histories. A reference to an unseen event means that evidence of a violation may be missing
  * too.
  */
-import type { CallId, EventOf, HistoryEvent, HoldId, NodeName, WorkerId } from "./event.ts";
+import type { CallId, HistoryEvent, HoldId, NodeName, WorkerId } from "./event.ts";
 import { eventsOf } from "./events-of.ts";
 import { type History, oncePerHistory } from "./history.ts";
 
@@ -57,79 +57,32 @@ class Seen {
 
   /** Names first, then the hold, then the call. */
   problemOf(event: HistoryEvent): string | undefined {
-    switch (event.kind) {
-      // The most frequent kinds come first, for speed.
-      case "key-set":
-      case "key-deleted":
-        return this.#nodeProblem(event.node);
-      case "rows-counted":
-      case "servers-measured":
-      case "story-ended":
-      case "run-ended":
-        return undefined;
-      case "fault-applied":
-      case "fault-healed":
-        return this.#faultProblem(event);
-      case "worker-started":
-      case "worker-finished":
-      case "worker-paused":
-      case "worker-suspended":
-      case "worker-resumed":
-      case "worker-killed":
-        return this.#workerProblem(event.worker);
-      case "acquire-invoked":
-        return this.#workerProblem(event.worker) ?? this.#invoke(event.call, "acquire");
-      case "acquire-failed":
-        return this.#workerProblem(event.worker) ?? this.#return(event.call, "acquire");
-      case "acquire-granted":
-        return this.#grantProblem(event);
-      case "extend-invoked":
-        return this.#holderProblem(event) ?? this.#invoke(event.call, "extend");
-      case "extend-granted":
-      case "extend-failed":
-        return this.#holderProblem(event) ?? this.#return(event.call, "extend");
-      case "release-invoked":
-        return this.#holderProblem(event) ?? this.#invoke(event.call, "release");
-      case "release-returned":
-        return this.#holderProblem(event) ?? this.#return(event.call, "release");
-      case "belief-ended":
-      case "deadline-moved":
-      case "section-entered":
-      case "section-left":
-      case "write-invoked":
-      case "write-returned":
-      case "write-skipped":
-      case "write-judged":
-      case "read-judged":
-        return this.#holderProblem(event);
-      default:
-        return this.#nodeProblem(event.node);
-    }
+    if ("node" in event) return unlisted("node", [event.node], this.#nodes);
+    if ("nodes" in event)
+      return unlisted("node", event.nodes, this.#nodes) ?? unlisted("worker", event.workers, this.#workers);
+    if (!("worker" in event)) return undefined;
+    return (
+      unlisted("worker", [event.worker], this.#workers) ??
+      this.#holdProblem(event) ??
+      this.#callProblem(event)
+    );
   }
 
-  #grantProblem({ worker, hold, call }: EventOf<"acquire-granted">): string | undefined {
-    return this.#workerProblem(worker) ?? this.#grant(hold) ?? this.#return(call, "acquire");
+  #holdProblem(event: HistoryEvent): string | undefined {
+    if (event.kind === "acquire-granted") return this.#grant(event.hold);
+    return !("hold" in event) || this.#granted.has(event.hold)
+      ? undefined
+      : this.#lateGrantProblem(event.hold);
   }
 
-  #faultProblem({ nodes, workers }: EventOf<"fault-applied" | "fault-healed">): string | undefined {
-    const problems = [
-      ...nodes.map((id) => this.#nodeProblem(id)),
-      ...workers.map((id) => this.#workerProblem(id)),
-    ];
-    return problems.find((problem) => problem !== undefined);
-  }
-
-  #nodeProblem(node: NodeName): string | undefined {
-    return this.#nodes.has(node) ? undefined : `node ${node} is not in the header`;
-  }
-
-  #workerProblem(worker: WorkerId): string | undefined {
-    return this.#workers.has(worker) ? undefined : `worker ${worker} is not in the header`;
-  }
-
-  #holderProblem({ worker, hold }: { readonly worker: WorkerId; readonly hold: HoldId }): string | undefined {
-    const problem = this.#workerProblem(worker);
-    return problem !== undefined || this.#granted.has(hold) ? problem : this.#lateGrantProblem(hold);
+  #callProblem(event: HistoryEvent): string | undefined {
+    if (!("call" in event)) return undefined;
+    const kind = event.kind.startsWith("acquire")
+      ? "acquire"
+      : event.kind.startsWith("extend")
+        ? "extend"
+        : "release";
+    return event.kind.endsWith("-invoked") ? this.#invoke(event.call, kind) : this.#return(event.call, kind);
   }
 
   /** Two processes stamp their events apart: the grant may come a little after what was done under it. */
@@ -157,4 +110,9 @@ class Seen {
     this.#calls.set(call, "returned");
     return undefined;
   }
+}
+
+function unlisted(noun: string, names: readonly string[], listed: ReadonlySet<string>): string | undefined {
+  const name = names.find((one) => !listed.has(one));
+  return name === undefined ? undefined : `${noun} ${name} is not in the header`;
 }

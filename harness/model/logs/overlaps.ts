@@ -1,4 +1,5 @@
 /** Finds every critical section that overlaps another, in O(n log n). */
+import { firstIndex } from "../binary-search.ts";
 import { groupBy } from "../group-by.ts";
 
 /** The latest possible entry and the earliest possible exit. For a short section, `toMs` may precede `fromMs`. */
@@ -15,7 +16,8 @@ export function findRivals<Item extends Interval>(all: readonly Item[], apartMs 
     own.sort((left, right) => left.fromMs - right.fromMs);
     const lastToEnd = lastTwoToEnd(own);
     for (const item of own) {
-      const rival = lastToEnd[countBefore(own, item.toMs - apartMs)]?.find((other) => other !== item);
+      const begunCount = firstIndex(own, ({ fromMs }) => fromMs >= item.toMs - apartMs);
+      const rival = lastToEnd[begunCount]?.find((other) => other !== item);
       if (rival !== undefined && item.fromMs < rival.toMs - apartMs) rivals.set(item, rival);
     }
   }
@@ -34,14 +36,4 @@ function lastTwoToEnd<Item extends Interval>(items: readonly Item[]): readonly (
     all.push(two);
   }
   return all;
-}
-
-function countBefore(sorted: readonly Interval[], atMs: number): number {
-  let [low, high] = [0, sorted.length];
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if ((sorted[middle]?.fromMs ?? atMs) < atMs) low = middle + 1;
-    else high = middle;
-  }
-  return low;
 }

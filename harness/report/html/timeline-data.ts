@@ -1,5 +1,6 @@
 /** Turns a history into the lanes that the timeline component draws. */
 import { QUARANTINE_KEY, type Vote } from "../../../src/internal.ts";
+import { firstIndex } from "../../model/binary-search.ts";
 import { callsOf } from "../../model/history/calls.ts";
 import type { EventOf, HistoryEvent } from "../../model/history/event.ts";
 import { eventsOf } from "../../model/history/events-of.ts";
@@ -199,18 +200,6 @@ function omittedParts(history: History, violations: readonly Violation[]): reado
     next = centre + radius;
   }
   return gaps;
-}
-
-/** Binary search for the first element that passes; the length if none does. */
-function firstIndex<Element>(sorted: readonly Element[], passes: (element: Element) => boolean): number {
-  let [low, high] = [0, sorted.length];
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    const element = sorted[middle];
-    if (element !== undefined && passes(element)) high = middle;
-    else low = middle + 1;
-  }
-  return low;
 }
 
 /** Moves simultaneous faults, keys, leases or sections to rows of their own. A fault also needs room for its label. */

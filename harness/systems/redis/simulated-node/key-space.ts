@@ -3,8 +3,6 @@
  * Redis, a key set at 100 with a TTL of 10 exists at 110 and is gone at 111.
  */
 
-import { ShortMap } from "../../../model/short-map.ts";
-
 /** Immutable, because the disk model shares it. */
 export interface StoredKey {
   readonly value: string;
@@ -15,7 +13,7 @@ export interface StoredKey {
 }
 
 export class KeySpace {
-  #keys = new ShortMap<string, StoredKey>();
+  #keys = new Map<string, StoredKey>();
   readonly #noteChange: (resource: string) => void;
 
   /** @param noteChange called for every key that is set, removed or found to have expired. */
@@ -42,13 +40,12 @@ export class KeySpace {
 
   /** Removes expired keys, as Redis's active expiry does within about 100 ms. */
   sweep(wallMs: number): void {
-    for (const [resource, key] of this.#keys.entries()) if (wallMs > key.expiresAtMs) this.remove(resource);
+    for (const [resource, key] of this.#keys) if (wallMs > key.expiresAtMs) this.remove(resource);
   }
 
   /** Expired keys that are still stored, earliest first. */
   findExpired(wallMs: number): readonly { readonly resource: string; readonly lastMs: number }[] {
-    return this.#keys
-      .entries()
+    return this.entries()
       .filter(([, { expiresAtMs }]) => wallMs > expiresAtMs)
       .map(([resource, { expiresAtMs }]) => ({ resource, lastMs: expiresAtMs }))
       .sort((left, right) => left.lastMs - right.lastMs);
@@ -56,7 +53,7 @@ export class KeySpace {
 
   /** All stored keys in insertion order, including expired ones. */
   entries(): readonly (readonly [string, StoredKey])[] {
-    return this.#keys.entries();
+    return [...this.#keys];
   }
 
   /** The key as it is stored, expired or not. */
@@ -66,6 +63,6 @@ export class KeySpace {
 
   /** Loads data without reporting writes. */
   replaceBy(keys: ReadonlyMap<string, StoredKey>): void {
-    this.#keys = new ShortMap(keys);
+    this.#keys = new Map(keys);
   }
 }
