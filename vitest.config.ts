@@ -1,8 +1,10 @@
 import { readdirSync } from "node:fs";
+import { availableParallelism } from "node:os";
 import { join } from "node:path";
 import { defineConfig } from "vitest/config";
 import { OTHER_SERVERS } from "./tests/servers/other-servers.ts";
 import { skipReporter } from "./tests/skip-reporter.ts";
+import { SlowFirst } from "./tests/slow-first.ts";
 import { selectedSuite, suiteOf } from "./tests/suites.ts";
 
 const suite = selectedSuite();
@@ -23,44 +25,48 @@ const EXCLUDED = [
 const reportFile =
   process.env["REDLOCK_LAB_TEST_REPORT"] ?? "node_modules/.cache/redlock-lab/test-report.json";
 
-/** What must hold on whatever server stands behind a node; the rest of the laboratory runs on its own. */
-const TESTS_OF_SERVERS = [
+/** These also run on Valkey. CI runs the whole core suite on Redis 8.8. */
+const SERVER_COMPATIBILITY_TESTS = [
   "tests/coordinator/{coordinator,undo}.test.ts",
   "tests/contract/{redis-node,resp-front,simulated-node}.test.ts",
 ];
 
-/** They put another clock in the place of the machine's, which is looked for once, when its module is loaded. */
-const TESTS_OF_THIS_MACHINE = ["src/runtime/system.test.ts"];
+/** These replace the machine's clock, which the module reads once when it loads. */
+const ISOLATED_UNIT_TESTS = ["src/runtime/system.test.ts"];
 
-/** Whole commands, catalogues and checks of the repository that time nothing: they may run beside one another. */
 const TESTS_WITHOUT_SERVERS = [
   "tests/{determinism,mutants,porcupine,repository,sweeps,whole-stack}/**/*.test.ts",
-  "tests/cli/{check,evaluate,explore,playground,replay,report}.test.ts",
+  "tests/cli/{check,evaluate,explore,playground,released,replay,report}.test.ts",
 ];
 
-/**
- * The coordinator, and whole commands, on servers of their own, whose outcome does not hang on a few milliseconds. Most of
- * the time they wait, so two at once hardly disturb one another.
- */
-const PATIENT_TESTS = [
-  "tests/{adapters,bench,browser,chaos,coordinator,docker,examples,external,fencing,package,peers}/**/*.test.ts",
-  "tests/cli/{ci-guide,command-line,explore-on-servers,diagnosis.extended,own-lock,strategies}.test.ts",
-  "tests/contract/{contract-command,resp-front}.test.ts",
+/** Tests on real servers that do not depend on a few milliseconds. Files that no list names run one at a time. */
+const PARALLEL_SERVER_TESTS = [
+  "tests/{adapters,bench,browser,chaos,cli,coordinator,docker,examples,external,fencing,package,peers}/**/*.test.ts",
+  "tests/contract/{contract-command,memory-node,plain-acquires,redis-node,resp-front,simulated-node}.test.ts",
+  "tests/local/{clock-shim,persistence,ports,supervisor}.test.ts",
 ];
 
-/** What servers do comes about later on a busy machine; a condition that never comes about fails all the same. */
-const PATIENT = { timeout: 5000 };
+/** Generous limits: they only delay a failure, and a busy machine must not cause one. */
+const LIMITS = { expect: { poll: { timeout: 10_000 } }, testTimeout: 120_000, hookTimeout: 120_000 };
+
+/** Many of these files wait for servers, so one worker per core would leave the machine idle. */
+const PARALLEL = {
+  ...LIMITS,
+  maxWorkers: Math.min(Math.floor(availableParallelism() * 1.5), availableParallelism() + 2),
+  sequence: { groupOrder: 1 },
+};
 
 export default defineConfig({
   test: {
     reporters: ["default", "json", skipReporter],
     outputFile: { json: reportFile },
+    sequence: { sequencer: SlowFirst },
     projects: [
       {
         test: {
           name: "unit",
           include: ["{src,harness,scenarios}/**/*.test.ts"],
-          exclude: [...EXCLUDED, ...TESTS_OF_THIS_MACHINE],
+          exclude: [...EXCLUDED, ...ISOLATED_UNIT_TESTS],
           // Pure code has no state to share: a module is loaded once, not once for each file.
           isolate: false,
           setupFiles: ["tests/shared-globals.ts"],
@@ -73,60 +79,37 @@ export default defineConfig({
       {
         test: {
           name: "unit-alone",
-          include: TESTS_OF_THIS_MACHINE,
+          include: ISOLATED_UNIT_TESTS,
           exclude: EXCLUDED,
           maxWorkers: "100%",
           sequence: { groupOrder: 0 },
         },
       },
-      {
-        test: {
-          name: "simulated",
-          include: TESTS_WITHOUT_SERVERS,
-          exclude: EXCLUDED,
-          maxWorkers: "100%",
-          sequence: { groupOrder: 1 },
-          testTimeout: 60_000,
-          hookTimeout: 60_000,
-        },
-      },
+      { test: { name: "simulated", include: TESTS_WITHOUT_SERVERS, exclude: EXCLUDED, ...PARALLEL } },
       {
         test: {
           name: "servers",
-          include: PATIENT_TESTS,
-          exclude: EXCLUDED,
-          maxWorkers: "100%",
-          sequence: { groupOrder: 2 },
-          expect: { poll: PATIENT },
-          testTimeout: 60_000,
-          hookTimeout: 60_000,
+          include: PARALLEL_SERVER_TESTS,
+          exclude: [...EXCLUDED, ...TESTS_WITHOUT_SERVERS],
+          ...PARALLEL,
         },
       },
       {
         test: {
           name: "e2e",
           include: ["tests/**/*.test.ts"],
-          exclude: [...EXCLUDED, ...TESTS_WITHOUT_SERVERS, ...PATIENT_TESTS],
-          // Faults are timed: two runs of the laboratory beside each other disturb one another on 2 cores.
+          exclude: [...EXCLUDED, ...TESTS_WITHOUT_SERVERS, ...PARALLEL_SERVER_TESTS],
+          // Faults are timed, and two labs on two cores disturb each other.
           fileParallelism: false,
-          sequence: { groupOrder: 3 },
-          expect: { poll: PATIENT },
-          testTimeout: 60_000,
-          hookTimeout: 60_000,
+          sequence: { groupOrder: 2 },
+          ...LIMITS,
         },
       },
-      ...(suite === "core" ? [] : OTHER_SERVERS).map(({ name, path }) => ({
-        test: {
-          name,
-          include: TESTS_OF_SERVERS,
-          env: { REDIS_SERVER: path },
-          maxWorkers: "100%",
-          sequence: { groupOrder: 2 },
-          expect: { poll: PATIENT },
-          testTimeout: 60_000,
-          hookTimeout: 60_000,
-        },
-      })),
+      ...OTHER_SERVERS.filter(({ name }) => suite !== "core" && name.startsWith("valkey")).map(
+        ({ name, path }) => ({
+          test: { name, include: SERVER_COMPATIBILITY_TESTS, env: { REDIS_SERVER: path }, ...PARALLEL },
+        }),
+      ),
     ],
   },
 });

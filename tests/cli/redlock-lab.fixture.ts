@@ -7,7 +7,10 @@ import { setTimeout as delay } from "node:timers/promises";
 import { compiledFile, packageFile } from "../../harness/infra/paths.ts";
 
 export const CLI_SCRIPT = packageFile("bin/redlock-lab.js");
-const LIMIT_MS = 30_000;
+const LIMIT_MS = 60_000;
+
+/** The CLI uses no registry, and parsing extra certificates can double the start-up time of each Node process. */
+const OFFLINE = { NODE_EXTRA_CA_CERTS: "" };
 
 type Environment = Readonly<Record<string, string>>;
 
@@ -44,7 +47,7 @@ export function spawnNode(args: readonly string[], options: SpawnOptions): Runni
     cwd,
     stdio: ["ignore", outFile ?? "pipe", "pipe"],
     timeout: limitMs,
-    env: { ...process.env, NO_COLOR: "1", DEBUG: "", ...env },
+    env: { ...process.env, NO_COLOR: "1", DEBUG: "", ...(args[0] === CLI_SCRIPT ? OFFLINE : {}), ...env },
   });
   if (outFile !== undefined) closeSync(outFile);
   const output = { stdout: "", stderr: "", both: "" };

@@ -124,6 +124,13 @@ describe("the packed laboratory", () => {
     expect(messages).toEqual([]);
   });
 
+  test("has types that resolve for every entry point (attw)", async () => {
+    const attw = join(repository, "node_modules", ".bin", "attw");
+    const { code, stdout, stderr } = await project.run(attw, "--profile", "esm-only", project.tarball);
+
+    expect(code, stdout + stderr).toBe(0);
+  });
+
   // Last, because it installs more packages.
   describeCommonJs("redlock-lab/coordinator", () => project);
 });

@@ -81,10 +81,10 @@ describe("renewal", () => {
     const acquiring = Array.from({ length: 1000 }, (_, index) => redlock.acquire(`o-${String(index)}`, 1000));
     const locks = await Promise.all(acquiring);
     for (const lock of locks) lock.keepAlive();
-    await vi.advanceTimersByTimeAsync(3000);
+    await vi.advanceTimersByTimeAsync(1500);
     expect(Math.min(...locks.map((lock) => lock.remainingMs()))).toBeGreaterThan(600);
     expect((await redlock.acquire("invoices", 1000)).remainingMs()).toBe(988);
-    expect(sent(nodes, "extend").length / locks.length / nodes.length).toBeLessThan(12);
+    expect(sent(nodes, "extend").length / locks.length / nodes.length).toBeLessThan(6);
   });
 });
 

@@ -1,6 +1,14 @@
 /** The last line of .ci/run, in a folder where a stand-in for npm behaves as each case says. */
 import { spawnSync } from "node:child_process";
-import { chmodSync, copyFileSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import {
+  chmodSync,
+  copyFileSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
@@ -10,6 +18,7 @@ const repository = join(import.meta.dirname, "..", "..");
 interface Behaviour {
   /** Exit codes. */
   readonly ci?: number;
+  readonly setUp?: number;
   readonly test?: number;
   readonly check?: number;
   /** What the test runner reports; nothing where it crashed. */
@@ -36,10 +45,12 @@ afterEach(() => {
 });
 
 const OTHER_SUITE_REPORT = JSON.stringify(report(5, 0));
+const SUITES = ["core", "core-node-24", "extended"];
 
-/** The behaviour applies to `suite`; the other suite passes five tests. */
-function runCi(suite: string, { ci = 0, test = 0, check = 0, report }: Behaviour) {
-  for (const name of [".ci", "bin"]) mkdirSync(join(folder, name));
+/** The behaviour applies to `suite`; the other suites pass five tests each. */
+function runCi(suite: string, { ci = 0, setUp = 0, test = 0, check = 0, report }: Behaviour) {
+  for (const name of [".ci", "bin", "scripts"]) mkdirSync(join(folder, name));
+  writeFileSync(join(folder, "scripts", "set-up.sh"), `#!/bin/sh\nexit ${setUp}\n`, { mode: 0o755 });
   const script = join(folder, ".ci", "run");
   copyFileSync(join(repository, ".ci", "run"), script);
   const npm = join(folder, "bin", "npm");
@@ -48,12 +59,12 @@ function runCi(suite: string, { ci = 0, test = 0, check = 0, report }: Behaviour
   writeFileSync(
     npm,
     `#!/bin/sh
-case "$1 $2" in
-  "ci ") exit ${ci} ;;
-  "run ${suite}") ${write}
+case "$1 $2 $REDLOCK_LAB_TEST_REPORT" in
+  "ci "*) exit ${ci} ;;
+  "run check"*) exit ${check} ;;
+  */${suite}.json) echo "$REDIS_SERVER $PATH"; ${write}
     exit ${test} ;;
-  "run test"*) echo '${OTHER_SUITE_REPORT}' > "$REDLOCK_LAB_TEST_REPORT"; exit 0 ;;
-  "run check") exit ${check} ;;
+  *.json) echo '${OTHER_SUITE_REPORT}' > "$REDLOCK_LAB_TEST_REPORT"; exit 0 ;;
 esac
 exit 99
 `,
@@ -62,33 +73,33 @@ exit 99
 
   const path = `${join(folder, "bin")}:${process.env["PATH"] ?? ""}`;
   const { status, stdout } = spawnSync("bash", [script], {
-    env: { ...process.env, PATH: path },
+    env: { ...process.env, PATH: path, XDG_CACHE_HOME: folder },
     encoding: "utf8",
   });
   return { status, stdout, lastLine: stdout.trimEnd().split("\n").at(-1) };
 }
 
-describe.each(["test", "test:extended"])(".ci/run, in %s", (suite) => {
+describe(".ci/run", () => {
   test.each<{ story: string; behaviour: Behaviour; lastLine: string; status: number }>([
     {
       story: "everything passes",
       behaviour: { report: report(12, 0) },
-      lastLine: "17 passed, 0 failed",
+      lastLine: "22 passed, 0 failed",
       status: 0,
     },
     {
       story: "tests fail",
       behaviour: { test: 1, report: report(10, 2) },
-      lastLine: "15 passed, 2 failed",
+      lastLine: "20 passed, 2 failed",
       status: 1,
     },
     {
       story: "a check fails as well",
       behaviour: { test: 1, check: 1, report: report(10, 2) },
-      lastLine: "15 passed, 3 failed",
+      lastLine: "20 passed, 3 failed",
       status: 1,
     },
-    { story: "the runner crashes", behaviour: { test: 1 }, lastLine: "5 passed, 1 failed", status: 1 },
+    { story: "the runner crashes", behaviour: { test: 1 }, lastLine: "10 passed, 1 failed", status: 1 },
     {
       story: "the installation fails",
       behaviour: { ci: 1, report: report(12, 0) },
@@ -98,7 +109,7 @@ describe.each(["test", "test:extended"])(".ci/run, in %s", (suite) => {
     {
       story: "an error outside every test",
       behaviour: { test: 1, report: report(12, 0) },
-      lastLine: "17 passed, 1 failed",
+      lastLine: "22 passed, 1 failed",
       status: 1,
     },
     {
@@ -107,31 +118,59 @@ describe.each(["test", "test:extended"])(".ci/run, in %s", (suite) => {
         test: 1,
         report: report(12, 0, { testResults: [{ status: "failed", assertionResults: [] }] }),
       },
-      lastLine: "17 passed, 1 failed",
+      lastLine: "22 passed, 1 failed",
       status: 1,
     },
     {
       story: "a test is skipped",
       behaviour: { report: report(12, 0, { numPendingTests: 1 }) },
-      lastLine: "17 passed, 1 failed",
+      lastLine: "22 passed, 1 failed",
       status: 1,
     },
     {
       story: "no test ran",
       behaviour: { report: report(0, 0) },
-      lastLine: "5 passed, 1 failed",
+      lastLine: "10 passed, 1 failed",
       status: 1,
     },
   ])("where $story it ends with $lastLine", ({ behaviour, lastLine, status }) => {
-    expect(runCi(suite, behaviour)).toMatchObject({ lastLine, status });
+    expect(runCi("core", behaviour)).toMatchObject({ lastLine, status });
   });
 
-  test("repeats each failure just before the last line", () => {
+  test.each(SUITES)("repeats each failure of %s just before the last line", (suite) => {
     const failure = { status: "failed", fullName: "grants once", failureMessages: ["expected 2 to be 1"] };
     const testResults = [{ name: "lock.test.ts", status: "failed", assertionResults: [failure] }];
 
-    expect(runCi(suite, { test: 1, report: report(1, 1, { testResults }) }).stdout).toBe(
-      "FAILED lock.test.ts: grants once\nexpected 2 to be 1\n6 passed, 1 failed\n",
-    );
+    const { stdout } = runCi(suite, { test: 1, report: report(1, 1, { testResults }) });
+
+    expect(stdout.split("\n").slice(-4)).toEqual([
+      `FAILED (${suite}) lock.test.ts: grants once`,
+      "expected 2 to be 1",
+      "11 passed, 1 failed",
+      "",
+    ]);
   });
+});
+
+test("a failed set-up ends the run", () => {
+  expect(runCi("core", { setUp: 70 })).toMatchObject({ lastLine: "0 passed, 1 failed", status: 1 });
+});
+
+test("the second core run uses Node 24 and Redis 8.8", () => {
+  expect(runCi("core-node-24", { report: report(1, 0) }).stdout).toMatch(
+    /^\S+\/redis-8\.8\/bin\/redis-server [^:]+\/node-24\/bin:/m,
+  );
+});
+
+test("keeps the time of every file, and prints the slow ones", () => {
+  const file = (name: string, endTime: number) => ({ name, startTime: 0, endTime, assertionResults: [] });
+  const testResults = [file("slow.test.ts", 12_000), file("quick.test.ts", 500)];
+
+  const { stdout } = runCi("core", { report: report(2, 0, { testResults }) });
+
+  expect(stdout).toContain("12.0\tcore\tslow.test.ts\n");
+  expect(stdout).not.toContain("quick.test.ts");
+  expect(readFileSync(join(folder, "redlock-lab-results/ci/timings.tsv"), "utf8")).toContain(
+    "0.5\tcore\tquick",
+  );
 });
