@@ -1,14 +1,15 @@
-import { expect, test } from "vitest";
+import { expect, expectTypeOf, test } from "vitest";
 import { CHAOS_FAULTS } from "../../chaos/options.ts";
 import { FAULT_NAMES } from "../../evaluate/faults.ts";
 import { ALLOWANCE_NAMES } from "../../explore/allowance.ts";
 import { FAULT_CATALOGUE } from "./fault-catalogue.ts";
-import { faultName, findFault } from "./fault-names.ts";
+import { faultName, type FaultSpelling, findFault } from "./fault-names.ts";
 
 test.each(["clock-jump", "jump-clock", "clock"])("%s selects the spelling of each command", (name) => {
   const found = [CHAOS_FAULTS, ALLOWANCE_NAMES, FAULT_NAMES].map((names) => findFault(name, names));
   expect(found).toEqual(["clock", "clock-jump", "clock-jump"]);
   expect(faultName(name)).toBe("clock-jump");
+  expectTypeOf<FaultSpelling<"clock-jump">>().toEqualTypeOf<"clock-jump" | "jump-clock" | "clock">();
 });
 
 test("no two faults of one command share a name", () => {
