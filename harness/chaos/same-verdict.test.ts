@@ -102,3 +102,10 @@ test("an excerpt keeps a late lost update", () => {
   expect(checkOutcome(turns, 10)).toBe("matched");
   expect(checkOutcome(`${turns} a+9000,t900 a-9005,w250`, 10)).toBe("violated");
 });
+
+test("a holder for each request does not give each a lane", () => {
+  const file = new LogFile("app.log");
+  const turns = Array.from({ length: 50 }, (_, at) => `a+${at * 10},h${at} a-${at * 10 + 5},h${at}`);
+  file.write(jsonLines(linesOf(turns.join(" "))));
+  expect(readLog([file]).history.header.workers).toHaveLength(9);
+});

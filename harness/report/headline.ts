@@ -76,10 +76,14 @@ export function violationText({ checker, evidence: [{ seqs }] }: Finding, run: R
 }
 
 /** Rows of checker name and verdict, leaving out the checkers that passed as expected. */
-export function notableVerdicts({ checkers }: RunResult): readonly (readonly [string, string])[] {
-  return checkers
-    .filter(({ verdict, met }) => !met || verdict.kind !== "valid")
-    .map((result) => [result.checker, verdictText(result)]);
+export function notableVerdicts({ checkers, header }: RunResult): readonly (readonly [string, string])[] {
+  return (
+    checkers
+      // Most checkers never apply to enter and leave lines.
+      .filter(({ verdict }) => header?.evidence !== "sections" || verdict.kind !== "not-applicable")
+      .filter(({ verdict, met }) => !met || verdict.kind !== "valid")
+      .map((result) => [result.checker, verdictText(result)])
+  );
 }
 
 export function verdictText({ expected, verdict }: CheckerResult): string {

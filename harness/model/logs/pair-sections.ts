@@ -8,6 +8,8 @@ import type { Section } from "./section-history.ts";
 
 /** The smallest difference between two time zones. */
 const ZONE_STEP_MS = 900_000;
+/** Each named task gets a lane in the timeline, and a service may name a new one for every request. */
+const NAMED_TASKS_MAX = 8;
 
 /** Returns the sections by resource, then by time. An unpaired line proves only its own instant. Empties `marks`. */
 export function pairSections(marks: Mark[], notes: Notes): readonly Section[] {
@@ -60,8 +62,10 @@ function pairResource(marks: readonly Mark[], emitAs: Emit, notes: Notes): void 
   const [first, last] = [marks[0], marks.at(-1)];
   // If one process has the resource to itself, its tasks are the competitors.
   const isAlone = marks.every(({ stretch }) => stretch.worker === first?.stretch.worker);
+  const tasks = new Set<string | undefined>();
   const emit = (enter: Mark, leave: Mark, { token, wrote }: Fencing): void => {
-    const task = isAlone && enter.holder !== undefined ? `:${enter.holder}` : "";
+    if (isAlone && enter.holder !== undefined && tasks.size < NAMED_TASKS_MAX) tasks.add(enter.holder);
+    const task = tasks.has(enter.holder) ? `:${enter.holder}` : "";
     emitAs(enter, leave, { worker: enter.stretch.worker + task, token, wrote });
   };
   const processes = new Map<string, Pairing<Mark>>();
