@@ -1,4 +1,5 @@
 import { spawnSync } from "node:child_process";
+import { existsSync, readFileSync } from "node:fs";
 import { setTimeout as delay } from "node:timers/promises";
 import { describe, expect, test } from "vitest";
 import type { Persistence } from "../../harness/model/plan/lab-settings.ts";
@@ -7,7 +8,7 @@ import { needsLinux } from "../platform.ts";
 import { shim, useRig } from "./lab-rig.fixture.ts";
 
 const rig = useRig();
-const POLLS_MAX = 400;
+const POLLS_MAX = 2000;
 
 async function startNode(persistence: Persistence) {
   const node = await rig.startedNode({ persistence });
@@ -22,11 +23,15 @@ async function keysAfter(node: RedisProcess, goDown: () => Promise<unknown>): Pr
   return (await redis.keys("*")).sort();
 }
 
-/** Waits until a sync that began after this call has completed. */
-async function awaitSync(node: RedisProcess): Promise<void> {
-  const bytes = node.clockControl!.syncedLength()?.bytes ?? 0;
+/** Waits until the synced part of the append-only file holds the key. The sync may be over before the SET returns. */
+async function awaitSync(node: RedisProcess, key: string): Promise<void> {
+  const [, folder] = (await (await rig.client(node.port)).config("GET", "dir")) as string[];
   for (let poll = 0; poll < POLLS_MAX; poll++) {
-    if ((node.clockControl!.syncedLength()?.bytes ?? 0) > bytes) return;
+    const synced = node.clockControl!.syncedLength();
+    if (synced !== undefined) {
+      const file = `${folder!}/appendonlydir/appendonly.aof.${synced.fileSequence}.incr.aof`;
+      if (existsSync(file) && readFileSync(file).subarray(0, synced.bytes).includes(key)) return;
+    }
     await delay(5);
   }
   throw new Error("no sync has completed");
@@ -69,7 +74,7 @@ describe("the loss of power", needsLinux("the clock shim"), () => {
   test("under aof-everysec loses what was written while syncs are held back, and only that", async () => {
     const { node, redis } = await startNode("aof-everysec");
     await redis.set("before", "v");
-    await awaitSync(node);
+    await awaitSync(node, "before");
     node.clockControl!.holdSync(true);
     await redis.set("after", "v");
     await delay(1_200);
@@ -79,7 +84,7 @@ describe("the loss of power", needsLinux("the clock shim"), () => {
   test("keeps what a life before the last one had synced", async () => {
     const { node, redis } = await startNode("aof-everysec");
     await redis.set("before", "v");
-    await awaitSync(node);
+    await awaitSync(node, "before");
     node.clockControl!.holdSync(true);
     expect(await keysAfter(node, () => node.losePower())).toEqual(["before"]);
     const again = await rig.client(node.port);
@@ -96,7 +101,7 @@ describe("the loss of power", needsLinux("the clock shim"), () => {
       await delay(5);
     }
     await redis.set("between", "v");
-    await awaitSync(node);
+    await awaitSync(node, "between");
     expect(node.clockControl!.syncedLength()?.fileSequence).toBeGreaterThan(1);
     node.clockControl!.holdSync(true);
     await redis.set("after", "v");
