@@ -8,9 +8,9 @@ describe("externalText", () => {
     const text = externalText(GIVEN);
 
     expect(text).toContain("found  redis://:***@a:1\nfound  redis://b:2\nfound  Toxiproxy at http://c:8474");
-    expect(text).toMatch(/pause-worker,.*cut-link,.*stall-node,.*delete-key,.*Unsupported/s);
-    expect(text).toMatch(/^ {2}crash-node +the lab does not stop or start external servers$/m);
-    expect(text.match(/crash-node/g)).toHaveLength(1);
+    expect(text).toMatch(/pause,.*partition,.*stall-node,.*delete-key,.*Unsupported/s);
+    expect(text).toMatch(/^ {2}restart +the lab does not stop or start external servers$/m);
+    expect(text.match(/restart/g)).toHaveLength(1);
   });
 });
 

@@ -90,7 +90,7 @@ describe("doctorText", () => {
     });
 
     expect(text).toMatch(/^missing +toxiproxy-server +toxiproxy-server is not there$/m);
-    expect(text).toMatch(/^ {2}cut-link +needs toxiproxy-server$/m);
+    expect(text).toMatch(/^ {2}partition +needs toxiproxy-server$/m);
     expect(text.match(/bash scripts\/set-up\.sh/g)).toHaveLength(1);
   });
 });

@@ -15,6 +15,7 @@ import {
   type ProgramName,
 } from "../infra/programs.ts";
 import { FAULT_CATALOGUE, type FaultEntry } from "../model/faults/fault-catalogue.ts";
+import { faultName } from "../model/faults/fault-names.ts";
 import { isLinkKind } from "../model/faults/fault.ts";
 import { DEFAULT_SETTINGS } from "../model/plan/lab-settings.ts";
 import { textTable } from "../report/table.ts";
@@ -161,7 +162,11 @@ function faultLines(examination: Examination): readonly string[] {
   }
   const reasons = impossibleFaults(examination);
   if (reasons.size === 0) return ["All faults for real servers are available."];
-  return ["Cannot be injected here:", ...textTable([...reasons], { indent: 2 })];
+  return ["Cannot be injected here:", ...textTable(faultRows(reasons), { indent: 2 })];
+}
+
+function faultRows(reasons: ReadonlyMap<string, string>): readonly (readonly string[])[] {
+  return [...reasons].map(([kind, reason]) => [faultName(kind), reason]);
 }
 
 function commandLines(examination: Examination): readonly string[] {
@@ -210,9 +215,9 @@ export function externalText({ nodes, toxiproxy }: ExternalOptions): string {
     ...nodes.map((node) => `found  ${withoutPasswords(node)}`),
     `found  Toxiproxy at ${toxiproxy}, which reaches every node`,
     "",
-    ...wrapLines(`Supported faults: ${possible.join(", ")}.`, WIDTH_DEFAULT),
+    ...wrapLines(`Supported faults: ${possible.map(faultName).join(", ")}.`, WIDTH_DEFAULT),
     "Unsupported faults:",
-    ...textTable([...impossible], { width: WIDTH_DEFAULT, indent: 2 }),
+    ...textTable(faultRows(impossible), { width: WIDTH_DEFAULT, indent: 2 }),
     "",
   ].join("\n");
 }

@@ -133,7 +133,7 @@ describe("doctor", () => {
     const where = ["--backend", "external", "--toxiproxy", given.toxiproxyUrl, "--nodes"];
     const { exitCode, out, err } = await redlockLab(["doctor", ...where, given.urls.join(",")], { cwd });
     expect(exitCode, err).toBe(0);
-    expect(out).toMatch(/^Supported faults: [^.]*cut-link/m);
+    expect(out).toMatch(/^Supported faults: [^.]*partition/m);
     expect(await given.leftovers()).toEqual([]);
 
     const away = await redlockLab(["doctor", ...where, "redis://127.0.0.1:1"], { cwd });
