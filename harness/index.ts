@@ -15,6 +15,8 @@ export type {
 export { ALL_CHECKERS } from "./systems/all-checkers.ts";
 export { CHECKER_NAMES, type CheckerId, type CheckerName } from "./model/checker-name.ts";
 export type { Evidence, Verdict } from "./checkers/checker.ts";
+export type { Severity } from "./model/severity.ts";
+export type { LockPromise } from "./model/plan/promises.ts";
 export type { EventPattern } from "./model/faults/trigger.ts";
 export type { Fault, FaultKind, PlannedFault } from "./model/faults/fault.ts";
 export type { Trigger } from "./model/faults/trigger.ts";

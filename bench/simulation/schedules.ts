@@ -1,6 +1,6 @@
 /** Measures schedule throughput against the bare loop, memory growth and shrinking time. */
 import { simulate } from "../../harness/backends/simulated/simulated-run.ts";
-import type { Allowance } from "../../harness/explore/allowance.ts";
+import type { Allowance } from "../../harness/model/plan/allowance.ts";
 import { checkSchedule } from "../../harness/explore/check-schedule.ts";
 import { type Counterexample, counterexampleFrom } from "../../harness/explore/counterexample.ts";
 import { generateSchedule } from "../../harness/explore/generate-schedule.ts";
@@ -110,7 +110,7 @@ export function measureShrinking(): ShrinkSpeed {
     if (plan.faults.length <= FAULT_COUNT || checkSchedule(plan).finding === undefined) continue;
     let found: Counterexample | undefined;
     const seconds = secondsOf(() => {
-      found = counterexampleFrom(plan, ALLOW);
+      found = counterexampleFrom(plan, { allow: ALLOW });
     });
     if (found?.plan.faults.length === FAULT_COUNT) tookS.push(seconds);
   }

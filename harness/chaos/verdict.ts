@@ -52,7 +52,7 @@ export function evaluateChaos(
   ]);
   const evaluation = checkRun({
     history,
-    plan: { demands: { contention: sections.length > 0, events: [] } },
+    demands: { contention: sections.length > 0, events: [] },
     failOn: record.failOn,
     observed: {
       ...(gap !== undefined && { vacuity: unknown(gap) }),

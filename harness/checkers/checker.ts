@@ -1,11 +1,14 @@
 /** The checker interface, its verdicts and their evidence. */
 import type { CheckerName } from "../model/checker-name.ts";
 import type { History } from "../model/history/history.ts";
-import type { VacuityDemand } from "../model/plan/run-plan.ts";
+import type { RunPlan, VacuityDemand } from "../model/plan/run-plan.ts";
 import type { Severity } from "../model/severity.ts";
 
-/** A checker never throws. Only `vacuity` and `settling` read the coverage requirements (`demands`). */
-export type Checker = (history: History, demands: VacuityDemand) => Verdict;
+/**
+ * A checker never throws. Only `vacuity` and `settling` read the coverage requirements (`demands`), and only the
+ * checkers of a plan's `promises` read the plan.
+ */
+export type Checker = (history: History, demands: VacuityDemand, plan?: RunPlan) => Verdict;
 
 export type Checkers = Readonly<Record<CheckerName, Checker>>;
 
@@ -38,9 +41,9 @@ export const VALID: Verdict = { kind: "valid" };
 
 export const unknown = (reason: string): Verdict => ({ kind: "unknown", reason });
 
-/** Whether an `unknown` verdict comes from a checker that threw. */
+/** Whether the verdict is `unknown` because the checker threw or the history is malformed. */
 export const isCrash = ({ reason }: { readonly reason: string }): boolean =>
-  reason.startsWith("the checker failed");
+  /^the (checker failed|history is broken)/.test(reason);
 
 export const notApplicable = (reason: string): Verdict => ({ kind: "not-applicable", reason });
 

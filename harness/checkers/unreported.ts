@@ -9,11 +9,11 @@ import { type Checker, unknown } from "./checker.ts";
  * so does the verdict for every deadline in between.
  */
 export function withoutDeadlines(check: Checker): Checker {
-  return (history, demands) => {
+  return (history, ...context) => {
     const unreported = firstWithoutDeadline(history);
-    const longest = check(history, demands);
+    const longest = check(history, ...context);
     if (unreported === undefined || longest.kind === "unknown") return longest;
-    const shortest = check(withShortestLeases(history), demands);
+    const shortest = check(withShortestLeases(history), ...context);
     if (shortest.kind === longest.kind) return shortest;
     const { worker, hold } = unreported;
     return unknown(
@@ -24,9 +24,9 @@ export function withoutDeadlines(check: Checker): Checker {
 
 /** Keys cannot be attributed to a lock that does not report its owner value. */
 export function withoutValues(check: Checker): Checker {
-  return (history, demands) => {
+  return (history, ...context) => {
     const unreported = firstWithoutValue(history);
-    if (unreported === undefined) return check(history, demands);
+    if (unreported === undefined) return check(history, ...context);
     const { worker, hold } = unreported;
     return unknown(
       `the lock of ${worker} (${hold}) does not report its value, so its keys cannot be identified`,

@@ -46,6 +46,7 @@ export interface RunOptions extends RepeatOptions {
   readonly variant: readonly string[];
   readonly seed: string;
   readonly strategy?: string;
+  readonly failOn?: Severity;
   readonly ttlMs?: number;
   readonly quorum?: number;
   readonly nodeTimeoutMs?: number;
@@ -102,6 +103,7 @@ const RUN_OPTIONS: readonly Option[] = [
   new Option("--seed <text>", "random seed").argParser(seedText).default("1"),
   new Option("--strategy <name>", "the lock under test: a name from `list --strategies`, or your own module"),
   execOption(),
+  failOnOption(),
   durationOption("--ttl-ms <time>", "lock TTL, such as 500 or 2s", { min: 10, max: TEN_MINUTES_MS }),
   nodesOption(),
   numberOption("--quorum <n>", "votes required, at least a majority", QUORUM),

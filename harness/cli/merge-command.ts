@@ -3,11 +3,12 @@ import { cpSync, existsSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { z } from "zod";
 import { BACKEND_NAMES } from "../backends/backend.ts";
-import { allowanceOf } from "../explore/allowance.ts";
+import { allowanceOf } from "../model/plan/allowance.ts";
 import { addTallies, EMPTY_TALLY } from "../explore/explore-range.ts";
 import { attempt } from "../host/run-files.ts";
 import { UsageError } from "../model/errors.ts";
 import { PLAIN_ERRORS } from "../model/schema-errors.ts";
+import { SEVERITIES } from "../model/severity.ts";
 import { assertAllShards } from "../runner/lab-request.ts";
 import { replayOf } from "../runner/replay-command.ts";
 import type { CliContext, Invocation } from "./context.ts";
@@ -83,6 +84,7 @@ interface ShardReport {
 }
 
 const count = z.int().min(0);
+const severity = z.enum(SEVERITIES).exactOptional();
 
 const REPORT_SCHEMA = z.object({
   schema: z.literal(EXPLORE_SCHEMA),
@@ -96,6 +98,7 @@ const REPORT_SCHEMA = z.object({
     strategy: z.string(),
     faultsMax: count,
     nodeCount: z.literal(1).exactOptional(),
+    failOn: severity,
   }),
   shards: z.array(z.object({ number: count.min(1), count: count.min(1) })).min(1),
   durationMs: z.number().min(0),
@@ -111,6 +114,8 @@ const REPORT_SCHEMA = z.object({
       index: count,
       kind: z.enum(["unsafe", "late", "unchecked"]),
       checker: z.string(),
+      code: z.string().exactOptional(),
+      severity,
       digest: z.string(),
       isDeterministic: z.boolean().nullable(),
       faults: z.object({ before: count, after: count }),
@@ -121,6 +126,7 @@ const REPORT_SCHEMA = z.object({
           z.object({
             code: z.string(),
             kind: z.enum(["bug", "limit"]),
+            severity,
             cause: z.string(),
             fix: z.string(),
             seqs: z.array(z.int()),

@@ -2,11 +2,13 @@
 import { existsSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { z } from "zod";
+import { withPromises } from "../clients/promises.ts";
 import { digestOf } from "../model/history/digest.ts";
 import { CHECKER_ID_SCHEMA } from "../model/plan/define-scenario.ts";
 import { planFromJson } from "../model/plan/plan-from-json.ts";
 import type { RunPlan } from "../model/plan/run-plan.ts";
 import type { Expectations } from "../model/plan/scenario.ts";
+import { SEVERITIES, type Severity } from "../model/severity.ts";
 import { RUN_FILES } from "../report/run-result.ts";
 import { fileAt, readJson, refuseOtherFile } from "./read-file.ts";
 
@@ -16,6 +18,7 @@ export interface RecordedRun {
   readonly plan: RunPlan;
   /** Empty if none were recorded, so that every violation counts. */
   readonly expect: Expectations;
+  readonly failOn?: Severity | undefined;
   readonly title: string | undefined;
   readonly summary: string | undefined;
   readonly backend: string | undefined;
@@ -23,10 +26,14 @@ export interface RecordedRun {
   readonly recorded: { readonly digest: string; readonly labVersion: string } | undefined;
 }
 
+/** Earlier versions stored the schedules of a search under these names, and without their promises. */
+const SEARCHES = ["explore", "exhaustive"];
+
 const EDITED = "A schedule that was edited after its run";
 
 /** The fields of `result.json` that a replay needs. */
 const RESULT_SCHEMA = z.object({
+  failOn: z.enum(SEVERITIES).optional(),
   title: z.string().optional(),
   summary: z.string().optional(),
   backend: z.string().optional(),
@@ -41,7 +48,17 @@ export function readRecordedRun(path: string): RecordedRun {
   const file = fileAt(path, RUN_FILES.schedule);
   refuseOtherFile(file, "schedule");
   const schedule = readJson(file);
-  return { file, plan: planFromJson(schedule, file), ...resultBeside(file, schedule) };
+  const stored = planFromJson(schedule, file);
+  const plan = SEARCHES.includes(stored.scenario) ? withPromises(stored) : stored;
+  const result = resultBeside(file, schedule);
+  // Promises apply afresh: a lock that was fixed since may now break another one.
+  const expected = Object.entries(result.expect).filter(([, expectation]) => expectation === "invalid");
+  return {
+    file,
+    plan,
+    ...result,
+    ...(plan.promises !== undefined && { expect: Object.fromEntries(expected) }),
+  };
 }
 
 /** Reads the neighbouring result, unless the schedule was renamed. */
@@ -52,13 +69,14 @@ function resultBeside(file: string, schedule: unknown): Omit<RecordedRun, "file"
   if (basename(file) !== RUN_FILES.schedule || !existsSync(resultFile)) return nothing;
   const { success, data } = RESULT_SCHEMA.safeParse(readJson(resultFile));
   if (!success) return nothing;
-  const { title, summary, backend, digest, labVersion, scheduleDigest, checkers } = data;
+  const { title, summary, backend, digest, labVersion, scheduleDigest, checkers, failOn } = data;
   // The recorded expectations do not apply to an edited schedule.
   if (typeof scheduleDigest === "string" && scheduleDigest !== digestOf(schedule)) {
     return { ...nothing, backend, title: EDITED };
   }
   return {
     expect: Object.fromEntries(checkers.map(({ checker, expected }) => [checker, expected])),
+    failOn,
     title,
     summary,
     backend,

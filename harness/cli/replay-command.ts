@@ -3,13 +3,11 @@ import { dirname, join } from "node:path";
 import type { BackendName } from "../backends/backend.ts";
 import { adapterClientOf, isForeignLock } from "../clients/libraries.ts";
 import { assertLockIsThere } from "../clients/module/load-lock.ts";
-import { beyondTextbook } from "../explore/check-schedule.ts";
 import { type Adapter, probeAdapter } from "../host/adapter.ts";
 import { UsageError } from "../model/errors.ts";
 import type { Scenario } from "../model/plan/scenario.ts";
 import { systemField } from "../model/system-name.ts";
 import { runFolder, type RunResult } from "../report/run-result.ts";
-import { evaluateVerdicts } from "../runner/check-run.ts";
 import { replayOf } from "../runner/replay-command.ts";
 import { isSimulated } from "../systems/registry.ts";
 import { checkExec, type ExecFlag, replayArguments } from "./backend-options.ts";
@@ -42,9 +40,10 @@ export async function replayCommand(
     repeat: options.repeat,
     concurrency: options.concurrency,
     seed: recorded.plan.seed,
+    failOn: recorded.failOn,
   };
   const finish = (run: RunResult): RunResult => ({
-    ...compared(heldToTextbook(run, recorded), recorded, context.version),
+    ...compared(run, recorded, context.version),
     replay: replayOf(file, [run.backend, ...replayArguments(options)]),
   });
   return await runAndReport({ request, options, command, finish, adapter }, context);
@@ -92,17 +91,6 @@ function scenarioOf({ plan, expect, title, summary }: RecordedRun): Scenario {
     settings,
     story: () => story,
     variants: [{ name: variant, summary: summary ?? "Replayed from a file.", strategy, expect }],
-  };
-}
-
-/** Applies the rules of `explore` to the new history: a fixed lock may still be slow, or leave keys to expire. */
-function heldToTextbook(run: RunResult, { plan, expect }: RecordedRun): RunResult {
-  const { header, events, outcome, checkers } = run;
-  const isChecked = ["matched", "violated", "late"].includes(outcome) && header !== undefined;
-  if (!isChecked || plan.scenario !== "explore" || !isForeignLock(plan.strategy)) return run;
-  return {
-    ...run,
-    ...evaluateVerdicts(checkers, { ...expect, ...beyondTextbook(plan, { header, events }) }),
   };
 }
 

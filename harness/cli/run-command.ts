@@ -15,12 +15,12 @@ export async function runCommand(
   context: CliContext,
 ): Promise<number> {
   const { scenarios, files, cases = [] } = await selectScenarios(names, context.lab.scenarios);
-  const { variant: variants, repeat, concurrency, seed, strategy, shard } = options;
+  const { variant: variants, repeat, concurrency, seed, strategy, shard, failOn } = options;
   if (strategy !== undefined) assertLockIsThere(strategy);
   checkExec(options);
   const adapter = await probeAdapter(options.exec);
   const request = {
-    ...{ scenarios, variants, repeat, concurrency, seed, shard },
+    ...{ scenarios, variants, repeat, concurrency, seed, shard, failOn },
     strategy: adapter?.strategy ?? strategy,
     lacksRestartGuard: adapter?.hello.restartGuard === false,
     named: names.length > 0 && cases.length === 0,

@@ -16,7 +16,7 @@ import {
 } from "../model/history/history.fixture.ts";
 import { readUntilMalformed } from "../model/history/malformation.ts";
 import type { RunPlan } from "../model/plan/run-plan.ts";
-import { ALLOWANCE_NAMES } from "./allowance.ts";
+import { ALLOWANCE_NAMES } from "../model/plan/allowance.ts";
 import { checkHistory } from "./check-schedule.ts";
 import { explainCauses } from "./counterexample.ts";
 import { generateSchedule, PROBE } from "./generate-schedule.ts";
@@ -67,15 +67,18 @@ describe("checkHistory", () => {
     expect(check([...probe, applied(5_000, "f1", "A"), healed(7_000, "f1")]).finding).toBeUndefined();
   });
 
-  test("that somebody deletes a key by hand is no finding where the schedule says so", () => {
+  test("a planned manual delete is not a finding, but another bare DEL is", () => {
     const events = [
       ...hold("W1/1", { at: 10, nodes: "ABCDE" }),
+      applied(50, "f1", "A"),
       keyDeleted(50, "A", "W1/1", { claim: null }),
     ];
 
     expect(check(events).finding).toMatchObject({ kind: "unsafe", checker: "hygiene" });
     const byHand = planWith({ kind: "delete-key", node: "A", resource: "orders" });
     expect(check(events, byHand).finding).toBeUndefined();
+    const another = keyDeleted(60, "B", "W1/1", { claim: null });
+    expect(check([...events, another], byHand).finding?.evidence.code).toBe("foreign-change");
   });
 
   test("what took hold is counted, what did not is not", () => {

@@ -1,26 +1,28 @@
 /** Shrinks a failing schedule, verifies that it replays identically, and explains it. */
 import { formatMs, listOf } from "../checkers/checker.ts";
+import { withPromises } from "../clients/promises.ts";
 import { historyDigest } from "../model/history/digest.ts";
 import type { History } from "../model/history/history.ts";
 import { type Hold, holdsOf } from "../model/history/holds.ts";
 import type { KeyLife } from "../model/history/key-life.ts";
 import { keyLives, votersOf } from "../model/history/key-lives.ts";
 import { nodeOutages } from "../model/history/outages.ts";
+import { PROBE } from "../model/plan/promises.ts";
 import type { RunPlan } from "../model/plan/run-plan.ts";
-import type { Expectations } from "../model/plan/scenario.ts";
+import { isAtLeast, type Severity } from "../model/severity.ts";
 import type { RunResult } from "../report/run-result.ts";
 import { resultFromHistory } from "../runner/check-run.ts";
 import { explainLostSupport } from "../systems/redis/checkers/lost-support.ts";
-import type { Allowance } from "./allowance.ts";
-import { beyondTextbook, type Finding, type CheckedSchedule, checkSchedule } from "./check-schedule.ts";
-import { PROBE } from "./generate-schedule.ts";
-import { shrinkSchedule, type Shrunk } from "./shrink-schedule.ts";
+import type { Allowance } from "../model/plan/allowance.ts";
+import { type Finding, type CheckedSchedule, checkSchedule } from "./check-schedule.ts";
+import { isValidPlan, shrinkSchedule } from "./shrink-schedule.ts";
 import { withWiderRaces } from "./widen-races.ts";
 
 export interface Counterexample {
   readonly plan: RunPlan;
   readonly checked: CheckedSchedule;
   readonly finding: Finding;
+  readonly failOn: Severity | undefined;
   /** Number of faults before shrinking. */
   readonly faultCountBefore: number;
   readonly triesCount: number;
@@ -31,25 +33,32 @@ export interface Counterexample {
 }
 
 const TRIES_MAX = 3_000;
-/** If more faults remain, shrinking continues and accepts any finding of the same kind. */
-const FAULTS_FOLLOWED_MAX = 3;
+
+/** Decides which schedules a search may run, and which of them fail. */
+export interface SearchRules {
+  readonly allow: readonly Allowance[];
+  readonly failOn?: Severity | undefined;
+}
 
 /** @returns `undefined` if the schedule has no finding. */
-export function counterexampleFrom(plan: RunPlan, allow: readonly Allowance[]): Counterexample | undefined {
-  const first = checkSchedule(plan).finding;
+export function counterexampleFrom(
+  plan: RunPlan,
+  { allow, failOn }: SearchRules,
+): Counterexample | undefined {
+  const first = checkSchedule(plan, failOn).finding;
   if (first === undefined) return undefined;
-  const shrunk = shrink(plan, first, allow);
-  const checked = checkSchedule(shrunk.plan);
+  const shrunk = shrinkSchedule(withPromises(plan), {
+    allow,
+    fails: (smaller) => isSameFinding(checkSchedule(smaller, failOn).finding, first),
+    triesMax: TRIES_MAX,
+  });
+  const checked = checkSchedule(shrunk.plan, failOn);
   const finding = checked.finding ?? first;
   const digest = historyDigest(checked.history);
   return {
-    plan: shrunk.plan,
-    checked,
-    finding,
+    ...{ ...shrunk, checked, finding, failOn, digest },
     faultCountBefore: plan.faults.length,
-    triesCount: shrunk.triesCount,
     causes: explainCauses(checked.history, finding),
-    digest,
     isDeterministic:
       checked.finding !== undefined && historyDigest(checkSchedule(shrunk.plan).history) === digest,
   };
@@ -58,33 +67,27 @@ export function counterexampleFrom(plan: RunPlan, allow: readonly Allowance[]): 
 /** A version of the counterexample whose races are wide enough for real servers, if it needs and has one. */
 export function forRealServers(counterexample: Counterexample): Counterexample | undefined {
   for (const plan of withWiderRaces(counterexample.plan)) {
-    const checked = checkSchedule(plan);
-    const { finding, history } = checked;
-    if (finding?.kind === counterexample.finding.kind) {
-      return { ...counterexample, plan, checked, finding, digest: historyDigest(history) };
+    const checked = isValidPlan(plan) ? checkSchedule(plan, counterexample.failOn) : undefined;
+    if (checked?.finding?.kind === counterexample.finding.kind) {
+      return {
+        ...counterexample,
+        plan,
+        checked,
+        finding: checked.finding,
+        digest: historyDigest(checked.history),
+      };
     }
   }
   return undefined;
 }
 
-function shrink(plan: RunPlan, first: Finding, allow: readonly Allowance[]): Shrunk {
-  const sameFinding = shrinkSchedule(plan, {
-    allow,
-    fails: (smaller) => isSameFinding(checkSchedule(smaller).finding, first),
-    triesMax: TRIES_MAX,
-  });
-  if (sameFinding.plan.faults.length <= FAULTS_FOLLOWED_MAX) return sameFinding;
-  const sameKind = shrinkSchedule(sameFinding.plan, {
-    allow,
-    fails: (smaller) => checkSchedule(smaller).finding?.kind === first.kind,
-    triesMax: TRIES_MAX,
-  });
-  return { plan: sameKind.plan, triesCount: sameFinding.triesCount + sameKind.triesCount };
-}
-
-/** Compares kind and checker, ignoring times. */
-export function isSameFinding(left: Finding | undefined, right: Finding): boolean {
-  return left?.kind === right.kind && left.checker === right.checker;
+/** The same rule is broken, and the evidence is no milder. */
+export function isSameFinding(found: Finding | undefined, { checker, evidence }: Finding): boolean {
+  return (
+    found?.checker === checker &&
+    found.evidence.code === evidence.code &&
+    isAtLeast(found.evidence.severity ?? "bug", evidence.severity ?? "bug")
+  );
 }
 
 interface Cause {
@@ -126,18 +129,9 @@ function lossesOf(hold: Hold, history: History): readonly Cause[] {
   }));
 }
 
-/** Excludes properties that no lock can guarantee, and coverage, which a shrunk schedule may lack. */
-export const EXPLORE_EXPECT: Expectations = { actual: "any", stale: "any", tokens: "any", vacuity: "any" };
-
-export function foundRun({ plan, checked, digest }: Counterexample, replay: string): RunResult {
+export function foundRun({ plan, checked, digest, failOn }: Counterexample, replay: string): RunResult {
   return resultFromHistory({
-    ...{
-      plan,
-      history: checked.history,
-      expect: { ...EXPLORE_EXPECT, ...beyondTextbook(plan, checked.history) },
-      digest,
-      replay,
-    },
+    ...{ plan, history: checked.history, failOn, digest, replay },
     title: "A schedule that the search found",
     summary: [
       "Shrunk to the faults and workers that it needs.",

@@ -9,18 +9,23 @@ import { UnsupportedError, UsageError } from "../model/errors.ts";
 import { historyDigest } from "../model/history/digest.ts";
 import { majorityOf } from "../model/plan/lab-settings.ts";
 import type { RunPlan } from "../model/plan/run-plan.ts";
-import type { Allowance } from "./allowance.ts";
 import { type Finding, type CheckedSchedule, checkHistory, checkSchedule } from "./check-schedule.ts";
-import { type Counterexample, counterexampleFrom, isSameFinding, explainCauses } from "./counterexample.ts";
-import { firstOutside } from "./envelope.ts";
-import { addTallies, EMPTY_TALLY, type Tally, tallyOf } from "./explore-range.ts";
-import { type GeneratorOptions, generateSchedule } from "./generate-schedule.ts";
+import {
+  type Counterexample,
+  counterexampleFrom,
+  isSameFinding,
+  explainCauses,
+  type SearchRules,
+} from "./counterexample.ts";
+import { firstOutside } from "../model/plan/envelope.ts";
+import { addTallies, EMPTY_TALLY, type SearchOptions, type Tally, tallyOf } from "./explore-range.ts";
+import { generateSchedule } from "./generate-schedule.ts";
 import { shrinkingSteps } from "./shrink-schedule.ts";
 import { onSingleNode } from "./single-node.ts";
 
 export interface ServerSearch {
   readonly backend: Backend;
-  readonly options: GeneratorOptions;
+  readonly options: SearchOptions;
   /** The features of the adapter under test, if there is one. */
   readonly adapter?: Hello | undefined;
   readonly scheduleCount: number;
@@ -57,7 +62,7 @@ export async function exploreOnServers(search: ServerSearch): Promise<ServerFind
         const run = async (tried: RunPlan): Promise<ExecutedSchedule> => ({
           index,
           plan: tried,
-          checked: checkHistory(await backend.play(tried, { signal }), tried),
+          checked: checkHistory(await backend.play(tried, { signal }), tried, search.options.failOn),
         });
         const result = await run(plan).catch((error: unknown) => {
           if (!(error instanceof UnsupportedError)) throw error;
@@ -112,9 +117,8 @@ function forAdapter(generated: RunPlan, { topology, extend }: Hello): RunPlan {
 
 // Shrinking uses the simulator if the failure reproduces there, and otherwise the servers, within a budget.
 
-export interface ServerShrinking {
+export interface ServerShrinking extends SearchRules {
   readonly backend: Backend;
-  readonly allow: readonly Allowance[];
   readonly signal: AbortSignal;
   /** A running clock, in milliseconds. */
   readonly nowMs: () => number;
@@ -130,7 +134,7 @@ export async function counterexampleOnServers(
 ): Promise<Counterexample> {
   const { plan, checked } = failed;
   const { finding } = checked;
-  const simulated = shrinkInSimulation(plan, finding, shrinking.allow);
+  const simulated = shrinkInSimulation(plan, finding, shrinking);
   if (simulated !== undefined) return simulated;
   const { smallest, triesCount } = await shrinkOnServers(failed, finding, shrinking);
   const shown = smallest.checked.finding ?? finding;
@@ -138,6 +142,7 @@ export async function counterexampleOnServers(
     plan: smallest.plan,
     checked: smallest.checked,
     finding: shown,
+    failOn: shrinking.failOn,
     faultCountBefore: plan.faults.length,
     triesCount,
     causes: explainCauses(smallest.checked.history, shown),
@@ -146,13 +151,11 @@ export async function counterexampleOnServers(
   };
 }
 
-function shrinkInSimulation(
-  plan: RunPlan,
-  finding: Finding,
-  allow: readonly Allowance[],
-): Counterexample | undefined {
+function shrinkInSimulation(plan: RunPlan, finding: Finding, rules: SearchRules): Counterexample | undefined {
   try {
-    return isSameFinding(checkSchedule(plan).finding, finding) ? counterexampleFrom(plan, allow) : undefined;
+    return isSameFinding(checkSchedule(plan, rules.failOn).finding, finding)
+      ? counterexampleFrom(plan, rules)
+      : undefined;
   } catch (error) {
     // An adapter cannot be simulated, and a module may leave the simulation.
     if (error instanceof UsageError) return undefined;
@@ -163,7 +166,7 @@ function shrinkInSimulation(
 async function shrinkOnServers(
   failed: ExecutedSchedule,
   first: Finding,
-  { backend, allow, signal, nowMs }: ServerShrinking,
+  { backend, allow, failOn, signal, nowMs }: ServerShrinking,
 ): Promise<{ readonly smallest: Omit<ExecutedSchedule, "index">; readonly triesCount: number }> {
   const endMs = nowMs() + SHRINKING_MAX_MS;
   let smallest: Omit<ExecutedSchedule, "index"> = failed;
@@ -177,7 +180,7 @@ async function shrinkOnServers(
       throw error;
     });
     if (history === undefined) return false;
-    const checked = checkHistory(history, plan);
+    const checked = checkHistory(history, plan, failOn);
     if (!isSameFinding(checked.finding, first)) return false;
     smallest = { plan, checked };
     return true;

@@ -2,7 +2,10 @@
 import type { FaultKind } from "../model/faults/fault.ts";
 import type { Shard } from "../runner/lab-request.ts";
 import { type CheckedSchedule, checkSchedule } from "./check-schedule.ts";
+import type { SearchRules } from "./counterexample.ts";
 import { type GeneratorOptions, generateSchedule } from "./generate-schedule.ts";
+
+export type SearchOptions = GeneratorOptions & SearchRules;
 
 export interface Tally {
   readonly scheduleCount: number;
@@ -22,11 +25,11 @@ const BLOCK_SIZE = 100;
 
 export function exploreBlock(
   { fromIndex, toIndex }: { readonly fromIndex: number; readonly toIndex: number },
-  options: GeneratorOptions,
+  options: SearchOptions,
 ): Tally {
   let tally = EMPTY_TALLY;
   for (let index = fromIndex; index < toIndex; index += 1) {
-    const checked = checkSchedule(generateSchedule(index, options));
+    const checked = checkSchedule(generateSchedule(index, options), options.failOn);
     tally = addTallies(tally, tallyOf(index, checked));
     if (checked.finding !== undefined) break;
   }

@@ -1,9 +1,10 @@
 import { describe, expect, test } from "vitest";
 import type { Fault, PlannedFault } from "../model/faults/fault.ts";
+import { planFromJson } from "../model/plan/plan-from-json.ts";
 import type { RunPlan } from "../model/plan/run-plan.ts";
-import { firstOutside } from "./envelope.ts";
+import { firstOutside } from "../model/plan/envelope.ts";
 import { generateSchedule, PROBE } from "./generate-schedule.ts";
-import { shrinkSchedule } from "./shrink-schedule.ts";
+import { shrinkSchedule, smallerSchedules } from "./shrink-schedule.ts";
 
 const STALL: Fault = { kind: "stall-node", node: "B", forMs: 1_337 };
 const JUMP: Fault = { kind: "jump-clock", node: "D", byMs: 2_718 };
@@ -49,7 +50,18 @@ describe("shrinkSchedule", () => {
     expect(plan.faults.map(({ fault }) => fault.kind)).toEqual(["stall-node"]);
     expect(plan.nodes).toEqual(["A", "B", "C"]);
     expect(plan.settings).toMatchObject({ nodeCount: 3, quorum: 2 });
-    expect(plan.workers).toEqual([]);
+    expect(plan.workers).toHaveLength(1);
+  });
+
+  test("offers only plans that `replay` accepts", () => {
+    const base = planWith(STALL);
+    const workers = base.workers.map((worker, at) =>
+      at === 0 ? { ...worker, membership: ["C", "D", "E"] } : worker,
+    );
+    const candidates = [...smallerSchedules({ ...base, workers }, [])];
+
+    expect(candidates).not.toEqual([]);
+    for (const plan of candidates) expect(() => planFromJson(plan, "candidate")).not.toThrow();
   });
 
   test("times become round, as round as they may", () => {

@@ -2,17 +2,19 @@
  * Delta debugging on plans: fewer faults, nodes and workers, less work, rounder times. A step is kept if the plan
  * still fails the same way and breaks no further assumption.
  */
+import { promisesFor } from "../clients/promises.ts";
+import { UsageError } from "../model/errors.ts";
 import { type Fault, faultTargets, type PlannedFault } from "../model/faults/fault.ts";
 import type { Trigger } from "../model/faults/trigger.ts";
 import type { NodeName } from "../model/history/event.ts";
 import { majorityOf, nodeNames } from "../model/plan/lab-settings.ts";
+import { planFromJson } from "../model/plan/plan-from-json.ts";
+import { PROBE } from "../model/plan/promises.ts";
 import type { RunPlan } from "../model/plan/run-plan.ts";
-import { unreachableNames } from "../model/plan/validate-plan.ts";
 import type { WorkerPlan } from "../model/workload/worker-plan.ts";
-import type { Allowance } from "./allowance.ts";
+import type { Allowance } from "../model/plan/allowance.ts";
 import { withPlainerUsage } from "./client-usage.ts";
-import { firstOutside } from "./envelope.ts";
-import { PROBE } from "./generate-schedule.ts";
+import { firstOutside } from "../model/plan/envelope.ts";
 
 /** The smallest cluster that can lose a node. */
 const NODE_COUNT_MIN = 3;
@@ -161,14 +163,17 @@ class Shrinking {
   /** Restarts a pass after each accepted step, which may enable others. */
   *#exhaust(pass: Pass): Generator<RunPlan, boolean, boolean> {
     let isSmaller = false;
-    while (this.#hasTriesLeft && (yield* this.#takeOne(pass(this.#smallest)))) isSmaller = true;
+    while (
+      this.#hasTriesLeft &&
+      (yield* this.#takeOne(candidatesOf(pass, this.#smallest, this.#bounds.allow)))
+    )
+      isSmaller = true;
     return isSmaller;
   }
 
-  *#takeOne(candidates: readonly RunPlan[]): Generator<RunPlan, boolean, boolean> {
+  *#takeOne(candidates: Iterable<RunPlan>): Generator<RunPlan, boolean, boolean> {
     for (const candidate of candidates) {
       if (!this.#hasTriesLeft) return false;
-      if (!isSound(candidate, this.#bounds.allow)) continue;
       this.#triesCount += 1;
       if (!(yield candidate)) continue;
       this.#smallest = candidate;
@@ -182,9 +187,25 @@ class Shrinking {
   }
 }
 
-/** Whether every trigger can fire and the plan stays within the envelope. */
-function isSound(plan: RunPlan, allow: readonly Allowance[]): boolean {
-  return unreachableNames(plan).length === 0 && firstOutside(plan, allow) === undefined;
+/** The pass's plans that can be replayed and stay within the envelope. */
+function* candidatesOf(pass: Pass, plan: RunPlan, allow: readonly Allowance[]): Generator<RunPlan> {
+  for (const smaller of pass(plan)) {
+    if (firstOutside(smaller, allow) !== undefined || !isValidPlan(smaller)) continue;
+    // A promise can depend on a part that is gone, such as the client that repairs a conflict.
+    const promises = plan.promises?.filter((promise) => promisesFor(smaller).includes(promise));
+    yield promises === undefined ? smaller : { ...smaller, promises };
+  }
+}
+
+/** Whether `replay` would accept the plan. */
+export function isValidPlan(plan: RunPlan): boolean {
+  try {
+    planFromJson(plan, "the schedule");
+    return true;
+  } catch (error) {
+    if (error instanceof UsageError) return false;
+    throw error;
+  }
 }
 
 type Pass = (plan: RunPlan) => readonly RunPlan[];
@@ -266,7 +287,5 @@ const PASSES: readonly Pass[] = [
 
 /** All valid plans that are one step smaller, largest steps first. */
 export function* smallerSchedules(plan: RunPlan, allow: readonly Allowance[]): Generator<RunPlan> {
-  for (const pass of PASSES) {
-    for (const candidate of pass(plan)) if (isSound(candidate, allow)) yield candidate;
-  }
+  for (const pass of PASSES) yield* candidatesOf(pass, plan, allow);
 }

@@ -38,7 +38,12 @@ export function withAdapter(backend: Backend, adapter: Adapter | undefined): Bac
   return {
     ...backend,
     whyNot: (plan) => backend.whyNot(plan) ?? missingFeature(plan, adapter.hello),
-    play: (plan, context) => backend.play(plan, { ...context, adapterCommand: adapter.command }),
+    play: async (plan, context) => {
+      const run = await backend.play(plan, { ...context, adapterCommand: adapter.command });
+      return adapter.hello.restartGuard
+        ? { ...run, header: { ...run.header, claimsRestartGuard: true } }
+        : run;
+    },
   };
 }
 

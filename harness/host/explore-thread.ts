@@ -1,7 +1,6 @@
 /** One thread of an exploration: it is given blocks, and answers each with what was covered. */
 import { parentPort, workerData } from "node:worker_threads";
-import { type Block, exploreBlock } from "../explore/explore-range.ts";
-import type { GeneratorOptions } from "../explore/generate-schedule.ts";
+import { type Block, exploreBlock, type SearchOptions } from "../explore/explore-range.ts";
 
 if (!isOptions(workerData)) throw new Error("this module must be started by thread-pool.ts");
 const options = workerData;
@@ -10,6 +9,6 @@ parentPort?.on("message", (block: Block) => {
   parentPort?.postMessage({ block, tally: exploreBlock(block, options) });
 });
 
-function isOptions(data: unknown): data is GeneratorOptions {
+function isOptions(data: unknown): data is SearchOptions {
   return typeof data === "object" && data !== null && "seed" in data && "allow" in data && "strategy" in data;
 }

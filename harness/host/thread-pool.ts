@@ -2,8 +2,13 @@
 import { Worker } from "node:worker_threads";
 import type { Bound, StartTally } from "../explore/exhaustive/bound.ts";
 import { startsOf, type WalkTask } from "../explore/exhaustive/walk.ts";
-import { addTallies, type Block, EMPTY_TALLY, type Tally } from "../explore/explore-range.ts";
-import type { GeneratorOptions } from "../explore/generate-schedule.ts";
+import {
+  addTallies,
+  type Block,
+  EMPTY_TALLY,
+  type SearchOptions,
+  type Tally,
+} from "../explore/explore-range.ts";
 import { revivedError } from "../model/errors.ts";
 
 export interface ThreadWork<Task, Answer> {
@@ -61,7 +66,7 @@ function feed<Task, Answer>(thread: Worker, { next, take }: ThreadWork<Task, Ans
 // the lowest that failed, each explored from its first index on.
 
 export interface PoolRequest {
-  readonly options: GeneratorOptions;
+  readonly options: SearchOptions;
   readonly blocks: readonly Block[];
   readonly threadCount: number;
   readonly signal: AbortSignal;

@@ -3,6 +3,7 @@ import type { EventOf } from "../model/history/event.ts";
 import type { Hold } from "../model/history/holds.ts";
 import type { KeyLife } from "../model/history/key-life.ts";
 import { votersOf } from "../model/history/key-lives.ts";
+import { type Severity, SEVERITY_NOUNS } from "../model/severity.ts";
 import { diagnose, type Diagnosis } from "../systems/redis/checkers/diagnosis.ts";
 import { type Finding, findingsOf, harmlessTokenFinding, staleWriteSeqs } from "./findings.ts";
 import type { RunResult } from "./run-result.ts";
@@ -18,7 +19,7 @@ export function explainRun(run: RunResult): string | undefined {
   return sentenceFor(finding, run, spans) ?? finding.evidence[0].sentence;
 }
 
-type CheckedRun = Pick<RunResult, "header" | "events" | "checkers">;
+type CheckedRun = Pick<RunResult, "header" | "events" | "checkers"> & Partial<Pick<RunResult, "plan">>;
 
 /** Every report asks for the same run, and a diagnosis runs checkers again. */
 const DIAGNOSED = new WeakMap<CheckedRun, readonly Diagnosis[]>();
@@ -27,17 +28,22 @@ const DIAGNOSED = new WeakMap<CheckedRun, readonly Diagnosis[]>();
 export function diagnoseRun(run: CheckedRun): readonly Diagnosis[] {
   const { header, events } = run;
   if (header === undefined || findingsOf(run).length === 0) return [];
-  const diagnoses = DIAGNOSED.get(run) ?? diagnose({ header, events });
+  const diagnoses = DIAGNOSED.get(run) ?? diagnose({ header, events }, run.plan);
   DIAGNOSED.set(run, diagnoses);
   return diagnoses;
 }
 
-export function causeAndFix({
-  kind,
-  cause,
-  fix,
-}: Pick<Diagnosis, "kind" | "cause" | "fix">): readonly string[] {
-  return [`Likely cause${kind === "limit" ? " (a limit of the algorithm)" : ""}: ${cause}.`, `Fix: ${fix}.`];
+/** Reports of earlier versions have no `severity`. */
+export type StoredDiagnosis = Omit<Diagnosis, "code" | "severity"> & {
+  readonly code: string;
+  readonly severity?: Severity;
+};
+
+export function causeAndFix({ kind, severity = kind, cause, fix }: StoredDiagnosis): readonly string[] {
+  return [
+    `Likely cause${severity === "bug" ? "" : ` (${SEVERITY_NOUNS[severity]})`}: ${cause}.`,
+    `Fix: ${fix}.`,
+  ];
 }
 
 export function diagnosisLines(run: CheckedRun): readonly string[] {

@@ -5,6 +5,7 @@ import type { HistoryEvent } from "../model/history/event.ts";
 import type { HistoryHeader } from "../model/history/history.ts";
 import type { RunPlan } from "../model/plan/run-plan.ts";
 import type { Expectation } from "../model/plan/scenario.ts";
+import type { Severity } from "../model/severity.ts";
 
 /**
  * - `matched`: every verdict was as expected.
@@ -48,6 +49,8 @@ export interface RunResult {
   /** One sentence: why the outcome is not `matched`, or what was found. */
   readonly reason: string;
   readonly checkers: readonly CheckerResult[];
+  /** Present if `--fail-on` decided which evidence fails the run. */
+  readonly failOn?: Severity;
   /** One entry per attempt, stating whether its preconditions were met. */
   readonly stagings: readonly string[];
   /** The input that was skipped and the assumptions made in reading a log. */

@@ -1,8 +1,7 @@
 /** CI output for a finished search: a summary, one JUnit case and one annotation. */
 import type { TestCase } from "junit-report-builder";
-import type { Diagnosis } from "../systems/redis/checkers/diagnosis.ts";
 import { EXIT_CODES, exitMeaning } from "./exit-code.ts";
-import { causeAndFix } from "./explain.ts";
+import { causeAndFix, type StoredDiagnosis } from "./explain.ts";
 import { annotationLine } from "./github.ts";
 import { newBuilder } from "./junit.ts";
 import { xmlBlock, xmlLine, markdownCode, markdownText } from "./text.ts";
@@ -19,7 +18,7 @@ export interface SearchReport {
   readonly found: {
     readonly checker: string;
     readonly story: readonly string[];
-    readonly diagnoses?: readonly Omit<Diagnosis, "code">[];
+    readonly diagnoses?: readonly StoredDiagnosis[];
     readonly replay: string;
   } | null;
 }

@@ -1,12 +1,10 @@
 /** Checks a log or a stored history. Missing evidence makes it inconclusive unless it shows a violation. */
 import { formatMs, isCrash, notApplicable, unknown } from "../checkers/checker.ts";
 import { findApparentOverlap } from "../checkers/exclusion/mutual-exclusion.ts";
-import { CHECKER_NAMES, type CheckerId, type CheckerName } from "../model/checker-name.ts";
+import type { CheckerId, CheckerName } from "../model/checker-name.ts";
 import { eventsOf, hasEvent } from "../model/history/events-of.ts";
 import { type History, workersApartMs } from "../model/history/history.ts";
 import { filesText, type Log } from "../model/logs/read-log.ts";
-import type { RunPlan } from "../model/plan/run-plan.ts";
-import type { Expectations } from "../model/plan/scenario.ts";
 import type { Severity } from "../model/severity.ts";
 import type { CheckerResult, RunResult } from "../report/run-result.ts";
 import { checkRun, type Evaluation, type RunToCheck } from "./check-run.ts";
@@ -16,7 +14,7 @@ export interface LogCheck {
   /** The checkers that must pass. Default: all that the log can answer. */
   readonly only?: readonly CheckerName[];
   readonly failOn?: Severity | undefined;
-  readonly recorded?: { readonly plan: RunPlan; readonly expect: Expectations } | undefined;
+  readonly recorded?: Pick<RunToCheck, "plan" | "expect" | "failOn"> | undefined;
   /** The recorded verdicts, if this is the history of a chaos run. */
   readonly chaosResults?: readonly CheckerResult[] | undefined;
 }
@@ -39,10 +37,9 @@ export function checkLog(log: Log, options: LogCheck = {}): RunResult {
   const run: RunToCheck = {
     history,
     plan: recorded?.plan,
-    expect: isChaos
-      ? expectationsOf(only, [...CHECKER_NAMES, "service:verify"], {})
-      : expectationsOf(only, CHECKER_NAMES, recorded?.expect ?? {}),
-    failOn,
+    expect: isChaos ? {} : recorded?.expect,
+    only,
+    failOn: failOn ?? recorded?.failOn,
     observed: isChaos ? recordedVerdicts(history, options.chaosResults) : {},
     gap: notes.findLast(({ isGap }) => isGap)?.text,
   };
@@ -85,19 +82,6 @@ function recordedVerdicts(history: History, results: LogCheck["chaosResults"]): 
       .filter(({ checker, verdict }) => verdict.kind !== "valid" || !rechecked.includes(checker))
       .map(({ checker, verdict }) => [checker, verdict]),
   );
-}
-
-/** `--only` requires the named checkers, even of a fenced overlap, and excuses the others. */
-function expectationsOf(
-  only: readonly CheckerId[],
-  names: readonly CheckerId[],
-  recorded: Expectations,
-): Expectations {
-  if (only.length === 0) return recorded;
-  const asked = names.map(
-    (name) => [name, only.includes(name) ? (recorded[name] ?? "valid") : "any"] as const,
-  );
-  return { ...recorded, ...Object.fromEntries(asked) };
 }
 
 function checkPartial(run: RunToCheck, only: readonly CheckerId[]): Evaluation {

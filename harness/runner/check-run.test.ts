@@ -3,18 +3,18 @@ import { describe, expect, test } from "vitest";
 import { unknown, VALID, type Verdict } from "../checkers/checker.ts";
 import { CHECKER_NAMES, type CheckerName, SAFETY_CHECKERS } from "../model/checker-name.ts";
 import type { Expectation, Expectations } from "../model/plan/scenario.ts";
-import { evaluateRun } from "./check-run.ts";
+import { checkRun } from "./check-run.ts";
 import { checkersThatSay, HEADER, invalid, planWith } from "./runner.fixture.ts";
 
 const history = { header: HEADER, events: [] };
 const judge = (verdicts: Partial<Record<CheckerName, Verdict>>, expect: Expectations = {}) =>
-  evaluateRun({ history, plan: planWith(), expect, checkers: checkersThatSay(verdicts) });
+  checkRun({ history, plan: planWith(), expect, checkers: checkersThatSay(verdicts) });
 const conclusion = (verdicts: Partial<Record<CheckerName, Verdict>>, expected: Expectations = {}) => {
   const { outcome, reason } = judge(verdicts, expected);
   return `${outcome}: ${reason}`;
 };
 
-describe("evaluateRun", () => {
+describe("checkRun", () => {
   test("matches when everything held", () => {
     expect(conclusion({})).toBe("matched: All required properties held.");
   });
@@ -26,7 +26,7 @@ describe("evaluateRun", () => {
     expect(checkers.find(({ checker }) => checker === "stale")).toEqual({
       checker: "stale",
       expected: "invalid",
-      verdict: invalid("W1 wrote late."),
+      verdict: { kind: "invalid", evidence: [expect.objectContaining({ code: "stale", severity: "bug" })] },
       met: true,
     });
     expect(checkers.find(({ checker }) => checker === "actual")).toMatchObject({
@@ -100,7 +100,7 @@ describe("evaluateRun", () => {
       },
     };
 
-    expect(evaluateRun({ history, plan: planWith(), expect: {}, checkers })).toMatchObject({
+    expect(checkRun({ history, plan: planWith(), expect: {}, checkers })).toMatchObject({
       outcome: "inconclusive",
       reason: "danger: the checker failed: of the index",
     });

@@ -1,6 +1,12 @@
-/** Runs the checkers on a history and compares their verdicts with the expectations. */
-import { type Checker, type Checkers, unknown, type Verdict, type VerdictKind } from "../checkers/checker.ts";
-import { findAbort } from "../checkers/liveness/settling.ts";
+/** The only way from a history to verdicts: runs the checkers, classifies their evidence and decides the outcome. */
+import {
+  type Checkers,
+  type Evidence,
+  EVIDENCE_MAX,
+  isCrash,
+  unknown,
+  type Verdict,
+} from "../checkers/checker.ts";
 import {
   CHECKER_NAMES,
   type CheckerId,
@@ -8,107 +14,184 @@ import {
   isCheckerName,
   propertyOf,
 } from "../model/checker-name.ts";
+import { eventsOf } from "../model/history/events-of.ts";
 import type { History } from "../model/history/history.ts";
-import type { RunPlan } from "../model/plan/run-plan.ts";
+import type { RunPlan, VacuityDemand } from "../model/plan/run-plan.ts";
 import type { Expectation, Expectations } from "../model/plan/scenario.ts";
-import type { Severity } from "../model/severity.ts";
+import { isAtLeast, type Severity } from "../model/severity.ts";
 import type { CheckerResult, RunOutcome, RunResult } from "../report/run-result.ts";
 import { addedCheckers, ALL_CHECKERS, checkerOf } from "../systems/all-checkers.ts";
+import { classify } from "../systems/classify.ts";
 
-export type CheckedOutcome = Exclude<RunOutcome, "infrastructure" | "skipped">;
-
-export interface Evaluation {
-  readonly checkers: readonly CheckerResult[];
-  readonly outcome: CheckedOutcome;
-  readonly reason: string;
-}
-
-export interface CheckRequest {
-  readonly history: History;
-  readonly plan: Pick<RunPlan, "demands">;
-  readonly expect: Expectations;
-  readonly checkers: Checkers;
+export interface Evaluation extends Pick<RunResult, "checkers" | "reason" | "failOn"> {
+  readonly outcome: Exclude<RunOutcome, "infrastructure" | "skipped">;
 }
 
 export interface RunToCheck {
   readonly history: History;
-  /** Without a plan, the history must at least show contention. */
-  readonly plan?: Pick<RunPlan, "demands"> | undefined;
+  readonly plan?: RunPlan | undefined;
+  /** Default: the plan's, or else contention. */
+  readonly demands?: VacuityDemand;
+  /** A checker that is not named must be valid or, if the plan has `promises`, show no broken one. */
   readonly expect?: Expectations | undefined;
-  /** Evidence of this kind or worse fails the run, and no other evidence does. */
+  /** Evidence of this kind or worse fails the run, expected or not, and no other evidence does. */
   readonly failOn?: Severity | undefined;
+  /** If it names checkers, only those decide the outcome. */
+  readonly only?: readonly CheckerId[] | undefined;
   /** Verdicts that were reached outside the history, such as that of a `--verify` command. */
   readonly observed?: Readonly<Partial<Record<CheckerId, Verdict>>> | undefined;
   /** A reason why the run cannot pass. Only a safety violation outranks it. */
   readonly gap?: string | undefined;
+  /** Leaves out the checkers that cannot fail the run. */
+  readonly isSearch?: boolean;
+  readonly checkers?: Checkers;
 }
 
-export function checkRun({ history, plan, expect = {}, observed = {}, gap }: RunToCheck): Evaluation {
-  const { demands } = plan ?? { demands: { contention: true, events: [] } };
-  const own = evaluateRun({ history, plan: { demands }, expect, checkers: ALL_CHECKERS }).checkers;
-  const names = new Set([...own.map(({ checker }) => checker), ...Object.keys(observed).filter(isCheckerId)]);
-  const verdicts = [...names].flatMap((checker) => {
-    const verdict = observed[checker] ?? own.find((result) => result.checker === checker)?.verdict;
-    return verdict === undefined ? [] : [{ checker, verdict }];
-  });
-  const isFenced = history.header.evidence === "sections" && history.header.fencing;
-  const evaluation = evaluateVerdicts(verdicts, { ...(isFenced && { actual: "any" }), ...expect });
-  if (gap === undefined || evaluation.outcome === "violated") return evaluation;
-  return { ...evaluation, outcome: "inconclusive", reason: gap };
+const CONTENTION: VacuityDemand = { contention: true, events: [] };
+
+export function checkRun(run: RunToCheck): Evaluation {
+  const { history, plan, expect = {}, observed = {}, failOn } = run;
+  const named = [...Object.keys(expect), ...Object.keys(observed)].filter(isCheckerId);
+  const checkers = [...new Set([...CHECKER_NAMES, ...addedCheckers(history, plan), ...named])]
+    .filter((checker) => run.isSearch !== true || failOn !== undefined || isWorthSearching(checker, run))
+    .map((checker) => resultOf(checker, observed[checker] ?? runChecker(checker, run), run));
+  const concluded = conclude(checkers);
+  const gap = concluded.outcome === "violated" ? undefined : (run.gap ?? unseenEvidence(checkers, run));
+  return {
+    checkers,
+    ...(gap === undefined ? concluded : { outcome: "inconclusive", reason: gap }),
+    ...(failOn !== undefined && { failOn }),
+  };
 }
 
-export function evaluateRun({ history, plan, expect, checkers }: CheckRequest): Evaluation {
-  const names = new Set([
-    ...CHECKER_NAMES,
-    ...addedCheckers(history),
-    ...Object.keys(expect).filter(isCheckerId),
-  ]);
-  const verdicts = [...names].map((checker) => ({
-    checker,
-    verdict: runChecker(isCheckerName(checker) ? checkers[checker] : checkerOf(checker), history, plan),
-  }));
-  // A scenario may allow slow calls, but not a crash.
-  return evaluateVerdicts(
-    verdicts,
-    findAbort(history) === undefined ? expect : { ...expect, settling: "valid" },
-  );
-}
-
-/** Compares existing verdicts with the given expectations. */
-export function evaluateVerdicts(
-  verdicts: readonly Pick<CheckerResult, "checker" | "verdict">[],
-  expect: Expectations,
-): Evaluation {
-  const results = verdicts.map(({ checker, verdict }): CheckerResult => {
-    const expected = expect[checker] ?? "valid";
-    return { checker, expected, verdict, met: isMet(expected, verdict.kind) };
-  });
-  return { checkers: results, ...conclude(results) };
+function isWorthSearching(checker: CheckerId, run: RunToCheck): boolean {
+  if (checker === "recovery") return run.plan?.promises?.includes("availability") ?? true;
+  return ["vacuity", "hygiene", "settling"].includes(checker) || usualExpectation(checker, run) === "valid";
 }
 
 /** A crash in a checker is not a pass. */
-function runChecker(checker: Checker, history: History, { demands }: CheckRequest["plan"]): Verdict {
+function runChecker(checker: CheckerId, run: RunToCheck): Verdict {
+  const { history, plan, demands = plan?.demands ?? CONTENTION, checkers = ALL_CHECKERS } = run;
   try {
-    return checker(history, demands);
+    return (isCheckerName(checker) ? checkers[checker] : checkerOf(checker))(history, demands, plan);
   } catch (cause) {
     return unknown(`the checker failed: ${cause instanceof Error ? cause.message : String(cause)}`);
   }
 }
 
-function isMet(expected: Expectation, found: VerdictKind): boolean {
-  return expected === "any" || expected === found || found === "not-applicable";
+/** Puts the evidence that fails the run first. */
+function resultOf(checker: CheckerId, verdict: Verdict, run: RunToCheck): CheckerResult {
+  const { history, plan, expect, only = [] } = run;
+  const listed = only.includes(checker) ? "valid" : "any";
+  const asked = only.length > 0 && listed === "any" ? listed : expect?.[checker];
+  const usual = asked ?? (only.length > 0 ? listed : usualExpectation(checker, run));
+  if (verdict.kind !== "invalid") {
+    const hasCrashed = verdict.kind === "unknown" && isCrash(verdict);
+    return compare({ checker, verdict }, hasCrashed && asked === undefined ? "valid" : usual);
+  }
+  const classified = verdict.evidence.map((evidence) => ({
+    code: checker,
+    ...evidence,
+    severity: classify(evidence, { history, plan }),
+  }));
+  const fails = ({ code, severity }: (typeof classified)[number]): boolean => {
+    // A scenario may allow slow calls, but not a crash.
+    if (code === "aborted-run") return true;
+    if (only.length > 0 && listed === "any") return false;
+    if (run.failOn !== undefined) return isAtLeast(severity, run.failOn);
+    if (plan?.promises === undefined || asked !== undefined || only.length > 0) return usual === "valid";
+    // An unprotected lease always fails, whatever its cause. Its consequences are not counted again.
+    if (checker === "declared" || checker === "danger") return true;
+    return severity === "bug" && checker !== "actual" && (checker !== "stale" || usual === "valid");
+  };
+  const failing = classified.filter(fails);
+  const [first = verdict.evidence[0], ...others] = [...failing, ...classified.filter((one) => !fails(one))];
+  const allowed = usual === "invalid" ? usual : "any";
+  return compare(
+    { checker, verdict: { kind: "invalid", evidence: [first, ...others] } },
+    failing.length > 0 ? "valid" : allowed,
+  );
+}
+
+/** `any` if the lock is not held to all of the checker's rules. */
+function usualExpectation(checker: CheckerId, { history, plan }: RunToCheck): Expectation {
+  const { fencing, evidence } = history.header;
+  if (checker === "actual" && evidence === "sections" && fencing) return "any";
+  if (plan?.promises === undefined) return "valid";
+  const isHeldTo: Partial<Record<CheckerId, boolean>> = {
+    // No lock keeps a late holder out of its section, and a shrunk schedule may lack contention.
+    actual: false,
+    vacuity: false,
+    stale: fencing,
+    tokens: eventsOf(history, "acquire-granted").some(({ fencingToken }) => fencingToken !== undefined),
+    hygiene: plan.promises.includes("cleanup"),
+    settling: plan.promises.includes("time-limits"),
+    recovery: plan.promises.includes("progress"),
+    progress: plan.promises.includes("progress"),
+  };
+  return isHeldTo[checker] === false ? "any" : "valid";
+}
+
+/** A verdict keeps only its first evidence. If `failOn` allows all of that, worse may follow. */
+function unseenEvidence(
+  results: readonly CheckerResult[],
+  { failOn, only = [] }: RunToCheck,
+): string | undefined {
+  if (failOn === undefined || results.some(({ met }) => !met)) return undefined;
+  const full = results
+    // The other checkers report the causes of these two.
+    .filter(({ checker }) => checker !== "actual" && checker !== "stale")
+    .filter(({ checker }) => only.length === 0 || only.includes(checker))
+    .find(({ verdict }) => verdict.kind === "invalid" && verdict.evidence.length >= EVIDENCE_MAX);
+  return (
+    full && `${full.checker}: only the first ${EVIDENCE_MAX} violations were classified; check a shorter run.`
+  );
+}
+
+type Reached = Pick<CheckerResult, "checker" | "verdict">;
+
+/** Compares the verdicts of a checked run with other expectations. */
+export function evaluateVerdicts(verdicts: readonly Reached[], expect: Expectations): Evaluation {
+  const checkers = verdicts.map((reached) => compare(reached, expect[reached.checker] ?? "valid"));
+  return { checkers, ...conclude(checkers) };
+}
+
+function compare({ checker, verdict }: Reached, expected: Expectation): CheckerResult {
+  const met = expected === "any" || expected === verdict.kind || verdict.kind === "not-applicable";
+  return { checker, expected, verdict, met };
+}
+
+export interface Violation {
+  readonly checker: CheckerId;
+  readonly property: ReturnType<typeof propertyOf>;
+  readonly evidence: Evidence;
+}
+
+/** The unexpected violation that decides the outcome: the first of safety, or else of liveness. */
+export function decisiveViolation(results: readonly CheckerResult[]): Violation | undefined {
+  const violations = results.flatMap(({ checker, verdict, met }) => {
+    if (met || verdict.kind !== "invalid") return [];
+    const [evidence] = verdict.evidence;
+    return { checker, evidence, property: evidence.property ?? propertyOf(checker) };
+  });
+  return (
+    violations.find(({ property }) => property === "safety") ??
+    violations.find(({ property }) => property === "liveness")
+  );
 }
 
 /** Precedence: safety violation, liveness violation, unknown verdict, missing expected violation. */
 function conclude(results: readonly CheckerResult[]): Pick<Evaluation, "outcome" | "reason"> {
+  const violation = decisiveViolation(results);
+  if (violation !== undefined) {
+    const { checker, property, evidence } = violation;
+    return {
+      outcome: property === "safety" ? "violated" : "late",
+      reason: `${checker}: ${evidence.sentence}`,
+    };
+  }
   const unmet = results.filter(({ met }) => !met);
-  const broken = unmet.filter(({ verdict }) => verdict.kind === "invalid");
-  const unsafe = broken.find(({ checker }) => propertyOf(checker) === "safety");
-  if (unsafe !== undefined) return { outcome: "violated", reason: describeVerdict(unsafe) };
-  const late = broken.find(({ checker }) => propertyOf(checker) === "liveness");
-  if (late !== undefined) return { outcome: "late", reason: describeVerdict(late) };
-  const undecided =
-    broken[0] ?? unmet.find(({ verdict }) => verdict.kind === "unknown") ?? nothingApplies(results);
+  const undecided = unmet.find(({ verdict }) => verdict.kind !== "valid") ?? nothingApplies(results);
   if (undecided !== undefined) return { outcome: "inconclusive", reason: describeVerdict(undecided) };
   const missing = unmet.map(({ checker }) => checker);
   if (missing.length > 0) return { outcome: "not-reproduced", reason: describeMissing(missing) };
@@ -149,14 +232,14 @@ function describeMatched(results: readonly CheckerResult[]): string {
   return `${aside}All ${names === "" ? "" : "other "}required properties held.`;
 }
 
-export interface Recorded extends Pick<RunResult, "title" | "summary" | "replay" | "digest"> {
+export interface Recorded
+  extends Pick<RunResult, "title" | "summary" | "replay" | "digest">,
+    Pick<RunToCheck, "history" | "expect" | "failOn"> {
   /** The plan that ran. Its preconditions are assumed to be met. */
   readonly plan: RunPlan;
-  readonly history: History;
-  readonly expect: Expectations;
 }
 
-export function resultFromHistory({ plan, history, expect, ...labels }: Recorded): RunResult {
+export function resultFromHistory({ plan, history, expect, failOn, ...labels }: Recorded): RunResult {
   const { header, events } = history;
   return {
     version: 1,
@@ -166,7 +249,7 @@ export function resultFromHistory({ plan, history, expect, ...labels }: Recorded
     seed: plan.seed,
     repetition: 1,
     ...labels,
-    ...evaluateRun({ history, plan, expect, checkers: ALL_CHECKERS }),
+    ...checkRun({ history, plan, expect, failOn }),
     stagings: ["Preconditions met."],
     durationMs: events.at(-1)?.atMs ?? 0,
     plan,

@@ -3,6 +3,7 @@ import type { Backend } from "../backends/backend.ts";
 import { UsageError } from "../model/errors.ts";
 import type { LabSettings } from "../model/plan/lab-settings.ts";
 import type { Scenario } from "../model/plan/scenario.ts";
+import type { Severity } from "../model/severity.ts";
 import type { RunResult } from "../report/run-result.ts";
 
 export interface LabRequest {
@@ -24,6 +25,8 @@ export interface LabRequest {
   readonly strategy?: string | undefined;
   /** The adapter claims no restart guard, so guarded variants run only if `variants` names them. */
   readonly lacksRestartGuard?: boolean;
+  /** Evidence of this kind or worse fails a run, expected or not, and no other evidence does. */
+  readonly failOn?: Severity | undefined;
   /** Repetitions of each variant, at least 1. */
   readonly repeat: number;
   /** Maximum number of concurrent runs, at least 1. */

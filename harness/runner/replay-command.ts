@@ -16,6 +16,7 @@ export interface Replayed extends Pick<RunPlan, "scenario" | "variant" | "seed">
   readonly backendWords?: readonly string[] | undefined;
   readonly overrides: Partial<LabSettings>;
   readonly strategy?: string | undefined;
+  readonly failOn?: string | undefined;
 }
 
 export function replayCommand(run: Replayed): string {
@@ -24,7 +25,7 @@ export function replayCommand(run: Replayed): string {
   const tried = strategy === undefined || backendWords.includes("--exec") ? [] : ["--strategy", strategy];
   const where = ["--backend", backend, ...backendWords];
   const words = [scenario, "--variant", variant, ...where, "--seed", seed, ...tried, ...changed];
-  return labCommand("run", ...words);
+  return labCommand("run", ...words, ...(run.failOn === undefined ? [] : ["--fail-on", run.failOn]));
 }
 
 /** Uses npx, because the binary is usually not on the PATH. */

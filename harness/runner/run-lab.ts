@@ -69,14 +69,22 @@ async function runOrExplain(
   if (plan === undefined || whyNot !== undefined) {
     return notRun(isRequired ? "inconclusive" : "skipped", whyNot ?? "It has no plan.");
   }
-  const { backend, signal, onProgress } = request;
+  const { backend, signal, failOn, onProgress } = request;
   const names = { scenario: run.scenario.id, variant: variant.name, repetition: run.repetition };
   const onRetry: RunRequest["onRetry"] = (why) => {
     onProgress({ kind: "run-staged-again", ...names, why });
   };
   onProgress({ kind: "run-started", ...names });
   try {
-    const execution = await runOne({ plan, expect: variant.expect, backend, checkers, signal, onRetry });
+    const execution = await runOne({
+      plan,
+      expect: variant.expect,
+      failOn,
+      backend,
+      checkers,
+      signal,
+      onRetry,
+    });
     const reason = [otherQuorum(variant, plan.settings) ?? [], execution.reason].flat().join(" ");
     return await blameSettings({ ...execution, reason }, run, { request, checkers });
   } catch (cause) {
@@ -103,7 +111,7 @@ function notRun(outcome: "inconclusive" | "skipped" | "infrastructure", reason: 
 
 function resultOf(
   run: ListedRun,
-  { backend, backendWords, overrides, strategy }: LabRequest,
+  { backend, backendWords, overrides, strategy, failOn }: LabRequest,
   execution: Execution,
 ): RunResult {
   const { scenario, variant, repetition, seed, plan } = run;
@@ -115,7 +123,7 @@ function resultOf(
     summary: variant.summary,
     repetition,
     ...execution,
-    replay: replayCommand({ ...names, backendWords, overrides, strategy }),
+    replay: replayCommand({ ...names, backendWords, overrides, strategy, failOn }),
     plan,
   };
 }
@@ -126,14 +134,22 @@ async function blameSettings(
   { scenario, variant, seed }: Pick<ListedRun, "scenario" | "variant" | "seed">,
   { request, checkers }: { readonly request: LabRequest; readonly checkers: Checkers },
 ): Promise<Execution> {
-  const { backend, signal } = request;
+  const { backend, signal, failOn } = request;
   const changed = changedOptions(request.overrides).join(" ");
   if (execution.outcome === "matched" || changed === "" || !backend.isDeterministic) return execution;
   const alone = { scenarios: [scenario], variants: [variant.name], overrides: {}, repeat: 1 };
   const [own] = listRuns({ ...request, ...alone, seed, named: false, shard: undefined });
   if (own?.plan === undefined || own.whyNot !== undefined) return execution;
   const { plan, variant: original } = own;
-  const asOwn = { plan, expect: original.expect, backend, checkers, signal, onRetry: () => undefined };
+  const asOwn = {
+    plan,
+    expect: original.expect,
+    failOn,
+    backend,
+    checkers,
+    signal,
+    onRetry: () => undefined,
+  };
   if (!(await matches(asOwn))) return execution;
   const sentence = `The overrides cause this: without ${changed} the result is as expected.`;
   return { ...execution, reason: `${execution.reason.replace(/\.?$/, ".")} ${sentence}` };

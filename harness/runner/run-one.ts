@@ -18,14 +18,16 @@ import { endOfRun } from "../model/history/moment.ts";
 import { workerDeaths, workerPauses } from "../model/history/outages.ts";
 import type { RunPlan, StagingCondition } from "../model/plan/run-plan.ts";
 import type { Expectations } from "../model/plan/scenario.ts";
+import type { Severity } from "../model/severity.ts";
 import type { RunResult } from "../report/run-result.ts";
-import { type Evaluation, evaluateRun } from "./check-run.ts";
+import { checkRun, type Evaluation } from "./check-run.ts";
 
 export const ATTEMPTS_MAX = 3;
 
 export interface RunRequest {
   readonly plan: RunPlan;
   readonly expect: Expectations;
+  readonly failOn?: Severity | undefined;
   readonly backend: Backend;
   readonly checkers: Checkers;
   readonly signal: AbortSignal;
@@ -35,7 +37,16 @@ export interface RunRequest {
 
 export type Execution = Pick<
   RunResult,
-  "outcome" | "reason" | "checkers" | "stagings" | "durationMs" | "digest" | "header" | "events" | "notes"
+  | "outcome"
+  | "reason"
+  | "checkers"
+  | "stagings"
+  | "durationMs"
+  | "digest"
+  | "header"
+  | "events"
+  | "notes"
+  | "failOn"
 >;
 
 /**
@@ -87,14 +98,14 @@ async function execute({ plan, backend, signal }: RunRequest): Promise<PlayedRun
   throw new InterruptedError("The run was interrupted.");
 }
 
-function check({ plan, expect, checkers }: RunRequest, { header, events }: PlayedRun): Evaluation {
-  return evaluateRun({ history: { header, events }, plan, expect, checkers });
+function check({ plan, expect, failOn, checkers }: RunRequest, { header, events }: PlayedRun): Evaluation {
+  return checkRun({ history: { header, events }, plan, expect, failOn, checkers });
 }
 
-function preconditionsUnmet({ checkers }: Evaluation, stagings: readonly string[]): Evaluation {
+function preconditionsUnmet(evaluation: Evaluation, stagings: readonly string[]): Evaluation {
   const tries = stagings.length === 1 ? "" : ` in ${stagings.length} attempts`;
   return {
-    checkers,
+    ...evaluation,
     outcome: "inconclusive",
     reason: `Preconditions not met${tries}: ${stagings.at(-1) ?? ""}`,
   };

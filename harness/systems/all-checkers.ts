@@ -10,6 +10,7 @@ import { checkVacuity } from "../checkers/vacuity.ts";
 import { type CheckerId, isCheckerId, isCheckerName } from "../model/checker-name.ts";
 import type { History } from "../model/history/history.ts";
 import { findMalformation } from "../model/history/malformation.ts";
+import type { RunPlan } from "../model/plan/run-plan.ts";
 import { DEFAULT_SYSTEM } from "../model/system-name.ts";
 import { findSystem, SYSTEMS } from "./registry.ts";
 
@@ -37,16 +38,18 @@ export const ALL_CHECKERS: Checkers = {
 };
 
 /** The checkers that the history's system adds to the standard ones. */
-export function addedCheckers({ header }: History): readonly CheckerId[] {
+export function addedCheckers({ header }: History, plan?: RunPlan): readonly CheckerId[] {
   return Object.keys(findSystem(header.system)?.checkers ?? {})
     .filter(isCheckerId)
-    .filter((name) => !isCheckerName(name));
+    .filter(
+      (name) => !isCheckerName(name) && (name !== "redis:api" || plan?.promises?.includes("api") === true),
+    );
 }
 
 /** A history of a system that the lab cannot run still gets the system-independent checkers. */
 export function checkerOf(name: CheckerId): Checker {
   const fallback = isCheckerName(name) ? SYSTEM_INDEPENDENT[name] : undefined;
-  return guarded((history, demands) => {
+  return guarded((history, ...context) => {
     const { system = DEFAULT_SYSTEM, evidence } = history.header;
     if (evidence === "sections" && name === "stale") return checkReportedWrites(history);
     if (evidence === "sections" && name !== "actual" && name !== "vacuity")
@@ -54,16 +57,16 @@ export function checkerOf(name: CheckerId): Checker {
     const check = findSystem(system)?.checkers[name] ?? fallback;
     if (check === undefined && !SYSTEMS.some(({ checkers }) => name in checkers))
       return unknown(`there is no checker ${name}`);
-    return check?.(history, demands) ?? notApplicable(`it does not apply to ${system}`);
+    return check?.(history, ...context) ?? notApplicable(`it does not apply to ${system}`);
   });
 }
 
 /** A history with a hole and a checker with a fault give no answer; neither is a pass. */
 export function guarded(check: Checker): Checker {
-  return (history, demands) => {
+  return (history, ...context) => {
     try {
       const malformation = findMalformation(history);
-      if (malformation === undefined) return check(history, demands);
+      if (malformation === undefined) return check(history, ...context);
       return unknown(`the history is broken at event ${malformation.index}: ${malformation.problem}`);
     } catch (error) {
       return unknown(`the checker failed: ${String(error)}`);

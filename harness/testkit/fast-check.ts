@@ -2,7 +2,7 @@
  * `redlock-lab/fast-check`: arbitraries for faults and schedules, and `judge` to run one. See
  * docs/vitest.md.
  */
-export type { Allowance } from "../explore/allowance.ts";
+export type { Allowance } from "../model/plan/allowance.ts";
 export type { Fault } from "../model/faults/fault.ts";
 export type { RunResult } from "../report/run-result.ts";
 export type { RunPlan } from "../model/plan/run-plan.ts";

@@ -3,9 +3,9 @@
  * runs, and must find none otherwise.
  */
 import { describe, expect, test } from "vitest";
-import { type Allowance, ALLOWANCE_NAMES } from "../../harness/explore/allowance.ts";
+import { type Allowance, ALLOWANCE_NAMES } from "../../harness/model/plan/allowance.ts";
 import { type Counterexample, counterexampleFrom } from "../../harness/explore/counterexample.ts";
-import { firstOutside } from "../../harness/explore/envelope.ts";
+import { firstOutside } from "../../harness/model/plan/envelope.ts";
 import { exploreBlock } from "../../harness/explore/explore-range.ts";
 import { type GeneratorOptions, generateSchedule } from "../../harness/explore/generate-schedule.ts";
 import type { FaultKind } from "../../harness/model/faults/fault.ts";

@@ -20,8 +20,7 @@ import {
 import { planFromJson } from "../../harness/model/plan/plan-from-json.ts";
 import { resolvePlan } from "../../harness/model/plan/resolve-plan.ts";
 import type { Expectations } from "../../harness/model/plan/scenario.ts";
-import { evaluateRun } from "../../harness/runner/check-run.ts";
-import { ALL_CHECKERS } from "../../harness/systems/all-checkers.ts";
+import { checkRun } from "../../harness/runner/check-run.ts";
 import { askRedis } from "../../harness/systems/redis/resp/ask-redis.ts";
 import { respText } from "../../harness/systems/redis/resp/resp-reader.ts";
 import { onThisMachine } from "../../harness/systems/redis/resp/server-address.ts";
@@ -128,7 +127,7 @@ test("isolating the leader cuts replication but not clients, and only fitting ch
   expect(parseHistory(formatHistory(history))).toMatchObject({ history });
 
   const check = (expected: Expectations) =>
-    evaluateRun({ history, plan, expect: { vacuity: "any", ...expected }, checkers: ALL_CHECKERS });
+    checkRun({ history, plan, expect: { vacuity: "any", ...expected } });
   const kinds = Object.fromEntries(check({}).checkers.map(({ checker, verdict }) => [checker, verdict.kind]));
   expect(kinds).toMatchObject({
     actual: "valid",

@@ -4,17 +4,18 @@ import { simulateAny } from "../../harness/backends/whole-stack/whole-stack.ts";
 import { checkSchedule } from "../../harness/explore/check-schedule.ts";
 import { acquiresOf } from "../../harness/model/history/calls.ts";
 import type { HistoryEvent } from "../../harness/model/history/event.ts";
+import type { History } from "../../harness/model/history/history.ts";
 import { DEFAULT_SETTINGS, nodeNames } from "../../harness/model/plan/lab-settings.ts";
 import type { RunPlan } from "../../harness/model/plan/run-plan.ts";
 import { WORKER_DEFAULTS, type WorkerPlan } from "../../harness/model/workload/worker-plan.ts";
-import { findContractViolation } from "../../harness/systems/redis/checkers/api-contract.ts";
+import { checkApiContract } from "../../harness/systems/redis/checkers/api-contract.ts";
 import { judge } from "../../harness/testkit/schedules/check.ts";
 import { scheduleOf } from "./locks.fixture.ts";
 
 const at = (atMs: number) => ({ kind: "at", atMs }) as const;
 const PLAIN = { ...WORKER_DEFAULTS, ttlMs: 1_000, startWhen: at(0) };
 const callers = [10, 20].map((delayMs) => ({ delayMs, resources: ["orders"] }));
-const { deployment: _deployment, ...generated } = scheduleOf("coordinator");
+const { deployment: _deployment, promises: _promises, ...generated } = scheduleOf("coordinator");
 const PLAN: RunPlan = {
   ...generated,
   nodes: nodeNames(DEFAULT_SETTINGS.nodeCount),
@@ -29,41 +30,67 @@ const history = simulateAny(PLAN);
 const voteOf = (reason: string) => ({ node: "X", kind: "refused", reason });
 const QUORUM = ["A", "B", "C"].map((node) => ({ node, kind: "granted" }));
 
+function breaches(checked: History, plan: RunPlan): readonly string[] {
+  const verdict = checkApiContract(checked, plan.demands, plan);
+  return verdict.kind === "invalid"
+    ? verdict.evidence.map(({ code, property }) => `${code} ${property}`)
+    : [];
+}
+
 test("the unchanged history keeps the contract", () => {
-  expect(findContractViolation(history, PLAN)).toBeUndefined();
+  expect(breaches(history, PLAN)).toEqual([]);
 });
 
 test.each<[string, HistoryEvent["kind"], object]>([
-  ["votes", "acquire-granted", { votes: [] }],
-  ["drift", "acquire-granted", { remainingMs: 999 }],
-  ["conflict", "acquire-granted", { votes: [...QUORUM, voteOf("mismatched")] }],
-  ["shortened", "extend-granted", { deadlineMs: 900 }],
-  ["signal", "belief-ended", { hold: "another" }],
-  ["healthy", "release-returned", { outcome: "unconfirmed" }],
-  ["had ended", "release-returned", { outcome: "released" }],
-  ["unreadable guard", "key-set", { resource: "redlock:guard", value: "" }],
-  ["waited for more", "acquire-failed", { atMs: 900 }],
-  ["unused key", "key-deleted", { resource: "another" }],
-])("%s: a changed %s is a violation", (word, kind, change) => {
+  ["api-grant safety", "acquire-granted", { votes: [] }],
+  ["api-grant safety", "acquire-granted", { remainingMs: 999 }],
+  ["api-conflict safety", "acquire-granted", { votes: [...QUORUM, voteOf("mismatched")] }],
+  ["api-grant safety", "extend-granted", { deadlineMs: 900 }],
+  ["api-signal safety", "belief-ended", { hold: "another" }],
+  ["api-release liveness", "release-returned", { outcome: "unconfirmed" }],
+  ["api-release-outcome safety", "release-returned", { outcome: "released" }],
+  ["api-guard-format safety", "key-set", { resource: "redlock:guard", value: "" }],
+  ["api-contended-wait liveness", "acquire-failed", { atMs: 900 }],
+  ["api-cleanup liveness", "key-deleted", { resource: "another" }],
+])("%s: a changed %s is a violation", (breach, kind, change) => {
   const events = history.events.map((event) => (event.kind === kind ? { ...event, ...change } : event));
 
-  expect(findContractViolation({ ...history, events }, PLAN)).toContain(word);
+  expect(breaches({ ...history, events }, PLAN)).toContain(breach);
 });
 
 test.each<[string, Partial<WorkerPlan>]>([
-  ["gave up", { waitMs: 500 }],
-  ["abort", { client: { abortAfterMs: 1 } }],
-  ["not renewed", { renews: true }],
-])("%s: the history violates a plan with %j", (word, change) => {
+  ["api-wait liveness", { waitMs: 500 }],
+  ["api-wait liveness", { client: { abortAfterMs: 1 } }],
+  ["api-renewal liveness", { renews: true }],
+])("%s: the history violates a plan with %j", (breach, change) => {
   const workers = PLAN.workers.map((worker) => ({ ...worker, ...change }));
 
-  expect(findContractViolation(history, { ...PLAN, workers })).toContain(word);
+  expect(breaches(history, { ...PLAN, workers })).toContain(breach);
+});
+
+test.each<[string, HistoryEvent["kind"], object]>([
+  ["api-grant safety", "acquire-granted", { remainingMs: 999 }],
+  ["api-release liveness", "release-returned", { outcome: "unconfirmed" }],
+  ["api-cleanup liveness", "key-deleted", { resource: "another" }],
+])("%s: a changed %s of the drop-in entry is a violation", (breach, kind, change) => {
+  const plan: RunPlan = {
+    ...PLAN,
+    workers: [
+      { ...PLAIN, id: "W1", client: { entry: "drop-in" } },
+      { ...PLAIN, id: "W2", resource: "stock", startWhen: at(1_500), client: { entry: "drop-in" } },
+    ],
+  };
+  const clean = simulateAny(plan);
+  const events = clean.events.map((event) => (event.kind === kind ? { ...event, ...change } : event));
+
+  expect(breaches(clean, plan)).toEqual([]);
+  expect(breaches({ ...clean, events }, plan)).toContain(breach);
 });
 
 test("a fenced grant needs a token", () => {
   const settings = { ...DEFAULT_SETTINGS, fencing: true };
 
-  expect(findContractViolation(history, { ...PLAN, settings })).toContain("token");
+  expect(breaches(history, { ...PLAN, settings })).toContain("api-token safety");
 });
 
 test.each([
@@ -100,7 +127,7 @@ test("local waiters must be served in order", () => {
     event.kind === "acquire-invoked" ? { ...event, call: swapped[event.call] ?? event.call } : event,
   );
 
-  expect(findContractViolation({ ...history, events }, PLAN)).toContain("overtook");
+  expect(breaches({ ...history, events }, PLAN)).toContain("api-queue-order liveness");
 });
 
 test("a vote that the client-side fallback discards after a failback is no danger", () => {

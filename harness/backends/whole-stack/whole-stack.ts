@@ -3,11 +3,10 @@
  * and which can be stopped if the lock loops. The caller blocks, so both kinds of simulation are synchronous.
  */
 import { MessageChannel, type MessagePort, receiveMessageOnPort, Worker } from "node:worker_threads";
-import { COORDINATOR, isWholeStack } from "../../clients/libraries.ts";
+import { isWholeStack } from "../../clients/libraries.ts";
 import { compiledFile } from "../../infra/paths.ts";
 import { InfrastructureError, revivedError, UsageError } from "../../model/errors.ts";
 import type { RunPlan } from "../../model/plan/run-plan.ts";
-import { findContractViolation } from "../../systems/redis/checkers/api-contract.ts";
 import type { Backend } from "../backend.ts";
 import { whyNotOnWholeStack } from "../capabilities.ts";
 import {
@@ -74,9 +73,7 @@ export class WholeStack {
     if (reason !== undefined) throw new UsageError(`${plan.strategy} cannot run this schedule: ${reason}`);
     const { result } = this.#ask(plan);
     if (result === undefined) throw new Error("the simulation thread sent no result");
-    return plan.strategy === COORDINATOR.name && plan.scenario === "explore"
-      ? withContractChecked(result, plan)
-      : result;
+    return result;
   };
 
   report(): unknown {
@@ -134,19 +131,6 @@ export class WholeStack {
     worker.on("error", () => undefined).unref();
     return { worker, port: port1, signals };
   }
-}
-
-/** Records a broken promise as the run's error, like a leak, so that stored and replayed histories show it too. */
-function withContractChecked(result: SimulationResult, plan: RunPlan): SimulationResult {
-  const violation = findContractViolation(result, plan);
-  if (violation === undefined) return result;
-  const error = `API contract violated: ${violation}`;
-  return {
-    ...result,
-    events: result.events.map((event) =>
-      event.kind === "run-ended" ? { ...event, error: event.error ?? error } : event,
-    ),
-  };
 }
 
 /** `simulate` for every strategy. The thread starts on first use and does not keep the process alive. */

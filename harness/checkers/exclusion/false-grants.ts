@@ -38,7 +38,8 @@ function withoutQuorum(event: GrantEvent, votes: readonly Vote[], quorum: number
   const granted = votes.filter(({ kind }) => kind === "granted").map(({ node }) => node);
   const who = granted.length === 0 ? "no node" : `${listOf(granted)} only`;
   const what = event.kind === "acquire-granted" ? "was granted" : "was extended";
-  return evidenceOf(event, `${what} by ${who} at ${formatMs(event.atMs)}; the quorum is ${quorum}`);
+  const sentence = `${what} by ${who} at ${formatMs(event.atMs)}; the quorum is ${quorum}`;
+  return evidenceOf(event, sentence, "no-quorum");
 }
 
 /** A client cannot prevent returning after the deadline, but it must not then claim remaining validity. */
@@ -77,8 +78,8 @@ function validityOf(ttlMs: number, driftFactor: number): number {
   return ttlMs - Math.ceil(ttlMs * driftFactor) - expiryPrecisionMs;
 }
 
-function evidenceOf({ worker, hold, atMs, seq }: GrantEvent, what: string): Evidence {
-  return { sentence: `${worker} (${hold}) ${what}`, fromMs: atMs, toMs: atMs, seqs: [seq] };
+function evidenceOf({ worker, hold, atMs, seq }: GrantEvent, what: string, code = "late-grant"): Evidence {
+  return { code, sentence: `${worker} (${hold}) ${what}`, fromMs: atMs, toMs: atMs, seqs: [seq] };
 }
 
 /**
@@ -124,6 +125,7 @@ function evaluate(
   if (decidedMs < deadlineMs) return [];
   return [
     {
+      code: "late-extension",
       sentence:
         `${event.worker} (${event.hold}) was extended at ${formatMs(event.atMs)} by a quorum that was not reached ` +
         `before ${formatMs(decidedMs)}, although its lease ended at ${formatMs(deadlineMs)}`,

@@ -44,11 +44,13 @@ const QUERIES: Readonly<Record<"declared" | "actual", OverlapQuery>> = {
   declared: {
     spansOf: ({ declared }) => declared,
     overMs: ({ believedUntil }) => believedUntil.atMs,
+    code: "lease-overlap",
     verb: "held a lease on",
   },
   actual: {
     spansOf: ({ actual }) => actual,
     overMs: ({ actual }) => actual.at(-1)?.to.atMs ?? -Infinity,
+    code: "section-overlap",
     verb: "were in the critical section of",
   },
 };
@@ -57,6 +59,7 @@ export interface OverlapQuery {
   readonly spansOf: (hold: Hold) => readonly Span[];
   /** Upper bound on the end of the hold's spans. */
   readonly overMs: (hold: Hold) => number;
+  readonly code: string;
   /** The verb phrase for the evidence. */
   readonly verb: string;
 }
@@ -83,7 +86,7 @@ function checkOverlap(history: History, query: OverlapQuery, apartMs = workersAp
       areShortened,
     )) {
       const both = [earlier, later].flatMap((row) => heldSpanAt(row, rows, candidates));
-      evidence.push(evidenceFrom(both, `both ${query.verb} ${resource}`));
+      evidence.push({ code: query.code, ...evidenceFrom(both, `both ${query.verb} ${resource}`) });
     }
   }
   return verdictFromEvidence(evidence);

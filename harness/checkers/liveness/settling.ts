@@ -29,12 +29,27 @@ export function checkSettling(history: History, demands: VacuityDemand = NO_DEMA
   for (const call of calls) {
     if (call.returned === undefined && killed.has(call.worker)) continue;
     const evaluated = evaluate(call, history);
-    if (evaluated.tookMs > evaluated.boundMs) late.push(evidenceOf(evaluated));
+    if (hasHung(call, history)) late.unshift(evidenceOf(evaluated, "hung-call"));
+    else if (evaluated.tookMs > evaluated.boundMs) late.push(evidenceOf(evaluated, "late-call"));
     else if (call.returned === undefined) open ??= evaluated;
   }
   const slow = findSlowAcquires(history, demands);
   if (late.length + slow.length > 0) return verdictFromEvidence([...late, ...slow]);
   return open === undefined ? VALID : unknown(describeOpen(open));
+}
+
+/** A call that is still open this long after its bound and the last fault has hung. */
+const HUNG_AFTER_MS = 5_000;
+
+function hasHung(call: Call, history: History): boolean {
+  if (call.returned !== undefined || !eventsOf(history, "story-ended").some(({ cause }) => cause === "limit"))
+    return false;
+  const calmMs = eventsAmong(history, ["fault-applied", "fault-healed"]).at(-1)?.atMs ?? 0;
+  const isPaused = workerPauses(history).some(
+    ({ worker, toMs }) => worker === call.worker && toMs === Infinity,
+  );
+  const dueMs = Math.max(calmMs, call.invoked.atMs) + boundOf(call, history) + HUNG_AFTER_MS;
+  return !isPaused && dueMs < endOfRun(history.events).atMs;
 }
 
 /** Evidence that the simulation hit a bound or threw. */
@@ -43,7 +58,7 @@ export function findAbort(history: History): Evidence | undefined {
   if (end?.error === undefined) return undefined;
   const { atMs, seq, error } = end;
   const sentence = `the run was aborted at ${formatMs(atMs)}: ${error.replace(/\.$/, "")}`;
-  return { sentence, fromMs: atMs, toMs: atMs, seqs: [seq] };
+  return { code: "aborted-run", sentence, fromMs: atMs, toMs: atMs, seqs: [seq] };
 }
 
 function describeOpen({ call, tookMs, boundMs }: TimedCall): string {
@@ -110,9 +125,10 @@ function remainingMs({ invoked, returned }: Call, deadlines: readonly KnownDeadl
   return known.reduce((longestMs, { deadlineMs }) => Math.max(longestMs, deadlineMs - invoked.atMs), 0);
 }
 
-function evidenceOf({ call, endMs, tookMs, boundMs }: TimedCall): Evidence {
+function evidenceOf({ call, endMs, tookMs, boundMs }: TimedCall, code: string): Evidence {
   const ending = call.returned === undefined ? "was still open after" : "returned after";
   return {
+    code,
     sentence:
       `${call.kind} ${call.id} of ${call.worker}, invoked at ${formatMs(call.invoked.atMs)}, ${ending} ` +
       `${formatMs(tookMs)} ms; the limit is ${formatMs(boundMs)} ms`,
@@ -154,6 +170,7 @@ function tookMs({ invoked, returned }: Call): number {
 
 function slowAcquireEvidence({ id, worker, invoked, returned }: Call, what: string): Evidence {
   return {
+    code: "slow-acquire",
     sentence: `acquire ${id} of ${worker}, invoked at ${formatMs(invoked.atMs)}, ${what}`,
     fromMs: invoked.atMs,
     toMs: returned?.moment.atMs ?? invoked.atMs,

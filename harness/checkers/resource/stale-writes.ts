@@ -108,6 +108,7 @@ function evidenceOf(stale: Accepted, newer: Accepted, because: string): Evidence
   const { access: write, hold } = stale;
   const atMs = newer.access.atMs;
   return {
+    code: "stale-write",
     sentence:
       `${write.resource} accepted a stale write of ${hold.worker} (${hold.id}) at ${formatMs(write.atMs)}: ` +
       `${because} ${newer.hold.worker} (${newer.hold.id}) at ${formatMs(atMs)}`,
@@ -161,6 +162,7 @@ function lostAmong(writes: readonly Write[], acknowledged: ReadonlySet<string>):
 
 function lostUpdateEvidence(lost: Write, next: Write): Evidence {
   return {
+    code: "lost-update",
     sentence:
       `${lost.resource} lost the write ${lost.write} of ${lost.worker} (${lost.hold}), which it had acknowledged: ` +
       `${next.worker} (${next.hold}) wrote at ${formatMs(next.atMs)} without having read it`,

@@ -113,6 +113,7 @@ function nameOf({ hold }: TokenHold): string {
 
 function evidenceOf({ earlier, later }: TokenPair, sentence: string): Evidence {
   return {
+    code: earlier.token === later.token ? "repeated-token" : "falling-token",
     sentence,
     fromMs: earlier.hold.granted.atMs,
     toMs: later.hold.granted.atMs,

@@ -1,13 +1,14 @@
 /** `redlock-lab explore --exhaustive`: enumerates every schedule within small bounds. */
 import { type Bound, boundsOf } from "../../explore/exhaustive/bound.ts";
 import { walkBound, type WalkedBound } from "../../host/thread-pool.ts";
+import type { Severity } from "../../model/severity.ts";
 import { textTable } from "../../report/table.ts";
 import { WIDTH_DEFAULT, wrapLines } from "../../report/text.ts";
 import { type CliContext, liveLine, type Invocation } from "../context.ts";
 import { listenForInterruption } from "../interruption.ts";
 import { openSearchFolder } from "../results-folder.ts";
 import { EXHAUSTIVE_DEFAULTS, type ExploreOptions } from "./explore-options.ts";
-import { type Found, foundLines, searchExitCode } from "./explore-report.ts";
+import { type Found, foundLines, nothingFound, searchExitCode } from "./explore-report.ts";
 import { showFound, reportSearch } from "./print-search.ts";
 
 const MS_PER_SECOND = 1000;
@@ -20,10 +21,7 @@ export async function exhaustiveCommand(
   const folder = openSearchFolder(options.out, context);
   const { walked, interrupted } = await walkAll(options, context);
   const failed = walked.flatMap(({ tallies }) => tallies.flatMap(({ failed: plan }) => plan ?? []))[0];
-  const found =
-    failed === undefined
-      ? null
-      : showFound(failed, { index: 0, allow: options.allow, options, folder, context });
+  const found = failed === undefined ? null : showFound(failed, { index: 0, options, folder, context });
   const bounds = walked.map(coveredBy);
   const report: ExhaustiveReport = {
     schema: "redlock-lab/exhaustive/1",
@@ -31,6 +29,7 @@ export async function exhaustiveCommand(
     labVersion: context.version,
     strategy: options.strategy,
     allow: options.allow,
+    failOn: options.failOn,
     durationMs: Math.round(context.nowMs() - startedMs),
     ...{ interrupted, bounds, found },
     exitCode: searchExitCode({ found, interrupted }, bounds.every(isComplete)),
@@ -76,8 +75,8 @@ async function walkAll(
 }
 
 function boundsFor(options: ExploreOptions): readonly Bound[] {
-  const { faults, messages, allow, strategy } = { ...EXHAUSTIVE_DEFAULTS, ...options };
-  return boundsOf({ faultsMax: faults, messagesMax: messages, allow, strategy });
+  const { faults, messages, allow, failOn, strategy } = { ...EXHAUSTIVE_DEFAULTS, ...options };
+  return boundsOf({ faultsMax: faults, messagesMax: messages, allow, failOn, strategy });
 }
 
 function coveredBy({ bound, tallies, startsInAll, playedCount }: WalkedBound): CoveredBound {
@@ -116,6 +115,7 @@ interface ExhaustiveReport {
   readonly labVersion: string;
   readonly strategy: string;
   readonly allow: readonly string[];
+  readonly failOn: Severity | undefined;
   readonly durationMs: number;
   readonly interrupted: boolean;
   readonly bounds: readonly CoveredBound[];
@@ -125,7 +125,7 @@ interface ExhaustiveReport {
 
 const isComplete = ({ startsCovered, startsInAll }: CoveredBound): boolean => startsCovered === startsInAll;
 
-function exhaustiveText({ bounds, found, strategy, allow, durationMs }: ExhaustiveReport): string {
+function exhaustiveText({ bounds, found, strategy, allow, failOn, durationMs }: ExhaustiveReport): string {
   const lifted = allow.length === 0 ? "within its assumptions" : `with ${allow.join(", ")} allowed`;
   const seconds = (durationMs / 1000).toFixed(1);
   return [
@@ -135,7 +135,9 @@ function exhaustiveText({ bounds, found, strategy, allow, durationMs }: Exhausti
       { width: WIDTH_DEFAULT },
     ),
     "",
-    ...(found === null ? wrapLines(verdictOf(bounds), WIDTH_DEFAULT) : foundLines(found, "A schedule")),
+    ...(found === null
+      ? wrapLines(verdictOf(bounds, failOn), WIDTH_DEFAULT)
+      : foundLines(found, "A schedule")),
   ].join("\n");
 }
 
@@ -149,7 +151,8 @@ function boundLine(bound: CoveredBound): string {
   return `${nodeCount} nodes, up to ${faultsMax} faults, ${messages}, ${order}: ${scheduleCount} schedules, ${covered}.`;
 }
 
-function verdictOf(bounds: readonly CoveredBound[]): string {
+function verdictOf(bounds: readonly CoveredBound[], failOn: Severity | undefined): string {
   const rest = bounds.every(isComplete) ? "" : " The search is incomplete: raise --seconds.";
+  if (failOn !== undefined) return `${nothingFound(failOn)}${rest}`;
   return `No schedule had overlapping leases, a free quorum during a lease, or a delete of another client's key.${rest}`;
 }

@@ -33,7 +33,6 @@ export async function exploreCommand(
       ? null
       : showFound(generateSchedule(tally.failedIndex, question), {
           index: tally.failedIndex,
-          allow: question.allow,
           options,
           folder,
           context,

@@ -3,9 +3,10 @@ import { availableParallelism } from "node:os";
 import { type Command, Option } from "commander";
 import { BACKEND_NAMES, type BackendName } from "../../backends/backend.ts";
 import { isForeignLock, isWholeStack } from "../../clients/libraries.ts";
-import { type Allowance, ALLOWANCE_NAMES, allowanceOf } from "../../explore/allowance.ts";
+import { type Allowance, ALLOWANCE_NAMES, allowanceOf } from "../../model/plan/allowance.ts";
 import type { ImageOptions } from "../../host/create-backend.ts";
 import { UsageError } from "../../model/errors.ts";
+import type { Severity } from "../../model/severity.ts";
 import { type Shard, shardFrom } from "../../runner/lab-request.ts";
 import { assertSimulated, simulatedStrategyOf } from "../../systems/registry.ts";
 import {
@@ -18,7 +19,7 @@ import {
   nodesOption,
   toxiproxyOptions,
 } from "../backend-options.ts";
-import { seedText } from "../command-options.ts";
+import { failOnOption, seedText } from "../command-options.ts";
 import { choiceOption, numberOption, parsed, SECONDS, wholeNumber } from "../option-values.ts";
 import type { ExploreParameters } from "./explore-report.ts";
 
@@ -30,6 +31,7 @@ export interface ExploreOptions extends ImageOptions, ExternalFlags, ExecFlag {
   readonly schedules?: number;
   readonly seed: string;
   readonly allow: readonly Allowance[];
+  readonly failOn?: Severity;
   readonly strategy: string;
   /** Default: `FAULTS_MAX_DEFAULT`. */
   readonly faultsMax?: number;
@@ -124,6 +126,7 @@ const OPTIONS: readonly Option[] = [
     })
     .default("redlock"),
   execOption(),
+  failOnOption(),
   numberOption("--faults-max <n>", `maximum faults per schedule (default: ${FAULTS_MAX_DEFAULT})`, {
     min: 0,
     max: FAULTS_MAX,
@@ -178,6 +181,7 @@ export function parametersOf(
     allow: allow.toSorted(),
     strategy,
     faultsMax,
+    ...(options.failOn !== undefined && { failOn: options.failOn }),
     ...(options.nodes === 1 ? { nodeCount: 1 as const } : {}),
   };
   return backend === "simulated" ? question : { ...question, backend };

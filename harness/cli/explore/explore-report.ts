@@ -1,14 +1,15 @@
 /** The result of an exploration, as data and text. */
 import type { BackendName } from "../../backends/backend.ts";
-import type { Allowance } from "../../explore/allowance.ts";
+import type { Allowance } from "../../model/plan/allowance.ts";
 import type { Counterexample } from "../../explore/counterexample.ts";
 import type { Tally } from "../../explore/explore-range.ts";
+import { type Severity, SEVERITY_NOUNS } from "../../model/severity.ts";
 import { EXIT_CODES, mostSevere } from "../../report/exit-code.ts";
-import { causeAndFix } from "../../report/explain.ts";
+import { causeAndFix, type StoredDiagnosis } from "../../report/explain.ts";
 import { textTable } from "../../report/table.ts";
 import { countText, paragraphs, plainText, WIDTH_DEFAULT, wrapLines } from "../../report/text.ts";
 import type { Shard } from "../../runner/lab-request.ts";
-import { diagnose, type Diagnosis } from "../../systems/redis/checkers/diagnosis.ts";
+import { diagnose } from "../../systems/redis/checkers/diagnosis.ts";
 
 export const EXPLORE_SCHEMA = "redlock-lab/explore/1";
 
@@ -23,6 +24,7 @@ export interface ExploreParameters {
   readonly strategy: string;
   readonly faultsMax: number;
   readonly nodeCount?: 1;
+  readonly failOn?: Severity;
 }
 
 export interface ExploreReport {
@@ -41,6 +43,9 @@ export interface Found {
   readonly index: number;
   readonly kind: "unsafe" | "late" | "unchecked";
   readonly checker: string;
+  /** The code and kind of the evidence. Absent in reports of earlier versions. */
+  readonly code?: string;
+  readonly severity?: Severity;
   readonly digest: string;
   /** `null` if it was shrunk on real servers. */
   readonly isDeterministic: boolean | null;
@@ -48,7 +53,7 @@ export interface Found {
   readonly triesCount: number;
   readonly story: readonly string[];
   /** Absent in reports of earlier versions. */
-  readonly diagnoses?: readonly (Omit<Diagnosis, "code"> & { readonly code: string })[];
+  readonly diagnoses?: readonly StoredDiagnosis[];
   /** The run's folder, relative to the results folder. */
   readonly folder: string;
   readonly replay: string;
@@ -71,12 +76,14 @@ export function foundFrom(index: number, counterexample: Counterexample, place: 
     index,
     kind: finding.kind,
     checker: finding.checker,
+    code: finding.evidence.code ?? finding.checker,
+    severity: finding.evidence.severity ?? "bug",
     digest,
     isDeterministic,
     faults: { before: faultCountBefore, after: plan.faults.length },
     triesCount,
     story: causes,
-    diagnoses: diagnose(counterexample.checked.history),
+    diagnoses: diagnose(counterexample.checked.history, plan),
     ...place,
   };
 }
@@ -114,10 +121,19 @@ export function exploreText(report: ExploreReport): string {
   ]);
 }
 
-function verdictLine({ tally, interrupted }: ExploreReport): string {
+function verdictLine({ tally, interrupted, question }: ExploreReport): string {
   if (interrupted) return "Interrupted. No violation found so far.";
   if (tally.vacuousCount === tally.scheduleCount) return "Inconclusive: no schedule had contention.";
-  return "No violation found.";
+  return question.failOn === undefined ? "No violation found." : nothingFound(question.failOn);
+}
+
+export function nothingFound(failOn: Severity): string {
+  const sentences = {
+    bug: "No bug found. Missing safeguards and limits were allowed.",
+    safeguard: "No bug or missing safeguard found. Limits were allowed.",
+    limit: "No violation found.",
+  };
+  return sentences[failOn];
 }
 
 function coverageLines({ faults }: Tally): readonly string[] {
@@ -128,12 +144,14 @@ function coverageLines({ faults }: Tally): readonly string[] {
 }
 
 export function foundLines(found: Found, subject: string): readonly string[] {
-  const { kind, checker, faults, triesCount, story, diagnoses = [], replay } = found;
+  const { kind, checker, code, severity, faults, triesCount, story, diagnoses = [], replay } = found;
   const result = kind === "unchecked" ? "got no verdict from" : "failed";
   const shrunk = `Shrunk from ${countText(faults.before, "fault")} to ${faults.after} in ${countText(triesCount, "attempt")}`;
+  const evidence =
+    kind === "unchecked" || severity === undefined ? "" : ` (${code ?? ""}: ${SEVERITY_NOUNS[severity]})`;
   return [
     ...wrapLines(
-      `${subject} ${result} the "${checker}" checker. ${shrunk}; ${reproducibility(found)}.`,
+      `${subject} ${result} the "${checker}" checker${evidence}. ${shrunk}; ${reproducibility(found)}.`,
       WIDTH_DEFAULT,
     ),
     "",

@@ -2,12 +2,12 @@
 import { join } from "node:path";
 import { whyNotOnLocal } from "../../backends/capabilities.ts";
 import { isWholeStack } from "../../clients/libraries.ts";
-import type { Allowance } from "../../explore/allowance.ts";
 import {
   type Counterexample,
   counterexampleFrom,
   forRealServers,
   foundRun,
+  type SearchRules,
 } from "../../explore/counterexample.ts";
 import type { RunPlan } from "../../model/plan/run-plan.ts";
 import { exitMeaning } from "../../report/exit-code.ts";
@@ -21,6 +21,7 @@ import {
 import { terminalReport } from "../../report/terminal-report.ts";
 import { jsonText, plainText } from "../../report/text.ts";
 import { replayOf } from "../../runner/replay-command.ts";
+import { NEEDS_EXACT_TIMES } from "../../systems/redis/checkers/api-contract.ts";
 import { replayArguments, type ExecFlag, type ExternalFlags } from "../backend-options.ts";
 import { type CliContext, layoutFor } from "../context.ts";
 import { reportToGithub } from "../print-report.ts";
@@ -60,22 +61,22 @@ export function reportSearch(
 export interface ShowContext {
   /** Index of the failing schedule. */
   readonly index: number;
-  readonly allow: readonly Allowance[];
-  readonly options: ExternalFlags & ExecFlag & { readonly json?: true; readonly ascii?: true };
+  readonly options: SearchRules & ExternalFlags & ExecFlag & { readonly json?: true; readonly ascii?: true };
   readonly folder: ResultsFolder;
   readonly context: CliContext;
 }
 
-export function showFound(plan: RunPlan, { index, allow, ...rest }: ShowContext): Found {
-  const counterexample = counterexampleFrom(plan, allow);
-  if (counterexample === undefined) throw new Error(`schedule ${index} failed once but passed when repeated`);
-  return showCounterexample(counterexample, { index, ...rest });
+export function showFound(plan: RunPlan, show: ShowContext): Found {
+  const counterexample = counterexampleFrom(plan, show.options);
+  if (counterexample === undefined)
+    throw new Error(`schedule ${show.index} failed once but passed when repeated`);
+  return showCounterexample(counterexample, show);
 }
 
 /** Saves a shrunk schedule and prints its timeline. */
 export function showCounterexample(
   counterexample: Counterexample,
-  { index, options, folder, context }: Omit<ShowContext, "allow">,
+  { index, options, folder, context }: ShowContext,
 ): Found {
   const { scenario, variant } = counterexample.plan;
   const own = runFolder({ scenario, variant, repetition: 1 });
@@ -93,7 +94,7 @@ export function showCounterexample(
   const { plan, isDeterministic } = counterexample;
   const found = foundFrom(index, counterexample, { folder: own, replay });
   if (!isWholeStack(plan.strategy) || isDeterministic === null) return found;
-  const reason = whyNotOnLocal(plan);
+  const reason = found.checker === "redis:api" ? NEEDS_EXACT_TIMES : whyNotOnLocal(plan);
   if (reason !== undefined) return { ...found, whyNotOnServers: reason };
   const widened = forRealServers(counterexample);
   if (widened === undefined)

@@ -95,7 +95,7 @@ async function shown(
   context.err.write(`Schedule ${failed.index} failed. Shrinking it, which can take two minutes.\n`);
   const counterexample = await counterexampleOnServers(
     { ...failed, checked: { ...failed.checked, finding } },
-    { backend, signal, allow: options.allow, nowMs: context.nowMs },
+    { backend, signal, allow: options.allow, failOn: options.failOn, nowMs: context.nowMs },
   );
   return showCounterexample(counterexample, { index: failed.index, options, folder, context });
 }

@@ -1,9 +1,9 @@
 /** Bounds and coverage of the exhaustive search. */
 import type { FaultKind } from "../../model/faults/fault.ts";
 import type { RunPlan } from "../../model/plan/run-plan.ts";
-import type { Allowance } from "../allowance.ts";
+import type { SearchRules } from "../counterexample.ts";
 
-export interface Bound {
+export interface Bound extends SearchRules {
   /** Five nodes are searched with faults only. */
   readonly nodeCount: 3 | 5;
   /** Maximum number of faults; each is tried at every event boundary. */
@@ -12,7 +12,6 @@ export interface Bound {
   readonly unpromptMax: number;
   /** Tries both arrival orders of concurrent messages to one node. */
   readonly everyOrder: boolean;
-  readonly allow: readonly Allowance[];
   readonly strategy: string;
 }
 
@@ -29,15 +28,12 @@ export interface StartTally {
 export function boundsOf({
   faultsMax,
   messagesMax,
-  allow,
-  strategy,
-}: {
+  ...same
+}: SearchRules & {
   readonly faultsMax: number;
   readonly messagesMax: number;
-  readonly allow: readonly Allowance[];
   readonly strategy: string;
 }): readonly Bound[] {
-  const same = { allow, strategy };
   const asSent = { everyOrder: false, ...same };
   const inEveryOrder = { everyOrder: true, ...same };
   const singleMax = Math.min(1, messagesMax);

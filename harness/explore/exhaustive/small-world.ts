@@ -4,7 +4,7 @@ import type { Trigger } from "../../model/faults/trigger.ts";
 import { DEFAULT_SETTINGS, majorityOf, nodeNames } from "../../model/plan/lab-settings.ts";
 import type { MessagePlan, RunPlan } from "../../model/plan/run-plan.ts";
 import { WORKER_DEFAULTS, type WorkerPlan } from "../../model/workload/worker-plan.ts";
-import { type Allowance, mayBeGuarded } from "../allowance.ts";
+import { type Allowance, mayBeGuarded } from "../../model/plan/allowance.ts";
 import type { Bound } from "./bound.ts";
 
 export const TTL_MS = 100;
@@ -50,6 +50,8 @@ export function planOf({ start, faults, unprompt }: Choice, { nodeCount, strateg
     staging: [],
     demands: { contention: true, events: [] },
     limitMs: LIMIT_MS,
+    // Liveness bounds do not account for scripted message loss.
+    promises: ["cleanup"],
     messages: { promptMs: PROMPT_MS, lateMs: LATE_MS, unprompt },
   };
 }

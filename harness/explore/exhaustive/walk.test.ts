@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
 import { simulate } from "../../backends/simulated/simulated-run.ts";
 import { eventsOf } from "../../model/history/events-of.ts";
-import { findUnsafe } from "../check-schedule.ts";
+import { checkHistory } from "../check-schedule.ts";
 import type { Bound } from "./bound.ts";
 import { planOf } from "./small-world.ts";
 import { boundariesOf, startsOf, walkFrom } from "./walk.ts";
@@ -71,7 +71,8 @@ describe("walkFrom", () => {
       startsOf(bound)
         .slice(0, starts)
         .some((start) => {
-          for (const { plan, history } of walkFrom(start, bound)) if (findUnsafe(history, plan)) return true;
+          for (const { plan, history } of walkFrom(start, bound))
+            if (checkHistory(history, plan).finding) return true;
           return false;
         });
 

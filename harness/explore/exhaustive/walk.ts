@@ -3,7 +3,6 @@
  * fates are added in order, so no schedule is visited twice.
  */
 import { simulate } from "../../backends/simulated/simulated-run.ts";
-import { findAbort } from "../../checkers/liveness/settling.ts";
 import { type Fault, type FaultKind, faultTargets } from "../../model/faults/fault.ts";
 import type { Trigger } from "../../model/faults/trigger.ts";
 import type { HistoryEvent } from "../../model/history/event.ts";
@@ -11,7 +10,7 @@ import { eventsOf } from "../../model/history/events-of.ts";
 import { isGuardKey } from "../../model/history/guard-silences.ts";
 import type { History } from "../../model/history/history.ts";
 import type { MessagePlan, RunPlan } from "../../model/plan/run-plan.ts";
-import { findUnsafe, isVacuous } from "../check-schedule.ts";
+import { findIn } from "../check-schedule.ts";
 import type { Bound, StartTally } from "./bound.ts";
 import { type Choice, faultMenu, planOf } from "./small-world.ts";
 
@@ -110,8 +109,7 @@ export interface WalkTask {
 const PROGRESS_EACH = 500;
 
 /**
- * Searches from one start for safety violations and aborted runs. Liveness bounds do not account for scripted
- * message loss.
+ * Searches from one start for safety violations and aborted runs.
  *
  * @param onProgress receives the number of schedules run since its last call.
  */
@@ -123,10 +121,10 @@ export function walkStart({ bound, startIndex }: WalkTask, onProgress: (count: n
   if (start === undefined) return { scheduleCount, vacuousCount, faults, failed: undefined };
   for (const { plan, history } of walkFrom(start, bound)) {
     scheduleCount += 1;
-    if (isVacuous(history, plan)) vacuousCount += 1;
+    const { finding, isVacuous } = findIn(history, plan, bound.failOn);
+    if (isVacuous) vacuousCount += 1;
     for (const kind of appliedKinds(history, plan)) faults[kind] = (faults[kind] ?? 0) + 1;
-    const failure = findUnsafe(history, plan) ?? findAbort(history);
-    if (failure !== undefined) return { scheduleCount, vacuousCount, faults, failed: plan };
+    if (finding !== undefined) return { scheduleCount, vacuousCount, faults, failed: plan };
     if (scheduleCount % PROGRESS_EACH === 0) onProgress(PROGRESS_EACH);
   }
   return { scheduleCount, vacuousCount, faults, failed: undefined };

@@ -2,7 +2,7 @@ import { describe, expect, test } from "vitest";
 import { GUARD_KEY, QUARANTINE_KEY, recordText, REPLICATION_KEY } from "../../../src/core/guard-record.ts";
 import type { EventOf } from "./event.ts";
 import { guardSilences } from "./guard-silences.ts";
-import { type At, down, historyOf, settled, up } from "./history.fixture.ts";
+import { type At, down, historyOf, hold, settled, up } from "./history.fixture.ts";
 
 const record = (runId: string, durability: "durable" | "volatile" = "volatile"): string =>
   recordText({ runId, terms: { membership: '["A"]', longestLifetimeMs: 1000 }, durability });
@@ -28,18 +28,32 @@ describe("guardSilences", () => {
     expect(silencesIn([guarded(0, "r1")])).toEqual([]);
   });
 
-  test("a write after a failback is a vote, unless the client then records the promotion", () => {
+  test("after a failback the node is silent until a client records the promotion or counts its vote", () => {
     const demoted: At = [100, { kind: "node-down", node: "A", cause: "demoted" }];
-    const events = [
-      guarded(0, "r1"),
-      demoted,
-      up(150, "A"),
-      foundAgain(150, record("r1")),
-      set(200, "orders", "v2"),
-    ];
-    expect(silencesIn(events)).toContainEqual([100, 200]);
-    expect(silencesIn([...events, quarantined(205), set(205, REPLICATION_KEY, "id")])).toContainEqual([
-      100, 205,
+    const events = [guarded(0, "r1"), demoted, up(150, "A"), foundAgain(150, record("r1"))];
+    const recorded = [set(200, "orders", "v2"), quarantined(205), set(205, REPLICATION_KEY, "id")];
+
+    expect(silencesIn([...events, ...recorded])).toContainEqual([100, 205]);
+    expect(silencesIn([...events, ...hold("W2/1", { at: 200, nodes: "ABC" })])).not.toContainEqual([
+      100,
+      Infinity,
+    ]);
+  });
+
+  test("a quarantine ends when a client counts the node's vote", () => {
+    const events = [guarded(0, "r1"), quarantined(100)];
+
+    expect(silencesIn([...events, ...hold("W2/1", { at: 500, nodes: "BCD" })])).toEqual([[100, 1100]]);
+    expect(silencesIn([...events, ...hold("W2/1", { at: 500, nodes: "ABC" })])[0]?.[1]).toBeLessThanOrEqual(
+      500,
+    );
+  });
+
+  test("a guard from an older snapshot belongs to an earlier process", () => {
+    const replaced = [guarded(0, "r0"), guarded(50, "r1"), down(100, "A"), up(150, "A")];
+
+    expect(silencesIn([...replaced, foundAgain(150, record("r0")), guarded(300, "r2")])).toEqual([
+      [100, 300],
     ]);
   });
 

@@ -1,14 +1,15 @@
 /**
  * The periods in which the restart guard kept a node from voting. They are derived from the guard's keys, so clock
- * faults count as they did on the node.
+ * faults count as they did on the node. The keys are not trusted: a period ends when a client counts the node's vote.
  */
 import { GUARD_KEY, QUARANTINE_KEY, recordFromText, REPLICATION_KEY } from "../../../src/internal.ts";
-import type { HistoryEvent, NodeName } from "./event.ts";
+import { acquiresOf } from "./calls.ts";
+import type { EventOf, NodeName } from "./event.ts";
 import { eventsAmong, eventsOf } from "./events-of.ts";
 import { type History, oncePerHistory } from "./history.ts";
-import { holdsByValue } from "./holds.ts";
+import { holdsById } from "./holds.ts";
 import type { KeyLife } from "./key-life.ts";
-import { keyLives } from "./key-lives.ts";
+import { keyLives, livesOf } from "./key-lives.ts";
 
 export { GUARD_KEY, QUARANTINE_KEY };
 
@@ -19,9 +20,11 @@ export interface GuardSilence {
   readonly toMs: number;
 }
 
+const GUARD_KEYS: readonly string[] = [GUARD_KEY, QUARANTINE_KEY, REPLICATION_KEY, "redlock:raise"];
+
 /** Guard keys are not locks, and stay on the nodes. */
 export function isGuardKey(resource: string): boolean {
-  return resource === GUARD_KEY || resource === QUARANTINE_KEY || resource === REPLICATION_KEY;
+  return GUARD_KEYS.includes(resource);
 }
 
 /** In no particular order, and those of one node may overlap; none if the guard is off. */
@@ -29,21 +32,75 @@ export const guardSilences = oncePerHistory(readGuardSilences);
 
 function readGuardSilences(history: History): readonly GuardSilence[] {
   if (history.header.longestLifetimeMs === undefined) return [];
-  const lives = keyLives(history).filter(({ resource }) => isGuardKey(resource));
-  const byKeys = history.header.nodes.flatMap((node) => {
-    const own = lives
-      .filter((life) => life.node === node)
-      .toSorted((left, right) => left.fromMs - right.fromMs);
-    return [...quarantinesAmong(own), ...withoutGuard(own.filter(({ resource }) => resource === GUARD_KEY))];
+  const lives = keyLives(history).filter(({ resource }) => resource === GUARD_KEY);
+  const unguarded = history.header.nodes.flatMap((node) =>
+    withoutGuard(
+      lives.filter((life) => life.node === node).toSorted((left, right) => left.fromMs - right.fromMs),
+    ),
+  );
+  return [...quarantinesOf(history), ...unguarded, ...withoutQuarantineKey(history)].map((silence) => ({
+    node: silence.node,
+    fromMs: silence.fromMs,
+    toMs: Math.min(silence.toMs, ...votesDuring(history, silence).map(({ castAtMs }) => castAtMs)),
+  }));
+}
+
+export function quarantinesOf(history: History): readonly KeyLife[] {
+  return keyLives(history).filter(({ resource }) => resource === QUARANTINE_KEY);
+}
+
+/** A node's yes that a client counted. */
+export interface CountedVote {
+  /** The node voted at this time or later. */
+  readonly castAtMs: number;
+  readonly counted: EventOf<"acquire-granted" | "acquire-failed" | "extend-granted">;
+}
+
+/** The node's votes that were both cast and counted within the span. */
+export function votesDuring(history: History, { node, fromMs, toMs }: GuardSilence): readonly CountedVote[] {
+  const uncertaintyMs = history.header.nodeStampUncertaintyMs;
+  return eventsAmong(history, ["acquire-granted", "acquire-failed", "extend-granted"]).flatMap((counted) => {
+    if (counted.atMs < fromMs || counted.atMs >= toMs - uncertaintyMs) return [];
+    const isYes =
+      counted.votes?.some((vote) => vote.node === node && vote.kind === "granted") ??
+      wasNeeded(history, counted, node);
+    const castAtMs = isYes ? castAt(history, counted, node) : undefined;
+    return castAtMs === undefined || castAtMs <= fromMs + uncertaintyMs ? [] : [{ castAtMs, counted }];
   });
-  return [...byKeys, ...withoutQuarantineKey(history)];
+}
+
+function keysOf(history: History, id: string): readonly KeyLife[] {
+  const hold = holdsById(history).get(id);
+  return livesOf(history, hold?.value).filter(({ resource }) => resource === hold?.resource);
+}
+
+/** A grant that reports no votes counted the node if too few other nodes had its key. */
+function wasNeeded(history: History, counted: CountedVote["counted"], node: NodeName): boolean {
+  if (counted.kind !== "acquire-granted") return false;
+  const untilMs = counted.atMs + history.header.nodeStampUncertaintyMs;
+  const others = keysOf(history, counted.hold).filter((key) => key.node !== node && key.fromMs <= untilMs);
+  return new Set(others.map((key) => key.node)).size < history.header.quorum;
+}
+
+function castAt(history: History, counted: CountedVote["counted"], node: NodeName): number | undefined {
+  switch (counted.kind) {
+    case "acquire-granted":
+      return keysOf(history, counted.hold).find((key) => key.node === node)?.fromMs;
+    case "extend-granted":
+      return eventsOf(history, "extend-invoked").find(({ call }) => call === counted.call)?.atMs;
+    case "acquire-failed": {
+      // A queued caller may report the votes of an earlier call in its process.
+      const calls = acquiresOf(history).filter(({ worker }) => worker === counted.worker);
+      const own = calls.find(({ id }) => id === counted.call)?.invoked.atMs ?? 0;
+      return calls.find(({ returned }) => (returned?.moment.atMs ?? Infinity) >= own)?.invoked.atMs;
+    }
+  }
 }
 
 /**
- * After a failback, the node has not voted until a command writes. A real client notices the failback only after its
- * write: it discards that vote and records the promotion. Failed attempts before that record are not votes either.
- * The client-side fallback discards votes in the same way, but records nothing. After a restart, it sends no write
- * until its own quarantine is over.
+ * After a failback, the node is about to be quarantined. A real client notices the failback only after its write: it
+ * discards that vote and records the promotion. The client-side fallback discards votes in the same way, but records
+ * nothing. After a restart, it sends no write until its own quarantine is over.
  */
 function withoutQuarantineKey(history: History): readonly GuardSilence[] {
   return eventsOf(history, "node-down")
@@ -52,40 +109,9 @@ function withoutQuarantineKey(history: History): readonly GuardSilence[] {
       const writes = eventsOf(history, "key-set").filter(
         (set) => set.seq > seq && set.node === node && set.cause === "command",
       );
-      if (cause !== "demoted") return { node, fromMs: atMs, toMs: writes[0]?.atMs ?? Infinity };
-      const isNoticed = usesFallback(history) || writes.some(({ resource }) => resource === REPLICATION_KEY);
-      const write = writes.find(
-        (set) => !isNoticed || isGuardKey(set.resource) || isVote(set, atMs, history),
-      );
-      return { node, fromMs: atMs, toMs: write?.atMs ?? Infinity };
+      const end = writes.find(({ resource }) => cause !== "demoted" || isGuardKey(resource));
+      return { node, fromMs: atMs, toMs: end?.atMs ?? Infinity };
     });
-}
-
-/** A lock can win on the other nodes. So for one maximum TTL, its write is a vote only if a grant counted the node. */
-function isVote(
-  write: Extract<HistoryEvent, { kind: "key-set" }>,
-  failbackMs: number,
-  history: History,
-): boolean {
-  const hold = holdsByValue(history).get(write.value);
-  if (hold === undefined) return false;
-  const untilMs = failbackMs + (history.header.longestLifetimeMs ?? 0);
-  if (write.atMs >= untilMs) return true;
-  // The drop-in entry reports no votes.
-  const wasNeeded = (atMs: number): boolean =>
-    keyLives(history)
-      .filter(
-        ({ node, resource, value }) =>
-          node !== write.node && resource === write.resource && value === write.value,
-      )
-      .filter(({ fromMs, toMs }) => fromMs <= atMs && atMs < toMs).length < history.header.quorum;
-  return eventsAmong(history, ["acquire-granted", "extend-granted"])
-    .filter((grant) => grant.hold === hold.id && (grant.kind === "acquire-granted" || grant.atMs < untilMs))
-    .filter(({ atMs }) => atMs >= write.atMs - history.header.nodeStampUncertaintyMs)
-    .some(
-      ({ votes, atMs }) =>
-        votes?.some(({ node, kind }) => node === write.node && kind === "granted") ?? wasNeeded(atMs),
-    );
 }
 
 function usesFallback(history: History): boolean {
@@ -94,19 +120,13 @@ function usesFallback(history: History): boolean {
   );
 }
 
-function quarantinesAmong(lives: readonly KeyLife[]): readonly GuardSilence[] {
-  return lives
-    .filter(({ resource }) => resource === QUARANTINE_KEY)
-    .map(({ node, fromMs, toMs }) => ({ node, fromMs, toMs }));
-}
-
 /** The gaps between valid guards. */
 function withoutGuard(guards: readonly KeyLife[]): readonly GuardSilence[] {
   const silences: GuardSilence[] = [];
   let sinceMs = 0;
   let isOver = false;
   for (const [index, guard] of guards.entries()) {
-    if (isOfTheGone(guard, guards.slice(0, index))) continue;
+    if (isOfEarlierProcess(guard, guards.slice(0, index))) continue;
     if (guard.fromMs > sinceMs) silences.push({ node: guard.node, fromMs: sinceMs, toMs: guard.fromMs });
     sinceMs = guard.toMs;
     isOver = guard.end.kind === "still-there";
@@ -116,10 +136,9 @@ function withoutGuard(guards: readonly KeyLife[]): readonly GuardSilence[] {
   return silences;
 }
 
-/** Found again after a restart as it was before: another process wrote it. That ends no vote of a durable node. */
-function isOfTheGone({ value }: KeyLife, before: readonly KeyLife[]): boolean {
-  if (recordFromText(value)?.durability === "durable") return false;
-  return before.some(
-    (life) => life.value === value && life.end.kind === "node-down" && life.end.cause !== "demoted",
-  );
+/** The node had this guard before a restart. That does not keep a durable node from voting. */
+function isOfEarlierProcess({ value }: KeyLife, before: readonly KeyLife[]): boolean {
+  const first = before.findIndex((life) => life.value === value);
+  if (first < 0 || recordFromText(value)?.durability === "durable") return false;
+  return before.slice(first).some(({ end }) => end.kind === "node-down" && end.cause !== "demoted");
 }

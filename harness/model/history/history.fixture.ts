@@ -103,10 +103,14 @@ export function keySet(
     readonly ttlMs?: number | null;
     readonly resource?: string;
     readonly cause?: EventOf<"key-set">["cause"];
+    readonly owner?: string;
   } = {},
 ): At {
-  const { ttlMs = 1000, resource = "orders", cause = "command" } = options;
-  return [atMs, { kind: "key-set", node, resource, value: `v-${holdId}`, expiresInMs: ttlMs, cause }];
+  const { ttlMs = 1000, resource = "orders", cause = "command", ...owner } = options;
+  return [
+    atMs,
+    { kind: "key-set", node, resource, value: `v-${holdId}`, expiresInMs: ttlMs, cause, ...owner },
+  ];
 }
 
 export function keyDeleted(

@@ -3,6 +3,7 @@
  * an expiry only when it deletes the key. An interval ends when the node goes down; a new one starts if the key is
  * recovered.
  */
+import { groupBy } from "../group-by.ts";
 import type { NodeName } from "./event.ts";
 import { eventsAmong, eventsOf } from "./events-of.ts";
 import { type History, oncePerHistory } from "./history.ts";
@@ -51,15 +52,7 @@ export function livesOf(history: History, value: string | undefined): readonly K
 
 const NONE: readonly KeyLife[] = [];
 
-const livesByValue = oncePerHistory((history) => {
-  const groups = new Map<string, KeyLife[]>();
-  for (const life of keyLives(history)) {
-    const group = groups.get(life.value);
-    if (group === undefined) groups.set(life.value, [life]);
-    else group.push(life);
-  }
-  return groups;
-});
+const livesByValue = oncePerHistory((history) => groupBy(keyLives(history), ({ value }) => value));
 
 /**
  * The time by which a holder knew that a node had its key; the node's timestamp can be later. Without votes, any

@@ -3,18 +3,10 @@
  * - `availability`: the lock can be acquired once all faults have healed;
  * - `progress`: it is acquired within the bounds of the `recovery` and `progress` checkers;
  * - `time-limits`: every call returns within the bound of the `settling` checker;
- * - `cleanup`: it deletes its unused keys, and no others;
- * - `restart-guard`: a node that lost its data does not vote too early;
+ * - `cleanup`: it deletes its unused keys, and never uses an owner value twice;
  * - `api`: the contract of the public coordinator.
  */
-export const PROMISES = [
-  "availability",
-  "progress",
-  "time-limits",
-  "cleanup",
-  "restart-guard",
-  "api",
-] as const;
+export const PROMISES = ["availability", "progress", "time-limits", "cleanup", "api"] as const;
 
 export type LockPromise = (typeof PROMISES)[number];
 

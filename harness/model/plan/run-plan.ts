@@ -6,7 +6,6 @@ import type { NodeName } from "../history/event.ts";
 import type { WorkerPlan } from "../workload/worker-plan.ts";
 import type { LabSettings } from "./lab-settings.ts";
 import type { DataOf, TIMELINE_SCHEMA } from "./plan-schema.ts";
-import type { LockPromise } from "./promises.ts";
 
 /** A timeline: the workers and faults of one run. */
 export type Story = DataOf<typeof TIMELINE_SCHEMA>;
@@ -28,7 +27,6 @@ export interface RunPlan extends Story {
   /** The client: `redlock`, another built-in name, or the path of a module. */
   readonly strategy: string;
   readonly settings: LabSettings;
-  readonly promises?: readonly LockPromise[];
 }
 
 const LEAST_MS = 1;

@@ -1,4 +1,5 @@
 /** Independent Redis masters: the system that Redlock is designed for. */
+import { checkApiContract } from "./checkers/api-contract.ts";
 import { checkProgress } from "./checkers/progress.ts";
 import { checkRecovery } from "./checkers/recovery.ts";
 import { withoutDeadlines, withoutValues } from "../../checkers/unreported.ts";
@@ -47,6 +48,7 @@ export const REDIS: System = {
     // These two derive their bounds from key lifetimes and assume that there are no elections.
     recovery: withoutDeadlines(checkRecovery),
     progress: withoutDeadlines(checkProgress),
+    "redis:api": checkApiContract,
   },
   startLocal: async (context) => (await import("./start-servers.ts")).startProcesses(context),
   startDocker: async (context) => (await import("./start-servers.ts")).startContainers(context),

@@ -1,6 +1,6 @@
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import { firstOutside } from "../../explore/envelope.ts";
+import { firstOutside } from "../../model/plan/envelope.ts";
 import { planFromJson } from "../../model/plan/plan-from-json.ts";
 import { faults, judge, schedules } from "../fast-check.ts";
 import { useLab } from "../vitest.ts";

@@ -1,7 +1,7 @@
 /** fast-check arbitraries that use the generator and shrinker of `redlock-lab explore`. */
 import fc, { type Arbitrary, type Random, type Stream, type Value } from "fast-check";
 import { isForeignLock } from "../../clients/libraries.ts";
-import { type Allowance, allowanceOf, mayBeGuarded } from "../../explore/allowance.ts";
+import { type Allowance, allowanceOf, mayBeGuarded } from "../../model/plan/allowance.ts";
 import {
   faultArbitrary,
   GUARDED_SWARM_KINDS,
@@ -48,8 +48,8 @@ const SEEDS_MAX = 2 ** 31 - 1;
  * @throws UsageError for the first invalid option.
  */
 export function schedules(options: ScheduleOptions = {}): AnyArbitrary<RunPlan> {
-  const { allow = [], faultsMax = FAULTS_MAX_DEFAULT, strategy = "redlock" } = options;
-  for (const name of allow) allowanceOf(name);
+  const { faultsMax = FAULTS_MAX_DEFAULT, strategy = "redlock" } = options;
+  const allow = (options.allow ?? []).map(allowanceOf);
   assertSimulated(strategy);
   if (!Number.isInteger(faultsMax) || faultsMax < 0 || faultsMax > FAULTS_MAX) {
     throw new UsageError(`faultsMax must be an integer from 0 to ${FAULTS_MAX}, not ${faultsMax}.`);
@@ -115,8 +115,8 @@ const WORKER_COUNT_DEFAULT = 3;
  * @throws UsageError for an unknown assumption.
  */
 export function faults(options: FaultOptions = {}): AnyArbitrary<Fault> {
-  const { allow = [], nodes = DEFAULT_SETTINGS.nodeCount, workers = WORKER_COUNT_DEFAULT } = options;
-  for (const name of allow) allowanceOf(name);
+  const { nodes = DEFAULT_SETTINGS.nodeCount, workers = WORKER_COUNT_DEFAULT } = options;
+  const allow = (options.allow ?? []).map(allowanceOf);
   const { restartGuard: isGuarded = true } = options;
   // Not every lab has replicas, and each replica can be promoted only once.
   const kinds = (isGuarded ? GUARDED_SWARM_KINDS : SWARM_KINDS).filter((kind) => !REPLICA_KINDS.has(kind));

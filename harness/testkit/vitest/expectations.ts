@@ -1,8 +1,7 @@
 /** Evaluates a run against a matcher's requirement and explains a failure. */
 import { findAbort } from "../../checkers/liveness/settling.ts";
-import { checkVacuity } from "../../checkers/vacuity.ts";
 import { explainCauses } from "../../explore/counterexample.ts";
-import { CHECKER_NAMES, type CheckerName } from "../../model/checker-name.ts";
+import type { CheckerName } from "../../model/checker-name.ts";
 import type { Expectation, Expectations } from "../../model/plan/scenario.ts";
 import { diagnosisLines, explainRun } from "../../report/explain.ts";
 import { unexpectedFindings } from "../../report/findings.ts";
@@ -10,7 +9,7 @@ import type { CheckerResult, RunResult, Threshold } from "../../report/run-resul
 import { msText } from "../../report/text.ts";
 import { checkThresholds } from "../../report/threshold.ts";
 import { timelineText } from "../../report/timeline.ts";
-import { evaluateVerdicts } from "../../runner/check-run.ts";
+import { checkRun, evaluateVerdicts } from "../../runner/check-run.ts";
 
 /** Required verdicts. Other checkers are ignored. */
 export type RequiredVerdicts = Readonly<Partial<Record<CheckerName, Exclude<Expectation, "any">>>>;
@@ -49,7 +48,7 @@ export function evaluate(requirement: Requirement, run: RunResult, isNot: boolea
   const required = isNot ? requirement.requiredIfNegated : requirement.required;
   const verdicts =
     requirement.needsContention === true ? run.checkers.map(requiringContention(run)) : run.checkers;
-  const checked = { ...run, ...evaluateVerdicts(verdicts, expectationsOf(required)) };
+  const checked = { ...run, ...evaluateVerdicts(verdicts, expectationsOf(required, run)) };
   const isMatched = checked.outcome === "matched";
   const { limit } = requirement;
   if (limit === undefined) return { isMet: isMatched, run: checked, reason: reasonOf(checked) };
@@ -66,7 +65,11 @@ export function evaluate(requirement: Requirement, run: RunResult, isNot: boolea
 function requiringContention({ plan, header, events }: RunResult): (result: CheckerResult) => CheckerResult {
   return (result) => {
     if (result.checker !== "vacuity" || plan === undefined || header === undefined) return result;
-    return { ...result, verdict: checkVacuity({ header, events }, { ...plan.demands, contention: true }) };
+    const { checkers } = checkRun({
+      history: { header, events },
+      demands: { ...plan.demands, contention: true },
+    });
+    return checkers.find(({ checker }) => checker === "vacuity") ?? result;
   };
 }
 
@@ -82,8 +85,8 @@ function reasonOf(run: RunResult): string {
   }
 }
 
-function expectationsOf(required: RequiredVerdicts): Expectations {
-  return Object.fromEntries(CHECKER_NAMES.map((checker) => [checker, required[checker] ?? "any"]));
+function expectationsOf(required: RequiredVerdicts, { checkers }: RunResult): Expectations {
+  return { ...Object.fromEntries(checkers.map(({ checker }) => [checker, "any"])), ...required };
 }
 
 const CAUSES_MAX = 12;

@@ -1,18 +1,26 @@
 /**
- * Checks the promises of docs/guarantees.md that only the public coordinator makes. They need the plan and exact
- * times, so they apply to generated schedules in whole-stack simulation.
+ * The `redis:api` checker: the promises of docs/guarantees.md that only the public coordinator makes. They need the
+ * plan and exact times, so they apply in whole-stack simulation, to plans that promise `api`.
  */
-import { formatMs } from "../../../checkers/checker.ts";
+import {
+  type Checker,
+  type Evidence,
+  formatMs,
+  notApplicable,
+  verdictFromEvidence,
+} from "../../../checkers/checker.ts";
+import { findAbort } from "../../../checkers/liveness/settling.ts";
+import { ownersOf } from "./key-owners.ts";
 import { RECONNECT_ALLOWANCE_MS, type SpanMs, touches } from "./reachability.ts";
 import { type AcquireCall, acquiresOf, type Call, callsOf, partsOf } from "../../../model/history/calls.ts";
-import type { NodeName } from "../../../model/history/event.ts";
+import type { EventOf, NodeName } from "../../../model/history/event.ts";
 import { eventsAmong, eventsOf } from "../../../model/history/events-of.ts";
 import { GUARD_KEY, isGuardKey, QUARANTINE_KEY } from "../../../model/history/guard-silences.ts";
 import type { History } from "../../../model/history/history.ts";
 import { type Hold, holdsByValue, holdsOf } from "../../../model/history/holds.ts";
 import type { KeyLife } from "../../../model/history/key-life.ts";
 import { keyLives } from "../../../model/history/key-lives.ts";
-import { endOfRun } from "../../../model/history/moment.ts";
+import { endOfRun, type Moment } from "../../../model/history/moment.ts";
 import { linkOutages, nodeOutages, workerDeaths, workerPauses } from "../../../model/history/outages.ts";
 import type { RunPlan } from "../../../model/plan/run-plan.ts";
 import type { WorkerPlan } from "../../../model/workload/worker-plan.ts";
@@ -28,45 +36,78 @@ const SKEW_MAX = 1.06;
 const OVERTAKE_MS = 500;
 /** The coordinator rounds each suspension up by this much. */
 const SUSPENSION_GRAIN_MS = 21;
+const EXPIRY_GRAIN_MS = 2;
 const ROUNDING_MS = 0.01;
 /** Run ID, format version, node list, maximum TTL and durability, as every release must be able to read them. */
 const GUARD_FORMAT = /^\S+ 1 \[.+\] \d+ (?:durable|volatile)$/;
 
-/** The first broken promise. */
-export function findContractViolation(history: History, plan: RunPlan): string | undefined {
+export const NEEDS_EXACT_TIMES = "the API contract is checked only in simulation, where times are exact.";
+
+/** The event that breaks a rule, and the sentence that says how. */
+type Breach = readonly [at: Moment, sentence: string];
+
+interface Rule {
+  readonly property: NonNullable<Evidence["property"]>;
+  readonly check: (client: Client) => Iterable<Breach>;
+  /** The drop-in entry keeps the promises of redlock 5, which lack this one. */
+  readonly exceptDropIn?: true;
+}
+
+/** By the code of their evidence, safety first. */
+const RULES: Readonly<Record<string, Rule>> = {
+  "api-grant": { property: "safety", check: grants },
+  "api-signal": { property: "safety", check: signals, exceptDropIn: true },
+  "api-remaining": { property: "safety", check: checkedWrites },
+  "api-token": { property: "safety", check: tokens },
+  "api-conflict": { property: "safety", check: conflicts },
+  "api-release-outcome": { property: "safety", check: releaseOutcomes },
+  "api-guard-format": { property: "safety", check: guardFormat },
+  "api-release": { property: "liveness", check: releases },
+  "api-wait": { property: "liveness", check: waits, exceptDropIn: true },
+  "api-contended-wait": { property: "liveness", check: contendedWaits },
+  "api-queue-order": { property: "liveness", check: queueOrder },
+  "api-overtaking": { property: "liveness", check: overtaking },
+  "api-succession": { property: "liveness", check: succession },
+  "api-prompt-call": { property: "liveness", check: promptCalls },
+  "api-renewal": { property: "liveness", check: renewals },
+  "api-reseed": { property: "liveness", check: reseeds },
+  "api-quarantine": { property: "liveness", check: needlessQuarantines },
+  "api-quarantine-length": { property: "liveness", check: quarantineLengths },
+  "api-first-use": { property: "liveness", check: firstUse },
+  "api-cleanup": { property: "liveness", check: unusedKeys },
+};
+
+export const checkApiContract: Checker = (history, _demands, plan) => {
+  if (plan?.strategy !== "coordinator") return notApplicable("it needs a plan for the strategy coordinator");
+  if (history.header.backend !== "simulated") return notApplicable(NEEDS_EXACT_TIMES);
+  // `settling` reports an aborted run, whose calls were cut short.
+  if (findAbort(history) !== undefined) return notApplicable("the run was aborted");
   const clients = plan.workers.map((worker) => new Client(worker, history, plan));
-  const rules = [
-    grants,
-    signals,
-    releases,
-    tokens,
-    waits,
-    contendedWaits,
-    queueOrder,
-    overtaking,
-    succession,
-    promptCalls,
-    renewals,
-    reseeds,
-    conflicts,
-    quarantineLengths,
-    firstUse,
-  ];
-  for (const client of clients.filter(({ isChecked }) => isChecked)) {
-    const [violation] = rules.flatMap((rule) => [...rule(client)]);
-    if (violation !== undefined) return violation;
-  }
-  const [wrongWrite] = guardWrites(history, plan);
-  if (wrongWrite !== undefined) return wrongWrite;
-  const left = keyLives(history).find((life) => isLeftBehind(life, clients, history));
-  return (
-    left &&
-    `the unused key set on ${left.node} at ${formatMs(left.fromMs)} stayed until ${formatMs(left.toMs)}`
+  return verdictFromEvidence(
+    Object.entries(RULES).flatMap(([code, { property, check, exceptDropIn }]) =>
+      clients
+        .filter(({ isDropIn }) => !isDropIn || exceptDropIn !== true)
+        .flatMap((client) => [...check(client)])
+        .map(([{ atMs, seq }, sentence]) => ({
+          code,
+          property,
+          sentence,
+          fromMs: atMs,
+          toMs: atMs,
+          seqs: [seq],
+        })),
+    ),
   );
+};
+
+declare module "../../../model/checker-name.ts" {
+  interface CheckerIds {
+    readonly redis: "redis:api";
+  }
 }
 
 const isTargeted = (node: NodeName, { faults }: RunPlan): boolean =>
-  faults.some(({ fault }) => "node" in fault && fault.node === node);
+  faults.some(({ fault }) => "node" in fault && fault.node === node && fault.kind !== "back-up-node");
 /** True without faults too. Clocks, links and processes are then undisturbed, and all clients use scripts. */
 const hasOnlyFailbacks = ({ faults, deployment }: RunPlan): boolean =>
   deployment === undefined && faults.every(({ fault }) => fault.kind === "fail-back");
@@ -82,8 +123,7 @@ class Client {
   readonly plan: RunPlan;
   readonly holds: readonly Hold[];
   readonly calls: readonly Call[];
-  /** The drop-in entry keeps the promises of redlock 5 instead. */
-  readonly isChecked: boolean;
+  readonly isDropIn: boolean;
   readonly #endMs: number;
 
   constructor(worker: WorkerPlan, history: History, plan: RunPlan) {
@@ -93,7 +133,7 @@ class Client {
     this.plan = plan;
     this.holds = holdsOf(history).filter(isOwn);
     this.calls = callsOf(history).filter(isOwn);
-    this.isChecked = worker.client?.entry !== "drop-in";
+    this.isDropIn = worker.client?.entry === "drop-in";
     const startMs = worker.startWhen.kind === "at" ? worker.startWhen.atMs : 0;
     this.#endMs = Math.min(
       workerDeaths(history).get(worker.id) ?? endOfRun(history.events).atMs,
@@ -155,7 +195,7 @@ class Client {
 }
 
 /** A grant has a quorum and time left, less drift. An extension neither shortens nor revives a lease. */
-function* grants({ history, worker, skipMs }: Client): Generator<string> {
+function* grants({ history, worker, skipMs, isDropIn }: Client): Generator<Breach> {
   const { quorum, driftFactor } = history.header;
   const deadlines = new Map<string, number>();
   for (const event of eventsAmong(history, ["acquire-granted", "extend-granted", "deadline-moved"])) {
@@ -166,80 +206,110 @@ function* grants({ history, worker, skipMs }: Client): Generator<string> {
     if (event.worker !== worker.id || kind === "deadline-moved") continue;
     const yesCount = event.votes?.filter((vote) => vote.kind === "granted").length ?? quorum;
     if (yesCount < quorum && worker.membership === undefined)
-      yield `${event.call} succeeded with ${yesCount} votes`;
-    if (Math.min(deadlineMs, beforeMs ?? Infinity) < atMs) yield `${event.call} succeeded after the deadline`;
-    if (deadlineMs < (beforeMs ?? 0) - skipMs) yield `${event.call} shortened the lease`;
+      yield [event, `${event.call} succeeded with ${yesCount} votes`];
+    if (Math.min(deadlineMs, beforeMs ?? Infinity) < atMs)
+      yield [event, `${event.call} succeeded after the deadline`];
+    // As in redlock 5, an extension of the drop-in entry sets the time that is left.
+    if (!isDropIn && deadlineMs < (beforeMs ?? 0) - skipMs)
+      yield [event, `${event.call} shortened the lease`];
     if (kind === "acquire-granted" && (event.remainingMs ?? 0) > worker.ttlMs * (1 - driftFactor) - 2)
-      yield `${event.call} did not subtract the drift allowance`;
+      yield [event, `${event.call} did not subtract the drift allowance`];
   }
 }
 
-function* signals(client: Client): Generator<string> {
+function* signals(client: Client): Generator<Breach> {
   const aborts = eventsOf(client.history, "belief-ended");
-  for (const { id, believedUntil } of client.holds) {
+  for (const { id, granted, believedUntil } of client.holds) {
     const abortMs = aborts.find(({ hold }) => hold === id)?.atMs ?? Infinity;
     const dueMs = [believedUntil.atMs, ...client.pauses.map(({ toMs }) => toMs + 1)].find(
       (atMs) => atMs >= believedUntil.atMs && client.isRunning(spanFrom(atMs, PROMPT_MS)),
     );
     if (dueMs !== undefined && abortMs > dueMs + PROMPT_MS)
-      yield `the signal of ${id} did not abort when its lease ended`;
+      yield [granted, `the signal of ${id} did not abort when its lease ended`];
   }
 }
 
-function* releases(client: Client): Generator<string> {
-  for (const { hold: id, atMs, outcome, votes = [] } of eventsOf(client.history, "release-returned")) {
+/** `remainingMs()` reads the clock, so a caller that checks it does not write after its lease. */
+function* checkedWrites({ history, holds, worker }: Client): Generator<Breach> {
+  if (!worker.checkBeforeWrite) return;
+  for (const write of eventsOf(history, "write-invoked")) {
+    const endMs = holds.find(({ id }) => id === write.hold)?.believedUntil.atMs ?? Infinity;
+    if (write.atMs > endMs + EXPIRY_GRAIN_MS)
+      yield [write, `${write.hold} reported time left after its lease`];
+  }
+}
+
+const endingOf = (hold: string, history: History): string | undefined =>
+  eventsOf(history, "belief-ended").find((event) => event.hold === hold)?.reason;
+
+/** A release does not claim more than it knows. */
+function* releaseOutcomes({ history, worker }: Client): Generator<Breach> {
+  const { quorum } = history.header;
+  for (const event of eventsOf(history, "release-returned").filter((own) => own.worker === worker.id)) {
+    const { hold, outcome, votes } = event;
+    const replyCount = votes?.filter(({ kind }) => kind !== "unknown").length ?? quorum;
+    if (endingOf(hold, history) !== "released" && outcome !== "expired")
+      yield [event, `${hold} had ended, but its release was "${outcome}"`];
+    if (outcome === "released" && replyCount < quorum)
+      yield [event, `the release of ${hold} was confirmed by only ${replyCount} nodes`];
+  }
+}
+
+/** A release succeeds on healthy nodes. */
+function* releases(client: Client): Generator<Breach> {
+  for (const event of eventsOf(client.history, "release-returned")) {
+    const { hold: id, atMs, outcome, votes = [] } = event;
     const hold = client.holds.find((own) => own.id === id);
     if (hold === undefined) continue;
-    const ending = eventsOf(client.history, "belief-ended").find((event) => event.hold === id)?.reason;
-    const replyCount = votes.filter(({ kind }) => kind !== "unknown").length;
-    if (ending !== "released" && outcome !== "expired")
-      yield `${id} had ended, but its release was "${outcome}"`;
-    if (outcome === "released" && replyCount < client.history.header.quorum)
-      yield `the release of ${id} was confirmed by only ${replyCount} nodes`;
     const span = spanFrom(atMs - client.history.header.nodeTimeoutMs, client.history.header.nodeTimeoutMs);
     const failure = votes.find(
       (vote) => vote.kind === "unknown" && vote.roundTripMs !== undefined && client.reaches(vote.node, span),
     );
     if (failure !== undefined && hasOnlyFailbacks(client.plan))
-      yield `the release of ${id} failed on ${failure.node} although it was healthy`;
+      yield [event, `the release of ${id} failed on ${failure.node} although it was healthy`];
     // A hand-off is unconfirmed if its successor aborts.
-    const isCertain = ending === "released" && client.worker.client?.abortAfterMs === undefined;
+    const isCertain =
+      hold.ending === "released" &&
+      endingOf(id, client.history) === "released" &&
+      client.worker.client?.abortAfterMs === undefined;
     if (isCertain && outcome !== "released" && client.isSupported(hold, hold.believedUntil.atMs))
-      yield `the release of ${id} was "${outcome}" although a quorum was healthy`;
+      yield [event, `the release of ${id} was "${outcome}" although a quorum was healthy`];
   }
 }
 
-function* tokens({ history, plan, worker }: Client): Generator<string> {
+function* tokens({ history, plan, worker }: Client): Generator<Breach> {
   if (!plan.settings.fencing) return;
   for (const { id, returned, partOf } of acquiresOf(history).filter((call) => call.worker === worker.id)) {
     const event = returned && history.events[returned.moment.seq];
     if (partOf === undefined && event?.kind === "acquire-granted" && event.fencingToken === undefined)
-      yield `${id} succeeded without a fencing token`;
+      yield [event, `${id} succeeded without a fencing token`];
   }
 }
 
 /** After `waitMs`, a contended acquire has one node timeout each for the queue, its attempt and the check for data. */
-function* contendedWaits({ calls, plan, worker }: Client): Generator<string> {
+function* contendedWaits({ calls, plan, worker }: Client): Generator<Breach> {
   if (plan.faults.length > 0 || plan.deployment !== undefined || worker.client?.entry !== undefined) return;
   const boundMs = worker.waitMs + 3 * plan.settings.nodeTimeoutMs + PROMPT_MS;
   for (const call of calls)
     if (call.returned?.code === "contended" && endOf(call) - call.invoked.atMs > boundMs)
-      yield `${call.id} waited for more than ${boundMs} ms`;
+      yield [call.invoked, `${call.id} waited for more than ${boundMs} ms`];
 }
 
 /** An acquire keeps trying for `waitMs`, and an abort ends it at once. */
-function* waits(client: Client): Generator<string> {
+function* waits(client: Client): Generator<Breach> {
   const abortMs = (client.worker.client?.abortAfterMs ?? Infinity) * SKEW_MAX + PROMPT_MS;
   const mayBeMisuse =
-    client.plan.deployment?.scripts !== undefined || client.plan.workers.some(({ membership }) => membership);
+    client.plan.deployment?.scripts !== undefined ||
+    client.plan.workers.some(({ membership }) => membership) ||
+    client.worker.client?.restartGuard !== undefined;
   for (const { id, invoked, returned } of client.calls.filter(({ kind }) => kind === "acquire")) {
     if (returned === undefined) continue;
     const tookMs = returned.moment.atMs - invoked.atMs;
     if (!client.isRunning(spanFrom(invoked.atMs, tookMs))) continue;
-    if (tookMs > abortMs) yield `${id} continued after its abort`;
+    if (tookMs > abortMs) yield [invoked, `${id} continued after its abort`];
     const isFinal = returned.code === "misuse" ? mayBeMisuse : (returned.code ?? "aborted") === "aborted";
     if (!isFinal && tookMs * SKEW_MAX + client.skipMs < client.worker.waitMs)
-      yield `${id} gave up after ${formatMs(tookMs)} ms`;
+      yield [invoked, `${id} gave up after ${formatMs(tookMs)} ms`];
   }
 }
 
@@ -263,7 +333,7 @@ function queuedUntilMs(call: AcquireCall, { history, skipMs }: Client): number {
 }
 
 /** Only a waiter for several resources may be overtaken, and not at once if a local holder blocks it. */
-function* queueOrder(client: Client): Generator<string> {
+function* queueOrder(client: Client): Generator<Breach> {
   const acquires = queuedCalls(client);
   for (const [index, call] of acquires.entries()) {
     if (call.returned === undefined || call.returned.code !== undefined) continue;
@@ -276,13 +346,13 @@ function* queueOrder(client: Client): Generator<string> {
         (hold) => covers(hold, waited) && parts.some(({ resource }) => resource === hold.resource),
       );
       if (parts.length === 1 || (isEarly && isBlocked))
-        yield `${call.id} overtook ${other.id} in the local queue`;
+        yield [call.invoked, `${call.id} overtook ${other.id} in the local queue`];
     }
   }
 }
 
 /** The first holder does not block a free resource through a waiter that wants both. Later holders may, for longer. */
-function* overtaking(client: Client): Generator<string> {
+function* overtaking(client: Client): Generator<Breach> {
   const { history, plan } = client;
   const acquires = queuedCalls(client);
   const [head, ...behind] = acquires.filter(({ partOf }) => partOf === undefined);
@@ -301,12 +371,12 @@ function* overtaking(client: Client): Generator<string> {
     const wanted = partsOf(call, history).map(({ resource }) => resource);
     if ((wanted.length > 1 && !isShort) || endOf(call) < span.toMs || !covers(first, span)) continue;
     if (!keyLives(history).some((life) => wanted.includes(life.resource) && life.fromMs < span.toMs))
-      yield `${call.id} did not overtake a blocked waiter`;
+      yield [call.invoked, `${call.id} did not overtake a blocked waiter`];
   }
 }
 
 /** If a lock expires unreleased and no rival takes it, a local waiter does. */
-function* succession(client: Client): Generator<string> {
+function* succession(client: Client): Generator<Breach> {
   const { history, plan } = client;
   const acquires = queuedCalls(client);
   if (plan.faults.length > 0 || acquires.some(({ partOf }) => partOf !== undefined)) return;
@@ -319,39 +389,41 @@ function* succession(client: Client): Generator<string> {
       waiter !== undefined &&
       !keyLives(history).some((life) => life.resource === resource && touches(life, span))
     )
-      yield `${waiter.id} kept waiting after ${id} had ended`;
+      yield [waiter.invoked, `${waiter.id} kept waiting after ${id} had ended`];
   }
 }
 
 /** With a healthy quorum, an extension succeeds, and neither it nor a release waits for the other nodes. */
-function* promptCalls(client: Client): Generator<string> {
+function* promptCalls(client: Client): Generator<Breach> {
   for (const call of client.calls) {
     const { id, invoked, returned } = call;
     const hold = client.holds.find((own) => "hold" in call && own.id === call.hold);
     if (hold === undefined || returned === undefined || !client.isSupported(hold, invoked.atMs)) continue;
     const mayAbort = call.kind === "release" && client.worker.client?.abortAfterMs !== undefined;
     if (!mayAbort && returned.moment.atMs - invoked.atMs > PROMPT_MS)
-      yield `${id} waited although a quorum was healthy`;
+      yield [invoked, `${id} waited although a quorum was healthy`];
     const isWrong =
       returned.code === "misuse" ? client.plan.deployment?.scripts === undefined : returned.code === "lost";
-    if (isWrong) yield `${id} failed although a quorum held its key`;
+    if (isWrong) yield [invoked, `${id} failed although a quorum held its key`];
   }
 }
 
 /** Renewal keeps a lock until `maxHoldMs`, and then stops. */
-function* renewals(client: Client): Generator<string> {
+function* renewals(client: Client): Generator<Breach> {
   const { renews, maxHoldMs = Infinity, ttlMs } = client.worker;
-  if (renews !== true) return;
+  if (renews !== true && !(client.isDropIn && client.worker.client?.call === "using")) return;
   for (const hold of client.holds) {
     const heldMs = hold.believedUntil.atMs - hold.granted.atMs;
     if (!client.isSupported(hold, hold.believedUntil.atMs)) continue;
-    if (hold.ending === "expired" && heldMs * SKEW_MAX < maxHoldMs) yield `${hold.id} was not renewed`;
-    if (heldMs > (maxHoldMs + ttlMs) * SKEW_MAX) yield `${hold.id} was renewed beyond maxHoldMs`;
+    if (hold.ending === "expired" && heldMs * SKEW_MAX < maxHoldMs)
+      yield [hold.granted, `${hold.id} was not renewed`];
+    if (heldMs > (maxHoldMs + ttlMs) * SKEW_MAX)
+      yield [hold.granted, `${hold.id} was renewed beyond maxHoldMs`];
   }
 }
 
-function* reseeds(client: Client): Generator<string> {
-  for (const { hold: id, atMs, votes = [] } of eventsOf(client.history, "extend-granted")) {
+function* reseeds(client: Client): Generator<Breach> {
+  for (const { hold: id, atMs, seq, votes = [] } of eventsOf(client.history, "extend-granted")) {
     const span = spanFrom(atMs - PROMPT_MS, 2 * PROMPT_MS);
     if (!client.holds.some((hold) => hold.id === id && hold.believedUntil.atMs > span.toMs)) continue;
     for (const { node } of votes.filter((vote) => vote.kind === "refused" && vote.reason === "missing")) {
@@ -359,13 +431,13 @@ function* reseeds(client: Client): Generator<string> {
         (life) => life.node === node && life.resource !== GUARD_KEY && touches(life, span),
       );
       if (!hasKey && client.reaches(node, span))
-        yield `the extension of ${id} did not restore its key on ${node}`;
+        yield [{ atMs, seq }, `the extension of ${id} did not restore its key on ${node}`];
     }
   }
 }
 
 /** After a node has reported another node list, only that node's vote allows a lock. */
-function* conflicts({ history, worker }: Client): Generator<string> {
+function* conflicts({ history, worker }: Client): Generator<Breach> {
   if (worker.client?.entry !== undefined) return;
   const conflicting = new Set<NodeName>();
   const kinds = [
@@ -385,24 +457,33 @@ function* conflicts({ history, worker }: Client): Generator<string> {
     for (const vote of event.votes ?? [])
       if (vote.kind === "refused" && vote.reason === "mismatched") conflicting.add(vote.node);
     if (conflicting.size > 0 && event.kind.endsWith("granted"))
-      yield `${event.call} succeeded despite a membership conflict`;
+      yield [event, `${event.call} succeeded despite a membership conflict`];
   }
 }
 
-/** A guard is always readable. Only a fault, the first use or `reconfigure` starts a quarantine. */
-function* guardWrites(history: History, plan: RunPlan): Generator<string> {
-  const mayQuarantineAll =
-    plan.deployment?.firstUse !== undefined ||
-    plan.workers.some(({ client }) => client?.reconfigures === true);
-  for (const { node, resource, value } of eventsOf(history, "key-set")) {
-    if (resource === GUARD_KEY && !GUARD_FORMAT.test(value)) yield `${node} got an unreadable guard`;
-    if (resource === QUARANTINE_KEY && !mayQuarantineAll && !isTargeted(node, plan))
-      yield `${node} was quarantined although it had lost nothing`;
-  }
+/** The guard's writes, which the history does not attribute. They are checked once, with the first worker. */
+function guardWrites({ history, plan, worker }: Client, key: string): readonly EventOf<"key-set">[] {
+  return worker === plan.workers[0]
+    ? eventsOf(history, "key-set").filter(({ resource }) => resource === key)
+    : [];
+}
+
+function* guardFormat(client: Client): Generator<Breach> {
+  for (const write of guardWrites(client, GUARD_KEY))
+    if (!GUARD_FORMAT.test(write.value)) yield [write, `${write.node} got an unreadable guard`];
+}
+
+/** Only a fault, the first use or `reconfigure` starts a quarantine. */
+function* needlessQuarantines(client: Client): Generator<Breach> {
+  const { deployment, workers } = client.plan;
+  if (deployment?.firstUse !== undefined || workers.some((worker) => worker.client?.reconfigures)) return;
+  for (const write of guardWrites(client, QUARANTINE_KEY))
+    if (!isTargeted(write.node, client.plan))
+      yield [write, `${write.node} was quarantined although it had lost nothing`];
 }
 
 /** A vote reports no more of a quarantine than was left when its call began. Queued callers may share older votes. */
-function* quarantineLengths({ calls, history, plan, worker }: Client): Generator<string> {
+function* quarantineLengths({ calls, history, plan, worker }: Client): Generator<Breach> {
   if (!hasOnlyFailbacks(plan) || worker.client?.callers !== undefined) return;
   const starts = eventsOf(history, "key-set").filter(({ resource }) => resource === QUARANTINE_KEY);
   for (const { id, invoked, returned } of calls) {
@@ -413,12 +494,12 @@ function* quarantineLengths({ calls, history, plan, worker }: Client): Generator
       const endMs = (start?.atMs ?? 0) + (start?.expiresInMs ?? Infinity);
       return "leftMs" in vote && vote.leftMs > Math.max(0, endMs - invoked.atMs) + PROMPT_MS;
     });
-    if (wrong !== undefined) yield `${id} reported too long a quarantine of ${wrong.node}`;
+    if (wrong !== undefined) yield [event, `${id} reported too long a quarantine of ${wrong.node}`];
   }
 }
 
 /** A client that trusts new nodes, and has them to itself while it starts, waits for no quarantine. */
-function* firstUse(client: Client): Generator<string> {
+function* firstUse(client: Client): Generator<Breach> {
   const { calls, history, plan, worker } = client;
   const startOf = ({ startWhen }: WorkerPlan): number => (startWhen.kind === "at" ? startWhen.atMs : 0);
   if (plan.deployment?.firstUse !== "trust" || worker.client?.callers !== undefined) return;
@@ -427,28 +508,29 @@ function* firstUse(client: Client): Generator<string> {
     ...plan.workers.filter((other) => other !== worker).map(startOf),
     ...eventsOf(history, "fault-applied").map(({ atMs }) => atMs),
   ].every((atMs) => atMs > span.fromMs + 3 * PROMPT_MS);
-  if (
-    worker.startWhen.kind === "at" &&
-    isAlone &&
-    client.isRunning(span) &&
-    (calls[0]?.invoked.atMs ?? 0) > span.toMs
-  )
-    yield `${worker.id} waited for new nodes although it trusts them`;
+  const [first] = calls;
+  if (first === undefined || worker.startWhen.kind !== "at") return;
+  if (isAlone && client.isRunning(span) && first.invoked.atMs > span.toMs)
+    yield [first.invoked, `${worker.id} waited for new nodes although it trusts them`];
 }
 
-/** A released or never granted value must go once its owner reaches the node. An unknown owner may be any worker. */
-function isLeftBehind(life: KeyLife, clients: readonly Client[], history: History): boolean {
-  if (life.toMs - life.fromMs < CLEAN_UP_MS || isGuardKey(life.resource)) return false;
-  // A restart or a failover can bring back a key whose delete was confirmed.
-  const origin = history.events[life.seqs[0] ?? -1];
-  if (origin?.kind !== "key-set" || origin.cause !== "command") return false;
-  // The readiness probe is left to expire, which a backward clock jump delays. It blocks nobody.
-  if (life.resource === "redlock:ready" && origin.expiresInMs === 1) return false;
-  const hold = holdsByValue(history).get(life.value);
-  const release = eventsOf(history, "release-invoked").find((event) => event.hold === hold?.id);
-  const span = spanFrom(life.toMs - CLEAN_UP_MS, CLEAN_UP_MS);
-  if (hold !== undefined && (release?.atMs ?? Infinity) > span.fromMs) return false;
-  return clients
-    .filter(({ worker }) => hold === undefined || hold.worker === worker.id)
-    .every((client) => client.isChecked && client.reaches(life.node, span));
+/** A released or never granted value must go once its owner reaches the node. */
+function* unusedKeys(client: Client): Generator<Breach> {
+  const { history, worker } = client;
+  for (const { node, resource, value, fromMs, toMs, seqs } of keyLives(history)) {
+    if (toMs - fromMs < CLEAN_UP_MS || isGuardKey(resource)) continue;
+    // A restart or a failover can bring back a key whose delete was confirmed.
+    const origin = history.events[seqs[0] ?? -1];
+    if (origin?.kind !== "key-set" || origin.cause !== "command") continue;
+    // The readiness probe is left to expire, which a backward clock jump delays. It blocks nobody.
+    if (resource === "redlock:ready" && origin.expiresInMs === 1) continue;
+    if (ownersOf(history, value).some((owner) => owner !== worker.id)) continue;
+    const hold = holdsByValue(history).get(value);
+    const release = eventsOf(history, "release-invoked").find((event) => event.hold === hold?.id);
+    const span = spanFrom(toMs - CLEAN_UP_MS, CLEAN_UP_MS);
+    if (hold !== undefined && (release?.atMs ?? Infinity) > span.fromMs) continue;
+    // The drop-in entry sends each delete once.
+    if (client.reaches(node, client.isDropIn ? { fromMs: fromMs - PROMPT_MS, toMs } : span))
+      yield [origin, `the unused key set on ${node} at ${formatMs(fromMs)} stayed until ${formatMs(toMs)}`];
+  }
 }

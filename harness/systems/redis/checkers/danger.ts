@@ -1,6 +1,6 @@
 /**
  * The `danger` checker. If at most N - q nodes block other clients during a lease, a quorum is free to grant the
- * lock again. This is a violation even if no other client tried.
+ * lock again. This is a violation even if no other client tried. So is a vote of a quarantined node.
  */
 import {
   type Evidence,
@@ -12,8 +12,9 @@ import {
   verdictFromEvidence,
 } from "../../../checkers/checker.ts";
 import type { HoldId, WorkerId } from "../../../model/history/event.ts";
+import { quarantinesOf, votesDuring } from "../../../model/history/guard-silences.ts";
 import type { History } from "../../../model/history/history.ts";
-import { holdsOf } from "../../../model/history/holds.ts";
+import { type Hold, holdsOf } from "../../../model/history/holds.ts";
 import { keyLives } from "../../../model/history/key-lives.ts";
 import { nodeOutages } from "../../../model/history/outages.ts";
 import { explainLostSupport, type LossContext } from "./lost-support.ts";
@@ -37,16 +38,37 @@ export function checkDanger(history: History): Verdict {
   const holds = holdsOf(history);
   if (holds.length === 0) return unknown("no worker ever held a resource");
   if (!history.events.some((event) => "node" in event)) return unknown("no node events were recorded");
+  const evidence = [...findDangers(history, holds), ...findQuarantinedVotes(history)];
+  const [unproven] = evidence.length === 0 ? dangersOf(history, holds) : [];
+  return unproven === undefined ? verdictFromEvidence(evidence) : unprovenDanger(unproven);
+}
+
+/** The spans in which these holds were certainly unprotected. */
+export function findDangers(history: History, holds: readonly Hold[]): readonly Evidence[] {
+  const context = { lives: keyLives(history), outages: nodeOutages(history), holds: holdsOf(history) };
+  return dangersOf(history, holds)
+    .filter(({ fromMs, toMs }) => toMs - fromMs > history.header.nodeStampUncertaintyMs)
+    .slice(0, EVIDENCE_MAX)
+    .map((danger) => evidenceOf(danger, context, history.header.nodes));
+}
+
+function dangersOf(history: History, holds: readonly Hold[]): readonly Danger[] {
   const blockersMax = history.header.nodes.length - history.header.quorum;
   const doubtful = holds.filter((hold) => heldThroughoutCount(history, hold) <= blockersMax);
-  const dangers = supportTimeline(history, doubtful).flatMap((support) => dangersIn(support, blockersMax));
-  const uncertaintyMs = history.header.nodeStampUncertaintyMs;
-  const proven = dangers.filter(({ fromMs, toMs }) => toMs - fromMs > uncertaintyMs);
-  const [unproven] = dangers;
-  if (proven.length === 0 && unproven !== undefined) return unprovenDanger(unproven);
-  const context = { lives: keyLives(history), outages: nodeOutages(history), holds };
-  return verdictFromEvidence(
-    proven.slice(0, EVIDENCE_MAX).map((danger) => evidenceOf(danger, context, history.header.nodes)),
+  return supportTimeline(history, doubtful).flatMap((support) => dangersIn(support, blockersMax));
+}
+
+function findQuarantinedVotes(history: History): readonly Evidence[] {
+  return quarantinesOf(history).flatMap((quarantine) =>
+    votesDuring(history, quarantine).map(({ castAtMs, counted }) => ({
+      code: "quarantined-vote",
+      sentence:
+        `${counted.worker} counted a vote of ${quarantine.node} at ${formatMs(counted.atMs)}, although that node was ` +
+        `quarantined from ${formatMs(quarantine.fromMs)} to ${formatMs(quarantine.toMs)}`,
+      fromMs: castAtMs,
+      toMs: counted.atMs,
+      seqs: [...quarantine.seqs.slice(0, 1), counted.seq],
+    })),
   );
 }
 
@@ -81,6 +103,7 @@ function evidenceOf(danger: Danger, context: LossContext, nodes: readonly string
     .filter((node) => !blockers.includes(node))
     .map((node) => explainLostSupport({ node, hold, atMs: fromMs }, context));
   return {
+    code: "unprotected-lease",
     sentence:
       `${hold.worker} (${hold.id}) held a lease on ${hold.resource} until ${formatMs(hold.believedUntil.atMs)}; ` +
       `from ${formatMs(fromMs)} to ${formatMs(toMs)} another client could have acquired it: ` +

@@ -7,6 +7,7 @@ import { findFalseGrants, findLateExtensions } from "../../../checkers/exclusion
 import { checkSettling } from "../../../checkers/liveness/settling.ts";
 import { checkStaleWrites } from "../../../checkers/resource/stale-writes.ts";
 import { withoutDeadlines, withoutValues } from "../../../checkers/unreported.ts";
+import { groupBy } from "../../../model/group-by.ts";
 import { callsOf } from "../../../model/history/calls.ts";
 import type { EventOf, NodeName } from "../../../model/history/event.ts";
 import { eventsAmong, eventsOf } from "../../../model/history/events-of.ts";
@@ -16,15 +17,20 @@ import type { KeyLife } from "../../../model/history/key-life.ts";
 import { keyLives, livesOf } from "../../../model/history/key-lives.ts";
 import { findMalformation } from "../../../model/history/malformation.ts";
 import { linkOutages, nodeOutages, workerPauses } from "../../../model/history/outages.ts";
+import type { RunPlan } from "../../../model/plan/run-plan.ts";
+import { SEVERITIES, type Severity } from "../../../model/severity.ts";
 import { isRedis } from "../../../model/system-name.ts";
-import { checkDanger } from "./danger.ts";
+import { severityOfCause } from "./cause-severity.ts";
+import { checkDanger, findDangers } from "./danger.ts";
 import { BUG_FIXES, type DiagnosisCode, LIMIT_FIXES } from "./fixes.ts";
 import { checkHygiene } from "./hygiene.ts";
 
 export interface Diagnosis {
   readonly code: DiagnosisCode;
-  /** `bug`: the lock's code or configuration. `limit`: a fault that a correct Redlock client does not survive. */
+  /** `bug`: the lock's code or configuration. `limit`: a fault that a textbook Redlock client does not survive. */
   readonly kind: "bug" | "limit";
+  /** The kind of evidence that it is for this lock, given what the lock promises. */
+  readonly severity: Severity;
   /** The observation. Like `fix`, a sentence without its full stop. */
   readonly cause: string;
   readonly fix: string;
@@ -32,31 +38,33 @@ export interface Diagnosis {
   readonly seqs: readonly number[];
 }
 
-type Found = Diagnosis | undefined;
+type Cause = Omit<Diagnosis, "severity">;
+type Found = Cause | undefined;
 type Grant = EventOf<"acquire-granted" | "extend-granted">;
 
 const FIXES = { ...BUG_FIXES, ...LIMIT_FIXES };
 
-function found(code: DiagnosisCode, cause: string, seqs: readonly number[]): Diagnosis {
+function found(code: DiagnosisCode, cause: string, seqs: readonly number[]): Cause {
   return { code, kind: code in BUG_FIXES ? "bug" : "limit", cause, fix: FIXES[code], seqs };
 }
 
-/** The first instance of each cause, bugs before limits. */
-export function diagnose(history: History): readonly Diagnosis[] {
+/** The first instance of each cause, worst first. */
+export function diagnose(history: History, plan?: RunPlan): readonly Diagnosis[] {
   // Sections alone do not link a worker to its keys.
   if (history.header.evidence === "sections" || findMalformation(history) !== undefined) return [];
   const all = [
-    ...(isRedis(history.header) ? redisCauses(history) : []),
-    ...evidenceOf(checkStaleWrites, history).map((evidence) => staleWrite(history, evidence)),
-  ];
-  const first = new Map<DiagnosisCode, Diagnosis>();
-  for (const each of all) if (each !== undefined && !first.has(each.code)) first.set(each.code, each);
-  return [...first.values()].sort(
-    (left, right) => Number(right.kind === "bug") - Number(left.kind === "bug"),
-  );
+    ...(isRedis(history.header) ? redisCauses(history, plan) : []).flatMap((cause) =>
+      cause === undefined ? [] : { ...cause, severity: severityOfCause(cause, { history, plan }) },
+    ),
+    // Fencing stops a late write.
+    ...evidenceOf(checkStaleWrites, history)
+      .flatMap((evidence) => staleWrite(history, evidence) ?? [])
+      .map((cause) => ({ ...cause, severity: "safeguard" as const })),
+  ].sort((left, right) => SEVERITIES.indexOf(left.severity) - SEVERITIES.indexOf(right.severity));
+  return all.filter(({ code }, index) => all.findIndex((other) => other.code === code) === index);
 }
 
-function redisCauses(history: History): readonly Found[] {
+function redisCauses(history: History, plan: RunPlan | undefined): readonly Found[] {
   const shared = sharedValue(history);
   // The other rules attribute keys by their value.
   if (shared !== undefined) return [shared];
@@ -66,11 +74,20 @@ function redisCauses(history: History): readonly Found[] {
     ...grantsOf(history).map((grant) => minority(history, grant)),
     ...[...findFalseGrants(history), ...findLateExtensions(history)].map((late) => lateGrant(history, late)),
     ...aboutKeys(checkHygiene).map((evidence) => wrongCommand(history, evidence)),
-    ...aboutKeys(checkDanger).flatMap((evidence) => lostKeys(history, evidence)),
+    ...aboutKeys(checkDanger).flatMap((evidence) => provenLosses(history, evidence)),
   ];
   // A schedule that was shrunk to a safety violation is not about slow calls.
-  if (history.header.scenario === "explore" && unsafe.some((cause) => cause !== undefined)) return unsafe;
+  if (plan?.promises !== undefined && unsafe.some((cause) => cause !== undefined)) return unsafe;
   return [...unsafe, ...evidenceOf(checkSettling, history).map((evidence) => longCall(history, evidence))];
+}
+
+/** The reasons why one lease lacked a quorum, from its grant or later. */
+export function leaseCauses(history: History, hold: Hold): readonly Cause[] {
+  const dangers = hold.value === undefined ? [] : findDangers(history, [hold]);
+  return [
+    ...(grantsByHold(history).get(hold.id) ?? []).map((grant) => minority(history, grant)),
+    ...dangers.flatMap((danger) => lostKeys(history, danger).map((key) => lostKey(history, hold, key))),
+  ].filter((cause) => cause !== undefined);
 }
 
 function evidenceOf(check: Checker, history: History): readonly Evidence[] {
@@ -79,6 +96,7 @@ function evidenceOf(check: Checker, history: History): readonly Evidence[] {
 }
 
 const grantsOf = oncePerHistory((history) => eventsAmong(history, ["acquire-granted", "extend-granted"]));
+const grantsByHold = oncePerHistory((history) => groupBy(grantsOf(history), ({ hold }) => hold));
 const callStarts = oncePerHistory(
   (history) => new Map(callsOf(history).map(({ id, invoked }) => [id, invoked.atMs])),
 );
@@ -230,11 +248,20 @@ function wrongExpire(history: History, event: EventOf<"key-raised">): Found {
 
 // Keys whose loss left a lease unprotected.
 
-function lostKeys(history: History, { seqs, fromMs }: Evidence): readonly Found[] {
+function lostKeys(history: History, { seqs, fromMs }: Evidence): readonly KeyLife[] {
   const hold = holdsOf(history).find(({ granted }) => seqs.includes(granted.seq));
+  return keysOf(history, hold).filter(
+    (key) => key.toMs <= fromMs && key.seqs.every((seq) => seqs.includes(seq)),
+  );
+}
+
+function provenLosses(history: History, evidence: Evidence): readonly Found[] {
+  const hold = holdsOf(history).find(({ granted }) => evidence.seqs.includes(granted.seq));
   if (hold === undefined) return [];
-  return keysOf(history, hold)
-    .filter((key) => key.toMs <= fromMs && key.seqs.every((seq) => seqs.includes(seq)))
+  // A lock that reports no votes may have a quarantine that the history does not show.
+  const mayBeGuarded = hold.votes === undefined && !wasOverlapped(history, hold);
+  return lostKeys(history, evidence)
+    .filter(({ end }) => !mayBeGuarded || (end.kind !== "node-down" && end.kind !== "flushed"))
     .map((key) => lostKey(history, hold, key));
 }
 
@@ -250,9 +277,6 @@ function wasOverlapped(history: History, { resource, granted, believedUntil }: H
 function lostKey(history: History, hold: Hold, key: KeyLife): Found {
   const { node, end, seqs, toMs } = key;
   const lost = `lost ${hold.worker}'s key during the lease`;
-  // A lock that reports no votes may have a quarantine that the history does not show.
-  const mayBeGuarded = hold.votes === undefined && (end.kind === "node-down" || end.kind === "flushed");
-  if (mayBeGuarded && !wasOverlapped(history, hold)) return undefined;
   switch (end.kind) {
     case "node-down":
       // Zero downtime means that another server took the node's place.
@@ -318,7 +342,7 @@ interface LongLease {
 }
 
 /** Refines `tooLong` if the times show from when the client counted. */
-function miscounted(history: History, { hold, key, grant }: LongLease, tooLong: Diagnosis): Found {
+function miscounted(history: History, { hold, key, grant }: LongLease, tooLong: Cause): Found {
   const { driftFactor, nodeTimeoutMs, nodeStampUncertaintyMs } = history.header;
   const write = writesOf(history, key).findLast(({ atMs }) => atMs <= grant.atMs + nodeStampUncertaintyMs);
   // This node was not among the grant's votes.

@@ -6,17 +6,17 @@ import {
   type Verdict,
   verdictFromEvidence,
 } from "../../../checkers/checker.ts";
-import { type Reachability, reachabilityOf, RECONNECT_ALLOWANCE_MS, touches } from "./reachability.ts";
-import { type AcquireCall, acquiresOf } from "../../../model/history/calls.ts";
-import type { EventOf, WorkerId } from "../../../model/history/event.ts";
+import { acquiresOf } from "../../../model/history/calls.ts";
+import type { EventOf } from "../../../model/history/event.ts";
 import { eventsAmong, eventsOf, hasEvent } from "../../../model/history/events-of.ts";
 import { isGuardKey } from "../../../model/history/guard-silences.ts";
 import type { History } from "../../../model/history/history.ts";
 import { type Hold, holdsByValue } from "../../../model/history/holds.ts";
 import type { KeyLife } from "../../../model/history/key-life.ts";
-import { keyLives } from "../../../model/history/key-lives.ts";
+import { keyLives, livesOf } from "../../../model/history/key-lives.ts";
 import { isBefore, momentOf } from "../../../model/history/moment.ts";
 import { workerDeaths } from "../../../model/history/outages.ts";
+import { ownersOf, wasCutOff } from "./key-owners.ts";
 
 export function checkHygiene(history: History): Verdict {
   const evidence = [...findForeignTouches(history), ...findLeaks(history)];
@@ -80,10 +80,16 @@ function isLeased({ believedUntil }: Hold, touch: Touch, uncertaintyMs: number):
     : touch.atMs < believedUntil.atMs - uncertaintyMs;
 }
 
+function codeOf({ claimedValue, value, seq }: Touch, holds: Holds): string {
+  if (claimedValue !== value) return "foreign-change";
+  return seq < (holds.get(value)?.granted.seq ?? 0) ? "reused-value" : "early-delete";
+}
+
 function evidenceOf(touch: Touch, fault: string, holds: Holds): Evidence {
   const { node, value, atMs, seq } = touch;
   const did = touch.kind === "key-raised" ? "was extended" : "was deleted";
   return {
+    code: codeOf(touch, holds),
     sentence: `the key of ${ownerOf(value, holds)} on ${node} ${did} at ${formatMs(atMs)} ${fault}`,
     fromMs: atMs,
     toMs: atMs,
@@ -95,6 +101,7 @@ function evidenceOf(touch: Touch, fault: string, holds: Holds): Evidence {
 function overwriteOf({ node, value, toMs, seqs }: KeyLife, byValue: string, holds: Holds): Evidence {
   const whose = `the key of ${ownerOf(value, holds)} on ${node}`;
   return {
+    code: "overwritten-key",
     sentence: `${whose} was overwritten at ${formatMs(toMs)} by one of ${ownerOf(byValue, holds)}`,
     fromMs: toMs,
     toMs,
@@ -112,90 +119,51 @@ function ownerOf(value: string, holds: Holds): string {
 
 type Found = EventOf<"key-found">;
 
-interface LeakContext {
-  readonly holds: ReadonlyMap<string, Hold>;
-  readonly acquires: readonly AcquireCall[];
-  readonly released: ReadonlySet<string>;
-  readonly dead: ReadonlyMap<WorkerId, number>;
-  readonly reachability: Reachability;
-  /** The last recorded time at which the key was set. */
-  readonly setAtMs: (found: Found) => number;
-}
-
 function findLeaks(history: History): readonly Evidence[] {
-  const found = eventsOf(history, "key-found").filter(({ resource }) => !isGuardKey(resource));
-  if (found.length === 0) return [];
-  const context = contextOf(history);
-  return found.flatMap((key) => {
-    const why = whyLeaked(key, context);
+  return eventsOf(history, "key-found").flatMap((key) => {
+    const why = isGuardKey(key.resource) ? undefined : whyLeaked(key, history);
     return why === undefined ? [] : [leakEvidence(key, why)];
   });
 }
 
-function contextOf(history: History): LeakContext {
-  const lives = keyLives(history);
-  return {
-    holds: holdsByValue(history),
-    acquires: acquiresOf(history),
-    released: new Set(eventsOf(history, "release-invoked").map(({ hold }) => hold)),
-    dead: workerDeaths(history),
-    reachability: reachabilityOf(history),
-    setAtMs: ({ node, resource, value }) =>
-      lives.findLast((life) => life.node === node && life.resource === resource && life.value === value)
-        ?.fromMs ?? 0,
-  };
-}
-
-function whyLeaked(found: Found, context: LeakContext): string | undefined {
-  const hold = context.holds.get(found.value);
+function whyLeaked(found: Found, history: History): string | undefined {
+  const hold = holdsByValue(history).get(found.value);
   const owner =
     hold === undefined ? `value ${found.value}, which was never granted` : `${hold.worker} (${hold.id})`;
   if (found.expiresInMs === null) return `a key of ${owner} without expiry`;
   const left = `with ${formatMs(found.expiresInMs)} ms left`;
-  if (hold === undefined) return isOrphanExcused(found, context) ? undefined : `a key of ${owner}, ${left}`;
-  if (isHoldExcused(hold, found, context)) return undefined;
-  return `a key of ${owner}, ended at ${formatMs(hold.believedUntil.atMs)}, ${left}`;
+  const fromMs = unusedSinceMs(found, hold, history);
+  const isExcused =
+    fromMs > found.atMs ||
+    ownersOf(history, found.value).some(
+      (worker) =>
+        workerDeaths(history).has(worker) ||
+        wasCutOff(history, worker, { node: found.node, fromMs, toMs: found.atMs }),
+    );
+  if (isExcused) return undefined;
+  return `a key of ${owner}, ${hold === undefined ? "" : `ended at ${formatMs(fromMs)}, `}${left}`;
 }
 
-/** A lock that expired without a release may leave its keys to expire. */
-function isHoldExcused(hold: Hold, found: Found, { released, dead, reachability }: LeakContext): boolean {
-  return (
-    hold.believedUntil.atMs > found.atMs ||
-    dead.has(hold.worker) ||
-    (hold.ending === "expired" && !released.has(hold.id)) ||
-    wasCutOff(hold.worker, { found, sinceMs: hold.believedUntil.atMs }, reachability)
+/** `Infinity` if its acquire is still open, or its lock expired without a release and may leave keys to expire. */
+function unusedSinceMs({ node, resource, value }: Found, hold: Hold | undefined, history: History): number {
+  if (hold !== undefined) {
+    const wasReleased = eventsOf(history, "release-invoked").some((release) => release.hold === hold.id);
+    return hold.ending === "expired" && !wasReleased ? Infinity : hold.believedUntil.atMs;
+  }
+  const setAtMs = livesOf(history, value).findLast((life) => life.node === node)?.fromMs ?? 0;
+  const isOpen = acquiresOf(history).some(
+    (call) =>
+      call.resource === resource &&
+      call.returned === undefined &&
+      call.invoked.atMs <= setAtMs &&
+      ownersOf(history, value).includes(call.worker),
   );
-}
-
-/**
- * A value without a hold belongs to a failed attempt. It is excused if a possible owner is still trying, died, or
- * could not reach the node.
- */
-function isOrphanExcused(found: Found, { acquires, dead, reachability, setAtMs }: LeakContext): boolean {
-  const sinceMs = setAtMs(found);
-  const tries = acquires.filter(
-    ({ resource, invoked }) => resource === found.resource && invoked.atMs <= found.atMs,
-  );
-  return tries.some(
-    ({ worker, returned, invoked }) =>
-      (returned === undefined && invoked.atMs <= sinceMs) ||
-      dead.has(worker) ||
-      wasCutOff(worker, { found, sinceMs }, reachability),
-  );
-}
-
-function wasCutOff(
-  worker: WorkerId,
-  { found, sinceMs }: { readonly found: Found; readonly sinceMs: number },
-  { cutOff }: Reachability,
-): boolean {
-  return cutOff(worker, found.node).some(({ fromMs, toMs }) =>
-    touches({ fromMs, toMs: toMs + RECONNECT_ALLOWANCE_MS }, { fromMs: sinceMs, toMs: found.atMs }),
-  );
+  return isOpen ? Infinity : setAtMs;
 }
 
 function leakEvidence(found: Found, why: string): Evidence {
   return {
+    code: found.expiresInMs === null ? "unexpiring-key" : "leftover-key",
     sentence: `${found.node} still had ${why}, on ${found.resource} at ${formatMs(found.atMs)}`,
     fromMs: found.atMs,
     toMs: found.atMs,

@@ -157,12 +157,11 @@ describe("checkProgress", () => {
     );
   });
 
-  test("a command of a rival may be under way on a broken link when its own calls are over", () => {
+  test("a rival's faulty link excuses nothing by itself", () => {
     const alone = failedAcquire("W2#1", { at: 100, returned: 104, code: "contended" });
-    const slow = (worker: string) => [applied(10, "slow", "A", [worker]), healed(500, "slow")];
+    const slow = [applied(10, "slow", "A", ["W1"]), healed(500, "slow")];
 
-    expect(verdictOf([WATCHED, ...alone])).toMatchObject(INVALID);
-    expect(verdictOf([WATCHED, ...alone, ...slow("W1")])).toEqual(VALID);
+    expect(verdictOf([WATCHED, ...alone, ...slow])).toMatchObject(INVALID);
   });
 
   test("what a rival sent before it gave up may arrive while a later call goes on", () => {
@@ -175,17 +174,22 @@ describe("checkProgress", () => {
     expect(verdictOf([...gaveUp, ...alone("ABd"), ...late(98)])).toMatchObject(INVALID);
   });
 
-  test("keys that came late over a rival's broken link stand in the way, whenever it was broken", () => {
-    const vain = (votes: string) => failedAcquire("W2#1", { at: 1000, returned: 1400, waitMs: 400, votes });
-    const slow = (worker: string, nodes: string) => [
-      applied(10, "slow", nodes, [worker]),
-      healed(500, "slow"),
-    ];
+  test("a late key blocks the call if it is a rival's, but not if it is the call's own", () => {
+    const vain = failedAcquire("W2#1", { at: 1000, returned: 1400, waitMs: 400, votes: "abC" });
+    const late = (owner: string) => keySet(1010, "A", "late", { owner });
 
-    expect(verdictOf([WATCHED, ...vain("abC"), ...slow("W1", "AB")])).toEqual(VALID);
-    expect(verdictOf([WATCHED, ...vain("abC"), ...slow("W1", "A")])).toMatchObject(INVALID);
-    expect(verdictOf([WATCHED, ...vain("abC"), ...slow("W2", "AB")])).toMatchObject(INVALID);
-    expect(verdictOf([WATCHED, ...vain("AB"), ...slow("W1", "AB")])).toMatchObject(INVALID);
+    expect(verdictOf([...vain, late("W1")])).toEqual(VALID);
+    expect(verdictOf([...vain, late("W2")])).toMatchObject(INVALID);
+  });
+
+  test("a key without a recorded owner may be from a rival whose link to that node was slow", () => {
+    const gaveUp = failedAcquire("W1#1", { at: 20, returned: 70, code: "unavailable" });
+    const vain = failedAcquire("W2#1", { at: 1000, returned: 1400, waitMs: 400, votes: "abC" });
+    const slow = (node: string) => [applied(10, "slow", node, ["W1"]), healed(500, "slow")];
+    const events = [...gaveUp, ...vain, keySet(1010, "A", "late")];
+
+    expect(verdictOf([...events, ...slow("A")])).toEqual(VALID);
+    expect(verdictOf([...events, ...slow("B")])).toMatchObject(INVALID);
   });
 
   test("what the caller ended itself is nobody's fault", () => {

@@ -150,19 +150,22 @@ describe("checkRecovery: after the death of a holder", () => {
     });
   });
 
-  test("a key that nobody can delete stands in the way; where its link is whole, somebody is to blame", () => {
-    const orphan = keySet(1050, "A", "W3/1");
+  test("a key delays the bound only if a fault kept its owner from deleting it", () => {
+    const orphan = keySet(1050, "A", "W3/1", { owner: "W3" });
     const brokenLinkTo = (node: string, worker = "W3") => [
       applied(1040, "lossy", node, [worker]),
       healed(1200, "lossy"),
     ];
 
-    expect(verdictOf([...dead, orphan, ...WAITS_IN_VAIN])).toMatchObject({ kind: "invalid" });
-    expect(verdictOf([...dead, orphan, ...brokenLinkTo("B"), ...WAITS_IN_VAIN])).toMatchObject({
-      kind: "invalid",
-    });
-    expect(verdictOf([...dead, orphan, ...brokenLinkTo("A"), ...WAITS_IN_VAIN])).toEqual(UNTRIED);
-    expect(verdictOf([...dead, orphan, ...brokenLinkTo("A", "W2"), ...WAITS_IN_VAIN])).toEqual(UNTRIED);
+    const boundFrom = (faults: readonly At[]) => {
+      const verdict = verdictOf([...dead, orphan, ...faults, ...WAITS_IN_VAIN]);
+      return verdict.kind === "invalid" && verdict.evidence[0].fromMs;
+    };
+
+    expect(boundFrom([])).toBe(988);
+    expect(boundFrom(brokenLinkTo("B"))).toBe(988);
+    expect(boundFrom(brokenLinkTo("A", "W2"))).toBe(988);
+    expect(boundFrom(brokenLinkTo("A"))).toBe(2050);
   });
 
   test("a longer TTL than that of the header stretches the bound", () => {

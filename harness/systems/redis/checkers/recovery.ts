@@ -4,22 +4,24 @@
  */
 import { type AcquireCall, acquiresOf, partsOf } from "../../../model/history/calls.ts";
 import type { WorkerId } from "../../../model/history/event.ts";
-import { eventsAmong, eventsOf } from "../../../model/history/events-of.ts";
+import { eventsOf } from "../../../model/history/events-of.ts";
 import type { History } from "../../../model/history/history.ts";
 import { type Hold, holdsOf } from "../../../model/history/holds.ts";
 import type { KeyLife } from "../../../model/history/key-life.ts";
 import { keyLives } from "../../../model/history/key-lives.ts";
 import { endOfRun } from "../../../model/history/moment.ts";
-import { linkOutages, workerDeaths, workerPauses } from "../../../model/history/outages.ts";
+import { workerDeaths, workerPauses } from "../../../model/history/outages.ts";
 import {
   type Evidence,
   formatMs,
   listOf,
   unknown,
-  VALID,
   type Verdict,
   verdictFromEvidence,
 } from "../../../checkers/checker.ts";
+import { PROBE } from "../../../model/plan/promises.ts";
+import type { RunPlan, VacuityDemand } from "../../../model/plan/run-plan.ts";
+import { longestTtlOf, ownersOf, wasCutOff } from "./key-owners.ts";
 import { contains, reachabilityOf, RECONNECT_ALLOWANCE_MS, type SpanMs, touches } from "./reachability.ts";
 import { areOfDifferentCallers, disconnectedSpans } from "./unhindered.ts";
 
@@ -42,17 +44,18 @@ interface Facts {
   readonly lives: readonly KeyLife[];
   readonly acquires: readonly AcquireCall[];
   readonly timelineEndMs: number;
-  readonly longestTtlMs: number;
   readonly impaired: (worker: WorkerId) => readonly SpanMs[];
 }
 
-export function checkRecovery(history: History): Verdict {
+export function checkRecovery(history: History, _demands?: VacuityDemand, plan?: RunPlan): Verdict {
   const timelineEndMs = (eventsOf(history, "story-ended")[0] ?? endOfRun(history.events)).atMs;
+  const failedProbe = plan?.promises?.includes("availability") === true ? findFailedProbe(history) : [];
   const disruptions = disruptionsOf(history, holdsOf(history), timelineEndMs);
-  if (disruptions.length === 0) return VALID;
+  if (disruptions.length === 0) return verdictFromEvidence(failedProbe);
   const facts = factsOf(history, timelineEndMs);
   const outcomes = disruptions.map((disruption) => evaluate(disruption, facts));
-  const evidence = outcomes.flatMap((outcome) => (outcome.kind === "late" ? [outcome.evidence] : []));
+  const late = outcomes.flatMap((outcome) => (outcome.kind === "late" ? [outcome.evidence] : []));
+  const evidence = [...failedProbe, ...late];
   const isAnswered = outcomes.some(({ kind }) => kind === "recovered");
   if (evidence.length === 0 && !isAnswered && outcomes.some(({ kind }) => kind === "untried")) {
     return unknown("no worker that could have succeeded tried to acquire after the outage");
@@ -60,9 +63,16 @@ export function checkRecovery(history: History): Verdict {
   return verdictFromEvidence(evidence);
 }
 
+function findFailedProbe(history: History): readonly Evidence[] {
+  const { invoked, returned } = acquiresOf(history).find(({ worker }) => worker === PROBE) ?? {};
+  if (invoked === undefined || returned?.code === undefined) return [];
+  if (eventsOf(history, "fault-healed").some(({ atMs }) => atMs > invoked.atMs)) return [];
+  const [fromMs, toMs] = [invoked.atMs, returned.moment.atMs];
+  const sentence = `all faults had healed, but ${PROBE} tried from ${formatMs(fromMs)} to ${formatMs(toMs)} without acquiring`;
+  return [{ code: "no-recovery", sentence, fromMs, toMs, seqs: [invoked.seq, returned.moment.seq] }];
+}
+
 function factsOf(history: History, timelineEndMs: number): Facts {
-  const { header } = history;
-  const asked = eventsAmong(history, ["acquire-invoked", "extend-invoked"]);
   const reachability = reachabilityOf(history);
   const pauses = workerPauses(history);
   const deaths = workerDeaths(history);
@@ -72,7 +82,6 @@ function factsOf(history: History, timelineEndMs: number): Facts {
     lives: keyLives(history),
     acquires: acquiresOf(history),
     timelineEndMs,
-    longestTtlMs: asked.reduce((longestMs, { ttlMs }) => Math.max(longestMs, ttlMs), header.ttlMs),
     impaired: (worker) => [
       // A worker is no longer impaired in the instant that the reconnect allowance ends.
       ...disconnectedSpans(worker, history).map(({ fromMs, toMs }) => ({
@@ -93,89 +102,33 @@ function evaluate(disruption: Disruption, facts: Facts): Outcome {
   );
   if (grant !== undefined && grant.granted.atMs <= window.toMs) return { kind: "recovered" };
   const tries = window.toMs > facts.timelineEndMs ? [] : eligibleCalls(disruption.resource, window, facts);
-  const queued = keySetAfterStall(disruption, window, facts);
-  if (queued !== undefined) {
-    const what = `${queued.node} resumed and ran its queued commands`;
-    const outcome = evaluate({ ...disruption, what, overAtMs: queued.fromMs, needsReconnect: false }, facts);
+  const overAtMs = endOfStrandedKeys(disruption, window, facts);
+  if (overAtMs > window.fromMs) {
+    const what = "a key that a fault had stranded was gone";
+    const outcome = evaluate({ ...disruption, what, overAtMs, needsReconnect: false }, facts);
     if (tries.length > 0 || outcome.kind === "recovered") return outcome;
   }
   if (tries.length === 0) return { kind: window.wasHeld ? "nothing-to-recover" : "untried" };
-  const abandoned = keyOfStoppedWorker(disruption, window, facts);
-  if (abandoned !== undefined) {
-    const what = "a worker stopped in the middle of an acquire";
-    return evaluate({ ...disruption, what, overAtMs: abandoned.fromMs, needsReconnect: false }, facts);
-  }
-  const contenders = callsWithin(disruption.resource, window, facts).filter((call) =>
-    tries.every(({ worker }) => worker !== call.worker),
-  );
-  const overAtMs = endOfDoomedAttempts(contenders, window, facts);
-  if (overAtMs <= window.fromMs) return { kind: "late", evidence: evidenceOf(disruption, window, tries) };
-  const what = "a worker that could not win rolled back its attempt";
-  return evaluate({ ...disruption, what, overAtMs, needsReconnect: false }, facts);
+  return { kind: "late", evidence: evidenceOf(disruption, window, tries) };
 }
 
 /**
- * A key that blocked the window because a stalled node ran a queued acquire when it resumed. Its TTL starts then, even
- * if its owner's lease is over, so it is a leftover key.
+ * A key is stranded if its owner was paused, dead, without a quorum or cut off from its node. It can collide with
+ * every retry of a healthy worker, so the bound restarts when it is gone. Keys that are rolled back at once, and
+ * keys that a healthy owner leaves behind, do not count.
  */
-function keySetAfterStall(disruption: Disruption, window: Window, facts: Facts): KeyLife | undefined {
-  const { nodeStampUncertaintyMs, nodeTimeoutMs, schedulingGraceMs } = facts.history.header;
-  // A real server runs its queue only when it is scheduled again.
-  const queueMs = nodeStampUncertaintyMs + (nodeStampUncertaintyMs > 0 ? schedulingGraceMs : 0);
-  const resumes = eventsOf(facts.history, "node-resumed");
-  return facts.lives.find(
-    (life) =>
-      life.resource === disruption.resource &&
-      life.fromMs > disruption.overAtMs &&
-      life.toMs - life.fromMs > nodeTimeoutMs &&
-      touches(life, window) &&
-      resumes.some(
-        ({ node, atMs }) =>
-          node === life.node && life.fromMs >= atMs - nodeStampUncertaintyMs && life.fromMs <= atMs + queueMs,
-      ),
-  );
-}
-
-/** A key that blocked the window because a worker was killed or paused during the round that set it. */
-function keyOfStoppedWorker(
-  { resource, overAtMs }: Disruption,
-  window: Window,
-  facts: Facts,
-): KeyLife | undefined {
-  const { nodeTimeoutMs } = facts.history.header;
-  const stops = eventsAmong(facts.history, ["worker-killed", "worker-paused"]).filter(({ worker, atMs }) =>
-    facts.acquires.some(
-      (call) => call.worker === worker && call.resource === resource && contains(spanOf(call), atMs),
-    ),
-  );
-  return facts.lives.find(
-    (life) =>
-      life.resource === resource &&
-      life.fromMs > overAtMs &&
-      life.toMs - life.fromMs > nodeTimeoutMs &&
-      touches(life, window) &&
-      stops.some(({ atMs }) => Math.abs(life.fromMs - atMs) <= nodeTimeoutMs),
-  );
-}
-
-/**
- * End of the last attempt of these calls that waited for unreachable nodes. Such an attempt blocks the other nodes
- * until its node timeout and can collide with every retry of a healthy worker, so the bound restarts after it.
- * Keys that are rolled back at once, or not at all, do not count.
- */
-function endOfDoomedAttempts(calls: readonly AcquireCall[], window: Window, facts: Facts): number {
-  const { nodeTimeoutMs } = facts.history.header;
-  const isDoomed = (life: KeyLife): boolean =>
-    calls.some(
-      (call) =>
-        call.resource === life.resource &&
-        contains(spanOf(call), life.fromMs) &&
-        facts.impaired(call.worker).some((span) => touches(span, life)),
+function endOfStrandedKeys({ resource, overAtMs }: Disruption, window: Window, facts: Facts): number {
+  const { history, lives, impaired } = facts;
+  const isStranded = (life: KeyLife): boolean =>
+    life.toMs - life.fromMs >= history.header.nodeTimeoutMs / 2 &&
+    ownersOf(history, life.value).some(
+      (owner) => wasCutOff(history, owner, life) || impaired(owner).some((span) => touches(span, life)),
     );
-  return facts.lives
-    .filter((life) => life.end.kind === "deleted" && touches(life, window))
-    .filter((life) => life.toMs - life.fromMs >= nodeTimeoutMs / 2 && isDoomed(life))
-    .reduce((endMs, { toMs }) => Math.max(endMs, toMs), window.fromMs);
+  return lives
+    .filter((life) => life.resource === resource && life.fromMs > overAtMs && touches(life, window))
+    .filter(isStranded)
+    .map(({ fromMs, toMs }) => Math.min(toMs, fromMs + longestTtlOf(history)))
+    .reduce((lastMs, toMs) => Math.max(lastMs, toMs), window.fromMs);
 }
 
 function windowOf({ resource, overAtMs, needsReconnect }: Disruption, facts: Facts): Window {
@@ -206,7 +159,8 @@ function endOfHolds(resource: string, atMs: number, holds: readonly Hold[]): num
 }
 
 /** Remaining lifetime of the keys present at `atMs`: at most one TTL, and a full TTL if no keys were recorded. */
-function residualMs(resource: string, atMs: number, { lives, longestTtlMs, history }: Facts): number {
+function residualMs(resource: string, atMs: number, { lives, history }: Facts): number {
+  const longestTtlMs = longestTtlOf(history);
   if (lives.length === 0) return longestTtlMs;
   const lastStartMs = atMs + history.header.nodeStampUncertaintyMs;
   return lives
@@ -233,29 +187,10 @@ function eligibleCalls(resource: string, window: Window, facts: Facts): readonly
     if (span.fromMs + facts.history.header.nodeTimeoutMs > window.toMs) return false;
     const tried = { fromMs: Math.max(span.fromMs, window.fromMs), toMs: Math.min(span.toMs, window.toMs) };
     if (facts.impaired(call.worker).some((impairment) => touches(impairment, tried))) return false;
-    if (hasOrphanedKeys(call.worker, tried, facts)) return false;
     const hasRival = calls.some(
       (other) => areOfDifferentCallers(call, other) && touches(spanOf(other), span),
     );
     return isWaiting || !hasRival;
-  });
-}
-
-/**
- * Whether the worker was blocked by a key that a link fault kept from being deleted. Keys left behind over healthy
- * links are not excused.
- */
-function hasOrphanedKeys(worker: WorkerId, tried: SpanMs, { history, lives }: Facts): boolean {
-  const orphans = lives.filter(
-    (life) => touches(life, tried) && life.toMs - life.fromMs > 2 * history.header.nodeTimeoutMs,
-  );
-  return linkOutages(history).some(({ workers, nodes, ...broken }) => {
-    const isOfRival = workers.some((other) => other !== worker);
-    return orphans.some(
-      (orphan) =>
-        nodes.includes(orphan.node) &&
-        (isOfRival ? touches(broken, orphan) : contains(broken, orphan.fromMs)),
-    );
   });
 }
 
@@ -270,6 +205,7 @@ function spanOf({ invoked, returned }: AcquireCall): SpanMs {
 function evidenceOf(disruption: Disruption, window: Window, tries: readonly AcquireCall[]): Evidence {
   const workers = [...new Set(tries.map(({ worker }) => worker))];
   return {
+    code: "late-recovery",
     sentence:
       `${disruption.what} at ${formatMs(disruption.overAtMs)}, and the lock was free from ` +
       `${formatMs(window.fromMs)}, but no worker had acquired ${disruption.resource} by ${formatMs(window.toMs)} ` +

@@ -2,12 +2,14 @@
  * Finds the spans in which nothing blocked an acquire: no lease, no contender, and a running worker that could
  * reach a quorum.
  */
+import { firstIndex } from "../../../model/binary-search.ts";
+import { groupBy } from "../../../model/group-by.ts";
 import { type AcquireCall, acquiresOf, partsOf } from "../../../model/history/calls.ts";
 import type { WorkerId } from "../../../model/history/event.ts";
 import { eventsAmong, eventsOf } from "../../../model/history/events-of.ts";
 import { type GuardSilence, guardSilences, isGuardKey } from "../../../model/history/guard-silences.ts";
 import { type History, oncePerHistory } from "../../../model/history/history.ts";
-import { holdsOf } from "../../../model/history/holds.ts";
+import { type Hold, holdsOf } from "../../../model/history/holds.ts";
 import { workerDeaths, workerPauses } from "../../../model/history/outages.ts";
 import { reachabilityOf, RECONNECT_ALLOWANCE_MS, type SpanMs, touches } from "./reachability.ts";
 
@@ -41,13 +43,10 @@ function readHindrances(history: History): Hindrances {
 
 /** In order and disjoint. */
 function leasesByResource(history: History): ReadonlyMap<string, readonly SpanMs[]> {
-  const groups = new Map<string, SpanMs[]>();
-  for (const { resource, declared } of holdsOf(history)) {
-    const group = groups.get(resource) ?? [];
-    groups.set(resource, group);
-    for (const { from, to } of declared) group.push({ fromMs: from.atMs, toMs: to.atMs });
-  }
-  return new Map([...groups].map(([resource, spans]) => [resource, unionOf(spans)]));
+  const groups = [...groupBy(holdsOf(history), ({ resource }) => resource)];
+  const spansOf = ({ declared }: Hold): SpanMs[] =>
+    declared.map(({ from, to }) => ({ fromMs: from.atMs, toMs: to.atMs }));
+  return new Map(groups.map(([resource, holds]) => [resource, unionOf(holds.flatMap(spansOf))]));
 }
 
 /** For each call, the concurrent calls of other callers on the same resource. */
@@ -199,32 +198,19 @@ function unionOf(spans: readonly SpanMs[]): readonly SpanMs[] {
 
 /** The spans that touch the given one. Expects sorted, disjoint spans. */
 function spansAround(spans: readonly SpanMs[], { fromMs, toMs }: SpanMs): readonly SpanMs[] {
-  const first = countFromStart(spans, (span) => span.toMs < fromMs);
+  const first = firstIndex(spans, (span) => span.toMs >= fromMs);
   return spans.slice(
     first,
-    countFromStart(spans, (span) => span.fromMs <= toMs),
+    firstIndex(spans, (span) => span.fromMs > toMs),
   );
 }
 
 /** Subtracts `spans` from `whole`. */
-function without(whole: SpanMs, spans: readonly SpanMs[]): readonly SpanMs[] {
+export function without(whole: SpanMs, spans: readonly SpanMs[]): readonly SpanMs[] {
   const taken = unionOf(spans);
   const ends = [whole.fromMs, ...taken.map(({ toMs }) => Math.max(whole.fromMs, toMs))];
   const starts = [...taken.map(({ fromMs }) => Math.min(whole.toMs, fromMs)), whole.toMs];
   return ends
     .map((fromMs, place) => ({ fromMs, toMs: Number(starts[place]) }))
     .filter(({ fromMs, toMs }) => fromMs < toMs);
-}
-
-/** Binary search for the length of the prefix that satisfies `holds`. */
-export function countFromStart<Item>(items: readonly Item[], holds: (item: Item) => boolean): number {
-  let low = 0;
-  let high = items.length;
-  while (low < high) {
-    const middle = Math.floor((low + high) / 2);
-    const item = items[middle];
-    if (item !== undefined && holds(item)) low = middle + 1;
-    else high = middle;
-  }
-  return low;
 }

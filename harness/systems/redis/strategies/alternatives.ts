@@ -5,7 +5,7 @@ import type { Strategy } from "./strategy.ts";
 
 export const REDLOCK: Strategy = {
   name: "redlock",
-  summary: "The coordinator as it is shipped.",
+  summary: "Our core algorithm, simulated without Lua.",
 };
 
 const ON_ONE_MASTER: Pick<Strategy, "settings" | "rules"> = {

@@ -1,0 +1,98 @@
+/** Decides whether a cause is a bug, a missing safeguard or a limit, given what the lock promises. */
+import { promisesFor } from "../../../clients/promises.ts";
+import { faultTargets } from "../../../model/faults/fault.ts";
+import type { HistoryEvent } from "../../../model/history/event.ts";
+import type { History } from "../../../model/history/history.ts";
+import { type Hold, holdsById, holdsByValue } from "../../../model/history/holds.ts";
+import { firstOutside } from "../../../model/plan/envelope.ts";
+import type { LockPromise } from "../../../model/plan/promises.ts";
+import type { RunPlan } from "../../../model/plan/run-plan.ts";
+import type { Severity } from "../../../model/severity.ts";
+import type { DiagnosisCode } from "./fixes.ts";
+
+/** A history, and its plan if there is one. */
+export interface KnownRun {
+  readonly history: History;
+  readonly plan: RunPlan | undefined;
+}
+
+export function severityOfCause(
+  { code, seqs }: { readonly code: DiagnosisCode; readonly seqs: readonly number[] },
+  run: KnownRun,
+): Severity {
+  const events = seqs.flatMap((seq) => run.history.events[seq] ?? []);
+  const holds = holdsAmong(events, run.history);
+  const isGuarded = hasGuard(run.history);
+  const unlessPromised = (severity: Severity): Severity =>
+    mustSurvive(events, holds, run) ? "bug" : severity;
+  switch (code) {
+    case "restarted-empty":
+    case "failover":
+      return unlessPromised(isGuarded ? "limit" : "safeguard");
+    case "key-removed": {
+      const wasFlushed = events.some((event) => event.kind === "key-deleted" && event.cause === "flushed");
+      return unlessPromised(wasFlushed && !isGuarded ? "safeguard" : "limit");
+    }
+    case "clock-jump":
+    case "clock-drift":
+      return unlessPromised("limit");
+    case "holder-paused":
+      return holds.some(lacksDeadline) ? "safeguard" : unlessPromised("limit");
+    case "expired-grant":
+      return holds.some(lacksDeadline) ? "safeguard" : "bug";
+    case "minority-grant":
+    case "minority-extension":
+      // The guard is what refuses a client with another node list.
+      return !isGuarded && holds.some((hold) => hasOwnNodeList(hold, run)) ? "safeguard" : "bug";
+    case "unbounded-wait":
+      return severityOfBreaking("time-limits", run);
+    case "missing-undo":
+    case "missing-release":
+    case "reused-value":
+      return severityOfBreaking("cleanup", run);
+    default:
+      return "bug";
+  }
+}
+
+/** Without a plan, nothing says that the lock is excused. */
+export function severityOfBreaking(promise: LockPromise, { plan }: KnownRun): Severity {
+  return plan === undefined || (plan.promises ?? promisesFor(plan)).includes(promise) ? "bug" : "safeguard";
+}
+
+/** The holds that the events belong to, directly or through their key. */
+export function holdsAmong(events: readonly HistoryEvent[], history: History): readonly Hold[] {
+  const holds = events.flatMap((event) => {
+    if ("hold" in event) return holdsById(history).get(event.hold) ?? [];
+    return "value" in event ? (holdsByValue(history).get(event.value) ?? []) : [];
+  });
+  return [...new Set(holds)];
+}
+
+export const lacksDeadline = ({ firstDeadlineMs }: Hold): boolean => firstDeadlineMs === Infinity;
+
+const hasGuard = ({ header }: History): boolean =>
+  header.longestLifetimeMs !== undefined || header.claimsRestartGuard === true;
+
+const hasOwnNodeList = ({ worker }: Hold, { plan }: KnownRun): boolean =>
+  plan?.workers.some(({ id, membership }) => id === worker && membership !== undefined) === true;
+
+/** Whether the lock promises to survive every fault on the nodes and workers concerned. */
+function mustSurvive(events: readonly HistoryEvent[], holds: readonly Hold[], run: KnownRun): boolean {
+  const { history, plan } = run;
+  const lostData = (event: HistoryEvent): boolean =>
+    event.kind === "node-down" || (event.kind === "key-deleted" && event.cause === "flushed");
+  if (plan === undefined) return hasGuard(history) && events.some(lostData);
+  const names = [
+    ...events.flatMap((event) => ("node" in event ? event.node : [])),
+    ...holds.map(({ worker }) => worker),
+  ];
+  const faults = plan.faults.filter(({ fault }) => {
+    const { nodes, workers } = faultTargets(fault);
+    return nodes.length > 0
+      ? nodes.some((node) => names.includes(node))
+      : workers.some((worker) => names.includes(worker));
+  });
+  const settings = { ...plan.settings, restartGuard: hasGuard(history) };
+  return firstOutside({ ...plan, settings, faults }, []) === undefined;
+}
