@@ -9,6 +9,7 @@ import { createContainer, startContainer, whyEnded } from "../infra/docker/run-c
 import { ServerProcess } from "../infra/server-process.ts";
 import { RUN_LABEL } from "../infra/supervisor/supervised.ts";
 import { InfrastructureError, UnsupportedError } from "../model/errors.ts";
+import { DiskImage, losesPower, whyNoDiskImages } from "./disk-image.ts";
 import type { DockerContext, LocalContext, NodeServer, RunContext } from "./system.ts";
 
 export interface ServerSpec {
@@ -26,6 +27,8 @@ export interface ServerPlace {
   /** The server's own folder. It has the same path in a container, and `forgetAll` empties it. */
   readonly folder: string;
   readonly bindHost: string;
+  /** Whether the server starts without data. Only then does it see new files in a folder that can lose power. */
+  readonly isEmpty: boolean;
 }
 
 export interface Command {
@@ -47,6 +50,8 @@ interface Instance extends Pick<NodeServer, "kill" | "stall" | "resume"> {
 interface Launcher {
   readonly bindHost: string;
   readonly clockControl?: ClockControl | undefined;
+  /** Holds the server's folder if the plan has a power loss. */
+  readonly disk?: DiskImage | undefined;
   readonly launch: (command: Command, folder: string) => Instance | Promise<Instance>;
 }
 
@@ -59,6 +64,7 @@ export class ManagedServer implements NodeServer {
   readonly #launcher: Launcher;
   readonly #folder: string;
   #instance: Instance | undefined;
+  #isEmpty = true;
 
   constructor(spec: ServerSpec, launcher: Launcher, { folder }: Pick<RunContext, "folder">) {
     this.name = spec.name;
@@ -80,9 +86,11 @@ export class ManagedServer implements NodeServer {
   /** @throws InfrastructureError if the server exits or does not answer. */
   async start(): Promise<void> {
     mkdirSync(this.#folder, { recursive: true });
-    const command = await this.#spec.command({ folder: this.#folder, bindHost: this.#launcher.bindHost });
+    const place = { folder: this.#folder, bindHost: this.#launcher.bindHost, isEmpty: this.#isEmpty };
+    const command = await this.#spec.command(place);
     const instance = await this.#launcher.launch(command, this.#folder);
     this.#instance = instance;
+    this.#isEmpty = false;
     const failure = `Server ${this.name} (${command.program}) did not start`;
     const outcome = await pollUntil(
       async () => (await this.#spec.answers().catch(() => false)) || (await instance.whyEnded()),
@@ -97,11 +105,22 @@ export class ManagedServer implements NodeServer {
     await instance?.kill();
   }
 
-  losePower(): Promise<number> {
-    return Promise.reject(new UnsupportedError(`The lab cannot discard unsynced writes of ${this.name}.`));
+  /** Makes the files of a new server durable, as the kernel would within a minute. */
+  async syncDisk(): Promise<void> {
+    await this.#launcher.disk?.sync();
+  }
+
+  async losePower(): Promise<number> {
+    const { disk } = this.#launcher;
+    if (disk === undefined) throw new Error(`${this.name} has no disk image`);
+    await this.kill();
+    await disk.losePower();
+    return 0;
   }
 
   forgetAll(): void {
+    this.#isEmpty = true;
+    this.#launcher.disk?.forget();
     rmSync(this.#folder, { recursive: true, force: true });
   }
 
@@ -114,21 +133,24 @@ export class ManagedServer implements NodeServer {
   }
 }
 
-export function inProcesses(context: LocalContext): CreateServer {
-  const { shimPath, runLabel, supervisor, closers } = context;
+/** @throws UnsupportedError if the plan has a power loss, and this process cannot mount disk images. */
+export async function inProcesses(context: LocalContext): Promise<CreateServer> {
+  const { plan, shimPath, runLabel, supervisor, closers } = context;
+  const noDisk = losesPower(plan) ? await whyNoDiskImages() : undefined;
+  if (noDisk !== undefined) throw new UnsupportedError(noDisk);
   return (spec) => {
     const path = join(context.folder, spec.name);
     const hasClock = spec.hasOwnClock === true && shimPath !== undefined;
     const clockControl = hasClock ? new ClockControl(`${path}.clock`) : undefined;
     const own = { [RUN_LABEL]: runLabel, ...(hasClock ? clockControl?.environment(shimPath) : {}) };
+    const disk = losesPower(plan) ? new DiskImage(path) : undefined;
     let isClosed = false;
-    const launch = (command: Command, folder: string): Instance => {
-      if (isClosed) throw new InfrastructureError(`The run ended while ${spec.name} was starting.`);
+    const launch = async (command: Command, folder: string): Promise<Instance> => {
       const environment = { ...command.environment, ...own };
-      const child = new ServerProcess(
-        { ...command, folder, environment, logPath: `${path}.log` },
-        supervisor,
-      );
+      const plain = { ...command, folder, environment, logPath: `${path}.log` };
+      const placed = (await disk?.enter(plain)) ?? plain;
+      if (isClosed) throw new InfrastructureError(`The run ended while ${spec.name} was starting.`);
+      const child = new ServerProcess(placed, supervisor);
       return {
         pid: child.pid,
         whyEnded: async () => (child.isRunning ? undefined : await child.reason()),
@@ -137,10 +159,11 @@ export function inProcesses(context: LocalContext): CreateServer {
         resume: () => child.signal("SIGCONT"),
       };
     };
-    const server = new ManagedServer(spec, { bindHost: "127.0.0.1", clockControl, launch }, context);
+    const server = new ManagedServer(spec, { bindHost: "127.0.0.1", clockControl, disk, launch }, context);
     closers.add(async () => {
       isClosed = true;
       await server.kill();
+      await disk?.close();
       clockControl?.close();
     });
     return server;
@@ -155,6 +178,8 @@ export function inProcesses(context: LocalContext): CreateServer {
  */
 export async function inContainers(context: DockerContext, image: string): Promise<CreateServer> {
   const { engine, runLabel, ports, hostOf } = context;
+  if (losesPower(context.plan))
+    throw new UnsupportedError("A power loss of this system needs --backend local.");
   await ensureImage(engine, image, () => undefined);
   const idle = await createContainer(engine.docker, {
     name: "servers",

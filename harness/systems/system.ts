@@ -13,10 +13,16 @@ import type { ImageNames } from "../infra/docker/images.ts";
 import type { Supervisor } from "../infra/supervisor/supervisor.ts";
 import type { CheckerId } from "../model/checker-name.ts";
 import type { Fault, FaultKind } from "../model/faults/fault.ts";
-import type { EventBody, NodeName, ReadJudged, WorkerId, WriteJudged } from "../model/history/event.ts";
+import type {
+  EventBody,
+  EventOf,
+  NodeName,
+  ReadJudged,
+  WorkerId,
+  WriteJudged,
+} from "../model/history/event.ts";
 import type { HistoryHeader } from "../model/history/history.ts";
 import type { RunPlan } from "../model/plan/run-plan.ts";
-import type { ShopTotals } from "../model/workload/shop.ts";
 import type { PortPlan, Topology } from "./topology.ts";
 
 /** The simulator and the checkers load this description too, so its functions import their code on demand. */
@@ -109,7 +115,7 @@ export interface Cluster {
 export interface Shop {
   /** Applies reads and writes in the order of the calls. Absent if the workers send their own SQL. */
   readonly apply?: (access: ReadJudged | WriteJudged) => Promise<void>;
-  readonly count: () => Promise<{ readonly unfenced: ShopTotals; readonly fenced?: ShopTotals }>;
+  readonly count: () => Promise<Omit<EventOf<"rows-counted">, "kind" | "seq" | "atMs">>;
 }
 
 export interface FaultContext {
@@ -147,7 +153,7 @@ export interface NodeServer {
   readonly start: () => Promise<void>;
   /** Sends SIGKILL and waits for the exit. Written data survives, synced or not. */
   readonly kill: () => Promise<void>;
-  /** Like `kill`, but discards unsynced data. Resolves to the number of bytes lost. */
+  /** Like `kill`, but discards unsynced data. Resolves to the number of bytes lost, or 0 if that is unknown. */
   readonly losePower: () => Promise<number>;
   /** Deletes the server's data. Called only while it is down. */
   readonly forgetAll: () => void;

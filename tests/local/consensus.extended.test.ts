@@ -2,7 +2,6 @@
 import { Etcd3 } from "etcd3";
 import zookeeper, { type Client, type Stat } from "node-zookeeper-client";
 import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
-import { whyNotOnLocal } from "../../harness/backends/capabilities.ts";
 import type { Servers } from "../../harness/backends/real/environment.ts";
 import type { LockOnTrial } from "../../harness/clients/lock-under-test.ts";
 import { Closers } from "../../harness/infra/async.ts";
@@ -15,7 +14,7 @@ import {
   Redlock,
   type TokenSource,
 } from "../../src/index.ts";
-import { planWithFault, startCluster } from "./consensus.fixture.ts";
+import { startCluster } from "./consensus.fixture.ts";
 
 const LONG_MS = 120_000;
 const eventually = <Value>(call: () => Promise<Value>): Promise<Value> => vi.waitFor(call, 30_000);
@@ -70,10 +69,6 @@ describe.each(["etcd", "zookeeper"])("%s", (system) => {
     closers.add(() => client.close());
     return createEtcdTokens(client);
   }
-
-  test("refuses a power loss, which it cannot inject", () => {
-    expect(whyNotOnLocal(planWithFault(system, { kind: "lose-power", node: "A" }))).toContain("lose-power");
-  });
 
   test("gives the coordinator distinct tokens from concurrent clients", async () => {
     const sources = [tokenSource(), tokenSource()] as const;

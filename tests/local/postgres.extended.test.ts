@@ -21,8 +21,8 @@ async function run(plan: RunPlan) {
   const history = await backend.play(plan, { signal: new AbortController().signal });
   expect(parseHistory(formatHistory(history))).toMatchObject({ history });
   const { events } = history;
-  const { unfenced, fenced } = events.find((event) => event.kind === "rows-counted")!;
-  if (fenced !== undefined) expect({ unfenced, fenced }).toEqual(shopTotals(events));
+  const { unfenced, fenced, databaseFenced } = events.find((event) => event.kind === "rows-counted")!;
+  if (fenced !== undefined) expect({ unfenced, fenced, databaseFenced }).toEqual(shopTotals(events));
   const accepted = events.filter((event) => event.kind === "write-returned" && event.accepted).length;
   return { unfenced, fenced, accepted };
 }

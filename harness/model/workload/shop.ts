@@ -2,8 +2,9 @@
  * The `shop` workload. Each critical section reads the first item in stock and the first pending job. Its write
  * stores the quantity that it read minus one, records a sale, runs the job and marks it done.
  *
- * The tables exist twice. The unfenced copy accepts everything. The fenced copy rejects a read or write whose token
- * is missing or lower than the highest it has seen, and a write whose read it rejected.
+ * The tables exist three times. The unfenced copy accepts everything. The fenced copy rejects a read or write whose
+ * token is missing or lower than the highest it has seen, and a write whose read it rejected. The third copy ignores
+ * that token: it issues the next one itself with each read, and accepts a write only with the newest.
  *
  * This model computes the totals from a history. It is the database of a simulated run, and the cross-check of the
  * rows that a real run leaves in PostgreSQL.
@@ -61,18 +62,24 @@ class Shop {
   }
 }
 
-/** Applies the reads and writes of a history, in order, to both copies. */
-export function shopTotals(events: readonly HistoryEvent[]): Record<"unfenced" | "fenced", ShopTotals> {
+/** Applies the reads and writes of a history, in order, to all copies. */
+export function shopTotals(
+  events: readonly HistoryEvent[],
+): Record<"unfenced" | "fenced" | "databaseFenced", ShopTotals> {
   const unfenced = new Shop();
   const fenced = new Shop();
+  const databaseFenced = new Shop();
   let highestToken = 0n;
+  let lastReader: HoldId | undefined;
   for (const event of events) {
     if (event.kind !== "read-judged" && event.kind !== "write-judged") continue;
     const operation = event.kind === "read-judged" ? "read" : "write";
     unfenced[operation](event.hold);
+    if (operation === "read") lastReader = event.hold;
+    if (event.hold === lastReader) databaseFenced[operation](event.hold);
     if (event.fencingToken === undefined || BigInt(event.fencingToken) < highestToken) continue;
     highestToken = BigInt(event.fencingToken);
     fenced[operation](event.hold);
   }
-  return { unfenced: unfenced.totals(), fenced: fenced.totals() };
+  return { unfenced: unfenced.totals(), fenced: fenced.totals(), databaseFenced: databaseFenced.totals() };
 }

@@ -13,9 +13,8 @@ export const ETCD: System = {
     },
   ],
   topology: { clientChannels: ["client"], peerChannels: ["peer"], services: [], hasLeader: true },
-  serverFaults: ["crash-node", "stall-node", "exchange-node"],
+  serverFaults: ["crash-node", "lose-power", "stall-node", "exchange-node"],
   unsupportedFaults: {
-    "lose-power": "the lab cannot tell which writes etcd has synced",
     "jump-clock": NO_CLOCK,
     "skew-clock": NO_CLOCK,
   },

@@ -1,9 +1,9 @@
-/** One PostgreSQL server: as a lock service, or as a database that needs no separate lock. */
+/** PostgreSQL, with or without a standby: as a lock service, or as a database that needs no separate lock. */
 import type { Client } from "../../clients/client.ts";
 import type { System } from "../system.ts";
 
-function client(name: string, summary: string): Client {
-  return { name, summary, settings: (scenario) => ({ ...scenario, nodeCount: 1, quorum: 1 }) };
+function client(name: string, summary: string, nodeCount = 1): Client {
+  return { name, summary, settings: (scenario) => ({ ...scenario, nodeCount, quorum: nodeCount }) };
 }
 
 export const POSTGRES: System = {
@@ -11,11 +11,14 @@ export const POSTGRES: System = {
   clients: [
     client("postgres-advisory", "A session advisory lock, with an idle timeout as its lease."),
     client("postgres-row", "No separate lock: SELECT FOR UPDATE in the transaction that writes."),
+    client("postgres-row-async", "postgres-row, with failover to an asynchronous standby.", 2),
+    client("postgres-row-sync", "postgres-row, with failover to a synchronous standby.", 2),
+    client("postgres-row-unsynced", "A control: postgres-row with fsync off."),
     client("postgres-optimistic", "No separate lock: each update checks a version column."),
     client("postgres-unique", "No separate lock: each job has a unique idempotency key."),
     client("no-lock", "A control that grants every request."),
   ],
-  topology: { clientChannels: ["client"], peerChannels: [], services: [], hasLeader: false },
+  topology: { clientChannels: ["client"], peerChannels: ["client"], services: [], hasLeader: true },
   serverFaults: ["crash-node", "lose-power", "exchange-node", "jump-clock"],
   unsupportedFaults: {
     "skew-clock": "PostgreSQL uses kernel timers, whose rate the clock shim cannot change",

@@ -5,6 +5,7 @@ import { connect, createServer, type Socket } from "node:net";
 import { join } from "node:path";
 import { allEnded } from "../../infra/async.ts";
 import { createContainer, startContainer } from "../../infra/docker/run-container.ts";
+import { nodeAddress, whyNoSentinelAddresses } from "../../infra/loopback.ts";
 import { InfrastructureError } from "../../model/errors.ts";
 import type { NodeName } from "../../model/history/event.ts";
 import { redisContainer, redisProcesses } from "../redis/start-servers.ts";
@@ -14,9 +15,10 @@ import { startCluster } from "./cluster.ts";
 
 /** Each node connects from its own loopback address, by which the routers recognize it. */
 export async function startProcesses(context: LocalContext): Promise<Cluster> {
+  const reason = whyNoSentinelAddresses(context.plan.nodes.length);
+  if (reason !== undefined) throw new InfrastructureError(reason);
   const create = await redisProcesses(context);
   await allEnded(endpointsOf(context.plan.nodes).map((endpoint) => openRouter(context, endpoint)));
-  await allEnded(context.plan.nodes.map((node) => requireSourceAddress(context, node)));
   return await startCluster(context, (node, { extraArguments = [], ...spec }) =>
     create({
       ...spec,
@@ -26,23 +28,7 @@ export async function startProcesses(context: LocalContext): Promise<Cluster> {
 }
 
 function sourceAddress({ plan }: LocalContext, node: NodeName): string {
-  return `127.0.0.${plan.nodes.indexOf(node) + 2}`;
-}
-
-async function requireSourceAddress(context: LocalContext, node: NodeName): Promise<void> {
-  const localAddress = sourceAddress(context, node);
-  const port = announcedPort(context.ports, { node, channel: "redis" });
-  const socket = connect({ host: HOST, port, localAddress });
-  try {
-    await once(socket, "connect");
-  } catch (cause) {
-    throw new InfrastructureError(
-      `Sentinel node ${node} needs the loopback address ${localAddress}. Add it (macOS: sudo ifconfig lo0 alias ${localAddress}), or use --backend docker.`,
-      { cause },
-    );
-  } finally {
-    socket.destroy();
-  }
+  return nodeAddress(plan.nodes.indexOf(node));
 }
 
 /** Drops connections that are not from a node, so a client that ignores the address map cannot evade link faults. */

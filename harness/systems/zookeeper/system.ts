@@ -1,14 +1,19 @@
 /** A ZooKeeper ensemble. */
+import type { Client } from "../../clients/client.ts";
 import type { System } from "../system.ts";
+
+function client(name: string, summary: string): Client {
+  return { name, summary, settings: (scenario) => ({ ...scenario, nodeCount: 3, quorum: 2 }) };
+}
 
 export const ZOOKEEPER: System = {
   name: "zookeeper",
   clients: [
-    {
-      name: "zookeeper",
-      summary: "An ephemeral sequential ZooKeeper node; its zxid is the fencing token.",
-      settings: (scenario) => ({ ...scenario, nodeCount: 3, quorum: 2 }),
-    },
+    client("zookeeper", "An ephemeral sequential ZooKeeper node; its zxid is the fencing token."),
+    client(
+      "zookeeper-stock",
+      "The same lock on members that, as by default, may vote after losing their data.",
+    ),
   ],
   topology: {
     clientChannels: ["client"],
@@ -16,9 +21,8 @@ export const ZOOKEEPER: System = {
     services: [],
     hasLeader: true,
   },
-  serverFaults: ["crash-node", "stall-node", "exchange-node", "jump-clock"],
+  serverFaults: ["crash-node", "lose-power", "stall-node", "exchange-node", "jump-clock"],
   unsupportedFaults: {
-    "lose-power": "the lab cannot tell which writes ZooKeeper has synced",
     "skew-clock": "sessions expire on the monotonic clock, which the clock shim does not change",
   },
   checkers: {},

@@ -5,7 +5,6 @@
  * members form a ring. The URL is the link from the member's predecessor. Its successor has its own link as
  * HTTP_PROXY instead, which works because etcd serves a proxied request like a direct one.
  */
-import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { z } from "zod";
 import { allEnded } from "../../../infra/async.ts";
@@ -48,7 +47,7 @@ const FLAGS = [
 export async function startProcesses(context: LocalContext): Promise<Cluster> {
   const { path } = await requireServer("etcd");
   // Go ignores HTTP_PROXY for loopback addresses. As a destination, 0.0.0.0 also means this machine.
-  return await new Members(context, path, "0.0.0.0").start(inProcesses(context));
+  return await new Members(context, path, "0.0.0.0").start(await inProcesses(context));
 }
 
 export async function startContainers(context: DockerContext): Promise<Cluster> {
@@ -91,6 +90,7 @@ class Members {
       limitMs: ELECTION_LIMIT_MS,
       failure: "The etcd members did not agree on a leader",
     });
+    await allEnded(nodes.map((node) => node.syncDisk()));
     this.#isFormed = true;
     return cluster;
   }
@@ -117,10 +117,10 @@ class Members {
     return undefined;
   }
 
-  async #command(name: NodeName, { folder, bindHost }: ServerPlace): Promise<Command> {
+  async #command(name: NodeName, { folder, bindHost, isEmpty }: ServerPlace): Promise<Command> {
     const { ports, proxyHost } = this.#context;
     const data = join(folder, "data");
-    if (this.#isFormed && !existsSync(data)) await this.#replace(name);
+    if (this.#isFormed && isEmpty) await this.#replace(name);
     return {
       program: this.#program,
       args: [
@@ -159,7 +159,8 @@ class Members {
         ((await isReplacedOn(this.#neighbour(name, 1))) && (await isReplacedOn(this.#neighbour(name, -1)))) ||
         undefined,
       {
-        limitMs: REPLACE_LIMIT_MS,
+        // One of them may be cut off for a lease.
+        limitMs: REPLACE_LIMIT_MS + this.#context.plan.settings.ttlMs,
         failure: `Replacing etcd member ${name} needs both other members, which did not agree`,
       },
     );

@@ -15,9 +15,8 @@ const TIMEOUT_MIN_MS = 2000;
 
 export async function preparePostgresClient(init: WorkerInit): Promise<PreparedLock> {
   if (init.strategy === "no-lock") return await prepareModule(init, () => NO_LOCK);
-  const [node] = init.nodes;
-  if (node === undefined) throw new RangeError(`${init.plan.id} has no PostgreSQL server`);
-  const connect = reconnecting(node.url, Math.max(TIMEOUT_MIN_MS, init.nodeTimeoutMs));
+  const urls = init.nodes.map(({ url }) => url);
+  const connect = reconnecting(urls, Math.max(TIMEOUT_MIN_MS, init.nodeTimeoutMs));
   const technique = TECHNIQUES.get(init.strategy);
   if (technique === undefined)
     return await prepareModule(init, () => advisoryLock(connect, init.driftFactor));

@@ -79,11 +79,24 @@ export class Session {
 
 const LOCK_NOT_AVAILABLE = "55P03";
 
-/** Returns a function that gives the current session, or a new one if it has ended. Calls must not overlap. */
-export function reconnecting(url: string, timeoutMs: number): () => Promise<Session> {
+/**
+ * Returns a function that gives the current session, or a new one if it has ended. After a failure, the next call
+ * tries the next server. Calls must not overlap.
+ */
+export function reconnecting(urls: readonly string[], timeoutMs: number): () => Promise<Session> {
   let session: Session | undefined;
+  let failures = 0;
   return async () => {
-    if (session === undefined || session.ended.aborted) session = await Session.open(url, timeoutMs);
-    return session;
+    if (session?.ended.aborted === false) return session;
+    try {
+      session = await Session.open(urls[failures % urls.length] ?? "", timeoutMs);
+      if (urls.length > 1 && (await session.query({ text: "select 1 where pg_is_in_recovery()" })))
+        throw new Error("the server is a standby");
+      return session;
+    } catch (error) {
+      session?.close();
+      failures += 1;
+      throw error;
+    }
   };
 }

@@ -71,10 +71,18 @@ export interface Technique {
   readonly locksRows: boolean;
   readonly servesStock: boolean;
   readonly write: (reading: Reading) => Statement;
+  /** The servers' configuration, if it is not one durable server. */
+  readonly standby?: "async" | "sync";
+  readonly skipsFsync?: true;
 }
 
-export const TECHNIQUES: ReadonlyMap<string, Technique> = new Map([
-  ["postgres-row", { locksRows: true, servesStock: true, write: plainWrite }],
+const ROW_LOCK: Technique = { locksRows: true, servesStock: true, write: plainWrite };
+
+export const TECHNIQUES: ReadonlyMap<string, Technique> = new Map<string, Technique>([
+  ["postgres-row", ROW_LOCK],
+  ["postgres-row-async", { ...ROW_LOCK, standby: "async" }],
+  ["postgres-row-sync", { ...ROW_LOCK, standby: "sync" }],
+  ["postgres-row-unsynced", { ...ROW_LOCK, skipsFsync: true }],
   ["postgres-optimistic", { locksRows: false, servesStock: true, write: versionedWrite }],
   // A unique key rejects a repeated operation. Two sales of one item are different operations.
   ["postgres-unique", { locksRows: false, servesStock: false, write: idempotentWrite }],

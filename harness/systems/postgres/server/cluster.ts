@@ -1,52 +1,92 @@
-/** Starts the PostgreSQL server that a run injects faults into. */
+/** Starts the PostgreSQL servers that a run injects faults into. */
 import type { ClockControl } from "../../../infra/clock/clock-control.ts";
 import { UnsupportedError } from "../../../model/errors.ts";
+import { losesPower, whyNoDiskImages } from "../../disk-image.ts";
 import type { Cluster, DockerContext, LocalContext, NodeServer, Shop } from "../../system.ts";
 import { TOKEN_SEQUENCE } from "../client/advisory-lock.ts";
 import { countRows, SHOP_TABLES, type Technique, TECHNIQUES } from "../client/shop-sql.ts";
 import { containerRuntime } from "./container-runtime.ts";
-import { PostgresServer, urlOf } from "./postgres-server.ts";
+import { Failover, replicationOptions } from "./failover.ts";
+import { PostgresServer, type Runtime, urlOf } from "./postgres-server.ts";
 import { processRuntime } from "./process-runtime.ts";
 
 const PROBE_JUMP_MS = 86_400_000;
 
+interface Member {
+  readonly name: string;
+  readonly server: PostgresServer;
+  readonly runtime: Runtime;
+}
+
 export async function startCluster(context: LocalContext | DockerContext): Promise<Cluster> {
-  const { plan, ports, closers, startLimit } = context;
-  const [name, ...others] = plan.nodes;
-  if (name === undefined || others.length > 0) {
-    throw new UnsupportedError(
-      `PostgreSQL runs as one server, not ${plan.nodes.length}. Set nodeCount to 1.`,
-    );
-  }
+  const { plan, ports } = context;
   const technique = TECHNIQUES.get(plan.strategy);
-  if (technique !== undefined && plan.workload !== "shop") {
+  assertSupported(context, technique);
+  await context.linksOpen;
+  const primary = await startMember(context, "A", technique);
+  const standby = technique?.standby === undefined ? undefined : await startMember(context, "B", technique);
+  const failover = standby && (await Failover.start(context, primary.server, standby.server));
+  const members = standby === undefined ? [primary] : [primary, standby];
+  const leader = (): Member => (standby !== undefined && failover?.hasPromoted === true ? standby : primary);
+  const current = async (): Promise<PostgresServer> => {
+    await failover?.stop();
+    return leader().server;
+  };
+  return {
+    nodes: members.map((member) => nodeOf(member, member === primary && standby !== undefined)),
+    connectionOf: (worker) => ({
+      nodes: members.map(({ name }) => ({ name, url: urlOf(ports.linkPort(worker, name)) })),
+      keyPrefix: "",
+    }),
+    serverPids: () => members.flatMap(({ runtime }) => runtime.pids?.() ?? []),
+    leader: () => Promise.resolve(leader().name),
+    ...(technique === undefined ? {} : { shop: shopOn(current, technique) }),
+  };
+}
+
+function assertSupported(context: LocalContext | DockerContext, technique: Technique | undefined): void {
+  const { strategy, nodes, workload } = context.plan;
+  const count = technique?.standby === undefined ? 1 : 2;
+  if (nodes.length !== count) {
+    const servers = count === 1 ? "one server" : "two servers";
     throw new UnsupportedError(
-      `${plan.strategy} protects only its own rows. Run it with \`redlock-lab evaluate\`.`,
+      `PostgreSQL runs as ${servers}, not ${nodes.length}. Set nodeCount to ${count}.`,
     );
   }
-  const options = { name, port: ports.serverPort(name), isNode: true };
+  if (technique !== undefined && workload !== "shop")
+    throw new UnsupportedError(
+      `${strategy} protects only its own rows. Run it with \`redlock-lab evaluate\`.`,
+    );
+  if (count > 1 && "engine" in context)
+    throw new UnsupportedError("A PostgreSQL standby needs --backend local.");
+}
+
+async function startMember(
+  context: LocalContext | DockerContext,
+  name: string,
+  technique: Technique | undefined,
+): Promise<Member> {
+  const { plan, ports, closers, startLimit } = context;
+  const isStandby = name !== "A";
+  const options = {
+    ...{ name, port: ports.serverPort(name), isNode: true, isStandby },
+    hasDiskImage: !("engine" in context) && losesPower(plan) && (await whyNoDiskImages()) === undefined,
+    settings: {
+      ...(technique?.skipsFsync && { fsync: "off" }),
+      ...(technique?.standby && replicationOptions(ports, isStandby, technique.standby)),
+    },
+  };
   const runtime = await ("engine" in context
     ? containerRuntime(context, options)
     : processRuntime(context, options));
-  const server = new PostgresServer(
-    runtime,
-    options.port,
-    technique === undefined ? TOKEN_SEQUENCE : SHOP_TABLES,
-  );
+  // The standby is not there yet to confirm the tables.
+  const schema = `set synchronous_commit = local; ${technique === undefined ? TOKEN_SEQUENCE : SHOP_TABLES}`;
+  const server = new PostgresServer(runtime, options.port, isStandby ? "" : schema);
   closers.add(() => server.close());
-  await context.linksOpen;
   await startLimit(() => server.start());
   if (plan.faults.some(({ fault }) => fault.kind === "jump-clock"))
     await requireClock(server, runtime.clockControl);
-  return {
-    nodes: [nodeOf(name, server, runtime.clockControl)],
-    connectionOf: (worker) => ({
-      nodes: [{ name, url: urlOf(ports.linkPort(worker, name)) }],
-      keyPrefix: "",
-    }),
-    ...(runtime.pids === undefined ? {} : { serverPids: runtime.pids }),
-    ...(technique === undefined ? {} : { shop: shopOn(server, technique) }),
-  };
+  return { name, server, runtime };
 }
 
 /** The loader skips a library that it cannot preload, and a clock fault would then pass without having happened. */
@@ -62,7 +102,7 @@ async function requireClock(server: PostgresServer, clock: ClockControl | undefi
     throw new UnsupportedError("This build of PostgreSQL does not load the clock shim.");
 }
 
-function nodeOf(name: string, server: PostgresServer, clockControl: ClockControl | undefined): NodeServer {
+function nodeOf({ name, server, runtime: { clockControl } }: Member, hasStandby: boolean): NodeServer {
   const cannotStall = (): never => {
     throw new UnsupportedError("The lab cannot stall PostgreSQL.");
   };
@@ -74,17 +114,18 @@ function nodeOf(name: string, server: PostgresServer, clockControl: ClockControl
     },
     start: () => server.start(),
     kill: () => server.kill(),
-    // There is no unsynced WAL to discard: see wal_sync_method in postgres-server.ts.
-    losePower: () => server.kill().then(() => 0),
-    forgetAll: () => server.forgetAll(),
+    losePower: () => server.losePower().then(() => 0),
+    // A failover manager never starts an empty server as the primary.
+    forgetAll: () => (hasStandby ? void server.close() : server.forgetAll()),
     stall: cannotStall,
     resume: cannotStall,
   };
 }
 
-function shopOn(server: PostgresServer, { servesStock }: Technique): Shop {
+function shopOn(primary: () => Promise<PostgresServer>, { servesStock }: Technique): Shop {
   return {
     async count() {
+      const server = await primary();
       // The run may have ended with the server down.
       await server.start();
       const session = await server.connect();

@@ -33,10 +33,18 @@ export interface ServerOptions {
   readonly port: number;
   /** A node is durable and has its own clock. The workload's database needs neither, as faults do not touch it. */
   readonly isNode: boolean;
+  /** These override the lab's other settings. */
+  readonly settings?: Readonly<Record<string, string>>;
+  /** A new database starts as a standby. Local processes only, as is the next. */
+  readonly isStandby?: boolean;
+  readonly hasDiskImage?: boolean;
 }
 
-export function serverArguments({ port, isNode }: ServerOptions, host: string): readonly string[] {
-  const settings = { ...SETTINGS, port, listen_addresses: host, fsync: isNode ? "on" : "off" };
+export function serverArguments(
+  { port, isNode, settings: own }: ServerOptions,
+  host: string,
+): readonly string[] {
+  const settings = { ...SETTINGS, port, listen_addresses: host, fsync: isNode ? "on" : "off", ...own };
   return Object.entries(settings).map(([name, value]) => `--${name}=${value}`);
 }
 
@@ -53,6 +61,10 @@ export interface Runtime {
   /** `undefined` while it runs. */
   readonly whyEnded: () => Promise<string | undefined>;
   readonly pids?: () => readonly number[];
+  /** Called when the server answers and has its tables. */
+  readonly afterStart?: () => Promise<void>;
+  /** Discards unsynced writes after a crash. */
+  readonly losePower?: () => Promise<void>;
 }
 
 const LIMIT_MS = 60_000;
@@ -87,6 +99,7 @@ export class PostgresServer {
       const session = await this.#firstSession();
       await session.query({ text: this.#hasData ? "" : this.#schema }).finally(() => session.close());
       this.#hasData = true;
+      await this.#runtime.afterStart?.();
     });
   }
 
@@ -95,6 +108,12 @@ export class PostgresServer {
       if (this.#isRunning) await this.#runtime.crash();
       this.#isRunning = false;
     });
+  }
+
+  /** Without a disk image this is a crash, which loses the same transactions: see `wal_sync_method`. */
+  async losePower(): Promise<void> {
+    await this.kill();
+    await this.#queue.take(async () => await this.#runtime.losePower?.());
   }
 
   /** Also prevents a restart by a fault that is still in progress. */

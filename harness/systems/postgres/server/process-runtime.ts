@@ -11,6 +11,7 @@ import { type ServerCommand, ServerProcess } from "../../../infra/server-process
 import { RUN_LABEL } from "../../../infra/supervisor/supervised.ts";
 import type { Supervisor } from "../../../infra/supervisor/supervisor.ts";
 import { InfrastructureError } from "../../../model/errors.ts";
+import { DiskImage } from "../../disk-image.ts";
 import type { LocalContext } from "../../system.ts";
 import {
   INITDB_ARGUMENTS,
@@ -45,6 +46,9 @@ export async function processRuntime(context: ProcessContext, options: ServerOpt
   closers.add(() => home.remove());
   const clock = options.isNode && shimPath !== undefined ? await openClock(home.path, shimPath) : undefined;
   closers.add(() => clock?.control.close());
+  const disk = options.hasDiskImage === true ? new DiskImage(home.data) : undefined;
+  closers.add(() => disk?.close());
+  const pidFile = join(home.data, "postmaster.pid");
   let server: ServerProcess | undefined;
   return {
     clockControl: clock?.control,
@@ -52,10 +56,20 @@ export async function processRuntime(context: ProcessContext, options: ServerOpt
       if (data === "new") {
         await home.emptyData();
         await home.run("cp", ["-R", `${template}/.`, home.data]);
+        if (options.isStandby === true) await home.run("touch", [join(home.data, "standby.signal")]);
+        disk?.forget();
       }
       const args = ["-D", home.data, ...serverArguments(options, "127.0.0.1")];
-      server = home.start(join(bin, "postgres"), args, clock?.environment);
+      const command = home.command(join(bin, "postgres"), args, clock?.environment);
+      server = new ServerProcess((await disk?.enter(command)) ?? command, supervisor);
     },
+    async afterStart() {
+      if (disk === undefined) return;
+      // The tables must be durable even with fsync off, and the supervisor cannot see into the image.
+      await disk.sync();
+      await copyFile(join(disk.path, "postmaster.pid"), pidFile);
+    },
+    losePower: async () => await disk?.losePower(),
     async crash() {
       if (server === undefined) return;
       // SIGQUIT aborts every process and forces crash recovery. SIGKILL would leave the backends running.
@@ -145,21 +159,17 @@ class ServerFolder {
     await giveToServer(this.data);
   }
 
-  start(
+  command(
     program: string,
     args: readonly string[],
     variables: ServerCommand["environment"] = {},
-  ): ServerProcess {
+  ): ServerCommand {
     const environment = { ...variables, LC_ALL: "C", [RUN_LABEL]: this.#context.runLabel };
-    const logPath = join(this.path, "log");
-    return new ServerProcess(
-      { program, args, environment, logPath, folder: this.path, user: USER },
-      this.#context.supervisor,
-    );
+    return { program, args, environment, logPath: join(this.path, "log"), folder: this.path, user: USER };
   }
 
   async run(program: string, args: readonly string[]): Promise<void> {
-    const child = this.start(program, args);
+    const child = new ServerProcess(this.command(program, args), this.#context.supervisor);
     await endedWithin(child, COMMAND_LIMIT_MS);
     if (child.exitCode === 0) return;
     const hint =

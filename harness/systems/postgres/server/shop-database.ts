@@ -1,5 +1,6 @@
 /** The database that a lock protects. Faults do not touch it, so overlapping runs share one server. */
 import { randomUUID } from "node:crypto";
+import { z } from "zod";
 import { allEnded, Closers } from "../../../infra/async.ts";
 import { openRunNetwork } from "../../../infra/docker/run-network.ts";
 import { reservePorts } from "../../../infra/port-reservation.ts";
@@ -27,10 +28,14 @@ type Access = ReadJudged | WriteJudged;
 interface Copy {
   readonly session: Session;
   readonly readings: Map<HoldId, Reading>;
+  /** The tokens that this copy has issued. */
+  readonly tokens: Map<HoldId, string>;
 }
 
 const FENCE_TABLE = "create table fence as select 0::numeric as token";
 const PASS_FENCE = "update fence set token = $1 where token <= $1 returning token";
+const NEXT_TOKEN = "update fence set token = token + 1 returning token";
+const TOKEN_SCHEMA = z.object({ token: z.string() });
 
 export async function openShop(context: Context): Promise<Shop> {
   const server = await shareServer(context);
@@ -38,16 +43,21 @@ export async function openShop(context: Context): Promise<Shop> {
     const session = await server.connect();
     context.closers.add(() => session.close());
     await session.query({ text: `set search_path = pg_temp; ${tables}` });
-    return { session, readings: new Map() };
+    return { session, readings: new Map(), tokens: new Map() };
   };
   const unfenced = await openCopy(SHOP_TABLES).catch(fail);
   const fenced = await openCopy(`${SHOP_TABLES} ${FENCE_TABLE}`).catch(fail);
+  const issuing = await openCopy(`${SHOP_TABLES} ${FENCE_TABLE}`).catch(fail);
   // One access at a time, which also makes each atomic with its fence check. A failure rejects all that follow.
   let applied: Promise<unknown> = Promise.resolve();
   return {
     async apply(access) {
       applied = applied.then(() =>
-        allEnded([apply(unfenced, access), applyFenced(fenced, access)]).catch(fail),
+        allEnded([
+          apply(unfenced, access),
+          applyFenced(fenced, access, access.fencingToken),
+          applyIssuing(issuing, access),
+        ]).catch(fail),
       );
       await applied;
     },
@@ -56,6 +66,7 @@ export async function openShop(context: Context): Promise<Shop> {
       return {
         unfenced: await countRows(unfenced.session).catch(fail),
         fenced: await countRows(fenced.session).catch(fail),
+        databaseFenced: await countRows(issuing.session).catch(fail),
       };
     },
   };
@@ -74,9 +85,19 @@ async function apply({ session, readings }: Copy, { kind, hold }: Access): Promi
   if (reading !== undefined) await session.query(plainWrite(reading));
 }
 
-async function applyFenced(copy: Copy, access: Access): Promise<void> {
-  const passed = await copy.session.query({ name: "fence", text: PASS_FENCE, values: [access.fencingToken] });
+async function applyFenced(copy: Copy, access: Access, token: string | undefined): Promise<void> {
+  const passed = await copy.session.query({ name: "fence", text: PASS_FENCE, values: [token] });
   if (passed !== undefined) await apply(copy, access);
+}
+
+async function applyIssuing(copy: Copy, access: Access): Promise<void> {
+  if (access.kind === "write-judged") {
+    await applyFenced(copy, access, copy.tokens.get(access.hold));
+    return;
+  }
+  const { token } = TOKEN_SCHEMA.parse(await copy.session.query({ name: "next", text: NEXT_TOKEN }));
+  copy.tokens.set(access.hold, token);
+  await apply(copy, access);
 }
 
 interface SharedServer {

@@ -38,9 +38,10 @@ const JAVA_OPTIONS = [
   ...["-Xmx96m", "-Xmn8m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-XX:-UsePerfData"],
   "-Dzookeeper.jmx.log4j.disable=true",
   "-Dorg.slf4j.simpleLogger.defaultLogLevel=error",
-  // A member that has lost its data does not vote until it has copied a leader's.
-  "-Dzookeeper.db.autocreate=false",
 ];
+
+/** A member that has lost its data does not vote until it has copied a leader's. */
+const NO_EMPTY_VOTE = "-Dzookeeper.db.autocreate=false";
 
 const SETTINGS = [
   // A tenth of the usual tick, which lowers the shortest session from 4 s to 400 ms.
@@ -65,7 +66,7 @@ export async function startProcesses(context: LocalContext): Promise<Cluster> {
     plan.nodes.map((name) => openQuorumRelay(ports.serverPort(name, "quorum"), leaderPort(name), closers)),
   );
   return await startEnsemble(context, {
-    create: inProcesses(context),
+    create: await inProcesses(context),
     quorumAddress: (name) => `member-${name}:${leaderPort(name)}`,
     javaOptions: (name, folder) => {
       // In an election, a member calls back the address that the caller announces, which would bypass the proxy. It
@@ -122,6 +123,7 @@ async function startEnsemble(context: Context, deployment: Deployment): Promise<
     { limitMs: ELECTION_LIMIT_MS, failure: "The ZooKeeper members did not agree on a leader" },
   );
   await allEnded(plan.nodes.map((name) => warmUp(name, ports.serverPort(name))));
+  await allEnded(nodes.map((node) => node.syncDisk()));
   isFormed = true;
   return consensusCluster(context, {
     nodes,
@@ -147,7 +149,7 @@ async function warmUp(name: NodeName, port: number): Promise<void> {
 }
 
 function configure(
-  { plan: { nodes }, ports, proxyHost }: Context,
+  { plan: { nodes, strategy }, ports, proxyHost }: Context,
   { quorumAddress, javaOptions }: Deployment,
   { name, folder, bindHost }: ServerPlace & { readonly name: NodeName },
 ): Command {
@@ -167,7 +169,8 @@ function configure(
   writeFileSync(file, lines.join("\n"));
   writeFileSync(join(folder, "myid"), String(idOf(name)));
   const main = "org.apache.zookeeper.server.quorum.QuorumPeerMain";
-  return { program: "java", args: [...JAVA_OPTIONS, ...javaOptions(name, folder), main, file] };
+  const guard = strategy === "zookeeper-stock" ? [] : [NO_EMPTY_VOTE];
+  return { program: "java", args: [...JAVA_OPTIONS, ...guard, ...javaOptions(name, folder), main, file] };
 }
 
 function readStatus(port: number): Promise<string> {
