@@ -34,11 +34,12 @@ export function fileAt(
   return file;
 }
 
-export function readJson(file: string): unknown {
+/** @param toJson converts a dialect to plain JSON. */
+export function readJson(file: string, toJson = (text: string): string => text): unknown {
   return reading(file, () => {
     const text = readFileSync(file, "utf8").replace(BYTE_ORDER_MARK, "");
     if (text.trim() === "") throw new UsageError(`${file} is empty.`);
-    const json: unknown = JSON.parse(text);
+    const json: unknown = JSON.parse(toJson(text));
     return json;
   });
 }

@@ -1,119 +1,201 @@
 /** The locks, and the ways to do without one, that `evaluate` compares. */
 import { type LabSettings, majorityOf } from "../model/plan/lab-settings.ts";
+import type { FaultName } from "./fault-list.ts";
 
 export interface Candidate {
   readonly name: string;
   readonly summary: string;
   readonly system: string;
   readonly strategy: string;
-  /** `database` takes no separate lock: the faulted server also stores the protected rows. */
+  /** `database` takes no separate lock: the faulted servers also store the protected rows. */
   readonly design: "independent" | "primary-replica" | "consensus" | "database";
   /** Machines in production. A Sentinel shares one with a Redis server. */
   readonly servers: number;
-  /** The fewest servers that store a lock when it is granted. */
+  /** The fewest servers that store a lock when it is granted, or a commit when it is acknowledged. */
   readonly copies: number;
   readonly settings: Partial<LabSettings>;
+  /** Whether its own servers issue fencing tokens. */
+  readonly hasTokens: boolean;
+  /** Whether its operator keeps a server that lost its data down for one TTL. */
+  readonly delaysEmptyRestart?: true;
+  /** The faults under which its makers do not promise safety. This is our reading of their documents. */
+  readonly outsideAssumptions: readonly FaultName[];
   /** What an operator must get right. This is advice, not a measurement. */
   readonly operations: string;
 }
 
 type Deployment = Omit<Candidate, "name" | "summary" | "operations">;
 
-function redlock(servers: number, settings: Partial<LabSettings>): Deployment {
+const ANY_LEASE: readonly FaultName[] = ["holder-paused"];
+const REDIS_LEASE: readonly FaultName[] = ["clock-jump", ...ANY_LEASE];
+const QUICK_RESTARTS: readonly FaultName[] = ["empty-restart", "power-loss", "majority-lost"];
+const LOST_PRIMARY: readonly FaultName[] = [
+  "server-killed",
+  "two-servers-lost",
+  "minority-partition",
+  "isolated-leader",
+  ...QUICK_RESTARTS,
+];
+
+/** The algorithm as the Redis documentation gives it. The lab adds tokens from counters on the masters. */
+function textbook(servers: number): Deployment {
   return {
     system: "redis",
-    strategy: "redlock",
+    strategy: servers === 1 ? "single" : "redlock",
     design: "independent",
     servers,
     copies: majorityOf(servers),
-    settings: { tokenSource: "raised-counters", ...settings },
+    settings: { tokenSource: servers === 1 ? "node-counters" : "raised-counters" },
+    hasTokens: true,
+    outsideAssumptions: [...QUICK_RESTARTS, ...REDIS_LEASE],
   };
 }
 
-function sentinel(strategy: string, copies: number): Deployment {
-  // Without persistence, a primary that restarts quickly would erase its replicas.
-  const settings = { persistence: "aof-everysec" } as const;
-  return { system: "sentinel", strategy, design: "primary-replica", servers: 3, copies, settings };
+/** This project's public class. It takes its tokens from a separate source. */
+function coordinator(servers: number): Deployment {
+  return {
+    ...textbook(servers),
+    strategy: "coordinator",
+    settings: { restartGuard: true },
+    hasTokens: false,
+    outsideAssumptions: REDIS_LEASE,
+  };
 }
 
-function consensus(system: string): Deployment {
-  return { system, strategy: system, design: "consensus", servers: 3, copies: 2, settings: {} };
+function sentinel(strategy: string, copies: number, persistence: LabSettings["persistence"]): Deployment {
+  return {
+    ...{ system: "sentinel", strategy, design: "primary-replica", servers: 3, copies },
+    settings: { persistence },
+    hasTokens: true,
+    outsideAssumptions: [...LOST_PRIMARY, ...REDIS_LEASE],
+  };
 }
 
-function postgres(strategy: string, design: Candidate["design"] = "database"): Deployment {
-  return { system: "postgres", strategy, design, servers: 1, copies: 1, settings: {} };
+function consensus(system: string, strategy = system): Deployment {
+  return {
+    ...{ system, strategy, design: "consensus", servers: 3, copies: 2, settings: {}, hasTokens: true },
+    outsideAssumptions: ["empty-restart", ...ANY_LEASE],
+  };
+}
+
+function postgres(strategy: string): Deployment {
+  return {
+    ...{ system: "postgres", strategy, design: "database", servers: 1, copies: 1, settings: {} },
+    hasTokens: false,
+    outsideAssumptions: ["empty-restart"],
+  };
 }
 
 const MASTERS = "Independent machines, no eviction, no clock steps";
+const GUARD = "one node list and maximum TTL for all clients";
+const ROW_LOCK = "Keep all effects in the transaction; set an idle-in-transaction timeout.";
 
 export const CANDIDATES: readonly Candidate[] = [
   {
     name: "single",
     summary: "One Redis without persistence: SET NX PX, compare-and-delete",
     operations: "No eviction, no clock steps; keep a crashed server down for one TTL.",
-    ...redlock(1, { tokenSource: "node-counters" }),
-    strategy: "single",
+    ...textbook(1),
+  },
+  {
+    name: "single-guarded",
+    summary: "The coordinator on one Redis, with its restart guard",
+    operations: "No eviction, no clock steps; one maximum TTL for all clients.",
+    ...coordinator(1),
   },
   {
     name: "sentinel",
     summary: "A primary, two replicas and three Sentinels, with appendfsync everysec",
     operations:
       "Clients must follow failovers; set min-replicas-to-write; never restart an empty primary automatically.",
-    ...sentinel("sentinel", 1),
+    // Without persistence, a primary that restarts quickly would erase its replicas.
+    ...sentinel("sentinel", 1, "aof-everysec"),
   },
   {
     name: "sentinel-wait",
-    summary: "Sentinel, with WAIT for one replica",
+    summary: "Sentinel with WAIT for one replica, appendfsync always, and a delayed empty restart",
     operations: "As for sentinel; send WAIT on the same connection and check its count.",
-    ...sentinel("sentinel-wait", 2),
+    ...sentinel("sentinel-wait", 2, "aof-always"),
+    delaysEmptyRestart: true,
   },
   {
     name: "redlock-3",
     summary: "The coordinator on three masters, with its restart guard",
-    operations: `${MASTERS}; one node list and maximum TTL for all clients.`,
-    ...redlock(3, { restartGuard: true }),
+    operations: `${MASTERS}; ${GUARD}.`,
+    ...coordinator(3),
   },
   {
     name: "redlock-5",
     summary: "The coordinator on five masters, with its restart guard",
-    operations: `${MASTERS}; one node list and maximum TTL for all clients.`,
-    ...redlock(5, { restartGuard: true }),
+    operations: `${MASTERS}; ${GUARD}.`,
+    ...coordinator(5),
   },
   {
     name: "redlock-5-unguarded",
-    summary: "Textbook Redlock without persistence",
+    summary: "Textbook Redlock without persistence or a restart delay",
     operations: `${MASTERS}; keep a crashed server down for one TTL.`,
-    ...redlock(5, {}),
+    ...textbook(5),
   },
   {
     name: "redlock-5-fsync",
-    summary: "Textbook Redlock with appendfsync always",
+    summary: "Textbook Redlock with appendfsync always and a delayed empty restart",
     operations: `${MASTERS}; disks that honour fsync; delay an empty replacement by one TTL.`,
-    ...redlock(5, { persistence: "aof-always" }),
+    ...textbook(5),
+    settings: { tokenSource: "raised-counters", persistence: "aof-always" },
+    delaysEmptyRestart: true,
+    outsideAssumptions: REDIS_LEASE,
   },
   {
     name: "postgres-advisory",
     summary: "An advisory lock, with an idle timeout as its lease",
     operations: "One session per holder, no transaction pooling; commit a token before using it.",
-    ...postgres("postgres-advisory", "independent"),
+    ...postgres("postgres-advisory"),
+    design: "independent",
+    hasTokens: true,
+    outsideAssumptions: [...LOST_PRIMARY, ...ANY_LEASE],
   },
   {
     name: "etcd",
     summary: "Three members: a lease and a transaction",
     operations: "Fast disks and compaction; remove and re-add a member that lost its data.",
     ...consensus("etcd"),
+    outsideAssumptions: ANY_LEASE,
   },
   {
     name: "zookeeper",
     summary: "Three members: an ephemeral sequential node",
     operations: "Session timeout limits and JVM pauses; an empty member must not vote before it has synced.",
+    ...consensus("zookeeper", "zookeeper-stock"),
+  },
+  {
+    name: "zookeeper-guarded",
+    summary: "ZooKeeper with zookeeper.db.autocreate=false, so that an empty member does not vote",
+    operations: "Session timeout limits and JVM pauses; create the initialize file only for a new ensemble.",
     ...consensus("zookeeper"),
+    outsideAssumptions: ANY_LEASE,
   },
   {
     name: "postgres-row",
-    summary: "No separate lock: SELECT FOR UPDATE",
-    operations: "Keep all effects in the transaction; set an idle-in-transaction timeout.",
+    summary: "No separate lock: SELECT FOR UPDATE on one server",
+    operations: ROW_LOCK,
     ...postgres("postgres-row"),
+  },
+  {
+    name: "postgres-row-async",
+    summary: "SELECT FOR UPDATE, with failover to an asynchronous standby",
+    operations: `${ROW_LOCK} A failover manager must stop the old primary.`,
+    ...postgres("postgres-row-async"),
+    servers: 2,
+    outsideAssumptions: LOST_PRIMARY,
+  },
+  {
+    name: "postgres-row-sync",
+    summary: "SELECT FOR UPDATE, with failover to a synchronous standby",
+    operations: `${ROW_LOCK} A failover manager must stop the old primary, and replace a lost standby.`,
+    ...postgres("postgres-row-sync"),
+    servers: 2,
+    copies: 2,
+    outsideAssumptions: [],
   },
   {
     name: "postgres-optimistic",
@@ -133,4 +215,21 @@ export const CANDIDATE_NAMES: readonly string[] = CANDIDATES.map(({ name }) => n
 
 export function candidatesNamed(names: readonly string[]): readonly Candidate[] {
   return CANDIDATES.filter(({ name }) => names.includes(name));
+}
+
+/** Whether its servers talk to each other, and one of them leads. */
+export function isReplicated({ design, servers }: Candidate): boolean {
+  return design !== "independent" && servers > 1;
+}
+
+/** Whether a power loss needs a disk image. The clock shim tracks the synced bytes of Redis instead. */
+export function needsDiskImage({ system }: Candidate): boolean {
+  return system !== "redis" && system !== "sentinel";
+}
+
+/** A deployment that must break or stop under the fault. Otherwise the candidate's pass proves nothing. */
+export function controlOf(candidate: Candidate, fault: FaultName): Candidate {
+  return fault === "power-loss" && needsDiskImage(candidate)
+    ? { ...candidate, ...postgres("postgres-row-unsynced"), name: "postgres-row" }
+    : { name: "single", summary: "", operations: "", ...textbook(1) };
 }

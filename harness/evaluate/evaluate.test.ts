@@ -1,12 +1,16 @@
 import { beforeAll, describe, expect, test } from "vitest";
 import type { Backend } from "../backends/backend.ts";
-import { createSimulatedBackend } from "../backends/simulated/simulated-run.ts";
+import { createSimulatedBackend } from "../backends/whole-stack/whole-stack.ts";
 import type { HistoryEvent } from "../model/history/event.ts";
 import type { RunPlan } from "../model/plan/run-plan.ts";
 import { shopTotals } from "../model/workload/shop.ts";
+import { answerOf, answersOf } from "./answers.ts";
 import { CANDIDATE_NAMES } from "./candidates.ts";
-import { type Parameters, parametersFrom, type Trial } from "./evaluation.ts";
-import { FAULT_NAMES } from "./faults.ts";
+import { breakEven } from "./costs.ts";
+import { METHOD, type Parameters, parametersFrom, type Trial } from "./evaluation.ts";
+import { FAULT_NAMES } from "./fault-list.ts";
+import { mastersAnswer } from "./masters.ts";
+import { type Case, unsafeFaults } from "./ranking.ts";
 import { recommend } from "./recommendation.ts";
 import { resultsOf } from "./results.ts";
 import { runTrials } from "./run-trials.ts";
@@ -14,18 +18,16 @@ import { proportion } from "./statistics.ts";
 import { listTrials, planTrial } from "./trial-plans.ts";
 
 const SIMULATOR = createSimulatedBackend();
+const MASTERS = ["single", "single-guarded", "redlock-3", "redlock-5"];
 const PARAMETERS = parametersFrom({
-  ...{ labVersion: "0", backend: "simulated", seed: "1", purpose: "correctness" },
+  ...{ labVersion: "0", method: METHOD, backend: "simulated", seed: "1", purpose: "correctness" },
   ...{ ttlMs: 2000, holdMs: 300, workers: 2, rttMs: 0, trials: 1 },
-  candidates: ["single", "redlock-5", "redlock-5-unguarded", "redlock-5-fsync"],
+  candidates: [...MASTERS, "redlock-5-unguarded", "redlock-5-fsync"],
   faults: FAULT_NAMES,
 });
+const NUMBERS = { repairMs: 1_800_000, faultsPerServerPerYear: 4, costPerServerPerYear: 600 };
 
-async function run(
-  parameters: Parameters,
-  backend: Backend,
-  missing = new Map<string, string>(),
-): Promise<Trial[]> {
+async function run(parameters: Parameters, backend = SIMULATOR, whyNot?: string): Promise<Trial[]> {
   const finished: Trial[] = [];
   const specs = listTrials(parameters).filter(({ timing }) => timing !== "latency");
   const { signal } = new AbortController();
@@ -33,7 +35,7 @@ async function run(
     backend,
     concurrency: 1,
     signal,
-    missing,
+    whyNot: () => whyNot,
     onFinished: ({ trial }) => finished.push(trial),
   });
   return finished;
@@ -41,11 +43,17 @@ async function run(
 
 let trials: Trial[];
 beforeAll(async () => {
-  trials = await run(PARAMETERS, SIMULATOR);
-}, 120_000);
+  trials = await run(PARAMETERS);
+}, 180_000);
 
+const candidatesOf = (own = trials, parameters = PARAMETERS) =>
+  resultsOf({ parameters, trials: own }).candidates;
 const resultOf = (name: string, own = trials, parameters = PARAMETERS) =>
-  resultsOf({ parameters, trials: own }).candidates.find((result) => result.name === name)!;
+  candidatesOf(own, parameters).find((result) => result.name === name)!;
+const cellOf = (name: string, fault: string, own = trials) =>
+  resultOf(name, own).cells.find((cell) => cell.fault === fault)!;
+const answer = (forCase: Case, changes: Partial<Parameters> = {}, own = trials) =>
+  answerOf(candidatesOf(own, { ...PARAMETERS, ...changes }), forCase, { ...PARAMETERS, ...changes });
 
 test.each([
   [0, 10, 0, 0.3085],
@@ -59,87 +67,164 @@ test.each([
 
 test("every candidate gets the same seeds and a valid plan for every fault", () => {
   const plans = listTrials({ ...PARAMETERS, candidates: [...CANDIDATE_NAMES], rttMs: 5 }).map(planTrial);
-  expect(plans).toHaveLength(13 * 23);
-  expect(new Set(plans.map(({ seed }) => seed)).size).toBe(11);
+  expect(plans).toHaveLength(17 * 26 + 11);
+  expect(new Set(plans.map(({ seed }) => seed)).size).toBe(12);
 }, 60_000);
 
+test("the largest parameters give valid plans", () => {
+  const largest = { ...PARAMETERS, ttlMs: 600_000, holdMs: 120_000, workers: 32, contenders: 32, rttMs: 200 };
+  expect(listTrials({ ...largest, candidates: ["redlock-5"] }).map(planTrial)).toHaveLength(36);
+}, 60_000);
+
+const LEASE = ["clock-jump", "holder-paused"];
+const RESTARTS = ["empty-restart", "power-loss", "majority-lost"];
+
 test.each([
-  ["single", ["empty-restart", "power-loss", "majority-lost", "clock-jump", "holder-paused"]],
-  ["redlock-5", ["clock-jump", "holder-paused"]],
-  ["redlock-5-unguarded", ["empty-restart", "power-loss", "majority-lost", "clock-jump", "holder-paused"]],
-  ["redlock-5-fsync", ["empty-restart", "clock-jump", "holder-paused"]],
-])("worst-case timing finds exactly the known failures of %s", (name, faults) => {
-  const worst = trials.filter(({ timing }) => timing === "worst");
-  const { cells } = resultOf(name, worst);
-  expect(cells.filter(({ breaksUnfenced }) => breaksUnfenced).map(({ fault }) => fault)).toEqual(faults);
-  expect(cells.filter(({ worstCase }) => worstCase === undefined)).toEqual([]);
+  ["single", [...RESTARTS, ...LEASE]],
+  ["single-guarded", LEASE],
+  ["redlock-3", LEASE],
+  ["redlock-5", LEASE],
+  ["redlock-5-unguarded", [...RESTARTS, ...LEASE]],
+  ["redlock-5-fsync", LEASE],
+])(
+  "worst-case timing finds exactly the known failures of %s, all outside its assumptions",
+  (name, faults) => {
+    const result = resultOf(
+      name,
+      trials.filter(({ timing }) => timing !== "random"),
+    );
+    expect(unsafeFaults(result)).toEqual(faults);
+    expect(result.cells.filter(({ safety }) => safety === "undecided" || safety === "damage")).toEqual([]);
+    expect(result.cells.filter((cell) => !cell.isWithinAssumptions).map(({ fault }) => fault)).toEqual(
+      faults,
+    );
+  },
+);
+
+test("the database's tokens prevent the damage that a lock's own tokens allow", () => {
+  const { measurement } = trials.find(
+    (own) => own.candidate === "single" && own.fault === "empty-restart" && own.timing === "worst",
+  )!;
+  expect(measurement).toMatchObject({
+    fenced: { stock: { lostUpdates: 1 } },
+    databaseFenced: { stock: { sales: 1, lostUpdates: 0 } },
+  });
 });
 
-test("a worst-case restart is observed until the first grant after the quarantine", () => {
-  const regressed = resultOf("redlock-5").cells.filter(({ worstCase }) => worstCase === "token-regression");
-  expect(regressed.map(({ fault }) => fault)).toEqual(["empty-restart", "power-loss", "majority-lost"]);
+test("the coordinator has its shipped quarantine of 30 s", () => {
+  expect(cellOf("redlock-5", "power-loss").availability!.stoppedMs / 1000).toBeCloseTo(30.5, 0);
 });
 
-describe("the recommendation", () => {
-  const advice = (changes: Partial<Parameters>, own = trials) => {
-    const parameters = { ...PARAMETERS, ...changes };
-    return recommend(resultsOf({ parameters, trials: own }), parameters);
-  };
-  const flawless = (...names: string[]): Trial[] =>
-    trials.map((trial) =>
-      names.includes(trial.candidate)
-        ? { ...trial, measurement: { ...trial.measurement!, fenced: {}, tokenRegressions: 0 } }
-        : trial,
+test("one master waits for any repair, three for two, and five for a majority", () => {
+  const waits = (name: string) =>
+    ["server-killed", "two-servers-lost", "majority-lost"].map(
+      (fault) => cellOf(name, fault).availability!.needsRepair,
+    );
+  expect(["single", "redlock-3", "redlock-5"].map(waits)).toEqual([
+    [true, true, true],
+    [false, true, true],
+    [false, false, true],
+  ]);
+});
+
+describe("the answer", () => {
+  const choices = (own: Trial[], parameters: Parameters) =>
+    [{}, { maxRecoveryMs: 5000 }, { ...NUMBERS, costPerMinuteDown: 50 }].map((numbers) =>
+      answersOf(candidatesOf(own, parameters), { ...parameters, ...numbers }).map(({ choice }) => choice),
     );
 
-  test("changes when the measurements do", () => {
-    expect(advice({})).toMatchObject({ redlock: "do-not-use", cheapest: undefined });
-    expect(advice({}, flawless("redlock-5"))).toMatchObject({ redlock: "use", cheapest: "redlock-5" });
-    expect(advice({}, flawless("redlock-5", "single"))).toMatchObject({
-      redlock: "do-not-use",
-      cheapest: "single",
-    });
+  test.each([{ seed: "2" }, { ttlMs: 4000 }, { ttlMs: 60_000 }])(
+    "does not change with %j",
+    async (changes) => {
+      const parameters: Parameters = {
+        ...{ ...PARAMETERS, ...changes, candidates: MASTERS.slice(0, 3), contenders: 2 },
+        faults: ["server-killed", "empty-restart"],
+      };
+      const expected = [
+        [undefined, "single", "single-guarded", "single"],
+        [undefined, "redlock-3", "redlock-3", "redlock-3"],
+        [undefined, "redlock-3", "redlock-3", "redlock-3"],
+      ];
+      expect(choices(trials, PARAMETERS)).toEqual(expected);
+      expect(choices(await run(parameters), parameters)).toEqual(expected);
+    },
+    180_000,
+  );
+
+  test("follows the cost of downtime and the repair time", () => {
+    const choice = (changes: Partial<Parameters>) => answer("fenceable", { ...NUMBERS, ...changes }).choice;
+    expect([1, 50, 1e5].map((costPerMinuteDown) => choice({ costPerMinuteDown }))).toEqual([
+      "single",
+      "redlock-3",
+      "redlock-5",
+    ]);
+    expect(choice({ costPerMinuteDown: 50, repairMs: 60_000 })).toBe("single");
+    expect(choice({ maxRecoveryMs: 120_000, repairMs: 60_000 })).toBe("single");
+    expect(choice({ maxRecoveryMs: 120_000, repairMs: 600_000 })).toBe("redlock-3");
   });
 
-  test("follows the purpose and the recovery limit", () => {
-    expect(advice({ purpose: "efficiency" }).cheapest).toBe("single");
-    expect(advice({ purpose: "efficiency", maxRecoveryMs: 1000 }).cheapest).toBe("redlock-5");
+  test("names the break-even, which needs the team's numbers", () => {
+    const priced = { ...PARAMETERS, ...NUMBERS };
+    // Two more servers cost 1200, and save four repairs of 30 minutes.
+    expect(breakEven(resultOf("single"), resultOf("redlock-3"), priced)).toBeCloseTo(10, 1);
+    expect(mastersAnswer(candidatesOf(), priced).at(-1)).toBe(
+      "Three masters pay off above 10 per minute of outage, five above 14,000.",
+    );
+    expect(mastersAnswer(candidatesOf(), PARAMETERS).at(-1)).toMatch(/give repairMs, faultsPerServerPerYear/);
+    expect(resultOf("single").perYear).toEqual({});
+  });
+
+  test("passes over a candidate that wastes work", () => {
+    const wasteful = trials.map((trial) =>
+      trial.candidate === "single" && trial.contention
+        ? { ...trial, contention: { ...trial.contention, wasted: trial.contention.sections / 2 } }
+        : trial,
+    );
+    expect(answer("efficiency", {}, wasteful).choice).toBe("single-guarded");
+  });
+
+  test("names the faults that give two holders", () => {
+    const { headline, reasons } = answer("neither");
+    expect([headline, ...reasons].join(" ")).toMatch(/^No lease is safe.*a clock jump and a paused holder/);
   });
 
   test("recommends nothing for correctness without a fault", () => {
-    expect(advice({ faults: ["none"] })).toMatchObject({ redlock: "undecided", cheapest: undefined });
-    expect(advice({ faults: ["none"], purpose: "efficiency" }).cheapest).toBe("single");
+    expect(answer("fenceable", { faults: ["none"] })).toMatchObject({
+      choice: undefined,
+      headline: "Undecided.",
+    });
+    expect(answer("efficiency", { faults: ["none"] }).choice).toBe("single");
   });
 
-  test("says why a lock cheaper than Redlock failed", () => {
-    expect(advice({ purpose: "efficiency", maxRecoveryMs: 1000 }).text).toMatch(
-      /single.*1000 ms.*server-killed/,
+  test.each(["worst", "random"])("takes a missing %s trial as undecided, and says so", (missing) => {
+    const partial = trials.filter(
+      (own) => own.candidate !== "single" || own.fault !== "slow-network" || own.timing !== missing,
     );
-    expect(advice({}, flawless("redlock-5")).text).toMatch(/single.*empty-restart/);
+    const { choice, reasons } = answer("fenceable", {}, partial);
+    expect(choice).toBe("single-guarded");
+    expect(reasons.at(-1)).toMatch(/^single .* undecided under a slow network/);
   });
 
-  test("names a fault that the lab cannot inject into the winner", () => {
-    const spared = flawless("single").map(
-      (trial): Trial =>
-        trial.candidate === "single" && trial.fault === "empty-restart"
-          ? { ...trial, status: "unsupported", measurement: undefined }
-          : trial,
-    );
-    const { assessments, text } = advice({}, spared);
-    expect(assessments[0]).toEqual({ candidate: "single", status: "meets", faults: ["empty-restart"] });
-    expect(text).toMatch(/empty-restart.*redlock-5-fsync/);
+  test("takes no pass without its control", () => {
+    const partial = trials.filter(({ fault, timing }) => fault !== "holder-killed" || timing !== "control");
+    expect(cellOf("redlock-5", "holder-killed", partial).safety).toBe("undecided");
+    expect(answer("fenceable", {}, partial).choice).toBeUndefined();
   });
 
-  test.each(["worst", "random"])("does not take a missing %s trial for a pass", (missing) => {
-    const partial = flawless("redlock-5").filter(
-      ({ fault, timing }) => fault !== "slow-network" || timing !== missing,
-    );
-    expect(advice({}, partial)).toMatchObject({ redlock: "undecided", cheapest: undefined });
+  test("is summed up in the released recommendation", () => {
+    expect(recommend(candidatesOf(), PARAMETERS)).toMatchObject({
+      redlock: "do-not-use",
+      cheapest: "single",
+    });
+    expect(recommend(candidatesOf(), { ...PARAMETERS, maxRecoveryMs: 1000 })).toMatchObject({
+      redlock: "use",
+      cheapestLock: "redlock-3",
+      text: expect.stringMatching(/single and single-guarded stopped for longer than your limit/),
+    });
   });
 });
 
-test("estimates come only from the user's rates", () => {
-  expect(resultOf("single").perYear).toEqual({});
+test("incidents come only from the user's rates", () => {
   const parameters = { ...PARAMETERS, faultsPerYear: { "holder-paused": 10 }, costPerServerPerYear: 7 };
   expect(resultOf("redlock-5", trials, parameters).perYear).toMatchObject({
     incidents: { expected: 10 },
@@ -149,13 +234,26 @@ test("estimates come only from the user's rates", () => {
   expect(resultOf("redlock-5", [], parameters).perYear).toEqual({ cost: 35 });
 });
 
-describe("evidence", () => {
-  const ONE_CELL: Parameters = { ...PARAMETERS, candidates: ["single"], faults: ["clock-jump"] };
-  const statuses = async (backend: Backend) => (await run(ONE_CELL, backend)).map(({ status }) => status);
+describe("evidence", { timeout: 60_000 }, () => {
+  const ONE_CELL: Parameters = {
+    ...PARAMETERS,
+    candidates: ["single"],
+    faults: ["clock-jump"],
+    contenders: 2,
+  };
+  const statuses = async (backend: Backend, parameters = ONE_CELL) =>
+    (await run(parameters, backend)).flatMap(({ timing, status }) =>
+      timing === "worst" || timing === "random" ? [status] : [],
+    );
   const altered = (change: (plan: RunPlan) => Partial<RunPlan>): Backend => ({
     ...SIMULATOR,
     play: (plan, context) => SIMULATOR.play({ ...plan, ...change(plan) }, context),
   });
+  const immune = altered(({ faults }) => ({
+    faults: faults.map((own) =>
+      own.fault.kind === "jump-clock" ? { ...own, fault: { ...own.fault, byMs: 0 } } : own,
+    ),
+  }));
   const withRows = (count: typeof shopTotals, inner = SIMULATOR): Backend => ({
     ...inner,
     isDeterministic: false,
@@ -178,25 +276,38 @@ describe("evidence", () => {
     expect(await statuses(alone)).toEqual(["discarded", "discarded"]);
   });
 
+  test("a lock that grants nothing after the fault does not pass", async () => {
+    const impatient = altered(() => ({ limitMs: 20_000 }));
+    const own = await run({ ...ONE_CELL, candidates: ["single-guarded"], faults: ["power-loss"] }, impatient);
+    expect(own.find(({ timing }) => timing === "worst")).toMatchObject({
+      status: "discarded",
+      reason: expect.stringMatching(/granted the lock .* after the fault/),
+    });
+  });
+
+  test("a fault without an effect fails its control", async () => {
+    expect((await run(ONE_CELL, immune))[0]).toMatchObject({ timing: "control", status: "discarded" });
+  });
+
   test("rows must agree with the history", async () => {
     expect(await statuses(withRows(shopTotals))).toEqual(["counted", "counted"]);
     expect(await statuses(withRows(() => shopTotals([])))).toEqual(["failed", "failed"]);
   });
 
-  test("a failed trial is retried once and does not end the evaluation", async () => {
+  test("a failed trial is retried and does not end the evaluation", async () => {
     let calls = 0;
     const flaky = altered(() => {
-      if (++calls <= 3) throw new Error("no port");
+      if (++calls <= 4) throw new Error("no port");
       return {};
     });
-    expect(await run(ONE_CELL, withRows(shopTotals, flaky))).toMatchObject([
+    expect((await run(ONE_CELL, withRows(shopTotals, flaky))).slice(0, 2)).toMatchObject([
       { status: "failed", reason: "no port" },
       { status: "counted", retriedBecause: "no port" },
     ]);
   });
 
   test("a missing server leaves its candidate unmeasured", async () => {
-    const own = await run(ONE_CELL, SIMULATOR, new Map([["single", "install it"]]));
+    const own = await run(ONE_CELL, SIMULATOR, "install it");
     expect(resultOf("single", own, ONE_CELL)).toMatchObject({
       notMeasured: "install it",
       cells: [{ verdict: "not-measured" }],
@@ -206,11 +317,6 @@ describe("evidence", () => {
   test("servers that differ from the simulator are reported", async () => {
     const disagreements = async (inner: Backend) =>
       resultOf("single", await run(ONE_CELL, withRows(shopTotals, inner)), ONE_CELL).cells[0]!.disagreements;
-    const immune = altered(({ faults }) => ({
-      faults: faults.map((own) =>
-        own.fault.kind === "jump-clock" ? { ...own, fault: { ...own.fault, byMs: 0 } } : own,
-      ),
-    }));
     expect(await disagreements(SIMULATOR)).toEqual([]);
     expect(await disagreements(immune)).not.toEqual([]);
   });

@@ -4,19 +4,25 @@ import { UsageError } from "../model/errors.ts";
 import { SHOP_TOTALS_SCHEMA } from "../model/history/event-schema.ts";
 import { messageFromIssues, PLAIN_ERRORS } from "../model/schema-errors.ts";
 import { CANDIDATE_NAMES } from "./candidates.ts";
-import { FAULT_NAMES } from "./faults.ts";
+import { FAULT_NAMES } from "./fault-list.ts";
 
 export const EVALUATION_FORMAT = "redlock-lab/evaluation/1";
 export const EVALUATION_BACKENDS = ["simulated", "local", "docker"] as const;
 export const PURPOSES = ["correctness", "efficiency"] as const;
+export const RESOURCES = ["transactional", "fenceable", "neither"] as const;
+/** Trials of different methods cannot be compared. The first had no controls and a fixed repair time. */
+export const METHOD = 2;
 
 export const RANGES = {
-  ttlMs: { min: 200, max: 60_000 },
-  holdMs: { min: 10, max: 30_000 },
-  workers: { min: 2, max: 9 },
+  ttlMs: { min: 200, max: 600_000 },
+  holdMs: { min: 10, max: 120_000 },
+  workers: { min: 2, max: 32 },
   rttMs: { min: 0, max: 200 },
   trials: { min: 1, max: 1000 },
 } as const;
+
+/** A real trial lasts several TTLs. */
+const REAL_TTL_MAX_MS = 60_000;
 
 const within = ({ min, max }: { min: number; max: number }): z.ZodInt => z.int().min(min).max(max);
 const amount = z.number().min(0);
@@ -43,10 +49,16 @@ const CHOICES = {
   rttMs: within(RANGES.rttMs),
   /** Random trials per candidate and fault. */
   trials: within(RANGES.trials),
-  purpose: z.enum(PURPOSES),
 };
 
+/** These change the answer, but not the trials. */
 const ASSUMPTIONS = {
+  purpose: z.enum(PURPOSES),
+  resource: z.enum(RESOURCES).optional(),
+  /** The time until a failed server or link works again. */
+  repairMs: amount.optional(),
+  faultsPerServerPerYear: amount.optional(),
+  costPerMinuteDown: amount.optional(),
   /** The longest acceptable interruption when one server is killed. */
   maxRecoveryMs: amount.optional(),
   locksPerDay: amount.optional(),
@@ -58,25 +70,49 @@ const ASSUMPTIONS = {
 
 const PROFILE_SCHEMA = knownFields({ ...CHOICES, ...ASSUMPTIONS }).partial();
 
-const PARAMETERS_SCHEMA = z.object({
+export const PROFILE_FIELDS: readonly string[] = PROFILE_SCHEMA.keyof().options;
+
+const SET_UP_SCHEMA = z.object({
   labVersion: z.string(),
+  method: count.default(1),
   backend: z.enum(EVALUATION_BACKENDS),
   seed: z.string(),
   ...CHOICES,
-  ...ASSUMPTIONS,
+  /** The workers of the contention trial. */
+  contenders: within(RANGES.workers).default(8),
 });
 
+const PARAMETERS_SCHEMA = SET_UP_SCHEMA.extend(ASSUMPTIONS);
+
 const MEASUREMENT_SCHEMA = z.object({
-  /** Critical sections that began inside another. Absent without a separate lock, as are the next two. */
+  /** Critical sections that began inside another. Absent without a separate lock, as are the next three. */
   doubleHolders: count.optional(),
   /** Grants whose token was not above those of all grants that preceded the call. */
   tokenRegressions: count.optional(),
+  /** Fenced with the token that came with the grant. */
   fenced: SHOP_TOTALS_SCHEMA.optional(),
+  /** Fenced with tokens that the protected database issues. */
+  databaseFenced: SHOP_TOTALS_SCHEMA.optional(),
   unfenced: SHOP_TOTALS_SCHEMA,
   /** Random trials only. Times count from the start of the fault. */
   availability: z
-    .object({ windowMs: z.number().positive(), outages: z.array(z.object({ fromMs: amount, toMs: amount })) })
+    .object({
+      windowMs: z.number().positive(),
+      /** Absent if the fault needs no repair. */
+      repairAtMs: amount.optional(),
+      outages: z.array(z.object({ fromMs: amount, toMs: amount })),
+    })
     .optional(),
+});
+
+const CONTENTION_SCHEMA = z.object({
+  /** Critical sections that did their work, and those among them whose write was rejected. */
+  sections: count,
+  wasted: count,
+  commitsPerSecond: amount,
+  /** From a worker's first attempt to the start of the section that commits. */
+  medianWaitMs: amount,
+  longestWaitMs: amount,
 });
 
 const PERFORMANCE_SCHEMA = z.object({
@@ -91,7 +127,7 @@ const PERFORMANCE_SCHEMA = z.object({
 const TRIAL_SCHEMA = z.object({
   candidate,
   fault,
-  timing: z.enum(["latency", "worst", "random"]),
+  timing: z.enum(["latency", "contention", "control", "worst", "random"]),
   number: count.min(1),
   /** Only `counted` is evidence. `discarded` ran but missed its preconditions; `failed` did not run to its end. */
   status: z.enum(["counted", "discarded", "failed", "unsupported", "not-applicable"]),
@@ -107,6 +143,7 @@ const TRIAL_SCHEMA = z.object({
   /** The same plan in the simulator, if the trial ran on real Redis masters. */
   simulated: MEASUREMENT_SCHEMA.optional(),
   performance: PERFORMANCE_SCHEMA.optional(),
+  contention: CONTENTION_SCHEMA.optional(),
 });
 
 const EVALUATION_SCHEMA = z.object({
@@ -132,6 +169,7 @@ const EVALUATION_SCHEMA = z.object({
 export type Parameters = Readonly<z.infer<typeof PARAMETERS_SCHEMA>>;
 export type Measurement = z.infer<typeof MEASUREMENT_SCHEMA>;
 export type Performance = z.infer<typeof PERFORMANCE_SCHEMA>;
+export type Contention = z.infer<typeof CONTENTION_SCHEMA>;
 export type Trial = Readonly<z.infer<typeof TRIAL_SCHEMA>>;
 export type Evaluation = Readonly<z.infer<typeof EVALUATION_SCHEMA>>;
 
@@ -154,7 +192,12 @@ export function profileFromJson(json: unknown, file: string): z.infer<typeof PRO
 /** Ignores other fields. @throws UsageError if the values do not fit together. */
 export function parametersFrom(values: unknown): Parameters {
   const parameters = parse(PARAMETERS_SCHEMA, values, "The evaluation");
-  const { ttlMs, holdMs, rttMs, faults, candidates, faultsPerYear = {}, maxRecoveryMs } = parameters;
+  const { backend, ttlMs, holdMs, rttMs, faults, candidates, faultsPerYear = {} } = parameters;
+  if (backend !== "simulated" && ttlMs > REAL_TTL_MAX_MS) {
+    throw new UsageError(
+      `Real servers wait out every lease, so ttlMs is at most ${REAL_TTL_MAX_MS}. Use --backend simulated for ${ttlMs}.`,
+    );
+  }
   if (holdMs + 4 * rttMs > 0.8 * ttlMs) {
     throw new UsageError(
       `holdMs (${holdMs}) plus four times rttMs (${rttMs}) must fit into 80% of ttlMs (${ttlMs}). Raise --ttl-ms.`,
@@ -162,8 +205,9 @@ export function parametersFrom(values: unknown): Parameters {
   }
   const omitted = FAULT_NAMES.find((name) => (faultsPerYear[name] ?? 0) > 0 && !faults.includes(name));
   if (omitted !== undefined) throw new UsageError(`faultsPerYear.${omitted} needs ${omitted} in --faults.`);
-  if (maxRecoveryMs !== undefined && !faults.includes("server-killed")) {
-    throw new UsageError("maxRecoveryMs needs server-killed in --faults.");
+  for (const name of ["maxRecoveryMs", "faultsPerServerPerYear"] as const) {
+    if (parameters[name] !== undefined && !faults.includes("server-killed"))
+      throw new UsageError(`${name} needs server-killed in --faults.`);
   }
   return {
     ...parameters,
@@ -177,10 +221,10 @@ export function evaluationFromJson(json: unknown, file: string): Evaluation {
   return parse(EVALUATION_SCHEMA, json, `The evaluation ${file}`);
 }
 
-/** @throws UsageError if the evaluation in `source` has other parameters. */
+/** @throws UsageError if the evaluation in `source` had other trials. */
 export function assertSameParameters(wanted: Parameters, found: Parameters, source: string): void {
-  for (const name of PARAMETERS_SCHEMA.keyof().options) {
-    const [own, other] = [JSON.stringify(wanted[name] ?? null), JSON.stringify(found[name] ?? null)];
+  for (const name of SET_UP_SCHEMA.keyof().options) {
+    const [own, other] = [JSON.stringify(wanted[name]), JSON.stringify(found[name])];
     if (own === other) continue;
     throw new UsageError(`${source} is from a different evaluation: its ${name} is ${other}, not ${own}.`);
   }

@@ -1,26 +1,12 @@
-/** The faults that every candidate faces, and how each maps onto a candidate's servers. */
+/** Maps each fault onto a candidate's servers. */
 import { type Fault, type FaultOf, LEADER } from "../model/faults/fault.ts";
 import { majorityOf } from "../model/plan/lab-settings.ts";
-import type { Candidate } from "./candidates.ts";
-
-export const FAULT_NAMES = [
-  "none",
-  "server-killed",
-  "empty-restart",
-  "power-loss",
-  "minority-partition",
-  "isolated-leader",
-  "majority-lost",
-  "slow-network",
-  "clock-jump",
-  "holder-paused",
-  "holder-killed",
-] as const;
-
-export type FaultName = (typeof FAULT_NAMES)[number];
+import { type Candidate, isReplicated } from "./candidates.ts";
+import type { FaultName } from "./fault-list.ts";
 
 /** The worker that holder faults and the minority partition hit. */
 export const HOLDER = "W1";
+export const RIVAL = "W2";
 
 export interface Targets {
   readonly candidate: Candidate;
@@ -28,60 +14,86 @@ export interface Targets {
   readonly nodes: readonly string[];
   readonly workers: readonly string[];
   readonly ttlMs: number;
+  /** How long servers stay down or cut off. */
+  readonly outageMs: number;
   /** Whether a partition resets connections or silently drops their data. */
   readonly how: FaultOf<"cut-link">["how"];
   /** Whether a lost majority restarts at once, while the holder's lease is still valid. */
   readonly restartsAtOnce?: boolean;
 }
 
+export interface Injection {
+  readonly fault: Fault;
+  readonly delayMs?: number;
+}
+
 const RESTART_MS = 200;
 /** Servers round leases up, to as much as two seconds, and expire them late. */
-const PAUSE_MARGIN_MS = 2500;
-const OUTAGE_MIN_MS = 3000;
+export const PAUSE_MARGIN_MS = 2500;
 const SLOW = { direction: "reply", latencyMs: 40, jitterMs: 20 } as const;
 
-/** How long servers stay down or cut off: longer than a lease, and than a typical failover. */
-export function outageMs(ttlMs: number): number {
-  return Math.max(OUTAGE_MIN_MS, Math.round(1.5 * ttlMs));
+/** The faults that last until something is repaired. */
+export const REPAIRED: readonly FaultName[] = [
+  "server-killed",
+  "two-servers-lost",
+  "minority-partition",
+  "isolated-leader",
+  "majority-lost",
+];
+
+/** A time after which every lease has ended, whatever its drift. */
+export function beyondLeaseMs(ttlMs: number): number {
+  return Math.round(1.02 * ttlMs) + 1000;
 }
 
-export function hitsHolder(fault: FaultName): boolean {
-  return fault === "holder-paused" || fault === "holder-killed";
+export function restartedCount({ servers }: Candidate, fault: FaultName): number {
+  const counts: Partial<Record<FaultName, number>> = {
+    "server-killed": 1,
+    "empty-restart": 1,
+    "two-servers-lost": Math.min(2, servers),
+    "majority-lost": majorityOf(servers),
+    "power-loss": servers,
+  };
+  return counts[fault] ?? 0;
 }
 
-export function isReplicated({ design }: Candidate): boolean {
-  return design === "primary-replica" || design === "consensus";
-}
-
-export function peersOf(candidate: Candidate, peers: "others" | "all"): Pick<FaultOf<"cut-link">, "peers"> {
+function peersOf(candidate: Candidate, peers: "others" | "all"): Pick<FaultOf<"cut-link">, "peers"> {
   return isReplicated(candidate) ? { peers } : {};
 }
 
-export function whyNotApplicable({ design }: Candidate, fault: FaultName): string | undefined {
-  if (design !== "database" || fault !== "empty-restart") return undefined;
-  return "It would erase the protected rows themselves, which no candidate survives.";
+export function whyNotApplicable({ design, servers }: Candidate, fault: FaultName): string | undefined {
+  if (design !== "database" || servers > 1 || fault !== "empty-restart") return undefined;
+  return "It would erase the only copy of the protected rows.";
 }
 
-/** A fault that the backend accepts, but only in a weaker form than other candidates face. */
-export function whyTooWeak({ system }: Candidate, fault: FaultName): string | undefined {
-  if (system !== "postgres" || fault !== "power-loss") return undefined;
-  return "The lab can crash PostgreSQL, but cannot discard its unsynced writes.";
+/** The injections that make up a fault. They start together, unless they have a delay. */
+export function injectionsOf(fault: FaultName, targets: Targets): readonly Injection[] {
+  const { candidate, nodes, ttlMs } = targets;
+  if (fault !== "empty-restart" || candidate.delaysEmptyRestart !== true)
+    return faultsOf(fault, targets).map((own) => ({ fault: own }));
+  const [node = "A"] = nodes;
+  return [
+    { fault: { kind: "crash-node", node } },
+    { fault: { kind: "exchange-node", node }, delayMs: beyondLeaseMs(ttlMs) },
+  ];
 }
 
-/** The injections that make up a fault. They start together. */
-export function injectionsOf(fault: FaultName, targets: Targets): readonly Fault[] {
-  const { candidate, nodes, workers, ttlMs, how, restartsAtOnce = false } = targets;
+function faultsOf(fault: FaultName, targets: Targets): readonly Fault[] {
+  const { candidate, nodes, workers, ttlMs, outageMs: forMs, how, restartsAtOnce = false } = targets;
   const first = isReplicated(candidate) ? LEADER : (nodes[0] ?? "A");
   const majority = nodes.slice(0, majorityOf(nodes.length));
   const minority = nodes.slice(majority.length);
-  const forMs = outageMs(ttlMs);
   const cut = { kind: "cut-link", how, forMs } as const;
   const isolate = { ...cut, ...peersOf(candidate, "others") };
+  const crash = (some: readonly string[], downForMs = forMs): readonly Fault[] =>
+    some.map((node) => ({ kind: "crash-node", node, downForMs }));
   switch (fault) {
     case "none":
       return [];
     case "server-killed":
-      return [{ kind: "crash-node", node: first, downForMs: forMs }];
+      return crash([first]);
+    case "two-servers-lost":
+      return crash(nodes.slice(0, 2));
     case "empty-restart":
       return [{ kind: "exchange-node", node: first }];
     case "power-loss":
@@ -94,13 +106,9 @@ export function injectionsOf(fault: FaultName, targets: Targets): readonly Fault
     case "isolated-leader":
       return [{ ...isolate, how: "lose", workers, nodes: [first] }];
     case "majority-lost":
-      return majority.map((node) => ({
-        kind: "crash-node",
-        node,
-        downForMs: restartsAtOnce ? RESTART_MS : forMs,
-      }));
+      return crash(majority, restartsAtOnce ? RESTART_MS : forMs);
     case "slow-network":
-      return [{ kind: "slow-link", workers, nodes, forMs, ...SLOW, ...peersOf(candidate, "all") }];
+      return [{ kind: "slow-link", workers, nodes, forMs: ttlMs, ...SLOW, ...peersOf(candidate, "all") }];
     case "clock-jump":
       return [{ kind: "jump-clock", node: first, byMs: 2 * ttlMs }];
     case "holder-paused":
@@ -108,4 +116,54 @@ export function injectionsOf(fault: FaultName, targets: Targets): readonly Fault
     case "holder-killed":
       return [{ kind: "crash-worker", worker: HOLDER }];
   }
+}
+
+/** Adds a round-trip time to every link. */
+export function delaysOf(
+  { candidate, nodes, workers }: Pick<Targets, "candidate" | "nodes" | "workers">,
+  rttMs: number,
+): readonly Fault[] {
+  const slow = { kind: "slow-link", workers, nodes, ...peersOf(candidate, "all") } as const;
+  return [
+    { ...slow, direction: "request", latencyMs: Math.floor(rttMs / 2) } as const,
+    { ...slow, direction: "reply", latencyMs: Math.ceil(rttMs / 2) } as const,
+  ].filter(({ latencyMs }) => latencyMs > 0);
+}
+
+/** The link faults of the worst case: those before the holder's acquire, and those that come with the fault. */
+interface Attack {
+  readonly before: readonly Fault[];
+  readonly during: readonly Fault[];
+}
+
+/** Shorter than a PostgreSQL client's timeout, so that a synchronous commit is delayed but acknowledged. */
+const REPLICATION_GAP_MS = 1500;
+
+/**
+ * The same attack for every design: the lock reaches only as many servers as the candidate insists on. If one server
+ * then forgets it, the rival can reach none of the others that have it.
+ */
+export function attackOf(fault: FaultName, { candidate, nodes, ttlMs }: Targets): Attack {
+  const { copies, design } = candidate;
+  const spare = nodes.slice(design === "database" ? 1 : copies);
+  const witnesses = nodes.slice(1, design === "database" ? 1 : copies);
+  const removesOne = fault === "server-killed" || fault === "isolated-leader";
+  const erasesOne = fault === "empty-restart" || fault === "clock-jump";
+  const none = { before: [], during: [] };
+  if (spare.length === 0 || !(removesOne || erasesOne || restartedCount(candidate, fault) > 0)) return none;
+  if (!isReplicated(candidate)) {
+    const cut = { kind: "cut-link", how: "refuse" } as const;
+    // After the loss of a majority, a surviving master could supply the token that the others lost.
+    const workers = fault === "majority-lost" ? [HOLDER, RIVAL] : [HOLDER];
+    const split = erasesOne ? [{ ...cut, workers: [RIVAL], nodes: witnesses }] : [];
+    return { before: [{ ...cut, workers, nodes: spare }, ...split], during: [] };
+  }
+  // A running leader expires leases alone. Cutting off both replicas would make the Sentinels fail over by itself.
+  if (fault === "clock-jump" || (design === "primary-replica" && copies === 1 && !removesOne)) return none;
+  const cut = { kind: "cut-link", how: "lose", peers: "others" } as const;
+  return {
+    before: [{ ...cut, workers: [], nodes: spare, forMs: REPLICATION_GAP_MS }],
+    during:
+      erasesOne && witnesses.length > 0 ? [{ ...cut, workers: [RIVAL], nodes: witnesses, forMs: ttlMs }] : [],
+  };
 }

@@ -6,12 +6,13 @@ import { holdsOf } from "../model/history/holds.ts";
 import type { RunPlan } from "../model/plan/run-plan.ts";
 import { type ShopTotals, shopTotals } from "../model/workload/shop.ts";
 import { unmetConditions } from "../runner/run-one.ts";
-import type { Measurement, Trial } from "./evaluation.ts";
-import { hitsHolder, HOLDER } from "./faults.ts";
+import type { Contention, Measurement, Trial } from "./evaluation.ts";
+import { hitsHolder } from "./fault-list.ts";
+import { HOLDER, REPAIRED, RIVAL } from "./faults.ts";
 import { quantile } from "./statistics.ts";
-import { RIVAL, TESTED, type TrialSpec, windowMs } from "./trial-plans.ts";
+import { isTimed, outageMs, paceMs, TESTED, type TrialSpec, windowMs } from "./trial-plans.ts";
 
-export type Outcome = Pick<Trial, "status" | "reason" | "measurement" | "performance">;
+export type Outcome = Pick<Trial, "status" | "reason" | "measurement" | "performance" | "contention">;
 
 interface Section {
   readonly worker: string;
@@ -38,9 +39,13 @@ export function measure(spec: TrialSpec, plan: RunPlan, history: History): Outco
     ...(spec.timing === "random" ? { availability: availability(spec, history) } : {}),
   };
   // Damage answers "can it break" even if the timing was not as planned.
-  const isProof = spec.timing === "worst" && isDamaged(totals.unfenced);
-  const reason = whyStalled(spec, history) ?? (isProof ? undefined : whyVacuous(spec, plan, history));
-  return reason === undefined ? { status: "counted", measurement } : { status: "discarded", reason };
+  const isProof = isTimed(spec) && isDamaged(totals.unfenced);
+  const reason =
+    whyStalled(spec, history) ??
+    (isProof ? undefined : (whyVacuous(spec, plan, history) ?? whyNoPass(spec, history)));
+  if (reason !== undefined) return { status: "discarded", reason };
+  const contention = spec.timing === "contention" ? contentionOf(spec, history, measurement) : undefined;
+  return { status: "counted", measurement, contention };
 }
 
 export function isDamaged({ stock, jobs }: ShopTotals = {}): boolean {
@@ -59,10 +64,10 @@ function lockTotals(history: History): Measurement | string {
   if (rows === undefined) return NOT_COUNTED;
   const numbers = ({ stock, jobs }: ShopTotals = {}): string =>
     [stock?.sales, stock?.lostUpdates, stock?.oversold, jobs?.runs, jobs?.duplicates].join("/");
-  const copy = (["unfenced", "fenced"] as const).find(
+  const copy = (["unfenced", "fenced", "databaseFenced"] as const).find(
     (name) => numbers(rows[name]) !== numbers(expected[name]),
   );
-  if (copy === undefined) return { unfenced: rows.unfenced, fenced: rows.fenced };
+  if (copy === undefined) return expected;
   return `The ${copy} rows (${numbers(rows[copy])}) disagree with the history (${numbers(expected[copy])}).`;
 }
 
@@ -134,14 +139,56 @@ function availability(spec: TrialSpec, history: History): Measurement["availabil
   const startMs = faultStartMs(spec, history);
   const endMs = windowMs(spec);
   const inWindow = (atMs: number): number => Math.min(endMs, Math.round(atMs - startMs));
+  const normalMs = NORMAL_GAP_MS + 10 * spec.parameters.rttMs + paceMs(spec);
   const outages = [];
   let fromMs = 0;
   for (const work of [...usefulWork(spec, history), { fromMs: Infinity, toMs: Infinity }]) {
     const toMs = inWindow(work.fromMs);
-    if (toMs - fromMs > NORMAL_GAP_MS + 10 * spec.parameters.rttMs) outages.push({ fromMs, toMs });
+    if (toMs - fromMs > normalMs) outages.push({ fromMs, toMs });
     fromMs = Math.max(fromMs, inWindow(work.toMs));
   }
-  return { windowMs: endMs, outages };
+  const repairAtMs = REPAIRED.includes(spec.fault) ? outageMs(spec.parameters.ttlMs) : undefined;
+  return { windowMs: endMs, repairAtMs, outages };
+}
+
+/** A worker that is still waiting at the end counts with its wait so far. */
+function contentionOf(spec: TrialSpec, history: History, { databaseFenced }: Measurement): Contention {
+  const since = new Map<string, number>();
+  const entered = new Map<string, number>();
+  const waits = [];
+  for (const event of history.events) {
+    if (event.kind === "acquire-invoked" && !since.has(event.worker)) since.set(event.worker, event.atMs);
+    if (event.kind === "section-entered") entered.set(event.worker, event.atMs);
+    const isCommit = event.kind === "write-returned" && event.accepted;
+    if (!isCommit && event.kind !== "worker-killed") continue;
+    const untilMs = isCommit ? (entered.get(event.worker) ?? 0) : event.atMs;
+    waits.push(untilMs - (since.get(event.worker) ?? untilMs));
+    since.delete(event.worker);
+  }
+  const isLock = databaseFenced !== undefined;
+  const sections = eventsOf(history, isLock ? "write-judged" : "write-returned").length;
+  const commits = databaseFenced?.jobs?.runs ?? updateTimes(history).length;
+  return {
+    sections,
+    wasted: sections - commits,
+    commitsPerSecond: (1000 * commits) / windowMs(spec),
+    medianWaitMs: Math.round(quantile(waits, 0.5)),
+    longestWaitMs: Math.round(quantile(waits, 1)),
+  };
+}
+
+/** A lock that grants nothing is safe, and a fault that disturbs no control tests nothing. */
+function whyNoPass(spec: TrialSpec, history: History): string | undefined {
+  if (!isTimed(spec)) return undefined;
+  const sections = sectionsOf(history);
+  const rival = sections.find(({ worker }) => worker === RIVAL);
+  const hasCommit = updateTimes(history).some((atMs) => atMs > (rival?.fromMs ?? Infinity));
+  if (!hasCommit) return "No worker was granted the lock and wrote after the fault.";
+  if (spec.timing !== "control") return undefined;
+  const holderEndMs = sections.find(({ worker }) => worker === HOLDER)?.toMs ?? Infinity;
+  const hasStopped =
+    spec.candidate.design !== "database" && (rival?.fromMs ?? 0) - holderEndMs > NORMAL_GAP_MS;
+  return hasStopped ? undefined : "The control neither broke nor stopped.";
 }
 
 /**
@@ -192,7 +239,7 @@ function whyVacuous(spec: TrialSpec, plan: RunPlan, history: History): string | 
     return "The fault missed the critical section; raise --hold-ms.";
   if (!wasContended(spec, history)) return "No two workers competed for the lock.";
   const endMs = (eventsOf(history, "worker-finished")[0] ?? eventsOf(history, "story-ended")[0])?.atMs ?? 0;
-  if (timing === "random" && endMs + 1 < startMs + windowMs(spec)) return "The run ended too early.";
+  if (!isTimed(spec) && endMs + 1 < startMs + windowMs(spec)) return "The run ended too early.";
   if (timing === "random" && healedLate(plan, history))
     return "The partition healed late; lower --concurrency.";
   return unmetConditions(history, plan.staging)[0];

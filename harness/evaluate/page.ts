@@ -2,34 +2,31 @@
 import { type Page, type ReportedRun, runViewsOf } from "../report/html/page.ts";
 import type { RunView } from "../report/html/run-view.ts";
 import { countText } from "../report/text.ts";
-import { type Evaluation, PURPOSES, type Trial } from "./evaluation.ts";
-import type { FaultName } from "./faults.ts";
-import { fiveVersusOne, recommend, type Recommendation } from "./recommendation.ts";
-import { cellFigures, evaluationTables, scope } from "./render.ts";
-import { type CandidateResult, type Cell, resultsOf } from "./results.ts";
+import type { Evaluation, Parameters, Trial } from "./evaluation.ts";
+import { cellFigures } from "./markdown.ts";
+import { recommend } from "./recommendation.ts";
+import { limits, scope } from "./render.ts";
+import { type CandidateResult, type Cell, resultsOf, trialsOf } from "./results.ts";
+import { candidateTable, contentionTable } from "./tables.ts";
 
 /** From this time after the fault, this share of the trials was doing useful work. */
 export type Step = readonly [atMs: number, share: number];
 
-export interface CellView extends Pick<Cell, "fault" | "verdict" | "folder" | "availability"> {
+export interface CellView extends Cell {
   readonly figures: readonly (readonly [label: string, value: string])[];
   /** Why trials did not count. */
   readonly reasons: readonly string[];
   readonly steps: readonly Step[];
 }
 
-export interface CandidateView extends Pick<CandidateResult, "name" | "summary" | "servers" | "performance"> {
+export interface CandidateView extends CandidateResult {
   readonly cells: readonly CellView[];
 }
 
 export interface EvaluationPage extends Page {
-  /** The requested purpose comes first. */
-  readonly recommendations: readonly Recommendation[];
-  readonly fiveVersusOne: readonly string[];
-  readonly faults: readonly FaultName[];
+  /** The page computes the answers from these two, so that the reader can change the numbers. */
+  readonly parameters: Parameters;
   readonly candidates: readonly CandidateView[];
-  readonly isSimulated: boolean;
-  readonly randomTrials: number;
   readonly machines: readonly string[];
 }
 
@@ -49,19 +46,15 @@ export function evaluationPage(
   );
   return {
     title: `Lock evaluation: ${countText(candidates.length, "candidate")} under the same faults`,
-    verdicts: [{ status: "unknown", text: recommend(results, parameters).text }],
-    facts: [scope(evaluation).replace(`${parameters.backend}:`, "Backend $&")],
+    verdicts: [{ status: "unknown", text: recommend(results.candidates, parameters).text }],
+    facts: [[scope(evaluation), ...limits(evaluation)].join(" ")],
     commands: executions.map(({ command }) => command),
-    tables: evaluationTables(evaluation, results),
-    runs,
-    recommendations: [...new Set([parameters.purpose, ...PURPOSES])].map((purpose) =>
-      recommend(results, { ...parameters, purpose }),
+    tables: [contentionTable(candidates, parameters), candidateTable(candidates)].filter(
+      ({ rows }) => rows.length > 0,
     ),
-    fiveVersusOne: fiveVersusOne(results),
-    faults: parameters.faults,
+    runs,
+    parameters,
     candidates,
-    isSimulated: parameters.backend === "simulated",
-    randomTrials: parameters.trials,
     machines: [
       ...new Set(executions.map(({ startedAt, hardware }) => `${startedAt.slice(0, 10)} on ${hardware}`)),
     ],
@@ -88,18 +81,18 @@ function locklessViews(run: ReportedRun, { verdict }: Cell): readonly RunView[] 
 }
 
 function candidateViewOf(result: CandidateResult, trials: readonly Trial[]): CandidateView {
-  const { name, summary, servers, performance } = result;
   const cells = result.cells.map((cell): CellView => {
-    const { fault, verdict, folder, availability } = cell;
-    const own = trials.filter((trial) => trial.candidate === name && trial.fault === fault);
+    const own = trialsOf(result.name, cell.fault, trials);
     return {
-      ...{ fault, verdict, folder, availability },
-      figures: cellFigures(cell, result),
-      reasons: [...new Set(own.flatMap(({ reason }) => reason ?? []))],
+      ...cell,
+      figures: cellFigures(cell, result, trials),
+      reasons: [...new Set([cell.whyUndecided, ...own.map(({ reason }) => reason)])].flatMap(
+        (text) => text ?? [],
+      ),
       steps: availabilitySteps(own),
     };
   });
-  return { name, summary, servers, performance, cells };
+  return { ...result, cells };
 }
 
 function availabilitySteps(trials: readonly Trial[]): readonly Step[] {

@@ -1,7 +1,8 @@
 /** Aggregates trials into one cell per candidate and fault, and one result per candidate. */
-import { type Candidate, candidatesNamed } from "./candidates.ts";
-import type { Evaluation, Measurement, Parameters, Performance, Trial } from "./evaluation.ts";
-import { type FaultName, hitsHolder } from "./faults.ts";
+import { type Candidate, candidatesNamed, controlOf } from "./candidates.ts";
+import { type Estimate, estimate } from "./costs.ts";
+import type { Contention, Evaluation, Measurement, Performance, Trial } from "./evaluation.ts";
+import { type FaultName, needsControl } from "./fault-list.ts";
 import { isDamaged } from "./measure.ts";
 import { mean, proportion, type Proportion, quantile, sum } from "./statistics.ts";
 
@@ -9,7 +10,9 @@ import { mean, proportion, type Proportion, quantile, sum } from "./statistics.t
 const FINDINGS = ["damage-despite-fencing", "token-regression", "needs-fencing", "no-damage"] as const;
 
 type Finding = (typeof FINDINGS)[number];
-export type CellVerdict = Finding | "not-measured" | "not-applicable";
+/** `damage`: rows were wrong although the database checked every write. */
+export type Safety = "held" | "two-holders" | "damage" | "undecided";
+type CellVerdict = Finding | "not-measured" | "not-applicable";
 
 interface Availability {
   /** The mean, lowest and highest share of the window outside outages. */
@@ -19,11 +22,19 @@ interface Availability {
   readonly downtimeMs: number;
   /** The median time from the fault to the end of the last outage; `null` if that is beyond the window. */
   readonly recoveryMs: number | null;
+  /** Whether most trials made no progress until the lab repaired the fault. */
+  readonly needsRepair: boolean;
+  /** The median downtime, without the wait for a repair. */
+  readonly stoppedMs: number;
 }
 
 export interface Cell {
   readonly fault: FaultName;
-  /** The most severe finding of any trial. `no-damage` requires a counted worst-case trial. */
+  /** `held` requires a worst-case trial with a grant after the fault, and a control that the fault disturbed. */
+  readonly safety: Safety;
+  readonly whyUndecided: string | undefined;
+  readonly isWithinAssumptions: boolean;
+  /** The most severe finding of any trial, with the tokens that came with the grants. */
   readonly verdict: CellVerdict;
   readonly worstCase: Finding | undefined;
   /** The lab cannot inject this fault into the candidate. */
@@ -41,17 +52,11 @@ export interface Cell {
   readonly disagreements: readonly string[];
 }
 
-interface Estimate {
-  readonly incidents: { readonly expected: number; readonly high: number } | undefined;
-  readonly incidentsFenced: Estimate["incidents"];
-  readonly downtimeSeconds: number | undefined;
-  readonly cost: number | undefined;
-}
-
 export interface CandidateResult extends Candidate {
   readonly cells: readonly Cell[];
   readonly workloads: readonly ("stock" | "jobs")[];
   readonly performance: Performance | undefined;
+  readonly contention: Contention | undefined;
   /** Why no trial counted, if none did. */
   readonly notMeasured: string | undefined;
   /** These two cover `commonFaults`, so that candidates are compared on the same faults. */
@@ -66,18 +71,14 @@ export interface Results {
   readonly candidates: readonly CandidateResult[];
 }
 
-const DAY_MS = 86_400_000;
+/** A stop that begins later than this before the repair is not a wait for it. */
+const REPAIR_LEAD_MS = 1000;
 const AVAILABILITY_TOLERANCE = 0.15;
 
 export function resultsOf({ parameters, trials }: Pick<Evaluation, "parameters" | "trials">): Results {
   const rows = candidatesNamed(parameters.candidates).map((candidate) => {
-    const own = trials.filter((trial) => trial.candidate === candidate.name);
-    const cells = parameters.faults.map((fault) =>
-      cellOf(
-        fault,
-        own.filter((trial) => trial.fault === fault && trial.timing !== "latency"),
-      ),
-    );
+    const own = trials.filter((trial) => trial.candidate === candidate.name && trial.timing !== "control");
+    const cells = parameters.faults.map((fault) => cellOf(candidate, fault, trials));
     return { candidate, own, cells, sampled: cells.filter(({ damaged }) => damaged.of > 0) };
   });
   const commonFaults = parameters.faults.filter((fault) =>
@@ -88,11 +89,14 @@ export function resultsOf({ parameters, trials }: Pick<Evaluation, "parameters" 
     const isMeasured = own.some(({ status }) => status === "counted");
     return {
       ...candidate,
+      // The first method fenced every lock with tokens from its own servers.
+      hasTokens: parameters.method === 1 ? candidate.design !== "database" : candidate.hasTokens,
       cells,
       workloads: (["stock", "jobs"] as const).filter((name) =>
         own.some(({ measurement }) => measurement?.unfenced[name] !== undefined),
       ),
       performance: own.find(({ timing }) => timing === "latency")?.performance,
+      contention: own.find(({ timing }) => timing === "contention")?.contention,
       notMeasured: isMeasured ? undefined : (own[0]?.reason ?? "No trial has run."),
       damaged: proportion(
         sum(common.map(({ damaged }) => damaged.count)),
@@ -100,7 +104,7 @@ export function resultsOf({ parameters, trials }: Pick<Evaluation, "parameters" 
       ),
       available:
         common.length === 0 ? undefined : mean(common.flatMap((cell) => cell.availability?.mean ?? [])),
-      perYear: estimate(candidate, cells, parameters),
+      perYear: estimate({ ...candidate, cells }, parameters),
     };
   });
   return { commonFaults, candidates };
@@ -117,7 +121,40 @@ export function findingOf(measurement: Measurement): Finding {
   return breaksUnfenced(measurement) ? "needs-fencing" : "no-damage";
 }
 
-function cellOf(fault: FaultName, trials: readonly Trial[]): Cell {
+/** The worst-case and random trials of one cell. */
+export function trialsOf(name: string, fault: FaultName, all: readonly Trial[]): readonly Trial[] {
+  return all.filter(
+    (trial) =>
+      trial.candidate === name && trial.fault === fault && ["worst", "random"].includes(trial.timing),
+  );
+}
+
+function safetyOf(
+  candidate: Candidate,
+  fault: FaultName,
+  all: readonly Trial[],
+): Pick<Cell, "safety" | "whyUndecided"> {
+  const trials = trialsOf(candidate.name, fault, all);
+  const measurements = trials.flatMap(({ measurement }) => measurement ?? []);
+  const checked = candidate.design === "database" ? "unfenced" : "databaseFenced";
+  if (measurements.some((own) => isDamaged(own[checked])))
+    return { safety: "damage", whyUndecided: undefined };
+  if (measurements.some(breaksUnfenced)) return { safety: "two-holders", whyUndecided: undefined };
+  const worst = trials.find(({ timing }) => timing === "worst");
+  if (worst?.status !== "counted")
+    return { safety: "undecided", whyUndecided: worst?.reason ?? "The worst-case trial has not run." };
+  const { name } = controlOf(candidate, fault);
+  const control = all.find(
+    (own) => own.timing === "control" && own.candidate === name && own.fault === fault,
+  );
+  if (!needsControl(fault) || control?.status === "counted")
+    return { safety: "held", whyUndecided: undefined };
+  const whyUndecided = `No control shows that the fault had an effect. ${control?.reason ?? "None has run."}`;
+  return { safety: "undecided", whyUndecided };
+}
+
+function cellOf(candidate: Candidate, fault: FaultName, all: readonly Trial[]): Cell {
+  const trials = trialsOf(candidate.name, fault, all);
   const counted = trials.flatMap(({ measurement, ...trial }) =>
     measurement === undefined ? [] : [{ ...trial, measurement, finding: findingOf(measurement) }],
   );
@@ -131,6 +168,8 @@ function cellOf(fault: FaultName, trials: readonly Trial[]): Cell {
   const absent = trials.some(({ status }) => status === "not-applicable") ? "not-applicable" : "not-measured";
   return {
     fault,
+    ...safetyOf(candidate, fault, all),
+    isWithinAssumptions: !candidate.outsideAssumptions.includes(fault),
     verdict: (severest?.finding === "no-damage" ? worstCase : severest?.finding) ?? absent,
     worstCase,
     isUnsupported: trials.length > 0 && trials.every(({ status }) => status === "unsupported"),
@@ -147,10 +186,18 @@ function cellOf(fault: FaultName, trials: readonly Trial[]): Cell {
 function availabilityOf(measurements: readonly Measurement[]): Availability | undefined {
   const trials = measurements
     .flatMap(({ availability }) => availability ?? [])
-    .map(({ windowMs, outages }) => {
+    .map(({ windowMs, outages, repairAtMs = Infinity }) => {
       const downMs = sum(outages.map(({ fromMs, toMs }) => toMs - fromMs));
       const backMs = outages.at(-1)?.toMs ?? 0;
-      return { downMs, share: 1 - downMs / windowMs, backMs: backMs < windowMs ? backMs : Infinity };
+      const wait = outages.find(
+        ({ fromMs, toMs }) => fromMs < repairAtMs - REPAIR_LEAD_MS && toMs >= repairAtMs,
+      );
+      return {
+        downMs,
+        waitedMs: wait === undefined ? 0 : repairAtMs - wait.fromMs,
+        share: 1 - downMs / windowMs,
+        backMs: backMs < windowMs ? backMs : Infinity,
+      };
     });
   if (trials.length === 0) return undefined;
   const shares = trials.map(({ share }) => share);
@@ -161,7 +208,11 @@ function availabilityOf(measurements: readonly Measurement[]): Availability | un
       trials.map(({ backMs }) => -backMs),
       0.5,
     );
+  const needsRepair = trials.filter(({ waitedMs }) => waitedMs > 0).length > trials.length / 2;
+  const stops = trials.map(({ downMs, waitedMs }) => downMs - (needsRepair ? waitedMs : 0));
   return {
+    needsRepair,
+    stoppedMs: quantile(stops, 0.5),
     mean: mean(shares),
     min: Math.min(...shares),
     max: Math.max(...shares),
@@ -193,30 +244,4 @@ function disagreementsOf(trials: readonly Trial[]): readonly string[] {
       : [`damaged random trials: ${real.damaged} real, ${simulated.damaged} simulated`]),
     ...(isClose ? [] : [`available: ${real.percent}% real, ${simulated.percent}% simulated`]),
   ];
-}
-
-/** Multiplies the user's rates by the measured effects. A rate for an unmeasured fault makes the total unknown. */
-function estimate({ servers }: Candidate, cells: readonly Cell[], parameters: Parameters): Estimate {
-  const { faultsPerYear = {}, locksPerDay, costPerServerPerYear, holdMs } = parameters;
-  const rated = cells.filter(
-    ({ fault, verdict }) => (faultsPerYear[fault] ?? 0) > 0 && verdict !== "not-applicable",
-  );
-  const isKnown = rated.length > 0 && rated.every(({ damaged }) => damaged.of > 0);
-  const total = (effect: (cell: Cell) => number): number =>
-    sum(rated.map((cell) => (faultsPerYear[cell.fault] ?? 0) * effect(cell)));
-  // Trials keep the lock busy. In production a server fault can do damage only while the lock is held.
-  const exposure = ({ fault }: Cell): number =>
-    locksPerDay === undefined || hitsHolder(fault) ? 1 : Math.min(1, (locksPerDay * holdMs) / DAY_MS);
-  const incidents = (kind: "damaged" | "damagedFenced"): Estimate["incidents"] => ({
-    expected: total((cell) => (exposure(cell) * cell[kind].count) / cell[kind].of),
-    high: total((cell) => exposure(cell) * cell[kind].high),
-  });
-  return {
-    incidents: isKnown ? incidents("damaged") : undefined,
-    incidentsFenced: isKnown ? incidents("damagedFenced") : undefined,
-    downtimeSeconds: isKnown
-      ? total(({ availability }) => (availability?.downtimeMs ?? 0) / 1000)
-      : undefined,
-    cost: costPerServerPerYear === undefined ? undefined : servers * costPerServerPerYear,
-  };
 }

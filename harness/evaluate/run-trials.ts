@@ -1,13 +1,13 @@
 /** Runs trials. A trial that fails is recorded and does not end the evaluation. */
 import pLimit from "p-limit";
 import type { Backend } from "../backends/backend.ts";
-import { createSimulatedBackend } from "../backends/simulated/simulated-run.ts";
+import { createSimulatedBackend } from "../backends/whole-stack/whole-stack.ts";
 import { InfrastructureError, UnsupportedError } from "../model/errors.ts";
 import type { History } from "../model/history/history.ts";
 import type { RunPlan } from "../model/plan/run-plan.ts";
 import { isRedis } from "../model/system-name.ts";
 import type { Trial } from "./evaluation.ts";
-import { whyNotApplicable, whyTooWeak } from "./faults.ts";
+import { whyNotApplicable } from "./faults.ts";
 import { measure, type Outcome } from "./measure.ts";
 import { planTrial, type TrialSpec } from "./trial-plans.ts";
 
@@ -22,13 +22,16 @@ interface TrialContext {
   readonly backend: Backend;
   readonly concurrency: number;
   readonly signal: AbortSignal;
-  /** By candidate: which server is not installed, and how to install it. */
-  readonly missing: ReadonlyMap<string, string>;
+  /** Why this machine cannot run a trial, with the remedy. */
+  readonly whyNot: (spec: TrialSpec) => string | undefined;
+  /** Resolves when the machine has room for one more trial. */
+  readonly admit?: (() => Promise<void>) | undefined;
   readonly onFinished: (finished: FinishedTrial) => void;
 }
 
 /** The time that a run may take beyond its plan's limit, to start and stop servers. */
 const OVERHEAD_MAX_MS = 120_000;
+const ATTEMPTS_MAX = 3;
 
 /** Latency trials run alone; the others mostly wait, and run concurrently. Resolves early if aborted. */
 export async function runTrials(specs: readonly TrialSpec[], context: TrialContext): Promise<void> {
@@ -54,7 +57,8 @@ async function simulatedTwins(
 ): Promise<ReadonlyMap<TrialSpec, Trial["simulated"]>> {
   const twins = new Map<TrialSpec, Trial["simulated"]>();
   const simulation = { ...context, backend: createSimulatedBackend() };
-  for (const spec of specs.filter(({ candidate, timing }) => isRedis(candidate) && timing !== "latency")) {
+  for (const spec of specs) {
+    if (!isRedis(spec.candidate) || (spec.timing !== "worst" && spec.timing !== "random")) continue;
     if (context.backend.isDeterministic || context.signal.aborted) break;
     twins.set(spec, (await attempt(spec, planTrial(spec), simulation)).measurement);
     // Lets an interruption through.
@@ -65,20 +69,23 @@ async function simulatedTwins(
 
 async function runTrial(spec: TrialSpec, context: TrialContext): Promise<FinishedTrial> {
   const { candidate, fault, timing, number } = spec;
-  const { backend, missing, signal } = context;
+  const { backend, signal } = context;
   const id = { candidate: candidate.name, fault, timing, number };
   const inapplicable = whyNotApplicable(candidate, fault);
   if (inapplicable !== undefined) return { trial: { ...id, status: "not-applicable", reason: inapplicable } };
   const plan = planTrial(spec);
-  const unsupported = missing.get(candidate.name) ?? whyTooWeak(candidate, fault) ?? backend.whyNot(plan);
+  const unsupported = context.whyNot(spec) ?? backend.whyNot(plan);
   if (unsupported !== undefined) return { trial: { ...id, status: "unsupported", reason: unsupported } };
 
-  const first = await attempt(spec, plan, context);
-  const isFinal =
-    ["counted", "unsupported"].includes(first.status) || backend.isDeterministic || signal.aborted;
-  const { history, ...outcome } = isFinal ? first : await attempt(spec, plan, context);
-  const retriedBecause = isFinal ? undefined : first.reason;
-  return { trial: { ...id, ...outcome, retriedBecause }, plan, history };
+  let retriedBecause: string | undefined;
+  for (let attempts = 1; ; attempts++) {
+    await context.admit?.();
+    const { history, ...outcome } = await attempt(spec, plan, context);
+    const isFinal = ["counted", "unsupported"].includes(outcome.status) || backend.isDeterministic;
+    if (isFinal || signal.aborted || attempts === ATTEMPTS_MAX)
+      return { trial: { ...id, ...outcome, retriedBecause }, plan, history };
+    retriedBecause ??= outcome.reason;
+  }
 }
 
 async function attempt(

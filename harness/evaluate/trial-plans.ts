@@ -1,4 +1,5 @@
 /** Lists the trials of an evaluation and builds an ordinary run plan for each. */
+import { rulesFrom } from "../../src/internal.ts";
 import type { Fault, PlannedFault } from "../model/faults/fault.ts";
 import type { EventPattern, Trigger } from "../model/faults/trigger.ts";
 import {
@@ -12,20 +13,24 @@ import {
   whenAllHold,
 } from "../model/plan/builders.ts";
 import { DEFAULT_SETTINGS, type LabSettings, majorityOf, nodeNames } from "../model/plan/lab-settings.ts";
-import type { RunPlan, Story } from "../model/plan/run-plan.ts";
+import type { RunPlan, StagingCondition, Story } from "../model/plan/run-plan.ts";
 import { validateTimeline } from "../model/plan/validate-plan.ts";
 import { RandomStream } from "../model/random-stream.ts";
 import { systemField } from "../model/system-name.ts";
-import { type Candidate, candidatesNamed } from "./candidates.ts";
-import type { Parameters, Trial } from "./evaluation.ts";
+import { type Candidate, candidatesNamed, controlOf, isReplicated } from "./candidates.ts";
+import { METHOD, type Parameters, type Trial } from "./evaluation.ts";
+import { type FaultName, hitsHolder, needsControl } from "./fault-list.ts";
 import {
-  type FaultName,
-  hitsHolder,
+  attackOf,
+  beyondLeaseMs,
+  delaysOf,
   HOLDER,
+  type Injection,
   injectionsOf,
-  isReplicated,
-  outageMs,
-  peersOf,
+  PAUSE_MARGIN_MS,
+  REPAIRED,
+  restartedCount,
+  RIVAL,
 } from "./faults.ts";
 
 export interface TrialSpec extends Pick<Trial, "fault" | "timing" | "number"> {
@@ -35,41 +40,51 @@ export interface TrialSpec extends Pick<Trial, "fault" | "timing" | "number"> {
 
 /** The id prefix of the injections under test, as opposed to those that set up or end a trial. */
 export const TESTED = "fault";
-export const RIVAL = "W2";
+/** Commits to a database just before the fault, so that there is something to lose. */
+const EARLIER = "W3";
 
-/** Above the coordinator's default, so that a busy test machine does not look like an outage. */
+const SHIPPED = rulesFrom([{ name: "A" }], {});
+/** For the clients that have no default of their own. */
 const NODE_TIMEOUT_MS = 250;
 /** A worst-case lease outlasts a restart or failover. Otherwise a slow server would look safe. */
-const LONG_LEASE_MS = 8000;
-const RESTARTS: readonly FaultName[] = ["empty-restart", "power-loss", "majority-lost"];
-const NEEDS_LONG_LEASE: readonly FaultName[] = [...RESTARTS, "server-killed", "isolated-leader"];
+const LONG_LEASE_MS = 16_000;
+/** Waiting for the end of this lease is long enough to count as a stop. */
+const NOTICEABLE_LEASE_MS = 4000;
+const QUICK_RESTARTS: readonly FaultName[] = ["empty-restart", "power-loss", "majority-lost"];
 /** The time that several servers need to start and elect a leader. Leases and quarantines count from then. */
 const START_UP_MS = 4000;
 const WORST_HOLD_SHARE = 0.75;
-const REPLICATION_GAP_MS = 2000;
-const RECOVERY_MARGIN_MS = 1500;
-const LIMIT_MARGIN_MS = 10_000;
+const RECOVERY_MARGIN_MS = 2000;
+const LIMIT_MARGIN_MS = 15_000;
 const LEAD_IN_MS = 500;
-const LATENCY = { cycles: 550, limitMs: 4000 };
+const CONTENTION_MS = 6000;
+const ATTEMPTS_MAX = { random: 1000, contention: 6000 };
+const PACE_MIN_MS = 200;
+const LATENCY = { cycles: 550, limitMs: 3000 };
 const LOOP = { acquireCount: 10_000, grantsMax: 0, readsFirst: true };
 const SHOP = { workload: "shop", demands: { contention: false, events: [] } } as const;
 
 /** Candidates alternate, so that all see the same machine load and heavy ones rarely run together. */
 export function listTrials(parameters: Parameters): readonly TrialSpec[] {
+  const candidates = candidatesNamed(parameters.candidates);
   const forAll = (fault: FaultName, timing: Trial["timing"], number = 1): TrialSpec[] =>
-    candidatesNamed(parameters.candidates).map((candidate) => ({
-      candidate,
-      fault,
-      timing,
-      number,
-      parameters,
+    candidates.map((candidate) => ({ candidate, fault, timing, number, parameters }));
+  const controls = (fault: FaultName): readonly TrialSpec[] => {
+    const all = forAll(fault, "control").map((spec) => ({
+      ...spec,
+      candidate: controlOf(spec.candidate, fault),
     }));
+    return [...new Map(all.map((spec) => [trialId(spec), spec])).values()];
+  };
+  const isCurrent = parameters.method === METHOD;
   return [
     ...forAll("none", "latency"),
     ...parameters.faults.flatMap((fault) => [
+      ...(isCurrent && needsControl(fault) ? controls(fault) : []),
       ...forAll(fault, "worst"),
       ...Array.from({ length: parameters.trials }, (_, index) => forAll(fault, "random", index + 1)).flat(),
     ]),
+    ...(isCurrent ? forAll("none", "contention") : []),
   ];
 }
 
@@ -77,42 +92,81 @@ export function trialId({ candidate, fault, timing, number }: Trial | TrialSpec)
   return [typeof candidate === "string" ? candidate : candidate.name, fault, timing, number].join(" ");
 }
 
-/** How long a random trial is observed after its fault starts: the outage, one more lease, and a margin. */
-export function windowMs({
-  fault,
-  parameters: { ttlMs, holdMs },
-}: Pick<TrialSpec, "fault" | "parameters">): number {
-  return outageMs(ttlMs) + startUpMs(fault) + ttlMs + Math.max(RECOVERY_MARGIN_MS, 3 * holdMs);
+/** The time until the repair in a random trial. It outlasts a failover and a lease that the failover restarts. */
+export function outageMs(ttlMs: number): number {
+  return 2 * ttlMs + START_UP_MS;
 }
 
-function startUpMs(fault: FaultName): number {
-  return fault === "majority-lost" ? START_UP_MS : 0;
+/** How long a trial is observed after its fault starts: the fault, any quarantine, one more lease, and a margin. */
+export function windowMs(spec: TrialSpec): number {
+  const { candidate, fault, timing, parameters } = spec;
+  const { ttlMs, holdMs } = parameters;
+  if (timing === "contention") return Math.max(CONTENTION_MS, 10 * holdMs);
+  const spans: Partial<Record<FaultName, number>> = {
+    "slow-network": ttlMs,
+    "holder-paused": PAUSE_MARGIN_MS,
+    "empty-restart": candidate.delaysEmptyRestart === true ? beyondLeaseMs(ttlMs) : 0,
+  };
+  const faultMs = REPAIRED.includes(fault) ? outageMs(ttlMs) : (spans[fault] ?? 0);
+  const startUpMs = restartedCount(candidate, fault) > 0 ? START_UP_MS : 0;
+  const isStopped = restartedCount(candidate, fault) > candidate.servers - candidate.copies;
+  const marginMs = Math.max(RECOVERY_MARGIN_MS, 3 * holdMs, Math.round(ttlMs / 4));
+  return faultMs + startUpMs + (isStopped ? quarantineMs(candidate, ttlMs) : 0) + ttlMs + marginMs;
+}
+
+function quarantineMs({ settings }: Candidate, ttlMs: number): number {
+  return settings.restartGuard === true ? Math.max(ttlMs, SHIPPED.guard?.longestLifetimeMs ?? 0) : 0;
+}
+
+/**
+ * The longest pause between a worker's attempts, or 0 if it retries as its client does. It bounds the size of a trial
+ * with many workers or a long TTL, and is the same for all candidates.
+ */
+export function paceMs({ timing, parameters: { ttlMs, holdMs, workers, contenders } }: TrialSpec): number {
+  const pace =
+    timing === "contention"
+      ? (contenders * 10 * holdMs) / ATTEMPTS_MAX.contention
+      : (workers * (outageMs(ttlMs) + 2 * ttlMs)) / ATTEMPTS_MAX.random;
+  return pace < PACE_MIN_MS ? 0 : Math.round(pace);
 }
 
 export function planTrial(spec: TrialSpec): RunPlan {
   const { candidate, fault, timing, parameters } = spec;
   const { name, servers, system, strategy } = candidate;
-  const isLong = timing === "worst" && NEEDS_LONG_LEASE.includes(fault);
+  const isShipped = strategy === "coordinator";
+  const ttlMs = Math.max(parameters.ttlMs, isTimed(spec) ? shortestLeaseMs(spec) : 0);
   const settings: LabSettings = {
     ...DEFAULT_SETTINGS,
     nodeCount: servers,
     quorum: majorityOf(servers),
-    ttlMs: Math.max(parameters.ttlMs, isLong ? LONG_LEASE_MS + startUpMs(fault) : 0),
-    nodeTimeoutMs: NODE_TIMEOUT_MS + 4 * parameters.rttMs,
+    ttlMs,
+    nodeTimeoutMs: (isShipped ? SHIPPED.nodeTimeoutMs : NODE_TIMEOUT_MS) + 4 * parameters.rttMs,
     ...candidate.settings,
   };
-  const build = { latency: latencyTimeline, worst: worstTimeline, random: randomTimeline }[timing];
+  const build = timing === "latency" ? latencyTimeline : isTimed(spec) ? worstTimeline : randomTimeline;
+  const deployment = { maxTtlMs: quarantineMs(candidate, ttlMs), retryCapMs: SHIPPED.backoff.capMs };
+  const timeline = { ...build(spec, settings), ...(isShipped && { deployment }) };
   return {
-    ...validateTimeline(build(spec, settings), name, { ...settings, system }),
+    ...validateTimeline(timeline, name, { ...settings, system }),
     version: 1,
     scenario: name,
-    variant: timing === "latency" ? timing : `${fault}-${timing}`,
+    variant: timing === "latency" || timing === "contention" ? timing : `${fault}-${timing}`,
     seed: seedOf(spec),
     nodes: nodeNames(servers),
     strategy,
     settings,
     ...systemField(system),
   };
+}
+
+/** Whether the trial has the worst-case timeline. */
+export function isTimed({ timing }: Pick<Trial, "timing">): boolean {
+  return timing === "worst" || timing === "control";
+}
+
+function shortestLeaseMs({ candidate, fault }: TrialSpec): number {
+  if (restartedCount(candidate, fault) > 0 || fault === "isolated-leader") return LONG_LEASE_MS;
+  return fault === "minority-partition" || fault === "holder-killed" ? NOTICEABLE_LEASE_MS : 0;
 }
 
 /** The seed leaves out the candidate, so that all candidates get the same timing. */
@@ -143,90 +197,89 @@ function latencyTimeline(spec: TrialSpec, settings: LabSettings): Story {
   };
 }
 
-/** The holder uses most of its lease, the fault hits just after its read, and a rival tries throughout. */
+/** The holder uses most of its lease, the fault hits just after its read, and a rival tries until it is granted. */
 function worstTimeline(spec: TrialSpec, settings: LabSettings): Story {
   const { candidate, fault, parameters } = spec;
   const { ttlMs } = settings;
-  const workers = [HOLDER, RIVAL];
-  const weakening = fewestCopies(spec);
-  const before = setUp(spec, workers, weakening);
-  const hasRead =
-    candidate.design === "database"
-      ? after({ kind: "section-entered", worker: HOLDER }, Math.round(ttlMs / 10) + parameters.rttMs)
-      : after({ kind: "read-judged", worker: HOLDER });
-  const nodes = nodeNames(candidate.servers);
-  const targets = { candidate, nodes, workers, ttlMs, how: "refuse", restartsAtOnce: true } as const;
-  const tested = together(injectionsOf(fault, targets), hasRead);
-  const isRestart = RESTARTS.includes(fault);
-  const tookEffect = isRestart && fault !== "empty-restart" ? healed : applied;
-  const isKilled = fault === "holder-killed";
-  const end: EventPattern = isKilled ? granted(RIVAL) : { kind: "write-invoked", worker: HOLDER };
-  const once = { ...LOOP, grantsMax: 1, waitMs: ttlMs };
+  const isDatabase = candidate.design === "database";
+  const workers = [HOLDER, RIVAL, ...(isDatabase ? [EARLIER] : [])];
+  const targets = {
+    ...{ candidate, nodes: nodeNames(candidate.servers), workers, ttlMs },
+    ...({ outageMs: beyondLeaseMs(ttlMs), how: "refuse", restartsAtOnce: true } as const),
+  };
+  const attack = attackOf(fault, targets);
+  const before = setUp(spec, workers, attack.before);
+  const hasRead = after({ kind: isDatabase ? "section-entered" : "read-judged", worker: HOLDER });
+  const injections = injectionsOf(fault, targets);
+  const tested = together(injections, hasRead);
+  const cuts = attack.during.map((own) => ({ id: "cut-witnesses", when: hasRead, fault: own }));
+  const once = { ...LOOP, grantsMax: 1, waitMs: ttlMs, workMs: 10, startWhen: whenAllHold(before) };
   const workMs = Math.max(1, Math.round(WORST_HOLD_SHARE * ttlMs) - 3 * parameters.rttMs);
-  // Only the first grant after a restart shows whether the tokens survived it.
-  const graceMs = isRestart ? ttlMs - workMs + START_UP_MS : 2 * settings.nodeTimeoutMs;
-  const gaps = before.filter((planned) => "forMs" in planned.fault);
+  // An empty restart counts as applied only when the server is back.
+  const afterFault = fault === "empty-restart" ? after({ kind: "node-down" }) : whenAllHold(tested);
   return {
     ...SHOP,
     workers: [
-      planWorker(HOLDER, settings, { ...once, startWhen: whenAllHold(before), workMs }),
+      planWorker(HOLDER, settings, {
+        ...once,
+        workMs,
+        ...(isDatabase && { startWhen: after({ kind: "worker-finished", worker: EARLIER }) }),
+      }),
       planWorker(RIVAL, settings, {
         ...once,
-        startWhen: tested.length === 0 ? hasRead : whenAllHold(tested),
-        workMs: 10,
+        startWhen: tested.length === 0 ? hasRead : afterFault,
+        // Its first transaction may have begun on a server that was about to fail.
+        grantsMax: isDatabase ? 2 : 1,
       }),
+      ...(isDatabase ? [planWorker(EARLIER, settings, once)] : []),
     ],
-    faults: [...before, ...tested, ...stop(workers, after(end, graceMs))],
-    staging: [
-      ...tested.map(({ id }) => inOrder(tookEffect(id), end)),
-      ...gaps.map(({ id }) => inOrder(granted(HOLDER), healed(id))),
-    ],
-    limitMs: 2 * ttlMs + LIMIT_MARGIN_MS,
+    faults: [...before, ...cuts, ...tested],
+    staging: preconditions(spec, before, tested.slice(0, injections.filter(isImmediate).length)),
+    limitMs: 3 * ttlMs + quarantineMs(candidate, ttlMs) + LIMIT_MARGIN_MS,
   };
 }
 
-/**
- * Before a fault that takes copies of the lock, cuts links so that the holder's lock reaches only as many
- * servers as the candidate insists on.
- */
-function fewestCopies({ candidate, fault }: TrialSpec): readonly Fault[] {
-  const nodes = nodeNames(candidate.servers);
-  const spare = nodes.slice(candidate.copies);
-  const removesServer = fault === "server-killed" || fault === "isolated-leader";
-  const erasesLock = fault === "empty-restart" || fault === "clock-jump";
-  const cut = { kind: "cut-link", how: "refuse" } as const;
-  if (spare.length === 0) return [];
-  if (fault === "majority-lost" && !isReplicated(candidate)) {
-    // Otherwise a surviving master could supply the token that the majority lost.
-    return [{ ...cut, workers: [HOLDER, RIVAL], nodes: spare }];
-  }
-  if (!(removesServer || erasesLock)) return [];
-  if (!isReplicated(candidate)) {
-    // The two quorums then share only the faulted server, for tokens as well.
-    const split = erasesLock ? [{ ...cut, workers: [RIVAL], nodes: nodes.slice(1, candidate.copies) }] : [];
-    return [{ ...cut, workers: [HOLDER], nodes: spare }, ...split];
-  }
-  // A running leader decides these alone, and a gap could cause a failover that the fault did not.
-  if (fault === "clock-jump" || (erasesLock && candidate.design === "primary-replica")) return [];
+function isImmediate({ delayMs }: Injection): boolean {
+  return delayMs === undefined;
+}
+
+/** The holder is granted during the replication gap, and the fault takes full effect while it works. */
+function preconditions(
+  { candidate, fault }: TrialSpec,
+  before: readonly PlannedFault[],
+  tested: readonly PlannedFault[],
+): readonly StagingCondition[] {
+  const end: EventPattern =
+    fault === "holder-killed" ? granted(RIVAL) : { kind: "write-invoked", worker: HOLDER };
+  const tookEffect = (id: string): EventPattern => {
+    if (fault !== "empty-restart") return QUICK_RESTARTS.includes(fault) ? healed(id) : applied(id);
+    // An empty etcd member cannot start until both others agree to replace it.
+    return candidate.system === "etcd" ? { kind: "node-down" } : applied(id);
+  };
+  // A candidate that writes to all its servers waits for the end of the gap.
+  const gaps = candidate.copies === candidate.servers ? [] : before.filter((own) => "forMs" in own.fault);
   return [
-    { kind: "cut-link", how: "lose", workers: [], nodes: spare, peers: "others", forMs: REPLICATION_GAP_MS },
+    ...tested.map(({ id }) => inOrder(tookEffect(id), end)),
+    ...gaps.map(({ id }) => inOrder(granted(HOLDER), healed(id))),
   ];
 }
 
 /** Workers compete continuously. The fault's time and targets come from the seed. */
 function randomTimeline(spec: TrialSpec, settings: LabSettings): Story {
-  const { candidate, fault, parameters } = spec;
+  const { candidate, fault, timing, parameters } = spec;
   const { ttlMs, holdMs, rttMs } = parameters;
   const random = RandomStream.fromSeed(seedOf(spec));
-  const workers = Array.from({ length: parameters.workers }, (_, index) => `W${index + 1}`);
+  const length = timing === "contention" ? parameters.contenders : parameters.workers;
+  const workers = Array.from({ length }, (_, index) => `W${index + 1}`);
   const before = setUp(spec, workers);
+  const pace = paceMs(spec);
   const plans = workers.map((id) =>
     planWorker(id, settings, {
       ...LOOP,
       startWhen: id === HOLDER ? whenAllHold(before) : after(granted(HOLDER)),
-      waitMs: ttlMs,
+      waitMs: pace === 0 || candidate.system !== "redis" ? ttlMs : 0,
       workMs: holdMs,
-      idleMs: 20 + random.below(Math.min(holdMs, 100)),
+      idleMs: pace === 0 ? 20 + random.below(Math.min(holdMs, 100)) : pace - random.below(pace >> 1),
     }),
   );
   const leadInMs = LEAD_IN_MS + random.below(LEAD_IN_MS + holdMs + rttMs);
@@ -234,11 +287,14 @@ function randomTimeline(spec: TrialSpec, settings: LabSettings): Story {
     ? after({ kind: "section-entered", worker: HOLDER }, random.below(Math.ceil(0.7 * holdMs)))
     : after(granted(HOLDER), leadInMs);
   const how = random.boolean() ? "lose" : "refuse";
-  const nodes = nodeNames(candidate.servers)
+  const shuffled = nodeNames(candidate.servers)
     .map((node) => ({ node, rank: random.fraction() }))
     .toSorted((left, right) => left.rank - right.rank)
     .map(({ node }) => node);
-  const tested = together(injectionsOf(fault, { candidate, nodes, workers, ttlMs, how }), when);
+  // The first node starts as the leader. Server faults must include it; a partition may go either way.
+  const nodes = isReplicated(candidate) && fault !== "minority-partition" ? shuffled.toSorted() : shuffled;
+  const targets = { candidate, nodes, workers, ttlMs, outageMs: outageMs(ttlMs), how } as const;
+  const tested = together(injectionsOf(fault, targets), when);
   const start = tested[0] === undefined ? granted(HOLDER) : applied(tested[0].id);
   return {
     ...SHOP,
@@ -255,21 +311,16 @@ function setUp(
   workers: readonly string[],
   more: readonly Fault[] = [],
 ): readonly PlannedFault[] {
-  const slow = {
-    kind: "slow-link",
-    workers,
-    nodes: nodeNames(candidate.servers),
-    ...peersOf(candidate, "all"),
-  } as const;
-  const delays = [
-    { ...slow, direction: "request", latencyMs: Math.floor(rttMs / 2) } as const,
-    { ...slow, direction: "reply", latencyMs: Math.ceil(rttMs / 2) } as const,
-  ].filter(({ latencyMs }) => latencyMs > 0);
+  const delays = delaysOf({ candidate, workers, nodes: nodeNames(candidate.servers) }, rttMs);
   return planInTurn([...delays, ...more].map((fault, index) => [`set-up-${index + 1}`, fault]));
 }
 
-function together(faults: readonly Fault[], when: Trigger): readonly PlannedFault[] {
-  return faults.map((fault, index) => ({ id: `${TESTED}-${index + 1}`, when, fault }));
+function together(injections: readonly Injection[], when: Trigger): readonly PlannedFault[] {
+  return injections.map(({ fault, delayMs }, index) => ({
+    id: `${TESTED}-${index + 1}`,
+    when: delayMs === undefined ? when : after(applied(`${TESTED}-1`), delayMs),
+    fault,
+  }));
 }
 
 function stop(workers: readonly string[], when: Trigger): readonly PlannedFault[] {

@@ -88,18 +88,31 @@ test("the timeline gives details on focus and hover, and zooms and pans", async 
 test("an evaluation has charts, prints light, and opens a cell's timeline", async () => {
   const page = await open("evaluation", { dark: true });
   const scheme = () => page.evaluate(() => getComputedStyle(document.documentElement).colorScheme);
-  expect(await page.locator(".matrix a").count()).toBe(22);
+  expect(await page.locator("#matrix a").count()).toBe(24);
   expect(await page.locator(".chart .measure").count()).toBe(4);
   await page.getByLabel("Fault", { exact: true }).selectOption("no fault");
   await expect
     .poll(() => page.locator("#availability svg").getAttribute("aria-label"))
-    .toContain("single: 100%");
+    .toContain("single: none");
 
-  await page.getByRole("link", { name: "redlock-3, holder paused" }).click();
+  await page.getByRole("link", { name: "redlock-3, paused holder: Two holders" }).click();
   await page.locator('[data-run="redlock-3-holder-paused-worst-1"] .plot .is-stale').waitFor();
   expect(await scheme()).toBe("dark");
   await page.emulateMedia({ media: "print" });
   expect(await scheme()).toBe("light");
+});
+
+test("the answers of an evaluation follow the reader's numbers", async () => {
+  const page = await open("evaluation");
+  const headline = () => page.locator("#answer-efficiency h2").textContent();
+  await page.getByLabel("Minutes to repair").fill("30");
+  await page.getByLabel("Faults per server").fill("4");
+  await page.getByLabel("Cost of a server").fill("600");
+  await page.getByLabel("Cost of a minute").fill("50");
+  await expect.poll(headline).toContain("redlock-3");
+  expect(await page.locator("#masters p").textContent()).toContain("pay off above 10 per minute");
+  await page.getByLabel("Cost of a minute").fill("5");
+  await expect.poll(headline).toContain("single");
 });
 
 test.each(["results", "evaluation"])("%s fits into 400 px", async (folder) => {

@@ -1,4 +1,4 @@
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
@@ -16,6 +16,7 @@ let whole: Ended;
 beforeAll(async () => {
   const profile = { candidates: ["single"], faults: ["clock-jump"], trials: 9, costPerServerPerYear: 3 };
   writeFileSync(join(cwd, "profile.json"), JSON.stringify({ ...profile, holdMs: "0.2s" }));
+  cpSync(join(import.meta.dirname, "released-evaluation"), join(cwd, "released"), { recursive: true });
   whole = await lab(`${SLICE} --out whole`);
 }, 60_000);
 afterAll(() => rmSync(cwd, { recursive: true }));
@@ -44,7 +45,7 @@ test("merged shards equal the whole, and the run of a bad cell replays", async (
 }, 120_000);
 
 test("the replay of a repeated token reports no lost update", async () => {
-  await lab("evaluate --candidates redlock-5 --faults empty-restart --trials 1 --out token");
+  await lab("evaluate --candidates redlock-5-fsync --faults empty-restart --trials 1 --out token");
   const { verdict, folder } = stored("token").candidates[0]!.cells[0]!;
   expect(verdict).toBe("token-regression");
   const { out } = await lab(`replay token/${folder!} --out token-replayed`);
@@ -61,7 +62,48 @@ test("--resume completes an evaluation, but only with the same parameters", asyn
   expect(stored("whole")).toMatchObject({ interrupted: false, trials: before.trials, executions: [{}, {}] });
 }, 60_000);
 
+test("a profile may have comments, trailing commas, units and any spelling of a name", async () => {
+  const text = `{ // Ours.
+    "Candidates": ["SINGLE",], "faults": ["Restart", "jump-clock"], /* Both. */ "RESOURCE": "Fenceable",
+    "repairms": "2 h", "faultsperyear": { "CLOCK": 1, }, "trials": 1,
+  }`;
+  writeFileSync(join(cwd, "loose.json"), text);
+  const { out } = await lab("evaluate --profile loose.json --out loose");
+  expect(out).toMatch(/^If the resource can check a token: use single/);
+  expect(out).not.toContain("If a duplicate");
+  expect(stored("loose").parameters).toMatchObject({
+    faults: ["server-killed", "clock-jump"],
+    repairMs: 7_200_000,
+    faultsPerYear: { "clock-jump": 1 },
+  });
+}, 60_000);
+
+test("the example profile prices stored trials without running them again", async () => {
+  const slice = "evaluate --candidates single,redlock-3 --faults restart --trials 1 --out priced";
+  expect((await lab(slice)).out).toContain("token: use single");
+  cpSync(join(import.meta.dirname, "../../examples/profile.json"), join(cwd, "example.json"));
+  const { out, err } = await lab(`${slice} --resume --resource fenceable --profile example.json`);
+  expect(err).toContain("Starting 0 trials");
+  expect(out).toMatch(/token: use redlock-3.*pay\soff\sabove\s10\sper/s);
+}, 60_000);
+
+test("a released evaluation opens with all its trials, but supports no answer", async () => {
+  const before = stored("released");
+  const { exitCode, out } = await lab("merge released --out opened");
+  expect(exitCode).toBe(0);
+  expect(out).toMatch(/token: undecided\. An earlier version.*20 of 20 trials/s);
+  expect(stored("opened")).toMatchObject({
+    parameters: before.parameters,
+    trials: before.trials,
+    candidates: before.candidates.map(({ cells }) => ({ cells })),
+  });
+  expect((await lab("replay opened/single-holder-paused-worst-1 --out old-replay")).exitCode).toBe(0);
+}, 60_000);
+
 test.each([
+  [{ ttlMs: 1000, TTLMS: 2000 }, "twice"],
+  [{ faultsPerYear: { pause: 1, "holder-paused": 2 } }, "twice"],
+  [{ faults: ["pause"], faultsPerServerPerYear: 1 }, "server-killed"],
   [{ faultsPerYear: { "power-loss": -1 } }, "power-loss"],
   [{ lockPerDay: 1 }, "lockPerDay"],
   [{ ttl: 1, holdMs: "soon" }, "soon"],

@@ -2,36 +2,59 @@ import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { createLocalBackend } from "../../harness/backends/local/local-backend.ts";
-import { type Evaluation, parametersFrom } from "../../harness/evaluate/evaluation.ts";
+import { type Evaluation, METHOD, parametersFrom, type Trial } from "../../harness/evaluate/evaluation.ts";
 import { findingOf } from "../../harness/evaluate/results.ts";
 import { runTrials } from "../../harness/evaluate/run-trials.ts";
 import { listTrials } from "../../harness/evaluate/trial-plans.ts";
+import { whyNoDiskImages } from "../../harness/systems/disk-image.ts";
 import { eventually, startLab } from "../cli/redlock-lab.fixture.ts";
 
-test("a paused holder damages unfenced rows under the lock of every system, but not under a row lock", async () => {
-  const locks = ["redlock-3", "sentinel", "postgres-advisory", "etcd", "zookeeper"];
+/** Runs one kind of trial for each candidate, and returns its finding or the reason why it has none. */
+async function findings(fault: string, candidates: string[], timings: Trial["timing"][] = ["worst"]) {
   const parameters = parametersFrom({
-    ...{ labVersion: "0", backend: "local", seed: "1", purpose: "correctness" },
+    ...{ labVersion: "0", method: METHOD, backend: "local", seed: "1", purpose: "correctness" },
     ...{ ttlMs: 2000, holdMs: 100, workers: 2, rttMs: 0, trials: 1 },
-    candidates: [...locks, "postgres-row"],
-    faults: ["holder-paused"],
+    candidates,
+    faults: [fault],
   });
-  const findings: Record<string, string | undefined> = {};
+  const found: Record<string, string | undefined> = {};
   await runTrials(
-    listTrials(parameters).filter(({ timing }) => timing === "worst"),
+    listTrials(parameters).filter(({ timing }) => timings.includes(timing)),
     {
       backend: await createLocalBackend(),
-      concurrency: 3,
+      concurrency: 4,
       signal: new AbortController().signal,
-      missing: new Map(),
-      onFinished: ({ trial: { candidate, measurement, reason } }) => {
-        findings[candidate] = measurement === undefined ? reason : findingOf(measurement);
+      whyNot: () => undefined,
+      onFinished: ({ trial: { candidate, timing, measurement, reason } }) => {
+        found[timing === "control" ? timing : candidate] = measurement ? findingOf(measurement) : reason;
       },
     },
   );
-  expect(findings).toEqual({
+  return found;
+}
+
+test("a paused holder damages unfenced rows under the lock of every system, but not under a row lock", async () => {
+  const locks = ["redlock-3", "sentinel", "postgres-advisory", "etcd", "zookeeper"];
+  expect(await findings("holder-paused", [...locks, "postgres-row"])).toEqual({
     ...Object.fromEntries(locks.map((name) => [name, "needs-fencing"])),
     "postgres-row": "no-damage",
+  });
+}, 240_000);
+
+test("a failover loses an acknowledged write with an asynchronous standby, but not with a synchronous one", async () => {
+  expect(await findings("server-killed", ["postgres-row-async", "postgres-row-sync"])).toEqual({
+    "postgres-row-async": "damage-despite-fencing",
+    "postgres-row-sync": "no-damage",
+  });
+}, 240_000);
+
+test("a power loss discards only the writes that were not synced", async ({ skip }) => {
+  const reason = await whyNoDiskImages();
+  skip(reason !== undefined, reason);
+  expect(await findings("power-loss", ["postgres-row", "etcd"], ["control", "worst"])).toEqual({
+    control: "damage-despite-fencing",
+    "postgres-row": "no-damage",
+    etcd: "no-damage",
   });
 }, 240_000);
 

@@ -4,6 +4,7 @@ import { area, curveStepAfter } from "d3-shape";
 import type { VNode } from "preact";
 import { useRef } from "preact/hooks";
 import type { CandidateView, Step } from "../../harness/evaluate/page.ts";
+import { outageText } from "../../harness/evaluate/phrases.ts";
 import { type Scale, TimeAxis, useWidth } from "../shared/axis.tsx";
 
 interface ChartProps {
@@ -101,13 +102,13 @@ export function AvailabilityChart({
         </>
       );
     };
-    return { name, endMs, draw, value: `${Math.round(100 * availability.mean)}%` };
+    return { name, endMs, draw, value: outageText({ availability }) };
   });
   return (
     <RowChart
       rows={rows}
       endMs={Math.max(...rows.map(({ endMs }) => endMs))}
-      caption="Time since the fault began, and mean availability. Fuller is better."
+      caption="Time since the fault began, and the outage. Each row ends with its trials."
     />
   );
 }

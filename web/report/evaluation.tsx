@@ -1,12 +1,14 @@
-/** The recommendation, the candidate-by-fault matrix and the view of one cell. */
+/** The answers, the candidate-by-fault matrices and the view of one cell. */
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
-import type { FaultName } from "../../harness/evaluate/faults.ts";
+import { FAULT_TEXTS, type FaultName } from "../../harness/evaluate/fault-list.ts";
 import type { CellView, EvaluationPage } from "../../harness/evaluate/page.ts";
-import type { Recommendation } from "../../harness/evaluate/recommendation.ts";
-import type { CellVerdict } from "../../harness/evaluate/results.ts";
+import { outageText } from "../../harness/evaluate/phrases.ts";
+import type { Safety } from "../../harness/evaluate/results.ts";
+import { faultName } from "../../harness/model/faults/fault-names.ts";
 import type { RunView } from "../../harness/report/html/run-view.ts";
 import { countText } from "../../harness/report/text.ts";
+import { Answers } from "./evaluation-answers.tsx";
 import { AvailabilityChart, LatencyChart } from "./charts.tsx";
 import { RunCard } from "./runs.tsx";
 
@@ -14,170 +16,142 @@ interface Props {
   readonly page: EvaluationPage;
 }
 
-const FAULTS: Readonly<Record<FaultName, string>> = {
-  none: "Nothing goes wrong.",
-  "server-killed": "One server is killed, and restarts after the lease has ended.",
-  "empty-restart": "One server restarts at once without its data.",
-  "power-loss": "All servers lose their unsynced data and restart.",
-  "minority-partition": "One client and a minority of the servers are cut off.",
-  "isolated-leader": "One server loses all traffic, from clients and from its peers.",
-  "majority-lost": "A majority of the servers is killed and restarts.",
-  "slow-network": "Replies on all links are delayed.",
-  "clock-jump": "One server's clock jumps ahead.",
-  "holder-paused": "The client that holds the lock freezes for longer than its lease.",
-  "holder-killed": "The client that holds the lock is killed.",
+const SAFETY: Readonly<Record<Safety, readonly [sign: string, meaning: string]>> = {
+  held: ["·", "No damage found"],
+  "two-holders": ["2", "Two holders"],
+  damage: ["✕", "Acknowledged writes lost"],
+  undecided: ["?", "Undecided"],
 };
 
-const VERDICTS: Readonly<Record<CellVerdict, readonly [sign: string, meaning: string]>> = {
-  "no-damage": ["✓", "No damage found"],
-  "needs-fencing": ["F", "Breaks without fencing"],
-  "token-regression": ["T", "Tokens repeat or go back"],
-  "damage-despite-fencing": ["✕", "Damage despite fencing"],
-  "not-measured": ["?", "Not measured"],
-  "not-applicable": ["–", "Not applicable"],
-};
+const OUTAGES = {
+  works: ["·", "Keeps working"],
+  pauses: ["◐", "Stops, and resumes by itself"],
+  stops: ["●", "Stops until a repair"],
+  undecided: ["?", "Not measured"],
+} as const;
 
-const PURPOSES = {
-  correctness: "If a second holder would corrupt data",
-  efficiency: "If a second holder would only waste work",
-};
-
-const faultLabel = (fault: FaultName): string => (fault === "none" ? "no fault" : fault.replace("-", " "));
+const describe = (fault: FaultName): string => FAULT_TEXTS[fault][1];
+const faultLabel = (fault: FaultName): string =>
+  fault === "none" ? "no fault" : FAULT_TEXTS[fault][0].replace(/^an? /, "");
 
 export function EvaluationOverview({ page }: Props): VNode {
+  const { faults, trials } = page.parameters;
   return (
     <>
-      <div class="columns advice">
-        {page.recommendations.map((own) => (
-          <Advice {...own} />
-        ))}
-      </div>
+      <Answers page={page} />
       <section class="card" id="matrix">
-        <h2>Can it break?</h2>
+        <h2>Safety: can two workers hold the lock?</h2>
         <p class="muted">
-          The worst result of one deliberately timed trial and {countText(page.randomTrials, "random trial")}{" "}
-          per cell. <span class="hint">Open a cell to see its timeline.</span>
+          The worst result of one deliberately timed trial and {countText(trials, "random trial")} per cell.
+          Finding no damage is not a proof. <span class="hint">Open a cell to see its timeline.</span>
         </p>
-        <Matrix page={page} />
-        <MatrixLegend page={page} />
-        <small>
-          Damage is a lost update, an oversold item or a duplicate job. With fencing, each holder gets a
-          higher token, and the database rejects writes with an older one. Finding no damage is not a proof of
-          safety.
-        </small>
+        <Matrix page={page} cellOf={safetyCell} />
+        <Legend signs={SAFETY} note="* The fault is outside the candidate's stated assumptions" />
       </section>
-      {page.fiveVersusOne.length > 0 && (
-        <section class="card">
-          <h2>Five Redis masters or one?</h2>
-          <p>{page.fiveVersusOne.join(" ")}</p>
-        </section>
-      )}
+      <section class="card" id="outages">
+        <h2>Availability: how long does work stop?</h2>
+        <p class="muted">The median of the random trials.</p>
+        <Matrix page={page} cellOf={outageCell} />
+        <Legend signs={OUTAGES} />
+      </section>
       <Charts page={page} />
       <section class="card">
         <h2>The faults</h2>
-        <Terms class="terms" pairs={page.faults.map((fault) => [faultLabel(fault), FAULTS[fault]])} />
+        <Terms
+          class="terms"
+          pairs={faults.map((fault) => [`${faultLabel(fault)} (${faultName(fault)})`, describe(fault)])}
+        />
       </section>
     </>
   );
 }
 
-function Advice({ purpose, text, rule }: Recommendation): VNode {
-  const [first = "", ...sentences] = text.split(/(?<=\.) (?=[A-Z])/);
-  const [headline = "", reason] = first.split(": ");
-  return (
-    <section class="card">
-      <p class="eyebrow">{PURPOSES[purpose]}</p>
-      <h2>{headline.replace(/\.$/, "")}</h2>
-      {reason !== undefined && <p class="sentence">{reason}</p>}
-      <ul>
-        {sentences.map((sentence) => (
-          <li>{sentence}</li>
-        ))}
-      </ul>
-      <small>Rule: {rule}</small>
-    </section>
-  );
+interface Look {
+  readonly kind: string;
+  readonly meaning: string;
+  /** The sign is for narrow screens. */
+  readonly sign: string;
+  readonly text: string;
 }
 
-function Matrix({
-  page: {
-    faults,
-    candidates,
-    recommendations: [advice],
-  },
-}: Props): VNode {
+function safetyCell({ safety, isWithinAssumptions }: CellView): Look {
+  const [sign, meaning] = SAFETY[safety];
+  const words = { held: "held", "two-holders": "two holders", damage: "data lost", undecided: "undecided" };
+  const star = isWithinAssumptions ? "" : "*";
+  return { kind: safety, meaning, sign, text: words[safety] + star };
+}
+
+function outageCell(cell: CellView): Look {
+  const { availability } = cell;
+  let kind: keyof typeof OUTAGES = availability?.stoppedMs === 0 ? "works" : "pauses";
+  if (availability === undefined) kind = "undecided";
+  else if (availability.needsRepair || availability.recoveryMs === null) kind = "stops";
+  return { kind, meaning: `outage: ${outageText(cell)}`, sign: OUTAGES[kind][0], text: outageText(cell) };
+}
+
+function Matrix({ page, cellOf }: Props & { readonly cellOf: (cell: CellView) => Look }): VNode {
   return (
     <table class="matrix">
       <thead>
         <tr>
           <th scope="col">Candidate</th>
-          <th scope="col" class="extra">
-            Servers
-          </th>
-          {faults.map((fault) => (
-            <th scope="col" title={FAULTS[fault]}>
+          {page.parameters.faults.map((fault) => (
+            <th scope="col" title={describe(fault)}>
               <span>{faultLabel(fault)}</span>
             </th>
           ))}
-          <th scope="col" class="extra">
-            Rule for {advice?.purpose}
-          </th>
         </tr>
       </thead>
       <tbody>
-        {candidates.map(({ name, summary, servers, cells }) => {
-          const { status, faults: untested = [] } =
-            advice?.assessments.find(({ candidate }) => candidate === name) ?? {};
-          return (
-            <tr>
-              <th scope="row" title={summary}>
-                {name}
-              </th>
-              <td class="extra">{servers}</td>
-              {cells.map((cell) => (
-                <MatrixCell name={name} {...cell} />
-              ))}
-              <td class="extra">
-                {status === "meets" ? <strong>meets{untested.length > 0 && "*"}</strong> : status}
-              </td>
-            </tr>
-          );
-        })}
+        {page.candidates.map(({ name, summary, cells }) => (
+          <tr>
+            <th scope="row" title={summary}>
+              {name}
+            </th>
+            {cells.map((cell) => (
+              <MatrixCell name={name} fault={cell.fault} look={cellOf(cell)} />
+            ))}
+          </tr>
+        ))}
       </tbody>
     </table>
   );
 }
 
-function MatrixCell({ name, fault, verdict }: CellView & { readonly name: string }): VNode {
-  const [sign, meaning] = VERDICTS[verdict];
-  const label = `${name}, ${faultLabel(fault)}: ${meaning}`;
+function MatrixCell(props: { readonly name: string; readonly fault: FaultName; readonly look: Look }): VNode {
+  const { name, fault, look } = props;
+  const label = `${name}, ${faultLabel(fault)}: ${look.meaning}`;
   return (
     <td>
-      <a class={`cell ${verdict}`} href={`#${name}/${fault}`} aria-label={label} title={label}>
-        {sign}
+      <a class={`cell ${look.kind}`} href={`#${name}/${fault}`} aria-label={label} title={label}>
+        <span class="wide">{look.text}</span>
+        <span class="narrow">{look.sign}</span>
       </a>
     </td>
   );
 }
 
-function MatrixLegend({ page }: Props): VNode {
-  const hasCaveat = page.recommendations[0]?.assessments.some(
-    ({ status, faults }) => status === "meets" && faults.length > 0,
-  );
+function Legend(props: {
+  readonly signs: Readonly<Record<string, readonly [string, string]>>;
+  readonly note?: string;
+}): VNode {
   return (
     <ul class="legend">
-      {Object.entries(VERDICTS).map(([verdict, [sign, meaning]]) => (
+      {Object.entries(props.signs).map(([kind, [sign, meaning]]) => (
         <li>
-          <span class={`cell ${verdict}`}>{sign}</span>
+          <span class={`cell ${kind}`}>
+            <span class="narrow">{sign}</span>
+          </span>
           {meaning}
         </li>
       ))}
-      {hasCaveat && <li class="extra">* Not tested under every fault</li>}
+      {props.note !== undefined && <li class="wide">{props.note}</li>}
     </ul>
   );
 }
 
-function Charts({ page: { faults, candidates, isSimulated } }: Props): VNode {
+function Charts({ page: { parameters, candidates } }: Props): VNode {
+  const { faults, backend } = parameters;
   const [fault = "none", setFault] = useState<FaultName | undefined>(faults.find((name) => name !== "none"));
   return (
     <div class="columns charts">
@@ -186,7 +160,7 @@ function Charts({ page: { faults, candidates, isSimulated } }: Props): VNode {
           <h2>Latency</h2>
           <p class="muted">
             The time of one uncontended acquire or, without a separate lock, of the whole update.{" "}
-            {isSimulated
+            {backend === "simulated"
               ? "Simulated times reflect only the network model."
               : "All servers shared one machine, which penalises candidates with more of them."}
           </p>
@@ -207,8 +181,8 @@ function Charts({ page: { faults, candidates, isSimulated } }: Props): VNode {
             </select>
           </div>
           <p class="muted">
-            {FAULTS[fault]} The filled height is the share of random trials in which work went on; a gap is an
-            outage.
+            {describe(fault)} The filled height is the share of random trials in which work went on; a gap is
+            an outage.
           </p>
         </header>
         <AvailabilityChart candidates={candidates} fault={fault} />
@@ -223,7 +197,7 @@ export function cellDetail({ candidates, runs }: EvaluationPage, fragment: strin
   const cell = candidate?.cells.find((own) => own.fault === fault);
   if (candidate === undefined || cell === undefined) return undefined;
   const run = runs.find(({ id }) => id === cell.folder);
-  const [sign, meaning] = VERDICTS[cell.verdict];
+  const [sign, meaning] = SAFETY[cell.safety];
   return (
     <>
       <header class="masthead">
@@ -231,22 +205,17 @@ export function cellDetail({ candidates, runs }: EvaluationPage, fragment: strin
           {name}: {faultLabel(cell.fault)}
         </h1>
         <p class="muted">
-          {candidate.summary}. {FAULTS[cell.fault]}
+          {candidate.summary}. {describe(cell.fault)}
         </p>
       </header>
       <section class="card">
         <h2 class="row">
-          <span class={`cell ${cell.verdict}`} aria-hidden="true">
+          <span class={`cell ${cell.safety}`} aria-hidden="true">
             {sign}
           </span>
           {meaning}
         </h2>
-        {cell.figures.length > 0 && (
-          <small>
-            These figures cover only the randomly timed trials. Brackets give the 95% interval or, for
-            availability, the range.
-          </small>
-        )}
+        <small>Damage is lost updates / oversold items / duplicate jobs, in all trials of this cell.</small>
         <Terms class="terms figures" pairs={cell.figures} />
         {cell.reasons.map((reason) => (
           <p>Not counted: {reason}</p>

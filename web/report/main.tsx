@@ -3,10 +3,11 @@ import { render, type VNode } from "preact";
 import { useLayoutEffect, useState } from "preact/hooks";
 import "../shared/base.css";
 import type { EvaluationPage } from "../../harness/evaluate/page.ts";
-import type { Page, TableView } from "../../harness/report/html/page.ts";
+import type { Page } from "../../harness/report/html/page.ts";
 import { Command } from "../shared/run.tsx";
 import { cellDetail, EvaluationOverview } from "./evaluation.tsx";
 import { runDetail, RunsOverview } from "./runs.tsx";
+import { Table } from "./table.tsx";
 import "./report.css";
 
 /** Returns the fragment. On the way back, focus returns to the link that was followed. */
@@ -63,37 +64,6 @@ function Report({ page }: { readonly page: Page | EvaluationPage }): VNode {
         )}
       </div>
     </main>
-  );
-}
-
-function Table({ title, note, head, rows }: TableView): VNode {
-  const isProse = rows.some((row) => row.some(({ length }) => length > 40));
-  return (
-    <section class="card">
-      <h2>{title}</h2>
-      <p class="muted">{note}</p>
-      <div class="scrolls">
-        <table class={isProse ? "prose" : ""}>
-          <thead>
-            <tr>
-              {head.map((text) => (
-                <th scope="col">{text}</th>
-              ))}
-            </tr>
-          </thead>
-          <tbody>
-            {rows.map(([name, ...cells]) => (
-              <tr>
-                <th scope="row">{name}</th>
-                {cells.map((text) => (
-                  <td>{text}</td>
-                ))}
-              </tr>
-            ))}
-          </tbody>
-        </table>
-      </div>
-    </section>
   );
 }
 

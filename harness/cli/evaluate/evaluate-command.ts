@@ -1,31 +1,31 @@
 /** `redlock-lab evaluate`: compares Redlock with its alternatives under the same faults. */
-import { availableParallelism, cpus, totalmem } from "node:os";
-import { CANDIDATES, candidatesNamed } from "../../evaluate/candidates.ts";
+import { CANDIDATES } from "../../evaluate/candidates.ts";
 import {
   assertSameParameters,
   type Evaluation,
   EVALUATION_FORMAT,
+  METHOD,
   type Parameters,
   parametersFrom,
-  profileFromJson,
 } from "../../evaluate/evaluation.ts";
 import { type FinishedTrial, runTrials } from "../../evaluate/run-trials.ts";
 import { listTrials, trialId } from "../../evaluate/trial-plans.ts";
-import { findRedisServer, findServer, findToxiproxyServer, requireProgram } from "../../infra/programs.ts";
-import { InfrastructureError, UsageError } from "../../model/errors.ts";
+import { UsageError } from "../../model/errors.ts";
 import { isRedis } from "../../model/system-name.ts";
 import { countText } from "../../report/text.ts";
 import { shardOf, WHOLE } from "../../runner/lab-request.ts";
 import { type CliContext, type Invocation, liveLine } from "../context.ts";
 import { listenForInterruption, unlessInterrupted } from "../interruption.ts";
-import { MILLISECONDS, wholeNumber } from "../option-values.ts";
-import { readJson } from "../read-file.ts";
 import { openSearchFolder } from "../results-folder.ts";
-import { DEFAULT_TRIALS, DEFAULTS, type EvaluateOptions } from "./evaluate-options.ts";
+import { DEFAULT_CONCURRENCY, DEFAULT_TRIALS, DEFAULTS, type EvaluateOptions } from "./evaluate-options.ts";
 import { readEvaluation, reportEvaluation, trialStore, writeEvaluation } from "./evaluation-files.ts";
+import { findGaps, hardware, idleGate } from "./machine.ts";
+import { readProfile } from "./profile-file.ts";
 
 /** How often the reports are saved, and a piped output gets a progress line. */
 const CHECKPOINT_MS = 15_000;
+/** Each worker of a real trial is a process. */
+const WORKER_PROCESSES_MAX = 64;
 
 export async function evaluateCommand(
   { options, command }: Invocation<EvaluateOptions>,
@@ -33,11 +33,13 @@ export async function evaluateCommand(
 ): Promise<number> {
   const { parameters, isNamed } = resolveParameters(options, context.version);
   const { shard = WHOLE } = options;
-  const concurrency = parameters.backend === "simulated" ? 1 : options.concurrency;
+  const isSimulated = parameters.backend === "simulated";
+  const fitting = Math.floor(WORKER_PROCESSES_MAX / parameters.workers);
+  const concurrency = isSimulated ? 1 : (options.concurrency ?? Math.min(DEFAULT_CONCURRENCY, fitting));
   const { trials, executions } = resumed(options, parameters);
   const done = new Set(trials.map(trialId));
   const specs = shardOf(listTrials(parameters), shard).filter((spec) => !done.has(trialId(spec)));
-  const missing = await missingServers(parameters, isNamed);
+  const whyNot = await findGaps(parameters, isNamed);
   const startMs = context.nowMs();
   const execution = {
     command,
@@ -65,7 +67,8 @@ export async function evaluateCommand(
       trials.push(store(finished));
       advance(finished);
     };
-    await runTrials(specs, { backend, concurrency, signal, missing, onFinished });
+    const admit = isSimulated ? undefined : idleGate(signal);
+    await runTrials(specs, { backend, concurrency, signal, whyNot, admit, onFinished });
     liveLine(context.err, "");
     return reportEvaluation(snapshot(signal.aborted), { folder, json: options.json === true }, context);
   } finally {
@@ -78,34 +81,18 @@ function resolveParameters(
   options: EvaluateOptions,
   labVersion: string,
 ): { readonly parameters: Parameters; readonly isNamed: boolean } {
-  const profile =
-    options.profile === undefined
-      ? {}
-      : profileFromJson(withMilliseconds(readJson(options.profile)), options.profile);
+  const profile = options.profile === undefined ? {} : readProfile(options.profile);
   const isSimulated = options.backend === "simulated";
   const candidates = CANDIDATES.filter((candidate) => !isSimulated || isRedis(candidate)).map(
     ({ name }) => name,
   );
   const trials = DEFAULT_TRIALS[isSimulated ? "simulated" : "real"];
-  const parameters = parametersFrom({ ...DEFAULTS, candidates, trials, labVersion, ...profile, ...options });
+  const contenders = options.workers ?? profile.workers;
+  const defaults = { ...DEFAULTS, candidates, trials, contenders, labVersion, method: METHOD };
+  const parameters = parametersFrom({ ...defaults, ...profile, ...options });
   const real = parameters.candidates.find((name) => !candidates.includes(name));
   if (real !== undefined) throw new UsageError(`${real} runs only on real servers: add --backend local.`);
   return { parameters, isNamed: (options.candidates ?? profile.candidates) !== undefined };
-}
-
-/** Converts the durations of a profile, such as "2s", as the options do. */
-function withMilliseconds(json: unknown): unknown {
-  if (typeof json !== "object" || json === null || Array.isArray(json)) return json;
-  const toMs = wholeNumber({ min: 0, max: Infinity }, MILLISECONDS);
-  const convert = ([name, value]: [string, unknown]): [string, unknown] => {
-    try {
-      return [name, name.endsWith("Ms") && typeof value === "string" ? toMs(value) : value];
-    } catch {
-      // The schema reports this value together with the other mistakes.
-      return [name, value];
-    }
-  };
-  return Object.fromEntries(Object.entries(json).map(convert));
 }
 
 function resumed(
@@ -116,6 +103,8 @@ function resumed(
   if (out === undefined)
     throw new UsageError("--resume needs --out with the folder of the earlier evaluation.");
   const earlier = readEvaluation(out);
+  // The trials of an earlier method are no evidence for the present one, so all of them run again.
+  if (earlier.parameters.method !== METHOD) return { trials: [], executions: [] };
   assertSameParameters(parameters, earlier.parameters, out);
   const { number, count } = earlier.shard;
   if (number !== shard.number || count !== shard.count)
@@ -124,30 +113,6 @@ function resumed(
     trials: earlier.trials.filter(({ status }) => status === "counted"),
     executions: earlier.executions,
   };
-}
-
-/** @throws InfrastructureError if a named candidate, or every candidate, lacks a program. */
-async function missingServers(
-  { backend, candidates }: Parameters,
-  isNamed: boolean,
-): Promise<ReadonlyMap<string, string>> {
-  const missing = new Map<string, string>();
-  if (backend !== "local") return missing;
-  requireProgram(await findToxiproxyServer());
-  // PostgreSQL stores the workloads of all candidates.
-  requireProgram(await findServer("postgres"));
-  for (const { name, system } of candidatesNamed(candidates)) {
-    if (system === "postgres") continue;
-    try {
-      requireProgram(
-        await (system === "etcd" || system === "zookeeper" ? findServer(system) : findRedisServer()),
-      );
-    } catch (cause) {
-      if (isNamed || !(cause instanceof InfrastructureError)) throw cause;
-      missing.set(name, cause.message);
-    }
-  }
-  return missing;
 }
 
 function progress(
@@ -174,9 +139,4 @@ function progress(
     if (!err.isTerminal) err.write(`${line}\n`);
     checkpoint();
   };
-}
-
-function hardware(): string {
-  const processor = `${countText(availableParallelism(), "core")} (${cpus()[0]?.model ?? "unknown"})`;
-  return `${processor}, ${Math.round(totalmem() / 2 ** 30)} GiB, ${process.platform} ${process.arch}, Node ${process.version}`;
 }

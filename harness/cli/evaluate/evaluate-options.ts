@@ -1,17 +1,25 @@
 /** Options of `evaluate`. Those that a profile can also set have no commander default, so that the profile applies. */
 import { type Command, InvalidArgumentError, Option } from "commander";
 import { CANDIDATE_NAMES } from "../../evaluate/candidates.ts";
-import { EVALUATION_BACKENDS, type Parameters, PURPOSES, RANGES } from "../../evaluate/evaluation.ts";
-import { FAULT_NAMES } from "../../evaluate/faults.ts";
+import {
+  EVALUATION_BACKENDS,
+  type Parameters,
+  PURPOSES,
+  RANGES,
+  RESOURCES,
+} from "../../evaluate/evaluation.ts";
+import { FAULT_NAMES } from "../../evaluate/fault-list.ts";
 import type { ImageOptions } from "../../host/create-backend.ts";
+import { faultName } from "../../model/faults/fault-names.ts";
 import { type Shard, shardFrom } from "../../runner/lab-request.ts";
 import { IMAGE_OPTIONS } from "../backend-options.ts";
 import { seedText } from "../command-options.ts";
 import { choiceOption, commaList, durationOption, numberOption, parsed } from "../option-values.ts";
+import { storedName } from "./profile-file.ts";
 
 export interface EvaluateOptions extends Partial<Parameters>, ImageOptions {
   readonly backend: Parameters["backend"];
-  readonly concurrency: number;
+  readonly concurrency?: number;
   readonly profile?: string;
   readonly shard?: Shard;
   readonly out?: string;
@@ -27,7 +35,8 @@ export const DEFAULTS = {
   rttMs: 0,
   purpose: "correctness",
 } as const;
-export const DEFAULT_TRIALS = { simulated: 20, real: 2 } as const;
+export const DEFAULT_TRIALS = { simulated: 3, real: 2 } as const;
+export const DEFAULT_CONCURRENCY = 12;
 
 export function addEvaluateOptions(command: Command): Command {
   const options = [
@@ -36,7 +45,11 @@ export function addEvaluateOptions(command: Command): Command {
     listOption("--faults <a,b>", FAULT_NAMES),
     durationOption("--ttl-ms <time>", `lock TTL (default: ${DEFAULTS.ttlMs})`, RANGES.ttlMs),
     durationOption("--hold-ms <time>", `work under the lock (default: ${DEFAULTS.holdMs})`, RANGES.holdMs),
-    numberOption("--workers <n>", `competing workers (default: ${DEFAULTS.workers})`, RANGES.workers),
+    numberOption(
+      "--workers <n>",
+      `competing workers (default: ${DEFAULTS.workers}, and 8 to measure contention)`,
+      RANGES.workers,
+    ),
     durationOption("--rtt-ms <time>", "round-trip time added to every link", RANGES.rttMs),
     numberOption(
       "--trials <n>",
@@ -44,9 +57,17 @@ export function addEvaluateOptions(command: Command): Command {
       RANGES.trials,
     ),
     choiceOption("--purpose <name>", `what the lock is for; ${DEFAULTS.purpose} by default`, PURPOSES),
-    new Option("--profile <file>", "JSON with these settings, fault rates and costs (docs/evaluate.md)"),
+    choiceOption("--resource <kind>", "answer only for this kind of protected resource", RESOURCES),
+    new Option(
+      "--profile <file>",
+      "these settings, your repair time, rates and costs (examples/profile.json)",
+    ),
     new Option("--seed <text>", "random seed").argParser(seedText).default("1"),
-    numberOption("--concurrency <n>", "concurrent trials on real servers", { min: 1, max: 32 }).default(5),
+    numberOption(
+      "--concurrency <n>",
+      `the most trials at a time on real servers (default: ${DEFAULT_CONCURRENCY})`,
+      { min: 1, max: 32 },
+    ),
     new Option("--shard <i/n>", "run only part i of n; see `merge`").argParser((text: string) =>
       parsed(text, shardFrom),
     ),
@@ -60,12 +81,13 @@ export function addEvaluateOptions(command: Command): Command {
 }
 
 function listOption(flags: string, known: readonly string[]): Option {
-  return new Option(flags, `any of ${known.join(", ")} (default: all)`).argParser(
+  const choices = known.map(faultName).join(", ");
+  return new Option(flags, `any of ${choices} (default: all)`).argParser(
     (text, before: readonly string[] | undefined) => {
-      const names = commaList(text.toLowerCase());
+      const names = commaList(text).map(storedName);
       if (names.length > 0 && names.every((name) => known.includes(name)))
         return [...(before ?? []), ...names];
-      throw new InvalidArgumentError(`Choose from ${known.join(", ")}.`);
+      throw new InvalidArgumentError(`Choose from ${choices}.`);
     },
   );
 }

@@ -8,7 +8,8 @@ import {
   type Trial,
 } from "../../evaluate/evaluation.ts";
 import { type EvaluationPage, evaluationPage } from "../../evaluate/page.ts";
-import { evaluationJson, evaluationMarkdown, evaluationText } from "../../evaluate/render.ts";
+import { evaluationMarkdown } from "../../evaluate/markdown.ts";
+import { evaluationJson, evaluationText } from "../../evaluate/render.ts";
 import { findingOf } from "../../evaluate/results.ts";
 import type { FinishedTrial } from "../../evaluate/run-trials.ts";
 import { listTrials, trialId } from "../../evaluate/trial-plans.ts";

@@ -1,0 +1,61 @@
+/** Reads a profile as people write it: with comments, trailing commas, units and any letter case. */
+import stripJsonComments from "strip-json-comments";
+import { PROFILE_FIELDS, profileFromJson } from "../../evaluate/evaluation.ts";
+import { FAULT_NAMES } from "../../evaluate/fault-list.ts";
+import { UsageError } from "../../model/errors.ts";
+import { findFault } from "../../model/faults/fault-names.ts";
+import { MILLISECONDS, wholeNumber } from "../option-values.ts";
+import { readJson } from "../read-file.ts";
+
+const toMs = wholeNumber(
+  { min: 0, max: Infinity },
+  { ...MILLISECONDS, factors: { ...MILLISECONDS.factors, min: 60_000, h: 3_600_000 } },
+);
+
+/** @throws UsageError naming every invalid field. */
+export function readProfile(file: string): ReturnType<typeof profileFromJson> {
+  const json = readJson(file, (text) => stripJsonComments(text, { trailingCommas: true }));
+  const fieldName = (key: string): string =>
+    PROFILE_FIELDS.find((field) => field.toLowerCase() === key.toLowerCase()) ?? key;
+  const valueOf = (field: string, value: unknown): unknown => {
+    if (field === "faultsPerYear")
+      return mapObject(value, file, { name: storedName, value: (_, own) => own });
+    if (Array.isArray(value)) return value.map(nameOrValue);
+    return field.endsWith("Ms") && typeof value === "string" ? milliseconds(value) : nameOrValue(value);
+  };
+  return profileFromJson(mapObject(json, file, { name: fieldName, value: valueOf }), file);
+}
+
+/** The stored spelling of a fault, or any other name in lower case. */
+export function storedName(text: string): string {
+  const name = text.trim().toLowerCase();
+  return findFault(name, FAULT_NAMES) ?? name;
+}
+
+function nameOrValue(value: unknown): unknown {
+  return typeof value === "string" ? storedName(value) : value;
+}
+
+function milliseconds(text: string): unknown {
+  try {
+    return toMs(text.trim().replace(/ (?=[a-z])/i, ""));
+  } catch {
+    // The schema reports this value together with the other mistakes.
+    return text;
+  }
+}
+
+function mapObject(
+  json: unknown,
+  file: string,
+  map: { readonly name: (key: string) => string; readonly value: (name: string, value: unknown) => unknown },
+): unknown {
+  if (typeof json !== "object" || json === null || Array.isArray(json)) return json;
+  const mapped = new Map<string, unknown>();
+  for (const [key, value] of Object.entries(json)) {
+    const name = map.name(key);
+    if (mapped.has(name)) throw new UsageError(`The profile ${file} gives ${name} twice. Remove ${key}.`);
+    mapped.set(name, map.value(name, value));
+  }
+  return Object.fromEntries(mapped);
+}

@@ -1,0 +1,298 @@
+/** Answers "what should we use?" for each kind of resource, from the results alone. The HTML report bundles this file. */
+import { countText, listText } from "../report/text.ts";
+import { breakEven, estimate, missingNumbers } from "./costs.ts";
+import type { Parameters } from "./evaluation.ts";
+import type { FaultName } from "./fault-list.ts";
+import { duration, faultsText, figure, grouped, namesText, percent, roughly, sizedName } from "./phrases.ts";
+import {
+  assess,
+  type Assessed,
+  type Assessment,
+  type Case,
+  CASES,
+  isWasteful,
+  missesRecoveryLimit,
+  needsRepair,
+  shortlist,
+  unsafeFaults,
+  wastedShare,
+} from "./ranking.ts";
+import type { CandidateResult } from "./results.ts";
+
+export interface Answer {
+  readonly case: Case;
+  readonly condition: string;
+  /** Absent if no candidate is shown to qualify. */
+  readonly choice: string | undefined;
+  readonly headline: string;
+  /** Why, and what would change the choice. */
+  readonly reasons: readonly string[];
+  /** The comparison behind it, which an overview omits. */
+  readonly details: readonly string[];
+  readonly next: string;
+  readonly assessments: readonly Assessment[];
+}
+
+interface Field {
+  readonly forCase: Case;
+  readonly parameters: Parameters;
+  /** The measured separate locks, and the measured candidates that this case chooses from. */
+  readonly locks: readonly CandidateResult[];
+  readonly pool: readonly Assessed[];
+}
+
+type Explanation = Pick<Answer, "headline" | "reasons" | "details">;
+
+const CONDITIONS: Readonly<Record<Case, string>> = {
+  transactional: "If all effects are in one database",
+  fenceable: "If the resource can check a token",
+  neither: "If it can do neither (an email, a payment API)",
+  efficiency: "If a duplicate only wastes work",
+};
+
+const EXPLANATIONS: Readonly<Record<Case, (best: Assessed, field: Field) => Explanation>> = {
+  transactional: explainTransactional,
+  fenceable: explainFenceable,
+  neither: explainNeither,
+  efficiency: explainEfficiency,
+};
+
+/** The cases that the user asked about. */
+export function requestedCases({ purpose, resource }: Parameters): readonly Case[] {
+  if (purpose === "efficiency") return ["efficiency"];
+  return resource === undefined ? CASES : [resource];
+}
+
+/** All cases, the requested ones first. */
+export function answersOf(candidates: readonly CandidateResult[], parameters: Parameters): readonly Answer[] {
+  return [...new Set([...requestedCases(parameters), ...CASES])].map((forCase) =>
+    answerOf(candidates, forCase, parameters),
+  );
+}
+
+export function answerOf(all: readonly CandidateResult[], forCase: Case, parameters: Parameters): Answer {
+  const measured = all.filter(({ notMeasured }) => notMeasured === undefined);
+  const locks = measured.filter(({ design }) => design !== "database");
+  const takesAll = forCase === "efficiency" && parameters.resource === "transactional";
+  const pool = measured
+    .filter(({ design }) => takesAll || (design === "database") === (forCase === "transactional"))
+    .map((result) => ({ ...result, ...assess(result, forCase, parameters) }));
+  const field = { forCase, parameters, locks, pool };
+  const [best] = bestOf(field, ({ status }) => status === "meets");
+  const head = {
+    case: forCase,
+    condition: CONDITIONS[forCase],
+    choice: best?.name,
+    next: nextCommand(field),
+    assessments: pool.map(({ candidate, status, faults }) => ({ candidate, status, faults })),
+  };
+  if (best === undefined) return { ...head, ...withoutChoice(field), details: [] };
+  const { headline, reasons, details } = EXPLANATIONS[forCase](best, field);
+  return {
+    ...head,
+    headline,
+    reasons: [...reasons, ...alternative(best, field), ...undecidedRivals(field, "may be as good or better")],
+    details: [...details, ...yearlyCost(best, parameters)],
+  };
+}
+
+function bestOf(
+  { pool, forCase, parameters }: Field,
+  test: (result: Assessed) => boolean,
+): readonly Assessed[] {
+  return shortlist(pool.filter(test), forCase, parameters);
+}
+
+function withoutChoice(field: Field): Pick<Answer, "headline" | "reasons"> {
+  const { forCase, parameters, locks, pool } = field;
+  if (parameters.method === 1) {
+    const reason = "An earlier version measured this, without controls. Run the evaluation again.";
+    return { headline: "Undecided.", reasons: [reason] };
+  }
+  if (pool.length === 0 && forCase === "transactional") {
+    const overlapped = locks.filter((lock) => unsafeFaults(lock).length > 0);
+    const isShown = overlapped.length > 0 && !locks.some(({ cells }) => cells.some(isDamage));
+    const where = parameters.backend === "simulated" ? "Only real servers can" : "Add postgres-row to";
+    const rest = `${where} compare PostgreSQL's row lock and version column with the locks.`;
+    return isShown
+      ? {
+          headline: "You need no separate lock for safety.",
+          reasons: ["The database's own check kept the rows right even with two holders.", rest],
+        }
+      : { headline: "Undecided.", reasons: [rest] };
+  }
+  if (pool.length === 0) return { headline: "Undecided.", reasons: ["No separate lock was measured."] };
+  const failed = grouped(
+    pool.filter(({ status }) => status === "fails"),
+    ({ faults }) => faultsText(faults),
+  ).map(([faults, some]) => `Ruled out by ${faults}: ${namesText(some)}.`);
+  const open = undecidedRivals(field, "would be the choice");
+  const headline = open.length === 0 ? "No candidate qualifies." : "Undecided.";
+  return { headline, reasons: [...open, ...limitMissedBy(pool, parameters), ...failed] };
+}
+
+function isDamage({ safety }: CandidateResult["cells"][number]): boolean {
+  return safety === "damage";
+}
+
+function faultCount({ cells }: CandidateResult): string {
+  return countText(cells.filter(({ fault }) => fault !== "none").length, "fault");
+}
+
+function throughput(result: CandidateResult): string {
+  const { name, contention } = result;
+  const rate = `${figure(contention?.commitsPerSecond)} commits/s`;
+  const wait = contention === undefined ? "?" : duration(contention.longestWaitMs);
+  return `${name}: ${rate}, ${percent(wastedShare(result))} wasted, waits up to ${wait}`;
+}
+
+function explainTransactional(best: Assessed, { pool, locks, parameters }: Field): Explanation {
+  const lossy = pool.filter(({ cells }) => cells.some(isDamage));
+  return {
+    headline: `Use ${sizedName(best)}.`,
+    reasons: [
+      `It needs no separate lock, and its rows stayed right under ${faultCount(best)}.`,
+      ...lossy.map((own) => `${own.name} lost acknowledged writes.`),
+      ...wasteText(pool, parameters),
+    ],
+    details: [
+      ...lossy.map((own) => `${own.name} lost them under ${faultsText(unsafeFaults(own))}.`),
+      ...[...pool, ...shortlist(locks, "fenceable", parameters).slice(0, 1)].map(
+        (result) => `${throughput(result)}.`,
+      ),
+    ],
+  };
+}
+
+function wasteText(pool: readonly CandidateResult[], { contenders }: Parameters): readonly string[] {
+  const [first] = pool.filter(isWasteful);
+  if (first === undefined) return [];
+  const share = percent(wastedShare(first));
+  return [
+    `${first.name} wasted ${share} of its work with ${contenders} workers, so it suits rare conflicts.`,
+  ];
+}
+
+function explainFenceable(best: Assessed, { pool }: Field): Explanation {
+  const intact = pool.filter(({ cells }) => !cells.some(isDamage));
+  const failures = ({ cells }: CandidateResult): readonly FaultName[] =>
+    cells.flatMap(({ fault, verdict }) =>
+      verdict === "token-regression" || verdict === "damage-despite-fencing" ? [fault] : [],
+    );
+  const issuers = pool.filter(({ hasTokens }) => hasTokens);
+  const sound = issuers.filter((own) => failures(own).length === 0 && own.status === "meets");
+  const unsound = issuers.filter((own) => failures(own).length > 0);
+  const subject = intact.length === pool.length && pool.length > 1 ? "no lock" : `${best.name} never`;
+  const verdict =
+    sound.length > 0
+      ? `A lock's own tokens held only for ${namesText(sound)}.`
+      : "Tokens from the lock's own servers repeated or went back.";
+  return {
+    headline: `Use ${sizedName(best)}, with tokens from the resource's own database.`,
+    reasons: [
+      `With them, ${subject} damaged data, so cost and downtime decide.`,
+      ...(unsound.length === 0 ? [] : [verdict]),
+    ],
+    details: [
+      "The token check gives the safety, if that database never loses a commit. The lock only avoids wasted work.",
+      ...grouped(unsound, (own) => faultsText(failures(own))).map(
+        ([faults, some]) => `The own tokens of ${namesText(some)} failed under ${faults}.`,
+      ),
+    ],
+  };
+}
+
+function explainNeither(best: Assessed, { pool, parameters }: Field): Explanation {
+  const unsafe = unsafeFaults(best);
+  const isUniversal = pool.every((own) => unsafeFaults(own).length > 0);
+  const outside = unsafe.every((fault) => best.outsideAssumptions.includes(fault)) ? "outside" : "despite";
+  const ranked = pool.toSorted((left, right) => unsafeFaults(left).length - unsafeFaults(right).length);
+  const gaps = (own: Assessed): string =>
+    own.status === "undecided" && own.faults.length > 0 ? ` (undecided under ${faultsText(own.faults)})` : "";
+  const isSimulated = parameters.backend === "simulated";
+  return {
+    headline: `${isUniversal ? "No lease is safe. The least unsafe is" : "The safest so far is"} ${sizedName(best)}.`,
+    reasons: [
+      unsafe.length === 0
+        ? `It had one holder under the ${faultCount(best)} tested; add a paused holder before you rely on it.`
+        : `It had two holders under ${faultsText(unsafe)}, ${outside} its stated assumptions, so make the effect idempotent.`,
+      ...(isSimulated ? ["etcd or ZooKeeper may do better."] : []),
+    ],
+    details: grouped(
+      ranked,
+      (own) => `${faultsText(unsafeFaults(own)) || "no fault tested"}${gaps(own)}`,
+    ).map(([faults, some]) => `Two holders under ${faults}: ${namesText(some)}.`),
+  };
+}
+
+function explainEfficiency(best: Assessed, { pool, parameters }: Field): Explanation {
+  const ground = estimate(best, parameters).totalCost === undefined ? "fewest servers" : "lowest yearly cost";
+  const share = wastedShare(best);
+  const waste = share === undefined ? "" : `, and it wasted ${percent(share)} of its work under contention`;
+  return {
+    headline: `Use ${sizedName(best)}.`,
+    reasons: [`Of those that resumed after every fault, it has the ${ground}${waste}.`],
+    details: [...wasteText(pool, parameters), ...pool.map((result) => `${throughput(result)}.`)],
+  };
+}
+
+function limitMissedBy(pool: readonly Assessed[], parameters: Parameters): readonly string[] {
+  const slow = pool.filter((result) => missesRecoveryLimit(result, parameters));
+  if (slow.length === 0) return [];
+  const limit = duration(parameters.maxRecoveryMs ?? 0);
+  return [`After a server crash, ${namesText(slow)} stopped for longer than your limit of ${limit}.`];
+}
+
+/** The nearest choice on the other side of the trade between servers and downtime. */
+function alternative(best: Assessed, field: Field): readonly string[] {
+  const { parameters, pool } = field;
+  const price = (smaller: Assessed, larger: Assessed): string | undefined => {
+    const amount = breakEven(smaller, larger, parameters);
+    return amount === undefined || amount === Infinity ? undefined : roughly(amount);
+  };
+  if (needsRepair(best) === true) {
+    const [other] = bestOf(field, (own) => own.status === "meets" && needsRepair(own) === false);
+    if (other === undefined) return ["It stops until a failed server is repaired."];
+    const above = price(best, other);
+    const when =
+      above === undefined ? "you cannot wait for a server's repair" : `a minute down costs over ${above}`;
+    return [`If ${when}, use ${sizedName(other)}.`];
+  }
+  const smaller = pool.filter(({ servers }) => servers < best.servers);
+  const [other] = bestOf(field, (own) => own.status === "meets" && smaller.includes(own));
+  const isAsSafe =
+    field.forCase !== "neither" || unsafeFaults(other ?? best).length <= unsafeFaults(best).length;
+  const below = other && isAsSafe ? price(other, best) : undefined;
+  if (other !== undefined && below !== undefined)
+    return [`If a minute down costs under ${below}, use ${sizedName(other)}.`];
+  return limitMissedBy(smaller, parameters);
+}
+
+/** The candidates that would be as good as the choice, if their missing evidence were a pass. */
+function undecidedRivals(field: Field, claim: string): readonly string[] {
+  const rivals = bestOf(field, ({ status }) => status !== "fails").filter(({ status }) => status !== "meets");
+  return grouped(rivals, ({ faults }) => faultsText(faults)).map(([faults, some]) =>
+    faults === ""
+      ? "Correctness cannot be judged without a fault: add some to --faults."
+      : `${listText(some.map(sizedName))} ${claim}, but ${some.length === 1 ? "is" : "are"} undecided under ${faults}.`,
+  );
+}
+
+function yearlyCost(best: CandidateResult, parameters: Parameters): readonly string[] {
+  const { totalCost, downtimeSeconds = 0 } = estimate(best, parameters);
+  if (totalCost === undefined) return [];
+  const down = duration(1000 * downtimeSeconds);
+  return [`With your numbers, ${best.name} costs ${figure(totalCost)} a year and is down for ${down}.`];
+}
+
+function nextCommand({ forCase, parameters }: Field): string {
+  const { backend } = parameters;
+  const isPriced = missingNumbers(parameters).length === 0;
+  if (backend !== "simulated") {
+    return isPriced
+      ? "npx redlock-lab chaos --help"
+      : `npx redlock-lab evaluate --backend ${backend} --resume --out DIR --profile FILE`;
+  }
+  const needsServers = isPriced || forCase === "transactional" || forCase === "neither";
+  return `npx redlock-lab evaluate ${needsServers ? "--backend local" : "--profile examples/profile.json"}`;
+}

@@ -1,0 +1,64 @@
+/** The figures and names of an evaluation in words. The HTML report bundles this file. */
+import { countText, listText } from "../report/text.ts";
+import { FAULT_TEXTS, type FaultName } from "./fault-list.ts";
+import type { CandidateResult, Cell, Safety } from "./results.ts";
+
+export const SAFETY_TEXTS: Readonly<Record<Safety, string>> = {
+  held: "held",
+  "two-holders": "two holders",
+  damage: "data lost",
+  undecided: "undecided",
+};
+
+export function percent(share: number | undefined): string {
+  return share === undefined ? "?" : `${Math.round(100 * share)}%`;
+}
+
+export function duration(ms: number): string {
+  if (ms >= 120_000) return `${figure(ms / 60_000)} min`;
+  return `${(ms / 1000).toFixed(ms < 10_000 ? 1 : 0)} s`;
+}
+
+/** Whole numbers from 10, and two significant digits below. */
+export function figure(value: number | undefined): string {
+  if (value === undefined) return "?";
+  if (value < 10) return String(Number(value.toPrecision(2)));
+  return String(Math.round(value)).replaceAll(/\B(?=(\d{3})+$)/g, ",");
+}
+
+/** Estimates from a few trials deserve two significant digits. */
+export function roughly(value: number): string {
+  return figure(Number(value.toPrecision(2)));
+}
+
+export function faultsText(faults: readonly FaultName[]): string {
+  return listText(faults.map((fault) => FAULT_TEXTS[fault][0]));
+}
+
+export function namesText(results: readonly CandidateResult[]): string {
+  return listText(results.map(({ name }) => name));
+}
+
+export function sizedName({ name, servers }: CandidateResult): string {
+  return `${name} (${countText(servers, "server")})`;
+}
+
+/** A stop after a repair that is shorter than this is the restart itself. */
+const NOTABLE_MS = 10_000;
+
+export function outageText(cell: Pick<Cell, "availability"> | undefined): string {
+  if (cell?.availability === undefined) return "not measured";
+  const { needsRepair, stoppedMs, recoveryMs } = cell.availability;
+  if (recoveryMs === null) return "did not resume";
+  if (needsRepair) return stoppedMs < NOTABLE_MS ? "until repair" : `repair + ${duration(stoppedMs)}`;
+  return stoppedMs === 0 ? "none" : duration(stoppedMs);
+}
+
+export function grouped<Item>(
+  items: readonly Item[],
+  keyOf: (item: Item) => string,
+): readonly (readonly [string, readonly Item[]])[] {
+  const groups = new Map<string, Item[]>();
+  for (const item of items) groups.set(keyOf(item), [...(groups.get(keyOf(item)) ?? []), item]);
+  return [...groups];
+}

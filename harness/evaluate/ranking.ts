@@ -1,0 +1,97 @@
+/** Decides which candidates qualify for a case, and which of them is best. The HTML report bundles this file. */
+import { cellOf, estimate } from "./costs.ts";
+import type { Parameters } from "./evaluation.ts";
+import type { FaultName } from "./fault-list.ts";
+import type { CandidateResult, Cell } from "./results.ts";
+
+export const CASES = ["transactional", "fenceable", "neither", "efficiency"] as const;
+export type Case = (typeof CASES)[number];
+
+export interface Assessment {
+  readonly candidate: string;
+  readonly status: "meets" | "fails" | "undecided";
+  /** The faults that it fails under or, otherwise, that lack evidence. */
+  readonly faults: readonly FaultName[];
+}
+
+export type Assessed = CandidateResult & Assessment;
+
+/** Lower is better. Scores within the tolerance of the best are equal, so that noise does not decide. */
+type Criterion = readonly [score: (result: CandidateResult) => number, tolerance: (best: number) => number];
+
+const WASTE_MAX = 0.1;
+const UNKNOWN = Number.MAX_SAFE_INTEGER;
+const exactly = (): number => 0;
+
+export function wastedShare({ contention }: CandidateResult): number | undefined {
+  return contention && contention.wasted / contention.sections;
+}
+
+export function isWasteful(result: CandidateResult): boolean {
+  return (wastedShare(result) ?? 0) > WASTE_MAX;
+}
+
+/** The faults under which it had two holders or wrong rows. */
+export function unsafeFaults({ cells }: CandidateResult): readonly FaultName[] {
+  return cells.flatMap(({ fault, safety }) =>
+    safety === "two-holders" || safety === "damage" ? [fault] : [],
+  );
+}
+
+/** Undefined if it was not measured. */
+export function needsRepair(
+  result: CandidateResult,
+  fault: FaultName = "server-killed",
+): boolean | undefined {
+  return cellOf(result, fault)?.availability?.needsRepair;
+}
+
+/** A wait for a repair of unknown length exceeds any limit. */
+export function missesRecoveryLimit(
+  result: CandidateResult,
+  { maxRecoveryMs, repairMs }: Parameters,
+): boolean {
+  const availability = cellOf(result, "server-killed")?.availability;
+  if (maxRecoveryMs === undefined || availability === undefined) return false;
+  const waitMs = availability.needsRepair ? (repairMs ?? Infinity) : 0;
+  return availability.recoveryMs === null || waitMs + availability.stoppedMs > maxRecoveryMs;
+}
+
+export function assess(result: CandidateResult, forCase: Case, parameters: Parameters): Assessment {
+  const { name: candidate, cells } = result;
+  const fails = ({ fault, safety, breaksUnfenced, availability }: Cell): boolean => {
+    if (fault === "server-killed" && missesRecoveryLimit(result, parameters)) return true;
+    if (fault === "none" && breaksUnfenced) return true;
+    return forCase === "efficiency" ? availability?.recoveryMs === null : safety === "damage";
+  };
+  const failed = cells.filter(fails).map(({ fault }) => fault);
+  if (failed.length > 0) return { candidate, status: "fails", faults: failed };
+  const faults = cells
+    .filter(({ safety, availability }) => availability === undefined || safety === "undecided")
+    .map(({ fault }) => fault);
+  // Passing without a fault says nothing about correctness.
+  const hasEvidence = forCase === "efficiency" || cells.some(({ fault }) => fault !== "none");
+  const isShown = faults.length === 0 && hasEvidence && parameters.method > 1;
+  return { candidate, status: isShown ? "meets" : "undecided", faults };
+}
+
+/** The best of the pool, in the order of the candidate list. More than one means that they measured alike. */
+export function shortlist<Result extends CandidateResult>(
+  pool: readonly Result[],
+  forCase: Case,
+  parameters: Parameters,
+): readonly Result[] {
+  const criteria: readonly Criterion[] = [
+    [(result) => (forCase === "neither" ? unsafeFaults(result).length : 0), exactly],
+    [(result) => Number(isWasteful(result)), exactly],
+    [({ workloads }) => -workloads.length, exactly],
+    [(result) => estimate(result, parameters).totalCost ?? UNKNOWN, (best) => best / 100],
+    [({ servers }) => servers, exactly],
+    [(result) => Number(needsRepair(result) ?? true), exactly],
+    [(result) => cellOf(result, "server-killed")?.availability?.stoppedMs ?? UNKNOWN, () => 1000],
+  ];
+  return criteria.reduce((left, [score, tolerance]) => {
+    const best = Math.min(...left.map(score));
+    return left.filter((result) => score(result) <= best + tolerance(best));
+  }, pool);
+}

@@ -1,0 +1,80 @@
+/** The tables that the terminal, the Markdown report and the HTML report share. The HTML report bundles this file. */
+import type { TableView } from "../report/html/page.ts";
+import { cellOf, estimate } from "./costs.ts";
+import type { Parameters } from "./evaluation.ts";
+import { duration, figure, outageText, percent } from "./phrases.ts";
+import { unsafeFaults, wastedShare } from "./ranking.ts";
+import type { CandidateResult } from "./results.ts";
+
+type Candidates = readonly CandidateResult[];
+
+export function summaryTable(candidates: Candidates): TableView {
+  return {
+    title: "Summary",
+    note: "Unsafe means two holders or, without a separate lock, lost data. Outages are those with one and with two servers down.",
+    head: ["Candidate", "Servers", "Unsafe under", "Outage, 1 down", "Outage, 2 down"],
+    rows: candidates.map((result) => {
+      const { name, servers, cells } = result;
+      const decided = cells.filter(({ fault, safety }) => fault !== "none" && safety !== "undecided");
+      return [
+        name,
+        String(servers),
+        decided.length === 0 ? "undecided" : `${unsafeFaults(result).length} of ${decided.length} faults`,
+        outageText(cellOf(result, "server-killed")),
+        outageText(cellOf(result, "two-servers-lost")),
+      ];
+    }),
+  };
+}
+
+export function contentionTable(candidates: Candidates, { contenders, holdMs }: Parameters): TableView {
+  return {
+    title: "Under contention",
+    note: `${contenders} workers want the same lock all the time, and each section works for ${holdMs} ms. A wait lasts from a worker's first attempt to the section that commits.`,
+    head: ["Candidate", "Commits/s", "Wasted work", "Median wait", "Longest wait"],
+    rows: candidates.flatMap((result) => {
+      if (result.contention === undefined) return [];
+      const { commitsPerSecond, wasted, sections, medianWaitMs, longestWaitMs } = result.contention;
+      const waste = `${percent(wastedShare(result))} (${wasted} of ${sections})`;
+      return [
+        [result.name, figure(commitsPerSecond), waste, duration(medianWaitMs), duration(longestWaitMs)],
+      ];
+    }),
+  };
+}
+
+/** Has only the columns for which the user gave numbers, and no rows if there are none. */
+export function estimateTable(candidates: Candidates, parameters: Parameters): TableView {
+  const head = ["Candidate", "Downtime", "Server cost", "Total cost", "Incidents", "With tokens"];
+  const rows = candidates.map((result) => {
+    const { incidents, incidentsFenced, downtimeSeconds, cost, totalCost } = estimate(result, parameters);
+    return [
+      result.name,
+      downtimeSeconds === undefined ? "?" : duration(1000 * downtimeSeconds),
+      figure(cost),
+      figure(totalCost),
+      ...[incidents, incidentsFenced].map((own) =>
+        own === undefined ? "?" : `${figure(own.expected)} (${figure(own.high)})`,
+      ),
+    ];
+  });
+  const isKnown = (_text: string, column: number): boolean => rows.some((row) => row[column] !== "?");
+  const incidents = isKnown("", head.indexOf("Incidents"))
+    ? " Incidents assume a waiting rival, and the token that comes with the grant; upper bounds are in brackets."
+    : "";
+  return {
+    title: "Estimates per year",
+    note: `From your numbers, if servers fail independently.${incidents}`,
+    head: head.filter(isKnown),
+    rows: head.filter(isKnown).length > 1 ? rows.map((row) => row.filter(isKnown)) : [],
+  };
+}
+
+export function candidateTable(candidates: Candidates): TableView {
+  return {
+    title: "The candidates",
+    note: "",
+    head: ["Candidate", "What it is", "The operator must ensure"],
+    rows: candidates.map(({ name, summary, operations }) => [name, `${summary}.`, operations]),
+  };
+}

@@ -1,0 +1,34 @@
+/** A titled table that scrolls sideways on narrow screens. */
+import type { VNode } from "preact";
+import type { TableView } from "../../harness/report/html/page.ts";
+
+export function Table({ title, note, head, rows }: TableView): VNode {
+  const isProse = rows.some((row) => row.some(({ length }) => length > 40));
+  return (
+    <section class="card">
+      <h2>{title}</h2>
+      <p class="muted">{note}</p>
+      <div class="scrolls">
+        <table class={isProse ? "prose" : ""}>
+          <thead>
+            <tr>
+              {head.map((text) => (
+                <th scope="col">{text}</th>
+              ))}
+            </tr>
+          </thead>
+          <tbody>
+            {rows.map(([name, ...cells]) => (
+              <tr>
+                <th scope="row">{name}</th>
+                {cells.map((text) => (
+                  <td>{text}</td>
+                ))}
+              </tr>
+            ))}
+          </tbody>
+        </table>
+      </div>
+    </section>
+  );
+}
