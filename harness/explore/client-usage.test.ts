@@ -15,7 +15,7 @@ const batches = (plan: RunPlan) => clientsOf(plan).some(({ batching }) => batchi
 
 test("schedules use every client option, stay within the assumptions and survive as JSON", () => {
   const used = new Set(plans.flatMap(clientsOf).flatMap((client) => Object.keys(client)));
-  expect(used.add("restartGuard")).toEqual(new Set(Object.keys(WORKER_SCHEMA.shape.client.unwrap().shape)));
+  expect(used).toEqual(new Set(Object.keys(WORKER_SCHEMA.shape.client.unwrap().shape)));
   for (const plan of plans) {
     expect(firstOutside(plan, [])).toBeUndefined();
     expect(planFromJson(JSON.parse(JSON.stringify(plan)), plan.seed)).toEqual(plan);

@@ -1,10 +1,12 @@
 /** Varies and shrinks the way in which the workers of a schedule configure and call the public coordinator. */
+import type { Fault } from "../model/faults/fault.ts";
 import { majorityOf } from "../model/plan/lab-settings.ts";
 import type { RunPlan } from "../model/plan/run-plan.ts";
 import { RandomStream } from "../model/random-stream.ts";
 import type { ClientUsage, WorkerPlan } from "../model/workload/worker-plan.ts";
 import type { Allowance } from "../model/plan/allowance.ts";
 import { firstOutside } from "../model/plan/envelope.ts";
+import { pick } from "./pattern.ts";
 
 /** They sort before and after the default resource. */
 const OTHER_RESOURCES = ["invoices", "stock"];
@@ -25,7 +27,7 @@ export function withVariedUsage(base: RunPlan, allow: readonly Allowance[]): Run
     !isPreset && Object.keys(deployment).length > 0 && firstOutside(deployed, allow) === undefined;
   const plan = {
     ...(isUsable ? deployed : base),
-    settings: { ...base.settings, ...oneIn(5, random, { fencing: true }) },
+    settings: { ...base.settings, ...oneIn(3, random, { fencing: true }) },
   };
   const shared = { ...oneIn(3, random, { wakeUps: true }), ...oneIn(4, random, { durable: true }) };
   const workers = plan.workers.map((worker) => {
@@ -44,7 +46,24 @@ export function withVariedUsage(base: RunPlan, allow: readonly Allowance[]): Run
     const client = compatibleUsage(plan, own) ?? { ...shared, ...nativeUsage(plan, own) };
     return withCalls({ ...worker, client }, plan, own);
   });
-  return { ...plan, workers };
+  const usual = { ...plan, workers };
+  // A pattern's faults stay as they are.
+  if (isPreset) return usual;
+  const varied = {
+    ...usual,
+    faults: plan.faults.map((one) => ({ ...one, fault: variedFault(one.fault, random) })),
+  };
+  return firstOutside(varied, allow) === undefined ? varied : usual;
+}
+
+function variedFault(fault: Fault, random: RandomStream): Fault {
+  if (fault.kind === "pause-worker") return { ...fault, ...oneIn(3, random, { resumeWith: "caller" }) };
+  if (fault.kind !== "crash-node" && fault.kind !== "lose-power") return fault;
+  return {
+    ...fault,
+    ...oneIn(4, random, { snapshotAgeMs: random.below(pick(random, 100, 1_000)) }),
+    ...oneIn(4, random, { persistence: pick(random, "none", "aof-everysec", "aof-always") }),
+  };
 }
 
 function compatibleUsage({ settings, deployment }: RunPlan, random: RandomStream): ClientUsage | undefined {
@@ -90,12 +109,9 @@ function withCalls(worker: WorkerPlan, { deployment }: RunPlan, random: RandomSt
     ...(client.call === "try-acquire" && { waitMs: 0 }),
     ...(callers.length > 0 && { workMs: worker.workMs % SHARED_WORK_MAX_MS }),
     ...(worker.acquireCount > 1 && worker.waitMs > 0 && oneIn(4, random, { handsOver: true })),
+    ...oneIn(2, random, { checkBeforeWrite: true }),
     client,
   };
-}
-
-export function pick<const Choice>(random: RandomStream, ...choices: readonly [Choice, ...Choice[]]): Choice {
-  return choices[random.below(choices.length)] ?? choices[0];
 }
 
 function oneIn<const Fields>(count: number, random: RandomStream, fields: Fields): Fields | undefined {
@@ -110,7 +126,7 @@ export function withPlainerUsage(plan: RunPlan): readonly RunPlan[] {
     ...(hasUsage && plan.settings.fencing
       ? [{ ...plan, settings: { ...plan.settings, fencing: false } }]
       : []),
-    ...(deployment === undefined ? [] : [undeployed]),
+    ...(deployment === undefined || hasProcedure(deployment) ? [] : [undeployed]),
     ...withoutOneField(deployment ?? {}).map((fewer) => ({ ...plan, deployment: fewer })),
     ...plan.workers.flatMap((worker, index) =>
       plainerWorkers(worker).map((plainer) => ({ ...plan, workers: plan.workers.with(index, plainer) })),
@@ -128,13 +144,20 @@ function plainerWorkers(worker: WorkerPlan): readonly WorkerPlan[] {
     ...alsoLocks.map((_, at) => ({ ...client, alsoLocks: alsoLocks.toSpliced(at, 1) })),
   ];
   return [
-    ...(client === undefined ? [] : [plain]),
+    ...(client === undefined || hasProcedure(client) ? [] : [plain]),
     ...(handsOver === true ? [releasing] : []),
     ...clients.map((fewer) => ({ ...worker, client: fewer })),
   ];
 }
 
+/** The fields of a raise or a reconfiguration. Without one of them, correct clients would fail too. */
+const PROCEDURE = ["maxTtlMs", "restartGuard", "reconfigures"];
+
+const hasProcedure = (fields: object): boolean => PROCEDURE.some((name) => name in fields);
+
 function withoutOneField(fields: object): readonly object[] {
   const entries = Object.entries(fields);
-  return entries.map((_, at) => Object.fromEntries(entries.toSpliced(at, 1)));
+  return entries.flatMap(([name], at) =>
+    PROCEDURE.includes(name) ? [] : [Object.fromEntries(entries.toSpliced(at, 1))],
+  );
 }

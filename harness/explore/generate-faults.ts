@@ -177,6 +177,13 @@ const BEYOND: Readonly<Record<Allowance, FaultGenerator>> = {
     fc.record({ kind: fc.constant("lose-power" as const), node: oneOf(nodes), downForMs: ms(1, 150) }),
   "fail-over": (context) =>
     fc.oneof(GUARDED["fail-over"](context), GUARDED["fail-back"](context), holdReplication(context)),
+  "stale-disk": ({ nodes }) =>
+    fc.record({
+      kind: fc.constant("crash-node" as const),
+      node: oneOf(nodes),
+      downForMs: ms(1, 150),
+      snapshotAgeMs: ms(100, 1_000),
+    }),
   exchange: GUARDED["exchange-node"],
   eviction: ({ nodes, resource }) => oneOf(nodes).map((node) => ({ kind: "evict-key", node, resource })),
   flush: ({ nodes, resource }) =>

@@ -56,7 +56,7 @@ describe("generateSchedule", () => {
 
     expect(variant([])).toBe("envelope");
     expect(variant(["drift", "suspend"])).toBe("drift-suspend");
-    expect(variant(ALLOWANCE_NAMES)).toBe("9-assumptions-lifted");
+    expect(variant(ALLOWANCE_NAMES)).toBe("10-assumptions-lifted");
   });
 
   test("every fault comes that no assumption forbids, and quorums above the majority", () => {

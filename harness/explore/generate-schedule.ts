@@ -30,7 +30,8 @@ import {
   SWARM_KINDS,
   type SwarmKind,
 } from "./generate-faults.ts";
-import { type Draft, withPattern } from "./patterns.ts";
+import type { Draft } from "./pattern.ts";
+import { withAnyPattern } from "./patterns.ts";
 import { onSingleNode } from "./single-node.ts";
 
 export interface GeneratorOptions {
@@ -84,7 +85,11 @@ export function planFrom(
     nodes: nodeNames(settings.nodeCount),
     strategy,
     settings,
-    workers: [...workers, probeOf(settings, isWholeStack(strategy) ? calmFromMs(draft) : HEALED_MS)],
+    workers: [
+      ...workers,
+      { ...probeOf(settings, isWholeStack(strategy) ? calmFromMs(draft) : HEALED_MS), ...draft.probe },
+    ],
+    ...(draft.deployment && { deployment: draft.deployment }),
     faults,
     staging: [],
     demands: { contention: true, events: [] },
@@ -130,22 +135,12 @@ const PATTERN_SEEDS = fc.noBias(fc.nat());
 const NO_FAULTS = fc.constant([]);
 const FRAMES = { guarded: framesWith(GUARDED_SWARM_KINDS), unguarded: framesWith(SWARM_KINDS) };
 
-/**
- * Half of the whole-stack drafts interrupt a call while a rival waits. If no assumption is lifted, a pattern then
- * rewrites five in eight of the coordinator's drafts, and one in eight of the others.
- */
+/** Half of the whole-stack drafts interrupt a call while a rival waits. A pattern may then rewrite the draft. */
 export function draftOf(options: Omit<GeneratorOptions, "seed">, isGuarded: boolean): Arbitrary<Draft> {
   const drafts = randomDraftOf(options, isGuarded);
   if (options.faultsMax === 0) return drafts;
   const mixed = isWholeStack(options.strategy) ? fc.oneof(drafts, drafts.chain(withInterruptedCall)) : drafts;
-  if (options.allow.length > 0) return mixed;
-  const oneIn = options.strategy === COORDINATOR.name ? 2 : 8;
-  return fc.tuple(mixed, PATTERN_SEEDS).map(([draft, seed]) => {
-    const isApi = options.strategy === COORDINATOR.name && seed % 8 === 1;
-    return isApi || seed % oneIn === 0
-      ? withPattern(draft, { ...options, isApi }, RandomStream.fromSeed(String(seed)))
-      : draft;
-  });
+  return fc.tuple(mixed, PATTERN_SEEDS).map(([draft, seed]) => withAnyPattern(draft, seed, options));
 }
 
 /** Replaces the first fault. The rival waits for the lock and then holds it for most of a TTL. */

@@ -1,54 +1,14 @@
-/**
- * Patterns line up workers and faults in ways that independent choices almost never do. Each rewrites the first two
- * workers of a random draft and puts its faults before the random ones. Its own details are random too.
- */
+/** Patterns for calls and leases, and the choice among all patterns. */
 import { COORDINATOR } from "../clients/libraries.ts";
-import type { Fault, PlannedFault } from "../model/faults/fault.ts";
-import type { EventPattern, Trigger } from "../model/faults/trigger.ts";
-import type { NodeName } from "../model/history/event.ts";
-import { type LabSettings, majorityOf, nodeNames } from "../model/plan/lab-settings.ts";
-import type { RandomStream } from "../model/random-stream.ts";
-import { WORKER_DEFAULTS, type WorkerPlan } from "../model/workload/worker-plan.ts";
-import { pick } from "./client-usage.ts";
-
-/** The generated parts of a plan. */
-export interface Draft {
-  readonly settings: LabSettings;
-  readonly workers: readonly WorkerPlan[];
-  readonly faults: readonly PlannedFault[];
-}
-
-interface Context extends LabSettings {
-  readonly random: RandomStream;
-  /** A random node, and the others. */
-  readonly node: NodeName;
-  readonly others: readonly NodeName[];
-}
-
-interface Changes {
-  readonly settings?: Partial<LabSettings>;
-  readonly holder: Partial<WorkerPlan>;
-  readonly rival?: Partial<WorkerPlan>;
-  readonly added?: readonly WorkerPlan[];
-  readonly faults: readonly Omit<PlannedFault, "id">[];
-  /** Drops the random faults, which could take the schedule outside the guarantees. */
-  readonly isAlone?: true;
-}
-
-type Pattern = (context: Context) => Changes;
-
-const HOLDER = "W1";
-const STRANGER = { ...WORKER_DEFAULTS, id: "stranger", resource: "other" };
-const at = (atMs: number): Trigger => ({ kind: "at", atMs });
-const after = (kind: EventPattern["kind"], delayMs: number): Trigger => ({
-  kind: "after",
-  event: { kind, worker: HOLDER },
-  delayMs,
-});
-const cut = (nodes: readonly NodeName[], forMs: number): Changes["faults"] =>
-  nodes.length === 0
-    ? []
-    : [{ when: at(0), fault: { kind: "cut-link", workers: [HOLDER], nodes, how: "refuse", forMs } }];
+import type { Fault } from "../model/faults/fault.ts";
+import type { Trigger } from "../model/faults/trigger.ts";
+import type { Allowance } from "../model/plan/allowance.ts";
+import { at } from "../model/plan/builders.ts";
+import { majorityOf } from "../model/plan/lab-settings.ts";
+import { RandomStream } from "../model/random-stream.ts";
+import { WORKER_DEFAULTS } from "../model/workload/worker-plan.ts";
+import * as guard from "./guard-patterns.ts";
+import { after, cut, type Draft, HOLDER, type Pattern, pick, withPattern } from "./pattern.ts";
 
 /** Replies come late but in time, and an extended lease runs to its deadline. This tests how deadlines are computed. */
 const lateReplies: Pattern = ({ random, node, others, ttlMs, nodeTimeoutMs }) => ({
@@ -87,7 +47,7 @@ const lostVote: Pattern = ({ random, node, others, ttlMs, nodeCount }) => {
   const startMs = 60 + (isRepeated ? ttlMs + 300 : 0);
   const lag: Fault = { kind: "hold-replication", node, replica: 1, forMs: ttlMs };
   return {
-    settings: { quorum, replicaCount: isReplicated ? 1 : 0 },
+    settings: { restartGuard: true, quorum, replicaCount: isReplicated ? 1 : 0 },
     holder: { startWhen: at(startMs), acquireCount: 1, waitMs: ttlMs, workMs: ttlMs },
     // Its earlier locks let the rival verify the guard, and so take the fast path.
     rival: {
@@ -99,11 +59,11 @@ const lostVote: Pattern = ({ random, node, others, ttlMs, nodeCount }) => {
     },
     faults: [
       { when: after("acquire-granted", random.below(60)), fault: loss },
-      ...cut(others.slice(quorum - 1), startMs + ttlMs),
+      ...cut(others.slice(quorum - 1), { forMs: startMs + ttlMs }),
       ...(isReplicated ? [{ when: at(startMs - 1), fault: lag }] : []),
       ...(isRepeated ? [{ when: at(20), fault: loss }] : []),
     ],
-    isAlone: true,
+    keeps: "workers",
   };
 };
 
@@ -112,11 +72,14 @@ const missingKey: Pattern = ({ random, node, others, ttlMs }) => ({
   holder: { workMs: Math.round(ttlMs * 0.8), extendMs: ttlMs, lingerMs: pick(random, 0, 60, 60, ttlMs) },
   rival: { waitMs: 0 },
   faults: [
-    ...cut([node, ...others.slice(0, random.below(2))], 20),
+    ...cut([node, ...others.slice(0, random.below(2))], { forMs: 20 }),
     ...pick(
       random,
       [],
-      cut([node], 80).map(({ fault }) => ({ fault, when: after("extend-granted", random.below(40)) })),
+      cut([node], { forMs: 80 }).map(({ fault }) => ({
+        fault,
+        when: after("extend-granted", random.below(40)),
+      })),
     ),
   ],
 });
@@ -148,7 +111,7 @@ const brokenCall: Pattern = ({ random, node, others }) => {
       },
       { when: when(5 + random.below(75)), fault: { kind: "reset-link", ...link } },
     ],
-    isAlone: true,
+    keeps: "workers",
   };
 };
 
@@ -162,7 +125,7 @@ const suspension: Pattern = ({ random, ttlMs }) => ({
       fault: { kind: "suspend-worker", worker: HOLDER, forMs: 50 + random.below(ttlMs) },
     },
   ],
-  isAlone: true,
+  keeps: "workers",
 });
 
 /** Many callers of one process want the lock, which is handed on or expires unreleased. */
@@ -195,28 +158,6 @@ const crossedQueues: Pattern = ({ random }) => {
       client: { callers },
     },
     faults: [],
-  };
-};
-
-/** A client with another node list claims an emptied node. The others must stop locking once they hear of it. */
-const foreignGuard: Pattern = ({ random, node, ttlMs }) => {
-  const atMs = random.below(200);
-  const slow: Fault = {
-    kind: "slow-link",
-    workers: [HOLDER],
-    nodes: [node],
-    direction: "reply",
-    latencyMs: 8,
-    forMs: ttlMs,
-  };
-  return {
-    holder: { acquireCount: 5, workMs: 60, idleMs: 30 },
-    added: [{ ...STRANGER, membership: [node], startWhen: at(atMs + 1), ttlMs }],
-    faults: [
-      { when: at(atMs), fault: { kind: "flush-node", node } },
-      { when: at(random.below(400)), fault: slow },
-    ],
-    isAlone: true,
   };
 };
 
@@ -256,7 +197,7 @@ const missingMinority: Pattern = ({ node, others, quorum }) => {
     holder: { acquireCount: 1, ttlMs: 1_000, workMs: 800, extendMs: 1_000, lingerMs: 60, client: {} },
     rival: { waitMs: 0 },
     faults: [
-      ...cut(nodes.slice(quorum), 20),
+      ...cut(nodes.slice(quorum), { forMs: 20 }),
       { when: at(0), fault: { kind: "slow-link", ...link, direction: "reply", latencyMs: 5, forMs: 1_000 } },
     ],
   };
@@ -286,74 +227,140 @@ const lateAcquire: Pattern = ({ random, node }) => {
   };
 };
 
-/** A client with another node list has claimed a node and stopped. The holder takes the node back. */
-const reconfiguration: Pattern = ({ node, ttlMs }) => ({
-  holder: { startWhen: at(50), waitMs: 2 * ttlMs, client: { reconfigures: true } },
-  rival: { startWhen: at(150) },
-  added: [{ ...STRANGER, membership: [node], startWhen: at(1), ttlMs }],
-  faults: [{ when: at(0), fault: { kind: "flush-node", node } }],
-});
-
 /** Clients keep calling during and after the quarantine of a promoted node, which every quorum needs. */
 const promotedVoter: Pattern = ({ random, node, nodeCount }) => ({
-  settings: { quorum: nodeCount, replicaCount: 1 },
+  settings: { restartGuard: true, quorum: nodeCount, replicaCount: 1 },
   holder: { acquireCount: 6, ttlMs: 1_000, waitMs: 0, workMs: random.below(600), idleMs: 200, client: {} },
   faults: [{ when: at(20), fault: { kind: "fail-back", node } }],
 });
 
 /** A node loses its data between two locks, and is unreachable when the second is released. */
 const quarantinedKey: Pattern = ({ random, node }) => ({
-  settings: { replicaCount: 1 },
+  settings: { restartGuard: true, replicaCount: 1 },
   holder: { acquireCount: 2, ttlMs: 1_000, workMs: 60, extendMs: 0, idleMs: 40, client: {} },
   rival: { waitMs: 0 },
   faults: [
     { when: at(90), fault: { kind: pick(random, "flush-node", "fail-back"), node } },
-    ...cut([node], 100).map(({ fault }) => ({ fault, when: at(120 + random.below(40)) })),
+    ...cut([node], { forMs: 100 }).map(({ fault }) => ({ fault, when: at(120 + random.below(40)) })),
   ],
 });
 
-/** These run with two workers and no random faults, so that the strictest checks of the API apply. */
-function apiPatternFor({ restartGuard }: LabSettings, random: RandomStream): Pattern {
-  if (restartGuard && random.boolean()) return pick(random, reconfiguration, promotedVoter, quarantinedKey);
-  return pick(random, sharedOptions, sharedOptions, widerQueues, missingMinority, lateAcquire);
-}
+/** The holder's work blocks its event loop until about its deadline. It then checks, extends or releases the lock. */
+const blockedCaller: Pattern = ({ random, ttlMs }) => ({
+  holder: {
+    workMs: ttlMs,
+    checkBeforeWrite: true,
+    extendMs: pick(random, 0, ttlMs),
+    lingerMs: pick(random, 0, 100),
+  },
+  rival: { waitMs: 2 * ttlMs, workMs: ttlMs },
+  faults: [
+    {
+      when: after(pick(random, "section-entered", "section-entered", "extend-invoked")),
+      fault: {
+        kind: "pause-worker",
+        worker: HOLDER,
+        forMs: ttlMs - 30 + random.below(200),
+        resumeWith: "caller",
+      },
+    },
+  ],
+});
 
-function patternFor(strategy: string, { restartGuard }: LabSettings, random: RandomStream): Pattern {
-  if (strategy !== COORDINATOR.name) return restartGuard ? pick(random, lateReplies, lostVote) : lateReplies;
-  if (restartGuard && random.below(3) !== 0) return random.below(6) === 0 ? foreignGuard : lostVote;
-  return pick(random, lateReplies, missingKey, brokenCall, brokenCall, longQueue, crossedQueues, suspension);
-}
-
-/** Applies a random pattern that suits the strategy. */
-export function withPattern(
-  draft: Draft,
-  {
-    strategy,
-    faultsMax,
-    isApi,
-  }: { readonly strategy: string; readonly faultsMax: number; readonly isApi: boolean },
-  random: RandomStream,
-): Draft {
-  const [holder, rival, ...rest] = draft.workers;
-  const others = [...nodeNames(draft.settings.nodeCount)];
-  const [node] = others.splice(random.below(others.length), 1);
-  if (holder === undefined || rival === undefined || node === undefined) return draft;
-  const pattern = isApi
-    ? apiPatternFor(draft.settings, random)
-    : patternFor(strategy, draft.settings, random);
-  const changes = pattern({ ...draft.settings, random, node, others });
-  const first = { ...holder, startWhen: at(1), ...changes.holder };
-  const kept = isApi || changes.isAlone === true || random.boolean() ? [] : draft.faults;
-  return {
-    settings: { ...draft.settings, ...changes.settings },
-    workers: [
-      first.renews === true ? { ...first, extendMs: 0 } : first,
-      { ...rival, startWhen: at(50), ...changes.rival },
-      ...(isApi ? [] : rest),
-      ...(changes.added ?? []),
-    ],
-    faults: [...changes.faults, ...kept]
-      .slice(0, faultsMax)
-      .map(({ when, fault }, index) => ({ id: `f${index + 1}`, when, fault })),
+/** Fenced locks change hands quickly while the holder's requests are slow, so a token that is issued early is overtaken. */
+const racingTokens: Pattern = ({ random, node, others }) => {
+  const busy = {
+    acquireCount: 8,
+    workMs: random.below(5),
+    idleMs: random.below(30),
+    extendMs: 0,
+    waitMs: 200,
   };
+  const link = { workers: [HOLDER], nodes: [node, ...others] };
+  const latencyMs = 25 + random.below(20);
+  return {
+    settings: { fencing: true, nodeTimeoutMs: 50 },
+    holder: busy,
+    rival: { ...busy, startWhen: at(random.below(20)) },
+    faults: [
+      { when: at(0), fault: { kind: "slow-link", ...link, direction: "request", latencyMs, forMs: 600 } },
+    ],
+  };
+};
+
+/** A token arrives at about the deadline, while a rival waits. */
+const lateToken: Pattern = ({ random }) => ({
+  settings: { fencing: true },
+  holder: { ttlMs: 120 + random.below(120), workMs: 100, extendMs: 0, client: { tokenFault: "delay" } },
+  rival: { waitMs: 400, workMs: 100 },
+  faults: [],
+});
+
+/** Leaves two workers and no random faults, so that the strictest checks of the API apply. */
+const alone =
+  (pattern: Pattern): Pattern =>
+  (context) => ({ ...pattern(context), keeps: "nothing" });
+
+type Weighted = readonly (readonly [weight: number, pattern: Pattern])[];
+
+const FOR_COORDINATOR: Weighted = [
+  [4, lateReplies],
+  [3, missingKey],
+  [6, brokenCall],
+  [3, longQueue],
+  [2, crossedQueues],
+  [2, suspension],
+  [3, blockedCaller],
+  [3, racingTokens],
+  [1, alone(lateToken)],
+  [3, alone(sharedOptions)],
+  [2, alone(widerQueues)],
+  [2, alone(missingMinority)],
+  [2, alone(lateAcquire)],
+  [8, lostVote],
+  [1, alone(promotedVoter)],
+  [1, alone(quarantinedKey)],
+  [4, guard.unequalTtls],
+  [3, guard.brokenDurability],
+  [3, guard.rollingRaise],
+  [2, guard.lowerMaxTtl],
+  [3, guard.foreignGuard],
+  [1, guard.reconfiguration],
+];
+
+/** Patterns for the coordinator that need a lifted assumption. */
+const BEYOND: Readonly<Partial<Record<Allowance, readonly Pattern[]>>> = {
+  "stale-disk": [
+    guard.staleDisk,
+    // The restart guard does not survive these yet.
+    guard.outdatedMaxTtl,
+    guard.restartsWhileLowering,
+    guard.outdatedNodeList,
+    guard.deathWhileRepairing,
+    guard.typo,
+    guard.backups,
+    guard.firstFailback,
+  ],
+};
+
+const repeated = (weighted: Weighted): readonly Pattern[] =>
+  weighted.flatMap(([weight, pattern]) => Array.from({ length: weight }, () => pattern));
+
+/** Rewrites three in four of the coordinator's drafts, and one in eight of the others unless an assumption is lifted. */
+export function withAnyPattern(
+  draft: Draft,
+  seed: number,
+  options: { readonly strategy: string; readonly faultsMax: number; readonly allow: readonly Allowance[] },
+): Draft {
+  const { strategy, faultsMax, allow } = options;
+  const random = RandomStream.fromSeed(String(seed));
+  if (strategy !== COORDINATOR.name) {
+    const choose = (): Pattern =>
+      draft.settings.restartGuard ? pick(random, lateReplies, lostVote) : lateReplies;
+    return allow.length === 0 && seed % 8 === 0 ? withPattern(draft, { choose, faultsMax }, random) : draft;
+  }
+  const [first, ...rest] =
+    allow.length === 0 ? repeated(FOR_COORDINATOR) : allow.flatMap((name) => BEYOND[name] ?? []);
+  if (first === undefined || seed % 4 === 0) return draft;
+  return withPattern(draft, { choose: () => pick(random, first, ...rest), faultsMax }, random);
 }

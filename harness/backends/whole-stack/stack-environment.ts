@@ -151,7 +151,6 @@ export class StackEnvironment implements Environment {
       lua: this.#stack.lua,
       onEscape: (message) => void (this.escape ??= new EscapeError(message)),
       deniedCommands: deniedCommandsOf(this.#parts.plan),
-      replicaCount: this.#parts.plan.settings.replicaCount,
       afterCommand: this.#runDueActions,
       schedule: (run) => node.whenRunning(run),
     });

@@ -100,6 +100,8 @@ function beyond(allowance: Allowance, nodes: readonly string[]): readonly Fault[
       return nodes.map((node) => ({ kind: "crash-node", node, downForMs: SHORT_MS }));
     case "power-loss":
       return nodes.map((node) => ({ kind: "lose-power", node, downForMs: SHORT_MS }));
+    case "stale-disk":
+      return nodes.map((node) => ({ kind: "crash-node", node, downForMs: SHORT_MS, snapshotAgeMs: LONG_MS }));
     case "fail-over":
       return nodes.map((node) => ({ kind: "fail-over", node }));
     case "exchange":

@@ -12,6 +12,7 @@ export const ALLOWANCES = {
   exchange: "a node's address leads to another, empty server",
   eviction: "a node evicts a lock's key",
   flush: "an operator flushes a node or deletes a lock key",
+  "stale-disk": "a node restarts from older data, and no restart guard covers it or it is declared durable",
 } as const;
 
 export type Allowance = keyof typeof ALLOWANCES;

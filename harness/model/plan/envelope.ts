@@ -2,20 +2,21 @@
  * Checks a schedule against the envelope: the assumptions in docs/guarantees.md, less those that are lifted. Both
  * generated and shrunk schedules must stay inside it.
  */
-import type { Fault, PlannedFault } from "../faults/fault.ts";
+import type { FaultOf, PlannedFault } from "../faults/fault.ts";
+import type { Trigger } from "../faults/trigger.ts";
 import { longestLifetimeMs, type RunPlan } from "./run-plan.ts";
 import type { Allowance } from "./allowance.ts";
 
 /** The first fault that lies outside; `undefined` for a schedule within the envelope. */
 export function firstOutside(plan: RunPlan, allow: readonly Allowance[]): PlannedFault | undefined {
-  return plan.faults.find(({ fault }) => {
-    const needed = lifts(fault, plan);
+  return plan.faults.find((planned) => {
+    const needed = lifts(planned, plan);
     return needed !== undefined && !allow.includes(needed);
   });
 }
 
 /** The assumption that a fault breaks, if any. */
-function lifts(fault: Fault, plan: RunPlan): Allowance | undefined {
+function lifts({ fault, when }: PlannedFault, plan: RunPlan): Allowance | undefined {
   switch (fault.kind) {
     case "jump-clock":
       return fault.byMs > 0 ? "clock-jump" : undefined;
@@ -26,16 +27,13 @@ function lifts(fault: Fault, plan: RunPlan): Allowance | undefined {
     case "suspend-worker":
       return plan.settings.noticesSuspension ? undefined : "suspend";
     case "crash-node":
-      return !isGuarded(plan) && forgetsOnCrash(plan) && isBackTooEarly(fault, plan)
-        ? "restart-empty"
-        : undefined;
     case "lose-power":
-      return !isGuarded(plan) && forgetsOnPowerLoss(plan) && isBackTooEarly(fault, plan)
-        ? "power-loss"
-        : undefined;
+      return liftedByRestart(fault, plan);
     case "fail-over":
     case "fail-back":
-      return isGuarded(plan) ? undefined : "fail-over";
+      return isGuarded(plan) && !("snapshotAgeMs" in fault && isSudden(fault, when, plan))
+        ? undefined
+        : "fail-over";
     case "exchange-node":
       return isGuarded(plan) ? undefined : "exchange";
     case "evict-key":
@@ -72,10 +70,35 @@ const fastestNode = ({ faults }: RunPlan): number =>
 const isGuarded = ({ settings, deployment }: RunPlan): boolean =>
   settings.restartGuard && deployment?.firstUse !== "trust";
 
-const forgetsOnCrash = ({ settings }: RunPlan): boolean => settings.persistence === "none";
-const forgetsOnPowerLoss = ({ settings }: RunPlan): boolean => settings.persistence !== "aof-always";
+function liftedByRestart(fault: FaultOf<"crash-node" | "lose-power">, plan: RunPlan): Allowance | undefined {
+  const { kind, downForMs = Infinity, snapshotAgeMs } = fault;
+  const modes = [
+    plan.settings.persistence,
+    ...plan.faults.flatMap((one) => ("persistence" in one.fault ? (one.fault.persistence ?? []) : [])),
+  ];
+  // A lease granted just before the crash lasts up to the maximum TTL.
+  if (downForMs >= longestLifetimeMs(plan)) return undefined;
+  const mayBeDurable =
+    modes.includes("aof-always") && plan.workers.some(({ client }) => client?.durable === true);
+  if (isGuarded(plan)) {
+    const isOlder = snapshotAgeMs !== undefined || fault.persistence === "aof-always";
+    return mayBeDurable && isOlder ? "stale-disk" : undefined;
+  }
+  if (snapshotAgeMs !== undefined) return "stale-disk";
+  if (kind === "crash-node") return modes.includes("none") ? "restart-empty" : undefined;
+  return modes.every((mode) => mode === "aof-always") ? undefined : "power-loss";
+}
 
-/** A lease granted just before the crash lasts up to the maximum TTL. */
-function isBackTooEarly({ downForMs = Infinity }: { readonly downForMs?: number }, plan: RunPlan): boolean {
-  return downForMs < longestLifetimeMs(plan);
+/** Clients poll a node without replicas, so they need this long to notice its first one. */
+export const FIRST_FAILBACK_MIN_MS = 250;
+/** The shortest `repl-backlog-ttl`. After it, the node looks as if it had never had a replica. */
+const BACKLOG_MIN_MS = 1_000;
+
+/** Whether a failback comes without the warning of a backup's replica. */
+function isSudden({ node }: FaultOf<"fail-back">, when: Trigger, { faults }: RunPlan): boolean {
+  if (when.kind !== "after") return true;
+  const { event, delayMs = 0 } = when;
+  const before = faults.find(({ id }) => id === event.fault)?.fault;
+  const isWarned = before?.kind === "back-up-node" && before.node === node;
+  return !isWarned || delayMs < FIRST_FAILBACK_MIN_MS || delayMs >= BACKLOG_MIN_MS;
 }

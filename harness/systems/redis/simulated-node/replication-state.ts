@@ -3,6 +3,14 @@
 const MS_PER_SECOND = 1_000;
 const DEFAULT_BACKLOG_TTL_S = 3_600;
 
+interface ReplicationInfo {
+  readonly idChangeCount: number;
+  /** `master_replid2` is set. */
+  readonly hasPreviousId: boolean;
+  readonly hasBacklog: boolean;
+  readonly replicaCount: number;
+}
+
 export class ReplicationState {
   readonly backlogTtlS: number;
   readonly #nowMs: () => number;
@@ -10,28 +18,33 @@ export class ReplicationState {
   #hasPreviousId = false;
   /** The end of a backlog that no replica uses. */
   #backlogEndsAtMs: number | undefined;
-  /** A replica is always attached, so the backlog never ends. */
-  readonly #hasReplicas: boolean;
+  /** Replicas that are always attached, and so keep the backlog. */
+  readonly #replicaCount: number;
 
   constructor(nowMs: () => number, { backlogTtlS = DEFAULT_BACKLOG_TTL_S, replicaCount = 0 }) {
     this.#nowMs = nowMs;
     this.backlogTtlS = backlogTtlS;
-    this.#hasReplicas = replicaCount > 0;
+    this.#replicaCount = replicaCount;
   }
 
-  /** `hasPreviousId`: `master_replid2` is set. */
-  read(): { readonly idChangeCount: number; readonly hasPreviousId: boolean; readonly hasBacklog: boolean } {
+  read(): ReplicationInfo {
     if (this.#nowMs() >= (this.#backlogEndsAtMs ?? Infinity)) {
       this.#backlogEndsAtMs = undefined;
       this.#changeId(false);
     }
-    const hasBacklog = this.#hasReplicas || this.#backlogEndsAtMs !== undefined;
-    return { idChangeCount: this.#idChangeCount, hasPreviousId: this.#hasPreviousId, hasBacklog };
+    const replicaCount = this.#replicaCount;
+    const hasBacklog = replicaCount > 0 || this.#backlogEndsAtMs !== undefined;
+    return {
+      idChangeCount: this.#idChangeCount,
+      hasPreviousId: this.#hasPreviousId,
+      hasBacklog,
+      replicaCount,
+    };
   }
 
   /** A replica attaches and leaves. A new backlog begins a new history. */
   attachBriefly(): void {
-    if (this.#hasReplicas) return;
+    if (this.#replicaCount > 0) return;
     if (!this.read().hasBacklog) this.#changeId(false);
     this.#backlogEndsAtMs = this.#nowMs() + this.backlogTtlS * MS_PER_SECOND;
   }

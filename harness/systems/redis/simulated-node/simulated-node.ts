@@ -52,9 +52,7 @@ interface NodeFront {
 export interface NodeAccess {
   readonly name: NodeName;
   readonly keys: KeySpace;
-  readonly persistence: Persistence;
-  readonly persistenceNow: () => Persistence;
-  readonly promotionCount: () => number;
+  readonly persistence: () => Persistence;
   readonly record: (body: NodeEvent) => void;
   /** Runs one command, script or transaction at one reading of the wall clock. */
   readonly atomically: <Result>(run: (wallMs: number) => Result) => Result;
@@ -144,9 +142,7 @@ export class SimulatedNode {
     return {
       name: this.name,
       keys: this.#keys,
-      persistence: this.#persistence,
-      persistenceNow: () => this.#persistence,
-      promotionCount: () => this.#replication.read().idChangeCount,
+      persistence: () => this.#persistence,
       record: this.#record,
       atomically: (run) => {
         const wallMs = this.#beginCommand();

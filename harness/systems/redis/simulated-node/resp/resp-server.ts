@@ -34,8 +34,6 @@ export interface RespServerOptions {
   readonly onEscape: (message: string) => void;
   /** Commands that the ACL denies, such as `eval` or `client|kill`. */
   readonly deniedCommands?: readonly string[];
-  /** For INFO; default 0. */
-  readonly replicaCount?: number;
   /** Called between a command and its reply, so that a fault can occur there. */
   readonly afterCommand?: () => void;
   /** Runs each command now, or later and in order if the node is stalled. */
@@ -97,7 +95,6 @@ export class RespServer {
     this.#server = {
       node: { ...access, record: (event) => this.#noteEvent(this.#annotate(event)) },
       lua: options.lua,
-      replicaCount: options.replicaCount ?? 0,
       sessions,
       scripts,
       random: () => random.fraction(),

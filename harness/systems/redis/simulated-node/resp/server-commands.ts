@@ -31,7 +31,6 @@ export interface Session {
 export interface Server {
   readonly node: NodeAccess;
   readonly lua: Lua;
-  readonly replicaCount: number;
   readonly sessions: Map<number, Session>;
   /** Script sources by SHA-1. */
   readonly scripts: Map<string, string>;
@@ -49,8 +48,8 @@ export interface Call {
 /** The first version with every Redis command of the model. */
 const VERSION = "8.4.0";
 
-function info(requested: Args, { server: { node, replicaCount } }: Call): Reply {
-  const promotionCount = node.promotionCount();
+function info(requested: Args, { server: { node } }: Call): Reply {
+  const { idChangeCount, hasPreviousId, hasBacklog, replicaCount } = node.replication().read();
   const replicationId = (count: number): string => String(count).padStart(8, "f") + node.runId().slice(8);
   const sections = {
     Server: [
@@ -60,13 +59,13 @@ function info(requested: Args, { server: { node, replicaCount } }: Call): Reply 
       `uptime_in_seconds:${node.uptimeS()}`,
     ],
     Memory: ["maxmemory:0", "maxmemory_policy:noeviction"],
-    Persistence: ["loading:0", `aof_enabled:${Number(node.persistence !== "none")}`],
+    Persistence: ["loading:0", `aof_enabled:${Number(node.persistence() !== "none")}`],
     Replication: [
       "role:master",
       `connected_slaves:${replicaCount}`,
-      `master_replid:${replicationId(promotionCount)}`,
-      `master_replid2:${promotionCount === 0 ? "0".repeat(40) : replicationId(promotionCount - 1)}`,
-      `repl_backlog_active:${Number(replicaCount > 0)}`,
+      `master_replid:${replicationId(idChangeCount)}`,
+      `master_replid2:${hasPreviousId ? replicationId(idChangeCount - 1) : "0".repeat(40)}`,
+      `repl_backlog_active:${Number(hasBacklog)}`,
     ],
     Cluster: ["cluster_enabled:0"],
   };
@@ -80,10 +79,11 @@ function info(requested: Args, { server: { node, replicaCount } }: Call): Reply 
 
 function configGet(patterns: Args, { server: { node } }: Call): Reply {
   const settings = {
-    appendonly: node.persistence === "none" ? "no" : "yes",
-    appendfsync: node.persistence === "aof-always" ? "always" : "everysec",
+    appendonly: node.persistence() === "none" ? "no" : "yes",
+    appendfsync: node.persistence() === "aof-always" ? "always" : "everysec",
     "no-appendfsync-on-rewrite": "no",
     save: "",
+    "repl-backlog-ttl": String(node.replication().backlogTtlS),
     maxmemory: "0",
     "maxmemory-policy": "noeviction",
   };
