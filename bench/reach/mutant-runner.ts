@@ -10,6 +10,8 @@ export interface Kill {
   /** A checker, `contract` (a check of the API), `leak`, or `crash` (an exception, a loop or a failed start). */
   readonly by: string;
   readonly reason: string;
+  /** `explore` exits with code 1. */
+  readonly isSafety?: boolean | undefined;
 }
 
 export class MutantRunner {
@@ -36,6 +38,7 @@ export class MutantRunner {
       return {
         by: finding.kind === "unchecked" ? "crash" : finding.checker,
         reason: finding.evidence.sentence,
+        isSafety: finding.kind === "unsafe",
       };
     } catch (error) {
       if (active.length === 0) throw error;

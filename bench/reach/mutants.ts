@@ -1,17 +1,21 @@
 /** Generates mutants of the coordinator, and compiles a sample of them into switches that can be set for each run. */
 import { createHash } from "node:crypto";
+import { readFileSync } from "node:fs";
 import { Instrumenter } from "@stryker-mutator/instrumenter";
+import { z } from "zod";
 import * as scripts from "../../src/redis/scripts.ts";
 import { type CompiledFile, coordinatorFiles, type LuaEdit } from "./instrumented-stack.ts";
 
 export interface Mutant {
   /** Depends on the text of the change and its line, so it survives edits elsewhere. */
   readonly id: string;
-  /** A line of a compiled file, or `lua` or `planted`. */
+  /** A line of a compiled file, or `lua`. */
   readonly place: string;
   readonly from: string;
   readonly to: string;
   readonly strykerId?: string;
+  /** Whether a planted bug breaks safety. */
+  readonly isSafety?: boolean;
 }
 
 /** A mutant's slot is its index. */
@@ -41,39 +45,10 @@ const LUA_MUTATORS: readonly (readonly [RegExp, ...string[]])[] = [
   [/(?<=^ *|then |do )redis\.call\([^)]*\)/g, ""],
 ];
 
-/** Known safety bugs. In JavaScript, `ON` stands for the switch. */
-const PLANTED = [
-  {
-    id: "delete-does-not-compare",
-    file: "lua",
-    from: "value == ARGV[1] then return",
-    to: "value then return",
-  },
-  {
-    id: "guard-sets-no-quarantine",
-    file: "lua",
-    from: "redis.call('SET', KEYS[2], ownId, 'PX', ARGV[4])",
-    to: "",
-  },
-  {
-    id: "nil-counts-as-vote",
-    file: "redis/wire",
-    from: "case null:",
-    to: "case null: if (ON) return GRANTED;",
-  },
-  {
-    id: "clock-at-half-speed",
-    file: "runtime/system",
-    from: "= process.hrtime();",
-    to: "= process.hrtime().map((part) => (ON ? part / 2 : part));",
-  },
-  {
-    id: "extension-counts-from-votes",
-    file: "core/extend",
-    from: "startedAtMs: round.startedAtMs",
-    to: "startedAtMs: ON ? decidedAtMs : round.startedAtMs",
-  },
-] as const;
+/** A bug replaces the first `from` in a compiled file or in a line of Lua. In JavaScript, `ON` stands for its switch. */
+const BUGS = z.array(
+  z.object({ id: z.string(), isSafety: z.boolean(), file: z.string(), from: z.string(), to: z.string() }),
+);
 
 const LUA_LINES = [
   ...new Set(
@@ -88,35 +63,40 @@ const hashOf = (...parts: readonly unknown[]): string =>
 
 const switchOf = (slot: number): string => `__isMutantActive(${slot})`;
 
-/** The planted bugs, in the first slots. @throws Error if the code that one of them changes is gone. */
-export function plantBugs(files: readonly CompiledFile[] = coordinatorFiles()): MutantSet {
+/** The bugs in a JSON file. @throws Error if the code that one of them changes is gone. */
+export function plantBugs(bugsFile: string): MutantSet {
+  const files = coordinatorFiles();
   const sources = new Map(files.map(({ path, code }) => [path, code]));
   const luaEdits: LuaEdit[] = [];
-  const mutants = PLANTED.map(({ id, file, from, to }, slot) => {
-    const target = files.find(({ name }) => name === file);
-    const text = (target === undefined ? LUA_LINES : [target.code]).find((one) => one.includes(from));
-    if (text === undefined) throw new Error(`${file} no longer contains "${from}": update the bug ${id}.`);
-    const changed = text.replace(from, to.replace("ON", switchOf(slot)));
-    if (target === undefined) luaEdits.push({ slot, from: text, to: changed });
-    else sources.set(target.path, changed);
-    return { id, place: "planted", from, to };
+  const bugs = BUGS.parse(JSON.parse(readFileSync(bugsFile, "utf8")));
+  const mutants = bugs.map(({ id, isSafety, file, from, to }, slot) => {
+    const path = files.find(({ name }) => name === file)?.path;
+    const texts = (path === undefined ? LUA_LINES : [sources.get(path) ?? ""]).filter((one) =>
+      one.includes(from),
+    );
+    if (texts.length === 0) throw new Error(`${file} no longer contains "${from}": update the bug ${id}.`);
+    for (const text of texts) {
+      const changed = text.replace(from, () => to.replaceAll(/\bON\b/g, switchOf(slot)));
+      if (path === undefined) luaEdits.push({ slot, from: text, to: changed });
+      else sources.set(path, changed);
+    }
+    return { id, place: file, from, to, isSafety };
   });
   return { mutants, sources, luaEdits };
 }
 
-/** The planted bugs and a uniform sample of all mutants. A larger sample includes a smaller one. */
+/** A uniform sample of all mutants. A larger sample includes a smaller one. */
 export async function sampleMutants(
   seed: string,
   count: number,
 ): Promise<MutantSet & { readonly total: number }> {
   const { files, mutants: scripted } = await mutateJavaScript(coordinatorFiles());
   const all = [...scripted, ...LUA_LINES.flatMap(mutateLua)];
-  const sample = all
+  const mutants = all
     .map((mutant) => ({ mutant, rank: Number.parseInt(hashOf(seed, mutant.id), 16) }))
     .toSorted((one, other) => one.rank - other.rank)
-    .slice(0, count);
-  const planted = plantBugs(files);
-  const mutants = [...planted.mutants, ...sample.map(({ mutant }) => mutant)];
+    .slice(0, count)
+    .map(({ mutant }) => mutant);
   const switches = new Map(mutants.map(({ strykerId }, slot) => [strykerId, switchOf(slot)]));
   const connect = (code: string): string =>
     code
@@ -128,8 +108,8 @@ export async function sampleMutants(
   return {
     total: all.length,
     mutants,
-    sources: new Map([...planted.sources].map(([path, code]) => [path, connect(code)])),
-    luaEdits: [...planted.luaEdits, ...luaEdits],
+    sources: new Map(files.map(({ path, code }) => [path, connect(code)])),
+    luaEdits,
   };
 }
 

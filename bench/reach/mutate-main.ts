@@ -75,7 +75,7 @@ function testSchedule(index: number, due: readonly Mutant[]): void {
   const random = RandomStream.fromSeed(plan.seed);
   const shuffled: Mutant[] = [];
   for (const mutant of runner.covered.filter((covered) => due.includes(covered))) {
-    if (resultOf(mutant).runs++ < SOLO_RUNS || mutant.place === "planted") test(plan, [mutant]);
+    if (resultOf(mutant).runs++ < SOLO_RUNS) test(plan, [mutant]);
     else shuffled.splice(random.below(shuffled.length + 1), 0, mutant);
   }
   const size = Math.ceil(shuffled.length / Math.max(2, Math.ceil(shuffled.length / GROUP_SIZE)));
@@ -84,19 +84,15 @@ function testSchedule(index: number, due: readonly Mutant[]): void {
 
 function printSummary(): void {
   const rows = sample.mutants.map((mutant) => ({ ...mutant, ...resultOf(mutant), label: labels[mutant.id] }));
-  const mechanical = rows.filter(({ place }) => place !== "planted");
-  const kills = mechanical.flatMap(({ kill, label }) => (label?.breaks === false ? [] : (kill?.by ?? [])));
-  const missed = mechanical.filter(({ kill, label }) => kill === undefined && label?.breaks !== false);
+  const kills = rows.flatMap(({ kill, label }) => (label?.breaks === false ? [] : (kill?.by ?? [])));
+  const missed = rows.filter(({ kill, label }) => kill === undefined && label?.breaks !== false);
   const checked = kills.filter((by) => by !== "crash").length;
   print(
     ...missed.map(
       ({ id, change, runs, label }) => `${label ? "missed" : "unlabelled"} ${id} (${runs} runs) ${change}`,
     ),
-    ...rows
-      .filter(({ place }) => place === "planted")
-      .map(({ id, kill, next }) => `planted ${id}: ${kill?.by ?? "missed"} after ${next} schedules`),
-    `Sample: ${share(mechanical.length, sample.total)}`,
-    `Labelled harmless: ${mechanical.length - kills.length - missed.length}`,
+    `Sample: ${share(rows.length, sample.total)}`,
+    `Labelled harmless: ${rows.length - kills.length - missed.length}`,
     `Caught: ${share(kills.length, kills.length + missed.length)}`,
     ...[...new Set(kills)].toSorted().map((by) => `  ${by}: ${kills.filter((one) => one === by).length}`),
     `Caught, leaving out crashes: ${share(checked, checked + missed.length)}`,

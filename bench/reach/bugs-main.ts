@@ -1,0 +1,51 @@
+/** `npm run bench:bugs`: searches for each planted bug of a file. The method is in reports/reach.md. */
+import { packageFile } from "../../harness/infra/paths.ts";
+import { textTable } from "../../harness/report/table.ts";
+import { MutantRunner } from "./mutant-runner.ts";
+import { type Mutant, plantBugs } from "./mutants.ts";
+import { benchCommand, print, scheduleAt, share } from "./options.ts";
+
+const options = benchCommand("bench:bugs")
+  .option("--bugs <file>", "the planted bugs", packageFile("bench/reach/maintainer-bugs.json"))
+  .parse()
+  .opts<{ seed: string; schedules: number; bugs: string }>();
+const planted = plantBugs(options.bugs);
+const runner = new MutantRunner(planted);
+/** The number of schedules up to a bug's first finding, and up to its first safety finding. */
+const found = new Map<Mutant, number>();
+const unsafe = new Map<Mutant, number>();
+
+function testSchedule(index: number, due: readonly Mutant[]): void {
+  const plan = scheduleAt(index, options.seed);
+  const baseline = runner.run(plan, []);
+  if (baseline !== undefined) {
+    print(`Skipping schedule ${index}, which fails without bugs: ${baseline.reason}`);
+    process.exitCode = 1;
+    return;
+  }
+  for (const bug of runner.covered.filter((covered) => due.includes(covered))) {
+    const kill = runner.run(plan, [bug]);
+    if (kill === undefined || (found.has(bug) && kill.isSafety !== true)) continue;
+    print(`${bug.id}, schedule ${index}, ${kill.by}: ${kill.reason}`);
+    if (!found.has(bug)) found.set(bug, index + 1);
+    if (kill.isSafety === true) unsafe.set(bug, index + 1);
+  }
+}
+
+for (let index = 0; index < options.schedules; index++) {
+  const due = planted.mutants.filter((bug) => !(bug.isSafety === true ? unsafe : found).has(bug));
+  if (due.length > 0) testSchedule(index, due);
+}
+runner.close();
+
+const safetyBugs = planted.mutants.filter(({ isSafety }) => isSafety === true);
+const rows = planted.mutants.map((bug) => [
+  bug.id,
+  bug.isSafety === true ? "safety" : "liveness",
+  ...[found, unsafe].map((counts) => String(counts.get(bug) ?? "none")),
+]);
+print(
+  ...textTable([["bug", "breaks", "first finding", "first safety finding"], ...rows]),
+  `Caught: ${share(found.size, planted.mutants.length)}`,
+  `Safety bugs with a safety finding: ${share(safetyBugs.filter((bug) => unsafe.has(bug)).length, safetyBugs.length)}`,
+);
