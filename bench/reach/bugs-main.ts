@@ -17,15 +17,18 @@ const unsafe = new Map<Mutant, number>();
 
 function testSchedule(index: number, due: readonly Mutant[]): void {
   const plan = scheduleAt(index, options.seed);
-  const baseline = runner.run(plan, []);
+  // A bug that fails many schedules would otherwise split the group in each of them.
+  const groups = [due.filter((bug) => !found.has(bug)), due.filter((bug) => found.has(bug))];
+  const kills = groups
+    .flatMap((group) => runner.kills(plan, group))
+    .filter(([bug, { isSafety }]) => isSafety === true || !found.has(bug));
+  const baseline = kills.length > 0 ? runner.run(plan, []) : undefined;
   if (baseline !== undefined) {
     print(`Skipping schedule ${index}, which fails without bugs: ${baseline.reason}`);
     process.exitCode = 1;
     return;
   }
-  for (const bug of runner.covered.filter((covered) => due.includes(covered))) {
-    const kill = runner.run(plan, [bug]);
-    if (kill === undefined || (found.has(bug) && kill.isSafety !== true)) continue;
+  for (const [bug, kill] of kills) {
     print(`${bug.id}, schedule ${index}, ${kill.by}: ${kill.reason}`);
     if (!found.has(bug)) found.set(bug, index + 1);
     if (kill.isSafety === true) unsafe.set(bug, index + 1);

@@ -46,6 +46,16 @@ export class MutantRunner {
     }
   }
 
+  /** The mutants of a group that cause a finding alone. Most groups have none, and cost one run. */
+  kills(plan: RunPlan, group: readonly Mutant[]): readonly (readonly [Mutant, Kill])[] {
+    const [first] = group;
+    const kill = first && this.run(plan, group);
+    if (first === undefined || kill === undefined) return [];
+    if (group.length === 1) return [[first, kill]];
+    const half = group.length >> 1;
+    return [...this.kills(plan, group.slice(0, half)), ...this.kills(plan, group.slice(half))];
+  }
+
   /** The inactive mutants whose code the last run executed. For Lua, the unit is the script. */
   get covered(): readonly Mutant[] {
     return this.#mutants.filter((_, slot) => this.#states[slot] === COVERED);

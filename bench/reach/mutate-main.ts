@@ -55,12 +55,8 @@ function isDue(mutant: Mutant, index: number): boolean {
 
 /** A kill counts only if the mutant causes it alone, straight after a clean run without it. */
 function test(plan: RunPlan, group: readonly Mutant[]): void {
-  const [first] = group;
-  if (first === undefined || runner.run(plan, group) === undefined) return;
-  if (group.length > 1) {
-    test(plan, group.slice(0, group.length >> 1));
-    test(plan, group.slice(group.length >> 1));
-  } else if (runner.run(plan, []) === undefined) resultOf(first).kill = runner.run(plan, group);
+  for (const [mutant] of runner.kills(plan, group))
+    if (runner.run(plan, []) === undefined) resultOf(mutant).kill = runner.run(plan, [mutant]);
 }
 
 function testSchedule(index: number, due: readonly Mutant[]): void {

@@ -1,5 +1,6 @@
 import { describe, expect, test } from "vitest";
 import type { Fault } from "../model/faults/fault.ts";
+import { after, applied } from "../model/plan/builders.ts";
 import type { LabSettings } from "../model/plan/lab-settings.ts";
 import type { RunPlan } from "../model/plan/run-plan.ts";
 import type { Allowance } from "../model/plan/allowance.ts";
@@ -32,7 +33,7 @@ const workerAt = (rate: number): Fault => ({ kind: "skew-worker-clock", worker: 
 function needed(plan: RunPlan): Allowance | undefined {
   if (firstOutside(plan, []) === undefined) return undefined;
   const all: readonly Allowance[] = ["clock-jump", "drift", "suspend", "restart-empty", "power-loss"];
-  const more: readonly Allowance[] = ["fail-over", "exchange", "eviction", "flush"];
+  const more: readonly Allowance[] = ["fail-over", "exchange", "eviction", "flush", "stale-disk"];
   const enough = [...all, ...more].filter((one) => firstOutside(plan, [one]) === undefined);
   expect(enough).toHaveLength(1);
   return enough[0];
@@ -87,6 +88,40 @@ describe("firstOutside", () => {
     expect(needed(planWith([crash(1)], { persistence: "aof-everysec" }))).toBeUndefined();
     expect(needed(planWith([powerLoss(1)], { persistence: "aof-everysec" }))).toBe("power-loss");
     expect(needed(planWith([powerLoss(1)], { persistence: "aof-always" }))).toBeUndefined();
+  });
+
+  test("older data is safe with the restart guard, unless a client declares the node durable", () => {
+    const restore: Fault = { kind: "crash-node", node: "A", downForMs: 1, snapshotAgeMs: 100 };
+    const guarded = planWith([restore], { restartGuard: true, persistence: "aof-always" });
+    const workers = guarded.workers.map((worker) => ({ ...worker, client: { durable: true } }));
+
+    expect(needed(guarded)).toBeUndefined();
+    expect(needed({ ...guarded, workers })).toBe("stale-disk");
+    expect(needed(planWith([restore], { restartGuard: false, persistence: "aof-always" }))).toBe(
+      "stale-disk",
+    );
+  });
+
+  test("a restart that switches persistence off loses data", () => {
+    const fault: Fault = { kind: "crash-node", node: "A", downForMs: 1, persistence: "none" };
+
+    expect(needed(planWith([fault], { restartGuard: false, persistence: "aof-always" }))).toBe(
+      "restart-empty",
+    );
+  });
+
+  test.each([
+    [100, "fail-over"],
+    [300, undefined],
+  ])("a failback %i ms after the first replica attached needs %s", (delayMs, allowance) => {
+    const plan = planWith([{ kind: "back-up-node", node: "A" }], { restartGuard: true });
+    const failback = {
+      id: "back",
+      when: after(applied("f0"), delayMs),
+      fault: { kind: "fail-back", node: "A", snapshotAgeMs: 50 },
+    } as const;
+
+    expect(needed({ ...plan, faults: [...plan.faults, failback] })).toBe(allowance);
   });
 
   test("a node may run faster than a holder by lifetime over validity, whoever is off", () => {
