@@ -7,7 +7,7 @@ import { firstOutside } from "../model/plan/envelope.ts";
 import { generateSchedule } from "./generate-schedule.ts";
 import { shrinkSchedule } from "./shrink-schedule.ts";
 
-const plans = Array.from({ length: 200 }, (_, index) =>
+const plans = Array.from({ length: 400 }, (_, index) =>
   generateSchedule(index, { seed: "1", allow: [], faultsMax: 6, strategy: "coordinator" }),
 );
 const clientsOf = ({ workers }: RunPlan) => workers.flatMap(({ client }) => client ?? []);
@@ -23,7 +23,7 @@ test("schedules use every client option, stay within the assumptions and survive
 });
 
 test("shrinking keeps only the option that a failure needs", () => {
-  const failing = plans.find((plan) => batches(plan) && plan.deployment !== undefined)!;
+  const failing = plans.find((plan) => batches(plan) && plan.deployment?.scripts !== undefined)!;
   const { plan } = shrinkSchedule(failing, { allow: [], triesMax: 500, fails: batches });
   expect(clientsOf(plan)).toEqual([{ batching: true }]);
   expect(plan.deployment).toBeUndefined();

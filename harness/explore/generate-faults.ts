@@ -1,6 +1,6 @@
 /** Fault generators by kind, limited to the envelope plus the lifted assumptions. */
 import fc, { type Arbitrary } from "fast-check";
-import type { Fault, FaultOf, PlannedFault } from "../model/faults/fault.ts";
+import type { Fault, FaultKind, FaultOf, PlannedFault } from "../model/faults/fault.ts";
 import type { NodeName, WorkerId } from "../model/history/event.ts";
 import type { Persistence } from "../model/plan/lab-settings.ts";
 import type { Allowance } from "../model/plan/allowance.ts";
@@ -39,115 +39,54 @@ const safelyDown = (
   safe: readonly Persistence[],
 ): Arbitrary<number> => (isGuarded || safe.includes(persistence) ? ms(1, 400) : ms(ttlMs, ttlMs + 500));
 
+/** A fault with random fields. They are copied, because V8 reads a generated record without a prototype slowly. */
+function faultOf<const Kind extends FaultKind, Fields>(
+  kind: Kind,
+  fields: { [Name in keyof Fields]: Arbitrary<Fields[Name]> },
+): Arbitrary<{ kind: Kind } & Fields> {
+  return fc.record<Fields>(fields).map((values) => ({ kind, ...values }));
+}
+
+const aNode = ({ nodes }: FaultContext) => ({ node: oneOf(nodes) });
+const aWorker = ({ workers }: FaultContext) => ({ worker: oneOf(workers) });
+const links = (context: FaultContext) => ({ workers: someWorkers(context), nodes: someOf(context.nodes) });
+const forMs = ms(10, LINK_MAX_MS);
+
+const cutLink = (on: FaultContext): Arbitrary<FaultOf<"cut-link">> =>
+  faultOf("cut-link", { ...links(on), how: oneOf(["refuse", "lose"] as const), forMs: ms(20, LINK_MAX_MS) });
+
 /** Faults within the envelope. */
 const WITHIN = {
-  "pause-worker": ({ workers }) =>
-    fc.record({
-      kind: fc.constant("pause-worker" as const),
-      worker: oneOf(workers),
-      forMs: ms(1, LINK_MAX_MS),
-    }),
+  "pause-worker": (on) => faultOf("pause-worker", { ...aWorker(on), forMs: ms(1, LINK_MAX_MS) }),
   "crash-worker": ({ workers }) => oneOf(workers).map((worker) => ({ kind: "crash-worker", worker })),
-  "cut-link": (context) =>
+  "cut-link": (on) =>
     fc.oneof(
-      cutLink(context),
-      cutLink(context).chain((fault) =>
+      cutLink(on),
+      cutLink(on).chain((fault) =>
         direction.map((way): Fault => ({ ...fault, how: "lose", direction: way })),
       ),
     ),
-  "slow-link": (context) =>
-    fc.record({
-      kind: fc.constant("slow-link" as const),
-      workers: someWorkers(context),
-      nodes: someOf(context.nodes),
-      direction,
-      latencyMs: ms(1, 1_500),
-      forMs: ms(10, LINK_MAX_MS),
-    }),
-  "lossy-link": (context) =>
-    fc.record({
-      kind: fc.constant("lossy-link" as const),
-      workers: someWorkers(context),
-      nodes: someOf(context.nodes),
-      direction,
-      share: ms(1, 9).map((tenths) => tenths / 10),
-      forMs: ms(10, LINK_MAX_MS),
-    }),
-  "reset-link": (context) =>
-    fc.record({
-      kind: fc.constant("reset-link" as const),
-      workers: someWorkers(context),
-      nodes: someOf(context.nodes),
-    }),
-  "stall-node": ({ nodes }) =>
-    fc.record({ kind: fc.constant("stall-node" as const), node: oneOf(nodes), forMs: ms(1, 2_000) }),
-  "slow-resource": ({ workers }) =>
-    fc.record({
-      kind: fc.constant("slow-resource" as const),
-      worker: oneOf(workers),
-      latencyMs: ms(1, 1_500),
-      forMs: ms(10, LINK_MAX_MS),
-    }),
-  "hold-sync": ({ nodes }) =>
-    fc.record({ kind: fc.constant("hold-sync" as const), node: oneOf(nodes), forMs: ms(10, LINK_MAX_MS) }),
-  "crash-node": (context) =>
-    fc.record({
-      kind: fc.constant("crash-node" as const),
-      node: oneOf(context.nodes),
-      downForMs: safelyDown(context, ["aof-everysec", "aof-always"]),
-    }),
-  "lose-power": (context) =>
-    fc.record({
-      kind: fc.constant("lose-power" as const),
-      node: oneOf(context.nodes),
-      downForMs: safelyDown(context, ["aof-always"]),
-    }),
+  "slow-link": (on) => faultOf("slow-link", { ...links(on), direction, latencyMs: ms(1, 1_500), forMs }),
+  "lossy-link": (on) =>
+    faultOf("lossy-link", { ...links(on), direction, share: ms(1, 9).map((tenths) => tenths / 10), forMs }),
+  "reset-link": (on) => faultOf("reset-link", links(on)),
+  "stall-node": (on) => faultOf("stall-node", { ...aNode(on), forMs: ms(1, 2_000) }),
+  "slow-resource": (on) => faultOf("slow-resource", { ...aWorker(on), latencyMs: ms(1, 1_500), forMs }),
+  "hold-sync": (on) => faultOf("hold-sync", { ...aNode(on), forMs }),
+  "crash-node": (on) =>
+    faultOf("crash-node", { ...aNode(on), downForMs: safelyDown(on, ["aof-everysec", "aof-always"]) }),
+  "lose-power": (on) => faultOf("lose-power", { ...aNode(on), downForMs: safelyDown(on, ["aof-always"]) }),
   "flush-scripts": ({ nodes }) => oneOf(nodes).map((node) => ({ kind: "flush-scripts", node })),
-  "skew-clock": ({ nodes }) =>
-    fc.record({
-      kind: fc.constant("skew-clock" as const),
-      node: oneOf(nodes),
-      rate: rate(900, 1_002),
-      forMs: ms(10, LINK_MAX_MS),
-    }),
-  "skew-worker-clock": ({ workers }) =>
-    fc.record({
-      kind: fc.constant("skew-worker-clock" as const),
-      worker: oneOf(workers),
-      rate: rate(990, 1_050),
-      forMs: ms(10, LINK_MAX_MS),
-    }),
-  "jump-clock": ({ nodes }) =>
-    fc.record({ kind: fc.constant("jump-clock" as const), node: oneOf(nodes), byMs: ms(-300, -1) }),
-  "jump-worker-clock": ({ workers }) =>
-    fc.record({
-      kind: fc.constant("jump-worker-clock" as const),
-      worker: oneOf(workers),
-      byMs: ms(-5_000, 5_000),
-    }),
+  "skew-clock": (on) => faultOf("skew-clock", { ...aNode(on), rate: rate(900, 1_002), forMs }),
+  "skew-worker-clock": (on) =>
+    faultOf("skew-worker-clock", { ...aWorker(on), rate: rate(990, 1_050), forMs }),
+  "jump-clock": (on) => faultOf("jump-clock", { ...aNode(on), byMs: ms(-300, -1) }),
+  "jump-worker-clock": (on) => faultOf("jump-worker-clock", { ...aWorker(on), byMs: ms(-5_000, 5_000) }),
 } as const satisfies Readonly<Record<string, FaultGenerator>>;
-
-function cutLink(context: FaultContext): Arbitrary<FaultOf<"cut-link">> {
-  return fc.record({
-    kind: fc.constant("cut-link" as const),
-    workers: someWorkers(context),
-    nodes: someOf(context.nodes),
-    how: fc.constantFrom("refuse" as const, "lose" as const),
-    forMs: ms(20, LINK_MAX_MS),
-  });
-}
-
-const holdReplication: FaultGenerator = ({ nodes }) =>
-  fc.record({
-    kind: fc.constant("hold-replication" as const),
-    node: oneOf(nodes),
-    replica: fc.constant(1),
-    forMs: ms(10, LINK_MAX_MS),
-  });
 
 /** Faults that are safe only with the restart guard. */
 const GUARDED = {
-  "hold-replication": holdReplication,
+  "hold-replication": (on) => faultOf("hold-replication", { ...aNode(on), replica: fc.constant(1), forMs }),
   "fail-over": ({ nodes }) => oneOf(nodes).map((node) => ({ kind: "fail-over", node })),
   "fail-back": ({ nodes }) => oneOf(nodes).map((node) => ({ kind: "fail-back", node })),
   "exchange-node": ({ nodes }) => oneOf(nodes).map((node) => ({ kind: "exchange-node", node })),
@@ -156,34 +95,16 @@ const GUARDED = {
 
 /** Faults enabled by each lifted assumption. */
 const BEYOND: Readonly<Record<Allowance, FaultGenerator>> = {
-  "clock-jump": ({ nodes }) =>
-    fc.record({ kind: fc.constant("jump-clock" as const), node: oneOf(nodes), byMs: ms(100, 5_000) }),
-  drift: ({ nodes }) =>
-    fc.record({
-      kind: fc.constant("skew-clock" as const),
-      node: oneOf(nodes),
-      rate: rate(1_050, 2_000),
-      forMs: ms(200, LINK_MAX_MS),
-    }),
-  suspend: ({ workers }) =>
-    fc.record({
-      kind: fc.constant("suspend-worker" as const),
-      worker: oneOf(workers),
-      forMs: ms(100, 3_000),
-    }),
-  "restart-empty": ({ nodes }) =>
-    fc.record({ kind: fc.constant("crash-node" as const), node: oneOf(nodes), downForMs: ms(1, 150) }),
-  "power-loss": ({ nodes }) =>
-    fc.record({ kind: fc.constant("lose-power" as const), node: oneOf(nodes), downForMs: ms(1, 150) }),
-  "fail-over": (context) =>
-    fc.oneof(GUARDED["fail-over"](context), GUARDED["fail-back"](context), holdReplication(context)),
-  "stale-disk": ({ nodes }) =>
-    fc.record({
-      kind: fc.constant("crash-node" as const),
-      node: oneOf(nodes),
-      downForMs: ms(1, 150),
-      snapshotAgeMs: ms(100, 1_000),
-    }),
+  "clock-jump": (on) => faultOf("jump-clock", { ...aNode(on), byMs: ms(100, 5_000) }),
+  drift: (on) =>
+    faultOf("skew-clock", { ...aNode(on), rate: rate(1_050, 2_000), forMs: ms(200, LINK_MAX_MS) }),
+  suspend: (on) => faultOf("suspend-worker", { ...aWorker(on), forMs: ms(100, 3_000) }),
+  "restart-empty": (on) => faultOf("crash-node", { ...aNode(on), downForMs: ms(1, 150) }),
+  "power-loss": (on) => faultOf("lose-power", { ...aNode(on), downForMs: ms(1, 150) }),
+  "fail-over": (on) =>
+    fc.oneof(GUARDED["fail-over"](on), GUARDED["fail-back"](on), GUARDED["hold-replication"](on)),
+  "stale-disk": (on) =>
+    faultOf("crash-node", { ...aNode(on), downForMs: ms(1, 150), snapshotAgeMs: ms(100, 1_000) }),
   exchange: GUARDED["exchange-node"],
   eviction: ({ nodes, resource }) => oneOf(nodes).map((node) => ({ kind: "evict-key", node, resource })),
   flush: ({ nodes, resource }) =>

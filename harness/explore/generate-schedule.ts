@@ -163,9 +163,6 @@ function withInterruptedCall(draft: Draft): Arbitrary<Draft> {
 
 /**
  * Chaining is harmless here because fast-check's own shrinking is not used.
- *
- * Some generated records have no prototype. V8 stores those as dictionaries, which slows all code that reads them
- * several times over, so hot objects are copied.
  */
 function randomDraftOf(
   { allow, faultsMax }: Pick<GeneratorOptions, "allow" | "faultsMax">,
@@ -204,7 +201,7 @@ function randomDraftOf(
         faults: [...failback, ...faults]
           .slice(0, faultsMax)
           .filter(isPossible)
-          .map(({ when, fault }, index) => ({ id: `f${index + 1}`, when, fault: { ...fault } })),
+          .map(({ when, fault }, index) => ({ id: `f${index + 1}`, when, fault })),
       }));
   });
 }

@@ -68,12 +68,39 @@ function needsNode({ others, nodeCount }: Context): Changes["faults"] {
   return cut(others.slice(majorityOf(nodeCount) - 1), { workers: [PROBE] });
 }
 
-/** The holder may get its long lease by an extension, before or after the loss. */
+/** The holder may get its long lease by an extension, and a third client may be the first to meet the loss. */
 export const unequalTtls: Pattern = (context) => {
   const { random } = context;
   const base = contest(context, anyLoss(context), { durable: false });
   const extended = { ttlMs: SHORT_MS, workMs: random.below(150), extendMs: LONG_MS, lingerMs: LONG_MS };
-  return { ...base, holder: { ...base.holder, ...(random.boolean() && extended) } };
+  const witness = {
+    ...ONCE,
+    id: "W3",
+    resource: "other",
+    startWhen: after("acquire-granted", 60),
+    client: {},
+  };
+  return {
+    ...base,
+    holder: { ...base.holder, ...(random.boolean() && extended) },
+    ...(random.boolean() && {
+      added: [witness],
+      rival: { ...base.rival, startWhen: after("acquire-granted", 100) },
+    }),
+  };
+};
+
+/** The rival still has `firstUse: "trust"` when a node restarts empty. */
+export const lateTrust: Pattern = (context) => {
+  const base = contest(context, restart(context));
+  const [added, startWhen] = deployments([AFTER_RAISE]);
+  return {
+    ...base,
+    deployment: { firstUse: "trust" },
+    added,
+    holder: { ...base.holder, startWhen },
+    rival: { ...base.rival, startWhen: after("acquire-granted", RECONNECT_MS) },
+  };
 };
 
 /** A restart lets durable clients mark the node as durable. It then loses data after all. */

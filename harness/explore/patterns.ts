@@ -134,6 +134,7 @@ const longQueue: Pattern = ({ random, ttlMs }) => {
   const callers = Array.from({ length: 1 + random.below(workMs === 5 ? 12 : 3) }, () => ({
     delayMs: random.below(pick(random, 1, 40)),
     resources: [WORKER_DEFAULTS.resource],
+    ttlMs: pick(random, ttlMs, ttlMs, ttlMs - 50),
   }));
   return {
     holder: { acquireCount: 1, workMs, waitMs: pick(random, 100, ttlMs + 400, 1_500), client: { callers } },
@@ -296,6 +297,43 @@ const lateToken: Pattern = ({ random }) => ({
   faults: [],
 });
 
+/** The holder's clock is as slow as the drift allowance covers, and its leases run to their deadlines. */
+const slowClock: Pattern = (context) => {
+  const { holder, faults } = context.random.boolean()
+    ? missingKey(context)
+    : { ...lateReplies(context), faults: [] };
+  const slow: Fault = { kind: "skew-worker-clock", worker: HOLDER, rate: 0.99, forMs: 3 * context.ttlMs };
+  return {
+    holder: { ...holder, lingerMs: context.ttlMs },
+    faults: [{ when: at(0), fault: slow }, ...faults],
+    keeps: "workers",
+  };
+};
+
+/** Callers of one process ask together for free and held resources, so their commands share batches. */
+const mixedBatch: Pattern = ({ random, ttlMs }) => {
+  const callers = ["stock", "invoices", "returns"].map((resource) => ({
+    delayMs: 0,
+    resources: [resource],
+    ttlMs: pick(random, ttlMs, Math.round(ttlMs / 2)),
+  }));
+  return {
+    holder: {
+      acquireCount: 3,
+      waitMs: 0,
+      workMs: pick(random, 20, ttlMs),
+      client: { batching: random.below(4) > 0, callers },
+    },
+    rival: {
+      startWhen: at(0),
+      resource: pick(random, "orders", "stock", "returns"),
+      waitMs: ttlMs,
+      workMs: ttlMs,
+    },
+    faults: [],
+  };
+};
+
 /** Leaves two workers and no random faults, so that the strictest checks of the API apply. */
 const alone =
   (pattern: Pattern): Pattern =>
@@ -311,6 +349,8 @@ const FOR_COORDINATOR: Weighted = [
   [2, crossedQueues],
   [2, suspension],
   [3, blockedCaller],
+  [2, slowClock],
+  [3, mixedBatch],
   [3, racingTokens],
   [1, alone(lateToken)],
   [3, alone(sharedOptions)],
@@ -322,6 +362,7 @@ const FOR_COORDINATOR: Weighted = [
   [1, alone(quarantinedKey)],
   [4, guard.unequalTtls],
   [3, guard.brokenDurability],
+  [1, guard.lateTrust],
   [3, guard.rollingRaise],
   [2, guard.lowerMaxTtl],
   [3, guard.foreignGuard],

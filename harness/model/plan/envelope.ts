@@ -65,10 +65,15 @@ const fastestNode = ({ faults }: RunPlan): number =>
 
 /**
  * The guard quarantines a node that may have lost its data. It does not detect the loss of a single key, and a client
- * that trusts new nodes can mistake emptied ones for new.
+ * that trusts new nodes can mistake emptied ones for new, unless only one restarts.
  */
-const isGuarded = ({ settings, deployment }: RunPlan): boolean =>
-  settings.restartGuard && deployment?.firstUse !== "trust";
+function isGuarded({ settings, deployment, faults }: RunPlan): boolean {
+  const [first, ...others] = faults.filter(({ fault }) => "node" in fault);
+  const hasOneRestart = first !== undefined && "downForMs" in first.fault && others.length === 0;
+  return (
+    settings.restartGuard && (deployment?.firstUse !== "trust" || (hasOneRestart && settings.nodeCount > 1))
+  );
+}
 
 function liftedByRestart(fault: FaultOf<"crash-node" | "lose-power">, plan: RunPlan): Allowance | undefined {
   const { kind, downForMs = Infinity, snapshotAgeMs } = fault;

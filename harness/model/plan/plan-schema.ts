@@ -349,9 +349,9 @@ const clientUsage = strictObject({
   call: z.enum(["try-acquire", "using", "nested-using"]).optional(),
   /** Locked atomically with the worker's resource. */
   alsoLocks: z.array(name).optional(),
-  /** Further callers in the same process. Each runs the worker's workload on its own resources. */
+  /** Further callers in the same process. Each runs the worker's workload on its own resources, perhaps with a shorter TTL. */
   callers: z
-    .array(strictObject({ delayMs: wholeMs, resources: z.array(name).min(1) }))
+    .array(strictObject({ delayMs: wholeMs, resources: z.array(name).min(1), ttlMs: ttl.optional() }))
     .max(CALLERS_MAX)
     .optional(),
   /** Abort each acquire this long after the call. */

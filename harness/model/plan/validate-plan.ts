@@ -315,7 +315,11 @@ export function validateClientUsage(plan: RunPlan): RunPlan {
   }
   if (!settings.restartGuard && workers.some(({ client }) => client?.restartGuard !== undefined))
     throw new UsageError(`"client.restartGuard" needs the restart guard. Set restartGuard in the settings.`);
-  for (const { id, client, membership } of workers) {
+  for (const { id, client, membership, ttlMs } of workers) {
+    if (client?.callers?.some((caller) => (caller.ttlMs ?? 0) > ttlMs) === true)
+      throw new UsageError(
+        `A caller of worker ${id} has a longer TTL than the worker. Raise the worker's ttlMs.`,
+      );
     if (client?.entry === undefined) continue;
     const { entry, call = "using", alsoLocks, callers, ...others } = client;
     const needs = {

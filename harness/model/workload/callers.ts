@@ -13,11 +13,11 @@ export interface Caller {
 /** The worker's own workload comes first. */
 export function callersOf(worker: WorkerPlan): readonly Caller[] {
   const { alsoLocks = [], callers = [] } = worker.client ?? {};
-  const all = [{ delayMs: 0, resources: [worker.resource, ...alsoLocks] }, ...callers];
-  return all.map(({ delayMs, resources }, index) => {
+  const all: typeof callers = [{ delayMs: 0, resources: [worker.resource, ...alsoLocks] }, ...callers];
+  return all.map(({ delayMs, resources, ttlMs = worker.ttlMs }, index) => {
     const [resource = worker.resource, ...others] = new Set(resources);
     const id = index === 0 ? worker.id : `${worker.id}.${index + 1}`;
-    return { plan: { ...worker, id, resource }, delayMs, alsoLocks: others };
+    return { plan: { ...worker, id, resource, ttlMs }, delayMs, alsoLocks: others };
   });
 }
 
