@@ -339,6 +339,19 @@ const alone =
   (pattern: Pattern): Pattern =>
   (context) => ({ ...pattern(context), keeps: "nothing" });
 
+/** A guarded node loses its data in the middle of the calls, so that each kind of command meets a quarantine. */
+const duringLoss: Pattern = (context) => {
+  const { random, node } = context;
+  const base = pick(random, longQueue, longQueue, mixedBatch, missingKey)(context);
+  const fault = pick<Fault>(random, { kind: "flush-node", node }, { kind: "crash-node", node, downForMs: 1 });
+  return {
+    ...base,
+    settings: { restartGuard: true, persistence: "none" },
+    faults: [...base.faults, { when: after("acquire-granted", random.below(20)), fault }],
+    keeps: "workers",
+  };
+};
+
 type Weighted = readonly (readonly [weight: number, pattern: Pattern])[];
 
 const FOR_COORDINATOR: Weighted = [
@@ -358,6 +371,7 @@ const FOR_COORDINATOR: Weighted = [
   [2, alone(missingMinority)],
   [2, alone(lateAcquire)],
   [8, lostVote],
+  [3, duringLoss],
   [1, alone(promotedVoter)],
   [1, alone(quarantinedKey)],
   [4, guard.unequalTtls],
