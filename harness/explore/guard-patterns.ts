@@ -126,13 +126,15 @@ function onDurableNode(context: Context, loss: Fault, before: readonly Fault[]):
 /** The node is not as durable as its clients declare. */
 export const brokenDurability: Pattern = (context) => {
   const { random, node } = context;
-  const powerLoss: Fault = { kind: "lose-power", node, downForMs: 1 + random.below(50) };
+  const powerLoss = { kind: "lose-power", node, downForMs: 1 + random.below(50) } as const;
   const unsynced: Fault = { kind: "hold-sync", node };
   const weakened: Fault = { kind: "crash-node", node, downForMs: 1, persistence: "aof-everysec" };
   const [loss, before, settings] = pick<readonly [Fault, readonly Fault[], Changes["settings"]]>(
     random,
     [restart(context, { persistence: "none" }), [], {}],
     [powerLoss, [unsynced], { persistence: "aof-everysec" }],
+    [{ ...powerLoss, persistence: "aof-always" }, [unsynced], { persistence: "aof-everysec" }],
+    [{ kind: pick(random, "flush-node", "exchange-node"), node }, [], {}],
     [powerLoss, [weakened, unsynced], {}],
     [{ kind: "fail-over", node }, [{ kind: "hold-replication", node, replica: 1 }], { replicaCount: 1 }],
   );

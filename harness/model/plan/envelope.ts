@@ -86,7 +86,10 @@ function liftedByRestart(fault: FaultOf<"crash-node" | "lose-power">, plan: RunP
   const mayBeDurable =
     modes.includes("aof-always") && plan.workers.some(({ client }) => client?.durable === true);
   if (isGuarded(plan)) {
-    const isOlder = snapshotAgeMs !== undefined || fault.persistence === "aof-always";
+    // The disk may have a durable guard from before the node ran with a weaker setting.
+    const isRestored =
+      fault.persistence === "aof-always" && modes.filter((mode) => mode === "aof-always").length > 1;
+    const isOlder = snapshotAgeMs !== undefined || isRestored;
     return mayBeDurable && isOlder ? "stale-disk" : undefined;
   }
   if (snapshotAgeMs !== undefined) return "stale-disk";

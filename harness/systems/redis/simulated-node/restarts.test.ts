@@ -45,8 +45,8 @@ test("an append-only file that was switched off is loaded when it is switched on
 test("a node that now syncs every second keeps its file, and can lose later writes", async () => {
   const { node, set, restart, keys } = await openNode({ persistence: "aof-always" });
   set("old");
-  restart({ persistence: "aof-everysec" });
   node.holdSync(true);
+  restart({ persistence: "aof-everysec" });
   set("new");
   restart({}, "power-loss");
   expect(keys()).toEqual(["old"]);

@@ -85,6 +85,7 @@ export class SimulatedNode {
   /** The data after each change, oldest first. */
   readonly #snapshots: { readonly atMs: number; readonly keys: Keys }[] | undefined;
   #downAtMs = 0;
+  #isSyncHeld = false;
   readonly #counters = new Counters();
   /** The worker whose command is running. */
   #caller: WorkerId | undefined;
@@ -129,6 +130,7 @@ export class SimulatedNode {
     this.#sync = isDelayed
       ? new BackgroundSync((resource) => this.#keys.stored(resource), wallMs)
       : undefined;
+    this.#sync?.hold(this.#isSyncHeld);
     for (const [resource, key] of this.#keys.entries()) this.#sync?.keep(resource, key);
   }
 
@@ -297,6 +299,7 @@ export class SimulatedNode {
   /** While held, background syncs (`aof-everysec`) report success and make nothing durable. */
   holdSync(isHeld: boolean): void {
     if (this.#isUp) this.#elapse();
+    this.#isSyncHeld = isHeld;
     this.#sync?.hold(isHeld);
   }
 
