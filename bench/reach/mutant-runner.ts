@@ -1,7 +1,7 @@
 /** Runs schedules with chosen mutants switched on. */
 import type { WholeStack } from "../../harness/backends/whole-stack/whole-stack.ts";
 import { findAbort } from "../../harness/checkers/liveness/settling.ts";
-import { checkHistory } from "../../harness/explore/check-schedule.ts";
+import { type CheckedSchedule, checkHistory } from "../../harness/explore/check-schedule.ts";
 import type { RunPlan } from "../../harness/model/plan/run-plan.ts";
 import { ACTIVE, COVERED, HITS_MAX, openStack } from "./instrumented-stack.ts";
 import type { Mutant, MutantSet } from "./mutants.ts";
@@ -25,13 +25,16 @@ export class MutantRunner {
     this.#stack = openStack({ sources, switches: { states: this.#states, luaEdits } });
   }
 
-  run(plan: RunPlan, active: readonly Mutant[]): Kill | undefined {
+  check(plan: RunPlan, active: readonly Mutant[]): CheckedSchedule {
     this.#states.set(this.#mutants.map((mutant) => (active.includes(mutant) ? ACTIVE : 0)));
+    return checkHistory(this.#stack.simulate(plan), plan);
+  }
+
+  run(plan: RunPlan, active: readonly Mutant[]): Kill | undefined {
     try {
-      const history = this.#stack.simulate(plan);
+      const { history, finding } = this.check(plan, active);
       // The coordinator may have caught the exception that ended the loop.
       if (this.#states.some((hits) => hits > HITS_MAX)) return { by: "crash", reason: "endless loop" };
-      const { finding } = checkHistory(history, plan);
       if (finding === undefined) return undefined;
       const abort = finding.kind === "unsafe" ? undefined : findAbort(history)?.sentence;
       if (abort !== undefined) return { by: kindOfAbort(abort), reason: abort };

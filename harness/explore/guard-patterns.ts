@@ -214,7 +214,7 @@ function lowering(context: Context, faultsDuring: Changes["faults"]): Changes {
     rival: {
       ...base.rival,
       startWhen: after("acquire-granted", 120),
-      client: { ...client, reconfigures: "until-ready" },
+      client: { ...client, reconfigures: true },
     },
     probe: { ...base.probe, ttlMs: SHORT_MS, client },
     faults: [...base.faults, ...faultsDuring],
@@ -279,7 +279,7 @@ function repair({ random, node, ttlMs }: Context, faultsAfter: Changes["faults"]
     holder: {
       startWhen,
       waitMs: 2 * ttlMs,
-      client: { reconfigures: random.boolean() || "until-ready", durable: false },
+      client: { reconfigures: true, durable: false },
     },
     rival: { startWhen: at(random.below(150)), client: { durable: false } },
     added: [{ ...STRANGER, membership: [node] }],
@@ -305,7 +305,7 @@ export const deathWhileRepairing: Pattern = (context) => {
     ...base,
     settings: { ...GUARDED, quorum: majorityOf(context.nodeCount) },
     holder: {},
-    probe: { startWhen: after("worker-finished", 20, STRANGER.id), client: { reconfigures: "until-ready" } },
+    probe: { startWhen: after("worker-finished", 20, STRANGER.id), client: { reconfigures: true } },
   };
 };
 

@@ -3,11 +3,18 @@ import { rmSync } from "node:fs";
 import { afterAll, describe, expect, onTestFinished, test, vi } from "vitest";
 import { openLibraryFolder } from "../../bench/scorecard/run-library.ts";
 import { MutantRunner } from "../../bench/reach/mutant-runner.ts";
-import { plantBugs } from "../../bench/reach/mutants.ts";
+import { type Mutant, plantBugs } from "../../bench/reach/mutants.ts";
 import { scheduleAt } from "../../bench/reach/options.ts";
 import type { ExploreReport } from "../../harness/cli/explore/explore-report.ts";
 import { type CheckedSchedule, checkSchedule } from "../../harness/explore/check-schedule.ts";
+import { isSameFinding } from "../../harness/explore/counterexample.ts";
 import { generateSchedule } from "../../harness/explore/generate-schedule.ts";
+import { shrinkSchedule } from "../../harness/explore/shrink-schedule.ts";
+import { packageFile } from "../../harness/infra/paths.ts";
+import { historyDigest } from "../../harness/model/history/digest.ts";
+import { planFromJson } from "../../harness/model/plan/plan-from-json.ts";
+import type { RunPlan } from "../../harness/model/plan/run-plan.ts";
+import type { WorkerPlan } from "../../harness/model/workload/worker-plan.ts";
 import { diagnose } from "../../harness/systems/redis/checkers/diagnosis.ts";
 import { Lease } from "../../src/core/lease.ts";
 import { redlockLab } from "../cli/redlock-lab.fixture.ts";
@@ -96,18 +103,52 @@ test.each(SEEDS)(
 );
 
 describe("the coordinator", () => {
-  const planted = plantBugs();
+  const planted = plantBugs(packageFile("bench/reach/known-bugs.json"));
   const runner = new MutantRunner(planted);
   afterAll(() => runner.close());
+  const schedules = Array.from({ length: SEARCH_MAX }, (_, index) => scheduleAt(index, "1"));
+  const hasClient = (plan: RunPlan, isWanted: (worker: WorkerPlan) => unknown) => plan.workers.some(isWanted);
+  /** Skips the schedules that cannot reach a bug, to save time. */
+  const REACHES: Readonly<Record<string, (plan: RunPlan) => boolean>> = {
+    "guard-sets-no-quarantine": ({ settings }) => settings.restartGuard,
+    "script-votes-during-quarantine": ({ settings }) => settings.restartGuard,
+    "extension-counts-from-votes": (plan) => hasClient(plan, ({ extendMs }) => extendMs > 0),
+    "earlier-conflicts-do-not-veto": (plan) => hasClient(plan, ({ membership }) => membership),
+    "token-is-always-1": ({ settings }) => settings.fencing,
+    "reconfigure-changes-nothing": (plan) => hasClient(plan, ({ client }) => client?.reconfigures),
+  };
 
-  test.each(planted.mutants)("is caught with the planted bug $id", (mutant) => {
-    const index = [...Array(SEARCH_MAX).keys()].findIndex((at) =>
-      ["declared", "danger", "hygiene"].includes(runner.run(scheduleAt(at, "1"), [mutant])?.by ?? ""),
-    );
+  function firstExposing(bug: Mutant): RunPlan {
+    const plan = schedules.filter(REACHES[bug.id] ?? (() => true)).find((one) => {
+      const kill = runner.run(one, [bug]);
+      return bug.isSafety === true ? kill?.isSafety === true : kill?.by === "recovery";
+    });
+    expect(plan).toBeDefined();
+    return plan!;
+  }
 
-    expect(index).not.toBe(-1);
-    expect(runner.run(scheduleAt(index, "1"), [])).toBeUndefined();
+  test.each(planted.mutants)("is caught with the planted bug $id", (bug) => {
+    expect(runner.run(firstExposing(bug), [])).toBeUndefined();
   });
+
+  test.each(["earlier-conflicts-do-not-veto", "reconfigure-changes-nothing"])(
+    "the shrunk schedule for %s keeps its finding, replays, and passes without the bug",
+    (id) => {
+      const bugs = planted.mutants.filter((bug) => bug.id === id);
+      const exposing = firstExposing(bugs[0]!);
+      const first = runner.check(exposing, bugs).finding!;
+      const fails = (plan: RunPlan) => isSameFinding(runner.check(plan, bugs).finding, first);
+
+      const { plan } = shrinkSchedule(exposing, { allow: [], triesMax: 150, fails });
+      const stored = planFromJson(JSON.parse(JSON.stringify(plan)), "schedule.json");
+      const replayed = runner.check(stored, bugs);
+
+      expect(plan).not.toEqual(exposing);
+      expect(replayed.finding).toMatchObject({ kind: first.kind, evidence: { code: first.evidence.code } });
+      expect(historyDigest(replayed.history)).toBe(historyDigest(runner.check(plan, bugs).history));
+      expect(runner.run(stored, [])).toBeUndefined();
+    },
+  );
 
   test("has no finding in a seeded search of about a minute", () => {
     expect(search("coordinator", "1", 600)?.finding).toBeUndefined();

@@ -25,12 +25,6 @@ const SETTLE_POLL_MS = 20;
 /** Virtual time begins with the Unix epoch. */
 const STARTED_AT = "1970-01-01T00:00:00.000Z";
 
-/**
- * Generated schedules are small, so one that hits a bound or throws has found a bug: its history records the error
- * and can be shrunk and replayed. Any other plan may simply be too large, which says nothing about the lock.
- */
-const GENERATED_SCENARIOS = ["explore", "exhaustive"];
-
 type TimelineEnd = EventOf<"story-ended">["cause"];
 
 export interface SimulationResult extends PlayedRun {
@@ -232,9 +226,13 @@ class SimulatedRun {
   }
 }
 
-function isFinding(error: unknown, { scenario }: RunPlan): boolean {
+/**
+ * Schedules with promises are small, so one that hits a bound or throws has found a bug: its history records the error
+ * and can be shrunk and replayed. Any other plan may simply be too large, which says nothing about the lock.
+ */
+function isFinding(error: unknown, { promises }: RunPlan): boolean {
   if (error instanceof UsageError || error instanceof UnsupportedError) return false;
-  return error instanceof ProcessFailure || GENERATED_SCENARIOS.includes(scenario);
+  return error instanceof ProcessFailure || promises !== undefined;
 }
 
 function headerOf(plan: RunPlan, { timerGraceMs = 0 }: Environment): HistoryHeader {

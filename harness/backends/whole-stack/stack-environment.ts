@@ -193,7 +193,7 @@ export class StackEnvironment implements Environment {
     });
     return new StackWorker({
       init,
-      isGenerated: plan.scenario === "explore",
+      isGenerated: plan.promises !== undefined,
       node,
       links,
       resource,

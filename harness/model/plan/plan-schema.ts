@@ -360,11 +360,8 @@ const clientUsage = strictObject({
   sharesSignal: z.boolean().optional(),
   /** With fencing: every other token request fails, is slow, or aborts its own acquire. */
   tokenFault: z.enum(["reject", "delay", "abort"]).optional(),
-  /**
-   * With the restart guard: call `reconfigure` before the first acquire. `until-ready` follows docs/operations.md, and
-   * the worker counts as started when `ready` has resolved.
-   */
-  reconfigures: z.union([z.boolean(), z.literal("until-ready")]).optional(),
+  /** With the restart guard: call `reconfigure` and then `ready`, before the worker counts as started. */
+  reconfigures: z.boolean().optional(),
   /** With the restart guard: its options, if they differ from the deployment's. */
   restartGuard: strictObject({
     maxTtlMs: ttl,

@@ -31,8 +31,6 @@ interface Client {
   readonly init: WorkerInit;
   /** The start-up probe and the first use are done. */
   readonly isWarm: boolean;
-  /** A second coordinator, which calls `reconfigure` at start-up. */
-  readonly operator?: Redlock | undefined;
 }
 
 export class CoordinatorLock implements WorkerLock {
@@ -51,9 +49,8 @@ export class CoordinatorLock implements WorkerLock {
   }
 
   async startUp(): Promise<void> {
-    const { redlock, init, isWarm, operator } = this.#client;
-    if (operator !== undefined) await reconfigure(operator, redlock).catch(failed);
-    if (init.plan.client?.reconfigures === "until-ready") await reconfigureUntilReady(redlock);
+    const { redlock, init, isWarm } = this.#client;
+    if (init.plan.client?.reconfigures === true) await reconfigureUntilReady(redlock);
     if (isWarm || (init.plan.client ?? init.deployment) === undefined) return;
     // Without scripts, a new client quarantines every node.
     await redlock.ready(init.deployment?.scripts === undefined ? { waitMs: 0 } : {}).catch(failed);
@@ -172,16 +169,6 @@ export class CoordinatorLock implements WorkerLock {
     }
     return this.#taken;
   }
-}
-
-/** Rejects with `unavailable` if it changed a guard, because all nodes are then quarantined. */
-async function reconfigure(operator: Redlock, redlock: Redlock): Promise<void> {
-  const startMs = performance.now();
-  const { quarantineMs } = await operator.reconfigure();
-  await redlock.ready({ waitMs: 0 });
-  // Half leaves room for clock drift.
-  if (performance.now() - startMs < quarantineMs / 2)
-    throw new Error("API contract violated: ready() succeeded during the quarantine of reconfigure()");
 }
 
 const RECONFIGURE_TRIES_MAX = 50;

@@ -45,18 +45,17 @@ export async function prepareCoordinator(init: WorkerInit): Promise<PreparedLock
     );
   });
   const take = takeWith(redlock, tokens, init);
-  const operator = plan.client?.reconfigures === true ? new Redlock(members, options) : undefined;
   let closeTimer: NodeJS.Timeout | undefined;
   return {
     startLocking: (context) => {
       if (closeAfterMs !== undefined)
         closeTimer ??= setTimeout(() => void closeInTime(redlock, init), closeAfterMs);
-      return new CoordinatorLock({ redlock, take, init, isWarm, operator }, context);
+      return new CoordinatorLock({ redlock, take, init, isWarm }, context);
     },
     keyPrefix: "",
     close: async () => {
       clearTimeout(closeTimer);
-      await Promise.all([redlock.close(), warming.close(), operator?.close(), tokens?.close()]);
+      await Promise.all([redlock.close(), warming.close(), tokens?.close()]);
     },
   };
 }
