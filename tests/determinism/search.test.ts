@@ -23,7 +23,6 @@ const CULPRITS: Readonly<Record<Allowance, readonly FaultKind[]>> = {
   "restart-empty": ["crash-node"],
   "power-loss": ["lose-power"],
   "fail-over": ["fail-over", "fail-back"],
-  "stale-disk": ["crash-node"],
   exchange: ["exchange-node"],
   eviction: ["evict-key"],
   flush: ["flush-node", "delete-key"],

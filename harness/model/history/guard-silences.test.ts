@@ -79,10 +79,10 @@ describe("guardSilences", () => {
     expect(silencesIn([...events, guarded(400, "r2")])).toEqual([[100, 400]]);
   });
 
-  test("where everything that was answered for survives, it is as good as before", () => {
+  test("a durable node votes again once its guard is rewritten without a quarantine", () => {
     const kept = record("r1", "durable");
     const events = [set(0, GUARD_KEY, kept), down(100, "A"), up(150, "A"), foundAgain(150, kept)];
-    expect(silencesIn(events)).toEqual([[100, 150]]);
+    expect(silencesIn([...events, set(170, GUARD_KEY, record("r2", "durable"))])).toEqual([[100, 170]]);
   });
 
   test("with the guard off there is none", () => {

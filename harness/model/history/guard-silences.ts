@@ -2,7 +2,7 @@
  * The periods in which the restart guard kept a node from voting. They are derived from the guard's keys, so clock
  * faults count as they did on the node. The keys are not trusted: a period ends when a client counts the node's vote.
  */
-import { GUARD_KEY, QUARANTINE_KEY, recordFromText, REPLICATION_KEY } from "../../../src/internal.ts";
+import { GUARD_KEY, QUARANTINE_KEY, REPLICATION_KEY } from "../../../src/internal.ts";
 import { acquiresOf } from "./calls.ts";
 import type { EventOf, NodeName } from "./event.ts";
 import { eventsAmong, eventsOf } from "./events-of.ts";
@@ -136,9 +136,9 @@ function withoutGuard(guards: readonly KeyLife[]): readonly GuardSilence[] {
   return silences;
 }
 
-/** The node had this guard before a restart. That does not keep a durable node from voting. */
+/** The node had this guard before a restart. Even a durable node votes only once a client has rewritten it. */
 function isOfEarlierProcess({ value }: KeyLife, before: readonly KeyLife[]): boolean {
   const first = before.findIndex((life) => life.value === value);
-  if (first < 0 || recordFromText(value)?.durability === "durable") return false;
+  if (first < 0) return false;
   return before.slice(first).some(({ end }) => end.kind === "node-down" && end.cause !== "demoted");
 }
