@@ -158,17 +158,19 @@ function reportFromJson(json: unknown, source: string): ExploreReport {
   return { ...rest, tally: { ...tally, failedIndex: tally.failedIndex } };
 }
 
-/** Sums the counts and keeps the failure with the lowest index. Rejects foreign, missing and duplicate shards. */
+/** Sums the counts and keeps the first failure, safety before liveness. Rejects foreign, missing and duplicate shards. */
 function mergeReports(reports: readonly ShardReport[], command: string): ExploreReport {
   const [first] = reports;
   if (first === undefined) throw new UsageError("Name the folders of all shards.");
   for (const other of reports) checkSameParameters(first, other);
   assertAllShards(reports.flatMap(({ source, report }) => report.shards.map((shard) => ({ source, shard }))));
   const all = reports.map(({ report }) => report);
-  const tally = all.reduce((sum, report) => addTallies(sum, report.tally), EMPTY_TALLY);
-  const found =
-    all.flatMap((report) => report.found ?? []).toSorted((left, right) => left.index - right.index)[0] ??
-    null;
+  const isLate = ({ kind }: Found): number => Number(kind === "late");
+  const [found = null] = all
+    .flatMap((report) => report.found ?? [])
+    .toSorted((left, right) => isLate(left) - isLate(right) || left.index - right.index);
+  const sum = all.reduce((total, report) => addTallies(total, report.tally), EMPTY_TALLY);
+  const tally = { ...sum, failedIndex: found?.index ?? sum.failedIndex };
   const interrupted = all.some((report) => report.interrupted);
   return {
     schema: EXPLORE_SCHEMA,

@@ -1,4 +1,5 @@
 /** Explores a block of schedule indices and counts its coverage. Deterministic. */
+import { isForeignLock } from "../clients/libraries.ts";
 import type { FaultKind } from "../model/faults/fault.ts";
 import type { Shard } from "../runner/lab-request.ts";
 import { type CheckedSchedule, checkSchedule } from "./check-schedule.ts";
@@ -16,6 +17,8 @@ export interface Tally {
   >;
   /** Index of the first failing schedule, which ends the block. */
   readonly failedIndex: number | undefined;
+  /** Index of the first schedule with a liveness violation that did not end the block. */
+  readonly lateIndex?: number;
 }
 
 export const EMPTY_TALLY: Tally = { scheduleCount: 0, vacuousCount: 0, faults: {}, failedIndex: undefined };
@@ -30,10 +33,27 @@ export function exploreBlock(
   let tally = EMPTY_TALLY;
   for (let index = fromIndex; index < toIndex; index += 1) {
     const checked = checkSchedule(generateSchedule(index, options), options.failOn);
-    tally = addTallies(tally, tallyOf(index, checked));
-    if (checked.finding !== undefined) break;
+    const own = tallyOf(index, checked);
+    tally = addTallies(
+      tally,
+      mayHideWorse(checked, options) ? { ...own, failedIndex: undefined, lateIndex: index } : own,
+    );
+    if (tally.failedIndex !== undefined) break;
   }
   return tally;
+}
+
+/**
+ * A safety bug in our own clients often shows first as a liveness violation, so the search goes on. It stops at a
+ * crash and at a foreign lock that hangs, because every such schedule runs to the simulator's limits.
+ */
+function mayHideWorse({ finding }: CheckedSchedule, { strategy }: SearchOptions): boolean {
+  return finding?.kind === "late" && finding.evidence.code !== "aborted-run" && !isForeignLock(strategy);
+}
+
+/** The tally of a finished search: if nothing ended it, its first liveness violation is the failure. */
+export function finalTally({ lateIndex, ...tally }: Tally): Tally {
+  return { ...tally, failedIndex: tally.failedIndex ?? lateIndex };
 }
 
 /** The tally of one schedule. */
@@ -63,7 +83,9 @@ export function addTallies(left: Tally, right: Tally): Tally {
     sum.relevant += relevant;
   }
   const failed = [left.failedIndex, right.failedIndex].filter((index) => index !== undefined);
+  const lateIndex = Math.min(left.lateIndex ?? Infinity, right.lateIndex ?? Infinity);
   return {
+    ...(lateIndex < Infinity && { lateIndex }),
     scheduleCount: left.scheduleCount + right.scheduleCount,
     vacuousCount: left.vacuousCount + right.vacuousCount,
     faults,

@@ -6,6 +6,7 @@ import {
   addTallies,
   type Block,
   EMPTY_TALLY,
+  finalTally,
   type SearchOptions,
   type Tally,
 } from "../explore/explore-range.ts";
@@ -90,7 +91,7 @@ export async function explorePool(request: PoolRequest): Promise<Tally> {
     next: () => progress.next(),
     take: (answer) => progress.take(answer),
   });
-  return progress.tally();
+  return finalTally(progress.tally());
 }
 
 class PoolProgress {

@@ -1,6 +1,7 @@
 /** Extracts and ranks the violations of a run. */
 import type { Evidence } from "../checkers/checker.ts";
 import { CHECKER_NAMES, type CheckerId, propertyOf } from "../model/checker-name.ts";
+import { SEVERITIES, SEVERITY_NOUNS } from "../model/severity.ts";
 import type { RunResult } from "./run-result.ts";
 
 export interface Finding {
@@ -26,6 +27,15 @@ export function unexpectedFindings(run: Pick<RunResult, "checkers">): readonly F
   return findingsOf(run).filter(
     ({ checker, unexpected }) => unexpected && propertyOf(checker) !== "coverage",
   );
+}
+
+/** Each distinct code of the run's evidence with its kind, worst first: `lease-overlap (a bug)`. */
+export function evidenceKinds(run: Pick<RunResult, "checkers">): readonly string[] {
+  const evidence = findingsOf(run).flatMap((finding) => finding.evidence);
+  return SEVERITIES.flatMap((severity) => {
+    const codes = evidence.flatMap((one) => (one.severity === severity ? (one.code ?? []) : []));
+    return [...new Set(codes)].map((code) => `${code} (${SEVERITY_NOUNS[severity]})`);
+  });
 }
 
 function interestOf({ checker, unexpected }: Finding): number {

@@ -1,7 +1,9 @@
 /** The terminal report: timelines for a few scenarios, a table for several, an overview for many. */
 import type { ArticleCase } from "../../scenarios/kleppmann.ts";
+import { DEFAULT_STRATEGY } from "../model/plan/resolve-plan.ts";
 import { type ShopTotals, shopTotals } from "../model/workload/shop.ts";
 import { diagnosisLines, explainRun } from "./explain.ts";
+import { evidenceKinds } from "./findings.ts";
 import {
   checkerGlossary,
   headlineOf,
@@ -64,12 +66,18 @@ export function terminalReport(runs: readonly RunResult[], layout: ReportLayout)
     ...(quiet ? [] : caseStudies(variants, layout)),
     [
       ...wrapLines(totalsText(runs), width),
+      ...(quiet || !runs.some(isCoreOnly) ? [] : [palette.faint(CORE_ONLY)]),
       ...(isDetailed || quiet
         ? []
         : [palette.faint("For timelines and reasons, run one scenario or add --verbose.")]),
     ],
   ]);
 }
+
+const CORE_ONLY = "This simulated our core only; --strategy coordinator adds the class and its Lua.";
+
+const isCoreOnly = ({ backend, plan }: RunResult): boolean =>
+  backend === "simulated" && plan?.strategy === DEFAULT_STRATEGY;
 
 function totalsText(runs: readonly RunResult[]): string {
   const matched = runs.filter(({ outcome }) => outcome === "matched").length;
@@ -91,6 +99,7 @@ function runDetail(run: RunResult, layout: ReportLayout): Lines {
   const explanation = explainRun(run);
   const timeline = explanation !== undefined || isFailed(run) ? timelineText(run, layout) : "";
   const verdicts = notableVerdicts(run).map((words) => words.join(" "));
+  const kinds = evidenceKinds(run);
   return [
     ...wrapLines(`${run.scenario} ${run.variant}: ${headline.text}`, width).map(
       paintOf({ run, headline }, palette),
@@ -105,6 +114,7 @@ function runDetail(run: RunResult, layout: ReportLayout): Lines {
       wrapLines(line, width),
     ),
     ...(verdicts.length === 0 ? [] : wrapLines(`Checkers: ${verdicts.join(", ")}.`, width)),
+    ...(kinds.length === 0 ? [] : wrapLines(`Evidence: ${kinds.join(", ")}.`, width)),
     ...(run.digest === undefined ? [] : [palette.faint(`History digest: ${run.digest}`)]),
   ];
 }

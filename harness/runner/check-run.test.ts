@@ -1,9 +1,9 @@
 import { fc, test as property } from "@fast-check/vitest";
 import { describe, expect, test } from "vitest";
-import { unknown, VALID, type Verdict } from "../checkers/checker.ts";
+import { EVIDENCE_MAX, unknown, VALID, type Verdict } from "../checkers/checker.ts";
 import { CHECKER_NAMES, type CheckerName, SAFETY_CHECKERS } from "../model/checker-name.ts";
 import type { Expectation, Expectations } from "../model/plan/scenario.ts";
-import { checkRun } from "./check-run.ts";
+import { checkRun, type RunToCheck } from "./check-run.ts";
 import { checkersThatSay, HEADER, invalid, planWith } from "./runner.fixture.ts";
 
 const history = { header: HEADER, events: [] };
@@ -125,4 +125,54 @@ describe("checkRun", () => {
       expect(outcome === "violated").toBe(isViolated);
     },
   );
+});
+
+describe("checkRun with failOn", () => {
+  const withCode = (code: string, count = 1): Verdict => {
+    const evidence = { code, sentence: code, fromMs: 0, toMs: 0, seqs: [] };
+    return { kind: "invalid", evidence: [evidence, ...Array<typeof evidence>(count - 1).fill(evidence)] };
+  };
+  const textbook = { ...planWith(), promises: ["availability" as const] };
+  const outcome = (verdicts: Partial<Record<CheckerName, Verdict>>, run: Partial<RunToCheck>) =>
+    checkRun({ history, plan: planWith(), checkers: checkersThatSay(verdicts), ...run }).outcome;
+
+  test("evidence of unknown cause is a bug, even if it was expected", () => {
+    const verdicts = { declared: withCode("lease-overlap") };
+
+    expect(outcome(verdicts, { expect: { declared: "invalid" } })).toBe("matched");
+    expect(outcome(verdicts, { expect: { declared: "invalid" }, failOn: "bug" })).toBe("violated");
+  });
+
+  test("milder evidence does not fail the run, even if it was not expected", () => {
+    const verdicts = { actual: withCode("section-overlap") };
+
+    expect(outcome(verdicts, {})).toBe("violated");
+    expect(outcome(verdicts, { failOn: "safeguard" })).toBe("matched");
+    expect(outcome(verdicts, { failOn: "limit" })).toBe("violated");
+  });
+
+  test("an unknown verdict stays inconclusive", () => {
+    expect(outcome({ danger: unknown("No keys.") }, { failOn: "bug" })).toBe("inconclusive");
+  });
+
+  test("a checker outside `only` does not fail the run", () => {
+    expect(outcome({ hygiene: withCode("foreign-change") }, { failOn: "bug", only: ["declared"] })).toBe(
+      "matched",
+    );
+  });
+
+  test("a promise that the lock does not make is a missing safeguard", () => {
+    const verdicts = { settling: withCode("late-call") };
+
+    expect(outcome(verdicts, { plan: textbook })).toBe("matched");
+    expect(outcome(verdicts, { plan: textbook, failOn: "safeguard" })).toBe("late");
+    expect(outcome(verdicts, { plan: { ...textbook, promises: ["time-limits"] } })).toBe("late");
+    expect(outcome({ settling: withCode("hung-call") }, { plan: textbook })).toBe("late");
+  });
+
+  test("a full list of allowed evidence is inconclusive, because worse may follow", () => {
+    const hygiene = withCode("leftover-key", EVIDENCE_MAX);
+
+    expect(outcome({ hygiene }, { plan: textbook, failOn: "bug" })).toBe("inconclusive");
+  });
 });

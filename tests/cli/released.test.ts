@@ -1,4 +1,4 @@
-/** Files written by release 0.1.0 must keep working. Never regenerate the copies in `released/`. */
+/** Files written by earlier releases must keep working. Never regenerate the copies in `released/`. */
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -7,7 +7,15 @@ import type { ExploreReport } from "../../harness/cli/explore/explore-report.ts"
 import type { LabReport, RunResult } from "../../harness/report/run-result.ts";
 import { redlockLab } from "./redlock-lab.fixture.ts";
 
-const RUNS = ["S01-fenced-1", "S14-guarded-1", "S14-plain-1", "S35-replicated-1"];
+const RUNS = [
+  "S01-fenced-1",
+  "S14-guarded-1",
+  "S14-plain-1",
+  "S35-replicated-1",
+  "S25-coordinator-1",
+  "S66-guarded-1",
+  "S67-guarded-1",
+];
 const cwd = mkdtempSync(join(tmpdir(), "redlock-lab-released-"));
 afterAll(() => rmSync(cwd, { recursive: true, force: true }));
 
@@ -17,9 +25,9 @@ const recorded = (name: string) => read(`${name}/result.json`) as RunResult;
 const verdictsOf = ({ checkers }: RunResult) =>
   Object.fromEntries(checkers.map(({ checker, expected, verdict }) => [checker, [expected, verdict.kind]]));
 
-async function lab(command: string, names: readonly string[]): Promise<unknown> {
+async function lab(command: string, names: readonly string[], expected = 0): Promise<unknown> {
   const { exitCode, out, err } = await redlockLab([command, ...names.map(pathOf), "--json"], { cwd });
-  expect(exitCode, err).toBe(0);
+  expect(exitCode, err).toBe(expected);
   return JSON.parse(out);
 }
 
@@ -34,6 +42,14 @@ test("histories check with the same verdicts", async () => {
   const { runs } = (await lab("check", RUNS)) as LabReport;
 
   expect(runs.map(verdictsOf)).toMatchObject(RUNS.map(recorded).map(verdictsOf));
+});
+
+test.each(["replay", "check"])("%s of a stored counterexample gives the same verdicts", async (command) => {
+  const name = "explore-clock-jump-1";
+  const { runs } = (await lab(command, [name], 1)) as LabReport;
+
+  expect(runs.map(verdictsOf)).toMatchObject([verdictsOf(recorded(name))]);
+  expect(runs[0]).toMatchObject({ diagnoses: [{ code: "clock-jump", kind: "limit", severity: "limit" }] });
 });
 
 test("shards merge into the whole exploration", async () => {

@@ -38,9 +38,9 @@ export function Outcome({ run: { headline, cause } }: { readonly run: RunView })
 export function Diagnoses({ run: { diagnoses } }: { readonly run: RunView }): VNode {
   return (
     <>
-      {diagnoses.map(({ cause, fix }) => (
+      {diagnoses.map(({ kind, cause, fix }) => (
         <p class="note">
-          <strong>Likely cause:</strong> {cause}.
+          <strong>Likely cause:</strong> {cause}. This is {kind}.
           <br />
           <strong>Fix:</strong> {fix}.
         </p>

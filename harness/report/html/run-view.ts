@@ -1,5 +1,6 @@
 /** Everything that a page shows about one run, as plain JSON. */
 import { EVIDENCE_MAX } from "../../checkers/checker.ts";
+import { SEVERITY_NOUNS } from "../../model/severity.ts";
 import { diagnoseRun, explainRun } from "../explain.ts";
 import { findingsOf } from "../findings.ts";
 import { checkerGlossary, type Headline, headlineOf, isFailed, verdictText } from "../headline.ts";
@@ -27,7 +28,7 @@ export interface RunView
   readonly isUnexpected: boolean;
   readonly headline: Headline;
   readonly cause: string;
-  readonly diagnoses: readonly { readonly cause: string; readonly fix: string }[];
+  readonly diagnoses: readonly { readonly kind: string; readonly cause: string; readonly fix: string }[];
   readonly notes: readonly string[];
   readonly facts: readonly string[];
   readonly checks: readonly CheckView[];
@@ -47,7 +48,11 @@ export function runViewOf(run: RunResult, { withTimeline = true } = {}): RunView
     id: runFolder(run),
     isUnexpected: isFailed(run),
     cause: (explanation ?? (hasHeld ? "No checker found a violation" : run.reason)).replace(/\.?$/, "."),
-    diagnoses: diagnoseRun(run).map(({ cause, fix }) => ({ cause, fix })),
+    diagnoses: diagnoseRun(run).map(({ severity, cause, fix }) => ({
+      kind: SEVERITY_NOUNS[severity],
+      cause,
+      fix,
+    })),
     notes: [
       ...(run.notes ?? []),
       ...(isCapped ? [`Only the first ${EVIDENCE_MAX} findings of each check are listed and marked.`] : []),
