@@ -66,6 +66,7 @@ Examples:
   redlock-lab evaluate                   the Redis candidates, simulated
   redlock-lab evaluate --backend local   all candidates, on real servers
   redlock-lab evaluate --backend local --candidates single,etcd --trials 1
+  redlock-lab evaluate --resource fenceable --profile examples/profile.json
   redlock-lab evaluate --purpose efficiency --ttl-ms 10s --hold-ms 2s
 
 Damage is a result and exits 0. Cells left without evidence exit 2 or 70.`;

@@ -26,6 +26,7 @@ const CULPRITS: Readonly<Record<Allowance, readonly FaultKind[]>> = {
   exchange: ["exchange-node"],
   eviction: ["evict-key"],
   flush: ["flush-node", "delete-key"],
+  "stale-disk": ["crash-node"],
 };
 
 function find(options: GeneratorOptions): Counterexample {
