@@ -7,6 +7,7 @@ import { parseHistory } from "../model/history/jsonl.ts";
 import { CHECKER_ID_SCHEMA } from "../model/plan/define-scenario.ts";
 import { planFromJson } from "../model/plan/plan-from-json.ts";
 import { messageFromIssues, PLAIN_ERRORS } from "../model/schema-errors.ts";
+import { SEVERITIES } from "../model/severity.ts";
 import { SEVERITY } from "../report/headline.ts";
 import { type Page, type ReportedRun, runsPage } from "../report/html/page.ts";
 import { RUN_FILES } from "../report/run-result.ts";
@@ -14,6 +15,9 @@ import { reading, readJson } from "./read-file.ts";
 
 const text = z.string();
 const EVIDENCE = z.object({
+  code: text.exactOptional(),
+  severity: z.enum(SEVERITIES).exactOptional(),
+  property: z.enum(["safety", "liveness"]).exactOptional(),
   sentence: text,
   fromMs: z.number(),
   toMs: z
@@ -34,6 +38,7 @@ const RUN = z.object({
   repetition: z.number(),
   outcome: z.enum(SEVERITY),
   reason: text,
+  failOn: z.enum(SEVERITIES).exactOptional(),
   checkers: z.array(
     z.object({
       checker: CHECKER_ID_SCHEMA,
