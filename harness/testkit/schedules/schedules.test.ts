@@ -35,6 +35,13 @@ describe("schedules", () => {
     expect(fc.stringify(smallest)).toMatch(/^\d nodes; .*; [A-E] clock \+\d+ ms /);
   });
 
+  test("another spelling of an assumption generates the same schedules", () => {
+    const sample = (name: "clock-jump" | "jump-clock") =>
+      fc.sample(schedules({ allow: [name] }), { seed: 1, numRuns: 10 }).map(({ faults }) => faults);
+
+    expect(sample("jump-clock")).toEqual(sample("clock-jump"));
+  });
+
   test("every strategy can be put on trial", () => {
     const search = fc.check(
       fc.property(

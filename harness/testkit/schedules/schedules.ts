@@ -1,6 +1,7 @@
 /** fast-check arbitraries that use the generator and shrinker of `redlock-lab explore`. */
 import fc, { type Arbitrary, type Random, type Stream, type Value } from "fast-check";
 import { isForeignLock } from "../../clients/libraries.ts";
+import type { FaultSpelling } from "../../model/faults/fault-names.ts";
 import { type Allowance, allowanceOf, mayBeGuarded } from "../../model/plan/allowance.ts";
 import {
   faultArbitrary,
@@ -26,7 +27,7 @@ export interface ScheduleOptions {
    * Assumptions to lift, such as `clock-jump` (docs/guarantees.md). With none, no schedule may break the
    * lock.
    */
-  readonly allow?: readonly Allowance[] | undefined;
+  readonly allow?: readonly FaultSpelling<Allowance>[] | undefined;
   /** The maximum number of faults per schedule. Default: 6. */
   readonly faultsMax?: number | undefined;
   /** The lock under test. Default: `redlock`. */
@@ -36,8 +37,8 @@ export interface ScheduleOptions {
 }
 
 type Drawing = Required<{
-  readonly [Name in Exclude<keyof ScheduleOptions, "nodes">]: NonNullable<ScheduleOptions[Name]>;
-}> & { readonly isSingle: boolean };
+  readonly [Name in Exclude<keyof ScheduleOptions, "nodes" | "allow">]: NonNullable<ScheduleOptions[Name]>;
+}> & { readonly allow: readonly Allowance[]; readonly isSingle: boolean };
 
 const FAULTS_MAX_DEFAULT = 6;
 const FAULTS_MAX = 20;
@@ -100,7 +101,7 @@ function valueOf(plan: RunPlan): Value<RunPlan> {
 /** Uses the names and defaults of `useLab`, so that both accept the same object. */
 export interface FaultOptions {
   /** Assumptions to lift (docs/guarantees.md). Default: none. */
-  readonly allow?: readonly Allowance[] | undefined;
+  readonly allow?: readonly FaultSpelling<Allowance>[] | undefined;
   readonly nodes?: number | undefined;
   readonly workers?: number | undefined;
   readonly ttlMs?: number | undefined;
