@@ -76,7 +76,9 @@ function readSections(parts: readonly LogFile[], options: LogOptions, notes: Not
   const isFenced = fencedAmong(all);
   const unfenced = overlaps.filter(([section]) => !isFenced(section));
   if (unfenced.some(([{ token }]) => token !== undefined)) notes.add("token-only");
-  const kept = all.length > sectionsMax ? excerptOf(all, [unfenced, overlaps]) : all;
+  // Overlaps within the clock uncertainty get a note.
+  const apparent = clockUncertainty > 0 ? [...findRivals(all)] : [];
+  const kept = all.length > sectionsMax ? excerptOf(all, [unfenced, overlaps, apparent]) : all;
   if (kept.length < all.length) notes.add("excerpt", `${kept.length} of ${all.length}`);
   const fencing = overlaps.length > 0 && unfenced.length === 0;
   return { history: sectionHistory(kept, { fencing }), originMs: 0, isLabRun: false };
@@ -95,8 +97,6 @@ function excerptOf(all: readonly Section[], overlaps: readonly Groups[]): readon
   }
   const reasons: readonly Groups[] = [
     ...overlaps,
-    // Overlaps within the clock uncertainty get a note.
-    [...findRivals(all)],
     handOvers,
     writeConflicts(all).map(({ earlier, later }) => [earlier, later]),
     [all.slice(0, 1), all.filter(hasWritten).slice(0, 1)],
