@@ -210,8 +210,10 @@ function explainNeither(best: Assessed, { pool, parameters }: Field): Explanatio
   const gaps = (own: Assessed): string =>
     own.status === "undecided" && own.faults.length > 0 ? ` (undecided under ${faultsText(own.faults)})` : "";
   const isSimulated = parameters.backend === "simulated";
+  const isAlone = pool.every((own) => own === best || unsafeFaults(own).length > unsafe.length);
+  const standing = isAlone ? "the one that broke least" : "the cheapest of those that broke least";
   return {
-    headline: `${isUniversal ? "No lease is safe. The least unsafe is" : "The safest so far is"} ${sizedName(best)}.`,
+    headline: `${isUniversal ? "No lease is safe. " : ""}${sizedName(best)} is ${standing}.`,
     reasons: [
       unsafe.length === 0
         ? `It had one holder under the ${faultCount(best)} tested; add a paused holder before you rely on it.`

@@ -83,7 +83,7 @@ export function shortlist<Result extends CandidateResult>(
 ): readonly Result[] {
   const criteria: readonly Criterion[] = [
     [(result) => (forCase === "neither" ? unsafeFaults(result).length : 0), exactly],
-    [(result) => Number(isWasteful(result)), exactly],
+    [(result) => Number(result.contention === undefined || isWasteful(result)), exactly],
     [({ workloads }) => -workloads.length, exactly],
     [(result) => estimate(result, parameters).totalCost ?? UNKNOWN, (best) => best / 100],
     [({ servers }) => servers, exactly],

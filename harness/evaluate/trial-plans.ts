@@ -48,11 +48,12 @@ const SHIPPED = rulesFrom([{ name: "A" }], {});
 const NODE_TIMEOUT_MS = 250;
 /** A worst-case lease outlasts a restart or failover. Otherwise a slow server would look safe. */
 const LONG_LEASE_MS = 16_000;
-/** Waiting for the end of this lease is long enough to count as a stop. */
-const NOTICEABLE_LEASE_MS = 4000;
+/** The last quarter of this lease is longer than a scheduling delay, and long enough to count as a stop. */
+const SHORT_LEASE_MS = 4000;
 const QUICK_RESTARTS: readonly FaultName[] = ["empty-restart", "power-loss", "majority-lost"];
-/** The time that several servers need to start and elect a leader. Leases and quarantines count from then. */
+/** The time that servers need to start, and also to elect a leader. Leases and quarantines count from then. */
 const START_UP_MS = 4000;
+const ELECTED_START_UP_MS = 10_000;
 const WORST_HOLD_SHARE = 0.75;
 const RECOVERY_MARGIN_MS = 2000;
 const LIMIT_MARGIN_MS = 15_000;
@@ -108,7 +109,8 @@ export function windowMs(spec: TrialSpec): number {
     "empty-restart": candidate.delaysEmptyRestart === true ? beyondLeaseMs(ttlMs) : 0,
   };
   const faultMs = REPAIRED.includes(fault) ? outageMs(ttlMs) : (spans[fault] ?? 0);
-  const startUpMs = restartedCount(candidate, fault) > 0 ? START_UP_MS : 0;
+  const restartMs = candidate.design === "consensus" ? ELECTED_START_UP_MS : START_UP_MS;
+  const startUpMs = restartedCount(candidate, fault) > 0 ? restartMs : 0;
   const isStopped = restartedCount(candidate, fault) > candidate.servers - candidate.copies;
   const marginMs = Math.max(RECOVERY_MARGIN_MS, 3 * holdMs, Math.round(ttlMs / 4));
   return faultMs + startUpMs + (isStopped ? quarantineMs(candidate, ttlMs) : 0) + ttlMs + marginMs;
@@ -165,8 +167,7 @@ export function isTimed({ timing }: Pick<Trial, "timing">): boolean {
 }
 
 function shortestLeaseMs({ candidate, fault }: TrialSpec): number {
-  if (restartedCount(candidate, fault) > 0 || fault === "isolated-leader") return LONG_LEASE_MS;
-  return fault === "minority-partition" || fault === "holder-killed" ? NOTICEABLE_LEASE_MS : 0;
+  return restartedCount(candidate, fault) > 0 || fault === "isolated-leader" ? LONG_LEASE_MS : SHORT_LEASE_MS;
 }
 
 /** The seed leaves out the candidate, so that all candidates get the same timing. */

@@ -181,8 +181,7 @@ function Charts({ page: { parameters, candidates } }: Props): VNode {
             </select>
           </div>
           <p class="muted">
-            {describe(fault)} The filled height is the share of random trials in which work went on; a gap is
-            an outage.
+            {describe(fault)} Blue is the share of random trials in which work went on, and red is an outage.
           </p>
         </header>
         <AvailabilityChart candidates={candidates} fault={fault} />

@@ -19,7 +19,7 @@ export function readProfile(file: string): ReturnType<typeof profileFromJson> {
     PROFILE_FIELDS.find((field) => field.toLowerCase() === key.toLowerCase()) ?? key;
   const valueOf = (field: string, value: unknown): unknown => {
     if (field === "faultsPerYear")
-      return mapObject(value, file, { name: storedName, value: (_, own) => own });
+      return mapObject(value, file, { name: storedName, value: (_, own) => nameOrValue(own) });
     if (Array.isArray(value)) return value.map(nameOrValue);
     return field.endsWith("Ms") && typeof value === "string" ? milliseconds(value) : nameOrValue(value);
   };
@@ -33,7 +33,8 @@ export function storedName(text: string): string {
 }
 
 function nameOrValue(value: unknown): unknown {
-  return typeof value === "string" ? storedName(value) : value;
+  if (typeof value !== "string") return value;
+  return /^\d+(\.\d+)?$/.test(value) ? Number(value) : storedName(value);
 }
 
 function milliseconds(text: string): unknown {
@@ -55,7 +56,7 @@ function mapObject(
   for (const [key, value] of Object.entries(json)) {
     const name = map.name(key);
     if (mapped.has(name)) throw new UsageError(`The profile ${file} gives ${name} twice. Remove ${key}.`);
-    mapped.set(name, map.value(name, value));
+    if (value !== null) mapped.set(name, map.value(name, value));
   }
   return Object.fromEntries(mapped);
 }
