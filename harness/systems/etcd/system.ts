@@ -8,7 +8,7 @@ export const ETCD: System = {
   clients: [
     {
       name: "etcd",
-      summary: "An etcd lease and a transaction; the key's revision is the fencing token.",
+      summary: "An etcd lease and a transaction.",
       settings: (scenario) => ({ ...scenario, nodeCount: 3, quorum: 2 }),
     },
   ],

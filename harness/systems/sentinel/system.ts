@@ -5,10 +5,10 @@ import { announcedService, CHANNELS } from "./addresses.ts";
 export const SENTINEL: System = {
   name: "sentinel",
   clients: [
-    { name: "sentinel", summary: "SET NX PX on the primary that the Sentinels name, with an INCR token." },
+    { name: "sentinel", summary: "SET NX PX on a Sentinel-managed primary." },
     {
       name: "sentinel-wait",
-      summary: "Like sentinel, but a lock counts only when WAIT confirms it on a majority of the servers.",
+      summary: "sentinel, confirmed by WAIT on a majority.",
     },
   ],
   topology: {

@@ -9,11 +9,8 @@ function client(name: string, summary: string): Client {
 export const ZOOKEEPER: System = {
   name: "zookeeper",
   clients: [
-    client("zookeeper", "An ephemeral sequential ZooKeeper node; its zxid is the fencing token."),
-    client(
-      "zookeeper-stock",
-      "The same lock on members that, as by default, may vote after losing their data.",
-    ),
+    client("zookeeper", "An ephemeral sequential ZooKeeper node."),
+    client("zookeeper-stock", "zookeeper, but an empty member may vote."),
   ],
   topology: {
     clientChannels: ["client"],
