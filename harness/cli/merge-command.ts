@@ -1,20 +1,22 @@
 /** `redlock-lab merge`: combines the reports of a sharded exploration or evaluation. */
 import { cpSync, existsSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { z } from "zod";
-import { BACKEND_NAMES } from "../backends/backend.ts";
-import { allowanceOf } from "../model/plan/allowance.ts";
 import { addTallies, EMPTY_TALLY } from "../explore/explore-range.ts";
 import { attempt } from "../host/run-files.ts";
 import { UsageError } from "../model/errors.ts";
 import { PLAIN_ERRORS } from "../model/schema-errors.ts";
-import { SEVERITIES } from "../model/severity.ts";
 import { assertAllShards } from "../runner/lab-request.ts";
 import { replayOf } from "../runner/replay-command.ts";
 import type { CliContext, Invocation } from "./context.ts";
 import { EVALUATION_FILE, mergeEvaluations } from "./evaluate/evaluation-files.ts";
 import { EXPLORE_FILE, reportExploration } from "./explore/explore-command.ts";
-import { EXPLORE_SCHEMA, exploreExitCode, type ExploreReport, type Found } from "./explore/explore-report.ts";
+import {
+  EXPLORE_REPORT,
+  EXPLORE_SCHEMA,
+  exploreExitCode,
+  type ExploreReport,
+  type Found,
+} from "./explore/explore-report.ts";
 import { fileAt, fileKind, isSamePlace, readJson, refuseOtherFile } from "./read-file.ts";
 import { openSearchFolder } from "./results-folder.ts";
 
@@ -83,71 +85,8 @@ interface ShardReport {
   readonly report: ExploreReport;
 }
 
-const count = z.int().min(0);
-const severity = z.enum(SEVERITIES).exactOptional();
-
-const REPORT_SCHEMA = z.object({
-  schema: z.literal(EXPLORE_SCHEMA),
-  command: z.string(),
-  question: z.object({
-    labVersion: z.string(),
-    backend: z.enum(BACKEND_NAMES).exactOptional(),
-    seed: z.string(),
-    schedules: count,
-    allow: z.array(z.string().transform(allowanceOf)),
-    strategy: z.string(),
-    faultsMax: count,
-    nodeCount: z.literal(1).exactOptional(),
-    failOn: severity,
-  }),
-  shards: z.array(z.object({ number: count.min(1), count: count.min(1) })).min(1),
-  durationMs: z.number().min(0),
-  interrupted: z.boolean(),
-  tally: z.object({
-    scheduleCount: count,
-    vacuousCount: count,
-    faults: z.record(z.string(), z.object({ applied: count, relevant: count })),
-    failedIndex: count.optional(),
-  }),
-  found: z
-    .object({
-      index: count,
-      kind: z.enum(["unsafe", "late", "unchecked"]),
-      checker: z.string(),
-      code: z.string().exactOptional(),
-      severity,
-      digest: z.string(),
-      isDeterministic: z.boolean().nullable(),
-      faults: z.object({ before: count, after: count }),
-      triesCount: count,
-      story: z.array(z.string()),
-      diagnoses: z
-        .array(
-          z.object({
-            code: z.string(),
-            kind: z.enum(["bug", "limit"]),
-            severity,
-            cause: z.string(),
-            fix: z.string(),
-            seqs: z.array(z.int()),
-          }),
-        )
-        .exactOptional(),
-      folder: z.string(),
-      replay: z.string(),
-      replayOnServers: z.string().exactOptional(),
-      folderForServers: z
-        .string()
-        .regex(/^[\w-]+$/)
-        .exactOptional(),
-      whyNotOnServers: z.string().exactOptional(),
-    })
-    .nullable(),
-  exitCode: count,
-});
-
 function reportFromJson(json: unknown, source: string): ExploreReport {
-  const { success, data, error } = REPORT_SCHEMA.safeParse(json, PLAIN_ERRORS);
+  const { success, data, error } = EXPLORE_REPORT.safeParse(json, PLAIN_ERRORS);
   if (!success) {
     const [issue] = error.issues;
     throw new UsageError(

@@ -1,4 +1,5 @@
 /** Explains a run's main finding in one sentence: the clients, the time and the cause. */
+import { groupBy } from "../model/group-by.ts";
 import type { EventOf } from "../model/history/event.ts";
 import type { Hold } from "../model/history/holds.ts";
 import type { KeyLife } from "../model/history/key-life.ts";
@@ -176,11 +177,7 @@ function lossClause(older: Hold, younger: Hold, spans: RunSpans): string | undef
     const key = keyBefore(spans, { node, value: older.value, atMs: younger.granted.atMs });
     return key === undefined || key.toMs > younger.granted.atMs ? [] : [key];
   });
-  const reasons = new Map<string, KeyLife[]>();
-  for (const key of lost) {
-    const reason = reasonOf(key, spans);
-    reasons.set(reason, [...(reasons.get(reason) ?? []), key]);
-  }
+  const reasons = groupBy(lost, (key) => reasonOf(key, spans));
   const clauses = [...reasons].map(([reason, keys]) => clauseFor(reason, keys, older));
   return clauses.length === 0 ? undefined : clauses.join("; ");
 }

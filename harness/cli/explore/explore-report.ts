@@ -1,68 +1,91 @@
 /** The result of an exploration, as data and text. */
-import type { BackendName } from "../../backends/backend.ts";
-import type { Allowance } from "../../model/plan/allowance.ts";
+import { z } from "zod";
+import { BACKEND_NAMES } from "../../backends/backend.ts";
+import { allowanceOf } from "../../model/plan/allowance.ts";
 import type { Counterexample } from "../../explore/counterexample.ts";
 import type { Tally } from "../../explore/explore-range.ts";
-import { type Severity, SEVERITY_NOUNS } from "../../model/severity.ts";
+import type { DataOf } from "../../model/plan/plan-schema.ts";
+import { SEVERITIES, type Severity, SEVERITY_NOUNS } from "../../model/severity.ts";
 import { EXIT_CODES, mostSevere } from "../../report/exit-code.ts";
-import { causeAndFix, type StoredDiagnosis } from "../../report/explain.ts";
+import { causeAndFix } from "../../report/explain.ts";
 import { textTable } from "../../report/table.ts";
 import { countText, paragraphs, plainText, WIDTH_DEFAULT, wrapLines } from "../../report/text.ts";
-import type { Shard } from "../../runner/lab-request.ts";
 import { diagnose } from "../../systems/redis/checkers/diagnosis.ts";
+import { SUBFOLDER } from "../stored-results.ts";
 
 export const EXPLORE_SCHEMA = "redlock-lab/explore/1";
 
+const count = z.int().min(0);
+const severity = z.enum(SEVERITIES).exactOptional();
+
 /** Everything that decides what an exploration finds. */
-export interface ExploreParameters {
-  readonly labVersion: string;
+const PARAMETERS = z.object({
+  labVersion: z.string(),
   /** Absent: the simulation. */
-  readonly backend?: BackendName;
-  readonly seed: string;
-  readonly schedules: number;
-  readonly allow: readonly Allowance[];
-  readonly strategy: string;
-  readonly faultsMax: number;
-  readonly nodeCount?: 1;
-  readonly failOn?: Severity;
-}
+  backend: z.enum(BACKEND_NAMES).exactOptional(),
+  seed: z.string(),
+  schedules: count,
+  allow: z.array(z.string().transform(allowanceOf)),
+  strategy: z.string(),
+  faultsMax: count,
+  nodeCount: z.literal(1).exactOptional(),
+  failOn: severity,
+});
 
-export interface ExploreReport {
-  readonly schema: typeof EXPLORE_SCHEMA;
-  readonly command: string;
-  readonly question: ExploreParameters;
-  readonly shards: readonly Shard[];
-  readonly durationMs: number;
-  readonly interrupted: boolean;
-  readonly tally: Tally;
-  readonly found: Found | null;
-  readonly exitCode: number;
-}
-
-export interface Found {
-  readonly index: number;
-  readonly kind: "unsafe" | "late" | "unchecked";
-  readonly checker: string;
-  /** The code and kind of the evidence. Absent in reports of earlier versions. */
-  readonly code?: string;
-  readonly severity?: Severity;
-  readonly digest: string;
+/** Reports of earlier versions lack `code`, `severity` and `diagnoses`. */
+export const FOUND = z.object({
+  index: count,
+  kind: z.enum(["unsafe", "late", "unchecked"]),
+  checker: z.string(),
+  code: z.string().exactOptional(),
+  severity,
+  digest: z.string(),
   /** `null` if it was shrunk on real servers. */
-  readonly isDeterministic: boolean | null;
-  readonly faults: { readonly before: number; readonly after: number };
-  readonly triesCount: number;
-  readonly story: readonly string[];
-  /** Absent in reports of earlier versions. */
-  readonly diagnoses?: readonly StoredDiagnosis[];
+  isDeterministic: z.boolean().nullable(),
+  faults: z.object({ before: count, after: count }),
+  triesCount: count,
+  story: z.array(z.string()),
+  diagnoses: z
+    .array(
+      z.object({
+        ...{ code: z.string(), kind: z.enum(["bug", "limit"]), severity },
+        ...{ cause: z.string(), fix: z.string(), seqs: z.array(z.int()) },
+      }),
+    )
+    .exactOptional(),
   /** The run's folder, relative to the results folder. */
-  readonly folder: string;
-  readonly replay: string;
+  folder: SUBFOLDER,
+  replay: z.string(),
   /** A whole-stack finding has one of these two: the command for real servers, or why they cannot run it. */
-  readonly replayOnServers?: string;
-  readonly whyNotOnServers?: string;
+  replayOnServers: z.string().exactOptional(),
+  whyNotOnServers: z.string().exactOptional(),
   /** The folder of the schedule for real servers, if that differs from the shrunk one. */
-  readonly folderForServers?: string;
-}
+  folderForServers: z
+    .string()
+    .regex(/^[\w-]+$/)
+    .exactOptional(),
+});
+
+export const EXPLORE_REPORT = z.object({
+  schema: z.literal(EXPLORE_SCHEMA),
+  command: z.string(),
+  question: PARAMETERS,
+  shards: z.array(z.object({ number: count.min(1), count: count.min(1) })).min(1),
+  durationMs: z.number().min(0),
+  interrupted: z.boolean(),
+  tally: z.object({
+    scheduleCount: count,
+    vacuousCount: count,
+    faults: z.record(z.string(), z.object({ applied: count, relevant: count })),
+    failedIndex: count.optional(),
+  }),
+  found: FOUND.nullable(),
+  exitCode: count,
+});
+
+export type ExploreParameters = DataOf<typeof PARAMETERS>;
+export type Found = DataOf<typeof FOUND>;
+export type ExploreReport = Omit<DataOf<typeof EXPLORE_REPORT>, "tally"> & { readonly tally: Tally };
 
 /** The counterexample's folder and replay command. */
 export interface FoundPlace {

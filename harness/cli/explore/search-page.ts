@@ -1,34 +1,16 @@
 /** The HTML report of a random or exhaustive search, built from its JSON report. */
 import { dirname, join } from "node:path";
 import { z } from "zod";
+import { SEVERITIES } from "../../model/severity.ts";
 import { EXIT_CODES } from "../../report/exit-code.ts";
 import { exitVerdict, type Page, runViewsOf, type TableView } from "../../report/html/page.ts";
 import { countText, listText } from "../../report/text.ts";
-import { parseResult, readStoredRun, SUBFOLDER } from "../stored-results.ts";
+import { parseResult, readStoredRun } from "../stored-results.ts";
+import { EXPLORE_REPORT, FOUND, nothingFound } from "./explore-report.ts";
 
 const [text, count] = [z.string(), z.number()];
-const SUBJECT = z.object({ strategy: text, allow: z.array(text) });
-const SEARCH = z.object({
-  command: text,
-  exitCode: count,
-  found: z
-    .object({
-      folder: SUBFOLDER,
-      replay: text,
-      story: z.array(text),
-      faults: z.object({ before: count, after: count }),
-    })
-    .nullable(),
-});
-const RANDOM = z.object({
-  question: SUBJECT.extend({ seed: text, backend: text.default("simulated") }),
-  shards: z.array(z.object({ number: count, count })),
-  tally: z.object({
-    scheduleCount: count,
-    vacuousCount: count,
-    faults: z.record(text, z.object({ applied: count, relevant: count })),
-  }),
-});
+const SUBJECT = z.object({ strategy: text, allow: z.array(text), failOn: z.enum(SEVERITIES).optional() });
+const SEARCH = z.object({ command: text, exitCode: count, found: FOUND.nullable() });
 const EXHAUSTIVE = SUBJECT.extend({
   bounds: z.array(
     z.object({
@@ -48,13 +30,15 @@ type Coverage = Pick<Page, "title" | "facts" | "tables">;
 /** @param file the path of the JSON report; the counterexample is next to it. */
 export function searchPage(json: unknown, file: string): Page {
   const { command, exitCode, found } = parseResult(SEARCH, json, file);
-  const coverage = file.endsWith("exhaustive.json")
-    ? exhaustiveCoverage(parseResult(EXHAUSTIVE, json, file))
-    : randomCoverage(parseResult(RANDOM, json, file));
+  const report = file.endsWith("exhaustive.json")
+    ? parseResult(EXHAUSTIVE, json, file)
+    : parseResult(EXPLORE_REPORT, json, file);
+  const coverage = "bounds" in report ? exhaustiveCoverage(report) : randomCoverage(report);
+  const { failOn = "limit" } = "bounds" in report ? report : report.question;
   const page: Page = {
     ...coverage,
     verdicts: [
-      exitCode === EXIT_CODES.ok ? { status: "held", text: "No violation found." } : exitVerdict(exitCode),
+      exitCode === EXIT_CODES.ok ? { status: "held", text: nothingFound(failOn) } : exitVerdict(exitCode),
     ],
     commands: [command],
     runs: [],
@@ -85,13 +69,13 @@ function assumptions({ allow }: z.infer<typeof SUBJECT>): string {
   return allow.length === 0 ? "within the lock's assumptions" : `${listText(allow)} allowed`;
 }
 
-function randomCoverage({ question, shards, tally }: z.infer<typeof RANDOM>): Coverage {
+function randomCoverage({ question, shards, tally }: z.infer<typeof EXPLORE_REPORT>): Coverage {
   return {
     title: `Random search of ${question.strategy}`,
     facts: [
       countText(tally.scheduleCount, "schedule"),
       assumptions(question),
-      `backend ${question.backend}`,
+      `backend ${question.backend ?? "simulated"}`,
       `seed ${question.seed}`,
       ...shards.flatMap((shard) => (shard.count > 1 ? [`shard ${shard.number}/${shard.count} only`] : [])),
     ],
