@@ -57,3 +57,12 @@ test("a released chaos run keeps its verdict, with and without its result", asyn
   rmSync(join(run, "result.json"));
   expect(await main(["check", run], fakeContext())).toBe(1);
 });
+
+test.each([
+  [[], 0],
+  [["--fail-on", "bug"], 0],
+  [["--fail-on", "limit"], 1],
+])("a released fenced run with %j exits %d", async (flags, exitCode) => {
+  const folder = join(import.meta.dirname, "../../../tests/cli/released/chaos-fenced");
+  expect(await main(["check", folder, ...flags], fakeContext())).toBe(exitCode);
+});
