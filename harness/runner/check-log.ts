@@ -71,7 +71,7 @@ export function checkLog(log: Log, options: LogCheck = {}): RunResult {
   };
 }
 
-/** A new verdict can only overturn a recorded pass, because the run had more evidence than its history keeps. */
+/** The history decides what it can show again. A doubt stays, because the run had more evidence than its history. */
 function recordedVerdicts(history: History, results: LogCheck["chaosResults"]): RunToCheck["observed"] {
   if (results === undefined) return { "service:verify": unknown(CHAOS_RESULT_MISSING) };
   const rechecked: CheckerId[] = hasEvent(history, "section-entered") ? ["actual", "vacuity"] : [];
@@ -79,23 +79,21 @@ function recordedVerdicts(history: History, results: LogCheck["chaosResults"]): 
     rechecked.push("stale");
   return Object.fromEntries(
     results
-      .filter(({ checker, verdict }) => verdict.kind !== "valid" || !rechecked.includes(checker))
+      .filter(({ checker, verdict }) => verdict.kind === "unknown" || !rechecked.includes(checker))
       .map(({ checker, verdict }) => [checker, verdict]),
   );
 }
 
+/** A service need not log the events of every checker. Those that it cannot answer do not apply. */
 function checkPartial(run: RunToCheck, only: readonly CheckerId[]): Evaluation {
-  const evaluation = checkRun(run);
-  const unanswered = evaluation.checkers.flatMap(({ checker, verdict }) =>
-    verdict.kind === "unknown" &&
-    !isCrash(verdict) &&
-    !only.includes(checker) &&
-    cannotAnswer(checker, run.history)
-      ? [[checker, notApplicable(verdict.reason)] as const]
-      : [],
-  );
-  if (unanswered.length === 0) return evaluation;
-  return checkRun({ ...run, observed: { ...run.observed, ...Object.fromEntries(unanswered) } });
+  const verdicts = checkRun(run).checkers.map(({ checker, verdict }) => {
+    const isExcused = verdict.kind === "unknown" && !isCrash(verdict) && !only.includes(checker);
+    return [
+      checker,
+      isExcused && cannotAnswer(checker, run.history) ? notApplicable(verdict.reason) : verdict,
+    ] as const;
+  });
+  return checkRun({ ...run, observed: Object.fromEntries(verdicts) });
 }
 
 /** Whether the service does not log the kind of event that the checker needs. */
