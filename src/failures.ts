@@ -11,11 +11,11 @@ import type { Refusal, Target, Vote } from "./ports/command.ts";
 export function acquireError(
   target: Target,
   failure: Failure & { readonly attemptCount: number },
-  conflicts: readonly string[] = [],
+  veto?: string,
 ): RedlockError {
   const { code, round, attemptCount, cause } = failure;
   const facts = { resource: targetText(target), votes: round.votes, attemptCount };
-  return new RedlockError(code, acquireFailureMessage(code, { ...facts, cause, conflicts }), {
+  return new RedlockError(code, acquireFailureMessage(code, { ...facts, cause, veto }), {
     ...facts,
     cause,
   });
@@ -25,9 +25,9 @@ export function acquireError(
 export function notReadyError(
   code: "misuse" | "unavailable",
   votes: readonly Vote[],
-  conflicts: readonly string[] = [],
+  veto?: string,
 ): RedlockError {
-  return new RedlockError(code, notReadyMessage(code, votes, conflicts), { votes });
+  return new RedlockError(code, notReadyMessage(code, votes, veto), { votes });
 }
 
 /** The caller's signal aborted an acquire; `latest` is its last attempt, if any. */
@@ -89,8 +89,8 @@ export function acquireFailureMessage(
     readonly attemptCount: number;
     /** A cause other than the nodes. */
     readonly cause?: unknown;
-    /** Nodes with an open membership conflict. */
-    readonly conflicts?: readonly string[];
+    /** Why the client withholds locks although it may have a quorum. */
+    readonly veto?: string | undefined;
   },
 ): string {
   const attempts = facts.attemptCount <= 1 ? "" : ` after ${String(facts.attemptCount)} attempts`;
@@ -102,7 +102,7 @@ export function acquireFailureMessage(
       return `${what}: another client holds it (${votesText(facts.votes)})`;
     case "unavailable":
       if (facts.cause === undefined)
-        return `${what}: ${whyUnavailable(facts.votes, facts.conflicts)} (${votesText(facts.votes)})`;
+        return `${what}: ${whyUnavailable(facts.votes, facts.veto)} (${votesText(facts.votes)})`;
       // Without votes, no node was contacted.
       return facts.votes.length === 0
         ? `${what}: ${causeText(facts.cause)}`
@@ -122,10 +122,9 @@ export function acquireFailureMessage(
 function notReadyMessage(
   code: "misuse" | "unavailable",
   votes: readonly Vote[],
-  conflicts: readonly string[],
+  veto: string | undefined,
 ): string {
-  const why =
-    code === "misuse" ? whyMisuse(votes) : `${whyUnavailable(votes, conflicts)} (${votesText(votes)})`;
+  const why = code === "misuse" ? whyMisuse(votes) : `${whyUnavailable(votes, veto)} (${votesText(votes)})`;
   return `no quorum can vote: ${why}`;
 }
 
@@ -140,10 +139,8 @@ function whyMisuse(votes: readonly Vote[]): string {
   );
 }
 
-function whyUnavailable(votes: readonly Vote[], conflicts: readonly string[] = []): string {
-  if (conflicts.length > 0) {
-    return `another node list was seen on ${conflicts.join(", ")}, and no lock is granted until every such node votes again`;
-  }
+function whyUnavailable(votes: readonly Vote[], veto: string | undefined): string {
+  if (veto !== undefined) return veto;
   const leftMs = votes.flatMap((vote) =>
     vote.kind === "refused" && vote.reason === "quarantined" ? [Math.ceil(vote.leftMs)] : [],
   );

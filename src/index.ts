@@ -46,6 +46,7 @@ export type {
   NodeFacts,
   NodeReport,
   NodeLook,
+  GuardReport,
   GuardReset,
   LockNode,
   NodeEvent,

@@ -6,6 +6,7 @@ export {
   GUARD_KEY,
   type GuardRecord,
   QUARANTINE_KEY,
+  RAISE_KEY,
   REPLICATION_KEY,
   recordFromText,
   recordText,
@@ -65,7 +66,7 @@ export {
   SCRIPT_QUARANTINED,
 } from "./redis/scripts.ts";
 export { factsFromAnswers } from "./redis/server-info.ts";
-export { replyFromWire, wireFromCommand } from "./redis/wire.ts";
+export { replyFromWire } from "./redis/wire.ts";
 export { Driver, type World } from "./runtime/driver.ts";
 export { ValiditySignal } from "./validity-signal.ts";
 

@@ -1,5 +1,5 @@
 /** The handle of an acquired lock. */
-import { targetText } from "./arguments.ts";
+import { type Resources, targetText } from "./arguments.ts";
 import { extend, type ExtendOutcome, renew } from "./core/extend.ts";
 import type { Ending } from "./core/lease.ts";
 import { type QueuedGrant, leave, releaseQueued } from "./core/queueing.ts";
@@ -26,6 +26,7 @@ import { resourcesOf, type Vote } from "./ports/command.ts";
 import type { MonotonicClock, Procedure, Timers } from "./ports/effect.ts";
 import type { LockNode } from "./ports/node.ts";
 import type { Driver } from "./runtime/driver.ts";
+import { emitWarning } from "./runtime/system.ts";
 import { ValiditySignal } from "./validity-signal.ts";
 
 /**
@@ -61,7 +62,10 @@ export class Lock implements AsyncDisposable {
   readonly resources: readonly string[];
   /** The random owner value of this lock. */
   readonly value: string;
-  /** The fencing token of the first resource; `undefined` without the `fencing` option. */
+  /**
+   * The fencing token of `resources[0]`, which is first in sorted order and not always the first that the caller listed.
+   * Use `fencingTokens` with several resources. `undefined` without the `fencing` option.
+   */
   readonly fencingToken: bigint | undefined;
   readonly #grant: QueuedGrant;
   readonly #around: LockContext;
@@ -247,6 +251,25 @@ export class Lock implements AsyncDisposable {
     const { quorum } = this.#around.rules;
     observeHold(this.#around, { lease, signal: this.signal, quorum });
   }
+}
+
+let hasWarnedOfTokenOrder = false;
+
+/** Makes `fencingToken` warn, once per process, if the caller would take it for another resource's token. */
+export function warnOfTokenOrder(lock: Lock, listed: Resources): Lock {
+  const { fencingToken, resources } = lock;
+  if (fencingToken === undefined || typeof listed === "string" || listed[0] === resources[0]) return lock;
+  const [first] = listed;
+  const get = (): bigint => {
+    if (hasWarnedOfTokenOrder) return fencingToken;
+    hasWarnedOfTokenOrder = true;
+    emitWarning(
+      `lock.fencingToken is the token of "${String(resources[0])}", which is first in sorted order, not of "${String(first)}": use lock.fencingTokens.get(resource)`,
+      "redlock-fencing-token",
+    );
+    return fencingToken;
+  };
+  return Object.defineProperty(lock, "fencingToken", { get });
 }
 
 /** Renewal rejects when a release, `close` or new options stop it. */

@@ -1,5 +1,5 @@
 import { getEventListeners } from "node:events";
-import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
+import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from "vitest";
 import { caught } from "./caught.fixture.ts";
 import type { RedlockEvent } from "./diagnostics/events.ts";
 import { fakeNodes } from "./fake-node.fixture.ts";
@@ -439,6 +439,18 @@ describe("several resources at once", () => {
       ["b", 9n],
     ]);
     expect(lock.fencingToken).toBe(7n);
+  });
+
+  test("fencingToken warns once if it is not the token of the first listed resource", async () => {
+    const warn = vi.spyOn(process, "emitWarning").mockImplementation(() => undefined);
+    onTestFinished(() => warn.mockRestore());
+    const fencing = { next: (resource: string) => Promise.resolve(resource === "a" ? 7n : 9n) };
+    expect((await new Redlock(fakeNodes()).acquire(["a", "b"], 1000, { fencing })).fencingToken).toBe(7n);
+    const lock = await new Redlock(fakeNodes()).acquire(["b", "a"], 1000, { fencing });
+    expect(lock.fencingTokens.get("b")).toBe(9n);
+    expect(warn).not.toHaveBeenCalled();
+    expect([lock.fencingToken, { ...lock }.fencingToken]).toEqual([7n, 7n]);
+    expect(warn.mock.calls.map(([message]) => message)).toEqual([expect.stringContaining("fencingTokens")]);
   });
 });
 

@@ -2,6 +2,7 @@
 import { resourceFrom, type Resources, targetFrom, targetText } from "./arguments.ts";
 import type { Attempt } from "./core/acquire.ts";
 import { quarantineMsOf } from "./core/guard-record.ts";
+import { surveyGuards } from "./core/guard-survey.ts";
 import { acquireQueued, type QueuedOutcome } from "./core/queueing.ts";
 import { awaitQuorum, trustFirstUse } from "./core/readiness.ts";
 import type { Rules } from "./core/rules.ts";
@@ -14,12 +15,13 @@ import {
   reportNodeEvent,
 } from "./diagnostics/events.ts";
 import type { Finding } from "./diagnostics/findings.ts";
+import { guardFindings } from "./diagnostics/guard-findings.ts";
 import { DataKeys, type Inspection, inspectionFrom, inspectNodes } from "./diagnostics/inspection.ts";
 import { type Reconfiguration, reconfigure } from "./diagnostics/reconfigure.ts";
 import { StartUpProbe } from "./diagnostics/start-up-probe.ts";
 import { misuse, RedlockError } from "./errors.ts";
 import { abortedError, acquireError, closedError, notReadyError } from "./failures.ts";
-import { type FencedLock, Lock, type LockContext } from "./lock.ts";
+import { type FencedLock, Lock, type LockContext, warnOfTokenOrder } from "./lock.ts";
 import {
   type AcquireOptions,
   assertAcquireOptions,
@@ -39,7 +41,7 @@ import {
   type UsingOptions,
   usingOptionsFrom,
 } from "./options.ts";
-import type { Target } from "./ports/command.ts";
+import type { GuardVerdict, Target } from "./ports/command.ts";
 import type { Procedure } from "./ports/effect.ts";
 import type { LockNode } from "./ports/node.ts";
 import { membersFrom } from "./redis/create-nodes.ts";
@@ -76,7 +78,7 @@ export class Redlock implements AsyncDisposable {
   constructor(members: Iterable<LockNode | NodeAddress>, options: RedlockOptions = {}) {
     const nodes = membersFrom(members);
     try {
-      this.#rules = rulesFrom(nodes, options);
+      this.#rules = this.#withSurvey(rulesFrom(nodes, options));
     } catch (error) {
       for (const node of nodes) void node.close();
       throw error;
@@ -94,7 +96,7 @@ export class Redlock implements AsyncDisposable {
       clock: this.#world.clock,
       timers: this.#world.timers,
     };
-    for (const node of nodes) node.observe?.((event) => reportNodeEvent(event, this.#observers));
+    for (const node of nodes) node.observe?.((event) => reportNodeEvent(event, this.#lockContext));
     this.#holdingBodies =
       options.reentrant === true ? new HoldingBodies(this.#world.afterArrivals) : undefined;
     this.#isFirstUse = this.#rules.firstUse === "trust";
@@ -118,7 +120,8 @@ export class Redlock implements AsyncDisposable {
     assertReadyOptions(options);
     this.#throwIfClosed();
     const { guard, conflicts } = this.#rules;
-    const { waitMs = (guard === undefined ? 0 : quarantineMsOf(guard)) + READY_MARGIN_MS, signal } = options;
+    const quarantineMs = guard === undefined ? 0 : quarantineMsOf(guard) + this.#waitLeftMs();
+    const { waitMs = quarantineMs + READY_MARGIN_MS, signal } = options;
     const reasonOf = (cause: unknown): Error =>
       new RedlockError("aborted", "the caller's signal aborted the wait for a quorum", { cause });
     if (signal?.aborted === true) throw reasonOf(signal.reason);
@@ -129,24 +132,29 @@ export class Redlock implements AsyncDisposable {
     const { kind, round } = await this.#driver.run(waiting, { isInterruptible: true, abort });
     // Nodes may have come up during the wait, and may be replicas or duplicates.
     await this.#driver.wait(this.#startUp.checkAgain(), abort);
-    if (kind !== "ready") throw notReadyError(kind, round.votes, conflicts?.nodes);
+    if (kind !== "ready") throw notReadyError(kind, round.votes, conflicts?.reason);
   }
 
   /**
    * Moves the nodes to this coordinator's node list and maximum TTL, and quarantines them until every earlier lock has
-   * expired. Stop all clients with the old configuration first. Changes nothing if no guard differs.
+   * expired. If a majority has this configuration already, only the other nodes change. Stop all clients with the old
+   * configuration first, and start the new ones when this coordinator's `ready` has resolved.
    *
    * @param options `limitMs` bounds each of its four steps; default 2000.
    * @throws RedlockError `unavailable` unless every node takes part (it is safe to call again), `misuse` or `aborted`.
    */
   async reconfigure(options: LookOptions = {}): Promise<Reconfiguration> {
     const limitMs = lookLimitMsFrom("reconfigure", options);
-    const { guard } = this.#rules;
+    const { guard, conflicts } = this.#rules;
     if (guard === undefined)
       throw misuse('reconfigure rewrites the restart guard: remove restartGuard: "off"');
-    const refusal = (await this.probe(options)).find(({ severity }) => severity === "refusal");
+    this.#throwIfClosed();
+    const refusal = (await this.#startUp.run(limitMs)).find(({ severity }) => severity === "refusal");
     if (refusal !== undefined) throw misuse(refusal.message);
-    return await reconfigure(this.#nodes, guard, limitMs);
+    if (this.#isFirstUse)
+      await this.#driver.run(trustFirstUse(guard, this.#rules), { isInterruptible: true });
+    const waitOut = (forMs: number): void => conflicts?.waitUntil(this.#world.clock.nowMs() + forMs);
+    return await reconfigure(this.#nodes, { terms: guard, limitMs, waitOut });
   }
 
   /**
@@ -162,14 +170,14 @@ export class Redlock implements AsyncDisposable {
     const target = targetFrom(resources);
     const outcome = await this.#acquire(target, ttlMs, options);
     if (outcome.kind === "failed") {
-      let error = acquireError(target, outcome, this.#rules.conflicts?.nodes);
+      let error = acquireError(target, outcome, this.#rules.conflicts?.reason);
       const explaining = this.#dataKeys.explain(error, target).then((explained) => void (error = explained));
       const { signal } = options;
       // The acquire has failed already, so an abort or `close` only cuts the explanation short.
       await this.#driver.wait(explaining, signal && { signal, reasonOf: () => error }).catch(() => undefined);
       throw error;
     }
-    return new Lock(outcome, ttlMs, this.#lockContext);
+    return warnOfTokenOrder(new Lock(outcome, ttlMs, this.#lockContext), resources);
   }
 
   /**
@@ -190,9 +198,10 @@ export class Redlock implements AsyncDisposable {
   ): Promise<Lock | undefined> {
     const target = targetFrom(resources);
     const outcome = await this.#acquire(target, ttlMs, oneAttemptFrom(options));
-    if (outcome.kind === "granted") return new Lock(outcome, ttlMs, this.#lockContext);
+    if (outcome.kind === "granted")
+      return warnOfTokenOrder(new Lock(outcome, ttlMs, this.#lockContext), resources);
     if (outcome.code === "contended") return undefined;
-    throw acquireError(target, outcome, this.#rules.conflicts?.nodes);
+    throw acquireError(target, outcome, this.#rules.conflicts?.reason);
   }
 
   /**
@@ -245,7 +254,7 @@ export class Redlock implements AsyncDisposable {
   }
 
   /**
-   * Checks each node's role and configuration within `limitMs` (default 2000). While a refusal applies, acquires throw
+   * Checks each node's role, configuration and guard within `limitMs` (default 2000). While a refusal applies, acquires throw
    * `misuse`.
    * @returns the findings, refusals first.
    * @throws RedlockError `misuse` for an invalid limit, or `aborted` after `close`.
@@ -253,7 +262,12 @@ export class Redlock implements AsyncDisposable {
   async probe(options: LookOptions = {}): Promise<readonly Finding[]> {
     const limitMs = lookLimitMsFrom("probe", options);
     this.#throwIfClosed();
-    return await this.#startUp.run(limitMs);
+    const { guard } = this.#rules;
+    const [findings, ofGuards = []] = await Promise.all([
+      this.#startUp.run(limitMs),
+      guard && guardFindings(this.#nodes, guard, limitMs),
+    ]);
+    return [...findings, ...ofGuards];
   }
 
   /**
@@ -314,6 +328,22 @@ export class Redlock implements AsyncDisposable {
     } finally {
       releases?.end();
     }
+  }
+
+  /** Lets each node ask the others before it gets a guard. */
+  #withSurvey(rules: Rules): Rules {
+    const { guard } = rules;
+    if (guard === undefined) return rules;
+    const survey = async (): Promise<GuardVerdict> => {
+      const verdict = await surveyGuards(this.#nodes, guard);
+      return "longestLifetimeMs" in verdict ? { ...verdict, quarantineMs: this.#waitLeftMs() } : verdict;
+    };
+    return { ...rules, guard: { ...guard, survey } };
+  }
+
+  /** The time for which locks from before `reconfigure` may outlive a quarantine. */
+  #waitLeftMs(): number {
+    return this.#rules.conflicts?.waitLeftMs(this.#world.clock.nowMs()) ?? 0;
   }
 
   #assertAcquirable(target: Target, ttlMs: number, options: AcquireOptions): void {

@@ -93,7 +93,7 @@ class Holding {
    */
   async enter<Result>(body: LockBody<Result>, options: InnerOptions): Promise<Result> {
     const { lock } = this;
-    if (options.wantsToken && lock.fencingToken === undefined) {
+    if (options.wantsToken && lock.fencingTokens.size === 0) {
       throw misuse(`"${lock.resource}" is held without a fencing token: pass fencing to the outer using`);
     }
     const running = runUnderLock(seenFor(options.target, lock), body, options);
@@ -121,7 +121,7 @@ class Holding {
 /** A view of the lock whose `fencingToken` is that of the requested resource. */
 function seenFor(target: Target, lock: Lock): Lock {
   const fencingToken = lock.fencingTokens.get(target.resource);
-  if (fencingToken === lock.fencingToken) return lock;
+  if (fencingToken === undefined || lock.resources.length === 1) return lock;
   return new Proxy(lock, {
     get: (whole, name) => {
       if (name === "fencingToken") return fencingToken;

@@ -5,8 +5,8 @@ import type { RedlockEvent } from "../diagnostics/events.ts";
 import { misuse, RedlockError, type RedlockErrorCode } from "../errors.ts";
 import type { Lock as OwnLock, Release } from "../lock.ts";
 import type { Vote } from "../ports/command.ts";
-import { isList } from "../redis/create-nodes.ts";
-import type { NodeAddress } from "../redis/endpoint.ts";
+import { createNodes, isList } from "../redis/create-nodes.ts";
+import { assertNames, type NodeAddress } from "../redis/endpoint.ts";
 import { Redlock as OwnRedlock } from "../redlock.ts";
 import { systemClock } from "../runtime/system.ts";
 import { useLock } from "../using.ts";
@@ -43,9 +43,15 @@ export class Redlock {
     if (all.length === 0) throw misuse("a Redlock needs at least one client");
     this.settings = settingsFrom(settings);
     waitMsFrom(this.settings);
+    const { names } = this.settings;
+    if (names !== undefined) assertNames(names, all.length);
     // The coordinator owns its connections, and closes them even if it refuses the settings.
     this.redlock = new OwnRedlock(
-      all.every(isIoredisClient) ? sharedNodes(all) : all,
+      all.every(isIoredisClient)
+        ? sharedNodes(all, names)
+        : names === undefined
+          ? all
+          : createNodes(all, { names }),
       optionsFrom(this.settings),
     );
     this.#membership = { clients: all, quorum: settings.quorum ?? majorityOf(all.length) };

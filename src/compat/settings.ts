@@ -5,6 +5,8 @@ import { REDLOCK_OPTIONS, type RedlockOptions } from "../options.ts";
 
 /** The settings of redlock 5, plus the coordinator's own options. */
 export interface Settings extends Omit<RedlockOptions, "reentrant"> {
+  /** The name of each client's node, as in `createNodes`; default `A`, `B`, … */
+  readonly names?: readonly string[];
   /** Attempts after the first, or -1 for no limit; default 10. Converted to the time that they would take. */
   readonly retryCount?: number;
   /** Mean wait between attempts in redlock 5, in milliseconds; default 200. */
@@ -17,7 +19,7 @@ export interface Settings extends Omit<RedlockOptions, "reentrant"> {
 
 /** Settings that one call can override. */
 const RETRY_SETTINGS = ["retryCount", "retryDelay", "retryJitter", "automaticExtensionThreshold"] as const;
-const SETTINGS = [...RETRY_SETTINGS, ...REDLOCK_OPTIONS.filter((name) => name !== "reentrant")];
+const SETTINGS = [...RETRY_SETTINGS, "names", ...REDLOCK_OPTIONS.filter((name) => name !== "reentrant")];
 const DEFAULTS = { retryCount: 10, retryDelay: 200, retryJitter: 100 };
 /** The wait for `retryCount: -1`: the largest allowed duration, about 31 years. */
 const FOR_EVER_MS = 1e12;
@@ -83,7 +85,7 @@ export function assertPerCall(settings: Settings): void {
 const PER_CALL = new Set<string>(RETRY_SETTINGS);
 
 function ownOptions(settings: Settings): RedlockOptions {
-  const own = Object.entries(settings).filter(([name]) => !PER_CALL.has(name));
+  const own = Object.entries(settings).filter(([name]) => !PER_CALL.has(name) && name !== "names");
   return Object.fromEntries(own);
 }
 

@@ -17,11 +17,14 @@ const CLOSED = { kind: "unknown", cause: "the connection was closed", mayHaveRun
 const connections = new WeakMap<IoredisClient, Map<string, SharedConnection>>();
 
 /** Like `createNodes`, but reuses each client's connection. @throws RedlockError `misuse`. */
-export function sharedNodes(clients: readonly IoredisClient[]): readonly LockNode[] {
+export function sharedNodes(
+  clients: readonly IoredisClient[],
+  names?: readonly string[],
+): readonly LockNode[] {
   return endpointsFrom(clients, {}).flatMap((endpoint, index) => {
     const client = clients[index];
     if (client === undefined) return [];
-    const name = defaultNodeName(index);
+    const name = names?.[index] ?? defaultNodeName(index);
     const key = JSON.stringify([name, identityOf(endpoint.place), endpoint.db, endpoint.keyPrefix]);
     const known = connections.get(client) ?? new Map<string, SharedConnection>();
     const connection = known.get(key) ?? new SharedConnection(client, name, endpoint);
@@ -74,6 +77,7 @@ class SharedConnection {
       observe: (listener) => void listeners.push(listener),
       askFacts: (limitMs) => node().askFacts(limitMs),
       look: (resource, limitMs) => node().look(resource, limitMs),
+      readGuard: (limitMs) => node().readGuard(limitMs),
       resetGuard: (reset) => node().resetGuard(reset),
       close: async () => {
         if (!this.#listeners.delete(ref)) return;

@@ -6,6 +6,15 @@ export const GUARD_KEY = "redlock:guard";
 export const QUARANTINE_KEY = "redlock:quarantine";
 /** The replication ID for which a promoted node has been quarantined. */
 export const REPLICATION_KEY = "redlock:replication";
+/** The maximum TTLs to which the guard may be raised, separated by spaces. */
+export const RAISE_KEY = "redlock:raise";
+
+/** Stored in place of an unknown `run_id`. A client that knows the real one starts a quarantine. */
+export const UNREPORTED = "untold";
+
+/** The remedy for a node that is guarded for another configuration. */
+export const MISMATCH_REMEDY =
+  "correct this client's nodes, names and restartGuard; or, if they are right, stop the clients that differ and call redlock.reconfigure()";
 
 /** The version of the record format. */
 const VERSION = "1";
@@ -37,6 +46,19 @@ export function quarantineMsOf({ longestLifetimeMs, otherLifetimeMs = 0 }: Guard
   return Math.max(longestLifetimeMs, otherLifetimeMs);
 }
 
+/** Whether a client with `terms` takes votes under the guard that was found. Deployment 1 also accepts its target. */
+export function accepts(terms: GuardTerms, found: GuardTerms): boolean {
+  return (
+    found.membership === terms.membership &&
+    [terms.longestLifetimeMs, quarantineMsOf(terms)].includes(found.longestLifetimeMs)
+  );
+}
+
+/** Whether the guard is known to come from another server process, through a snapshot or replication. */
+export function isOfEarlierProcess(record: GuardRecord, runId: string | undefined): boolean {
+  return runId !== undefined && record.runId !== UNREPORTED && record.runId !== runId;
+}
+
 /** Serializes a record. */
 export function recordText({ runId, terms, durability }: GuardRecord): string {
   return `${runId} ${termsText(terms)} ${durability}`;
@@ -56,13 +78,20 @@ export function recordFromText(text: string): GuardRecord | undefined {
 // Nodes that this client has found guarded for another node list. Quorums of two lists need not overlap, so one such
 // node is enough to withhold every lock, however many others grant it.
 //
-// A conflict ends only when that node votes for this client. Silence proves nothing, and while the node is quarantined
-// a lock taken under the other list may still be valid.
+// Silence does not end a conflict. It ends when a node that had the other list is guarded for this client and its
+// quarantine has passed. That holds for all nodes with that list, because one of them may have died since
+// `reconfigure()`. A node that still has the list restores the conflict with its next reply.
 
-/** The open conflicts of one client. */
+interface Conflict {
+  readonly membership: string;
+  endsAtMs: number;
+}
+
+/** The reasons for which one client withholds locks although it has a quorum. */
 export class MembershipConflicts {
   readonly #membership: string;
-  readonly #nodes = new Set<string>();
+  readonly #conflicts = new Map<string, Conflict>();
+  #waitsUntilMs: number | undefined;
 
   /** @param membership the client's own node list, as `membershipOf` writes it. */
   constructor(membership: string) {
@@ -70,28 +99,49 @@ export class MembershipConflicts {
   }
 
   get isEmpty(): boolean {
-    return this.#nodes.size === 0;
+    return this.#conflicts.size === 0 && this.#waitsUntilMs === undefined;
   }
 
-  get nodes(): readonly string[] {
-    return [...this.#nodes];
+  /** Why no lock is granted, for an error message. */
+  get reason(): string | undefined {
+    if (this.#waitsUntilMs !== undefined)
+      return "reconfigure() has lowered the maximum TTL, and no lock is granted until the old one has passed";
+    if (this.isEmpty) return undefined;
+    return (
+      `another node list was seen on ${[...this.#conflicts.keys()].join(", ")}, and no lock is granted until such a node ` +
+      "votes again; if it is gone for good, replace it or restart this client"
+    );
+  }
+
+  /** Withholds locks until the locks of an earlier configuration have expired. */
+  waitUntil(untilMs: number): void {
+    this.#waitsUntilMs = Math.max(untilMs, this.#waitsUntilMs ?? untilMs);
+  }
+
+  /** The rest of that wait, in whole milliseconds. */
+  waitLeftMs(nowMs: number): number {
+    return Math.max(0, Math.ceil((this.#waitsUntilMs ?? nowMs) - nowMs));
   }
 
   /** Records the node list in a node's guard. @returns whether it conflicts with the client's. */
   noteGuard(node: string, membership: string | undefined): boolean {
     if (membership === undefined || membership === this.#membership) return false;
-    this.#nodes.add(node);
+    this.#conflicts.set(node, { membership, endsAtMs: Infinity });
     return true;
   }
 
   /** Records the reply to a guarded command. @returns whether it reports a conflict. */
-  noteReply(node: string, reply: NodeReply): boolean {
-    if (reply.kind === "unknown") return false;
-    if (reply.kind === "refused") {
-      if (reply.reason === "mismatched") return this.noteGuard(node, reply.membership);
-      if (reply.reason === "quarantined") return false;
+  noteReply(node: string, reply: NodeReply, atMs: number): boolean {
+    if (reply.kind === "refused" && reply.reason === "mismatched")
+      return this.noteGuard(node, reply.membership);
+    if (this.isEmpty) return false;
+    if (this.waitLeftMs(atMs) === 0) this.#waitsUntilMs = undefined;
+    const ended = reply.kind === "unknown" ? undefined : this.#conflicts.get(node)?.membership;
+    const endsAtMs = atMs + ("leftMs" in reply ? reply.leftMs : 0);
+    for (const [name, conflict] of this.#conflicts) {
+      if (conflict.membership === ended) conflict.endsAtMs = endsAtMs;
+      if (conflict.endsAtMs <= atMs) this.#conflicts.delete(name);
     }
-    if (!this.isEmpty) this.#nodes.delete(node);
     return false;
   }
 }

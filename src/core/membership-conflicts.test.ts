@@ -52,13 +52,25 @@ test("a conflict reported after the quorum ends the lock, and the next attempt w
 test("a conflict outlasts silence and quarantine, and ends with the node's vote", () => {
   const { attempt, odd } = clientWith(AFTER_QUORUM, OTHER_LIST);
   attempt();
-  odd.reply = { kind: "refused", reason: "quarantined", leftMs: 10 };
+  odd.reply = { kind: "refused", reason: "quarantined", leftMs: 1000 };
   expect(attempt()).toMatchObject({ code: "unavailable" });
   odd.reply = undefined;
   odd.fate = CUT;
   expect(attempt()).toMatchObject({ code: "unavailable" });
   odd.fate = PROMPT;
   expect(attempt()).toMatchObject({ kind: "granted", lease: { ending: undefined } });
+});
+
+test("a conflict ends on all nodes with that list when the quarantine of one has passed", () => {
+  const conflicts = new MembershipConflicts(membership);
+  const silence = { kind: "unknown", cause: "down", mayHaveRun: false } as const;
+  for (const node of ["A", "B"]) conflicts.noteReply(node, OTHER_LIST, 0);
+  conflicts.noteGuard("C", membershipOf(["C"]));
+  conflicts.noteReply("A", { kind: "refused", reason: "quarantined", leftMs: 100 }, 0);
+  conflicts.noteReply("A", silence, 99);
+  expect(conflicts.reason).toContain("on A, B, C,");
+  conflicts.noteReply("A", silence, 100);
+  expect(conflicts.reason).toContain("on C,");
 });
 
 test.each([BEFORE_QUORUM, AFTER_QUORUM])(

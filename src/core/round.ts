@@ -61,7 +61,7 @@ export class Round implements ReplyRecord {
     this.#atMs[nodeIndex] = atMs;
     this.#replyCount += 1;
     if (reply.kind === "granted") this.#grantedCount += 1;
-    if (this.#conflicts?.noteReply(this.#nodeNames[nodeIndex] ?? "", reply) === true) {
+    if (this.#conflicts?.noteReply(this.#nodeNames[nodeIndex] ?? "", reply, atMs) === true) {
       this.hasConflict = true;
       if (this.lease?.isOver(atMs) === false) this.lease.end("lost");
     }

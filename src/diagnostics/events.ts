@@ -144,12 +144,15 @@ export class Observers {
   /** Reports each quarantine in these votes once. */
   emitQuarantines(votes: readonly Vote[], nowMs: number): void {
     for (const vote of votes) {
-      if (vote.kind !== "refused" || vote.reason !== "quarantined") continue;
-      const isKnown = (this.#quarantinedUntilMs.get(vote.node) ?? 0) > nowMs;
-      if (isKnown) continue;
-      this.#quarantinedUntilMs.set(vote.node, nowMs + vote.leftMs);
-      this.emit({ kind: "node-quarantined", node: vote.node, leftMs: vote.leftMs });
+      if (vote.kind === "refused" && vote.reason === "quarantined") this.emitQuarantine(vote, nowMs);
     }
+  }
+
+  /** Reports a quarantine, unless it is known. */
+  emitQuarantine({ node, leftMs }: { readonly node: string; readonly leftMs: number }, nowMs: number): void {
+    if (!this.areListening || (this.#quarantinedUntilMs.get(node) ?? 0) > nowMs) return;
+    this.#quarantinedUntilMs.set(node, nowMs + leftMs);
+    this.emit({ kind: "node-quarantined", node, leftMs });
   }
 }
 
@@ -281,8 +284,9 @@ function codeOf(error: unknown): RedlockErrorCode {
 }
 
 /** Emits a node event. Without observers, a `node-warning` becomes a process warning. */
-export function reportNodeEvent(event: NodeEvent, observers: Observers): void {
-  if (event.kind !== "node-warning" || observers.areListening) observers.emit(event);
+export function reportNodeEvent(event: NodeEvent, { observers, clock }: EventContext): void {
+  if (event.kind === "node-quarantined") observers.emitQuarantine(event, clock.nowMs());
+  else if (event.kind !== "node-warning" || observers.areListening) observers.emit(event);
   else emitWarning(event.message, "redlock-node");
 }
 

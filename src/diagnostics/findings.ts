@@ -77,7 +77,7 @@ function countFindings(nodeCount: number): readonly Finding[] {
 
 function evictionFindings({ node, facts: { evictionPolicy } }: Reported): readonly Finding[] {
   if (evictionPolicy === undefined || evictionPolicy === SAFE_EVICTION_POLICY) return [];
-  const message = `${node} evicts keys when its memory is full (maxmemory-policy ${evictionPolicy}), including locks: set ${SAFE_EVICTION_POLICY}`;
+  const message = `${node} evicts keys when its memory is full (maxmemory-policy ${evictionPolicy}), including locks: set ${SAFE_EVICTION_POLICY} (on a hosted service such as Redis Cloud, in the database's settings)`;
   return [{ code: "eviction", severity: "warning", nodes: [node], message }];
 }
 
@@ -159,6 +159,7 @@ function groupsOf(
  * - `clock-step`: a wall clock was stepped since the last check.
  * - `denied`: a probe command was denied, so checks were skipped.
  * - `unreached`: the node did not answer in time.
+ * - `mismatched`, `quarantined`: the restart guard keeps the node from voting. Only `redlock.probe()` returns these.
  */
 export type FindingCode =
   | "replica"
@@ -171,7 +172,9 @@ export type FindingCode =
   | "clock-difference"
   | "clock-step"
   | "denied"
-  | "unreached";
+  | "unreached"
+  | "mismatched"
+  | "quarantined";
 
 /** A problem with the nodes or their configuration. */
 export interface Finding {

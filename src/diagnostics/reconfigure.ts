@@ -1,46 +1,70 @@
 /** Moves the nodes' guards to this client's node list and maximum TTL. */
-import { GUARD_KEY, quarantineMsOf, recordFromText, termsText } from "../core/guard-record.ts";
+import { GUARD_KEY, quarantineMsOf } from "../core/guard-record.ts";
+import { holds, termsIn } from "../core/guard-survey.ts";
+import { majorityOf } from "../core/rules.ts";
 import { RedlockError } from "../errors.ts";
 import type { GuardTerms } from "../ports/command.ts";
-import type { GuardReset, LockNode } from "../ports/node.ts";
+import type { GuardReset, GuardState, LockNode } from "../ports/node.ts";
 
 /** The result of `redlock.reconfigure()`. */
 export interface Reconfiguration {
-  /** How long all nodes were quarantined for, in milliseconds; 0 if no guard had to change. */
+  /** How long the changed nodes were quarantined for, in milliseconds; 0 if no guard had to change. */
   readonly quarantineMs: number;
 }
 
+interface Request {
+  readonly terms: GuardTerms;
+  readonly limitMs: number;
+  /** Stops this client from locking for so long. A restart would erase a quarantine above the new maximum TTL. */
+  readonly waitOut: (forMs: number) => void;
+}
+
 /**
- * Every node is quarantined before any guard changes. Otherwise added nodes could form a quorum while a lock under the
- * old list is valid, with no old guard left to reveal the conflict. That order also makes a failed run safe to repeat.
+ * Repairs a minority, or moves all nodes to a new configuration.
+ *
+ * In the second case every node is quarantined before any guard changes. Otherwise added nodes could form a quorum
+ * while a lock under the old list is valid, with no old guard left to reveal the conflict. That order also makes a
+ * failed run safe to repeat.
  *
  * @throws RedlockError `unavailable` unless every node completes every step.
  */
 export async function reconfigure(
   nodes: readonly LockNode[],
-  terms: GuardTerms,
-  limitMs: number,
+  { terms, limitMs, waitOut }: Request,
 ): Promise<Reconfiguration> {
-  const guards = await Promise.all(nodes.map((node) => readGuard(node, limitMs)));
-  const outdated = guards
-    .flatMap((text) => (text === null ? [] : [recordFromText(text)?.terms]))
-    .filter((found) => found === undefined || termsText(found) !== termsText(terms));
-  if (outdated.length === 0) return { quarantineMs: 0 };
+  const read = await Promise.all(nodes.map((node) => readGuard(node, limitMs)));
+  const states = read.filter((state) => state !== undefined);
+  const outdated = states.filter((state) => !holds(state, terms));
+  const isRepair = nodes.length - outdated.length >= majorityOf(nodes.length);
+  const ownMs = quarantineMsOf(terms);
   const quarantineMs = Math.max(
-    quarantineMsOf(terms),
-    ...outdated.map((found) => found?.longestLifetimeMs ?? 0),
+    ownMs,
+    // An earlier call may have lowered the maximum TTL.
+    ...states.map((state) =>
+      state.isReconfigured && state.quarantineMs < Infinity ? state.quarantineMs : 0,
+    ),
+    ...(isRepair ? [] : outdated.map((state) => termsIn(state)?.longestLifetimeMs ?? 0)),
   );
-  await resetAll(nodes, { quarantineMs, limitMs });
-  await resetAll(nodes, { quarantineMs, limitMs, terms });
-  return { quarantineMs };
+  if (!isRepair) await resetAll(nodes, { quarantineMs, limitMs });
+  if (quarantineMs > ownMs) waitOut(quarantineMs);
+  const changed = isRepair ? outdated.map(({ node }) => node) : nodes;
+  await resetAll(changed, { quarantineMs, limitMs, terms, isExact: isRepair });
+  return { quarantineMs: changed.length === 0 ? 0 : quarantineMs };
 }
 
-async function readGuard(node: LockNode, limitMs: number): Promise<string | null> {
+/** @returns `undefined` for a node without a server. */
+async function readGuard(
+  node: LockNode,
+  limitMs: number,
+): Promise<(GuardState & { readonly node: LockNode }) | undefined> {
+  const state = await node.readGuard?.(limitMs);
+  if (state?.kind === "unknown") throw incomplete(node, state.cause);
+  if (state !== undefined) return { ...state, node };
   const report = await node.askFacts?.(limitMs);
-  if (report === undefined) return null;
+  if (report === undefined) return undefined;
   if (report.kind === "unreached") throw incomplete(node, report.cause);
   if (report.facts.guard === undefined) throw incomplete(node, `${GUARD_KEY} cannot be read`);
-  return report.facts.guard;
+  return { guard: report.facts.guard, quarantineMs: 0, targetsMs: [], node };
 }
 
 async function resetAll(nodes: readonly LockNode[], reset: GuardReset): Promise<void> {

@@ -1,5 +1,5 @@
 /** Schedules probes: at first use, again until every node has answered, and periodically for clocks. */
-import { type MembershipConflicts, recordFromText } from "../core/guard-record.ts";
+import { isOfEarlierProcess, type MembershipConflicts, recordFromText } from "../core/guard-record.ts";
 import { misuse } from "../errors.ts";
 import type { MonotonicClock } from "../ports/effect.ts";
 import type { LockNode, NodeReport } from "../ports/node.ts";
@@ -151,8 +151,10 @@ export class StartUpProbe {
   async #ask(nodes: readonly LockNode[], limitMs: number): Promise<void> {
     for (const report of await this.#reportsOf(nodes, limitMs)) {
       this.#reports.set(report.node, report);
-      const guard = report.kind === "told" ? recordFromText(report.facts.guard ?? "") : undefined;
-      this.#options.conflicts?.noteGuard(report.node, guard?.terms.membership);
+      if (report.kind !== "told") continue;
+      const guard = recordFromText(report.facts.guard ?? "");
+      if (guard !== undefined && !isOfEarlierProcess(guard, report.facts.runId))
+        this.#options.conflicts?.noteGuard(report.node, guard.terms.membership);
     }
     this.#noteOpen();
   }

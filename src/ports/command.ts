@@ -8,7 +8,24 @@ export interface GuardTerms {
   readonly longestLifetimeMs: number;
   /** While the maximum TTL is being raised: the other value that a guard may have. The guard keeps the larger one. */
   readonly otherLifetimeMs?: number;
+  /** Asks the client's nodes whether it may write a guard. Never rejects. Without it, no other node objects. */
+  readonly survey?: () => Promise<GuardVerdict>;
 }
+
+/** The result of reading the guards of all nodes. */
+export type GuardVerdict =
+  /** A majority has the client's configuration; or a majority answered, and none has another. */
+  | {
+      readonly kind: "majority" | "unopposed";
+      /** The maximum TTL to write. */
+      readonly longestLifetimeMs: number;
+      /** The shortest safe quarantine, if it may exceed the maximum TTL. */
+      readonly quarantineMs?: number;
+    }
+  /** A node has this guard with another configuration, and the client's has no majority. */
+  | { readonly kind: "opposed"; readonly guard: string }
+  /** Too few nodes answered. */
+  | { readonly kind: "undecided" };
 
 /** The resources of one lock, taken atomically. */
 export interface Target {
@@ -122,8 +139,10 @@ export type Refusal =
       readonly reason: "mismatched";
       /** A description of the node's guard. */
       readonly found: string;
-      /** The node list in that guard, if it is readable. Votes omit it. */
+      /** The node list in that guard, if it may veto the lock. Votes omit it. */
       readonly membership?: string;
+      /** The text of the guard, or empty, until the client has tried to replace it. Votes omit it. */
+      readonly guard?: string;
     };
 
 /**

@@ -7,8 +7,27 @@ export interface GuardReset {
   readonly quarantineMs: number;
   /** Replaces the guard, if present. */
   readonly terms?: GuardTerms;
+  /** Also shortens a longer quarantine. */
+  readonly isExact?: boolean;
   readonly limitMs: number;
 }
+
+/** The guard keys of one node. */
+export interface GuardState {
+  /** The text of its guard key; `null` if it has none. */
+  readonly guard: string | null;
+  /** The remaining quarantine in milliseconds: 0 without one, `Infinity` if it never ends. */
+  readonly quarantineMs: number;
+  /** `redlock.reconfigure()` started that quarantine. */
+  readonly isReconfigured?: boolean;
+  /** The maximum TTLs that the first deployment of a raise has recorded. */
+  readonly targetsMs: readonly number[];
+}
+
+/** The result of `LockNode.readGuard`. `isDenied` means that a retry would fail too. */
+export type GuardReport =
+  | ({ readonly kind: "read" } & GuardState)
+  | { readonly kind: "unknown"; readonly cause: string; readonly isDenied?: boolean };
 
 /** One independent Redis master, as the coordinator sees it. */
 export interface LockNode {
@@ -32,6 +51,8 @@ export interface LockNode {
    * @returns a function that unsubscribes.
    */
   listen?(resource: string, onRelease: (value: string) => void): () => void;
+  /** Reads the guard keys within `limitMs`. Never rejects, and fails at once during an outage. */
+  readGuard?(limitMs: number): Promise<GuardReport>;
   /** Quarantines the node and replaces its guard, atomically. Never rejects. @returns why it failed, or `undefined`. */
   resetGuard?(reset: GuardReset): Promise<string | undefined>;
   /** Closes the connection and settles outstanding commands as `unknown`. Never rejects. */

@@ -5,7 +5,7 @@ import type { WireCommand } from "./wire.ts";
 
 const SET: WireCommand = { name: "SET", args: ["orders", "v1", "PX", "1000", "NX"] };
 const DELETE: WireCommand = { name: "EVAL", args: [scripts.DELETE_SCRIPT, "2", "a", "b", "v2"] };
-const { RECORD_PROMOTION_SCRIPT, RESET_GUARD_SCRIPT, ...lockScripts } = scripts;
+const { CLAIM_SCRIPT, RAISE_SCRIPT, RECORD_PROMOTION_SCRIPT, RESET_GUARD_SCRIPT, ...lockScripts } = scripts;
 const ALL_KINDS = Object.entries(lockScripts)
   .filter(([name]) => name.endsWith("_SCRIPT"))
   .flatMap(([, script]) =>

@@ -10,6 +10,7 @@ interface Terms {
   readonly command: LockCommand | GuardCommand;
   readonly written: LockCommand | GuardCommand;
   readonly connection: ServerConnection;
+  readonly sentAtMs: number;
   readonly untilMs: number;
   readonly settle: Settle;
 }
@@ -28,6 +29,7 @@ export class Exchange implements Recipient, Terms {
   readonly command: Terms["command"];
   readonly written: Terms["written"];
   readonly connection: ServerConnection;
+  readonly sentAtMs: number;
   readonly untilMs: number;
   readonly settle: Settle;
   /** The wire form; `undefined` for a plain acquire with a pipelined guard read. */
@@ -36,10 +38,11 @@ export class Exchange implements Recipient, Terms {
   confirm: ConfirmReply | undefined;
   readonly #ends: ExchangeEnds;
 
-  constructor({ command, written, connection, untilMs, settle }: Terms, ends: ExchangeEnds) {
+  constructor({ command, written, connection, sentAtMs, untilMs, settle }: Terms, ends: ExchangeEnds) {
     this.command = command;
     this.written = written;
     this.connection = connection;
+    this.sentAtMs = sentAtMs;
     this.untilMs = untilMs;
     this.settle = settle;
     this.#ends = ends;
@@ -50,8 +53,7 @@ export class Exchange implements Recipient, Terms {
   }
 
   onReply(reply: NodeReply): void {
-    if (this.confirm === undefined) this.#ends.replied(this, reply);
-    else void this.confirm(reply).then(this.#ends.replied.bind(undefined, this));
+    this.#ends.replied(this, reply);
   }
 
   onFailure(failure: Error): void {

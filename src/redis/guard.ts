@@ -1,24 +1,17 @@
 /** The restart guard of one node: stored on the server if possible, otherwise tracked by the client. */
-import type { Redis } from "ioredis";
 import { GUARD_KEY, QUARANTINE_KEY, quarantineMsOf, recordFromText } from "../core/guard-record.ts";
 import type { AcquireCommand, GuardCommand, GuardTerms, LockCommand, NodeReply } from "../ports/command.ts";
-import type { GuardReset } from "../ports/node.ts";
-import { systemEntropy } from "../runtime/system.ts";
 import type { Exchange } from "./exchange.ts";
 import type { ServerConnection } from "./handshake.ts";
-import { askWithin, whyNoAnswerText } from "./queries.ts";
-import { RESET_GUARD_SCRIPT } from "./scripts.ts";
 import { failureText, isCommandDenied, isTransientError, unknownReply } from "./server-errors.ts";
 import {
   checkGuard,
   guardRecords,
   isServerError,
   mismatchReply,
-  recordOf,
   replyFromWire,
   unguarded,
   type WireCommand,
-  type WireContext,
   wireText,
 } from "./wire.ts";
 import type { CommandWriter, Recipient } from "./writer.ts";
@@ -26,6 +19,8 @@ import type { CommandWriter, Recipient } from "./writer.ts";
 /** The guard's decision about a command. */
 export type GuardDecision =
   | { readonly kind: "write"; readonly command: LockCommand | GuardCommand }
+  /** The node may have lost keys although its guard looks valid. */
+  | { readonly kind: "quarantine"; readonly terms: GuardTerms }
   /** Answered locally. */
   | { readonly kind: "answer"; readonly reply: NodeReply }
   /** The guard key is read, and `replyTo` turns its text into the reply. */
@@ -49,13 +44,6 @@ const GUARDED_FROM_HERE =
   "the restart guard falls back to client-side tracking, so each newly seen server process (or connection) " +
   "is quarantined for one maximum TTL, and FLUSHALL is not detected";
 
-/** A server that is back after another one served its address. */
-interface Returned {
-  readonly identity: string;
-  /** Has a unique, fictitious `run_id`, which forces a new quarantine. */
-  readonly context: WireContext;
-}
-
 /** The client's view of one node's guard. */
 export class NodeGuard {
   readonly #options: NodeGuardOptions;
@@ -63,8 +51,10 @@ export class NodeGuard {
   readonly #warned = new Set<string>();
   /** The server's error, once it has denied a script. */
   #scriptDenial: string | undefined;
-  /** Tracked here because its own guard still looks valid. */
-  #returned: Returned | undefined;
+  /** The identity of a server that must be quarantined although its guard may look valid. */
+  #distrusted: string | undefined;
+  /** The latest server that was declared durable and was not. */
+  #notDurable: string | undefined;
   /** On this connection the server was found without a guard. */
   #foundUnguarded: ServerConnection | undefined;
   /** The configuration last read from the guard key. Only the client-side fallback uses it. */
@@ -81,16 +71,34 @@ export class NodeGuard {
     this.#scriptDenial = undefined;
     const { identity, guard = "" } = connection;
     this.#storedTerms = recordFromText(guard)?.terms;
-    if (this.#quarantine.see(identity, this.#options.nowMs())) {
-      const runId = `returned-${systemEntropy.value()}`;
-      this.#returned = { identity, context: { runId, durability: "volatile" } };
-    }
+    const hasReturned = this.#quarantine.see(identity, this.#options.nowMs());
+    // The AOF that it has loaded may be from before the process that wrote none.
+    const mayBeOld = connection.durability === "durable" && (this.#notDurable ?? identity) !== identity;
+    if (hasReturned || mayBeOld) this.distrust(connection);
+    if (connection.runId !== undefined)
+      this.#notDurable = connection.whyNotDurable === undefined ? undefined : identity;
     if (connection.whyNotDurable !== undefined) {
       this.#warnOnce(
         "durable",
-        `is declared durable but is not (${connection.whyNotDurable}): after a restart it is quarantined for one maximum TTL`,
+        `is declared durable but is not (${connection.whyNotDurable}): after a restart it is quarantined for one maximum TTL. ` +
+          "If its AOF is off, a restart with the AOF on could load an old file and lose locks unnoticed: " +
+          "first run CONFIG SET appendonly yes and let the rewrite finish, or delete the AOF files",
       );
     }
+  }
+
+  /** The server casts no vote until this client has quarantined it, so that all clients see the quarantine. */
+  distrust({ identity }: ServerConnection): void {
+    this.#distrusted = identity;
+  }
+
+  /** Whether that quarantine is still to be started. */
+  isDistrusted(connection: ServerConnection): boolean {
+    return connection.identity === this.#distrusted && this.#canGuardItself(connection);
+  }
+
+  noteQuarantined({ identity }: ServerConnection): void {
+    if (identity === this.#distrusted) this.#distrusted = undefined;
   }
 
   /** Drops the provisional identity once the server reports its `run_id`. Call `onConnected` next. */
@@ -98,18 +106,12 @@ export class NodeGuard {
     if (provisional.identity !== reported.identity) this.#quarantine.forget(provisional.identity);
   }
 
-  /**
-   * The identity to send. A returned server gets a false one until it is quarantined, so that all clients see the
-   * quarantine.
-   */
-  contextOf(connection: ServerConnection): WireContext {
-    return connection.identity === this.#returned?.identity ? this.#returned.context : connection;
-  }
-
   evaluate(command: LockCommand | GuardCommand, connection: ServerConnection): GuardDecision {
     switch (command.kind) {
       case "acquire":
       case "extend":
+        if (command.guard !== undefined && this.isDistrusted(connection))
+          return { kind: "quarantine", terms: command.guard };
         return command.guard === undefined || this.#canGuardItself(connection)
           ? { kind: "write", command }
           : this.#guardFromHere({ ...command, guard: undefined }, command.guard, connection);
@@ -124,13 +126,9 @@ export class NodeGuard {
   complete(reply: NodeReply, { command, written, connection }: WrittenCommand): NodeReply {
     // The guard now exists, written by this client or a concurrent one.
     if (command.kind === "trust" && reply.kind !== "unknown") this.#quarantine.trust(connection.identity);
-    if (
-      reply.kind === "refused" &&
-      reply.reason === "quarantined" &&
-      this.#returned?.identity === connection.identity
-    ) {
-      this.#returned = undefined;
-    }
+    // The client-side fallback has served the quarantine of a server that votes.
+    if (reply.kind === "granted" && isGuarded(command) && !isGuarded(written))
+      this.noteQuarantined(connection);
     if (reply.kind !== "granted") return reply;
     if (command.kind === "survey") this.#foundUnguarded = connection;
     return isGuarded(command) && !isGuarded(written) ? { ...reply, guardedBy: "process" } : reply;
@@ -143,7 +141,11 @@ export class NodeGuard {
 
   #canGuardItself({ runId, whyNoRunId, whyNoGuardKeys }: ServerConnection): boolean {
     if (runId === undefined) {
-      this.#warnOnce("run_id", `does not report its run_id (${whyNoRunId ?? "INFO"}): ${GUARDED_FROM_HERE}`);
+      this.#warnOnce(
+        "run_id",
+        `does not report its run_id (${whyNoRunId ?? "INFO"}): ${GUARDED_FROM_HERE}. Allow INFO; if the server has no ` +
+          "run_id, as with Dragonfly, call redlock.ready() at start-up and keep restartGuard.maxTtlMs short",
+      );
     }
     if (whyNoGuardKeys !== undefined) {
       this.#warnOnce(
@@ -205,7 +207,8 @@ export class NodeGuard {
   }
 }
 
-function isGuarded(command: LockCommand | GuardCommand): boolean {
+/** Whether the command names a guard. */
+export function isGuarded(command: LockCommand | GuardCommand): boolean {
   return "guard" in command && command.guard !== undefined;
 }
 
@@ -355,7 +358,7 @@ export class PlainAcquires {
     });
   }
 
-  /** Repairs the guard and reports the quarantine. The value stays until its release or rollback. */
+  /** Finds out what is wrong with the guard. The value stays until its release or rollback. */
   #recheck(command: AcquireCommand, exchange: Asking): void {
     this.#inOrder = undefined;
     this.#writer.write(checkGuard(command, exchange.connection), {
@@ -389,22 +392,4 @@ function isInOrder(found: unknown, { records }: Finding): boolean {
 
 function isVote(reply: NodeReply): boolean {
   return reply.kind === "granted" || (reply.kind === "refused" && reply.reason === "held");
-}
-
-/** Runs one step of `redlock.reconfigure()`. Returns why it failed, or `undefined`. Never rejects. */
-export function resetGuard(
-  client: Redis,
-  context: WireContext,
-  { terms, quarantineMs, limitMs }: GuardReset,
-): Promise<string | undefined> {
-  const record = terms === undefined ? "" : recordOf(terms, context);
-  return askWithin<string | undefined>({
-    client,
-    limitMs,
-    ask: async () => {
-      await client.eval(RESET_GUARD_SCRIPT, 2, GUARD_KEY, QUARANTINE_KEY, record, quarantineMs);
-      return undefined;
-    },
-    giveUp: (why) => whyNoAnswerText(why, "the connection was closed"),
-  });
 }

@@ -122,7 +122,6 @@ describe("PlainAcquires", () => {
       "1000",
       record("volatile"),
       "30000",
-      "30000",
     ]);
     script?.answer(["quarantined", "812"]);
     expect(outcomes).toEqual([{ kind: "refused", reason: "quarantined", leftMs: 812, mayHold: true }]);

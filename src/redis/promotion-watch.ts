@@ -6,22 +6,26 @@
  * first client to see a promotion quarantines the node and records the ID in `REPLICATION_KEY`. The ID has a key of its
  * own because every client, of any version, must write the same guard.
  *
- * Votes of other nodes do not wait. Those nodes are polled, to notice a replica that is attached later.
+ * Votes of other nodes do not wait while the latest reading is recent. Its age is checked with each command, because a
+ * paused client would miss a poll.
  */
 import type { Redis } from "ioredis";
 import { QUARANTINE_KEY, quarantineMsOf, REPLICATION_KEY } from "../core/guard-record.ts";
 import type { GuardTerms } from "../ports/command.ts";
 import type { GivenAs } from "../ports/node.ts";
 import type { ConfirmReply, Exchange } from "./exchange.ts";
+import { isGuarded } from "./guard.ts";
 import { RECORD_PROMOTION_SCRIPT } from "./scripts.ts";
 import { failureText, isTransientError, unknownReply } from "./server-errors.ts";
 import { infoFieldsFrom } from "./server-info.ts";
 import { isServerError } from "./wire.ts";
 import { atEndOfTick } from "./writer.ts";
 
-// Captured at load: under a user's fake timers, running all timers would poll for ever.
-const { setTimeout: startTimer, clearTimeout: stopTimer } = globalThis;
-const POLL_INTERVAL_MS = 1000;
+/** How long commands go without a reading. Twice this is allowed at the reply, so that a slow link adds no round trip. */
+const TRUSTED_MS = 100;
+const MILLIS_PER_SECOND = 1000;
+/** The default of `repl-backlog-ttl`. */
+const BACKLOG_TTL_S = 3600;
 
 interface PromotionWatchOptions {
   readonly client: Redis;
@@ -30,6 +34,7 @@ interface PromotionWatchOptions {
   /** Writes the lock commands that are still buffered. */
   readonly flush: () => void;
   readonly nowMs: () => number;
+  /** Reports each message once. */
   readonly warn: (message: string) => void;
 }
 
@@ -49,30 +54,35 @@ interface Reading {
   readonly isSettled: boolean;
 }
 
-type Watched = Pick<Exchange, "command" | "written" | "connection">;
+type Watched = Pick<Exchange, "command" | "written" | "connection" | "sentAtMs">;
 
 /** The replication state of one node, as one client knows it. */
 export class PromotionWatch {
   readonly #options: PromotionWatchOptions;
   #epoch: Epoch | undefined;
-  /** The server on the current connection was found not to replicate. */
-  #isStandalone = false;
+  /** When the server on the current connection was last asked and found not to replicate. */
+  #standaloneAtMs = -Infinity;
+  #askedAtMs = -Infinity;
   /** Shared by the commands of the current tick. */
   #nextReading: Promise<Reading | Error> | undefined;
-  #pollTimer: NodeJS.Timeout | undefined;
-  #hasWarned = false;
 
   constructor(options: PromotionWatchOptions) {
     this.#options = options;
     options.client.on("close", () => {
-      this.#isStandalone = false;
-      stopTimer(this.#pollTimer);
+      this.#standaloneAtMs = -Infinity;
     });
   }
 
   /** Call in the tick in which the command is written. @returns `undefined` if its reply counts as it is. */
   watch(exchange: Watched): ConfirmReply | undefined {
-    return this.#isStandalone ? undefined : this.#readBehind(exchange);
+    return exchange.sentAtMs - this.#standaloneAtMs < TRUSTED_MS ? undefined : this.#readBehind(exchange);
+  }
+
+  /** Call at the reply to a command that was not watched: the client or the command may have been delayed since. */
+  watchLate(exchange: Watched): ConfirmReply | undefined {
+    if (!isGuarded(exchange.command)) return undefined;
+    const isRecent = this.#options.nowMs() - this.#standaloneAtMs < 2 * TRUSTED_MS;
+    return isRecent ? undefined : this.#readBehind(exchange);
   }
 
   #readBehind(exchange: Watched): ConfirmReply | undefined {
@@ -83,7 +93,7 @@ export class PromotionWatch {
       atEndOfTick(() => {
         this.#nextReading = undefined;
         this.#options.flush();
-        resolve(this.#read(runId).catch(errorFrom));
+        resolve(this.#read(runId, terms).catch(errorFrom));
       });
     });
     const pending = this.#nextReading;
@@ -100,8 +110,9 @@ export class PromotionWatch {
     };
   }
 
-  async #read(runId: string): Promise<Reading> {
-    const { client, givenAs } = this.#options;
+  async #read(runId: string, terms: GuardTerms): Promise<Reading> {
+    const { client, givenAs, nowMs } = this.#options;
+    const askedAtMs = nowMs();
     const mayBePromoted = this.#epoch?.runId !== runId || this.#epoch.isPromoted;
     // The quarantine is read last: it is written together with the ID, possibly between the two reads.
     const keys = mayBePromoted ? [REPLICATION_KEY, QUARANTINE_KEY] : [];
@@ -109,31 +120,48 @@ export class PromotionWatch {
       client.call("INFO", "replication").catch(ignoreRefusal),
       ...keys.map((key) => client.get(key).catch(ignoreRefusal)),
     ]);
-    const epoch = this.#noteEpoch(runId, infoFieldsFrom(info));
-    this.#isStandalone = !epoch.replicates && givenAs !== "sentinel" && givenAs !== "cluster";
-    stopTimer(this.#pollTimer);
-    if (this.#isStandalone && epoch.replicationId !== undefined) this.#pollLater(runId);
+    const fields = infoFieldsFrom(info);
+    const known = this.#epoch?.runId === runId ? this.#epoch : undefined;
+    const hasNewId =
+      known !== undefined && known.replicationId !== (fields.get("master_replid") ?? known.replicationId);
+    const mayHidePromotion =
+      hasNewId && !isNonZero(fields, "master_replid2") && (await this.#mayHidePromotion(known, terms));
+    const epoch = this.#noteEpoch(runId, fields, mayHidePromotion);
+    const isStandalone = !epoch.replicates && givenAs !== "sentinel" && givenAs !== "cluster";
+    // Without an ID, another reading would show nothing.
+    const trustedFromMs = epoch.replicationId === undefined ? Infinity : askedAtMs;
+    this.#standaloneAtMs = isStandalone ? trustedFromMs : -Infinity;
+    this.#askedAtMs = askedAtMs;
     return { epoch, isSettled: recordedId === epoch.replicationId && quarantine === null };
   }
 
-  #pollLater(runId: string): void {
-    this.#pollTimer = startTimer(() => {
-      this.#read(runId).catch(() => {
-        this.#isStandalone = false;
-      });
-    }, POLL_INTERVAL_MS).unref();
+  /**
+   * The ID also changes with the first replica and when the backlog is freed. The latter erases `master_replid2`, but
+   * no sooner than `repl-backlog-ttl` after a promotion. Normally every lost lock has expired by then.
+   */
+  async #mayHidePromotion({ replicates }: Epoch, terms: GuardTerms): Promise<boolean> {
+    const { client, nowMs, warn } = this.#options;
+    const unseenMs = nowMs() - this.#askedAtMs;
+    const config = await client.call("CONFIG", "GET", "repl-backlog-ttl").catch(ignoreRefusal);
+    const ttlS = Number((Array.isArray(config) ? config[1] : undefined) ?? BACKLOG_TTL_S);
+    const ttlMs = ttlS * MILLIS_PER_SECOND;
+    // With 0 the backlog is never freed.
+    if (ttlMs === 0 || ttlMs > quarantineMsOf(terms) || (!replicates && unseenMs < ttlMs)) return false;
+    warn(
+      `has a new replication ID, and its repl-backlog-ttl of ${String(ttlS)} s is too short to rule out a failback, ` +
+        "so it is quarantined: set that above the maximum TTL",
+    );
+    return true;
   }
 
-  #noteEpoch(runId: string, fields: ReadonlyMap<string, string>): Epoch {
-    const isNonZero = (name: string): boolean => /[^0]/.test(fields.get(name) ?? "");
+  #noteEpoch(runId: string, fields: ReadonlyMap<string, string>, mayHidePromotion: boolean): Epoch {
     let epoch = this.#epoch?.runId === runId ? this.#epoch : undefined;
     const replicationId = fields.get("master_replid") ?? epoch?.replicationId;
     if (epoch === undefined || epoch.replicationId !== replicationId) {
-      // The ID also changes when the first replica attaches, and the server clears master_replid2 with its backlog.
-      const isPromoted = isNonZero("master_replid2") || epoch?.replicates === true;
+      const isPromoted = isNonZero(fields, "master_replid2") || mayHidePromotion;
       epoch = { runId, replicationId, isPromoted, replicates: isPromoted, seenAtMs: this.#options.nowMs() };
     }
-    epoch.replicates ||= isNonZero("repl_backlog_active") || isNonZero("connected_slaves");
+    epoch.replicates ||= isNonZero(fields, "repl_backlog_active") || isNonZero(fields, "connected_slaves");
     this.#epoch = epoch;
     return epoch;
   }
@@ -164,13 +192,15 @@ export class PromotionWatch {
   }
 
   #warnOfDeniedKey(): void {
-    if (this.#hasWarned) return;
-    this.#hasWarned = true;
     this.#options.warn(
       `was promoted, and this user may not record that in ${REPLICATION_KEY}: every new client leaves the node out ` +
         "for one maximum TTL. Add the key to the user's ACL",
     );
   }
+}
+
+function isNonZero(fields: ReadonlyMap<string, string>, name: string): boolean {
+  return /[^0]/.test(fields.get(name) ?? "");
 }
 
 /** Swallows a lasting refusal, such as a missing ACL permission. */

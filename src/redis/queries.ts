@@ -134,8 +134,10 @@ async function askQuestions(client: Redis, givenAs: GivenAs): Promise<NodeFacts>
     readGuard(client),
   ]);
   const facts = factsFromAnswers({ info, role, config: [...listFrom(append), ...listFrom(save)] });
+  // Redis Cloud has no ROLE, but its INFO gives the role.
+  const missed = [...new Set(denied)].filter((name) => name !== "ROLE" || facts.role === undefined);
   // A Sentinel lacks these commands, and is refused anyway.
-  return { givenAs, ...facts, clock, guard, denied: facts.mode === "sentinel" ? [] : [...new Set(denied)] };
+  return { givenAs, ...facts, clock, guard, denied: facts.mode === "sentinel" ? [] : missed };
 }
 
 /** A denied key is not a finding: the restart guard warns about it, if it is on. */

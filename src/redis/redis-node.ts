@@ -5,11 +5,20 @@
  * client id.
  */
 import type { Redis } from "ioredis";
-import { GUARD_KEY } from "../core/guard-record.ts";
-import type { GuardCommand, LockCommand, NodeReply, SentCommand } from "../ports/command.ts";
-import type { GivenAs, GuardReset, LockNode, NodeEvent, NodeLook, NodeReport } from "../ports/node.ts";
+import { GUARD_KEY, MISMATCH_REMEDY } from "../core/guard-record.ts";
+import type { GuardCommand, GuardTerms, LockCommand, NodeReply, SentCommand } from "../ports/command.ts";
+import type {
+  GivenAs,
+  GuardReport,
+  GuardReset,
+  LockNode,
+  NodeEvent,
+  NodeLook,
+  NodeReport,
+} from "../ports/node.ts";
 import { openWriter, type WireWriter } from "./batch.ts";
 import { endClient, isUsable, ManagedClient, twemproxyOf } from "./client.ts";
+import { DurableGrants } from "./durable-grants.ts";
 import {
   Exchange,
   type ExchangeEnds,
@@ -19,7 +28,8 @@ import {
   isCleanup,
   writeEncoded,
 } from "./exchange.ts";
-import { NodeGuard, PlainAcquires, resetGuard } from "./guard.ts";
+import { type GuardDecision, isGuarded, NodeGuard, PlainAcquires } from "./guard.ts";
+import { GuardWriter } from "./guard-writer.ts";
 import {
   BrokenConnections,
   endOnServer,
@@ -42,6 +52,8 @@ const OUTSTANDING_DELETES_MAX = 2 * OUTSTANDING_MAX;
 const SEARCH_PAUSE_MS = 100;
 /** From this many outstanding commands, writes are deferred until pending replies are read. */
 const BUSY_COUNT = 32;
+/** The time for reading a durable node's locks after a reconnection. */
+const GRANTS_LIMIT_MS = 5000;
 
 /** `first`: no connection has succeeded or failed yet. */
 type State =
@@ -63,6 +75,9 @@ export class RedisNode implements LockNode {
   readonly #held = new HeldCommands();
   readonly #broken = new BrokenConnections((of) => endOnServer(this.#client, of));
   readonly #guard: NodeGuard;
+  readonly #guardWriter: GuardWriter;
+  readonly #durableGrants = new DurableGrants();
+  readonly #warnings = new Set<string>();
   readonly #encoder: CommandEncoder;
   readonly #permissions: PermissionPoller;
   readonly #plainAcquires: PlainAcquires;
@@ -71,6 +86,8 @@ export class RedisNode implements LockNode {
   readonly #releases: ReleaseChannel | undefined;
   readonly #listeners: ((event: NodeEvent) => void)[] = [];
   #state: State = { kind: "first" };
+  /** The configuration in the latest guarded command. */
+  #terms: GuardTerms | undefined;
   #outstandingCount = 0;
   #nextSearchAtMs = 0;
   /** While connected, the default reason for the next disconnect. */
@@ -90,9 +107,8 @@ export class RedisNode implements LockNode {
     const isDeclaredDurable = opening.isDeclaredDurable === true;
     const asked = { client: this.#client, encoder: this.#encoder, nowMs };
     this.#permissions = new PermissionPoller({ ...asked, wantsScripts, isDeclaredDurable });
-    const warn = (message: string): void => {
-      this.#emit({ kind: "node-warning", node: name, message: `node ${name} ${message}` });
-    };
+    const warn = this.#warnOnce;
+    this.#guardWriter = new GuardWriter({ client: this.#client, isOpenOn: (on) => this.#isOpenOn(on), warn });
     this.#guard = new NodeGuard({ wantsScripts, nowMs, warn });
     this.#promotions = new PromotionWatch({ ...asked, givenAs, flush: this.#writer.flush, warn });
     if (opening.wantsWakeUps === true) {
@@ -155,9 +171,15 @@ export class RedisNode implements LockNode {
     });
   }
 
+  readGuard(limitMs: number): Promise<GuardReport> {
+    if (this.#state.kind === "away")
+      return Promise.resolve({ kind: "unknown", cause: this.#disconnectReason });
+    return this.#guardWriter.read(limitMs);
+  }
+
   resetGuard(reset: GuardReset): Promise<string | undefined> {
     if (this.#state.kind !== "open") return Promise.resolve(this.#disconnectReason);
-    return resetGuard(this.#client, this.#state.connection, reset);
+    return this.#guardWriter.reset(reset, this.#state.connection);
   }
 
   async close(): Promise<void> {
@@ -190,12 +212,31 @@ export class RedisNode implements LockNode {
   readonly #onConnected = (connection: ServerConnection): void => {
     this.#state = { kind: "open", connection };
     this.#guard.onConnected(connection);
+    this.#guardWriter.repeatRaises();
     this.#encoder.onConnected();
     this.#releases?.follow(connection.identity);
     this.#dropOverdue(this.#nowMs());
     for (const held of this.#held.take(() => true)) this.#write(held, connection);
     this.#presence.comeBack();
+    if (this.#terms !== undefined) void this.#checkForLoss(this.#terms, connection);
   };
+
+  /** Starts a quarantine without waiting for a command: a holder may send none while a rival asks. */
+  async #checkForLoss(terms: GuardTerms, connection: ServerConnection): Promise<void> {
+    const look = (resource: string): Promise<NodeLook> => this.look(resource, GRANTS_LIMIT_MS);
+    const isLost =
+      connection.durability === "durable" && (await this.#durableGrants.isAnyLost(look, this.#nowMs));
+    if (!this.#isOpenOn(connection)) return;
+    if (isLost) this.#guard.distrust(connection);
+    if (this.#guard.isDistrusted(connection)) await this.#quarantine(terms, connection);
+  }
+
+  async #quarantine(terms: GuardTerms, connection: ServerConnection): Promise<NodeReply> {
+    const reply = await this.#guardWriter.quarantine({ terms, connection });
+    if (reply.kind === "refused" && reply.reason === "quarantined") this.#guard.noteQuarantined(connection);
+    this.#report(reply);
+    return reply;
+  }
 
   #isHeldBack(command: SentCommand, untilMs: number): boolean {
     // Closed by its user: no connection will come.
@@ -231,23 +272,25 @@ export class RedisNode implements LockNode {
       return;
     }
     if (this.#permissions.areDue(connection)) void this.#pollPermissions(connection);
+    this.#durableGrants.forgetEnded(command);
     const decision = this.#guard.evaluate(command, connection);
-    if (decision.kind === "answer") {
-      this.#answerLater(settle, decision.reply);
-      return;
-    }
-    if (decision.kind === "read-guard") {
-      void this.#client
-        .get(GUARD_KEY)
-        .then(decision.replyTo, () => unknownReply(`${GUARD_KEY} could not be read`, { mayHaveRun: false }))
-        .then((reply) => this.#settle(settle, reply));
+    if (decision.kind !== "write") {
+      void this.#replyTo(decision, connection).then((reply) => this.#settle(settle, reply));
       return;
     }
     const { command: written } = decision;
-    const exchange = new Exchange({ command, written, connection, untilMs, settle }, this.#exchangeEnds);
+    if ((written.kind === "acquire" || written.kind === "extend") && written.guard !== undefined) {
+      this.#terms = written.guard;
+      this.#guardWriter.prepareRaise(written.guard);
+    }
+    const sentAtMs = isGuarded(command) ? this.#nowMs() : 0;
+    const exchange = new Exchange(
+      { command, written, connection, sentAtMs, untilMs, settle },
+      this.#exchangeEnds,
+    );
     exchange.confirm = this.#promotions.watch(exchange);
     if (this.#plainAcquires.send(written, exchange)) return;
-    const encoded = this.#encoder.encode(written, this.#guard.contextOf(connection));
+    const encoded = this.#encoder.encode(written, connection);
     if (encoded.name === undefined) {
       const { unsupported: cause, isDenied } = encoded;
       const reply = { kind: "unknown", cause, mayHaveRun: false, isFinal: true } as const;
@@ -259,14 +302,67 @@ export class RedisNode implements LockNode {
     if (command.kind === "delete" && command.wasHeld === true) this.#releases?.emit(command, this.#writer);
   }
 
+  /** Answers a command that is not written. */
+  #replyTo(
+    decision: Exclude<GuardDecision, { kind: "write" }>,
+    connection: ServerConnection,
+  ): Promise<NodeReply> {
+    if (decision.kind === "answer") return Promise.resolve(decision.reply);
+    if (decision.kind === "quarantine") return this.#quarantine(decision.terms, connection);
+    return this.#client
+      .get(GUARD_KEY)
+      .then(decision.replyTo, () => unknownReply(`${GUARD_KEY} could not be read`, { mayHaveRun: false }))
+      .then(this.#report);
+  }
+
+  /** Replaces a guard that the script refused, if the other nodes allow it. */
+  async #claim({ written, connection }: Exchange, reply: NodeReply & { guard?: string }): Promise<NodeReply> {
+    const terms = "guard" in written ? written.guard : undefined;
+    if (terms === undefined || reply.guard === undefined) return reply;
+    const vote = await this.#guardWriter.claim(reply.guard, { terms, connection });
+    if (!("mayHold" in reply) || vote.kind === "granted") return vote;
+    return vote.kind === "unknown" ? { ...vote, mayHaveRun: true } : { ...vote, mayHold: true };
+  }
+
+  #count(exchange: Exchange, reply: NodeReply): void {
+    if (exchange.encoded !== undefined) this.#plainAcquires.noteReply(reply, exchange);
+    const { command, connection, settle } = exchange;
+    const vote = this.#guard.complete(reply, exchange);
+    if (connection.durability === "durable") {
+      this.#durableGrants.forgetEnded(command);
+      if (vote.kind === "granted") this.#durableGrants.noteGrant(command, exchange.sentAtMs);
+    }
+    if (this.#twemproxy?.isDetected === true && command.kind === "acquire" && vote.kind === "granted") {
+      void this.#twemproxy.confirm(command, vote).then((confirmed) => this.#settle(settle, confirmed));
+    } else this.#settle(settle, this.#report(vote));
+  }
+
+  /** Emits why the guard withholds a vote. The round may have been decided without this node. */
+  readonly #report = (reply: NodeReply): NodeReply => {
+    if (reply.kind !== "refused") return reply;
+    if (reply.reason === "quarantined")
+      this.#emit({ kind: "node-quarantined", node: this.name, leftMs: reply.leftMs });
+    else if (reply.reason === "mismatched")
+      this.#warnOnce(`does not vote, as it is guarded for ${reply.found}: ${MISMATCH_REMEDY}`);
+    else return reply;
+    this.#guardWriter.repeatRaises();
+    return reply;
+  };
+
+  readonly #warnOnce = (message: string): void => {
+    if (this.#warnings.has(message)) return;
+    this.#warnings.add(message);
+    this.#emit({ kind: "node-warning", node: this.name, message: `node ${this.name} ${message}` });
+  };
+
   readonly #exchangeEnds: ExchangeEnds = {
     replied: (exchange, reply) => {
-      if (exchange.encoded !== undefined) this.#plainAcquires.noteReply(reply, exchange);
-      const { command, settle } = exchange;
-      const vote = this.#guard.complete(reply, exchange);
-      if (this.#twemproxy?.isDetected === true && command.kind === "acquire" && vote.kind === "granted") {
-        void this.#twemproxy.confirm(command, vote).then((confirmed) => this.#settle(settle, confirmed));
-      } else this.#settle(settle, vote);
+      const confirm = exchange.confirm ?? this.#promotions.watchLate(exchange);
+      if (confirm === undefined && !("guard" in reply)) this.#count(exchange, reply);
+      else
+        void this.#claim(exchange, reply)
+          .then(confirm)
+          .then((vote) => this.#count(exchange, vote));
     },
     failed: ({ command, connection, encoded, untilMs, settle }, failure) => {
       if (encoded !== undefined && isServerError(failure)) {

@@ -1,8 +1,8 @@
 /**
  * The Lua scripts, always sent with EVAL (docs/decisions/0005-scripts-sent-whole.md).
  *
- * KEYS of guarded scripts: guard, quarantine, then the resources. ARGV: value, TTL, the expected guard, quarantine
- * length, and last the other maximum TTL that is accepted during a raise. Times are in milliseconds.
+ * KEYS of guarded scripts: guard, quarantine, then the resources. ARGV: value, TTL, the expected guard, and the
+ * quarantine length, which is also the other maximum TTL that is accepted during a raise. Times are in milliseconds.
  */
 
 /** Answers of all scripts. */
@@ -15,31 +15,21 @@ export const SCRIPT_HELD = -2;
 export const SCRIPT_QUARANTINED = "quarantined";
 export const SCRIPT_MISMATCHED = "mismatched";
 
+const PARTS = "'^(%S+) (.*) (%S+)$'";
+
 /**
- * Rewrites a missing or outdated guard and starts the quarantine atomically, unless the node is durable. Terms are
- * compared before identity. A quarantine is never shortened; one without expiry excludes the node permanently.
+ * Refuses a missing guard, other terms and another process's guard; `CLAIM_SCRIPT` replaces those. Only a durable
+ * node's guard survives a restart. A quarantine without expiry excludes the node permanently.
  */
 const GUARD = `
-local found = redis.call('GET', KEYS[1])
+local found = redis.call('GET', KEYS[1]) or ''
 if found ~= ARGV[3] then
-  local parts = '^(%S+) (.*) (%S+)$'
-  local ownId, ownTerms, ownDurability = string.match(ARGV[3], parts)
-  local runId, terms, durability = string.match(found or '', parts)
-  if found and terms ~= ownTerms then
-    local nodes = string.match(ownTerms, '^.* ')
-    if terms ~= nodes .. ARGV[#ARGV] then return {'${SCRIPT_MISMATCHED}', found} end
-    ownTerms = nodes .. ARGV[4]
-  end
-  if runId ~= ownId then
-    local left = redis.call('PTTL', KEYS[2])
-    local isKept = durability == 'durable' and ownDurability == 'durable'
-    if not isKept and left ~= -1 and left < tonumber(ARGV[4]) then
-      redis.call('SET', KEYS[2], ownId, 'PX', ARGV[4])
-    end
-  elseif durability ~= 'durable' then
-    ownDurability = 'volatile'
-  end
-  local own = ownId .. ' ' .. ownTerms .. ' ' .. ownDurability
+  local ownId, ownTerms, ownDurability = string.match(ARGV[3], ${PARTS})
+  local runId, terms, durability = string.match(found, ${PARTS})
+  local isAccepted = terms == ownTerms or terms == string.match(ownTerms, '^.* ') .. ARGV[4]
+  if durability ~= 'durable' then ownDurability = 'volatile' end
+  if not isAccepted or (runId ~= ownId and ownDurability ~= 'durable') then return {'${SCRIPT_MISMATCHED}', found} end
+  local own = ownId .. ' ' .. terms .. ' ' .. ownDurability
   if own ~= found then redis.call('SET', KEYS[1], own) end
 end
 local quarantine = redis.call('PTTL', KEYS[2])
@@ -132,21 +122,61 @@ export const SCRIPTS: readonly string[] = [
   GUARDED_REPLACE_SCRIPT,
 ];
 
-// Scripts that start a quarantine outside a lock command. They are never batched.
+// Scripts that change the guard's keys outside a lock command. They are never batched.
 
-/** Raises the quarantine KEYS[2] to ARGV[2] milliseconds. */
-const quarantineFor = (reason: string): string => `
+/** The value of a quarantine that `redlock.reconfigure()` started. */
+export const RECONFIGURED = "reconfigured";
+
+/** Raises the quarantine KEYS[2] to ARGV[2] milliseconds, or sets it if `isExact`. Both arguments are Lua expressions. */
+const quarantineFor = (reason: string, isExact = "false"): string => `
 local left = redis.call('PTTL', KEYS[2])
-if left ~= -1 and left < tonumber(ARGV[2]) then redis.call('SET', KEYS[2], '${reason}', 'PX', ARGV[2]) end`;
+if left ~= -1 and (left < tonumber(ARGV[2]) or ${isExact}) then redis.call('SET', KEYS[2], ${reason}, 'PX', ARGV[2]) end`;
 
 /** Quarantines once per promotion, and returns the time left. KEYS: replication, quarantine. ARGV: replication ID, length. */
 export const RECORD_PROMOTION_SCRIPT = `
-if redis.call('GET', KEYS[1]) ~= ARGV[1] then ${quarantineFor("promoted")}
+if redis.call('GET', KEYS[1]) ~= ARGV[1] then ${quarantineFor("'promoted'")}
   redis.call('SET', KEYS[1], ARGV[1])
 end
 local left = redis.call('PTTL', KEYS[2])
 return left == -1 and ARGV[2] or left + 1`.trim();
 
-/** KEYS: guard, quarantine. ARGV: the new guard (empty to keep the old one), length of the quarantine. */
-export const RESET_GUARD_SCRIPT = `${quarantineFor("reconfigured")}
+/**
+ * Replaces the guard and starts the quarantine, unless another client has been faster. KEYS: guard, quarantine. ARGV:
+ * the new guard, length of the quarantine, the guard that was found, and `true` to quarantine in any case. Returns
+ * the time left, or nil if the node has neither guard.
+ */
+export const CLAIM_SCRIPT = `
+local found = redis.call('GET', KEYS[1]) or ''
+if found == ARGV[3] or ARGV[4] == 'true' then ${quarantineFor("string.match(ARGV[1], '^%S+')")}
+end
+if found ~= ARGV[1] then
+  if found ~= ARGV[3] then return false end
+  redis.call('SET', KEYS[1], ARGV[1])
+end
+local left = redis.call('PTTL', KEYS[2])
+return left == -1 and tonumber(ARGV[2]) or math.max(0, left)`.trim();
+
+/**
+ * KEYS: guard, raise. ARGV: the terms before the raise, its target, and `record` (deployment 1) or `raise`
+ * (deployment 2). Recording returns all targets.
+ */
+export const RAISE_SCRIPT = `
+local runId, terms, durability = string.match(redis.call('GET', KEYS[1]) or '', ${PARTS})
+if terms ~= ARGV[1] then return '' end
+local targets = redis.call('GET', KEYS[2])
+local isRecorded = targets and string.find(' ' .. targets .. ' ', ' ' .. ARGV[2] .. ' ', 1, true)
+if ARGV[3] == 'record' then
+  if isRecorded then return targets end
+  targets = targets and targets .. ' ' .. ARGV[2] or ARGV[2]
+  redis.call('SET', KEYS[2], targets)
+  return targets
+end
+if isRecorded then
+  redis.call('SET', KEYS[1], runId .. ' ' .. string.match(terms, '^.* ') .. ARGV[2] .. ' ' .. durability)
+  redis.call('DEL', KEYS[2])
+end
+return ''`.trim();
+
+/** KEYS: guard, quarantine. ARGV: the new guard (empty to keep the old one), length of the quarantine, `isExact`. */
+export const RESET_GUARD_SCRIPT = `${quarantineFor(`'${RECONFIGURED}'`, "ARGV[3] == 'true'")}
 if ARGV[1] ~= '' then redis.call('SET', KEYS[1], ARGV[1]) end`.trim();

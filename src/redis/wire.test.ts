@@ -27,7 +27,7 @@ describe("wireFromCommand", () => {
 
 describe("a command that demands a guard", () => {
   const guard = { membership: '["A"]', longestLifetimeMs: 30_000 };
-  const demands = ['r1 1 ["A"] 30000 volatile', "30000", "30000"];
+  const demands = ['r1 1 ["A"] 30000 volatile', "30000"];
   const keys = ["3", "redlock:guard", "redlock:quarantine", "orders"];
 
   test("checks it in the same script, the value first among the arguments", () => {
@@ -51,6 +51,7 @@ describe("a command that demands a guard", () => {
       kind: "refused",
       reason: "mismatched",
       membership: '["A","B"]',
+      guard: 'r0 1 ["A","B"] 5000 volatile',
       found: 'nodes ["A","B"] and a longest lifetime of 5000 ms',
     });
     expect(replyFromWire("extend", ["mismatched", "x"])).toMatchObject({

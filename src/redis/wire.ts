@@ -6,6 +6,7 @@ import {
   quarantineMsOf,
   recordFromText,
   recordText,
+  UNREPORTED,
 } from "../core/guard-record.ts";
 import {
   type AcquireCommand,
@@ -19,6 +20,7 @@ import {
   type LockCommand,
   MISSING,
   type NodeReply,
+  type Refusal,
   resourcesOf,
 } from "../ports/command.ts";
 import {
@@ -66,9 +68,6 @@ export interface WireContext {
   /** `durable` only if declared and verified. */
   readonly durability: Durability;
 }
-
-/** Stored in place of an unknown `run_id`. A client that knows the real one starts a quarantine. */
-const UNREPORTED = "untold";
 
 /** Encodes a lock command. */
 export function wireFromCommand(command: LockCommand | GuardCommand, context: WireContext): WireCommand {
@@ -120,7 +119,6 @@ function guarded(
   const keys = [GUARD_KEY, QUARANTINE_KEY, ...resourcesOf(command)];
   const args = [value, String(ttlMs), recordOf(guard, context), String(quarantineMsOf(guard))];
   if (command.kind === "acquire" && command.replaces !== undefined) args.push(command.replaces);
-  args.push(String(guard.otherLifetimeMs ?? guard.longestLifetimeMs));
   return script(text, keys, args);
 }
 
@@ -180,18 +178,18 @@ function replyFromPair([what, detail]: readonly unknown[]): NodeReply | undefine
   if (what === SCRIPT_QUARANTINED) {
     return { kind: "refused", reason: "quarantined", leftMs: Number(detail) };
   }
-  return what === SCRIPT_MISMATCHED ? mismatchReply(detail) : undefined;
+  return what === SCRIPT_MISMATCHED ? { ...mismatchReply(detail), guard: detail } : undefined;
 }
 
 /** The vote of a node whose guard has another configuration. */
-export function mismatchReply(guard: string): NodeReply {
+export function mismatchReply(guard: string): Extract<Refusal, { reason: "mismatched" }> {
   const refusal = { kind: "refused", reason: "mismatched", found: describeGuard(guard) } as const;
   const membership = recordFromText(guard)?.terms.membership;
   return membership === undefined ? refusal : { ...refusal, membership };
 }
 
-/** Histories store this text in votes, so rewording it changes digests. */
-function describeGuard(text: string): string {
+/** Describes a guard. Histories store this text in votes, so rewording it changes digests. */
+export function describeGuard(text: string): string {
   const terms = recordFromText(text)?.terms;
   if (terms === undefined) return `an unreadable configuration (${text})`;
   return `nodes ${terms.membership} and a longest lifetime of ${String(terms.longestLifetimeMs)} ms`;

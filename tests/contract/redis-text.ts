@@ -6,6 +6,7 @@ import type {
   NodeCommand,
   ScriptCommand,
 } from "../../harness/systems/redis/simulated-node/key-commands.ts";
+import { CLAIM_SCRIPT } from "../../src/redis/scripts.ts";
 import { wireFromCommand } from "../../src/redis/wire.ts";
 
 /** Redis's wording; Valkey's is shorter. */
@@ -20,7 +21,8 @@ export function redisText(command: NodeCommand, runId: string): readonly string[
     case "survey":
     case "trust": {
       const { name, args } = wireFromCommand(command, { runId, durability: "volatile" });
-      return [name, ...args];
+      const isGuarded = name === "EVAL" && "guard" in command && command.guard !== undefined;
+      return [name, ...(isGuarded ? args.with(0, withClaim(args[0] ?? "")) : args)];
     }
     case "call-cached":
       return cachedCall(command.script);
@@ -64,4 +66,15 @@ export function answerFromRedis(value: RespValue): NodeAnswer {
 function cachedCall(script: ScriptCommand): readonly string[] {
   const [text = "", ...rest] = wireFromCommand(script, { runId: "", durability: "volatile" }).args;
   return ["EVALSHA", createHash("sha1").update(text).digest("hex"), ...rest];
+}
+
+/** The simulated node claims a guard at once. A client does that with a second script, if no other node objects. */
+function withClaim(script: string): string {
+  return `local function lock()\n${script}\nend
+local function claim(ARGV)\n${CLAIM_SCRIPT}\nend
+local answer = lock()
+if type(answer) ~= 'table' or answer[1] ~= 'mismatched' then return answer end
+local terms = '^%S+ (.*) %S+$'
+if answer[2] ~= '' and string.match(answer[2], terms) ~= string.match(ARGV[3], terms) then return answer end
+return {'quarantined', tostring(claim({ARGV[3], ARGV[4], answer[2], 'false'}))}`;
 }

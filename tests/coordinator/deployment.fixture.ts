@@ -1,4 +1,5 @@
 /** Servers and clients that end with the test that started them. */
+import { setTimeout as delay } from "node:timers/promises";
 import { expect, onTestFinished } from "vitest";
 import { Redlock, type RestartGuardOptions } from "../../src/index.ts";
 import { type ConfiguredServer, openServerRoom } from "../servers/configured-servers.fixture.ts";
@@ -48,4 +49,26 @@ export function openClient(
   client.observe(() => undefined);
   onTestFinished(() => client.close());
   return client;
+}
+
+/** Kills the servers and starts them again. They load their last `SAVE`, if any. */
+export async function restart(servers: readonly ConfiguredServer[], settings?: string[]): Promise<void> {
+  await Promise.all(servers.map((server) => server.kill().then(() => server.start(settings))));
+}
+
+/** Polls until the client gets a vote from every node. */
+export async function expectAllVotes(client: Redlock, ttlMs: number): Promise<void> {
+  const ungranted = async () => {
+    await using lock = await client.acquire(`vote ${String(performance.now())}`, ttlMs, { waitMs: 20_000 });
+    await delay(30);
+    return lock.votes.filter(({ kind }) => kind !== "granted");
+  };
+  await expect.poll(ungranted, { timeout: 20_000 }).toEqual([]);
+}
+
+/** Collects the client's `node-warning` messages. */
+export function warningsOf(client: Redlock): string[] {
+  const warnings: string[] = [];
+  client.observe((event) => event.kind === "node-warning" && warnings.push(event.message));
+  return warnings;
 }

@@ -87,7 +87,8 @@ describe("changing the node list", () => {
       await held.release();
       await endQuarantines(servers);
       expect(await client.reconfigure()).toEqual({ quarantineMs: 0 });
-      await client.acquire("orders", 60_000);
+      expect((await caught(client.acquire("orders", 60_000))).message).toContain("lowered the maximum TTL");
+      await openClient(urlsOf(servers), shorter).acquire("invoices", 60_000);
     },
   );
 

@@ -60,7 +60,7 @@ export function noQuorumError(attempts: ExecutionResult["attempts"], code: Redlo
   return new ExecutionError(message, attempts, code);
 }
 
-/** The five settings of redlock 5, and two optional ones of this coordinator. Times are in milliseconds. */
+/** The five settings of redlock 5, and three optional ones of this coordinator. Times are in milliseconds. */
 export interface Settings {
   /** Share of the TTL that is given up for clock drift; default 0.01. */
   readonly driftFactor: number;
@@ -76,6 +76,8 @@ export interface Settings {
   readonly nodeTimeoutMs?: number;
   /** Stops a restarted or flushed server from voting until its lost keys would have expired; default `"off"`. */
   readonly restartGuard?: RestartGuardOptions | "off";
+  /** The name of each client's node, which the restart guard compares with other clients'; default `A`, `B`, … */
+  readonly names?: readonly string[];
 }
 
 const DEFAULTS: Settings = {
@@ -94,15 +96,21 @@ const DEFAULTS: Settings = {
  */
 export function mergeSettings(overrides: Partial<Settings> | undefined, base: Settings = DEFAULTS): Settings {
   const given: Partial<Settings> & { readonly db?: unknown } = { ...overrides };
-  const { db = 0, restartGuard = base.restartGuard } = given;
+  const { db = 0, restartGuard = base.restartGuard, names = base.names } = given;
   if (db !== 0) throw misuse("db is not a setting: set it on the client, as in new Redis({ host, db: 3 })");
-  if (base !== DEFAULTS && restartGuard !== base.restartGuard) {
-    throw misuse("restartGuard cannot be set for one call: pass it to new Redlock(clients, settings)");
+  if (base !== DEFAULTS && (restartGuard !== base.restartGuard || names !== base.names)) {
+    const name = names === base.names ? "restartGuard" : "names";
+    throw misuse(`${name} cannot be set for one call: pass it to new Redlock(clients, settings)`);
   }
   const numbers = Object.entries(given).filter(
     ([name, value]) => typeof value === "number" && (name in DEFAULTS || name === "nodeTimeoutMs"),
   );
-  return { ...base, ...Object.fromEntries(numbers), ...(restartGuard === undefined ? {} : { restartGuard }) };
+  return {
+    ...base,
+    ...Object.fromEntries(numbers),
+    ...(restartGuard === undefined ? {} : { restartGuard }),
+    ...(names === undefined ? {} : { names }),
+  };
 }
 
 type ScriptName = "acquireScript" | "extendScript" | "releaseScript";

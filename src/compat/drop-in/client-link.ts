@@ -14,7 +14,7 @@ import {
   type NodeReply,
   type SentCommand,
 } from "../../ports/command.ts";
-import type { LockNode } from "../../ports/node.ts";
+import type { GuardReport, LockNode } from "../../ports/node.ts";
 import { createNodes } from "../../redis/create-nodes.ts";
 import { CLOSED_POLL_MS, isClientClosed } from "../quit-client.ts";
 import { type Client, refusalError, type Scripts } from "./api.ts";
@@ -87,6 +87,13 @@ export class ClientLink {
     const node = this.#dedicated;
     if (node === undefined) return Promise.resolve(notSent("Connection is closed."));
     return new Promise((resolve) => node.send(command, untilMs, resolve));
+  }
+
+  /** Reads the guard keys on the dedicated connection. Never rejects. */
+  async readGuard(limitMs: number): Promise<GuardReport> {
+    return (
+      (await this.#dedicated?.readGuard?.(limitMs)) ?? { kind: "unknown", cause: "Connection is closed." }
+    );
   }
 
   /**

@@ -2,6 +2,7 @@
 import { targetFrom } from "../../arguments.ts";
 import { acquire } from "../../core/acquire.ts";
 import { extend } from "../../core/extend.ts";
+import { surveyGuards } from "../../core/guard-survey.ts";
 import { trustFirstUse } from "../../core/readiness.ts";
 import { type Held, deleteAndConfirm } from "../../core/release.ts";
 import { deadlineOf, type Rules } from "../../core/rules.ts";
@@ -12,6 +13,7 @@ import type { LockCommand, SentCommand, Target } from "../../ports/command.ts";
 import type { Procedure } from "../../ports/effect.ts";
 import type { LockNode } from "../../ports/node.ts";
 import { defaultNodeName } from "../../redis/create-nodes.ts";
+import { assertNames } from "../../redis/endpoint.ts";
 import { Driver } from "../../runtime/driver.ts";
 import { systemClock, systemTimers, systemWorld } from "../../runtime/system.ts";
 import {
@@ -56,12 +58,16 @@ const FINAL_CODES: readonly RedlockErrorCode[] = ["misuse", "lost", "aborted"];
  */
 export function prepare({ clients, settings, ttlMs }: Pick<Call, "clients" | "settings" | "ttlMs">): Rules {
   const { shareOfTtl, minMs, maxMs } = NODE_TIMEOUT;
-  const { driftFactor, restartGuard = "off" } = settings;
+  const { driftFactor, restartGuard = "off", names } = settings;
   const { nodeTimeoutMs = Math.min(maxMs, Math.max(minMs, ttlMs * shareOfTtl)) } = settings;
-  const nodes = [...clients].map((_, index) => ({ name: defaultNodeName(index) }));
+  if (names !== undefined) assertNames(names, clients.size);
+  const nodes = [...clients].map((_, index) => ({ name: names?.[index] ?? defaultNodeName(index) }));
   const rules = rulesFrom(nodes, { driftFactor, nodeTimeoutMs, restartGuard });
-  if (rules.guard !== undefined) for (const client of clients) linkOf(client).openDedicated();
-  return rules;
+  const { guard } = rules;
+  if (guard === undefined) return rules;
+  const links = [...clients].map(linkOf);
+  for (const link of links) link.openDedicated();
+  return { ...rules, guard: { ...guard, survey: () => surveyGuards(links, guard) } };
 }
 
 /** An acquire, an extension or a release. Each throws `ExecutionError` if its last attempt fails. */
@@ -231,7 +237,7 @@ function guardStateOf(links: readonly ClientLink[], { guard, conflicts }: Rules)
   const [first] = links;
   if (guard === undefined || first === undefined) return undefined;
   const states = guardStates.get(first) ?? new Map<string, GuardState>();
-  const key = links.map(({ id }) => id).join();
+  const key = links.map(({ id }) => id).join() + guard.membership;
   const state = states.get(key) ?? { conflicts, isFirstUse: true };
   guardStates.set(first, states.set(key, state));
   return state;
@@ -259,7 +265,7 @@ function errorOf(reply: ClientReply, keyCount: number): Error | undefined {
       return new Error(`The server is new or may have lost keys. It can vote again in ${reply.leftMs} ms.`);
     case "mismatched":
       return new Error(
-        `The server is guarded for ${reply.found}. Use the same nodes and restartGuard in every client.`,
+        `The server is guarded for ${reply.found}. Use the same nodes, names and restartGuard in every client.`,
       );
     default:
       return refusalError(0, keyCount);

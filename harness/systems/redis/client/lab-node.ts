@@ -4,14 +4,17 @@ import {
   endpointFromEntry,
   FOREIGN,
   GRANTED,
+  GUARD_KEY,
   HELD,
   loadRuntime,
   type LockNode,
   MISSING,
   type NodeReply,
+  QUARANTINE_KEY,
+  recordFromText,
+  recordText,
   replyFromWire,
   type SentCommand,
-  wireFromCommand,
 } from "../../../../src/internal.ts";
 import { LAB_KEY_PREFIX } from "../../../clients/worker-lock.ts";
 import type { Member } from "../../../clients/worker-protocol.ts";
@@ -129,11 +132,12 @@ export class LabNode {
     if (guard === undefined) return await this.#ask(command);
     const info = await this.#client.info("server");
     const [runId, uptimeS] = [fieldOf(info, "run_id"), Number(fieldOf(info, "uptime_in_seconds"))];
-    const { name, args } = wireFromCommand(command, { runId, durability: "volatile" });
-    const leftMs = Math.max(0, guard.longestLifetimeMs - uptimeS * MS_PER_SECOND);
-    const whole = String(guard.longestLifetimeMs);
-    const shortened = args.with(args.lastIndexOf(whole), String(leftMs));
-    return replyFromWire(command.kind, await this.#client.call(name, ...shortened));
+    if (recordFromText((await this.#client.get(GUARD_KEY)) ?? "")?.runId !== runId) {
+      const leftMs = guard.longestLifetimeMs - uptimeS * MS_PER_SECOND;
+      if (leftMs > 0) await this.#client.set(QUARANTINE_KEY, runId, "PX", leftMs);
+      await this.#client.set(GUARD_KEY, recordText({ runId, terms: guard, durability: "volatile" }));
+    }
+    return await this.#ask(command);
   }
 
   #ask(command: SentCommand): Promise<NodeReply> {

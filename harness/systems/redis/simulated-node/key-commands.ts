@@ -285,6 +285,7 @@ export class KeyCommands {
 }
 
 // The guard check at the start of the coordinator's scripts. The guard and the quarantine are ordinary keys.
+// A missing or outdated guard is replaced at once, as by a client whose other nodes do not object.
 
 /** Key access from within a script. */
 export interface ScriptKeys {
@@ -314,10 +315,10 @@ function guardRefusal(
   { runId, record, quarantineMs, wasPromoted }: ServerProcess,
   keys: ScriptKeys,
 ): GuardRefusal | undefined {
-  const found = keys.read(GUARD_KEY);
+  const found = keys.read(GUARD_KEY) ?? "";
   if (found !== record) {
-    const [, foundRunId, foundTerms] = RECORD.exec(found ?? "") ?? [];
-    if (found !== null && foundTerms !== termsText(terms)) return [SCRIPT_MISMATCHED, found];
+    const [, foundRunId, foundTerms] = RECORD.exec(found) ?? [];
+    if (found !== "" && foundTerms !== termsText(terms)) return [SCRIPT_MISMATCHED, found];
     // Quarantine first, so that the node never appears eligible.
     if (foundRunId !== runId) quarantine(quarantineMs, runId, keys);
     keys.write(GUARD_KEY, record);

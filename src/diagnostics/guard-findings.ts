@@ -1,0 +1,43 @@
+/** Reports the nodes that their guard keeps from voting. */
+import { MISMATCH_REMEDY, QUARANTINE_KEY, quarantineMsOf } from "../core/guard-record.ts";
+import { holds, raises, termsIn } from "../core/guard-survey.ts";
+import type { GuardTerms } from "../ports/command.ts";
+import type { GuardState, LockNode } from "../ports/node.ts";
+import { describeGuard } from "../redis/wire.ts";
+import type { Finding } from "./findings.ts";
+
+/** Reads every guard within `limitMs`. Never rejects. */
+export async function guardFindings(
+  nodes: readonly LockNode[],
+  terms: GuardTerms,
+  limitMs: number,
+): Promise<readonly Finding[]> {
+  const reports = await Promise.all(nodes.map(async (node) => await node.readGuard?.(limitMs)));
+  return nodes.flatMap(({ name }, index): readonly Finding[] => {
+    const report = reports[index];
+    const problem = report?.kind === "read" ? problemOf(report, terms) : undefined;
+    if (problem === undefined) return [];
+    return [
+      { code: problem.code, severity: "warning", nodes: [name], message: `${name} ${problem.message}` },
+    ];
+  });
+}
+
+function problemOf(state: GuardState, terms: GuardTerms): Pick<Finding, "code" | "message"> | undefined {
+  if (state.guard !== null && !holds(state, terms)) {
+    const found = termsIn(state);
+    const remedy =
+      found !== undefined && raises(terms, found)
+        ? `no raise to this maximum TTL is recorded, so deploy raisingToMs: ${String(terms.longestLifetimeMs)} first`
+        : MISMATCH_REMEDY;
+    return { code: "mismatched", message: `is guarded for ${describeGuard(state.guard)}: ${remedy}` };
+  }
+  if (state.quarantineMs === 0) return undefined;
+  const ownMs = quarantineMsOf(terms);
+  const length = state.quarantineMs === Infinity ? "without an end" : `for ${String(state.quarantineMs)} ms`;
+  const remedy =
+    state.quarantineMs <= ownMs || (state.isReconfigured === true && state.quarantineMs < Infinity)
+      ? "it votes again after that"
+      : `if no client takes locks above ${String(ownMs)} ms, shorten that with PEXPIRE ${QUARANTINE_KEY} ${String(ownMs)}`;
+  return { code: "quarantined", message: `is quarantined ${length}: ${remedy}` };
+}

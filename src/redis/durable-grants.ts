@@ -1,0 +1,53 @@
+/**
+ * The locks that a durable node has granted to this client. An old AOF holds a valid guard, so only the absence of such
+ * a lock shows that the node has lost writes.
+ */
+import type { GuardCommand, LockCommand } from "../ports/command.ts";
+import type { NodeLook } from "../ports/node.ts";
+
+interface Grant {
+  readonly value: string;
+  /** The key lasts at least until this time. */
+  readonly untilMs: number;
+}
+
+/** The oldest grant is dropped. A rollback loses the newest writes first. */
+const GRANTS_MAX = 1000;
+/** Leaves room for the node's clock, so that an expired key does not count as lost. */
+const SHARE_OF_TTL = 0.95;
+
+/** The live grants of one node, by resource. */
+export class DurableGrants {
+  readonly #grants = new Map<string, Grant>();
+
+  /** Call when a command is written, and again with its reply: a late grant can arrive in between. */
+  forgetEnded(command: LockCommand | GuardCommand): void {
+    if (this.#grants.size === 0 || (command.kind !== "delete" && command.kind !== "acquire")) return;
+    const ended = command.kind === "delete" ? command.value : command.replaces;
+    if (this.#grants.get(command.resource)?.value === ended) this.#grants.delete(command.resource);
+  }
+
+  noteGrant(command: LockCommand | GuardCommand, sentAtMs: number): void {
+    if (command.kind !== "acquire" && command.kind !== "extend") return;
+    const { resource, value, ttlMs } = command;
+    const known = this.#grants.get(resource);
+    const untilMs = Math.max(sentAtMs + SHARE_OF_TTL * ttlMs, known?.value === value ? known.untilMs : 0);
+    this.#grants.delete(resource);
+    this.#grants.set(resource, { value, untilMs });
+    if (this.#grants.size <= GRANTS_MAX) return;
+    const [oldest = ""] = this.#grants.keys();
+    this.#grants.delete(oldest);
+  }
+
+  /** Whether the node lacks a live grant, or its latest extension. */
+  async isAnyLost(look: (resource: string) => Promise<NodeLook>, nowMs: () => number): Promise<boolean> {
+    const live = [...this.#grants].filter(([, { untilMs }]) => untilMs > nowMs());
+    const checks = live.map(async ([resource, grant]) => {
+      const key = await look(resource);
+      if (key.kind === "unknown" || this.#grants.get(resource) !== grant) return false;
+      const leftMs = key.kind === "found" && key.value === grant.value ? (key.leftMs ?? Infinity) : 0;
+      return leftMs < grant.untilMs - nowMs();
+    });
+    return (await Promise.all(checks)).includes(true);
+  }
+}

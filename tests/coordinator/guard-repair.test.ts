@@ -1,0 +1,221 @@
+/** Typos, old snapshots and reconfiguration must not stop the clients that are configured correctly. */
+import { Redis } from "ioredis";
+import { describe, expect, onTestFinished, test } from "vitest";
+import { caught } from "../../src/caught.fixture.ts";
+import DropIn from "../../src/drop-in.ts";
+import { createNodes, type RedlockEvent, type RestartGuardOptions } from "../../src/index.ts";
+import { Redlock as Redlock5 } from "../../src/redlock-5.ts";
+import type { ConfiguredServer } from "../servers/configured-servers.fixture.ts";
+import { TcpProxy } from "../servers/tcp-proxy.fixture.ts";
+import {
+  askAll,
+  endQuarantines,
+  expectAllVotes,
+  expectKeyOn,
+  LONG_MS,
+  openClient,
+  restart,
+  startServers,
+  urlsOf,
+  warningsOf,
+} from "./deployment.fixture.ts";
+
+const TRUST = { firstUse: "trust" } as const;
+const SHORT_MS = 800;
+const SHORT = { longestLifetimeMs: SHORT_MS };
+const TYPO_MS = 1000 * LONG_MS;
+const NAMES = ["east", "north", "west"];
+
+/** Three guarded servers, and their first client. */
+async function deploy(guard: RestartGuardOptions = {}, count = 3) {
+  const servers = await startServers(count);
+  const client = openClient(urlsOf(servers), { ...TRUST, ...guard });
+  await client.ready();
+  return { servers, urls: urlsOf(servers), last: servers.slice(-1), client };
+}
+
+function guardKeysOf(servers: readonly ConfiguredServer[]): Promise<unknown[]> {
+  return askAll(servers, "MGET", "redlock:guard", "redlock:quarantine");
+}
+
+describe("a node that loads a snapshot with an old guard", () => {
+  test("votes again after a change of the node list, and vetoes nothing meanwhile", async () => {
+    const { servers, urls, last, client: old } = await deploy(SHORT);
+    await askAll(last, "SAVE");
+    await old.close();
+    const open = () => openClient(createNodes(urls, { names: NAMES }), SHORT);
+    await open().reconfigure();
+    await endQuarantines(servers);
+    await restart(last);
+
+    const before = await guardKeysOf(servers);
+    expect((await caught(openClient(urls, SHORT).ready())).code).toBe("misuse");
+    expect(await guardKeysOf(servers)).toEqual(before);
+
+    const client = open();
+    await client.ready({ waitMs: 0 });
+    await expectAllVotes(client, SHORT_MS);
+  });
+
+  test("is quarantined for the raised maximum TTL, and then votes", async () => {
+    const { urls, last } = await deploy(SHORT);
+    await askAll(last, "SAVE");
+    await openClient(urls, { ...SHORT, raisingToMs: LONG_MS }).ready();
+    await openClient(urls, { raisedFromMs: SHORT_MS }).ready();
+    await restart(last);
+    const client = openClient(urls);
+    await client.ready();
+    expect((await askAll(last, "PTTL", "redlock:quarantine"))[0]).toBeGreaterThan(SHORT_MS);
+    await endQuarantines(last);
+    await expectAllVotes(client, LONG_MS);
+  });
+});
+
+describe("a raise", () => {
+  test("to a target that deployment 1 has not recorded changes nothing", async () => {
+    const { servers, urls, client } = await deploy({ raisingToMs: 2 * LONG_MS });
+    const held = await client.acquire("orders", LONG_MS);
+    const before = await guardKeysOf(servers);
+    const canary = openClient(urls, { longestLifetimeMs: TYPO_MS, raisedFromMs: LONG_MS });
+    expect((await caught(canary.ready())).code).toBe("misuse");
+    expect((await canary.probe())[0]?.message).toContain(`raisingToMs: ${TYPO_MS}`);
+    expect(await guardKeysOf(servers)).toEqual(before);
+    await held.extend(LONG_MS);
+  });
+
+  test("reports a typo in deployment 1, which does not block deployment 2", async () => {
+    const { urls } = await deploy({ raisingToMs: 2 * LONG_MS }, 1);
+    const canary = openClient(urls, { raisingToMs: TYPO_MS });
+    const warnings = warningsOf(canary);
+    await canary.ready();
+    expect(warnings).toEqual([expect.stringContaining(`${2 * LONG_MS} and ${TYPO_MS}`)]);
+    await openClient(urls, { longestLifetimeMs: 2 * LONG_MS, raisedFromMs: LONG_MS }).ready({ waitMs: 0 });
+  });
+
+  test("reaches a node that missed deployment 1", async () => {
+    const { urls, last } = await deploy({ raisingToMs: 2 * LONG_MS });
+    await askAll(last, "DEL", "redlock:raise");
+    const client = openClient(urls, { longestLifetimeMs: 2 * LONG_MS, raisedFromMs: LONG_MS });
+    await client.ready({ waitMs: 0 });
+    await endQuarantines(last);
+    await expectAllVotes(client, LONG_MS);
+  });
+});
+
+describe("a misconfigured client", () => {
+  test.each([
+    ["maximum TTL", {}, { longestLifetimeMs: TYPO_MS }],
+    ["node list", { names: NAMES }, {}],
+  ])("with another %s does not claim a restarted node", async (_what, nodeOptions, guard) => {
+    const { servers, urls, last } = await deploy();
+    await restart(last);
+    const before = await guardKeysOf(servers);
+    expect((await caught(openClient(createNodes(urls, nodeOptions), guard).ready())).code).toBe("misuse");
+    expect(await guardKeysOf(servers)).toEqual(before);
+    await openClient(urls).ready({ waitMs: 0 });
+  });
+
+  test("waits for the only guarded node, although it is the slowest", async () => {
+    const { servers, urls } = await deploy();
+    await restart(servers.slice(1));
+    const slow = await TcpProxy.start(servers[0]?.port ?? 0);
+    onTestFinished(slow.close);
+    slow.delayMs = 40;
+    const canary = openClient(urls.with(0, slow.url), { longestLifetimeMs: TYPO_MS });
+    expect((await caught(canary.ready())).code).toBe("misuse");
+    expect(await askAll(servers.slice(1), "DBSIZE")).toEqual([0, 0]);
+  });
+
+  test("that saw no other node is reported, and repaired without touching the majority", async () => {
+    const { servers, urls, last, client } = await deploy();
+    await restart(last);
+    const away = await Promise.all(servers.slice(0, 2).map(() => startServers(1)));
+    const stranger = openClient([...urlsOf(away.flat()), ...urlsOf(last)], { longestLifetimeMs: TYPO_MS });
+    await caught(stranger.ready({ waitMs: 0 }));
+    await stranger.close();
+
+    const warnings = warningsOf(client);
+    await expect.poll(() => client.ready().then(() => warnings.length)).toBe(1);
+    await client.ready();
+    expect(warnings).toEqual([expect.stringMatching(/node C .*reconfigure\(\)/)]);
+    expect(await client.probe()).toMatchObject([{ code: "mismatched", nodes: ["C"] }]);
+
+    expect(await openClient(urls).reconfigure()).toEqual({ quarantineMs: LONG_MS });
+    const [first, second, repaired] = await askAll(servers, "PTTL", "redlock:quarantine");
+    expect([first, second]).toEqual([-2, -2]);
+    expect(repaired).toBeGreaterThan(LONG_MS / 2);
+    expect(repaired).toBeLessThanOrEqual(LONG_MS);
+    await client.ready({ waitMs: 0 });
+  });
+});
+
+test("a quarantined node is reported once, even if its vote comes after the quorum", async () => {
+  const { last, client } = await deploy();
+  const events: RedlockEvent[] = [];
+  client.observe((event) => event.kind === "node-quarantined" && events.push(event));
+  await askAll(last, "FLUSHALL");
+  await client.acquire("orders", LONG_MS);
+  await expect.poll(() => events).toHaveLength(1);
+  await client.ready();
+  expect(events).toMatchObject([{ node: "C" }]);
+  expect(await client.probe()).toMatchObject([{ code: "quarantined", nodes: ["C"] }]);
+});
+
+test.each([
+  ["/drop-in", DropIn],
+  ["/redlock-5", Redlock5],
+])("%s shares named nodes, and without the names it claims none", async (_entry, Entry) => {
+  const servers = await startServers(3);
+  const main = openClient(createNodes(urlsOf(servers), { names: NAMES }), TRUST);
+  await main.acquire("orders", LONG_MS);
+  await expectKeyOn(servers, "orders");
+  await restart(servers.slice(2));
+  const clients = servers.map(({ port }) => new Redis(port, "127.0.0.1"));
+  onTestFinished(() => clients.forEach((client) => client.disconnect()));
+  const settings = { retryCount: 0, nodeTimeoutMs: 5000, restartGuard: { maxTtlMs: LONG_MS } };
+
+  await expect(new Entry(clients, settings).acquire(["invoices"], 5000)).rejects.toThrow();
+  await main.acquire("parcels", LONG_MS);
+  await main.ready({ waitMs: 0 });
+
+  const named = new Entry(clients, { ...settings, names: NAMES });
+  await expect(named.acquire(["orders"], 5000)).rejects.toThrow();
+  await named.acquire(["invoices"], 5000);
+  expect(await main.tryAcquire("invoices", 5000)).toBeUndefined();
+  expect(() => new Entry(clients, { ...settings, names: ["east"] })).toThrow("names");
+});
+
+describe("reconfigure", () => {
+  test("lets a running client recover although a node dies during the quarantine", async () => {
+    const { urls, last, client: old } = await deploy(SHORT);
+    await old.close();
+    const open = () => openClient(createNodes(urls, { names: NAMES }), SHORT);
+    const running = open();
+    expect((await caught(running.ready())).code).toBe("misuse");
+    await open().reconfigure();
+    await last[0]?.kill();
+    await running.ready({ waitMs: 5000 });
+  });
+
+  test("guards new servers, and reports how long that takes", async () => {
+    const client = openClient(urlsOf(await startServers(3)), SHORT);
+    expect(await client.reconfigure()).toEqual({ quarantineMs: SHORT_MS });
+    await client.ready();
+  });
+
+  test.each(["once", "twice"])(
+    "called %s waits out a lowered maximum TTL, although the nodes restart",
+    async (calls) => {
+      const { servers, urls, client: old } = await deploy({ longestLifetimeMs: 3000 });
+      const held = await old.acquire("orders", 3000);
+      await old.close();
+      const lower = { longestLifetimeMs: 200 };
+      if (calls === "twice") await openClient(urls, lower).reconfigure();
+      const client = openClient(urls, lower);
+      await client.reconfigure();
+      await restart(servers);
+      await client.acquire("orders", 200, { waitMs: 10_000 });
+      expect(held.remainingMs()).toBe(0);
+    },
+  );
+});
