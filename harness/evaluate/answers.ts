@@ -184,9 +184,9 @@ function explainFenceable(best: Assessed, { pool }: Field): Explanation {
   const unsound = issuers.filter((own) => failures(own).length > 0);
   const subject = intact.length === pool.length && pool.length > 1 ? "no lock" : `${best.name} never`;
   const verdict =
-    sound.length > 0
-      ? `A lock's own tokens held only for ${namesText(sound)}.`
-      : "Tokens from the lock's own servers repeated or went back.";
+    unsound.length === issuers.length
+      ? "Tokens from the lock's own servers repeated or went back."
+      : `A lock's own tokens are shown to hold ${sound.length === 0 ? "for none" : `only for ${namesText(sound)}`}.`;
   return {
     headline: `Use ${sizedName(best)}, with tokens from the resource's own database.`,
     reasons: [

@@ -33,7 +33,7 @@ interface TrialContext {
 const OVERHEAD_MAX_MS = 120_000;
 const ATTEMPTS_MAX = 3;
 
-/** Latency trials run alone; the others mostly wait, and run concurrently. Resolves early if aborted. */
+/** Latency and contention trials run alone; the others mostly wait, and run concurrently. Resolves early if aborted. */
 export async function runTrials(specs: readonly TrialSpec[], context: TrialContext): Promise<void> {
   const isAborted = (): boolean => context.signal.aborted;
   const twins = await simulatedTwins(specs, context);
@@ -45,9 +45,10 @@ export async function runTrials(specs: readonly TrialSpec[], context: TrialConte
   };
   for (const spec of specs) if (spec.timing === "latency") await run(spec);
   await pLimit(context.concurrency).map(
-    specs.filter(({ timing }) => timing !== "latency"),
+    specs.filter(({ timing }) => timing !== "latency" && timing !== "contention"),
     run,
   );
+  for (const spec of specs) if (spec.timing === "contention") await run(spec);
 }
 
 /** Simulates the plans for real Redis masters. It comes first, because it would delay the faults of running trials. */

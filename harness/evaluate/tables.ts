@@ -30,7 +30,7 @@ export function summaryTable(candidates: Candidates): TableView {
 export function contentionTable(candidates: Candidates, { contenders, holdMs }: Parameters): TableView {
   return {
     title: "Under contention",
-    note: `${contenders} workers want the same lock all the time, and each section works for ${holdMs} ms. A wait lasts from a worker's first attempt to the section that commits.`,
+    note: `${contenders} workers want the same lock all the time, and each section works for ${holdMs} ms. A wait lasts from a worker's first attempt to the section that commits, or to the end of the trial. A lock's sections also pay for the lab's three copies of the tables.`,
     head: ["Candidate", "Commits/s", "Wasted work", "Median wait", "Longest wait"],
     rows: candidates.flatMap((result) => {
       if (result.contention === undefined) return [];

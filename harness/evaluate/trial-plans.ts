@@ -54,6 +54,8 @@ const QUICK_RESTARTS: readonly FaultName[] = ["empty-restart", "power-loss", "ma
 /** The time that servers need to start, and also to elect a leader. Leases and quarantines count from then. */
 const START_UP_MS = 4000;
 const ELECTED_START_UP_MS = 10_000;
+/** Sentinels need this long if their first election is split. */
+const FAILOVER_MS = 6000;
 const WORST_HOLD_SHARE = 0.75;
 const RECOVERY_MARGIN_MS = 2000;
 const LIMIT_MARGIN_MS = 15_000;
@@ -95,7 +97,7 @@ export function trialId({ candidate, fault, timing, number }: Trial | TrialSpec)
 
 /** The time until the repair in a random trial. It outlasts a failover and a lease that the failover restarts. */
 export function outageMs(ttlMs: number): number {
-  return 2 * ttlMs + START_UP_MS;
+  return 2 * ttlMs + FAILOVER_MS;
 }
 
 /** How long a trial is observed after its fault starts: the fault, any quarantine, one more lease, and a margin. */

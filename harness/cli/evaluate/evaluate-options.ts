@@ -35,7 +35,7 @@ export const DEFAULTS = {
   rttMs: 0,
   purpose: "correctness",
 } as const;
-export const DEFAULT_TRIALS = { simulated: 3, real: 2 } as const;
+export const DEFAULT_TRIALS = { simulated: 3, real: 1 } as const;
 export const DEFAULT_CONCURRENCY = 12;
 
 export function addEvaluateOptions(command: Command): Command {
