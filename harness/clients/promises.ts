@@ -13,10 +13,12 @@ export function promisesFor({ strategy, workers, messages }: RunPlan): readonly 
   if (messages !== undefined) return ["cleanup"];
   // Clients with different node lists, or without a token, must refuse to lock.
   const hasConflict = workers.some(({ membership }) => membership !== undefined);
-  const isRepaired = workers.some(({ client }) => client?.reconfigures !== undefined);
+  // A client that sees no correctly guarded node may claim an empty one, which stops the others until a repair.
+  const mayClaim = workers.some(({ membership }) => membership?.length === 1);
+  const isRepaired = workers.some(({ client }) => client?.reconfigures === true);
   const lacksTokens = workers.some(({ client }) => client?.tokenFault !== undefined);
   return [
-    ...(hasConflict && !isRepaired ? [] : TEXTBOOK),
+    ...(mayClaim && !isRepaired ? [] : TEXTBOOK),
     ...(hasConflict || lacksTokens ? [] : (["progress"] as const)),
     "time-limits",
     "cleanup",

@@ -381,25 +381,16 @@ const FOR_COORDINATOR: Weighted = [
   [2, guard.lowerMaxTtl],
   [3, guard.foreignGuard],
   [1, guard.reconfiguration],
+  [1, guard.outdatedMaxTtl],
+  [1, guard.restartsWhileLowering],
+  [1, guard.outdatedNodeList],
+  [1, guard.deathWhileRepairing],
+  [3, guard.typo],
+  [1, guard.backups],
+  [2, guard.firstFailback],
 ];
 
-/** Patterns for the coordinator that need a lifted assumption. */
-const BEYOND: Readonly<Partial<Record<Allowance, readonly Pattern[]>>> = {
-  "stale-disk": [
-    guard.staleDisk,
-    // The restart guard does not survive these yet.
-    guard.outdatedMaxTtl,
-    guard.restartsWhileLowering,
-    guard.outdatedNodeList,
-    guard.deathWhileRepairing,
-    guard.typo,
-    guard.backups,
-    guard.firstFailback,
-  ],
-};
-
-const repeated = (weighted: Weighted): readonly Pattern[] =>
-  weighted.flatMap(([weight, pattern]) => Array.from({ length: weight }, () => pattern));
+const ALL = FOR_COORDINATOR.flatMap(([weight, pattern]) => Array.from({ length: weight }, () => pattern));
 
 /** Rewrites three in four of the coordinator's drafts, and one in eight of the others unless an assumption is lifted. */
 export function withAnyPattern(
@@ -414,8 +405,7 @@ export function withAnyPattern(
       draft.settings.restartGuard ? pick(random, lateReplies, lostVote) : lateReplies;
     return allow.length === 0 && seed % 8 === 0 ? withPattern(draft, { choose, faultsMax }, random) : draft;
   }
-  const [first, ...rest] =
-    allow.length === 0 ? repeated(FOR_COORDINATOR) : allow.flatMap((name) => BEYOND[name] ?? []);
+  const [first, ...rest] = allow.length === 0 ? ALL : allow.includes("stale-disk") ? [guard.staleDisk] : [];
   if (first === undefined || seed % 4 === 0) return draft;
   return withPattern(draft, { choose: () => pick(random, first, ...rest), faultsMax }, random);
 }
