@@ -27,7 +27,6 @@ const PLAN: RunPlan = {
   ],
 };
 const history = simulateAny(PLAN);
-const voteOf = (reason: string) => ({ node: "X", kind: "refused", reason });
 const QUORUM = ["A", "B", "C"].map((node) => ({ node, kind: "granted" }));
 
 function breaches(checked: History, plan: RunPlan): readonly string[] {
@@ -44,7 +43,6 @@ test("the unchanged history keeps the contract", () => {
 test.each<[string, HistoryEvent["kind"], object]>([
   ["api-grant safety", "acquire-granted", { votes: [] }],
   ["api-grant safety", "acquire-granted", { remainingMs: 999 }],
-  ["api-conflict safety", "acquire-granted", { votes: [...QUORUM, voteOf("mismatched")] }],
   ["api-grant safety", "extend-granted", { deadlineMs: 900 }],
   ["api-signal safety", "belief-ended", { hold: "another" }],
   ["api-release liveness", "release-returned", { outcome: "unconfirmed" }],
@@ -56,6 +54,27 @@ test.each<[string, HistoryEvent["kind"], object]>([
   const events = history.events.map((event) => (event.kind === kind ? { ...event, ...change } : event));
 
   expect(breaches({ ...history, events }, PLAN)).toContain(breach);
+});
+
+test.each([
+  ['["E"]', "command", true],
+  ['["E"]', "recovered", false],
+  ['["A","B","C","D","E"]', "command", false],
+])("a grant despite a mismatched guard for %s, set by %s, is a violation: %s", (list, cause, isViolation) => {
+  const guard = {
+    node: "E",
+    resource: "redlock:guard",
+    value: `r1 1 ${list} 500 volatile`,
+    expiresInMs: null,
+    cause,
+  };
+  const votes = [...QUORUM, { node: "E", kind: "refused", reason: "mismatched" }];
+  const first = history.events.find(({ kind }) => kind === "key-set");
+  const changeOf = (event: HistoryEvent): object =>
+    event === first ? guard : event.kind === "acquire-granted" ? { votes } : {};
+  const events = history.events.map((event) => ({ ...event, ...changeOf(event) }));
+
+  expect(breaches({ ...history, events }, PLAN).includes("api-conflict safety")).toBe(isViolation);
 });
 
 test.each<[string, Partial<WorkerPlan>]>([

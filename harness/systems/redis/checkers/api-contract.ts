@@ -39,7 +39,7 @@ const SUSPENSION_GRAIN_MS = 21;
 const EXPIRY_GRAIN_MS = 2;
 const ROUNDING_MS = 0.01;
 /** Run ID, format version, node list, maximum TTL and durability, as every release must be able to read them. */
-const GUARD_FORMAT = /^\S+ 1 \[.+\] \d+ (?:durable|volatile)$/;
+const GUARD_FORMAT = /^\S+ 1 (\[.+\]) (\d+) (?:durable|volatile)$/;
 
 export const NEEDS_EXACT_TIMES = "the API contract is checked only in simulation, where times are exact.";
 
@@ -436,27 +436,32 @@ function* reseeds(client: Client): Generator<Breach> {
   }
 }
 
-/** After a node has reported another node list, only that node's vote allows a lock. */
-function* conflicts({ history, worker }: Client): Generator<Breach> {
+/** After a node has reported another node list, no lock is granted while a lock under that list may be valid. */
+function* conflicts({ history, worker, plan }: Client): Generator<Breach> {
   if (worker.client?.entry !== undefined) return;
-  const conflicting = new Set<NodeName>();
-  const kinds = [
+  const ownList = JSON.stringify((worker.membership ?? plan.nodes).toSorted());
+  const guards = keyLives(history).filter(({ resource }) => resource === GUARD_KEY);
+  const vetoEndMs = (node: NodeName, atMs: number): number => {
+    const guard = guards.find((life) => life.node === node && life.fromMs <= atMs && atMs < life.toMs);
+    const origin = history.events[guard?.seqs[0] ?? -1];
+    const [, list = ownList, maxTtlMs] = GUARD_FORMAT.exec(guard?.value ?? "") ?? [];
+    // An earlier process's guard is only a refusal.
+    if (guard === undefined || list === ownList || origin?.kind !== "key-set" || origin.cause !== "command")
+      return 0;
+    return guard.toMs + Math.min(Number(maxTtlMs), history.header.longestLifetimeMs ?? 0) / SKEW_MAX;
+  };
+  let untilMs = 0;
+  for (const event of eventsAmong(history, [
     "acquire-granted",
     "acquire-failed",
     "extend-granted",
     "extend-failed",
-    "node-down",
-    "key-deleted",
-  ] as const;
-  for (const event of eventsAmong(history, kinds)) {
-    if (event.kind === "node-down" || (event.kind === "key-deleted" && event.resource === GUARD_KEY)) {
-      // The node may now take this client's list.
-      if (conflicting.has(event.node)) return;
-    }
-    if (!("worker" in event) || event.worker !== worker.id) continue;
+  ])) {
+    if (event.worker !== worker.id) continue;
     for (const vote of event.votes ?? [])
-      if (vote.kind === "refused" && vote.reason === "mismatched") conflicting.add(vote.node);
-    if (conflicting.size > 0 && event.kind.endsWith("granted"))
+      if (vote.kind === "refused" && vote.reason === "mismatched")
+        untilMs = Math.max(untilMs, vetoEndMs(vote.node, event.atMs));
+    if (event.atMs < untilMs && event.kind.endsWith("granted"))
       yield [event, `${event.call} succeeded despite a membership conflict`];
   }
 }
