@@ -62,7 +62,7 @@ function variedFault(fault: Fault, random: RandomStream): Fault {
   return {
     ...fault,
     ...oneIn(4, random, { snapshotAgeMs: random.below(pick(random, 100, 1_000)) }),
-    ...oneIn(4, random, { persistence: pick(random, "none", "aof-everysec", "aof-always") }),
+    ...oneIn(4, random, { persistence: pick(random, "none", "aof-everysec") }),
   };
 }
 

@@ -128,13 +128,14 @@ export const brokenDurability: Pattern = (context) => {
   const { random, node } = context;
   const powerLoss = { kind: "lose-power", node, downForMs: 1 + random.below(50) } as const;
   const unsynced: Fault = { kind: "hold-sync", node };
-  const weakened: Fault = { kind: "crash-node", node, downForMs: 1, persistence: "aof-everysec" };
+  const weakened = { kind: "crash-node", node, downForMs: 1, persistence: "aof-everysec" } as const;
   const [loss, before, settings] = pick<readonly [Fault, readonly Fault[], Changes["settings"]]>(
     random,
     [restart(context, { persistence: "none" }), [], {}],
     [powerLoss, [unsynced], { persistence: "aof-everysec" }],
     [{ ...powerLoss, persistence: "aof-always" }, [unsynced], { persistence: "aof-everysec" }],
     [{ kind: pick(random, "flush-node", "exchange-node"), node }, [], {}],
+    [restart(context, { persistence: "aof-always" }), [{ ...weakened, persistence: "none" }], {}],
     [powerLoss, [weakened, unsynced], {}],
     [{ kind: "fail-over", node }, [{ kind: "hold-replication", node, replica: 1 }], { replicaCount: 1 }],
   );
@@ -142,12 +143,11 @@ export const brokenDurability: Pattern = (context) => {
   return { ...base, settings: { ...base.settings, ...settings } };
 };
 
-/** A durable node loads a backup, or the file that it had before it ran without one. */
+/** A durable node loads a backup, and the holder, who could notice that, is paused. */
 export const staleDisk: Pattern = (context) => {
-  const withoutFile: Fault = { kind: "crash-node", node: context.node, downForMs: 1, persistence: "none" };
-  return context.random.boolean()
-    ? onDurableNode(context, restart(context, { snapshotAgeMs: 100 }), [])
-    : onDurableNode(context, restart(context, { persistence: "aof-always" }), [withoutFile]);
+  const base = onDurableNode(context, restart(context, { snapshotAgeMs: 100 }), []);
+  const pause: Fault = { kind: "pause-worker", worker: HOLDER, forMs: LONG_MS };
+  return { ...base, faults: [...base.faults, { when: after("acquire-granted"), fault: pause }] };
 };
 
 const BEFORE_RAISE = { maxTtlMs: SHORT_MS };

@@ -89,7 +89,7 @@ function liftedByRestart(fault: FaultOf<"crash-node" | "lose-power">, plan: RunP
     // The disk may have a durable guard from before the node ran with a weaker setting.
     const isRestored =
       fault.persistence === "aof-always" && modes.filter((mode) => mode === "aof-always").length > 1;
-    const isOlder = snapshotAgeMs !== undefined || isRestored;
+    const isOlder = snapshotAgeMs !== undefined || (isRestored && !isWitnessed(fault, plan));
     return mayBeDurable && isOlder ? "stale-disk" : undefined;
   }
   if (snapshotAgeMs !== undefined) return "stale-disk";
@@ -97,7 +97,16 @@ function liftedByRestart(fault: FaultOf<"crash-node" | "lose-power">, plan: RunP
   return modes.every((mode) => mode === "aof-always") ? undefined : "power-loss";
 }
 
-/** Clients poll a node without replicas, so they need this long to notice its first one. */
+/** Whether every client saw the node's weaker setting, because it stayed connected until a lock was granted. */
+function isWitnessed(restart: FaultOf<"crash-node" | "lose-power">, { faults }: RunPlan): boolean {
+  return faults.every(({ fault, when }) => {
+    if (fault === restart) return when.kind === "after" && when.event.kind === "acquire-granted";
+    if ("node" in fault) return fault.kind === "crash-node" && when.kind === "at";
+    return "nodes" in fault && !fault.nodes.includes(restart.node);
+  });
+}
+
+/** Clients trust a reading of a node without replicas for a while, so they need this long to notice its first one. */
 export const FIRST_FAILBACK_MIN_MS = 250;
 /** The shortest `repl-backlog-ttl`. After it, the node looks as if it had never had a replica. */
 const BACKLOG_MIN_MS = 1_000;
