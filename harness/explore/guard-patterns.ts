@@ -41,18 +41,19 @@ function anyLoss(context: Context): Fault {
 /**
  * The holder has a long lease on a bare quorum, one node of which loses the key. A rival with a short TTL asks until
  * the lease ends, so it gets the lock if that node votes too early.
+ * @param client of both. Without it, they use any entry point and any call.
  */
-function contest(context: Context, loss: Fault, client: ClientUsage = {}): Changes {
+function contest(context: Context, loss: Fault, client?: ClientUsage): Changes {
   const { random, others, nodeCount } = context;
   const quorum = majorityOf(nodeCount);
   return {
     settings: { ...GUARDED, quorum },
-    holder: { ...ONCE, ttlMs: LONG_MS, waitMs: LONG_MS, workMs: LONG_MS, client },
+    holder: { ...ONCE, ttlMs: LONG_MS, waitMs: LONG_MS, workMs: LONG_MS, ...(client && { client }) },
     rival: {
       ...ONCE,
       startWhen: after("acquire-granted", random.below(100)),
       waitMs: LONG_MS,
-      client: { ...client, ...(random.below(3) === 0 && { alsoLocks: ["stock"] }) },
+      ...(client && { client }),
     },
     probe: { startWhen: after("worker-finished", RECONNECT_MS, RIVAL) },
     faults: [
@@ -71,14 +72,13 @@ function needsNode({ others, nodeCount }: Context): Changes["faults"] {
 /** The holder may get its long lease by an extension, and a third client may be the first to meet the loss. */
 export const unequalTtls: Pattern = (context) => {
   const { random } = context;
-  const base = contest(context, anyLoss(context), { durable: false });
+  const base = contest(context, anyLoss(context));
   const extended = { ttlMs: SHORT_MS, workMs: random.below(150), extendMs: LONG_MS, lingerMs: LONG_MS };
   const witness = {
     ...ONCE,
     id: "W3",
     resource: "other",
     startWhen: after("acquire-granted", 60),
-    client: {},
   };
   return {
     ...base,
@@ -92,7 +92,7 @@ export const unequalTtls: Pattern = (context) => {
 
 /** The rival still has `firstUse: "trust"` when a node restarts empty. */
 export const lateTrust: Pattern = (context) => {
-  const base = contest(context, restart(context));
+  const base = contest(context, restart(context), {});
   const [added, startWhen] = deployments([AFTER_RAISE]);
   return {
     ...base,
@@ -190,9 +190,9 @@ function raise(context: Context, isDone: boolean): Changes {
       ...base.holder,
       startWhen,
       ttlMs: restartGuard.maxTtlMs,
-      client: { restartGuard, durable: false },
+      client: { restartGuard },
     },
-    rival: { ...base.rival, client: { restartGuard: older, durable: false } },
+    rival: { ...base.rival, client: { restartGuard: older } },
     probe: { ...base.probe, ttlMs: SHORT_MS, client: { restartGuard } },
     faults: [...base.faults, ...(isDone ? needsNode(context) : [])],
   };
@@ -206,8 +206,8 @@ export const outdatedMaxTtl: Pattern = (context) => raise(context, true);
 
 /** The holder is the last client with the old maximum TTL, and the rival lowers it. */
 function lowering(context: Context, faultsDuring: Changes["faults"]): Changes {
-  const base = contest(context, anyLoss(context), { durable: false });
-  const client = { restartGuard: { maxTtlMs: SHORT_MS }, durable: false };
+  const base = contest(context, anyLoss(context), {});
+  const client = { restartGuard: { maxTtlMs: SHORT_MS } };
   return {
     ...base,
     deployment: { maxTtlMs: LONG_MS },
@@ -279,9 +279,9 @@ function repair({ random, node, ttlMs }: Context, faultsAfter: Changes["faults"]
     holder: {
       startWhen,
       waitMs: 2 * ttlMs,
-      client: { reconfigures: true, durable: false },
+      client: { reconfigures: true },
     },
-    rival: { startWhen: at(random.below(150)), client: { durable: false } },
+    rival: { startWhen: at(random.below(150)), client: {} },
     added: [{ ...STRANGER, membership: [node] }],
     probe: { startWhen: after("worker-finished", RECONNECT_MS) },
     faults: [{ when: at(0), fault: { kind: "flush-node", node } }, ...faultsAfter],
