@@ -102,6 +102,17 @@ describe("firstOutside", () => {
     );
   });
 
+  test("clients that trust new nodes survive one empty restart, if they use scripts", () => {
+    const guarded = (faults: readonly Fault[]) => planWith(faults, { restartGuard: true });
+    const deployment = { firstUse: "trust" } as const;
+
+    expect(needed({ ...guarded([crash(1)]), deployment })).toBeUndefined();
+    expect(needed({ ...guarded([crash(1), crash(1)]), deployment })).toBe("restart-empty");
+    expect(needed({ ...guarded([crash(1)]), deployment: { ...deployment, scripts: "never" } })).toBe(
+      "restart-empty",
+    );
+  });
+
   test("a restart that switches persistence off loses data", () => {
     const fault: Fault = { kind: "crash-node", node: "A", downForMs: 1, persistence: "none" };
 

@@ -70,9 +70,9 @@ const fastestNode = ({ faults }: RunPlan): number =>
 function isGuarded({ settings, deployment, faults }: RunPlan): boolean {
   const [first, ...others] = faults.filter(({ fault }) => "node" in fault);
   const hasOneRestart = first !== undefined && "downForMs" in first.fault && others.length === 0;
-  return (
-    settings.restartGuard && (deployment?.firstUse !== "trust" || (hasOneRestart && settings.nodeCount > 1))
-  );
+  // Clients without scripts may lock before any node has a guard.
+  const keepsGuard = hasOneRestart && settings.nodeCount > 1 && deployment?.scripts === undefined;
+  return settings.restartGuard && (deployment?.firstUse !== "trust" || keepsGuard);
 }
 
 function liftedByRestart(fault: FaultOf<"crash-node" | "lose-power">, plan: RunPlan): Allowance | undefined {
