@@ -25,7 +25,8 @@ export interface MutantSet {
   readonly luaEdits: readonly LuaEdit[];
 }
 
-const MUTATED = /^(core\/|runtime\/|redis\/(guard|promotion-watch)$)/;
+const MUTATED =
+  /^(core\/|runtime\/|redis\/(guard|promotion-watch|durable-grants|batch)|diagnostics\/reconfigure)/;
 /** These mostly change messages or produce code that would not compile. */
 const EXCLUDED_MUTATORS = ["StringLiteral", "ObjectLiteral"];
 /** Evaluated once, before any switch is set. */
