@@ -10,13 +10,13 @@ import type { Allowance } from "./allowance.ts";
 /** The first fault that lies outside; `undefined` for a schedule within the envelope. */
 export function firstOutside(plan: RunPlan, allow: readonly Allowance[]): PlannedFault | undefined {
   return plan.faults.find((planned) => {
-    const needed = lifts(planned, plan);
+    const needed = assumptionBrokenBy(planned, plan);
     return needed !== undefined && !allow.includes(needed);
   });
 }
 
 /** The assumption that a fault breaks, if any. */
-function lifts({ fault, when }: PlannedFault, plan: RunPlan): Allowance | undefined {
+export function assumptionBrokenBy({ fault, when }: PlannedFault, plan: RunPlan): Allowance | undefined {
   switch (fault.kind) {
     case "jump-clock":
       return fault.byMs > 0 ? "clock-jump" : undefined;
