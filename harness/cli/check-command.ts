@@ -68,8 +68,13 @@ function checkOne(log: Log, { only, failOn, clockUncertainty }: CheckOptions): R
   const [file = "", ...others] = log.files;
   const recorded = others.length === 0 ? recordedRunBeside(file) : undefined;
   const isChaosFolder = isChaosHistory(log.history) && basename(file).startsWith(RUN_FILES.history);
-  const chaosResults = isChaosFolder ? readStoredResult(dirname(file))?.checkers : undefined;
-  const run = checkLog(log, { only, failOn, recorded, chaosResults });
+  const chaos = isChaosFolder ? readStoredResult(dirname(file)) : undefined;
+  const run = checkLog(log, {
+    only,
+    failOn: failOn ?? chaos?.failOn,
+    recorded,
+    chaosResults: chaos?.checkers,
+  });
   return {
     ...run,
     title: recorded?.title ?? run.title,

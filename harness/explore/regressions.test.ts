@@ -58,14 +58,14 @@ describe("a schedule that cannot be completed", () => {
     vi.spyOn(VirtualProcess.prototype, "pause").mockImplementation(() => {
       throw new RangeError("injected");
     });
-    const found = counterexampleFrom(plan, [])!;
+    const found = counterexampleFrom(plan, { allow: [] })!;
     const replayed = simulate(planFromJson(JSON.parse(JSON.stringify(found.plan)), "schedule"));
 
     expect(found).toMatchObject({ isDeterministic: true, plan: { faults: [{ id: "trigger" }] } });
     expect(foundRun(found, "").outcome).toBe("late");
     expect(replayed.events.at(-1)).toMatchObject({ kind: "run-ended", error: "injected" });
     expect(parseHistory(formatHistory(replayed))).toMatchObject({ history: { events: replayed.events } });
-    expect(() => simulate({ ...plan, scenario: "custom" })).toThrow(RangeError);
+    expect(() => simulate({ ...plan, promises: undefined })).toThrow(RangeError);
   });
 
   test("is a finding if a checker throws", () => {

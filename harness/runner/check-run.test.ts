@@ -170,6 +170,12 @@ describe("checkRun with failOn", () => {
     expect(outcome({ settling: withCode("hung-call") }, { plan: textbook })).toBe("late");
   });
 
+  test("an allowed delay that no grant follows is inconclusive", () => {
+    expect(outcome({ recovery: withCode("late-recovery") }, { plan: textbook, failOn: "bug" })).toBe(
+      "inconclusive",
+    );
+  });
+
   test("a full list of allowed evidence is inconclusive, because worse may follow", () => {
     const hygiene = withCode("leftover-key", EVIDENCE_MAX);
 

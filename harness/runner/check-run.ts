@@ -56,7 +56,7 @@ export function checkRun(run: RunToCheck): Evaluation {
     .filter((checker) => run.isSearch !== true || failOn !== undefined || isWorthSearching(checker, run))
     .map((checker) => resultOf(checker, observed[checker] ?? runChecker(checker, run), run));
   const concluded = conclude(checkers);
-  const gap = concluded.outcome === "violated" ? undefined : (run.gap ?? unseenEvidence(checkers, run));
+  const gap = concluded.outcome === "violated" ? undefined : (run.gap ?? hiddenBug(checkers, run));
   return {
     checkers,
     ...(gap === undefined ? concluded : { outcome: "inconclusive", reason: gap }),
@@ -95,9 +95,9 @@ function resultOf(checker: CheckerId, verdict: Verdict, run: RunToCheck): Checke
     severity: classify(evidence, { history, plan }),
   }));
   const fails = ({ code, severity }: (typeof classified)[number]): boolean => {
+    if (only.length > 0 && listed === "any") return false;
     // A scenario may allow slow calls, but not a crash.
     if (code === "aborted-run") return true;
-    if (only.length > 0 && listed === "any") return false;
     if (run.failOn !== undefined) return isAtLeast(severity, run.failOn);
     if (plan?.promises === undefined || asked !== undefined || only.length > 0) return usual === "valid";
     // An unprotected lease always fails, whatever its cause. Its consequences are not counted again.
@@ -132,20 +132,23 @@ function usualExpectation(checker: CheckerId, { history, plan }: RunToCheck): Ex
   return isHeldTo[checker] === false ? "any" : "valid";
 }
 
-/** A verdict keeps only its first evidence. If `failOn` allows all of that, worse may follow. */
-function unseenEvidence(
-  results: readonly CheckerResult[],
-  { failOn, only = [] }: RunToCheck,
-): string | undefined {
+/** The reason why evidence that `failOn` allows may hide a bug, if there is one. */
+function hiddenBug(results: readonly CheckerResult[], run: RunToCheck): string | undefined {
+  const { history, failOn, only = [] } = run;
   if (failOn === undefined || results.some(({ met }) => !met)) return undefined;
-  const full = results
+  const lastGrantMs = eventsOf(history, "acquire-granted").at(-1)?.atMs ?? -1;
+  for (const { checker, verdict } of results) {
+    if (verdict.kind !== "invalid" || (only.length > 0 && !only.includes(checker))) continue;
     // The other checkers report the causes of these two.
-    .filter(({ checker }) => checker !== "actual" && checker !== "stale")
-    .filter(({ checker }) => only.length === 0 || only.includes(checker))
-    .find(({ verdict }) => verdict.kind === "invalid" && verdict.evidence.length >= EVIDENCE_MAX);
-  return (
-    full && `${full.checker}: only the first ${EVIDENCE_MAX} violations were classified; check a shorter run.`
-  );
+    if (verdict.evidence.length >= EVIDENCE_MAX && checker !== "actual" && checker !== "stale")
+      return `${checker}: only the first ${EVIDENCE_MAX} violations were classified; check a shorter run.`;
+    const last = verdict.evidence.find(
+      ({ severity, fromMs }) => severity === "safeguard" && fromMs > lastGrantMs,
+    );
+    if (last !== undefined && (checker === "recovery" || checker === "progress"))
+      return `${checker}: ${last.sentence}. No grant followed, so the lock may be slow or stuck; explore tells which.`;
+  }
+  return undefined;
 }
 
 type Reached = Pick<CheckerResult, "checker" | "verdict">;

@@ -1,7 +1,9 @@
 import { expect, test } from "vitest";
 import { SCENARIOS } from "../../scenarios/index.ts";
 import { createSimulatedBackend, simulate } from "../backends/simulated/simulated-run.ts";
+import { type At, historyOf, hold } from "../model/history/history.fixture.ts";
 import type { History } from "../model/history/history.ts";
+import { at } from "../model/plan/builders.ts";
 import type { RunPlan } from "../model/plan/run-plan.ts";
 import type { RunResult } from "../report/run-result.ts";
 import { checkRun } from "../runner/check-run.ts";
@@ -68,4 +70,52 @@ test("an empty restart is a bug of a lock that claims a restart guard, with or w
       severity: "bug",
     });
   }
+});
+
+test("a fault that cannot explain the loss does not excuse a restart guard", () => {
+  const plan = runOf("S14 plain").plan!;
+  const { header, events } = simulate(plan);
+  const jump = { id: "late", when: at(9_000), fault: { kind: "jump-clock", node: "C", byMs: 1 } } as const;
+  const history: History = { header: { ...header, claimsRestartGuard: true }, events };
+
+  expect(kindsOf(checkRun({ history, plan: { ...plan, faults: [...plan.faults, jump] } }))).toMatchObject({
+    "lease-overlap": "bug",
+  });
+});
+
+test.each([
+  ["none", "safeguard"],
+  ["aof-always", "bug"],
+] as const)(
+  "a foreign lock's token that repeats across a restart with persistence %s is a %s",
+  (persistence, kind) => {
+    const stored = runOf("S14 plain").plan!;
+    const { header, events } = simulate(stored);
+    const tokens = events.map((event) =>
+      event.kind === "acquire-granted" ? { ...event, fencingToken: "1" } : event,
+    );
+    const plan = { ...stored, strategy: "./lock.mjs", settings: { ...stored.settings, persistence } };
+
+    expect(kindsOf(checkRun({ history: { header, events: tokens }, plan }))).toMatchObject({
+      "repeated-token": kind,
+    });
+  },
+);
+
+test.each([
+  ["outlives its lease", "limit", { deadline: 100 }],
+  ["releases before it leaves", "bug", { release: 100 }],
+])("without node events, a holder that %s shows a %s", (_name, kind, ending) => {
+  const section = (id: string, from: number, to: number): At[] => [
+    [from, { kind: "section-entered", worker: id.slice(0, 2), hold: id }],
+    [to, { kind: "section-left", worker: id.slice(0, 2), hold: id }],
+  ];
+  const events = [
+    ...hold("W1/1", { at: 10, ...ending }),
+    ...section("W1/1", 20, 400),
+    ...hold("W2/1", { at: 200, release: 310 }),
+    ...section("W2/1", 210, 300),
+  ].filter(([, event]) => !("node" in event));
+
+  expect(kindsOf(checkRun({ history: historyOf(events) }))).toEqual({ "section-overlap": kind });
 });

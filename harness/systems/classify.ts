@@ -1,13 +1,14 @@
 /** Decides whether a piece of evidence shows a bug, a missing safeguard or a limit. An unknown cause is a bug. */
 import type { Evidence } from "../checkers/checker.ts";
 import { isForeignLock } from "../clients/libraries.ts";
+import type { Fault } from "../model/faults/fault.ts";
 import type { HistoryEvent } from "../model/history/event.ts";
-import { eventsAmong, eventsOf, hasEvent } from "../model/history/events-of.ts";
-import { isGuardKey } from "../model/history/guard-silences.ts";
+import { eventsOf, hasEvent } from "../model/history/events-of.ts";
 import type { Hold } from "../model/history/holds.ts";
 import { keyLives, livesOf } from "../model/history/key-lives.ts";
 import { workerPauses } from "../model/history/outages.ts";
 import type { LockPromise } from "../model/plan/promises.ts";
+import type { RunPlan } from "../model/plan/run-plan.ts";
 import { type Severity, worstOf } from "../model/severity.ts";
 import { isRedis } from "../model/system-name.ts";
 import {
@@ -19,6 +20,7 @@ import {
 } from "./redis/checkers/cause-severity.ts";
 import { findDangers } from "./redis/checkers/danger.ts";
 import { leaseCauses } from "./redis/checkers/diagnosis.ts";
+import { contains } from "./redis/checkers/reachability.ts";
 
 /** Evidence of these codes is a bug only if the lock makes the promise. */
 const PROMISE_OF_CODE: ReadonlyMap<string | undefined, LockPromise> = new Map([
@@ -33,22 +35,30 @@ const PROMISE_OF_CODE: ReadonlyMap<string | undefined, LockPromise> = new Map([
 export function classify(evidence: Evidence, run: KnownRun): Severity {
   const { header, events } = run.history;
   const promise = PROMISE_OF_CODE.get(evidence.code);
-  if (promise === "progress" && isBlockedByLateKey(evidence, run)) return "limit";
+  if (promise === "progress" && isBlockedByLateKeys(evidence, run)) return "limit";
   if (promise !== undefined) return severityOfBreaking(promise, run);
   // Sections do not show why they overlap, only whether fencing made that harmless.
   if (header.evidence === "sections")
     return evidence.code === "section-overlap" && header.fencing ? "limit" : "bug";
   const cited = evidence.seqs.flatMap((seq) => events[seq] ?? []);
+  const holds = holdsAmong(cited, run.history);
   const ofLeases = (): readonly Severity[] =>
-    holdsAmong(cited, run.history).flatMap((hold) => leaseSeverities(hold, run));
-  const ofTokens = (): Severity => (lacksDurableCounter(evidence, run) ? "safeguard" : "bug");
+    holds.flatMap((hold) =>
+      isRedis(header) ? leaseSeverities(hold, run) : pauseSeverities(hold, holds, run),
+    );
+  const ofTokens = (): Severity => (lacksDurableCounter(holds, run) ? "safeguard" : "bug");
   switch (evidence.code) {
     case "lease-overlap":
     case "unprotected-lease":
     case "no-quorum":
       return worstOf(ofLeases()) ?? "bug";
     case "section-overlap":
-      return worstOf(ofLeases()) ?? "limit";
+      // A holder cannot help outliving its lease, but it can finish its work before it releases.
+      return holds.some(
+        ({ ending, believedUntil }) => ending === "released" && believedUntil.atMs <= evidence.fromMs,
+      )
+        ? "bug"
+        : (worstOf(ofLeases()) ?? "limit");
     case "stale-write":
     case "lost-update":
       return worstOf(isFenced(run) ? ofLeases() : ["safeguard", ...ofLeases()]) ?? ofTokens();
@@ -66,21 +76,21 @@ export function classify(evidence: Evidence, run: KnownRun): Severity {
 /** One for each reason why the lease was invalid or unprotected. */
 function leaseSeverities(hold: Hold, run: KnownRun): readonly Severity[] {
   const { history } = run;
-  if (!isRedis(history.header)) {
-    const wasPaused = workerPauses(history).some(
-      ({ worker, fromMs, toMs }) =>
-        worker === hold.worker && fromMs < hold.believedUntil.atMs && toMs > hold.granted.atMs,
-    );
-    return wasPaused && lacksDeadline(hold) ? ["safeguard"] : [];
-  }
   const wasDeleted = livesOf(history, hold.value).some(({ seqs }) =>
     isPlannedDelete(history.events[seqs.at(-1) ?? -1], run),
   );
   const severities = leaseCauses(history, hold).map((cause) => severityOfCause(cause, run));
   if (wasDeleted) return [...severities, "limit"];
-  const isUnexplained =
-    severities.length === 0 && hold.value !== undefined && findDangers(history, [hold]).length > 0;
+  const isUnexplained = severities.length === 0 && findDangers(history, [hold]).length > 0;
   return isUnexplained ? ["bug"] : severities;
+}
+
+/** Without keys to explain it, an overlap has one known cause: a paused holder that has no deadline to check. */
+function pauseSeverities(hold: Hold, rivals: readonly Hold[], { history }: KnownRun): readonly Severity[] {
+  const missedRival = workerPauses(history)
+    .filter(({ worker }) => worker === hold.worker)
+    .some((pause) => rivals.some((rival) => rival !== hold && contains(pause, rival.granted.atMs)));
+  return missedRival && lacksDeadline(hold) ? ["safeguard"] : [];
 }
 
 /** Fencing protects a read-modify-write only if the read is fenced too. */
@@ -88,20 +98,19 @@ function isFenced({ history, plan }: KnownRun): boolean {
   return history.header.fencing && (plan?.settings.fenceReads !== false || !hasEvent(history, "read-judged"));
 }
 
-/** Whether a key outlasted the bound because its node's clock was stepped back. */
-function isBlockedByLateKey({ toMs }: Evidence, { history }: KnownRun): boolean {
-  return eventsOf(history, "clock-jumped").some(
-    ({ node, byMs, atMs }) =>
-      byMs < 0 &&
-      keyLives(history).some(
-        (key) =>
-          key.node === node &&
-          !isGuardKey(key.resource) &&
-          key.fromMs <= atMs &&
-          atMs <= toMs &&
-          toMs <= key.toMs,
-      ),
+/** Whether keys kept a quorum from forming because their nodes' clocks were stepped back. */
+function isBlockedByLateKeys({ toMs, seqs: [seq = -1] }: Evidence, { history }: KnownRun): boolean {
+  const { header, events } = history;
+  const call = events[seq];
+  const steps = eventsOf(history, "clock-jumped").filter(({ byMs, atMs }) => byMs < 0 && atMs <= toMs);
+  const late = keyLives(history).filter(
+    (key) =>
+      call?.kind === "acquire-invoked" &&
+      key.resource === call.resource &&
+      key.toMs >= toMs &&
+      steps.some(({ node, atMs }) => node === key.node && key.fromMs <= atMs),
   );
+  return late.length > header.nodes.length - header.quorum;
 }
 
 /** The fault `delete-key` is a bare DEL too. */
@@ -115,14 +124,24 @@ function isPlannedDelete(event: HistoryEvent | undefined, { history, plan }: Kno
   );
 }
 
-/** Tokens need one counter that loses nothing. A foreign lock may keep its counter on the nodes. */
-function lacksDurableCounter({ toMs }: Evidence, { history, plan }: KnownRun): boolean {
+/** Tokens need one counter that loses nothing between the grants. A foreign lock may keep its counter on the nodes. */
+function lacksDurableCounter(holds: readonly Hold[], { history, plan }: KnownRun): boolean {
   if (plan === undefined) return false;
   if (plan.settings.tokenSource !== "counter") return true;
-  return eventsAmong(history, ["fault-applied", "node-down", "key-deleted"]).some((event) => {
-    if (event.atMs > toMs) return false;
-    if (event.kind === "fault-applied")
-      return plan.faults.some(({ id, fault }) => id === event.fault && fault.kind === "rewind-counter");
-    return event.cause !== "command" && isForeignLock(plan.strategy);
-  });
+  const grantsMs = holds.map(({ granted }) => granted.atMs);
+  return eventsOf(history, "fault-applied")
+    .filter(
+      ({ atMs }) =>
+        atMs >= Math.min(...grantsMs) - history.header.nodeTimeoutMs && atMs <= Math.max(...grantsMs),
+    )
+    .flatMap((applied) => plan.faults.find(({ id }) => id === applied.fault)?.fault ?? [])
+    .some(
+      (fault) => fault.kind === "rewind-counter" || (isForeignLock(plan.strategy) && losesData(fault, plan)),
+    );
+}
+
+function losesData(fault: Fault, { settings: { persistence } }: RunPlan): boolean {
+  if (fault.kind === "crash-node") return persistence === "none" || fault.snapshotAgeMs !== undefined;
+  if (fault.kind === "lose-power") return persistence !== "aof-always" || fault.snapshotAgeMs !== undefined;
+  return ["flush-node", "exchange-node", "fail-over", "fail-back"].includes(fault.kind);
 }

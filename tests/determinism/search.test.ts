@@ -6,7 +6,7 @@ import { describe, expect, test } from "vitest";
 import { type Allowance, ALLOWANCE_NAMES } from "../../harness/model/plan/allowance.ts";
 import { type Counterexample, counterexampleFrom } from "../../harness/explore/counterexample.ts";
 import { firstOutside } from "../../harness/model/plan/envelope.ts";
-import { exploreBlock } from "../../harness/explore/explore-range.ts";
+import { exploreBlock, finalTally } from "../../harness/explore/explore-range.ts";
 import { type GeneratorOptions, generateSchedule } from "../../harness/explore/generate-schedule.ts";
 import type { FaultKind } from "../../harness/model/faults/fault.ts";
 
@@ -30,9 +30,9 @@ const CULPRITS: Readonly<Record<Allowance, readonly FaultKind[]>> = {
 };
 
 function find(options: GeneratorOptions): Counterexample {
-  const { failedIndex } = exploreBlock({ fromIndex: 0, toIndex: SCHEDULES_MAX }, options);
+  const { failedIndex } = finalTally(exploreBlock({ fromIndex: 0, toIndex: SCHEDULES_MAX }, options));
   if (failedIndex === undefined) throw new Error(`no violation in ${SCHEDULES_MAX} schedules`);
-  const found = counterexampleFrom(generateSchedule(failedIndex, options), options.allow);
+  const found = counterexampleFrom(generateSchedule(failedIndex, options), options);
   if (found === undefined) throw new Error(`the violation in schedule ${failedIndex} did not reproduce`);
   return found;
 }
@@ -54,7 +54,7 @@ describe("the search", () => {
   });
 
   test.each(SEEDS)("seed %s finds nothing while the assumptions hold", (seed) => {
-    const tally = exploreBlock({ fromIndex: 0, toIndex: ENVELOPE_SCHEDULES }, { ...DRAW, seed });
+    const tally = finalTally(exploreBlock({ fromIndex: 0, toIndex: ENVELOPE_SCHEDULES }, { ...DRAW, seed }));
 
     expect(tally).toMatchObject({ scheduleCount: ENVELOPE_SCHEDULES, failedIndex: undefined });
     expect(tally.vacuousCount).toBeLessThan(ENVELOPE_SCHEDULES / 10);

@@ -77,7 +77,7 @@ test("no cause is named without the facts that show it", () => {
 });
 
 test("a counterexample carries its diagnosis", () => {
-  const counterexample = counterexampleFrom(runOf("S25 plain-del").plan!, [])!;
+  const counterexample = counterexampleFrom(runOf("S25 plain-del").plan!, { allow: [] })!;
   const found = foundFrom(0, counterexample, { folder: "found", replay: "replay" });
 
   expect(found.diagnoses).toMatchObject([{ code: "unchecked-delete" }]);

@@ -53,7 +53,9 @@ describe("a home-made lock", { timeout: 180_000 }, () => {
   });
 
   test("may not delete another owner's key, even if another checker fails first", () => {
-    const found = counterexampleFrom(contended(lock({ remove: 'send(node, "DEL", held.key)' })), []);
+    const found = counterexampleFrom(contended(lock({ remove: 'send(node, "DEL", held.key)' })), {
+      allow: [],
+    });
 
     expect(found?.finding.checker).not.toBe("hygiene");
     expect(found && foundRun(found, "").checkers.find(({ checker }) => checker === "hygiene")).toMatchObject({

@@ -2,6 +2,7 @@
  * The `tokens` checker. Tokens of a resource are unique, and a lease that begins after another ended has the
  * higher one. Invocation order is ignored, because a waiter may have been invoked long before.
  */
+import { groupBy } from "../../model/group-by.ts";
 import { type History, workersApartMs } from "../../model/history/history.ts";
 import { type Hold, holdsOf } from "../../model/history/holds.ts";
 import { isBefore, type Moment, momentAt } from "../../model/history/moment.ts";
@@ -31,28 +32,25 @@ export function checkTokenOrder(history: History): Verdict {
 }
 
 function tokenHoldsByResource(history: History): ReadonlyMap<string, readonly TokenHold[]> {
-  const groups = new Map<string, TokenHold[]>();
-  for (const hold of holdsOf(history)) {
-    if (hold.fencingToken === undefined) continue;
-    const group = groups.get(hold.resource) ?? [];
-    groups.set(hold.resource, group);
+  const tokenHolds = holdsOf(history).flatMap((hold) => {
+    if (hold.fencingToken === undefined) return [];
     const from = hold.declared[0]?.from ?? hold.granted;
-    group.push({
+    return {
       hold,
       token: BigInt(hold.fencingToken),
       from,
       to: hold.declared.at(-1)?.to ?? momentAt(from.atMs),
-    });
-  }
-  return groups;
+    };
+  });
+  return groupBy(tokenHolds, ({ hold }) => hold.resource);
 }
 
-/** Pairs each hold that repeats a token with the first hold that had it. */
+/** Pairs each hold that repeats a token with the last hold that had it. */
 export function findRepeatedTokens(holds: readonly TokenHold[]): readonly TokenPair[] {
-  const firsts = new Map<bigint, TokenHold>();
+  const latest = new Map<bigint, TokenHold>();
   return holds.flatMap((later) => {
-    const earlier = firsts.get(later.token);
-    if (earlier === undefined) firsts.set(later.token, later);
+    const earlier = latest.get(later.token);
+    latest.set(later.token, later);
     return earlier === undefined ? [] : [{ earlier, later }];
   });
 }

@@ -1,10 +1,11 @@
 /** Decides whether a cause is a bug, a missing safeguard or a limit, given what the lock promises. */
 import { promisesFor } from "../../../clients/promises.ts";
-import { faultTargets } from "../../../model/faults/fault.ts";
 import type { HistoryEvent } from "../../../model/history/event.ts";
+import { eventsOf } from "../../../model/history/events-of.ts";
 import type { History } from "../../../model/history/history.ts";
 import { type Hold, holdsById, holdsByValue } from "../../../model/history/holds.ts";
-import { firstOutside } from "../../../model/plan/envelope.ts";
+import type { Allowance } from "../../../model/plan/allowance.ts";
+import { assumptionBrokenBy } from "../../../model/plan/envelope.ts";
 import type { LockPromise } from "../../../model/plan/promises.ts";
 import type { RunPlan } from "../../../model/plan/run-plan.ts";
 import type { Severity } from "../../../model/severity.ts";
@@ -24,7 +25,7 @@ export function severityOfCause(
   const holds = holdsAmong(events, run.history);
   const isGuarded = hasGuard(run.history);
   const unlessPromised = (severity: Severity): Severity =>
-    mustSurvive(events, holds, run) ? "bug" : severity;
+    mustSurvive({ code, events, holds }, run) ? "bug" : severity;
   switch (code) {
     case "restarted-empty":
     case "failover":
@@ -77,22 +78,38 @@ const hasGuard = ({ header }: History): boolean =>
 const hasOwnNodeList = ({ worker }: Hold, { plan }: KnownRun): boolean =>
   plan?.workers.some(({ id, membership }) => id === worker && membership !== undefined) === true;
 
-/** Whether the lock promises to survive every fault on the nodes and workers concerned. */
-function mustSurvive(events: readonly HistoryEvent[], holds: readonly Hold[], run: KnownRun): boolean {
-  const { history, plan } = run;
+interface Loss {
+  readonly code: DiagnosisCode;
+  readonly events: readonly HistoryEvent[];
+  readonly holds: readonly Hold[];
+}
+
+/** The assumptions whose breach explains a cause. A clock fault can also cut a quarantine short. */
+const EXPLANATIONS: Partial<Record<DiagnosisCode, readonly Allowance[]>> = {
+  "restarted-empty": ["restart-empty", "power-loss", "stale-disk", "clock-jump", "drift"],
+  failover: ["fail-over", "exchange", "restart-empty", "power-loss", "clock-jump", "drift"],
+  "key-removed": ["eviction", "flush", "clock-jump", "drift"],
+  "clock-jump": ["clock-jump"],
+  "clock-drift": ["drift"],
+  "holder-paused": ["suspend"],
+};
+
+/** Whether the lock promises to survive every fault that can explain the loss. */
+function mustSurvive({ code, events, holds }: Loss, { history, plan }: KnownRun): boolean {
   const lostData = (event: HistoryEvent): boolean =>
     event.kind === "node-down" || (event.kind === "key-deleted" && event.cause === "flushed");
   if (plan === undefined) return hasGuard(history) && events.some(lostData);
-  const names = [
-    ...events.flatMap((event) => ("node" in event ? event.node : [])),
-    ...holds.map(({ worker }) => worker),
-  ];
-  const faults = plan.faults.filter(({ fault }) => {
-    const { nodes, workers } = faultTargets(fault);
-    return nodes.length > 0
-      ? nodes.some((node) => names.includes(node))
-      : workers.some((worker) => names.includes(worker));
+  const nodes = events.flatMap((event) => ("node" in event ? event.node : []));
+  const fromMs = Math.min(...events.map(({ atMs }) => atMs)) - history.header.ttlMs;
+  const toMs = Math.max(...holds.map(({ believedUntil }) => believedUntil.atMs));
+  const guarded = { ...plan, settings: { ...plan.settings, restartGuard: hasGuard(history) } };
+  return !eventsOf(history, "fault-applied").some((applied) => {
+    const planned = plan.faults.find(({ id }) => id === applied.fault);
+    const assumption = planned && assumptionBrokenBy(planned, guarded);
+    if (assumption === undefined || EXPLANATIONS[code]?.includes(assumption) !== true) return false;
+    const isOnTarget =
+      applied.nodes.some((node) => nodes.includes(node)) ||
+      holds.some(({ worker }) => applied.workers.includes(worker));
+    return isOnTarget && applied.atMs <= toMs && (assumption === "drift" || applied.atMs >= fromMs);
   });
-  const settings = { ...plan.settings, restartGuard: hasGuard(history) };
-  return firstOutside({ ...plan, settings, faults }, []) === undefined;
 }

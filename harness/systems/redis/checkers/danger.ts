@@ -13,7 +13,7 @@ import {
 } from "../../../checkers/checker.ts";
 import type { HoldId, WorkerId } from "../../../model/history/event.ts";
 import { quarantinesOf, votesDuring } from "../../../model/history/guard-silences.ts";
-import type { History } from "../../../model/history/history.ts";
+import { type History, oncePerHistory } from "../../../model/history/history.ts";
 import { type Hold, holdsOf } from "../../../model/history/holds.ts";
 import { keyLives } from "../../../model/history/key-lives.ts";
 import { nodeOutages } from "../../../model/history/outages.ts";
@@ -37,14 +37,17 @@ interface Danger {
 export function checkDanger(history: History): Verdict {
   const holds = holdsOf(history);
   if (holds.length === 0) return unknown("no worker ever held a resource");
-  if (!history.events.some((event) => "node" in event)) return unknown("no node events were recorded");
+  if (!hasNodeEvents(history)) return unknown("no node events were recorded");
   const evidence = [...findDangers(history, holds), ...findQuarantinedVotes(history)];
   const [unproven] = evidence.length === 0 ? dangersOf(history, holds) : [];
   return unproven === undefined ? verdictFromEvidence(evidence) : unprovenDanger(unproven);
 }
 
+const hasNodeEvents = oncePerHistory(({ events }) => events.some((event) => "node" in event));
+
 /** The spans in which these holds were certainly unprotected. */
 export function findDangers(history: History, holds: readonly Hold[]): readonly Evidence[] {
+  if (!hasNodeEvents(history) || holds.some(({ value }) => value === undefined)) return [];
   const context = { lives: keyLives(history), outages: nodeOutages(history), holds: holdsOf(history) };
   return dangersOf(history, holds)
     .filter(({ fromMs, toMs }) => toMs - fromMs > history.header.nodeStampUncertaintyMs)

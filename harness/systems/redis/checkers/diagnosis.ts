@@ -83,7 +83,7 @@ function redisCauses(history: History, plan: RunPlan | undefined): readonly Foun
 
 /** The reasons why one lease lacked a quorum, from its grant or later. */
 export function leaseCauses(history: History, hold: Hold): readonly Cause[] {
-  const dangers = hold.value === undefined ? [] : findDangers(history, [hold]);
+  const dangers = findDangers(history, [hold]);
   return [
     ...(grantsByHold(history).get(hold.id) ?? []).map((grant) => minority(history, grant)),
     ...dangers.flatMap((danger) => lostKeys(history, danger).map((key) => lostKey(history, hold, key))),
