@@ -45,6 +45,7 @@ test.each<[string, HistoryEvent["kind"], object]>([
   ["api-grant safety", "acquire-granted", { remainingMs: 999 }],
   ["api-grant safety", "extend-granted", { deadlineMs: 900 }],
   ["api-signal safety", "belief-ended", { hold: "another" }],
+  ["api-release-order safety", "belief-ended", { seq: 9_999 }],
   ["api-release liveness", "release-returned", { outcome: "unconfirmed" }],
   ["api-release-outcome safety", "release-returned", { outcome: "released" }],
   ["api-guard-format safety", "key-set", { resource: "redlock:guard", value: "" }],

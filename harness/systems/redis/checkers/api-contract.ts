@@ -57,6 +57,7 @@ interface Rule {
 const RULES: Readonly<Record<string, Rule>> = {
   "api-grant": { property: "safety", check: grants },
   "api-signal": { property: "safety", check: signals, exceptDropIn: true },
+  "api-release-order": { property: "safety", check: endsFirst, exceptDropIn: true },
   "api-remaining": { property: "safety", check: checkedWrites },
   "api-token": { property: "safety", check: tokens },
   "api-conflict": { property: "safety", check: conflicts },
@@ -80,11 +81,12 @@ const RULES: Readonly<Record<string, Rule>> = {
 export const checkApiContract: Checker = (history, _demands, plan) => {
   if (plan?.strategy !== "coordinator") return notApplicable("it needs a plan for the strategy coordinator");
   if (history.header.backend !== "simulated") return notApplicable(NEEDS_EXACT_TIMES);
-  // `settling` reports an aborted run, whose calls were cut short.
-  if (findAbort(history) !== undefined) return notApplicable("the run was aborted");
+  // `settling` reports an aborted run, whose calls were cut short. A breach of safety before that still counts.
+  const isAborted = findAbort(history) !== undefined;
+  const rules = Object.entries(RULES).filter(([, { property }]) => !isAborted || property === "safety");
   const clients = plan.workers.map((worker) => new Client(worker, history, plan));
-  return verdictFromEvidence(
-    Object.entries(RULES).flatMap(([code, { property, check, exceptDropIn }]) =>
+  const verdict = verdictFromEvidence(
+    rules.flatMap(([code, { property, check, exceptDropIn }]) =>
       clients
         .filter(({ isDropIn }) => !isDropIn || exceptDropIn !== true)
         .flatMap((client) => [...check(client)])
@@ -98,6 +100,7 @@ export const checkApiContract: Checker = (history, _demands, plan) => {
         })),
     ),
   );
+  return isAborted && verdict.kind === "valid" ? notApplicable("the run was aborted") : verdict;
 };
 
 declare module "../../../model/checker-name.ts" {
@@ -226,6 +229,18 @@ function* signals(client: Client): Generator<Breach> {
     );
     if (dueMs !== undefined && abortMs > dueMs + PROMPT_MS)
       yield [granted, `the signal of ${id} did not abort when its lease ended`];
+  }
+}
+
+/** A release or a hand-off ends the lease before any node gives up its key. */
+function* endsFirst({ history, holds }: Client): Generator<Breach> {
+  for (const { id, value } of holds) {
+    const deleted = eventsOf(history, "key-deleted").find(
+      (key) => key.value === value && key.claimedValue === value,
+    );
+    const abortSeq = eventsOf(history, "belief-ended").find(({ hold }) => hold === id)?.seq ?? Infinity;
+    if (deleted !== undefined && deleted.seq < abortSeq)
+      yield [deleted, `${id} was deleted on ${deleted.node} before its signal aborted`];
   }
 }
 
