@@ -65,7 +65,8 @@ function guardGain(plain: CandidateResult | undefined, guarded: CandidateResult)
   const gains = plain === undefined ? [] : prevented(plain, guarded);
   if (gains.length === 0) return [];
   const stopMs = Math.max(...gains.map((fault) => cellOf(guarded, fault)?.availability?.stoppedMs ?? 0));
-  const subject = guarded.servers === 1 ? "on one master too, the restart guard" : guarded.name;
+  const subject =
+    guarded.servers === 1 ? "on one master too, the restart guard" : `the guarded ${guarded.name}`;
   const price = stopMs === 0 ? "" : `, but stops for up to ${duration(stopMs)}`;
   return [`${subject} prevents two holders after ${faultsText(gains)}${price}`];
 }

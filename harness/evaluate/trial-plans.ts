@@ -63,6 +63,8 @@ const LEAD_IN_MS = 500;
 const CONTENTION_MS = 6000;
 const ATTEMPTS_MAX = { random: 1000, contention: 6000 };
 const PACE_MIN_MS = 200;
+/** Every worker keeps reconnecting to a server that is down, which must fit into the simulator's steps. */
+const WORKER_OUTAGE_MAX_MS = 2_500_000;
 const LATENCY = { cycles: 550, limitMs: 3000 };
 const LOOP = { acquireCount: 10_000, grantsMax: 0, readsFirst: true };
 const SHOP = { workload: "shop", demands: { contention: false, events: [] } } as const;
@@ -126,12 +128,19 @@ function quarantineMs({ settings }: Candidate, ttlMs: number): number {
  * The longest pause between a worker's attempts, or 0 if it retries as its client does. It bounds the size of a trial
  * with many workers or a long TTL, and is the same for all candidates.
  */
-export function paceMs({ timing, parameters: { ttlMs, holdMs, workers, contenders } }: TrialSpec): number {
-  const pace =
-    timing === "contention"
-      ? (contenders * 10 * holdMs) / ATTEMPTS_MAX.contention
-      : (workers * (outageMs(ttlMs) + 2 * ttlMs)) / ATTEMPTS_MAX.random;
+export function paceMs(spec: TrialSpec): number {
+  const { ttlMs, holdMs } = spec.parameters;
+  const perWorkerMs =
+    spec.timing === "contention"
+      ? (10 * holdMs) / ATTEMPTS_MAX.contention
+      : (outageMs(ttlMs) + 2 * ttlMs) / ATTEMPTS_MAX.random;
+  const pace = workerCount(spec) * perWorkerMs;
   return pace < PACE_MIN_MS ? 0 : Math.round(pace);
+}
+
+function workerCount({ timing, parameters: { ttlMs, workers, contenders } }: TrialSpec): number {
+  if (timing === "contention") return contenders;
+  return Math.min(workers, Math.floor(WORKER_OUTAGE_MAX_MS / outageMs(ttlMs)));
 }
 
 export function planTrial(spec: TrialSpec): RunPlan {
@@ -269,11 +278,10 @@ function preconditions(
 
 /** Workers compete continuously. The fault's time and targets come from the seed. */
 function randomTimeline(spec: TrialSpec, settings: LabSettings): Story {
-  const { candidate, fault, timing, parameters } = spec;
+  const { candidate, fault, parameters } = spec;
   const { ttlMs, holdMs, rttMs } = parameters;
   const random = RandomStream.fromSeed(seedOf(spec));
-  const length = timing === "contention" ? parameters.contenders : parameters.workers;
-  const workers = Array.from({ length }, (_, index) => `W${index + 1}`);
+  const workers = Array.from({ length: workerCount(spec) }, (_, index) => `W${index + 1}`);
   const before = setUp(spec, workers);
   const pace = paceMs(spec);
   const plans = workers.map((id) =>
