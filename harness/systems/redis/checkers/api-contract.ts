@@ -430,7 +430,8 @@ function* renewals(client: Client): Generator<Breach> {
   for (const hold of client.holds) {
     const heldMs = hold.believedUntil.atMs - hold.granted.atMs;
     if (!client.isSupported(hold, hold.believedUntil.atMs)) continue;
-    if (hold.ending === "expired" && heldMs * SKEW_MAX < maxHoldMs)
+    // A slow token source can leave too little time for a renewal.
+    if (hold.ending === "expired" && heldMs > PROMPT_MS && heldMs * SKEW_MAX < maxHoldMs)
       yield [hold.granted, `${hold.id} was not renewed`];
     if (heldMs > (maxHoldMs + ttlMs) * SKEW_MAX)
       yield [hold.granted, `${hold.id} was renewed beyond maxHoldMs`];
