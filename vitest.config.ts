@@ -44,6 +44,7 @@ const PARALLEL_SERVER_TESTS = [
   "tests/{adapters,bench,browser,chaos,cli,coordinator,docker,examples,external,fencing,package,peers}/**/*.test.ts",
   "tests/contract/{contract-command,memory-node,plain-acquires,redis-node,resp-front,simulated-node}.test.ts",
   "tests/local/{clock-shim,persistence,ports,supervisor}.test.ts",
+  "tests/local/{consensus,observer,postgres,sentinel}.extended.test.ts",
 ];
 
 /** Generous limits: they only delay a failure, and a busy machine must not cause one. */
