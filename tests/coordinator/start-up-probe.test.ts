@@ -155,6 +155,11 @@ describe("the start-up probe", () => {
     await lock.release();
   });
 
+  test("a server without ROLE causes no finding, because INFO gives the role", async () => {
+    const server = await room.start(["--rename-command", "ROLE", ""]);
+    expect(await watched([server.url]).redlock.probe()).toEqual([]);
+  });
+
   test("a user without INFO and CONFIG is told once, and gets locks", async () => {
     const denied = ["-info", "-config", "-role", "-time"];
     const server = await room.start(["--user", "ann", "on", ">secret", "~*", "&*", "+@all", ...denied]);
