@@ -34,8 +34,9 @@ describe("a suspended Linux machine", () => {
   test("the clock counts the time for which it stood still", () => {
     const beforeMs = systemClock.nowMs();
     suspend(5000);
-    expect(systemClock.nowMs() - beforeMs).toBeGreaterThanOrEqual(5000);
-    expect(systemClock.nowMs() - beforeMs).toBeLessThan(5500);
+    const elapsedMs = systemClock.nowMs() - beforeMs;
+    expect(elapsedMs).toBeGreaterThanOrEqual(5000);
+    expect(elapsedMs).toBeLessThan(5500);
   });
 
   test("a step of the wall clock moves nothing", () => {
