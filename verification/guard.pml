@@ -312,7 +312,7 @@ inline reconfigure(c) {
  * Property 3. The faults are over, only client c runs, and the nodes in `alive` are healthy. If its
  * configuration is the correct one, every healthy node must vote after one maximum TTL.
  */
-hidden byte node, round, isFair;
+hidden byte node, pass, isFair;
 inline recover(c, alive) {
   holding = 0; differing = 0; isFair = 1;
   for (node : 0 .. 2) {
@@ -329,7 +329,7 @@ inline recover(c, alive) {
   isFair = isFair && (conflicts[c] == 0 || (conflicts[c] & alive) != 0 || vetoEnd[c] > 0);
   if
   :: isFair && (holding >= 2 || differing == 0) ->
-     for (round : 0 .. 2) {
+     for (pass : 0 .. 2) {
        voters = 0;
        for (node : 0 .. 2) {
          if
@@ -345,7 +345,7 @@ inline recover(c, alive) {
          fi
        }
        if /* The longer maximum TTL counts only if the fleet has used it. */
-       :: round == 0 || (round == 1 && (SCENARIO != TYPO || blind)) -> tick()
+       :: pass == 0 || (pass == 1 && (SCENARIO != TYPO || blind)) -> tick()
        :: else
        fi
      }

@@ -150,7 +150,7 @@ export class GuardWriter {
   async #claim(found: string, claimant: Claimant): Promise<NodeReply> {
     const { terms, connection } = claimant;
     const record = recordFromText(found);
-    const isOwn = found === "" || (record !== undefined && accepts(terms, record.terms));
+    const isOwn = isMissingOrOwn(found, terms);
     const isOutdated =
       record !== undefined && (isOfEarlierProcess(record, connection.runId) || raises(terms, record.terms));
     if (!isOwn && !isOutdated) return mismatchReply(found);
@@ -188,6 +188,12 @@ export class GuardWriter {
 }
 
 const NO_EXPIRY = -1;
+
+/** Whether the guard is missing or has the client's configuration. If a script refused it, a quarantine is due. */
+export function isMissingOrOwn(found: string, terms: GuardTerms): boolean {
+  const record = recordFromText(found);
+  return found === "" || (record !== undefined && accepts(terms, record.terms));
+}
 
 function keyOf(terms: GuardTerms): string {
   return `${termsText(terms)} ${String(terms.otherLifetimeMs)}`;

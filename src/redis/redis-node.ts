@@ -5,7 +5,7 @@
  * client id.
  */
 import type { Redis } from "ioredis";
-import { GUARD_KEY, MISMATCH_REMEDY } from "../core/guard-record.ts";
+import { GUARD_KEY, MISMATCH_REMEDY, quarantineMsOf } from "../core/guard-record.ts";
 import type { GuardCommand, GuardTerms, LockCommand, NodeReply, SentCommand } from "../ports/command.ts";
 import type {
   GivenAs,
@@ -29,7 +29,7 @@ import {
   writeEncoded,
 } from "./exchange.ts";
 import { type GuardDecision, isGuarded, NodeGuard, PlainAcquires } from "./guard.ts";
-import { GuardWriter } from "./guard-writer.ts";
+import { GuardWriter, isMissingOrOwn } from "./guard-writer.ts";
 import {
   BrokenConnections,
   endOnServer,
@@ -315,13 +315,18 @@ export class RedisNode implements LockNode {
       .then(this.#report);
   }
 
-  /** Replaces a guard that the script refused, if the other nodes allow it. */
-  async #claim({ written, connection }: Exchange, reply: NodeReply & { guard?: string }): Promise<NodeReply> {
-    const terms = "guard" in written ? written.guard : undefined;
-    if (terms === undefined || reply.guard === undefined) return reply;
-    const vote = await this.#guardWriter.claim(reply.guard, { terms, connection });
-    if (!("mayHold" in reply) || vote.kind === "granted") return vote;
-    return vote.kind === "unknown" ? { ...vote, mayHaveRun: true } : { ...vote, mayHold: true };
+  /** Replaces the guard that a script refused, if the other nodes allow it. */
+  async #claim(exchange: Exchange, found: string, terms: GuardTerms): Promise<NodeReply> {
+    const { connection, confirm, untilMs } = exchange;
+    const claiming = this.#guardWriter.claim(found, { terms, connection }).then(confirm).then(this.#report);
+    const leftMs = untilMs - this.#nowMs();
+    if (leftMs <= 0 || !isMissingOrOwn(found, terms)) return await claiming;
+    // A claim takes two more round trips. If the round cannot wait, its caller should still learn of the quarantine.
+    return await new Promise((resolve) => {
+      const due = { kind: "refused", reason: "quarantined", leftMs: quarantineMsOf(terms) } as const;
+      const timer = setTimeout(() => resolve(due), leftMs / 2);
+      void claiming.then(resolve).finally(() => clearTimeout(timer));
+    });
   }
 
   #count(exchange: Exchange, reply: NodeReply): void {
@@ -357,12 +362,14 @@ export class RedisNode implements LockNode {
 
   readonly #exchangeEnds: ExchangeEnds = {
     replied: (exchange, reply) => {
-      const confirm = exchange.confirm ?? this.#promotions.watchLate(exchange);
-      if (confirm === undefined && !("guard" in reply)) this.#count(exchange, reply);
-      else
-        void this.#claim(exchange, reply)
-          .then(confirm)
-          .then((vote) => this.#count(exchange, vote));
+      exchange.confirm ??= this.#promotions.watchLate(exchange);
+      const { confirm, written } = exchange;
+      if ("guard" in reply && "guard" in written && written.guard !== undefined) {
+        void this.#claim(exchange, reply.guard ?? "", written.guard).then((vote) => {
+          this.#count(exchange, reply.mayHold === true ? afterWrite(vote) : vote);
+        });
+      } else if (confirm === undefined) this.#count(exchange, reply);
+      else void confirm(reply).then((vote) => this.#count(exchange, vote));
     },
     failed: ({ command, connection, encoded, untilMs, settle }, failure) => {
       if (encoded !== undefined && isServerError(failure)) {
@@ -422,6 +429,12 @@ export class RedisNode implements LockNode {
     this.#outstandingCount -= 1;
     settle(reply);
   }
+}
+
+/** The vote of a node on which the command has already set the value. */
+function afterWrite(vote: NodeReply): NodeReply {
+  if (vote.kind === "granted") return vote;
+  return vote.kind === "unknown" ? { ...vote, mayHaveRun: true } : { ...vote, mayHold: true };
 }
 
 /** The settings of a `RedisNode`. */

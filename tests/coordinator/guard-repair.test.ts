@@ -3,7 +3,7 @@ import { Redis } from "ioredis";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { caught } from "../../src/caught.fixture.ts";
 import DropIn from "../../src/drop-in.ts";
-import { createNodes, type RedlockEvent, type RestartGuardOptions } from "../../src/index.ts";
+import { createNodes, Redlock, type RedlockEvent, type RestartGuardOptions } from "../../src/index.ts";
 import { Redlock as Redlock5 } from "../../src/redlock-5.ts";
 import type { ConfiguredServer } from "../servers/configured-servers.fixture.ts";
 import { TcpProxy } from "../servers/tcp-proxy.fixture.ts";
@@ -147,6 +147,16 @@ describe("a misconfigured client", () => {
     expect(repaired).toBeLessThanOrEqual(LONG_MS);
     await client.ready({ waitMs: 0 });
   });
+});
+
+test("a new node votes quarantined in time, although the survey waits for a silent node", async () => {
+  const servers = await startServers(3);
+  servers[2]?.stall();
+  await using client = new Redlock(urlsOf(servers), { nodeTimeoutMs: 600, startUpProbe: "off" });
+  const quarantined = { reason: "quarantined" };
+  expect((await caught(client.acquire("orders", 5000))).votes).toMatchObject([quarantined, quarantined, {}]);
+  await expectKeyOn(servers.slice(0, 2), "redlock:quarantine");
+  servers[2]?.resume();
 });
 
 test("a quarantined node is reported once, even if its vote comes after the quorum", async () => {

@@ -166,12 +166,17 @@ describe("the restart guard on real servers", () => {
   test("a guard that is deleted by hand keeps the longer quarantine", async () => {
     await trusting();
     for (const { name } of cluster.servers) {
-      await onNode(name, "SET", "redlock:quarantine", "changed", "PX", "5000");
+      await onNode(name, "SET", "redlock:quarantine", "changed", "PX", "60000");
       await onNode(name, "DEL", "redlock:guard");
     }
-    const refused = await failureOf(redlockWith({ longestLifetimeMs: 100 }).acquire("orders", 50));
+    const redlock = redlockWith({ longestLifetimeMs: 100 });
+    // A first vote that cannot wait for the new guard reports the client's own maximum TTL.
+    await failureOf(redlock.acquire("orders", 50));
+    for (const { name } of cluster.servers)
+      await expect.poll(() => onNode(name, "EXISTS", "redlock:guard")).toBe(1);
+    const refused = await failureOf(redlock.acquire("orders", 50));
     const lefts = refused.votes.map((vote) => ("leftMs" in vote ? vote.leftMs : 0));
-    expect(Math.max(...lefts)).toBeGreaterThan(4000);
+    expect(Math.max(...lefts)).toBeGreaterThan(40_000);
   });
 
   test("one node that was guarded before, and nobody is trusted", async () => {
