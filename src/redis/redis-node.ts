@@ -52,6 +52,8 @@ const OUTSTANDING_DELETES_MAX = 2 * OUTSTANDING_MAX;
 const SEARCH_PAUSE_MS = 100;
 /** From this many outstanding commands, writes are deferred until pending replies are read. */
 const BUSY_COUNT = 32;
+/** With less of the round left, a timer could fire too late. */
+const CLAIM_WAIT_MIN_MS = 5;
 /** The time for reading a durable node's locks after a reconnection. */
 const GRANTS_LIMIT_MS = 5000;
 
@@ -319,11 +321,12 @@ export class RedisNode implements LockNode {
   async #claim(exchange: Exchange, found: string, terms: GuardTerms): Promise<NodeReply> {
     const { connection, confirm, untilMs } = exchange;
     const claiming = this.#guardWriter.claim(found, { terms, connection }).then(confirm).then(this.#report);
-    const leftMs = untilMs - this.#nowMs();
-    if (leftMs <= 0 || !isMissingOrOwn(found, terms)) return await claiming;
+    if (!isMissingOrOwn(found, terms)) return await claiming;
     // A claim takes two more round trips. If the round cannot wait, its caller should still learn of the quarantine.
+    const due = { kind: "refused", reason: "quarantined", leftMs: quarantineMsOf(terms) } as const;
+    const leftMs = untilMs - this.#nowMs();
+    if (leftMs < CLAIM_WAIT_MIN_MS) return due;
     return await new Promise((resolve) => {
-      const due = { kind: "refused", reason: "quarantined", leftMs: quarantineMsOf(terms) } as const;
       const timer = setTimeout(() => resolve(due), leftMs / 2);
       void claiming.then(resolve).finally(() => clearTimeout(timer));
     });
