@@ -12,9 +12,9 @@ const RUNS = [
   "S14-guarded-1",
   "S14-plain-1",
   "S35-replicated-1",
-  "S25-coordinator-1",
-  "S66-guarded-1",
-  "S67-guarded-1",
+  "3ac8e8d/S25-coordinator-1",
+  "3ac8e8d/S66-guarded-1",
+  "3ac8e8d/S67-guarded-1",
 ];
 const cwd = mkdtempSync(join(tmpdir(), "redlock-lab-released-"));
 afterAll(() => rmSync(cwd, { recursive: true, force: true }));
@@ -45,7 +45,7 @@ test("histories check with the same verdicts", async () => {
 });
 
 test.each(["replay", "check"])("%s of a stored counterexample gives the same verdicts", async (command) => {
-  const name = "explore-clock-jump-1";
+  const name = "3ac8e8d/explore-clock-jump-1";
   const { runs } = (await lab(command, [name], 1)) as LabReport;
 
   expect(runs.map(verdictsOf)).toMatchObject([verdictsOf(recorded(name))]);

@@ -49,7 +49,7 @@ test.each<[string, Partial<ChaosRecord>, number[]]>([
 test("a released chaos run keeps its verdict, with and without its result", async () => {
   const folder = mkdtempSync(join(tmpdir(), "redlock-lab-chaos-"));
   onTestFinished(() => rmSync(folder, { recursive: true }));
-  cpSync(join(import.meta.dirname, "../../../tests/cli/released/chaos"), folder, { recursive: true });
+  cpSync(join(import.meta.dirname, "../../../tests/cli/released/3ac8e8d/chaos"), folder, { recursive: true });
   const run = join(folder, "chaos-service-1");
 
   expect(await main(["check", folder], fakeContext())).toBe(1);
@@ -63,6 +63,6 @@ test.each([
   [["--fail-on", "bug"], 0],
   [["--fail-on", "limit"], 1],
 ])("a released fenced run with %j exits %d", async (flags, exitCode) => {
-  const folder = join(import.meta.dirname, "../../../tests/cli/released/chaos-fenced");
+  const folder = join(import.meta.dirname, "../../../tests/cli/released/3ac8e8d/chaos-fenced");
   expect(await main(["check", folder, ...flags], fakeContext())).toBe(exitCode);
 });
