@@ -13,6 +13,7 @@ import {
   isWasteful,
   missesRecoveryLimit,
   needsRepair,
+  riskCount,
   shortlist,
   unsafeFaults,
   wastedShare,
@@ -91,7 +92,12 @@ export function answerOf(all: readonly CandidateResult[], forCase: Case, paramet
   return {
     ...head,
     headline,
-    reasons: [...reasons, ...alternative(best, field), ...undecidedRivals(field, "may be as good or better")],
+    reasons: [
+      ...reasons,
+      ...alternative(best, field),
+      ...exemption(best),
+      ...undecidedRivals(field, "may be as good or better"),
+    ],
     details: [...details, ...yearlyCost(best, parameters)],
   };
 }
@@ -117,7 +123,10 @@ function withoutChoice(field: Field): Pick<Answer, "headline" | "reasons"> {
     return isShown
       ? {
           headline: "You need no separate lock for safety.",
-          reasons: ["The database's own check kept the rows right even with two holders.", rest],
+          reasons: [
+            "A check in the database keeps the rows right by design, as it did with two holders.",
+            rest,
+          ],
         }
       : { headline: "Undecided.", reasons: [rest] };
   }
@@ -174,7 +183,6 @@ function wasteText(pool: readonly CandidateResult[], { contenders }: Parameters)
 }
 
 function explainFenceable(best: Assessed, { pool }: Field): Explanation {
-  const intact = pool.filter(({ cells }) => !cells.some(isDamage));
   const failures = ({ cells }: CandidateResult): readonly FaultName[] =>
     cells.flatMap(({ fault, verdict }) =>
       verdict === "token-regression" || verdict === "damage-despite-fencing" ? [fault] : [],
@@ -182,19 +190,19 @@ function explainFenceable(best: Assessed, { pool }: Field): Explanation {
   const issuers = pool.filter(({ hasTokens }) => hasTokens);
   const sound = issuers.filter((own) => failures(own).length === 0 && own.status === "meets");
   const unsound = issuers.filter((own) => failures(own).length > 0);
-  const subject = intact.length === pool.length && pool.length > 1 ? "no lock" : `${best.name} never`;
   const verdict =
-    unsound.length === issuers.length
-      ? "Tokens from the lock's own servers repeated or went back."
-      : `A lock's own tokens are shown to hold ${sound.length === 0 ? "for none" : `only for ${namesText(sound)}`}.`;
+    unsound.every(({ system }) => system === "redis") && sound.length === 0
+      ? "The token counters that the lab adds to Redis masters repeated or went back."
+      : `A lock's own tokens held ${sound.length === 0 ? "for none" : `only for ${listText(sound.map(withGaps))}`}.`;
   return {
     headline: `Use ${sizedName(best)}, with tokens from the resource's own database.`,
     reasons: [
-      `With them, ${subject} damaged data, so cost and downtime decide.`,
+      "If reads check the token too, this is safe with any lock or none, so cost and downtime decide.",
       ...(unsound.length === 0 ? [] : [verdict]),
     ],
     details: [
-      "The token check gives the safety, if that database never loses a commit. The lock only avoids wasted work.",
+      "Storing the lock's random value with the read, and checking it with the write, is as safe. If the work fits into one transaction, a row lock is simpler.",
+      "That database must never lose a commit. Its cost and outages are left out; an advisory lock in it would need no further server.",
       ...grouped(unsound, (own) => faultsText(failures(own))).map(
         ([faults, some]) => `The own tokens of ${namesText(some)} failed under ${faults}.`,
       ),
@@ -202,27 +210,54 @@ function explainFenceable(best: Assessed, { pool }: Field): Explanation {
   };
 }
 
-function explainNeither(best: Assessed, { pool, parameters }: Field): Explanation {
+function gapsText({ faults, status }: Assessed): string {
+  return status !== "fails" && faults.length > 0 ? ` (undecided under ${faultsText(faults)})` : "";
+}
+
+function withGaps(result: Assessed): string {
+  return result.name + gapsText(result);
+}
+
+function exemption({ faults }: Assessed): readonly string[] {
+  return faults.length === 0
+    ? []
+    : [`It is undecided under ${faultsText(faults)}, which the lab could not inject.`];
+}
+
+function explainNeither(best: Assessed, field: Field): Explanation {
+  const { pool, parameters } = field;
   const unsafe = unsafeFaults(best);
   const isUniversal = pool.every((own) => unsafeFaults(own).length > 0);
   const outside = unsafe.every((fault) => best.outsideAssumptions.includes(fault)) ? "outside" : "despite";
-  const ranked = pool.toSorted((left, right) => unsafeFaults(left).length - unsafeFaults(right).length);
-  const gaps = (own: Assessed): string =>
-    own.status === "undecided" && own.faults.length > 0 ? ` (undecided under ${faultsText(own.faults)})` : "";
-  const isSimulated = parameters.backend === "simulated";
-  const isAlone = pool.every((own) => own === best || unsafeFaults(own).length > unsafe.length);
-  const standing = isAlone ? "the one that broke least" : "the cheapest of those that broke least";
+  const ranked = pool.toSorted((left, right) => riskCount(left, parameters) - riskCount(right, parameters));
+  const isAlone = pool.every(
+    (own) => own === best || riskCount(own, parameters) > riskCount(best, parameters),
+  );
+  const standing = `${sizedName(best)} is ${isAlone ? "the one" : "the cheapest of those"} that broke least.`;
+  const steady = { ...parameters, faultsPerYear: { ...parameters.faultsPerYear, "clock-jump": 0 } };
+  const [ifSteady = best] = bestOf({ ...field, parameters: steady }, ({ status }) => status === "meets");
+  const exempt = pool.filter(
+    (own) =>
+      own !== best &&
+      own.status === "meets" &&
+      own.faults.length > 0 &&
+      unsafeFaults(own).length <= unsafe.length,
+  );
   return {
-    headline: `${isUniversal ? "No lease is safe. " : ""}${sizedName(best)} is ${standing}.`,
+    headline: isUniversal
+      ? `No lease is safe, so use an idempotency key if you can. Otherwise, ${standing}`
+      : standing,
     reasons: [
       unsafe.length === 0
         ? `It had one holder under the ${faultCount(best)} tested; add a paused holder before you rely on it.`
-        : `It had two holders under ${faultsText(unsafe)}, ${outside} its stated assumptions, so make the effect idempotent.`,
-      ...(isSimulated ? ["etcd or ZooKeeper may do better."] : []),
+        : `It had two holders under ${faultsText(unsafe)}, ${outside} its stated assumptions.`,
+      ...(exempt.length === 0 ? [] : [`${listText(exempt.map(withGaps))} broke no more often.`]),
+      ...(ifSteady === best ? [] : [`If your clocks never jump, use ${sizedName(ifSteady)}.`]),
+      ...(pool.some(({ design }) => design === "consensus") ? [] : ["No consensus lock was measured."]),
     ],
     details: grouped(
       ranked,
-      (own) => `${faultsText(unsafeFaults(own)) || "no fault tested"}${gaps(own)}`,
+      (own) => `${faultsText(unsafeFaults(own)) || "no fault tested"}${gapsText(own)}`,
     ).map(([faults, some]) => `Two holders under ${faults}: ${namesText(some)}.`),
   };
 }
@@ -263,7 +298,7 @@ function alternative(best: Assessed, field: Field): readonly string[] {
   const smaller = pool.filter(({ servers }) => servers < best.servers);
   const [other] = bestOf(field, (own) => own.status === "meets" && smaller.includes(own));
   const isAsSafe =
-    field.forCase !== "neither" || unsafeFaults(other ?? best).length <= unsafeFaults(best).length;
+    field.forCase !== "neither" || riskCount(other ?? best, parameters) <= riskCount(best, parameters);
   const below = other && isAsSafe ? price(other, best) : undefined;
   if (other !== undefined && below !== undefined)
     return [`If a minute down costs under ${below}, use ${sizedName(other)}.`];

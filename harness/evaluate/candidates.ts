@@ -51,12 +51,23 @@ function textbook(servers: number): Deployment {
   };
 }
 
+/** The safer procedure of the Redis documentation. */
+function durable(servers: number): Deployment {
+  const plain = textbook(servers);
+  return {
+    ...plain,
+    settings: { ...plain.settings, persistence: "aof-always" },
+    delaysEmptyRestart: true,
+    outsideAssumptions: REDIS_LEASE,
+  };
+}
+
 /** This project's public class. It takes its tokens from a separate source. */
 function coordinator(servers: number): Deployment {
   return {
     ...textbook(servers),
     strategy: "coordinator",
-    settings: { restartGuard: true },
+    settings: { restartGuard: true, tokenSource: "counter" },
     hasTokens: false,
     outsideAssumptions: REDIS_LEASE,
   };
@@ -104,6 +115,13 @@ export const CANDIDATES: readonly Candidate[] = [
     ...coordinator(1),
   },
   {
+    name: "single-fsync",
+    summary: "One Redis with appendfsync always and a delayed empty restart",
+    operations:
+      "No eviction, no clock steps; a disk that honours fsync; delay an empty replacement by one TTL.",
+    ...durable(1),
+  },
+  {
     name: "sentinel",
     summary: "A primary, two replicas and three Sentinels, with appendfsync everysec",
     operations:
@@ -140,10 +158,7 @@ export const CANDIDATES: readonly Candidate[] = [
     name: "redlock-5-fsync",
     summary: "Textbook Redlock with appendfsync always and a delayed empty restart",
     operations: `${MASTERS}; disks that honour fsync; delay an empty replacement by one TTL.`,
-    ...textbook(5),
-    settings: { tokenSource: "raised-counters", persistence: "aof-always" },
-    delaysEmptyRestart: true,
-    outsideAssumptions: REDIS_LEASE,
+    ...durable(5),
   },
   {
     name: "postgres-advisory",

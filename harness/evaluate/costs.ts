@@ -48,7 +48,7 @@ export function estimate(result: Measured, parameters: Parameters): Estimate {
     ? total((cell) => downtimeMs(cell, parameters.repairMs)) + serverDowntimeMs(result, parameters)
     : NaN;
   const cost = result.servers * (costPerServerPerYear ?? NaN);
-  const minuteCost = parameters.repairMs === undefined ? NaN : (costPerMinuteDown ?? NaN);
+  const minuteCost = missingNumbers(parameters).length > 0 ? NaN : (costPerMinuteDown ?? NaN);
   return {
     incidents: incidents("damaged"),
     incidentsFenced: incidents("damagedFenced"),
@@ -93,7 +93,7 @@ function serverDowntimeMs(result: Measured, { faultsPerServerPerYear: rate, repa
 
 /** The cost of a minute of outage above which `larger` is cheaper; Infinity if it never is. */
 export function breakEven(smaller: Measured, larger: Measured, parameters: Parameters): number | undefined {
-  if (parameters.repairMs === undefined) return undefined;
+  if (parameters.faultsPerServerPerYear === undefined) return undefined;
   const [few, many] = [estimate(smaller, parameters), estimate(larger, parameters)];
   const savedMinutes = ((few.downtimeSeconds ?? NaN) - (many.downtimeSeconds ?? NaN)) / 60;
   const extraCost = (many.cost ?? NaN) - (few.cost ?? NaN);
@@ -104,8 +104,5 @@ export function breakEven(smaller: Measured, larger: Measured, parameters: Param
 /** The profile fields that a comparison in money still lacks. */
 export function missingNumbers(parameters: Parameters): readonly string[] {
   const names = ["repairMs", "faultsPerServerPerYear", "costPerServerPerYear", "costPerMinuteDown"] as const;
-  return names.filter(
-    (name) =>
-      parameters[name] === undefined && (name !== "faultsPerServerPerYear" || !parameters.faultsPerYear),
-  );
+  return names.filter((name) => parameters[name] === undefined);
 }

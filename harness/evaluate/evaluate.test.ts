@@ -22,7 +22,7 @@ const MASTERS = ["single", "single-guarded", "redlock-3", "redlock-5"];
 const PARAMETERS = parametersFrom({
   ...{ labVersion: "0", method: METHOD, backend: "simulated", seed: "1", purpose: "correctness" },
   ...{ ttlMs: 2000, holdMs: 300, workers: 2, rttMs: 0, trials: 1 },
-  candidates: [...MASTERS, "redlock-5-unguarded", "redlock-5-fsync"],
+  candidates: [...MASTERS, "single-fsync", "redlock-5-unguarded", "redlock-5-fsync"],
   faults: FAULT_NAMES,
 });
 const NUMBERS = { repairMs: 1_800_000, faultsPerServerPerYear: 4, costPerServerPerYear: 600 };
@@ -67,7 +67,7 @@ test.each([
 
 test("every candidate gets the same seeds and a valid plan for every fault", () => {
   const plans = listTrials({ ...PARAMETERS, candidates: [...CANDIDATE_NAMES], rttMs: 5 }).map(planTrial);
-  expect(plans).toHaveLength(17 * 26 + 11);
+  expect(plans).toHaveLength(18 * 26 + 11);
   expect(new Set(plans.map(({ seed }) => seed)).size).toBe(12);
 }, 60_000);
 
@@ -82,6 +82,7 @@ const RESTARTS = ["empty-restart", "power-loss", "majority-lost"];
 test.each([
   ["single", [...RESTARTS, ...LEASE]],
   ["single-guarded", LEASE],
+  ["single-fsync", LEASE],
   ["redlock-3", LEASE],
   ["redlock-5", LEASE],
   ["redlock-5-unguarded", [...RESTARTS, ...LEASE]],
@@ -137,11 +138,11 @@ describe("the answer", () => {
     "does not change with %j",
     async (changes) => {
       const parameters: Parameters = {
-        ...{ ...PARAMETERS, ...changes, candidates: MASTERS.slice(0, 3), contenders: 2 },
-        faults: ["server-killed", "empty-restart"],
+        ...{ ...PARAMETERS, ...changes, candidates: [...MASTERS.slice(0, 3), "single-fsync"], contenders: 2 },
+        faults: ["server-killed", "empty-restart", "clock-jump"],
       };
       const expected = [
-        [undefined, "single", "single-guarded", "single"],
+        [undefined, "single", "single-fsync", "single"],
         [undefined, "redlock-3", "redlock-3", "redlock-3"],
         [undefined, "redlock-3", "redlock-3", "redlock-3"],
       ];
@@ -168,7 +169,7 @@ describe("the answer", () => {
     // Two more servers cost 1200, and save four repairs of 30 minutes.
     expect(breakEven(resultOf("single"), resultOf("redlock-3"), priced)).toBeCloseTo(10, 1);
     expect(mastersAnswer(candidatesOf(), priced).at(-1)).toBe(
-      "Three masters pay off above 10 per minute of outage, five above 14,000.",
+      "Three masters pay off above 10 per minute of outage, five above 14,000, if servers fail independently.",
     );
     expect(mastersAnswer(candidatesOf(), PARAMETERS).at(-1)).toMatch(/give repairMs, faultsPerServerPerYear/);
     expect(resultOf("single").perYear).toEqual({});
@@ -180,12 +181,44 @@ describe("the answer", () => {
         ? { ...trial, contention: { ...trial.contention, wasted: trial.contention.sections / 2 } }
         : trial,
     );
-    expect(answer("efficiency", {}, wasteful).choice).toBe("single-guarded");
+    expect(answer("efficiency", {}, wasteful).choice).toBe("single-fsync");
   });
 
   test("names the faults that give two holders", () => {
     const { headline, reasons } = answer("neither");
     expect([headline, ...reasons].join(" ")).toMatch(/^No lease is safe.*a clock jump and a paused holder/);
+  });
+
+  const changed = (name: string, fault: string, change: (trial: Trial) => Partial<Trial>): Trial[] =>
+    trials.map((own) =>
+      own.candidate === name && own.fault === fault && own.timing !== "control"
+        ? { ...own, ...change(own) }
+        : own,
+    );
+
+  test("ranks a fault that cannot be injected as two holders, and says that it is undecided", () => {
+    const spared = changed("single-fsync", "power-loss", () => ({
+      status: "unsupported",
+      measurement: undefined,
+    }));
+    const { choice, reasons } = answer("neither", {}, spared);
+    expect(choice).toBe("single-guarded");
+    expect(reasons.join(" ")).toContain("single-fsync (undecided under a power loss)");
+    expect(answer("efficiency", { candidates: ["single-fsync"] }, spared)).toMatchObject({
+      choice: "single-fsync",
+      reasons: expect.arrayContaining([expect.stringContaining("undecided under a power loss")]),
+    });
+  });
+
+  test("leaves out a fault that the team rules out", () => {
+    const immune = changed("redlock-5", "clock-jump", ({ measurement }) => ({
+      measurement: { ...measurement!, unfenced: {}, doubleHolders: 0 },
+    }));
+    expect(answer("neither", {}, immune)).toMatchObject({
+      choice: "redlock-5",
+      reasons: expect.arrayContaining(["If your clocks never jump, use single-fsync (1 server)."]),
+    });
+    expect(answer("neither", { faultsPerYear: { "clock-jump": 0 } }, immune).choice).toBe("single-fsync");
   });
 
   test("recommends nothing for correctness without a fault", () => {
@@ -201,7 +234,7 @@ describe("the answer", () => {
       (own) => own.candidate !== "single" || own.fault !== "slow-network" || own.timing !== missing,
     );
     const { choice, reasons } = answer("fenceable", {}, partial);
-    expect(choice).toBe("single-guarded");
+    expect(choice).toBe("single-fsync");
     expect(reasons.at(-1)).toMatch(/^single .* undecided under a slow network/);
   });
 
@@ -211,15 +244,16 @@ describe("the answer", () => {
     expect(answer("fenceable", {}, partial).choice).toBeUndefined();
   });
 
-  test("is summed up in the released recommendation", () => {
-    expect(recommend(candidatesOf(), PARAMETERS)).toMatchObject({
-      redlock: "do-not-use",
-      cheapest: "single",
-    });
-    expect(recommend(candidatesOf(), { ...PARAMETERS, maxRecoveryMs: 1000 })).toMatchObject({
+  test("gives a verdict on Redlock only if downtime was weighed, and for correctness a consensus lock", () => {
+    const verdict = (changes: Partial<Parameters>) =>
+      recommend(candidatesOf(), { ...PARAMETERS, ...changes });
+    expect(verdict({})).toMatchObject({ redlock: "undecided", cheapest: "single" });
+    expect(verdict({ ...NUMBERS, costPerMinuteDown: 1 }).redlock).toBe("do-not-use");
+    expect(verdict({ maxRecoveryMs: 1000 }).redlock).toBe("undecided");
+    expect(verdict({ maxRecoveryMs: 1000, purpose: "efficiency" })).toMatchObject({
       redlock: "use",
       cheapestLock: "redlock-3",
-      text: expect.stringMatching(/single and single-guarded stopped for longer than your limit/),
+      text: expect.stringMatching(/single-fsync stopped for longer than your limit/),
     });
   });
 });

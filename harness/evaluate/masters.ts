@@ -57,8 +57,10 @@ function safetyGain(one: CandidateResult | undefined, many: CandidateResult): re
   if (gains.length > 0) return [`only ${count(many)} prevent two holders under ${faultsText(gains)}`];
   const unsafe = unsafeFaults(many);
   if (unsafe.length === 0) return [];
-  const lead = one === undefined ? "" : "more masters added no safety: ";
-  return [`${lead}${count(many)} still had two holders under ${faultsText(unsafe)}`];
+  // Random trials have the jump alone; the worst case cuts links first.
+  const neededCut = unsafe.includes("clock-jump") && cellOf(many, "clock-jump")?.doubleHolders.count === 0;
+  const note = neededCut ? "; the jump broke them only together with a partition" : "";
+  return [`${count(many)} still had two holders under ${faultsText(unsafe)}${note}`];
 }
 
 function guardGain(plain: CandidateResult | undefined, guarded: CandidateResult): readonly string[] {
@@ -67,7 +69,7 @@ function guardGain(plain: CandidateResult | undefined, guarded: CandidateResult)
   const stopMs = Math.max(...gains.map((fault) => cellOf(guarded, fault)?.availability?.stoppedMs ?? 0));
   const subject =
     guarded.servers === 1 ? "on one master too, the restart guard" : `the guarded ${guarded.name}`;
-  const price = stopMs === 0 ? "" : `, but stops for up to ${duration(stopMs)}`;
+  const price = stopMs === 0 ? "" : `, but stops for its maximum TTL (${duration(stopMs)})`;
   return [`${subject} prevents two holders after ${faultsText(gains)}${price}`];
 }
 
@@ -81,6 +83,7 @@ function payOff(steps: readonly Step[], parameters: Parameters): readonly string
       ? [`${count(larger)} masters pay off above ${roughly(price)} per minute of outage`]
       : [`${count(larger)} above ${roughly(price)}`];
   });
-  if (clauses.length > 0) return [clauses.join(", ")];
+  const others = parameters.faultsPerYear === undefined ? "" : " apart from your faultsPerYear";
+  if (clauses.length > 0) return [`${clauses.join(", ")}, if servers fail independently${others}`];
   return missing.length === 0 ? [] : [`for the break-even, give ${listText(missing)} in a profile`];
 }

@@ -38,6 +38,11 @@ export function unsafeFaults({ cells }: CandidateResult): readonly FaultName[] {
   );
 }
 
+/** Counts a fault that is undecided, and leaves out one that the team rates as never happening. */
+export function riskCount({ cells }: CandidateResult, { faultsPerYear = {} }: Parameters): number {
+  return cells.filter(({ fault, safety }) => safety !== "held" && faultsPerYear[fault] !== 0).length;
+}
+
 /** Undefined if it was not measured. */
 export function needsRepair(
   result: CandidateResult,
@@ -66,12 +71,17 @@ export function assess(result: CandidateResult, forCase: Case, parameters: Param
   };
   const failed = cells.filter(fails).map(({ fault }) => fault);
   if (failed.length > 0) return { candidate, status: "fails", faults: failed };
-  const faults = cells
-    .filter(({ safety, availability }) => availability === undefined || safety === "undecided")
-    .map(({ fault }) => fault);
+  const open = cells.filter(
+    ({ safety, availability }) => availability === undefined || safety === "undecided",
+  );
+  const faults = open.map(({ fault }) => fault);
+  // Two holders disqualify no lock, so a fault that the lab cannot inject into one is ranked as if it gave two.
+  const isBounded = open.every(({ isUnsupported }) => isUnsupported && result.design !== "database");
   // Passing without a fault says nothing about correctness.
-  const hasEvidence = forCase === "efficiency" || cells.some(({ fault }) => fault !== "none");
-  const isShown = faults.length === 0 && hasEvidence && parameters.method > 1;
+  const hasEvidence = cells.some(
+    (cell) => !open.includes(cell) && (forCase === "efficiency" || cell.fault !== "none"),
+  );
+  const isShown = isBounded && hasEvidence && parameters.method > 1;
   return { candidate, status: isShown ? "meets" : "undecided", faults };
 }
 
@@ -82,7 +92,7 @@ export function shortlist<Result extends CandidateResult>(
   parameters: Parameters,
 ): readonly Result[] {
   const criteria: readonly Criterion[] = [
-    [(result) => (forCase === "neither" ? unsafeFaults(result).length : 0), exactly],
+    [(result) => (forCase === "neither" ? riskCount(result, parameters) : 0), exactly],
     [(result) => Number(result.contention === undefined || isWasteful(result)), exactly],
     [({ workloads }) => -workloads.length, exactly],
     [(result) => estimate(result, parameters).totalCost ?? UNKNOWN, (best) => best / 100],

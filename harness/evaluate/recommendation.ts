@@ -1,5 +1,6 @@
 /** The `recommendation` field of evaluation.json: one verdict on Redlock, derived from the answers. */
 import { answerOf, requestedCases } from "./answers.ts";
+import { missingNumbers } from "./costs.ts";
 import type { Parameters } from "./evaluation.ts";
 import { assess, type Assessment } from "./ranking.ts";
 import type { CandidateResult } from "./results.ts";
@@ -30,11 +31,17 @@ export function recommend(candidates: readonly CandidateResult[], parameters: Pa
   const redlocks = candidates
     .filter(({ system, servers }) => system === "redis" && servers > 1)
     .map(({ name }) => name);
+  const chosen = candidates.find(({ name }) => name === lock.choice);
   const verdict = redlocks.includes(lock.choice ?? "") ? "use" : "do-not-use";
+  const hasConsensus = candidates.some((own) => own.design === "consensus" && own.notMeasured === undefined);
+  const weighsDowntime = parameters.maxRecoveryMs !== undefined || missingNumbers(parameters).length === 0;
+  // Redlock must beat a consensus lock for correctness, and one server must win on more than its size.
+  const isDecided =
+    verdict === "use" ? purpose === "efficiency" || hasConsensus : chosen?.servers !== 1 || weighsDowntime;
   return {
     purpose,
     rule: `${RULES[lockCase]}. Cheapest: least waste, then lowest yearly cost, fewest servers, shortest stop.`,
-    redlock: lock.choice === undefined || redlocks.length === 0 ? "undecided" : verdict,
+    redlock: chosen === undefined || redlocks.length === 0 || !isDecided ? "undecided" : verdict,
     cheapest: answers[0]?.choice ?? lock.choice,
     cheapestLock: lock.choice,
     assessments: candidates

@@ -39,15 +39,23 @@ export function evaluationText(evaluation: Evaluation): string {
   const shown = measured.filter(
     ({ name }) => measured.length <= ROWS_MAX || words.includes(name) || name === "redlock-5",
   );
-  const { head, rows } = summaryTable(shown);
+  const { head, rows, note } = summaryTable(shown);
+  const decided = answers.filter(({ choice }) => choice !== undefined);
+  const shared = (decided[1]?.reasons ?? []).filter((text) =>
+    decided.every(({ reasons }) => reasons.includes(text)),
+  );
+  const own = answers.map((answer) => ({
+    ...answer,
+    reasons: answer.reasons.filter((text) => !shared.includes(text)),
+  }));
   const absent = grouped(
     candidates.filter(({ notMeasured }) => notMeasured !== undefined),
     ({ notMeasured = "" }) => notMeasured,
   );
   return paragraphs([
-    ...answers.map((answer) => answerLines(answer, answers.length === 1)),
-    masters.length === 0 ? [] : wrap([QUESTION, ...masters].join(" ")),
-    rows.length === 0 ? [] : textTable([head, ...rows], { right: [1] }),
+    ...own.map((answer) => answerLines(answer, answers.length === 1)),
+    wrap([...(masters.length === 0 ? [] : [QUESTION]), ...shared, ...masters].join(" ")),
+    rows.length === 0 ? [] : [...textTable([head, ...rows], { right: [1] }), ...wrap(note)],
     [
       ...wrap([scope(evaluation), ...limits(evaluation)].join(" ")),
       ...absent.flatMap(([reason, some]) =>

@@ -11,15 +11,17 @@ type Candidates = readonly CandidateResult[];
 export function summaryTable(candidates: Candidates): TableView {
   return {
     title: "Summary",
-    note: "Unsafe means two holders or, without a separate lock, lost data. Outages are those with one and with two servers down.",
-    head: ["Candidate", "Servers", "Unsafe under", "Outage, 1 down", "Outage, 2 down"],
+    note: "Unsafe: faults that gave a lock two holders, or a database wrong rows, inside and outside its stated assumptions. Stop: with that many servers down.",
+    head: ["Candidate", "Servers", "Unsafe", "Stop, 1 down", "Stop, 2 down"],
     rows: candidates.map((result) => {
       const { name, servers, cells } = result;
-      const decided = cells.filter(({ fault, safety }) => fault !== "none" && safety !== "undecided");
+      const unsafe = unsafeFaults(result);
+      const outside = unsafe.filter((fault) => result.outsideAssumptions.includes(fault)).length;
+      const isUndecided = cells.every(({ fault, safety }) => fault === "none" || safety === "undecided");
       return [
         name,
         String(servers),
-        decided.length === 0 ? "undecided" : `${unsafeFaults(result).length} of ${decided.length} faults`,
+        isUndecided ? "undecided" : `${unsafe.length - outside} inside, ${outside} outside`,
         outageText(cellOf(result, "server-killed")),
         outageText(cellOf(result, "two-servers-lost")),
       ];
