@@ -82,7 +82,7 @@ export class NodeGuard {
         "durable",
         `is declared durable but is not (${connection.whyNotDurable}): after a restart it is quarantined for one maximum TTL. ` +
           "If its AOF is off, a restart with the AOF on could load an old file and lose locks unnoticed: " +
-          "first run CONFIG SET appendonly yes and let the rewrite finish, or delete the AOF files",
+          "before you restore its settings, stop it and delete its AOF and RDB files, or keep it down for one maximum TTL",
       );
     }
   }

@@ -84,9 +84,22 @@ describe("a durable node that loads an old AOF", () => {
     const { node, open, client } = await startDurable();
     const warnings = warningsOf(client);
     await restart([node], ["--appendonly", "no"]);
-    await expect.poll(() => warnings).toEqual([expect.stringContaining("CONFIG SET appendonly yes")]);
+    await expect.poll(() => warnings).toEqual([expect.stringContaining("delete its AOF and RDB files")]);
     await restart([node], SYNCED);
     await expect.poll(() => node.ask("EXISTS", "redlock:quarantine"), { timeout: 10_000 }).toBe(1);
+    expect(await caught(open().acquire("orders", LONG_MS))).toMatchObject(QUARANTINED);
+  });
+
+  test("is quarantined without a witness if the operator follows the warning", async () => {
+    const { node, open, client } = await startDurable();
+    await node.ask("SAVE");
+    await client.acquire("orders", LONG_MS);
+    await client.close();
+    // The snapshot has a durable guard and no lock, so an AOF that is written from it would be unsafe too.
+    await restart([node], ["--appendonly", "no"]);
+    await node.kill();
+    for (const name of ["appendonlydir", "dump.rdb"]) rmSync(join(node.folder, name), { recursive: true });
+    await node.start(SYNCED);
     expect(await caught(open().acquire("orders", LONG_MS))).toMatchObject(QUARANTINED);
   });
 
