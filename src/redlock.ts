@@ -137,8 +137,9 @@ export class Redlock implements AsyncDisposable {
 
   /**
    * Moves the nodes to this coordinator's node list and maximum TTL, and quarantines them until every earlier lock has
-   * expired. If a majority has this configuration already, only the other nodes change. Stop all clients with the old
-   * configuration first, and start the new ones when this coordinator's `ready` has resolved.
+   * expired. If a majority has this configuration already, only the other nodes change, unless they are a quorum of
+   * another list. Stop all clients with the old configuration first, and start the new ones when this coordinator's
+   * `ready` has resolved.
    *
    * @param options `limitMs` bounds each of its four steps; default 2000.
    * @throws RedlockError `unavailable` unless every node takes part (it is safe to call again), `misuse` or `aborted`.

@@ -36,6 +36,11 @@ export function membershipOf(nodeNames: readonly string[]): string {
   return JSON.stringify([...nodeNames].sort());
 }
 
+/** The number of names in a node list. It does not throw, because the text comes from a server. */
+export function nodeCountOf(membership: string): number {
+  return membership.match(/"(?:[^"\\]|\\.)*"/g)?.length ?? 0;
+}
+
 /** The part of a record that has to be the same for all clients. */
 export function termsText({ membership, longestLifetimeMs }: GuardTerms): string {
   return `${VERSION} ${membership} ${String(longestLifetimeMs)}`;

@@ -1,5 +1,5 @@
 /** Moves the nodes' guards to this client's node list and maximum TTL. */
-import { GUARD_KEY, quarantineMsOf } from "../core/guard-record.ts";
+import { GUARD_KEY, nodeCountOf, quarantineMsOf } from "../core/guard-record.ts";
 import { holds, termsIn } from "../core/guard-survey.ts";
 import { majorityOf } from "../core/rules.ts";
 import { RedlockError } from "../errors.ts";
@@ -35,7 +35,10 @@ export async function reconfigure(
   const read = await Promise.all(nodes.map((node) => readGuard(node, limitMs)));
   const states = read.filter((state) => state !== undefined);
   const outdated = states.filter((state) => !holds(state, terms));
-  const isRepair = nodes.length - outdated.length >= majorityOf(nodes.length);
+  const found = outdated.flatMap((state) => termsIn(state) ?? []);
+  // Locks under another node list need no vote of the majority, so they may still be valid.
+  const otherLists = found.filter(({ membership }) => membership !== terms.membership);
+  const isRepair = nodes.length - outdated.length >= majorityOf(nodes.length) && !hasQuorum(otherLists);
   const ownMs = quarantineMsOf(terms);
   const quarantineMs = Math.max(
     ownMs,
@@ -43,13 +46,21 @@ export async function reconfigure(
     ...states.map((state) =>
       state.isReconfigured && state.quarantineMs < Infinity ? state.quarantineMs : 0,
     ),
-    ...(isRepair ? [] : outdated.map((state) => termsIn(state)?.longestLifetimeMs ?? 0)),
+    ...(isRepair ? otherLists : found).map(({ longestLifetimeMs }) => longestLifetimeMs),
   );
   if (!isRepair) await resetAll(nodes, { quarantineMs, limitMs });
   if (quarantineMs > ownMs) waitOut(quarantineMs);
   const changed = isRepair ? outdated.map(({ node }) => node) : nodes;
   await resetAll(changed, { quarantineMs, limitMs, terms, isExact: isRepair });
   return { quarantineMs: changed.length === 0 ? 0 : quarantineMs };
+}
+
+/** Whether some of these guards are a majority of the node list that they name. */
+function hasQuorum(guards: readonly GuardTerms[]): boolean {
+  return guards.some(({ membership }) => {
+    const count = guards.filter((guard) => guard.membership === membership).length;
+    return count >= majorityOf(nodeCountOf(membership));
+  });
 }
 
 /** @returns `undefined` for a node without a server. */

@@ -207,6 +207,37 @@ describe("reconfigure", () => {
     await running.ready({ waitMs: 5000 });
   });
 
+  /** Writes the guard as a client of 0.1.0 does that is started too early, and waits out its quarantine. */
+  async function claimEarly(servers: readonly ConfiguredServer[], names: readonly string[]): Promise<void> {
+    for (const server of servers) {
+      const [, runId] = /run_id:(\w+)/.exec(String(await server.ask("INFO", "server"))) ?? [];
+      await server.ask("SET", "redlock:guard", `${runId} 1 ${JSON.stringify(names)} ${SHORT_MS} volatile`);
+    }
+  }
+
+  test("quarantines a correct majority too, if the other nodes are a quorum of their own list", async () => {
+    const { urls, client: old } = await deploy({}, 1);
+    await old.acquire("orders", LONG_MS);
+    const added = await startServers(2);
+    await claimEarly(added, ["A", "B", "C"]);
+    const open = () => openClient([...urls, ...urlsOf(added)], SHORT);
+    await open().reconfigure();
+    expect((await caught(open().acquire("orders", SHORT_MS))).code).toBe("unavailable");
+  });
+
+  test("waits out the longer maximum TTL of another list that shares only a minority", async () => {
+    const { urls, client: old } = await deploy();
+    await old.acquire("orders", LONG_MS);
+    const added = await startServers(2);
+    const names = ["C", "D", "E"];
+    await claimEarly(added, names);
+    const client = openClient(createNodes([...urls.slice(2), ...urlsOf(added)], { names }), SHORT);
+    await client.reconfigure();
+    const error = await caught(client.acquire("orders", SHORT_MS, { waitMs: 2 * SHORT_MS }));
+    expect(error.code).toBe("unavailable");
+    expect(await askAll(added, "EXISTS", "redlock:quarantine")).toEqual([0, 0]);
+  });
+
   test("guards new servers, and reports how long that takes", async () => {
     const client = openClient(urlsOf(await startServers(3)), SHORT);
     expect(await client.reconfigure()).toEqual({ quarantineMs: SHORT_MS });
