@@ -2,10 +2,11 @@
 import { afterAll, expect, test } from "vitest";
 import { MutantRunner } from "../../bench/reach/mutant-runner.ts";
 import { plantBugs } from "../../bench/reach/mutants.ts";
+import { packageFile } from "../../harness/infra/paths.ts";
 import { resolvePlan } from "../../harness/model/plan/resolve-plan.ts";
 import { SCENARIOS } from "../../scenarios/index.ts";
 
-const planted = plantBugs();
+const planted = plantBugs(packageFile("bench/reach/known-bugs.json"));
 const runner = new MutantRunner(planted);
 afterAll(() => runner.close());
 
