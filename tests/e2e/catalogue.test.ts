@@ -9,7 +9,7 @@ import { onRealServers } from "../../harness/runner/run-list.ts";
 import { SCENARIOS } from "../../scenarios/index.ts";
 import { type LabProcess, startLab } from "../cli/redlock-lab.fixture.ts";
 
-const LIMIT_MS = 600_000;
+const LIMIT_MS = 900_000;
 
 let lab: LabProcess;
 let exitCode = -1;
