@@ -35,7 +35,9 @@
 #define FRESH        2048 /* An old reading of the replication state is not trusted. */
 #define REPLID2      4096 /* A new replication ID alone is not a promotion. */
 #define WITNESS      8192 /* A client that misses its lock on a durable node quarantines it. */
-#define NEW_RULES    (16384 - 32)
+#define OTHER_QUORUM 16384 /* A minority that is a quorum of its own list quarantines all nodes. */
+#define OTHER_TTL    32768 /* A repair waits out the longer maximum TTL of another list. */
+#define NEW_RULES    (65536 - 32)
 
 #ifndef OFF
 #define OFF 0
@@ -52,7 +54,9 @@
 #define LONG    2 /* Nodes 0 to 2, maximum TTL 2. */
 #define RENAMED 3 /* The same servers under other names, maximum TTL 1. */
 #define SOLO    4 /* Node 2 only, maximum TTL 1. */
-#define ttl(terms)  (terms == LONG -> 2 : 1)
+#define RENAMED_LONG 5 /* A third set of names, maximum TTL 2. */
+#define ttl(terms)  (terms == LONG || terms == RENAMED_LONG -> 2 : 1)
+#define quorum(terms) (terms == SOLO -> 1 : 2)
 #define list(terms) (terms == LONG -> SHORT : terms)
 #define max(a, b)   (a > b -> a : b)
 
@@ -89,7 +93,7 @@ bit  isSolo;       /* One of the configurations is SOLO. */
 
 /* Local to one step. */
 hidden byte i, holding, differing, answering, length, oldest, voters;
-hidden byte answer, sawCorrect, raised, isAllowed;
+hidden byte answer, sawCorrect, raised, isAllowed, otherQuorum, isRepair;
 #define GRANTED 1
 #define HELD    2
 #define REFUSED 3
@@ -97,7 +101,8 @@ hidden byte answer, sawCorrect, raised, isAllowed;
 #define has(set, n)    ((set >> n) & 1)
 #define count(set)     (has(set, 0) + has(set, 1) + has(set, 2))
 #define nodesOf(c)     (terms[c] == SOLO -> 4 : 7)
-#define majority(c)    (terms[c] == SOLO -> 1 : 2)
+#define majority(c)    quorum(terms[c])
+#define guarded(value) ((guard[0] == value) + (guard[1] == value) + (guard[2] == value))
 #define quarantineOf(c) (deployment[c] == 1 && on(RAISE_FIRST) -> 2 : ttl(terms[c]))
 #define accepts(c, n)  (guard[n] == terms[c] || (deployment[c] == 1 && guard[n] == LONG))
 #define mayRaise(c, n) (deployment[c] == 2 && guard[n] == SHORT && (target[n] || !on(TARGET)))
@@ -106,8 +111,8 @@ hidden byte answer, sawCorrect, raised, isAllowed;
 #define vetoed(c)      ((conflicts[c] != 0 && on(VETO)) || pause[c] > 0)
 #define believes(c)    (validity[c] > 0 && needed[c] == 0)
 #define wrong(c)       (c == 1 && !reconfigured && (SCENARIO == TYPO || SCENARIO == RELIST))
-/* Two configurations that have not met are outside the guarantees. */
-#define unmet(c)       (blind && conflicts[c] == 0)
+/* Assumption: two running configurations have met. It excuses no lock granted after reconfigure(). */
+#define unmet(c)       (blind && !reconfigured && conflicts[c] == 0)
 
 inline startQuarantine(n, ticks) {
   quarantine[n] = max(quarantine[n], ticks)
@@ -141,7 +146,7 @@ inline survey(c, n, seen) {
   isAllowed = holding >= majority(c) || (answering >= majority(c) && differing == 0);
   if
   :: (guard[n] == NONE || holds(c, n) -> isAllowed || !on(SURVEY) : isAllowed && on(REPLACE)) ->
-     require(2, !wrong(c) || blind || !sawCorrect);
+     require(2, !wrong(c) || !sawCorrect || (blind && holding >= majority(c)));
      blind = blind || wrong(c);
      claim[c] = n + 1;
      claimed[c] = (raised -> LONG : terms[c])
@@ -164,7 +169,7 @@ inline raise(c, n) {
   if
   :: deployment[c] == 1 && guard[n] == SHORT -> target[n] = 1
   :: mayRaise(c, n) ->
-     require(2, !wrong(c) || blind);
+     require(2, !wrong(c));
      guard[n] = LONG; target[n] = 0; cancelClaims(n)
   :: else
   fi
@@ -275,35 +280,35 @@ inline restoreOldDisk(n) {
   fi
 }
 
-/* redlock.reconfigure() by client c, after the other client has been stopped. */
+/*
+ * redlock.reconfigure() with the configuration of client c, after the other client has been stopped.
+ * Client c learns no conflict from it, because another process may be the caller. It is taken to be
+ * the caller only if there is a longer maximum TTL to wait out.
+ */
 inline reconfigure(c) {
   terms[1 - c] = NONE; claim[1 - c] = 0; claimed[1 - c] = NONE; deployment[1 - c] = 0;
   conflicts[1 - c] = 0; vetoEnd[1 - c] = 0;
   validity[1 - c] = (believes(1 - c) -> validity[1 - c] : 0);
   forgetAttempt(1 - c);
-  reconfigured = 1; holding = 0; oldest = ttl(terms[c]);
+  reconfigured = 1; holding = 0; otherQuorum = 0; oldest = ttl(terms[c]);
   for (i : 0 .. 2) {
     holding = holding + holds(c, i);
-    oldest = max(oldest, ttl(guard[i]));
-    if
-    :: otherList(c, i) && current[i] -> conflicts[c] = conflicts[c] | (1 << i); vetoEnd[c] = 0
-    :: else
-    fi
+    otherQuorum = otherQuorum || (otherList(c, i) && guarded(guard[i]) >= quorum(guard[i]))
   }
+  isRepair = holding == 3 || (holding == 2 && on(MINORITY) && !(otherQuorum && on(OTHER_QUORUM)));
+  require(6, isRepair || holding < 2 || otherQuorum);
+  for (i : 0 .. 2) {
+    oldest = (!isRepair || (otherList(c, i) && on(OTHER_TTL)) -> max(oldest, ttl(guard[i])) : oldest)
+  }
+  pause[c] = (on(OWN_CLOCK) && oldest > ttl(terms[c]) -> oldest : 0);
   for (i : 0 .. 2) {
     if
-    :: holding == 3
-    :: holding == 2 && on(MINORITY) ->
-       if
-       :: holds(c, i)
-       :: else -> quarantine[i] = ttl(terms[c]); setGuard(i, terms[c])
-       fi
+    :: isRepair && holds(c, i)
+    :: isRepair && !holds(c, i) -> quarantine[i] = oldest; setGuard(i, terms[c])
     :: else ->
-       require(6, holding < 2);
        length = (on(QUARANTINE_ALL) -> oldest : (guard[i] == NONE -> 0 : ttl(terms[c])));
        startQuarantine(i, length);
-       setGuard(i, terms[c]);
-       pause[c] = (on(OWN_CLOCK) && oldest > ttl(terms[c]) -> oldest : 0)
+       setGuard(i, terms[c])
     fi
   }
 }
@@ -362,7 +367,6 @@ inline endRun() {
 
 /* The client whose configuration is the final one. */
 #define LAST (SCENARIO == TYPO -> 0 : 1)
-#define holdsFirst ((guard[0] == first) + (guard[1] == first) + (guard[2] == first))
 
 inline clientStep(c, n, seen) {
   if
@@ -394,11 +398,16 @@ inline fault(n) {
   fi
 }
 
+/* Assumption: a node still has the guard of stopped client c, or the operator has waited for its lock. */
+#define isAccountedFor(c) (guarded(terms[c]) > 0 || !believes(c))
+
 inline operatorStep() {
   if
-  :: SCENARIO == TYPO && !reconfigured && holdsFirst >= 2 -> d_step { reconfigure(0); skip }
-  /* Assumption: a node still has the old guard, or the operator has waited for the old locks. */
-  :: SCENARIO >= LOWER && !reconfigured && (holdsFirst > 0 || validity[0] == 0) ->
+  /* Assumption: the operator has waited for a lock under a mistyped maximum TTL, which a repair ignores. */
+  :: SCENARIO == TYPO && !reconfigured && guarded(first) >= 2 && isAccountedFor(1) &&
+     !(terms[1] == LONG && believes(1)) ->
+     d_step { reconfigure(0); skip }
+  :: SCENARIO >= LOWER && !reconfigured && isAccountedFor(0) ->
      d_step { terms[1] = SHORT; reconfigure(1); skip }
   /* The other clients start when ready() has resolved. */
   :: SCENARIO >= LOWER && reconfigured && terms[0] == NONE && !vetoed(1) && validity[0] == 0 -> terms[0] = SHORT
@@ -421,6 +430,7 @@ active proctype world() {
   :: SCENARIO == RELIST -> terms[1] = SHORT;
      if
      :: first = RENAMED
+     :: first = RENAMED_LONG
      :: first = SOLO
      fi
   fi;

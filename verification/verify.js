@@ -27,6 +27,8 @@ const COUNTEREXAMPLES = [
   ["FRESH", "RESTARTS", 1],
   ["REPLID2", "RESTARTS", 4],
   ["WITNESS", "DURABLE", 1],
+  ["OTHER_QUORUM", "RELIST", 1],
+  ["OTHER_TTL", "RELIST", 1],
   // The guard of version 0.1.0.
   ["NEW_RULES", "RESTARTS", 1],
   ["NEW_RULES", "LOWER", 1],
