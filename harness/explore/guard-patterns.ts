@@ -192,7 +192,12 @@ function raise(context: Context, isDone: boolean): Changes {
       ttlMs: restartGuard.maxTtlMs,
       client: { restartGuard },
     },
-    rival: { ...base.rival, client: { restartGuard: older } },
+    rival: {
+      ...base.rival,
+      client: { restartGuard: older },
+      // The probe reaches too few nodes to replace an outdated guard, so the rival's start must do that.
+      ...(isDone && { startWhen: after("acquire-granted", 2 * RECONNECT_MS) }),
+    },
     probe: { ...base.probe, ttlMs: SHORT_MS, client: { restartGuard } },
     faults: [...base.faults, ...(isDone ? needsNode(context) : [])],
   };

@@ -58,7 +58,7 @@ const RULES: Readonly<Record<string, Rule>> = {
   "api-grant": { property: "safety", check: grants },
   "api-signal": { property: "safety", check: signals, exceptDropIn: true },
   "api-release-order": { property: "safety", check: endsFirst, exceptDropIn: true },
-  "api-remaining": { property: "safety", check: checkedWrites },
+  "api-remaining": { property: "safety", check: checkedWrites, exceptDropIn: true },
   "api-token": { property: "safety", check: tokens },
   "api-conflict": { property: "safety", check: conflicts },
   "api-release-outcome": { property: "safety", check: releaseOutcomes },
@@ -244,7 +244,10 @@ function* endsFirst({ history, holds }: Client): Generator<Breach> {
   }
 }
 
-/** `remainingMs()` reads the clock, so a caller that checks it does not write after its lease. */
+/**
+ * `remainingMs()` reads the clock, so a caller that checks it does not write after its lease. The drop-in entry has
+ * only a wall-clock time.
+ */
 function* checkedWrites({ history, holds, worker }: Client): Generator<Breach> {
   if (!worker.checkBeforeWrite) return;
   for (const write of eventsOf(history, "write-invoked")) {
