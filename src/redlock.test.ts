@@ -449,7 +449,7 @@ describe("several resources at once", () => {
     const lock = await new Redlock(fakeNodes()).acquire(["b", "a"], 1000, { fencing });
     expect(lock.fencingTokens.get("b")).toBe(9n);
     expect(warn).not.toHaveBeenCalled();
-    expect([lock.fencingToken, { ...lock }.fencingToken]).toEqual([7n, 7n]);
+    expect([lock.fencingToken, Object.assign({}, lock).fencingToken]).toEqual([7n, 7n]);
     expect(warn.mock.calls.map(([message]) => message)).toEqual([expect.stringContaining("fencingTokens")]);
   });
 });

@@ -2,7 +2,6 @@
 import { resourceFrom, type Resources, targetFrom, targetText } from "./arguments.ts";
 import type { Attempt } from "./core/acquire.ts";
 import { quarantineMsOf } from "./core/guard-record.ts";
-import { surveyGuards } from "./core/guard-survey.ts";
 import { acquireQueued, type QueuedOutcome } from "./core/queueing.ts";
 import { awaitQuorum, trustFirstUse } from "./core/readiness.ts";
 import type { Rules } from "./core/rules.ts";
@@ -48,6 +47,7 @@ import { membersFrom } from "./redis/create-nodes.ts";
 import type { NodeAddress } from "./redis/endpoint.ts";
 import { Driver, type World } from "./runtime/driver.ts";
 import { ReleaseListener } from "./runtime/release-listener.ts";
+import { surveyGuards } from "./runtime/survey-guards.ts";
 import { systemWorld } from "./runtime/system.ts";
 import { HoldingBodies, type LockBody, useLock } from "./using.ts";
 

@@ -110,7 +110,7 @@ export class MembershipConflicts {
   /** Why no lock is granted, for an error message. */
   get reason(): string | undefined {
     if (this.#waitsUntilMs !== undefined)
-      return "reconfigure() has lowered the maximum TTL, and no lock is granted until the old one has passed";
+      return "reconfigure() has lowered the maximum TTL or replaced another node list, and no lock is granted until the old locks have expired";
     if (this.isEmpty) return undefined;
     return (
       `another node list was seen on ${[...this.#conflicts.keys()].join(", ")}, and no lock is granted until such a node ` +
@@ -149,4 +149,11 @@ export class MembershipConflicts {
     }
     return false;
   }
+}
+
+/** Describes a guard. Histories store this text in votes, so rewording it changes digests. */
+export function describeGuard(text: string): string {
+  const terms = recordFromText(text)?.terms;
+  if (terms === undefined) return `an unreadable configuration (${text})`;
+  return `nodes ${terms.membership} and a longest lifetime of ${String(terms.longestLifetimeMs)} ms`;
 }

@@ -1,9 +1,8 @@
 /** Reports the nodes that their guard keeps from voting. */
-import { MISMATCH_REMEDY, QUARANTINE_KEY, quarantineMsOf } from "../core/guard-record.ts";
+import { describeGuard, MISMATCH_REMEDY, QUARANTINE_KEY, quarantineMsOf } from "../core/guard-record.ts";
 import { holds, raises, termsIn } from "../core/guard-survey.ts";
 import type { GuardTerms } from "../ports/command.ts";
 import type { GuardState, LockNode } from "../ports/node.ts";
-import { describeGuard } from "../redis/wire.ts";
 import type { Finding } from "./findings.ts";
 
 /** Reads every guard within `limitMs`. Never rejects. */

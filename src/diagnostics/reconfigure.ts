@@ -49,7 +49,8 @@ export async function reconfigure(
     ...(isRepair ? otherLists : found).map(({ longestLifetimeMs }) => longestLifetimeMs),
   );
   if (!isRepair) await resetAll(nodes, { quarantineMs, limitMs });
-  if (quarantineMs > ownMs) waitOut(quarantineMs);
+  // A repair leaves the majority voting, but it holds no key of a lock under another list.
+  if (quarantineMs > ownMs || (isRepair && otherLists.length > 0)) waitOut(quarantineMs);
   const changed = isRepair ? outdated.map(({ node }) => node) : nodes;
   await resetAll(changed, { quarantineMs, limitMs, terms, isExact: isRepair });
   return { quarantineMs: changed.length === 0 ? 0 : quarantineMs };

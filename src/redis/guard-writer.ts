@@ -1,6 +1,7 @@
 /** Reads and writes one node's guard outside the lock commands: claims, raises and resets. */
 import type { Redis } from "ioredis";
 import {
+  describeGuard,
   accepts,
   GUARD_KEY,
   isOfEarlierProcess,
@@ -17,7 +18,7 @@ import type { ServerConnection } from "./handshake.ts";
 import { askWithin, whyNoAnswerText } from "./queries.ts";
 import { CLAIM_SCRIPT, RAISE_SCRIPT, RECONFIGURED, RESET_GUARD_SCRIPT } from "./scripts.ts";
 import { failureText, isTransientError, unknownReply } from "./server-errors.ts";
-import { describeGuard, isServerError, mismatchReply, recordOf, replyFromFailure } from "./wire.ts";
+import { isServerError, mismatchReply, recordOf, replyFromFailure } from "./wire.ts";
 
 interface GuardWriterOptions {
   readonly client: Redis;
@@ -132,7 +133,7 @@ export class GuardWriter {
     return askWithin<string | undefined>({
       client,
       limitMs,
-      ask: async () => void (await client.eval(RESET_GUARD_SCRIPT, 2, GUARD_KEY, QUARANTINE_KEY, ...args)),
+      ask: () => client.eval(RESET_GUARD_SCRIPT, 2, GUARD_KEY, QUARANTINE_KEY, ...args).then(() => undefined),
       giveUp: (why) => whyNoAnswerText(why, CLOSED),
     });
   }

@@ -1,5 +1,6 @@
 /** Encodes lock commands for Redis and decodes the replies, without I/O. */
 import {
+  describeGuard,
   type Durability,
   GUARD_KEY,
   QUARANTINE_KEY,
@@ -186,13 +187,6 @@ export function mismatchReply(guard: string): Extract<Refusal, { reason: "mismat
   const refusal = { kind: "refused", reason: "mismatched", found: describeGuard(guard) } as const;
   const membership = recordFromText(guard)?.terms.membership;
   return membership === undefined ? refusal : { ...refusal, membership };
-}
-
-/** Describes a guard. Histories store this text in votes, so rewording it changes digests. */
-export function describeGuard(text: string): string {
-  const terms = recordFromText(text)?.terms;
-  if (terms === undefined) return `an unreadable configuration (${text})`;
-  return `nodes ${terms.membership} and a longest lifetime of ${String(terms.longestLifetimeMs)} ms`;
 }
 
 /**

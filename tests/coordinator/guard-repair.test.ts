@@ -208,10 +208,14 @@ describe("reconfigure", () => {
   });
 
   /** Writes the guard as a client of 0.1.0 does that is started too early, and waits out its quarantine. */
-  async function claimEarly(servers: readonly ConfiguredServer[], names: readonly string[]): Promise<void> {
+  async function claimEarly(
+    servers: readonly ConfiguredServer[],
+    names: readonly string[],
+    maxTtlMs = SHORT_MS,
+  ): Promise<void> {
     for (const server of servers) {
       const [, runId] = /run_id:(\w+)/.exec(String(await server.ask("INFO", "server"))) ?? [];
-      await server.ask("SET", "redlock:guard", `${runId} 1 ${JSON.stringify(names)} ${SHORT_MS} volatile`);
+      await server.ask("SET", "redlock:guard", `${runId} 1 ${JSON.stringify(names)} ${maxTtlMs} volatile`);
     }
   }
 
@@ -223,6 +227,18 @@ describe("reconfigure", () => {
     const open = () => openClient([...urls, ...urlsOf(added)], SHORT);
     await open().reconfigure();
     expect((await caught(open().acquire("orders", SHORT_MS))).code).toBe("unavailable");
+  });
+
+  test("waits out the locks of another list whose only shared node has restarted", async () => {
+    const { servers, urls, client: old } = await deploy();
+    await old.acquire("orders", LONG_MS);
+    const [shared, added, names] = [servers.slice(2), await startServers(2), ["C", "D", "E"]];
+    await claimEarly(added, names, LONG_MS);
+    await askAll(shared, "SAVE");
+    await restart(shared);
+    const client = openClient(createNodes([...urls.slice(2), ...urlsOf(added)], { names }), {});
+    await client.reconfigure();
+    expect((await caught(client.acquire("orders", SHORT_MS))).code).toBe("unavailable");
   });
 
   test("waits out the longer maximum TTL of another list that shares only a minority", async () => {

@@ -2,7 +2,6 @@
 import { targetFrom } from "../../arguments.ts";
 import { acquire } from "../../core/acquire.ts";
 import { extend } from "../../core/extend.ts";
-import { surveyGuards } from "../../core/guard-survey.ts";
 import { trustFirstUse } from "../../core/readiness.ts";
 import { type Held, deleteAndConfirm } from "../../core/release.ts";
 import { deadlineOf, type Rules } from "../../core/rules.ts";
@@ -15,6 +14,7 @@ import type { LockNode } from "../../ports/node.ts";
 import { defaultNodeName } from "../../redis/create-nodes.ts";
 import { assertNames } from "../../redis/endpoint.ts";
 import { Driver } from "../../runtime/driver.ts";
+import { surveyGuards } from "../../runtime/survey-guards.ts";
 import { systemClock, systemTimers, systemWorld } from "../../runtime/system.ts";
 import {
   type Client,

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import type { GuardTerms } from "../ports/command.ts";
 import type { GuardReport } from "../ports/node.ts";
-import { surveyGuards } from "./guard-survey.ts";
+import { surveyGuards } from "./survey-guards.ts";
 
 const OWN: GuardTerms = { membership: '["A"]', longestLifetimeMs: 2000 };
 const read = (guard: string | null, targetsMs: number[] = []): GuardReport => ({
