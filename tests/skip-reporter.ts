@@ -8,7 +8,7 @@ export const skipReporter: Reporter = {
     );
     for (const feature of new Set(features)) {
       const count = features.filter((other) => other === feature).length;
-      console.log(`Skipped ${count} test(s) that need Linux for ${feature}.`);
+      process.stdout.write(`Skipped ${count} test(s) that need Linux for ${feature}.\n`);
     }
   },
 };

@@ -129,8 +129,8 @@ describe("timing", () => {
     [1400, "violated"],
   ])("a section that is killed at %d ms is %s", (stoppedMs, outcome) => {
     const { sections, leases } = expired({ stoppedMs });
-    delete sections[0]!.leave;
-    expect(outcomeOf({ sections, leases })).toBe(outcome);
+    const { leave: _leave, ...open } = sections[0]!;
+    expect(outcomeOf({ sections: sections.with(0, open), leases })).toBe(outcome);
   });
 
   test.each([

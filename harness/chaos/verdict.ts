@@ -8,12 +8,6 @@ import { checkRun, type Evaluation } from "../runner/check-run.ts";
 import type { TimedEvent } from "./leases.ts";
 import { type Observations, type Proof, proveSections } from "./sections.ts";
 
-declare module "../model/checker-name.ts" {
-  interface CheckerIds {
-    readonly service: "service:verify";
-  }
-}
-
 export interface ChaosRecord extends Observations {
   readonly header: Partial<HistoryHeader>;
   /** Faults and their effects on processes and nodes. */

@@ -35,8 +35,6 @@ export type Verdict =
   /** The checker has no meaning for this system. Neither a pass nor inconclusive. */
   | { readonly kind: "not-applicable"; readonly reason: string };
 
-export type VerdictKind = Verdict["kind"];
-
 export const VALID: Verdict = { kind: "valid" };
 
 export const unknown = (reason: string): Verdict => ({ kind: "unknown", reason });

@@ -1,10 +1,13 @@
 /** Combines the measurements with the team's own rates and prices. It invents none. The HTML report bundles this file. */
+import type { Cell } from "./cell.ts";
 import type { Parameters } from "./evaluation.ts";
 import { type FaultName, hitsHolder } from "./fault-list.ts";
-import type { CandidateResult, Cell } from "./results.ts";
 import { sum } from "./statistics.ts";
 
-type Measured = Pick<CandidateResult, "servers" | "cells">;
+interface Measured {
+  readonly servers: number;
+  readonly cells: readonly Cell[];
+}
 
 export interface Estimate {
   readonly incidents: { readonly expected: number; readonly high: number } | undefined;

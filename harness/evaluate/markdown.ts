@@ -4,11 +4,12 @@ import type { TableView } from "../report/html/page.ts";
 import { markdownTable } from "../report/table.ts";
 import { countText, markdownCode, markdownText, paragraphs, truncate } from "../report/text.ts";
 import { answersOf } from "./answers.ts";
+import type { Cell } from "./cell.ts";
 import { type Evaluation, PROFILE_FIELDS, type Trial } from "./evaluation.ts";
 import { mastersAnswer, QUESTION } from "./masters.ts";
 import { figure, grouped, outageText, SAFETY_TEXTS } from "./phrases.ts";
 import { limits, scope } from "./render.ts";
-import { type CandidateResult, type Cell, resultsOf, trialsOf } from "./results.ts";
+import { type CandidateResult, resultsOf, trialsOf } from "./results.ts";
 import { type Proportion, sum } from "./statistics.ts";
 import { contentionTable, estimateTable, summaryTable } from "./tables.ts";
 

@@ -2,11 +2,12 @@
 import { type Page, type ReportedRun, runViewsOf } from "../report/html/page.ts";
 import type { RunView } from "../report/html/run-view.ts";
 import { countText } from "../report/text.ts";
+import type { Cell } from "./cell.ts";
 import type { Evaluation, Parameters, Trial } from "./evaluation.ts";
 import { cellFigures } from "./markdown.ts";
 import { recommend } from "./recommendation.ts";
 import { limits, scope } from "./render.ts";
-import { type CandidateResult, type Cell, resultsOf, trialsOf } from "./results.ts";
+import { type CandidateResult, resultsOf, trialsOf } from "./results.ts";
 import { candidateTable, contentionTable } from "./tables.ts";
 
 /** From this time after the fault, this share of the trials was doing useful work. */

@@ -1,7 +1,8 @@
 /** The figures and names of an evaluation in words. The HTML report bundles this file. */
 import { countText, listText } from "../report/text.ts";
+import type { Cell, Safety } from "./cell.ts";
 import { FAULT_TEXTS, type FaultName } from "./fault-list.ts";
-import type { CandidateResult, Cell, Safety } from "./results.ts";
+import type { CandidateResult } from "./results.ts";
 
 export const SAFETY_TEXTS: Readonly<Record<Safety, string>> = {
   held: "held",

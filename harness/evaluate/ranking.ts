@@ -1,8 +1,9 @@
 /** Decides which candidates qualify for a case, and which of them is best. The HTML report bundles this file. */
+import type { Cell } from "./cell.ts";
 import { cellOf, estimate } from "./costs.ts";
 import type { Parameters } from "./evaluation.ts";
 import type { FaultName } from "./fault-list.ts";
-import type { CandidateResult, Cell } from "./results.ts";
+import type { CandidateResult } from "./results.ts";
 
 export const CASES = ["transactional", "fenceable", "neither", "efficiency"] as const;
 export type Case = (typeof CASES)[number];

@@ -65,7 +65,8 @@ describe("a schedule that cannot be completed", () => {
     expect(foundRun(found, "").outcome).toBe("late");
     expect(replayed.events.at(-1)).toMatchObject({ kind: "run-ended", error: "injected" });
     expect(parseHistory(formatHistory(replayed))).toMatchObject({ history: { events: replayed.events } });
-    expect(() => simulate({ ...plan, promises: undefined })).toThrow(RangeError);
+    const { promises: _promises, ...scenario } = plan;
+    expect(() => simulate(scenario)).toThrow(RangeError);
   });
 
   test("is a finding if a checker throws", () => {

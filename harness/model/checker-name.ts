@@ -29,6 +29,8 @@ export const LIVENESS_CHECKERS: readonly CheckerName[] = ["settling", "recovery"
 /** Checker names by origin. A system declares its own safety checkers here, named `system:check`. */
 export interface CheckerIds {
   readonly standard: CheckerName;
+  /** The `--verify` command of a chaos run. */
+  readonly service: "service:verify";
 }
 
 /** A standard checker, or one that a system adds. */

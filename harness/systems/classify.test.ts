@@ -29,7 +29,7 @@ const runOf = (name: string) => runs.find((run) => nameOf(run) === name)!;
 const evidenceOf = ({ checkers }: Pick<RunResult, "checkers">) =>
   checkers.flatMap(({ verdict }) => (verdict.kind === "invalid" ? verdict.evidence : []));
 const kindsOf = (run: Pick<RunResult, "checkers">) =>
-  Object.fromEntries(evidenceOf(run).map(({ code, severity }) => [code, severity]));
+  Object.fromEntries(evidenceOf(run).map(({ code, severity }) => [code!, severity] as const));
 const hasBug = (run: RunResult) => evidenceOf(run).some(({ severity }) => severity === "bug");
 const isMutant = ({ plan }: RunResult) => plan!.strategy.startsWith("mutant:");
 

@@ -25,7 +25,7 @@ async function keysAfter(node: RedisProcess, goDown: () => Promise<unknown>): Pr
 
 /** Waits until the synced part of the append-only file holds the key. The sync may be over before the SET returns. */
 async function awaitSync(node: RedisProcess, key: string): Promise<void> {
-  const [, folder] = (await (await rig.client(node.port)).config("GET", "dir")) as string[];
+  const [, folder] = await (await rig.client(node.port)).config("GET", "dir");
   for (let poll = 0; poll < POLLS_MAX; poll++) {
     const synced = node.clockControl!.syncedLength();
     if (synced !== undefined) {

@@ -4,7 +4,7 @@ import { useState } from "preact/hooks";
 import { FAULT_TEXTS, type FaultName } from "../../harness/evaluate/fault-list.ts";
 import type { CellView, EvaluationPage } from "../../harness/evaluate/page.ts";
 import { outageText } from "../../harness/evaluate/phrases.ts";
-import type { Safety } from "../../harness/evaluate/results.ts";
+import type { Safety } from "../../harness/evaluate/cell.ts";
 import { faultName } from "../../harness/model/faults/fault-names.ts";
 import type { RunView } from "../../harness/report/html/run-view.ts";
 import { countText } from "../../harness/report/text.ts";

@@ -1,0 +1,49 @@
+/** What the trials of one candidate under one fault showed. */
+import type { FaultName } from "./fault-list.ts";
+import type { Proportion } from "./statistics.ts";
+
+/** Most severe first. */
+export const FINDINGS = ["damage-despite-fencing", "token-regression", "needs-fencing", "no-damage"] as const;
+
+export type Finding = (typeof FINDINGS)[number];
+/** `damage`: rows were wrong although the database checked every write. */
+export type Safety = "held" | "two-holders" | "damage" | "undecided";
+export type CellVerdict = Finding | "not-measured" | "not-applicable";
+
+export interface Availability {
+  /** The mean, lowest and highest share of the window outside outages. */
+  readonly mean: number;
+  readonly min: number;
+  readonly max: number;
+  readonly downtimeMs: number;
+  /** The median time from the fault to the end of the last outage; `null` if that is beyond the window. */
+  readonly recoveryMs: number | null;
+  /** Whether most trials made no progress until the lab repaired the fault. */
+  readonly needsRepair: boolean;
+  /** The median downtime, without the wait for a repair. */
+  readonly stoppedMs: number;
+}
+
+export interface Cell {
+  readonly fault: FaultName;
+  /** `held` requires a worst-case trial with a grant after the fault, and a control that the fault disturbed. */
+  readonly safety: Safety;
+  readonly whyUndecided: string | undefined;
+  readonly isWithinAssumptions: boolean;
+  /** The most severe finding of any trial, with the tokens that came with the grants. */
+  readonly verdict: CellVerdict;
+  readonly worstCase: Finding | undefined;
+  /** The lab cannot inject this fault into the candidate. */
+  readonly isUnsupported: boolean;
+  /** Whether any trial had two holders or damaged the unfenced rows. */
+  readonly breaksUnfenced: boolean;
+  /** The proportions and the availability cover random trials only. */
+  readonly doubleHolders: Proportion;
+  readonly damaged: Proportion;
+  readonly damagedFenced: Proportion;
+  readonly availability: Availability | undefined;
+  /** The run that shows the verdict. */
+  readonly folder: string | undefined;
+  /** Where the simulator differed on the same plans. */
+  readonly disagreements: readonly string[];
+}
