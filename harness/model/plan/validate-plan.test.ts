@@ -47,6 +47,7 @@ const EVERY_FAULT: { readonly [Kind in FaultKind]: Extract<Fault, { kind: Kind }
   "evict-key": { kind: "evict-key", node: "A", resource: "orders" },
   "delete-key": { kind: "delete-key", node: "A", resource: "orders" },
   "exchange-node": { kind: "exchange-node", node: "A" },
+  "back-up-node": { kind: "back-up-node", node: "A" },
   "fail-back": { kind: "fail-back", node: "A" },
   "fail-over": { kind: "fail-over", node: "A", replica: 2 },
   "hold-replication": { kind: "hold-replication", node: "A", replica: 1 },

@@ -18,7 +18,6 @@ import { eventsAmong, eventsOf } from "../../../model/history/events-of.ts";
 import { GUARD_KEY, isGuardKey, QUARANTINE_KEY } from "../../../model/history/guard-silences.ts";
 import type { History } from "../../../model/history/history.ts";
 import { type Hold, holdsByValue, holdsOf } from "../../../model/history/holds.ts";
-import type { KeyLife } from "../../../model/history/key-life.ts";
 import { keyLives } from "../../../model/history/key-lives.ts";
 import { endOfRun, type Moment } from "../../../model/history/moment.ts";
 import { linkOutages, nodeOutages, workerDeaths, workerPauses } from "../../../model/history/outages.ts";
