@@ -60,7 +60,7 @@ const RULES: Readonly<Record<string, Rule>> = {
   "api-remaining": { property: "safety", check: checkedWrites, exceptDropIn: true },
   "api-token": { property: "safety", check: tokens },
   "api-conflict": { property: "safety", check: conflicts },
-  "api-release-outcome": { property: "safety", check: releaseOutcomes },
+  "api-release-outcome": { property: "safety", check: releaseOutcomes, exceptDropIn: true },
   "api-guard-format": { property: "safety", check: guardFormat },
   "api-release": { property: "liveness", check: releases },
   "api-wait": { property: "liveness", check: waits, exceptDropIn: true },
@@ -259,7 +259,7 @@ function* checkedWrites({ history, holds, worker }: Client): Generator<Breach> {
 const endingOf = (hold: string, history: History): string | undefined =>
   eventsOf(history, "belief-ended").find((event) => event.hold === hold)?.reason;
 
-/** A release does not claim more than it knows. */
+/** A release does not claim more than it knows. That of the drop-in entry claims only that the keys are gone. */
 function* releaseOutcomes({ history, worker }: Client): Generator<Breach> {
   const { quorum } = history.header;
   for (const event of eventsOf(history, "release-returned").filter((own) => own.worker === worker.id)) {
