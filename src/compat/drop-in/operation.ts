@@ -77,6 +77,7 @@ export class Operation {
   readonly #rules: Rules;
   readonly #links: readonly ClientLink[];
   readonly #guardState: GuardState | undefined;
+  #afterReply: (() => void) | undefined;
 
   constructor(call: Call) {
     this.#call = call;
@@ -153,10 +154,21 @@ export class Operation {
       }
       // On a retry a missing key is not a loss: the unanswered delete before it may have run.
       if (round.grantedCount >= rules.quorum || (this.attempts.length > 1 && !wasOver)) return;
-      await this.attempts.at(-1);
-      if (round.nodeCount - round.refusedCount("missing", "foreign") >= rules.quorum) return;
+      const isLost = (): boolean => round.nodeCount - round.refusedCount("missing", "foreign") < rules.quorum;
+      await this.#untilDecided(() => round.grantedCount >= rules.quorum || isLost());
+      if (!isLost()) return;
       throw noQuorumError(this.attempts, wasOver ? "expired" : "lost");
     }
+  }
+
+  /** Waits for further votes of the latest attempt, but not for those that cannot change its outcome. */
+  async #untilDecided(isDecided: () => boolean): Promise<void> {
+    const decided = new Promise<void>((resolve) => {
+      this.#afterReply = () => {
+        if (isDecided()) resolve();
+      };
+    });
+    if (!isDecided()) await Promise.race([decided, this.attempts.at(-1)]);
   }
 
   /** Waits for the next attempt, if one is left. Unlimited retries end at `untilMs`, or when too few clients remain open. */
@@ -219,6 +231,7 @@ export class Operation {
           void sent.then((reply) => {
             onReply?.(link.client, command, reply);
             settle(reply);
+            this.#afterReply?.();
             // Stop repeating deletes: closed clients cannot deliver them.
             if (reply.kind === "unknown" && this.#links.every(({ isClosed }) => isClosed)) {
               closing ??= driver.close(closedError(), 0);

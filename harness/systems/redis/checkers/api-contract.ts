@@ -416,8 +416,6 @@ function* promptCalls(client: Client): Generator<Breach> {
     const { id, invoked, returned } = call;
     const hold = client.holds.find((own) => "hold" in call && own.id === call.hold);
     if (hold === undefined || returned === undefined || !client.isSupported(hold, invoked.atMs)) continue;
-    // The drop-in entry counts only deleted keys, so a call after the lease may need the silent nodes.
-    if (client.isDropIn && invoked.atMs > hold.believedUntil.atMs) continue;
     const mayAbort = call.kind === "release" && client.worker.client?.abortAfterMs !== undefined;
     if (!mayAbort && returned.moment.atMs - invoked.atMs > PROMPT_MS)
       yield [invoked, `${id} waited although a quorum was healthy`];
