@@ -8,5 +8,7 @@ const read = (path) => readFileSync(join(root, path), "utf8");
 
 mkdirSync(join(root, "src", "docs"), { recursive: true });
 for (const guide of new Set(read("src/README.md").match(/docs\/[a-z-]+\.md/g))) {
-  writeFileSync(join(root, "src", guide), read(guide).replaceAll(/\[([^\]]+)\]\([^)#][^)]*\)/g, "$1"));
+  const unlinked = read(guide).replaceAll(/\[([^\]]+)\]\([^)#][^)]*\)/g, "$1");
+  // These readers may not have the lab, and npx would then download an unrelated package of that name.
+  writeFileSync(join(root, "src", guide), unlinked.replaceAll("npx redlock-lab", "npx --no redlock-lab"));
 }

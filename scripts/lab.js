@@ -43,7 +43,8 @@ if (backend === undefined) {
   const simulated = ["run", "--backend", "simulated", "--quiet", ...args];
   lab(...simulated);
   // The default strategy runs the algorithm alone; this one runs the public class with its Lua scripts.
-  if (!args.some((arg) => /^--strategy(=|$)/.test(arg))) lab(...simulated, "--strategy", "coordinator");
+  // A selection of scenarios may have no variant for it.
+  if (args.length === 0) lab(...simulated, "--strategy", "coordinator");
 }
 const problem = backend === undefined || backend === "local" ? setUp() : undefined;
 const notice = `The scenarios were not run on real servers, because the servers are unavailable.\n${problem}`;

@@ -70,7 +70,9 @@ function reasonOf(cause: unknown): string {
   const name = missingPackage(reason);
   if (name === undefined) return reason;
   const remedy =
-    name === OURS ? `; install this copy of the lab in its folder: npm install "${packageRoot()}"` : ".";
+    name === OURS
+      ? `; install this copy of the lab in its folder: npm install --ignore-scripts "${packageRoot()}"`
+      : ".";
   return `it imports ${name}, which is not installed there${remedy}`;
 }
 

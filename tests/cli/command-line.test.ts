@@ -105,7 +105,7 @@ describe("redlock-lab", () => {
 
     expect(await redlockLab(["run", "./alone.mjs"], { cwd })).toMatchObject({
       exitCode: 64,
-      err: expect.stringContaining(`npm install "${packageRoot()}"`),
+      err: expect.stringContaining(`npm install --ignore-scripts "${packageRoot()}"`),
     });
   });
 

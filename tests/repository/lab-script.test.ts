@@ -23,15 +23,14 @@ function runLab(setUp: string, args: readonly string[] = [], failing = "nothing"
   return { status, stdout, stderr, commands: stdout.match(/(?<=^\$ ).*/gm) ?? [] };
 }
 
+test("without arguments, also simulates the public class", () => {
+  expect(runLab("", []).commands).toContain("run --backend simulated --quiet --strategy coordinator");
+});
+
 test("runs the simulation, real servers and the evaluation", () => {
   expect(runLab("", ["S14"])).toMatchObject({
     status: 0,
-    commands: [
-      "run --backend simulated --quiet S14",
-      "run --backend simulated --quiet S14 --strategy coordinator",
-      "run --backend local S14",
-      "evaluate",
-    ],
+    commands: ["run --backend simulated --quiet S14", "run --backend local S14", "evaluate"],
   });
 });
 
