@@ -134,7 +134,8 @@ function whyMisuse(votes: readonly Vote[]): string {
   }
   return (
     `nodes are guarded for another node list or maximum TTL (${votesText(votes)}). ` +
-    "Configure the same nodes and restartGuard in all clients. To change them, stop the old clients and call " +
+    "Configure the same nodes and restartGuard in all clients. With raisedFromMs, maxTtlMs must equal the raisingToMs " +
+    "of a deployment that has run before. To change the configuration on purpose, stop the old clients and call " +
     "redlock.reconfigure(); docs/operations.md also shows how to raise the maximum TTL in a rolling deployment"
   );
 }

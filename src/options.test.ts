@@ -103,7 +103,7 @@ describe("the restart guard", () => {
     }).not.toThrow();
     expect(() => {
       assertTtl(30_001, rules);
-    }).toThrow("raise restartGuard.longestLifetimeMs in all clients");
+    }).toThrow("raise restartGuard.maxTtlMs in all clients");
   });
 
   test.each(["redlock:guard", "redlock:quarantine"])("its key %s is no resource", (key) => {

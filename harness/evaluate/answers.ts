@@ -192,7 +192,7 @@ function explainFenceable(best: Assessed, { pool }: Field): Explanation {
   const unsound = issuers.filter((own) => failures(own).length > 0);
   const verdict =
     unsound.every(({ system }) => system === "redis") && sound.length === 0
-      ? "The token counters that the lab adds to Redis masters repeated or went back."
+      ? "Do not take the tokens from the Redis masters: such counters repeated or went back."
       : `A lock's own tokens held ${sound.length === 0 ? "for none" : `only for ${listText(sound.map(withGaps))}`}.`;
   return {
     headline: `Use ${sizedName(best)}, with tokens from the resource's own database.`,
@@ -331,5 +331,11 @@ function nextCommand({ forCase, parameters }: Field): string {
       : `npx redlock-lab evaluate --backend ${backend} --resume --out DIR --profile FILE`;
   }
   const needsServers = isPriced || forCase === "transactional" || forCase === "neither";
-  return `npx redlock-lab evaluate ${needsServers ? "--backend local" : "--profile examples/profile.json"}`;
+  const words = [
+    ...(needsServers ? ["--backend local"] : []),
+    ...(parameters.resource === undefined ? [] : [`--resource ${parameters.resource}`]),
+    ...(parameters.purpose === "efficiency" ? ["--purpose efficiency"] : []),
+    ...(isPriced ? ["--profile FILE"] : needsServers ? [] : ["--profile examples/profile.json"]),
+  ];
+  return `npx redlock-lab evaluate ${words.join(" ")}`;
 }

@@ -9,6 +9,7 @@ import { eventsOf, hasEvent } from "../model/history/events-of.ts";
 import type { History } from "../model/history/history.ts";
 import type { RunPlan } from "../model/plan/run-plan.ts";
 import type { Severity } from "../model/severity.ts";
+import { evidenceKinds } from "../report/findings.ts";
 import type { CheckerResult } from "../report/run-result.ts";
 import { checkRun, decisiveViolation } from "../runner/check-run.ts";
 
@@ -24,6 +25,8 @@ export interface CheckedSchedule {
   readonly finding: Finding | undefined;
   /** Whether the run had no contention. */
   readonly isVacuous: boolean;
+  /** The kinds of evidence that `failOn` allowed. */
+  readonly allowed?: readonly string[];
   /** The faults that were applied. */
   readonly applied: readonly AppliedFault[];
 }
@@ -46,13 +49,16 @@ export function findIn(
   history: History,
   plan: RunPlan,
   failOn: Severity | undefined,
-): Pick<CheckedSchedule, "finding" | "isVacuous"> {
+): Pick<CheckedSchedule, "finding" | "isVacuous" | "allowed"> {
   const { checkers } = checkRun({ history, plan: withPromises(plan), failOn, isSearch: true });
   const isVacuous = checkers.some(
     ({ checker, verdict }) => checker === "vacuity" && verdict.kind !== "valid",
   );
   const violation = decisiveViolation(checkers);
-  if (violation === undefined) return { finding: findUnchecked(checkers, history), isVacuous };
+  if (violation === undefined) {
+    const allowed = failOn === undefined ? [] : evidenceKinds({ checkers });
+    return { finding: findUnchecked(checkers, history), isVacuous, allowed };
+  }
   const { property, checker, evidence } = violation;
   return { finding: { kind: property === "safety" ? "unsafe" : "late", checker, evidence }, isVacuous };
 }

@@ -15,6 +15,8 @@ export interface Tally {
   readonly faults: Readonly<
     Partial<Record<FaultKind, { readonly applied: number; readonly relevant: number }>>
   >;
+  /** With `failOn`: the schedules that showed each kind of milder evidence. */
+  readonly allowed?: Readonly<Record<string, number>>;
   /** Index of the first failing schedule, which ends the block. */
   readonly failedIndex: number | undefined;
   /** Index of the first schedule with a liveness violation that did not end the block. */
@@ -57,13 +59,17 @@ export function finalTally({ lateIndex, ...tally }: Tally): Tally {
 }
 
 /** The tally of one schedule. */
-export function tallyOf(index: number, { finding, isVacuous, applied }: CheckedSchedule): Tally {
+export function tallyOf(
+  index: number,
+  { finding, isVacuous, allowed = [], applied }: CheckedSchedule,
+): Tally {
   const faults: Partial<Record<FaultKind, { applied: number; relevant: number }>> = {};
   for (const { kind, isRelevant } of applied) {
     const counted = (faults[kind] ??= { applied: 1, relevant: 0 });
     if (isRelevant && !isVacuous) counted.relevant = 1;
   }
   return {
+    ...(allowed.length > 0 && { allowed: Object.fromEntries(allowed.map((kind) => [kind, 1])) }),
     scheduleCount: 1,
     vacuousCount: isVacuous ? 1 : 0,
     faults,
@@ -84,7 +90,11 @@ export function addTallies(left: Tally, right: Tally): Tally {
   }
   const failed = [left.failedIndex, right.failedIndex].filter((index) => index !== undefined);
   const lateIndex = Math.min(left.lateIndex ?? Infinity, right.lateIndex ?? Infinity);
+  const allowed = { ...left.allowed };
+  for (const [kind, count] of Object.entries(right.allowed ?? {}))
+    allowed[kind] = (allowed[kind] ?? 0) + count;
   return {
+    ...(Object.keys(allowed).length > 0 && { allowed }),
     ...(lateIndex < Infinity && { lateIndex }),
     scheduleCount: left.scheduleCount + right.scheduleCount,
     vacuousCount: left.vacuousCount + right.vacuousCount,

@@ -55,7 +55,9 @@ export function checkRun(run: RunToCheck): Evaluation {
   const checkers = [...new Set([...CHECKER_NAMES, ...addedCheckers(history, plan), ...named])]
     .filter((checker) => run.isSearch !== true || failOn !== undefined || isWorthSearching(checker, run))
     .map((checker) => resultOf(checker, observed[checker] ?? runChecker(checker, run), run));
-  const concluded = conclude(checkers);
+  const { outcome, reason } = conclude(checkers);
+  const byOption = failOn !== undefined && decisiveViolation(checkers) !== undefined;
+  const concluded = { outcome, reason: byOption ? `${reason} (--fail-on ${failOn})` : reason };
   const gap = concluded.outcome === "violated" ? undefined : (run.gap ?? hiddenBug(checkers, run));
   return {
     checkers,

@@ -27,7 +27,11 @@ test("run fails on an expected violation of that kind or worse, and so do replay
 
 test("explore goes on past a limit if only bugs fail", async () => {
   expect(await explore("--allow clock-jump")).toMatchObject({ exitCode: 1, found: { severity: "limit" } });
-  expect(await explore("--allow clock-jump --fail-on bug")).toMatchObject({ exitCode: 0, found: null });
+  expect(await explore("--allow clock-jump --fail-on bug")).toMatchObject({
+    exitCode: 0,
+    found: null,
+    tally: { allowed: { "lease-overlap (a limit of the algorithm)": expect.any(Number) } },
+  });
 });
 
 test("explore finds a missing safeguard on request, and its schedule replays", async () => {

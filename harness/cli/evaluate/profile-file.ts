@@ -1,7 +1,9 @@
 /** Reads a profile as people write it: with comments, trailing commas, units and any letter case. */
+import { existsSync } from "node:fs";
 import stripJsonComments from "strip-json-comments";
 import { PROFILE_FIELDS, profileFromJson } from "../../evaluate/evaluation.ts";
 import { FAULT_NAMES } from "../../evaluate/fault-list.ts";
+import { packageFile } from "../../infra/paths.ts";
 import { UsageError } from "../../model/errors.ts";
 import { findFault } from "../../model/faults/fault-names.ts";
 import { MILLISECONDS, wholeNumber } from "../option-values.ts";
@@ -12,8 +14,12 @@ const toMs = wholeNumber(
   { ...MILLISECONDS, factors: { ...MILLISECONDS.factors, min: 60_000, h: 3_600_000 } },
 );
 
+const EXAMPLE = "examples/profile.json";
+
 /** @throws UsageError naming every invalid field. */
 export function readProfile(file: string): ReturnType<typeof profileFromJson> {
+  if (file === EXAMPLE && !existsSync(file))
+    throw new UsageError(`There is no ${file} in this folder. Copy the example: ${packageFile(EXAMPLE)}`);
   const json = readJson(file, (text) => stripJsonComments(text, { trailingCommas: true }));
   const fieldName = (key: string): string =>
     PROFILE_FIELDS.find((field) => field.toLowerCase() === key.toLowerCase()) ?? key;

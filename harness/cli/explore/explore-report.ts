@@ -77,6 +77,7 @@ export const EXPLORE_REPORT = z.object({
     scheduleCount: count,
     vacuousCount: count,
     faults: z.record(z.string(), z.object({ applied: count, relevant: count })),
+    allowed: z.record(z.string(), count).exactOptional(),
     failedIndex: count.optional(),
   }),
   found: FOUND.nullable(),
@@ -140,6 +141,7 @@ export function exploreText(report: ExploreReport): string {
       WIDTH_DEFAULT,
     ),
     coverageLines(tally),
+    allowedLines(tally),
     found === null ? [verdictLine(report)] : foundLines(found, `Schedule ${found.index}`),
   ]);
 }
@@ -157,6 +159,12 @@ export function nothingFound(failOn: Severity): string {
     limit: "No violation found.",
   };
   return sentences[failOn];
+}
+
+function allowedLines({ allowed }: Tally): readonly string[] {
+  if (allowed === undefined) return [];
+  const rows = Object.entries(allowed).map(([kind, schedules]) => [kind, String(schedules)]);
+  return textTable([["allowed evidence", "schedules"], ...rows.toSorted()], { right: [1] });
 }
 
 function coverageLines({ faults }: Tally): readonly string[] {

@@ -35,6 +35,7 @@ export function allowanceOf(name: string): Allowance {
   const allowance = findFault(name, ALLOWANCE_NAMES);
   if (allowance !== undefined) return allowance;
   throw new UsageError(
-    `Unknown assumption ${JSON.stringify(name)}. Choose from: ${ALLOWANCE_NAMES.join(", ")}.`,
+    `Unknown assumption ${JSON.stringify(name)}. Choose from: ${ALLOWANCE_NAMES.join(", ")}. ` +
+      "Faults that break no assumption, such as pauses and partitions, are always generated.",
   );
 }
