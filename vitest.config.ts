@@ -45,7 +45,6 @@ const PARALLEL_SERVER_TESTS = [
   "tests/contract/{contract-command,memory-node,plain-acquires,redis-node,resp-front,simulated-node}.test.ts",
   "tests/local/{clock-shim,persistence,ports,supervisor}.test.ts",
   "tests/local/{consensus,observer,postgres,sentinel}.extended.test.ts",
-  "tests/e2e/catalogue.test.ts",
 ];
 
 /** Generous limits: they only delay a failure, and a busy machine must not cause one. */

@@ -2,7 +2,7 @@ import { BaseSequencer, type TestSpecification } from "vitest/node";
 
 /** The slowest files in redlock-lab-results/ci/timings.tsv. */
 const SLOW =
-  /tests\/(e2e\/catalogue|docker\/docker-backend|package\/|bench\/soak|adapters\/examples|examples\/readme|whole-stack\/reach|local\/\w+\.extended)/;
+  /tests\/(docker\/docker-backend|package\/|bench\/soak|adapters\/examples|examples\/readme|whole-stack\/reach|local\/\w+\.extended)/;
 
 /** Starts slow files first, so that none runs alone at the end. In a fresh clone, Vitest knows only their sizes. */
 export class SlowFirst extends BaseSequencer {

@@ -90,7 +90,7 @@ test.each<[string, LockParts]>([
   ["uncaught exception", { onAcquire: 'process.nextTick(() => { throw new Error("oops"); });' }],
   ["setInterval", { top: "setInterval(() => {}, 1000);" }],
   ["socket", { close: "" }],
-  ["had not returned", { onAcquire: 'if (key === "orders") await new Promise(() => {});' }],
+  ["was still open", { onAcquire: 'if (key === "orders") await new Promise(() => {});' }],
 ])("is a finding: %s", (name, parts) => {
   expect(findingOf(scheduleOf(lock(parts)))).toMatchObject({
     kind: "late",

@@ -9,6 +9,7 @@ import { assumptionBrokenBy } from "../../../model/plan/envelope.ts";
 import type { LockPromise } from "../../../model/plan/promises.ts";
 import type { RunPlan } from "../../../model/plan/run-plan.ts";
 import type { Severity } from "../../../model/severity.ts";
+import { findDangers } from "./danger.ts";
 import type { DiagnosisCode } from "./fixes.ts";
 
 /** A history, and its plan if there is one. */
@@ -49,8 +50,9 @@ export function severityOfCause(
       return severityOfBreaking("time-limits", run);
     case "missing-undo":
     case "missing-release":
-    case "reused-value":
       return severityOfBreaking("cleanup", run);
+    case "reused-value":
+      return findDangers(run.history, holds).length > 0 ? "bug" : severityOfBreaking("cleanup", run);
     default:
       return "bug";
   }
