@@ -545,7 +545,7 @@ function* unusedKeys(client: Client): Generator<Breach> {
     // A restart or a failover can bring back a key whose delete was confirmed.
     const origin = history.events[seqs[0] ?? -1];
     if (origin?.kind !== "key-set" || origin.cause !== "command") continue;
-    // The readiness probe is left to expire, which a backward clock jump delays. It blocks nobody.
+    // The readiness probe is left to expire, which a backward clock jump delays. It blocks no client.
     if (resource === "redlock:ready" && origin.expiresInMs === 1) continue;
     if (ownersOf(history, value).some((owner) => owner !== worker.id)) continue;
     const hold = holdsByValue(history).get(value);
