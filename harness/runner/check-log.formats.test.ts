@@ -152,6 +152,15 @@ const FORMATS: Readonly<Record<string, Format>> = {
     ({ lock, host, ms }) => `7,${quoted(json({ lock, resource, host, time: iso(ms) }))}`,
     "row_id,doc\n",
   ),
+  "Azure Log Analytics' CSV": each(
+    ({ lock, host, ms }) =>
+      `"3/14/2025, ${local(ms).slice(11)} AM",${host},${quoted(json({ lock, resource }))}`,
+    '"TimeGenerated [UTC]",PodName,LogMessage\n',
+  ),
+  "CSV with every name in brackets": each(
+    ({ lock, host, ms }) => `${iso(ms)},${host},${quoted(json({ lock, resource }))}`,
+    "[Time],[Host],[Message]\n",
+  ),
   "Kibana's CSV": each(
     ({ lock, host, ms }) => `"Mar 4, 2025 @ ${local(ms).slice(11)}",${host},${lock},orders`,
     '"@timestamp",host.name,labels.lock,labels.resource\n',
@@ -248,6 +257,19 @@ describe("exports", () => {
   test.each(["CloudWatch", "a JSON array", "CSV"])("%s is not a pass if its last record is cut", (name) => {
     const text = FORMATS[name]?.(linesOf(`${CLEAN} b+1900 b-1950`)) ?? "";
     expect(check({ log: text.slice(0, text.lastIndexOf("leave") + 5) }).outcome).toBe("inconclusive");
+  });
+
+  test.each([
+    ['{"lock": "enter", "resource":', '"orders"}'],
+    ['{"lock":', '"enter", "resource":', '"orders"}'],
+  ])("a record that a logger wrapped after %s is named, and is no pass", (first, ...rest) => {
+    const wrapped = `${local(5000)} INFO  ${first}   app.py:5\n${rest.map((text) => `        ${text}\n`).join("")}`;
+
+    expect(() => check({ log: wrapped })).toThrow(/wrapped a lock record.*log, line 1/);
+    expect(check({ log: markLines(CLEAN) + wrapped })).toMatchObject({
+      outcome: "inconclusive",
+      codes: expect.arrayContaining(["wrapped"]),
+    });
   });
 
   test("the order of simultaneous records does not matter", () => {

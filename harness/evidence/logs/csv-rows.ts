@@ -9,7 +9,8 @@ const DELIMITERS = [",", ";", "\t"];
 /** A title or a comment may precede the header. */
 const HEADER_LINE_MAX = 20;
 const HEADER_CHARACTERS_MAX = 65_536;
-const COLUMN_NAME = /^(?:[\p{L}_@$#][\p{L}\d_@$#. ()/-]{0,199})?$/u;
+/** Such as `@timestamp`, `TimeGenerated [UTC]`, `labels['app']`, `CPU %` or `[Log Message]`. */
+const COLUMN_NAME = /^(?:[\p{L}_@$#][\p{L}\d_@$#. ()[\]'%+/-]{0,199}|\[[\p{L}_][\p{L}\d_. ]{0,199}\])?$/u;
 const ROW_LINES_MAX = 1000;
 
 export class CsvRows {

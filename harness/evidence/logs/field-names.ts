@@ -31,6 +31,8 @@ const NAMED_GROUPS = /^(?:host|process|pod|container)$/;
 const ENVELOPE = /^(?:logstream|realtimetimestamp|timegenerated)/;
 /** zap's and Serilog's times, and their levels. */
 const EXACT: Readonly<Record<string, string>> = { T: "time", "@t": "time", L: "level", "@l": "level" };
+/** An export may add a zone or a unit to a column's name, as in `TimeGenerated [UTC]`. */
+const REMARK = /(?<=\w) ?[[(][^[\]()]*[\])]$/;
 const CACHE_MAX = 4096;
 
 const ROLES: readonly Role[] = [
@@ -52,7 +54,10 @@ const cache = new Map<string, FieldName>();
 export function fieldName(path: string): FieldName {
   const cached = cache.get(path);
   if (cached !== undefined) return cached;
-  const parts = path.split(".").map((part) => part.toLowerCase().replaceAll(/[^a-z\d]/g, ""));
+  const parts = path
+    .replace(REMARK, "")
+    .split(".")
+    .map((part) => part.toLowerCase().replaceAll(/[^a-z\d]/g, ""));
   const last = parts.pop() ?? "";
   const name = Object.hasOwn(EXACT, path)
     ? (EXACT[path] ?? "")

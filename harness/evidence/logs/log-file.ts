@@ -11,6 +11,7 @@ import { lacksDate, parseTime } from "./log-time.ts";
 import { errorAt, Notes, type Place } from "./notes.ts";
 import { Places, type RecordPlace } from "./places.ts";
 import { type Mark, Source } from "./source.ts";
+import { WrappedLines } from "./wrapped-lines.ts";
 
 export interface ReadOptions extends FieldChoice {
   /** Returns the instants that a wall-clock time of this host or file can mean, or `undefined` if its zone is unknown. */
@@ -64,6 +65,7 @@ export class LogFile implements Place {
   /** The events by the number of their place. */
   readonly #events: (object | undefined)[] = [];
   readonly #frames: Frames;
+  readonly #wrapped = new WrappedLines();
   readonly #sources = new Map<string, Source[]>();
   readonly #damagedLines: number[] = [];
   readonly #strings = new Map<string, string>();
@@ -135,6 +137,8 @@ export class LogFile implements Place {
     if (text.includes(GZIP_AS_TEXT))
       throw errorAt(this, "the text contains gzip data; join rotated files with `zcat -f`");
     const { records, isDamaged, unknownWord } = parseLogLine(frame);
+    const wrappedLine = records.length === 0 ? this.#wrapped.take(text, line) : undefined;
+    if (wrappedLine !== undefined) this.notes.add("wrapped", { file: this.file, line: wrappedLine });
     if (isDamaged || (flaw === "misfit" && records.length === 0 && ACTION.test(text))) {
       this.notes.add("damaged", this);
       this.#damagedLines.push(line);

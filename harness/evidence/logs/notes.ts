@@ -20,6 +20,8 @@ export const LIST_DOUBT =
 
 const GAPS = {
   damaged: "Skipped a truncated or malformed lock line; restore or remove it",
+  wrapped:
+    "A logger wrapped a lock record over several lines; turn its wrapping off, or give it a wider console (for Python's rich, set COLUMNS=1000)",
   "extra-marker": "Skipped enter and leave lines beside full events; check them in a file of their own",
   "cut-archive":
     "A gzip file is truncated or followed by other data; restore it, or join files with `zcat -f`",

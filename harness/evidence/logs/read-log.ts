@@ -108,9 +108,9 @@ function isHistory({ segments, refusal }: LogFile): boolean {
 function checkFiles(parts: readonly LogFile[], name: string, notes: Notes): void {
   const read = new Set(parts.filter(({ hasRecords }) => hasRecords).map(({ file }) => unrotatedName(file)));
   if (read.size === 0) {
-    const gap = notes.list().find(({ isGap }) => isGap);
-    if (gap !== undefined && ["cut-archive", "no-resource", "unknown-word"].includes(gap.code))
-      throw new UsageError(gap.text);
+    const reasons = ["cut-archive", "wrapped", "no-resource", "unknown-word"];
+    const gap = notes.list().find(({ code }) => reasons.includes(code));
+    if (gap !== undefined) throw new UsageError(gap.text);
     if (parts.every(({ isEmpty }) => isEmpty)) throw new UsageError(`${name} is empty.`);
     throw new UsageError(
       `${name} has no lock records; expected lines such as {"lock":"enter","resource":"orders","time":1700000000000,"host":"web-1"} (docs/guides/testing-your-service.md).`,
