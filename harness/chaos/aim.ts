@@ -3,6 +3,7 @@ import type { RandomStream } from "../model/random-stream.ts";
 import type { Instances } from "./instances.ts";
 import { endOf, type Lease, type Leases, median, ttlOf } from "./leases.ts";
 import type { ReportedSection } from "./service-log.ts";
+import type { Targets } from "./targets.ts";
 
 export interface Target {
   readonly lease: Lease;
@@ -16,6 +17,7 @@ export interface Target {
 export interface AimParts {
   readonly instances: Instances;
   readonly leases: Leases;
+  readonly targets: Targets;
   readonly nowMs: () => number;
 }
 
@@ -25,6 +27,9 @@ interface Wish {
   readonly paceMs: number;
   /** The kinds of key that this fault has hit. */
   readonly hit: ReadonlySet<Lease["kind"]>;
+  /** The fault has come too late before, so it is aimed at the start of a hold. */
+  readonly isEager: boolean;
+  readonly accepts: (lease: Lease) => boolean;
 }
 
 /** How long to prefer a holder that is inside its section, and a kind of key that is new. Buffered lines never show one. */
@@ -35,14 +40,14 @@ const FIRST_SPAN_MS = 20;
 /** Resolves when a lease is part of the way through its usual hold, or to undefined at `untilMs`. */
 export async function aim(
   parts: AimParts,
-  { random, untilMs, paceMs, hit }: Wish,
+  { random, untilMs, paceMs, hit, isEager, accepts }: Wish,
 ): Promise<Target | undefined> {
-  const { instances, leases, nowMs } = parts;
+  const { instances, leases, targets, nowMs } = parts;
   const choosyUntilMs = Math.min(nowMs() + Math.max(CHOOSY_MS, 1.5 * paceMs), (nowMs() + untilMs) / 2);
   while (nowMs() < untilMs) {
     const sinceMs = nowMs();
     const lease = await instances.until(untilMs - sinceMs, () => {
-      const all = worthHitting(leases.recent(), instances.hasLines());
+      const all = targets.recent().filter(accepts);
       const unhit = all.filter(({ kind }) => kind.isLock && !hit.has(kind));
       // A renewal in the middle of a hold will do if no hold begins.
       const isFresh = (one: Lease): boolean =>
@@ -55,23 +60,17 @@ export async function aim(
     const holdMs = holdOf(lease, leases.recent());
     // A long hold is hit early, so that the holder has work left when it learns of its loss.
     const spanMs = holdMs > ttlOf(lease) ? ttlOf(lease) / 4 : holdMs || FIRST_SPAN_MS;
-    await instances.until(lease.fromMs + spanMs * (0.1 + 0.6 * random.fraction()) - nowMs());
+    await instances.until(lease.fromMs + spanMs * (0.1 + (isEager ? 0 : 0.6 * random.fraction())) - nowMs());
     const worker = [...lease.receivers].at(-1) ?? lease.worker ?? instances.openSections()[0]?.worker ?? "W1";
     const section = instances.openSections().findLast((open) => open.worker === worker);
     const isEarly = section === undefined && instances.hasLines() && nowMs() < choosyUntilMs;
-    if (isEarly || endOf(lease) <= nowMs() || !instances.isRunning(worker)) continue;
-    const locks = leases
+    if (isEarly || endOf(lease) <= nowMs() || !accepts(lease) || !instances.isRunning(worker)) continue;
+    const locks = targets
       .recent()
-      .filter((one) => one.worker === worker && one.kind.isLock && endOf(one) > nowMs());
+      .filter((one) => accepts(one) && one.worker === worker && one.kind.isLock && endOf(one) > nowMs());
     return { lease: lease.kind.isLock ? lease : (locks.at(-1) ?? lease), worker, section, holdMs };
   }
   return undefined;
-}
-
-/** Without lines to show that another key guards some work, only certain locks are hit, if there are any. */
-export function worthHitting(leases: readonly Lease[], hasLines: boolean): readonly Lease[] {
-  const locks = leases.filter(({ kind }) => kind.isLock);
-  return hasLines || locks.length === 0 ? leases : locks;
 }
 
 function holdOf({ kind }: Lease, leases: readonly Lease[]): number {

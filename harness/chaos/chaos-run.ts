@@ -11,15 +11,18 @@ import { SETTINGS_SCHEMA } from "../model/plan/settings-schema.ts";
 import type { RunResult } from "../verdict/run-result.ts";
 import { countText, listText } from "../report/text.ts";
 import type { ClientCommand } from "../systems/system.ts";
-import { type AimParts, worthHitting } from "./aim.ts";
+import type { AimParts } from "./aim.ts";
 import { Commands } from "./commands.ts";
-import { NO_LOCK } from "./coverage.ts";
-import { affects } from "./fault-period.ts";
+import { whyNoLock } from "./coverage.ts";
+import { affects, backOffMs } from "./fault-period.ts";
+import { Injections } from "./injections.ts";
 import { IncompleteRunError, Instances, lastOutput, type ServiceOptions } from "./instances.ts";
-import { isGranted, type Lease, median, type TimedEvent, ttlOf } from "./leases.ts";
+import { isGranted, median, type TimedEvent, ttlOf } from "./leases.ts";
 import { Nemesis } from "./nemesis.ts";
 import type { ChaosSettings } from "./options.ts";
+import { Progress, timeText } from "./progress.ts";
 import { awaitRecovery } from "./recovery.ts";
+import { Targets, worthHitting } from "./targets.ts";
 import { evaluateChaos } from "./verdict.ts";
 
 export interface ChaosRequest extends ServiceOptions {
@@ -74,7 +77,10 @@ class ChaosRun {
   readonly #request: ChaosRequest;
   readonly #cluster: LiveCluster;
   readonly #instances: Instances;
+  readonly #injections: Injections;
   readonly #nemesis: Nemesis;
+  readonly #progress: Progress;
+  readonly #aimParts: AimParts;
   readonly #commands: Commands;
   /** The time at which each node that is down now was killed. */
   readonly #downMs = new Map<string, number>();
@@ -87,18 +93,27 @@ class ChaosRun {
     this.#request = request;
     this.#cluster = cluster;
     this.#commands = new Commands(request.settings.lockKey);
+    this.#progress = new Progress(request.say);
     this.#instances = new Instances(cluster, {
       ...request,
+      progress: this.#progress,
       followsFault: (id, bornMs) => this.#followsFault(id, bornMs),
       onEnd: (worker) => this.#events.push({ kind: "worker-finished", worker, atMs: cluster.clock.nowMs() }),
     });
     closers.add(() => this.#instances.close());
     this.#epochMs = this.#readEpoch();
+    const { leases, pace } = this.#commands;
+    const parts = { instances: this.#instances, leases, nowMs: () => cluster.clock.nowMs() };
+    this.#aimParts = { ...parts, targets: new Targets({ ...parts, epochMs: this.#epochMs }) };
+    this.#injections = new Injections({ ...parts, cluster, pace });
     this.#nemesis = new Nemesis({
-      ...request,
-      ...this.#aimParts(),
+      ...this.#aimParts,
+      settings: request.settings,
       cluster,
-      pace: this.#commands.pace,
+      pace,
+      injections: this.#injections,
+      progress: this.#progress,
+      record: (event) => this.record(event),
       isFull: () => this.#commands.keyEvents.length > KEY_EVENTS_MAX,
     });
   }
@@ -108,7 +123,10 @@ class ChaosRun {
   }
 
   record(event: TimedEvent): void {
-    if (event.kind === "node-down") this.#downMs.set(event.node, event.atMs);
+    if (event.kind === "node-down") {
+      this.#downMs.set(event.node, event.atMs);
+      this.#injections.nodeDownMs = event.atMs;
+    }
     if (event.kind === "node-up") this.#downMs.delete(event.node);
     if ("node" in event && event.kind.startsWith("key-")) {
       // A node runs a few more commands before the kill reaches it. Their keys are lost with it.
@@ -138,80 +156,75 @@ class ChaosRun {
   }
 
   async #start(): Promise<void> {
-    const { settings, say } = this.#request;
-    for (const id of this.#cluster.instances) this.#instances.start(id);
-    say(
-      `Started ${settings.instances} instances. Waiting up to ${settings.timeout / 1000} s for the first lock.`,
+    const { settings } = this.#request;
+    const { instances, targets, leases } = this.#aimParts;
+    for (const id of this.#cluster.instances) instances.start(id);
+    this.#progress.say(
+      `Started ${settings.instances} instances. Waiting up to ${timeText(settings.timeout)} for the first lock.`,
     );
-    await this.#instances.until(
-      settings.timeout,
-      () => this.#commands.leases.recent()[0] ?? (this.#instances.hasLines() || undefined),
-    );
+    await instances.until(settings.timeout, () => targets.recent()[0] ?? (instances.hasLines() || undefined));
     // A service that prints lines but takes no lock still runs for the duration, because its sections may overlap.
-    const lease = await this.#instances.until(this.#instances.hasLines() ? settings.duration : 0, () =>
-      this.#commands.leases.recent().at(0),
+    const limitMs = instances.hasLines() ? settings.duration : 0;
+    const lease = await instances.waitFor({ what: "a lock behind the enter lines", limitMs }, () =>
+      targets.recent().at(0),
     );
-    if (lease === undefined) {
-      throw new IncompleteRunError(
-        `${NO_LOCK} Raise --timeout if it starts slowly, locks on a schedule or quarantines new servers.`,
-      );
-    }
-    say(`First lock: ${lease.key}, with a TTL of ${ttlOf(lease)} ms.`);
+    if (lease === undefined) throw new IncompleteRunError(whyNoLock(settings.lockKey, leases));
   }
 
   async #awaitRecovery(): Promise<void> {
-    const { settings, say } = this.#request;
-    const timeoutMs = settings.timeout + this.#commands.pace.ms;
-    this.#notes.push(
-      ...(await awaitRecovery({ ...this.#aimParts(), ids: this.#cluster.instances, timeoutMs, say })),
-    );
+    const last = this.#injections.periods.at(-1);
+    const notes = await awaitRecovery({
+      ...this.#aimParts,
+      ids: this.#cluster.instances,
+      timeoutMs: this.#request.settings.timeout + this.#commands.pace.ms,
+      backOffMs: last === undefined ? 0 : backOffMs(last),
+      progress: this.#progress,
+    });
+    this.#notes.push(...notes);
   }
 
-  #aimParts(): AimParts {
-    return {
-      instances: this.#instances,
-      leases: this.#commands.leases,
-      nowMs: () => this.#cluster.clock.nowMs(),
-    };
-  }
-
-  /** An instance may notice a fault only at its next command, or when its lease ends. */
+  /** An instance may notice a fault only at its next command, when its lease ends, or when it reconnects. */
   #followsFault(id: string, bornMs: number): boolean {
-    const { leases, pace } = this.#commands;
-    const ttlMs = median(worthHitting(leases.recent(), false).map(ttlOf));
-    const sinceMs = Math.max(bornMs, this.#cluster.clock.nowMs() - pace.ms - ttlMs - EXIT_DELAY_MS);
-    return this.#nemesis.periods.some((period) => affects(period, id) && period.toMs >= sinceMs);
+    const sinceMs = this.#cluster.clock.nowMs() - this.#commands.pace.ms - this.#ttlMs() - EXIT_DELAY_MS;
+    return this.#injections.periods.some(
+      (period) => affects(period, id) && period.toMs >= bornMs && period.toMs + backOffMs(period) >= sinceMs,
+    );
   }
 
   async #verify(): Promise<Verdict | undefined> {
     const {
       settings: { verify, timeout },
+      env,
       logFolder,
     } = this.#request;
     if (verify === undefined) return undefined;
-    if (this.#instances.crash !== undefined || this.#nemesis.faults.length === 0)
-      return unknown("--verify was not run, because the service crashed or no fault was injected.");
+    if (this.#instances.crash !== undefined || this.#nemesis.hitCount === 0)
+      return unknown("--verify was not run, because the service crashed or no fault hit a lock holder.");
     const fromMs = this.#cluster.clock.nowMs();
-    const verifier = this.#cluster.spawn(undefined, {
-      command: ["/bin/sh", "-c", verify],
-      logFile: join(logFolder, "verify.log"),
-    });
+    const logFile = join(logFolder, "verify.log");
+    const verifier = this.#cluster.spawn(undefined, { command: ["/bin/sh", "-c", verify], env, logFile });
     let exit: number | string | undefined;
     void verifier.exited.then((value) => (exit = value));
-    const status = await this.#instances.until(timeout, () => exit);
+    const status = await this.#instances.waitFor(
+      { what: "--verify to finish", limitMs: timeout },
+      () => exit,
+    );
     if (status === 0) return VALID;
     if (status === undefined) return unknown("--verify did not finish in time. Raise --timeout.");
-    const sentence = `--verify exited (${status}): ${lastOutput(verifier)}`;
+    const sentence = `--verify exited (${status}): ${lastOutput(logFile)}`;
     if (typeof status === "string" || status >= SHELL_FAILURE) return unknown(sentence);
     return verdictFromEvidence([{ sentence, fromMs: 0, toMs: fromMs, seqs: [] }]);
   }
 
   #evaluate(verified: Verdict | undefined): ChaosOutcome {
     const { logs } = this.#instances;
-    const observed = this.#commands.finish(this.#nemesis.periods);
-    const leases = worthHitting(observed.leases.filter(isGranted), false);
+    const observed = this.#commands.finish(this.#injections.periods);
+    const granted = observed.leases.filter(isGranted);
+    const leases = granted.some(({ kind }) => kind.isLock)
+      ? granted.filter(({ kind }) => kind.isLock)
+      : granted;
     const sections = logs.flatMap((log) => log.sections);
-    const plan = this.#plan(leases);
+    const plan = this.#plan();
     const {
       scenario,
       variant,
@@ -237,13 +250,14 @@ class ChaosRun {
         startedAt: new Date(this.#epochMs).toISOString(),
       },
       epochMs: Math.abs(this.#readEpoch() - this.#epochMs) < CLOCK_STEP_MS ? this.#epochMs : undefined,
+      isRelayed: this.#request.image !== undefined,
       failOn: this.#request.settings.failOn,
       events: this.#events,
       pauses: this.#nemesis.pauses,
-      faults: this.#nemesis.periods,
+      faults: this.#injections.periods,
       gaps: [...this.#gaps, ...logs.flatMap(({ problem }) => problem ?? [])],
     });
-    const summary = `${countText(leases.length, "lease")}, ${countText(sections.length, "critical section")} and ${countText(this.#nemesis.faults.length, "fault")}.`;
+    const summary = `${countText(leases.length, "lease")}, ${countText(sections.length, "critical section")} and ${countText(this.#nemesis.hitCount, "fault")}.`;
     return { ...result, plan, summary, durationMs: endMs, notes: [...result.notes, ...this.#runNotes()] };
   }
 
@@ -260,14 +274,18 @@ class ChaosRun {
     ];
   }
 
-  #plan(leases: readonly Lease[]): RunPlan {
+  #ttlMs(): number {
+    return median(worthHitting(this.#commands.leases.recent(), false).map(ttlOf));
+  }
+
+  #plan(): RunPlan {
     const { plan } = this.#cluster;
-    const ttlMs = SETTINGS_SCHEMA.shape.ttlMs.catch(plan.settings.ttlMs).parse(median(leases.map(ttlOf)));
+    const ttlMs = SETTINGS_SCHEMA.shape.ttlMs.catch(plan.settings.ttlMs).parse(this.#ttlMs());
     return {
       ...plan,
       seed: this.#request.settings.seed,
       settings: { ...plan.settings, ttlMs },
-      faults: this.#nemesis.faults.slice(0, FAULTS_MAX),
+      faults: this.#injections.faults.slice(0, FAULTS_MAX),
       // An incomplete run lacks this event, so `check` cannot pass its folder either.
       demands: { contention: false, events: [{ kind: "story-ended" }] },
     };

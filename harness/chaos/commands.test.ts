@@ -1,6 +1,7 @@
 import { expect, test } from "vitest";
 import { claimOn } from "../evidence/keys/key-owner.ts";
 import { Commands } from "./commands.ts";
+import { Service } from "./observations.fixture.ts";
 
 const FROM = { node: "A", sender: "worker", worker: "W1", database: 0 } as const;
 const by = (command: string) => ({ sender: "worker", worker: "W1", database: 0, step: 0, command }) as const;
@@ -59,4 +60,18 @@ test("a collection in another database is not the lock that has its name", () =>
   commands.record({ kind: "key-changed", ...key, database: 3, to: "members", added: ["ann@example.com"] });
 
   expect(commands.keyEvents).toMatchObject([{ resource: "orders" }, { resource: "orders (database 3)" }]);
+});
+
+test.each([
+  ["a leader that the others ask for", 3, true, true],
+  ["a heartbeat that nobody asks for", 3, false, false],
+  ["an idempotency key that gets its result", 1, true, false],
+])("a key that its creator sets again is %s", (_, rewriteCount, isAsked, isLock) => {
+  const service = new Service().set("0:123", 0);
+  for (let count = 1; count <= rewriteCount; count++) service.set(`${count}:123`, 300 * count, []);
+  if (isAsked) service.by("W2").ask(100);
+
+  const { leases } = service.observe();
+  expect(leases).toMatchObject([{ value: "0:123", expiresMs: 300 * rewriteCount + 1000 }]);
+  expect(leases[0]?.kind.isLock).toBe(isLock);
 });

@@ -6,7 +6,7 @@ import { firstIndex } from "../model/binary-search.ts";
 import type { NodeName } from "../model/history/event.ts";
 import type { ClientCommand } from "../systems/system.ts";
 import { type FaultPeriod, isDuring } from "./fault-period.ts";
-import { type KeyChange, type Lease, Leases, type TimedEvent } from "./leases.ts";
+import { creationOf, type KeyChange, type Lease, Leases, type TimedEvent } from "./leases.ts";
 import { Pace } from "./pace.ts";
 
 interface Command extends ClientCommand {
@@ -107,7 +107,7 @@ export class Commands {
     for (const event of this.keyEvents.sort((left, right) => left.atMs - right.atMs))
       if (event.kind === "key-set" || event.kind === "key-deleted" || event.kind === "key-raised")
         leases.record(event);
-    leases.countOutsidersOf(this.leases);
+    leases.learnFrom(this.leases);
     const refusing = new Map<Lease, Set<NodeName>>();
     for (const command of this.#idle) {
       const { worker, node, atMs, signature } = command;
@@ -164,12 +164,18 @@ export class Commands {
     );
   }
 
-  /** The sender's own lease, if its script has just rewritten the value, as with a new deadline. */
-  #renewedBy(event: KeyChange): Lease | undefined {
+  /** The sender's own lease, if the sender has just rewritten its value, as with a new deadline or a count of renewals. */
+  #renewedBy(event: Extract<KeyChange, { kind: "key-set" }>): Lease | undefined {
     const held = this.leases.heldAt(event);
-    const isOwn =
-      event.by?.within === "script" && event.by.condition !== "NX" && event.by.worker === held?.worker;
-    return isOwn && held !== undefined && hasSameOwner(held.value, event.value) ? held : undefined;
+    if (held === undefined || event.by?.condition === "NX" || event.by?.worker !== held.worker)
+      return undefined;
+    if (event.by?.within === "script" && hasSameOwner(held.value, event.value)) return held;
+    // A conditional write that replaced nothing is a new acquire: the node had lost the key.
+    const hasReplaced = creationOf(event) !== "conditional" || this.#replaced !== undefined;
+    const keepsTtl = held.hasTtl === (event.expiresInMs !== null);
+    return held.worker !== undefined && held.creation === "conditional" && hasReplaced && keepsTtl
+      ? held
+      : undefined;
   }
 
   #firstValue(key: string, value: string): string {

@@ -2,17 +2,29 @@
 import { groupBy } from "../model/group-by.ts";
 import { countText, listText } from "../report/text.ts";
 import type { Pair } from "./guards.ts";
-import { isGranted, type Lease } from "./leases.ts";
+import { isGranted, type Lease, type Leases } from "./leases.ts";
 import { kindOfKey, templateOf } from "./names.ts";
 import type { Proof } from "./sections.ts";
 import type { ChaosRecord } from "./record.ts";
 
-export const NO_LOCK =
-  "No lock appeared on the nodes: a key with a TTL that is set conditionally, or removed by its creator. Make the service lock through REDIS_URL or REDIS_URLS, or name its key with --lock-key.";
+const NO_LOCK =
+  "No lock appeared on the nodes. A lock is a key that is set conditionally, and then expires or is deleted by its creator. Make the service lock through REDIS_URL or REDIS_URLS.";
 const MAKE_THEM_MEET = "To make them meet, give all instances the same few resources.";
 const NAMES_MAX = 5;
 /** Instances that meet at fewer than this share of the keys do so by chance. */
 const MEETING_SHARE = 0.05;
+
+/** @param lockKeys the patterns of `--lock-key`. */
+export function whyNoLock(lockKeys: readonly string[] | undefined, leases: Leases): string {
+  const permanent = leases.permanentNamedKey();
+  if (permanent !== undefined)
+    return `${permanent} matches --lock-key, but it has no TTL and its creator did not delete it. If it is a lock, give it a TTL, or a crashed holder blocks it for ever.`;
+  const keys =
+    lockKeys === undefined
+      ? "If its lock is of another kind, name the key with --lock-key."
+      : `No key matched --lock-key ${lockKeys.join(", ")}.`;
+  return `${NO_LOCK} ${keys} Raise --timeout if the service starts slowly, locks on a schedule or quarantines new servers.`;
+}
 
 /** The gap that makes the sections' leases unusable, if any. It outranks doubts about lines, which it can cause. */
 export function missingLocks(
@@ -129,7 +141,7 @@ function followsFromResource(pairs: readonly Pair[]): boolean {
   );
 }
 
-function keysText(leases: readonly Lease[]): string {
+export function keysText(leases: readonly Lease[]): string {
   const byKind = [...groupBy(leases, ({ kind }) => kind)];
   return namesText(
     byKind.map(([{ name }, [first, ...others]]) =>

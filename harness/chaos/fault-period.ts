@@ -19,5 +19,9 @@ export const IN_FLIGHT_MS = 250;
 export const affects = ({ workers }: FaultPeriod, worker: string): boolean =>
   workers.length === 0 || workers.includes(worker);
 
+/** A client that doubles its delay after each refused connection may stay away for as long as the nodes were down. */
+export const backOffMs = ({ kind, fromMs, toMs }: FaultPeriod): number =>
+  kind === "restart" ? toMs - fromMs : 0;
+
 export const isDuring = ({ fromMs, toMs }: FaultPeriod, atMs: number): boolean =>
   fromMs - IN_FLIGHT_MS <= atMs && atMs <= toMs + IN_FLIGHT_MS;

@@ -5,7 +5,7 @@ import type { NodeName } from "../model/history/event.ts";
 import { majorityOf } from "../model/plan/lab-settings.ts";
 import { affects, type FaultPeriod, IN_FLIGHT_MS } from "./fault-period.ts";
 import { type Candidates, type Group, learnGuards, misfitMs, type Pair, relationOf } from "./guards.ts";
-import { isGranted, type Lease, ttlOf } from "./leases.ts";
+import { endOf, isGranted, type Lease, ttlOf } from "./leases.ts";
 import { kindOfResource } from "./names.ts";
 import type { ReportedSection } from "./service-log.ts";
 
@@ -80,7 +80,9 @@ export class Grants {
     unused: readonly Lease[],
     isExact: boolean,
   ): readonly Ungranted[] {
-    const missing = sections.filter((section) => !this.#leases.has(section) && !this.#isAtCrash(section));
+    const missing = sections.filter(
+      (section) => !this.#leases.has(section) && !this.#isAtCrash(section, sections),
+    );
     if (missing.length === 0) return [];
     const kinds = new Set(sections.map((section) => this.#leases.get(section)?.kind));
     const own = unused.filter(({ kind }) => kinds.has(kind));
@@ -107,12 +109,20 @@ export class Grants {
     });
   }
 
-  /** A killed node may not report its last command. */
-  #isAtCrash({ enter }: ReportedSection): boolean {
-    return (this.#observed.faults ?? []).some(
+  /** A killed node may not report its last command. That was no grant if another holder stayed inside its lease. */
+  #isAtCrash({ enter, resource }: ReportedSection, sections: readonly ReportedSection[]): boolean {
+    const crash = this.#observed.faults?.find(
       ({ kind, fromMs }) =>
         (kind === "restart" || kind === "failover") && Math.abs(fromMs - enter.afterMs) < IN_FLIGHT_MS,
     );
+    if (crash === undefined) return false;
+    return !sections.some((other) => {
+      const lease = this.#leases.get(other);
+      if (lease === undefined || other.resource !== resource || other.leave?.stamp === undefined)
+        return false;
+      const untilMs = Math.min(endOf(lease), other.leave.afterMs);
+      return lease.fromMs < crash.fromMs && other.enter.beforeMs < enter.afterMs && enter.beforeMs < untilMs;
+    });
   }
 
   #assign({ sections, guards }: Group, candidates: Candidates): void {

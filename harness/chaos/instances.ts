@@ -2,19 +2,25 @@
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import type { LiveCluster } from "../backends/real/live/live-cluster.ts";
-import type { ServiceProcess } from "../backends/real/live/service-process.ts";
+import { outputOf, type Service } from "../backends/real/live/service.ts";
+import { CONTAINER_LOG_LAG_MS, type ServiceImage } from "../backends/real/live/service-container.ts";
 import { allEnded } from "../infra/async.ts";
 import { InterruptedError } from "../model/errors.ts";
 import { plainText } from "../report/text.ts";
+import type { Progress, Wait } from "./progress.ts";
 import { type ReportedSection, ServiceLog } from "./service-log.ts";
 
 export interface ServiceOptions {
   readonly command: readonly string[];
+  /** Runs each instance as a container. */
+  readonly image?: ServiceImage | undefined;
+  readonly env: Readonly<Record<string, string>>;
   readonly logFolder: string;
   readonly signal: AbortSignal;
 }
 
 interface Supervision {
+  readonly progress: Progress;
   /** Whether a fault has lately hit the process that started at `bornMs`, so that it may exit. */
   readonly followsFault: (id: string, bornMs: number) => boolean;
   /** Called when an instance exits, or the lab begins to end it. */
@@ -22,7 +28,7 @@ interface Supervision {
 }
 
 interface Running {
-  readonly service: ServiceProcess;
+  readonly service: Service;
   readonly log: ServiceLog;
   readonly bornMs: number;
   /** The last time that its processes were listed. */
@@ -62,28 +68,39 @@ export class Instances {
   }
 
   start(id: string, after?: "kill" | "exit"): void {
-    const { command, logFolder } = this.#options;
+    const { command, env, image, logFolder } = this.#options;
     const restarts = this.logs.length - this.#cluster.instances.length + 1;
     const logFile = join(
       logFolder,
       after === undefined ? `${id}.log` : `${id}-after-${after}-${restarts}.log`,
     );
     const log = new ServiceLog(id, logFile, () => this.#nowMs());
+    if (image !== undefined) log.lagMs = CONTAINER_LOG_LAG_MS;
     this.logs.push(log);
-    const service = this.#cluster.spawn(id, { command, logFile });
+    const spec = { command, env, logFile };
+    const service =
+      image === undefined ? this.#cluster.spawn(id, spec) : this.#cluster.spawnContainer(id, image, spec);
     const running = { service, log, bornMs: this.#nowMs(), seenMs: this.#nowMs(), children: new Map() };
     this.#running.set(id, running);
-    void service.exited.then((status) => {
-      if (service.isEnding) return;
-      if (this.#options.followsFault(id, running.bornMs)) {
-        this.exits.push({ id, status, lifeMs: this.#nowMs() - running.bornMs });
-        this.#restarts.set(
-          id,
-          this.#restart(id, running).catch((cause: unknown) => void (this.crash ??= String(cause))),
-        );
-      } else
-        this.crash ??= `${id} exited (${status}) although no fault had hit it, but a service must run until SIGTERM. See ${logFile}: ${lastOutput(service)}`;
-    });
+    void service.exited.then(
+      (status) => {
+        if (service.isEnding) return;
+        if (this.#options.followsFault(id, running.bornMs)) {
+          this.exits.push({ id, status, lifeMs: this.#nowMs() - running.bornMs });
+          this.#restarts.set(
+            id,
+            this.#restart(id, running).catch((cause: unknown) => void (this.crash ??= String(cause))),
+          );
+        } else
+          this.crash ??= `${id} exited (${status}) although no fault had hit it, but a service must run until SIGTERM. See ${logFile}: ${lastOutput(logFile)}`;
+      },
+      (cause: unknown) => void (this.crash ??= cause instanceof Error ? cause.message : String(cause)),
+    );
+  }
+
+  /** A shorter hold is over before a fault reaches it. The engine needs some time to freeze a container. */
+  get holdMinMs(): number {
+    return this.#options.image === undefined ? 10 : 100;
   }
 
   isRunning(id: string): boolean {
@@ -91,7 +108,7 @@ export class Instances {
   }
 
   /** Ends an instance with `action`, then reads the rest of its log. */
-  async end(id: string, action: (service: ServiceProcess) => Promise<unknown>): Promise<void> {
+  async end(id: string, action: (service: Service) => Promise<unknown>): Promise<void> {
     if (!this.isRunning(id)) await this.#restarts.get(id);
     const running = this.#running.get(id);
     if (running === undefined) return;
@@ -136,6 +153,11 @@ export class Instances {
     }
   }
 
+  /** Like `until`, for a wait that may be long. */
+  waitFor<Value>(wait: Wait, probe?: () => Value | undefined): Promise<Value | undefined> {
+    return this.#options.progress.during(wait, () => this.until(wait.limitMs, probe));
+  }
+
   #poll(): void {
     for (const { log } of this.#running.values()) log.poll();
   }
@@ -171,9 +193,8 @@ export class Instances {
 }
 
 /** The end of a process's output on one line, without stack frames. */
-export function lastOutput(service: ServiceProcess): string {
-  const lines = service
-    .output(16 * QUOTED_BYTES)
+export function lastOutput(logFile: string): string {
+  const lines = outputOf(logFile, 16 * QUOTED_BYTES)
     .split("\n")
     .filter((line) => !/^\s+at /.test(line));
   return plainText(lines.join(" ").replaceAll(/\s+/g, " ").trim()).slice(-QUOTED_BYTES) || "(no output)";

@@ -18,8 +18,21 @@ export class KeyKind {
   readonly handled = { own: 0, late: 0, stranger: 0 };
   /** Deletes and renewals that presented the key's value, and deletes that checked nothing in the same step. */
   readonly changes = { checked: 0, bare: 0 };
-  /** Commands of instances that had not created the key: attempts to take it, and reads or changes of its content. */
-  readonly outsiders = { asked: 0, used: 0 };
+  /**
+   * Commands of instances that had not created the key: attempts to take it, and reads or changes of its content.
+   * `scripted` counts the attempts that were scripts, and so may have read it.
+   */
+  readonly outsiders = { asked: 0, used: 0, scripted: 0 };
+  /** Renewals that set the key again, not counting the first one of each lease. */
+  rewrittenCount = 0;
+  /** Leases that their holder released without ever having given them a TTL. */
+  unexpiringCount = 0;
+  /** One of its keys has had a TTL. */
+  hasTtl = false;
+  /** How long a lease without a TTL lasts. Infinite until a rival has taken one from a paused holder. */
+  takeoverMs = Infinity;
+  /** The latest enter and leave lines show that it guards their sections. Known only while the run lasts. */
+  guardsSections = false;
   /** The most nodes that have stored one of its keys: one, for a single-Redis lock. */
   width = 1;
 
@@ -29,7 +42,19 @@ export class KeyKind {
   }
 
   get isLock(): boolean {
-    return this.isNamed || (this.isOwned && !this.isShared);
+    return this.isNamed || (this.hasTtl && (this.isOwned || this.#isLeaderKey) && !this.isShared);
+  }
+
+  /** A framework has locks of its own, which are checked but are not what the user wants to test. */
+  get isPreferred(): boolean {
+    return this.isNamed || this.guardsSections;
+  }
+
+  /** It is used like a lock, but often has no TTL. An idempotency key has none either, but its creator leaves it. */
+  get lacksTtl(): boolean {
+    const { own } = this.handled;
+    const isOften = this.unexpiringCount > 0 && this.unexpiringCount * USUAL_PER_STRAY >= own;
+    return isOften && this.#isUsual(this.created.conditional) && this.#isUsual(own);
   }
 
   /** Any instance drops a cache entry or a session, and none drops a rate limit or an idempotency key. */
@@ -48,6 +73,11 @@ export class KeyKind {
   get mayBeLock(): boolean {
     const isUsed = this.#isUsual(this.created.conditional) || this.#isUsual(this.handled.own);
     return this.isNamed || isUsed || this.changes.checked > 0;
+  }
+
+  /** A leader may never release, but it keeps renewing while the others ask. Nobody else asks for a heartbeat key. */
+  get #isLeaderKey(): boolean {
+    return this.rewrittenCount > 0 && this.outsiders.asked > 0 && this.#isUsual(this.created.conditional);
   }
 
   #isUsual(count: number): boolean {

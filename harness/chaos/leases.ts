@@ -30,7 +30,9 @@ export interface Lease {
   fromMs: number;
   /** The latest write or renewal. */
   activeMs: number;
+  /** Without a TTL, the time from which a rival may take it over. */
   expiresMs: number;
+  hasTtl: boolean;
   /** Its holder's first delete on any node. */
   releasedMs: number;
   isRenewed: boolean;
@@ -99,7 +101,7 @@ export class Leases {
     key.creators.delete(`${event.by?.worker} ${event.node}`);
     if (event.claimedValue === event.value) key.kind.changes.checked += 1;
     else if (event.by?.read !== "in-script") key.kind.changes.bare += 1;
-    if (this.#noteHandler(held, event) === "own") held.releasedMs = Math.min(held.releasedMs, event.atMs);
+    if (this.#noteHandler(held, event) === "own") this.#release(held, event.atMs);
     key.onNodes.set(event.node, undefined);
     return "removed";
   }
@@ -112,7 +114,10 @@ export class Leases {
     if (key.creators.has(`${worker} ${node}`)) {
       if (/^(DEL|UNLINK)$/i.test(name)) key.creators.delete(`${worker} ${node}`);
     } else if (!isScript(name) && !/SET/i.test(name)) key.kind.outsiders.used += 1;
-    else if (key.onNodes.get(node) !== undefined) key.kind.outsiders.asked += 1;
+    else if (key.onNodes.get(node) !== undefined) {
+      key.kind.outsiders.asked += 1;
+      if (isScript(name)) key.kind.outsiders.scripted += 1;
+    }
   }
 
   /** The leases on possible locks, oldest first, including those that lacked a majority. */
@@ -123,6 +128,11 @@ export class Leases {
   /** The recent granted leases on possible locks, the most recently active last. */
   recent(): readonly Lease[] {
     return [...this.#recent].filter((lease) => mayBeLock(lease) && isGranted(lease));
+  }
+
+  /** A key that `--lock-key` names, but that neither expires nor is released. */
+  permanentNamedKey(): string | undefined {
+    return this.#all.find((lease) => lease.kind.isNamed && !mayBeLock(lease))?.key;
   }
 
   /** The nodes that the service uses for a key. */
@@ -140,10 +150,21 @@ export class Leases {
     return this.#keys.get(key)?.byValue.get(value) ?? [];
   }
 
-  /** Takes over the counts of commands that changed nothing, which no event shows. */
-  countOutsidersOf(live: Leases): void {
-    for (const [resource, { kind }] of this.#keys)
-      Object.assign(kind.outsiders, live.#keys.get(resource)?.kind.outsiders);
+  /** Copies what no event shows: the counts of commands that changed nothing, and the result of a takeover. */
+  learnFrom(live: Leases): void {
+    for (const [resource, { kind }] of this.#keys) {
+      const known = live.#keys.get(resource)?.kind;
+      Object.assign(kind.outsiders, known?.outsiders);
+      this.noteTakeover(kind, known?.takeoverMs ?? Infinity);
+    }
+  }
+
+  /** A rival took a key without a TTL this long after its last write, so that is how long such leases last. */
+  noteTakeover(kind: KeyKind, afterMs: number): void {
+    if (afterMs >= kind.takeoverMs) return;
+    kind.takeoverMs = afterMs;
+    for (const lease of this.#all)
+      if (lease.kind === kind && !lease.hasTtl) lease.expiresMs = lease.activeMs + afterMs;
   }
 
   /** The kind of the key, if it may be a lock. */
@@ -199,10 +220,21 @@ export class Leases {
     return handler;
   }
 
+  #release(lease: Lease, atMs: number): void {
+    if (!lease.hasTtl && lease.releasedMs === Infinity) {
+      lease.kind.unexpiringCount += 1;
+      this.#remember(lease);
+    }
+    lease.releasedMs = Math.min(lease.releasedMs, atMs);
+  }
+
   #renew(lease: Lease, event: Exclude<KeyChange, { kind: "key-deleted" }>): "renewed" | undefined {
     const isFirstExpiry = event.atMs - (lease.votes.get(event.node) ?? 0) < FIRST_EXPIRY_MS;
-    if (event.expiresInMs !== null) this.#prolong(lease, event.atMs, event.expiresInMs);
+    const isAgain = lease.isRenewed && event.atMs - lease.activeMs >= FIRST_EXPIRY_MS;
+    this.#prolong(lease, event.atMs, event.expiresInMs);
     if (isFirstExpiry) return undefined;
+    // An idempotency key is rewritten too, but only once.
+    if (isAgain && event.kind === "key-set") lease.kind.rewrittenCount += 1;
     lease.isRenewed = true;
     // A session or a rate limit is prolonged too, but without an owner check.
     if (event.kind === "key-raised" && event.claimedValue === lease.value && !COUNT.test(lease.value)) {
@@ -212,11 +244,18 @@ export class Leases {
     return "renewed";
   }
 
-  #prolong(lease: Lease, atMs: number, ttlMs: number): void {
+  #prolong(lease: Lease, atMs: number, ttlMs: number | null): void {
+    if (ttlMs === null && lease.hasTtl) return;
+    lease.hasTtl = ttlMs !== null;
+    lease.kind.hasTtl ||= lease.hasTtl;
     lease.activeMs = atMs;
-    lease.expiresMs = atMs + ttlMs;
+    lease.expiresMs = atMs + (ttlMs ?? lease.kind.takeoverMs);
+    this.#remember(lease);
+  }
+
+  #remember(lease: Lease): void {
     this.#recent.delete(lease);
-    if (lease.kind.mayBeLock) this.#recent.add(lease);
+    if (mayBeLock(lease)) this.#recent.add(lease);
     const [oldest] = this.#recent;
     if (oldest !== undefined && this.#recent.size > RECENT_COUNT) this.#recent.delete(oldest);
   }
@@ -235,7 +274,7 @@ export class Leases {
     const live = [...lease.votes.values()].filter((ms) => ms + (expiresInMs ?? Infinity) >= atMs);
     if (!isGranted(lease)) Object.assign(lease, { fromMs: atMs, firstMs: Math.min(...live) });
     lease.support = Math.max(lease.support, live.length);
-    if (expiresInMs !== null) this.#prolong(lease, atMs, expiresInMs);
+    this.#prolong(lease, atMs, expiresInMs);
   }
 
   #begin({ kind, byWorker, byValue }: Key, event: KeyChange): Lease {
@@ -253,6 +292,7 @@ export class Leases {
       fromMs: atMs,
       activeMs: atMs,
       expiresMs: Infinity,
+      hasTtl: false,
       releasedMs: Infinity,
       isRenewed: false,
       refusalsMs: [],
@@ -268,12 +308,12 @@ export class Leases {
   }
 }
 
-function creationOf({ by }: KeyChange): Creation {
+export function creationOf({ by }: KeyChange): Creation {
   if (by?.condition === "NX" || by?.read === "in-script" || by?.read === "watched") return "conditional";
   return by?.within !== "script" && /^(P?SETEX|M?SET|HM?SET)$/.test(by?.command ?? "") ? "blind" : "unclear";
 }
 
-const mayBeLock = ({ kind, expiresMs }: Lease): boolean => kind.mayBeLock && expiresMs < Infinity;
+const mayBeLock = ({ kind, hasTtl }: Lease): boolean => kind.mayBeLock && (hasTtl || kind.lacksTtl);
 
 export const isGranted = ({ support, kind }: Lease): boolean => support >= majorityOf(kind.width);
 

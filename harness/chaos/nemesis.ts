@@ -1,33 +1,50 @@
-/** Injects one fault at a time. The seed picks the order, gaps and nodes; each fault then waits for a lease to hit. */
+/**
+ * Injects one fault at a time. The seed picks the order, gaps and nodes; each fault then waits for a lease to hit, and is
+ * aimed again if it missed. The long outage comes last, so that the clients' back-off disturbs no other fault.
+ */
 import type { LiveCluster } from "../backends/real/live/live-cluster.ts";
 import { allEnded } from "../infra/async.ts";
-import { type Fault, faultTargets, INSTANT_FAULTS, type PlannedFault } from "../model/faults/fault.ts";
+import type { Fault } from "../model/faults/fault.ts";
 import { faultName } from "../model/faults/fault-names.ts";
 import type { NodeName } from "../model/history/event.ts";
 import { majorityOf } from "../model/plan/lab-settings.ts";
 import { RandomStream } from "../model/random-stream.ts";
-import { aim, type AimParts, type Target, worthHitting } from "./aim.ts";
-import type { FaultPeriod } from "./fault-period.ts";
+import { countText } from "../report/text.ts";
+import { aim, type AimParts, type Target } from "./aim.ts";
+import { keysText } from "./coverage.ts";
+import { type Injections, noticeMsOf, type Strike } from "./injections.ts";
 import { IncompleteRunError } from "./instances.ts";
-import { endOf, type Lease, ttlOf } from "./leases.ts";
+import { endOf, type Lease, type TimedEvent, ttlOf } from "./leases.ts";
 import type { ChaosFault, ChaosSettings } from "./options.ts";
 import { MARGIN_MS, type Pace } from "./pace.ts";
+import { type Progress, timeText } from "./progress.ts";
 import type { ChaosRecord } from "./record.ts";
+import { testTakeover } from "./takeover.ts";
+import { worthHitting } from "./targets.ts";
 
 interface NemesisParts extends AimParts {
   readonly cluster: LiveCluster;
+  readonly injections: Injections;
   readonly pace: Pace;
   readonly settings: ChaosSettings;
-  readonly say: (sentence: string) => void;
+  readonly progress: Progress;
+  readonly record: (event: TimedEvent) => void;
   /** True if the run has recorded as much as it can check. */
   readonly isFull: () => boolean;
 }
 
 interface Turn {
+  readonly kind: ChaosFault;
+  /** Each choice takes its own fork, so that it does not depend on the number of misses. */
   readonly random: RandomStream;
-  readonly untilMs: number;
+  /** The run cannot pass unless this fault hits. */
   readonly isFirst: boolean;
+  /** The leases that it may be aimed at. Default: those that end by themselves. */
+  readonly accepts?: (lease: Lease) => boolean;
 }
+
+/** Resolves to whether the fault hit. */
+type Attempt = (target: Target, untilMs: number) => Promise<boolean>;
 
 const GAP_MS = { min: 200, spread: 600 };
 const RESTART_DOWN_MS = 50;
@@ -37,6 +54,10 @@ const RIVAL_WAIT_MS = 10_000;
 const REUSES_MIN = 3;
 const TTL_MAX_MS = 300_000;
 const DELAYED_ACQUIRES_MAX = 8;
+/** If this many sections have shown no key that guards them, more will not either. */
+const LEARNING_SECTIONS = 10;
+
+const isEndless = ({ expiresMs }: Lease): boolean => expiresMs === Infinity;
 
 function shuffled<Item>(items: readonly Item[], random: RandomStream): readonly Item[] {
   return items
@@ -46,15 +67,13 @@ function shuffled<Item>(items: readonly Item[], random: RandomStream): readonly 
 }
 
 export class Nemesis {
-  /** The faults as they were injected. */
-  readonly faults: PlannedFault[] = [];
+  /** The faults that hit a lock holder. */
+  hitCount = 0;
   readonly pauses: ChaosRecord["pauses"][number][] = [];
-  readonly periods: FaultPeriod[] = [];
   /** Sentences for the report. */
   readonly notes: string[] = [];
   readonly #parts: NemesisParts;
   readonly #hit = new Map<ChaosFault, Set<Lease["kind"]>>();
-  #count = 0;
   #endMs = 0;
 
   constructor(parts: NemesisParts) {
@@ -63,100 +82,165 @@ export class Nemesis {
 
   /** The first round always completes, however long the TTL. Every fault is healed when this settles. */
   async run(): Promise<void> {
-    const { settings, instances, pace, isFull, nowMs } = this.#parts;
+    const { settings, progress, isFull, nowMs } = this.#parts;
+    const seeded = RandomStream.fromSeed(settings.seed);
+    const hasTime = (): boolean => nowMs() < this.#endMs && !isFull();
     await this.#learnPace();
-    for (let round = 0; round === 0 || nowMs() < this.#endMs; round++) {
-      const random = RandomStream.fromSeed(settings.seed).fork(String(round));
-      const isFirst = round === 0;
+    for (let round = 0; round === 0 || hasTime(); round++) {
+      if (round === 1) progress.say(`Repeating the faults for another ${timeText(this.#endMs - nowMs())}.`);
+      const random = seeded.fork(String(round));
       for (const kind of shuffled(settings.faults, random)) {
-        if (!isFirst && (nowMs() >= this.#endMs || isFull())) return;
-        await instances.until(GAP_MS.min + random.below(GAP_MS.spread));
-        // A failover uses up the replica.
-        if (kind === "failover" && !isFirst) continue;
-        const untilMs = isFirst ? nowMs() + settings.timeout + pace.ms : this.#endMs;
-        const turn = { random: random.fork(kind), untilMs, isFirst };
-        const isDone = await (kind === "failover" ? this.#failOver(turn) : this.#inject(kind, turn));
-        if (!isDone && isFirst) throw new IncompleteRunError(this.#whyMissed(kind));
+        if (round > 0 && !hasTime()) break;
+        await this.#leaveGap(random);
+        await this.#testEndlessLeases();
+        await this.#inject({ kind, random: random.fork(kind), isFirst: round === 0 });
       }
     }
+    if (!settings.faults.includes("restart")) return;
+    const turn = { kind: "restart", random: seeded.fork("outage"), isFirst: true } as const;
+    await this.#leaveGap(turn.random);
+    await this.#untilHit(turn, (target) => this.#takeDown(target, turn));
   }
 
-  /** Waits for a renewal, or for a lease that follows another. */
+  /** Waits until it is clear which lock to aim at, and then for a renewal, or for a lease that follows another. */
   async #learnPace(): Promise<void> {
-    const { instances, leases, pace, settings, say, nowMs } = this.#parts;
-    const locks = (): readonly Lease[] => worthHitting(leases.recent(), false);
-    // The first key may be a busy one of another kind, such as an idempotency key.
-    await instances.until(
-      settings.timeout / 3,
-      () => instances.hasLines() || locks().find(({ kind }) => kind.isLock),
+    const { instances, targets, pace, settings, progress, nowMs } = this.#parts;
+    const locks = (): readonly Lease[] => worthHitting(targets.recent(), false);
+    // The first key may be an idempotency key, or a framework's own lock with a long TTL.
+    const isPlausible = (lease: Lease): boolean =>
+      lease.kind.isLock &&
+      settings.lockKey === undefined &&
+      (settings.faultDuration ?? ttlOf(lease)) < settings.timeout;
+    const hasManyLines = (): boolean =>
+      instances.logs.some(({ sections }) => sections.length >= LEARNING_SECTIONS);
+    await instances.waitFor(
+      {
+        what: "a lock that guards enter and leave lines or matches --lock-key",
+        limitMs: settings.timeout / 3,
+      },
+      () =>
+        locks().find((lease) => lease.kind.isPreferred || isPlausible(lease)) ??
+        (hasManyLines() || undefined),
     );
     this.#endMs = nowMs() + settings.duration;
-    await instances.until(1.5 * settings.timeout, () => {
+    const what = `the next use of ${keysText(locks())}, to learn how often the service locks`;
+    await instances.waitFor({ what, limitMs: 1.5 * settings.timeout }, () => {
       const all = locks();
       const firstMs = Math.min(
         ...all.map(({ fromMs, releasedMs }) => Math.min(releasedMs, fromMs + MARGIN_MS)),
       );
       return all.find(({ isRenewed, fromMs }) => isRenewed || fromMs > firstMs);
     });
-    const ttlMs = Math.min(Math.max(0, ...locks().map(ttlOf)), TTL_MAX_MS);
-    say(pace.forecast(settings, { ttlMs, leftMs: this.#endMs - nowMs() }));
+    await this.#testEndlessLeases();
+    const ttlMs = Math.max(
+      0,
+      ...locks()
+        .filter((lease) => !isEndless(lease))
+        .map(ttlOf),
+    );
+    const forecast = pace.forecast(settings, {
+      ttlMs: Math.min(ttlMs, TTL_MAX_MS),
+      leftMs: this.#endMs - nowMs(),
+    });
+    progress.say(`Faults aim at ${keysText(locks())}, with leases of up to ${timeText(ttlMs)}. ${forecast}`);
   }
 
-  #whyMissed(kind: ChaosFault): string {
-    const { settings } = this.#parts;
-    const seconds = settings.timeout / 1000;
-    return this.periods.at(-1)?.kind === "pause" && kind === "pause" && this.#hit.has(kind)
-      ? `No other instance took the lock within ${seconds} s of a pause, or the holder had released it before the pause. Make sure that every instance keeps trying for the same key, and holds it for 10 ms or more. If they try less often, raise --timeout.`
-      : `The ${faultName(kind)} fault found no lock holder within ${seconds} s. Give the service work until SIGTERM, and hold each lock for 10 ms or more. If it locks on a schedule, shorten its period or raise --timeout above it.`;
+  /** The length of every other fault follows from that of a lease. */
+  async #testEndlessLeases(): Promise<void> {
+    const { targets, settings, nowMs } = this.#parts;
+    if (!targets.recent().some((lease) => isEndless(lease) && lease.releasedMs < Infinity)) return;
+    const fromMs = nowMs();
+    const random = RandomStream.fromSeed(settings.seed).fork("takeover");
+    await this.#untilHit({ kind: "pause", random, isFirst: true, accepts: isEndless }, (target) =>
+      testTakeover({ ...this.#parts, timeoutMs: settings.timeout }, target),
+    );
+    this.#endMs += nowMs() - fromMs;
   }
 
-  async #aim(kind: ChaosFault, { random, untilMs }: Turn): Promise<Target | undefined> {
+  async #leaveGap(random: RandomStream): Promise<void> {
+    await this.#parts.instances.until(GAP_MS.min + random.below(GAP_MS.spread));
+  }
+
+  async #inject(turn: Turn): Promise<void> {
+    const { kind, isFirst } = turn;
+    if (kind === "pause") await this.#untilHit(turn, (target, untilMs) => this.#pause(target, turn, untilMs));
+    else if (kind === "kill") await this.#untilHit(turn, (target) => this.#kill(target, turn));
+    else if (kind === "errors") await this.#answerErrors(turn);
+    else if (kind !== "failover") await this.#untilHit(turn, (target) => this.#disturb(kind, target, turn));
+    // A failover uses up the replica.
+    else if (isFirst) await this.#failOver(turn);
+  }
+
+  /** @throws IncompleteRunError if a fault of the first round never hits. */
+  async #untilHit(turn: Turn, attempt: Attempt): Promise<void> {
+    if (await this.#tryUntilHit(turn, attempt)) this.hitCount += 1;
+  }
+
+  async #tryUntilHit(turn: Turn, attempt: Attempt): Promise<boolean> {
+    const { settings, pace, progress, nowMs } = this.#parts;
+    const { kind, isFirst, accepts = (lease: Lease) => !isEndless(lease) } = turn;
+    const untilMs = isFirst ? nowMs() + settings.timeout + pace.ms : this.#endMs;
     const hit = this.#hit.get(kind) ?? new Set();
-    const target = await aim(this.#parts, { random, untilMs, hit, paceMs: this.#parts.pace.ms });
-    if (target === undefined) return undefined;
-    const { lease } = target;
-    if (ttlOf(lease) > TTL_MAX_MS && this.#parts.settings.faultDuration === undefined) {
-      throw new IncompleteRunError(
-        `The key ${lease.key} has a TTL of ${ttlOf(lease)} ms, too long to outlast. Shorten it, name the lock with --lock-key, or set --fault-duration.`,
-      );
-    }
-    this.#hit.set(kind, hit.add(lease.kind));
-    return target;
+    this.#hit.set(kind, hit);
+    const wish = { random: turn.random.fork("aim"), untilMs, hit, accepts, paceMs: pace.ms };
+    const what = `the ${faultName(kind)} fault to hit a lock holder`;
+    return await progress.during({ what, limitMs: isFirst ? untilMs - nowMs() : 0 }, async () => {
+      for (let missCount = 0; ; missCount++) {
+        const target = await aim(this.#parts, { ...wish, isEager: missCount > 0 });
+        if (target === undefined && !isFirst) return false;
+        if (target === undefined) throw new IncompleteRunError(this.#whyMissed(kind, missCount));
+        this.#checkTtl(target.lease);
+        hit.add(target.lease.kind);
+        if (await attempt(target, untilMs)) return true;
+      }
+    });
   }
 
-  async #inject(kind: Exclude<ChaosFault, "failover">, turn: Turn): Promise<boolean> {
-    // A separate stream keeps the choice of nodes independent of the number of misses.
-    const aiming = { ...turn, random: turn.random.fork("aim") };
-    for (let target; (target = await this.#aim(kind, aiming)) !== undefined; ) {
-      if (kind === "kill") await this.#kill(target);
-      else if (kind === "errors") await this.#answerErrors(target, turn);
-      else if (kind !== "pause") await this.#disturb(kind, target, turn);
-      else if (!(await this.#pause(target, turn))) continue;
-      return true;
-    }
-    return false;
+  #whyMissed(kind: ChaosFault, missCount: number): string {
+    const { settings, instances } = this.#parts;
+    const within = `within ${timeText(settings.timeout)}`;
+    const hold = `hold each lock for ${timeText(instances.holdMinMs)} or more`;
+    if (missCount === 0)
+      return `The ${faultName(kind)} fault found no lock holder ${within}. Give the service work until SIGTERM, and ${hold}. If it locks on a schedule, shorten its period or raise --timeout above it.`;
+    return kind === "pause"
+      ? `No other instance took the lock ${within} of a pause, or the holder had released it before the pause. Make sure that every instance keeps trying for the same key, and ${hold}. If they try less often, raise --timeout.`
+      : `The ${faultName(kind)} fault never hit a lock holder. The lab aimed it ${countText(missCount, "time")} ${within}, and the lease had always just ended. Make the service ${hold}, or raise --timeout.`;
+  }
+
+  #checkTtl(lease: Lease): void {
+    if (!lease.hasTtl || ttlOf(lease) <= TTL_MAX_MS || this.#parts.settings.faultDuration !== undefined)
+      return;
+    throw new IncompleteRunError(
+      `The key ${lease.key} has a TTL of ${timeText(ttlOf(lease))}, too long to outlast. Shorten it, name the lock with --lock-key, or set --fault-duration.`,
+    );
+  }
+
+  /** Later rounds repeat the first one, so only `--verbose` lists them. */
+  #tell({ isFirst }: Turn, sentence: string): void {
+    if (isFirst || this.#parts.settings.verbose === true) this.#parts.progress.say(sentence);
   }
 
   /** Resolves to false, as early as possible, if the holder had released or no other instance acquired. */
-  async #pause(target: Target, { untilMs, isFirst }: Turn): Promise<boolean> {
-    const { instances, pace, settings, say, nowMs } = this.#parts;
-    const { lease, worker, section } = target;
-    const fromMs = nowMs();
-    const missed = (): true | undefined =>
-      lease.releasedMs < Infinity ||
-      lease.activeMs > fromMs + MARGIN_MS ||
-      (section !== undefined && !instances.openSections().some((open) => open.worker === worker)) ||
-      undefined;
-    return await this.#during("pause", [{ kind: "pause-worker", worker, forMs: 0 }], async () => {
-      if (await instances.until(settings.faultDuration ?? ttlOf(lease), missed)) return false;
+  async #pause(target: Target, turn: Turn, untilMs: number): Promise<boolean> {
+    const { instances, injections, pace, settings, nowMs } = this.#parts;
+    const { lease, worker } = target;
+    return await injections.paused(target, async (missed, fromMs) => {
+      const limitMs = Math.max(settings.faultDuration ?? ttlOf(lease), noticeMsOf(lease));
+      const what = `the end of a pause of ${worker}, which holds ${lease.key} with a TTL of ${timeText(ttlOf(lease))}`;
+      if (await instances.waitFor({ what, limitMs }, missed)) return false;
       if (settings.faultDuration === undefined) {
-        const waitMs = Math.max(RIVAL_WAIT_MS, 2 * pace.ms, isFirst ? untilMs - nowMs() : 0);
-        const rival = await instances.until(waitMs, () => missed() ?? this.#rivalOf(target, fromMs));
+        const rival = await instances.waitFor(
+          {
+            what: `another instance to take ${lease.key} while ${worker} is paused`,
+            limitMs: Math.max(RIVAL_WAIT_MS, 2 * pace.ms, turn.isFirst ? untilMs - nowMs() : 0),
+          },
+          () => missed() ?? this.#rivalOf(target, fromMs),
+        );
         if (typeof rival !== "object") return false;
         await this.#letRivalWork(target, rival);
       }
       this.pauses.push({ worker, fromMs, toMs: nowMs() });
-      say(`Paused ${worker} for ${Math.round(nowMs() - fromMs)} ms while it held ${lease.key}.`);
+      this.#tell(turn, `Paused ${worker} for ${timeText(nowMs() - fromMs)} while it held ${lease.key}.`);
       return true;
     });
   }
@@ -180,60 +264,100 @@ export class Nemesis {
     const { instances, leases, pace, nowMs } = this.#parts;
     // The damage is done if the rival writes before the paused holder does. A long hold needs no help with that.
     if (holdMs > ttlOf(rival) || lease.isRenewed) return;
-    await instances.until(ttlOf(rival), () => rival.releasedMs < Infinity || undefined);
+    await instances.waitFor(
+      { what: `the next holder to release ${rival.key}`, limitMs: Math.min(ttlOf(rival), ttlOf(lease)) },
+      () => rival.releasedMs < Infinity || undefined,
+    );
     await instances.until(MARGIN_MS);
     // A release without an owner check does its damage only while a successor holds the key.
     const sinceMs = nowMs();
     if (lease.kind.changes.bare > 0 && rival.key === lease.key)
-      await instances.until(2 * pace.ms + ttlOf(rival), () =>
-        leases.recent().find((one) => one.key === lease.key && one.fromMs > sinceMs && endOf(one) > nowMs()),
+      await instances.waitFor(
+        { what: `a new holder of ${lease.key}`, limitMs: 2 * pace.ms + ttlOf(lease) },
+        () =>
+          leases
+            .recent()
+            .find((one) => one.key === lease.key && one.fromMs > sinceMs && endOf(one) > nowMs()),
       );
   }
 
-  async #kill({ worker }: Target): Promise<void> {
-    const { cluster, instances, say } = this.#parts;
-    await instances.end(worker, async () =>
-      this.faults.push(await cluster.inject(`kill-${++this.#count}`, { kind: "crash-worker", worker })),
-    );
+  async #kill({ lease, worker }: Target, turn: Turn): Promise<boolean> {
+    const { injections, instances } = this.#parts;
+    await instances.end(worker, () => injections.apply("kill", { kind: "crash-worker", worker }));
     instances.start(worker, "kill");
-    say(`Killed ${worker} and started it again.`);
+    if (await instances.until(noticeMsOf(lease), () => lease.releasedMs < Infinity || undefined))
+      return false;
+    this.#tell(turn, `Killed ${worker} while it held ${lease.key}, and started it again.`);
+    return true;
   }
 
   async #disturb(
     kind: "restart" | "clock" | "partition" | "latency",
     { lease, worker }: Target,
     turn: Turn,
-  ): Promise<void> {
-    const { instances, pace, say, nowMs } = this.#parts;
+  ): Promise<boolean> {
+    const { pace, nowMs } = this.#parts;
     const isInstant = kind === "restart" || kind === "clock";
-    const nodes = this.#pickNodes(lease, turn.random, isInstant);
+    const nodes = this.#pickNodes(lease, turn, isInstant);
     const ttlMs = Math.min(ttlOf(lease), TTL_MAX_MS);
-    const forMs = this.#lengthMs(kind, lease, turn);
+    const forMs = this.#lengthMs(lease, turn);
     const link = { workers: [worker], nodes, forMs };
-    const latencyMs = Math.ceil(ttlMs * turn.random.fraction());
+    const latencyMs = Math.ceil(ttlMs * turn.random.fork("latency").fraction());
     const names = nodes.join(", ");
     const choices: Record<typeof kind, readonly [string, readonly Fault[]]> = {
       restart: [`Restarting ${names}`, nodes.map((node) => ({ kind: "crash-node", node, downForMs: forMs }))],
       clock: [
-        `Advancing the clock of ${names} by ${ttlMs} ms`,
+        `Advancing the clock of ${names} by ${timeText(ttlMs)}`,
         nodes.map((node) => ({ kind: "jump-clock", node, byMs: ttlMs })),
       ],
       partition: [
-        `Cutting ${worker} off from ${names} for ${forMs} ms`,
+        `Cutting ${worker} off from ${names} for ${timeText(forMs)}`,
         [{ kind: "cut-link", how: "lose", ...link }],
       ],
       latency: [
-        `Delaying replies from ${names} to ${worker} by ${latencyMs} ms`,
+        `Delaying replies from ${names} to ${worker} by ${timeText(latencyMs)}, for ${timeText(forMs)}`,
         [{ kind: "slow-link", direction: "reply", latencyMs, ...link }],
       ],
     };
     const [sentence, faults] = choices[kind];
-    say(`${sentence}.`);
-    const isStalled = await this.#during(kind, faults, async () => {
-      await instances.until(forMs);
-      return pace.isStalled(lease.kind, worker, { atMs: nowMs(), slackMs: ttlMs });
-    });
-    if (kind === "partition" && turn.isFirst && isStalled) await this.#delayAcquires(lease, nodes, turn);
+    const holder = { isStalled: false };
+    const onEnd = (): void =>
+      void (holder.isStalled = pace.isStalled(lease.kind, worker, { atMs: nowMs(), slackMs: ttlMs }));
+    if (!(await this.#strike(turn, faults, { lease, forMs, sentence, onEnd }))) return false;
+    if (kind === "partition" && turn.isFirst && holder.isStalled)
+      await this.#delayAcquires(lease, nodes, turn);
+    return true;
+  }
+
+  /** A quick restart is over before any client gives up, so it cannot show what the service does without Redis. */
+  #takeDown({ lease }: Target, turn: Turn): Promise<boolean> {
+    const { settings, pace } = this.#parts;
+    const nodes = this.#pickNodes(lease, turn, false);
+    const forMs = settings.faultDuration ?? pace.outageMs;
+    const why = settings.faultDuration === undefined ? ", until common clients have given up retrying" : "";
+    return this.#strike(
+      turn,
+      nodes.map((node) => ({ kind: "crash-node", node, downForMs: forMs })),
+      { lease, forMs, sentence: `Taking ${nodes.join(", ")} down for ${timeText(forMs)}${why}` },
+    );
+  }
+
+  async #strike(
+    turn: Turn,
+    faults: readonly Fault[],
+    { sentence, ...strike }: Omit<Strike, "onHit"> & { readonly sentence: string },
+  ): Promise<boolean> {
+    const { injections, progress } = this.#parts;
+    const { lease, forMs } = strike;
+    const onHit = (): void => this.#tell(turn, `${sentence}.`);
+    const wait = { what: `the end of the ${faultName(turn.kind)} fault`, limitMs: forMs };
+    const hasHit = await progress.during(wait, () =>
+      injections.strike(turn.kind, faults, { ...strike, onHit }),
+    );
+    // A long fault takes no time from the others.
+    if (hasHit && turn.isFirst)
+      this.#endMs += Math.max(0, forMs - this.#lengthMs(lease, { ...turn, isFirst: false }));
+    return hasHit;
   }
 
   /**
@@ -241,7 +365,7 @@ export class Nemesis {
    * both when the acquire begins and when it ends, so instances are cut off until one has collected such votes.
    */
   async #delayAcquires(lease: Lease, nodes: readonly NodeName[], { random }: Turn): Promise<void> {
-    const { cluster, instances, leases, pace, settings, say, nowMs } = this.#parts;
+    const { cluster, injections, instances, leases, pace, settings, progress, nowMs } = this.#parts;
     if (settings.faultDuration !== undefined || nodes.length === leases.nodesOf(lease.key).length) return;
     const fromMs = nowMs();
     const forMs = Math.ceil(ttlOf(lease) + pace.ms + MARGIN_MS);
@@ -253,124 +377,107 @@ export class Nemesis {
       count < DELAYED_ACQUIRES_MAX && nowMs() + forMs < fromMs + settings.timeout;
       count++
     ) {
-      await instances.until(GAP_MS.min + random.below(GAP_MS.spread));
+      await this.#leaveGap(random);
       if (leases.all().some(hasOldVotes)) break;
       const workers = shuffled(cluster.instances, random).slice(0, 1);
-      say(`Cutting ${workers.join()} off from ${nodes.join(", ")} for ${forMs} ms, to delay an acquire.`);
+      progress.say(
+        `Cutting ${workers.join()} off from ${nodes.join(", ")} for ${timeText(forMs)}, to delay an acquire.`,
+      );
       const cut = { kind: "cut-link", how: "lose", workers, nodes, forMs } as const;
-      await this.#during("partition", [cut], () => instances.until(forMs));
+      await injections.during("partition", [cut], () => instances.until(forMs));
     }
     this.#endMs += nowMs() - fromMs;
   }
 
   /** A service may handle one of the errors and not the other, so the first round has both. */
-  async #answerErrors({ lease }: Target, turn: Turn): Promise<void> {
-    const { instances, say } = this.#parts;
-    const nodes = this.#pickNodes(lease, turn.random, false);
-    for (const reply of shuffled(["OOM", "READONLY"] as const, turn.random).slice(turn.isFirst ? 0 : 1)) {
-      const forMs = this.#lengthMs("errors", lease, turn);
-      say(`Making ${nodes.join(", ")} answer ${reply} for ${forMs} ms.`);
-      const faults = nodes.map((node) => ({ kind: "errors", node, reply, forMs }) as const);
-      await this.#during("errors", faults, () => instances.until(forMs));
-    }
+  async #answerErrors(turn: Turn): Promise<void> {
+    for (const reply of shuffled(["OOM", "READONLY"] as const, turn.random).slice(turn.isFirst ? 0 : 1))
+      await this.#untilHit(turn, ({ lease }) => {
+        const nodes = this.#pickNodes(lease, turn, false);
+        const forMs = this.#lengthMs(lease, turn);
+        return this.#strike(
+          turn,
+          nodes.map((node) => ({ kind: "errors", node, reply, forMs })),
+          { lease, forMs, sentence: `Making ${nodes.join(", ")} answer ${reply} for ${timeText(forMs)}` },
+        );
+      });
   }
 
   /** The replicas lag by one TTL, so that they have neither the holder's key nor an older one. */
-  async #failOver(turn: Turn): Promise<boolean> {
-    const { cluster, instances, settings, nowMs } = this.#parts;
-    const aiming = { ...turn, random: turn.random.fork("aim") };
-    const first = await this.#aim("failover", aiming);
-    if (first === undefined) return false;
-    const nodes = this.#pickNodes(first.lease, turn.random, true);
-    const lagMs = settings.faultDuration ?? ttlOf(first.lease);
-    const holds = nodes.map((node) => ({ kind: "hold-replication", node, replica: 1 }) as const);
-    this.faults.push(
-      ...(await allEnded(holds.map((fault) => cluster.inject(`lag-${++this.#count}`, fault)))),
-    );
-    await instances.until(lagMs);
-    const retrying = { ...aiming, untilMs: nowMs() + settings.timeout + this.#parts.pace.ms };
-    for (let target; (target = await this.#aim("failover", retrying)) !== undefined; )
-      if (await this.#promote(target, nodes, lagMs)) return true;
-    return false;
-  }
-
-  /** Resolves to false, and keeps the replicas for another try, if the holder had released before it was paused. */
-  async #promote(target: Target, nodes: readonly NodeName[], lagMs: number): Promise<boolean> {
-    const { instances, say, nowMs } = this.#parts;
-    const { lease, worker } = target;
-    const fromMs = nowMs();
-    const faults = nodes.map((node) => ({ kind: "fail-over", node }) as const);
-    const released = (): true | undefined => lease.releasedMs < Infinity || undefined;
-    // A test's sections are usually over before clients have reconnected, so the holder is slowed down, within its lease.
-    const pause: readonly Fault[] = lease.isRenewed ? [] : [{ kind: "pause-worker", worker, forMs: 0 }];
-    const isDone = await this.#during("pause", pause, async () => {
-      const noticeMs = Math.min(MARGIN_MS / 2, ttlOf(lease) / 10);
-      if (!lease.isRenewed && (await instances.until(noticeMs, released))) return false;
-      say(
-        `Failing ${nodes.join(", ")} over to a replica that lags by ${lagMs} ms or more, while ${worker} holds ${lease.key}.`,
+  async #failOver(turn: Turn): Promise<void> {
+    const { injections, instances, settings } = this.#parts;
+    let nodes: readonly NodeName[] = [];
+    await this.#tryUntilHit(turn, async ({ lease }) => {
+      nodes = this.#pickNodes(lease, turn, true);
+      await allEnded(
+        nodes.map((node) => injections.apply("lag", { kind: "hold-replication", node, replica: 1 })),
       );
-      await this.#during("failover", faults, () => Promise.resolve());
-      await instances.until(lease.expiresMs - MARGIN_MS - nowMs(), () => this.#rivalOf(target, fromMs));
-      await instances.until(Math.min(target.holdMs / 4, MARGIN_MS / 2));
+      const limitMs = settings.faultDuration ?? ttlOf(lease);
+      await instances.waitFor({ what: `the replicas to fall behind on ${lease.key}`, limitMs });
       return true;
     });
+    // A miss uses up the replicas too. An empty server then stands in for a replica that lags.
+    let hasReplicas = true;
+    await this.#untilHit(turn, (target) =>
+      this.#promote(target, nodes, () => {
+        const kind = hasReplicas ? "fail-over" : "exchange-node";
+        hasReplicas = false;
+        return nodes.map((node) => ({ kind, node }));
+      }),
+    );
+  }
+
+  async #promote(
+    target: Target,
+    nodes: readonly NodeName[],
+    takeFaults: () => readonly Fault[],
+  ): Promise<boolean> {
+    const { injections, instances, progress, nowMs } = this.#parts;
+    const { lease, worker } = target;
+    const names = nodes.join(", ");
+    const promote = async (): Promise<boolean> => {
+      const fromMs = nowMs();
+      const onHit = (): void =>
+        progress.say(`Failing ${names} over to a replica that lags, while ${worker} holds ${lease.key}.`);
+      if (!(await injections.strike("failover", takeFaults(), { lease, forMs: 0, onHit }))) return false;
+      const what = `another instance to reconnect and take ${lease.key}`;
+      await instances.waitFor({ what, limitMs: lease.expiresMs - MARGIN_MS - nowMs() }, () =>
+        this.#rivalOf(target, fromMs),
+      );
+      await instances.until(Math.min(target.holdMs / 4, MARGIN_MS / 2));
+      return true;
+    };
+    // A test's sections are usually over before clients have reconnected, so the holder is slowed down, within its lease.
+    const hasHit = await (lease.isRenewed
+      ? promote()
+      : injections.paused(
+          target,
+          async (missed) => !(await instances.until(noticeMsOf(lease), missed)) && (await promote()),
+        ));
     if (
-      isDone &&
+      hasHit &&
       lease.releasedMs === Infinity &&
       lease.votes.size - nodes.length < majorityOf(lease.kind.width)
     )
       this.notes.push(
-        `The failover of ${nodes.join(", ")} lost ${worker}'s lock ${lease.key}, so another instance could take it during the lease. No Redis lock prevents that without a restart guard or fencing tokens.`,
+        `The failover of ${names} lost ${worker}'s lock ${lease.key}, so another instance could take it during the lease. No Redis lock prevents that without a restart guard or fencing tokens.`,
       );
-    return isDone;
+    return hasHit;
   }
 
   /** A majority of the nodes that have the key or, with `mayBeFewer`, any number up to that. */
-  #pickNodes({ key }: Lease, random: RandomStream, mayBeFewer: boolean): readonly NodeName[] {
+  #pickNodes({ key }: Lease, turn: Turn, mayBeFewer: boolean): readonly NodeName[] {
     const { cluster, leases } = this.#parts;
+    const random = turn.random.fork("nodes");
     const used = shuffled(cluster.plan.nodes, random).filter((node) => leases.nodesOf(key).includes(node));
     const majority = majorityOf(used.length);
     return used.slice(0, mayBeFewer ? 1 + random.below(majority) : majority).sort();
   }
 
-  #lengthMs(kind: ChaosFault, lease: Lease, { isFirst }: Turn): number {
+  #lengthMs(lease: Lease, { kind, isFirst }: Turn): number {
     const { settings, pace } = this.#parts;
     if (settings.faultDuration !== undefined) return settings.faultDuration;
     if (kind === "restart" || kind === "clock") return RESTART_DOWN_MS;
-    const usualMs = ttlOf(lease) + MARGIN_MS;
-    const forMs = isFirst ? pace.firstLengthMs(kind, ttlOf(lease)) : usualMs;
-    // A long outage takes no time from the other faults.
-    this.#endMs += forMs - usualMs;
-    return forMs;
-  }
-
-  async #during<Value>(
-    kind: ChaosFault,
-    faults: readonly Fault[],
-    body: () => Promise<Value>,
-  ): Promise<Value> {
-    const { cluster, pace, nowMs } = this.#parts;
-    const periods = faults.map((fault) => ({
-      kind,
-      ...faultTargets(fault),
-      fromMs: nowMs(),
-      toMs: Infinity,
-    }));
-    this.periods.push(...periods);
-    pace.healedMs = Infinity;
-    const applied = await allEnded(faults.map((fault) => cluster.inject(`${kind}-${++this.#count}`, fault)));
-    const fromMs = nowMs();
-    try {
-      return await body();
-    } finally {
-      const forMs = Math.round(nowMs() - fromMs);
-      for (const one of applied)
-        this.faults.push("forMs" in one.fault ? { ...one, fault: { ...one.fault, forMs } } : one);
-      await allEnded(
-        applied.filter(({ fault }) => !INSTANT_FAULTS.has(fault.kind)).map((one) => cluster.heal(one)),
-      );
-      pace.healedMs = nowMs();
-      for (const period of periods) period.toMs = nowMs();
-    }
+    return isFirst ? pace.firstLengthMs(kind, ttlOf(lease)) : ttlOf(lease) + MARGIN_MS;
   }
 }

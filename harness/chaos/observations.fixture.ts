@@ -146,11 +146,19 @@ export class Service {
   }
 
   restart(node: string, atMs: number, kind: "restart" | "failover" = "restart"): this {
+    return this.down(node, [atMs, atMs + 50], kind);
+  }
+
+  down(
+    node: string,
+    [atMs, toMs]: readonly [number, number],
+    kind: "restart" | "failover" = "restart",
+  ): this {
     this.#events.push(
       { kind: "node-down", node, cause: "killed", atMs },
-      { kind: "node-up", node, atMs: atMs + 50 },
+      { kind: "node-up", node, atMs: toMs },
     );
-    return this.#fault({ kind, workers: [], nodes: [node], fromMs: atMs, toMs: atMs + 50 });
+    return this.#fault({ kind, workers: [], nodes: [node], fromMs: atMs, toMs });
   }
 
   /** The instance exits, or gets SIGTERM. */

@@ -28,4 +28,5 @@ export interface ChaosSettings {
   readonly lockKey?: readonly string[];
   readonly verify?: string;
   readonly failOn?: Severity;
+  readonly verbose?: boolean;
 }

@@ -1,13 +1,16 @@
 /** Learns how often a service asks for its locks, so that faults and waits last long enough. */
 import type { KeyKind } from "./key-kind.ts";
 import type { ChaosFault, ChaosSettings } from "./options.ts";
+import { timeText } from "./progress.ts";
 
 /** A fault outlasts the TTL by this much. */
 export const MARGIN_MS = 250;
 /** The first partition lasts this long, to outlast the retries after which a service may work without the lock. */
-const OUTAGE_MS = 10_000;
+const PARTITION_MS = 10_000;
+/** By default, ioredis 5 fails a command after 11 s without a connection, and ioredis 6 after up to 76 s. */
+const OUTAGE_MS = 80_000;
 /** The lease expires, a rival takes over, and the holder has another TTL to notice. */
-const OUTAGE_TTLS = 2.5;
+const PARTITION_TTLS = 2.5;
 /** A faster pace adds nothing to a fault. */
 const BUSY_MS = 1000;
 
@@ -16,10 +19,11 @@ export class Pace {
   healedMs = 0;
   readonly #kinds = new Map<KeyKind, { gapMs: number; readonly lastMs: Map<string | undefined, number> }>();
 
-  /** The longest time for which an instance sent no command on a kind of lock, outside faults. */
+  /** The longest time for which an instance sent no command on a kind of lock that faults aim at, outside faults. */
   get ms(): number {
     const all = [...this.#kinds];
-    const locks = all.filter(([{ isLock }]) => isLock);
+    const preferred = all.filter(([{ isPreferred }]) => isPreferred);
+    const locks = preferred.length > 0 ? preferred : all.filter(([{ isLock }]) => isLock);
     return (locks.length > 0 ? locks : all).reduce((ms, [, { gapMs }]) => Math.max(ms, gapMs), 0);
   }
 
@@ -36,28 +40,35 @@ export class Pace {
     return atMs - (this.#kinds.get(kind)?.lastMs.get(worker) ?? atMs) > this.ms + slackMs;
   }
 
-  /** The length of a fault in the first round. An outage includes the service's next attempt. */
+  /** The length of a fault in the first round. A fault that keeps the service from locking includes its next attempt. */
   firstLengthMs(kind: ChaosFault, ttlMs: number): number {
-    const waitMs = this.ms < BUSY_MS ? 0 : Math.ceil(this.ms);
-    if (kind === "partition") return waitMs + Math.max(OUTAGE_MS, Math.ceil(OUTAGE_TTLS * ttlMs));
-    return (kind === "errors" ? waitMs : 0) + ttlMs + MARGIN_MS;
+    if (kind === "partition") return this.#waitMs + Math.max(PARTITION_MS, Math.ceil(PARTITION_TTLS * ttlMs));
+    return (kind === "errors" ? this.#waitMs : 0) + ttlMs + MARGIN_MS;
+  }
+
+  /** How long a majority stays down, so that every client gives up on it. */
+  get outageMs(): number {
+    return this.#waitMs + OUTAGE_MS;
+  }
+
+  get #waitMs(): number {
+    return this.ms < BUSY_MS ? 0 : Math.ceil(this.ms);
   }
 
   /** @param leftMs the rest of `--duration`. */
   forecast(settings: ChaosSettings, { ttlMs, leftMs }: Record<"ttlMs" | "leftMs", number>): string {
-    const lengths = settings.faults.map((kind) => {
+    const { faults, faultDuration, instances } = settings;
+    const lengths = faults.map((kind) => {
       const isInstant = kind === "restart" || kind === "clock" || kind === "kill";
-      const ms = settings.faultDuration ?? (isInstant ? 0 : this.firstLengthMs(kind, ttlMs));
+      const ms = faultDuration ?? (isInstant ? 0 : this.firstLengthMs(kind, ttlMs));
       return kind === "errors" ? 2 * ms : kind === "pause" || kind === "failover" ? ms + this.ms : ms;
     });
     const roundMs = lengths.reduce((sum, ms) => sum + ms + this.ms + BUSY_MS, 0);
-    const outageMs =
-      settings.faults.includes("partition") && settings.faultDuration === undefined ? OUTAGE_MS : 0;
-    const totalMs = Math.max(roundMs, leftMs + outageMs) + settings.instances * this.ms;
+    const partitionMs = faults.includes("partition") && faultDuration === undefined ? PARTITION_MS : 0;
+    const outageMs = faults.includes("restart") ? (faultDuration ?? this.outageMs) : 0;
+    const totalMs = Math.max(roundMs, leftMs + partitionMs) + outageMs + instances * this.ms;
     const advice =
-      this.ms < OUTAGE_MS && ttlMs < OUTAGE_MS ? "" : " A shorter TTL and period make it faster.";
-    return `Instances use a lock every ${seconds(this.ms)} or more often. The run will take about ${seconds(totalMs)} more.${advice}`;
+      this.ms < PARTITION_MS && ttlMs < PARTITION_MS ? "" : " A shorter TTL and period make it faster.";
+    return `Instances use a lock every ${timeText(this.ms)} or more often. The run will take about ${timeText(totalMs)} more.${advice}`;
   }
 }
-
-const seconds = (ms: number): string => (ms < BUSY_MS ? `${Math.ceil(ms)} ms` : `${Math.round(ms / 1000)} s`);

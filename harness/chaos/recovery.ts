@@ -3,43 +3,54 @@
  * when those are stopped.
  */
 import { listOf } from "../verdict/checker.ts";
-import { type AimParts, worthHitting } from "./aim.ts";
+import type { AimParts } from "./aim.ts";
 import { IncompleteRunError } from "./instances.ts";
 import { median, ttlOf } from "./leases.ts";
+import { type Progress, timeText } from "./progress.ts";
 
 interface RecoveryParts extends AimParts {
   readonly ids: readonly string[];
   readonly timeoutMs: number;
-  readonly say: (sentence: string) => void;
+  /** How long a client may wait before it reconnects after the last fault. */
+  readonly backOffMs: number;
+  readonly progress: Progress;
 }
 
 const SETTLE_MS = 200;
 /** How long all instances keep competing. By then, a client has also resent the commands that a fault held up. */
 const CONTEST_MS = 3000;
+/** After an outage, most clients try to reconnect at least this often. */
+const RECONNECT_MS = 6000;
 
 /** May stop instances. Returns notes for the report. @throws IncompleteRunError if one has stopped trying. */
 export async function awaitRecovery(parts: RecoveryParts): Promise<readonly string[]> {
-  const { instances, leases, ids, timeoutMs, say, nowMs } = parts;
-  say("All faults are healed. Waiting for every instance to lock again.");
+  const { instances, targets, ids, timeoutMs, backOffMs, progress, nowMs } = parts;
   await instances.until(SETTLE_MS);
   await awaitQuiet(parts);
   const healedMs = nowMs();
   const waiting = new Set(ids);
   const waitingCount = (): number => {
     // The verdict reports an unknown sender.
-    for (const { worker, receivers, activeMs } of worthHitting(leases.recent(), instances.hasLines()))
+    for (const { worker, receivers, activeMs } of targets.recent())
       for (const id of worker === undefined ? ids : [worker, ...receivers])
         if (activeMs > healedMs) waiting.delete(id);
     return waiting.size;
   };
-  const waitMs = timeoutMs + Math.min(Math.max(0, ...leases.recent().map(ttlOf)), timeoutMs);
-  await instances.until(waitMs, () => waitingCount() < ids.length || undefined);
-  await instances.until(CONTEST_MS, () => waitingCount() === 0 || undefined);
+  const waitMs = timeoutMs + backOffMs + Math.min(Math.max(0, ...targets.recent().map(ttlOf)), timeoutMs);
+  const contestMs = CONTEST_MS + Math.min(backOffMs, RECONNECT_MS);
+  await instances.waitFor(
+    { what: "an instance to lock again after the faults", limitMs: waitMs },
+    () => waitingCount() < ids.length || undefined,
+  );
+  await instances.waitFor(
+    { what: "every instance to lock again", limitMs: contestMs },
+    () => waitingCount() === 0 || undefined,
+  );
   const losers = [...waiting];
   if (losers.length === 0) return await instances.until(SETTLE_MS).then(() => []);
   if (losers.length === ids.length) throw stoppedTrying(ids);
-  say(
-    `No lock yet in ${listOf(losers)}. Stopping the others, and waiting up to ${Math.round(waitMs / 1000)} s.`,
+  progress.say(
+    `No lock yet in ${listOf(losers)}. Stopping the others, and waiting up to ${timeText(waitMs)}.`,
   );
   for (let count = waiting.size; count > 0; count = waiting.size) {
     await instances.stop(ids.filter((id) => !waiting.has(id)));
@@ -48,7 +59,7 @@ export async function awaitRecovery(parts: RecoveryParts): Promise<readonly stri
     await instances.until(SETTLE_MS);
   }
   return [
-    `${listOf(losers)} got no turn in the first ${CONTEST_MS / 1000} s after the faults, but kept trying.`,
+    `${listOf(losers)} got no turn in the first ${timeText(contestMs)} after the faults, but kept trying.`,
   ];
 }
 
@@ -61,7 +72,8 @@ async function awaitQuiet({ instances, timeoutMs }: RecoveryParts): Promise<void
   for (let count = 0; count < exits.length; ) {
     count = exits.length;
     const lifeMs = Math.min(median(exits.map((exit) => exit.lifeMs)), timeoutMs / 3);
-    await instances.until(lifeMs + CONTEST_MS, () => exits.length > count || undefined);
+    const what = "another exit, to tell whether the instances also exit without a fault";
+    await instances.waitFor({ what, limitMs: lifeMs + CONTEST_MS }, () => exits.length > count || undefined);
   }
 }
 

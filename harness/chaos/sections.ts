@@ -15,6 +15,8 @@ export interface Observations extends NodeObservations {
   readonly sections: readonly ReportedSection[];
   /** The wall clock at run time 0; undefined if it was stepped during the run. */
   readonly epochMs: number | undefined;
+  /** A container engine passes the output on. It loses no line, but on a busy machine it delays some. */
+  readonly isRelayed?: boolean;
 }
 
 export interface Proof {
@@ -37,6 +39,7 @@ interface Bounds extends Interval {
 /** Covers rounding to whole milliseconds. */
 const LINE_STAMP_ERROR_MS = 1.25;
 const WALL_CLOCK_ERROR_MS = 20;
+const RELAY_DELAY_MAX_MS = 500;
 /** The share of an instance's sections that must match a lease before its output counts as unbuffered. */
 const PROMPT_SHARE = 0.8;
 /** An asynchronous logger may lose this much output when its process ends. */
@@ -129,8 +132,11 @@ function doubtOf(
 function grantOf(lease: Lease | undefined, { fromMs, toMs }: Omit<Interval, "resource">): Grant | undefined {
   if (lease === undefined) return undefined;
   const refusalsMs = lease.refusalsMs.filter((ms) => fromMs <= ms && ms <= toMs);
-  return { value: lease.value, fromMs: lease.firstMs, ttlMs: ttlOf(lease), refusalsMs };
+  return { value: lease.value, fromMs: lease.firstMs, ttlMs: storedTtlOf(lease), refusalsMs };
 }
+
+/** A history has 0 for a lease that never ends. */
+const storedTtlOf = (lease: Lease): number => (lease.expiresMs < Infinity ? ttlOf(lease) : 0);
 
 function mistakenGrant(lease: Lease | undefined, section: ReportedSection): Grant | null {
   if (lease === undefined) return null;
@@ -138,7 +144,7 @@ function mistakenGrant(lease: Lease | undefined, section: ReportedSection): Gran
   return {
     value,
     fromMs: Math.min(...votes.values()),
-    ttlMs: ttlOf(lease),
+    ttlMs: storedTtlOf(lease),
     refusalsMs: [],
     voters: votersOf({ lease, section }),
   };
@@ -173,10 +179,11 @@ function workersWith(
 }
 
 /** The instances whose lines arrive well after their own times, so that the last ones may be lost. */
-function laggingWorkers({ sections, epochMs = 0 }: Observations): readonly string[] {
+function laggingWorkers({ sections, epochMs = 0, isRelayed = false }: Observations): readonly string[] {
+  const allowedMs = isRelayed ? RELAY_DELAY_MAX_MS : WALL_CLOCK_ERROR_MS;
   return workersWith(
     sections,
-    ({ enter: { afterMs, stamp = Infinity } }) => epochMs + afterMs > stamp + WALL_CLOCK_ERROR_MS,
+    ({ enter: { afterMs, stamp = Infinity } }) => epochMs + afterMs > stamp + allowedMs,
   );
 }
 
@@ -220,7 +227,7 @@ function compareWithLeases(observed: Observations): Comparison {
   const isCutOff = ({ worker, enter }: ReportedSection): boolean =>
     faults.some(
       (one) =>
-        (one.kind === "partition" || one.kind === "errors") &&
+        (one.kind === "partition" || one.kind === "errors" || one.kind === "restart") &&
         affects(one, worker) &&
         isDuring(one, enter.afterMs),
     );

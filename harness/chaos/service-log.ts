@@ -58,6 +58,8 @@ export class ServiceLog {
   readonly sections: ReportedSection[] = [];
   /** The first reason to think that lines are missing. */
   problem: string | undefined;
+  /** How long output may take to reach the file. */
+  lagMs = 0;
   readonly #worker: string;
   readonly #file: number;
   readonly #nowMs: () => number;
@@ -127,7 +129,7 @@ export class ServiceLog {
     for (const [index, piece] of text.split("\n").entries()) {
       if (index > 0) this.#endLine({ afterMs: this.#partialAfterMs, beforeMs });
       // A pause can separate a line from its newline, so the first byte gives the lower bound.
-      if (this.#partial === "") this.#partialAfterMs = this.#drainedMs;
+      if (this.#partial === "") this.#partialAfterMs = this.#drainedMs - this.lagMs;
       this.#partial += piece;
       if (this.#partial.length > 2 * LINE_END_CHARS)
         this.#partial = this.#partial.slice(0, LINE_END_CHARS) + this.#partial.slice(-LINE_END_CHARS);
@@ -145,7 +147,9 @@ export class ServiceLog {
   #read(text: string, time: LineTime): void {
     const { records, isDamaged } = parseLogLine(text);
     if (isDamaged && /\b(enter|leave)\b/i.test(text))
-      this.#report(`printed a lock line that is not valid JSON: ${text.slice(0, 80)}`);
+      this.#report(
+        `printed a lock line that is not valid JSON, as happens if a logger wraps long lines: ${text.slice(0, 80)}`,
+      );
     for (const record of records.filter(({ kind }) => kind === "marker")) {
       const isPrefix = !text.startsWith("{") && record.fields["time"] === undefined;
       const markers = markersOf(record);

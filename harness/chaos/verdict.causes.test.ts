@@ -438,6 +438,28 @@ test("a slow read does not give a section its neighbour's lease", () => {
   expect(resultOf(service.turn("W1", 215).record("untimed"))).toBe("matched restarted-empty:safeguard");
 });
 
+test("a section that begins at a crash, beside the holder, had no grant", () => {
+  const service = new Service()
+    .set("old", 100)
+    .work("W1", [101, 400])
+    .down("A", [150, 9000])
+    .work("W2", [170, 300]);
+  expect(resultOf(service.record("field"))).toBe("violated unlocked-section:bug");
+});
+
+test("a lock that expires while its client backs off after an outage has no short TTL", () => {
+  const lateAt = (atMs: number): string =>
+    resultOf(
+      new Service()
+        .down("A", [100, 5100])
+        .set("old", atMs)
+        .work("W1", [atMs + 1, atMs + 1300])
+        .turn("W2", atMs + 1010)
+        .record("field"),
+    );
+  expect([lateAt(7000), lateAt(11_000)]).toEqual(["matched holder-cut-off:limit", "violated short-ttl:bug"]);
+});
+
 test("a clock jump that takes effect just after its timestamp is not an overwrite", () => {
   const record = new Service().set("old", 100).work("W1", [101, 150]).turn("W2", 110).record("field");
   const jump = { kind: "clock-jumped", node: "A", byMs: 1000, atMs: 97 } as const;

@@ -11,6 +11,7 @@ import { plainText } from "../report/text.ts";
 import { shellWord } from "../runner/replay-command.ts";
 import { IMAGE_OPTIONS, nodeAddressesOption, toxiproxyOptions } from "./backend-options.ts";
 import { addChaosOptions, CHAOS_HELP, type ChaosOptions } from "./chaos/chaos-options.ts";
+import { withoutVariableValues } from "./chaos/service-variables.ts";
 import {
   addCheckOptions,
   addExportOptions,
@@ -86,7 +87,10 @@ export function createProgram(
   argv: readonly string[],
   { context, onExit }: Pick<CommandContext, "context" | "onExit">,
 ): Command {
-  const commandLine = ["redlock-lab", ...argv].map(withoutPasswords).map(shellWord).join(" ");
+  const commandLine = ["redlock-lab", ...withoutVariableValues(argv)]
+    .map(withoutPasswords)
+    .map(shellWord)
+    .join(" ");
   const program = new Command("redlock-lab")
     .description(
       "Injects faults into a distributed lock and checks whether mutual exclusion held. Start with: redlock-lab run kleppmann",
@@ -147,7 +151,7 @@ function addChaos(program: Command, { context, onExit, commandLine }: CommandCon
   addChaosOptions(program.command("chaos"))
     .description("inject faults under your own service")
     .usage("[options] -- <command...>")
-    .argument("<command...>", "starts one instance of the service")
+    .argument("[command...]", "starts one instance of the service; optional with --image")
     .addHelpText("after", `${CHAOS_HELP}\n${EXIT_CODE_HELP}`)
     .action(async (service: readonly string[], options: ChaosOptions) => {
       const { chaosCommand } = await import("./chaos/chaos-command.ts");

@@ -47,6 +47,8 @@ export function standardFor(checker: CheckerId, terms: Terms): Standard {
     fails({ code, severity }) {
       // A scenario may allow slow calls, but not a crash.
       if (code === "aborted-run") return true;
+      // Such a key ends a chaos run, so nothing else has been tested.
+      if (code === "unexpiring-key" && !hasCalls(history.header)) return true;
       if (failOn !== undefined) return isAtLeast(severity, failOn);
       if (stated !== undefined || plan?.promises === undefined) return expected === "valid";
       return breaksPromise(checker, severity, { history, plan });

@@ -67,6 +67,8 @@ test("with fencing it passes every kind of fault", {
       "3",
       "--faults",
       "pause,restart,partition,kill,latency,clock-jump",
+      "--fault-duration",
+      "1500ms",
       "--verify",
       `node ${folder}/verify.mjs`,
     ],
@@ -107,7 +109,9 @@ test.each([
 );
 
 test("the first partition lasts ten seconds", async () => {
-  await chaos(["--faults", "partition"], [...COUNTER, "lines", "600"]).untilOut("for 10000 ms");
+  const lab = chaos(["--faults", "partition"], [...COUNTER, "lines", "600"]);
+  await lab.untilOut("for 10 s");
+  expect(lab.text()).toContain("for 10 s");
 });
 
 test("--verify catches a service that prints nothing", async () => {
@@ -133,6 +137,7 @@ test.each([
   ["an exit at start-up", [], ["true"], 70],
   ["a missing program", [], ["./missing"], 64],
   ["an unknown fault", ["--faults", "pause,flood"], ["true"], 64],
+  ["no service", [], [], 64],
   ["an empty verifier", ["--verify", ""], ["true"], 64],
 ])("%s is neither a pass nor a violation", async (_, options, service, exitCode) => {
   const lab = chaos(options, service);

@@ -56,7 +56,52 @@ const hashOf = (text) => createHash("sha1").update(text).digest("hex");
 const CLAIM =
   "return redis.call('MSETNX', KEYS[1], ARGV[1]) == 1 and redis.call('PEXPIRE', KEYS[1], ARGV[2])";
 
+/** The value is the owner and a deadline. The key has no TTL, so a rival replaces it once the deadline has passed. */
+const TAKE_IF_OVERDUE = `
+local now = redis.call('TIME')
+local nowMs = now[1] * 1000 + math.floor(now[2] / 1000)
+local held = redis.call('GET', KEYS[1])
+if held and tonumber(string.match(held, ':(%d+)$')) > nowMs then return false end
+local value = string.format('%s:%.0f', ARGV[1], nowMs + ARGV[2])
+redis.call('SET', KEYS[1], value)
+return value`;
+
+/** A client with the default retries, which gives up only after more than a minute. */
+let patient;
+
 const SERVICES = {
+  async "long-ttl"() {
+    const take = (key, token) => redis.set(key, token, "PX", 300_000, "NX");
+    await Promise.allSettled([withLock("housekeeping", () => delay(150), { take }), stock()]);
+  },
+  async "deadline-in-value"() {
+    const value = await redis.eval(TAKE_IF_OVERDUE, 1, "mutex/1", randomUUID(), TTL);
+    if (value !== null) await inside("stock").then(() => release("mutex/1", value));
+  },
+  "permanent-keys": () =>
+    withLock("mutex/1", () => redis.set(`done:${randomUUID()}`, "1", "NX").then(() => inside("stock"))),
+  /** Like single-beat: each renewal reads the key, and then sets it with the next count. */
+  async "counting-leader"() {
+    const valueAt = (count) => `${count}:${process.pid}`;
+    if (!(await setNx("chief", valueAt(0)))) return;
+    await inside("chief", async () => {
+      for (let count = 0; !isStopping; count++) {
+        await delay(TTL / 4);
+        if ((await redis.get("chief").catch(() => null)) !== valueAt(count)) return;
+        await redis.set("chief", valueAt(count + 1), "PX", TTL).catch(() => undefined);
+      }
+    });
+  },
+  "short-renewed-job": () =>
+    withLock("import", (token) =>
+      inside("import", () => keepRenewing("import", token, { count: 1, onError: () => false })),
+    ),
+  "bug-no-ttl": () => stock({ take: (key, token) => redis.set(key, token, "NX") }),
+  "bug-open-when-down"() {
+    patient ??= new Redis(REDIS_URL).on("error", () => undefined);
+    const isDown = ({ name }) => name === "MaxRetriesPerRequestError";
+    return stock({ take: (key, token) => patient.set(key, token, "PX", TTL, "NX").catch(isDown) });
+  },
   plain: stock,
   msetnx: () => stock({ take: (key, token) => redis.eval(CLAIM, 1, key, token, TTL) }),
   watch: () =>

@@ -58,9 +58,13 @@ test.each(["OOM", "READONLY"] as const)(
   },
 );
 
-test("pauses and kills a spawned service with its children", needsLinux("/proc"), async () => {
+test.for([
+  ["a child", "sleep 60 & echo $! $REDIS_URLS; wait"],
+  ["a child in its own process group", "setsid env -i sleep 60 & echo $! $REDIS_URLS; wait"],
+  ["an orphan in its own process group", "(setsid sleep 60 & echo $! $REDIS_URLS); sleep 60"],
+] as const)("pauses and kills a spawned service with %s", needsLinux("/proc"), async ([, script]) => {
   const cluster = await useCluster({ nodes: 1, instances: 2 });
-  const service = cluster.spawn("W1", ["sh", "-c", "sleep 60 & echo $! $REDIS_URLS; wait"]);
+  const service = cluster.spawn("W1", ["sh", "-c", script]);
   await expect.poll(service.output).toContain(cluster.urls("W1").join());
   const childState = () => readFileSync(`/proc/${parseInt(service.output())}/stat`, "utf8").split(" ")[2];
 

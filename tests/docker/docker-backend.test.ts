@@ -63,7 +63,8 @@ describe("the docker backend", () => {
     "catches the stock service overselling",
     async () => {
       const service = [process.execPath, packageFile("examples/stock-service/service.mjs")];
-      lab = startLab(["chaos", "--backend", "docker", "--duration", "1s", ...service], engine.environment);
+      const options = "--backend docker --duration 1s --fault-duration 2s".split(" ");
+      lab = startLab(["chaos", ...options, ...service], engine.environment);
 
       expect(await lab.ended, lab.text()).toBe(1);
       await expectNothingLeft(lab);

@@ -24,14 +24,17 @@ const PATH = [process.env["PATH"] ?? "", PROGRAMS].join(delimiter);
 const START_POLLS_MAX = 400;
 const POLL_MS = 50;
 
-export async function startEngine(): Promise<TestEngine> {
+/** @param hasServerImages whether to build the stand-in images, which takes a while. */
+export async function startEngine({ hasServerImages = true } = {}): Promise<TestEngine> {
   const own = isAnswering({}) ? undefined : await startOwn();
   const environment: Record<string, string> = { PATH, ...own?.environment };
   const docker = (...args: readonly string[]): string =>
     execFileSync("docker", args, { encoding: "utf8", env: { ...process.env, ...environment } });
-  const { stdout } = await promisify(execFile)("bash", [join(packageRoot(), "scripts/build-images.sh")], {
-    env: { ...process.env, ...environment },
-  });
+  const { stdout } = !hasServerImages
+    ? { stdout: "" }
+    : await promisify(execFile)("bash", [join(packageRoot(), "scripts/build-images.sh")], {
+        env: { ...process.env, ...environment },
+      });
   for (const [, name = "", image = ""] of stdout.matchAll(/(\w+_IMAGE)=(\S+)/g)) environment[name] = image;
   return {
     environment,

@@ -28,6 +28,13 @@ describe("without a Docker engine", () => {
     expect(err).toEqual(mentioning("redlock-lab:", "No Docker engine", NOWHERE, "DOCKER_HOST", "start it"));
   });
 
+  test("chaos --image says so too", async () => {
+    expect(await run("chaos", "--image", "shop:ci")).toMatchObject({
+      exitCode: 70,
+      err: mentioning("No Docker engine", "start it"),
+    });
+  });
+
   test("doctor shows one row for it, and fails only if it is required", async () => {
     const line =
       /^missing +Docker engine +only --backend docker needs it: No Docker engine\s+answers at .*$/m;

@@ -21,11 +21,12 @@ import { FaultsInForce } from "../../model/faults/faults-in-force.ts";
 import type { NodeName, WorkerId } from "../../model/history/event.ts";
 import type { Cluster, FaultContext } from "../../systems/system.ts";
 import type { ClusterNode } from "./cluster-node.ts";
+import type { Service } from "./live/service.ts";
 import type { ResourceServer } from "./resource/resource-server.ts";
 import type { WorkerProcess } from "./worker/worker-process.ts";
 
 /** The part of a process that faults act on. A user's service needs no start message and has no clock shim. */
-type Target = Pick<WorkerProcess, "pause" | "resume" | "kill"> &
+type Target = Pick<Service, "pause" | "resume" | "kill"> &
   Partial<Pick<WorkerProcess, "go" | "clockControl">>;
 
 interface FaultTargets extends FaultContext {
@@ -113,7 +114,7 @@ export class FaultInjector {
     const { worker } = fault;
     switch (fault.kind) {
       case "pause-worker":
-        this.#worker(worker).pause();
+        await this.#worker(worker).pause();
         this.#targets.record({ kind: "worker-paused", worker });
         return;
       case "crash-worker":
@@ -189,7 +190,7 @@ export class FaultInjector {
     }
     switch (fault.kind) {
       case "pause-worker":
-        this.#worker(fault.worker).resume();
+        await this.#worker(fault.worker).resume();
         this.#targets.record({ kind: "worker-resumed", worker: fault.worker });
         return;
       case "cut-link":

@@ -1,14 +1,18 @@
 /** `redlock-lab chaos`: injects faults under a user's service, and reports like `run`. */
 import { rmSync } from "node:fs";
-import { join } from "node:path";
+import { basename, join } from "node:path";
+import type { ServiceImage } from "../../backends/real/live/service-container.ts";
 import { type ChaosOutcome, type ChaosRequest, runChaos } from "../../chaos/chaos-run.ts";
 import { attempt, makeFolder } from "../../host/run-files.ts";
-import { InterruptedError, UsageError } from "../../model/errors.ts";
+import { connectToEngine } from "../../infra/docker/engine.ts";
+import { findImage } from "../../infra/docker/images.ts";
+import { InfrastructureError, InterruptedError, UsageError } from "../../model/errors.ts";
 import { runFolder, type RunResult } from "../../verdict/run-result.ts";
 import { plainText } from "../../report/text.ts";
 import type { CliContext, Invocation } from "../context.ts";
 import { runAndReport, type RunJob } from "../run-and-report.ts";
 import { type ChaosOptions, repeatCommand } from "./chaos-options.ts";
+import { serviceVariables } from "./service-variables.ts";
 
 const LABELS = {
   version: 1,
@@ -20,12 +24,17 @@ const LABELS = {
   digest: undefined,
 } as const;
 
+const DOCKER_RUN_NOTE =
+  "A pause or a kill reaches only the docker client, not the container that it starts. Use --image NAME instead of docker run.";
+
 export async function chaosCommand(
   service: readonly string[],
   { options, command }: Invocation<ChaosOptions>,
   context: CliContext,
 ): Promise<number> {
   const { seed } = options;
+  const { image, env } = await serviceOf(service, options, context);
+  const notes = image === undefined && isDockerRun(service) ? [DOCKER_RUN_NOTE] : [];
   const execute: RunJob["execute"] = async ({ backend, signal, onPlanned, onProgress }, { folder, say }) => {
     const logFolder = join(folder, runFolder(LABELS), "logs");
     attempt(logFolder, () => {
@@ -33,10 +42,13 @@ export async function chaosCommand(
       makeFolder(logFolder);
     });
     onPlanned?.(1);
+    for (const note of notes) say(note);
     const outcome = await outcomeOf({
       backend,
       signal,
       logFolder,
+      image,
+      env,
       command: service,
       settings: options,
       say: (sentence) => say(plainText(sentence)),
@@ -48,6 +60,7 @@ export async function chaosCommand(
       seed,
       replay: repeatCommand(options, service),
       ...outcome,
+      notes: [...notes, ...(outcome.notes ?? [])],
     };
     onProgress({ kind: "run-finished", result });
     return [result];
@@ -62,6 +75,33 @@ export async function chaosCommand(
     seed,
   };
   return await runAndReport({ request, options, command, execute, finish: (run) => run }, context);
+}
+
+async function serviceOf(
+  command: readonly string[],
+  { image, env = [] }: ChaosOptions,
+  context: CliContext,
+): Promise<Pick<ChaosRequest, "image" | "env">> {
+  if (command.length === 0 && image === undefined)
+    throw new UsageError("Name the service: give its command after --, or its image with --image.");
+  return {
+    env: serviceVariables(env, context.env),
+    image: image === undefined ? undefined : await imageNamed(image),
+  };
+}
+
+/** A missing image is not pulled: a name like `shop:ci` may be a stranger's in a public registry. */
+async function imageNamed(name: string): Promise<ServiceImage> {
+  const engine = await connectToEngine();
+  if ((await findImage(engine, name)) !== undefined) return { engine, name };
+  throw new InfrastructureError(
+    `The Docker engine has no image ${name}. Build it with "docker build -t ${name} .", or get it with "docker pull ${name}".`,
+  );
+}
+
+function isDockerRun(command: readonly string[]): boolean {
+  const words = command.map((word) => basename(word)).join(" ");
+  return /^(sudo )?(docker|podman) (container )?run /.test(words);
 }
 
 /** Returns undefined if the run was interrupted. */

@@ -6,8 +6,14 @@ import { NODE_COUNT_MAX, SETTINGS_SCHEMA } from "../../model/plan/settings-schem
 import { labCommand } from "../../runner/replay-command.ts";
 import { failOnOption, OUTPUT_OPTIONS, type OutputOptions, seedText } from "../command-options.ts";
 import { choiceOption, commaList, durationOption, numberOption } from "../option-values.ts";
+import { variableName } from "./service-variables.ts";
 
-export type ChaosOptions = ChaosSettings & OutputOptions;
+export type ChaosOptions = ChaosSettings &
+  OutputOptions & {
+    readonly image?: string;
+    /** Each is `NAME` or `NAME=VALUE`. */
+    readonly env?: readonly string[];
+  };
 
 const FAULT_CHOICES = CHAOS_FAULTS.map(faultName).join(", ");
 const MINUTE_MS = 60_000;
@@ -23,10 +29,11 @@ while it holds the lock:
 
 Examples:
   redlock-lab chaos --fail-on bug --faults pause,partition,failover,errors -- node service.mjs
+  redlock-lab chaos --image shop:ci --env DATABASE_URL --fail-on bug
   redlock-lab chaos --nodes 1 --verify ./check.sh -- java -jar app.jar`;
 
 export function addChaosOptions(command: Command): Command {
-  command
+  addServiceOptions(command)
     .addOption(numberOption("--instances <n>", "copies of the service", { min: 2, max: 9 }).default(3))
     .option("--faults <list>", `any of ${FAULT_CHOICES}`, faultList, ["pause", "restart", "partition"])
     .addOption(
@@ -36,10 +43,14 @@ export function addChaosOptions(command: Command): Command {
       ),
     )
     .addOption(
-      durationOption("--fault-duration <time>", "length of each fault (default: from the observed TTL)", {
-        ...TIME,
-        min: 1,
-      }),
+      durationOption(
+        "--fault-duration <time>",
+        "length of each fault (default: from the observed TTL; 80s for the outage of restart)",
+        {
+          ...TIME,
+          min: 1,
+        },
+      ),
     )
     .option(
       "--lock-key <pattern>",
@@ -69,12 +80,27 @@ export function addChaosOptions(command: Command): Command {
   return command;
 }
 
+function addServiceOptions(command: Command): Command {
+  return command
+    .option(
+      "--image <name>",
+      "run each instance as a container; a command replaces the image's CMD",
+      imageName,
+    )
+    .option(
+      "--env <name[=value]>",
+      "pass a variable to the instances, without storing its value; repeatable",
+      addVariable,
+    );
+}
+
 /** Names the seed and the faults even if they are the defaults, and leaves out the options for output. */
 export function repeatCommand(options: ChaosOptions, service: readonly string[]): string {
   const { seed, faults, instances, nodes, persistence, duration, faultDuration, timeout, verify, failOn } =
     options;
-  const { backend, redisImage, toxiproxyImage } = options;
+  const { image, backend, redisImage, toxiproxyImage } = options;
   const others = Object.entries({
+    image,
     instances,
     nodes,
     persistence,
@@ -102,8 +128,8 @@ export function repeatCommand(options: ChaosOptions, service: readonly string[])
     faults.map(faultName).join(),
     ...changed,
     ...(options.lockKey ?? []).flatMap((pattern) => ["--lock-key", pattern]),
-    "--",
-    ...service,
+    ...(options.env ?? []).flatMap((variable) => ["--env", variableName(variable)]),
+    ...(service.length === 0 ? [] : ["--", ...service]),
   );
 }
 
@@ -114,6 +140,16 @@ function faultList(text: string): readonly ChaosFault[] {
   const faults = CHAOS_FAULTS.filter((fault) => names.has(fault));
   if (faults.length > 0 && faults.length === names.size) return faults;
   throw new InvalidArgumentError(`Give one or more of ${FAULT_CHOICES}, comma-separated.`);
+}
+
+function imageName(text: string): string {
+  if (/^\w[\w./:@-]*$/.test(text)) return text;
+  throw new InvalidArgumentError("Give the name of an image, such as shop:ci.");
+}
+
+/** Checked later, because an error here would print the value. */
+function addVariable(text: string, earlier: readonly string[] = []): readonly string[] {
+  return [...earlier, text];
 }
 
 function addPattern(text: string, earlier: readonly string[] = []): readonly string[] {

@@ -45,7 +45,7 @@ export async function loadTestcontainers(): Promise<Testcontainers> {
   try {
     return await import("testcontainers");
   } catch (cause) {
-    throw new InfrastructureError(`The docker backend needs testcontainers. To get it: ${INSTALL}`, {
+    throw new InfrastructureError(`To run containers, the lab needs testcontainers. To get it: ${INSTALL}`, {
       cause,
     });
   }
@@ -102,11 +102,11 @@ export function whyNotThisEngine(
   if (named !== "" && socket !== undefined && socketOf(named) !== socket) return whyNoEngine(env);
   const host = fieldOf(modem, "host");
   if (host !== undefined && !LOOPBACK.test(host)) {
-    return `The Docker engine at ${host} is another machine; the docker backend needs one on this machine.`;
+    return `The Docker engine at ${host} is another machine; the lab needs one on this machine.`;
   }
   const kernel = fieldOf(about, "KernelVersion");
   if (kernel === release()) return undefined;
-  return `The Docker engine runs in a virtual machine (${fieldOf(about, "OperatingSystem") ?? "unknown"}), whose clock is not this machine's; use --backend local here.`;
+  return `The Docker engine runs in a virtual machine (${fieldOf(about, "OperatingSystem") ?? "unknown"}), whose clock is not this machine's; use --backend local here, and no --image.`;
 }
 
 function socketOf(dockerHost: string): string | undefined {

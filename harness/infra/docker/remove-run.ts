@@ -1,5 +1,7 @@
 /** Removes all that a run has in the engine, by its label: at its end, and by the supervisor when the lab has gone. */
 import { setTimeout as delay } from "node:timers/promises";
+import { compiledFile } from "../paths.ts";
+import type { Supervisor } from "../supervisor/supervisor.ts";
 import { connectToEngine, type Docker } from "./engine.ts";
 import { CONTAINER_LABEL } from "./run-container.ts";
 
@@ -7,6 +9,16 @@ const ROUNDS_MAX = 100;
 const ROUND_MS = 100;
 /** The engine finishes pending requests after the lab dies, so several checks in a row must find nothing. */
 const QUIET_ROUNDS = 10;
+
+/** Has the supervisor remove all that carries the label if the lab dies. Returns the function that removes it at once. */
+export function removeWithLab(docker: Docker, runLabel: string, supervisor: Supervisor): () => Promise<void> {
+  const module = compiledFile("harness/infra/docker/remove-run.ts");
+  supervisor.watchCleanup(runLabel, { module, data: runLabel });
+  return async () => {
+    await removeRun(docker, runLabel);
+    supervisor.forgetCleanup(runLabel);
+  };
+}
 
 /**
  * Removes containers with their volumes, then networks.

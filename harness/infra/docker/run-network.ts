@@ -1,9 +1,8 @@
 /** The network of a run, and the removal of all that carries the run's label. */
 import { InfrastructureError } from "../../model/errors.ts";
-import { compiledFile } from "../paths.ts";
 import type { Supervisor } from "../supervisor/supervisor.ts";
 import { type Engine, engineMessage } from "./engine.ts";
-import { removeRun } from "./remove-run.ts";
+import { removeWithLab } from "./remove-run.ts";
 import { CONTAINER_LABEL } from "./run-container.ts";
 
 export interface RunNetwork {
@@ -27,12 +26,7 @@ export async function openRunNetwork({
   readonly supervisor: Supervisor;
 }): Promise<RunNetwork> {
   const name = `redlock-lab-${runLabel}`;
-  const module = compiledFile("harness/infra/docker/remove-run.ts");
-  supervisor.watchCleanup(runLabel, { module, data: runLabel });
-  const remove = async (): Promise<void> => {
-    await removeRun(docker, runLabel);
-    supervisor.forgetCleanup(runLabel);
-  };
+  const remove = removeWithLab(docker, runLabel, supervisor);
   try {
     await docker.createNetwork({ Name: name, Driver: "bridge", Labels: { [CONTAINER_LABEL]: runLabel } });
   } catch (cause) {

@@ -33,7 +33,7 @@ function runningAmong(processes: ReadonlyMap<number, string>): readonly number[]
 }
 
 /** Linux only: elsewhere other processes' environments are not to be read, and there are none here. */
-function labelledWith(labels: ReadonlySet<string>): readonly number[] {
+export function labelledWith(labels: ReadonlySet<string>): readonly number[] {
   if (labels.size === 0 || process.platform !== "linux") return [];
   return readdirSync("/proc")
     .map(Number)

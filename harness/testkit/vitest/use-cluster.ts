@@ -3,6 +3,7 @@ import type { TestContext } from "vitest";
 import { z } from "zod";
 import type { Backend } from "../../backends/backend.ts";
 import type { LiveCluster } from "../../backends/real/live/live-cluster.ts";
+import { outputOf } from "../../backends/real/live/service.ts";
 import { Closers, SerialQueue } from "../../infra/async.ts";
 import { UsageError } from "../../model/errors.ts";
 import { type Fault, faultDurationMs, type PlannedFault } from "../../model/faults/fault.ts";
@@ -39,7 +40,7 @@ export interface Cluster {
   readonly urls: (instance?: string) => string[];
   /** The environment variables that `redlock-lab chaos` gives an instance. */
   readonly env: (instance: string) => Record<string, string>;
-  /** Starts a command with those variables. `pause` and `crashWorker` then act on its process group. */
+  /** Starts a command with those variables. `pause` and `crashWorker` then act on all of its processes. */
   readonly spawn: (instance: string, command: readonly string[], env?: Record<string, string>) => Service;
   /** Resolves to the fault's id when it is in force. It lasts until `heal` or the end of its duration. */
   readonly inject: (fault: Injection | Fault) => Promise<string>;
@@ -116,7 +117,7 @@ class TestCluster implements Cluster {
     this.#assertOpen();
     const logFile = `${this.#live.folder}/service-${++this.#count}.log`;
     const service = this.#live.spawn(instance, { command, env, logFile });
-    return { pid: service.pid, exited: service.exited, output: () => service.output(OUTPUT_BYTES_MAX) };
+    return { pid: service.pid, exited: service.exited, output: () => outputOf(logFile, OUTPUT_BYTES_MAX) };
   };
 
   readonly inject: Cluster["inject"] = async (given) => {

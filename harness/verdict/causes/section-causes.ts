@@ -29,6 +29,7 @@ import {
 import { lossOf as factOfLoss } from "./facts.ts";
 import { lateHolders } from "./late-holders.ts";
 import { ungrantedSections } from "./ungranted-sections.ts";
+import { stuckKeys, wasTakenOver } from "./unexpiring-keys.ts";
 import { sharedValue } from "./shared-values.ts";
 
 type Period = Pick<Evidence, "fromMs" | "toMs">;
@@ -73,6 +74,7 @@ export function checkSectionLeases(checker: string, history: History): Verdict |
     ...(checker === "hygiene"
       ? uncheckedCommands(history).map((one) => evidenceOf("foreign-change", one))
       : []),
+    ...(checker === "hygiene" ? stuckKeys(history).map((one) => evidenceOf("unexpiring-key", one)) : []),
     ...(checker === "hygiene" ? unprotectedWork(history).map((one) => evidenceOf(one.code, one)) : []),
   ];
   return evidence.length === 0 ? undefined : verdictFromEvidence(evidence);
@@ -83,9 +85,12 @@ export function diagnoseSections(history: History): readonly RatedCause[] {
   if (!hasLeases(history)) return [];
   const all = worstFirst([
     ...overlapsOf(history).flatMap(({ diagnosis }) => diagnosis ?? []),
-    ...[...unlockedSections(history), ...uncheckedCommands(history), ...unprotectedWork(history)].map(
-      (cause) => rated(history, cause),
-    ),
+    ...[
+      ...unlockedSections(history),
+      ...uncheckedCommands(history),
+      ...unprotectedWork(history),
+      ...stuckKeys(history),
+    ].map((cause) => rated(history, cause)),
   ]);
   const byCode = groupBy(all, ({ code }) => code);
   const countOf = (code: CauseCode): number => byCode.get(code)?.length ?? 0;
@@ -286,7 +291,9 @@ function decisiveKey(history: History, hold: Hold, atMs: number): KeyLife | unde
 function lossOf(history: History, hold: Hold, atMs: number): Cause | undefined {
   const lost = decisiveKey(history, hold, atMs);
   if (lost === undefined) return undefined;
-  const key = withLateJump(history, lost);
+  const key = wasTakenOver(history, lost, ttlOf(history, hold))
+    ? { ...lost, seqs: lost.seqs, end: { kind: "expired" } as const }
+    : withLateJump(history, lost);
   const { end, node, seqs } = key;
   const last = history.events[seqs.at(-1) ?? -1];
   if (end.kind === "deleted" && last?.kind === "key-deleted")
@@ -414,7 +421,11 @@ function expiry(history: History, hold: Hold, key: KeyLife): Cause {
   const isTooLong = remainderMs(hold, unrenewed.fromMs, paused) >= ttlOf(history, hold);
   if (paused.some((pause) => meets(pause, isTooLong ? { fromMs: toMs - FAULT_DELAY_MS, toMs } : unrenewed)))
     return found("holder-paused", `${hold.worker} was paused, and ${expired}`, seqs);
-  const restarts = nodeOutages(history).map((down) => ({ ...down, toMs: down.toMs + FAULT_DELAY_MS }));
+  // A client that doubles its delay after each refused connection may stay away for as long as the node was down.
+  const restarts = nodeOutages(history).map(({ fromMs, toMs: upMs }) => ({
+    fromMs,
+    toMs: upMs + Math.max(FAULT_DELAY_MS, upMs - fromMs),
+  }));
   const lateMs = Math.round(remainderMs(hold, toMs, paused));
   if (![...linkFaults(history, hold), ...restarts].some((outage) => meets(outage, unrenewed))) {
     const cause = `${hold.worker} was running and connected, but ${expired}, ${lateMs} ms before the end of its critical section`;

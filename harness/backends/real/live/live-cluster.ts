@@ -1,5 +1,5 @@
 /** Real servers and proxies for a user's own processes. Faults are injected on demand instead of from a plan. */
-import { mkdirSync } from "node:fs";
+import { chmodSync, mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { allEnded, type Closers } from "../../../infra/async.ts";
 import { reservePorts } from "../../../infra/port-reservation.ts";
@@ -24,7 +24,9 @@ import type { ClusterNode } from "../cluster-node.ts";
 import type { Servers } from "../environment.ts";
 import { FaultInjector } from "../fault-injector.ts";
 import { openRunContext, type ServerBackend, watchNodes } from "../real-run.ts";
-import { ServiceProcess, type ServiceSpec } from "./service-process.ts";
+import type { Service, ServiceSpec } from "./service.ts";
+import { ServiceContainer, type ServiceImage } from "./service-container.ts";
+import { ServiceProcess } from "./service-process.ts";
 
 export interface LiveOptions extends Pick<LabSettings, "nodeCount" | "persistence" | "replicaCount"> {
   readonly backend: Backend;
@@ -56,7 +58,7 @@ export class LiveCluster {
   readonly dataUrl: string;
   readonly #parts: Parts;
   readonly #injector: FaultInjector;
-  readonly #processes = new Map<WorkerId, ServiceProcess>();
+  readonly #processes = new Map<WorkerId, Service>();
 
   private constructor(parts: Parts) {
     this.#parts = parts;
@@ -133,9 +135,22 @@ export class LiveCluster {
 
   /** Starts a process. Worker faults on `instance` then act on it. */
   spawn(instance: WorkerId | undefined, spec: ServiceSpec): ServiceProcess {
-    const { supervisor, closers } = this.#parts.context;
-    const started = new ServiceProcess({ ...spec, env: { ...this.env(instance), ...spec.env } }, supervisor);
-    closers.add(() => started.kill());
+    const env = { ...this.env(instance), ...spec.env };
+    return this.#adopt(instance, new ServiceProcess({ ...spec, env }, this.#parts.context.supervisor));
+  }
+
+  /** Like `spawn`, but starts a container. */
+  spawnContainer(instance: WorkerId, image: ServiceImage, spec: ServiceSpec): Service {
+    const env = { ...this.env(instance), ...spec.env };
+    const folder = join(this.folder, DATA_FOLDER);
+    // The image may run as any user. The folder above stays private.
+    chmodSync(folder, 0o777);
+    const { supervisor } = this.#parts.context;
+    return this.#adopt(instance, new ServiceContainer({ ...spec, env, instance, image, folder }, supervisor));
+  }
+
+  #adopt<Started extends Service>(instance: WorkerId | undefined, started: Started): Started {
+    this.#parts.context.closers.add(() => started.kill());
     if (instance !== undefined) this.#processes.set(instance, started);
     return started;
   }

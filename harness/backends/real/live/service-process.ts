@@ -1,30 +1,23 @@
-/** A user's command, run with its child processes as one process group. */
+/** A user's command, with all the processes that it starts. */
 import { spawn } from "node:child_process";
 import { randomUUID } from "node:crypto";
-import { closeSync, fstatSync, openSync, readFileSync, readSync } from "node:fs";
+import { closeSync, openSync } from "node:fs";
 import { setTimeout as delay } from "node:timers/promises";
-import { endProcesses } from "../../../infra/supervisor/cleanup.ts";
+import { endProcesses, labelledWith } from "../../../infra/supervisor/cleanup.ts";
 import { NOTHING_SUPERVISED, RUN_LABEL, signalGroup } from "../../../infra/supervisor/supervised.ts";
 import type { Supervisor } from "../../../infra/supervisor/supervisor.ts";
 import { UsageError } from "../../../model/errors.ts";
-
-export interface ServiceSpec {
-  readonly command: readonly string[];
-  /** Added to the lab's own environment. */
-  readonly env?: Readonly<Record<string, string>>;
-  /** Receives both output streams. Unlike a pipe, a file never blocks the service while the lab is slow. */
-  readonly logFile: string;
-}
+import { descendantsOf, type Service, type ServiceSpec, UNBUFFERED } from "./service.ts";
 
 const POLL_MS = 20;
+const PAUSE_ROUNDS_MAX = 5;
 
-export class ServiceProcess {
+export class ServiceProcess implements Service {
   readonly pid: number;
-  /** The exit code of the command, or the name of the signal that ended it. */
   readonly exited: Promise<number | string>;
-  readonly #logFile: string;
   readonly #supervisor: Supervisor;
   readonly #label = randomUUID();
+  readonly #stopped = new Set<number>();
   #killed: Promise<void> | undefined;
   #isEnding = false;
 
@@ -32,14 +25,13 @@ export class ServiceProcess {
   constructor({ command: [program = "", ...args], env, logFile }: ServiceSpec, supervisor: Supervisor) {
     if (program === "")
       throw new UsageError("The command is empty. Name the program that starts the service.");
-    this.#logFile = logFile;
     this.#supervisor = supervisor;
     supervisor.watchRun(this.#label);
     const log = openSync(logFile, "a");
     const child = spawn(program, args, {
       detached: true,
       stdio: ["ignore", log, log],
-      env: { PYTHONUNBUFFERED: "1", ...process.env, ...env, [RUN_LABEL]: this.#label },
+      env: { ...UNBUFFERED, ...process.env, ...env, [RUN_LABEL]: this.#label },
     });
     closeSync(log);
     // A failed spawn shows as a missing pid.
@@ -56,40 +48,32 @@ export class ServiceProcess {
     );
   }
 
-  /** True once the lab has begun to stop or kill it. */
   get isEnding(): boolean {
     return this.#isEnding;
   }
 
-  /** The end of its output so far. */
-  output(bytesMax: number): string {
-    const log = openSync(this.#logFile, "r");
-    try {
-      const { size } = fstatSync(log);
-      const bytes = Buffer.alloc(Math.min(size, bytesMax));
-      return bytes.toString("utf8", 0, readSync(log, bytes, { position: size - bytes.length }));
-    } finally {
-      closeSync(log);
-    }
-  }
-
-  /** The ids of the processes that it has started, directly or not. Empty without Linux's /proc. */
   descendants(): readonly number[] {
     return descendantsOf(this.pid);
   }
 
+  /** A job may run in a process group of its own. Descendants are quick to find, and the label finds orphans too. */
   pause(): void {
     this.#signal("SIGSTOP");
+    this.#stop(this.descendants());
+    // A process may start another one before its signal arrives.
+    for (let round = 0; round < PAUSE_ROUNDS_MAX; round++)
+      if (!this.#stop([...labelledWith(new Set([this.#label])), ...this.descendants()])) return;
   }
 
   resume(): void {
-    this.#signal("SIGCONT");
+    this.#release("SIGCONT");
   }
 
   /** Sends SIGTERM and waits for the whole group, because a wrapper such as npm may exit first. */
   async stop(graceMs: number): Promise<void> {
     this.#isEnding = true;
     this.#signal("SIGTERM");
+    this.resume();
     const untilMs = performance.now() + graceMs;
     while (performance.now() < untilMs && this.#signal("SIGCONT")) await delay(POLL_MS);
     await this.kill();
@@ -101,7 +85,8 @@ export class ServiceProcess {
   }
 
   async #killAll(): Promise<void> {
-    this.#signal("SIGKILL");
+    this.pause();
+    this.#release("SIGKILL");
     await this.exited;
     // The label finds descendants that left the group.
     await endProcesses({ ...NOTHING_SUPERVISED, labels: new Set([this.#label]) });
@@ -109,17 +94,31 @@ export class ServiceProcess {
     this.#supervisor.forgetRun(this.#label);
   }
 
+  /** Returns whether any of them was still running. */
+  #stop(pids: readonly number[]): boolean {
+    const running = pids.filter((pid) => pid !== this.pid && !this.#stopped.has(pid));
+    for (const pid of running) {
+      signalProcess(pid, "SIGSTOP");
+      this.#stopped.add(pid);
+    }
+    return running.length > 0;
+  }
+
+  #release(signal: "SIGCONT" | "SIGKILL"): void {
+    for (const pid of this.#stopped) signalProcess(pid, signal);
+    this.#stopped.clear();
+    this.#signal(signal);
+  }
+
   #signal(signal: NodeJS.Signals): boolean {
     return this.#killed === undefined && signalGroup(this.pid, signal);
   }
 }
 
-function descendantsOf(pid: number): readonly number[] {
+function signalProcess(pid: number, signal: NodeJS.Signals): void {
   try {
-    const children = readFileSync(`/proc/${pid}/task/${pid}/children`, "latin1").match(/\d+/g) ?? [];
-    return children.map(Number).flatMap((child) => [child, ...descendantsOf(child)]);
+    process.kill(pid, signal);
   } catch {
-    // It has exited, or the system has no such file.
-    return [];
+    // It has just ended.
   }
 }

@@ -1,0 +1,120 @@
+/**
+ * Applies and heals the faults of a chaos run, and decides from the record whether each one hit. There is one rule: the
+ * lease that a fault was aimed at must still be held when the fault comes into force.
+ */
+import type { LiveCluster } from "../backends/real/live/live-cluster.ts";
+import { allEnded } from "../infra/async.ts";
+import { type Fault, faultTargets, INSTANT_FAULTS, type PlannedFault } from "../model/faults/fault.ts";
+import type { Target } from "./aim.ts";
+import type { FaultPeriod } from "./fault-period.ts";
+import type { Instances } from "./instances.ts";
+import { endOf, type Lease, ttlOf } from "./leases.ts";
+import type { ChaosFault } from "./options.ts";
+import { MARGIN_MS, type Pace } from "./pace.ts";
+
+interface InjectionParts {
+  readonly cluster: Pick<LiveCluster, "inject" | "heal">;
+  readonly instances: Pick<Instances, "until" | "openSections">;
+  readonly pace: Pace;
+  readonly nowMs: () => number;
+}
+
+export interface Strike {
+  readonly lease: Lease;
+  readonly forMs: number;
+  /** Called as soon as the hit is certain. */
+  readonly onHit: () => void;
+  /** Called just before a long fault that hit is healed. */
+  readonly onEnd?: () => void;
+}
+
+/** A release shows in the record within this time. A short lease cannot spare all of it. */
+export const noticeMsOf = (lease: Lease): number => Math.min(MARGIN_MS / 2, ttlOf(lease) / 10);
+
+export class Injections {
+  /** As they were injected, including those that missed. */
+  readonly faults: PlannedFault[] = [];
+  readonly periods: FaultPeriod[] = [];
+  /** When a node was last killed. Its keys are lost at that moment, long before its successor is ready. */
+  nodeDownMs = -Infinity;
+  readonly #parts: InjectionParts;
+  #count = 0;
+
+  constructor(parts: InjectionParts) {
+    this.#parts = parts;
+  }
+
+  /** Injects a fault that needs no healing. */
+  async apply(name: string, fault: Fault): Promise<void> {
+    this.faults.push(await this.#parts.cluster.inject(`${name}-${++this.#count}`, fault));
+  }
+
+  /** Keeps the faults in force while `body` runs. `body` gets the time at which they came into force. */
+  async during<Value>(
+    kind: ChaosFault,
+    faults: readonly Fault[],
+    body: (inForceMs: number) => Promise<Value>,
+  ): Promise<Value> {
+    const { cluster, pace, nowMs } = this.#parts;
+    const sentMs = nowMs();
+    const periods = faults.map((fault) => ({ kind, ...faultTargets(fault), fromMs: sentMs, toMs: Infinity }));
+    this.periods.push(...periods);
+    pace.healedMs = Infinity;
+    const applied = await allEnded(faults.map((fault) => cluster.inject(`${kind}-${++this.#count}`, fault)));
+    const fromMs = nowMs();
+    try {
+      return await body(this.nodeDownMs >= sentMs ? this.nodeDownMs : fromMs);
+    } finally {
+      const forMs = Math.round(nowMs() - fromMs);
+      for (const one of applied)
+        this.faults.push("forMs" in one.fault ? { ...one, fault: { ...one.fault, forMs } } : one);
+      await allEnded(
+        applied.filter(({ fault }) => !INSTANT_FAULTS.has(fault.kind)).map((one) => cluster.heal(one)),
+      );
+      pace.healedMs = nowMs();
+      for (const period of periods) period.toMs = nowMs();
+    }
+  }
+
+  /** Injects faults for `forMs`. Heals them early, and resolves to false, if they missed the lease. */
+  async strike(
+    kind: ChaosFault,
+    faults: readonly Fault[],
+    { lease, forMs, onHit, onEnd }: Strike,
+  ): Promise<boolean> {
+    const { instances } = this.#parts;
+    const noticeMs = noticeMsOf(lease);
+    const hasHit = async (inForceMs: number): Promise<boolean> => {
+      if (await instances.until(noticeMs, () => endOf(lease) <= inForceMs || undefined)) return false;
+      onHit();
+      return true;
+    };
+    if (forMs <= noticeMs)
+      return await hasHit(await this.during(kind, faults, (atMs) => instances.until(forMs).then(() => atMs)));
+    return await this.during(kind, faults, async (inForceMs) => {
+      if (!(await hasHit(inForceMs))) return false;
+      await instances.until(forMs - noticeMs);
+      onEnd?.();
+      return true;
+    });
+  }
+
+  /**
+   * Pauses the holder while `body` runs. A paused holder does nothing, so `missed` is true once the record shows a
+   * release, a renewal or a leave line.
+   */
+  paused<Value>(
+    { lease, worker, section }: Target,
+    body: (missed: () => true | undefined, fromMs: number) => Promise<Value>,
+  ): Promise<Value> {
+    const { instances } = this.#parts;
+    return this.during("pause", [{ kind: "pause-worker", worker, forMs: 0 }], (fromMs) => {
+      const missed = (): true | undefined =>
+        lease.releasedMs < Infinity ||
+        lease.activeMs > fromMs + MARGIN_MS ||
+        (section !== undefined && !instances.openSections().some((open) => open.worker === worker)) ||
+        undefined;
+      return body(missed, fromMs);
+    });
+  }
+}

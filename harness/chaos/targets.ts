@@ -1,0 +1,68 @@
+/**
+ * Chooses the leases that are worth a fault. A Celery worker, for example, takes its own `unacked_mutex` for five
+ * minutes, beside the lock that the user wants to test. Only aiming depends on this choice: every lock is checked.
+ */
+import type { Instances } from "./instances.ts";
+import type { KeyKind } from "./key-kind.ts";
+import type { Lease, Leases } from "./leases.ts";
+import { proveSections } from "./sections.ts";
+
+interface TargetParts {
+  readonly instances: Instances;
+  readonly leases: Leases;
+  readonly nowMs: () => number;
+  readonly epochMs: number;
+}
+
+/** Matching sections to leases takes some milliseconds, so it is done seldom and on the latest sections. */
+const LEARN_EVERY_MS = 500;
+const SECTIONS_MAX = 200;
+
+export class Targets {
+  readonly #parts: TargetParts;
+  #guards: ReadonlySet<KeyKind> = new Set();
+  #learnedMs = -Infinity;
+
+  constructor(parts: TargetParts) {
+    this.#parts = parts;
+  }
+
+  /** The most recently active last. */
+  recent(): readonly Lease[] {
+    const { instances, leases, nowMs } = this.#parts;
+    if (nowMs() >= this.#learnedMs + LEARN_EVERY_MS && instances.hasLines()) this.#learnGuards();
+    return worthHitting(leases.recent(), instances.hasLines());
+  }
+
+  /** The first few sections may fit another key by chance, so each result replaces the one before. */
+  #learnGuards(): void {
+    const { instances, leases, nowMs, epochMs } = this.#parts;
+    const { guarded } = proveSections({
+      sections: [
+        ...instances.logs.flatMap((log) => log.sections.slice(-SECTIONS_MAX)),
+        ...instances.openSections(),
+      ]
+        .sort((left, right) => left.enter.beforeMs - right.enter.beforeMs)
+        .slice(-SECTIONS_MAX),
+      leases: leases.recent().toSorted((left, right) => left.fromMs - right.fromMs),
+      epochMs,
+    });
+    this.#learnedMs = nowMs();
+    if (guarded.length === 0) return;
+    for (const kind of this.#guards) kind.guardsSections = false;
+    this.#guards = new Set(guarded.flat().map(({ lease }) => lease.kind));
+    for (const kind of this.#guards) kind.guardsSections = true;
+  }
+}
+
+/**
+ * The keys that guard sections or match `--lock-key`. Until there are any, every key with a TTL is a candidate.
+ * Without lines to show that another key guards some work, certain locks come first.
+ */
+export function worthHitting(leases: readonly Lease[], hasLines: boolean): readonly Lease[] {
+  const preferred = leases.filter(({ kind }) => kind.isPreferred);
+  if (preferred.length > 0) return preferred;
+  const expiring = leases.filter(({ hasTtl }) => hasTtl);
+  const locks = expiring.filter(({ kind }) => kind.isLock);
+  return hasLines || locks.length === 0 ? expiring : locks;
+}
