@@ -91,27 +91,23 @@ export function findIn(
     if (doubt === undefined) return { finding: undefined, causes: [], isVacuous, allowed };
     const { checker = "danger", code, sentence, fromMs, toMs, seqs, fix }: Doubt = doubt;
     const evidence = { code, sentence, fromMs, toMs, seqs };
-    const causes = [{ ...fromEvidence(evidence), fix }];
+    const causes = [{ ...fromEvidence(evidence, { history, plan }), fix }];
     return { finding: { kind: "unchecked", checker, evidence }, causes, isVacuous, allowed };
   }
   const { property, checker, evidence } = violation;
   const causes = isForeignLock(plan.strategy) ? failingCauses({ ...history, checkers, plan }) : [];
   return {
     finding: { kind: property === "safety" ? "unsafe" : "late", checker, evidence },
-    causes: causes.map((cause) => (cause.isProven ? cause : withConditions(cause, history, plan))),
+    causes: causes.map((cause) => (cause.isProven ? cause : withTtls(cause, history))),
     isVacuous,
   };
 }
 
-/** If no cause is proven, what the run needed is the best hint: a shrunk schedule has nothing else. */
-function withConditions(cause: RunCause, history: History, plan: RunPlan): RunCause {
-  const faults = new Set(appliedFaults(history, plan).map(({ kind }) => kind));
+/** A story shows the faults, but not that callers asked for different TTLs. If no cause is proven, that is a hint. */
+function withTtls(cause: RunCause, history: History): RunCause {
   const ttls = new Set(eventsOf(history, "acquire-invoked").map(({ ttlMs }) => `${ttlMs} ms`));
-  const conditions = [
-    ...(faults.size > 0 ? [`the run had ${listOf([...faults])}`] : []),
-    ...(ttls.size > 1 ? [`callers asked for different TTLs, ${listOf([...ttls])}`] : []),
-  ];
-  return { ...cause, cause: [cause.cause, ...conditions].join("; ") };
+  if (ttls.size < 2) return cause;
+  return { ...cause, cause: `${cause.cause}. The callers asked for different TTLs: ${listOf([...ttls])}` };
 }
 
 /** A lead, or a checker that gave no verdict. */

@@ -12,6 +12,8 @@ import type { RunPlan } from "../model/plan/run-plan.ts";
 import { isAtLeast, type Severity } from "../model/severity.ts";
 import type { RunCause } from "../report/causes.ts";
 import type { RunResult } from "../verdict/run-result.ts";
+import { CAUSES } from "../verdict/causes/cause-table.ts";
+import { explains } from "../verdict/causes/cause.ts";
 import { resultFromHistory } from "../verdict/check-run.ts";
 import { explainLostSupport } from "../verdict/redis/lost-support.ts";
 import type { Allowance } from "../model/plan/allowance.ts";
@@ -82,7 +84,7 @@ export function describeFailure(
     triesCount,
     finding,
     failOn,
-    cause: checked.causes.find((cause) => cause.code === code),
+    cause: causeFor(checked, code),
     faultCountBefore: plan.faults.length,
     causes: explainCauses(checked.history, finding),
     digest: historyDigest(checked.history),
@@ -116,7 +118,8 @@ export function failsAlike(
 ): boolean {
   if (code !== undefined) {
     const severity = first.causes.find((cause) => cause.code === code)?.severity ?? "bug";
-    return found.causes.some((cause) => cause.code === code && isAtLeast(cause.severity, severity));
+    const cause = causeFor(found, code);
+    return cause !== undefined && isAtLeast(cause.severity, severity);
   }
   if (found.finding === undefined || first.finding === undefined) return false;
   const { checker, evidence } = found.finding;
@@ -124,6 +127,15 @@ export function failsAlike(
     checker === first.finding.checker &&
     evidence.code === first.finding.evidence.code &&
     isAtLeast(evidence.severity ?? "bug", first.finding.evidence.severity ?? "bug")
+  );
+}
+
+/** A smaller schedule may prove the cause of what was only a symptom in the larger one. */
+function causeFor({ causes }: CheckedSchedule, code: string | undefined): RunCause | undefined {
+  if (code === undefined) return undefined;
+  const isSymptom = !(code in CAUSES);
+  return (
+    causes.find((one) => one.code === code) ?? causes.find((one) => isSymptom && explains(one.code, code))
   );
 }
 
@@ -148,10 +160,10 @@ function grantOf(hold: Hold, history: History): Cause {
   const { worker, resource, granted, believedUntil } = hold;
   const voters = votersOf(history, hold);
   const by = voters.length === 0 ? "" : ` by ${listOf(voters)}`;
-  const until = Number.isFinite(believedUntil.atMs) ? formatMs(believedUntil.atMs) : "the end";
+  const until = Number.isFinite(believedUntil.atMs) ? `${formatMs(believedUntil.atMs)} ms` : "the end";
   return {
     atMs: granted.atMs,
-    sentence: `${worker} was granted ${resource}${by} at ${formatMs(granted.atMs)} and held the lease until ${until}`,
+    sentence: `${worker} was granted ${resource}${by} at ${formatMs(granted.atMs)} ms and held the lease until ${until}`,
   };
 }
 

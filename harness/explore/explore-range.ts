@@ -68,7 +68,7 @@ export function exploreBlock(
 
 function isRunaway({ history }: CheckedSchedule): boolean {
   const hitsLimit = eventsOf(history, "story-ended").some(({ cause }) => cause === "limit");
-  return hitsLimit || history.events.length > EVENTS_MAX;
+  return hitsLimit || history.events.length - eventsOf(history, "command-run").length > EVENTS_MAX;
 }
 
 /** Twenty times the events of a long schedule. */

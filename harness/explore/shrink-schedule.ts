@@ -2,6 +2,7 @@
  * Delta debugging on plans: fewer faults, nodes and workers, less work, rounder times. A step is kept if the plan
  * still fails the same way and breaks no further assumption.
  */
+import { isForeignLock } from "../clients/libraries.ts";
 import { promisesFor } from "../clients/promises.ts";
 import { UsageError } from "../model/errors.ts";
 import { type Fault, faultTargets, type PlannedFault } from "../model/faults/fault.ts";
@@ -275,12 +276,24 @@ const promptMessages: Pass = (plan) => {
   }));
 };
 
+/** Two processes are easier to read and to reproduce than two callers in one. The probe stays the last worker. */
+const separateCallers: Pass = (plan) =>
+  plan.workers.flatMap(({ client, ...worker }, index) => {
+    const [caller] = client?.callers ?? [];
+    const id = ["W2", "W3", "W4"].find((name) => plan.workers.every((other) => other.id !== name));
+    if (!isForeignLock(plan.strategy) || caller === undefined || id === undefined) return [];
+    const { startWhen: when } = worker;
+    const startWhen = when.kind === "at" ? { ...when, atMs: when.atMs + caller.delayMs } : when;
+    return [{ ...plan, workers: plan.workers.toSpliced(index, 1, worker, { ...worker, id, startWhen }) }];
+  });
+
 const PASSES: readonly Pass[] = [
   promptMessages,
   withoutFaults,
   withFewerNodes,
   withoutWorkers,
   withPlainerUsage,
+  separateCallers,
   simplerWorkers,
   simplerFaults,
 ];

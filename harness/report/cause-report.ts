@@ -1,11 +1,12 @@
 /** Groups the runs of a user's lock by cause, so that one bug that fails ten scenarios is shown once. */
 import { groupBy } from "../model/group-by.ts";
-import { SEVERITY_NOUNS } from "../model/severity.ts";
+import { isAtLeast, SEVERITY_NOUNS } from "../model/severity.ts";
 import { worstFirst } from "../verdict/causes/cause.ts";
 import { allCauses, failingCauses, type RunCause } from "./causes.ts";
-import { isFailed } from "./headline.ts";
+import { findingLines, followersText, harmText, onlyFollows } from "./finding-text.ts";
+import { harmOf, isFailed } from "./headline.ts";
 import type { RunResult } from "../verdict/run-result.ts";
-import { countText, type Palette, plainText, truncate, wrapLines } from "./text.ts";
+import { countText, type Palette, truncate, wrapLines } from "./text.ts";
 
 interface Seen extends RunCause {
   readonly run: RunResult;
@@ -29,8 +30,21 @@ export function causeReport(runs: readonly RunResult[], layout: Layout): readonl
     first === undefined || first.fails || others.some(({ fails }) => fails) ? [] : first,
   );
   const undecided = runs.filter((run) => isFailed(run) && failingCauses(run).length === 0);
+  const firsts = failing.flatMap((group) => group.slice(0, 1));
+  const isAsSevere = (other: Seen, one: Seen): boolean =>
+    isAtLeast(other.severity, one.severity) &&
+    (other.run.outcome === "violated" || one.run.outcome !== "violated");
+  const followers = firsts.filter((one) =>
+    onlyFollows(
+      one,
+      firsts.filter((other) => isAsSevere(other, one)),
+    ),
+  );
   return [
-    failing.flatMap((group) => failureLines(group, layout)),
+    ...failing
+      .filter((group) => !group.some((one) => followers.includes(one)))
+      .map((group) => failureLines(group, layout)),
+    followers.length === 0 ? [] : wrapLines(followersText(followers.map(({ code }) => code)), layout.width),
     undecidedLines(undecided, layout),
     allowedLines(allowed, layout),
   ];
@@ -52,24 +66,15 @@ const nameOf = ({ scenario, variant }: RunResult): string => `${scenario} ${vari
 const indented = (text: string, width: number): readonly string[] =>
   wrapLines(text, width - 2).map((line) => `  ${line}`);
 
-function failureLines(group: readonly Seen[], { width, palette }: Layout): readonly string[] {
+function failureLines(group: readonly Seen[], layout: Layout): readonly string[] {
   const [first] = group;
   if (first === undefined) return [];
-  const { code, severity, cause, fix, run, isProven, commands } = first;
+  const { run } = first;
   const scenarios = [...new Set(group.map((seen) => seen.run.scenario))].join(" ");
-  const heading = truncate(
-    `${code} (${SEVERITY_NOUNS[severity]}), ${countText(group.length, "run")}: ${scenarios}`,
-    width,
-  );
-  if (severity !== "bug") return [palette.notable(heading), ...indented(`Fix: ${fix}.`, width)];
-  return [
-    palette.bad(heading),
-    ...indented(`${nameOf(run)}: ${cause}.${isProven ? "" : " The cause is unknown."}`, width),
-    ...commands.map((line) => truncate(`    ${plainText(line)}`, width)),
-    ...indented(`${isProven ? "Fix" : "Try"}: ${fix}.`, width),
-    // The command is never wrapped, so that it can be pasted.
-    `  ${palette.strong(plainText(run.replay))}`,
-  ];
+  const where = group.length === 1 ? nameOf(run) : `${countText(group.length, "run")}: ${scenarios}`;
+  const harm = harmText(harmOf(run, first), first);
+  const repeat = [truncate(`Seen in ${where}`, layout.width), `Replay: ${run.replay}`];
+  return findingLines({ harm, causes: [first], repeat }, layout);
 }
 
 function undecidedLines(runs: readonly RunResult[], { width, palette }: Layout): readonly string[] {

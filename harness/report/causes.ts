@@ -3,9 +3,10 @@ import type { History } from "../model/history/history.ts";
 import { isAtLeast, type Severity } from "../model/severity.ts";
 import { SYMPTOMS } from "../verdict/causes/cause-table.ts";
 import { worstFirst } from "../verdict/causes/cause.ts";
-import { commandLines } from "../verdict/causes/commands.ts";
+import { type KnownRun, takesAdvice } from "../verdict/causes/claims.ts";
 import { diagnose, type Diagnosis } from "../verdict/causes/diagnosis.ts";
 import { cite } from "../verdict/causes/facts.ts";
+import { storyOf } from "../verdict/causes/story.ts";
 import type { Evidence } from "../verdict/checker.ts";
 import type { RunResult } from "../verdict/run-result.ts";
 import { findingsOf, unexpectedFindings } from "./findings.ts";
@@ -18,15 +19,14 @@ export interface RunCause {
   readonly severity: Severity;
   /** The observation. Like `fix`, a sentence without its full stop. */
   readonly cause: string;
+  /** Empty if the record does not show what the lock lacks. */
   readonly fix: string;
   /** False if no recorded fact proves a cause, and `cause` is only the symptom. */
   readonly isProven: boolean;
   readonly seqs: readonly number[];
-  /** The commands that matter, one line each. */
+  /** The story: the calls, commands and faults that led to it, one line each. */
   readonly commands: readonly string[];
 }
-
-const UNKNOWN_FIX = "Replay the run and read its timeline";
 
 /** Every report asks for the same run, and a diagnosis runs checkers again. */
 const DIAGNOSED = new WeakMap<CheckedRun, readonly Diagnosis[]>();
@@ -55,11 +55,14 @@ export function failingCauses(run: CheckedRun): readonly RunCause[] {
   const unexplained = failing.filter((evidence) => explain(evidence).length === 0);
   return worstFirst([
     ...[...new Set(failing.flatMap(explain))].map(fromDiagnosis),
-    ...worstFirst(unexplained.map((evidence) => fromEvidence(evidence, history))).slice(0, 1),
+    ...worstFirst(unexplained.map((evidence) => fromEvidence(evidence, { history, plan: run.plan }))).slice(
+      0,
+      1,
+    ),
   ]);
 }
 
-/** The proven causes, and a failure that none of them explains, if there are commands to show for it. */
+/** The proven causes, and a failure that none of them explains, if it has a story. */
 export const allCauses = (run: CheckedRun): readonly RunCause[] =>
   worstFirst([
     ...diagnoseRun(run).map(fromDiagnosis),
@@ -70,17 +73,15 @@ function fromDiagnosis({ code, severity, cause, fix, seqs, commands }: Diagnosis
   return { code, severity, cause, fix, isProven: true, seqs, commands };
 }
 
-export function fromEvidence(
-  { code = "", severity = "bug", sentence, seqs }: Evidence,
-  history?: History,
-): RunCause {
-  const fix = SYMPTOMS[code]?.fix ?? UNKNOWN_FIX;
-  const commands = history === undefined ? [] : commandLines(history, seqs);
-  return { code, severity, cause: sentence.replace(/\.$/, ""), fix, isProven: false, seqs, commands };
+export function fromEvidence(evidence: Evidence, run: KnownRun): RunCause {
+  const { code = "", severity = "bug", sentence, seqs } = evidence;
+  const fix = (takesAdvice(run) ? SYMPTOMS[code]?.fix?.(evidence, run) : undefined) ?? "";
+  const cause = sentence.replace(/\.$/, "");
+  return { code, severity, cause, fix, isProven: false, seqs, commands: storyOf(run, seqs) };
 }
 
 /** Whether two lists of events share an event or a hold. */
-function areRelated(left: readonly number[], right: readonly number[], history: History): boolean {
+export function areRelated(left: readonly number[], right: readonly number[], history: History): boolean {
   const { holds } = cite(history, right);
   return (
     left.some((seq) => right.includes(seq)) || cite(history, left).holds.some((hold) => holds.includes(hold))

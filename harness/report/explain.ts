@@ -5,9 +5,9 @@ import type { Hold } from "../evidence/leases/holds.ts";
 import type { KeyLife } from "../evidence/keys/key-life.ts";
 import { endingOf } from "../evidence/keys/key-change.ts";
 import { votersOf } from "../evidence/keys/key-lives.ts";
-import { type Severity, SEVERITY_NOUNS } from "../model/severity.ts";
 import { hasCalls } from "../model/history/history.ts";
-import { allCauses, type CheckedRun, type RunCause } from "./causes.ts";
+import { allCauses, type CheckedRun } from "./causes.ts";
+import { causeAndFix } from "./finding-text.ts";
 import { type Finding, findingsOf, harmlessTokenFinding, staleWriteSeqs } from "./findings.ts";
 import type { RunResult } from "../verdict/run-result.ts";
 import { keyBefore, type RunSpans, runSpansOf } from "./run-spans.ts";
@@ -20,26 +20,6 @@ export function explainRun(run: RunResult): string | undefined {
   const spans = runSpansOf({ header: run.header, events: run.events });
   if (finding === undefined) return refusalSentence(spans);
   return sentenceFor(finding, run, spans) ?? finding.evidence[0].sentence;
-}
-
-/** Reports of earlier versions have no `severity`, `isProven` or `commands`. */
-export type StoredDiagnosis = Pick<RunCause, "code" | "cause" | "fix"> & {
-  readonly kind?: "bug" | "limit";
-  readonly severity?: Severity;
-  readonly isProven?: boolean;
-  readonly seqs?: readonly number[];
-  readonly commands?: readonly string[];
-};
-
-/** The cause, its commands and its fix. The commands are indented, and should not be wrapped. */
-export function causeAndFix(diagnosis: StoredDiagnosis): readonly string[] {
-  const { kind = "bug", severity = kind, cause, fix, isProven = true, commands = [] } = diagnosis;
-  const noun = severity === "bug" ? "" : ` (${SEVERITY_NOUNS[severity]})`;
-  return [
-    isProven ? `Cause${noun}: ${cause}.` : `The cause is unknown${noun}: ${cause}.`,
-    ...commands.map((line) => `  ${line}`),
-    `${isProven ? "Fix" : "Try"}: ${fix}.`,
-  ];
 }
 
 export const diagnosisLines = (run: CheckedRun): readonly string[] => allCauses(run).flatMap(causeAndFix);

@@ -1,6 +1,7 @@
 /** Summarises runs and verdicts as data and short phrases, for use in any report format. */
 import { hasCalls } from "../model/history/history.ts";
 import { isForeignLock } from "../clients/libraries.ts";
+import { areRelated } from "./causes.ts";
 import { type Finding, findingsOf, harmlessTokenFinding, keptEveryUpdate } from "./findings.ts";
 import type { CheckerResult, RunOutcome, RunResult } from "../verdict/run-result.ts";
 
@@ -19,6 +20,19 @@ const CHECKERS = new Map<string, readonly [property: string, violation: string]>
   ["service:verify", ["the --verify command exits 0", "Your invariant was violated"]],
   ["vacuity", ["the run exercised what it was meant to test", "The run tested nothing"]],
 ]);
+
+/** Where a checker has several rules, the harm that each one shows. */
+const HARMS: Readonly<Partial<Record<string, string>>> = {
+  "foreign-change": "A key was changed without an owner check",
+  "overwritten-key": "A live key was overwritten",
+  "early-delete": "A key was deleted during its lease",
+  "unexpiring-key": "A key never expires",
+  "wrong-expiry": "A key has the wrong expiry",
+  "missing-release": "A release left its key behind",
+  "no-recovery": "The lock stayed blocked",
+  "hung-call": "A call never returned",
+  "aborted-run": "A process crashed or did not stop",
+};
 
 /** Rows of checker name and checked property, for the given names. */
 export function checkerGlossary(names: readonly string[]): readonly (readonly [string, string])[] {
@@ -88,7 +102,7 @@ export function violationText({ checker, evidence: [{ code, seqs }] }: Finding, 
   if (checker === "stale" && harmlessTokenFinding(run) !== undefined) return "Token repeated or went back";
   const citesRead = run.events.some(({ kind, seq }) => kind === "read-judged" && seqs.includes(seq));
   if (checker === "stale" && citesRead && !keptEveryUpdate(run)) return "Update lost";
-  return CHECKERS.get(checker)?.[1] ?? `Violated ${checker}`;
+  return HARMS[code ?? ""] ?? CHECKERS.get(checker)?.[1] ?? `Violated ${checker}`;
 }
 
 /** Rows of checker name and verdict, leaving out the checkers that passed as expected. */
@@ -155,4 +169,15 @@ export const VARIANT_HEADINGS: readonly string[] = ["scenario", "variant", "matc
 
 export function variantRow({ run, headline, matched, total }: VariantSummary): readonly string[] {
   return [run.scenario, run.variant, `${matched} of ${total}`, headline.text, run.outcome];
+}
+
+/** The harm that one cause did. A run with several causes has only the worst harm as its headline. */
+export function harmOf(run: RunResult, { seqs }: { readonly seqs: readonly number[] }): string {
+  const { header, events } = run;
+  const [finding] = findingsOf(run).flatMap((one): readonly Finding[] => {
+    const related =
+      header && one.evidence.find((evidence) => areRelated(seqs, evidence.seqs, { header, events }));
+    return related === undefined ? [] : [{ ...one, evidence: [related] }];
+  });
+  return finding === undefined ? headlineOf(run).text : violationText(finding, run);
 }

@@ -1,7 +1,7 @@
 /** CI output for a finished search: a summary, and a JUnit case and an annotation for each finding. */
 import type { TestCase } from "junit-report-builder";
 import { EXIT_CODES, exitMeaning } from "./exit-code.ts";
-import { causeAndFix, type StoredDiagnosis } from "./explain.ts";
+import { causeAndFix, type StoredDiagnosis } from "./finding-text.ts";
 import { annotationLine } from "./github.ts";
 import { newBuilder } from "./junit.ts";
 import { xmlBlock, xmlLine, markdownCode, markdownText } from "./text.ts";

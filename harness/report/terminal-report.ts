@@ -5,6 +5,7 @@ import { DEFAULT_STRATEGY } from "../model/plan/resolve-plan.ts";
 import { type ShopTotals, shopTotals } from "../model/workload/shop.ts";
 import { causeReport } from "./cause-report.ts";
 import { diagnosisLines, explainRun } from "./explain.ts";
+import { wrapProse } from "./finding-text.ts";
 import { evidenceKinds } from "./findings.ts";
 import {
   checkerGlossary,
@@ -38,6 +39,7 @@ type Variants = readonly VariantSummary[];
 const DETAILED_SCENARIOS_MAX = 2;
 const TABLE_SCENARIOS_MAX = 12;
 const DETAILED_FAILURES_MAX = 3;
+const PASSES_SHOWN_MAX = 6;
 const OVERVIEW_ROWS_MAX = 30;
 const SAFE_COLUMN_WIDTH = 27;
 
@@ -49,7 +51,7 @@ export function terminalReport(runs: readonly RunResult[], layout: ReportLayout)
   const scenarioCount = new Set(runs.map(({ scenario }) => scenario)).size;
   const isDetailed = verbose || (!quiet && scenarioCount <= DETAILED_SCENARIOS_MAX);
   const isOwnLock = runs.some(({ plan }) => plan !== undefined && isForeignLock(plan.strategy));
-  if (isOwnLock && !isDetailed && cases.length === 0) return groupedReport(runs, layout);
+  if (isOwnLock && !verbose && cases.length === 0) return groupedReport(runs, layout);
   const hasTable = verbose || (!quiet && cases.length === 0 && scenarioCount <= TABLE_SCENARIOS_MAX);
   const detailed = [
     ...(isDetailed ? variants.map(({ run }) => run).filter((run) => !isFailed(run)) : []),
@@ -58,7 +60,9 @@ export function terminalReport(runs: readonly RunResult[], layout: ReportLayout)
       verbose ? Infinity : DETAILED_FAILURES_MAX,
     ),
   ];
-  const glossary = checkerGlossary(detailed.flatMap(checkersToExplain));
+  const glossary = checkerGlossary(
+    detailed.filter((run) => listsCheckers(run, layout)).flatMap(checkersToExplain),
+  );
   return paragraphs([
     ...(quiet || hasTable || cases.length > 0 ? [] : overview(variants, layout)),
     ...detailed.map((run) => runDetail(run, layout)),
@@ -78,9 +82,22 @@ const MORE_DETAIL = "For timelines and reasons, run one scenario or add --verbos
 
 function groupedReport(runs: readonly RunResult[], layout: ReportLayout): string {
   const { width, palette } = layout;
+  const variants = summariseVariants(runs);
+  const passed = variants.length > PASSES_SHOWN_MAX ? [] : variants.filter(({ run }) => !isFailed(run));
   return paragraphs([
+    passed.flatMap((variant) => {
+      const { run, headline } = variant;
+      const reason = run.outcome === "skipped" ? ` ${run.reason}` : "";
+      return wrapLines(`${run.scenario} ${run.variant}: ${headline.text}.${reason}`, width).map(
+        paintOf(variant, palette),
+      );
+    }),
     ...causeReport(runs, layout),
-    [...noteLines(runs, width), ...wrapLines(totalsText(runs), width), palette.faint(MORE_DETAIL)],
+    [
+      ...noteLines(runs, width),
+      ...wrapLines(totalsText(runs), width),
+      palette.faint("For timelines and checkers, add --verbose."),
+    ],
   ]);
 }
 
@@ -108,6 +125,10 @@ function paintOf({ run, headline }: Pick<VariantSummary, "run" | "headline">, pa
   return headline.status === "broken" ? palette.notable : palette.good;
 }
 
+/** For a checked log, the checkers are the only statement of what was tested. */
+const listsCheckers = ({ plan }: RunResult, { verbose }: ReportLayout): boolean =>
+  verbose === true || plan === undefined;
+
 function runDetail(run: RunResult, layout: ReportLayout): Lines {
   const { palette, width } = layout;
   const headline = headlineOf(run);
@@ -134,15 +155,14 @@ function runDetail(run: RunResult, layout: ReportLayout): Lines {
     ...(timeline === "" ? [] : ["", timeline, ""]),
     ...(isNews ? wrapLines(`=> ${explanation}.`, width).map(palette.strong) : []),
     ...[...causes, ...shopDamage(run)].flatMap((line) => wrapProse(line, width)),
-    ...(verdicts.length === 0 ? [] : wrapLines(`Checkers: ${verdicts.join(", ")}.`, width)),
-    ...(kinds.length === 0 ? [] : wrapLines(`Evidence: ${kinds.join(", ")}.`, width)),
+    ...(verdicts.length === 0 || !listsCheckers(run, layout)
+      ? []
+      : wrapLines(`Checkers: ${verdicts.join(", ")}.`, width)),
+    ...(kinds.length === 0 || !listsCheckers(run, layout)
+      ? []
+      : wrapLines(`Evidence: ${kinds.join(", ")}.`, width)),
     ...(run.digest === undefined ? [] : [palette.faint(`History digest: ${run.digest}`)]),
   ];
-}
-
-/** Leaves indented lines, which are aligned commands, as they are. */
-export function wrapProse(line: string, width: number): Lines {
-  return line.startsWith("  ") ? [plainText(line)] : wrapLines(line, width);
 }
 
 /** The damage to both copies of the shop's tables. A client without tokens has no fenced copy. */

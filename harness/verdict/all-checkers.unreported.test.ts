@@ -78,7 +78,7 @@ test("a lock that was undecided past its own deadline should not have been grant
     );
 
   expect(checkWith("declared", ...late(1196))).toMatchObject({
-    evidence: [{ sentence: "W1 (W1/1) was granted after 1196, although its lease ended at 988" }],
+    evidence: [{ sentence: "W1 (W1/1) was granted after 1196 ms, although its lease ended at 988 ms" }],
   });
   expect(checkWith("declared", ...late(900)).kind).toBe("valid");
 });

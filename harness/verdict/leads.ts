@@ -46,7 +46,7 @@ export function leadsOf(history: History): readonly Lead[] {
     ...findUnheardLosses(history).map(
       ([{ worker, resource }, { fromMs, toMs, seqs }]): Lead => ({
         code: "missing-signal",
-        sentence: `${worker}'s key expired, and its lock took it again at ${formatMs(toMs)}; the wrapper cannot report whether the lock noticed the loss`,
+        sentence: `${worker}'s key expired, and its lock took it again at ${formatMs(toMs)} ms; the wrapper cannot report whether the lock noticed the loss`,
         fix: "Give the wrapper a `signal` function, whose AbortSignal aborts when the library reports the loss",
         seqs,
         worker,
@@ -66,7 +66,7 @@ function separateChecks(history: History): readonly Lead[] {
     .flatMap((event): readonly Lead[] => {
       const { by, resource, atMs, seq } = event;
       if (by?.worker === undefined || !isLuckyExtension(history, changeOf(history, event))) return [];
-      const sentence = `${by.worker} read its key and then sent a separate ${by.command} at ${formatMs(atMs)}; after a delay between them, it would change a rival's key`;
+      const sentence = `${by.worker} read its key and then sent a separate ${by.command} at ${formatMs(atMs)} ms; after a delay between them, it would change a rival's key`;
       const { fix } = CAUSES["unchecked-extension"];
       const span = { fromMs: atMs, toMs: atMs };
       return [

@@ -21,7 +21,7 @@ describe.concurrent("a user's lock", { timeout: 180_000 }, () => {
     const { exitCode, out } = await lab(`${SEARCH} --out brief --junit ci/explore.xml`, bareDel);
 
     expect(exitCode, out).toBe(1);
-    expect(out).toMatch(/^Failed: .*\n\n1\. unchecked-delete.*\nCause: [^]*^ {2}.* DEL [^]*^Fix: /m);
+    expect(out).toMatch(/^Failed: .*\n\n.*\(unchecked-delete, a bug\)\nCause: [^]*^ {2}.* DEL [^]*^Fix: /m);
     expect(out.split("\n").length, out).toBeLessThanOrEqual(35);
     expect(readFileSync(join(folder, "ci/explore.xml"), "utf8")).toMatch(/<failure[^]*DEL/);
     const file = join(folder, "brief/explore.json");

@@ -33,7 +33,7 @@ describe("a user's lock", () => {
     const { exitCode, out, err } = await runWithLock("my-lock.ts", module, "--out", "recorded");
 
     expect({ exitCode, err }, out.slice(-3000)).toEqual({ exitCode: 0, err: "" });
-    expect(out).toMatch(/^S25 +plain +1 of 1 .* matched$/m);
+    expect(out).toMatch(/^S25 plain: Mutual exclusion held/m);
   });
 
   test("passes with an undeclared key prefix and suffix", async () => {
@@ -77,7 +77,7 @@ describe("a user's lock", () => {
     const { exitCode, out, err } = await redlockLab(["replay", join("recorded", "S25-plain-1")], { cwd });
 
     expect({ exitCode, err }, out.slice(-3000)).toEqual({ exitCode: 0, err: "" });
-    expect(out).toMatch(/^S25 +plain +1 of 1 .* matched$/m);
+    expect(out).toMatch(/^S25 plain: Mutual exclusion held/m);
   });
 
   test("must exist before a replay starts", async () => {
@@ -105,7 +105,7 @@ describe("a user's lock", () => {
     );
 
     expect(exitCode, out.slice(-3000)).toBe(3);
-    expect(out).toMatch(/^late: settling: .*W1#1/m);
+    expect(out).toMatch(/\(hung-call, a bug\)\nSeen: .*W1#1/);
   });
 });
 
@@ -150,7 +150,7 @@ test("docs/reference/cli.md: redlock 5 violates mutual exclusion", async () => {
 
     expect(exitCode, out.slice(-3000)).toBe(1);
     // This library does not check the remaining validity time.
-    expect(out).toMatch(/^violated: declared: .*W1\/1/m);
+    expect(out).toMatch(/\(expired-grant, a bug\)\nCause: .*W1\/1/);
   } finally {
     rmSync(folder, { recursive: true, force: true });
   }

@@ -40,9 +40,13 @@ export function Diagnoses({ run: { diagnoses } }: { readonly run: RunView }): VN
     <>
       {diagnoses.map(({ kind, cause, fix, isProven, commands }) => (
         <div class="note">
-          <strong>{isProven ? "Cause:" : "The cause is unknown:"}</strong> {cause}. This is {kind}.
+          <strong>{isProven ? "Cause:" : "Seen:"}</strong> {cause}. This is {kind}.
           {commands.length > 0 ? <pre>{commands.join("\n")}</pre> : <br />}
-          <strong>{isProven ? "Fix:" : "Try:"}</strong> {fix}.
+          {fix !== "" && (
+            <>
+              <strong>{isProven ? "Fix:" : "Try:"}</strong> {fix}.
+            </>
+          )}
         </div>
       ))}
     </>

@@ -7,7 +7,7 @@ import type { Action } from "../../model/faults/fault-scheduler.ts";
 import {
   type Fault,
   type FaultOf,
-  faultTargets,
+  faultEvent,
   isLinkFault,
   isWorkerFault,
   type LinkFault,
@@ -79,8 +79,8 @@ export class FaultInjector {
     return resolved;
   }
 
-  #announce(kind: "fault-applied" | "fault-healed", { id, fault }: PlannedFault): void {
-    this.#targets.record({ kind, fault: id, ...faultTargets(fault, [...this.#targets.workers.keys()]) });
+  #announce(kind: "fault-applied" | "fault-healed", planned: PlannedFault): void {
+    this.#targets.record(faultEvent(kind, planned, [...this.#targets.workers.keys()]));
   }
 
   async #apply(planned: PlannedFault): Promise<void> {

@@ -5,13 +5,19 @@ import { allowanceOf } from "../../model/plan/allowance.ts";
 import type { Counterexample } from "../../explore/counterexample.ts";
 import type { Tally } from "../../explore/explore-range.ts";
 import type { DataOf } from "../../model/plan/plan-schema.ts";
-import { SEVERITIES, type Severity, SEVERITY_NOUNS } from "../../model/severity.ts";
+import { isAtLeast, SEVERITIES, type Severity, SEVERITY_NOUNS } from "../../model/severity.ts";
 import { EXIT_CODES, mostSevere } from "../../report/exit-code.ts";
-import { causeAndFix } from "../../report/explain.ts";
+import {
+  findingLines,
+  followersText,
+  harmText,
+  onlyFollows,
+  type StoredDiagnosis,
+} from "../../report/finding-text.ts";
 import { textTable } from "../../report/table.ts";
-import { wrapProse } from "../../report/terminal-report.ts";
 import { countText, listText, paragraphs, plainText, WIDTH_DEFAULT, wrapLines } from "../../report/text.ts";
 import { diagnose } from "../../verdict/causes/diagnosis.ts";
+import { storyOf } from "../../verdict/causes/story.ts";
 import { SUBFOLDER } from "../stored-results.ts";
 
 export const EXPLORE_SCHEMA = "redlock-lab/explore/1";
@@ -66,6 +72,8 @@ export const FOUND = z.object({
   faults: z.object({ before: count, after: count }),
   triesCount: count,
   story: z.array(z.string()),
+  /** The calls, commands and faults behind the evidence, if the search did not look for every cause. */
+  steps: z.array(z.string()).readonly().exactOptional(),
   diagnoses: z
     .array(CAUSE.extend({ kind: z.enum(["bug", "limit"]), severity, seqs: z.array(z.int()) }))
     .exactOptional(),
@@ -123,6 +131,7 @@ export interface FoundPlace {
 export function foundFrom(index: number, counterexample: Counterexample, place: FoundPlace): Found {
   const { finding, digest, isDeterministic, faultCountBefore, triesCount, causes, plan, cause } =
     counterexample;
+  const { history } = counterexample.checked;
   const rating = finding.evidence.severity ?? "bug";
   // A late write or a paused holder in the same run does not explain a liveness bug.
   const isLivenessBug = finding.kind === "late" && rating === "bug";
@@ -138,9 +147,8 @@ export function foundFrom(index: number, counterexample: Counterexample, place: 
     faults: { before: faultCountBefore, after: plan.faults.length },
     triesCount,
     story: causes,
-    diagnoses: diagnose(counterexample.checked.history, plan).filter(
-      (one) => !isLivenessBug || one.severity === "bug",
-    ),
+    diagnoses: diagnose(history, plan).filter((one) => !isLivenessBug || one.severity === "bug"),
+    ...(cause === undefined && { steps: storyOf({ history, plan }, finding.evidence.seqs) }),
     ...place,
   };
 }
@@ -171,63 +179,72 @@ export function findingsIn({ found, findings }: Pick<ExploreReport, "found" | "f
   return findings ?? (found === null ? [] : [found]);
 }
 
+const rank = ({ kind, cause }: Found): number =>
+  kind === "unchecked"
+    ? 2 * SEVERITIES.length
+    : 2 * SEVERITIES.indexOf(cause?.severity ?? "bug") + Number(kind === "late");
+
 /** Keeps the worst finding of each cause. Bugs come first, and among them safety before liveness. */
 export function rankFindings(findings: readonly Found[]): readonly Found[] {
-  const rank = ({ kind, cause }: Found): number =>
-    kind === "unchecked"
-      ? Infinity
-      : 2 * SEVERITIES.indexOf(cause?.severity ?? "bug") + Number(kind === "late");
   const ranked = findings.toSorted((left, right) => rank(left) - rank(right) || left.index - right.index);
   return ranked.filter(
     ({ cause }, at) => ranked.findIndex((other) => other.cause?.code === cause?.code) === at,
   );
 }
 
-/** The verdict comes first. Unless `isVerbose`, a failing search leaves out all but the causes and their fixes. */
+/** The verdict comes first. Unless `isVerbose`, a pass takes a few lines, and a failure shows its findings alone. */
 export function exploreText(report: ExploreReport, isVerbose: boolean): string {
-  const { tally, question, durationMs, safeguards = [] } = report;
-  const findings = findingsIn(report);
-  const isBrief = !isVerbose && findings.length > 0;
-  const perSecond = (tally.scheduleCount / Math.max(1, durationMs)) * 1000;
-  const lifted =
-    question.allow.length === 0 ? "within its assumptions" : `with ${question.allow.join(", ")} allowed`;
-  const searched = `${countText(tally.scheduleCount, "schedule")} of ${question.strategy} ${lifted}${question.backend === undefined ? "" : ` on ${question.backend}`}, seed ${question.seed}: ${rateText(perSecond)} per second; ${tally.vacuousCount} had no contention.`;
-  const codes = safeguards.flatMap(({ cause }) => cause?.code ?? []);
+  const { tally, safeguards = [] } = report;
+  const all = findingsIn(report);
+  const followers = isVerbose ? [] : all.filter((one) => isFollower(one, all));
+  const findings = all.filter((one) => !followers.includes(one));
+  const codesOf = (some: readonly Found[]): readonly string[] =>
+    some.flatMap(({ cause }) => cause?.code ?? []);
+  const brief = [
+    ...(followers.length > 0 ? [followersText(codesOf(followers))] : []),
+    ...(safeguards.length > 0
+      ? [`Missing safeguards, which do not fail the search: ${codesOf(safeguards).join(", ")}.`]
+      : []),
+    `For ${safeguards.length > 0 ? "their fixes, " : ""}${all.length > 0 ? "timelines " : "details "}and fault counts, add --verbose or open the report.`,
+  ];
   return paragraphs([
     wrap(findings.length > 0 ? failureLine(findings) : verdictLine(report)),
-    ...findings.map((one, at) => [
-      ...causeHeading(one, at),
-      ...foundLines(one, { subject: subjectOf(one, report), isVerbose }),
-    ]),
-    [
-      searched,
-      ...(isBrief && codes.length > 0
-        ? [`Missing safeguards, which did not fail it: ${codes.join(", ")}.`]
-        : []),
-      ...(isBrief ? ["For timelines and fault counts, open the report or use explore --verbose."] : []),
-    ].flatMap(wrap),
-    ...(isBrief ? [] : [coverageLines(tally), allowedLines(tally), safeguardLines(safeguards)]),
+    ...findings.map((one, at) =>
+      foundLines(one, {
+        subject: subjectOf(one, report),
+        isVerbose,
+        ...(findings.length > 1 && { number: at + 1 }),
+      }),
+    ),
+    [searchedText(report), ...(isVerbose ? [] : brief)].flatMap(wrap),
+    ...(isVerbose ? [coverageLines(tally), allowedLines(tally), safeguardLines(safeguards)] : []),
   ]);
+}
+
+function isFollower(found: Found, all: readonly Found[]): boolean {
+  const others = all.filter((other) => rank(other) <= rank(found)).flatMap(({ cause }) => cause ?? []);
+  return found.cause !== undefined && onlyFollows(found.cause, others);
+}
+
+function searchedText({ tally, question, durationMs }: ExploreReport): string {
+  const { allow, backend, strategy, seed } = question;
+  const perSecond = (tally.scheduleCount / Math.max(1, durationMs)) * 1000;
+  const lifted = allow.length === 0 ? "within its assumptions" : `with ${allow.join(", ")} allowed`;
+  const where = backend === undefined ? "" : ` on ${backend}`;
+  return `${countText(tally.scheduleCount, "schedule")} of ${strategy} ${lifted}${where}, seed ${seed}: ${rateText(perSecond)} per second; ${tally.vacuousCount} had no contention.`;
 }
 
 const wrap = (text: string): readonly string[] => wrapLines(text, WIDTH_DEFAULT);
 
 export function failureLine(findings: readonly Found[]): string {
-  const [worst] = findings;
-  if (worst?.kind === "unchecked") return "No verdict: the lab could not check this lock.";
-  const count = findings.length > 1 ? ` ${findings.length} findings, worst first:` : "";
-  return `Failed: ${worst?.headline ?? `"${worst?.checker ?? ""}" was violated`}.${count}`;
+  if (findings[0]?.kind === "unchecked") return "No verdict: the lab could not check this lock.";
+  return `Failed: ${countText(findings.length, "finding")}${findings.length > 1 ? ", worst first" : ""}.`;
 }
 
 function subjectOf({ index, triesCount }: Found, { question, targeted }: ExploreReport): string {
   if (index >= question.schedules && triesCount === 0) return "A probe";
   const scenario = targeted?.scenarios[index];
   return scenario === undefined ? `Schedule ${index}` : `Scenario ${scenario}`;
-}
-
-function causeHeading({ cause, kind }: Found, place: number): readonly string[] {
-  if (cause === undefined) return [];
-  return [`${place + 1}. ${cause.code}${kind === "unchecked" ? "" : ` (${SEVERITY_NOUNS[cause.severity]})`}`];
 }
 
 function safeguardLines(safeguards: readonly Found[]): readonly string[] {
@@ -238,7 +255,7 @@ function safeguardLines(safeguards: readonly Found[]): readonly string[] {
         ? []
         : [
             ["-", `${cause.code}: ${cause.cause}.`],
-            ["", `Fix: ${cause.fix}.`],
+            ...(cause.fix === "" ? [] : [["", `Fix: ${cause.fix}.`]]),
           ],
       { width: WIDTH_DEFAULT },
     ),
@@ -304,35 +321,48 @@ function coverageLines({ faults }: Tally): readonly string[] {
   return textTable([["fault", "applied", "affected a lock"], ...cells], { right: [1, 2] });
 }
 
-/** Without commands to show, this many of the last steps explain a finding. */
-const STEPS_MAX = 6;
-
 export function foundLines(
   found: Found,
-  { subject, isVerbose }: { readonly subject: string; readonly isVerbose: boolean },
+  {
+    subject,
+    isVerbose,
+    number,
+  }: { readonly subject: string; readonly isVerbose: boolean; readonly number?: number },
 ): readonly string[] {
-  const { story, diagnoses = [], cause, replay } = found;
-  const causes = cause === undefined ? diagnoses : [cause];
-  const hasCommands = causes.some(({ commands = [] }) => commands.length > 0);
-  const steps = (isVerbose ? story : story.slice(hasCommands ? -1 : -STEPS_MAX)).filter(
-    (step) => isVerbose || step.replace(/\.$/, "") !== cause?.cause,
-  );
-  return [
-    ...causes.flatMap(causeAndFix).flatMap((line) => wrapProse(line, WIDTH_DEFAULT)),
-    ...(causes.length > 0 ? [""] : []),
-    ...wrap(
-      `${subject}${isVerbose || found.isDeterministic === false ? details(found) : `, with ${countText(found.faults.after, "fault")}:`}`,
-    ),
-    ...textTable(
-      steps.map((step) => ["-", step]),
-      { width: WIDTH_DEFAULT },
-    ),
-    `Replay: ${plainText(replay)}`,
-    ...(found.replayOnServers === undefined ? [] : [`On real servers: ${plainText(found.replayOnServers)}`]),
+  const { kind, story, cause, checker, headline = `"${checker}" was violated` } = found;
+  const harm =
+    kind === "unchecked"
+      ? `Not decided (${cause?.code ?? checker})`
+      : cause
+        ? harmText(headline, cause)
+        : headline;
+  const showsDetails = isVerbose || found.isDeterministic === false;
+  const repeat = [
+    ...(showsDetails ? wrap(`${subject}${details(found)}`) : []),
+    ...textTable(isVerbose ? story.map((step) => ["-", step]) : [], { width: WIDTH_DEFAULT }),
+    ...(subject.startsWith("Scenario") && !showsDetails ? [`${subject} shows it.`] : []),
+    `Replay: ${found.replay}`,
+    ...(found.replayOnServers === undefined ? [] : [`On real servers: ${found.replayOnServers}`]),
     ...(found.whyNotOnServers === undefined
       ? []
       : wrap(`Real servers cannot replay it: ${found.whyNotOnServers}`)),
   ];
+  const numbered = number === undefined ? harm : `${number}. ${harm}`;
+  return findingLines(
+    { harm: numbered, causes: causesToShow(found, isVerbose), repeat },
+    { width: WIDTH_DEFAULT },
+  );
+}
+
+/** A milder cause in the same run does not explain the finding. Without a cause, the evidence speaks for itself. */
+function causesToShow(found: Found, isVerbose: boolean): readonly StoredDiagnosis[] {
+  const { cause, diagnoses = [], severity = "bug", code = "", story, steps = story.slice(0, -1) } = found;
+  if (cause !== undefined) return [cause];
+  const causes = diagnoses.filter((one) => isVerbose || isAtLeast(one.severity ?? one.kind, severity));
+  const sentence = (story.at(-1) ?? "").replace(/\.$/, "");
+  return causes.length > 0
+    ? causes
+    : [{ code, severity, cause: sentence, fix: "", isProven: false, commands: steps }];
 }
 
 function details(found: Found): string {

@@ -11,7 +11,7 @@ import {
 } from "../../explore/counterexample.ts";
 import type { RunPlan } from "../../model/plan/run-plan.ts";
 import { exitMeaning } from "../../report/exit-code.ts";
-import { headlineOf } from "../../report/headline.ts";
+import { harmOf, headlineOf } from "../../report/headline.ts";
 import { runFolder } from "../../verdict/run-result.ts";
 import {
   searchAnnotations,
@@ -109,7 +109,7 @@ export function showCounterexample(
   const { plan, isDeterministic } = counterexample;
   const found = {
     ...foundFrom(index, counterexample, { folder: own, replay }),
-    headline: headlineOf(run).text,
+    headline: counterexample.cause === undefined ? headlineOf(run).text : harmOf(run, counterexample.cause),
   };
   if (!isWholeStack(plan.strategy) || isDeterministic === null) return found;
   const reason = found.checker === "redis:api" ? NEEDS_EXACT_TIMES : whyNotOnLocal(plan);

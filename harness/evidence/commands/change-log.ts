@@ -1,5 +1,5 @@
 /** Follows the commands of one node in the order of execution, and adds to each key event the command that caused it. */
-import type { KeyCause, Sender } from "../../model/history/event.ts";
+import type { EventOf, KeyCause, Sender } from "../../model/history/event.ts";
 import { isScript, keysNamedBy, READS } from "./command-table.ts";
 import type { Args } from "./command.ts";
 import type { KeyEvent, KeyLog } from "./database.ts";
@@ -90,6 +90,11 @@ export class ChangeLog implements KeyLog {
     if (event.kind === "key-raised" && created?.kind === "key-set" && created.expiresInMs === null) {
       this.#events[at] = { ...created, expiresInMs: event.expiresInMs };
     } else this.#events.push(this.#withCause(event));
+  }
+
+  /** The facts about the latest command that its key events share. */
+  get running(): Pick<EventOf<"command-run">, "step" | "within"> {
+    return { step: this.#step, ...(this.#connection.isInTransaction && { within: "transaction" }) };
   }
 
   /** Corrects the owner of a key that the running step has set. @returns false if there is no such key. */

@@ -26,6 +26,14 @@ const ROWS = new Map(Object.entries({ ...READS, ...WRITES }));
 
 export const isScript = (name: string): boolean => /^(eval|evalsha|fcall)(_ro)?$/i.test(name);
 
+/** A command as a history stores it: its name and its condition, and none of its values. */
+export function commandName([name = "", ...args]: Args): { command: string; condition?: string } {
+  const command = name.toUpperCase();
+  const options = /^(SET|P?EXPIRE(AT)?)$/.test(command) ? args.slice(2).map((one) => one.toUpperCase()) : [];
+  const condition = options.find((option) => /^(NX|XX|GT|LT|IFEQ|IFNE)$/.test(option));
+  return { command, ...(condition !== undefined && { condition }) };
+}
+
 /** The keys of a command, given with its name. A command that is not in the table has none. */
 export function keysNamedBy([name = "", ...args]: Args): Args {
   if (isScript(name)) return args.slice(2, 2 + Number(args[1]));

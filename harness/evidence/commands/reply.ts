@@ -1,4 +1,5 @@
 /** The replies, errors and arguments of commands. Bytes are Latin-1 strings, so that they need no `Buffer`. */
+import type { EventOf } from "../../model/history/event.ts";
 
 /** A string is a bulk string, and a number is an integer. */
 export type Reply = string | number | bigint | null | Reply[] | TaggedReply;
@@ -13,6 +14,17 @@ export const status = (text: string): Reply => ({ kind: "status", text });
 export const failure = (text: string): Reply => ({ kind: "error", text });
 export const OK = status("OK");
 export const SYNTAX_ERROR = "ERR syntax error";
+
+/** What a history stores of a reply. Any text or larger number could be the value of a key that is not a lock. */
+export function replyKind(reply: Reply): Pick<EventOf<"command-run">, "reply" | "error"> {
+  if (reply === null) return { reply: "nil" };
+  if (typeof reply === "string") return { reply: "text" };
+  if (typeof reply !== "object") return { reply: (["0", "1"] as const)[Number(reply)] ?? "number" };
+  if (Array.isArray(reply) || "items" in reply) return { reply: "list" };
+  if (reply.kind === "null-array") return { reply: "nil" };
+  if (reply.kind === "error") return { reply: "error", error: /^[A-Z]+\b/.exec(reply.text)?.[0] ?? "ERR" };
+  return { reply: reply.text === "OK" ? "OK" : "text" };
+}
 
 /** Becomes an error reply, as on a real server. */
 export class CommandError extends Error {}

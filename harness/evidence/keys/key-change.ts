@@ -1,8 +1,11 @@
 /** A command that changed a live key: who sent it, whose key it was, and what it had checked. */
 import type { EventOf, HistoryEvent, WorkerId } from "../../model/history/event.ts";
+import { hasEvent } from "../../model/history/events-of.ts";
 import { type History, oncePerHistory } from "../../model/history/history.ts";
 import { knownOf } from "../known.ts";
 import { type Hold, holdOfKey, holdsWithValue } from "../leases/holds.ts";
+import { callerOf } from "../leases/calls.ts";
+import { isRead, type KeyWrite, roundOf, roundsIn } from "../rounds.ts";
 import type { KeyLife } from "./key-life.ts";
 import { keyLives, livesOf } from "./key-lives.ts";
 import { sendersOf, writesOf } from "./natural-expiry.ts";
@@ -82,7 +85,7 @@ function checkOf(history: History, event: KeyEvent, key: KeyLife | undefined): C
   // A script's claim is taken from its arguments, so one that was never stored may be a TTL or a flag.
   if (claimedValue !== undefined && (knownOf(history).hasVotes || livesOf(history, claimedValue).length > 0))
     return "other-value";
-  if ("afterGet" in event || by?.read === "separately") return "get";
+  if ("afterGet" in event || by?.read === "separately") return isBareRelease(history, event) ? "none" : "get";
   if (by === undefined) {
     const isTtl = event.kind === "key-raised" && claimedValue === String(event.expiresInMs);
     return claimedValue === undefined || isTtl ? "none" : "unknown";
@@ -90,6 +93,28 @@ function checkOf(history: History, event: KeyEvent, key: KeyLife | undefined): C
   const [creation] = key === undefined ? [] : writesOf(history, key);
   const compares = by.condition?.startsWith("IF") === true;
   return compares || by.read !== undefined || creation?.by?.step === by.step ? "atomic" : "none";
+}
+
+/** A release that read nothing has checked nothing. An earlier GET of its process belongs to a renewal or an acquire. */
+function isBareRelease(history: History, event: KeyEvent): boolean {
+  const call = roundOf(history, event)?.call;
+  // Only a recorded time of sending places every read of the call.
+  const isRecorded =
+    roundOf(history, event)?.commands[0].calls !== undefined || !hasEvent(history, "fault-applied");
+  return call?.kind === "release" && isRecorded && !roundsIn(history, call).some(isRead);
+}
+
+/** The caller that sent the command, or its process if the record does not name the caller. */
+export function senderName(history: History, event: KeyWrite): string | undefined {
+  const call = roundOf(history, event)?.call;
+  return call === undefined ? event.by?.worker : callerOf(call.id);
+}
+
+/** The caller that set the key, or its process if the record does not name the caller. */
+export function ownerName(history: History, { key, hold, owner }: KeyChange): string | undefined {
+  const call = roundOf(history, key && writesOf(history, key)[0])?.call;
+  if (call?.kind === "acquire") return callerOf(call.id);
+  return hold !== undefined && hold.worker === owner ? callerOf(hold.id) : owner;
 }
 
 /** Whether both workers are known, and the same one. Its callers share its connections. */

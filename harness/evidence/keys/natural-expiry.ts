@@ -62,12 +62,29 @@ export function quorumExpiryMs(history: History, grant: OwnedGrant, bound: "earl
 }
 
 /**
+ * The last command by which the key's holder set its expiry. A node that reloads the key from its disk reports it
+ * again, and a rival may touch it, but the holder knows of neither. So neither prolongs the lease.
+ */
+function lastRenewalOf(history: History, key: KeyLife): EventOf<"key-set" | "key-raised"> | undefined {
+  const commands = livesOf(history, key.value)
+    .filter(
+      ({ node, resource, fromMs }) => node === key.node && resource === key.resource && fromMs <= key.fromMs,
+    )
+    .flatMap((life) => writesOf(history, life))
+    .filter((write) => write.kind === "key-raised" || write.cause === "command");
+  const holder = commands.findLast(({ kind }) => kind === "key-set")?.by?.worker;
+  const isOwn = ({ by }: (typeof commands)[number]): boolean =>
+    holder === undefined || (by?.worker ?? holder) === holder;
+  return commands.findLast(isOwn) ?? writesOf(history, key).at(-1);
+}
+
+/**
  * A key without expiry may hold its deadline in its value, so it counts for one TTL.
  * @param earliestTtlMs if set, the earliest end of a lease of at most this length; otherwise the key's latest end.
  */
 function expiryMs(history: History, key: KeyLife, earliestTtlMs: number | undefined): number {
   const { driftFactor, nodeStampUncertaintyMs, ttlMs } = history.header;
-  const write = writesOf(history, key).at(-1);
+  const write = earliestTtlMs === undefined ? writesOf(history, key).at(-1) : lastRenewalOf(history, key);
   const lifetimeMs = Math.min(write?.expiresInMs ?? ttlMs, earliestTtlMs ?? Infinity);
   const marginMs = Math.ceil(lifetimeMs * driftFactor) + EXPIRY_PRECISION_MS + nodeStampUncertaintyMs;
   const nominalMs = (write?.atMs ?? key.fromMs) + lifetimeMs;

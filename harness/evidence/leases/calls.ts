@@ -114,6 +114,9 @@ function isAcquire(call: Call): call is AcquireCall {
   return call.kind === "acquire";
 }
 
+/** The caller behind a call or a lease: `W1`, or `W1.2` for the second caller in W1's process. */
+export const callerOf = (id: string): string => id.replace(/[#/][^#/]*$/, "");
+
 const requests = oncePerHistory(
   (history) =>
     new Map(eventsAmong(history, ["acquire-invoked", "extend-invoked"]).map((one) => [one.call, one])),

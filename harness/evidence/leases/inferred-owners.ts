@@ -253,7 +253,7 @@ export function withStableOwners(history: History): readonly HistoryEvent[] {
     if (isRenewal(history, old, next)) owners.set(next.value, stable(old.value));
     if (stable(next.value) !== stable(old.value) || !isAdjacent(old, next)) continue;
     const [seq = 0] = next.seqs;
-    const before = history.events[seq - 1];
+    const before = eventBefore(history, seq);
     rewrites.add(seq);
     if (before?.kind === "key-deleted" && before.node === old.node && before.value === old.value)
       swaps.add(before.seq);
@@ -267,6 +267,13 @@ export function withStableOwners(history: History): readonly HistoryEvent[] {
       ...("value" in event && { value: stable(event.value) }),
       ...("claimedValue" in event && { claimedValue: stable(event.claimedValue) }),
     }));
+}
+
+/** A command is recorded before its effects, so the previous effect lies before the commands. */
+function eventBefore({ events }: History, seq: number): HistoryEvent | undefined {
+  let before = seq - 1;
+  while (events[before]?.kind === "command-run") before -= 1;
+  return events[before];
 }
 
 /** An extension that sets its live key again does what PEXPIRE does. */
@@ -339,7 +346,7 @@ function isSwap(history: History, old: KeyLife, next: KeyLife): boolean {
 /** Whether another caller of the process was waiting, and the key may be its own instead of the extension's. */
 function mayBeAcquired(history: History, key: KeyLife, extension: Call): boolean {
   const [write] = writesOf(history, key);
-  const before = history.events[(write?.seq ?? 0) - 1];
+  const before = eventBefore(history, write?.seq ?? 0);
   const isOneStep = write?.by && before?.kind === "key-deleted" && before.by?.step === write.by.step;
   if (isOneStep || (write?.by?.condition !== "NX" && extension.returned?.code === undefined)) return false;
   return acquiresOf(history).some(

@@ -158,7 +158,8 @@ export class FaultScheduler {
   observe(event: HistoryEvent): boolean {
     // Read each field once: events have many shapes, so property access is slow.
     const { atMs } = event;
-    this.#lastEventMs = Math.max(this.#lastEventMs, atMs);
+    // A client that polls in the background must not keep a finished run alive.
+    if (event.kind !== "command-run") this.#lastEventMs = Math.max(this.#lastEventMs, atMs);
     const isTurn = this.#takeTurn(event);
     const fired = this.#waiting.size === 0 ? NONE_WAITING : this.#waiting.takeFired(event);
     this.#scheduleAll(fired, atMs);

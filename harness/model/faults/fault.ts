@@ -1,5 +1,5 @@
 /** Faults are data: what is broken, for how long. When it starts is the planned fault's trigger. */
-import type { NodeName, WorkerId } from "../history/event.ts";
+import type { EventBody, NodeName, WorkerId } from "../history/event.ts";
 import type { DataOf, FAULT_SCHEMA, TIMELINE_SCHEMA } from "../plan/plan-schema.ts";
 
 /** A fault without its optional duration lasts until the run ends. Direction `request` is from worker to node. */
@@ -157,3 +157,15 @@ export const INSTANT_FAULTS: ReadonlySet<FaultKind> = new Set([
   "back-up-node",
   "rewind-counter",
 ]);
+
+/** The event that records the start or the end of a fault. */
+export function faultEvent(
+  kind: "fault-applied" | "fault-healed",
+  { id, fault }: PlannedFault,
+  workers: readonly WorkerId[],
+): EventBody {
+  const named = { fault: id, ...faultTargets(fault, workers) };
+  if (kind === "fault-healed") return { kind, ...named };
+  const forMs = faultDurationMs(fault);
+  return { kind, ...named, faultKind: fault.kind, ...(forMs !== undefined && { forMs }) };
+}

@@ -6,15 +6,23 @@ const OFFSET_LOW = 0x84222325;
 /** The prime is 2^40 + this. */
 const PRIME_LOW = 0x1b3;
 const TWO_32 = 2 ** 32;
-/** Left out, because older histories lack them. */
-const NEWER_FIELDS = { owner: undefined, by: undefined, attemptedAtMs: undefined };
+/** Left out, like the events `command-run`, because older histories lack them. */
+const NEWER_FIELDS = {
+  owner: undefined,
+  by: undefined,
+  attemptedAtMs: undefined,
+  faultKind: undefined,
+  forMs: undefined,
+};
 
 /**
  * Sixteen hex digits over header and events in their order. The order of an object's fields does not matter,
  * nor does the time of day at which the run started.
  */
 export function historyDigest({ header, events }: History): string {
-  const unowned = events.map((event) => ({ ...event, ...NEWER_FIELDS }));
+  const unowned = events
+    .filter(({ kind }) => kind !== "command-run")
+    .map((event, seq) => ({ ...event, seq, ...NEWER_FIELDS }));
   const lines = [{ ...header, startedAt: "" }, ...unowned].map(canonicalText);
   return fnv1a64(`${lines.join("\n")}\n`);
 }

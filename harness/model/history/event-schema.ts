@@ -243,11 +243,38 @@ export const NODE_EVENTS = [
   event("key-found", { ...key, expiresInMs: ms.nullable(), isCollection: z.literal(true).exactOptional() }),
 ] as const;
 
+/** A command of a user's lock on its key, whether or not it changed the key. Its arguments are not stored. */
+const COMMAND_RUN = event("command-run", {
+  node: name,
+  worker: name,
+  /** Absent if no single key is the lock. */
+  resource: text.exactOptional(),
+  /** In upper case. A script is one command, such as `EVAL`. */
+  command: name,
+  condition: name.exactOptional(),
+  within: z.literal("transaction").exactOptional(),
+  /** As in the `by` of the key events that it caused. Absent if the node rejected the command. */
+  step: count.exactOptional(),
+  /** The kind of reply. This field and those below are observed only in simulation: MONITOR does not show them. */
+  reply: z.enum(["OK", "nil", "0", "1", "number", "text", "list", "error"]).exactOptional(),
+  /** The first word of an error, such as `NOSCRIPT`. */
+  error: name.exactOptional(),
+  sentAtMs: duration.exactOptional(),
+  /** The worker's calls that were open when it sent the command. */
+  calls: names.exactOptional(),
+});
+
 export const EVENT_SCHEMA = z.discriminatedUnion("kind", [
   ...WORKER_EVENTS,
   ...RESOURCE_EVENTS,
   ...NODE_EVENTS,
-  event("fault-applied", fault),
+  COMMAND_RUN,
+  event("fault-applied", {
+    ...fault,
+    /** The `kind` of the planned fault, and its duration if it has one. Both are absent in older histories. */
+    faultKind: name.exactOptional(),
+    forMs: duration.exactOptional(),
+  }),
   event("fault-healed", fault),
   event("worker-paused", { worker: name }),
   event("worker-resumed", { worker: name }),

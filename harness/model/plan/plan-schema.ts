@@ -53,6 +53,7 @@ export const CARRIED_NAMES: Readonly<Record<EventKind, readonly CarriedName[]>> 
   "clock-jumped": OF_NODE,
   "clock-rate-set": OF_NODE,
   "key-found": OF_NODE,
+  "command-run": ["worker", "node"],
   "fault-applied": OF_FAULT,
   "fault-healed": OF_FAULT,
   "worker-paused": OF_WORKER,

@@ -109,7 +109,7 @@ function hiddenResources(run: RunResult, { holds, history }: RunSpans): Readonly
       .flatMap(({ evidence }) => evidence.flatMap(({ seqs }) => seqs))
       .flatMap((seq) => history.events[seq] ?? [])
       .flatMap((event) => {
-        if ("resource" in event) return [event.resource];
+        if ("resource" in event) return event.resource ?? [];
         return "hold" in event ? (resources.get(event.hold) ?? []) : [];
       }),
   );

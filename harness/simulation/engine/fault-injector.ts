@@ -3,7 +3,7 @@ import type { KeyLayout } from "../../clients/worker-lock.ts";
 import type { Action } from "../../model/faults/fault-scheduler.ts";
 import {
   type Fault,
-  faultTargets,
+  faultEvent,
   isLinkFault,
   isWorkerFault,
   type LinkFault,
@@ -74,9 +74,9 @@ export class FaultInjector {
     }
   }
 
-  #announce(kind: "fault-applied" | "fault-healed", { id, fault }: PlannedFault): void {
+  #announce(kind: "fault-applied" | "fault-healed", planned: PlannedFault): void {
     const workers = this.#environment.workers.map(({ process }) => process.id);
-    this.#record({ kind, fault: id, ...faultTargets(fault, workers) });
+    this.#record(faultEvent(kind, planned, workers));
   }
 
   #apply(planned: PlannedFault): void {

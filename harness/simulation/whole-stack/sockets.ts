@@ -1,6 +1,6 @@
 /** TCP on the simulated network: a client's socket at one end, a node's RESP server at the other. */
 import type { LinkFault } from "../../model/faults/fault.ts";
-import type { RespServer } from "../redis/resp/resp-server.ts";
+import type { RespServer, Sending } from "../redis/resp/resp-server.ts";
 import type { Callback, QueueEvent } from "../engine/event-queue.ts";
 import { Lane } from "../engine/network/connection.ts";
 import { FaultyLink, type LinkParts } from "../engine/network/link.ts";
@@ -17,6 +17,7 @@ interface ClientEnd {
 
 interface StreamLinkParts extends Omit<LinkParts, "place"> {
   readonly server: RespServer;
+  readonly sendingNow: () => Sending | undefined;
 }
 
 /** A worker's link to one node. The client decides when to connect, and how often. */
@@ -100,8 +101,9 @@ export class Stream implements NodeEnd {
 
   send(bytes: string): void {
     if (!this.#isClientOpen) return;
+    const sending = this.#link.parts.sendingNow();
     const arrive = (): void => {
-      if (this.#isServerOpen) this.#server.receive(bytes);
+      if (this.#isServerOpen) this.#server.receive(bytes, sending);
     };
     this.#requests.sendReliably(new Segment(this.#requests, arrive));
   }

@@ -1,18 +1,19 @@
 /** The environment of a whole-stack run: nodes that speak RESP, and workers that connect before the timeline starts. */
 import { isForeignLock } from "../../clients/libraries.ts";
-import { agreedLayout, keyOfResource } from "../../clients/module/key-layout.ts";
+import { agreedLayout, keyOfResource, NO_KEY } from "../../clients/module/key-layout.ts";
 import { type KeyLayout, LAB_KEY_PREFIX } from "../../clients/worker-lock.ts";
 import { workerSettings } from "../../clients/worker-protocol.ts";
 import { UsageError } from "../../model/errors.ts";
-import type { EventBody } from "../../model/history/event.ts";
+import type { CallId, EventBody, WorkerId } from "../../model/history/event.ts";
 import { placeOf, storedName } from "../../evidence/commands/key-space.ts";
 import { isGuardKey } from "../../evidence/keys/guard-silences.ts";
 import { deniedCommandsOf } from "../../model/plan/run-plan.ts";
+import type { RandomStream } from "../../model/random-stream.ts";
 import { ProtectedResource } from "../../model/workload/protected-resource.ts";
 import type { WorkerPlan } from "../../model/workload/worker-plan.ts";
 import { COUNTER } from "../../systems/redis/services.ts";
 import type { loadLua } from "../redis/resp/lua.ts";
-import { RespServer } from "../redis/resp/resp-server.ts";
+import { RespServer, type Sending, type ServedCommand } from "../redis/resp/resp-server.ts";
 import { type EnvironmentParts, openNode, rulesFor } from "../engine/environment.ts";
 import type { Environment } from "../engine/fault-injector.ts";
 import { VirtualProcess } from "../engine/process/virtual-process.ts";
@@ -61,6 +62,7 @@ export class StackEnvironment implements Environment {
   readonly #endpoints: readonly Endpoint[];
   /** The resource of each key of a foreign lock. */
   #resources: ReadonlyMap<string, string> | undefined;
+  readonly #openCalls = new Map<WorkerId, readonly CallId[]>();
   #originMs = 0;
   #phase: "set-up" | "timeline" | "tear-down" = "set-up";
 
@@ -169,7 +171,25 @@ export class StackEnvironment implements Environment {
   }
 
   readonly #record = (body: EventBody): void => {
-    if (this.#phase !== "tear-down") this.#parts.record(body);
+    if (this.#phase === "tear-down") return;
+    if ("call" in body) {
+      const others = (this.#openCalls.get(body.worker) ?? []).filter((call) => call !== body.call);
+      this.#openCalls.set(body.worker, body.kind.endsWith("-invoked") ? [...others, body.call] : others);
+    }
+    this.#parts.record(body);
+  };
+
+  #sendingNow(worker: WorkerId): Sending | undefined {
+    if (this.#resources === undefined) return undefined;
+    return { sentAtMs: this.#parts.queue.nowMs - this.#originMs, calls: this.#openCalls.get(worker) ?? [] };
+  }
+
+  /** A script may build the lock's key itself. If no single key is the lock, any command may belong to it. */
+  readonly #recordCommand = (command: ServedCommand, keys: readonly string[]): void => {
+    if (this.#phase !== "timeline" || keys.some((key) => key.includes(LAB_KEY_PREFIX))) return;
+    const [resource] = keys.flatMap((key) => this.#resources?.get(key) ?? []);
+    if (resource !== undefined) this.#record({ ...command, resource });
+    else if (keys.length === 0 || this.keyLayout?.keyPrefix === NO_KEY.keyPrefix) this.#record(command);
   };
 
   readonly #runDueActions = (): void => {
@@ -179,6 +199,8 @@ export class StackEnvironment implements Environment {
   #serve(node: VirtualNode): Endpoint {
     const server = new RespServer(node.server, {
       lua: this.#stack.lua,
+      onCommand:
+        isForeignLock(this.#parts.plan.strategy) && node.name !== COUNTER ? this.#recordCommand : undefined,
       onEscape: (message) => void (this.escape ??= new EscapeError(message)),
       deniedCommands: deniedCommandsOf(this.#parts.plan),
       afterCommand: this.#runDueActions,
@@ -191,10 +213,7 @@ export class StackEnvironment implements Environment {
     const { plan, queue } = this.#parts;
     const random = this.#parts.random.fork(worker.id);
     const process = new VirtualProcess({ id: worker.id, queue, random });
-    const links = this.#endpoints.map(
-      ({ node, server }) =>
-        new StreamLink({ queue, process, node, server, random: random.fork(`link ${node.name}`) }),
-    );
+    const links = this.#openLinks(process, random);
     const members = links.map(({ nodeName }, index) => ({
       name: nodeName,
       url: `redis://${HOST}:${FIRST_PORT + index}`,
@@ -234,6 +253,14 @@ export class StackEnvironment implements Environment {
       record: this.#record,
       originMs: () => this.#originMs,
     });
+  }
+
+  #openLinks(process: VirtualProcess, random: RandomStream): readonly StreamLink[] {
+    const parts = { queue: this.#parts.queue, process, sendingNow: () => this.#sendingNow(process.id) };
+    return this.#endpoints.map(
+      ({ node, server }) =>
+        new StreamLink({ ...parts, node, server, random: random.fork(`link ${node.name}`) }),
+    );
   }
 
   #rewindCounter(lostCount: number): void {

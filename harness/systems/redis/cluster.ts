@@ -194,6 +194,7 @@ function observe(
       isObserved: (resource) => !resource.startsWith(LAB_KEY_PREFIX),
     },
     onEvent: record,
+    onLockCommand: isForeign && onCommand === undefined ? record : undefined,
     onCommand,
   });
   return {

@@ -3,6 +3,9 @@
  *
  * A row has a rule for each kind of fact that can prove it. A rule returns the observation, or nothing if the fact
  * proves nothing. A fact belongs to the first row that it proves, so a narrow cause stands before a wide one.
+ *
+ * Wrong advice is worse than none. A row's `fix` must be something that every lock with this cause lacks. If locks
+ * differ in what they lack, the rule reads the record and returns its own fix, or none: see observations.ts.
  */
 import {
   changeOf,
@@ -12,6 +15,7 @@ import {
   isByRival,
   isKeyEvent,
 } from "../../evidence/keys/key-change.ts";
+import { writesOf } from "../../evidence/keys/natural-expiry.ts";
 import { knownOf } from "../../evidence/known.ts";
 import { type Hold, holdsByValue } from "../../evidence/leases/holds.ts";
 import { eventsAmong, eventsOf } from "../../model/history/events-of.ts";
@@ -19,7 +23,7 @@ import type { History } from "../../model/history/history.ts";
 import type { Allowance } from "../../model/plan/allowance.ts";
 import type { LockPromise } from "../../model/plan/promises.ts";
 import { type Severity, worstOf } from "../../model/severity.ts";
-import { formatMs } from "../checker.ts";
+import { type Evidence, formatMs } from "../checker.ts";
 import { findDangers } from "../redis/danger.ts";
 import { neverReleases } from "../redis/hygiene.ts";
 import { findLongExpiries } from "../redis/observed-grants.ts";
@@ -28,9 +32,18 @@ import type { Cited, KnownRun } from "./claims.ts";
 import { clockTakeoverText } from "./client-clock.ts";
 import * as facts from "./facts.ts";
 import type { Facts } from "./facts.ts";
+import * as seen from "./observations.ts";
 
-/** A sentence without its full stop. It may cite other events than those of its fact. */
-export type Observation = string | { readonly cause: string; readonly seqs: readonly number[] };
+export interface Observed {
+  /** A sentence without its full stop. */
+  readonly cause: string;
+  readonly seqs: readonly number[];
+  /** Replaces the row's fix. It is empty if the record shows no remedy. */
+  readonly fix?: string;
+}
+
+/** A sentence alone cites the events of its fact. */
+export type Observation = string | Observed;
 
 export type Rules = {
   readonly [Kind in keyof Facts]?: (fact: Facts[Kind], run: KnownRun) => Observation | false | undefined;
@@ -42,10 +55,14 @@ export interface CauseRow extends Rules {
   /** Set if a textbook Redlock client does not survive it either. */
   readonly kind?: "limit";
   readonly fix: string;
+  /** Whether the run shows that the fix is already in place. It is then not advised. */
+  readonly hasFix?: (run: KnownRun) => boolean;
   /** Default: a bug. */
   readonly severity?: Rating;
   /** The causes and symptoms that follow from this one. They are not listed beside it if it is a bug. */
   readonly explains?: readonly string[];
+  /** The causes that this one can produce in other runs. The terminal leaves them out beside it. */
+  readonly leadsTo?: readonly string[];
   /** Set if its only harm is a late holder, which fencing makes harmless. */
   readonly isLateness?: true;
 }
@@ -126,10 +143,10 @@ const ROWS = {
     sharing: ({ holds: [one, other] }) =>
       one.worker !== other.worker &&
       `${one.worker} and ${other.worker} use the same owner value, ${JSON.stringify(one.value)}`,
-    change: (change) =>
+    change: (change, { history }) =>
       change.check === "value" &&
       isByRival(change) &&
-      `${facts.changeText(change)}, because both use the owner value ${JSON.stringify(change.value)}`,
+      `${facts.changeText(history, change)}, because both use the owner value ${JSON.stringify(change.value)}`,
   },
   "shared-owner": {
     fix: "Generate a random owner value for each acquire; if callers in one process may share the lock, declare it re-entrant",
@@ -187,47 +204,52 @@ const ROWS = {
   overwrite: {
     fix: "Create keys only with SET NX",
     explains: ["lease-overlap", "no-verdict"],
-    change: (change) =>
-      change.did === "replaced" && { cause: facts.changeText(change), seqs: change.key?.seqs ?? change.seqs },
+    change: (change, run) => change.did === "replaced" && seen.overwrite(change, run),
   },
   "get-then-del": {
     fix: "Compare and delete in one Lua script",
     // A connection that two callers share can hide the GET.
     explains: ["unchecked-delete"],
-    change: (change) =>
-      change.did === "removed" &&
-      change.check === "get" &&
-      `GET and DEL are separate commands, and ${facts.changeText(change)}`,
-  },
-  "unchecked-delete": {
-    fix: "Delete in a Lua script, and only if the key still has this client's value",
     change: (change, { history }) =>
       change.did === "removed" &&
+      change.check === "get" &&
+      `GET and DEL are separate commands, and ${facts.changeText(history, change)}`,
+  },
+  "unchecked-delete": {
+    fix: "Delete in a Lua script, and only if the key still has this caller's value",
+    change: (change, run) =>
+      change.did === "removed" &&
       (change.check === "none" || change.check === "other-value") &&
-      !facts.mayBeInjected(history, change.event) &&
-      `${facts.changeText(change)}, without an atomic owner check`,
+      !facts.mayBeInjected(run.history, change.event) &&
+      seen.uncheckedDelete(change, run),
   },
   "unchecked-extension": {
-    fix: "Extend in a Lua script, and only if the key still has this client's value",
+    fix: "Extend in a Lua script, and only if the key still has this caller's value",
     explains: ["separate-check"],
-    change: (change) =>
+    change: (change, run) =>
       change.did === "extended" &&
       ["none", "other-value", "get"].includes(change.check) &&
-      `${facts.changeText(change)}, ${change.check === "get" ? "after a separate GET" : "without comparing the owner value"}`,
+      (seen.refusedAcquireExtends(change, run) ||
+        `${facts.changeText(run.history, change)}, ${change.check === "get" ? "after a separate GET" : "without comparing the owner value"}`),
+    evidence: (evidence, run) =>
+      facts
+        .blockersOf(run.history, evidence)
+        .flatMap((key) => writesOf(run.history, key).slice(1).slice(-1))
+        .map((write) => seen.refusedAcquireExtends(changeOf(run.history, write), run))
+        .find(Boolean),
   },
   "reused-value": {
     fix: "Generate a new owner value for each attempt, so that a late undo cannot delete a live key",
     severity: (cited, run) =>
       findDangers(run.history, cited.holds).length > 0 ? "bug" : bugIfPromised("cleanup")(cited, run),
-    change: (change) =>
+    change: (change, { history }) =>
       isOwnDelete(change) &&
       change.event.atMs < (change.hold?.granted.atMs ?? 0) &&
-      `${facts.changeText(change)}, and a later attempt was granted with the same value`,
+      `${facts.changeText(history, change)}, and a later attempt was granted with the same value`,
   },
   "live-key-deleted": {
     fix: "Keep each value in its own handle, delete it only after its lease has ended, and never use it for a second attempt",
-    change: (change) =>
-      isOwnDelete(change) && `${facts.changeText(change)}, with the owner's value and during the lease`,
+    change: (change, run) => isOwnDelete(change) && seen.ownDelete(change, run),
   },
   "retaken-key": {
     fix: "Renew only a key that still has this client's value, and report the loss if it is gone",
@@ -243,18 +265,24 @@ const ROWS = {
         .flatMap((key) => facts.renewalAfterRelease(history, key) ?? []);
       if (late === undefined) return undefined;
       const { release, renewal } = late;
-      const cause = `${release.worker} called release at ${formatMs(release.atMs)}, but still renewed its key at ${formatMs(renewal.atMs)}`;
+      const cause = `${release.worker} called release at ${formatMs(release.atMs)} ms, but still renewed its key at ${formatMs(renewal.atMs)} ms`;
       return { cause, seqs: [release.seq, renewal.seq, ...evidence.seqs] };
     },
+  },
+  "orphan-renewal": {
+    fix: "When an acquire gives up, stop its attempts and its renewal, and delete a key that it gets too late",
+    explains: ["no-recovery", "hung-call"],
+    evidence: seen.orphanRenewal,
   },
   "missing-release": {
     fix: "Send the release to every node with the key and value of its acquire, and fall back to EVAL after NOSCRIPT",
     severity: (cited, run) => (neverReleases(run.history) ? "bug" : bugIfPromised("cleanup")(cited, run)),
-    evidence: ({ code, sentence, events: [key], holds: [hold] }, { history }) => {
-      if (code === "missing-release") return sentence;
+    evidence: ({ code, sentence, seqs, events: [key], holds: [hold] }, { history }) => {
+      if (code === "missing-release") return { cause: sentence, seqs, ...seen.releaseFix(history, hold?.id) };
       if (code !== "leftover-key" || key?.kind !== "key-found" || !holdsByValue(history).has(key.value))
         return undefined;
-      return `${hold?.worker ?? "a holder"}'s key on ${key.node} remained after its lease had ended`;
+      const cause = `${hold?.worker ?? "a holder"}'s key on ${key.node} remained after its lease had ended`;
+      return { cause, seqs, ...seen.releaseFix(history, hold?.id) };
     },
   },
   "missing-undo": {
@@ -270,17 +298,24 @@ const ROWS = {
     severity: ofMinority,
     // A second caller that is granted without a key looks like one that re-entered.
     explains: ["shared-owner", "unprotected-lease", "lease-overlap"],
+    leadsTo: [...OF_LONG_LEASES, "old-vote", "unrenewed-expiry", "expired-grant", "validity-from-replies"],
     minority: (minority, run) =>
       minority.grant.kind === "acquire-granted" &&
-      `${minority.grant.worker} was granted ${facts.votesText(minority, run)}`,
+      (seen.unsupportedCall(minority.grant, run) ??
+        `${minority.grant.worker} was granted the lock ${facts.votesText(minority, run)}`),
   },
   "minority-extension": {
     fix: "Report an extension as successful only if a majority of all configured nodes extended the key",
     severity: ofMinority,
+    leadsTo: OF_LONG_LEASES,
     minority: (minority, run) =>
+      seen.unsupportedCall(minority.grant, run) ??
       `${minority.grant.worker}'s lock was extended ${facts.votesText(minority, run)}`,
-    evidence: ({ code, sentence, events: [grant] }) =>
-      code === "no-quorum" && grant?.kind === "extend-granted" && grant.votes === undefined && sentence,
+    evidence: ({ code, sentence, events: [grant] }, run) =>
+      code === "no-quorum" &&
+      grant?.kind === "extend-granted" &&
+      grant.votes === undefined &&
+      (seen.unsupportedCall(grant, run) ?? sentence),
   },
   "expired-grant": {
     fix: "Read the clock again after the replies, and fail the attempt if no validity remains",
@@ -289,7 +324,7 @@ const ROWS = {
     loss: (loss) =>
       loss.outlivedBy === "silence" &&
       loss.key.toMs <= loss.hold.granted.atMs &&
-      `${facts.expiredText(loss)}, before the grant at ${formatMs(loss.hold.granted.atMs)}`,
+      `${facts.expiredText(loss)}, before the grant at ${formatMs(loss.hold.granted.atMs)} ms`,
   },
   "expired-extension": {
     fix: "Fail an extension whose quorum arrives after the old deadline",
@@ -312,7 +347,7 @@ const ROWS = {
     loss: (loss, { history }) => {
       const beforeMs = loss.outlivedBy === "deadline" ? facts.loweredFromMs(history, loss.key) : undefined;
       if (beforeMs === undefined) return undefined;
-      return `an extension lowered the expiry: ${facts.expiredText(loss)}, not ${formatMs(beforeMs)}`;
+      return `an extension lowered the expiry: ${facts.expiredText(loss)}, not ${formatMs(beforeMs)} ms`;
     },
   },
   "unrenewed-expiry": {
@@ -333,8 +368,8 @@ const ROWS = {
   "validity-from-replies": {
     fix: "Read the clock before sending the first command, and add the TTL minus drift to that time",
     explains: ["lease-outlives-keys", "unprotected-lease"],
-    loss: (loss, { history }) => {
-      const waitedMs = loss.outlivedBy === "deadline" ? facts.ignoredWaitMs(history, loss) : undefined;
+    loss: (loss, run) => {
+      const waitedMs = loss.outlivedBy === "deadline" ? facts.ignoredWaitMs(loss, run) : undefined;
       if (waitedMs === undefined) return undefined;
       return `validity is counted from the replies, ${formatMs(waitedMs)} ms after the command ran: ${facts.outlivedText(loss)}`;
     },
@@ -344,10 +379,18 @@ const ROWS = {
     severity: withGoodClock(),
     explains: ["unprotected-lease"],
     // A key that the grant's call did not write was not among its votes.
-    loss: (loss) =>
+    loss: (loss, run) =>
       loss.outlivedBy === "deadline" &&
-      (loss.grant === undefined || loss.vote !== undefined) &&
-      facts.outlivedText(loss),
+      (loss.grant === undefined || loss.vote !== undefined) && {
+        cause: facts.outlivedText(loss),
+        seqs: loss.seqs,
+        ...seen.overclaimFix(loss, run),
+      },
+  },
+  "undecided-vote": {
+    fix: "Fail the attempt as soon as a majority for it is impossible, or when every node has answered",
+    explains: ["hung-call"],
+    evidence: seen.undecidedCall,
   },
   "unbounded-wait": {
     fix: "Give every command a timeout; with several nodes, ask them in parallel and stop once a quorum is reached or impossible",
@@ -362,6 +405,7 @@ const ROWS = {
   failover: {
     kind: "limit",
     fix: "Keep a promoted or replaced server from voting for the maximum TTL, or check fencing tokens",
+    hasFix: (run) => claims.hasGuard(run) && claims.isFenced(run),
     severity: lostServerUnder(),
     fault: breaking("fail-over", "exchange"),
     loss: (loss, { history }) =>
@@ -371,6 +415,7 @@ const ROWS = {
   "restarted-empty": {
     kind: "limit",
     fix: "Use appendfsync always, or keep a restarted node from voting for the maximum TTL",
+    hasFix: claims.hasGuard,
     severity: lostServerUnder("stale-disk"),
     fault: breaking("restart-empty", "power-loss", "stale-disk"),
     loss: (loss) =>
@@ -412,6 +457,7 @@ const ROWS = {
   "holder-paused": {
     kind: "limit",
     fix: "Make the resource check fencing tokens; no lease can stop a paused client",
+    hasFix: claims.isFenced,
     severity: (cited, run) =>
       cited.events.some(({ kind }) => kind === "write-judged")
         ? "safeguard"
@@ -440,6 +486,7 @@ const ROWS = {
   "holder-cut-off": {
     kind: "limit",
     fix: "Make the resource check fencing tokens; a holder that is cut off learns of its loss too late",
+    hasFix: claims.isFenced,
     severity: () => "limit",
   },
   "unlocked-section": {
@@ -475,7 +522,7 @@ const isOwnDelete = (change: Facts["change"]): boolean =>
 
 const pausedAt = (atMs: number, hold: Hold, { history }: KnownRun): Exclude<Observation, string> | false =>
   facts.wasPausedAt(history, hold, atMs) && {
-    cause: `${hold.worker} was paused when its lock expired at ${formatMs(atMs)}`,
+    cause: `${hold.worker} was paused, and its lock expired at ${formatMs(atMs)} ms, during the pause`,
     seqs: [hold.granted.seq],
   };
 
@@ -523,18 +570,16 @@ interface SymptomRow {
   /** Set if a promise decides, whatever the cause. */
   readonly promise?: LockPromise;
   readonly severity: Rating<Symptom>;
-  /** Set if the symptom calls for a fix whatever its cause. */
-  readonly fix?: string;
+  /** What the record shows the lock to lack, although it proves no cause. */
+  readonly fix?: (evidence: Evidence, run: KnownRun) => string;
 }
 
 const broken = (promise: LockPromise): SymptomRow => ({ promise, severity: bugIfPromised(promise) });
 const OF_LEASES: SymptomRow = { severity: ({ ofLeases }) => ofLeases() ?? "bug" };
-const UNBOUNDED = "Give every command a timeout, and stop retrying after waitMs";
 const SLOW: SymptomRow = {
   promise: "progress",
   severity: (symptom, run) =>
     facts.isBlockedByLateKeys(run.history, symptom) ? "limit" : bugIfPromised("progress")(symptom, run),
-  fix: "Reconnect and retry sooner, or accept the delay: the client's own backoff is the usual reason",
 };
 
 const ofTokens: Rating = ({ holds }, run) => (claims.lacksDurableCounter(holds, run) ? "safeguard" : "bug");
@@ -563,7 +608,10 @@ export const SYMPTOMS: Readonly<Partial<Record<string, SymptomRow>>> = {
         ? "bug"
         : (ofLeases() ?? "limit"),
   },
-  "stale-write": { severity: ofWrite, fix: "Make the resource check fencing tokens" },
+  "stale-write": {
+    severity: ofWrite,
+    fix: (_, run) => (claims.isFenced(run) ? seen.NO_FIX : "Make the resource check fencing tokens"),
+  },
   "lost-update": { severity: ofWrite },
   "falling-token": { severity: (symptom, run) => symptom.ofLeases() ?? ofTokens(symptom, run) },
   "repeated-token": { severity: ofTokens },
@@ -575,16 +623,13 @@ export const SYMPTOMS: Readonly<Partial<Record<string, SymptomRow>>> = {
   "early-delete": { severity: ofChange },
   "leftover-key": broken("cleanup"),
   "reused-value": broken("cleanup"),
-  "late-call": { ...broken("time-limits"), fix: UNBOUNDED },
-  "slow-acquire": {
-    ...broken("time-limits"),
-    fix: "Decide as soon as a quorum has answered, and release on every node",
-  },
+  "late-call": { ...broken("time-limits"), fix: seen.lateCallFix },
+  "slow-acquire": broken("time-limits"),
   "late-recovery": SLOW,
   "no-progress": SLOW,
-  "hung-call": { severity: () => "bug", fix: UNBOUNDED },
+  "hung-call": { severity: () => "bug", fix: seen.lateCallFix },
   "aborted-run": {
     severity: () => "bug",
-    fix: "Handle every rejection and error event, and stop all timers and connections in close",
+    fix: seen.abortFix,
   },
 };

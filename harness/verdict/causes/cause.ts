@@ -1,7 +1,7 @@
 /** Looks facts up in the table of causes. */
 import { SEVERITIES, type Severity } from "../../model/severity.ts";
-import { type CauseCode, type CauseRow, CAUSES, type Rules } from "./cause-table.ts";
-import type { KnownRun } from "./claims.ts";
+import { type CauseCode, CAUSES, type Rules } from "./cause-table.ts";
+import { type KnownRun, takesAdvice } from "./claims.ts";
 import { cite, type Facts } from "./facts.ts";
 
 export interface Cause {
@@ -10,6 +10,8 @@ export interface Cause {
   readonly cause: string;
   /** The events that prove it. */
   readonly seqs: readonly number[];
+  /** Set if the record calls for another fix than the usual one. */
+  readonly fix?: string;
 }
 
 export interface RatedCause extends Cause {
@@ -17,6 +19,7 @@ export interface RatedCause extends Cause {
   readonly kind: "bug" | "limit";
   /** The kind of evidence that it is for this lock, given what the lock promises. */
   readonly severity: Severity;
+  /** Empty if the record does not show what the lock lacks. */
   readonly fix: string;
 }
 
@@ -45,8 +48,9 @@ export function causeOf<Kind extends keyof Facts>(
   return undefined;
 }
 
-export function rated({ code, cause, seqs }: Cause, run: KnownRun): RatedCause {
-  const { kind = "bug", fix, severity } = CAUSES[code];
+export function rated({ code, cause, seqs, fix: own }: Cause, run: KnownRun): RatedCause {
+  const { kind = "bug", fix: usual, hasFix, severity } = CAUSES[code];
+  const fix = takesAdvice(run) && hasFix?.(run) !== true ? (own ?? usual) : "";
   return { code, kind, cause, fix, seqs, severity: severity?.(cite(run.history, seqs), run) ?? "bug" };
 }
 
@@ -57,12 +61,17 @@ interface Ranked {
 
 /** Counts a bug once, although it shows in several ways. */
 export function withoutSymptoms<Item extends Ranked>(items: readonly Item[]): readonly Item[] {
-  const bugs = items.flatMap(({ code, severity }): readonly CauseRow[] =>
-    severity === "bug" && isCauseCode(code) ? [CAUSES[code]] : [],
-  );
-  const explained = new Set(bugs.flatMap(({ explains = [] }) => explains));
-  return items.filter(({ code }) => !explained.has(code));
+  const bugs = items.filter(({ severity }) => severity === "bug");
+  return items.filter(({ code }) => !bugs.some((bug) => explains(bug.code, code)));
 }
+
+/** Whether the second code is a symptom of the first cause. */
+export const explains = (code: string, other: string): boolean =>
+  isCauseCode(code) && CAUSES[code].explains?.includes(other) === true;
+
+/** Whether the first cause can produce the second one. */
+export const leadsTo = (code: string, other: string): boolean =>
+  isCauseCode(code) && CAUSES[code].leadsTo?.includes(other) === true;
 
 export function worstFirst<Item extends Pick<Ranked, "severity">>(items: readonly Item[]): readonly Item[] {
   return items.toSorted(

@@ -1,5 +1,5 @@
 /** What a run's lock claims to survive, from its header and its plan. Without a plan, nothing excuses the lock. */
-import { isForeignLock } from "../../clients/libraries.ts";
+import { COORDINATOR, isForeignLock } from "../../clients/libraries.ts";
 import { promisesFor } from "../../clients/promises.ts";
 import { requestOf } from "../../evidence/leases/calls.ts";
 import type { Hold } from "../../evidence/leases/holds.ts";
@@ -26,6 +26,9 @@ export interface Cited {
 
 /** The lock claims only the textbook algorithm. It may trust its wall clock, and keep its token counter on the nodes. */
 export const isTextbook = ({ plan }: KnownRun): boolean => plan !== undefined && isForeignLock(plan.strategy);
+
+/** The coordinator already follows the textbook, so textbook advice would point away from its bugs. */
+export const takesAdvice = ({ plan }: KnownRun): boolean => plan?.strategy !== COORDINATOR.name;
 
 export const promises = ({ plan }: KnownRun, promise: LockPromise): boolean =>
   plan === undefined || (plan.promises ?? promisesFor(plan)).includes(promise);

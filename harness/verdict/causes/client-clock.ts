@@ -18,7 +18,7 @@ export function clockTakeoverText(change: KeyChange | undefined, run: KnownRun):
   const leftMs = written.atMs + Math.min(written.expiresInMs ?? ttlMs, ttlMs) - event.atMs;
   const leadMs = steppedMs(sender, event.seq, run) - steppedMs(owner, written.seq, run);
   return leadMs > 0 && leadMs >= leftMs
-    ? `${changeText(change)}, when ${sender}'s wall clock was ${formatMs(leadMs)} ms ahead of the holder's`
+    ? `${changeText(run.history, change)}, when ${sender}'s wall clock was ${formatMs(leadMs)} ms ahead of the holder's`
     : undefined;
 }
 

@@ -8,7 +8,6 @@ import { holdsById } from "../../evidence/leases/holds.ts";
 import type { EventOf, HistoryEvent } from "../../model/history/event.ts";
 import { eventsOf } from "../../model/history/events-of.ts";
 import type { History } from "../../model/history/history.ts";
-import { listOf } from "../checker.ts";
 import { keyText } from "./facts.ts";
 
 type Write = KeyEvent | EventOf<"key-changed">;
@@ -42,19 +41,6 @@ export function commandsBehind(history: History, seqs: readonly number[]): reado
   const all = grouped(history, [...events, ...unreadWrites(history, cited)]);
   const kept = all.toSorted((left, right) => isCited(left) - isCited(right)).slice(-COMMANDS_MAX);
   return all.filter((command) => kept.includes(command));
-}
-
-/** `1203 ms  W1  DEL on A and B: removed W2's key`, with aligned columns. */
-export function commandLines(history: History, seqs: readonly number[]): readonly string[] {
-  const commands = commandsBehind(history, seqs);
-  const timeOf = ({ events: [{ atMs }] }: Command): string => `${atMs.toFixed(1)} ms`;
-  const timeWidth = Math.max(...commands.map((command) => timeOf(command).length));
-  const senderWidth = Math.max(...commands.map(({ sender }) => sender.length));
-  return commands.map((command) => {
-    const { sender, name, effect, events } = command;
-    const nodes = listOf(events.map(({ node }) => node).sort());
-    return `${timeOf(command).padStart(timeWidth)}  ${sender.padEnd(senderWidth)}  ${name} on ${nodes}: ${effect}`;
-  });
 }
 
 /** The keys that an event is about: the one that it changed, those of its lease, or those that its call found. */
@@ -123,7 +109,7 @@ function commandOf(history: History, event: Write): Command {
 const conditionText = ({ command, condition = "" }: NonNullable<KeyEvent["by"]>): string =>
   command.endsWith(condition) ? "" : ` ${condition}`;
 
-function effectOf(history: History, event: Write): string {
+export function effectOf(history: History, event: Write): string {
   if (event.kind === "key-changed") {
     const { resource, added = [], removed = [], expiresInMs } = event;
     if (added.length + removed.length > 0)
@@ -134,10 +120,10 @@ function effectOf(history: History, event: Write): string {
   }
   const change = changeOf(history, event);
   const { key, value } = change;
-  const whose = keyText(change);
+  const whose = keyText(history, change);
   if (event.kind === "key-deleted") return `removed ${whose}`;
   const expiry =
     event.expiresInMs === null ? "without expiry" : `to expire in ${Math.round(event.expiresInMs)} ms`;
-  if (key === undefined) return `set ${event.resource} ${expiry}`;
+  if (key === undefined) return `set ${event.resource} ${expiry.replace("to expire in", "for")}`;
   return value === event.value ? `set ${whose} ${expiry}` : `replaced ${whose}`;
 }

@@ -1,10 +1,10 @@
 import { expect, test } from "vitest";
 import { type At, down, up } from "../../model/history/history.fixture.ts";
 import { failingCauses } from "../../report/causes.ts";
-import { causeAndFix } from "../../report/explain.ts";
+import { causeAndFix } from "../../report/finding-text.ts";
 import { checkRun } from "../check-run.ts";
 import { found, rated } from "./cause.ts";
-import { commandLines } from "./commands.ts";
+import { storyOf } from "./story.ts";
 import { diagnose } from "./diagnosis.ts";
 import { acquire, del, IN_SCRIPT, onOneServer, set } from "./sent.fixture.ts";
 
@@ -30,7 +30,8 @@ test.each([
 
 test("a cause lists its commands with time and sender", () => {
   expect(causesOf([...HELD, del(100, "W2 DEL", { value: "one" })])[0]!.commands).toEqual([
-    "  2.0 ms  W1  SET on A: set orders to expire in 1000 ms",
+    "  2.0 ms  W1  SET on A: set orders for 1000 ms",
+    "  4.0 ms  W1  acquire succeeded, valid until 988 ms",
     "100.0 ms  W2  DEL on A: removed W1's key",
   ]);
 });
@@ -39,7 +40,7 @@ test("a rival's script that read the key proves a bug, but no cause", () => {
   const [cause, ...others] = causesOf([...HELD, del(100, "W2 DEL", { value: "one", ...IN_SCRIPT })]);
 
   expect([cause, ...others]).toMatchObject([{ severity: "bug", isProven: false }]);
-  expect(causeAndFix(cause!).join("\n")).toMatch(/cause is unknown.*W2 {2}DEL in a script/s);
+  expect(causeAndFix(cause!).join("\n")).toMatch(/^Seen: .*W2 {2}DEL in a script/s);
 });
 
 test("a second acquire that keeps the first one's expiry is not blamed for its clock", () => {
@@ -98,7 +99,12 @@ test("a slow release is not shown with the commands of its acquire", () => {
   ]);
   const { seq } = history.events.find(({ kind }) => kind === "release-invoked")!;
 
-  expect(commandLines(history, [seq])).toEqual(["900.0 ms  W1  DEL in a script on A: removed its own key"]);
+  expect(storyOf({ history, plan: undefined }, [seq])).toEqual([
+    "   4.0 ms  W1  acquire succeeded, valid until 988 ms",
+    " 300.0 ms  W1  calls release",
+    " 900.0 ms  W1  DEL in a script on A: removed its own key",
+    "3200.0 ms  W1  release has still not returned",
+  ]);
 });
 
 test.each([undefined, "sections"] as const)(

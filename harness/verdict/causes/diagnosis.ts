@@ -17,13 +17,13 @@ import { grantsByHold, grantsOf, keysOf } from "../redis/observed-grants.ts";
 import { findFailedProbe } from "../redis/recovery.ts";
 import { type Cause, causeOf, rated, type RatedCause, withoutSymptoms, worstFirst } from "./cause.ts";
 import type { KnownRun } from "./claims.ts";
-import { commandLines } from "./commands.ts";
 import { breachesOf, cite, type Loss, lossOf, minorityOf, rivalOf } from "./facts.ts";
 import { diagnoseSections } from "./section-causes.ts";
 import { comparesNoValue, lostCounter, sharedValue } from "./shared-values.ts";
+import { storyOf } from "./story.ts";
 
 export interface Diagnosis extends RatedCause {
-  /** The commands that matter, one line each. */
+  /** The story: the calls, commands and faults that led to it, one line each. */
   readonly commands: readonly string[];
 }
 
@@ -34,7 +34,7 @@ export function diagnose(history: History, plan?: RunPlan): readonly Diagnosis[]
   const all = hasCalls(history.header) ? diagnoseCalls({ history, plan }) : diagnoseSections(history);
   return all
     .filter(({ code }, index) => all.findIndex((other) => other.code === code) === index)
-    .map((cause) => ({ ...cause, commands: commandLines(history, cause.seqs) }));
+    .map((cause) => ({ ...cause, commands: storyOf({ history, plan }, cause.seqs) }));
 }
 
 function diagnoseCalls(run: KnownRun): readonly RatedCause[] {

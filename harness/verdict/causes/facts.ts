@@ -1,14 +1,22 @@
 /** The facts that the table of causes is matched against, and the questions that its rows ask about them. */
-import { commandText, isByOwner, type KeyChange, type KeyEvent } from "../../evidence/keys/key-change.ts";
+import {
+  commandText,
+  isByOwner,
+  type KeyChange,
+  type KeyEvent,
+  ownerName,
+  senderName,
+} from "../../evidence/keys/key-change.ts";
 import type { KeyLife } from "../../evidence/keys/key-life.ts";
 import { keyLives } from "../../evidence/keys/key-lives.ts";
 import { quorumExpiryMs, writesOf } from "../../evidence/keys/natural-expiry.ts";
-import { callsOf, requestOf } from "../../evidence/leases/calls.ts";
+import { callerOf, callsOf, requestOf } from "../../evidence/leases/calls.ts";
 import { type Hold, holdOfKey, holdsById, holdsOf } from "../../evidence/leases/holds.ts";
 import { ownedGrant } from "../../evidence/leases/inferred-leases.ts";
 import { noKeyOf } from "../../evidence/leases/inferred-owners.ts";
 import type { SpanMs } from "../../evidence/moment.ts";
 import { linkOutages, nodeOutages, workerPauses } from "../../evidence/outages.ts";
+import { roundOf } from "../../evidence/rounds.ts";
 import type { EventOf, HistoryEvent, NodeName } from "../../model/history/event.ts";
 import { eventsOf } from "../../model/history/events-of.ts";
 import type { History } from "../../model/history/history.ts";
@@ -17,6 +25,7 @@ import { isRedis } from "../../model/system-name.ts";
 import { type Evidence, formatMs, listOf } from "../checker.ts";
 import { type Grant, grantsByHold, keysOf, lapseOf, possibleVoters } from "../redis/observed-grants.ts";
 import { assumptionOf, type Cited, type KnownRun } from "./claims.ts";
+import { kindOfFault } from "./fault-sentence.ts";
 
 /** Each fact has the `seqs` of the events that record it. */
 export interface Facts {
@@ -52,31 +61,48 @@ export function cite(history: History, seqs: readonly number[]): Cited {
 
 // Commands.
 
-/** `W1's DEL removed W2's key on A at 1203`. */
-export const changeText = (change: KeyChange): string =>
-  `${commandText(change.event)} ${change.did} ${keyText(change)} on ${change.event.node} at ${formatMs(change.event.atMs)}`;
+/** `W1's DEL removed W2's key on A at 1203 ms`. */
+export function changeText(history: History, change: KeyChange): string {
+  const { event, did } = change;
+  const sender = senderName(history, event);
+  const command = sender === undefined ? commandText(event) : `${sender}'s ${event.by?.command ?? "command"}`;
+  return `${command} ${did} ${keyText(history, change)} on ${event.node} at ${formatMs(event.atMs)} ms`;
+}
 
-export const keyText = (change: KeyChange): string =>
-  isByOwner(change) ? "its own key" : `${change.owner ?? "another client"}'s key`;
+/** A process can have several callers, and a caller several leases. A key is "its own" only for the lease that set it. */
+export function keyText(history: History, change: KeyChange): string {
+  const owner = ownerName(history, change);
+  const call = roundOf(history, change.event)?.call;
+  if (owner === undefined) return "another client's key";
+  if (!isByOwner(change) || owner !== senderName(history, change.event)) return `${owner}'s key`;
+  const setBy = roundOf(history, change.key && writesOf(history, change.key)[0])?.call;
+  const isOfOtherLease =
+    call !== undefined &&
+    call.kind !== "acquire" &&
+    setBy !== undefined &&
+    setBy.id !== holdsById(history).get(call.hold)?.call;
+  if (isOfOtherLease) return `the key of another acquire by ${owner}`;
+  const hasOneCaller = callsOf(history).every(({ id, worker }) => worker !== owner || callerOf(id) === owner);
+  return call !== undefined || hasOneCaller ? "its own key" : `${owner}'s key`;
+}
 
-/** Whether the event is the fault `delete-key`. If its sender is unknown, only the plan tells it from a bare DEL. */
-export function isInjected(event: HistoryEvent | undefined, { history, plan }: KnownRun): boolean {
+/** Whether the event is the fault `delete-key`. If its sender is unknown, only the fault tells it from a bare DEL. */
+export function isInjected(event: HistoryEvent | undefined, run: KnownRun): boolean {
   if (event?.kind !== "key-deleted" || event.claimedValue !== undefined || event.cause !== "command")
     return false;
   if ((event.by?.sender ?? "unknown") !== "unknown") return event.by?.sender === "lab";
-  return faultsNear(history, event).some(
-    (applied) => plan?.faults.find(({ id }) => id === applied.fault)?.fault.kind === "delete-key",
-  );
+  return faultsNear(run.history, event).some((applied) => kindOfFault(applied, run) === "delete-key");
 }
 
-/** Whether the event may be the fault `delete-key`, which has no duration. */
+/** Whether the event may be the fault `delete-key`. Where no kind is recorded, any fault without a duration may be. */
 export const mayBeInjected = (history: History, event: KeyEvent): boolean =>
   event.kind === "key-deleted" &&
   event.by?.worker === undefined &&
   event.claimedValue === undefined &&
-  faultsNear(history, event).some(
-    ({ fault, workers }) =>
-      workers.length === 0 && eventsOf(history, "fault-healed").every((healed) => healed.fault !== fault),
+  faultsNear(history, event).some(({ fault, faultKind, workers }) =>
+    faultKind !== undefined
+      ? faultKind === "delete-key"
+      : workers.length === 0 && eventsOf(history, "fault-healed").every((healed) => healed.fault !== fault),
   );
 
 const faultsNear = (history: History, event: KeyEvent): readonly EventOf<"fault-applied">[] =>
@@ -158,10 +184,10 @@ function whyOutlived(history: History, { hold, key, grant }: Loss): Loss["outliv
 export const lostText = ({ hold }: Loss): string => `lost ${hold.worker}'s key during the lease`;
 
 export const expiredText = ({ hold, key }: Loss): string =>
-  `${hold.worker}'s key on ${key.node} expired at ${formatMs(key.toMs)}`;
+  `${callerOf(hold.id)}'s key on ${key.node} expired at ${formatMs(key.toMs)} ms`;
 
 export const outlivedText = (loss: Loss): string =>
-  `${expiredText(loss)}, but the lease ran until ${formatMs(loss.hold.lastDeadlineMs)}`;
+  `${expiredText(loss)}, but the lease ran until ${formatMs(loss.hold.lastDeadlineMs)} ms`;
 
 /** Zero downtime means that another server took the node's place. */
 export const wasReplaced = (history: History, { node, end, toMs }: KeyLife): boolean =>
@@ -199,8 +225,12 @@ export function hasOldVote(history: History, { hold, key, grant, vote }: Loss): 
 }
 
 /** How long the holder waited for the reply to its vote, if its deadline leaves out most of that time. */
-export function ignoredWaitMs(history: History, { grant, vote }: Loss): number | undefined {
-  if (grant === undefined || vote === undefined || mayHaveClockFault(history, grant)) return undefined;
+export function ignoredWaitMs({ grant, vote }: Loss, run: KnownRun): number | undefined {
+  const { history } = run;
+  if (grant === undefined || vote === undefined || mayHaveClockFault(grant.worker, grant.atMs, run))
+    return undefined;
+  // The key of an earlier attempt says nothing about how the last attempt counted its time.
+  if (grant.kind === "acquire-granted" && vote.atMs < (grant.attemptedAtMs ?? 0)) return undefined;
   const ttlMs = vote.expiresInMs ?? 0;
   const driftMs = ttlMs * history.header.driftFactor;
   const waitedMs = grant.atMs - vote.atMs;
@@ -208,13 +238,18 @@ export function ignoredWaitMs(history: History, { grant, vote }: Loss): number |
   return waitedMs > driftMs && deductedMs < driftMs + waitedMs / 2 ? waitedMs : undefined;
 }
 
-/** A history does not record the kind of a fault. One that hit only the worker, and did not pause it, may be of its clock. */
-function mayHaveClockFault(history: History, { worker, atMs }: Grant): boolean {
-  const faults = eventsOf(history, "fault-applied").filter(
+/** Whether a fault had disturbed the worker's clock. One whose kind is unknown may have, if it hit only the worker. */
+export function mayHaveClockFault(worker: string, atMs: number, run: KnownRun): boolean {
+  const faults = eventsOf(run.history, "fault-applied").filter(
     (fault) => fault.atMs <= atMs && fault.nodes.length === 0 && fault.workers.includes(worker),
   );
-  const pauses = workerPauses(history).filter((pause) => pause.worker === worker && pause.fromMs <= atMs);
-  return faults.length > pauses.length;
+  const kinds = faults.map((fault) => kindOfFault(fault, run));
+  if (!kinds.includes(undefined))
+    return kinds.some((kind) => kind === "jump-worker-clock" || kind === "skew-worker-clock");
+  return (
+    faults.length >
+    workerPauses(run.history).filter((pause) => pause.worker === worker && pause.fromMs <= atMs).length
+  );
 }
 
 export interface Breach {

@@ -334,7 +334,7 @@ function staleLeader(history: History, hold: Hold, key: KeyLife): Cause | undefi
   }, 0);
   const [rival] = rivals;
   if (rival === undefined || besideMs < ttlOf(history, hold)) return undefined;
-  const cause = `${hold.worker} lost its lock at ${formatMs(key.toMs)}, and stayed beside its successor for ${Math.round(besideMs)} ms`;
+  const cause = `${hold.worker} lost its lock at ${formatMs(key.toMs)} ms, and stayed beside its successor for ${Math.round(besideMs)} ms`;
   return found("stale-leader", cause, [
     ...key.seqs.slice(-1),
     ...(keysOf(history, rival)[0]?.seqs.slice(0, 1) ?? []),
@@ -377,7 +377,7 @@ function earlyRelease(history: History, hold: Hold, key: KeyLife): Cause | undef
   const { toMs, seqs } = key;
   const { worker, believedUntil } = hold;
   if (believedUntil.atMs <= toMs + STAMP_ERROR_MS) return undefined;
-  const cause = `${worker} released its lock at ${formatMs(toMs)}, but left the critical section at ${formatMs(believedUntil.atMs)}`;
+  const cause = `${worker} released its lock at ${formatMs(toMs)} ms, but left the critical section at ${formatMs(believedUntil.atMs)} ms`;
   const isCutOff = linkFaults(history, hold).some((fault) => meets(fault, { fromMs: toMs, toMs }));
   // A library may give up a lock that it cannot renew.
   return isCutOff && (hasEvent(history, "key-raised") || writesOf(history, key).length > 1)
@@ -408,14 +408,14 @@ function ignoredLoss(history: History, hold: Hold, key: KeyLife): Cause | undefi
   const ms = remainderMs(hold, knownMs, [...paused, ...linkFaults(history, hold)]);
   if (ms < ttlOf(history, hold)) return undefined;
   const when = refusal === undefined ? "it woke up with an expired lock" : "its renewal was refused";
-  const cause = `${hold.worker} worked for another ${Math.round(ms)} ms after ${when} at ${formatMs(knownMs)}`;
+  const cause = `${hold.worker} worked for another ${Math.round(ms)} ms after ${when} at ${formatMs(knownMs)} ms`;
   return found("ignored-loss", cause, refusal === undefined ? key.seqs : [refusal.seq]);
 }
 
 function expiry(history: History, hold: Hold, key: KeyLife): Cause {
   const { toMs, seqs } = key;
   const unrenewed = { fromMs: writesOf(history, key).at(-1)?.atMs ?? key.fromMs, toMs };
-  const expired = `its lock expired at ${formatMs(toMs)}`;
+  const expired = `its lock expired at ${formatMs(toMs)} ms`;
   const paused = pauses(history, hold);
   // An earlier pause is no excuse if the work outlasts the TTL without it.
   const isTooLong = remainderMs(hold, unrenewed.fromMs, paused) >= ttlOf(history, hold);

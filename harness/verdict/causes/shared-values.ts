@@ -3,7 +3,7 @@ import { changeOf } from "../../evidence/keys/key-change.ts";
 import type { KeyLife } from "../../evidence/keys/key-life.ts";
 import { livesOf } from "../../evidence/keys/key-lives.ts";
 import { sendersOf, writesOf } from "../../evidence/keys/natural-expiry.ts";
-import { requestOf } from "../../evidence/leases/calls.ts";
+import { callerOf, requestOf } from "../../evidence/leases/calls.ts";
 import { type Hold, holdsOf, holdsWithValue } from "../../evidence/leases/holds.ts";
 import { eventsAmong, eventsOf } from "../../model/history/events-of.ts";
 import type { History } from "../../model/history/history.ts";
@@ -12,8 +12,6 @@ import { keysOf } from "../redis/observed-grants.ts";
 import { type Cause, causeOf } from "./cause.ts";
 import { type KnownRun, losesCounter } from "./claims.ts";
 import { lossOf } from "./facts.ts";
-
-const callerOf = ({ id }: Hold): string | undefined => id.split("/")[0];
 
 const sharersOf = (history: History, { value, resource }: Hold): readonly Hold[] =>
   holdsWithValue(history, value).filter((other) => other.resource === resource);
@@ -26,7 +24,7 @@ function sharing(holds: readonly [Hold, Hold], isCounterReset: boolean, run: Kno
 export function sharedValue(run: KnownRun, isHarmful = didHarm): Cause | undefined {
   for (const hold of holdsOf(run.history)) {
     const other = sharersOf(run.history, hold).find(
-      (each) => callerOf(each) !== callerOf(hold) && isHarmful(run.history, hold, each),
+      (each) => callerOf(each.id) !== callerOf(hold.id) && isHarmful(run.history, hold, each),
     );
     if (other !== undefined) return sharing([hold, other], false, run);
   }

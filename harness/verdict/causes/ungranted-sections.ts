@@ -24,7 +24,7 @@ export const ungrantedSections = oncePerHistory(
 );
 
 const enteredText = ({ worker, resource, granted }: Hold): string =>
-  `${worker} entered the critical section of ${resource} at ${formatMs(granted.atMs)}`;
+  `${worker} entered the critical section of ${resource} at ${formatMs(granted.atMs)} ms`;
 
 /** The lives of the key that guards each resource, if it was ever locked. */
 const guardsOf = oncePerHistory((history) => {
@@ -63,7 +63,7 @@ function mistaken(history: History, hold: Hold): Cause | undefined {
   const expired = keys.findLast(({ toMs }) => toMs <= granted.atMs);
   const seqs = [granted.seq, ...keys.slice(-votes.length).flatMap((key) => key.seqs.slice(0, 1))];
   if (expired !== undefined && writesOf(history, expired).length > 1) {
-    const cause = `${enteredText(hold)}, although its last renewal had expired at ${formatMs(expired.toMs)}`;
+    const cause = `${enteredText(hold)}, although its last renewal had expired at ${formatMs(expired.toMs)} ms`;
     return history.header.fencing || hold.fencingToken !== undefined
       ? undefined
       : found("stale-leader", cause, [granted.seq, ...expired.seqs.slice(-1)]);

@@ -41,7 +41,7 @@ function withoutQuorum(event: GrantEvent, votes: readonly Vote[], quorum: number
   const granted = votes.filter(({ kind }) => kind === "granted").map(({ node }) => node);
   const who = granted.length === 0 ? "no node" : `${listOf(granted)} only`;
   const what = event.kind === "acquire-granted" ? "was granted" : "was extended";
-  const sentence = `${what} by ${who} at ${formatMs(event.atMs)}; the quorum is ${quorum}`;
+  const sentence = `${what} by ${who} at ${formatMs(event.atMs)} ms; the quorum is ${quorum}`;
   return evidenceOf(event, sentence, "no-quorum");
 }
 
@@ -49,8 +49,8 @@ function withoutQuorum(event: GrantEvent, votes: readonly Vote[], quorum: number
 function claimsExpiredValidity(event: EventOf<"acquire-granted">): readonly Evidence[] {
   const { atMs, deadlineMs, remainingMs = 0 } = event;
   if (remainingMs <= ROUNDING_MS) return [];
-  const claim = `claimed ${formatMs(remainingMs)} ms of validity at ${formatMs(atMs)}`;
-  return [evidenceOf(event, `${claim}, although its deadline was ${formatMs(Number(deadlineMs))}`)];
+  const claim = `claimed ${formatMs(remainingMs)} ms of validity at ${formatMs(atMs)} ms`;
+  return [evidenceOf(event, `${claim}, although its deadline was ${formatMs(Number(deadlineMs))} ms`)];
 }
 
 /** A late return is the client's fault if the deciding vote itself arrived after the deadline. */
@@ -58,8 +58,8 @@ function decidedTooLate(event: EventOf<"acquire-granted">, history: History): re
   const { header } = history;
   const { undecidedAtMs = 0, deadlineMs } = event;
   if (undecidedAtMs >= (deadlineMs ?? Infinity)) {
-    const ended = `although its lease ended at ${formatMs(Number(deadlineMs))}`;
-    return [evidenceOf(event, `was granted after ${formatMs(undecidedAtMs)}, ${ended}`)];
+    const ended = `although its lease ended at ${formatMs(Number(deadlineMs))} ms`;
+    return [evidenceOf(event, `was granted after ${formatMs(undecidedAtMs)} ms, ${ended}`)];
   }
   const asked = eventsOf(history, "acquire-invoked")
     .filter(({ call }) => call === event.call)
@@ -138,8 +138,8 @@ function evaluate(
     {
       code: "late-extension",
       sentence:
-        `${event.worker} (${event.hold}) was extended at ${formatMs(event.atMs)} by a quorum that was not reached ` +
-        `before ${formatMs(decidedMs)}, although its lease ended at ${formatMs(deadlineMs)}`,
+        `${event.worker} (${event.hold}) was extended at ${formatMs(event.atMs)} ms by a quorum that was not reached ` +
+        `before ${formatMs(decidedMs)} ms, although its lease ended at ${formatMs(deadlineMs)} ms`,
       fromMs: deadlineMs,
       toMs: event.atMs,
       seqs: [event.seq],

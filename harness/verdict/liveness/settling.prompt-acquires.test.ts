@@ -73,7 +73,7 @@ describe("acquires while a quorum is reachable", () => {
     ).toMatchObject({
       kind: "invalid",
       evidence: [
-        { sentence: expect.stringMatching(/^acquire W1#2 of W1, invoked at 100, failed \(/) as string },
+        { sentence: expect.stringMatching(/^acquire W1#2 of W1, invoked at 100 ms, failed \(/) as string },
       ],
     });
   });

@@ -1,5 +1,5 @@
 /** The `settling` checker: every call returns within its bound, not counting time that its process was paused. */
-import { acquiresOf, type Call, callsOf } from "../../evidence/leases/calls.ts";
+import { acquiresOf, type Call, callerOf, callsOf } from "../../evidence/leases/calls.ts";
 import type { HoldId } from "../../model/history/event.ts";
 import { eventsAmong, eventsOf } from "../../model/history/events-of.ts";
 import { type History, type HistoryHeader, oncePerHistory } from "../../model/history/history.ts";
@@ -68,7 +68,7 @@ export function findAbort(history: History): Evidence | undefined {
   const [end] = eventsOf(history, "run-ended");
   if (end?.error === undefined) return undefined;
   const { atMs, seq, error } = end;
-  const sentence = `the run was aborted at ${formatMs(atMs)}: ${error.replace(/\.$/, "")}`;
+  const sentence = `the run was aborted at ${formatMs(atMs)} ms: ${error.replace(/\.$/, "")}`;
   return { code: "aborted-run", sentence, fromMs: atMs, toMs: atMs, seqs: [seq] };
 }
 
@@ -141,7 +141,7 @@ function evidenceOf({ call, endMs, tookMs, boundMs }: TimedCall, code: string): 
   return {
     code,
     sentence:
-      `${call.kind} ${call.id} of ${call.worker}, invoked at ${formatMs(call.invoked.atMs)}, ${ending} ` +
+      `${callerOf(call.id)}'s ${call.kind} (${call.id}), called at ${formatMs(call.invoked.atMs)} ms, ${ending} ` +
       `${formatMs(tookMs)} ms; the limit is ${formatMs(boundMs)} ms`,
     fromMs: call.invoked.atMs,
     toMs: endMs,
@@ -185,7 +185,7 @@ function tookMs({ invoked, returned }: Call): number {
 function slowAcquireEvidence({ id, worker, invoked, returned }: Call, what: string): Evidence {
   return {
     code: "slow-acquire",
-    sentence: `acquire ${id} of ${worker}, invoked at ${formatMs(invoked.atMs)}, ${what}`,
+    sentence: `acquire ${id} of ${worker}, invoked at ${formatMs(invoked.atMs)} ms, ${what}`,
     fromMs: invoked.atMs,
     toMs: returned?.moment.atMs ?? invoked.atMs,
     seqs: [invoked.seq],

@@ -53,7 +53,9 @@ export function checkDanger(history: History): Verdict {
   return unproven === undefined ? verdictFromEvidence(evidence) : unprovenDanger(unproven);
 }
 
-const hasNodeEvents = oncePerHistory(({ events }) => events.some((event) => "node" in event));
+const hasNodeEvents = oncePerHistory(({ events }) =>
+  events.some((event) => "node" in event && event.kind !== "command-run"),
+);
 
 /** The spans in which these holds were certainly unprotected. */
 export function findDangers(history: History, holds: readonly Hold[]): readonly Evidence[] {
@@ -127,7 +129,7 @@ function findQuarantinedVotes(history: History): readonly Evidence[] {
     votesDuring(history, quarantine).map(({ castAtMs, counted }) => ({
       code: "quarantined-vote",
       sentence:
-        `${counted.worker} counted a vote of ${quarantine.node} at ${formatMs(counted.atMs)}, although that node was ` +
+        `${counted.worker} counted a vote of ${quarantine.node} at ${formatMs(counted.atMs)} ms, although that node was ` +
         `quarantined from ${formatMs(quarantine.fromMs)} to ${formatMs(quarantine.toMs)} ms`,
       fromMs: castAtMs,
       toMs: counted.atMs,
@@ -169,7 +171,7 @@ function evidenceOf(danger: Danger, context: LossContext, nodes: readonly string
   return {
     code: "unprotected-lease",
     sentence:
-      `${hold.worker} (${hold.id}) held a lease on ${hold.resource} until ${formatMs(hold.believedUntil.atMs)}; ` +
+      `${hold.worker} (${hold.id}) held a lease on ${hold.resource} until ${formatMs(hold.believedUntil.atMs)} ms; ` +
       `from ${formatMs(fromMs)} to ${formatMs(toMs)} ms another client could have acquired it: ` +
       `${lost.map(({ sentence }) => sentence).join("; ")}; ` +
       `${blockers.length === 0 ? "no node" : `only ${listOf(blockers)}`} prevented it`,

@@ -138,7 +138,7 @@ describe("checkHygiene: touching keys", () => {
 describe("checkHygiene: keys left behind", () => {
   test("a key of a released hold is a leak", () => {
     expect(verdictOf([...RELEASED, keyFound(5100, "D", "W1/1", 200)])).toMatchObject(
-      violation("leftover-key", "D", "W1/1", 100, "200 ms", "orders", 5100),
+      violation("leftover-key", 5100, "orders", "D", "W1/1", "200 ms", 100),
     );
   });
 
@@ -146,7 +146,7 @@ describe("checkHygiene: keys left behind", () => {
     const dead: At = [50, { kind: "worker-killed", worker: "W1" }];
 
     expect(verdictOf([...UNRELEASED, dead, keyFound(5100, "A", "W1/1", null)])).toMatchObject(
-      violation("unexpiring-key", "A", "W1/1", "orders", 5100),
+      violation("unexpiring-key", 5100, "orders", "A", "W1/1", "no expiry"),
     );
   });
 
@@ -194,7 +194,7 @@ describe("checkHygiene: keys of failed attempts left behind", () => {
 
   test("a value that belongs to no hold is a leak", () => {
     expect(verdictOf([...tried, key, found])).toMatchObject(
-      violation("leftover-key", "D", "v-W2/x", "never granted", "200 ms", "orders", 5100),
+      violation("leftover-key", 5100, "orders", "D", "no caller", "200 ms"),
     );
     expect(verdictOf([keySet(1, "A", "W1/x"), found])).toMatchObject({ kind: "invalid" });
   });

@@ -75,8 +75,8 @@ function wrongTouch(history: History, change: KeyChange): Evidence | undefined {
   if (hold === undefined || !isLeased(history, hold, event)) return undefined;
   const isEarlier = event.atMs < hold.granted.atMs;
   const lease = isEarlier
-    ? `; the same value was granted at ${formatMs(hold.granted.atMs)}`
-    : `, although the lease ran until ${formatMs(hold.believedUntil.atMs)}`;
+    ? `; the same value was granted at ${formatMs(hold.granted.atMs)} ms`
+    : `, although the lease ran until ${formatMs(hold.believedUntil.atMs)} ms`;
   if (check === "other-value") return evidenceOf("foreign-change", change, `${forOther}${lease}`);
   if (isLuckyExtension(history, change)) return undefined;
   if (check !== "value" && !(check === "atomic" && isByOwner(change)))
@@ -132,7 +132,7 @@ function evidenceOf(code: string, { event, did, hold, value, seqs }: KeyChange, 
   const { node, atMs, by } = event;
   const owner = hold === undefined ? `value ${value}` : `${hold.worker} (${hold.id})`;
   const command = by === undefined ? "" : ` by ${commandText(event)}`;
-  const sentence = `the key of ${owner} on ${node} was ${DONE[did]} at ${formatMs(atMs)}${command} ${how}`;
+  const sentence = `the key of ${owner} on ${node} was ${DONE[did]} at ${formatMs(atMs)} ms${command} ${how}`;
   return { code, sentence, fromMs: atMs, toMs: atMs, seqs };
 }
 
@@ -162,7 +162,7 @@ function findIdleRelease(history: History): readonly Evidence[] {
         seqs.every((change) => (history.events[change]?.atMs ?? 0) < hold.believedUntil.atMs),
     );
     if (key === undefined) return [];
-    const sentence = `${worker}'s release returned at ${formatMs(atMs)} without deleting its key on ${key.node}, although no fault occurred`;
+    const sentence = `${worker}'s release returned at ${formatMs(atMs)} ms without deleting its key on ${key.node}, although no fault occurred`;
     return { code: "missing-release", sentence, fromMs: atMs, toMs: key.toMs, seqs: [seq] };
   });
 }
@@ -179,10 +179,10 @@ function findLeaks(history: History): readonly Evidence[] {
 
 function whyLeaked(found: Found, history: History): string | undefined {
   const hold = holdsByValue(history).get(found.value);
-  const owner =
-    hold === undefined ? `value ${found.value}, which was never granted` : `${hold.worker} (${hold.id})`;
-  if (found.expiresInMs === null) return `a key of ${owner} without expiry`;
-  const left = `with ${formatMs(found.expiresInMs)} ms left`;
+  const key =
+    hold === undefined ? "a key that no caller was granted" : `the key of ${hold.worker} (${hold.id})`;
+  if (found.expiresInMs === null) return `${key}, and that key has no expiry`;
+  const left = `${formatMs(found.expiresInMs)} ms left`;
   const fromMs = unusedSinceMs(found, hold, history);
   const isExcused =
     fromMs > found.atMs ||
@@ -193,7 +193,7 @@ function whyLeaked(found: Found, history: History): string | undefined {
         wasCutOff(history, worker, { node: found.node, fromMs, toMs: found.atMs }),
     );
   if (isExcused) return undefined;
-  return `a key of ${owner}, ${hold === undefined ? "" : `ended at ${formatMs(fromMs)}, `}${left}`;
+  return `${key}, with ${left}${hold === undefined ? "" : `; its lease had ended at ${formatMs(fromMs)} ms`}`;
 }
 
 /** `Infinity` if its acquire is still open, or its lock expired without a release and may leave keys to expire. */
@@ -216,7 +216,7 @@ function unusedSinceMs({ node, resource, value }: Found, hold: Hold | undefined,
 function leakEvidence(found: Found, why: string): Evidence {
   return {
     code: found.expiresInMs === null ? "unexpiring-key" : "leftover-key",
-    sentence: `${found.node} still had ${why}, on ${found.resource} at ${formatMs(found.atMs)}`,
+    sentence: `at ${formatMs(found.atMs)} ms, ${found.resource} on ${found.node} was still locked by ${why}`,
     fromMs: found.atMs,
     toMs: found.atMs,
     seqs: [found.seq],

@@ -59,7 +59,7 @@ describe("explainLostSupport", () => {
   test("a node that never had the key, or only later", () => {
     expect(sentenceFor([])).toBe("C never had the key");
     expect(sentenceFor([{ ...life({ kind: "expired" }, 500), fromMs: 300 }])).toBe(
-      "C got the key only at 300",
+      "C got the key only at 300 ms",
     );
   });
 

@@ -41,16 +41,16 @@ export function explainLostSupport(
   if (life !== undefined) return { sentence: lossOf(life, context), seqs: life.seqs };
   const [later] = lives;
   if (later === undefined) return { sentence: `${node} never had the key`, seqs: [] };
-  return { sentence: `${node} got the key only at ${formatMs(later.fromMs)}`, seqs: later.seqs };
+  return { sentence: `${node} got the key only at ${formatMs(later.fromMs)} ms`, seqs: later.seqs };
 }
 
 function lossOf(life: KeyLife, context: LossContext): string {
   const { node, toMs, end } = life;
-  const forgot = `${node} lost the key at ${formatMs(toMs)}`;
+  const forgot = `${node} lost the key at ${formatMs(toMs)} ms`;
   switch (end.kind) {
     case "expired":
     case "still-there":
-      return `the key on ${node} expired at ${formatMs(toMs)}`;
+      return `the key on ${node} expired at ${formatMs(toMs)} ms`;
     case "expired-by-jump":
       return `${forgot} because its clock jumped by ${formatMs(end.byMs)} ms`;
     case "expired-by-rate":
@@ -58,27 +58,29 @@ function lossOf(life: KeyLife, context: LossContext): string {
     case "node-down":
       return restartOf(life, end.cause, context.outages);
     case "deleted":
-      return `the key on ${node} was deleted at ${formatMs(toMs)} ${byWhom(life, end.claimedValue, context)}`;
+      return `the key on ${node} was deleted at ${formatMs(toMs)} ms ${byWhom(life, end.claimedValue, context)}`;
     case "unknown":
-      return `a command changed the key on ${node} in an unknown way at ${formatMs(toMs)}`;
+      return `a command changed the key on ${node} in an unknown way at ${formatMs(toMs)} ms`;
     case "flushed":
       return `${forgot} because it was flushed`;
     case "evicted":
       return `${forgot} because it evicted the key`;
     case "overwritten":
-      return `the key on ${node} was overwritten at ${formatMs(toMs)} ${byWhom(life, end.byValue, context)}`;
+      return `the key on ${node} was overwritten at ${formatMs(toMs)} ms ${byWhom(life, end.byValue, context)}`;
   }
 }
 
 function restartOf({ node, toMs }: KeyLife, cause: DownCause, outages: readonly NodeOutage[]): string {
-  if (cause === "demoted") return `${node} failed over and back at ${formatMs(toMs)} and lost the key`;
+  if (cause === "demoted") return `${node} failed over and back at ${formatMs(toMs)} ms and lost the key`;
   const how = cause === "killed" ? "was killed" : "lost power";
   const back = outages.find((outage) => outage.node === node && outage.fromMs === toMs);
   // Zero downtime means that a replica was promoted or the server was exchanged.
-  if (back?.toMs === toMs) return `another server replaced ${node} at ${formatMs(toMs)}, without the key`;
+  if (back?.toMs === toMs) return `another server replaced ${node} at ${formatMs(toMs)} ms, without the key`;
   const came =
-    back === undefined || back.toMs === Infinity ? "" : ` and came back without it at ${formatMs(back.toMs)}`;
-  return `${node} ${how} at ${formatMs(toMs)} with the key${came}`;
+    back === undefined || back.toMs === Infinity
+      ? ""
+      : ` and came back without it at ${formatMs(back.toMs)} ms`;
+  return `${node} ${how} at ${formatMs(toMs)} ms with the key${came}`;
 }
 
 function byWhom(

@@ -85,7 +85,11 @@ export function findGrantsByHalf(history: History): readonly Evidence[] {
     const { grant } = hold;
     const voters = possibleVoters(history, grant);
     if (2 * voters.length !== nodes.length || mayHaveOtherVoters(history, hold, voters)) return [];
-    return evidenceOf("no-quorum", grant, `was granted at ${formatMs(grant.atMs)} by only ${listOf(voters)}`);
+    return evidenceOf(
+      "no-quorum",
+      grant,
+      `was granted at ${formatMs(grant.atMs)} ms by only ${listOf(voters)}`,
+    );
   });
 }
 
@@ -110,14 +114,22 @@ function findLateGrant(history: History, grant: EventOf<"acquire-granted">): rea
   const owned = ownedGrant(history, grant);
   if (owned === undefined || quorumExpiryMs(history, owned, "latest") >= (grant.undecidedAtMs ?? 0))
     return [];
-  return evidenceOf("late-grant", grant, `was granted at ${formatMs(grant.atMs)}, after its key had expired`);
+  return evidenceOf(
+    "late-grant",
+    grant,
+    `was granted at ${formatMs(grant.atMs)} ms, after its key had expired`,
+  );
 }
 
 function findMinority(history: History, grant: Grant): readonly Evidence[] {
   const voters = possibleVoters(history, grant);
   if (voters.length >= history.header.quorum) return [];
   const by = voters.length === 0 ? "no node" : `only ${listOf(voters)}`;
-  return evidenceOf("no-quorum", grant, `was extended at ${formatMs(grant.atMs)}, but ${by} renewed its key`);
+  return evidenceOf(
+    "no-quorum",
+    grant,
+    `was extended at ${formatMs(grant.atMs)} ms, but ${by} renewed its key`,
+  );
 }
 
 /** Every node that may have voted for the grant. */
@@ -251,7 +263,7 @@ function findRetake(history: History, hold: Hold): readonly Evidence[] {
   );
   if (retaken === undefined) return [];
   const { node, fromMs, seqs } = retaken;
-  const sentence = `the key of ${hold.worker} (${hold.id}) had expired, and a renewal set it again on ${node} at ${formatMs(fromMs)} without reporting the loss`;
+  const sentence = `the key of ${hold.worker} (${hold.id}) had expired, and a renewal set it again on ${node} at ${formatMs(fromMs)} ms without reporting the loss`;
   return [
     {
       code: "retaken-key",

@@ -97,7 +97,7 @@ function evidenceOf({ call, span: { fromMs, toMs } }: Opportunity): Evidence {
   return {
     code: "no-progress",
     sentence:
-      `acquire ${call.id} of ${call.worker}, invoked at ${formatMs(call.invoked.atMs)}, ${ending} although the lock was free and ` +
+      `acquire ${call.id} of ${call.worker}, invoked at ${formatMs(call.invoked.atMs)} ms, ${ending} although the lock was free and ` +
       `a quorum reachable from ${formatMs(fromMs)} to ${formatMs(toMs)} ms`,
     fromMs,
     toMs,

@@ -77,7 +77,7 @@ export function findFailedProbe(history: History, plan?: RunPlan): readonly Evid
       touches({ fromMs: hold.granted.atMs, toMs: hold.believedUntil.atMs }, lastTry),
   );
   if (returned.code === "contended" && isInUse) return [];
-  const sentence = `all faults had healed, but ${PROBE} tried from ${formatMs(fromMs)} to ${formatMs(toMs)} without acquiring`;
+  const sentence = `all faults had healed, but ${PROBE} tried from ${formatMs(fromMs)} to ${formatMs(toMs)} ms without acquiring`;
   return [{ code: "no-recovery", sentence, fromMs, toMs, seqs: [invoked.seq, returned.moment.seq] }];
 }
 
@@ -215,8 +215,8 @@ function evidenceOf(disruption: Disruption, window: Window, tries: readonly Acqu
   return {
     code: "late-recovery",
     sentence:
-      `${disruption.what} at ${formatMs(disruption.overAtMs)}, and the lock was free from ` +
-      `${formatMs(window.fromMs)}, but no worker had acquired ${disruption.resource} by ${formatMs(window.toMs)} ` +
+      `${disruption.what} at ${formatMs(disruption.overAtMs)} ms, and the lock was free from ` +
+      `${formatMs(window.fromMs)} ms, but no worker had acquired ${disruption.resource} by ${formatMs(window.toMs)} ms ` +
       `although ${listOf(workers)} tried`,
     fromMs: disruption.overAtMs,
     toMs: window.toMs,

@@ -110,8 +110,8 @@ function evidenceOf(stale: Accepted, newer: Accepted, because: string): Evidence
   return {
     code: "stale-write",
     sentence:
-      `${write.resource} accepted a stale write of ${hold.worker} (${hold.id}) at ${formatMs(write.atMs)}: ` +
-      `${because} ${newer.hold.worker} (${newer.hold.id}) at ${formatMs(atMs)}`,
+      `${write.resource} accepted a stale write of ${hold.worker} (${hold.id}) at ${formatMs(write.atMs)} ms: ` +
+      `${because} ${newer.hold.worker} (${newer.hold.id}) at ${formatMs(atMs)} ms`,
     fromMs: atMs,
     toMs: write.atMs,
     seqs: [newer.access.seq, write.seq],
@@ -165,7 +165,7 @@ function lostUpdateEvidence(lost: Write, next: Write): Evidence {
     code: "lost-update",
     sentence:
       `${lost.resource} lost the write ${lost.write} of ${lost.worker} (${lost.hold}), which it had acknowledged: ` +
-      `${next.worker} (${next.hold}) wrote at ${formatMs(next.atMs)} without having read it`,
+      `${next.worker} (${next.hold}) wrote at ${formatMs(next.atMs)} ms without having read it`,
     fromMs: lost.atMs,
     toMs: next.atMs,
     seqs: [lost.seq, next.seq],

@@ -99,19 +99,19 @@ function compare(left: Moment, right: Moment): number {
 
 function repetitionOf(pair: TokenPair, resource: string): Evidence {
   const { earlier, later } = pair;
-  const both = `${nameOf(earlier)}, granted ${resource} at ${formatMs(earlier.hold.granted.atMs)}, and ${nameOf(later)}`;
+  const both = `${nameOf(earlier)}, granted ${resource} at ${formatMs(earlier.hold.granted.atMs)} ms, and ${nameOf(later)}`;
   return evidenceOf(
     pair,
-    `${both}, granted it at ${formatMs(later.hold.granted.atMs)}, have the same token, ${later.token}`,
+    `${both}, granted it at ${formatMs(later.hold.granted.atMs)} ms, have the same token, ${later.token}`,
   );
 }
 
 function fallOf(pair: TokenPair, resource: string): Evidence {
   const { earlier, later } = pair;
-  const before = `although ${nameOf(earlier)} had token ${earlier.token} until ${formatMs(earlier.to.atMs)}`;
+  const before = `although ${nameOf(earlier)} had token ${earlier.token} until ${formatMs(earlier.to.atMs)} ms`;
   return evidenceOf(
     pair,
-    `${nameOf(later)} was granted ${resource} at ${formatMs(later.from.atMs)} with token ${later.token}, ${before}`,
+    `${nameOf(later)} was granted ${resource} at ${formatMs(later.from.atMs)} ms with token ${later.token}, ${before}`,
   );
 }
 

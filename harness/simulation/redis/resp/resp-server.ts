@@ -3,9 +3,17 @@
  * supplies the network and stalls.
  */
 import { ChangeLog, type ExecutedCommand } from "../../../evidence/commands/change-log.ts";
-import { READS, WRITES } from "../../../evidence/commands/command-table.ts";
+import {
+  commandName,
+  isScript,
+  keysNamedBy,
+  READS,
+  WRITES,
+} from "../../../evidence/commands/command-table.ts";
 import { type Args, type Command, wrongArity } from "../../../evidence/commands/command.ts";
 import { Database } from "../../../evidence/commands/database.ts";
+import { placeOf } from "../../../evidence/commands/key-space.ts";
+import type { EventOf } from "../../../model/history/event.ts";
 import { RandomStream } from "../../../model/random-stream.ts";
 import { rejectionOf } from "../error-replies.ts";
 import type { SimulatedNode } from "../simulated-node.ts";
@@ -16,6 +24,7 @@ import {
   failure,
   NotSimulated,
   type Reply,
+  replyKind,
   status,
   textOf,
   unsupported,
@@ -25,7 +34,14 @@ import { isSubscriberOnly, notify, SUBSCRIBE_COMMANDS } from "./pub-sub.ts";
 import { SERVER_COMMANDS, SESSION_COMMANDS } from "./server-commands.ts";
 import type { Call, Server, Session } from "./session.ts";
 
+/** When a worker sent some bytes, and which of its calls were open. */
+export type Sending = Pick<EventOf<"command-run">, "sentAtMs" | "calls">;
+
+export type ServedCommand = Omit<EventOf<"command-run">, "seq" | "atMs" | "resource">;
+
 export interface RespServerOptions {
+  /** Reports each command of a worker that names keys, before the key events that it caused. */
+  readonly onCommand?: ((command: ServedCommand, keys: readonly string[]) => void) | undefined;
   readonly lua: Lua;
   /** Reports a request that cannot be simulated. The connection goes silent, so the client cannot hide it. */
   readonly onEscape: (message: string) => void;
@@ -48,7 +64,7 @@ export interface RespPeer {
 }
 
 export interface RespConnection {
-  receive(bytes: string): void;
+  receive(bytes: string, sending?: Sending): void;
   /** The client closed the connection. Commands that were received before still run. */
   close(): void;
 }
@@ -81,6 +97,9 @@ export class RespServer {
   readonly #log = new ChangeLog(textOf);
   /** In the order in which they blocked, which is the order in which Redis serves them. */
   readonly #blocked = new Map<Session, Blocked>();
+  readonly #sendings = new WeakMap<Args, Sending>();
+  /** The reports of the running command, or of the commands in the running transaction. */
+  readonly #reports: (() => void)[] = [];
   #hasKeyChanged = false;
   /** Whether the running script has written. */
   #hasWritten = false;
@@ -149,9 +168,12 @@ export class RespServer {
     const reader = new CommandReader();
     const enqueue = (work: () => void): void => this.#schedule(() => this.#ifOpen(session, work));
     return {
-      receive: (bytes) =>
+      receive: (bytes, sending) =>
         this.#ifOpen(session, () => {
-          for (const command of reader.read(bytes)) enqueue(() => this.#serve(command, session, peer));
+          for (const command of reader.read(bytes)) {
+            if (sending !== undefined) this.#sendings.set(command, sending);
+            enqueue(() => this.#serve(command, session, peer));
+          }
         }),
       close: () => enqueue(() => this.#server.sessions.delete(session.id)),
     };
@@ -209,6 +231,7 @@ export class RespServer {
         onWait,
       );
     });
+    for (const report of this.#reports.splice(0)) if (wait?.isOver(reply) !== false) report();
     for (const event of this.#log.take()) node.record(event);
     return { reply, wait };
   }
@@ -278,7 +301,8 @@ export class RespServer {
     const known = COMMANDS.get(name);
     if (known === undefined) throw unsupported(`the command ${name.replace("|", " ").toUpperCase()}`);
     const [arity, run] = known;
-    const { transaction } = call.session;
+    const { transaction, watched } = call.session;
+    const watchedKeys = name === "exec" ? [...watched] : [];
     try {
       if (arity < 0 ? command.length < -arity : command.length !== arity) throw wrongArity(name);
       this.#assertAllowed(name, call);
@@ -293,12 +317,33 @@ export class RespServer {
       const reply = run(args, { ...call, db: call.db.select(call.selection.database) });
       if (wait !== undefined) onWait?.(wait);
       if (name === "exec") this.#log.begin(executed(command, call));
+      this.#report(command, call, { ...this.#log.running, ...replyKind(reply), watchedKeys });
       return reply;
     } catch (error) {
       if (!(error instanceof CommandError)) throw error;
       if (transaction !== undefined) transaction.isAborted = true;
+      this.#report(command, call, { ...replyKind(failure(error.message)), watchedKeys });
       return failure(error.message);
     }
+  }
+
+  /** EXEC names no key, but its reply says whether the watched keys had changed. */
+  #report(
+    command: Args,
+    { session: { sender }, isFromScript }: Call,
+    { watchedKeys, ...outcome }: Partial<ServedCommand> & { readonly watchedKeys: readonly string[] },
+  ): void {
+    const { onCommand } = this.#options;
+    const { worker } = sender;
+    if (onCommand === undefined || isFromScript || worker === undefined) return;
+    const named = commandName(command);
+    const own = named.command === "WATCH" ? command.slice(1) : keysNamedBy(command);
+    const keys = [...own.map(textOf), ...watchedKeys.map((name) => placeOf(name).resource)];
+    if (keys.length === 0 && !isScript(named.command)) return;
+    const place = { kind: "command-run", node: this.#server.node.name, worker } as const;
+    this.#reports.push(() =>
+      onCommand({ ...place, ...named, ...outcome, ...this.#sendings.get(command) }, keys),
+    );
   }
 
   #assertAllowed(name: string, { server, session, isFromScript }: Call): void {

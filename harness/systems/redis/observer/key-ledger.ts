@@ -93,6 +93,11 @@ export class KeyLedger {
     return this.#log.isOpen;
   }
 
+  /** The facts about the latest line that its key events share. */
+  get running(): ChangeLog["running"] {
+    return this.#log.running;
+  }
+
   line(line: MonitorLine, sender: Sender): readonly KeyEvent[] {
     const { client, database, args } = line;
     this.#log.begin({ client, sender, database, args });

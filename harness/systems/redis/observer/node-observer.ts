@@ -7,6 +7,7 @@ import type { NodeName } from "../../../model/history/event.ts";
 import type { ObserverContext } from "../../system.ts";
 import { isDenied } from "../../../infra/resp/ask-redis.ts";
 import { addressText, type ServerAddress } from "../../../infra/resp/server-address.ts";
+import { commandName, keysNamedBy } from "../../../evidence/commands/command-table.ts";
 import type { KeyEvent } from "../../../evidence/commands/database.ts";
 import type { FoundKey } from "../../../evidence/commands/key-space.ts";
 import { KeyLedger } from "./key-ledger.ts";
@@ -39,6 +40,8 @@ export interface NodeObserverOptions {
   readonly senders?: Senders | undefined;
   /** Called in the order of the node. */
   readonly onEvent: (event: KeyEvent, atMs: number) => void;
+  /** Reports each command of a worker on a key under test, before the key events that it caused. */
+  readonly onLockCommand?: ObserverContext["record"] | undefined;
   readonly onCommand?: ObserverContext["onCommand"];
 }
 
@@ -163,9 +166,23 @@ export class NodeObserver {
     const wasOpen = this.#ledger.isOpen;
     const atMs = (this.#lineAtMs = this.#atMs(line.shownNs));
     this.#options.onCommand?.({ node: this.#options.node, atMs, ...sender, database, client, args });
-    this.#emit(this.#ledger.line(line, sender), atMs);
+    const events = this.#ledger.line(line, sender);
+    if (client !== undefined && sender.worker !== undefined) this.#reportCommand(line, sender.worker);
+    this.#emit(events, atMs);
     // MONITOR does not show the end of a script. The reply to a PING does.
     if (this.#ledger.isOpen && !wasOpen) void connection.catchUp();
+  }
+
+  #reportCommand({ args }: MonitorLine, worker: string): void {
+    const { node, onLockCommand } = this.#options;
+    if (onLockCommand === undefined) return;
+    const named = commandName(args);
+    const key = (named.command === "WATCH" ? args.slice(1) : keysNamedBy(args)).find((one) =>
+      this.#isObserved(one),
+    );
+    if (key === undefined) return;
+    const place = { node, worker, resource: this.#resourceOf(key) };
+    onLockCommand({ kind: "command-run", ...place, ...named, ...this.#ledger.running }, this.#lineAtMs);
   }
 
   #finishStep(): void {

@@ -1,0 +1,118 @@
+/**
+ * The commands of a user's lock, as its author thinks of them. A Redlock client sends one SET to three nodes: the
+ * history has three events, and this file makes them one round, with the call that sent it and the keys that it changed.
+ */
+import { groupBy } from "../model/group-by.ts";
+import type { EventOf, NodeName, WorkerId } from "../model/history/event.ts";
+import { eventsAmong, eventsOf } from "../model/history/events-of.ts";
+import { type History, oncePerHistory } from "../model/history/history.ts";
+import { isScript, READS } from "./commands/command-table.ts";
+import { type Call, callsOf } from "./leases/calls.ts";
+import { linkOutages, nodeOutages } from "./outages.ts";
+
+export type CommandRun = EventOf<"command-run">;
+export type KeyWrite = EventOf<"key-set" | "key-raised" | "key-deleted" | "key-changed">;
+
+export interface Round {
+  readonly worker: WorkerId;
+  /** Such as `SET NX`, or `the script`. */
+  readonly name: string;
+  /** The worker's calls that were open when it was sent. `undefined` if that is unknown. */
+  readonly calls: readonly Call[] | undefined;
+  /** The only open call. */
+  readonly call: Call | undefined;
+  readonly commands: [CommandRun, ...CommandRun[]];
+  readonly writes: KeyWrite[];
+}
+
+/** In the order in which their first commands ran. Empty if the history records no commands. */
+export const roundsOf = oncePerHistory((history): readonly Round[] => {
+  const rounds: Round[] = [];
+  const latest = new Map<string, Round>();
+  const byId = new Map(callsOf(history).map((call) => [call.id, call]));
+  const writes = groupBy(
+    eventsAmong(history, ["key-set", "key-raised", "key-deleted", "key-changed"]),
+    ({ node, by }) => `${node} ${by?.step}`,
+  );
+  for (const command of eventsOf(history, "command-run")) {
+    const { worker, node, step = -1 } = command;
+    const calls = command.calls?.flatMap((id) => byId.get(id) ?? []) ?? openCalls(history, command);
+    const name = nameOf(command);
+    const key = [worker, name, command.resource, calls?.map(({ id }) => id)].join();
+    let round = latest.get(key);
+    if (round !== undefined && belongsTo(round, command, history)) round.commands.push(command);
+    else {
+      round = {
+        worker,
+        name,
+        calls,
+        call: calls?.length === 1 ? calls[0] : undefined,
+        commands: [command],
+        writes: [],
+      };
+      latest.set(key, round);
+      rounds.push(round);
+    }
+    // The commands of a transaction share their step.
+    const ofStep = writes.get(`${node} ${step}`) ?? [];
+    const isAlone = command.within === undefined && command.command !== "EXEC";
+    round.writes.push(
+      ...ofStep.filter(({ by }) => isAlone || isScript(command.command) || by?.command === command.command),
+    );
+  }
+  return rounds;
+});
+
+const roundsByWrite = oncePerHistory(
+  (history) =>
+    new Map(roundsOf(history).flatMap((round) => round.writes.map(({ seq }) => [seq, round] as const))),
+);
+
+/** The round that caused a key event. */
+export const roundOf = (history: History, write: { readonly seq: number } | undefined): Round | undefined =>
+  write && roundsByWrite(history).get(write.seq);
+
+/** The rounds that were sent during the call, or may have been its own if other calls were open too. */
+export const roundsIn = (history: History, call: Call): readonly Round[] =>
+  roundsOf(history).filter(({ calls }) => calls?.some(({ id }) => id === call.id));
+
+export const sentAtMs = ({ sentAtMs: sentMs, atMs }: CommandRun): number => sentMs ?? atMs;
+
+export const isRead = ({ commands: [{ command }] }: Round): boolean =>
+  Object.hasOwn(READS, command.toLowerCase());
+
+/** The nodes that said no with an ordinary reply. */
+export const refusersOf = ({ commands }: Round): readonly NodeName[] =>
+  commands.filter(({ reply }) => reply === "nil" || reply === "0").map(({ node }) => node);
+
+function nameOf({ command, condition, within }: CommandRun): string {
+  const name = isScript(command) ? "the script" : [command, condition ?? []].flat().join(" ");
+  return within === undefined ? name : `${name} in MULTI`;
+}
+
+function belongsTo({ commands }: Round, command: CommandRun, { header }: History): boolean {
+  return (
+    commands.every(({ node }) => node !== command.node) &&
+    Math.abs(sentAtMs(command) - sentAtMs(commands[0])) <= header.nodeTimeoutMs &&
+    command.atMs - commands[0].atMs <= header.nodeTimeoutMs
+  );
+}
+
+/** MONITOR shows when a command ran. A fault may have held it up, so it may be from a call that has ended since. */
+function openCalls(history: History, { worker, node, atMs }: CommandRun): readonly Call[] | undefined {
+  const { nodeStampUncertaintyMs: marginMs, nodeTimeoutMs } = history.header;
+  const delays = [
+    ...linkOutages(history).filter(({ workers, nodes }) => workers.includes(worker) && nodes.includes(node)),
+    ...nodeOutages(history).filter((outage) => outage.node === node),
+  ].filter(({ fromMs, toMs }) => fromMs <= atMs && atMs <= toMs + nodeTimeoutMs);
+  const openSince = (fromMs: number): readonly Call[] =>
+    callsOf(history).filter(
+      (call) =>
+        call.worker === worker &&
+        call.invoked.atMs - marginMs <= atMs &&
+        fromMs <= (call.returned?.moment.atMs ?? Infinity) + marginMs,
+    );
+  const open = openSince(atMs);
+  const possible = openSince(Math.min(atMs, ...delays.map(({ fromMs }) => fromMs)));
+  return possible.length === open.length ? open : undefined;
+}

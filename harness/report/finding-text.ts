@@ -1,0 +1,85 @@
+/**
+ * The short form of a finding, which `explore`, `run` and `chaos` share: the harm, the cause, the story, the fix, and
+ * how to repeat it.
+ */
+import { type Severity, SEVERITY_NOUNS } from "../model/severity.ts";
+import { leadsTo } from "../verdict/causes/cause.ts";
+import type { RunCause } from "./causes.ts";
+import { type Palette, PLAIN_PALETTE, plainText, wrapLines } from "./text.ts";
+
+/** Reports of earlier versions have no `severity`, `isProven` or `commands`. */
+export type StoredDiagnosis = Pick<RunCause, "code" | "cause" | "fix"> & {
+  readonly kind?: "bug" | "limit";
+  readonly severity?: Severity;
+  readonly isProven?: boolean;
+  readonly seqs?: readonly number[];
+  readonly commands?: readonly string[];
+};
+
+export interface ShownFinding {
+  /** The first line, such as `Two clients held the lock`. */
+  readonly harm: string;
+  readonly causes: readonly StoredDiagnosis[];
+  /** Lines such as `Replay: npx redlock-lab replay …`. They are never wrapped, so that they can be pasted. */
+  readonly repeat: readonly string[];
+}
+
+export interface FindingLayout {
+  readonly width: number;
+  readonly palette?: Palette;
+}
+
+export function findingLines(
+  { harm, causes, repeat }: ShownFinding,
+  { width, palette = PLAIN_PALETTE }: FindingLayout,
+): readonly string[] {
+  return [
+    ...wrapLines(harm, width).map(palette.bad),
+    ...causes.flatMap(causeAndFix).flatMap((line) => wrapProse(line, width)),
+    ...repeat.map((line) => palette.strong(plainText(line))),
+  ];
+}
+
+/** `Two clients held the lock (minority-grant, a bug)`. */
+export const harmText = (harm: string, { code, severity = "bug" }: StoredDiagnosis): string =>
+  `${harm} (${code}, ${SEVERITY_NOUNS[severity]})`;
+
+/** The cause, its story and its fix. The lines of the story are indented. */
+export function causeAndFix(diagnosis: StoredDiagnosis): readonly string[] {
+  const { kind = "bug", severity = kind, cause, fix, isProven = true, commands = [] } = diagnosis;
+  const noun = severity === "bug" ? "" : ` (${SEVERITY_NOUNS[severity]})`;
+  return [
+    `${isProven ? "Cause" : "Seen"}${noun}: ${cause}.`,
+    ...commands.map((line) => `  ${line}`),
+    ...(fix === "" ? [] : [`${isProven ? "Fix" : "Try"}: ${fix}.`]),
+  ];
+}
+
+/** The time and the actor of a story's line. */
+const STORY_COLUMNS = /^ +\d+\.\d ms {2}\S* {2,}/;
+
+/** Wraps a sentence. A line of a story wraps within its last column. */
+export function wrapProse(line: string, width: number): readonly string[] {
+  if (!line.startsWith("  ")) return wrapLines(line, width);
+  const columns = STORY_COLUMNS.exec(plainText(line))?.[0];
+  if (columns === undefined) return [plainText(line)];
+  return wrapLines(line.slice(columns.length), width - columns.length).map(
+    (part, at) => `${at === 0 ? columns : " ".repeat(columns.length)}${part}`,
+  );
+}
+
+/**
+ * Whether the terminal leaves a finding out, because it probably only follows from another one.
+ * @param others the findings that are at least as severe.
+ */
+export function onlyFollows(finding: StoredDiagnosis, others: readonly StoredDiagnosis[]): boolean {
+  return others.some(
+    (other) =>
+      other.isProven !== false &&
+      other.code !== finding.code &&
+      (leadsTo(other.code, finding.code) || (finding.isProven === false && finding.fix === "")),
+  );
+}
+
+export const followersText = (codes: readonly string[]): string =>
+  `Not shown, because a finding above may cause it: ${codes.join(", ")}.`;

@@ -1,0 +1,44 @@
+/** What the nodes answered during a call, in words. */
+import type { Call } from "../../evidence/leases/calls.ts";
+import { type CommandRun, type Round, roundsIn, sentAtMs } from "../../evidence/rounds.ts";
+import { groupBy } from "../../model/group-by.ts";
+import type { History } from "../../model/history/history.ts";
+import { listOf } from "../checker.ts";
+
+const ROUNDS_MAX = 4;
+
+/** A call that waits sends the same commands again and again. Its last attempt begins with the last use of its first one. */
+export function lastAttempt(history: History, call: Call): readonly Round[] {
+  const all = roundsIn(history, call);
+  const sure = all.filter((round) => round.call !== undefined);
+  const rounds = (sure.length > 0 ? sure : all).toSorted((left, right) => sentMs(left) - sentMs(right));
+  const last = rounds.findLast(({ name }) => name === rounds[0]?.name);
+  // The nodes that a fault delayed make a round of their own.
+  const isOfLast = (round: Round): boolean =>
+    last !== undefined &&
+    (rounds.indexOf(round) >= rounds.indexOf(last) ||
+      (round.name === last.name &&
+        round.commands.every(({ node }) => last.commands.every((one) => one.node !== node))));
+  const recent = rounds.slice(-2 * ROUNDS_MAX);
+  return (call.kind === "acquire" ? recent.filter(isOfLast) : recent).slice(-ROUNDS_MAX);
+}
+
+const sentMs = ({ commands }: Round): number => sentAtMs(commands[0]);
+
+/** `SET NX answered OK on A, and nil on B and C`, or `SET NX ran on A` if the replies were not observed. */
+export function repliesText({ name, commands }: Round, aside = ""): string {
+  const nodesOf = (some: readonly CommandRun[]): string => listOf(some.map(({ node }) => node).sort());
+  if (commands[0].reply === undefined) return `${name}${aside} ran on ${nodesOf(commands)}`;
+  const answers = [...groupBy(commands, replyText)].map(([reply, some]) => `${reply} on ${nodesOf(some)}`);
+  return `${name}${aside} answered ${answers.join(", and ")}`;
+}
+
+function replyText({ reply = "text", error = "ERR" }: CommandRun): string {
+  const words: Partial<Record<string, string>> = {
+    number: "a number",
+    text: "a string",
+    list: "a list",
+    error: `the error ${error}`,
+  };
+  return words[reply] ?? reply;
+}
