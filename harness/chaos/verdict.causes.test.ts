@@ -2,6 +2,7 @@
 import { describe, expect, test } from "vitest";
 import { diagnoseRun } from "../report/causes.ts";
 import { headlineOf } from "../report/headline.ts";
+import { thinSupportOf } from "../verdict/redis/danger.ts";
 import { type LineKind, Service } from "./observations.fixture.ts";
 import type { LineTime } from "./service-log.ts";
 import type { ChaosRecord } from "./record.ts";
@@ -478,4 +479,20 @@ test("a script's argument reaches the history only if it is an owner value", () 
   expect(run.outcome).toBe("matched");
   expect(JSON.stringify(run)).not.toContain("ann@example.com");
   expect(JSON.stringify(run)).toContain('"claimedValue":"v21000"');
+});
+
+test("a short TTL is not answered with advice to renew if the lock renews", () => {
+  const fixOf = (service: Service): string | undefined =>
+    diagnoseRun(evaluateChaos(service.work("W1", [101, 1900]).turn("W2", 1500).record("field")))[0]?.fix;
+  expect(fixOf(new Service().set("old", 100))).toMatch(/^Renew the lock/);
+  expect(fixOf(new Service().set("old", 100).renew("old", 400))).toMatch(/^Keep renewing/);
+});
+
+test("the history marks the grants and refusals that the lab inferred, and claims no support for them", () => {
+  const run = evaluateChaos(refused(2000).record("field"));
+  const calls = run.events.filter(({ kind }) => kind === "acquire-granted" || kind === "extend-failed");
+  expect(new Set(calls.map((event) => `${event.kind} ${"inferred" in event}`))).toEqual(
+    new Set(["acquire-granted true", "extend-failed true"]),
+  );
+  expect(thinSupportOf(run)).toEqual([]);
 });

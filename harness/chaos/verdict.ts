@@ -37,7 +37,7 @@ export function evaluateChaos(
   const locks = record.leases.filter(({ kind }) => kind.isLock || guards.has(kind));
   const reported = [...proof.certain, ...proof.untimed.filter(hasWritten)];
   const history = sectionHistory(reported, { ...record.header, fencing: isFenced }, [
-    ...record.events,
+    ...withRealLengths(record.events),
     ...eventsOfLocks(record, locks),
     ...(gap === undefined ? [{ kind: "story-ended", cause: "done", atMs } as const] : []),
     { kind: "run-ended", atMs },
@@ -67,6 +67,18 @@ function hintsFor({ checkers, outcome, failOn }: Evaluation): readonly string[] 
   if (outcome === "violated" && kinds.includes("bug")) return [NO_FLAKE_HINT];
   if (kinds.every((kind) => kind === "bug")) return [];
   return outcome === "violated" && failOn === undefined ? [FENCING_HINT, FAIL_ON_HINT] : [FENCING_HINT];
+}
+
+/** A fault of a chaos run is healed when it has done its job or has missed, whatever length it was given. */
+function withRealLengths(events: readonly TimedEvent[]): readonly TimedEvent[] {
+  const healedMs = new Map(
+    events.flatMap((event) => (event.kind === "fault-healed" ? [[event.fault, event.atMs]] : [])),
+  );
+  return events.map((event) =>
+    event.kind === "fault-applied" && event.forMs !== undefined
+      ? { ...event, forMs: Math.round((healedMs.get(event.fault) ?? event.atMs) - event.atMs) }
+      : event,
+  );
 }
 
 /** Other keys hold the service's data, which does not belong in its results. */

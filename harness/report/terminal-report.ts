@@ -18,6 +18,7 @@ import {
   type VariantSummary,
 } from "./headline.ts";
 import type { RunResult } from "../verdict/run-result.ts";
+import { isServiceRun, serviceReport } from "./service-report.ts";
 import { textTable } from "./table.ts";
 import { countText, type Paint, type Palette, paragraphs, plainText, truncate, wrapLines } from "./text.ts";
 import { type TimelineOptions, timelineText } from "./timeline.ts";
@@ -51,6 +52,8 @@ export function terminalReport(runs: readonly RunResult[], layout: ReportLayout)
   const scenarioCount = new Set(runs.map(({ scenario }) => scenario)).size;
   const isDetailed = verbose || (!quiet && scenarioCount <= DETAILED_SCENARIOS_MAX);
   const isOwnLock = runs.some(({ plan }) => plan !== undefined && isForeignLock(plan.strategy));
+  if (runs.some(isServiceRun) && !verbose)
+    return paragraphs([...runs.flatMap((run) => serviceReport(run, layout)), noteLines(runs, width)]);
   if (isOwnLock && !verbose && cases.length === 0) return groupedReport(runs, layout);
   const hasTable = verbose || (!quiet && cases.length === 0 && scenarioCount <= TABLE_SCENARIOS_MAX);
   const detailed = [

@@ -50,6 +50,10 @@ test("the stock service fails under a pause, and leaves the usual results", asyn
   const lab = chaos(["--duration", "3s"], ["node", `${copyExample()}/service.mjs`]);
 
   expect(await verdictsOf(lab, 1)).toMatchObject({ actual: "invalid" });
+  expect(lab.text()).toMatch(
+    /\(holder-paused, [^]*^Cause[^]* lab +pauses W\d for [1-9]\d+ ms[^]*^Fix: [^]*^Repeat: npx redlock-lab chaos /m,
+  );
+  expect(lab.text()).not.toMatch(/checkers/i);
   expect(readFileSync(join(lab.out, "junit.xml"), "utf8")).toContain("<failure");
   expect(readFileSync(join(lab.out, "chaos-service-1/logs/W1.log"), "utf8")).toContain('"lock":"enter"');
   expect(await redlockLab(["check", "chaos-service-1"], { cwd: lab.out })).toMatchObject({ exitCode: 1 });
@@ -89,7 +93,7 @@ test("plain lines of a child process prove an overlap", async () => {
 test("--fail-on bug lists a paused holder as a limit, and passes", async () => {
   const lab = chaos(["--fail-on", "bug", "--duration", "2s"], [...COUNTER, "lines", "600"]);
   expect(await verdictsOf(lab, 0)).toMatchObject({ actual: "invalid" });
-  expect(lab.text()).toContain("Cause (a limit of the algorithm)");
+  expect(lab.text()).toContain("Allowed (holder-paused, a limit of the algorithm)");
 });
 
 test.each([

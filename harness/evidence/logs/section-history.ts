@@ -81,13 +81,21 @@ function sectionEvents(section: Section, hold: string): readonly Timed[] {
   const ttlMs = grant?.ttlMs ?? 0;
   const events: Timed[] = [
     { kind: "acquire-invoked", ...call, atMs: Math.min(fromMs, grant?.fromMs ?? fromMs), ttlMs, waitMs: 0 },
-    { kind: "acquire-granted", ...call, hold, deadlineMs: null, ...fenced, ...leased },
+    {
+      kind: "acquire-granted",
+      ...call,
+      hold,
+      deadlineMs: null,
+      ...fenced,
+      ...leased,
+      ...(grant !== undefined && { inferred: true }),
+    },
   ];
   for (const [index, atMs] of (grant?.refusalsMs ?? []).entries()) {
     const renewal = { atMs: Math.max(atMs, fromMs), worker, hold, call: `${hold}#${index + 1}` };
     events.push(
       { kind: "extend-invoked", ...renewal, ttlMs },
-      { kind: "extend-failed", ...renewal, code: "lost" },
+      { kind: "extend-failed", ...renewal, code: "lost", inferred: true },
     );
   }
   if (!isUntimed) events.push({ atMs: fromMs, kind: "section-entered", worker, hold });

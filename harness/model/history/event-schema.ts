@@ -66,6 +66,9 @@ function event<Kind extends string, Fields extends z.ZodRawShape>(kind: Kind, fi
   return strictObject({ kind: z.literal(kind), ...fields, ...stamp });
 }
 
+/** No client reported this call. `chaos` derived it from the commands on the nodes. Older histories lack the mark. */
+const inferred = z.literal(true).exactOptional();
+
 /** Events that a worker records and timestamps in its own process. */
 export const WORKER_EVENTS = [
   event("worker-started", { worker: name }),
@@ -94,6 +97,7 @@ export const WORKER_EVENTS = [
     /** When the successful attempt began, if the lab retried the lock. */
     attemptedAtMs: ms.exactOptional(),
     votes,
+    inferred,
   }),
   event("acquire-failed", { ...inCall, resource: text, code, votes }),
   event("extend-invoked", { ...inCall, hold: name, ttlMs: duration }),
@@ -104,7 +108,7 @@ export const WORKER_EVENTS = [
     undecidedAtMs: ms.exactOptional(),
     votes,
   }),
-  event("extend-failed", { ...inCall, hold: name, code, votes }),
+  event("extend-failed", { ...inCall, hold: name, code, votes, inferred }),
   event("belief-ended", { ...inHold, reason: z.enum(["expired", "lost", "released"]) }),
   event("section-entered", inHold),
   event("section-left", inHold),

@@ -23,7 +23,7 @@ import type { History } from "../../model/history/history.ts";
 import type { Allowance } from "../../model/plan/allowance.ts";
 import type { LockPromise } from "../../model/plan/promises.ts";
 import { type Severity, worstOf } from "../../model/severity.ts";
-import { type Evidence, formatMs } from "../checker.ts";
+import { type Evidence, formatMs, listOf } from "../checker.ts";
 import { findDangers } from "../redis/danger.ts";
 import { neverReleases } from "../redis/hygiene.ts";
 import { findLongExpiries } from "../redis/observed-grants.ts";
@@ -33,6 +33,7 @@ import { clockTakeoverText } from "./client-clock.ts";
 import * as facts from "./facts.ts";
 import type { Facts } from "./facts.ts";
 import * as seen from "./observations.ts";
+import * as section from "./section-facts.ts";
 
 export interface Observed {
   /** A sentence without its full stop. */
@@ -181,6 +182,8 @@ const ROWS = {
   "no-expiry": {
     fix: "Give every key an expiry, so that a crashed holder cannot block the lock: SET key value NX PX ttl",
     explains: ["no-recovery"],
+    stuck: ({ key, worker, pausedMs }) =>
+      `${key.resource} has no TTL, so a holder that crashes blocks it for ever. ${worker} was paused for ${Math.round(pausedMs / 1000)} s while it held the key, and no other instance took it over`,
     evidence: ({ code, sentence, seqs }, { history }) => {
       if (code === "unexpiring-key") return sentence;
       const key = eventsOf(history, "key-found").find(({ expiresInMs }) => expiresInMs === null);
@@ -205,6 +208,7 @@ const ROWS = {
     fix: "Create keys only with SET NX",
     explains: ["lease-overlap", "no-verdict"],
     change: (change, run) => change.did === "replaced" && seen.overwrite(change, run),
+    lapse: ({ how, hold, key }) => how === "replaced" && `a SET replaced ${hold.worker}'s key on ${key.node}`,
   },
   "get-then-del": {
     fix: "Compare and delete in one Lua script",
@@ -303,6 +307,11 @@ const ROWS = {
       minority.grant.kind === "acquire-granted" &&
       (seen.unsupportedCall(minority.grant, run) ??
         `${minority.grant.worker} was granted the lock ${facts.votesText(minority, run)}`),
+    entry: (entry) =>
+      entry.voters.length > 0 &&
+      entry.wasRenewed !== true &&
+      (entry.expired === undefined || entry.voters.length < entry.quorum) &&
+      `${section.enteredText(entry)} with keys on ${listOf(entry.voters)}; the quorum is ${entry.quorum}`,
   },
   "minority-extension": {
     fix: "Report an extension as successful only if a majority of all configured nodes extended the key",
@@ -320,6 +329,10 @@ const ROWS = {
   "expired-grant": {
     fix: "Read the clock again after the replies, and fail the attempt if no validity remains",
     severity: ofLateGrant,
+    entry: ({ expired, ...entry }) =>
+      expired !== undefined &&
+      entry.wasRenewed !== true &&
+      `${section.enteredText(entry)} on a majority that included ${expired.node}'s vote from ${Math.round(entry.hold.granted.atMs - expired.fromMs)} ms earlier, which had expired`,
     evidence: (evidence, run) => facts.isLate("acquire-granted", evidence, run) && evidence.sentence,
     loss: (loss) =>
       loss.outlivedBy === "silence" &&
@@ -341,6 +354,10 @@ const ROWS = {
     loss: (loss) =>
       loss.outlivedBy === "silence" &&
       `${facts.expiredText(loss)}, and the lock did not report the loss in time`,
+    lapse: (lapse) =>
+      section.isCutOff(lapse) &&
+      lapse.lateMs >= lapse.ttlMs &&
+      `${section.cutOffText(lapse)}; it worked for another ${lapse.lateMs} ms`,
   },
   "shortened-expiry": {
     fix: "Set the new expiry only if it is later than the current one",
@@ -408,6 +425,8 @@ const ROWS = {
     hasFix: (run) => claims.hasGuard(run) && claims.isFenced(run),
     severity: lostServerUnder(),
     fault: breaking("fail-over", "exchange"),
+    lapse: ({ how, hold, key }) =>
+      how === "failed-over" && `${key.node} failed over to a replica that lacked ${hold.worker}'s key`,
     loss: (loss, { history }) =>
       facts.wasReplaced(history, loss.key) && `${loss.key.node} changed servers and ${facts.lostText(loss)}`,
   },
@@ -463,6 +482,10 @@ const ROWS = {
         ? "safeguard"
         : withGoodClock(limitUnder("suspend"))(cited, run),
     fault: breaking("suspend"),
+    lapse: (lapse) =>
+      lapse.how === "expired" &&
+      lapse.hindrance === "pause" &&
+      `${lapse.hold.worker} was paused, and ${section.expiryText(lapse)}`,
     loss: ({ hold, key, outlivedBy }, run) => outlivedBy === "suspension" && pausedAt(key.toMs, hold, run),
     evidence: (evidence, run) => {
       const late = facts.lateWriteOf(run.history, evidence);
@@ -482,29 +505,72 @@ const ROWS = {
     },
   },
 
-  // Critical sections of a service. section-causes.ts proves these.
+  // Critical sections of a service.
   "holder-cut-off": {
     kind: "limit",
     fix: "Make the resource check fencing tokens; a holder that is cut off learns of its loss too late",
     hasFix: claims.isFenced,
     severity: () => "limit",
+    lapse: (lapse) =>
+      // A library may give up a lock that it cannot renew.
+      lapse.how === "released" && lapse.hindrance === "link"
+        ? lapse.isRenewing && `while its link was faulty, ${section.releaseText(lapse)}`
+        : section.isCutOff(lapse) && section.cutOffText(lapse),
   },
   "unlocked-section": {
     fix: "Enter only after a successful acquire, on every path: skip the work if it was refused, timed out or got an error",
+    entry: (entry) =>
+      entry.voters.length === 0 &&
+      `${section.enteredText(entry)} without a grant from the nodes${section.obstaclesText(entry)}`,
   },
-  "wrong-key": { fix: "Build the lock's key from the resource alone, in the same way in every instance" },
-  "early-release": { fix: "Await the work before the release, and print the leave line between the two" },
+  "wrong-key": {
+    fix: "Build the lock's key from the resource alone, in the same way in every instance",
+    keys: ({ holds: [first, second], keys }) =>
+      `${first.worker} locked ${keys[0]} and ${second.worker} locked ${keys[1]}, both for ${first.resource}`,
+  },
+  "early-release": {
+    fix: "Await the work before the release, and print the leave line between the two",
+    lapse: (lapse) => lapse.how === "released" && section.releaseText(lapse),
+  },
   "ignored-loss": {
     fix: "Check the result of every renewal, and stop the work as soon as one is refused",
     isLateness: true,
+    overstay: ({ hold, notice, ttlMs }) => {
+      if (notice === undefined || notice.workedMs < ttlMs) return undefined;
+      const { atMs, isRefusal, workedMs, seqs } = notice;
+      const when = isRefusal ? "its renewal was refused" : "it woke up with an expired lock";
+      const cause = `${hold.worker} worked for another ${Math.round(workedMs)} ms after ${when} at ${formatMs(atMs)} ms`;
+      const fix =
+        "Compare the clock with the lease's deadline before each step of the work, and stop once it has passed";
+      return { cause, seqs, ...(!isRefusal && { fix }) };
+    },
   },
   "stale-leader": {
     fix: "Step down one TTL after the last confirmed renewal was sent, even if later ones fail or hang",
     isLateness: true,
+    overstay: ({ hold, key, besideMs, ttlMs }) =>
+      besideMs !== undefined &&
+      besideMs >= ttlMs &&
+      `${hold.worker} lost its lock at ${formatMs(key.toMs)} ms, and stayed beside its successor for ${Math.round(besideMs)} ms`,
+    entry: ({ expired, ...entry }, { history }) =>
+      expired !== undefined &&
+      !history.header.fencing &&
+      entry.hold.fencingToken === undefined && {
+        cause: `${section.enteredText(entry)}, although its last renewal had expired at ${formatMs(expired.toMs)} ms`,
+        seqs: [entry.hold.granted.seq, ...expired.seqs.slice(-1)],
+      },
   },
   "short-ttl": {
     fix: "Renew the lock during the work, or choose a TTL above the longest critical section",
     isLateness: true,
+    lapse: (lapse) =>
+      lapse.how === "expired" && {
+        cause: `${lapse.hold.worker} was running and connected, but ${section.expiryText(lapse)}, ${lapse.lateMs} ms before the end of its critical section`,
+        seqs: lapse.seqs,
+        ...(lapse.isRenewing && {
+          fix: "Keep renewing until the work ends, well within the TTL, and from a thread that the work cannot block",
+        }),
+      },
   },
 } satisfies Record<string, CauseRow>;
 

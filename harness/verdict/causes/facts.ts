@@ -26,9 +26,10 @@ import { type Evidence, formatMs, listOf } from "../checker.ts";
 import { type Grant, grantsByHold, keysOf, lapseOf, possibleVoters } from "../redis/observed-grants.ts";
 import { assumptionOf, type Cited, type KnownRun } from "./claims.ts";
 import { kindOfFault } from "./fault-sentence.ts";
+import type { SectionFacts } from "./section-facts.ts";
 
 /** Each fact has the `seqs` of the events that record it. */
-export interface Facts {
+export interface Facts extends SectionFacts {
   /** A command that the `hygiene` checker objects to. */
   readonly change: KeyChange;
   /** A key whose end left a lease unprotected. */

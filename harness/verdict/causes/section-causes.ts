@@ -1,8 +1,9 @@
 /**
  * Explains the enter and leave lines of a chaos run from the keys on the nodes. There, a grant has the `value` of its
- * section's lease, or `votes` if it had none. Without either, an overlap has no known cause.
+ * section's lease, or `votes` if it had none. Without either, an overlap has no known cause. This file only collects
+ * the facts; the table of causes names them.
  */
-import { type Evidence, formatMs, type Verdict, verdictFromEvidence } from "../checker.ts";
+import { type Evidence, type Verdict, verdictFromEvidence } from "../checker.ts";
 import { evidenceFrom } from "../exclusion/mutual-exclusion.ts";
 import { firstIndex } from "../../model/binary-search.ts";
 import { groupBy } from "../../model/group-by.ts";
@@ -18,15 +19,9 @@ import { majorityOf } from "../../model/plan/lab-settings.ts";
 import type { Severity } from "../../model/severity.ts";
 import { changeOf, type KeyEvent } from "../../evidence/keys/key-change.ts";
 import { type CauseCode, isFencedOff, isImitation, ofServiceOverlap, ofServiceWrite } from "./cause-table.ts";
-import {
-  type Cause,
-  causeOf as provenBy,
-  found,
-  rated as ratedIn,
-  type RatedCause,
-  worstFirst,
-} from "./cause.ts";
-import { lossOf as factOfLoss } from "./facts.ts";
+import { type Cause, causeOf as provenBy, rated as ratedIn, type RatedCause, worstFirst } from "./cause.ts";
+import { type Facts, lossOf as factOfLoss } from "./facts.ts";
+import type { Lapse, Overstay } from "./section-facts.ts";
 import { lateHolders } from "./late-holders.ts";
 import { ungrantedSections } from "./ungranted-sections.ts";
 import { stuckKeys, wasTakenOver } from "./unexpiring-keys.ts";
@@ -120,11 +115,17 @@ const meets = (one: Period, other: Period): boolean => one.fromMs <= other.toMs 
 
 const rated = (history: History, cause: Cause): RatedCause => ratedIn(cause, { history, plan: undefined });
 
+const proven = <Kind extends keyof Facts>(
+  history: History,
+  kind: Kind,
+  fact: Facts[Kind],
+): Cause | undefined => provenBy(kind, fact, { history, plan: undefined });
+
 /** The cause of a command that did not compare the owner value. */
 function unchecked(history: History, event: KeyEvent): Cause | undefined {
   const change = changeOf(history, event);
   const isChecked = change.check === "value" || change.check === "atomic";
-  return isChecked ? undefined : provenBy("change", change, { history, plan: undefined });
+  return isChecked ? undefined : proven(history, "change", change);
 }
 
 /** One for each cause, however many rivals entered meanwhile. */
@@ -171,8 +172,12 @@ function causeOf(history: History, [first, second]: readonly [Hold, Hold]): Caus
   const [worst] = worstFirst(losses.flatMap((loss) => (loss === undefined ? [] : rated(history, loss))));
   // A fault explains an overlap only if it let a key pass from one holder to the other.
   if (one.resource === other.resource || hasPassedKey(history, older, younger)) return worst;
-  const keys = `${first.worker} locked ${one.resource} and ${second.worker} locked ${other.resource}`;
-  return found("wrong-key", `${keys}, both for ${first.resource}`, [first.granted.seq]);
+  const keys = [one.resource, other.resource] as const;
+  return proven(history, "keys", {
+    holds: [first, second],
+    keys,
+    seqs: [first.granted.seq, second.granted.seq],
+  });
 }
 
 /** A holder may have several keys, and its section is matched to only one of them. */
@@ -234,7 +239,8 @@ function ignoredRefusal(history: History, hold: Hold): Cause | undefined {
   if (history.header.fencing || hold.fencingToken !== undefined) return undefined;
   const refusals = indexOf(history).refusals.get(hold.id) ?? [];
   const [key] = refusals.flatMap(({ atMs }) => decisiveKey(history, hold, atMs) ?? []);
-  return key && ignoredLoss(history, hold, key);
+  const cause = key && proven(history, "overstay", overstayOf(history, hold, key));
+  return cause?.code === "ignored-loss" ? cause : undefined;
 }
 
 function releaseInFirstHalf(history: History, hold: Hold): Cause | undefined {
@@ -257,6 +263,12 @@ const indexOf = oncePerHistory((history) => {
   return {
     lives: groupBy(lives, ({ value }) => value),
     byKey,
+    // The expiry that follows a SETNX is no renewal.
+    renewed: new Set(
+      lives.flatMap((key) =>
+        writesOf(history, key).filter((one) => one.expiresInMs !== null).length > 1 ? key.resource : [],
+      ),
+    ),
     lapsed: lives.filter(({ end }) => end.kind !== "deleted"),
     compared: new Set(changes.flatMap(({ by, value }) => ((by?.read ?? by?.condition) ? value : []))),
     quorums: new Map(quorums),
@@ -294,51 +306,53 @@ function lossOf(history: History, hold: Hold, atMs: number): Cause | undefined {
   const key = wasTakenOver(history, lost, ttlOf(history, hold))
     ? { ...lost, seqs: lost.seqs, end: { kind: "expired" } as const }
     : withLateJump(history, lost);
-  const { end, node, seqs } = key;
+  const { end, seqs } = key;
+  const ended = (how: Lapse["how"]): Cause | undefined =>
+    proven(history, "lapse", lapseOf(history, hold, { key, how }));
   const last = history.events[seqs.at(-1) ?? -1];
-  if (end.kind === "deleted" && last?.kind === "key-deleted")
-    return unchecked(history, last) ?? earlyRelease(history, hold, key);
+  if (end.kind === "deleted" && last?.kind === "key-deleted") {
+    const isInTime = hold.believedUntil.atMs <= key.toMs + STAMP_ERROR_MS;
+    return unchecked(history, last) ?? (isInTime ? undefined : ended("released"));
+  }
   // A node stamps a command after it has run it, so a key can seem to have a little time left.
   if (end.kind === "overwritten" && end.remainingMs > Math.min(ttlOf(history, hold) / 4, FAULT_DELAY_MS))
-    return found("overwrite", `a SET replaced ${hold.worker}'s key on ${node}`, seqs);
-  const hasExpired = end.kind === "expired" || end.kind === "overwritten";
-  return (
-    ignoredLoss(history, hold, key) ??
-    staleLeader(history, hold, key) ??
-    (hasExpired ? expiry(history, hold, key) : lostKey(history, hold, key))
-  );
+    return ended("replaced");
+  const overstay = proven(history, "overstay", overstayOf(history, hold, key));
+  if (overstay !== undefined) return overstay;
+  if (end.kind === "expired" || end.kind === "overwritten") return ended("expired");
+  return wasFailedOver(history, key)
+    ? ended("failed-over")
+    : proven(history, "loss", factOfLoss(history, hold, key));
 }
 
-function lostKey(history: History, hold: Hold, key: KeyLife): Cause | undefined {
-  const cause = provenBy("loss", factOfLoss(history, hold, key), { history, plan: undefined });
-  // A real failover has downtime, so only the fault tells it from a restart.
-  const fault = eventsOf(history, "fault-applied").find(
-    ({ nodes, atMs }) => nodes.includes(key.node) && atMs >= key.toMs,
+/** A real failover has downtime, so only the fault tells it from a restart. An older history has only the fault's id. */
+function wasFailedOver(history: History, { end, node, toMs }: KeyLife): boolean {
+  const applied = eventsOf(history, "fault-applied").find(
+    ({ nodes, atMs }) => nodes.includes(node) && atMs >= toMs,
   );
-  return cause?.code === "restarted-empty" && fault?.fault.startsWith("failover") === true
-    ? found("failover", `${key.node} failed over to a replica that lacked ${hold.worker}'s key`, cause.seqs)
-    : cause;
+  const kind = applied?.faultKind ?? applied?.fault.split("-")[0] ?? "";
+  return end.kind === "node-down" && ["fail-over", "exchange-node", "failover"].includes(kind);
 }
 
-/** A finite job ends sooner or later, but a leader that misses its loss stays for as long as the fault lasts. */
-function staleLeader(history: History, hold: Hold, key: KeyLife): Cause | undefined {
+function overstayOf(history: History, hold: Hold, key: KeyLife): Overstay {
+  // A finite job ends sooner or later, but a leader that misses its loss stays for as long as the fault lasts.
   const rivals =
     leaderships(history)
       .get(hold.resource)
       ?.filter(({ worker, believedUntil }) => worker !== hold.worker && believedUntil.atMs > key.toMs) ?? [];
   const paused = pauses(history, hold);
-  const besideMs = rivals.reduce((ms, { granted, believedUntil }) => {
-    const afterMs = (atMs: number): number =>
-      Math.max(0, remainderMs(hold, Math.max(atMs, key.toMs), paused));
-    return ms + afterMs(granted.atMs) - afterMs(believedUntil.atMs);
-  }, 0);
+  const afterMs = (atMs: number): number => Math.max(0, remainderMs(hold, Math.max(atMs, key.toMs), paused));
   const [rival] = rivals;
-  if (rival === undefined || besideMs < ttlOf(history, hold)) return undefined;
-  const cause = `${hold.worker} lost its lock at ${formatMs(key.toMs)} ms, and stayed beside its successor for ${Math.round(besideMs)} ms`;
-  return found("stale-leader", cause, [
-    ...key.seqs.slice(-1),
-    ...(keysOf(history, rival)[0]?.seqs.slice(0, 1) ?? []),
-  ]);
+  return {
+    hold,
+    key,
+    ttlMs: ttlOf(history, hold),
+    notice: noticeOf(history, hold, key),
+    besideMs:
+      rival &&
+      rivals.reduce((ms, one) => ms + afterMs(one.granted.atMs) - afterMs(one.believedUntil.atMs), 0),
+    seqs: [...key.seqs.slice(-1), ...((rival && keysOf(history, rival)[0]?.seqs.slice(0, 1)) ?? [])],
+  };
 }
 
 /** The holds of each resource whose lock is renewed, and is given up only after a fault or when its instance ends. */
@@ -373,18 +387,6 @@ function withLateJump(history: History, key: KeyLife): KeyLife {
 
 const ttlOf = (history: History, { call }: Hold): number => indexOf(history).calls.get(call)?.ttlMs ?? 0;
 
-function earlyRelease(history: History, hold: Hold, key: KeyLife): Cause | undefined {
-  const { toMs, seqs } = key;
-  const { worker, believedUntil } = hold;
-  if (believedUntil.atMs <= toMs + STAMP_ERROR_MS) return undefined;
-  const cause = `${worker} released its lock at ${formatMs(toMs)} ms, but left the critical section at ${formatMs(believedUntil.atMs)} ms`;
-  const isCutOff = linkFaults(history, hold).some((fault) => meets(fault, { fromMs: toMs, toMs }));
-  // A library may give up a lock that it cannot renew.
-  return isCutOff && (hasEvent(history, "key-raised") || writesOf(history, key).length > 1)
-    ? found("holder-cut-off", `while its link was faulty, ${cause}`, seqs)
-    : found("early-release", cause, seqs);
-}
-
 const pauses = (history: History, hold: Hold): readonly Period[] =>
   workerPauses(history).filter(({ worker }) => worker === hold.worker);
 
@@ -397,42 +399,54 @@ function remainderMs({ believedUntil: { atMs } }: Hold, fromMs: number, except: 
   return within.reduce((ms, each) => ms - each, atMs - fromMs);
 }
 
-function ignoredLoss(history: History, hold: Hold, key: KeyLife): Cause | undefined {
+function noticeOf(history: History, hold: Hold, key: KeyLife): Overstay["notice"] {
   const refusals = indexOf(history).refusals.get(hold.id) ?? [];
   const refusal = refusals.find(({ atMs }) => decisiveKey(history, hold, atMs) !== undefined);
   const paused = pauses(history, hold);
   // After a pause, a library may see on its own clock that the lock has expired, and send no renewal.
-  const pause = paused.find((one) => meets(one, { fromMs: key.toMs, toMs: key.toMs }));
-  const knownMs = refusal?.atMs ?? pause?.toMs ?? Infinity;
+  const atMs = refusal?.atMs ?? paused.find((one) => meets(one, { fromMs: key.toMs, toMs: key.toMs }))?.toMs;
+  if (atMs === undefined) return undefined;
   // During a link fault, the refusal may not have reached the holder.
-  const ms = remainderMs(hold, knownMs, [...paused, ...linkFaults(history, hold)]);
-  if (ms < ttlOf(history, hold)) return undefined;
-  const when = refusal === undefined ? "it woke up with an expired lock" : "its renewal was refused";
-  const cause = `${hold.worker} worked for another ${Math.round(ms)} ms after ${when} at ${formatMs(knownMs)} ms`;
-  return found("ignored-loss", cause, refusal === undefined ? key.seqs : [refusal.seq]);
+  const workedMs = remainderMs(hold, atMs, [...paused, ...linkFaults(history, hold)]);
+  return {
+    atMs,
+    workedMs,
+    isRefusal: refusal !== undefined,
+    seqs: refusal === undefined ? key.seqs : [refusal.seq],
+  };
 }
 
-function expiry(history: History, hold: Hold, key: KeyLife): Cause {
+function lapseOf(history: History, hold: Hold, { key, how }: Pick<Lapse, "key" | "how">): Lapse {
   const { toMs, seqs } = key;
+  const isCutOff = linkFaults(history, hold).some((fault) => meets(fault, { fromMs: toMs, toMs }));
+  return {
+    hold,
+    key,
+    how,
+    seqs,
+    hindrance: how === "expired" ? hindranceOf(history, hold, key) : isCutOff ? "link" : undefined,
+    lateMs: Math.round(remainderMs(hold, toMs, pauses(history, hold))),
+    ttlMs: ttlOf(history, hold),
+    isRenewing:
+      indexOf(history).renewed.has(key.resource) || (how === "released" && hasEvent(history, "key-raised")),
+  };
+}
+
+/** What may have kept the holder from renewing the key, or from finishing before it expired. */
+function hindranceOf(history: History, hold: Hold, key: KeyLife): Lapse["hindrance"] {
+  const { toMs } = key;
   const unrenewed = { fromMs: writesOf(history, key).at(-1)?.atMs ?? key.fromMs, toMs };
-  const expired = `its lock expired at ${formatMs(toMs)} ms`;
   const paused = pauses(history, hold);
   // An earlier pause is no excuse if the work outlasts the TTL without it.
   const isTooLong = remainderMs(hold, unrenewed.fromMs, paused) >= ttlOf(history, hold);
   if (paused.some((pause) => meets(pause, isTooLong ? { fromMs: toMs - FAULT_DELAY_MS, toMs } : unrenewed)))
-    return found("holder-paused", `${hold.worker} was paused, and ${expired}`, seqs);
+    return "pause";
   // A client that doubles its delay after each refused connection may stay away for as long as the node was down.
   const restarts = nodeOutages(history).map(({ fromMs, toMs: upMs }) => ({
     fromMs,
     toMs: upMs + Math.max(FAULT_DELAY_MS, upMs - fromMs),
   }));
-  const lateMs = Math.round(remainderMs(hold, toMs, paused));
-  if (![...linkFaults(history, hold), ...restarts].some((outage) => meets(outage, unrenewed))) {
-    const cause = `${hold.worker} was running and connected, but ${expired}, ${lateMs} ms before the end of its critical section`;
-    return found("short-ttl", cause, seqs);
-  }
-  const cause = `${hold.worker} could not reach the nodes in time, and ${expired}`;
-  return lateMs < ttlOf(history, hold)
-    ? found("holder-cut-off", cause, seqs)
-    : found("unnoticed-expiry", `${cause}; it worked for another ${lateMs} ms`, seqs);
+  return [...linkFaults(history, hold), ...restarts].some((outage) => meets(outage, unrenewed))
+    ? "link"
+    : undefined;
 }

@@ -3,20 +3,22 @@ import { endingOf, isByRival } from "../../evidence/keys/key-change.ts";
 import type { KeyLife } from "../../evidence/keys/key-life.ts";
 import { livesOf } from "../../evidence/keys/key-lives.ts";
 import { writesOf } from "../../evidence/keys/natural-expiry.ts";
+import { holdOfKey } from "../../evidence/leases/holds.ts";
 import { workerPauses } from "../../evidence/outages.ts";
 import { eventsOf } from "../../model/history/events-of.ts";
 import type { History } from "../../model/history/history.ts";
-import { type Cause, found } from "./cause.ts";
+import { type Cause, causeOf } from "./cause.ts";
 
 /** `chaos` records `key-found` during a pause only if it has waited in vain for a rival to take the key. */
 export function stuckKeys(history: History): readonly Cause[] {
-  for (const { value, node, resource, atMs, seq, expiresInMs } of eventsOf(history, "key-found")) {
+  for (const { value, node, atMs, expiresInMs } of eventsOf(history, "key-found")) {
     const pause = workerPauses(history).find(({ fromMs, toMs }) => fromMs < atMs && atMs <= toMs);
     const key = livesOf(history, value).findLast((life) => life.node === node && life.fromMs < atMs);
     if (expiresInMs !== null || pause === undefined || key === undefined) continue;
-    const seconds = Math.round((atMs - pause.fromMs) / 1000);
-    const cause = `${resource} has no TTL. ${pause.worker} was paused for ${seconds} s while it held the key, and no other instance took the key over. A holder that crashes would block the lock for ever`;
-    return [found("no-expiry", cause, [...key.seqs.slice(0, 1), seq])];
+    const hold = holdOfKey(history, { value, atMs });
+    const seqs = [...key.seqs.slice(0, 1), ...(hold === undefined ? [] : [hold.granted.seq])];
+    const stuck = { key, worker: pause.worker, pausedMs: atMs - pause.fromMs, seqs };
+    return [causeOf("stuck", stuck, { history, plan: undefined }) ?? []].flat();
   }
   return [];
 }

@@ -5,26 +5,25 @@
 import { keyLives, livesOf } from "../../evidence/keys/key-lives.ts";
 import { writesOf } from "../../evidence/keys/natural-expiry.ts";
 import { type Hold, holdsOf } from "../../evidence/leases/holds.ts";
-import { linkOutages } from "../../evidence/outages.ts";
+import { linkOutages, nodeOutages } from "../../evidence/outages.ts";
 import { groupBy } from "../../model/group-by.ts";
 import { type History, oncePerHistory } from "../../model/history/history.ts";
 import { majorityOf } from "../../model/plan/lab-settings.ts";
-import { formatMs, listOf } from "../checker.ts";
-import { type Cause, found } from "./cause.ts";
+import { listOf } from "../checker.ts";
+import { type Cause, causeOf } from "./cause.ts";
+import type { Entry } from "./section-facts.ts";
 
 export const ungrantedSections = oncePerHistory(
   (history: History): ReadonlyMap<Hold, Cause> =>
     new Map(
       holdsOf(history).flatMap((hold) => {
-        const cause =
+        const entry =
           hold.votes?.length === 0 ? withoutGrant(history, hold) : hold.votes && mistaken(history, hold);
+        const cause = causeOf("entry", entry, { history, plan: undefined });
         return cause === undefined ? [] : [[hold, cause] as const];
       }),
     ),
 );
-
-const enteredText = ({ worker, resource, granted }: Hold): string =>
-  `${worker} entered the critical section of ${resource} at ${formatMs(granted.atMs)} ms`;
 
 /** The lives of the key that guards each resource, if it was ever locked. */
 const guardsOf = oncePerHistory((history) => {
@@ -37,7 +36,7 @@ const guardsOf = oncePerHistory((history) => {
   return new Map(keys);
 });
 
-function withoutGrant(history: History, hold: Hold): Cause {
+function withoutGrant(history: History, hold: Hold): Entry {
   const { worker, resource, granted } = hold;
   const isNow = ({ fromMs, toMs }: Record<"fromMs" | "toMs", number>): boolean =>
     fromMs <= granted.atMs && granted.atMs < toMs;
@@ -47,38 +46,30 @@ function withoutGrant(history: History, hold: Hold): Cause {
       .get(resource)
       ?.filter(isNow)
       .flatMap((key) => writesOf(history, key)) ?? [];
-  const reasons = [
-    ...(outage === undefined ? [] : [`it could not write to ${listOf(outage.nodes)} (${outage.fault})`]),
+  const down = new Set(nodeOutages(history).flatMap((one) => (isNow(one) ? one.node : [])));
+  const obstacles = [
+    ...(outage === undefined ? [] : [`it could not write to ${listOf(outage.nodes)}`]),
+    ...(down.size === 0 ? [] : [`${listOf([...down].sort())} ${down.size === 1 ? "was" : "were"} down`]),
     ...(taken?.by?.worker === undefined ? [] : [`${taken.by.worker} held ${taken.resource}`]),
   ];
-  const cause = `${enteredText(hold)} without a grant from the nodes${reasons.length === 0 ? "" : `, while ${listOf(reasons)}`}`;
-  return found("unlocked-section", cause, [granted.seq, ...(taken?.by === undefined ? [] : [taken.seq])]);
+  const seqs = [granted.seq, ...(taken?.by === undefined ? [] : [taken.seq])];
+  return { hold, voters: [], quorum: quorumOf(history), obstacles, seqs };
 }
 
-const usedNodeCount = oncePerHistory((history) => new Set(keyLives(history).map(({ node }) => node)).size);
+const quorumOf = oncePerHistory((history) =>
+  majorityOf(new Set(keyLives(history).map(({ node }) => node)).size),
+);
 
-function mistaken(history: History, hold: Hold): Cause | undefined {
+function mistaken(history: History, hold: Hold): Entry {
   const { granted, value, votes = [] } = hold;
   const keys = livesOf(history, value).filter(({ fromMs }) => fromMs <= granted.atMs + 1);
   const expired = keys.findLast(({ toMs }) => toMs <= granted.atMs);
-  const seqs = [granted.seq, ...keys.slice(-votes.length).flatMap((key) => key.seqs.slice(0, 1))];
-  if (expired !== undefined && writesOf(history, expired).length > 1) {
-    const cause = `${enteredText(hold)}, although its last renewal had expired at ${formatMs(expired.toMs)} ms`;
-    return history.header.fencing || hold.fencingToken !== undefined
-      ? undefined
-      : found("stale-leader", cause, [granted.seq, ...expired.seqs.slice(-1)]);
-  }
-  const quorum = majorityOf(usedNodeCount(history));
-  if (expired === undefined || votes.length < quorum)
-    return found(
-      "minority-grant",
-      `${enteredText(hold)} with keys on ${listOf(votes.map(({ node }) => node))}; the quorum is ${quorum}`,
-      seqs,
-    );
-  const ageMs = Math.round(granted.atMs - expired.fromMs);
-  return found(
-    "expired-grant",
-    `${enteredText(hold)} on a majority that included ${expired.node}'s vote from ${ageMs} ms earlier, which had expired`,
-    seqs,
-  );
+  return {
+    hold,
+    voters: votes.map(({ node }) => node),
+    quorum: quorumOf(history),
+    expired,
+    wasRenewed: expired !== undefined && writesOf(history, expired).length > 1,
+    seqs: [granted.seq, ...keys.slice(-votes.length).flatMap((key) => key.seqs.slice(0, 1))],
+  };
 }

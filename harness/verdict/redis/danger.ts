@@ -13,7 +13,7 @@ import {
 } from "../checker.ts";
 import type { HoldId, WorkerId } from "../../model/history/event.ts";
 import { quarantinesOf, votesDuring } from "../../evidence/keys/guard-silences.ts";
-import { type History, oncePerHistory } from "../../model/history/history.ts";
+import { hasCalls, type History, oncePerHistory } from "../../model/history/history.ts";
 import { type Hold, holdsOf, holdsWithValue } from "../../evidence/leases/holds.ts";
 import { keyLives } from "../../evidence/keys/key-lives.ts";
 import { sendersOf } from "../../evidence/keys/natural-expiry.ts";
@@ -199,7 +199,9 @@ export interface ThinSupport {
 /** The first 100 in grant order; empty if keys were not recorded. */
 export function thinSupportOf(history: History): readonly ThinSupport[] {
   const { quorum } = history.header;
-  if (!hasEvent(history, "key-set") || !knownOf(history).hasReadableKeys) return [];
+  // The leases of a service are inferred, and its resources need not be named like its keys.
+  if (!hasCalls(history.header) || !hasEvent(history, "key-set") || !knownOf(history).hasReadableKeys)
+    return [];
   const doubtful = holdsOf(history).filter(
     (hold) => hold.value !== undefined && heldThroughoutCount(history, hold) < quorum,
   );

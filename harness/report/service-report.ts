@@ -1,0 +1,45 @@
+/** The terminal report of a chaos run: each finding in its short form, or why the run passed or has no verdict. */
+import { SEVERITY_NOUNS } from "../model/severity.ts";
+import type { RunResult } from "../verdict/run-result.ts";
+import { allCauses, failingCauses } from "./causes.ts";
+import { findingLines, followersText, harmText, onlyFollows } from "./finding-text.ts";
+import { harmOf, headlineOf, isFailed } from "./headline.ts";
+import { type Palette, plainText, wrapLines } from "./text.ts";
+
+interface Layout {
+  readonly width: number;
+  readonly palette: Palette;
+}
+
+export const isServiceRun = ({ scenario, plan, outcome }: RunResult): boolean =>
+  scenario === "chaos" && (plan?.strategy === "service" || outcome === "infrastructure");
+
+/** Paragraphs. */
+export function serviceReport(run: RunResult, layout: Layout): readonly (readonly string[])[] {
+  const { width, palette } = layout;
+  const failing = isFailed(run) ? failingCauses(run) : [];
+  const followers = failing.filter((one, at) => onlyFollows(one, failing.slice(0, at)));
+  const allowed = allCauses(run).filter(({ code }) => failing.every((one) => one.code !== code));
+  const verdict = `${headlineOf(run).text}.${isFailed(run) ? ` ${run.reason.replace(/^vacuity: /, "")}` : ""}`;
+  return [
+    ...failing
+      .filter((cause) => !followers.includes(cause))
+      .map((cause) =>
+        findingLines({ harm: harmText(harmOf(run, cause), cause), causes: [cause], repeat: [] }, layout),
+      ),
+    [
+      ...(failing.length > 0
+        ? []
+        : wrapLines(verdict, width).map(isFailed(run) ? palette.bad : palette.good)),
+      ...(isFailed(run) ? [palette.strong(plainText(`Repeat: ${run.replay}`))] : []),
+      ...[
+        ...(followers.length === 0 ? [] : [followersText(followers.map(({ code }) => code))]),
+        ...allowed.map(
+          ({ code, severity, cause }) =>
+            `${isFailed(run) ? "Also seen" : "Allowed"} (${code}, ${SEVERITY_NOUNS[severity]}): ${cause}.`,
+        ),
+        ...(run.header === undefined ? [] : [`Checked ${run.summary}`]),
+      ].flatMap((line) => wrapLines(line, width)),
+    ],
+  ];
+}

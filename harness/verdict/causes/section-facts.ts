@@ -1,0 +1,91 @@
+/**
+ * The facts about a service's critical sections that the table of causes is matched against. A service reports no calls,
+ * so its leases are inferred from the keys on the nodes. section-causes.ts collects these facts.
+ */
+import type { KeyLife } from "../../evidence/keys/key-life.ts";
+import type { Hold } from "../../evidence/leases/holds.ts";
+import type { NodeName, WorkerId } from "../../model/history/event.ts";
+import { formatMs, listOf } from "../checker.ts";
+
+export interface SectionFacts {
+  /** A section that began without a valid lease. */
+  readonly entry: Entry;
+  /** A section that went on after its lease had lost its majority. It says how the lease ended. */
+  readonly lapse: Lapse;
+  /** The same section. It says how long the holder went on, although it could have known of the loss. */
+  readonly overstay: Overstay;
+  /** Two overlapping sections under different keys, of which neither passed from one holder to the other. */
+  readonly keys: KeyPair;
+  /** A key without a TTL that no rival took from its paused holder. */
+  readonly stuck: StuckKey;
+}
+
+interface Fact {
+  readonly seqs: readonly number[];
+}
+
+export interface Entry extends Fact {
+  readonly hold: Hold;
+  /** The nodes that had stored the instance's latest attempt or lease. Empty if it had none. */
+  readonly voters: readonly NodeName[];
+  readonly quorum: number;
+  /** The last of those keys to expire before the section began. */
+  readonly expired?: KeyLife | undefined;
+  /** That key had been renewed, so it was a lease and not a slow attempt. */
+  readonly wasRenewed?: boolean;
+  /** The faults and the rival that kept the instance from the lock, as clauses. */
+  readonly obstacles?: readonly string[];
+}
+
+export interface Lapse extends Fact {
+  readonly hold: Hold;
+  /** The key whose end cost the majority. */
+  readonly key: KeyLife;
+  readonly how: "released" | "replaced" | "expired" | "failed-over";
+  /** What kept the holder from renewing or finishing in time. */
+  readonly hindrance: "pause" | "link" | undefined;
+  /** How long the section went on after that key's end, without pauses. */
+  readonly lateMs: number;
+  readonly ttlMs: number;
+  /** The service renews this lock at other times. */
+  readonly isRenewing: boolean;
+}
+
+export interface Overstay extends Fact {
+  readonly hold: Hold;
+  readonly key: KeyLife;
+  readonly ttlMs: number;
+  /** The refused renewal, or else the end of the pause, after which the holder could know; and its time at work since. */
+  readonly notice:
+    | (Fact & { readonly atMs: number; readonly isRefusal: boolean; readonly workedMs: number })
+    | undefined;
+  /** How long a leader, whose section never ends by itself, ran beside its successors. */
+  readonly besideMs: number | undefined;
+}
+
+export interface KeyPair extends Fact {
+  readonly holds: readonly [Hold, Hold];
+  readonly keys: readonly [string, string];
+}
+
+export interface StuckKey extends Fact {
+  readonly key: KeyLife;
+  readonly worker: WorkerId;
+  readonly pausedMs: number;
+}
+
+export const enteredText = ({ hold: { worker, resource, granted } }: Entry): string =>
+  `${worker} entered the critical section of ${resource} at ${formatMs(granted.atMs)} ms`;
+
+export const obstaclesText = ({ obstacles = [] }: Entry): string =>
+  obstacles.length === 0 ? "" : `, while ${listOf(obstacles)}`;
+
+export const expiryText = ({ key }: Lapse): string => `its lock expired at ${formatMs(key.toMs)} ms`;
+
+export const releaseText = ({ hold: { worker, believedUntil }, key }: Lapse): string =>
+  `${worker} released its lock at ${formatMs(key.toMs)} ms, but left the critical section at ${formatMs(believedUntil.atMs)} ms`;
+
+export const isCutOff = ({ how, hindrance }: Lapse): boolean => how === "expired" && hindrance === "link";
+
+export const cutOffText = (lapse: Lapse): string =>
+  `${lapse.hold.worker} could not reach the nodes in time, and ${expiryText(lapse)}`;
