@@ -155,7 +155,9 @@ function overlapOf(history: History, holds: readonly [Hold, Hold], cause: Cause 
     code: "section-overlap",
     ...evidenceFrom(both, `both were in the critical section of ${resource}`),
   };
-  const diagnosis = cause && rated(history, cause);
+  // The story needs both sections. They are cited after the rating, to which a grant would be the lock's own claim.
+  const seqs = [...new Set([...(cause?.seqs ?? []), ...holds.map(({ granted }) => granted.seq)])];
+  const diagnosis = cause && { ...rated(history, cause), seqs };
   const severity = ofServiceOverlap(diagnosis, history);
   return { evidence, resource, severity, diagnosis: isFencedOff(diagnosis, history) ? undefined : diagnosis };
 }

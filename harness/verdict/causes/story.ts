@@ -76,7 +76,8 @@ function callerNotes(lines: readonly Line[]): readonly string[] {
 
 function stepsBehind(history: History, seqs: readonly number[]): readonly Line[] {
   const { events, holds } = cite(history, seqs);
-  const ids = events.flatMap((event) => ("call" in event ? event.call : []));
+  // The calls of a service are inferred: nobody saw them begin or succeed.
+  const ids = events.flatMap((event) => ("call" in event && hasCalls(history.header) ? event.call : []));
   const calls = callsOf(history).filter(({ id }) => ids.includes(id));
   const blockers = calls.flatMap((call) => blockersOf(history, call));
   const writes = commandsBehind(history, seqs);
@@ -283,6 +284,8 @@ function eventLines(history: History, event: HistoryEvent): readonly Line[] {
     const actor = hasCalls(history.header) ? callerOf(event.hold) : event.worker;
     return line(actor, `its write is ${event.accepted ? "accepted" : "rejected"} by the resource`);
   }
+  if (event.kind === "extend-failed" && !hasCalls(history.header))
+    return line(event.worker, "its renewal changes no key on a majority of the nodes");
   if (event.kind !== "key-found") return [];
   const left = event.expiresInMs === null ? "has no expiry" : `has ${formatMs(event.expiresInMs)} ms left`;
   return line("", `the run ends; the key on ${event.node} ${left}`);
