@@ -269,6 +269,16 @@ export const CANDIDATES: readonly Candidate[] = [
     outsideAssumptions: [],
   },
   {
+    name: "postgres-row-quorum",
+    summary: "SELECT FOR UPDATE on a primary with two standbys; a commit waits for either standby",
+    operations: `${ROW_LOCK} A failover manager must stop the old primary, and promote the standby that is furthest ahead.`,
+    ...postgres("postgres-row-quorum"),
+    needsManager: true,
+    servers: 3,
+    copies: 2,
+    outsideAssumptions: [],
+  },
+  {
     name: "postgres-optimistic",
     summary: "No separate lock: a version column",
     operations: "Every writer checks the version; work before the commit must be safe to repeat.",

@@ -148,7 +148,8 @@ const REPLICATION_GAP_MS = 1500;
  */
 export function attackOf(fault: FaultName, { candidate, nodes, ttlMs }: Targets): Attack {
   const { copies, design } = candidate;
-  const spare = nodes.slice(design === "database" ? 1 : copies);
+  // A database that insists on all its servers has no spare one. The gap then tests that its commit really waits.
+  const spare = nodes.slice(design === "database" && copies === nodes.length ? 1 : copies);
   const witnesses = nodes.slice(1, design === "database" ? 1 : copies);
   const removesOne = fault === "server-killed" || fault === "isolated-leader";
   const erasesOne = fault === "empty-restart" || fault === "clock-jump";

@@ -50,7 +50,9 @@ test("a paused holder damages unfenced rows under the lock of every system, but 
 }, 240_000);
 
 test("a failover loses an acknowledged write with an asynchronous standby, but not with a synchronous one", async () => {
-  expect(await findings("server-killed", ["postgres-row-async", "postgres-row-sync"])).toEqual({
+  const candidates = ["postgres-row-async", "postgres-row-sync", "postgres-row-quorum"];
+  expect(await findings("server-killed", candidates)).toEqual({
+    "postgres-row-quorum": "no-damage",
     "postgres-row-async": "damage-despite-fencing",
     "postgres-row-sync": "no-damage",
   });

@@ -1,4 +1,4 @@
-/** PostgreSQL, with or without a standby: as a lock service, or as a database that needs no separate lock. */
+/** PostgreSQL, with or without standbys: as a lock service, or as a database that needs no separate lock. */
 import type { Client } from "../../clients/client.ts";
 import type { System } from "../system.ts";
 
@@ -13,6 +13,7 @@ export const POSTGRES: System = {
     client("postgres-row", "No separate lock: SELECT FOR UPDATE."),
     client("postgres-row-async", "postgres-row with an asynchronous standby.", 2),
     client("postgres-row-sync", "postgres-row with a synchronous standby.", 2),
+    client("postgres-row-quorum", "postgres-row with two standbys and quorum commit.", 3),
     client("postgres-row-unsynced", "A control: postgres-row with fsync off."),
     client("postgres-optimistic", "No separate lock: a version column."),
     client("postgres-unique", "No separate lock: a unique idempotency key."),

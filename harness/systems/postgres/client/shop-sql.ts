@@ -66,13 +66,16 @@ function idempotentWrite({ job }: Reading): Statement {
   return { name: "idempotent", text, values: [job] };
 }
 
+/** `quorum` has two standbys, and a commit waits for either. The other two have one standby. */
+export type Replication = "async" | "sync" | "quorum";
+
 /** How a client without a separate lock keeps the rows correct. */
 export interface Technique {
   readonly locksRows: boolean;
   readonly servesStock: boolean;
   readonly write: (reading: Reading) => Statement;
   /** The servers' configuration, if it is not one durable server. */
-  readonly standby?: "async" | "sync";
+  readonly standby?: Replication;
   readonly skipsFsync?: true;
 }
 
@@ -82,6 +85,7 @@ export const TECHNIQUES: ReadonlyMap<string, Technique> = new Map<string, Techni
   ["postgres-row", ROW_LOCK],
   ["postgres-row-async", { ...ROW_LOCK, standby: "async" }],
   ["postgres-row-sync", { ...ROW_LOCK, standby: "sync" }],
+  ["postgres-row-quorum", { ...ROW_LOCK, standby: "quorum" }],
   ["postgres-row-unsynced", { ...ROW_LOCK, skipsFsync: true }],
   ["postgres-optimistic", { locksRows: false, servesStock: true, write: versionedWrite }],
   // A unique key rejects a repeated operation. Two sales of one item are different operations.

@@ -1,4 +1,5 @@
 /** Starts the PostgreSQL servers that a run injects faults into. */
+import { allEnded } from "../../../infra/async.ts";
 import type { ClockControl } from "../../../infra/clock/clock-control.ts";
 import { UnsupportedError } from "../../../model/errors.ts";
 import { losesPower, whyNoDiskImages } from "../../disk-image.ts";
@@ -6,15 +7,13 @@ import type { Cluster, DockerContext, LocalContext, NodeServer, Shop } from "../
 import { TOKEN_SEQUENCE } from "../client/advisory-lock.ts";
 import { countRows, SHOP_TABLES, type Technique, TECHNIQUES } from "../client/shop-sql.ts";
 import { containerRuntime } from "./container-runtime.ts";
-import { Failover, replicationOptions } from "./failover.ts";
+import { Failover, type NamedServer, replicationOptions } from "./failover.ts";
 import { PostgresServer, type Runtime, urlOf } from "./postgres-server.ts";
 import { processRuntime } from "./process-runtime.ts";
 
 const PROBE_JUMP_MS = 86_400_000;
 
-interface Member {
-  readonly name: string;
-  readonly server: PostgresServer;
+interface Member extends NamedServer {
   readonly runtime: Runtime;
 }
 
@@ -24,16 +23,16 @@ export async function startCluster(context: LocalContext | DockerContext): Promi
   assertSupported(context, technique);
   await context.linksOpen;
   const primary = await startMember(context, "A", technique);
-  const standby = technique?.standby === undefined ? undefined : await startMember(context, "B", technique);
-  const failover = standby && (await Failover.start(context, primary.server, standby.server));
-  const members = standby === undefined ? [primary] : [primary, standby];
-  const leader = (): Member => (standby !== undefined && failover?.hasPromoted === true ? standby : primary);
+  const standbys = await allEnded(standbyNames(technique).map((name) => startMember(context, name, technique)));
+  const failover = standbys.length === 0 ? undefined : await Failover.start(context, primary, standbys);
+  const members = [primary, ...standbys];
+  const leader = (): NamedServer => failover?.leader ?? primary;
   const current = async (): Promise<PostgresServer> => {
     await failover?.stop();
     return leader().server;
   };
   return {
-    nodes: members.map((member) => nodeOf(member, member === primary && standby !== undefined)),
+    nodes: members.map((member) => nodeOf(member, member === primary && failover !== undefined)),
     connectionOf: (worker) => ({
       nodes: members.map(({ name }) => ({ name, url: urlOf(ports.linkPort(worker, name)) })),
       keyPrefix: "",
@@ -44,11 +43,16 @@ export async function startCluster(context: LocalContext | DockerContext): Promi
   };
 }
 
+function standbyNames(technique: Technique | undefined): readonly string[] {
+  if (technique?.standby === undefined) return [];
+  return technique.standby === "quorum" ? ["B", "C"] : ["B"];
+}
+
 function assertSupported(context: LocalContext | DockerContext, technique: Technique | undefined): void {
   const { strategy, nodes, workload } = context.plan;
-  const count = technique?.standby === undefined ? 1 : 2;
+  const count = 1 + standbyNames(technique).length;
   if (nodes.length !== count) {
-    const servers = count === 1 ? "one server" : "two servers";
+    const servers = ["one server", "two servers", "three servers"][count - 1] ?? "";
     throw new UnsupportedError(
       `PostgreSQL runs as ${servers}, not ${nodes.length}. Set nodeCount to ${count}.`,
     );
@@ -76,7 +80,7 @@ async function startMember(
     hasDiskImage: !("engine" in context) && losesPower(plan) && (await whyNoDiskImages()) === undefined,
     settings: {
       ...(technique?.skipsFsync && { fsync: "off" }),
-      ...(technique?.standby && replicationOptions(ports, isStandby, technique.standby)),
+      ...(technique?.standby && replicationOptions(isStandby, technique.standby)),
     },
   };
   const runtime = await ("engine" in context

@@ -1,13 +1,21 @@
 /**
- * Streaming replication to one standby, and the failover manager that PostgreSQL lacks. The manager runs in the lab,
- * where faults do not reach it. It sees the primary through the last worker's link, as most clients do.
+ * Streaming replication to one or two standbys, and the failover manager that PostgreSQL lacks. The manager runs in the
+ * lab, where faults do not reach it. It sees the primary through the last worker's link, as most clients do.
+ *
+ * Under quorum commit, an acknowledged write may be on only one standby. The manager therefore promotes a standby only
+ * when all standbys are up, and takes the one that has the most.
  */
 import { setTimeout as delay } from "node:timers/promises";
 import { pollUntil } from "../../../infra/poll.ts";
 import type { RunContext } from "../../system.ts";
-import type { PortPlan } from "../../topology.ts";
 import { Session } from "../client/session.ts";
+import type { Replication } from "../client/shop-sql.ts";
 import { type PostgresServer, urlOf } from "./postgres-server.ts";
+
+export interface NamedServer {
+  readonly name: string;
+  readonly server: PostgresServer;
+}
 
 const PROBE_MS = 250;
 const PROBE_LIMIT_MS = 1500;
@@ -15,36 +23,54 @@ const PROBE_LIMIT_MS = 1500;
 const DOWN_AFTER_MS = 1000;
 const LIMIT_MS = 30_000;
 
-/** Both servers start from one stopped database, which serves as the standby's base backup. */
-export function replicationOptions(
-  ports: PortPlan,
-  isStandby: boolean,
-  mode: "async" | "sync",
-): Readonly<Record<string, string>> {
-  if (!isStandby) return { wal_keep_size: "256MB", synchronous_standby_names: mode === "sync" ? "*" : "" };
-  return { primary_conninfo: urlOf(ports.linkPort("B", "A")), wal_retrieve_retry_interval: "200ms" };
+const CAUGHT_UP = "select count(*) from pg_stat_replication where replay_lsn = pg_current_wal_flush_lsn()";
+/** Gives a row when the standby receives nothing, and has replayed all that it has. */
+const FINAL_POSITION = `
+  select pg_last_wal_replay_lsn() - '0/0' as position from pg_stat_activity
+  where wait_event = 'RecoveryRetrieveRetryInterval' and not exists (select from pg_stat_wal_receiver)`;
+
+/** All servers start from one stopped database, which serves as the standbys' base backup. */
+export function replicationOptions(isStandby: boolean, mode: Replication): Readonly<Record<string, string>> {
+  // The survivor of a pair has no standby left to wait for.
+  const waitsFor = { async: "", sync: isStandby ? "" : "*", quorum: "ANY 1 (*)" };
+  return {
+    wal_keep_size: "256MB",
+    wal_retrieve_retry_interval: "200ms",
+    synchronous_standby_names: waitsFor[mode],
+  };
 }
 
 export class Failover {
-  hasPromoted = false;
+  leader: NamedServer;
+  readonly #context: RunContext;
+  readonly #primary: NamedServer;
+  readonly #standbys: readonly NamedServer[];
   readonly #stopped = new AbortController();
   #watching: Promise<void> = Promise.resolve();
+  /** A failover that is tried again must promote the same standby. */
+  #successor: NamedServer | undefined;
 
-  /** Resolves when the standby is streaming and has caught up. */
+  private constructor(context: RunContext, primary: NamedServer, standbys: readonly NamedServer[]) {
+    this.leader = primary;
+    this.#context = context;
+    this.#primary = primary;
+    this.#standbys = standbys;
+  }
+
+  /** Resolves when the standbys are streaming and have caught up. */
   static async start(
     context: RunContext,
-    primary: PostgresServer,
-    standby: PostgresServer,
+    primary: NamedServer,
+    standbys: readonly NamedServer[],
   ): Promise<Failover> {
     const { plan, ports, closers } = context;
-    const caughtUp = "select 1 from pg_stat_replication where replay_lsn = pg_current_wal_flush_lsn()";
-    await pollUntil(() => ask(primary.connect(), caughtUp), {
+    const failover = new Failover(context, primary, standbys);
+    for (const standby of standbys) await failover.#follow(standby, primary);
+    await pollUntil(() => ask(primary, `select 1 where (${CAUGHT_UP}) = ${standbys.length}`), {
       limitMs: LIMIT_MS,
-      failure: "The PostgreSQL standby did not catch up",
+      failure: "A PostgreSQL standby did not catch up",
     });
-    const failover = new Failover();
-    const url = urlOf(ports.linkPort(plan.workers.at(-1)?.id ?? "B", "A"));
-    failover.#watching = failover.#watch(url, primary, standby);
+    failover.#watching = failover.#watch(urlOf(ports.linkPort(plan.workers.at(-1)?.id ?? "B", primary.name)));
     closers.add(() => failover.stop());
     return failover;
   }
@@ -55,11 +81,11 @@ export class Failover {
     return this.#watching;
   }
 
-  async #watch(url: string, primary: PostgresServer, standby: PostgresServer): Promise<void> {
+  async #watch(url: string): Promise<void> {
     let probe: Session | undefined;
     let failures = 0;
     let seenMs = performance.now();
-    while (!this.#stopped.signal.aborted && !this.hasPromoted) {
+    while (!this.#stopped.signal.aborted && this.leader === this.#primary) {
       try {
         if (probe?.ended.aborted !== false) probe = await Session.open(url, PROBE_LIMIT_MS);
         await probe.query({ text: "select 1" });
@@ -67,28 +93,59 @@ export class Failover {
       } catch {
         failures += 1;
       }
-      if (failures === 0 || !standby.isRunning) seenMs = performance.now();
-      if (failures > 0 && performance.now() - seenMs > DOWN_AFTER_MS) await this.#promote(primary, standby);
+      if (failures === 0 || this.#standbys.some(({ server }) => !server.isRunning)) seenMs = performance.now();
+      if (failures > 0 && performance.now() - seenMs > DOWN_AFTER_MS) await this.#promote();
       await delay(PROBE_MS);
     }
     probe?.close();
   }
 
   /** The old primary is stopped first, and does not return: it would have to be rebuilt as a standby. */
-  async #promote(primary: PostgresServer, standby: PostgresServer): Promise<void> {
+  async #promote(): Promise<void> {
     try {
-      const session = await standby.connect();
-      await primary.close();
-      const promote = "select case when pg_is_in_recovery() then pg_promote() end";
-      await ask(Promise.resolve(session), promote);
-      this.hasPromoted = true;
+      for (const standby of this.#standbys) await ask(standby, "select 1");
+      await this.#primary.server.close();
+      const successor = (this.#successor ??= await this.#mostAdvanced());
+      await ask(successor, "select case when pg_is_in_recovery() then pg_promote() end");
+      for (const standby of this.#standbys) if (standby !== successor) await this.#follow(standby, successor);
+      this.leader = successor;
     } catch {
-      // The standby is starting or has just failed. The next probe tries again.
+      // A standby is starting or has just failed. The next probe tries again.
     }
+  }
+
+  /** Streaming stops first. A standby that received more after the comparison could not follow the new primary. */
+  async #mostAdvanced(): Promise<NamedServer> {
+    const [first, ...others] = this.#standbys;
+    if (first !== undefined && others.length === 0) return first;
+    const positions = await Promise.all(
+      this.#standbys.map(async (standby) => {
+        await this.#follow(standby, undefined);
+        const row = await pollUntil(() => ask(standby, FINAL_POSITION), {
+          limitMs: LIMIT_MS,
+          failure: "A PostgreSQL standby did not finish its replay",
+        });
+        return { standby, position: Number(row["position"]) };
+      }),
+    );
+    return positions.reduce((best, other) => (other.position >= best.position ? other : best)).standby;
+  }
+
+  /** The setting is stored in the standby's data, so that it outlasts a restart. */
+  async #follow(standby: NamedServer, source: NamedServer | undefined): Promise<void> {
+    const url = source === undefined ? "" : urlOf(this.#context.ports.linkPort(standby.name, source.name));
+    await ask(standby, `alter system set primary_conninfo = '${url}'`, "select pg_reload_conf()");
   }
 }
 
-async function ask(opening: Promise<Session>, text: string): Promise<unknown> {
-  const session = await opening;
-  return await session.query({ text }).finally(() => session.close());
+/** Resolves to the first row of the last statement. */
+async function ask({ server }: NamedServer, ...statements: readonly string[]): ReturnType<Session["query"]> {
+  const session = await server.connect();
+  try {
+    let row;
+    for (const text of statements) row = await session.query({ text });
+    return row;
+  } finally {
+    session.close();
+  }
 }
