@@ -1,4 +1,4 @@
-// Runs the catalogue in simulation, then on real servers if they can be installed, then the simulated evaluation.
+// Runs the catalogue in simulation, then on real servers if they can be installed, then prints the README's answer.
 // The catalogue runs receive the arguments. With --backend, the catalogue runs only there, and missing servers are an error.
 import { spawnSync } from "node:child_process";
 import { constants } from "node:os";
@@ -54,5 +54,7 @@ if (problem === undefined) {
   console.error(notice);
   process.exit(EXIT_INFRASTRUCTURE);
 }
-lab("evaluate", "--quiet");
-if (problem !== undefined) console.log(`\nAll results above are simulated. ${notice}`);
+// A simulated evaluation compares only Redis, so its answer would differ from the README's.
+console.log("From the stored run on real servers, priced with the placeholders in examples/profile.json:\n");
+lab("evaluate", "--from", "--profile", "examples/profile.json", "--quiet");
+if (problem !== undefined) console.log(`\nThe scenarios above were simulated. ${notice}`);

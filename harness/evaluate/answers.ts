@@ -1,30 +1,32 @@
 /** Answers "what should we use?" for each kind of resource, from the results alone. The HTML report bundles this file. */
 import { countText, listText } from "../report/text.ts";
-import { estimate, missingNumbers } from "./costs.ts";
+import { type BreakEven, breakEvensOf } from "./break-evens.ts";
+import { unsafeFaults } from "./cell.ts";
+import { isPriced, unpricedFaults } from "./costs.ts";
 import type { Parameters } from "./evaluation.ts";
 import type { FaultName } from "./fault-list.ts";
-import { duration, faultsText, figure, grouped, namesText, percent, sizedName } from "./phrases.ts";
+import { capital, duration, faultsText, figure, grouped, namesText, percent, sentence } from "./phrases.ts";
 import {
-  assess,
   type Assessed,
   type Assessment,
+  bestOf,
   type Case,
   CASES,
+  type Field,
+  fieldOf,
   isWasteful,
-  riskCount,
+  needsRepair,
   shortlist,
-  unsafeFaults,
   wastedShare,
 } from "./ranking.ts";
 import type { CandidateResult } from "./results.ts";
 import {
-  alternative,
-  bestOf,
-  failOpenOrLock,
-  type Field,
+  alternativesOf,
+  doubtsAbout,
   limitMissedBy,
   undecidedRivals,
-  unpriced,
+  unlockedRival,
+  unlockedText,
   yearlyCost,
 } from "./trade-offs.ts";
 
@@ -33,13 +35,16 @@ export interface Answer {
   readonly condition: string;
   /** Absent if no candidate is shown to qualify. */
   readonly choice: string | undefined;
-  /** Without a choice: the two candidates between which only the price of a duplicate decides. */
+  /** The lock that fails open and the choice, if the missing price of a duplicate decides between them. */
   readonly contenders?: readonly string[];
   readonly headline: string;
   /** Why, and what would change the choice. */
   readonly reasons: readonly string[];
   /** The comparison behind it, which an overview omits. */
   readonly details: readonly string[];
+  readonly breakEvens: readonly BreakEven[];
+  /** The faults that can give the choice a second holder, but have no rate in the profile. */
+  readonly unpriced: readonly FaultName[];
   readonly next: string;
   readonly assessments: readonly Assessment[];
 }
@@ -74,51 +79,49 @@ export function answersOf(candidates: readonly CandidateResult[], parameters: Pa
 }
 
 export function answerOf(all: readonly CandidateResult[], forCase: Case, parameters: Parameters): Answer {
-  const measured = all.filter(({ notMeasured }) => notMeasured === undefined);
-  const locks = measured.filter(({ design }) => design !== "database");
-  const takesAll = forCase === "efficiency" && parameters.resource === "transactional";
-  const isUnchecked =
-    forCase === "neither" || (forCase === "efficiency" && parameters.resource === "neither");
-  const pool = measured
-    .filter(({ design }) => takesAll || (design === "database") === (forCase === "transactional"))
-    .filter(({ failsOpen }) => failsOpen !== true || !isUnchecked)
-    .map((result) => ({ ...result, ...assess(result, forCase, parameters) }));
-  const field = { forCase, parameters, locks, pool };
-  const [best] = bestOf(field, ({ status }) => status === "meets");
+  const field = fieldOf(all, forCase, parameters);
+  const [best] = bestOf(field);
   const head = {
     case: forCase,
     condition: CONDITIONS[forCase],
     choice: best?.name,
     next: nextCommand(field),
-    assessments: pool.map(({ candidate, status, faults }) => ({ candidate, status, faults })),
+    assessments: field.pool.map(({ candidate, status, faults }) => ({ candidate, status, faults })),
   };
-  if (best === undefined) return { ...head, ...withoutChoice(field), details: [] };
+  if (best === undefined)
+    return { ...head, ...withoutChoice(field), details: [], breakEvens: [], unpriced: [] };
   const { headline, reasons, details } = EXPLANATIONS[forCase](best, field);
-  const open = failOpenOrLock(best, field);
-  if (open !== undefined)
-    return {
-      ...head,
-      ...open,
-      choice: undefined,
-      reasons: [...open.reasons, ...unpriced(best, field)],
-      details,
-    };
+  const breakEvens = breakEvensOf(best, field);
+  const open = unlockedRival(best, field);
+  const smaller = field.pool.filter(({ servers }) => servers < best.servers);
   return {
     ...head,
+    ...(open && { contenders: [open.name, best.name] }),
     headline,
     reasons: [
       ...reasons,
       ...yearlyCost(best, field),
-      ...alternative(best, field),
-      ...(best.needsManager === true
-        ? ["Its failover needs a manager, such as Patroni, which the lab stood in for."]
-        : []),
-      ...exemption(best),
-      ...unpriced(best, field),
-      ...undecidedRivals(field, "may be as good or better"),
+      ...operatingText(best),
+      ...alternativesOf(best, field, breakEvens).map(
+        ({ condition, choice }) => `Use ${choice.title} instead if ${condition}.`,
+      ),
+      ...limitMissedBy(smaller, parameters),
+      ...doubtsAbout(best, field),
     ],
-    details,
+    details: [...unlockedText(field), ...details],
+    breakEvens,
+    unpriced: unpricedFaults(best, parameters),
   };
+}
+
+function operatingText(best: Assessed): readonly string[] {
+  const waitsFor = best.servers > 1 ? "standby is replaced" : "server is repaired";
+  return [
+    ...(needsRepair(best) === true ? [`It stops until a failed ${waitsFor}.`] : []),
+    ...(best.needsManager === true
+      ? ["Its failover needs a manager, such as Patroni, which the lab stood in for."]
+      : []),
+  ];
 }
 
 function withoutChoice(field: Field): Pick<Answer, "headline" | "reasons"> {
@@ -145,7 +148,7 @@ function withoutChoice(field: Field): Pick<Answer, "headline" | "reasons"> {
   if (pool.length === 0) return { headline: "Undecided.", reasons: ["No separate lock was measured."] };
   const failed = grouped(
     pool.filter(({ status }) => status === "fails"),
-    ({ faults }) => faultsText(faults),
+    ({ faults }) => faultsText(faults) || "a bug",
   ).map(([faults, some]) => `Ruled out by ${faults}: ${namesText(some)}.`);
   const open = undecidedRivals(field, "would be the choice");
   const headline = open.length === 0 ? "No candidate qualifies." : "Undecided.";
@@ -161,24 +164,24 @@ function faultCount({ cells }: CandidateResult): string {
 }
 
 function throughput(result: CandidateResult): string {
-  const { name, contention } = result;
+  const { title, contention } = result;
   const rate = `${figure(contention?.commitsPerSecond)} commits/s`;
   const wait = contention === undefined ? "?" : duration(contention.longestWaitMs);
-  return `${name}: ${rate}, ${percent(wastedShare(result))} wasted, waits up to ${wait}`;
+  return `${capital(title)}: ${rate}, ${percent(wastedShare(result))} wasted, waits up to ${wait}`;
 }
 
 function explainTransactional(best: Assessed, { pool, locks, parameters }: Field): Explanation {
   const lossy = pool.filter(({ cells }) => cells.some(isDamage));
   return {
-    headline: `Use ${sizedName(best)}.`,
+    headline: `Use ${best.title}.`,
     reasons: [
       `It needs no separate lock, and its rows stayed right under ${faultCount(best)}.`,
-      ...lossy.map((own) => `${own.name} lost acknowledged writes.`),
+      ...lossy.map((own) => sentence(`${own.title} lost acknowledged writes`)),
       ...wasteText(pool, parameters),
     ],
     details: [
-      ...lossy.map((own) => `${own.name} lost them under ${faultsText(unsafeFaults(own))}.`),
-      ...[...pool, ...shortlist(locks, "fenceable", parameters).slice(0, 1)].map(
+      ...lossy.map((own) => sentence(`${own.title} lost writes under ${faultsText(unsafeFaults(own))}`)),
+      ...[...pool, ...shortlist(locks, { forCase: "fenceable", parameters }).slice(0, 1)].map(
         (result) => `${throughput(result)}.`,
       ),
     ],
@@ -190,7 +193,7 @@ function wasteText(pool: readonly CandidateResult[], { contenders }: Parameters)
   if (first === undefined) return [];
   const share = percent(wastedShare(first));
   return [
-    `${first.name} wasted ${share} of its work with ${contenders} workers, so it suits rare conflicts.`,
+    `${capital(first.title)} wasted ${share} of its work with ${contenders} workers, so it suits rare conflicts.`,
   ];
 }
 
@@ -209,14 +212,14 @@ function explainFenceable(best: Assessed, { pool }: Field): Explanation {
       ? "Do not take the tokens from the Redis masters: such counters repeated or went back."
       : `In these trials, a lock's own tokens held for ${listText(sound.map(withGaps)) || "no candidate"}.`;
   return {
-    headline: `Use ${sizedName(best)}, with tokens from the resource's own database.`,
+    headline: `Use ${best.title}, with tokens from the resource's own database.`,
     reasons: [
       "If reads check the token too, this is safe with any lock or none, so cost and downtime decide.",
       ...(unsound.length === 0 ? [] : [verdict]),
     ],
     details: [
       "Storing the lock's random value with the read, and checking it with the write, is as safe. If the work fits into one transaction, a row lock is simpler.",
-      "That database must never lose a commit. Its cost and outages are left out; an advisory lock in it would need no further server.",
+      "That database must never lose a commit. Its cost and outages are the same for every option, and are left out. An advisory lock in it would need no further server.",
       ...grouped(unsound, (own) => faultsText(failures(own))).map(
         ([faults, some]) => `The own tokens of ${namesText(some)} failed under ${faults}.`,
       ),
@@ -229,44 +232,24 @@ function gapsText({ faults, status }: Assessed): string {
 }
 
 function withGaps(result: Assessed): string {
-  return result.name + gapsText(result);
+  return result.title + gapsText(result);
 }
 
-function exemption({ faults }: Assessed): readonly string[] {
-  return faults.length === 0
-    ? []
-    : [`It is undecided under ${faultsText(faults)}, which the lab could not inject.`];
-}
-
-function explainNeither(best: Assessed, field: Field): Explanation {
-  const { pool, parameters } = field;
+function explainNeither(best: Assessed, { pool }: Field): Explanation {
   const unsafe = unsafeFaults(best);
   const isUniversal = pool.every((own) => unsafeFaults(own).includes("holder-paused"));
   const outside = unsafe.every((fault) => best.outsideAssumptions.includes(fault)) ? "outside" : "despite";
-  const ranked = pool.toSorted((left, right) => riskCount(left, parameters) - riskCount(right, parameters));
-  const isAlone = pool.every(
-    (own) => own === best || riskCount(own, parameters) > riskCount(best, parameters),
-  );
-  const standing = `${sizedName(best)} is ${isAlone ? "the one" : "the cheapest of those"} that broke least.`;
-  const steady = { ...parameters, faultsPerYear: { ...parameters.faultsPerYear, "clock-jump": 0 } };
-  const [ifSteady = best] = bestOf({ ...field, parameters: steady }, ({ status }) => status === "meets");
-  const exempt = pool.filter(
-    (own) =>
-      own !== best &&
-      own.status === "meets" &&
-      own.faults.length > 0 &&
-      unsafeFaults(own).length <= unsafe.length,
-  );
+  const ranked = pool.toSorted((left, right) => left.risks - right.risks);
+  const isAlone = pool.every((own) => own === best || own.risks > best.risks);
+  const standing = `${best.title} is ${isAlone ? "the one" : "the cheapest of those"} that broke least.`;
   return {
     headline: isUniversal
       ? `No lease is safe, so use an idempotency key if you can. Otherwise, ${standing}`
-      : standing,
+      : capital(standing),
     reasons: [
       unsafe.length === 0
         ? `It had one holder under the ${faultCount(best)} tested; add a paused holder before you rely on it.`
         : `It had two holders under ${faultsText(unsafe)}, ${outside} its stated assumptions.`,
-      ...(exempt.length === 0 ? [] : [`${listText(exempt.map(withGaps))} broke no more often.`]),
-      ...(ifSteady === best ? [] : [`If your clocks never jump, use ${sizedName(ifSteady)}.`]),
       ...pool.flatMap(scenarioText),
       ...(pool.some(({ design }) => design === "consensus") ? [] : ["No consensus lock was measured."]),
     ],
@@ -281,21 +264,21 @@ function safetyText(result: CandidateResult): string {
   return unsafe.length === 0 ? "One holder in every trial" : `Two holders under ${faultsText(unsafe)}`;
 }
 
-function scenarioText({ name, cells, brokenIn = {} }: CandidateResult): readonly string[] {
+function scenarioText({ title, cells, brokenIn = {} }: CandidateResult): readonly string[] {
   return cells.flatMap(({ fault, safety }) => {
     const scenario = safety === "held" ? brokenIn[fault] : undefined;
     return scenario === undefined
       ? []
-      : `${name} held under ${faultsText([fault])} here, but scenario ${scenario} breaks its design, and it is ranked as broken.`;
+      : `${capital(title)} held under ${faultsText([fault])} here, but scenario ${scenario} breaks its design, and it is ranked as broken.`;
   });
 }
 
 function explainEfficiency(best: Assessed, { pool, parameters }: Field): Explanation {
-  const ground = estimate(best, parameters).totalCost === undefined ? "fewest servers" : "lowest yearly cost";
+  const ground = best.perYear.totalCost === undefined ? "fewest servers" : "lowest yearly cost";
   const share = wastedShare(best);
   const waste = share === undefined ? "" : `, and it wasted ${percent(share)} of its work under contention`;
   return {
-    headline: `Use ${sizedName(best)}.`,
+    headline: `Use ${best.title}.`,
     reasons: [`Of those that resumed after every fault tested, it has the ${ground}${waste}.`],
     details: [...wasteText(pool, parameters), ...pool.map((result) => `${throughput(result)}.`)],
   };
@@ -305,16 +288,16 @@ function nextCommand({ forCase, parameters }: Field): string {
   const { backend, own } = parameters;
   if (own !== undefined && backend === "simulated")
     return `npx redlock-lab explore --strategy ${own.strategy}`;
-  const isPriced = missingNumbers(parameters).length === 0;
+  const hasPrices = isPriced(parameters);
   if (backend !== "simulated") {
-    return isPriced ? "npx redlock-lab chaos --help" : "npx redlock-lab evaluate --from DIR --profile FILE";
+    return hasPrices ? "npx redlock-lab chaos --help" : "npx redlock-lab evaluate --from DIR --profile FILE";
   }
-  const needsServers = isPriced || forCase === "transactional" || forCase === "neither";
+  const needsServers = hasPrices || forCase === "transactional" || forCase === "neither";
   const words = [
     ...(needsServers ? ["--from"] : []),
     ...(parameters.resource === undefined ? [] : [`--resource ${parameters.resource}`]),
     ...(parameters.purpose === "efficiency" ? ["--purpose efficiency"] : []),
-    ...(isPriced ? ["--profile FILE"] : needsServers ? [] : ["--profile examples/profile.json"]),
+    ...(hasPrices ? ["--profile FILE"] : needsServers ? [] : ["--profile examples/profile.json"]),
   ];
   return `npx redlock-lab evaluate ${words.join(" ")}`;
 }

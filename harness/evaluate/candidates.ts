@@ -3,7 +3,10 @@ import { type LabSettings, majorityOf } from "../model/plan/lab-settings.ts";
 import type { FaultName } from "./fault-list.ts";
 
 export interface Candidate {
+  /** The id, for flags and JSON. */
   readonly name: string;
+  /** The name for people, as it stands inside a sentence. */
+  readonly title: string;
   readonly summary: string;
   readonly system: string;
   readonly strategy: string;
@@ -41,7 +44,7 @@ export interface OwnLock {
 
 export const OWN_LOCK = "your-lock";
 
-type Deployment = Omit<Candidate, "name" | "summary" | "operations">;
+type Deployment = Omit<Candidate, "name" | "title" | "summary" | "operations">;
 
 const ANY_LEASE: readonly FaultName[] = ["holder-paused"];
 const REDIS_LEASE: readonly FaultName[] = ["clock-jump", ...ANY_LEASE];
@@ -136,18 +139,22 @@ const ROW_LOCK = "Keep all effects in the transaction; set an idle-in-transactio
 export const CANDIDATES: readonly Candidate[] = [
   {
     name: "single",
+    title: "one Redis",
     summary: "One Redis without persistence: SET NX PX, compare-and-delete",
     operations: "No eviction, no clock steps; keep a crashed server down for one TTL.",
     ...textbook(1),
   },
   {
     name: "single-guarded",
+    title: "one Redis with a restart guard",
     summary: "The coordinator on one Redis, with its restart guard",
-    operations: "No eviction, no clock steps; one maximum TTL for all clients.",
+    operations:
+      "No eviction, no clock steps; one maximum TTL for all clients. A planned failover or resharding ends the held locks, and starts a quarantine.",
     ...coordinator(1),
   },
   {
     name: "single-fsync",
+    title: "one Redis with fsync",
     summary: "One Redis with appendfsync always and a delayed empty restart",
     operations:
       "No eviction, no clock steps; a disk that honours fsync; delay an empty replacement by one TTL.",
@@ -155,6 +162,7 @@ export const CANDIDATES: readonly Candidate[] = [
   },
   {
     name: "single-fail-open",
+    title: "one Redis that clients skip when it is down",
     summary: "One Redis, and clients that carry on without the lock while it is down",
     operations: "Use only if a duplicate is harmless, or if the resource checks its own tokens on reads too.",
     ...textbook(1),
@@ -164,6 +172,7 @@ export const CANDIDATES: readonly Candidate[] = [
   },
   {
     name: "replicated",
+    title: "Redis with a replica",
     summary: "A primary and an asynchronous replica behind one address, as managed Redis offers",
     operations: "No eviction, no clock steps; expect a failover to lose the newest locks.",
     ...textbook(1),
@@ -176,6 +185,7 @@ export const CANDIDATES: readonly Candidate[] = [
   },
   {
     name: "sentinel",
+    title: "Redis Sentinel",
     summary: "A primary, two replicas and three Sentinels, with appendfsync everysec",
     operations:
       "Clients must follow failovers; set min-replicas-to-write; never restart an empty primary automatically.",
@@ -184,6 +194,7 @@ export const CANDIDATES: readonly Candidate[] = [
   },
   {
     name: "sentinel-wait",
+    title: "Redis Sentinel with WAIT",
     summary: "Sentinel with WAIT for one replica, appendfsync always, and a delayed empty restart",
     operations: "As for sentinel; send WAIT on the same connection and check its count.",
     ...sentinel("sentinel-wait", 2, "aof-always"),
@@ -192,30 +203,35 @@ export const CANDIDATES: readonly Candidate[] = [
   },
   {
     name: "redlock-3",
+    title: "Redlock on three servers",
     summary: "The coordinator on three masters, with its restart guard",
     operations: `${MASTERS}; ${GUARD}.`,
     ...coordinator(3),
   },
   {
     name: "redlock-5",
+    title: "Redlock on five servers",
     summary: "The coordinator on five masters, with its restart guard",
     operations: `${MASTERS}; ${GUARD}.`,
     ...coordinator(5),
   },
   {
     name: "redlock-5-unguarded",
+    title: "textbook Redlock on five servers",
     summary: "Textbook Redlock without persistence or a restart delay",
     operations: `${MASTERS}; keep a crashed server down for one TTL.`,
     ...textbook(5),
   },
   {
     name: "redlock-5-fsync",
+    title: "textbook Redlock with fsync",
     summary: "Textbook Redlock with appendfsync always and a delayed empty restart",
     operations: `${MASTERS}; disks that honour fsync; delay an empty replacement by one TTL.`,
     ...durable(5),
   },
   {
     name: "postgres-advisory",
+    title: "a PostgreSQL advisory lock",
     summary: "An advisory lock, with an idle timeout as its lease",
     operations: "One session per holder, no transaction pooling; commit a token before using it.",
     ...postgres("postgres-advisory"),
@@ -225,6 +241,7 @@ export const CANDIDATES: readonly Candidate[] = [
   },
   {
     name: "etcd",
+    title: "etcd",
     summary: "Three members: a lease and a transaction",
     operations: "Fast disks and compaction; remove and re-add a member that lost its data.",
     ...consensus("etcd"),
@@ -232,12 +249,14 @@ export const CANDIDATES: readonly Candidate[] = [
   },
   {
     name: "zookeeper",
+    title: "ZooKeeper",
     summary: "Three members: an ephemeral sequential node",
     operations: "Session timeout limits and JVM pauses; an empty member must not vote before it has synced.",
     ...consensus("zookeeper", "zookeeper-stock"),
   },
   {
     name: "zookeeper-guarded",
+    title: "ZooKeeper with a restart guard",
     summary: "ZooKeeper with zookeeper.db.autocreate=false, so that an empty member does not vote",
     operations: "Session timeout limits and JVM pauses; create the initialize file only for a new ensemble.",
     ...consensus("zookeeper"),
@@ -245,12 +264,14 @@ export const CANDIDATES: readonly Candidate[] = [
   },
   {
     name: "postgres-row",
+    title: "a row lock on one PostgreSQL server",
     summary: "No separate lock: SELECT FOR UPDATE on one server",
     operations: ROW_LOCK,
     ...postgres("postgres-row"),
   },
   {
     name: "postgres-row-async",
+    title: "a PostgreSQL row lock with an asynchronous standby",
     summary: "SELECT FOR UPDATE, with failover to an asynchronous standby",
     operations: `${ROW_LOCK} A failover manager must stop the old primary.`,
     ...postgres("postgres-row-async"),
@@ -260,6 +281,7 @@ export const CANDIDATES: readonly Candidate[] = [
   },
   {
     name: "postgres-row-sync",
+    title: "a PostgreSQL row lock with a synchronous standby",
     summary: "SELECT FOR UPDATE, with failover to a synchronous standby",
     operations: `${ROW_LOCK} A failover manager must stop the old primary, and replace a lost standby.`,
     ...postgres("postgres-row-sync"),
@@ -270,6 +292,7 @@ export const CANDIDATES: readonly Candidate[] = [
   },
   {
     name: "postgres-row-quorum",
+    title: "a PostgreSQL row lock with two standbys",
     summary: "SELECT FOR UPDATE on a primary with two standbys; a commit waits for either standby",
     operations: `${ROW_LOCK} A failover manager must stop the old primary, and promote the standby that is furthest ahead.`,
     ...postgres("postgres-row-quorum"),
@@ -280,12 +303,14 @@ export const CANDIDATES: readonly Candidate[] = [
   },
   {
     name: "postgres-optimistic",
+    title: "a version column in PostgreSQL",
     summary: "No separate lock: a version column",
     operations: "Every writer checks the version; work before the commit must be safe to repeat.",
     ...postgres("postgres-optimistic"),
   },
   {
     name: "postgres-unique",
+    title: "a unique key in PostgreSQL",
     summary: "No separate lock: a unique idempotency key",
     operations: "Derive the key from the job, and commit it together with the job's effects.",
     ...postgres("postgres-unique"),
@@ -309,8 +334,9 @@ export function candidatesOf({
 function ownCandidate({ strategy, servers }: OwnLock): Candidate {
   return {
     name: OWN_LOCK,
+    title: "your lock",
     summary: `Your lock (${strategy}), on Redis without persistence`,
-    operations: "These faults do not search for bugs in its code; `explore` does.",
+    operations: "Run a full `explore` on its code: an evaluation searches only briefly for bugs.",
     ...textbook(servers),
     strategy,
     settings: {},
@@ -342,5 +368,5 @@ export function needsDiskImage({ system }: Candidate): boolean {
 export function controlOf(candidate: Candidate, fault: FaultName): Candidate {
   return fault === "power-loss" && needsDiskImage(candidate)
     ? { ...candidate, ...postgres("postgres-row-unsynced"), name: "postgres-row" }
-    : { name: "single", summary: "", operations: "", ...textbook(1) };
+    : { name: "single", title: "", summary: "", operations: "", ...textbook(1) };
 }

@@ -1,4 +1,5 @@
-/** What the trials of one candidate under one fault showed. */
+/** What the trials of one candidate under one fault showed. The HTML report bundles this file. */
+import type { Candidate } from "./candidates.ts";
 import type { FaultName } from "./fault-list.ts";
 import type { Proportion } from "./statistics.ts";
 
@@ -66,4 +67,24 @@ export interface Cell {
   readonly folder: string | undefined;
   /** Where the simulator differed on the same plans. */
   readonly disagreements: readonly string[];
+}
+
+export interface Tried extends Pick<Candidate, "brokenIn"> {
+  readonly cells: readonly Cell[];
+}
+
+export function cellOf({ cells }: Tried, wanted: FaultName): Cell | undefined {
+  return cells.find(({ fault }) => fault === wanted);
+}
+
+/** The faults under which it had two holders or wrong rows, in a trial or in a scenario of the catalogue. */
+export function unsafeFaults({ cells, brokenIn = {} }: Tried): readonly FaultName[] {
+  return cells.flatMap(({ fault, safety }) =>
+    safety === "two-holders" || safety === "damage" || fault in brokenIn ? [fault] : [],
+  );
+}
+
+/** The unsafe faults and the undecided ones: missing evidence is no pass. */
+export function riskyFaults({ cells, brokenIn = {} }: Tried): readonly FaultName[] {
+  return cells.flatMap(({ fault, safety }) => (safety !== "held" || fault in brokenIn ? [fault] : []));
 }

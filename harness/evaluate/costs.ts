@@ -1,20 +1,25 @@
-/** Combines the measurements with the team's own rates and prices. It invents none. The HTML report bundles this file. */
+/**
+ * Combines the measurements with the team's own rates and prices. It invents none. The HTML report bundles this file.
+ *
+ * A year costs servers, minutes down and second holders. The trials show which faults can give a second holder, but a
+ * few trials cannot show how often. Second holders are therefore a range, and the cost takes its upper end.
+ */
 import { type Candidate, hasFollowers } from "./candidates.ts";
-import type { Availability, Cell } from "./cell.ts";
+import { type Availability, type Cell, cellOf, riskyFaults, type Tried } from "./cell.ts";
 import type { Parameters } from "./evaluation.ts";
 import { causesFailover, type FaultName, hitsHolder, REPAIRED } from "./fault-list.ts";
-import { sum } from "./statistics.ts";
+import { type Proportion, sum } from "./statistics.ts";
 
-interface Measured extends Pick<Candidate, "servers" | "design" | "isManaged"> {
-  readonly cells: readonly Cell[];
-}
+type Measured = Tried & Pick<Candidate, "servers" | "design" | "isManaged">;
 
 /** `isFenced`: the resource issues and checks its own tokens, which changes what is lost without the lock. */
 export type Pricing = Parameters & { readonly isFenced?: boolean };
 
+type Range = Pick<Proportion, "low" | "high">;
+
 export interface Estimate {
-  /** Second holders. */
-  readonly incidents: { readonly expected: number; readonly high: number } | undefined;
+  /** Second holders. `expected` is the figure that has a price, which is the upper end of the range. */
+  readonly incidents: (Range & { readonly expected: number }) | undefined;
   readonly incidentsFenced: Estimate["incidents"];
   /** It includes the useful commits that a client loses while it fails open, and `assumed`. */
   readonly downtimeSeconds: number | undefined;
@@ -36,50 +41,73 @@ interface Occurrence {
   readonly repairMs: number | undefined;
 }
 
+const PRICE_FIELDS = [
+  "repairMs",
+  "faultsPerServerPerYear",
+  "costPerServerPerYear",
+  "costPerMinuteDown",
+] as const;
 const DAY_MS = 86_400_000;
 const YEAR_MS = 365 * DAY_MS;
 /** The faults that show one, two and three servers down. No candidate survives more. */
 const OVERLAPS: readonly FaultName[] = ["server-killed", "two-servers-lost", "majority-lost"];
-/** An assumed downtime of up to this share of a difference does not change its first digit. */
-const ASSUMED_SHARE_MAX = 0.05;
-
-export function cellOf({ cells }: Pick<Measured, "cells">, wanted: FaultName): Cell | undefined {
-  return cells.find(({ fault }) => fault === wanted);
-}
+/** With fewer random trials, chance would decide between two candidates that a fault breaks alike. */
+const RATE_TRIALS_MIN = 10;
 
 /** A rate for an unmeasured fault makes the total unknown. */
 export function estimate(result: Measured, pricing: Pricing): Estimate {
-  const { faultsPerYear = {}, costPerServerPerYear, costPerMinuteDown, costPerIncident, repairMs } = pricing;
+  const { all, assumed } = occurrences(result, pricing);
+  const total = (effect: (one: Occurrence) => number): number =>
+    all.length === 0 && assumed === undefined ? NaN : sum(all.map((one) => one.perYear * effect(one)));
+  const incidents = (counts: (one: Occurrence) => Range): Estimate["incidents"] => {
+    const [low, high] = [total((one) => counts(one).low), total((one) => counts(one).high)];
+    return Number.isNaN(high) ? undefined : { expected: high, low, high };
+  };
+  const assumedMs = 1000 * (assumed?.seconds ?? 0);
+  const lacksRepairTime = pricing.faultsPerServerPerYear !== undefined && pricing.repairMs === undefined;
+  const downMs = lacksRepairTime
+    ? NaN
+    : Math.min(YEAR_MS, total((one) => downtimeMs(one, result, pricing)) + assumedMs);
+  const amounts = {
+    incidents: incidents((one) => secondHolders(one, result, pricing)),
+    incidentsFenced: incidents((one) => fencedDamage(one, pricing)),
+    downtimeSeconds: known(downMs / 1000),
+    assumed,
+    cost: known(result.servers * (pricing.costPerServerPerYear ?? NaN)),
+  };
+  return { ...amounts, totalCost: totalCost(amounts, pricing) };
+}
+
+/** The cost of a year at any price of a minute down and of a second holder. */
+export function totalCost(
+  { cost = NaN, downtimeSeconds = NaN, incidents }: Omit<Estimate, "totalCost">,
+  prices: Parameters,
+  end: keyof Range = "high",
+): number | undefined {
+  const { costPerMinuteDown = NaN, costPerIncident } = prices;
+  if (!isPriced(prices)) return undefined;
+  const incidentCost = costPerIncident === undefined ? 0 : costPerIncident * (incidents?.[end] ?? NaN);
+  return known(cost + (costPerMinuteDown * downtimeSeconds) / 60 + incidentCost);
+}
+
+/** The faults that can give it a second holder, but that the profile gives no rate. */
+export function unpricedFaults(result: Measured, pricing: Pricing): readonly FaultName[] {
+  const rated = occurrences(result, pricing).all.map(({ cell }) => cell.fault);
+  return riskyFaults(result).filter(
+    (fault) => fault !== "none" && !rated.includes(fault) && pricing.faultsPerYear?.[fault] !== 0,
+  );
+}
+
+function occurrences(
+  result: Measured,
+  pricing: Pricing,
+): { readonly all: readonly Occurrence[]; readonly assumed: Estimate["assumed"] } {
+  const { faultsPerYear = {}, repairMs } = pricing;
   const { crashes, assumed } = serverCrashes(result, pricing);
   const rated = result.cells
     .filter(({ fault, verdict }) => (faultsPerYear[fault] ?? 0) > 0 && verdict !== "not-applicable")
     .flatMap((cell) => byRole({ cell, perYear: faultsPerYear[cell.fault] ?? 0, repairMs }, result, pricing));
-  const all = [...rated, ...crashes];
-  const total = (effect: (one: Occurrence) => number): number =>
-    all.length === 0 && assumed === undefined ? NaN : sum(all.map((one) => one.perYear * effect(one)));
-  const incidents = (kind: "damaged" | "damagedFenced"): Estimate["incidents"] => {
-    const expected = total((one) => incidentCounts(one, kind, pricing).expected);
-    return Number.isNaN(expected)
-      ? undefined
-      : { expected, high: total((one) => incidentCounts(one, kind, pricing).high) };
-  };
-  const assumedMs = 1000 * (assumed?.seconds ?? 0);
-  const lacksRepairTime = pricing.faultsPerServerPerYear !== undefined && repairMs === undefined;
-  const downMs = lacksRepairTime
-    ? NaN
-    : Math.min(YEAR_MS, total((one) => downtimeMs(one, result, pricing)) + assumedMs);
-  const cost = result.servers * (costPerServerPerYear ?? NaN);
-  const minuteCost = missingNumbers(pricing).length > 0 ? NaN : (costPerMinuteDown ?? NaN);
-  const unfenced = incidents("damaged");
-  const incidentCost = costPerIncident === undefined ? 0 : costPerIncident * (unfenced?.expected ?? NaN);
-  return {
-    incidents: unfenced,
-    incidentsFenced: incidents("damagedFenced"),
-    downtimeSeconds: known(downMs / 1000),
-    assumed,
-    cost: known(cost),
-    totalCost: known(cost + (minuteCost * downMs) / 60_000 + incidentCost),
-  };
+  return { all: [...rated, ...crashes], assumed };
 }
 
 function known(value: number): number | undefined {
@@ -95,10 +123,10 @@ function byRole(
   const { cell, perYear } = occurrence;
   const leader = { ...occurrence, availability: cell.availability };
   if (cell.fault !== "server-killed" || !hasFollowers(result) || method < 3) return [leader];
-  const share = perYear / result.servers;
+  const each = perYear / result.servers;
   return [
-    { ...leader, perYear: share },
-    { ...leader, availability: cell.followerAvailability, isFollower: true, perYear: perYear - share },
+    { ...leader, perYear: each },
+    { ...leader, availability: cell.followerAvailability, isFollower: true, perYear: perYear - each },
   ];
 }
 
@@ -155,44 +183,34 @@ function unlockedLosses(
   return { lostMs: lostShare * busyMs, duplicates: (duplicatesPerSecond * busyMs) / 1000 };
 }
 
-/** A damaged trial is one incident. A client that fails open has one for each duplicate. */
-function incidentCounts(
-  occurrence: Occurrence,
-  kind: "damaged" | "damagedFenced",
-  pricing: Pricing,
-): NonNullable<Estimate["incidents"]> {
-  const { cell, availability, isFollower = false } = occurrence;
-  if (isFollower) return { expected: 0, high: 0 };
-  if (availability?.unlocked !== undefined && kind === "damaged") {
-    const { duplicates } = unlockedLosses(occurrence, pricing);
-    return { expected: duplicates, high: duplicates };
-  }
-  const { count, of, high } = cell[kind];
-  return { expected: (exposure(cell, pricing) * count) / of, high: exposure(cell, pricing) * high };
+/** The second holders of one fault. A client that fails open has one for each duplicate. */
+function secondHolders(occurrence: Occurrence, result: Measured, pricing: Pricing): Range {
+  const { cell } = occurrence;
+  const seen = cell.doubleHolders.count > cell.damaged.count ? cell.doubleHolders : cell.damaged;
+  const { low, high } = share(occurrence, riskyFaults(result).includes(cell.fault) && seen, pricing);
+  const { duplicates } = unlockedLosses(occurrence, pricing);
+  return { low: Math.max(low, duplicates), high: Math.max(high, duplicates) };
 }
 
-/**
- * The cost of a minute of outage above which `larger` is cheaper; Infinity if it saves no time. If that depends on a
- * fault that was not measured, the result is that fault.
- */
-export function breakEven(
-  smaller: Measured,
-  larger: Measured,
-  pricing: Pricing,
-): number | FaultName | undefined {
-  if (pricing.faultsPerServerPerYear === undefined) return undefined;
-  const [few, many] = [estimate(smaller, pricing), estimate(larger, pricing)];
-  const savedSeconds = (few.downtimeSeconds ?? NaN) - (many.downtimeSeconds ?? NaN);
-  const extraCost = (many.cost ?? NaN) - (few.cost ?? NaN);
-  if (Number.isNaN(savedSeconds + extraCost)) return undefined;
-  const open = [few.assumed, many.assumed].find(
-    (assumed) => assumed !== undefined && assumed.seconds > ASSUMED_SHARE_MAX * Math.abs(savedSeconds),
-  );
-  return open?.fault ?? (savedSeconds > 0 ? extraCost / (savedSeconds / 60) : Infinity);
+/** The damage that the token from the grant leaves. */
+function fencedDamage(occurrence: Occurrence, pricing: Pricing): Range {
+  const { verdict, damagedFenced } = occurrence.cell;
+  return share(occurrence, verdict !== "no-damage" && verdict !== "needs-fencing" && damagedFenced, pricing);
+}
+
+/** The share of such faults that do harm. `seen` is false if the candidate survives the fault. */
+function share({ cell, isFollower = false }: Occurrence, seen: Proportion | false, pricing: Pricing): Range {
+  if (seen === false || isFollower) return { low: 0, high: 0 };
+  if (cell.verdict === "not-measured" && !cell.isUnsupported) return { low: NaN, high: NaN };
+  const { low, high } = seen.of < RATE_TRIALS_MIN ? { low: 0, high: 1 } : seen;
+  return { low: exposure(cell, pricing) * low, high: exposure(cell, pricing) * high };
+}
+
+export function isPriced(parameters: Parameters): boolean {
+  return PRICE_FIELDS.every((name) => parameters[name] !== undefined);
 }
 
 /** The profile fields that a comparison in money still lacks. */
 export function missingNumbers(parameters: Parameters): readonly string[] {
-  const names = ["repairMs", "faultsPerServerPerYear", "costPerServerPerYear", "costPerMinuteDown"] as const;
-  return names.filter((name) => parameters[name] === undefined);
+  return PRICE_FIELDS.filter((name) => parameters[name] === undefined);
 }

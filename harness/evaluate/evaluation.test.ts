@@ -7,11 +7,11 @@ import type { RunPlan } from "../model/plan/run-plan.ts";
 import { shopTotals } from "../model/workload/shop.ts";
 import { answerOf, answersOf } from "./answers.ts";
 import { CANDIDATE_NAMES } from "./candidates.ts";
-import { breakEven } from "./costs.ts";
+import { unsafeFaults } from "./cell.ts";
 import { METHOD, type Parameters, parametersFrom, type Trial } from "./evaluation.ts";
 import { FAULT_NAMES } from "./fault-list.ts";
-import { mastersAnswer } from "./masters.ts";
-import { type Case, unsafeFaults } from "./ranking.ts";
+import { mastersAnswer, payOffPrice } from "./masters.ts";
+import type { Case } from "./ranking.ts";
 import { recommend } from "./recommendation.ts";
 import { resultsOf } from "./results.ts";
 import { runTrials } from "./run-trials.ts";
@@ -179,10 +179,8 @@ describe("the answer", () => {
   test("names the break-even, which needs the team's numbers", () => {
     const priced = { ...PARAMETERS, ...NUMBERS };
     // Two more servers cost 1200, and save four repairs of 30 minutes.
-    expect(breakEven(resultOf("single"), resultOf("redlock-3"), priced)).toBeCloseTo(10, 1);
-    expect(mastersAnswer(candidatesOf(), priced).at(-1)).toMatch(
-      /independently, three .* 10 per minute.*five .* 14,000/,
-    );
+    expect(payOffPrice(candidatesOf(), 3, priced)).toBeCloseTo(10, 1);
+    expect(mastersAnswer(candidatesOf(), priced).join(" ")).toMatch(/three .* over 10\..*five .* 14,000/);
     expect(mastersAnswer(candidatesOf(), PARAMETERS).at(-1)).toMatch(/give repairMs, faultsPerServerPerYear/);
     expect(resultOf("single").perYear).toEqual({});
   });
@@ -215,7 +213,7 @@ describe("the answer", () => {
     }));
     const { choice, reasons } = answer("neither", {}, spared);
     expect(choice).toBe("single-guarded");
-    expect(reasons.join(" ")).toContain("single-fsync (undecided under a power loss)");
+    expect(reasons.join(" ")).toMatch(/fsync ranks below .* only because the lab cannot inject a power loss/);
     expect(answer("efficiency", { candidates: ["single-fsync"] }, spared)).toMatchObject({
       choice: "single-fsync",
       reasons: expect.arrayContaining([expect.stringContaining("undecided under a power loss")]),
@@ -228,7 +226,7 @@ describe("the answer", () => {
     }));
     expect(answer("neither", {}, immune)).toMatchObject({
       choice: "redlock-5",
-      reasons: expect.arrayContaining([mentioning("clocks never jump", "single-fsync", "1 server")]),
+      reasons: expect.arrayContaining([mentioning("one Redis with fsync", "clocks never jump")]),
     });
     expect(answer("neither", { faultsPerYear: { "clock-jump": 0 } }, immune).choice).toBe("single-fsync");
   });
@@ -247,7 +245,7 @@ describe("the answer", () => {
     );
     const { choice, reasons } = answer("fenceable", {}, partial);
     expect(choice).toBe("single-fsync");
-    expect(reasons.at(-1)).toMatch(/^single .* undecided under a slow network/);
+    expect(reasons.at(-1)).toMatch(/^One Redis may .* a slow network undecided/);
   });
 
   test("a pass does not count without its control trial", () => {
@@ -265,7 +263,7 @@ describe("the answer", () => {
     expect(verdict({ maxRecoveryMs: 1000, purpose: "efficiency" })).toMatchObject({
       redlock: "use",
       cheapestLock: "redlock-3",
-      text: expect.stringMatching(/single-fsync stopped for longer than your limit/),
+      text: expect.stringMatching(/one Redis with fsync stopped for longer than your limit/),
     });
   });
 });
@@ -274,7 +272,7 @@ test("incidents come only from the user's rates", () => {
   const parameters = { ...PARAMETERS, faultsPerYear: { "holder-paused": 10 }, costPerServerPerYear: 7 };
   expect(resultOf("redlock-5", trials, parameters).perYear).toMatchObject({
     incidents: { expected: 10 },
-    incidentsFenced: { expected: 0, high: expect.closeTo(9.75) },
+    incidentsFenced: { expected: 0, high: 0 },
     cost: 35,
   });
   expect(resultOf("redlock-5", [], parameters).perYear).toEqual({ cost: 35 });

@@ -1,6 +1,7 @@
 /** The stored form of an evaluation, and the user's profile. Every report is derived from these. */
 import { z } from "zod";
 import { UsageError } from "../model/errors.ts";
+import { faultName } from "../model/faults/fault-names.ts";
 import { SHOP_TOTALS_SCHEMA } from "../model/history/event-schema.ts";
 import { messageFromIssues, PLAIN_ERRORS } from "../model/schema-errors.ts";
 import { CANDIDATE_NAMES, OWN_LOCK } from "./candidates.ts";
@@ -36,14 +37,21 @@ function knownFields<Shape extends z.ZodRawShape>(shape: Shape): z.ZodObject<Sha
   return z.strictObject(shape, {
     error: (issue) =>
       issue.code === "unrecognized_keys"
-        ? `there is no field called ${issue.keys.join(" or ")}; choose from ${Object.keys(shape).join(", ")}`
+        ? `there is no field called ${issue.keys.join(" or ")}; choose from ${Object.keys(shape).map(faultName).join(", ")}`
         : undefined,
   });
 }
 
 const CHOICES = {
   candidates: z.array(candidate).min(1),
-  faults: z.array(fault).min(1),
+  faults: z
+    .array(
+      z.enum(FAULT_NAMES, {
+        error: ({ input }) =>
+          `expected one of ${FAULT_NAMES.map(faultName).join(", ")}, not ${JSON.stringify(input)}`,
+      }),
+    )
+    .min(1),
   ttlMs: within(RANGES.ttlMs),
   holdMs: within(RANGES.holdMs),
   workers: within(RANGES.workers),
@@ -166,6 +174,15 @@ const TRIAL_SCHEMA = z.object({
   contention: CONTENTION_SCHEMA.optional(),
 });
 
+/** The short `explore` of the user's lock. */
+const OWN_SEARCH_SCHEMA = z.object({
+  schedules: count,
+  /** Worst first. */
+  bugs: z.array(z.object({ code: z.string(), cause: z.string(), fix: z.string(), replay: z.string() })),
+  /** Why a search without bugs is no pass. */
+  whyUndecided: z.string().optional(),
+});
+
 const EVALUATION_SCHEMA = z.object({
   schema: z.literal(EVALUATION_FORMAT),
   parameters: PARAMETERS_SCHEMA,
@@ -183,6 +200,7 @@ const EVALUATION_SCHEMA = z.object({
     .min(1),
   shard: z.object({ number: count.min(1), count: count.min(1).max(1000) }),
   interrupted: z.boolean(),
+  ownSearch: OWN_SEARCH_SCHEMA.optional(),
   trials: z.array(TRIAL_SCHEMA),
 });
 
@@ -191,6 +209,7 @@ export type Measurement = z.infer<typeof MEASUREMENT_SCHEMA>;
 export type Unlocked = z.infer<typeof UNLOCKED_SCHEMA>;
 export type Performance = z.infer<typeof PERFORMANCE_SCHEMA>;
 export type Contention = z.infer<typeof CONTENTION_SCHEMA>;
+export type OwnSearch = z.infer<typeof OWN_SEARCH_SCHEMA>;
 export type Trial = Readonly<z.infer<typeof TRIAL_SCHEMA>>;
 export type Evaluation = Readonly<z.infer<typeof EVALUATION_SCHEMA>>;
 
@@ -225,10 +244,11 @@ export function parametersFrom(values: unknown): Parameters {
     );
   }
   const omitted = FAULT_NAMES.find((name) => (faultsPerYear[name] ?? 0) > 0 && !faults.includes(name));
-  if (omitted !== undefined) throw new UsageError(`faultsPerYear.${omitted} needs ${omitted} in --faults.`);
+  if (omitted !== undefined)
+    throw new UsageError(`faultsPerYear.${faultName(omitted)} needs ${faultName(omitted)} in --faults.`);
   for (const name of ["maxRecoveryMs", "faultsPerServerPerYear"] as const) {
     if (parameters[name] !== undefined && !faults.includes("server-killed"))
-      throw new UsageError(`${name} needs server-killed in --faults.`);
+      throw new UsageError(`${name} needs ${faultName("server-killed")} in --faults.`);
   }
   return {
     ...parameters,
@@ -245,10 +265,15 @@ export function evaluationFromJson(json: unknown, file: string): Evaluation {
 /** The fields that decide the trials. The others only price them. */
 export const SET_UP_FIELDS = SET_UP_SCHEMA.keyof().options;
 
+/** A value of the set-up for a message, with the faults named as in --help. */
+export function settingText(value: unknown): string {
+  return JSON.stringify(Array.isArray(value) ? value.map(String).map(faultName) : value);
+}
+
 /** @throws UsageError if the evaluation in `source` had other trials. */
 export function assertSameParameters(wanted: Parameters, found: Parameters, source: string): void {
   for (const name of SET_UP_FIELDS) {
-    const [own, other] = [JSON.stringify(wanted[name]), JSON.stringify(found[name])];
+    const [own, other] = [settingText(wanted[name]), settingText(found[name])];
     if (own === other) continue;
     throw new UsageError(`${source} is from a different evaluation: its ${name} is ${other}, not ${own}.`);
   }

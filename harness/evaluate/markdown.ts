@@ -2,17 +2,18 @@
 import { faultName } from "../model/faults/fault-names.ts";
 import type { TableView } from "../report/html/page.ts";
 import { markdownTable } from "../report/table.ts";
-import { countText, markdownCode, markdownText, paragraphs, truncate } from "../report/text.ts";
-import { answersOf, requestedCases } from "./answers.ts";
+import { countText, markdownCode, markdownText, paragraphs, plainText, truncate } from "../report/text.ts";
+import { answersOf } from "./answers.ts";
 import type { Cell } from "./cell.ts";
+import { type Decision, decisionOf } from "./decision.ts";
 import { type Evaluation, PROFILE_FIELDS, type Trial } from "./evaluation.ts";
-import { mastersAnswer, QUESTION, verdictOf } from "./masters.ts";
+import { mastersAnswer } from "./masters.ts";
 import { leaseText, switchingAnswer } from "./own-options.ts";
-import { figure, grouped, SAFETY_TEXTS, stopText } from "./phrases.ts";
-import { limits, scope } from "./render.ts";
+import { capital, figure, grouped, SAFETY_TEXTS, stopText } from "./phrases.ts";
+import { limits, scope, unfinished } from "./render.ts";
 import { type CandidateResult, resultsOf, trialsOf } from "./results.ts";
 import { type Proportion, sum } from "./statistics.ts";
-import { contentionTable, estimateTable, summaryTable } from "./tables.ts";
+import { contentionTable, estimateTables, summaryTable } from "./tables.ts";
 
 type Lines = readonly string[];
 type Candidates = readonly CandidateResult[];
@@ -23,10 +24,10 @@ export function evaluationMarkdown(evaluation: Evaluation): string {
   const masters = mastersAnswer(candidates, parameters);
   const answers = answersOf(candidates, parameters);
   const switching = switchingAnswer(candidates, parameters);
-  const verdict = verdictOf(candidates, parameters, answers.slice(0, requestedCases(parameters).length));
   const document = paragraphs([
     ["# Lock evaluation"],
-    [`**${QUESTION} ${verdict}**`, ...masters],
+    ...decisionMarkdown(decisionOf(candidates, parameters)),
+    unfinished(evaluation).map(markdownText),
     ...answers.flatMap(({ condition, headline, reasons, details, next }) => [
       [`## ${condition}`],
       [`**${headline}** ${reasons.join(" ")}`],
@@ -34,11 +35,12 @@ export function evaluationMarkdown(evaluation: Evaluation): string {
       [`Next: ${markdownCode(next)}`],
     ]),
     ...(switching.length === 0 ? [] : [["## Your lock"], switching.map(markdownText)]),
+    ...(masters.length === 0 ? [] : [["## What more servers buy"], masters]),
     ["## The TTL"],
     leaseText(candidates, parameters),
     ...[
       summaryTable(candidates),
-      estimateTable(candidates, parameters),
+      ...estimateTables(candidates, parameters),
       contentionTable(candidates, parameters),
       speedTable(evaluation, candidates),
     ].flatMap(tableSection),
@@ -55,6 +57,26 @@ export function evaluationMarkdown(evaluation: Evaluation): string {
     ...tableSection(uncountedTable(trials)),
   ]);
   return `${document.trimEnd()}\n`;
+}
+
+/** The README shows this part of the shipped run. */
+export function decisionMarkdown(decision: Decision): readonly Lines[] {
+  const { bug, headline, lead, head, rows, change, doubts, numbers, notes } = decision;
+  const hasCases = rows[0]?.condition !== undefined;
+  const table = markdownTable(
+    hasCases ? ["Case", ...head] : head,
+    rows.map(({ condition, cells }) => [
+      ...(condition === undefined ? [] : [condition]),
+      ...head.map((_, column) => cells[column] ?? ""),
+    ]),
+  );
+  return [
+    bug === undefined ? [] : [`**${markdownText(bug.text)}**`, `Replay: ${markdownCode(bug.replay)}`],
+    [`**${headline}** ${lead}`.trimEnd()],
+    rows.length === 0 ? [] : table,
+    change === "" ? [] : [`**What would change this:** ${change}`],
+    [...doubts, numbers, ...notes].map((text) => `- ${plainText(text).replaceAll("<", "&lt;")}`),
+  ];
 }
 
 function tableSection({ title, note, head, rows }: TableView): readonly Lines[] {
@@ -89,10 +111,10 @@ function speedTable({ parameters }: Evaluation, candidates: Candidates): TableVi
     title: "Speed and size",
     note: `One uncontended worker, measured alone. Latency is that of the acquire or, without a separate lock, of the whole update. ${caveat} Processes and memory need the local backend on Linux.`,
     head: ["Candidate", "p50 ms", "p99 ms", "Samples", "Cycles/s", "Processes", "Memory MB"],
-    rows: candidates.map(({ name, performance: own }) => {
+    rows: candidates.map(({ title, performance: own }) => {
       const megabytes = own?.memoryBytes === undefined ? undefined : own.memoryBytes / 1e6;
       return [
-        name,
+        capital(title),
         ...[own?.p50Ms, own?.p99Ms, own?.samples, own?.cyclesPerSecond, own?.processes, megabytes].map(
           figure,
         ),
@@ -110,7 +132,7 @@ function controlTable(trials: readonly Trial[]): TableView {
       .filter(({ timing }) => timing === "control")
       .map(({ fault, candidate, measurement, status }) => {
         const effect = (measurement?.unfenced.stock?.lostUpdates ?? 0) > 0 ? "broke" : "stopped";
-        const name = candidate === "single" ? candidate : `${candidate} with fsync off`;
+        const name = candidate === "single" ? "One Redis" : "PostgreSQL with fsync off";
         return [faultName(fault), name, measurement === undefined ? status : effect];
       }),
   };
@@ -119,8 +141,10 @@ function controlTable(trials: readonly Trial[]): TableView {
 function simulationSection({ trials }: Evaluation, candidates: Candidates): readonly Lines[] {
   const compared = trials.filter(({ simulated }) => simulated !== undefined).length;
   if (compared === 0) return [];
-  const rows = candidates.flatMap(({ name, cells }) =>
-    cells.flatMap(({ fault, disagreements }) => disagreements.map((text) => [name, faultName(fault), text])),
+  const rows = candidates.flatMap(({ title, cells }) =>
+    cells.flatMap(({ fault, disagreements }) =>
+      disagreements.map((text) => [capital(title), faultName(fault), text]),
+    ),
   );
   return [
     ["## Simulation and real servers"],
@@ -132,8 +156,9 @@ function simulationSection({ trials }: Evaluation, candidates: Candidates): read
 }
 
 function candidateSection(result: CandidateResult, trials: readonly Trial[]): readonly Lines[] {
-  const { name, summary, operations, cells, notMeasured } = result;
-  if (notMeasured !== undefined) return [[`### ${name}`], [`Not measured. ${markdownText(notMeasured)}`]];
+  const { name, title, summary, operations, cells, notMeasured } = result;
+  const heading = [`### ${capital(title)} (${markdownCode(name)})`];
+  if (notMeasured !== undefined) return [heading, [`Not measured. ${markdownText(notMeasured)}`]];
   const figures = cells.map((cell) => cellFigures(cell, result, trials));
   const rows = cells.map(({ fault, safety, verdict, folder }, index) => [
     faultName(fault),
@@ -143,7 +168,7 @@ function candidateSection(result: CandidateResult, trials: readonly Trial[]): re
     folder === undefined || verdict === "no-damage" ? "" : markdownCode(folder),
   ]);
   const head = ["Fault", "Safety", ...(figures[0] ?? []).map(([label]) => label), "Run"];
-  return [[`### ${name}`], [`${summary}. ${operations}`], markdownTable(head, rows)];
+  return [heading, [`${summary}. ${operations}`], markdownTable(head, rows)];
 }
 
 const OWN_TOKENS: Readonly<Record<Cell["verdict"], string>> = {

@@ -1,12 +1,14 @@
 /** Says what three Redis masters buy over one, and five over three. The HTML report bundles this file. */
 import { faultName } from "../model/faults/fault-names.ts";
 import { listText } from "../report/text.ts";
-import type { Answer } from "./answers.ts";
-import { breakEven, cellOf, estimate, missingNumbers } from "./costs.ts";
+import { type Answer, requestedCases } from "./answers.ts";
+import { flipsOf, isMeasured } from "./break-evens.ts";
+import { cellOf, unsafeFaults } from "./cell.ts";
+import { estimate, missingNumbers } from "./costs.ts";
 import type { Parameters } from "./evaluation.ts";
 import type { FaultName } from "./fault-list.ts";
 import { duration, faultsText, roughly, sentence } from "./phrases.ts";
-import { needsRepair, unsafeFaults } from "./ranking.ts";
+import { type Case, fieldOf, needsRepair } from "./ranking.ts";
 import type { CandidateResult } from "./results.ts";
 
 interface Step {
@@ -16,16 +18,14 @@ interface Step {
 
 export const QUESTION = "Is Redlock worth five servers?";
 
-const COUNTS: Readonly<Record<number, string>> = { 1: "one", 3: "three", 5: "five" };
-const count = ({ servers }: CandidateResult): string => COUNTS[servers] ?? String(servers);
+const isFive = (name: string | undefined): boolean => name?.startsWith("redlock-5") === true;
 
 /** The first sentence of every report: yes, no, or what it depends on. */
 export function verdictOf(
   candidates: readonly CandidateResult[],
   parameters: Parameters,
-  answers: readonly Pick<Answer, "case" | "condition" | "choice" | "contenders" | "assessments">[],
+  answers: readonly Pick<Answer, "case" | "condition" | "choice" | "assessments">[],
 ): string {
-  const isFive = (name: string | undefined): boolean => name?.startsWith("redlock-5") === true;
   const five = candidates.find(({ name, notMeasured }) => isFive(name) && notMeasured === undefined);
   const locked = answers.filter((answer) => answer.case !== "transactional");
   if (locked.length === 0) return "No: one database needs no separate lock.";
@@ -40,11 +40,9 @@ export function verdictOf(
   if (won.length > 0 && !rivals.some(({ candidate }) => candidate === "redlock-3"))
     return "Not measured against three: add redlock-3 to --candidates.";
   if (won.length > 0)
-    return won.length === locked.length ? "Yes, with your numbers." : `Yes, ${conditions(won)}.`;
-  const open = locked.filter(({ choice, contenders }) => choice === undefined && contenders === undefined);
+    return won.length === locked.length ? "Yes, with these numbers." : `Yes, ${conditions(won)}.`;
+  const open = locked.filter(({ choice }) => choice === undefined);
   if (open.length > 0) return `Undecided ${conditions(open)}.`;
-  if (locked.some(({ contenders }) => contenders?.some(isFive)))
-    return "It depends on what a duplicate costs you.";
   if (missingNumbers(parameters).length > 0) {
     return parameters.maxRecoveryMs === undefined
       ? "It depends on what downtime costs you."
@@ -52,7 +50,7 @@ export function verdictOf(
   }
   const { assumed, totalCost } = estimate(five, parameters);
   const fault = assumed?.fault ?? (totalCost === undefined ? "server-killed" : undefined);
-  return fault === undefined ? "No, not with your numbers." : `Not measured under ${faultsText([fault])}.`;
+  return fault === undefined ? "No, not with these numbers." : `Not measured under ${faultsText([fault])}.`;
 }
 
 /** Empty unless two sizes were measured. */
@@ -68,7 +66,7 @@ export function mastersAnswer(candidates: readonly CandidateResult[], parameters
     ...steps.flatMap(availabilityGain),
     ...safetyGain(guarded, largest),
     ...guardGain(plain, guarded ?? largest),
-    ...payOff(steps, parameters),
+    ...payOff(candidates, largest, parameters),
   ].map(sentence);
 }
 
@@ -78,9 +76,8 @@ function availabilityGain({ smaller, larger }: Step): readonly string[] {
     .filter((fault) => needsRepair(smaller, fault) === true);
   const gains = waits.filter((fault) => needsRepair(larger, fault) === false);
   if (gains.length === 0) return [];
-  const others = `${count(smaller)} ${smaller.servers === 1 ? "waits" : "wait"}`;
   return [
-    `${count(larger)} masters keep working through ${faultsText(gains)}, while ${others} for the repair`,
+    `${larger.title} keeps working through ${faultsText(gains)}, while ${smaller.title} waits for the repair`,
   ];
 }
 
@@ -92,35 +89,59 @@ function prevented(unsafe: CandidateResult, safe: CandidateResult): readonly Fau
 function safetyGain(one: CandidateResult | undefined, many: CandidateResult): readonly string[] {
   const gains = one === undefined ? [] : prevented(one, many);
   if (gains.length > 0)
-    return [`${count(many)} had one holder under ${faultsText(gains)}, where one had two`];
+    return [`${many.title} had one holder under ${faultsText(gains)}, where one Redis had two`];
   const unsafe = unsafeFaults(many);
   if (unsafe.length === 0) return [];
-  return [`${count(many)} still had two holders under ${faultsText(unsafe)}`];
+  return [`${many.title} still had two holders under ${faultsText(unsafe)}`];
 }
 
 function guardGain(plain: CandidateResult | undefined, guarded: CandidateResult): readonly string[] {
   const gains = plain === undefined ? [] : prevented(plain, guarded);
   if (gains.length === 0) return [];
   const stopMs = Math.max(...gains.map((fault) => cellOf(guarded, fault)?.availability?.stoppedMs ?? 0));
-  const subject =
-    guarded.servers === 1 ? "on one master too, the restart guard" : `the guarded ${guarded.name}`;
+  const subject = guarded.servers === 1 ? "on one Redis too, the restart guard" : guarded.title;
   const price = stopMs === 0 ? "" : `, but stops for its maximum TTL (${duration(stopMs)})`;
   return [`${subject} prevents two holders after ${faultsText(gains)}${price}`];
 }
 
-function payOff(steps: readonly Step[], parameters: Parameters): readonly string[] {
-  const missing = missingNumbers(parameters);
-  const clauses = steps.flatMap(({ smaller, larger }, index) => {
-    const price = breakEven(smaller, larger, parameters);
-    if (price === undefined) return [];
-    if (typeof price === "string")
-      return [`the break-even of ${count(larger)} is not measured: it needs ${faultName(price)} in --faults`];
-    if (price === Infinity) return [`${count(larger)} masters saved no downtime in these trials`];
-    return index === 0
-      ? [`${count(larger)} masters pay off above ${roughly(price)} per minute of outage`]
-      : [`${count(larger)} above ${roughly(price)}`];
+/** The first requested case that uses a separate lock. The break-evens of Redlock are given for it. */
+export function lockCaseOf(parameters: Parameters): Case | undefined {
+  return requestedCases(parameters).find((forCase) => forCase !== "transactional");
+}
+
+/** The cost of a minute down from which Redlock on so many servers beats every other option. */
+export function payOffPrice(
+  candidates: readonly CandidateResult[],
+  servers: 3 | 5,
+  parameters: Parameters,
+): number | undefined {
+  const forCase = lockCaseOf(parameters);
+  if (forCase === undefined) return undefined;
+  const isWanted = ({ name }: CandidateResult): boolean => name.startsWith(`redlock-${servers}`);
+  const flips = flipsOf("costPerMinuteDown", fieldOf(candidates, forCase, parameters));
+  const flip = flips.find(({ under, over }) => isWanted(over) && !isWanted(under));
+  return flip !== undefined && isMeasured(flip) ? flip.value : undefined;
+}
+
+function payOff(
+  candidates: readonly CandidateResult[],
+  largest: CandidateResult,
+  parameters: Parameters,
+): readonly string[] {
+  const missing = missingNumbers(parameters).filter((name) => name !== "costPerMinuteDown");
+  if (missing.length > 0) return [`for the break-even, give ${listText(missing)} in a profile`];
+  const scope = requestedCases(parameters).length > 1 ? "if the resource can check a token, " : "";
+  const clauses = ([3, 5] as const).flatMap((servers) => {
+    const price = payOffPrice(candidates, servers, parameters);
+    const title = `Redlock on ${servers === 3 ? "three" : "five"} servers`;
+    return price === undefined
+      ? []
+      : `${scope}${title} is the best option once a minute down costs over ${roughly(price)}`;
   });
-  const others = parameters.faultsPerYear === undefined ? "" : " apart from your faultsPerYear";
-  if (clauses.length > 0) return [`if servers fail independently${others}, ${clauses.join(", and ")}`];
-  return missing.length === 0 ? [] : [`for the break-even, give ${listText(missing)} in a profile`];
+  const fault = estimate(largest, parameters).assumed?.fault;
+  if (fault === undefined) return clauses;
+  return [
+    ...clauses,
+    `the break-even of ${largest.title} is not measured: it needs ${faultName(fault)} in --faults`,
+  ];
 }

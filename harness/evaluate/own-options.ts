@@ -2,11 +2,12 @@
 import { countText } from "../report/text.ts";
 import { answerOf, requestedCases } from "./answers.ts";
 import { OWN_LOCK } from "./candidates.ts";
-import { cellOf, estimate } from "./costs.ts";
+import { cellOf, unsafeFaults } from "./cell.ts";
+import { estimate } from "./costs.ts";
 import type { Parameters } from "./evaluation.ts";
 import type { FaultName } from "./fault-list.ts";
-import { duration, faultsText, figure, sizedName } from "./phrases.ts";
-import { needsRepair, unsafeFaults } from "./ranking.ts";
+import { duration, faultsText, figure } from "./phrases.ts";
+import { needsRepair } from "./ranking.ts";
 import { renewalMs } from "./renewal.ts";
 import type { CandidateResult } from "./results.ts";
 
@@ -15,16 +16,39 @@ type Candidates = readonly CandidateResult[];
 /** The share of a lease that the clients reserve for clock drift. */
 const DRIFT_FACTOR = 0.01;
 
+/** What the search for bugs found in the user's lock. It leads the answer, because a bug outweighs every figure. */
+export function searchText(candidates: Candidates): readonly string[] {
+  const own = candidates.find(({ name }) => name === OWN_LOCK);
+  if (own === undefined) return [];
+  const {
+    bugs = [],
+    schedules = 0,
+    whyUndecided,
+  } = own.search ?? { whyUndecided: "No search for bugs has run." };
+  const [bug] = bugs;
+  if (bug === undefined) {
+    return whyUndecided === undefined
+      ? [`A short search (${countText(schedules, "schedule")}) found no bug in your lock.`]
+      : [
+          `Your lock may have bugs that these trials miss: run \`redlock-lab explore\` on it. ${whyUndecided}`,
+        ];
+  }
+  return [
+    "Your lock has a bug, so fix or replace it first.",
+    `In a short search, ${bug.cause}.`,
+    `Fix: ${bug.fix}.`,
+  ];
+}
+
 /** Compares the user's lock with the best other lock of each case. Empty without `--strategy` or `--exec`. */
 export function switchingAnswer(candidates: Candidates, parameters: Parameters): readonly string[] {
   const own = candidates.find(({ name }) => name === OWN_LOCK);
   if (own === undefined) return [];
   if (own.notMeasured !== undefined) return [`Your lock was not measured: ${own.notMeasured}`];
+  // A lock that needs too few votes keeps working without a majority. That is its bug, and no advantage.
+  if (own.search?.bugs[0] !== undefined) return searchText(candidates);
   const others = candidates.filter((result) => result !== own);
-  const choices = requestedCases(parameters).flatMap((forCase) => {
-    const { choice, contenders = [] } = answerOf(others, forCase, parameters);
-    return choice ?? contenders;
-  });
+  const choices = requestedCases(parameters).map((forCase) => answerOf(others, forCase, parameters).choice);
   const unsafe = unsafeFaults(own);
   const open = own.cells.filter(({ safety }) => safety === "undecided").map(({ fault }) => fault);
   const stuck = own.cells
@@ -42,7 +66,7 @@ export function switchingAnswer(candidates: Candidates, parameters: Parameters):
       .map((other) => {
         const [gains, losses] = [advantages(other, own, parameters), advantages(own, other, parameters)];
         const gained = gains.length === 0 ? "nothing that was measured" : gains.join("; ");
-        return `Switching to ${sizedName(other)} would gain ${gained}.${losses.length === 0 ? "" : ` It would give up ${losses.join("; ")}.`}`;
+        return `Switching to ${other.title} would gain ${gained}.${losses.length === 0 ? "" : ` It would give up ${losses.join("; ")}.`}`;
       }),
   ];
 }

@@ -6,7 +6,7 @@ import type { Cell } from "./cell.ts";
 import type { Evaluation, Parameters, Trial } from "./evaluation.ts";
 import { cellFigures } from "./markdown.ts";
 import { recommend } from "./recommendation.ts";
-import { limits, scope } from "./render.ts";
+import { limits, scope, unfinished } from "./render.ts";
 import { type CandidateResult, resultsOf, trialsOf } from "./results.ts";
 import { candidateTable, contentionTable } from "./tables.ts";
 
@@ -29,6 +29,8 @@ export interface EvaluationPage extends Page {
   readonly parameters: Parameters;
   readonly candidates: readonly CandidateView[];
   readonly machines: readonly string[];
+  /** Says so if planned trials are missing. */
+  readonly unfinished: readonly string[];
 }
 
 export function evaluationPage(
@@ -56,6 +58,7 @@ export function evaluationPage(
     runs,
     parameters,
     candidates,
+    unfinished: unfinished(evaluation),
     machines: [
       ...new Set(executions.map(({ startedAt, hardware }) => `${startedAt.slice(0, 10)} on ${hardware}`)),
     ],

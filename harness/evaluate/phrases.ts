@@ -1,5 +1,5 @@
 /** The figures and names of an evaluation in words. The HTML report bundles this file. */
-import { countText, listText } from "../report/text.ts";
+import { listText } from "../report/text.ts";
 import type { Candidate } from "./candidates.ts";
 import type { Cell, Safety } from "./cell.ts";
 import { causesFailover, FAULT_TEXTS, type FaultName } from "./fault-list.ts";
@@ -16,13 +16,15 @@ export function percent(share: number | undefined): string {
 }
 
 export function duration(ms: number): string {
+  if (ms >= 3 * 3_600_000) return `${figure(ms / 3_600_000)} h`;
   if (ms >= 120_000) return `${figure(ms / 60_000)} min`;
-  return `${(ms / 1000).toFixed(ms < 10_000 ? 1 : 0)} s`;
+  return `${(ms / 1000).toFixed(ms < 9950 ? 1 : 0)} s`;
 }
 
 /** Whole numbers from 10, and two significant digits below. */
 export function figure(value: number | undefined): string {
   if (value === undefined) return "?";
+  if (value > 0 && value < 1e-6) return "almost 0";
   if (value < 10) return String(Number(value.toPrecision(2)));
   return String(Math.round(value)).replaceAll(/\B(?=(\d{3})+$)/g, ",");
 }
@@ -36,16 +38,30 @@ export function faultsText(faults: readonly FaultName[]): string {
   return listText(faults.map((fault) => FAULT_TEXTS[fault][0]));
 }
 
-export function namesText(results: readonly Candidate[]): string {
-  return listText(results.map(({ name }) => name));
+export function namesText(results: readonly Pick<Candidate, "title">[]): string {
+  return listText(results.map(({ title }) => title));
 }
 
-export function sizedName({ name, servers }: Candidate): string {
-  return `${name} (${countText(servers, "server")})`;
+/** The makers of etcd never give it a capital. */
+export function capital(text: string): string {
+  return text.startsWith("etcd") ? text : text.charAt(0).toUpperCase() + text.slice(1);
 }
 
 export function sentence(text: string): string {
-  return `${text.charAt(0).toUpperCase()}${text.slice(1)}.`;
+  return `${capital(text)}.`;
+}
+
+export function rangeText(low: string, high: string): string {
+  return low === high ? high : `${low} to ${high}`;
+}
+
+/** Completes "it happens ...". */
+export function frequencyText(perYear: number): string {
+  if (roughly(perYear) === "1") return "once a year";
+  if (roughly(perYear) === "2") return "twice a year";
+  return perYear > 0.5 || perYear === 0
+    ? `${roughly(perYear)} times a year`
+    : `once in ${roughly(1 / perYear)} years`;
 }
 
 /** A stop after a repair that is shorter than this is the restart itself. */

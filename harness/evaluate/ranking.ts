@@ -1,6 +1,6 @@
 /** Decides which candidates qualify for a case, and which of them is best. The HTML report bundles this file. */
-import type { Cell } from "./cell.ts";
-import { cellOf, estimate, type Pricing } from "./costs.ts";
+import { type Cell, cellOf, riskyFaults } from "./cell.ts";
+import { estimate, isPriced, totalCost } from "./costs.ts";
 import type { Parameters } from "./evaluation.ts";
 import type { FaultName } from "./fault-list.ts";
 import type { CandidateResult } from "./results.ts";
@@ -11,21 +11,79 @@ export type Case = (typeof CASES)[number];
 export interface Assessment {
   readonly candidate: string;
   readonly status: "meets" | "fails" | "undecided";
-  /** The faults that it fails under or, otherwise, that lack evidence. */
+  /** The faults that it fails under or, otherwise, that lack evidence. A lock with a bug fails without any. */
   readonly faults: readonly FaultName[];
 }
 
-export type Assessed = CandidateResult & Assessment;
+/** A candidate in one case. Its `perYear` is that of the case. */
+export interface Assessed extends CandidateResult, Assessment {
+  /** The number of faults that can break it, without those that the team rates as never happening. */
+  readonly risks: number;
+}
+
+/** What one case chooses from. */
+export interface Field {
+  readonly forCase: Case;
+  readonly parameters: Parameters;
+  /** The measured separate locks, and the measured candidates that this case can choose. */
+  readonly locks: readonly Assessed[];
+  readonly pool: readonly Assessed[];
+}
 
 /** Lower is better. Scores within the tolerance of the best are equal, so that noise does not decide. */
-type Criterion = readonly [score: (result: CandidateResult) => number, tolerance: (best: number) => number];
+type Criterion = readonly [score: (result: Assessed) => number, tolerance?: number];
 
 const WASTE_MAX = 0.1;
+const COST_TOLERANCE = 0.01;
 const UNKNOWN = Number.MAX_SAFE_INTEGER;
-const exactly = (): number => 0;
 
-export function pricingFor(forCase: Case, parameters: Parameters): Pricing {
-  return { ...parameters, isFenced: forCase === "fenceable" };
+export function fieldOf(all: readonly CandidateResult[], forCase: Case, parameters: Parameters): Field {
+  const pricing = { ...parameters, isFenced: forCase === "fenceable" };
+  const measured = all
+    .filter(({ notMeasured }) => notMeasured === undefined)
+    .map((own) => ({
+      ...own,
+      ...assess(own, forCase, parameters),
+      perYear: estimate(own, pricing),
+      risks: riskCount(own, parameters),
+    }));
+  const takesAll = forCase === "efficiency" && parameters.resource === "transactional";
+  const isUnchecked =
+    forCase === "neither" || (forCase === "efficiency" && parameters.resource === "neither");
+  const pool = measured
+    .filter(({ design }) => takesAll || (design === "database") === (forCase === "transactional"))
+    .filter(({ failsOpen }) => failsOpen !== true || !isUnchecked);
+  return { forCase, parameters, pool, locks: measured.filter(({ design }) => design !== "database") };
+}
+
+/** The same field at other prices. Rates and times must stay as they are, because `perYear` rests on them. */
+export function pricedAt(
+  field: Field,
+  prices: Pick<Partial<Parameters>, "costPerMinuteDown" | "costPerIncident">,
+): Field {
+  return { ...field, parameters: { ...field.parameters, ...prices } };
+}
+
+export function meets({ status }: Assessment): boolean {
+  return status === "meets";
+}
+
+/** Failing open trades downtime for duplicates, so it competes only if both have a price. */
+export function bestOf(field: Field, test: (result: Assessed) => boolean = meets): readonly Assessed[] {
+  const { pool, parameters } = field;
+  const rivals = pool.filter((own) => test(own) && (pricesIncidents(parameters) || own.failsOpen !== true));
+  return shortlist(rivals, field);
+}
+
+/** The candidates that qualify, best first. */
+export function ranked(field: Field): readonly Assessed[] {
+  const [best] = bestOf(field);
+  if (best === undefined) return [];
+  return [best, ...ranked({ ...field, pool: field.pool.filter((own) => own !== best) })];
+}
+
+export function pricesIncidents(parameters: Parameters): boolean {
+  return parameters.costPerIncident !== undefined && isPriced(parameters);
 }
 
 export function wastedShare({ contention }: CandidateResult): number | undefined {
@@ -36,19 +94,8 @@ export function isWasteful(result: CandidateResult): boolean {
   return (wastedShare(result) ?? 0) > WASTE_MAX;
 }
 
-/** The faults under which it had two holders or wrong rows, in a trial or in a scenario of the catalogue. */
-export function unsafeFaults({ cells, brokenIn = {} }: CandidateResult): readonly FaultName[] {
-  return cells.flatMap(({ fault, safety }) =>
-    safety === "two-holders" || safety === "damage" || fault in brokenIn ? [fault] : [],
-  );
-}
-
-/** Counts a fault that is undecided, and leaves out one that the team rates as never happening. */
-export function riskCount(result: CandidateResult, { faultsPerYear = {} }: Parameters): number {
-  const unsafe = unsafeFaults(result);
-  return result.cells.filter(
-    ({ fault, safety }) => (safety !== "held" || unsafe.includes(fault)) && faultsPerYear[fault] !== 0,
-  ).length;
+function riskCount(result: CandidateResult, { faultsPerYear = {} }: Parameters): number {
+  return riskyFaults(result).filter((fault) => faultsPerYear[fault] !== 0).length;
 }
 
 /** Whether any role's loss needs one. Undefined if it was not measured. */
@@ -81,7 +128,8 @@ export function assess(result: CandidateResult, forCase: Case, parameters: Param
     return forCase === "efficiency" ? availability?.recoveryMs === null : safety === "damage";
   };
   const failed = cells.filter(fails).map(({ fault }) => fault);
-  if (failed.length > 0) return { candidate, status: "fails", faults: failed };
+  if (failed.length > 0 || result.search?.bugs[0] !== undefined)
+    return { candidate, status: "fails", faults: failed };
   const open = cells.filter(
     ({ safety, availability }) => availability === undefined || safety === "undecided",
   );
@@ -97,23 +145,61 @@ export function assess(result: CandidateResult, forCase: Case, parameters: Param
 }
 
 /** The best of the pool, in the order of the candidate list. More than one means that they measured alike. */
-export function shortlist<Result extends CandidateResult>(
-  pool: readonly Result[],
-  forCase: Case,
-  parameters: Parameters,
-): readonly Result[] {
-  const pricing = pricingFor(forCase, parameters);
-  const criteria: readonly Criterion[] = [
-    [(result) => (forCase === "neither" ? riskCount(result, parameters) : 0), exactly],
-    [(result) => Number(result.contention === undefined || isWasteful(result)), exactly],
-    [({ workloads }) => -workloads.length, exactly],
-    [(result) => estimate(result, pricing).totalCost ?? UNKNOWN, (best) => best / 100],
-    [({ servers }) => servers, exactly],
-    [(result) => Number(needsRepair(result) ?? true), exactly],
-    [(result) => cellOf(result, "server-killed")?.availability?.stoppedMs ?? UNKNOWN, () => 1000],
-  ];
-  return criteria.reduce((left, [score, tolerance]) => {
+export function shortlist(
+  pool: readonly Assessed[],
+  { forCase, parameters }: Pick<Field, "forCase" | "parameters">,
+): readonly Assessed[] {
+  const suitable = bestBy(pool, [
+    [(own) => (forCase === "neither" ? own.risks : 0)],
+    [(own) => Number(own.contention === undefined || isWasteful(own))],
+    [({ workloads }) => -workloads.length],
+    // A separate lock needs the database too, so it can only add servers and downtime.
+    [({ design }) => Number(design !== "database")],
+  ]);
+  return bestBy(withoutNearEquals(suitable, parameters), [
+    [({ perYear }) => totalCost(perYear, parameters) ?? UNKNOWN],
+    [(own) => pricedIncidents(own, parameters)],
+    [({ servers }) => servers],
+    [(own) => Number(needsRepair(own) ?? true)],
+    [(own) => cellOf(own, "server-killed")?.availability?.stoppedMs ?? UNKNOWN, 1000],
+  ]);
+}
+
+function bestBy(pool: readonly Assessed[], criteria: readonly Criterion[]): readonly Assessed[] {
+  return criteria.reduce((left, [score, tolerance = 0]) => {
+    if (left.length < 2) return left;
     const best = Math.min(...left.map(score));
-    return left.filter((result) => score(result) <= best + tolerance(best));
+    return left.filter((own) => score(own) <= best + tolerance);
   }, pool);
+}
+
+function pricedIncidents({ perYear }: Assessed, parameters: Parameters): number {
+  return pricesIncidents(parameters) ? (perYear.incidents?.high ?? UNKNOWN) : 0;
+}
+
+/**
+ * Two set-ups with equally many servers often differ by a stop of some milliseconds, which is noise. If their servers
+ * and downtime cost the same within 1%, only the safer one competes, or else the one that is listed first.
+ *
+ * The price of a second holder has no part in this. Otherwise a higher price could let in a riskier candidate.
+ */
+function withoutNearEquals(pool: readonly Assessed[], parameters: Parameters): readonly Assessed[] {
+  if (!isPriced(parameters)) return pool;
+  const withoutIncidents = { ...parameters, costPerIncident: undefined };
+  const entries = pool.map((result) => ({
+    result,
+    cost: totalCost(result.perYear, withoutIncidents) ?? NaN,
+    incidents: pricedIncidents(result, parameters),
+    risks: pricesIncidents(parameters) ? result.risks : 0,
+  }));
+  const kept: typeof entries = [];
+  for (const own of entries.toSorted(
+    (left, right) => left.incidents - right.incidents || left.risks - right.risks,
+  )) {
+    const hasEqual = kept.some(
+      ({ result, cost }) => result.servers === own.result.servers && cost <= (1 + COST_TOLERANCE) * own.cost,
+    );
+    if (!hasEqual) kept.push(own);
+  }
+  return pool.filter((own) => kept.some(({ result }) => result === own));
 }

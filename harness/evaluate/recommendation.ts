@@ -1,6 +1,6 @@
 /** The `recommendation` field of evaluation.json: one verdict on Redlock, derived from the answers. */
 import { answerOf, requestedCases } from "./answers.ts";
-import { missingNumbers } from "./costs.ts";
+import { isPriced } from "./costs.ts";
 import type { Parameters } from "./evaluation.ts";
 import { assess, type Assessment } from "./ranking.ts";
 import type { CandidateResult } from "./results.ts";
@@ -35,7 +35,7 @@ export function recommend(candidates: readonly CandidateResult[], parameters: Pa
   const chosen = candidates.find(({ name }) => name === lock.choice);
   const verdict = redlocks.includes(lock.choice ?? "") ? "use" : "do-not-use";
   const hasConsensus = candidates.some((own) => own.design === "consensus" && own.notMeasured === undefined);
-  const weighsDowntime = parameters.maxRecoveryMs !== undefined || missingNumbers(parameters).length === 0;
+  const weighsDowntime = parameters.maxRecoveryMs !== undefined || isPriced(parameters);
   // Redlock must beat a consensus lock for correctness, and one server must win on more than its size.
   const isDecided =
     verdict === "use" ? purpose === "efficiency" || hasConsensus : chosen?.servers !== 1 || weighsDowntime;

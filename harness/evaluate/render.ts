@@ -1,11 +1,12 @@
 /** Renders an evaluation for the terminal and as JSON. */
 import { textTable } from "../report/table.ts";
-import { jsonText, listText, paragraphs, truncate, WIDTH_DEFAULT, wrapLines } from "../report/text.ts";
-import { type Answer, answerOf, answersOf, requestedCases } from "./answers.ts";
-import type { Evaluation, Parameters, Trial } from "./evaluation.ts";
+import { listText, paragraphs, plainText, truncate, WIDTH_DEFAULT, wrapLines } from "../report/text.ts";
+import { type Answer, answersOf, requestedCases } from "./answers.ts";
+import { hasFollowers } from "./candidates.ts";
+import { type Decision, decisionOf } from "./decision.ts";
+import type { Evaluation, Trial } from "./evaluation.ts";
 import { FAULT_NAMES } from "./fault-list.ts";
-import { mastersAnswer, QUESTION, verdictOf } from "./masters.ts";
-import { hasFollowers, OWN_LOCK } from "./candidates.ts";
+import { mastersAnswer, verdictOf } from "./masters.ts";
 import { leaseText, switchingAnswer } from "./own-options.ts";
 import { faultsText, grouped, namesText } from "./phrases.ts";
 import { recommend } from "./recommendation.ts";
@@ -13,90 +14,130 @@ import { type CandidateResult, resultsOf } from "./results.ts";
 import { summaryTable } from "./tables.ts";
 import { listTrials } from "./trial-plans.ts";
 
-/** With more candidates, the terminal lists only those that an answer names. */
-const ROWS_MAX = 6;
+/** `quiet` leaves out what would change the answer, and `verbose` adds the reasons. */
+export type Detail = "quiet" | "normal" | "verbose";
 
-const ALWAYS_SHOWN = [OWN_LOCK, "redlock-5"];
+/** The widths at which the name wraps, and the downtime and cost together. The last column gets the rest. */
+const NAME_WIDTH = 24;
+const FIGURES_WIDTH = 16;
 
 const wrap = (text: string): readonly string[] => wrapLines(text, WIDTH_DEFAULT);
 
 export function evaluationJson(evaluation: Evaluation): string {
   const results = resultsOf(evaluation);
+  const { candidates } = results;
   const { trials, ...head } = evaluation;
-  return jsonText({
+  const { parameters } = head;
+  const answers = answersOf(candidates, parameters);
+  return oneItemPerLine({
     ...head,
-    verdict: titleAnswer(results.candidates, head.parameters),
-    answers: answersOf(results.candidates, head.parameters),
-    recommendation: recommend(results.candidates, head.parameters),
-    fiveVersusOne: mastersAnswer(results.candidates, head.parameters),
-    switching: switchingAnswer(results.candidates, head.parameters),
+    verdict: verdictOf(candidates, parameters, answers.slice(0, requestedCases(parameters).length)),
+    answers,
+    recommendation: recommend(candidates, parameters),
+    fiveVersusOne: mastersAnswer(candidates, parameters),
+    switching: switchingAnswer(candidates, parameters),
     ...results,
     trials,
   });
 }
 
-function titleAnswer(candidates: readonly CandidateResult[], parameters: Parameters): string {
-  const answers = requestedCases(parameters).map((forCase) => answerOf(candidates, forCase, parameters));
-  return verdictOf(candidates, parameters, answers);
+/** Gives each field a line, and each item of a list, so that `grep` and `diff` show whole trials. */
+function oneItemPerLine(fields: Readonly<Record<string, unknown>>): string {
+  const lines = Object.entries(fields)
+    .filter(([, value]) => value !== undefined)
+    .map(([name, value]) => {
+      const items = Array.isArray(value) ? value.map((item) => `    ${JSON.stringify(item)}`) : [];
+      return `  "${name}": ${items.length === 0 ? JSON.stringify(value) : `[\n${items.join(",\n")}\n  ]`}`;
+    });
+  return `{\n${lines.join(",\n")}\n}\n`;
 }
 
-/** Only the answers: what to use in each case, and last whether Redlock is worth five servers. */
-export function briefEvaluationText({ parameters, trials }: Evaluation): string {
-  const { candidates } = resultsOf({ parameters, trials });
-  const answers = requestedCases(parameters).map((forCase) => answerOf(candidates, forCase, parameters));
+export function evaluationText(evaluation: Evaluation, detail: Detail = "normal"): string {
+  const { candidates } = resultsOf(evaluation);
+  const decision = decisionOf(candidates, evaluation.parameters);
+  const { bug, headline, lead, change, doubts, numbers, notes } = decision;
   return paragraphs([
-    answers.flatMap((answer) => answerLines({ ...answer, reasons: [] }, false)),
-    wrap([QUESTION, titleAnswer(candidates, parameters), ...mastersAnswer(candidates, parameters)].join(" ")),
+    bug === undefined ? [] : [...wrap(bug.text), `Replay: ${plainText(bug.replay)}`],
+    wrap(`${headline} ${lead}`),
+    decisionTable(decision),
+    change === "" || detail === "quiet" ? [] : wrap(`What would change this: ${change}`),
+    [...wrap([...unfinished(evaluation), ...doubts].join(" ")), ...wrap([numbers, ...notes].join(" "))],
+    ...(detail === "verbose" ? reasonLines(evaluation, candidates) : []),
   ]);
 }
 
-export function evaluationText(evaluation: Evaluation): string {
+/** `textTable` wraps only one column, and here both the first and the last can be long. */
+function decisionTable({ head, rows }: Decision): readonly string[] {
+  const full = rows.filter(({ cells }) => cells.length > 1);
+  const indent = rows[0]?.condition === undefined ? 0 : 3;
+  const last = head.length - 1;
+  const all = [head, ...full.map(({ cells }) => cells)];
+  const limits = head.map((_, column) => (column === 0 ? NAME_WIDTH - indent : FIGURES_WIDTH / (last - 2)));
+  const widths = limits.map((limit, column) =>
+    Math.max(...all.flatMap((cells) => wrapLines(cells[column] ?? "", limit).map(({ length }) => length))),
+  );
+  widths[last] = WIDTH_DEFAULT - widths.slice(0, last).reduce((total, width) => total + width + 2, indent);
+  const linesOf = (cells: readonly string[]): readonly string[] => {
+    const wrapped = widths.map((width, column) => wrapLines(cells[column] ?? "", width));
+    return Array.from({ length: Math.max(...wrapped.map(({ length }) => length)) }, (_, line) =>
+      widths
+        .map((width, column) =>
+          (wrapped[column]?.[line] ?? "")[column % last === 0 ? "padEnd" : "padStart"](width),
+        )
+        .join("  ")
+        .trimEnd(),
+    );
+  };
+  const indented = (lines: readonly string[]): readonly string[] =>
+    lines.map((line) => " ".repeat(indent) + line);
+  return [
+    ...(full.length === 0 ? [] : indented(linesOf(head))),
+    ...rows.flatMap(({ condition, cells }) => [
+      ...(condition === undefined ? [] : wrap(`${condition}:`)),
+      ...indented(cells.length > 1 ? linesOf(cells) : wrapLines(cells.join(), WIDTH_DEFAULT - indent)),
+    ]),
+  ];
+}
+
+function reasonLines(
+  evaluation: Evaluation,
+  candidates: readonly CandidateResult[],
+): readonly (readonly string[])[] {
   const { parameters } = evaluation;
-  const { candidates } = resultsOf(evaluation);
-  const answers = requestedCases(parameters).map((forCase) => answerOf(candidates, forCase, parameters));
-  const masters = mastersAnswer(candidates, parameters);
-  const words = answers.flatMap(({ headline, reasons }) => [headline, ...reasons].join(" ").split(/[ ,.]/));
-  const measured = candidates.filter(({ notMeasured }) => notMeasured === undefined);
-  const shown = measured.filter(
-    ({ name }) => measured.length <= ROWS_MAX || words.includes(name) || ALWAYS_SHOWN.includes(name),
+  const answers = answersOf(candidates, parameters).slice(0, requestedCases(parameters).length);
+  const { head, rows, note } = summaryTable(
+    candidates.filter(({ notMeasured }) => notMeasured === undefined),
   );
-  const { head, rows, note } = summaryTable(shown);
-  const decided = answers.filter(({ choice }) => choice !== undefined);
-  const shared = (decided[1]?.reasons ?? []).filter((text) =>
-    decided.every(({ reasons }) => reasons.includes(text)),
-  );
-  const own = answers.map((answer) => ({
-    ...answer,
-    reasons: answer.reasons.filter((text) => !shared.includes(text)),
-  }));
-  const absent = grouped(
-    candidates.filter(({ notMeasured }) => notMeasured !== undefined),
-    ({ notMeasured = "" }) => notMeasured,
-  );
-  return paragraphs([
-    [...wrap(`${QUESTION} ${titleAnswer(candidates, parameters)}`), ...wrap(masters.join(" "))],
-    ...own.map((answer) => answerLines(answer, answers.length === 1)),
-    wrap(shared.join(" ")),
-    wrap(switchingAnswer(candidates, parameters).join(" ")),
+  return [
+    ...answers.map(answerLines),
+    wrap(mastersAnswer(candidates, parameters).join(" ")),
     wrap(leaseText(candidates, parameters).join(" ")),
-    rows.length === 0 ? [] : [...textTable([head, ...rows], { right: [1] }), ...wrap(note)],
+    rows.length === 0
+      ? []
+      : [...textTable([head, ...rows], { right: [1], width: WIDTH_DEFAULT }), ...wrap(note)],
     [
       ...wrap([scope(evaluation), ...limits(evaluation)].join(" ")),
-      ...absent.flatMap(([reason, some]) =>
-        wrap(`Not measured: ${namesText(some)}. ${truncate(reason, 300)}`),
-      ),
       ...[...new Set(answers.map(({ next }) => next))].map((command) => `Next: ${command}`),
     ],
-  ]);
+  ];
 }
 
-function answerLines({ condition, headline, reasons, details }: Answer, isAlone: boolean): readonly string[] {
+function answerLines({ condition, headline, reasons, details }: Answer): readonly string[] {
   const bullet = (text: string): readonly string[] =>
     wrapLines(text, WIDTH_DEFAULT - 2).map((line, index) => `${index === 0 ? "-" : " "} ${line}`);
-  const start = headline.charAt(0).toLowerCase() + headline.slice(1);
+  return [`${condition}:`, ...wrap([headline, ...reasons].join(" ")), ...details.flatMap(bullet)];
+}
+
+/** Says so if trials are missing that the evaluation planned. */
+export function unfinished(evaluation: Evaluation): readonly string[] {
+  const { parameters, trials, interrupted, shard } = evaluation;
+  const absent = resultsOf(evaluation).candidates.filter(({ notMeasured }) => notMeasured !== undefined);
+  const isPartial = interrupted || shard.count > 1 || trials.length < listTrials(parameters).length;
   return [
-    ...wrap([`${condition}: ${start}`, ...reasons].join(" ")),
-    ...(isAlone ? details.flatMap(bullet) : []),
+    ...(isPartial ? [scope(evaluation)] : []),
+    ...grouped(absent, ({ notMeasured = "" }) => notMeasured).map(
+      ([reason, some]) => `Not measured: ${namesText(some)}. ${truncate(reason, 300)}`,
+    ),
   ];
 }
 
@@ -139,12 +180,12 @@ export function limits(evaluation: Evaluation): readonly string[] {
   ];
 }
 
-function disagreements({ name, cells }: CandidateResult): readonly string[] {
+function disagreements({ title, cells }: CandidateResult): readonly string[] {
   return cells.flatMap(({ fault, availability, followerAvailability }) =>
     [availability, followerAvailability].flatMap((own) =>
       own?.disagreement === undefined
         ? []
-        : `The trials of ${name} under ${faultsText([fault])} disagree (${own.disagreement.join("; ")}); the median counts.`,
+        : `The trials of ${title} under ${faultsText([fault])} disagree (${own.disagreement.join("; ")}); the median counts.`,
     ),
   );
 }

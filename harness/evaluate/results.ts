@@ -1,6 +1,6 @@
 /** Aggregates trials into one cell per candidate and fault, and one result per candidate. */
 import type { SpanMs } from "../evidence/moment.ts";
-import { type Candidate, candidatesOf, controlOf } from "./candidates.ts";
+import { type Candidate, candidatesOf, controlOf, OWN_LOCK } from "./candidates.ts";
 import {
   FINDINGS,
   type Availability,
@@ -10,7 +10,15 @@ import {
   type UnlockedRates,
 } from "./cell.ts";
 import { type Estimate, estimate } from "./costs.ts";
-import type { Contention, Evaluation, Measurement, Performance, Trial, Unlocked } from "./evaluation.ts";
+import type {
+  Contention,
+  Evaluation,
+  Measurement,
+  OwnSearch,
+  Performance,
+  Trial,
+  Unlocked,
+} from "./evaluation.ts";
 import { type FaultName, needsControl } from "./fault-list.ts";
 import { isDamaged } from "./measure.ts";
 import { outageText } from "./phrases.ts";
@@ -27,6 +35,8 @@ export interface CandidateResult extends Candidate {
   readonly damaged: Proportion;
   readonly available: number | undefined;
   readonly perYear: Estimate;
+  /** The user's lock only. */
+  readonly search?: OwnSearch | undefined;
 }
 
 export interface Results {
@@ -43,7 +53,11 @@ const AVAILABILITY_TOLERANCE = 0.15;
 /** Stops differ by up to one lease by chance, so only a larger gap is a disagreement. */
 const DISAGREEMENT = { factor: 3, marginMs: 3000 };
 
-export function resultsOf({ parameters, trials }: Pick<Evaluation, "parameters" | "trials">): Results {
+export function resultsOf({
+  parameters,
+  trials,
+  ownSearch,
+}: Pick<Evaluation, "parameters" | "trials" | "ownSearch">): Results {
   const rows = candidatesOf(parameters).map((candidate) => {
     const own = trials.filter((trial) => trial.candidate === candidate.name && trial.timing !== "control");
     const cells = parameters.faults.map((fault) => cellOf(candidate, fault, trials));
@@ -73,6 +87,7 @@ export function resultsOf({ parameters, trials }: Pick<Evaluation, "parameters" 
       available:
         common.length === 0 ? undefined : mean(common.flatMap((cell) => cell.availability?.mean ?? [])),
       perYear: estimate({ ...candidate, cells }, parameters),
+      search: candidate.name === OWN_LOCK ? ownSearch : undefined,
     };
   });
   return { commonFaults, candidates };

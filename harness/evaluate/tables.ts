@@ -1,26 +1,28 @@
 /** The tables that the terminal, the Markdown report and the HTML report share. The HTML report bundles this file. */
 import type { TableView } from "../report/html/page.ts";
+import { unsafeFaults } from "./cell.ts";
 import { estimate } from "./costs.ts";
 import type { Parameters } from "./evaluation.ts";
-import { duration, figure, percent, stopText } from "./phrases.ts";
-import { unsafeFaults, wastedShare } from "./ranking.ts";
+import { capital, duration, figure, percent, rangeText, roughly, stopText } from "./phrases.ts";
+import { wastedShare } from "./ranking.ts";
 import type { CandidateResult } from "./results.ts";
+import { costText, downtimeText } from "./trade-offs.ts";
 
 type Candidates = readonly CandidateResult[];
 
 export function summaryTable(candidates: Candidates): TableView {
   return {
-    title: "Summary",
+    title: "All candidates",
     note: "Broken by: the faults that gave a lock two holders, or a database wrong rows. Stop: how long work stopped with that many servers down.",
     head: ["Candidate", "Servers", "Broken by", "Stop, 1 down", "Stop, 2 down"],
     rows: candidates.map((result) => {
-      const { name, servers, cells } = result;
+      const { title, servers, cells } = result;
       const unsafe = unsafeFaults(result);
       const decided = cells.filter(
         ({ fault, safety }) => unsafe.includes(fault) || (fault !== "none" && safety === "held"),
       );
       return [
-        name,
+        capital(title),
         String(servers),
         decided.length === 0 ? "undecided" : `${unsafe.length} of ${decided.length}`,
         stopText(result, "server-killed"),
@@ -40,51 +42,91 @@ export function contentionTable(candidates: Candidates, { contenders, holdMs }: 
       const { commitsPerSecond, wasted, sections, medianWaitMs, longestWaitMs } = result.contention;
       const waste = `${percent(wastedShare(result))} (${wasted} of ${sections})`;
       return [
-        [result.name, figure(commitsPerSecond), waste, duration(medianWaitMs), duration(longestWaitMs)],
+        [
+          capital(result.title),
+          figure(commitsPerSecond),
+          waste,
+          duration(medianWaitMs),
+          duration(longestWaitMs),
+        ],
       ];
     }),
   };
 }
 
 /** Has only the columns for which the user gave numbers, and no rows if there are none. */
-export function estimateTable(candidates: Candidates, parameters: Parameters): TableView {
-  const head = ["Candidate", "Downtime", "Server cost", "Total cost", "Incidents", "With tokens"];
+function estimateTable(candidates: Candidates, parameters: Parameters): Pick<TableView, "head" | "rows"> {
+  const head = [
+    "Candidate",
+    "Downtime",
+    "Server cost",
+    "Total cost",
+    "Second holders",
+    "With its own tokens",
+  ];
   const rows = candidates.map((result) => {
-    const { incidents, incidentsFenced, downtimeSeconds, assumed, cost, totalCost } = estimate(
-      result,
-      parameters,
-    );
-    const bound = assumed === undefined ? "" : "up to ";
+    const perYear = estimate(result, parameters);
     return [
-      result.name,
-      downtimeSeconds === undefined ? "?" : bound + duration(1000 * downtimeSeconds),
-      figure(cost),
-      totalCost === undefined ? "?" : bound + figure(totalCost),
-      ...[incidents, incidentsFenced].map((own) =>
-        own === undefined ? "?" : `${figure(own.expected)} (${figure(own.high)})`,
-      ),
+      capital(result.title),
+      downtimeText({ perYear }),
+      figure(perYear.cost),
+      costText({ perYear }, parameters),
+      ...[perYear.incidents, perYear.incidentsFenced].map((own, index) => {
+        if (own === undefined) return "?";
+        return index > 0 && !result.hasTokens ? "no tokens" : rangeText(roughly(own.low), roughly(own.high));
+      }),
     ];
   });
   const isKnown = (_text: string, column: number): boolean => rows.some((row) => row[column] !== "?");
-  const incidents = isKnown("", head.indexOf("Incidents"))
-    ? " An incident is a second holder, if a rival is always waiting; the last column is the damage that the token from the grant leaves. Upper bounds are in brackets."
-    : "";
-  const unmeasured = rows.flat().some((text) => text.startsWith("up to"))
-    ? ' "Up to" assumes a stop under a fault that was not measured.'
-    : "";
   return {
-    title: "Estimates per year",
-    note: `From your numbers, if servers fail independently.${incidents}${unmeasured}`,
     head: head.filter(isKnown),
     rows: head.filter(isKnown).length > 1 ? rows.map((row) => row.filter(isKnown)) : [],
   };
+}
+
+/** Databases have their own table: their figures are those of the protected resource, which a lock's leave out. */
+export function estimateTables(candidates: Candidates, parameters: Parameters): readonly TableView[] {
+  const isDatabase = ({ design }: CandidateResult): boolean => design === "database";
+  const locks = estimateTable(
+    candidates.filter((own) => !isDatabase(own)),
+    parameters,
+  );
+  const notes = [
+    "The lock alone, without the resource that it protects.",
+    ...(locks.head.includes("Second holders")
+      ? [
+          "Second holders come only from the faults that have a rate, and assume that a rival is always waiting.",
+        ]
+      : []),
+    ...(locks.head.includes("With its own tokens")
+      ? [
+          "The last column is the damage that is left if the resource checks the tokens of the lock's own servers.",
+        ]
+      : []),
+    ...(locks.rows.flat().some((text) => text.startsWith("up to"))
+      ? ['"Up to" assumes a stop under a fault that was not measured.']
+      : []),
+  ];
+  return [
+    { title: "A year of each lock", note: notes.join(" "), ...locks },
+    {
+      title: "A year of each database",
+      note: "These servers store the protected rows. A separate lock would need them too, so do not compare the two.",
+      ...estimateTable(candidates.filter(isDatabase), parameters),
+    },
+  ].filter(({ rows }) => rows.length > 0);
 }
 
 export function candidateTable(candidates: Candidates): TableView {
   return {
     title: "The candidates",
     note: "",
-    head: ["Candidate", "What it is", "The operator must ensure"],
-    rows: candidates.map(({ name, summary, operations }) => [name, `${summary}.`, operations]),
+    head: ["Candidate", "In --candidates", "What it is", "The operator must ensure"],
+    rows: candidates.map(({ name, title, summary, operations }) => [
+      capital(title),
+      name,
+      `${summary}.`,
+      operations,
+    ]),
   };
 }

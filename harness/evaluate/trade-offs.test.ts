@@ -4,10 +4,11 @@ import { SCENARIOS } from "../../scenarios/index.ts";
 import { createSimulatedBackend } from "../simulation/whole-stack/whole-stack.ts";
 import { answerOf } from "./answers.ts";
 import { CANDIDATES } from "./candidates.ts";
+import { unsafeFaults } from "./cell.ts";
 import { estimate } from "./costs.ts";
 import { EVALUATION_FORMAT, METHOD, type Parameters, parametersFrom, type Trial } from "./evaluation.ts";
 import { leaseText, switchingAnswer } from "./own-options.ts";
-import { type Case, unsafeFaults } from "./ranking.ts";
+import type { Case } from "./ranking.ts";
 import { recommend } from "./recommendation.ts";
 import { evaluationText } from "./render.ts";
 import { resultsOf } from "./results.ts";
@@ -62,14 +63,17 @@ const resultOf = (name: string) => results().find((result) => result.name === na
 const answer = (forCase: Case, changes: Partial<Parameters>, own = trials) =>
   answerOf(results(changes, own), forCase, { ...PARAMETERS, ...changes });
 const textOf = (changes: Partial<Parameters>, own = trials) =>
-  evaluationText({
-    schema: EVALUATION_FORMAT,
-    parameters: { ...PARAMETERS, ...changes },
-    executions: [],
-    shard: { number: 1, count: 1 },
-    interrupted: false,
-    trials: own,
-  }).replaceAll(/\s+/g, " ");
+  evaluationText(
+    {
+      schema: EVALUATION_FORMAT,
+      parameters: { ...PARAMETERS, ...changes },
+      executions: [],
+      shard: { number: 1, count: 1 },
+      interrupted: false,
+      trials: own,
+    },
+    "verbose",
+  ).replaceAll(/\s+/g, " ");
 /** The trials of `from`, as if they were those of another candidate. */
 const renamed = (from: string, candidate: string) =>
   trials.flatMap((trial) =>
@@ -91,24 +95,30 @@ describe("failing open", () => {
     expect(unlocked!.fenced.lostShare).toBeGreaterThan(unlocked!.unfenced.lostShare);
   });
 
-  test("has a break-even and no winner until a duplicate has a price", () => {
-    const { choice, contenders, headline } = answer("efficiency", PRICES);
-    const price = Number(/under ([\d.]+),/.exec(headline)![1]);
+  test("has a break-even, but cannot win until a duplicate has a price", () => {
+    const { choice, contenders, breakEvens } = answer("efficiency", PRICES);
+    const price = breakEvens.find(({ of }) => of === "costPerIncident")!.value;
     const choiceAt = (costPerIncident: number) => answer("efficiency", { ...PRICES, costPerIncident }).choice;
 
-    expect([choice, contenders]).toEqual([undefined, ["single-fail-open", "redlock-3"]]);
-    expect([0.9 * price, 1.2 * price].map(choiceAt)).toEqual(contenders);
+    expect([choice, contenders]).toEqual(["redlock-3", ["single-fail-open", "redlock-3"]]);
+    expect([0.9 * price, 1.1 * price].map(choiceAt)).toEqual(contenders);
   });
 
   test("needs the resource's own tokens if it is fenceable", () => {
-    const { choice, reasons } = answer("fenceable", { ...PRICES, costPerMinuteDown: 15 });
+    const { choice, headline, reasons } = answer("fenceable", {
+      ...PRICES,
+      costPerMinuteDown: 15,
+      costPerIncident: 0,
+    });
 
-    expect(choice).toBeUndefined();
-    expect(reasons[0]).toMatch(/resource's own database, checked on reads/);
+    expect(choice).toBe("single-fail-open");
+    expect(`${headline} ${reasons[0]!}`).toMatch(/resource's own database.*reads check the token/);
   });
 
   test("is never offered for a resource that can check nothing", () => {
-    expect(JSON.stringify(answer("neither", { ...PRICES, costPerIncident: 0 }))).not.toContain("fail-open");
+    expect(JSON.stringify(answer("neither", { ...PRICES, costPerIncident: 0 }))).not.toMatch(
+      /fail.open|clients skip/,
+    );
   });
 });
 
@@ -124,7 +134,7 @@ describe("a managed replica", () => {
     expect(downtime(60_000) - downtime(30_000)).toBeCloseTo(4 * 30);
     expect(answer("fenceable", { ...PRICES, failoverMs: 30_000 }).choice).toBe("replicated");
     expect(answer("fenceable", PRICES).reasons.join(" ")).toMatch(
-      /replicated may cost less \(give failoverMs/,
+      /Redis with a replica may cost less \(give failoverMs/,
     );
   });
 });
@@ -165,9 +175,11 @@ test.each([
 test("a missing cell is not measured in every sentence that needs it", () => {
   const text = textOf({ ...PRICES, resource: "neither" });
 
-  expect(text).toMatch(/^Is Redlock worth five servers\? Not measured under two crashes\./);
-  expect(text).toMatch(/three masters pay off above 10 .*break-even of five is not measured/);
-  expect(text).not.toMatch(/\b(never|only)\b/);
+  expect(text).toMatch(/Is Redlock worth five servers\? Not measured under two crashes\./);
+  expect(text).toMatch(
+    /three servers is the best option .* over 10\. .*break-even of Redlock on five servers is not measured/,
+  );
+  expect(text).not.toMatch(/\bnever\b|Five servers pay off|five servers if/);
 });
 
 describe("a scenario that breaks a candidate", () => {
@@ -176,7 +188,7 @@ describe("a scenario that breaks a candidate", () => {
     const { choice, reasons } = answer("neither", { candidates: ["sentinel-wait", "redlock-5"] }, own);
 
     expect(choice).toBe("redlock-5");
-    expect(reasons.join(" ")).toMatch(/sentinel-wait .* scenario S36 breaks/);
+    expect(reasons.join(" ")).toMatch(/Sentinel with WAIT .* scenario S36 breaks/);
   });
 
   test.each(CANDIDATES.flatMap(({ brokenIn = {} }) => Object.values(brokenIn)))(
@@ -209,7 +221,7 @@ describe("repeats", () => {
 
     expect(answer("efficiency", ONE, own).choice).toBe("redlock-3");
     expect(textOf(ONE, own)).toContain(
-      "redlock-3 under a server crash disagree (did not resume; none; none)",
+      "Redlock on three servers under a server crash disagree (did not resume; none; none)",
     );
   });
 });
@@ -225,9 +237,9 @@ test("the user's lock is told what switching would gain", () => {
     return switchingAnswer(results(all, own), { ...PARAMETERS, ...all }).at(-1);
   };
 
-  expect(say({})).toBe("Switching to single (1 server) would gain nothing that was measured.");
+  expect(say({})).toBe("Switching to one Redis would gain nothing that was measured.");
   expect(say(PRICES)).toMatch(
-    /^Switching to redlock-3 .* gain work during a server crash; a saving of 4,\d{3} a year/,
+    /^Switching to Redlock on three servers would gain work during a server crash; a saving of 4,\d{3} a year/,
   );
 });
 
@@ -245,6 +257,18 @@ test("a job of five TTLs renews its lock, and a crashed holder blocks others for
     /renewed every 0\.7 s, survives pauses of up to 1\.3 s.* for up to (1\.[3-9]|2\.[01]) s/,
   );
 }, 60_000);
+
+test("a long job's trial lasts until its window ends, however late the fault hits the holder", async () => {
+  const changes: Partial<Parameters> = {
+    ttlMs: 10_000,
+    holdMs: 60_000,
+    candidates: ["single"],
+    faults: ["holder-paused", "holder-killed"],
+  };
+  const own = await run({ ...PARAMETERS, ...changes });
+
+  expect(own.filter(({ status }) => status !== "counted")).toEqual([]);
+}, 120_000);
 
 describe("claims that the trials do not support", () => {
   test("failing open is not offered for efficiency if the resource can check nothing", () => {

@@ -1,88 +1,93 @@
-/** Says what a choice costs, and what would change it. The HTML report bundles this file. */
+/** Says what a choice costs, what would change it, and what the ranking could not know. The HTML report bundles this file. */
 import { listText } from "../report/text.ts";
-import { breakEven, cellOf, estimate, missingNumbers } from "./costs.ts";
+import type { BreakEven } from "./break-evens.ts";
+import { type Cell, cellOf } from "./cell.ts";
+import { isPriced, totalCost, unpricedFaults } from "./costs.ts";
 import type { Parameters } from "./evaluation.ts";
-import { duration, faultsText, figure, grouped, namesText, percent, roughly, sizedName } from "./phrases.ts";
+import {
+  duration,
+  faultsText,
+  figure,
+  frequencyText,
+  grouped,
+  namesText,
+  percent,
+  rangeText,
+  roughly,
+  sentence,
+} from "./phrases.ts";
 import {
   type Assessed,
-  type Case,
+  bestOf,
+  type Field,
+  fieldOf,
+  meets,
   missesRecoveryLimit,
   needsRepair,
-  pricingFor,
-  riskCount,
+  pricesIncidents,
   shortlist,
 } from "./ranking.ts";
-import type { CandidateResult } from "./results.ts";
 
-export interface Field {
-  readonly forCase: Case;
-  readonly parameters: Parameters;
-  /** The measured separate locks, and the measured candidates that this case chooses from. */
-  readonly locks: readonly CandidateResult[];
-  readonly pool: readonly Assessed[];
+/** Another choice, and when it is the better one. */
+export interface Alternative {
+  readonly choice: Assessed;
+  /** Completes "if ...". */
+  readonly condition: string;
+  readonly breakEven?: BreakEven;
 }
 
-const meets = ({ status }: Assessed): boolean => status === "meets";
-const isPriced = (parameters: Parameters): boolean => missingNumbers(parameters).length === 0;
-
-/** Failing open trades downtime for duplicates, so it competes only if both have a price. */
-export function bestOf(
-  { pool, forCase, parameters }: Field,
-  test: (result: Assessed) => boolean,
-): readonly Assessed[] {
-  const mayFailOpen = isPriced(parameters) && parameters.costPerIncident !== undefined;
-  const rivals = pool.filter((result) => test(result) && (mayFailOpen || result.failsOpen !== true));
-  return shortlist(rivals, forCase, parameters);
-}
-
-function failOpenOf({ pool }: Field): Assessed | undefined {
-  return pool.find((result) => result.failsOpen === true && meets(result));
-}
-
-function unlockedText(result: Assessed, { forCase, parameters }: Field): string {
-  const rates = cellOf(result, "server-killed")?.availability?.unlocked;
-  if (rates === undefined) return `${result.name} carries on without the lock while Redis is down.`;
-  const { lostShare, duplicatesPerSecond } = forCase === "fenceable" ? rates.fenced : rates.unfenced;
-  const work = `${parameters.workers} busy workers lost ${percent(lostShare)} of their useful commits`;
-  return `While Redis is down, ${result.name} carries on without the lock: ${work} and repeated ${figure(duplicatesPerSecond)} jobs a second.`;
-}
-
-/** The answer if failing open would beat the best lock with free duplicates, but the profile gives them no price. */
-export function failOpenOrLock(
+export function alternativesOf(
   best: Assessed,
   field: Field,
-):
-  | { readonly contenders: readonly string[]; readonly headline: string; readonly reasons: string[] }
-  | undefined {
-  const { parameters, forCase } = field;
-  const open = failOpenOf(field);
+  breakEvens: readonly BreakEven[],
+): readonly Alternative[] {
+  const priced = breakEvens.flatMap((breakEven) => {
+    const choice = field.pool.find(({ name }) => name === breakEven.choice);
+    return choice === undefined ? [] : { choice, breakEven, condition: conditionOf(breakEven) };
+  });
+  const unpriced = [
+    { choice: withoutRepairs(best, field), condition: "you cannot wait for a server's repair" },
+    { choice: unlockedRival(best, field), condition: "duplicates cost nothing" },
+    { choice: withSteadyClocks(field), condition: "your clocks never jump" },
+  ].flatMap(({ choice, condition }) => (choice === undefined ? [] : { choice, condition }));
+  const named = [best, ...priced.map(({ choice }) => choice)].map(({ name }) => name);
+  return [...priced, ...unpriced.filter(({ choice }) => !named.includes(choice.name))];
+}
+
+function conditionOf({ of, side, value }: BreakEven): string {
+  if (of === "incidentsPerYear") return `it has two holders less than ${frequencyText(value)}`;
+  return `${of === "costPerMinuteDown" ? "a minute down" : "a second holder"} costs ${side} ${roughly(value)}`;
+}
+
+function withoutRepairs(best: Assessed, field: Field): Assessed | undefined {
+  if (needsRepair(best) !== true || isPriced(field.parameters)) return undefined;
+  return bestOf(field, (own) => meets(own) && needsRepair(own) === false)[0];
+}
+
+/** The lock that fails open, if it would win with free duplicates, but the profile gives them no price. */
+export function unlockedRival(best: Assessed, field: Field): Assessed | undefined {
+  const { parameters, pool } = field;
+  const open = pool.find((own) => own.failsOpen === true && meets(own));
   const weighsDowntime = isPriced(parameters) || parameters.maxRecoveryMs !== undefined;
-  if (open === undefined || !weighsDowntime || bestOf(field, (own) => own === open).length > 0)
-    return undefined;
-  if (shortlist([best, open], forCase, parameters)[0] !== open) return undefined;
-  const pricing = pricingFor(forCase, parameters);
-  const [locked, unlocked] = [estimate(best, pricing), estimate(open, pricing)];
-  const extraIncidents = (unlocked.incidents?.expected ?? NaN) - (locked.incidents?.expected ?? NaN);
-  const price = ((locked.totalCost ?? NaN) - (unlocked.totalCost ?? NaN)) / extraIncidents;
-  const missing = [
-    ...missingNumbers(parameters),
-    ...(parameters.costPerIncident === undefined ? ["costPerIncident"] : []),
+  if (open === undefined || !weighsDowntime || pricesIncidents(parameters)) return undefined;
+  return shortlist([best, open], field)[0] === open ? open : undefined;
+}
+
+function withSteadyClocks({ forCase, parameters, pool }: Field): Assessed | undefined {
+  if (forCase !== "neither") return undefined;
+  const faultsPerYear = { ...parameters.faultsPerYear, "clock-jump": 0 };
+  return bestOf(fieldOf(pool, forCase, { ...parameters, faultsPerYear }))[0];
+}
+
+/** What failing open did in the trials. Empty if the case does not offer it. */
+export function unlockedText({ forCase, parameters, pool }: Field): readonly string[] {
+  const open = pool.find((own) => own.failsOpen === true && meets(own));
+  const rates = open && cellOf(open, "server-killed")?.availability?.unlocked;
+  if (rates === undefined) return [];
+  const { lostShare, duplicatesPerSecond } = forCase === "fenceable" ? rates.fenced : rates.unfenced;
+  return [
+    `Clients that fail open carry on without the lock while Redis is down. In the trials, ${parameters.workers} busy workers then lost ${percent(lostShare)} of their useful commits and repeated ${figure(duplicatesPerSecond)} jobs a second.`,
   ];
-  return {
-    contenders: [open.name, best.name],
-    headline:
-      price > 0 && price < Infinity
-        ? `Use ${sizedName(open)} if a duplicate costs under ${roughly(price)}, and otherwise ${sizedName(best)}.`
-        : `Use ${sizedName(open)} if duplicates are cheap, and otherwise ${sizedName(best)}.`,
-    reasons: [
-      ...(forCase === "fenceable"
-        ? ["Both need tokens from the resource's own database, checked on reads too."]
-        : []),
-      unlockedText(open, field),
-      ...[open, best].flatMap((result) => yearlyCost(result, field)),
-      `To decide, give ${listText(missing)} in the profile.`,
-    ],
-  };
 }
 
 export function limitMissedBy(pool: readonly Assessed[], parameters: Parameters): readonly string[] {
@@ -92,99 +97,112 @@ export function limitMissedBy(pool: readonly Assessed[], parameters: Parameters)
   return [`After a server crash, ${namesText(slow)} stopped for longer than your limit of ${limit}.`];
 }
 
-/** The nearest choices on the other side of the trade between servers, downtime and duplicates. */
-export function alternative(best: Assessed, field: Field): readonly string[] {
-  const open = failOpenOf(field);
-  if (open === undefined) return otherSize(best, field);
-  if (open === best) return [unlockedText(open, field)];
-  const cost = yearlyCost(open, field);
-  const isWorthSaying = cost.length > 0 || needsRepair(best) === true;
-  if (cost.length > 0 && field.parameters.costPerIncident === undefined) {
-    const loser = `Carrying on without the lock costs more even if duplicates are free: ${cost.join(" ")}`;
-    return [...otherSize(best, field), loser];
-  }
-  return [...otherSize(best, field), ...(isWorthSaying ? [unlockedText(open, field), ...cost] : [])];
+/** The gaps in the evidence and in the profile that may have decided the choice. */
+export function doubtsAbout(best: Assessed, field: Field): readonly string[] {
+  const { title, faults } = best;
+  const spared = sparedRival(best, field);
+  const others = { ...field, pool: field.pool.filter(({ name }) => name !== spared?.name) };
+  return [
+    ...(faults.length === 0
+      ? []
+      : [`${title} is undecided under ${faultsText(faults)}, which the lab cannot inject`]),
+    ...(spared === undefined
+      ? []
+      : [
+          `${spared.title} ranks below ${title.replace(/ with .*/, "")} only because the lab cannot ${limitOf(spared)}`,
+        ]),
+    ...unknownCosts(best, others),
+  ]
+    .map(sentence)
+    .concat(undecidedRivals(field, "may be as good or better"));
 }
 
-function otherSize(best: Assessed, field: Field): readonly string[] {
-  const { parameters, pool, forCase } = field;
-  const isLock = (own: Assessed): boolean => meets(own) && own.failsOpen !== true;
-  const price = (smaller: Assessed, larger: Assessed): string | undefined => {
-    const amount = breakEven(smaller, larger, parameters);
-    return typeof amount === "number" && amount > 0 && amount < Infinity ? roughly(amount) : undefined;
-  };
-  if (needsRepair(best) === true) {
-    const [other] = bestOf(field, (own) => isLock(own) && needsRepair(own) === false);
-    if (other === undefined) {
-      const isStandby = cellOf(best, "server-killed")?.availability?.needsRepair === false;
-      return [
-        `${best.name} stops until a failed ${isStandby ? "standby is replaced" : "server is repaired"}.`,
-      ];
-    }
-    const above = price(best, other);
-    const when =
-      above === undefined ? "you cannot wait for a server's repair" : `a minute down costs over ${above}`;
-    return [`If ${when}, use ${sizedName(other)}.`];
-  }
-  const smaller = pool.filter(({ servers }) => servers < best.servers);
-  const [other] = bestOf(field, (own) => isLock(own) && smaller.includes(own));
-  const isAsSafe =
-    forCase !== "neither" || riskCount(other ?? best, parameters) <= riskCount(best, parameters);
-  const below = other && isAsSafe ? price(other, best) : undefined;
-  if (other !== undefined && below !== undefined)
-    return [`If a minute down costs under ${below}, use ${sizedName(other)}.`];
-  return limitMissedBy(smaller, parameters);
+/** The rival that would be the choice, if it passed the faults that the lab cannot inject into it. */
+function sparedRival(best: Assessed, { forCase, parameters, pool }: Field): Assessed | undefined {
+  const rivals = pool.filter((own) => own !== best && meets(own) && own.faults.length > 0);
+  if (rivals.length === 0) return undefined;
+  const isInjected = ({ isUnsupported }: Cell): boolean => !isUnsupported;
+  const spared = pool.map((own) =>
+    rivals.includes(own) ? { ...own, cells: own.cells.filter(isInjected) } : own,
+  );
+  const [choice] = bestOf(fieldOf(spared, forCase, parameters));
+  return rivals.find(({ name }) => name === choice?.name);
+}
+
+function limitOf({ faults }: Assessed): string {
+  return faults.join() === "clock-jump" ? "move its clock" : `inject ${faultsText(faults)} into it`;
 }
 
 /** The candidates that would be as good as the choice, if their missing evidence were a pass. */
 export function undecidedRivals(field: Field, claim: string): readonly string[] {
   const rivals = bestOf(field, ({ status }) => status !== "fails").filter((own) => !meets(own));
-  return grouped(rivals, ({ faults }) => faultsText(faults)).map(([faults, some]) =>
-    faults === ""
+  const gapOf = (own: Assessed): string =>
+    own.faults.length > 0 && own.faults.every((fault) => cellOf(own, fault)?.verdict === "not-applicable")
+      ? "a lost disk would erase the only copy of the rows"
+      : own.faults.length === 0
+        ? ""
+        : `the trials leave ${faultsText(own.faults)} undecided`;
+  return grouped(rivals, gapOf).map(([gap, some]) =>
+    gap === ""
       ? "Correctness cannot be judged without a fault: add some to --faults."
-      : `${listText(some.map(sizedName))} ${claim}, but ${some.length === 1 ? "is" : "are"} undecided under ${faults}.`,
+      : sentence(`${namesText(some)} ${claim}, but ${gap}`),
   );
 }
 
 /** The candidates that might cost less than the choice, but lack a number or a measurement. */
-export function unpriced(best: Assessed, { pool, forCase, parameters }: Field): readonly string[] {
-  const pricing = pricingFor(forCase, parameters);
-  const { totalCost: bestCost } = estimate(best, pricing);
+function unknownCosts(best: Assessed, { pool, forCase, parameters }: Field): readonly string[] {
+  const { totalCost: bestCost } = best.perYear;
   const rivals = pool.filter(
-    (own) =>
-      own !== best &&
-      meets(own) &&
-      (forCase !== "neither" || riskCount(own, pricing) <= riskCount(best, pricing)),
+    (own) => own !== best && meets(own) && (forCase !== "neither" || own.risks <= best.risks),
   );
-  const gapOf = (own: Assessed): string => {
-    const { cost = Infinity, totalCost, assumed } = estimate(own, pricing);
+  const gapOf = ({ perYear, isManaged }: Assessed): string => {
+    const { cost = Infinity, totalCost: total, assumed } = perYear;
     const assumedCost = ((assumed?.seconds ?? 0) / 60) * (parameters.costPerMinuteDown ?? 0);
-    if (bestCost === undefined || (totalCost ?? cost) - assumedCost >= bestCost) return "";
-    if (totalCost !== undefined) return assumed ? `${faultsText([assumed.fault])}: not measured` : "";
-    return own.isManaged === true && pricing.failoverMs === undefined
+    if (bestCost === undefined || (total ?? cost) - assumedCost >= bestCost) return "";
+    if (total !== undefined) return assumed ? `${faultsText([assumed.fault])}: not measured` : "";
+    return isManaged === true && parameters.failoverMs === undefined
       ? "give failoverMs in the profile"
       : "downtime not measured";
   };
   return grouped(rivals, gapOf).flatMap(([gap, some]) =>
-    gap === "" ? [] : `${namesText(some)} may cost less (${gap}).`,
+    gap === "" ? [] : `${namesText(some)} may cost less (${gap})`,
   );
 }
 
-export function yearlyCost(result: CandidateResult, { forCase, parameters }: Field): readonly string[] {
-  const {
-    totalCost,
-    downtimeSeconds = 0,
-    incidents,
-    assumed,
-  } = estimate(result, pricingFor(forCase, parameters));
-  if (totalCost === undefined) return [];
+/** A range if second holders have a price, and the trials do not give their rate. */
+export function costText({ perYear }: Pick<Assessed, "perYear">, parameters: Parameters): string {
+  const [low, high] = [totalCost(perYear, parameters, "low"), totalCost(perYear, parameters)];
+  if (high !== undefined && perYear.assumed !== undefined) return `up to ${figure(high)}`;
+  return rangeText(figure(low), figure(high));
+}
+
+export function downtimeText({ perYear: { downtimeSeconds, assumed } }: Pick<Assessed, "perYear">): string {
+  if (downtimeSeconds === undefined) return "?";
+  if (downtimeSeconds < 1) return "< 1 s";
+  return (assumed === undefined ? "" : "up to ") + duration(1000 * downtimeSeconds);
+}
+
+export function yearlyCost(result: Assessed, { parameters }: Field): readonly string[] {
+  const { totalCost: total, incidents, assumed } = result.perYear;
+  if (total === undefined) return [];
   const parts = [
-    `${duration(1000 * downtimeSeconds)} of downtime`,
-    ...(incidents?.expected ? [`${roughly(incidents.expected)} incidents`] : []),
+    `${downtimeText(result)} of downtime`,
+    ...(incidents?.high
+      ? [`${rangeText(roughly(incidents.low), roughly(incidents.high))} second holders`]
+      : []),
   ];
-  const isFree = Boolean(incidents?.expected) && parameters.costPerIncident === undefined;
-  const [bound, gap] = assumed ? ["up to ", ` (${faultsText([assumed.fault])}: not measured)`] : ["", ""];
+  const gap = assumed ? ` (${faultsText([assumed.fault])}: not measured)` : "";
   return [
-    `${result.name} costs ${bound}${figure(totalCost)} a year, with ${listText(parts)}${isFree ? " that have no price" : ""}${gap}.`,
+    `It costs ${costText(result, parameters)} a year, with ${listText(parts)}${gap}.`,
+    ...unpricedText([result], parameters),
   ];
+}
+
+/** Says which of the risks of these candidates their costs leave out. */
+export function unpricedText(results: readonly Assessed[], parameters: Parameters): readonly string[] {
+  if (!isPriced(parameters) || results.every((own) => own.risks === 0)) return [];
+  if (parameters.costPerIncident === undefined) return ["Second holders are unpriced (costPerIncident)."];
+  const unpriced = results.flatMap((own) => unpricedFaults(own, parameters));
+  const faults = parameters.faults.filter((fault) => unpriced.includes(fault));
+  return faults.length === 0 ? [] : [`Unpriced, for lack of a rate in faultsPerYear: ${faultsText(faults)}.`];
 }

@@ -363,8 +363,9 @@ function randomTimeline(spec: TrialSpec, settings: LabSettings): Timeline {
     }),
   );
   const leadInMs = LEAD_IN_MS + random.below(LEAD_IN_MS + holdMs + rttMs);
+  const intoSectionMs = hitsHolder(fault) ? random.below(Math.ceil(0.7 * holdMs)) : 0;
   const when = hitsHolder(fault)
-    ? after({ kind: "section-entered", worker: HOLDER }, random.below(Math.ceil(0.7 * holdMs)))
+    ? after({ kind: "section-entered", worker: HOLDER }, intoSectionMs)
     : after(granted(HOLDER), leadInMs);
   const how = random.boolean() ? "lose" : "refuse";
   const shuffled = nodeNames(nodeCountOf(candidate))
@@ -384,7 +385,7 @@ function randomTimeline(spec: TrialSpec, settings: LabSettings): Timeline {
     workers: plans,
     faults: [...before, ...tested, ...stop(workers, after(start, windowMs(spec)))],
     staging: [],
-    limitMs: leadInMs + windowMs(spec) + LIMIT_MARGIN_MS,
+    limitMs: Math.max(leadInMs, intoSectionMs) + windowMs(spec) + LIMIT_MARGIN_MS,
   };
 }
 

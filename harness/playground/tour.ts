@@ -108,29 +108,31 @@ const LESSONS: Readonly<Record<string, Lesson>> = {
   },
 };
 
-/** The answers of `evaluate`. `situation` and `candidate` are a heading of reports/evaluation.md and its choice. */
+/** The answers of `evaluate`. `situation` is a case of the shipped run, and the advice describes any of `candidates`. */
 export const ANSWERS = [
   {
     situation: "If all effects are in one database",
-    candidate: "postgres-row-sync",
-    advice: "Use a row lock in that database, with a synchronous replica. You need no separate lock service.",
+    candidates: ["postgres-row-sync", "postgres-row-quorum"],
+    advice:
+      "Use a row lock in that database, with synchronous replication. You need no separate lock service.",
   },
   {
     situation: "If the resource can check a token",
-    candidate: "single",
+    candidates: ["replicated"],
     advice:
-      "Use one Redis server, with tokens from the resource's own database. If reads check the token too, any lock is safe, so choose by cost and downtime.",
+      "Use Redis with a replica, and tokens from the resource's own database. If reads check the token too, any lock is safe, so choose by cost and downtime.",
   },
   {
     situation: "If it can do neither (an email, a payment API)",
-    candidate: "zookeeper-guarded",
+    candidates: ["zookeeper-guarded"],
     advice:
       "No lease is safe, so use an idempotency key if you can. Otherwise ZooKeeper with a restart guard broke least: only a paused holder defeated it.",
   },
   {
     situation: "If a duplicate only wastes work",
-    candidate: "single",
-    advice: "Use one Redis server. If you cannot wait for its repair, use Redlock on three.",
+    candidates: ["replicated"],
+    advice:
+      "Use Redis with a replica. If downtime is cheap, leave out the replica. If it is dear, use Redlock on three servers.",
   },
 ] as const;
 

@@ -114,9 +114,9 @@ test("an evaluation has charts, prints light, and opens a cell's timeline", asyn
   await page.getByLabel("Fault", { exact: true }).selectOption("no fault");
   await expect
     .poll(() => page.locator("#availability svg").getAttribute("aria-label"))
-    .toContain("single: none");
+    .toContain("One Redis: none");
 
-  await page.getByRole("link", { name: "redlock-3, paused holder: Two holders" }).click();
+  await page.getByRole("link", { name: "Redlock on three servers, paused holder: Two holders" }).click();
   await page.locator('[data-run="redlock-3-holder-paused-worst-1"] .plot .is-stale').waitFor();
   expect(await scheme()).toBe("dark");
   await page.emulateMedia({ media: "print" });
@@ -130,10 +130,31 @@ test("the answers of an evaluation follow the reader's numbers", async () => {
   await page.getByLabel("Faults per server").fill("4");
   await page.getByLabel("Cost of a server").fill("600");
   await page.getByLabel("Cost of a minute").fill("50");
-  await expect.poll(headline).toContain("redlock-3");
-  expect(await page.locator("#masters p").first().textContent()).toContain("pay off above 10 per minute");
+  await expect.poll(headline).toContain("Redlock on three servers");
+  expect(await page.locator("#change").textContent()).toContain("a minute down costs under 10");
+  expect(await page.locator("#costs .cost-line").count()).toBe(2);
+  expect(await page.locator("#costs .break-even").allTextContents()).toEqual(["10"]);
+  const pointX = async () => (await page.locator("#costs .own-point").boundingBox())!.x;
+  const breakEvenX = async () => (await page.locator("#costs .break-even line").boundingBox())!.x;
+  expect(await pointX()).toBeGreaterThan(await breakEvenX());
   await page.getByLabel("Cost of a minute").fill("5");
-  await expect.poll(headline).toContain("single");
+  await expect.poll(headline).toContain("one Redis");
+  expect(await pointX()).toBeLessThan(await breakEvenX());
+  await page.getByLabel("Your case").selectOption("A duplicate only wastes work");
+  await expect.poll(() => page.locator("h1").textContent()).toMatch(/wastes work: use one Redis/);
+});
+
+test("the decision on the shipped run prints on one sheet, with its chart and assumptions", async () => {
+  const profile = join(import.meta.dirname, "../../examples/profile.json");
+  await redlockLab(["evaluate", "--from", "--profile", profile, "--out", "shipped"], { cwd });
+  const page = await open("shipped");
+  await page.locator("#costs .own-point").waitFor();
+  await page.addStyleTag({
+    content: ".overview > :not(#decision) { display: none } .sheet { break-after: auto }",
+  });
+
+  for (const format of ["A4", "Letter"])
+    expect((await page.pdf({ format })).toString("latin1").match(/\/Type \/Page\b/g)).toHaveLength(1);
 });
 
 test.each(["results", "list", "evaluation"])("%s fits into 400 px", async (folder) => {

@@ -19,7 +19,7 @@ const STYLE = ".toolbar, .hint, .run > footer { display: none } .card { margin: 
 const folder = mkdtempSync(join(tmpdir(), "redlock-lab-images-"));
 const browser = await launchChromium();
 try {
-  const page = await browser.newPage({ viewport: { width: 1160, height: 1000 } });
+  const page = await browser.newPage({ viewport: { width: 1280, height: 1000 } });
   for (const { name, command, selector } of IMAGES) {
     execFileSync(process.execPath, [CLI_SCRIPT, ...command, "--out", folder]);
     await page.goto(pathToFileURL(join(folder, "index.html")).href);

@@ -7,7 +7,7 @@ import type { Results } from "../../harness/evaluate/results.ts";
 import { type Ended, redlockLab } from "./redlock-lab.fixture.ts";
 
 const cwd = mkdtempSync(join(tmpdir(), "redlock-lab-evaluate-"));
-const lab = (line: string): Promise<Ended> => redlockLab(line.split(" "), { cwd });
+const lab = (line: string): Promise<Ended> => redlockLab(line.split(" "), { cwd, limitMs: 170_000 });
 const stored = (folder: string) =>
   JSON.parse(readFileSync(join(cwd, folder, "evaluation.json"), "utf8")) as Evaluation & Results;
 const EXAMPLE = join(import.meta.dirname, "../../examples/profile.json");
@@ -18,6 +18,7 @@ beforeAll(async () => {
   const profile = { candidates: ["single"], faults: ["clock-jump"], trials: 9, costPerServerPerYear: 3 };
   writeFileSync(join(cwd, "profile.json"), JSON.stringify({ ...profile, holdMs: "0.2s" }));
   cpSync(join(import.meta.dirname, "released-evaluation"), join(cwd, "released"), { recursive: true });
+  symlinkSync(join(import.meta.dirname, "../../node_modules"), join(cwd, "node_modules"));
   whole = await lab(`${SLICE} --out whole`);
 }, 60_000);
 afterAll(() => rmSync(cwd, { recursive: true }));
@@ -70,9 +71,7 @@ test("a profile may have comments, trailing commas, units and any spelling of a 
   }`;
   writeFileSync(join(cwd, "loose.json"), text);
   const { out } = await lab("evaluate --profile loose.json --out loose");
-  expect(out).toMatch(
-    /^Is Redlock worth five servers\? .*\n\nIf the resource can check a token: use single/s,
-  );
+  expect(out).toMatch(/^If the resource can check a token: use one Redis/);
   expect(out).not.toContain("If a duplicate");
   expect(stored("loose").parameters).toMatchObject({
     faults: ["server-killed", "clock-jump"],
@@ -83,11 +82,11 @@ test("a profile may have comments, trailing commas, units and any spelling of a 
 
 test("the example profile prices stored trials without running them again", async () => {
   const slice = "evaluate --candidates single,redlock-3 --faults restart --trials 1 --out priced";
-  expect((await lab(slice)).out).toContain("token: use single");
+  expect((await lab(slice)).out).toMatch(/reads and writes:\s+One Redis/);
   cpSync(EXAMPLE, join(cwd, "example.json"));
   const { out, err } = await lab(`${slice} --resume --resource fenceable --profile example.json`);
   expect(err).toContain("Starting 0 trials");
-  expect(out).toMatch(/pay\soff\sabove\s10\sper.*token: use redlock-3/s);
+  expect(out).toMatch(/token: use Redlock on three servers.*costs\sunder\s10\./s);
 }, 60_000);
 
 test("--from prices the shipped real run with a profile, and runs nothing", async () => {
@@ -98,6 +97,9 @@ test("--from prices the shipped real run with a profile, and runs nothing", asyn
   expect(out).toMatch(/^Is Redlock worth five servers\? Yes/);
   expect(err).toMatch(/^The stored trials have ttlMs 2000/);
   expect(stored("shipped").candidates.length).toBeGreaterThanOrEqual(18);
+
+  await lab("evaluate --from --out unpriced");
+  expect(stored("unpriced").parameters.costPerMinuteDown).toBeUndefined();
 
   const narrowed = await lab("evaluate --from --profile dear.json --candidates single,redlock-5 --out two");
   expect(narrowed.out).toMatch(/^Is Redlock worth five servers\? Not measured against three/);
@@ -114,7 +116,6 @@ test("--resume prices an evaluation of 0.2.0 without running it again", async ()
 }, 60_000);
 
 test("--strategy adds a lock on one server that has neither tokens nor extend", async () => {
-  symlinkSync(join(import.meta.dirname, "../../node_modules"), join(cwd, "node_modules"));
   writeFileSync(
     join(cwd, "lock.mjs"),
     `import Redis from "ioredis";
@@ -136,8 +137,44 @@ test("--strategy adds a lock on one server that has neither tokens nor extend", 
 
   expect(exitCode).toBe(0);
   expect(stored("own").parameters.own).toEqual({ strategy: "./lock.mjs", servers: 1, canExtend: false });
-  expect(out.replaceAll("\n", " ")).toContain("would gain safety under an empty restart");
+  expect(out.replaceAll("\n", " ")).toMatch(/found no bug.*would gain safety under an empty restart/);
 }, 120_000);
+
+test("a lock that wins with two votes of five leads the answer with its bug, and gets no praise", async () => {
+  writeFileSync(
+    join(cwd, "minority.mjs"),
+    `import Redis from "ioredis";
+    const DROP = "if redis.call('get', KEYS[1]) == ARGV[1] then return redis.call('del', KEYS[1]) end";
+    export function create({ urls, nodeTimeoutMs }) {
+      const nodes = urls.map((url) => new Redis(url, { commandTimeout: nodeTimeoutMs }).on("error", () => {}));
+      const everywhere = (send) => Promise.all(nodes.map((node) => send(node).catch(() => null)));
+      const release = ({ key, id }) => everywhere((node) => node.eval(DROP, 1, key, id));
+      async function acquire(key, ttlMs) {
+        const held = { key, id: crypto.randomUUID() };
+        const votes = await everywhere((node) => node.set(key, held.id, "PX", ttlMs, "NX"));
+        if (votes.filter(Boolean).length >= Math.floor(nodes.length / 2)) return held;
+        await release(held);
+        return null;
+      }
+      return { acquire, release };
+    }`,
+  );
+  const slice = "--candidates single --faults majority-lost --trials 1 --purpose efficiency";
+  const { exitCode, out } = await lab(`evaluate --strategy ./minority.mjs ${slice} --verbose --out bug`);
+
+  expect([exitCode, stored("bug").ownSearch!.bugs[0]!.code]).toEqual([0, "minority-grant"]);
+  expect(out).toMatch(/^Your lock has .*bug/);
+  expect(out).not.toContain("give up");
+  expect((await lab("evaluate --from bug --out bug-again")).out).toMatch(/^Your lock has .*bug/);
+}, 180_000);
+
+test("--resume keeps the candidates that an earlier version planned", async () => {
+  const slice = "evaluate --faults holder-killed --trials 1 --out fewer";
+  await lab(`${slice} --candidates single`);
+
+  expect((await lab(`${slice} --resume`)).err).toContain("Starting 0 trials");
+  expect((await lab(`${slice} --resume --candidates single,redlock-3`)).exitCode).toBe(64);
+}, 60_000);
 
 test("all candidates get the lease of a lock that ignores the TTL", async () => {
   const fixture = JSON.stringify(join(import.meta.dirname, "../mutants/unusual-locks.fixture.ts"));
@@ -157,7 +194,8 @@ test("a released evaluation opens with all its trials, but supports no answer", 
   const before = stored("released");
   const { exitCode, out } = await lab("merge released --out opened");
   expect(exitCode).toBe(0);
-  expect(out).toMatch(/token: undecided\. An earlier version.*20 of 20 trials/s);
+  expect(out).toMatch(/writes:\s+Undecided\. An earlier version/);
+  expect(stored("opened").trials).toHaveLength(20);
   expect(stored("opened")).toMatchObject({
     parameters: before.parameters,
     trials: before.trials,
@@ -169,11 +207,12 @@ test("a released evaluation opens with all its trials, but supports no answer", 
 test.each([
   [{ ttlMs: 1000, TTLMS: 2000 }, "twice"],
   [{ faultsPerYear: { pause: 1, "holder-paused": 2 } }, "twice"],
-  [{ faults: ["pause"], faultsPerServerPerYear: 1 }, "server-killed"],
+  [{ faults: ["pause"], faultsPerServerPerYear: 1 }, "needs restart in"],
   [{ faultsPerYear: { "power-loss": -1 } }, "power-loss"],
   [{ lockPerDay: 1 }, "lockPerDay"],
   [{ ttl: 1, holdMs: "soon" }, "soon"],
-  [{ ttl: 1, faultsPerYear: { typo: 1 } }, "holder-killed"],
+  [{ ttl: 1, faultsPerYear: { typo: 1 } }, "pause, kill"],
+  [{ faults: ["typo"] }, "none, restart,"],
   [{ ttl: 1, faultsPerYear: { typo: 1 } }, "locksPerDay"],
   [{ holdMs: 5000, rttMs: 200 }, "rttMs"],
   [{ candidates: ["etcd"] }, "etcd"],

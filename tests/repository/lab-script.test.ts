@@ -6,6 +6,7 @@ import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { packageFile } from "../../harness/infra/paths.ts";
 
+const EVALUATE = "evaluate --from --profile examples/profile.json --quiet";
 const NO_SERVERS = "echo 'brew install redis' >&2; exit 70";
 
 function runLab(setUp: string, args: readonly string[] = [], failing = "nothing") {
@@ -30,14 +31,14 @@ test("without arguments, also simulates the public class", () => {
 test("runs the simulation, real servers and the evaluation", () => {
   expect(runLab("", ["S14"])).toMatchObject({
     status: 0,
-    commands: ["run --backend simulated --quiet S14", "run --backend local --quiet S14", "evaluate --quiet"],
+    commands: ["run --backend simulated --quiet S14", "run --backend local --quiet S14", EVALUATE],
   });
 });
 
 test("without servers, it still evaluates and ends with what was not run and the remedy", () => {
   expect(runLab(NO_SERVERS, ["--strategy", "naive"])).toMatchObject({
     status: 0,
-    commands: ["run --backend simulated --quiet --strategy naive", "evaluate --quiet"],
+    commands: ["run --backend simulated --quiet --strategy naive", EVALUATE],
     stdout: expect.stringMatching(/not run on real servers.*\nbrew install redis\n$/),
   });
 });

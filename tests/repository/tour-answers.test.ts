@@ -1,11 +1,15 @@
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
+import type { Answer } from "../../harness/evaluate/answers.ts";
 import { ANSWERS } from "../../harness/playground/tour.ts";
 
-const report = readFileSync(new URL("../../reports/evaluation.md", import.meta.url), "utf8");
+const { answers } = JSON.parse(
+  readFileSync(new URL("../../reports/evaluation.json", import.meta.url), "utf8"),
+) as { answers: Answer[] };
 
-test.each(ANSWERS)("the tour recommends what the evaluation does: $situation", ({ situation, candidate }) => {
-  const recommendation = report.split(`## ${situation}\n\n**`)[1]?.split("**")[0];
-
-  expect(recommendation).toContain(` ${candidate} (`);
-});
+test.each(ANSWERS)(
+  "the tour recommends what the evaluation does: $situation",
+  ({ situation, candidates }) => {
+    expect(candidates).toContain(answers.find(({ condition }) => condition === situation)?.choice);
+  },
+);

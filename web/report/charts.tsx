@@ -4,7 +4,7 @@ import { area, curveStepAfter } from "d3-shape";
 import type { VNode } from "preact";
 import { useRef } from "preact/hooks";
 import type { CandidateView, Step } from "../../harness/evaluate/page.ts";
-import { outageText } from "../../harness/evaluate/phrases.ts";
+import { capital, outageText } from "../../harness/evaluate/phrases.ts";
 import { type Scale, TimeAxis, useWidth } from "../shared/axis.tsx";
 
 interface ChartProps {
@@ -18,14 +18,15 @@ interface ChartProps {
   }[];
 }
 
-const ROW_PX = 26;
-const NAMES_PX = 126;
+/** A row has its name above its bar, because names are long. */
+const ROW_PX = 36;
+const NAME_PX = 12;
 
 function RowChart({ caption, endMs, rows }: ChartProps): VNode {
   const frame = useRef<HTMLElement>(null);
   const width = Math.max(280, useWidth(frame));
   const valuesPx = 12 + 6 * Math.max(...rows.map(({ value = "" }) => value.length));
-  const x = scaleLinear([0, endMs], [NAMES_PX, width - valuesPx]);
+  const x = scaleLinear([0, endMs], [1, width - valuesPx]);
   const height = rows.length * ROW_PX;
   const spoken = rows.map(({ name, value = "no data" }) => `${name}: ${value}`).join("; ");
   return (
@@ -33,10 +34,12 @@ function RowChart({ caption, endMs, rows }: ChartProps): VNode {
       <svg viewBox={`0 0 ${width} ${height + 24}`} role="img" aria-label={spoken}>
         {endMs > 0 && <TimeAxis x={x} height={height} />}
         {rows.map(({ name, value, draw }, index) => (
-          <g class="series" transform={`translate(0 ${index * ROW_PX})`}>
-            <text y="17">{name}</text>
+          <g class="series" transform={`translate(0 ${index * ROW_PX + NAME_PX})`}>
+            <text x="4" y="1">
+              {name}
+            </text>
             {draw?.(x) ?? (
-              <text x={NAMES_PX + 6} y="17" class="absent">
+              <text x="4" y="17" class="absent">
                 no data
               </text>
             )}
@@ -56,7 +59,8 @@ function RowChart({ caption, endMs, rows }: ChartProps): VNode {
 const rounded = (ms: number): string => ms.toFixed(ms < 10 ? 1 : 0);
 
 export function LatencyChart({ candidates }: { readonly candidates: readonly CandidateView[] }): VNode {
-  const rows = candidates.map(({ name, performance }) => {
+  const rows = candidates.map(({ title, performance }) => {
+    const name = capital(title);
     if (performance === undefined) return { name };
     const { p50Ms, p99Ms } = performance;
     const draw = (x: Scale): VNode => (
@@ -85,7 +89,8 @@ export function AvailabilityChart({
   readonly fault: string;
 }): VNode {
   const y = scaleLinear([0, 1], [21, 5]);
-  const rows = candidates.map(({ name, cells }) => {
+  const rows = candidates.map(({ title, cells }) => {
+    const name = capital(title);
     const { steps = [], availability } = cells.find((cell) => cell.fault === fault) ?? {};
     const endMs = steps.at(-1)?.[0] ?? 0;
     if (availability === undefined) return { name, endMs };

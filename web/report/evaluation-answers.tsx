@@ -1,65 +1,141 @@
-/** The answers, computed in the page from the measurements and the reader's numbers. */
+/** The decision and its reasons, computed in the page from the measurements and the reader's numbers. */
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import { type Answer, answersOf, requestedCases } from "../../harness/evaluate/answers.ts";
-import { mastersAnswer, QUESTION, verdictOf } from "../../harness/evaluate/masters.ts";
-import { leaseText, switchingAnswer } from "../../harness/evaluate/own-options.ts";
+import { comparisonOf, type Decision, decisionOf } from "../../harness/evaluate/decision.ts";
+import type { Parameters } from "../../harness/evaluate/evaluation.ts";
+import { lockCaseOf, mastersAnswer } from "../../harness/evaluate/masters.ts";
+import { leaseText } from "../../harness/evaluate/own-options.ts";
 import type { EvaluationPage } from "../../harness/evaluate/page.ts";
-import { estimateTable } from "../../harness/evaluate/tables.ts";
+import { estimateTables } from "../../harness/evaluate/tables.ts";
 import { Command } from "../shared/run.tsx";
+import { CostChart } from "./cost-chart.tsx";
+import { Numbers } from "./evaluation-numbers.tsx";
 import { Table } from "./table.tsx";
 
-const FIELDS = [
-  { name: "repairMs", label: "Minutes to repair a server", unit: 60_000 },
-  { name: "faultsPerServerPerYear", label: "Faults per server and year", unit: 1 },
-  { name: "costPerServerPerYear", label: "Cost of a server per year", unit: 1 },
-  { name: "costPerMinuteDown", label: "Cost of a minute down", unit: 1 },
-  { name: "costPerIncident", label: "Cost of a second holder", unit: 1 },
-  { name: "failoverMs", label: "Seconds for a managed failover", unit: 1000 },
-] as const;
+interface Props {
+  readonly page: EvaluationPage;
+  readonly parameters: Parameters;
+}
 
-export function Answers({ page }: { readonly page: EvaluationPage }): VNode {
+/** The children are the measurements. They stand between the sheet and its reasons. */
+export function Answers({
+  page,
+  children,
+}: {
+  readonly page: EvaluationPage;
+  readonly children: VNode;
+}): VNode {
   const [parameters, setParameters] = useState(page.parameters);
-  const estimates = estimateTable(page.candidates, parameters);
-  const answers = answersOf(page.candidates, parameters);
-  const verdict = verdictOf(page.candidates, parameters, answers.slice(0, requestedCases(parameters).length));
   return (
     <>
-      <div class="answers" aria-live="polite">
-        {answers.map((answer) => (
+      <Sheet
+        page={page}
+        parameters={parameters}
+        onChange={(changes) => setParameters((before) => ({ ...before, ...changes }))}
+      />
+      {children}
+      <Reasons page={page} parameters={parameters} />
+    </>
+  );
+}
+
+/** The part that a team forwards. It prints on one sheet. */
+function Sheet({
+  page,
+  parameters,
+  onChange,
+}: Props & { readonly onChange: (changes: Partial<Parameters>) => void }): VNode {
+  const decision = decisionOf(page.candidates, parameters);
+  const { bug, headline, lead, change, doubts, numbers, notes } = decision;
+  const charted = comparisonOf(page.candidates, lockCaseOf(parameters) ?? "transactional", parameters);
+  return (
+    <section class="sheet" id="decision">
+      <header class="masthead" aria-live="polite">
+        <p class="eyebrow">Redlock lab</p>
+        {bug && (
+          <div class="verdict broken">
+            <p>{bug.text}</p>
+            <Command text={bug.replay} />
+          </div>
+        )}
+        <h1>{headline}</h1>
+        {lead !== "" && <p>{lead}</p>}
+      </header>
+      <div class="card">
+        <DecisionTable {...decision} />
+        {change !== "" && (
+          <p id="change">
+            <strong>What would change this:</strong> {change}
+          </p>
+        )}
+        {[...page.unfinished, ...doubts].map((text) => (
+          <p class="doubt">{text}</p>
+        ))}
+      </div>
+      <Numbers initial={page.parameters} onChange={onChange} />
+      <CostChart comparison={charted} isOneOfMany={requestedCases(parameters).length > 1} />
+      <div class="card" id="assumptions">
+        <h2>Assumptions</h2>
+        <ul>
+          <li>{numbers}</li>
+          {notes.length > 0 && <li>{notes.join(" ")}</li>}
+          <li>
+            With two holders, two workers do the protected work at once. Servers fail independently, and a
+            rival always waits for the lock. A few trials show that a fault can give two holders, but not how
+            often. Where a cost is a range, the choice takes its upper end.
+          </li>
+          <li>{page.facts.join(" ")}</li>
+        </ul>
+      </div>
+    </section>
+  );
+}
+
+function DecisionTable({ head, rows }: Decision): VNode | null {
+  if (rows.length === 0) return null;
+  return (
+    <table class="decision">
+      <thead>
+        <tr>
+          {head.map((text) => (
+            <th scope="col">{text}</th>
+          ))}
+        </tr>
+      </thead>
+      <tbody>
+        {rows.map(({ condition, isChoice, cells: [name, ...cells] }) => (
+          <tr class={isChoice && condition === undefined ? "choice" : ""}>
+            <th scope="row" colSpan={head.length - cells.length}>
+              {condition !== undefined && <small>{condition}</small>}
+              {name}
+            </th>
+            {cells.map((text, column) => (
+              <td data-label={head[column + 1]}>{text}</td>
+            ))}
+          </tr>
+        ))}
+      </tbody>
+    </table>
+  );
+}
+
+function Reasons({ page: { candidates }, parameters }: Props): VNode {
+  return (
+    <>
+      <div class="answers">
+        {answersOf(candidates, parameters).map((answer) => (
           <AnswerCard {...answer} />
         ))}
       </div>
       <section class="card" id="masters">
-        <h2>{QUESTION}</h2>
-        <p aria-live="polite">
-          <strong>{verdict}</strong> {mastersAnswer(page.candidates, parameters).join(" ")}
-        </p>
-        <p>
-          {[...switchingAnswer(page.candidates, parameters), ...leaseText(page.candidates, parameters)].join(
-            " ",
-          )}
-        </p>
-        <div class="numbers">
-          {FIELDS.map(({ name, label, unit }) => (
-            <label>
-              {label}
-              <input
-                type="number"
-                min="0"
-                step="any"
-                defaultValue={page.parameters[name] === undefined ? "" : page.parameters[name] / unit}
-                onInput={({ currentTarget: { valueAsNumber } }) => {
-                  const value = valueAsNumber >= 0 ? valueAsNumber * unit : undefined;
-                  setParameters((before) => ({ ...before, [name]: value }));
-                }}
-              />
-            </label>
-          ))}
-        </div>
-        <small>Enter your own numbers, and the answers follow. The lab has no defaults for them.</small>
+        <h2>What more servers buy</h2>
+        <p>{mastersAnswer(candidates, parameters).join(" ")}</p>
+        <p>{leaseText(candidates, parameters).join(" ")}</p>
       </section>
-      {estimates.rows.length > 0 && <Table {...estimates} />}
+      {estimateTables(candidates, parameters).map((table) => (
+        <Table {...table} />
+      ))}
     </>
   );
 }

@@ -3,7 +3,7 @@ import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import { FAULT_TEXTS, type FaultName } from "../../harness/evaluate/fault-list.ts";
 import type { CellView, EvaluationPage } from "../../harness/evaluate/page.ts";
-import { outageText } from "../../harness/evaluate/phrases.ts";
+import { capital, outageText } from "../../harness/evaluate/phrases.ts";
 import type { Safety } from "../../harness/evaluate/cell.ts";
 import { faultName } from "../../harness/model/faults/fault-names.ts";
 import type { RunView } from "../../harness/report/html/run-view.ts";
@@ -35,10 +35,17 @@ const faultLabel = (fault: FaultName): string =>
   fault === "none" ? "no fault" : FAULT_TEXTS[fault][0].replace(/^an? /, "");
 
 export function EvaluationOverview({ page }: Props): VNode {
+  return (
+    <Answers page={page}>
+      <Measurements page={page} />
+    </Answers>
+  );
+}
+
+function Measurements({ page }: Props): VNode {
   const { faults, trials } = page.parameters;
   return (
     <>
-      <Answers page={page} />
       <section class="card" id="matrix">
         <h2>Safety: can two workers hold the lock?</h2>
         <p class="muted">
@@ -103,13 +110,13 @@ function Matrix({ page, cellOf }: Props & { readonly cellOf: (cell: CellView) =>
         </tr>
       </thead>
       <tbody>
-        {page.candidates.map(({ name, summary, cells }) => (
+        {page.candidates.map(({ name, title, summary, cells }) => (
           <tr>
-            <th scope="row" title={summary}>
-              {name}
+            <th scope="row" title={`${name}: ${summary}`}>
+              {capital(title)}
             </th>
             {cells.map((cell) => (
-              <MatrixCell name={name} fault={cell.fault} look={cellOf(cell)} />
+              <MatrixCell name={name} title={title} fault={cell.fault} look={cellOf(cell)} />
             ))}
           </tr>
         ))}
@@ -118,9 +125,14 @@ function Matrix({ page, cellOf }: Props & { readonly cellOf: (cell: CellView) =>
   );
 }
 
-function MatrixCell(props: { readonly name: string; readonly fault: FaultName; readonly look: Look }): VNode {
-  const { name, fault, look } = props;
-  const label = `${name}, ${faultLabel(fault)}: ${look.meaning}`;
+function MatrixCell(props: {
+  readonly name: string;
+  readonly title: string;
+  readonly fault: FaultName;
+  readonly look: Look;
+}): VNode {
+  const { name, title, fault, look } = props;
+  const label = `${capital(title)}, ${faultLabel(fault)}: ${look.meaning}`;
   return (
     <td>
       <a class={`cell ${look.kind}`} href={`#${name}/${fault}`} aria-label={label} title={label}>
@@ -201,7 +213,7 @@ export function cellDetail({ candidates, runs }: EvaluationPage, fragment: strin
     <>
       <header class="masthead">
         <h1>
-          {name}: {faultLabel(cell.fault)}
+          {capital(candidate.title)}: {faultLabel(cell.fault)}
         </h1>
         <p class="muted">
           {candidate.summary}. {describe(cell.fault)}

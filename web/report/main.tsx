@@ -44,11 +44,13 @@ function Report({ page }: { readonly page: Page | EvaluationPage }): VNode {
       )}
       {/* Stays mounted, so that it keeps its filter. */}
       <div class="overview" hidden={detail !== undefined}>
-        <header class="masthead">
-          <p class="eyebrow">Redlock lab</p>
-          <h1>{page.title}</h1>
-          <p class="muted">{page.facts.join(" · ")}</p>
-        </header>
+        {!isEvaluation && (
+          <header class="masthead">
+            <p class="eyebrow">Redlock lab</p>
+            <h1>{page.title}</h1>
+            <p class="muted">{page.facts.join(" · ")}</p>
+          </header>
+        )}
         {isEvaluation ? <EvaluationOverview page={page} /> : <RunsOverview page={page} />}
         {page.tables.map((table) => (
           <Table {...table} />

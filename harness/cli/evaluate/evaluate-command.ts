@@ -27,6 +27,7 @@ import { DEFAULT_CONCURRENCY, DEFAULT_TRIALS, DEFAULTS, type EvaluateOptions } f
 import { readEvaluation, reportEvaluation, trialStore, writeEvaluation } from "./evaluation-files.ts";
 import { findGaps, hardware, idleGate } from "./machine.ts";
 import { withOwnLock } from "./own-lock.ts";
+import { searchOwnLock } from "./own-search.ts";
 import { readProfile } from "./profile-file.ts";
 import { priceStoredTrials } from "./stored-prices.ts";
 
@@ -38,6 +39,8 @@ const WORKER_PROCESSES_MAX = 64;
 interface Prepared {
   readonly backend: Backend;
   readonly parameters: Parameters;
+  /** Whether the user chose the candidates. */
+  readonly isNamed: boolean;
   readonly whyNot: (spec: TrialSpec) => string | undefined;
   readonly signal: AbortSignal;
 }
@@ -65,7 +68,11 @@ export async function evaluateCommand(
       strategy === undefined
         ? parameters
         : await withOwnLock({ strategy, nodes }, { backend, parameters, signal, notify });
-    return await evaluate({ options, command }, { backend, parameters: fitted, whyNot, signal }, context);
+    return await evaluate(
+      { options, command },
+      { backend, parameters: fitted, isNamed, whyNot, signal },
+      context,
+    );
   } finally {
     stopListening();
   }
@@ -101,10 +108,9 @@ async function evaluate(
   context: CliContext,
 ): Promise<number> {
   const { shard = WHOLE } = options;
-  const { parameters, trials, executions } = resumed(options, prepared.parameters);
+  const { parameters, trials, executions } = resumed(options, prepared);
   const isSimulated = parameters.backend === "simulated";
-  const fitting = Math.floor(WORKER_PROCESSES_MAX / parameters.workers);
-  const concurrency = isSimulated ? 1 : (options.concurrency ?? Math.min(DEFAULT_CONCURRENCY, fitting));
+  const concurrency = isSimulated ? 1 : concurrencyOf(options, parameters);
   const startMs = context.nowMs();
   const execution = {
     command,
@@ -112,15 +118,17 @@ async function evaluate(
     startedAt: new Date(startMs).toISOString(),
     concurrency,
   };
+  const folder = openSearchFolder(options.out, context);
+  const ownSearch = await searchOwnLock(parameters, { options, folder, context });
   const snapshot = (interrupted: boolean): Evaluation => ({
     schema: EVALUATION_FORMAT,
     parameters,
     shard,
     interrupted,
+    ownSearch,
     trials,
     executions: [...executions, { ...execution, durationMs: Math.max(0, context.nowMs() - startMs) }],
   });
-  const folder = openSearchFolder(options.out, context);
   const store = trialStore(folder);
   const admit = isSimulated ? undefined : idleGate(signal);
   const run = (specs: readonly TrialSpec[], announcement: string): Promise<void> => {
@@ -144,6 +152,10 @@ async function evaluate(
   return reportEvaluation(snapshot(signal.aborted), { ...options, folder }, context);
 }
 
+function concurrencyOf({ concurrency }: EvaluateOptions, { workers }: Parameters): number {
+  return concurrency ?? Math.min(DEFAULT_CONCURRENCY, Math.floor(WORKER_PROCESSES_MAX / workers));
+}
+
 /** Options override the profile, which overrides the defaults. */
 function resolveParameters(
   options: EvaluateOptions,
@@ -165,7 +177,7 @@ function resolveParameters(
 
 function resumed(
   { resume, out, shard = WHOLE }: EvaluateOptions,
-  wanted: Parameters,
+  { parameters: wanted, isNamed }: Pick<Prepared, "parameters" | "isNamed">,
 ): Pick<Evaluation, "parameters" | "trials" | "executions"> {
   const fresh = { parameters: wanted, trials: [], executions: [] };
   if (resume !== true) return fresh;
@@ -175,10 +187,10 @@ function resumed(
   const { method, labVersion, candidates } = earlier.parameters;
   // The first method's trials had no controls, so all of them run again.
   if (method === 1) return fresh;
-  // The second method had fewer candidates. Its evaluations are completed as they were planned.
+  // Earlier versions had fewer candidates. Their evaluations are completed as they were planned.
   const isSubset = candidates.every((name) => wanted.candidates.includes(name));
-  const parameters =
-    method === METHOD ? wanted : { ...wanted, method, labVersion, ...(isSubset && { candidates }) };
+  const keepsCandidates = isSubset && (method !== METHOD || !isNamed);
+  const parameters = { ...wanted, method, labVersion, ...(keepsCandidates && { candidates }) };
   assertSameParameters(parameters, earlier.parameters, out);
   const { number, count } = earlier.shard;
   if (number !== shard.number || count !== shard.count)

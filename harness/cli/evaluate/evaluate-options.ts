@@ -27,6 +27,7 @@ export interface EvaluateOptions extends Partial<Parameters>, ImageOptions {
   readonly resume?: true;
   readonly json?: true;
   readonly quiet?: true;
+  readonly verbose?: true;
   readonly from?: string | true;
   readonly strategy?: string;
   readonly exec?: string;
@@ -91,7 +92,7 @@ export function addEvaluateOptions(command: Command): Command {
 
 function ownLockOptions(): readonly Option[] {
   return [
-    new Option("--strategy <module>", "add your own lock as the candidate your-lock"),
+    new Option("--strategy <module>", "search your own lock for bugs, and add it as the candidate your-lock"),
     execOption(),
     numberOption("--nodes <n>", "the Redis masters of your lock (default: 5, or 1 if it uses one)", {
       min: 1,
@@ -109,6 +110,7 @@ function resultOptions(): readonly Option[] {
       "run nothing, and price stored trials (default: the full run on real servers that ships with the lab)",
     ).conflicts(["strategy", "exec", "nodes", "resume", "shard", "backend", "seed"]),
     new Option("-q, --quiet", "print only the answers"),
+    new Option("-v, --verbose", "also print the reasons, and a table of all candidates").conflicts("quiet"),
     new Option("--json", "print only JSON on standard output"),
   ];
 }

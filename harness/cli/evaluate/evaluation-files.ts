@@ -9,12 +9,13 @@ import {
 } from "../../evaluate/evaluation.ts";
 import { type EvaluationPage, evaluationPage } from "../../evaluate/page.ts";
 import { evaluationMarkdown } from "../../evaluate/markdown.ts";
-import { briefEvaluationText, evaluationJson, evaluationText } from "../../evaluate/render.ts";
+import { evaluationJson, evaluationText } from "../../evaluate/render.ts";
 import { findingOf } from "../../evaluate/results.ts";
 import { DECIDING_TRIALS, type FinishedTrial } from "../../evaluate/run-trials.ts";
 import { listTrials, trialId } from "../../evaluate/trial-plans.ts";
 import { attempt } from "../../host/run-files.ts";
 import { CHECKER_NAMES } from "../../model/checker-name.ts";
+import { faultName } from "../../model/faults/fault-names.ts";
 import { historyDigest } from "../../model/history/digest.ts";
 import type { Expectations } from "../../model/plan/scenario.ts";
 import { EXIT_CODES, mostSevere } from "../../report/exit-code.ts";
@@ -28,8 +29,11 @@ import { oneLine } from "../failure.ts";
 import { fileAt, isSamePlace, readJson, refuseOtherFile } from "../read-file.ts";
 import { openSearchFolder, type ResultsFolder } from "../results-folder.ts";
 import { readStoredRun } from "../stored-results.ts";
+import type { EvaluateOptions } from "./evaluate-options.ts";
 
 export const EVALUATION_FILE = "evaluation.json";
+/** The results of `explore` for the user's lock. */
+export const SEARCH_FOLDER = "explore";
 const MARKDOWN_FILE = "evaluation.md";
 const REPEATS = Array.from({ length: DECIDING_TRIALS - 1 }, (_, index) => index + 1);
 
@@ -103,21 +107,24 @@ export function reportEvaluation(
     folder,
     json,
     quiet,
-  }: { readonly folder: ResultsFolder; readonly json?: true | undefined; readonly quiet?: true },
+    verbose,
+  }: { readonly folder: ResultsFolder; readonly json?: true | undefined } & Pick<
+    EvaluateOptions,
+    "quiet" | "verbose"
+  >,
   { out, err }: CliContext,
 ): number {
   const evaluation = inPlannedOrder(unordered);
   writeEvaluation(evaluation, folder);
   folder.writePage(() => storedEvaluationPage(evaluation, folder.path));
-  const details = `Details and runs: ${join(folder.path, MARKDOWN_FILE)}`;
   if (json) out.write(evaluationJson(evaluation));
-  else if (quiet) out.write(`${details}\n\n${briefEvaluationText(evaluation).trimEnd()}\n`);
-  else out.write(`${evaluationText(evaluation).trimEnd()}\n\n${details}\n`);
-  if (!quiet) (json ? err : out).write(folder.pageLine());
+  else out.write(`${evaluationText(evaluation, quiet ? "quiet" : verbose ? "verbose" : "normal")}\n`);
+  if (verbose && !json) out.write(`Details and runs: ${join(folder.path, MARKDOWN_FILE)}\n`);
+  if (!(quiet && json)) (json ? err : out).write(folder.pageLine());
   const gaps = gapsOf(evaluation);
   if (gaps[0] !== undefined) {
     err.write(
-      `Some cells lack evidence; --resume tries them again. ${trialId(gaps[0])}: ${oneLine(gaps[0].reason ?? "")}\n`,
+      `Some cells lack evidence; --resume tries them again. ${gaps[0].candidate} under ${faultName(gaps[0].fault)}: ${oneLine(gaps[0].reason ?? "")}\n`,
     );
   }
   const codes = gaps.map(({ status }) =>
@@ -178,6 +185,7 @@ export function copyRuns(
   const home = dirname(evaluationFile(source));
   if (isSamePlace(home, folder.path)) return;
   const runs = trials.flatMap((trial) => trial.folder ?? []);
+  if (existsSync(join(home, SEARCH_FOLDER))) runs.push(SEARCH_FOLDER);
   const present = runs.filter((run) => existsSync(join(home, run)));
   for (const run of present)
     attempt(folder.path, () => cpSync(join(home, run), join(folder.path, run), { recursive: true }));

@@ -1,5 +1,5 @@
 /** `redlock-lab evaluate --from`: prices stored trials with the user's numbers, without running any. */
-import { type Evaluation, parametersFrom, SET_UP_FIELDS } from "../../evaluate/evaluation.ts";
+import { type Evaluation, parametersFrom, SET_UP_FIELDS, settingText } from "../../evaluate/evaluation.ts";
 import { packageFile } from "../../infra/paths.ts";
 import { UsageError } from "../../model/errors.ts";
 import type { CliContext } from "../context.ts";
@@ -25,12 +25,13 @@ export function priceStoredTrials(options: EvaluateOptions, context: CliContext)
     throw new UsageError(`${source} has no trials of ${absent}. Evaluate it without --from.`);
   const setUp = Object.fromEntries(SET_UP_FIELDS.map((name) => [name, stored.parameters[name]]));
   for (const [name, value] of Object.entries(setUp)) {
-    const [own, found] = [JSON.stringify(wanted[name] ?? value), JSON.stringify(value)];
+    const [own, found] = [settingText(wanted[name] ?? value), settingText(value)];
     if (name !== "candidates" && own !== found)
       context.err.write(`The stored trials have ${name} ${found}. To measure ${own}, leave out --from.\n`);
   }
-  // A profile replaces the stored prices, so that two sets of numbers never mix.
-  const prices = profile === undefined ? stored.parameters : { purpose: stored.parameters.purpose };
+  // A profile replaces the stored prices, so that two sets of numbers never mix. The shipped ones are only an example.
+  const keepsPrices = profile === undefined && typeof from === "string";
+  const prices = keepsPrices ? stored.parameters : { purpose: stored.parameters.purpose };
   const priced: Evaluation = {
     ...stored,
     parameters: parametersFrom({ ...prices, ...wanted, ...setUp, candidates }),

@@ -1,0 +1,262 @@
+/**
+ * The decision on the shipped run. That run is measured anew from time to time, so these tests rest on what the designs
+ * do and on arithmetic, never on its timings.
+ */
+import { readFileSync } from "node:fs";
+import { fc, test } from "@fast-check/vitest";
+import { describe, expect } from "vitest";
+import { wrapLines } from "../report/text.ts";
+import { answerOf } from "./answers.ts";
+import { withIncidentRate } from "./break-evens.ts";
+import { riskyFaults } from "./cell.ts";
+import { estimate, unpricedFaults } from "./costs.ts";
+import { comparisonOf, decisionOf } from "./decision.ts";
+import {
+  evaluationFromJson,
+  type OwnSearch,
+  type Parameters,
+  parametersFrom,
+  SET_UP_FIELDS,
+} from "./evaluation.ts";
+import { FAULT_NAMES } from "./fault-list.ts";
+import { payOffPrice } from "./masters.ts";
+import { roughly } from "./phrases.ts";
+import { bestOf, type Case, CASES, fieldOf, isWasteful, meets } from "./ranking.ts";
+import { evaluationText } from "./render.ts";
+import { resultsOf } from "./results.ts";
+import { proportion } from "./statistics.ts";
+
+const SHIPPED = evaluationFromJson(
+  JSON.parse(readFileSync(new URL("../../reports/evaluation.json", import.meta.url), "utf8")),
+  "evaluation.json",
+);
+const SET_UP = parametersFrom({
+  purpose: "correctness",
+  ...Object.fromEntries(SET_UP_FIELDS.map((name) => [name, SHIPPED.parameters[name]])),
+});
+const { candidates } = resultsOf({ ...SHIPPED, parameters: SET_UP });
+const EXAMPLE: Parameters = {
+  ...SET_UP,
+  repairMs: 1_800_000,
+  failoverMs: 30_000,
+  faultsPerServerPerYear: 4,
+  costPerServerPerYear: 600,
+  costPerMinuteDown: 50,
+};
+
+const resultOf = (name: string) => candidates.find((own) => own.name === name)!;
+const choiceOf = (forCase: Case, parameters: Parameters) =>
+  bestOf(fieldOf(candidates, forCase, parameters))[0];
+const asked = (forCase: Case, parameters: Parameters): Parameters =>
+  forCase === "efficiency" ? { ...parameters, purpose: forCase } : { ...parameters, resource: forCase };
+
+/** Every power of ten in the range is equally likely. */
+const magnitude = (min: number, max: number) =>
+  fc.integer({ min: 0, max: 1000 }).map((step) => min * (max / min) ** (step / 1000));
+const optional = <Value>(value: fc.Arbitrary<Value>) => fc.option(value, { nil: undefined, freq: 3 });
+const anyCase = fc.constantFrom(...CASES);
+const anyProfile = fc
+  .record({
+    repairMs: magnitude(10_000, 86_400_000),
+    failoverMs: optional(magnitude(500, 300_000)),
+    faultsPerServerPerYear: magnitude(0.1, 100),
+    costPerServerPerYear: magnitude(10, 100_000),
+    costPerMinuteDown: magnitude(0.01, 1e6),
+    costPerIncident: optional(magnitude(0.001, 1e7)),
+    locksPerDay: optional(magnitude(1, 1e7)),
+    faultsPerYear: fc.dictionary(fc.constantFrom(...FAULT_NAMES.slice(1)), magnitude(0.01, 50), {
+      maxKeys: 3,
+    }),
+  })
+  .map((numbers): Parameters => ({ ...SET_UP, ...numbers }));
+
+describe("for any profile", { timeout: 120_000 }, () => {
+  test.prop([anyCase, anyProfile], { numRuns: 300 })(
+    "the choice never costs over 1% more than an eligible option",
+    (forCase, parameters) => {
+      const options = fieldOf(candidates, forCase, parameters)
+        .pool.filter((own) => meets(own) && !isWasteful(own))
+        .filter(({ failsOpen }) => failsOpen !== true || parameters.costPerIncident !== undefined);
+      const fewestRisks = Math.min(...options.map(({ risks }) => risks));
+      const eligible = options.filter(({ risks }) => forCase !== "neither" || risks === fewestRisks);
+      const lowest = Math.min(...eligible.map(({ perYear }) => perYear.totalCost ?? Infinity));
+
+      expect(choiceOf(forCase, parameters)!.perYear.totalCost ?? Infinity).toBeLessThanOrEqual(
+        1.010001 * lowest,
+      );
+    },
+  );
+
+  test.prop([anyCase, anyProfile, magnitude(1.001, 1e4)], { numRuns: 300 })(
+    "a dearer second holder never moves the choice to an option with more of them",
+    (forCase, parameters, factor) => {
+      const { costPerIncident: price = 0 } = parameters;
+      const [before, after] = [price, factor * (price || 1)].map(
+        (costPerIncident) => choiceOf(forCase, { ...parameters, costPerIncident })!.perYear.incidents!.high,
+      );
+
+      expect(after).toBeLessThanOrEqual(before!);
+    },
+  );
+
+  test.prop([anyCase, anyProfile], { numRuns: 100 })(
+    "each break-even is printed, and is where the choice flips",
+    (forCase, numbers) => {
+      const parameters = asked(forCase, numbers);
+      const { change } = decisionOf(candidates, parameters);
+      for (const { of, side, value, choice } of answerOf(candidates, forCase, parameters).breakEvens) {
+        const at = (own: number) =>
+          of === "incidentsPerYear"
+            ? bestOf(withIncidentRate(fieldOf(candidates, forCase, parameters), choice, own))[0]!.name
+            : choiceOf(forCase, { ...parameters, [of]: own })!.name;
+        const step = side === "over" ? 1.00001 : 0.99999;
+
+        expect(at(value * step)).toBe(choice);
+        expect(at(value / step)).not.toBe(choice);
+        if (of !== "incidentsPerYear") expect(change).toContain(`costs ${side} ${roughly(value)}`);
+      }
+    },
+  );
+
+  test.prop([anyCase, anyProfile, fc.constantFrom(3, 5)], { numRuns: 100 })(
+    "Redlock pays off where it becomes the choice",
+    (forCase, numbers, servers) => {
+      const parameters = asked(forCase, numbers);
+      const price = payOffPrice(candidates, servers, parameters);
+      const wins = (costPerMinuteDown: number) =>
+        choiceOf(forCase, { ...parameters, costPerMinuteDown })!.name.startsWith(`redlock-${servers}`);
+
+      if (price !== undefined) expect([0.99999 * price, 1.00001 * price].map(wins)).toEqual([false, true]);
+    },
+  );
+
+  test.prop([fc.constantFrom(...candidates), fc.constantFrom(...FAULT_NAMES.slice(1))], { numRuns: 300 })(
+    "a fault has second holders if it can break the candidate, and is unpriced without a rate",
+    (result, fault) => {
+      const { verdict, isUnsupported } = result.cells.find((cell) => cell.fault === fault)!;
+      fc.pre(isUnsupported || !verdict.startsWith("not-"));
+      const canBreak = riskyFaults(result).includes(fault);
+
+      expect(estimate(result, { ...SET_UP, faultsPerYear: { [fault]: 1 } }).incidents!.high > 0).toBe(
+        canBreak,
+      );
+      expect(unpricedFaults(result, SET_UP).includes(fault)).toBe(canBreak);
+    },
+  );
+});
+
+describe("second holders", () => {
+  test("a crash that can give a replica two holders is not free", () => {
+    const parameters = { ...EXAMPLE, purpose: "efficiency", failoverMs: 1000, costPerIncident: 1e6 } as const;
+    const { choice, breakEvens, unpriced } = answerOf(candidates, "efficiency", parameters);
+
+    expect(choice).not.toBe("replicated");
+    expect(estimate(resultOf("replicated"), parameters).incidents).toEqual({ low: 0, expected: 4, high: 4 });
+    expect(breakEvens).toContainEqual(
+      expect.objectContaining({ of: "incidentsPerYear", choice: "replicated" }),
+    );
+    expect(unpriced).toContain("holder-paused");
+    expect(decisionOf(candidates, parameters).notes[0]).toMatch(/^Unpriced.*a paused holder/);
+  });
+
+  test("a few trials give the same range, whichever of them hit, and many narrow it", () => {
+    const rangeWith = (count: number, of: number) => {
+      const seen = proportion(count, of);
+      const cells = resultOf("single").cells.map((cell) => ({ ...cell, damaged: seen, doubleHolders: seen }));
+      return estimate({ ...resultOf("single"), cells }, { ...SET_UP, faultsPerYear: { "clock-jump": 2 } })
+        .incidents;
+    };
+
+    expect([rangeWith(0, 1), rangeWith(3, 3)]).toMatchObject([
+      { low: 0, high: 2 },
+      { low: 0, high: 2 },
+    ]);
+    expect(rangeWith(5, 10)).toMatchObject({ low: expect.closeTo(0.374), high: expect.closeTo(1.626) });
+  });
+
+  test("the crashes that Redlock survives add none", () => {
+    expect(estimate(resultOf("redlock-5"), EXAMPLE).incidents).toEqual({ low: 0, expected: 0, high: 0 });
+  });
+});
+
+test("the break-even of three servers is against the replica, not against one Redis", () => {
+  // One more server costs 600, and saves four failovers of 30 s.
+  const three = ["single", "replicated", "redlock-3"].map(resultOf);
+
+  expect(payOffPrice(three, 3, EXAMPLE)).toBeGreaterThan(250);
+});
+
+test("a table counts the database for all its rows or for none", () => {
+  const { best, shown } = comparisonOf(candidates, "transactional", EXAMPLE);
+  const redlock = shown.find(({ name }) => name === "redlock-5")!;
+
+  expect(redlock.servers).toBe(5 + best!.servers);
+  expect(redlock.perYear.downtimeSeconds).toBeGreaterThanOrEqual(best!.perYear.downtimeSeconds!);
+  expect(decisionOf(candidates, EXAMPLE).rows[0]!.cells.slice(1, 4)).toEqual(["0", "no more", "0"]);
+  expect(choiceOf("efficiency", { ...EXAMPLE, resource: "transactional" })!.design).toBe("database");
+});
+
+test("etcd's untested clock is named where it decides, and only there", () => {
+  const doubts = (forCase: Case) => decisionOf(candidates, asked(forCase, SET_UP)).doubts.join(" ");
+
+  expect(doubts("neither")).toContain(
+    "etcd ranks below ZooKeeper only because the lab cannot move its clock",
+  );
+  expect(doubts("fenceable")).not.toContain("etcd");
+});
+
+test("a partial run says what it left out", () => {
+  const redis = candidates.filter(({ system }) => system === "redis");
+  const faults = FAULT_NAMES.filter((fault) => fault !== "power-loss");
+
+  expect(decisionOf(redis, { ...SET_UP, faults }).doubts[0]).toMatch(
+    /^This run compared only Redis.*ZooKeeper.*not try a power loss/,
+  );
+});
+
+test.each([undefined, ...CASES])("the terminal's answer for %s is short, and has no ids", (forCase) => {
+  const parameters = forCase === undefined ? EXAMPLE : asked(forCase, EXAMPLE);
+  const text = evaluationText({ ...SHIPPED, parameters });
+  const lines = text.split("\n");
+  // How much is in doubt depends on the run.
+  const doubts = wrapLines(decisionOf(candidates, parameters).doubts.join(" "), 80);
+
+  expect(lines.length - doubts.length).toBeLessThanOrEqual(28);
+  expect(lines.filter(({ length }) => length > 80)).toEqual([]);
+  expect(text).not.toMatch(/single|replicated|redlock-|postgres-|zookeeper/);
+});
+
+describe("the user's lock", () => {
+  const textWith = (ownSearch: OwnSearch | undefined) => {
+    const own = SHIPPED.trials
+      .filter(({ candidate }) => candidate === "redlock-5")
+      .map((trial) => ({ ...trial, candidate: "your-lock" }));
+    return evaluationText({
+      ...SHIPPED,
+      parameters: {
+        ...asked("efficiency", EXAMPLE),
+        costPerMinuteDown: 1e6,
+        candidates: ["single", "redlock-5"],
+        own: { strategy: "./lock.mjs", servers: 5, canExtend: false },
+      },
+      trials: [...SHIPPED.trials, ...own],
+      ownSearch,
+    }).replaceAll(/\s+/g, " ");
+  };
+
+  test("can be the choice if the search found no bug", () => {
+    expect(textWith({ schedules: 200, bugs: [] })).toMatch(/use your lock.*found no bug/);
+  });
+
+  test("is not the choice if it has a bug, and the bug comes first", () => {
+    const bug = { code: "minority-grant", cause: "W1 had 2 votes", fix: "Count", replay: "replay it" };
+
+    expect(textWith({ schedules: 200, bugs: [bug] })).toMatch(
+      /^Your lock has a bug.*W1 had 2 votes.*use Redlock/,
+    );
+  });
+
+  test("does not pass a search that an earlier version never ran", () => {
+    expect(textWith(undefined)).toContain("No search for bugs has run");
+  });
+});

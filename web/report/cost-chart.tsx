@@ -1,0 +1,239 @@
+/**
+ * The yearly cost of each option against the cost of a minute down. Both axes are logarithmic, because the break-evens
+ * lie several powers of ten apart. The options of the table have a colour, and the others are grey.
+ */
+import { type ScaleLogarithmic, scaleLog } from "d3-scale";
+import { line } from "d3-shape";
+import type { VNode } from "preact";
+import { useRef } from "preact/hooks";
+import { type Flip, flipsOf, isMeasured, isSameSetUp } from "../../harness/evaluate/break-evens.ts";
+import { missingNumbers, totalCost } from "../../harness/evaluate/costs.ts";
+import type { Comparison } from "../../harness/evaluate/decision.ts";
+import { capital, figure, roughly } from "../../harness/evaluate/phrases.ts";
+import { type Assessed, meets, pricesIncidents } from "../../harness/evaluate/ranking.ts";
+import { useWidth } from "../shared/axis.tsx";
+
+type Scale = ScaleLogarithmic<number, number>;
+
+interface Series {
+  readonly option: Assessed;
+  /** Absent for an option that only the chart shows. */
+  readonly colour: string | undefined;
+  readonly costAt: (price: number) => number;
+}
+
+interface Plot {
+  readonly series: readonly Series[];
+  readonly flips: readonly Flip[];
+  readonly own: { readonly price: number; readonly cost: number } | undefined;
+  readonly x: Scale;
+  readonly y: Scale;
+}
+
+const COLOURS = ["accent", "warn", "good", "violet", "pink", "teal", "olive"].map((name) => `var(--${name})`);
+const HEIGHT_PX = 290;
+const MARGINS_PX = { left: 46, right: 14, top: 22, bottom: 40 };
+/** A break-even beyond this cost of a minute down would only squeeze the others. */
+const PRICE_MAX = 1e7;
+/** An option that costs more times the cheapest than this stays above the chart, or it would flatten the others. */
+const SPREAD_MAX = 50;
+const SAMPLES = 120;
+
+export function CostChart(props: { readonly comparison: Comparison; readonly isOneOfMany: boolean }): VNode {
+  const { comparison, isOneOfMany } = props;
+  const { answer, field } = comparison;
+  const frame = useRef<HTMLElement>(null);
+  const width = Math.max(280, useWidth(frame));
+  const plot = plotOf(comparison, width);
+  const isIncomplete = missingNumbers(field.parameters).some((name) => name !== "costPerMinuteDown");
+  return (
+    <div class={plot === undefined ? "card hint" : "card"} id="costs">
+      <h2>Yearly cost{isOneOfMany && ` ${answer.condition.replace("If", "if")}`}</h2>
+      <figure class="cost-chart" ref={frame}>
+        {plot === undefined ? (
+          <p class="muted">
+            {isIncomplete
+              ? "To see the chart, enter the faults per server, the time to repair and the cost of a server."
+              : "No option has a cost in this case."}
+          </p>
+        ) : (
+          <>
+            <Drawing plot={plot} width={width} />
+            <Key plot={plot} ranksByRisk={answer.case === "neither"} />
+          </>
+        )}
+      </figure>
+    </div>
+  );
+}
+
+function seriesOf({ field, shown }: Comparison, flips: readonly Flip[]): readonly Series[] {
+  const { parameters, pool } = field;
+  const winners = flips.flatMap(({ under, over }) => [under, over]);
+  // Without a price for its duplicates, failing open would look cheapest everywhere.
+  const competes = (own: Assessed): boolean =>
+    meets(own) && (own.failsOpen !== true || pricesIncidents(parameters));
+  const options = [...shown, ...winners, ...pool].filter(competes);
+  return options
+    .filter(({ name }, index) => options.findIndex((other) => other.name === name) === index)
+    .map((option, index) => ({
+      option,
+      colour:
+        shown.includes(option) || winners.includes(option) ? COLOURS[index % COLOURS.length] : undefined,
+      costAt: (price: number) =>
+        totalCost(option.perYear, { ...parameters, costPerMinuteDown: price }) ?? NaN,
+    }))
+    .filter(({ costAt }) => costAt(1) > 0);
+}
+
+function plotOf(comparison: Comparison, width: number): Plot | undefined {
+  const { field, best } = comparison;
+  const flips = flipsOf("costPerMinuteDown", field).filter(
+    (flip) => isMeasured(flip) && !isSameSetUp(flip.under, flip.over) && flip.value < PRICE_MAX,
+  );
+  const series = seriesOf(comparison, flips);
+  const named = series.filter(({ colour }) => colour !== undefined);
+  if (named.length === 0) return undefined;
+  const { costPerMinuteDown: price = 0 } = field.parameters;
+  const cost = best?.perYear.totalCost ?? 0;
+  const own = price > 0 && cost > 0 ? { price, cost } : undefined;
+  const prices = [...flips.map(({ value }) => value), own?.price ?? 100];
+  const [from, to] = [Math.min(...prices) / 5, Math.max(...prices) * 5];
+  const cheapestAt = (at: number): number => Math.min(...named.map(({ costAt }) => costAt(at)));
+  const starts = named.map(({ costAt }) => 1.5 * costAt(from));
+  const top = Math.max(
+    3 * cheapestAt(to),
+    1.5 * cost,
+    ...starts.filter((start) => start < SPREAD_MAX * cheapestAt(from)),
+  );
+  return {
+    series,
+    flips,
+    own,
+    x: scaleLog([from, to], [MARGINS_PX.left, width - MARGINS_PX.right]),
+    y: scaleLog([cheapestAt(from) / 1.3, top], [HEIGHT_PX - MARGINS_PX.bottom, MARGINS_PX.top]),
+  };
+}
+
+function Drawing({ plot, width }: { readonly plot: Plot; readonly width: number }): VNode {
+  const { series, flips, own, x, y } = plot;
+  const [[left = 0, right = 0], [bottom = 0, top = 0]] = [x.range(), y.range()];
+  const pixels = Array.from({ length: SAMPLES + 1 }, (_, step) => left + (step * (right - left)) / SAMPLES);
+  const spoken = flips.map(
+    ({ value, over }) => `Over ${roughly(value)} for a minute down, ${over.title} wins.`,
+  );
+  return (
+    <svg
+      viewBox={`0 0 ${width} ${HEIGHT_PX}`}
+      role="img"
+      aria-label={["The yearly cost of each option.", ...spoken].join(" ")}
+    >
+      <clipPath id="cost-area">
+        <rect x={left} y={top} width={right - left} height={bottom - top} />
+      </clipPath>
+      <Axes x={x} y={y} />
+      <g clip-path="url(#cost-area)">
+        {series.toReversed().map(({ option, colour, costAt }) => (
+          <path
+            class={colour === undefined ? "cost-line other" : "cost-line"}
+            style={colour && { stroke: colour }}
+            d={line()(pixels.map((px) => [px, y(costAt(x.invert(px)))])) ?? ""}
+          >
+            <title>{capital(option.title)}</title>
+          </path>
+        ))}
+      </g>
+      {flips.map(({ value }, index) => (
+        <g class="break-even" transform={`translate(${x(value)})`}>
+          <line y1={top - 4} y2={bottom} />
+          {flips.slice(index + 1).every((next) => x(next.value) - x(value) > 40) && (
+            <text y={top - 8}>{roughly(value)}</text>
+          )}
+        </g>
+      ))}
+      {own && (
+        <g class="own-point" transform={`translate(${x(own.price)} ${y(own.cost)})`}>
+          <circle r="5.5" />
+          <text y="21">You</text>
+        </g>
+      )}
+    </svg>
+  );
+}
+
+function Axes({ x, y }: Pick<Plot, "x" | "y">): VNode {
+  const [[left = 0, right = 0], [bottom = 0, top = 0]] = [x.range(), y.range()];
+  return (
+    <g class="axis">
+      {ticksOf(x, 60).map((price) => (
+        <text x={x(price)} y={bottom + 15} text-anchor="middle">
+          {shortFigure(price)}
+        </text>
+      ))}
+      {ticksOf(y, 28).map((cost) => (
+        <g transform={`translate(0 ${y(cost)})`}>
+          <line x1={left} x2={right} />
+          <text x={left - 6} y="4" text-anchor="end">
+            {shortFigure(cost)}
+          </text>
+        </g>
+      ))}
+      <path class="frame" d={`M${left} ${top}V${bottom}H${right}`} />
+      <text x={(left + right) / 2} y={bottom + 34} text-anchor="middle">
+        The cost of a minute down
+      </text>
+    </g>
+  );
+}
+
+/** Powers of ten, with 2 and 5 between them if there is room. */
+function ticksOf(scale: Scale, gapPx: number): readonly number[] {
+  const [from = 1, to = 1] = scale.domain();
+  const decadePx = Math.abs(scale(10) - scale(1));
+  const first = Math.floor(Math.log10(from));
+  const powers = Array.from({ length: Math.ceil(Math.log10(to)) - first + 1 }, (_, step) => first + step);
+  return powers
+    .filter((power) => power % Math.ceil(gapPx / decadePx) === 0)
+    .flatMap((power) => (decadePx > 3.3 * gapPx ? [1, 2, 5] : [1]).map((digit) => digit * 10 ** power))
+    .filter((value) => from <= value && value <= to);
+}
+
+function shortFigure(value: number): string {
+  if (value >= 1e9) return `${figure(value / 1e9)} bn`;
+  return value >= 1e6 ? `${figure(value / 1e6)} m` : figure(value);
+}
+
+function Key(props: { readonly plot: Plot; readonly ranksByRisk: boolean }): VNode {
+  const {
+    plot: { series, x, y },
+    ranksByRisk,
+  } = props;
+  const [[from = 0], [, top = 0]] = [x.domain(), y.domain()];
+  const others = series.filter(({ colour }) => colour === undefined).length;
+  return (
+    <figcaption>
+      <ul class="legend">
+        {series.map(
+          ({ option, colour, costAt }) =>
+            colour && (
+              <li>
+                <span class="swatch" style={{ background: colour }} />
+                {capital(option.title)}
+                {costAt(from) > top && " (above the chart)"}
+              </li>
+            ),
+        )}
+        {others > 0 && (
+          <li>
+            <span class="swatch" />
+            Other options
+          </li>
+        )}
+      </ul>
+      <small>
+        {ranksByRisk ? "In this case the fewest risks decide before the cost does." : "The lowest line wins."}{" "}
+        A dashed line is a break-even, where the choice changes. Both axes are logarithmic.
+      </small>
+    </figcaption>
+  );
+}

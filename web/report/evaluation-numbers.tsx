@@ -1,0 +1,114 @@
+/** The team's numbers, which the reader can change. Paper shows them under the assumptions instead. */
+import type { VNode } from "preact";
+import { useRef, useState } from "preact/hooks";
+import type { Parameters } from "../../harness/evaluate/evaluation.ts";
+import { capital, faultsText } from "../../harness/evaluate/phrases.ts";
+
+interface Props {
+  readonly initial: Parameters;
+  readonly onChange: (changes: Partial<Parameters>) => void;
+}
+
+const FIELDS = [
+  { name: "faultsPerServerPerYear", label: "Faults per server and year", unit: 1 },
+  { name: "repairMs", label: "Minutes to repair a server", unit: 60_000 },
+  { name: "failoverMs", label: "Seconds for a Redis failover", unit: 1000 },
+  { name: "costPerServerPerYear", label: "Cost of a server per year", unit: 1 },
+  { name: "costPerMinuteDown", label: "Cost of a minute down", unit: 1 },
+  { name: "costPerIncident", label: "Cost of a second holder", unit: 1 },
+] as const;
+
+const CASES: readonly (readonly [label: string, Pick<Parameters, "purpose" | "resource">])[] = [
+  ["All four cases", { purpose: "correctness", resource: undefined }],
+  ["All effects are in one database", { purpose: "correctness", resource: "transactional" }],
+  ["The resource can check a token", { purpose: "correctness", resource: "fenceable" }],
+  ["It can do neither", { purpose: "correctness", resource: "neither" }],
+  ["A duplicate only wastes work", { purpose: "efficiency" }],
+];
+
+export function Numbers({ initial, onChange }: Props): VNode {
+  const rates = useRef(initial.faultsPerYear);
+  return (
+    <div class="card toolbar" id="numbers">
+      <div class="row">
+        <h2>Your numbers</h2>
+        <CaseChoice initial={initial} onChange={onChange} />
+      </div>
+      <div class="numbers">
+        {FIELDS.map(({ name, label, unit }) => (
+          <NumberInput
+            label={label}
+            unit={unit}
+            initial={initial[name]}
+            onInput={(value) => onChange({ [name]: value })}
+          />
+        ))}
+      </div>
+      <small>
+        The answer follows as you type. Use one currency. The lab has no defaults for these numbers.
+      </small>
+      <details>
+        <summary>Further faults per year</summary>
+        <div class="numbers">
+          {initial.faults
+            .filter((fault) => fault !== "none")
+            .map((fault) => (
+              <NumberInput
+                label={capital(faultsText([fault]))}
+                unit={1}
+                initial={initial.faultsPerYear?.[fault]}
+                onInput={(value) => {
+                  rates.current = { ...rates.current, [fault]: value };
+                  onChange({ faultsPerYear: rates.current });
+                }}
+              />
+            ))}
+        </div>
+      </details>
+    </div>
+  );
+}
+
+function CaseChoice({ initial: { purpose, resource }, onChange }: Props): VNode {
+  const [chosen, setChosen] = useState(
+    CASES.findIndex(
+      ([, own]) => own.purpose === purpose && (purpose === "efficiency" || own.resource === resource),
+    ),
+  );
+  return (
+    <select
+      aria-label="Your case"
+      onChange={({ currentTarget: { selectedIndex } }) => {
+        setChosen(selectedIndex);
+        onChange({ resource, ...CASES[selectedIndex]?.[1] });
+      }}
+    >
+      {CASES.map(([label], index) => (
+        <option selected={index === chosen}>{label}</option>
+      ))}
+    </select>
+  );
+}
+
+function NumberInput(props: {
+  readonly label: string;
+  readonly unit: number;
+  readonly initial: number | undefined;
+  readonly onInput: (value: number | undefined) => void;
+}): VNode {
+  const { label, unit, initial, onInput } = props;
+  return (
+    <label>
+      {label}
+      <input
+        type="number"
+        min="0"
+        step="any"
+        defaultValue={initial === undefined ? "" : initial / unit}
+        onInput={({ currentTarget: { valueAsNumber } }) =>
+          onInput(valueAsNumber >= 0 ? valueAsNumber * unit : undefined)
+        }
+      />
+    </label>
+  );
+}
