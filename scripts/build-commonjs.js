@@ -13,6 +13,22 @@ const entries = Object.values(manifest.exports)
   .filter((target) => target.require !== undefined)
   .map((target) => basename(target.require.default, ".cjs"));
 
+/**
+ * Under `jest.mock("ioredis")` the package's entry point has no classes to extend. Jest mocks only that one file, so the
+ * coordinator's own connections take their classes from the files behind it. The supported versions all have these.
+ * @type {import("esbuild").Plugin}
+ */
+const pastMocks = {
+  name: "ioredis-past-mocks",
+  setup(plugin) {
+    plugin.onResolve({ filter: /^ioredis$/ }, ({ path }) => ({ path, namespace: "past-mocks" }));
+    plugin.onLoad({ filter: /^/, namespace: "past-mocks" }, () => ({
+      contents: `exports.Redis = require("ioredis/built/Redis.js").default;
+        exports.AbstractConnector = require("ioredis/built/connectors/AbstractConnector.js").default;`,
+    }));
+  },
+};
+
 // One bundle, so that the entry points share their classes. Each is evaluated on first use, so `/drop-in` loads no ioredis.
 await build({
   stdin: {
@@ -26,6 +42,7 @@ await build({
   target: "node20",
   packages: "external",
   keepNames: true,
+  plugins: [pastMocks],
   logLevel: "warning",
 });
 

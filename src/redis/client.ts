@@ -24,9 +24,8 @@ import {
 } from "./connector.ts";
 import type { Endpoint } from "./endpoint.ts";
 import { REPLACED, sentinelPauseMs, SentinelWatch } from "./sentinel-watch.ts";
-import { failureText, isCommandDenied } from "./server-errors.ts";
+import { failureText, isCommandDenied, isServerError } from "./server-errors.ts";
 import { Twemproxy } from "./twemproxy.ts";
-import { isServerError } from "./wire.ts";
 
 // Keeps an idle connection open and replaces a silent one. It samples the socket's byte counter on a timer, so commands
 // pay nothing for it. It counts ticks instead of time: a pause of this process is not the server's silence.

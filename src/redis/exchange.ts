@@ -1,7 +1,8 @@
 /** Commands on their way to a server: queued for a connection, or written and awaiting a reply. */
 import type { GuardCommand, LockCommand, NodeReply, SentCommand } from "../ports/command.ts";
 import type { ServerConnection } from "./handshake.ts";
-import { isServerError, replyFromWire, type EncodedCommand, type WireCommand } from "./wire.ts";
+import { isServerError } from "./server-errors.ts";
+import { replyFromWire, type EncodedCommand, type WireCommand } from "./wire.ts";
 import type { CommandWriter, Recipient } from "./writer.ts";
 
 /** A command as requested and as written, with its connection. */

@@ -14,8 +14,8 @@ import type { GuardReport, GuardReset, GuardState } from "../ports/node.ts";
 import type { ServerConnection } from "./handshake.ts";
 import { askWithin, whyNoAnswerText } from "./queries.ts";
 import { ADMIT_SCRIPT, RAISE_SCRIPT, RECONFIGURED, RESET_GUARD_SCRIPT } from "./scripts.ts";
-import { failureText, isTransientError } from "./server-errors.ts";
-import { isServerError, newRecordOf } from "./wire.ts";
+import { failureText, isServerError, isTransientError } from "./server-errors.ts";
+import { newRecordOf } from "./wire.ts";
 
 interface GuardWriterOptions {
   readonly client: Redis;

@@ -5,9 +5,8 @@
 import type { Redis } from "ioredis";
 import { type Durability, GUARD_KEY, recordFromText } from "../core/guard-record.ts";
 import { GRANTED, type NodeReply, type SentCommand } from "../ports/command.ts";
-import { failureText, isCommandDenied, isTransientError } from "./server-errors.ts";
+import { failureText, isCommandDenied, isServerError, isTransientError } from "./server-errors.ts";
 import { infoFieldsFrom, modeIn, runIdIn } from "./server-info.ts";
-import { isServerError } from "./wire.ts";
 
 /** The result of a handshake. A field that the server does not report is `undefined`. */
 export interface ServerConnection {

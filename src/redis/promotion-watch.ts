@@ -18,9 +18,8 @@ import type { ConfirmReply, Exchange } from "./exchange.ts";
 import { isGuarded } from "./guard.ts";
 import { RECORD_PROMOTION_SCRIPT } from "./scripts.ts";
 import { REPLACED, SENTINEL_MARGIN_MS, type SentinelWatch } from "./sentinel-watch.ts";
-import { failureText, isTransientError, unknownReply } from "./server-errors.ts";
+import { failureText, isServerError, isTransientError, unknownReply } from "./server-errors.ts";
 import { infoFieldsFrom } from "./server-info.ts";
-import { isServerError } from "./wire.ts";
 import { atEndOfTick } from "./writer.ts";
 
 /** How long commands go without a reading. Twice this is allowed at the reply, so that a slow link adds no round trip. */

@@ -4,9 +4,8 @@ import { GUARD_KEY } from "../core/guard-record.ts";
 import type { GivenAs, NodeFacts, NodeLook, NodeReport } from "../ports/node.ts";
 import { systemClock } from "../runtime/system.ts";
 import { isUsable, twemproxyOf } from "./client.ts";
-import { failureText, isTransientError } from "./server-errors.ts";
+import { failureText, isServerError, isTransientError } from "./server-errors.ts";
 import { factsFromAnswers } from "./server-info.ts";
-import { isServerError } from "./wire.ts";
 
 /** A query with a timeout and a fallback. */
 export interface Question<Answer> {

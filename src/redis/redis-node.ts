@@ -43,9 +43,9 @@ import {
 import { PromotionWatch } from "./promotion-watch.ts";
 import { askWithin, FactsAsker, inspectKey, whyNoAnswerText } from "./queries.ts";
 import { ReleaseChannel } from "./release-channel.ts";
-import { failureText, unknownReply } from "./server-errors.ts";
+import { failureText, isServerError, unknownReply } from "./server-errors.ts";
 import type { Twemproxy } from "./twemproxy.ts";
-import { CommandEncoder, isServerError, replyFromFailure } from "./wire.ts";
+import { CommandEncoder, replyFromFailure } from "./wire.ts";
 import { CommandWriter } from "./writer.ts";
 
 /** Beyond this many outstanding commands, acquires and extensions fail locally. */

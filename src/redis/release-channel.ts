@@ -7,8 +7,7 @@ import type { Redis } from "ioredis";
 import { type DeleteCommand, resourcesOf } from "../ports/command.ts";
 import type { CommandWriter } from "./writer.ts";
 import { endClient } from "./client.ts";
-import { failureText, isTransientError } from "./server-errors.ts";
-import { isServerError } from "./wire.ts";
+import { failureText, isServerError, isTransientError } from "./server-errors.ts";
 
 /** The delay before a subscription is retried after a transient error. */
 const PAUSE_MS = 100;

@@ -14,7 +14,7 @@ import {
 } from "../runtime/real-timers.ts";
 import { systemClock, systemEntropy } from "../runtime/system.ts";
 import { type HostAndPort, hostAndPortText, type SentinelPlace, translated } from "./endpoint.ts";
-import { isServerError } from "./wire.ts";
+import { isServerError } from "./server-errors.ts";
 
 /** The interval between polls, and between attempts to reach a Sentinel. */
 const SENTINEL_POLL_MS = 500;

@@ -2,6 +2,18 @@
 
 import type { NodeReply } from "../ports/command.ts";
 
+/** The one error to which ioredis attaches a command although the server has not answered it. */
+const ABORTED = "Command aborted due to connection close";
+
+/**
+ * Whether the server answered with this error. ioredis takes an error's name from its class, which a minifier renames.
+ * It also attaches the command to every error reply, and that property survives.
+ */
+export function isServerError(failure: unknown): failure is Error {
+  if (!(failure instanceof Error)) return false;
+  return failure.name === "ReplyError" || ("command" in failure && failure.message !== ABORTED);
+}
+
 /** Explanations by error code. */
 const MEANINGS: Readonly<Record<string, string>> = {
   READONLY: "it is a replica; a node must be a master",
@@ -24,6 +36,9 @@ const MEANINGS: Readonly<Record<string, string>> = {
   BUSY: "it is busy running a script",
 };
 
+const FULL = /^ERR max number of clients[\w +]* reached$/;
+const AT_MAXCLIENTS = "raise maxclients, or close other connections";
+
 /** Some proxies put `ERR` before the code. */
 const CODE = /^(?:ERR (?=CROSSSLOT))?([A-Z]+) /;
 const MISSING_COMMAND = /^ERR unknown (?:command|subcommand) ['`"]?([^'`",]+)/i;
@@ -41,6 +56,7 @@ const SCRIPT_POSITION = / script: [0-9a-f]{40}, on @user_script:\d+\.?$/;
  * @param script the script that failed, if any: some servers report the line but not the command.
  */
 export function failureText(message: string, script = ""): string {
+  if (FULL.test(message)) return `${message}: ${AT_MAXCLIENTS}`;
   const code = CODE.exec(message)?.[1] ?? "";
   const meaning = Object.hasOwn(MEANINGS, code) ? MEANINGS[code] : undefined;
   if (meaning !== undefined) return `${code}: ${meaning}`;

@@ -6,7 +6,7 @@ import type { Socket } from "node:net";
 import type { Command, Redis } from "ioredis";
 import { GUARD_KEY } from "../core/guard-record.ts";
 import { type AcquireCommand, type NodeReply, resourcesOf } from "../ports/command.ts";
-import { isServerError } from "./wire.ts";
+import { isServerError } from "./server-errors.ts";
 
 const FORWARDED = new Set(["auth", "ping", "get", "mget", "set", "del", "exists", "pttl", "incr", "eval"]);
 /** A TCP proxy without a backend closes connections too, so after the first connection only every tenth is tested. */

@@ -43,7 +43,7 @@ import {
   SCRIPT_QUARANTINED,
   CHECK_GUARD_SCRIPT,
 } from "./scripts.ts";
-import { failureText, isCommandDenied, isDeniedInScript, unknownReply } from "./server-errors.ts";
+import { failureText, isCommandDenied, isDeniedInScript, isServerError, unknownReply } from "./server-errors.ts";
 
 /** Memoizes the latest call, so that a round encodes its command once for all nodes. */
 function rememberLatest<Input extends object, Output>(
@@ -213,11 +213,6 @@ export function replyFromFailure(failure: unknown, disconnectReason: string, sen
   const reply = unknownReply(cause, { mayHaveRun: false });
   const isDenied = message.startsWith("NOPERM ") || isDeniedInScript(message);
   return isDenied ? { ...reply, isFinal: true, isDenied } : reply;
-}
-
-/** An error that the server answered with. */
-export function isServerError(failure: unknown): failure is Error {
-  return failure instanceof Error && failure.name === "ReplyError";
 }
 
 /** Encodes a command as RESP, one character per byte, to be written as Latin-1 without conversion. */

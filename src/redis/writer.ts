@@ -9,7 +9,8 @@
 import type { Redis } from "ioredis";
 import { nextRealTick, setRealImmediate } from "../runtime/real-timers.ts";
 import { DELETE_SCRIPT, SCRIPT_GRANTED } from "./scripts.ts";
-import { isServerError, type WireCommand, wireText } from "./wire.ts";
+import { isServerError } from "./server-errors.ts";
+import { type WireCommand, wireText } from "./wire.ts";
 
 /** Compares each key with the value at its position in ARGV. Returns a `1` for each deleted key, and a `0` for others and repeats. */
 const DELETE_EACH_SCRIPT = `
@@ -233,13 +234,14 @@ class QuickCommand implements SendableCommand {
     this.recipient = recipient;
   }
 
-  resolve(answer: unknown): void {
+  /** Not methods: tracers replace these two, and call the originals without `this`. */
+  readonly resolve = (answer: unknown): void => {
     this.recipient.onAnswer(textFromAnswer(answer));
-  }
+  };
 
-  reject(failure: Error): void {
+  readonly reject = (failure: Error): void => {
     this.recipient.onFailure(failure);
-  }
+  };
 
   toWritable(): string {
     return this.#text ?? wireText(this.command);

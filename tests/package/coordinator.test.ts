@@ -6,6 +6,7 @@ import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { describeCommonJs } from "./commonjs.fixture.ts";
 import { testPackaging } from "./packaging.fixture.ts";
 import { installPacked, type PackedProject } from "./packed-project.fixture.ts";
+import { describeShipping } from "./shipped.fixture.ts";
 
 const repository = join(import.meta.dirname, "..", "..");
 const source = join(repository, "src");
@@ -132,4 +133,5 @@ describe("the packed coordinator", () => {
 
   // Last, because it installs more packages.
   describeCommonJs("@redlock-lab/coordinator", () => project);
+  describeShipping("@redlock-lab/coordinator", () => project);
 });

@@ -18,6 +18,7 @@ import {
 } from "../../ports/command.ts";
 import type { GuardReport, LockNode, Seats } from "../../ports/node.ts";
 import { endpointsFrom } from "../../redis/node-list.ts";
+import { isServerError } from "../../redis/server-errors.ts";
 import { clearRealTimeout, setRealTimeout } from "../../runtime/real-timers.ts";
 import { emitWarning, systemTimers } from "../../runtime/system.ts";
 import { CLOSED_POLL_MS, isClientClosed } from "../quit-client.ts";
@@ -76,9 +77,10 @@ export class ClientLink {
 
   /** The error that best explains a vote against. */
   explain(error: Error): Error {
-    if (error.name === "ReplyError" || error instanceof ResourceLockedError) return error;
+    const { message } = error;
+    if (error instanceof ResourceLockedError || isServerError(error)) return error;
     if (isIoredisClient(this.client)) return this.#watch.error ?? error;
-    return new Error(`A client that is not an ioredis client failed: ${error.message}`, { cause: error });
+    return new Error(`A client that is not an ioredis client failed: ${message}`, { cause: error });
   }
 
   get isClosed(): boolean {
@@ -226,7 +228,7 @@ export class ClientLink {
     } catch (failure) {
       const error = failure instanceof Error ? failure : new Error(String(failure));
       // The rollback is always sent. It is repeated only if the connection broke under the command.
-      const mayHaveRun = wasConnected && error.name !== "ReplyError";
+      const mayHaveRun = wasConnected && !isServerError(failure);
       return { kind: "unknown", cause: error.message, mayHaveRun, error };
     } finally {
       this.#pendingCount -= 1;
