@@ -21,11 +21,15 @@ const MILLIS_PER_SECOND = 1e3;
  * getter.
  */
 class SystemClock implements MonotonicClock {
+  /** The suspended time that the latest `nowMs` included. */
+  includedMs = 0;
   readonly #watch = process.platform === "linux" ? watchMachine() : undefined;
 
   nowMs(): number {
     const monotonicMs = readMonotonicMs();
-    return this.notices ? monotonicMs + (this.#watch?.suspendedMs(monotonicMs) ?? 0) : monotonicMs;
+    if (!this.notices) return monotonicMs;
+    this.includedMs = this.#watch?.suspendedMs(monotonicMs) ?? 0;
+    return monotonicMs + this.includedMs;
   }
 
   get suspendedMs(): number {
@@ -105,6 +109,7 @@ interface Wait extends SetMember {
 
 interface SharedTimer {
   readonly handle: NodeJS.Timeout;
+  /** Without suspended time, which Node's timers do not count. After a suspension, the timer is therefore not overdue. */
   readonly firesAtMs: number;
   keepsAlive: boolean;
 }
@@ -136,7 +141,7 @@ class SystemTimers implements Timers {
     group.add(wait);
     if (keepAlive) this.#keepAliveCount += 1;
     // Never re-arm an overdue timer: under load it would be postponed for ever.
-    if (this.#timer === undefined || wait.dueAtMs < this.#timer.firesAtMs) {
+    if (this.#timer === undefined || dueAtMs - systemClock.includedMs < this.#timer.firesAtMs) {
       this.#arm(systemClock.nowMs(), wait.dueAtMs);
     } else if (keepAlive && !this.#timer.keepsAlive) {
       this.#timer.keepsAlive = true;
@@ -171,7 +176,7 @@ class SystemTimers implements Timers {
         callback: this.#onTimer,
         keepAlive: keepsAlive,
       }),
-      firesAtMs,
+      firesAtMs: firesAtMs - systemClock.includedMs,
       keepsAlive,
     };
   }
