@@ -141,6 +141,7 @@ export function rulesFrom(nodes: readonly Pick<LockNode, "name">[], options: Red
     quorum,
     nodeTimeoutMs,
     scalesTimeout: options.nodeTimeoutMs === undefined,
+    awaitsReconnect: options.nodeTimeoutMs === undefined,
     driftFactor,
     backoff: { baseMs: retryBaseMs, capMs: retryCapMs },
     longestDelayMs,

@@ -104,7 +104,9 @@ export class Redlock implements AsyncDisposable {
   constructor(members: Iterable<LockNode | NodeAddress>, options: RedlockOptions = {}) {
     const nodes = membersFrom(members);
     try {
-      this.#rules = this.#withSurvey(rulesFrom(nodes, options));
+      const roundTripMs = (): number =>
+        nodes.reduce((most, node) => Math.max(most, node.roundTripMs ?? 0), 0);
+      this.#rules = this.#withSurvey({ ...rulesFrom(nodes, options), roundTripMs });
     } catch (error) {
       for (const node of nodes) void node.close();
       throw error;
@@ -214,7 +216,7 @@ export class Redlock implements AsyncDisposable {
     const outcome = await this.#acquire(target, { ttlMs, options });
     if (outcome.kind === "failed") {
       let error = acquireError(target, outcome, this.#rules.conflicts?.reason);
-      const explaining = explainContention(error, target, this.#lockContext).then(
+      const explaining = explainContention(error, { ttlMs, ...target }, this.#lockContext).then(
         (explained) => void (error = explained),
       );
       const { signal } = options;

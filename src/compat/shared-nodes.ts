@@ -66,6 +66,7 @@ class SharedConnection {
     const isOpen = (): boolean => this.#listeners.has(ref);
     // A late query of a closed coordinator must not reopen the connection.
     const node = (): RedisNode => (isOpen() ? this.#use() : first);
+    const latest = (): RedisNode => this.#node ?? first;
     let ownSeats = this.#seats;
     const join = (seats: Seats): void => {
       this.#seats = ownSeats = seats;
@@ -73,14 +74,18 @@ class SharedConnection {
     };
     return {
       name: first.name,
-      send: (command, untilMs, settle) => {
+      send: (...sending) => {
+        const [command, , settle] = sending;
         if (!isOpen()) {
           queueMicrotask(() => settle(CLOSED));
           return;
         }
         if (!isCleanup(command)) this.#outlivesClient = isClientClosed(this.#client);
         if (this.#seats !== ownSeats) join(ownSeats);
-        this.#use().send(command, untilMs, settle);
+        this.#use().send(...sending);
+      },
+      get roundTripMs() {
+        return latest().roundTripMs;
       },
       observe: (listener) => void listeners.push(listener),
       join,

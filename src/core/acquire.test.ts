@@ -298,6 +298,21 @@ describe("acquire under the default timeout", () => {
     expect(endOf(world, 30_000)).toEqual(["contended", 250]);
   });
 
+  test("gives them longer if they are known to be distant", () => {
+    const world = worldOf(({ nodeIndex }) => (nodeIndex >= 3 ? { requestMs: 40, replyMs: 40 } : PROMPT));
+    world.nodes[0]?.set("orders", { value: "other", expiresAtMs: 5000 });
+    const rules = rulesOf({ scalesTimeout: true, roundTripMs: () => 80 });
+    expect(endOf(world, 30_000, rules)).toEqual(["granted", 80]);
+  });
+
+  test("does not take a quarantine for a vote", () => {
+    const world = worldOf(({ nodeIndex }) => (nodeIndex >= 3 ? { requestMs: 100, replyMs: 100 } : PROMPT));
+    world.guardReply = (nodeIndex) =>
+      nodeIndex === 0 ? { kind: "refused", reason: "quarantined", leftMs: 9000 } : undefined;
+    const guard = { membership: "[]", longestLifetimeMs: 30_000 };
+    expect(endOf(world, 30_000, rulesOf({ scalesTimeout: true, guard }))).toEqual(["granted", 200]);
+  });
+
   test("does not take a broken connection for a reply", () => {
     const fates = [BROKEN, BROKEN, PROMPT, PROMPT, { requestMs: 100, replyMs: 100 }];
     const world = worldOf(({ nodeIndex }) => fates[nodeIndex] ?? PROMPT);

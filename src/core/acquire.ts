@@ -14,7 +14,7 @@ import {
 import { type HandOff, type Swap, withHandOff } from "./hand-off.ts";
 import { Lease } from "./lease.ts";
 import { withLabel } from "./owner-value.ts";
-import { askAll, awaitVotes, Round } from "./round.ts";
+import { askForVotes, awaitVotes, Round } from "./round.ts";
 import { backoffMs, deadlineOf, quorumTimeoutMs, type Rules, tally } from "./rules.ts";
 import { undo } from "./undo.ts";
 
@@ -149,7 +149,7 @@ function* attempt(
   try {
     // 2. Set the same key and value on all nodes in parallel, with a short timeout.
     const command: AcquireCommand = { kind: "acquire", resource, others, value, ttlMs, replaces, guard };
-    yield askAll(round, { command, untilMs });
+    yield askForVotes(round, { command, untilMs }, rules);
     const decision = yield* awaitVotes(round, { rules, untilMs, deadlineMs }, () => decide(round, rules));
     if (swap !== undefined) yield swap.decided();
 

@@ -6,7 +6,7 @@ import type { AcquireCommand, ExtendCommand, RefusalReason } from "../ports/comm
 import type { DetachedResult, Effect, Procedure, Resumption } from "../ports/effect.ts";
 import { detach, randomFraction, now, receive, send, sleepUntil } from "./effects.ts";
 import type { Lease, Ending } from "./lease.ts";
-import { askAll, awaitVotes, Round } from "./round.ts";
+import { askForVotes, awaitVotes, Round } from "./round.ts";
 import {
   backoffMs,
   deadlineOf,
@@ -118,7 +118,7 @@ function* ask(
     hasOneTtl,
     guard: rules.guard,
   };
-  yield askAll(round, { command, untilMs });
+  yield askForVotes(round, { command, untilMs }, rules);
   return yield* awaitVotes(round, { rules, untilMs, deadlineMs }, () => {
     if (round.hasConflict) return "lost";
     if (round.grantedCount >= rules.quorum && !round.isVetoed) return "won";

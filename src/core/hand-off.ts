@@ -5,7 +5,7 @@
 import type { DetachedResult, Effect, Procedure } from "../ports/effect.ts";
 import { detach, Notifier, notify, receive } from "./effects.ts";
 import type { Round } from "./round.ts";
-import type { Rules } from "./rules.ts";
+import { replyTimeoutMs, type Rules } from "./rules.ts";
 import { type EndedValue, mayComeLate, undo } from "./undo.ts";
 
 /** Makes an attempt replace a released value as if the key were free. */
@@ -58,7 +58,7 @@ export function* withHandOff<Outcome extends { readonly kind: "granted" | "faile
 
 /** After a successful swap, undoes the old value if any node may still hold or receive it. */
 export function* followSwap(ended: EndedValue, swap: Round, rules: Rules): Procedure<DetachedResult> {
-  const untilMs = swap.startedAtMs + rules.nodeTimeoutMs;
+  const untilMs = swap.startedAtMs + replyTimeoutMs(rules, ended.ttlMs);
   try {
     while (swap.silentCount > 0 && (yield* receive(swap, untilMs)) === "reply");
   } catch {

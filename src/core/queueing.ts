@@ -7,7 +7,7 @@ import { HandOff } from "./hand-off.ts";
 import type { Lease } from "./lease.ts";
 import { endedOf, endHold, type Held, deleteAndConfirm, type ReleaseOutcome } from "./release.ts";
 import { awaitDecision, Round } from "./round.ts";
-import { backoffMs, roundLimitMs, type Rules, tally } from "./rules.ts";
+import { backoffMs, roundLimitMs, type Rules, replyTimeoutMs, tally } from "./rules.ts";
 import type { Turns } from "./turns.ts";
 import { undo } from "./undo.ts";
 import { OVERTAKE_AFTER_MS, type Ticket, type Waiters, WAITERS_MAX } from "./waiters.ts";
@@ -249,7 +249,7 @@ export function* releaseQueued(
   successor.handOffCount = ticket.handOffCount + 1;
   successor.streakStartedAtMs = streakStartedAtMs;
   yield* leave(ticket, waiters);
-  const untilMs = nowMs + rules.nodeTimeoutMs;
+  const untilMs = nowMs + replyTimeoutMs(rules, held.longestTtlMs);
   const isNotified = (yield* receive(handOff, untilMs)) === "reply";
   const round = handOff.round ?? new Round(rules.nodeNames, nowMs);
   const decide = ({ silentCount }: Round) =>

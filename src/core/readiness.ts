@@ -3,7 +3,7 @@ import type { GuardTerms, LockCommand } from "../ports/command.ts";
 import type { Procedure } from "../ports/effect.ts";
 import { generateValue, now, sleepUntil } from "./effects.ts";
 import { GUARD_KEY } from "./guard-record.ts";
-import { askAll, awaitDecision, awaitVotes, Round } from "./round.ts";
+import { askAll, askForVotes, awaitDecision, awaitVotes, Round } from "./round.ts";
 import { quorumTimeoutMs, type Rules } from "./rules.ts";
 
 /** Set for one millisecond, so it needs no rollback. A write also finds nodes that are read-only or out of memory. */
@@ -31,7 +31,7 @@ export function* awaitQuorum(
     const deadlineMs = Math.max(giveUpAtMs, round.startedAtMs + rules.nodeTimeoutMs);
     const untilMs = Math.min(round.startedAtMs + quorumTimeoutMs(rules, Infinity), deadlineMs);
     onRound?.(round);
-    yield askAll(round, { command, untilMs });
+    yield askForVotes(round, { command, untilMs }, rules);
     yield* awaitVotes(round, { rules, untilMs, deadlineMs }, ({ silentCount }) =>
       silentCount === 0 ? "heard" : "undecided",
     );

@@ -3,7 +3,7 @@ import type { Procedure } from "../ports/effect.ts";
 import { detach, now } from "./effects.ts";
 import type { Lease } from "./lease.ts";
 import { awaitDecision, type Round } from "./round.ts";
-import { type Rules, tally } from "./rules.ts";
+import { replyTimeoutMs, type Rules, tally } from "./rules.ts";
 import { type EndedValue, followDeletes, sendDeletes } from "./undo.ts";
 
 /** How a release ended. */
@@ -44,7 +44,8 @@ export function* deleteAndConfirm(
   const deletes = yield* sendDeletes(endedOf(held), rules);
   if (afterDeletes !== undefined) yield* afterDeletes();
   const { round } = deletes;
-  const decision = yield* awaitDecision(round, round.startedAtMs + rules.nodeTimeoutMs, ({ silentCount }) =>
+  const untilMs = round.startedAtMs + replyTimeoutMs(rules, held.longestTtlMs);
+  const decision = yield* awaitDecision(round, untilMs, ({ silentCount }) =>
     tally({ yes: confirmedCount(round), silent: silentCount, quorum: rules.quorum }),
   );
   const outcome = { kind: outcomeOf(wasOver, decision === "won", round), round };

@@ -3,7 +3,7 @@ import type { GuardCommand, LockCommand, NodeReply, RefusalReason, Vote } from "
 import type { Effect, Procedure, ReplyRecord, Waiter } from "../ports/effect.ts";
 import { now } from "./effects.ts";
 import type { MembershipConflicts } from "./guard-record.ts";
-import type { Rules } from "./rules.ts";
+import { replyTimeoutMs, type Rules } from "./rules.ts";
 
 /** The cause of a missing vote. Histories store this text and the next, so rewording them changes digests. */
 export const SILENT = "no answer yet";
@@ -214,6 +214,18 @@ export function askAll(
   return { kind: "send-all", nodeCount: round.nodeCount, command, untilMsOf: () => untilMs, record: round };
 }
 
+/** Like `askAll`, for a round of votes. A node that is reconnecting may hold the command while the round is awaited. */
+export function askForVotes(
+  round: Round,
+  { command, untilMs }: { readonly command: LockCommand; readonly untilMs: number },
+  rules: Rules,
+): Effect {
+  const { nodeCount } = round;
+  const isAwaited =
+    rules.awaitsReconnect === true ? () => !round.isDecided && round.waiter !== undefined : undefined;
+  return { kind: "send-all", nodeCount, command, untilMsOf: () => untilMs, record: round, isAwaited };
+}
+
 /**
  * Waits until `decide` reaches a decision, or until `untilMs`. Each wait consumes a reply, so the node count bounds the
  * loop.
@@ -242,8 +254,9 @@ interface VoteLimits {
 }
 
 /**
- * Like `awaitDecision`, but under the default timeout the other nodes get one node timeout once a quorum has replied.
- * A split vote beside a stalled node therefore does not hold its keys for the whole timeout.
+ * Like `awaitDecision`, but under the default timeout the wait is cut once a quorum has voted: the other nodes then get
+ * one node timeout, or the time that their measured round trip needs. A split vote beside a stalled node therefore does
+ * not hold its keys for the whole timeout. A quarantined node has replied but not voted, so it cuts no wait.
  */
 export function awaitVotes<Decision extends string>(
   round: Round,
@@ -261,9 +274,12 @@ function* awaitQuorumThenRest<Decision extends string>(
 ): Procedure<Decision | "undecided"> {
   const first = yield* awaitDecision<Decision | "heard-quorum">(round, untilMs, () => {
     const decision = decide(round);
-    return decision === "undecided" && round.answerCount >= rules.quorum ? "heard-quorum" : decision;
+    if (decision !== "undecided" || round.answerCount < rules.quorum) return decision;
+    return round.voterCount >= rules.quorum ? "heard-quorum" : decision;
   });
   if (first !== "heard-quorum") return first;
   round.isDecided = false;
-  return yield* awaitDecision(round, Math.min((yield* now()) + rules.nodeTimeoutMs, deadlineMs), decide);
+  const distantAtMs = Math.min(round.startedAtMs + replyTimeoutMs(rules, Infinity), untilMs);
+  const restUntilMs = Math.max((yield* now()) + rules.nodeTimeoutMs, distantAtMs);
+  return yield* awaitDecision(round, Math.min(restUntilMs, deadlineMs), decide);
 }

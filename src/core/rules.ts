@@ -12,6 +12,10 @@ export interface Rules {
   readonly nodeTimeoutMs: number;
   /** True unless the user has set `nodeTimeoutMs`: acquires and extensions then wait longer for a quorum's replies. */
   readonly scalesTimeout?: boolean;
+  /** True unless the user has set `nodeTimeoutMs`: they also wait for a node that is reconnecting. */
+  readonly awaitsReconnect?: boolean;
+  /** The measured round trip to the most distant node, in milliseconds. */
+  readonly roundTripMs?: () => number;
   /** Share of the TTL given up for clock drift, 0 to 0.5. */
   readonly driftFactor: number;
   readonly backoff: Backoff;
@@ -42,6 +46,17 @@ export function quorumTimeoutMs({ nodeTimeoutMs, scalesTimeout }: Rules, ttlMs: 
 /** The longest duration of that round: the other nodes get one more node timeout. */
 export function roundLimitMs(rules: Rules, ttlMs: number): number {
   return quorumTimeoutMs(rules, ttlMs) + (rules.scalesTimeout === true ? rules.nodeTimeoutMs : 0);
+}
+
+/**
+ * The time for which a command that needs no quorum of votes, such as a delete or a read, waits for a reply. Under the
+ * default timeout, a server 80 ms away gets 50 + 2 × 80 ms, but never longer than a round for this TTL.
+ */
+export function replyTimeoutMs(rules: Rules, ttlMs: number): number {
+  const wantedMs = rules.nodeTimeoutMs + 2 * (rules.roundTripMs?.() ?? 0);
+  return rules.scalesTimeout === true
+    ? Math.min(wantedMs, roundLimitMs(rules, ttlMs), TIMEOUT_MAX_MS)
+    : rules.nodeTimeoutMs;
 }
 
 export type Tally = "won" | "lost" | "undecided";

@@ -1,6 +1,6 @@
 /** Explains a `contended` error with the holder's label, or with application data that is stored under the lock's name. */
 import { labelOf } from "../core/owner-value.ts";
-import type { Rules } from "../core/rules.ts";
+import { replyTimeoutMs, type Rules } from "../core/rules.ts";
 import type { Waiters } from "../core/waiters.ts";
 import { RedlockError } from "../errors.ts";
 import { acquireFailureMessage, votesText } from "../failures.ts";
@@ -14,10 +14,10 @@ interface Context {
   readonly rules: Rules;
 }
 
-/** Reads the keys on nodes that voted `held`, within two node timeouts. The code and the votes stay the same. */
+/** Reads the keys on nodes that voted `held`, in at most two steps. The code and the votes stay the same. */
 export async function explainContention(
   error: RedlockError,
-  target: Target,
+  target: Target & { readonly ttlMs: number },
   { nodes, waiters, rules }: Context,
 ): Promise<RedlockError> {
   if (error.code !== "contended") return error;
@@ -29,13 +29,14 @@ export async function explainContention(
     const localValue = names.map((name) => waiters.valueHeldOn(name)).find((value) => value !== undefined);
     return withHolder(error, labelOf(localValue));
   }
-  const keys = await Promise.all(names.map((name) => inspectNode(node, name, rules.nodeTimeoutMs)));
+  const limitMs = replyTimeoutMs(rules, target.ttlMs);
+  const keys = await Promise.all(names.map((name) => inspectNode(node, name, limitMs)));
   const dataName = names[keys.findIndex(showsData)];
   if (dataName !== undefined) return withData(error, { name: dataName, node: node.name });
   const name = names[keys.findIndex((key) => key.kind === "found" && labelOf(key.value) !== undefined)];
   if (name === undefined) return error;
   // One node may have the key of another waiter's failed attempt.
-  const seen = await inspectNodes(holding, name, rules.nodeTimeoutMs);
+  const seen = await inspectNodes(holding, name, limitMs);
   return withHolder(error, inspectionFrom(name, seen, rules.quorum).label);
 }
 

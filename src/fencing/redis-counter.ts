@@ -2,8 +2,7 @@ import type { TokenSource } from "../ports/effect.ts";
 import { type ManagedClient, openClient } from "../redis/client.ts";
 import { assertNodeOptions, type Endpoint, type NodeAddress, type NodeOptions } from "../redis/endpoint.ts";
 import { endpointFromEntry } from "../redis/parse-endpoint.ts";
-import { failureText } from "../redis/server-errors.ts";
-import { isServerError } from "../redis/wire.ts";
+import { failureText, isServerError } from "../redis/server-errors.ts";
 
 const KEY_PREFIX = "redlock:fencing:";
 const CLOSED = "the connection was closed";

@@ -66,6 +66,8 @@ export interface SendAll {
   readonly nodeCount: number;
   readonly command: SentCommand;
   readonly untilMsOf: (nodeIndex: number) => number;
+  /** See `LockNode.send`. */
+  readonly isAwaited?: (() => boolean) | undefined;
   readonly record: ReplyRecord;
 }
 

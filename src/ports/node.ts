@@ -48,8 +48,18 @@ export interface LockNode {
    *
    * All commands are queued until the first connection. During an outage only `delete` and `end-connection` are.
    * @param untilMs monotonic time after which a queued command is dropped and settled as `unknown`.
+   * @param isAwaited lets the node queue the command for a reconnect that is under way. It is sent only if this then
+   *   still returns true.
    */
-  send(command: SentCommand, untilMs: number, settle: (reply: NodeReply) => void): void;
+  // eslint-disable-next-line @typescript-eslint/max-params -- Custom nodes implement the first three.
+  send(
+    command: SentCommand,
+    untilMs: number,
+    settle: (reply: NodeReply) => void,
+    isAwaited?: () => boolean,
+  ): void;
+  /** The latest measured round trip, in milliseconds. */
+  readonly roundTripMs?: number;
   /** Adds a listener for node events. The listener must not throw. */
   observe?(listener: (event: NodeEvent) => void): void;
   /** Probes the server within `limitMs`. Never rejects. */

@@ -6,6 +6,7 @@ import { GUARD_KEY } from "../core/guard-record.ts";
 import {
   clearRealInterval,
   clearRealTimeout,
+  nextRealTick,
   setRealInterval,
   setRealTimeout,
 } from "../runtime/real-timers.ts";
@@ -24,7 +25,7 @@ import {
 } from "./connector.ts";
 import type { Endpoint } from "./endpoint.ts";
 import { REPLACED, sentinelPauseMs, SentinelWatch } from "./sentinel-watch.ts";
-import { failureText, isCommandDenied, isServerError } from "./server-errors.ts";
+import { failureText, isCommandDenied, isServerError, isServerFull } from "./server-errors.ts";
 import { Twemproxy } from "./twemproxy.ts";
 
 // Keeps an idle connection open and replaces a silent one. It samples the socket's byte counter on a timer, so commands
@@ -54,15 +55,22 @@ function startHeartbeat(client: Redis, silenceTimeoutMs: number): void {
   });
 }
 
-/** An error reply proves life too, but a user without `+ping` would fill the ACL log, so it reads a key instead. */
+/**
+ * Each answer emits `pong`, with the time at which it was asked. An error reply proves life too, but a user without
+ * `+ping` would fill the ACL log, so it reads a key instead.
+ */
 function pingerOf(client: Redis): () => void {
   let isDenied = false;
   return () => {
     if (client.status !== "ready") return;
+    const sentAtMs = systemClock.nowMs();
     const reply = isDenied && client.mode === "normal" ? client.get(GUARD_KEY) : client.ping();
-    reply.catch((failure: unknown) => {
-      isDenied ||= failure instanceof Error && isCommandDenied(failure.message);
-    });
+    reply.then(
+      () => client.emit("pong", sentAtMs),
+      (failure: unknown) => {
+        isDenied ||= failure instanceof Error && isCommandDenied(failure.message);
+      },
+    );
   };
 }
 
@@ -136,6 +144,12 @@ export class ManagedClient extends OneDatabaseClient {
     this.#locate = locatorOf(endpoint);
     this.#isFixed = endpoint.place.kind === "server" || endpoint.place.kind === "socket";
     this.on("connect", () => this.#pauses.noteConnected(systemClock.nowMs()));
+    // A server at `maxclients` closes at once. A second write would then fail, and destroy the socket with the reason unread.
+    this.on("ready", () => {
+      const { stream } = this;
+      stream.cork();
+      nextRealTick(() => stream.uncork());
+    });
     this.on("error", (error: Error) => {
       if (isLoginFailure(error.message)) this.#loginFailure ??= error;
     });
@@ -193,6 +207,7 @@ export class ManagedClient extends OneDatabaseClient {
     const { password, readLogin } = this.#endpoint.access;
     const canLogIn = password !== undefined || readLogin !== undefined;
     if (READONLY.test(message)) this.leaveReplica();
+    else if (isServerFull(message)) this.emit("error", error);
     else if (message.startsWith("MOVED ") && !this.#isFixed) this.#reconnect(error);
     else if (isLoginFailure(message) && canLogIn) this.#reconnect(error);
     // ioredis 5 sends commands behind AUTH, whose NOAUTH would hide the cause.

@@ -70,6 +70,8 @@ export interface HeldCommand {
   /** The latest time at which it may be written. */
   readonly untilMs: number;
   readonly settle: Settle;
+  /** Set if it waits for a reconnect, and only for as long as this returns true. */
+  readonly isAwaited?: (() => boolean) | undefined;
 }
 
 /** Whether the command cleans up. Only those wait for an unreachable node. */

@@ -4,8 +4,22 @@ import { FALLBACK_CHOICES } from "../failures.ts";
 import type { AcquireCommand, GuardCommand, GuardTerms, LockCommand, NodeReply } from "../ports/command.ts";
 import type { Exchange } from "./exchange.ts";
 import type { ServerConnection } from "./handshake.ts";
-import { failureText, isCommandDenied, isServerError, isTransientError, unknownReply } from "./server-errors.ts";
-import { checkGuard, guardRecords, mismatchReply, replyFromWire, unguarded, type WireCommand, wireText } from "./wire.ts";
+import {
+  failureText,
+  isCommandDenied,
+  isServerError,
+  isTransientError,
+  unknownReply,
+} from "./server-errors.ts";
+import {
+  checkGuard,
+  guardRecords,
+  mismatchReply,
+  replyFromWire,
+  unguarded,
+  type WireCommand,
+  wireText,
+} from "./wire.ts";
 import type { CommandWriter, Recipient } from "./writer.ts";
 
 /** The guard's decision about a command. */

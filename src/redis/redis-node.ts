@@ -40,10 +40,11 @@ import {
   PermissionPoller,
   type ServerConnection,
 } from "./handshake.ts";
+import { Link } from "./link.ts";
 import { PromotionWatch } from "./promotion-watch.ts";
 import { askWithin, FactsAsker, inspectKey, whyNoAnswerText } from "./queries.ts";
 import { ReleaseChannel } from "./release-channel.ts";
-import { failureText, isServerError, unknownReply } from "./server-errors.ts";
+import { failureText, isServerError, isServerFull, unknownReply } from "./server-errors.ts";
 import type { Twemproxy } from "./twemproxy.ts";
 import { CommandEncoder, replyFromFailure } from "./wire.ts";
 import { CommandWriter } from "./writer.ts";
@@ -88,7 +89,7 @@ export class RedisNode implements LockNode {
   readonly #permissions: PermissionPoller;
   readonly #plainAcquires: PlainAcquires;
   readonly #promotions: PromotionWatch;
-  readonly #presence: NodePresence;
+  readonly #link: Link;
   readonly #releases: ReleaseChannel | undefined;
   readonly #listeners: ((event: NodeEvent) => void)[] = [];
   /** One per coordinator that uses the node. */
@@ -96,6 +97,10 @@ export class RedisNode implements LockNode {
   #state: State = { kind: "first" };
   /** The configuration in the latest guarded command, unless the node has refused it. */
   #terms: GuardTerms | undefined;
+  /** The command whose round trip is being measured. One at a time costs few readings of the clock. */
+  #timed: Exchange | undefined;
+  /** When that command, or the handshake, was sent. */
+  #timedAtMs = 0;
   #outstandingCount = 0;
   #nextSearchAtMs = 0;
   /** While connected, the default reason for the next disconnect. */
@@ -126,37 +131,54 @@ export class RedisNode implements LockNode {
       this.#releases = releases;
       this.listen = (resource, onRelease) => releases.listen(resource, onRelease);
     }
-    this.#presence = new NodePresence(name, (event) => {
+    this.#link = new Link(name, (event) => {
       this.#emit(event);
     });
     const disconnectReason = (): string => this.#disconnectReason;
     this.#factsAsker = new FactsAsker({ node: name, client: this.#client, givenAs, disconnectReason });
     this.#client.on("error", this.#onError).on("close", this.#onClose);
+    this.#client.on("pong", (sentAtMs: number) => this.#link.noteAnswer(sentAtMs, nowMs()));
     this.#handshakes = handshakeOnConnect(this.#client, {
       isDeclaredDurable,
       onAsked: () => {
         this.#disconnectReason = CLOSED;
         this.#state = { kind: "handshake" };
+        this.#timed = undefined;
+        this.#timedAtMs = nowMs();
       },
-      screen: (connection) => this.#admission.screen(connection),
+      screen: (connection) => {
+        this.#link.noteAnswer(this.#timedAtMs, nowMs());
+        return this.#admission.screen(connection);
+      },
       onDeferred: (cause) => {
         this.#admission.noteDeferred(cause);
+        this.#link.noteRefusal();
         this.#markUnreachable(cause);
       },
       onEstablished: this.#onConnected,
     });
   }
 
-  send(command: SentCommand, untilMs: number, settle: Settle): void {
+  get roundTripMs(): number {
+    return this.#link.roundTripMs;
+  }
+
+  // eslint-disable-next-line @typescript-eslint/max-params -- The signature is that of `LockNode`.
+  send(command: SentCommand, untilMs: number, settle: Settle, isAwaited?: () => boolean): void {
+    // The socket has ended, and ioredis has not reported that yet.
+    if (this.#state.kind === "open" && !isUsable(this.#client)) this.#markUnreachable(this.#disconnectReason);
     this.#hurry();
     if ("guard" in command && command.guard !== undefined) this.#terms = command.guard;
     const outstandingMax = isCleanup(command) ? OUTSTANDING_DELETES_MAX : OUTSTANDING_MAX;
     if (this.#outstandingCount >= outstandingMax) this.#makeRoom();
     if (this.#outstandingCount >= outstandingMax) {
       this.#refuse(settle, `${String(this.#outstandingCount)} commands are already waiting for this node`);
-    } else if (this.#state.kind === "open" && this.#client.status === "ready") {
+    } else if (this.#state.kind === "open") {
       this.#outstandingCount += 1;
       this.#write({ command, untilMs, settle }, this.#state.connection);
+    } else if (isAwaited !== undefined && this.#link.isReconnecting(this.#nowMs())) {
+      this.#outstandingCount += 1;
+      this.#held.push({ command, untilMs, settle, isAwaited });
     } else if (this.#isHeldBack(command, untilMs)) {
       this.#outstandingCount += 1;
       this.#held.push({ command, untilMs, settle });
@@ -220,7 +242,7 @@ export class RedisNode implements LockNode {
   }
 
   async close(): Promise<void> {
-    this.#presence.close();
+    this.#link.close();
     this.#disconnectReason = CLOSED;
     this.#writer.flush();
     await Promise.all([endClient(this.#client), this.#releases?.close()]);
@@ -258,21 +280,29 @@ export class RedisNode implements LockNode {
   }
 
   readonly #onError = (error: Error): void => {
-    this.#disconnectReason = failureText(error.message);
+    // A full server closes the connection, and the errors that follow would hide the cause.
+    if (!isServerFull(this.#disconnectReason) || !/EPIPE|ECONNRESET/.test(error.message))
+      this.#disconnectReason = failureText(error.message);
     if (this.#state.kind === "open" && !isUsable(this.#client)) this.#markUnreachable(this.#disconnectReason);
   };
 
   readonly #onClose = (): void => {
     if (this.#state.kind === "handshake" && this.#twemproxy?.isSuspected === true) return;
+    if (this.#state.kind === "open") this.#markUnreachable(this.#disconnectReason);
+    this.#link.noteClose();
     this.#markUnreachable(this.#disconnectReason);
-    this.#presence.goAway(this.#disconnectReason);
+    this.#link.goAway(this.#disconnectReason);
   };
 
-  /** Drops all queued commands except cleanup. */
+  /** Drops all queued commands except cleanup, and those that wait for a reconnect while there is hope of one. */
   readonly #markUnreachable = (cause: string): void => {
+    if (this.#state.kind === "open") this.#link.noteBreak(this.#nowMs());
     this.#disconnectReason = cause;
     this.#state = UNREACHABLE;
-    this.#drop(({ command }) => !isCleanup(command));
+    const isReconnecting = this.#link.isReconnecting(this.#nowMs());
+    this.#drop(
+      ({ command, isAwaited }) => !isCleanup(command) && !(isReconnecting && isAwaited !== undefined),
+    );
   };
 
   readonly #onConnected = (connection: ServerConnection): void => {
@@ -284,13 +314,14 @@ export class RedisNode implements LockNode {
     this.#releases?.follow(connection.identity);
     this.#broken.sweep(this.#nowMs());
     this.#dropOverdue(this.#nowMs());
+    this.#drop(({ isAwaited }) => isAwaited?.() === false, "its round ended while it was reconnecting");
     for (const held of this.#held.take(() => true)) this.#write(held, connection);
     const terms = this.#terms;
     const isGuardedThere = terms !== undefined && this.#guard.canGuardItself(connection);
     const admitting = isGuardedThere ? this.#admission.admitIdle(terms, connection) : undefined;
     // Once the node is reported back, a loss that this client can notice has its quarantine.
-    if (admitting === undefined || !this.#admission.hasLostKeys(connection)) this.#presence.comeBack();
-    else void admitting.then(() => this.#isOpenOn(connection) && this.#presence.comeBack());
+    if (admitting === undefined || !this.#admission.hasLostKeys(connection)) this.#link.comeBack();
+    else void admitting.then(() => this.#isOpenOn(connection) && this.#link.comeBack());
   };
 
   #isHeldBack(command: SentCommand, untilMs: number): boolean {
@@ -351,7 +382,10 @@ export class RedisNode implements LockNode {
       this.#exchangeEnds,
     );
     exchange.confirm = this.#promotions.watch(exchange);
-    if (this.#plainAcquires.send(written, exchange)) return;
+    if (this.#plainAcquires.send(written, exchange)) {
+      this.#time(exchange);
+      return;
+    }
     const encoded = this.#encoder.encode(written, connection);
     if (encoded.name === undefined) {
       const { unsupported: cause, isDenied } = encoded;
@@ -360,8 +394,15 @@ export class RedisNode implements LockNode {
       return;
     }
     exchange.encoded = encoded;
+    this.#time(exchange);
     writeEncoded(this.#writer, encoded, exchange);
     if (command.kind === "delete" && command.wasHeld === true) this.#releases?.emit(command, this.#writer);
+  }
+
+  #time(exchange: Exchange): void {
+    if (this.#timed !== undefined) return;
+    this.#timed = exchange;
+    this.#timedAtMs = isGuarded(exchange.command) ? exchange.sentAtMs : this.#nowMs();
   }
 
   /** Answers a command that is not written. */
@@ -409,6 +450,10 @@ export class RedisNode implements LockNode {
 
   readonly #exchangeEnds: ExchangeEnds = {
     replied: (exchange, reply) => {
+      if (exchange === this.#timed) {
+        this.#timed = undefined;
+        this.#link.noteAnswer(this.#timedAtMs, this.#nowMs());
+      }
       exchange.confirm ??= this.#promotions.watchLate(exchange);
       const { confirm, written, connection, untilMs } = exchange;
       if ("guard" in reply && "guard" in written && written.guard !== undefined) {
@@ -423,7 +468,9 @@ export class RedisNode implements LockNode {
       } else if (confirm === undefined) this.#count(exchange, reply);
       else void confirm(reply).then((vote) => this.#count(exchange, vote));
     },
-    failed: ({ command, connection, encoded, untilMs, settle }, failure) => {
+    failed: (exchange, failure) => {
+      const { command, connection, encoded, untilMs, settle } = exchange;
+      if (exchange === this.#timed) this.#timed = undefined;
       this.#durableGrants.forgetEnded(command);
       if (encoded !== undefined && isServerError(failure)) {
         this.#guard.noteError(encoded, failure.message);
@@ -504,35 +551,4 @@ interface Opening {
   readonly openClient: () => Redis;
   /** Publishes releases and subscribes to them. */
   readonly wantsWakeUps?: boolean;
-}
-
-/** Emits `node-away` and `node-back` once per outage. */
-class NodePresence {
-  readonly #node: string;
-  readonly #emit: (event: NodeEvent) => void;
-  #isUnreachable = false;
-  #isClosed = false;
-
-  constructor(node: string, emit: (event: NodeEvent) => void) {
-    this.#node = node;
-    this.#emit = emit;
-  }
-
-  /** The connection ended, or could not be made. */
-  goAway(cause: string): void {
-    if (this.#isUnreachable || this.#isClosed) return;
-    this.#isUnreachable = true;
-    this.#emit({ kind: "node-away", node: this.#node, cause });
-  }
-
-  comeBack(): void {
-    if (!this.#isUnreachable) return;
-    this.#isUnreachable = false;
-    this.#emit({ kind: "node-back", node: this.#node });
-  }
-
-  /** Suppresses the event for a deliberate close. */
-  close(): void {
-    this.#isClosed = true;
-  }
 }

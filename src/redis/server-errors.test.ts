@@ -59,7 +59,7 @@ describe("failureText", () => {
 
   test.each([
     "connect ECONNREFUSED 127.0.0.1:1",
-    "ERR max number of clients reached",
+    "ERR value is not an integer or out of range",
     "",
     "CONSTRUCTOR of nothing",
   ])("an unknown error keeps its text: %s", (message) => {

@@ -36,8 +36,12 @@ const MEANINGS: Readonly<Record<string, string>> = {
   BUSY: "it is busy running a script",
 };
 
-const FULL = /^ERR max number of clients[\w +]* reached$/;
-const AT_MAXCLIENTS = "raise maxclients, or close other connections";
+const FULL = "ERR max number of clients reached: raise maxclients, or close other connections";
+
+/** Whether the server has turned the connection away at `maxclients`. ioredis may wrap that error in one of its own. */
+export function isServerFull(message: string): boolean {
+  return message.includes("ERR max number of clients");
+}
 
 /** Some proxies put `ERR` before the code. */
 const CODE = /^(?:ERR (?=CROSSSLOT))?([A-Z]+) /;
@@ -56,7 +60,7 @@ const SCRIPT_POSITION = / script: [0-9a-f]{40}, on @user_script:\d+\.?$/;
  * @param script the script that failed, if any: some servers report the line but not the command.
  */
 export function failureText(message: string, script = ""): string {
-  if (FULL.test(message)) return `${message}: ${AT_MAXCLIENTS}`;
+  if (isServerFull(message)) return FULL;
   const code = CODE.exec(message)?.[1] ?? "";
   const meaning = Object.hasOwn(MEANINGS, code) ? MEANINGS[code] : undefined;
   if (meaning !== undefined) return `${code}: ${meaning}`;

@@ -43,7 +43,13 @@ import {
   SCRIPT_QUARANTINED,
   CHECK_GUARD_SCRIPT,
 } from "./scripts.ts";
-import { failureText, isCommandDenied, isDeniedInScript, isServerError, unknownReply } from "./server-errors.ts";
+import {
+  failureText,
+  isCommandDenied,
+  isDeniedInScript,
+  isServerError,
+  unknownReply,
+} from "./server-errors.ts";
 
 /** Memoizes the latest call, so that a round encodes its command once for all nodes. */
 function rememberLatest<Input extends object, Output>(

@@ -1,4 +1,5 @@
 /** The production driver: performs the effects of procedures, and returns their results as promises. */
+import type { NodeReply } from "../ports/command.ts";
 import type {
   DetachedResult,
   Effect,
@@ -395,16 +396,15 @@ export class Run<Result> implements Waiter, SetMember {
     }
   }
 
-  #send(
-    { command, record }: Extract<Effect, { kind: "send" | "send-all" }>,
-    nodeIndex: number,
-    untilMs: number,
-  ): void {
+  #send(effect: Extract<Effect, { kind: "send" | "send-all" }>, nodeIndex: number, untilMs: number): void {
+    const { command, record } = effect;
     const { world, arrivals } = this.#context;
-    world.nodes[nodeIndex]?.send(command, untilMs, (reply) => {
+    const settle = (reply: NodeReply): void => {
       record.settle(nodeIndex, reply, arrivals.nowMs());
       if (record.isNotified) record.waiter?.wake();
-    });
+    };
+    const isAwaited = effect.kind === "send-all" ? effect.isAwaited : undefined;
+    world.nodes[nodeIndex]?.send(command, untilMs, settle, isAwaited);
   }
 
   /** Deferred after an interruption: when many waiters abort together, each would start the next one's attempt in vain. */

@@ -81,7 +81,13 @@ export function describeShipping(name: string, project: () => PackedProject): vo
       const [source, outfile] = ["require.js", "minified.js"].map((file) =>
         join(project().folder, "shipped", file),
       );
-      await build({ entryPoints: [source!], outfile: outfile!, bundle: true, minify: true, platform: "node" });
+      await build({
+        entryPoints: [source!],
+        outfile: outfile!,
+        bundle: true,
+        minify: true,
+        platform: "node",
+      });
       const url = await startServer(["--rename-command", "CLIENT", ""]);
 
       expect(await project().run("node", outfile!, url)).toMatchObject({ code: 0, stdout: OUTPUT });

@@ -38,6 +38,13 @@ interface ScriptCall {
   readonly scripts: Scripts;
 }
 
+/** The arguments of `LockNode.send`. */
+interface Sending {
+  readonly command: SentCommand;
+  readonly untilMs: number;
+  readonly isAwaited: (() => boolean) | undefined;
+}
+
 /** Limits the client's queue while its server is silent. Deletes get twice the room, because they roll back. */
 const PENDING_MAX = 10_000;
 /** An extension or release that is unanswered for this long is also sent on a spare connection. */
@@ -115,11 +122,11 @@ export class ClientLink {
   }
 
   /** Sends a command on the dedicated connection. @param seats those of the caller's list: a client may be in several. */
-  async sendGuarded(command: SentCommand, untilMs: number, seats: Seats): Promise<ClientReply> {
+  async sendGuarded({ command, untilMs, isAwaited }: Sending, seats: Seats): Promise<ClientReply> {
     const node = await this.#dedicated;
     if (node === undefined) return notSent(this.#whyNoDedicated);
     node.join?.(seats);
-    return await new Promise((resolve) => node.send(command, untilMs, resolve));
+    return await new Promise((resolve) => node.send(command, untilMs, resolve, isAwaited));
   }
 
   /** Reads the guard keys on the dedicated connection. Never rejects. */

@@ -74,7 +74,8 @@ export function prepare({ clients, settings, ttlMs }: Pick<Call, "clients" | "se
   if (guard === undefined) return rules;
   const links = [...clients].map(linkOf);
   links.forEach((link, index) => link.openDedicated(names?.[index] ?? defaultNodeName(index)));
-  return { ...rules, guard: { ...guard, survey: () => surveyGuards(links, guard) } };
+  const awaitsReconnect = settings.nodeTimeoutMs === undefined;
+  return { ...rules, awaitsReconnect, guard: { ...guard, survey: () => surveyGuards(links, guard) } };
 }
 
 /** An acquire, an extension or a release. Each throws `ExecutionError` if its last attempt fails. */
@@ -260,11 +261,11 @@ export class Operation {
     const nodes = this.#links.map(
       (link, index): LockNode => ({
         name: defaultNodeName(index),
-        send: (command, untilMs, settle) => {
+        send: (...[command, untilMs, settle, isAwaited]) => {
           const sent =
             this.#guardState === undefined
               ? link.send(command, this.#call)
-              : link.sendGuarded(command, untilMs, this.#guardState.seats);
+              : link.sendGuarded({ command, untilMs, isAwaited }, this.#guardState.seats);
           void sent.then((answer) => {
             const wasDone = this.#isRepeatGranted && answer.kind === "refused" && answer.mayBeRepeat === true;
             const reply = wasDone ? GRANTED : answer;
