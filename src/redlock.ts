@@ -182,10 +182,11 @@ export class Redlock implements AsyncDisposable {
   /**
    * Moves the nodes to this coordinator's node list and maximum TTL, and quarantines them until every earlier lock has
    * expired. If a majority has this configuration already, only the other nodes change, unless they are a quorum of
-   * another list. Stop all clients with the old configuration first, and start the new ones when this coordinator's
+   * another list. It also makes the guard of a node without the `durable` option volatile, which costs no quarantine.
+   * Stop all clients with the old configuration first, and start the new ones when this coordinator's
    * `ready` has resolved.
    *
-   * @param options `limitMs` bounds each of its four steps; default 2000.
+   * @param options `limitMs` bounds each of its steps; default 2000.
    * @throws RedlockError `unavailable` unless every node takes part (it is safe to call again), `misuse` or `aborted`.
    */
   async reconfigure(options: LookOptions = {}): Promise<Reconfiguration> {
@@ -470,7 +471,7 @@ export class Redlock implements AsyncDisposable {
       return "longestLifetimeMs" in verdict ? { ...verdict, quarantineMs: this.#waitLeftMs() } : verdict;
     };
     const isInUse = (): boolean => this.#isInUse && this.#closing === undefined;
-    return { ...rules, guard: { ...guard, survey, isInUse } };
+    return { ...rules, guard: { ...guard, driftFactor: rules.driftFactor, survey, isInUse } };
   }
 
   /** The time for which locks from before `reconfigure` may outlive a quarantine. */

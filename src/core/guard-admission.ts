@@ -1,9 +1,16 @@
 /**
  * Decides what a client does about a server's guard: on a new connection, and when a vote was refused for the guard.
- * `src/redis/admission.ts` gathers the facts and acts.
+ * `hasLostKeys` comes from the `VoteGate`, and `src/redis/admission.ts` gathers the other facts and acts.
  */
 import type { GuardTerms, GuardVerdict } from "../ports/command.ts";
-import { accepts, type Durability, isOfEarlierProcess, nodeCountOf, recordFromText } from "./guard-record.ts";
+import {
+  accepts,
+  type Durability,
+  isOfEarlierProcess,
+  nodeCountOf,
+  quarantineMsOf,
+  recordFromText,
+} from "./guard-record.ts";
 import { raises } from "./guard-survey.ts";
 
 /** The facts about one server, and the client that has read them. */
@@ -60,7 +67,7 @@ export function admissionOf(candidate: Candidate, verdict?: GuardVerdict): Admis
   const isCurrent = record.runId === runId;
   // Some client would count the vote, so the evidence cannot wait for a survey.
   if (candidate.hasLostKeys && (isCurrent || record.durability === "durable"))
-    return { kind: "quarantine", longestLifetimeMs, quarantineMs: 0, isForced: true };
+    return { kind: "quarantine", longestLifetimeMs, quarantineMs: quarantineMsOf(terms), isForced: true };
   if (isCurrent && !candidate.isPromoted) return { kind: "valid" };
   const allowed = replacement(candidate, true, verdict);
   if (allowed.kind !== "quarantine") return allowed;
@@ -79,6 +86,6 @@ function replacement({ guard, terms, isIdle }: Candidate, isOwn: boolean, verdic
     // A forgotten process must not be the one that gives emptied servers their configuration.
     if (isIdle && nodeCountOf(terms.membership) > 1) return { kind: "undecided" };
   }
-  const { longestLifetimeMs, quarantineMs = 0 } = verdict;
-  return { kind: "quarantine", longestLifetimeMs, quarantineMs, isForced: false };
+  const quarantineMs = Math.max(quarantineMsOf(terms), verdict.quarantineMs ?? 0);
+  return { kind: "quarantine", longestLifetimeMs: verdict.longestLifetimeMs, quarantineMs, isForced: false };
 }

@@ -2,7 +2,7 @@
  * The format of a node's guard key. See docs/internals/coordinator.md. It lists node names, because a hash would hide
  * what differs, and addresses vary behind proxies.
  */
-import type { GuardTerms, NodeReply } from "../ports/command.ts";
+import type { GuardTerms, NodeReply, Refusal } from "../ports/command.ts";
 
 /** Reserved keys, which cannot be resource names. */
 export const GUARD_KEY = "redlock:guard";
@@ -162,6 +162,13 @@ export class MembershipConflicts {
     }
     return false;
   }
+}
+
+/** The vote of a node whose guard has another configuration. */
+export function mismatchReply(guard: string): Extract<Refusal, { reason: "mismatched" }> {
+  const refusal = { kind: "refused", reason: "mismatched", found: describeGuard(guard) } as const;
+  const membership = recordFromText(guard)?.terms.membership;
+  return membership === undefined ? refusal : { ...refusal, membership };
 }
 
 /** Describes a guard. Histories store this text in votes, so rewording it changes digests. */

@@ -1,6 +1,7 @@
 /** Decides what `redlock.reconfigure()` changes, from the guard keys of all nodes. */
 import type { GuardTerms } from "../ports/command.ts";
 import type { GuardState } from "../ports/node.ts";
+import { isDurableGuard } from "./gate/server.ts";
 import { nodeCountOf, quarantineMsOf } from "./guard-record.ts";
 import { holds, termsIn } from "./guard-survey.ts";
 import { majorityOf } from "./rules.ts";
@@ -32,6 +33,11 @@ export function repairOf(states: readonly GuardState[], nodeCount: number, terms
   // A majority that keeps voting holds no key of a lock under another list.
   if (isMinority && otherLists.length > 0) return { isMinority, quarantineMs, waitMs: quarantineMs };
   return { isMinority, quarantineMs, waitMs: isMinority ? earlierMs : 0 };
+}
+
+/** Whether the node's guard still trusts its disk, although the client has no `durable` option for it. */
+export function isStillDurable({ guard, isDeclaredDurable }: GuardState): boolean {
+  return isDeclaredDurable === false && isDurableGuard(guard ?? "");
 }
 
 /** Released clients, and users who may not write the wait's own key, leave only their quarantines. */

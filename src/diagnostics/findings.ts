@@ -6,6 +6,9 @@ interface Reported {
   readonly facts: NodeFacts;
 }
 
+/** Slewing alone is not enough: by default chrony changes a clock's rate by up to 8.3%. */
+const CLOCK_REMEDY =
+  "correct clocks by slewing them slowly, with maxslewrate 500 in chrony.conf on nodes and clients";
 /** Clocks under NTP differ by milliseconds. One this far off is likely to be stepped later. */
 const CLOCK_DIFFERENCE_MAX_MS = 1000;
 const SAFE_EVICTION_POLICY = "noeviction";
@@ -118,7 +121,7 @@ function clockFindings(reported: readonly Reported[]): readonly Finding[] {
     const aheadMs = clock.offsetMs - middleMs;
     if (Math.abs(aheadMs) - clock.uncertaintyMs <= CLOCK_DIFFERENCE_MAX_MS) return [];
     const direction = aheadMs > 0 ? "ahead of" : "behind";
-    const message = `the wall clock of ${node} is about ${String(Math.round(Math.abs(aheadMs) / 1000))} s ${direction} the others: stepping it would make keys expire at the wrong time; run NTP in slewing mode`;
+    const message = `the wall clock of ${node} is about ${String(Math.round(Math.abs(aheadMs) / 1000))} s ${direction} the others: stepping it would make keys expire at the wrong time; ${CLOCK_REMEDY}`;
     return [{ code: "clock-difference", severity: "warning", nodes: [node], message }];
   });
 }
@@ -168,6 +171,7 @@ function groupsOf(
  * - `unreached`: the node did not answer in time.
  * - `mismatched`, `quarantined`: the restart guard keeps the node from voting. Only `redlock.probe()` returns these.
  * - `downgraded`: a durable node has a volatile guard. Only `redlock.probe()` returns it.
+ * - `still-durable`: a guard is durable, but this client has no `durable` option. Only `redlock.probe()` returns it.
  */
 export type FindingCode =
   | "replica"
@@ -184,6 +188,7 @@ export type FindingCode =
   | "mismatched"
   | "quarantined"
   | "downgraded"
+  | "still-durable"
   | "waiting";
 
 /** A problem with the nodes or their configuration. */
@@ -209,7 +214,7 @@ interface Step {
 
 /** The drift allowance roughly covers smaller steps. */
 const STEP_MIN_MS = 100;
-/** The largest rate error that NTP slewing causes. */
+/** The largest rate error between two clocks that slew at the advised 500 ppm. */
 const SLEW_MAX = 0.001;
 
 /** Detects steps of the nodes' wall clocks, which make keys expire at the wrong time, against the local monotonic clock. */
@@ -257,7 +262,7 @@ function findingsFrom(steps: readonly Step[], comparedCount: number): readonly F
     code: "clock-step",
     severity: "warning",
     nodes: [step.node],
-    message: `the wall clock of ${step.node} was stepped by about ${stepText(step)}: keys on it expire at the wrong time, and an earlier lock may have been lost; run NTP in slewing mode`,
+    message: `the wall clock of ${step.node} was stepped by about ${stepText(step)}: keys on it expire at the wrong time, and an earlier lock may have been lost; ${CLOCK_REMEDY}`,
   }));
 }
 

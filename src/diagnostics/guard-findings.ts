@@ -6,6 +6,7 @@ import {
   quarantineMsOf,
   recordFromText,
 } from "../core/guard-record.ts";
+import { isStillDurable } from "../core/guard-repair.ts";
 import { holds, raises, termsIn } from "../core/guard-survey.ts";
 import type { GuardTerms } from "../ports/command.ts";
 import type { GuardState, LockNode } from "../ports/node.ts";
@@ -14,6 +15,9 @@ import type { Finding } from "./findings.ts";
 const DOWNGRADED =
   "is durable, but its guard is volatile, so its next restart costs a quarantine: a client without durable has " +
   "written or downgraded it. Give every client the option, then restart the nodes one quarantine apart";
+const STILL_DURABLE =
+  "has a durable guard, so it votes right after a restart, even one from a backup, although this client has no durable " +
+  "option. If no client has the option any more, call redlock.reconfigure() to switch that off";
 
 /** Reads every guard within `limitMs`. Never rejects. */
 export async function guardFindings(
@@ -24,11 +28,18 @@ export async function guardFindings(
   const reports = await Promise.all(nodes.map(async (node) => await node.readGuard?.(limitMs)));
   return nodes.flatMap(({ name }, index): readonly Finding[] => {
     const report = reports[index];
-    const problem = report?.kind === "read" ? problemOf(report, terms) : undefined;
-    if (problem === undefined) return [];
-    return [
-      { code: problem.code, severity: "warning", nodes: [name], message: `${name} ${problem.message}` },
-    ];
+    if (report?.kind !== "read") return [];
+    const durable = isStillDurable(report)
+      ? ({ code: "still-durable", message: STILL_DURABLE } as const)
+      : undefined;
+    return [problemOf(report, terms), durable]
+      .filter((problem) => problem !== undefined)
+      .map(({ code, message }) => ({
+        code,
+        severity: "warning",
+        nodes: [name],
+        message: `${name} ${message}`,
+      }));
   });
 }
 

@@ -1,6 +1,6 @@
 /** Moves the nodes' guards to this client's node list and maximum TTL. */
 import { GUARD_KEY } from "../core/guard-record.ts";
-import { repairOf } from "../core/guard-repair.ts";
+import { isStillDurable, repairOf } from "../core/guard-repair.ts";
 import { holds } from "../core/guard-survey.ts";
 import { RedlockError } from "../errors.ts";
 import type { GuardTerms } from "../ports/command.ts";
@@ -41,6 +41,7 @@ export async function reconfigure(
   const changed = isMinority ? nodesOf(states.filter((state) => !holds(state, terms))) : nodes;
   const isRoutine = isMinority && waitMs === 0;
   await resetAll(changed, { quarantineMs, limitMs, terms, isExact: isMinority, isRoutine });
+  await resetAll(nodesOf(states.filter(isStillDurable)), { quarantineMs: 0, limitMs, endsDurability: true });
   return { quarantineMs: changed.length === 0 ? 0 : quarantineMs };
 }
 

@@ -8,6 +8,8 @@ export interface GuardTerms {
   readonly longestLifetimeMs: number;
   /** While the maximum TTL is being raised: the other value that a guard may have. The guard keeps the larger one. */
   readonly otherLifetimeMs?: number;
+  /** The client's `driftFactor`: a quarantine may pass this much faster than on the client's clock. */
+  readonly driftFactor?: number;
   /** Asks the client's nodes whether it may write a guard. Never rejects. Without it, no other node objects. */
   readonly survey?: () => Promise<GuardVerdict>;
   /** Whether the client has locked or passed `ready()`. Only then does it write a guard without a lock command. */

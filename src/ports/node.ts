@@ -13,6 +13,8 @@ export interface GuardReset {
   readonly isRoutine?: boolean;
   /** Only records that the caller waits for `quarantineMs`, so that a repeated call waits too. The node keeps voting. */
   readonly isWaitOnly?: boolean;
+  /** Only makes a durable guard volatile. The node keeps voting. Sent if `isDeclaredDurable` was reported as false. */
+  readonly endsDurability?: boolean;
   readonly limitMs: number;
 }
 
@@ -30,6 +32,8 @@ export interface GuardState {
   readonly runId?: string | undefined;
   /** The node is declared durable, and its settings were verified. */
   readonly isDurable?: boolean;
+  /** The client has the `durable` option for this node. */
+  readonly isDeclaredDurable?: boolean;
   /** The maximum TTLs that the first deployment of a raise has recorded. */
   readonly targetsMs: readonly number[];
 }

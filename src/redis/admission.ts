@@ -1,33 +1,35 @@
 /**
- * Vets the server behind each connection, and is the only way in which a client starts the quarantine of a server that
- * has lost its keys. `screen` runs before the connection is used, and `admitIdle` after it, because it asks the other nodes.
- * A vote that is refused for the guard runs the same step again.
+ * Carries out the gate's rulings on a connection and on its guard. It is the only way in which a client starts the
+ * quarantine of a server that has lost its keys. `screen` runs before the connection is used, and `admitIdle` after it,
+ * because it asks the other nodes. A vote that is refused for the guard runs the same step again.
  */
 import type { Redis } from "ioredis";
+import type { Grant, GrantReading } from "../core/gate/durable-grants.ts";
+import type { VoteGate } from "../core/gate/vote-gate.ts";
 import { admissionOf, type Candidate } from "../core/guard-admission.ts";
-import { describeGuard, GUARD_KEY, recordFromText } from "../core/guard-record.ts";
+import { describeGuard, GUARD_KEY, mismatchReply } from "../core/guard-record.ts";
 import { GRANTED, type GuardTerms, type GuardVerdict, type NodeReply } from "../ports/command.ts";
-import type { Seat, Seats } from "../ports/node.ts";
+import type { NodeLook, Seat, Seats } from "../ports/node.ts";
 import { endClient, isUsable } from "./client.ts";
 import type { ConfirmReply } from "./exchange.ts";
+import type { FactFinder } from "./fact-finder.ts";
+import type { GuardWarnings } from "./guard-warnings.ts";
 import { type GuardWriter, keyOf } from "./guard-writer.ts";
-import { isDurableNode, type PutOff, type ServerConnection } from "./handshake.ts";
+import type { PutOff, ServerConnection } from "./handshake.ts";
 import { askWithin } from "./queries.ts";
-import { unknownReply } from "./server-errors.ts";
-import { infoFieldsFrom, runIdIn } from "./server-info.ts";
-import { mismatchReply, replyFromFailure } from "./wire.ts";
+import { isTransientError, unknownReply } from "./server-errors.ts";
+import { infoFieldsFrom, replicationFrom, runIdIn } from "./server-info.ts";
+import { replyFromFailure } from "./wire.ts";
 
 interface AdmissionOptions {
-  readonly node: string;
   readonly client: Redis;
   /** Opens a further connection to the same address. */
   readonly openClient: () => Redis;
+  readonly gate: VoteGate;
   readonly writer: GuardWriter;
-  readonly isDeclaredDurable: boolean;
-  /** Whether the server lacks a lock that it granted to this client; `undefined` if it cannot say yet. */
-  readonly isGrantLost: () => Promise<boolean | undefined>;
-  /** Records a promotion as a vote would. Call it in the tick in which it should read. */
-  readonly watchPromotion: (terms: GuardTerms, connection: ServerConnection) => ConfirmReply | undefined;
+  readonly facts: FactFinder;
+  readonly warnings: GuardWarnings;
+  readonly look: (resource: string, limitMs: number) => Promise<NodeLook>;
   readonly isOpenOn: (connection: ServerConnection) => boolean;
   /** Emits why the guard withholds a vote, and returns the reply. */
   readonly report: (reply: NodeReply) => NodeReply;
@@ -41,11 +43,11 @@ interface Applicant {
   readonly terms: GuardTerms;
   readonly connection: ServerConnection;
   /** Set if a script has just refused this guard. `confirm` is that command's check for a promotion. */
-  readonly refused?: { readonly guard: string; readonly confirm: ConfirmReply | undefined };
+  readonly refused?: { readonly guard: string; readonly confirm: ConfirmReply };
 }
 
-/** After a durable server has loaded its data, the holders' retries get this long to notice a loss before others vote. */
-const WITNESS_LEAD_MS = 250;
+/** The time for reading a durable node's locks after a reconnection. */
+const GRANTS_LIMIT_MS = 5000;
 /** An idle client asks the other nodes again after this pause, which doubles. */
 const FIRST_PAUSE_MS = 250;
 const LONGEST_PAUSE_MS = 30_000;
@@ -56,108 +58,47 @@ const PENDING = "its guard is still being checked, after which it may be quarant
 const CLOSED = "the connection was closed";
 const UNDECIDED = "it needs a new guard, and too few nodes answered to confirm this client's configuration";
 const CHANGED = "its guard changed while this client was replacing it";
-const VOLATILE =
-  "gets a volatile guard among durable ones, so its next restart costs a quarantine: if it is durable too, give this client the durable option";
 
 /** The admission of one node's connections. No method rejects. */
 export class NodeAdmission {
   readonly #options: AdmissionOptions;
   /** Commands share the run that is under way for their configuration. */
   readonly #runs = new Map<string, Promise<NodeReply>>();
-  #seats: Seats = new Map();
-  #seat: Seat | undefined;
-  /** The identity of a server that has lost keys, until this client has seen to its quarantine. */
-  #lostOn: string | undefined;
-  /** The latest server, if it was not durable. */
-  #notDurable: string | undefined;
-  /** When this client saw the end of loading; `undefined` while it lasts. */
-  #loadedAtMs: number | undefined = -Infinity;
   #pause: NodeJS.Timeout | undefined;
-  /** The connection whose guard was read for a downgrade since the guard last changed. */
-  #downgradeCheckedOn: ServerConnection | undefined;
 
   constructor(options: AdmissionOptions) {
     this.#options = options;
-    options.client.on("close", () => {
-      clearTimeout(this.#pause);
-      this.#loadedAtMs = -Infinity;
-      if (this.#seat !== undefined) this.#seat.isOpen = false;
-    });
+    options.client.on("close", () => clearTimeout(this.#pause));
   }
 
   /** Moves to the seats of a coordinator's nodes. @returns false if another node has this one's server. */
   join(seats: Seats): boolean {
-    if (seats === this.#seats) return true;
-    if (this.#seat?.isOpen === true) this.#seats.delete(this.#seat.server);
-    this.#seats = seats;
-    return this.#seat?.isOpen !== true || this.#takeSeat(this.#seat.server) === undefined;
+    const other = this.#options.gate.seating.join(seats);
+    if (other !== undefined) this.#contest(other);
+    return other === undefined;
   }
 
-  /** Call when the handshake is put off. */
-  noteDeferred(cause: string): void {
-    if (cause.startsWith("LOADING")) this.#loadedAtMs = undefined;
-  }
-
-  /** Turns away a server that another node has, and looks for locks that a durable one has lost. */
+  /** @returns why the connection cannot be used yet, if it cannot. */
   async screen(connection: ServerConnection): Promise<PutOff | undefined> {
-    const { client, isGrantLost, nowMs } = this.#options;
-    const { runId, guard = "" } = connection;
-    const { db = 0, keyPrefix = "" } = client.options;
-    const duplicate = runId === undefined ? undefined : this.#takeSeat(`${runId} ${String(db)} ${keyPrefix}`);
-    if (duplicate !== undefined) return duplicate;
-    const { stream } = client;
-    const isLost = isDurableNode(connection) && (await isGrantLost());
-    if (isLost === undefined || client.stream !== stream || stream.destroyed)
-      return { kind: "put-off", cause: "its locks cannot be read yet" };
-    this.#noteDurability(connection);
-    if (isLost) this.noteLoss(connection);
-    this.#loadedAtMs ??= nowMs();
-    const isEarly =
-      nowMs() < this.#loadedAtMs + WITNESS_LEAD_MS && recordFromText(guard)?.durability === "durable";
-    return isEarly && !this.hasLostKeys(connection)
-      ? { kind: "put-off", cause: "it has only just loaded its data" }
-      : undefined;
-  }
-
-  /** The server casts no vote until this client has quarantined it, so that all clients see that. */
-  noteLoss({ identity }: ServerConnection): void {
-    this.#lostOn = identity;
-  }
-
-  hasLostKeys({ identity }: ServerConnection): boolean {
-    return identity === this.#lostOn;
-  }
-
-  noteQuarantined(connection: ServerConnection): void {
-    if (this.hasLostKeys(connection)) this.#lostOn = undefined;
-  }
-
-  /** Call before a command that rewrites a durable guard unless the connection is durable too. */
-  warnOfDowngrade(connection: ServerConnection): void {
-    if (connection.mayDowngrade !== true || this.#downgradeCheckedOn === connection) return;
-    this.#downgradeCheckedOn = connection;
-    const { client, warn } = this.#options;
-    const check = (guard: string | null): void => {
-      if (recordFromText(guard ?? "")?.durability !== "durable") return;
-      warn(
-        `has a durable guard, which this client downgrades because it cannot confirm the settings (${connection.whyNotDurable ?? ""}): ` +
-          "the node's next restart costs a quarantine. Correct the settings, or allow this user INFO and CONFIG GET",
-      );
-    };
-    // The command behind it reports the same failure.
-    client.get(GUARD_KEY).then(check, () => undefined);
-  }
-
-  /** Call when the guard may have been replaced. */
-  noteGuardChange(): void {
-    this.#downgradeCheckedOn = undefined;
-    this.#options.writer.repeatRaises();
+    const { gate, nowMs, warnings } = this.#options;
+    let screening = gate.screen(connection, nowMs());
+    if (screening.kind === "duplicate") return this.#contest(screening.seat);
+    if (screening.kind === "read-locks") {
+      const locks = await this.#readLocks(screening.grants);
+      if (locks === undefined) return { kind: "put-off", cause: "its locks cannot be read yet" };
+      screening = gate.screen(connection, nowMs(), locks);
+    }
+    warnings.ofSettings(connection);
+    return screening.kind === "use"
+      ? undefined
+      : { kind: "put-off", cause: "it has only just loaded its data" };
   }
 
   /** Runs the step without waiting for a command: a client may send none for a long time, even while it holds a lock. */
   async admitIdle(terms: GuardTerms, connection: ServerConnection, pauseMs = FIRST_PAUSE_MS): Promise<void> {
-    const { isOpenOn } = this.#options;
-    if (!isOpenOn(connection) || (terms.isInUse?.() !== true && !this.hasLostKeys(connection))) return;
+    const { gate, isOpenOn, nowMs } = this.#options;
+    if (!isOpenOn(connection)) return;
+    if (terms.isInUse?.() !== true && !gate.hasLostKeys(connection, terms, nowMs())) return;
     const reply = await this.#shared({ terms, connection }, true);
     if (reply.kind !== "unknown" || reply.isFinal === true || !isOpenOn(connection)) return;
     const again = (): void => void this.admitIdle(terms, connection, Math.min(2 * pauseMs, LONGEST_PAUSE_MS));
@@ -194,8 +135,8 @@ export class NodeAdmission {
   }
 
   async #admit({ terms, connection, refused }: Applicant, isIdle: boolean): Promise<NodeReply> {
-    const { isOpenOn, watchPromotion } = this.#options;
-    const hasLostKeys = this.hasLostKeys(connection);
+    const { gate, isOpenOn, nowMs } = this.#options;
+    const hasLostKeys = gate.hasLostKeys(connection, terms, nowMs());
     const {
       guard,
       isPromoted = false,
@@ -209,8 +150,9 @@ export class NodeAdmission {
       connection,
     );
     if (reply.kind === "refused" && reply.reason === "quarantined" && hasLostKeys)
-      this.noteQuarantined(connection);
-    const confirm = isPromoted && isOpenOn(connection) ? watchPromotion(terms, connection) : refused?.confirm;
+      gate.noteQuarantined(connection);
+    const confirm =
+      isPromoted && isOpenOn(connection) ? this.#watchPromotion(terms, connection) : refused?.confirm;
     return (await confirm?.(reply)) ?? reply;
   }
 
@@ -222,9 +164,15 @@ export class NodeAdmission {
       // Each vote checks for a promotion too.
       client.call("INFO", "replication").catch(() => undefined),
     ]);
-    const fields = infoFieldsFrom(info);
-    const isPromoted = /[^0]/.test(fields.get("master_replid2") ?? "");
-    return { guard: found ?? "", isPromoted, isReplica: fields.get("role") === "slave" };
+    const { promotedFrom, isReplica } = replicationFrom(info);
+    return { guard: found ?? "", isPromoted: promotedFrom !== undefined, isReplica };
+  }
+
+  /** Records a promotion as a vote would. */
+  #watchPromotion(guard: GuardTerms, connection: ServerConnection): ConfirmReply {
+    const { facts, nowMs } = this.#options;
+    const command = { kind: "extend", resource: GUARD_KEY, value: "", ttlMs: 1, guard } as const;
+    return facts.inquire({ command, written: command, connection, sentAtMs: nowMs(), facts: undefined });
   }
 
   async #act(candidate: Candidate, connection: ServerConnection): Promise<NodeReply> {
@@ -252,9 +200,8 @@ export class NodeAdmission {
       case "adopt":
       case "quarantine": {
         if (!this.#options.isOpenOn(connection)) return unknownReply(CLOSED, { mayHaveRun: false });
-        this.warnOfDowngrade(connection);
-        // Only the operator can vouch that this server never starts from a backup, so the majority's choice is not copied.
-        if (isFleetDurable && connection.writesVolatile === true) this.#options.warn(VOLATILE);
+        this.#options.warnings.ofDowngrade(connection);
+        if (isFleetDurable) this.#options.warnings.ofVolatileGuard(connection, candidate.guard);
         const leftMs = await this.#options.writer.admit(admission, candidate, connection);
         if (leftMs === undefined) return unknownReply(CHANGED, { mayHaveRun: false });
         return admission.kind === "adopt" && leftMs === 0
@@ -264,48 +211,40 @@ export class NodeAdmission {
     }
   }
 
-  /** A seat that has just been left is refused once, because a command that is queued here may have got a vote there. */
-  #takeSeat(server: string): PutOff | undefined {
-    const { node, warn } = this.#options;
-    if (this.#seat !== undefined && this.#seats.get(this.#seat.server) === this.#seat)
-      this.#seats.delete(this.#seat.server);
-    const other = this.#seats.get(server);
-    this.#seat =
-      other === undefined
-        ? { node, server, isOpen: true, onContested: () => void this.#followAddress(server) }
-        : undefined;
-    if (this.#seat !== undefined) this.#seats.set(server, this.#seat);
-    if (other === undefined) return undefined;
+  /** @returns `undefined` if the server cannot answer yet, or the connection has ended. */
+  async #readLocks(grants: readonly Grant[]): Promise<readonly GrantReading[] | undefined> {
+    const { client, look, nowMs } = this.#options;
+    const { stream } = client;
+    const locks = await Promise.all(
+      grants.map(async (grant) => ({
+        grant,
+        key: await look(grant.resource, GRANTS_LIMIT_MS),
+        atMs: nowMs(),
+      })),
+    );
+    const isBusy = locks.some(({ key }) => key.kind === "unknown" && isTransientError(key.cause));
+    return isBusy || client.stream !== stream || stream.destroyed ? undefined : locks;
+  }
+
+  /** The other node may be the one whose address is wrong, so both look again. */
+  #contest(other: Seat): PutOff {
     const cause = `reaches the same server as ${other.node}`;
-    if (other.isOpen) warn(`${cause}, so it casts no vote until its address leads to a server of its own`);
-    if (other.isOpen) other.onContested();
-    else this.#seats.delete(server);
+    if (other.isOpen) {
+      this.#options.warn(`${cause}, so it casts no vote until its address leads to a server of its own`);
+      other.onContested();
+    }
     return { kind: "put-off", cause: `it ${cause}`, redials: other.isOpen };
   }
 
   /** Dials the node's address on the side, and gives up the open connection if that leads to another server by now. */
-  async #followAddress(server: string): Promise<void> {
+  async followAddress(server: string): Promise<void> {
     const client = this.#options.openClient().on("error", () => undefined);
     const ask = (): Promise<unknown> => client.call("INFO", "server");
     const info = await askWithin({ client, limitMs: SIDE_LIMIT_MS, ask, giveUp: () => undefined });
     await endClient(client);
     const runId = runIdIn(infoFieldsFrom(info));
-    const isSeated = this.#seat?.isOpen === true && this.#seat.server === server;
+    const isSeated = this.#options.gate.seating.isOn(server);
     if (isSeated && runId !== undefined && !server.startsWith(runId) && isUsable(this.#options.client))
       this.#options.client.disconnect(true);
-  }
-
-  #noteDurability(connection: ServerConnection): void {
-    const { identity, runId, durability, whyNotDurable } = connection;
-    // The AOF that it has loaded may be from before the process that wrote none. A further restart repairs no loss.
-    const suspect = this.#lostOn ?? this.#notDurable ?? identity;
-    if (isDurableNode(connection) && suspect !== identity) this.noteLoss(connection);
-    if (runId !== undefined) this.#notDurable = durability === "durable" ? undefined : identity;
-    if (whyNotDurable === undefined || !this.#options.isDeclaredDurable) return;
-    this.#options.warn(
-      `is declared durable but is not (${whyNotDurable}): after a restart it is quarantined for one maximum TTL. ` +
-        "If its AOF is off, a restart with the AOF on could load an old file and lose locks unnoticed: " +
-        "before you restore its settings, stop it and delete its AOF and RDB files, or keep it down for one maximum TTL",
-    );
   }
 }

@@ -2,6 +2,7 @@
 import { Socket } from "node:net";
 import { addAbortSignal } from "node:stream";
 import { Redis } from "ioredis";
+import { REPLACED } from "../core/gate/sentinel-view.ts";
 import { GUARD_KEY } from "../core/guard-record.ts";
 import {
   clearRealInterval,
@@ -24,7 +25,7 @@ import {
   type SocketAddress,
 } from "./connector.ts";
 import type { Endpoint } from "./endpoint.ts";
-import { REPLACED, sentinelPauseMs, SentinelWatch } from "./sentinel-watch.ts";
+import { sentinelPauseMs, SentinelWatch } from "./sentinel-watch.ts";
 import { failureText, isCommandDenied, isServerError, isServerFull } from "./server-errors.ts";
 import { Twemproxy } from "./twemproxy.ts";
 

@@ -1,4 +1,5 @@
 /** Commands on their way to a server: queued for a connection, or written and awaiting a reply. */
+import type { Ballot, Facts } from "../core/gate/ballot.ts";
 import type { GuardCommand, LockCommand, NodeReply, SentCommand } from "../ports/command.ts";
 import type { ServerConnection } from "./handshake.ts";
 import { isServerError } from "./server-errors.ts";
@@ -25,7 +26,7 @@ export interface ExchangeEnds {
 }
 
 /** One command in flight. It avoids closures, because every round allocates one per node. */
-export class Exchange implements Recipient, Terms {
+export class Exchange implements Recipient, Terms, Ballot {
   readonly command: Terms["command"];
   readonly written: Terms["written"];
   readonly connection: ServerConnection;
@@ -34,7 +35,8 @@ export class Exchange implements Recipient, Terms {
   readonly settle: Settle;
   /** The wire form; `undefined` for a plain acquire with a pipelined guard read. */
   encoded: WireCommand | undefined;
-  /** Set if the reply counts only after a check for failback. */
+  facts: Facts | undefined;
+  /** Set together with `facts`. */
   confirm: ConfirmReply | undefined;
   readonly #ends: ExchangeEnds;
 

@@ -1,5 +1,6 @@
 /** Reads and writes one node's guard outside the lock commands: admissions, raises and resets. */
 import type { Redis } from "ioredis";
+import { guardToWrite } from "../core/gate/server.ts";
 import type { Admission } from "../core/guard-admission.ts";
 import {
   GUARD_KEY,
@@ -13,9 +14,14 @@ import type { GuardTerms } from "../ports/command.ts";
 import type { GuardReport, GuardReset, GuardState } from "../ports/node.ts";
 import type { ServerConnection } from "./handshake.ts";
 import { askWithin, whyNoAnswerText } from "./queries.ts";
-import { ADMIT_SCRIPT, RAISE_SCRIPT, RECONFIGURED, RESET_GUARD_SCRIPT } from "./scripts.ts";
+import {
+  ADMIT_SCRIPT,
+  END_DURABILITY_SCRIPT,
+  RAISE_SCRIPT,
+  RECONFIGURED,
+  RESET_GUARD_SCRIPT,
+} from "./scripts.ts";
 import { failureText, isServerError, isTransientError } from "./server-errors.ts";
-import { newRecordOf } from "./wire.ts";
 
 interface GuardWriterOptions {
   readonly client: Redis;
@@ -45,9 +51,13 @@ export class GuardWriter {
     { guard, terms }: { readonly guard: string; readonly terms: GuardTerms },
     connection: ServerConnection,
   ): Promise<number | undefined> {
-    const record = newRecordOf({ ...terms, longestLifetimeMs: admission.longestLifetimeMs }, connection);
+    const record = guardToWrite(
+      { ...terms, longestLifetimeMs: admission.longestLifetimeMs },
+      connection,
+      guard,
+    );
     const isAdopted = admission.kind === "adopt";
-    const lengthMs = Math.max(quarantineMsOf(terms), isAdopted ? 0 : admission.quarantineMs);
+    const lengthMs = isAdopted ? quarantineMsOf(terms) : admission.quarantineMs;
     const when = isAdopted ? "never" : admission.isForced ? "always" : "if-found";
     const writing = this.#options.client.eval(
       ADMIT_SCRIPT,
@@ -99,7 +109,7 @@ export class GuardWriter {
   /** @param server resolves with the facts of the connection once it is admitted, and rejects if it is not. */
   read(
     limitMs: number,
-    server: () => Promise<Pick<GuardState, "runId" | "isDurable">>,
+    server: () => Promise<Pick<GuardState, "runId" | "isDurable" | "isDeclaredDurable">>,
   ): Promise<GuardReport> {
     const { client } = this.#options;
     return askWithin<GuardReport>({
@@ -138,8 +148,9 @@ export class GuardWriter {
     const { client, warn } = this.#options;
     const { terms, quarantineMs, limitMs, isExact = false, isRoutine = false, isWaitOnly = false } = reset;
     const keys = [GUARD_KEY, isWaitOnly ? WAIT_KEY : QUARANTINE_KEY];
-    const record = terms === undefined ? "" : newRecordOf(terms, connection);
+    const record = terms === undefined ? "" : guardToWrite(terms, connection);
     const args = [record, quarantineMs, String(isExact), isRoutine ? "repaired" : RECONFIGURED];
+    const script = reset.endsDurability === true ? END_DURABILITY_SCRIPT : RESET_GUARD_SCRIPT;
     const forgive = (failure: unknown): undefined => {
       if (!isWaitOnly || !isServerError(failure) || !failure.message.startsWith("NOPERM")) throw failure;
       warn(
@@ -151,7 +162,7 @@ export class GuardWriter {
     return askWithin<string | undefined>({
       client,
       limitMs,
-      ask: () => client.eval(RESET_GUARD_SCRIPT, 2, ...keys, ...args).then(() => undefined, forgive),
+      ask: () => client.eval(script, 2, ...keys, ...args).then(() => undefined, forgive),
       giveUp: (why) => whyNoAnswerText(why, CLOSED),
     });
   }

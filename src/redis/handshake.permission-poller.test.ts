@@ -19,7 +19,7 @@ async function askedOf(denied: readonly string[], connection: ServerConnection) 
     if (args[1] === "0") throw replyError("ERR Lua scripts without any input keys are not supported.");
     return name === "INFO" ? "run_id:0f72c41d9be3a865\r\n" : 1;
   };
-  const client = { call, get: async () => null } as unknown as Redis;
+  const client = { options: {}, call, get: async () => null } as unknown as Redis;
   const poller = new PermissionPoller({
     client,
     wantsScripts: true,

@@ -15,6 +15,7 @@ afterEach(() => {
 class Server extends EventEmitter {
   status = "ready";
   runId = "";
+  options = {};
 
   async call(name: string): Promise<unknown> {
     if (this.runId === "") throw Object.assign(new Error("BUSY a script"), { name: "ReplyError" });

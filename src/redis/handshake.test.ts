@@ -9,7 +9,11 @@ const failing = (message: string): Promise<never> =>
 function handshakeWith(refused: "CLIENT" | "INFO" | "GET", message: string) {
   const answers = { CLIENT: 7, INFO: "run_id:0f72c41d9be3a865\r\n", GET: null };
   const call = (name: keyof typeof answers) => (name === refused ? failing(message) : answers[name]);
-  const client = { call: async (name: keyof typeof answers) => call(name), get: async () => call("GET") };
+  const client = {
+    options: {},
+    call: async (name: keyof typeof answers) => call(name),
+    get: async () => call("GET"),
+  };
   return readServerConnection(client as unknown as Redis, { isDeclaredDurable: false });
 }
 

@@ -3,37 +3,21 @@
  * learned there.
  */
 import type { Redis } from "ioredis";
-import { type Durability, GUARD_KEY, recordFromText } from "../core/guard-record.ts";
+import { isDurableGuard, type Server } from "../core/gate/server.ts";
+import { GUARD_KEY } from "../core/guard-record.ts";
 import { GRANTED, type NodeReply, type SentCommand } from "../ports/command.ts";
 import { failureText, isCommandDenied, isServerError, isTransientError } from "./server-errors.ts";
-import { infoFieldsFrom, modeIn, runIdIn } from "./server-info.ts";
+import { infoFieldsFrom, modeIn, replicationFrom, runIdIn, uptimeMsIn } from "./server-info.ts";
 
-/** The result of a handshake. A field that the server does not report is `undefined`. */
-export interface ServerConnection {
+/** The result of a handshake: the facts for the gate, and those for warnings and cleanup. */
+export interface ServerConnection extends Server {
   /** Unique only within one server process. */
   readonly clientId: string | undefined;
-  /** Changes with every server start. */
-  readonly runId: string | undefined;
   readonly whyNoRunId: string | undefined;
-  /** The ACL error for the guard's keys, if any. */
-  readonly whyNoGuardKeys: string | undefined;
-  /** The text of the guard key during the handshake. */
-  readonly guard?: string | undefined;
-  /** The `run_id`, or a connection label if there is none. */
-  readonly identity: string;
-  /** `durable` if the server's settings were verified. Such a connection leaves a durable guard as it is. */
-  readonly durability: Durability;
-  /** Set if that check failed. */
+  /** Set if the check of the durable settings failed. */
   readonly whyNotDurable: string | undefined;
-  /** Neither the client nor the guard says that the node is durable, so a new guard does not either. */
-  readonly writesVolatile?: boolean;
   /** The node is not declared durable, and a guard that says so would be downgraded from this connection. */
   readonly mayDowngrade?: boolean;
-}
-
-/** Whether the server's settings were verified, and the client or the guard relies on them. */
-export function isDurableNode({ durability, writesVolatile }: ServerConnection): boolean {
-  return durability === "durable" && writesVolatile !== true;
 }
 
 /** The reason why a server is not used yet. With `redials`, its address is resolved again before the next try. */
@@ -47,14 +31,10 @@ type HandshakeResult = { readonly kind: "met"; readonly connection: ServerConnec
 
 let connectionCount = 0;
 
-/**
- * Runs one handshake. Never rejects.
- * @param earlierGuard the node's last known guard, which says whether a server without one is meant to be durable.
- */
+/** Runs one handshake. Never rejects. */
 export async function readServerConnection(
   client: Redis,
   { isDeclaredDurable }: { readonly isDeclaredDurable: boolean },
-  earlierGuard = "",
 ): Promise<HandshakeResult> {
   // Every client checks durability, because a guard can become durable while the connection is open.
   const [clientId, info, guardKey, config, state] = await Promise.all([
@@ -69,14 +49,15 @@ export async function readServerConnection(
   const noAnswer = [clientId, info, config, state].find(isNoAnswer) ?? [guardKey].find(isLoading);
   if (noAnswer !== undefined) return { kind: "put-off", cause: failureText(noAnswer.message) };
   connectionCount += 1;
-  const runId = runIdIn(infoFieldsFrom(info));
+  const fields = infoFieldsFrom(info);
+  const runId = runIdIn(fields);
   const denial = [config, info, state].find((answer) => answer instanceof Error);
   const notDurable =
     denial === undefined
       ? whyNotFrom(Array.isArray(config) ? config.map(String) : [], `${String(info)}\n${String(state)}`)
       : failureText(denial.message);
   const guard = typeof guardKey === "string" ? guardKey : undefined;
-  const hasDurableGuard = recordFromText(guard ?? earlierGuard)?.durability === "durable";
+  const hasDurableGuard = isDurableGuard(guard ?? "");
   const connection: ServerConnection = {
     clientId: typeof clientId === "number" ? String(clientId) : undefined,
     runId,
@@ -86,7 +67,10 @@ export async function readServerConnection(
     identity: runId ?? `connection ${String(connectionCount)}`,
     durability: notDurable === undefined ? "durable" : "volatile",
     whyNotDurable: notDurable,
-    writesVolatile: !isDeclaredDurable && !hasDurableGuard,
+    isDeclaredDurable,
+    keySpace: `${String(client.options.db ?? 0)} ${client.options.keyPrefix ?? ""}`,
+    uptimeMs: uptimeMsIn(fields),
+    replication: replicationFrom(state),
     mayDowngrade: !isDeclaredDurable && notDurable !== undefined && (hasDurableGuard || denial !== undefined),
   };
   return { kind: "met", connection };
@@ -169,17 +153,15 @@ export function handshakeOnConnect(client: Redis, hooks: HandshakeHooks): Handsh
   let latest: object | undefined;
   let pause: NodeJS.Timeout | undefined;
   let running = Promise.resolve();
-  let guard: string | undefined;
   const handshake = async (): Promise<void> => {
     const own = {};
     latest = own;
     const isCurrent = (): boolean => latest === own && client.status === "ready";
     onAsked();
-    const read = await readServerConnection(client, { isDeclaredDurable }, guard);
+    const read = await readServerConnection(client, { isDeclaredDurable });
     const result = (read.kind === "met" && isCurrent() ? await screen?.(read.connection) : undefined) ?? read;
     if (!isCurrent()) return;
     if (result.kind === "met") {
-      guard = result.connection.guard ?? guard;
       onEstablished(result.connection);
       return;
     }

@@ -1,10 +1,12 @@
 /**
  * One node on a dedicated connection, so that commands run in order and at most once.
  *
- * Commands wait for the handshake, which `admission.ts` completes. The restart guard needs its `run_id`, and killing a broken connection also needs its
- * client id.
+ * Commands wait for the handshake. The restart guard needs its `run_id`, and killing a broken connection also needs its
+ * client id. This file only moves commands and replies: the `VoteGate` decides which of them count.
  */
 import type { Redis } from "ioredis";
+import { type Clearance, isReply, termsOf } from "../core/gate/ballot.ts";
+import { VoteGate } from "../core/gate/vote-gate.ts";
 import { GUARD_KEY, MISMATCH_REMEDY } from "../core/guard-record.ts";
 import type { GuardCommand, GuardTerms, LockCommand, NodeReply, SentCommand } from "../ports/command.ts";
 import type {
@@ -19,7 +21,6 @@ import type {
 } from "../ports/node.ts";
 import { NodeAdmission } from "./admission.ts";
 import { endClient, isUsable, ManagedClient, restWhenIdle, twemproxyOf } from "./client.ts";
-import { DurableGrants } from "./durable-grants.ts";
 import {
   Exchange,
   type ExchangeEnds,
@@ -29,22 +30,23 @@ import {
   isCleanup,
   writeEncoded,
 } from "./exchange.ts";
-import { type GuardDecision, isGuarded, NodeGuard, PlainAcquires } from "./guard.ts";
+import { FactFinder } from "./fact-finder.ts";
+import { GuardWarnings } from "./guard-warnings.ts";
 import { GuardWriter } from "./guard-writer.ts";
 import {
   BrokenConnections,
   endOnServer,
   handshakeOnConnect,
   type Handshakes,
-  isDurableNode,
   PermissionPoller,
   type ServerConnection,
 } from "./handshake.ts";
 import { Link } from "./link.ts";
-import { PromotionWatch } from "./promotion-watch.ts";
+import { UNMERGED } from "./merged-extensions.ts";
+import { PlainAcquires } from "./plain-acquires.ts";
 import { askWithin, FactsAsker, inspectKey, whyNoAnswerText } from "./queries.ts";
 import { ReleaseChannel } from "./release-channel.ts";
-import { failureText, isServerError, isServerFull, unknownReply } from "./server-errors.ts";
+import { failureText, isCommandDenied, isServerError, isServerFull, unknownReply } from "./server-errors.ts";
 import type { Twemproxy } from "./twemproxy.ts";
 import { CommandEncoder, replyFromFailure } from "./wire.ts";
 import { CommandWriter } from "./writer.ts";
@@ -57,8 +59,6 @@ const OUTSTANDING_DELETES_MAX = 2 * OUTSTANDING_MAX;
 const SEARCH_PAUSE_MS = 100;
 /** From this many outstanding commands, writes are deferred until pending replies are read. */
 const BUSY_COUNT = 32;
-/** The time for reading a durable node's locks after a reconnection. */
-const GRANTS_LIMIT_MS = 5000;
 
 /** `first`: no connection has succeeded or failed yet, since the start or since an idle pause. */
 type State =
@@ -79,16 +79,16 @@ export class RedisNode implements LockNode {
   readonly #nowMs: () => number;
   readonly #held = new HeldCommands();
   readonly #broken = new BrokenConnections((of) => endOnServer(this.#client, of));
-  readonly #guard: NodeGuard;
+  readonly #gate: VoteGate;
+  readonly #guardWarnings: GuardWarnings;
   readonly #guardWriter: GuardWriter;
   readonly #admission: NodeAdmission;
   readonly #handshakes: Handshakes;
-  readonly #durableGrants = new DurableGrants();
   readonly #warnings = new Set<string>();
   readonly #encoder: CommandEncoder;
   readonly #permissions: PermissionPoller;
   readonly #plainAcquires: PlainAcquires;
-  readonly #promotions: PromotionWatch;
+  readonly #facts: FactFinder;
   readonly #link: Link;
   readonly #releases: ReleaseChannel | undefined;
   readonly #listeners: ((event: NodeEvent) => void)[] = [];
@@ -123,9 +123,11 @@ export class RedisNode implements LockNode {
     this.#permissions = new PermissionPoller({ ...asked, wantsScripts, isDeclaredDurable });
     const warn = this.#warnOnce;
     this.#guardWriter = new GuardWriter({ client: this.#client, warn });
+    this.#guardWarnings = new GuardWarnings({ client: this.#client, wantsScripts, warn });
+    const onContested = (server: string): void => void this.#admission.followAddress(server);
+    this.#gate = new VoteGate({ node: name, givenAs, wantsScripts, onContested });
+    this.#facts = new FactFinder({ ...asked, gate: this.#gate, flush: this.#writer.flush, warn });
     this.#admission = this.#openAdmission(opening);
-    this.#guard = new NodeGuard({ wantsScripts, nowMs, warn });
-    this.#promotions = new PromotionWatch({ ...asked, givenAs, flush: this.#writer.flush, warn });
     if (opening.wantsWakeUps === true) {
       const releases = new ReleaseChannel({ openClient, warn });
       this.#releases = releases;
@@ -138,25 +140,7 @@ export class RedisNode implements LockNode {
     this.#factsAsker = new FactsAsker({ node: name, client: this.#client, givenAs, disconnectReason });
     this.#client.on("error", this.#onError).on("close", this.#onClose);
     this.#client.on("pong", (sentAtMs: number) => this.#link.noteAnswer(sentAtMs, nowMs()));
-    this.#handshakes = handshakeOnConnect(this.#client, {
-      isDeclaredDurable,
-      onAsked: () => {
-        this.#disconnectReason = CLOSED;
-        this.#state = { kind: "handshake" };
-        this.#timed = undefined;
-        this.#timedAtMs = nowMs();
-      },
-      screen: (connection) => {
-        this.#link.noteAnswer(this.#timedAtMs, nowMs());
-        return this.#admission.screen(connection);
-      },
-      onDeferred: (cause) => {
-        this.#admission.noteDeferred(cause);
-        this.#link.noteRefusal();
-        this.#markUnreachable(cause);
-      },
-      onEstablished: this.#onConnected,
-    });
+    this.#handshakes = this.#openHandshakes(isDeclaredDurable);
   }
 
   get roundTripMs(): number {
@@ -220,7 +204,7 @@ export class RedisNode implements LockNode {
   }
 
   noteTransfer(lock: { readonly resource: string; readonly value: string }): void {
-    this.#durableGrants.noteTransfer(lock);
+    this.#gate.grants.noteTransfer(lock);
   }
 
   readGuard(limitMs: number): Promise<GuardReport> {
@@ -230,14 +214,14 @@ export class RedisNode implements LockNode {
     return this.#guardWriter.read(limitMs, async () => {
       await this.#handshakes.settled();
       if (this.#state.kind !== "open") throw new Error(this.#disconnectReason);
-      const { connection } = this.#state;
-      return { runId: connection.runId, isDurable: isDurableNode(connection) };
+      const { runId, durability, isDeclaredDurable } = this.#state.connection;
+      return { runId, isDeclaredDurable, isDurable: isDeclaredDurable && durability === "durable" };
     });
   }
 
   resetGuard(reset: GuardReset): Promise<string | undefined> {
     if (this.#state.kind !== "open") return Promise.resolve(this.#disconnectReason);
-    this.#admission.warnOfDowngrade(this.#state.connection);
+    this.#guardWarnings.ofDowngrade(this.#state.connection);
     return this.#guardWriter.reset(reset, this.#state.connection);
   }
 
@@ -259,23 +243,41 @@ export class RedisNode implements LockNode {
       this.#state = { kind: "first" };
   }
 
-  #openAdmission({ openClient, isDeclaredDurable = false }: Opening): NodeAdmission {
-    const look = (resource: string): Promise<NodeLook> => this.look(resource, GRANTS_LIMIT_MS);
+  #openAdmission({ openClient }: Opening): NodeAdmission {
     return new NodeAdmission({
-      node: this.name,
       client: this.#client,
       openClient,
+      gate: this.#gate,
       writer: this.#guardWriter,
-      isDeclaredDurable,
-      isGrantLost: () => this.#durableGrants.isAnyLost(look, this.#nowMs),
-      watchPromotion: (guard, connection) => {
-        const command = { kind: "extend", resource: GUARD_KEY, value: "", ttlMs: 1, guard } as const;
-        return this.#promotions.watch({ command, written: command, connection, sentAtMs: this.#nowMs() });
-      },
+      facts: this.#facts,
+      warnings: this.#guardWarnings,
+      look: (resource, limitMs) => this.look(resource, limitMs),
       isOpenOn: (connection) => this.#isOpenOn(connection),
       report: (reply) => this.#report(reply),
       nowMs: this.#nowMs,
       warn: this.#warnOnce,
+    });
+  }
+
+  #openHandshakes(isDeclaredDurable: boolean): Handshakes {
+    return handshakeOnConnect(this.#client, {
+      isDeclaredDurable,
+      onAsked: () => {
+        this.#disconnectReason = CLOSED;
+        this.#state = { kind: "handshake" };
+        this.#timed = undefined;
+        this.#timedAtMs = this.#nowMs();
+      },
+      screen: (connection) => {
+        this.#link.noteAnswer(this.#timedAtMs, this.#nowMs());
+        return this.#admission.screen(connection);
+      },
+      onDeferred: (cause) => {
+        if (cause.startsWith("LOADING")) this.#gate.noteLoading();
+        this.#link.noteRefusal();
+        this.#markUnreachable(cause);
+      },
+      onEstablished: this.#onConnected,
     });
   }
 
@@ -287,6 +289,7 @@ export class RedisNode implements LockNode {
   };
 
   readonly #onClose = (): void => {
+    this.#gate.noteClosed();
     if (this.#state.kind === "handshake" && this.#twemproxy?.isSuspected === true) return;
     if (this.#state.kind === "open") this.#markUnreachable(this.#disconnectReason);
     this.#link.noteClose();
@@ -296,7 +299,10 @@ export class RedisNode implements LockNode {
 
   /** Drops all queued commands except cleanup, and those that wait for a reconnect while there is hope of one. */
   readonly #markUnreachable = (cause: string): void => {
-    if (this.#state.kind === "open") this.#link.noteBreak(this.#nowMs());
+    if (this.#state.kind === "open") {
+      this.#link.noteBreak(this.#nowMs());
+      this.#gate.noteHeard(this.#state.connection, this.#link.heardAtMs);
+    }
     this.#disconnectReason = cause;
     this.#state = UNREACHABLE;
     const isReconnecting = this.#link.isReconnecting(this.#nowMs());
@@ -307,20 +313,24 @@ export class RedisNode implements LockNode {
 
   readonly #onConnected = (connection: ServerConnection): void => {
     this.#state = { kind: "open", connection };
-    if (this.#guard.onConnected(connection)) this.#admission.noteLoss(connection);
-    this.#admission.noteGuardChange();
+    this.#gate.noteOpen(connection);
+    this.#gate.noteHeard(connection, this.#link.heardAtMs);
+    this.#guardWarnings.scriptDenial = undefined;
+    this.#noteGuardChange();
     this.#encoder.onConnected();
     this.#writer.mergesDeletes = this.#twemproxy?.isDetected !== true;
+    this.#writer.mergesExtensions = true;
     this.#releases?.follow(connection.identity);
     this.#broken.sweep(this.#nowMs());
     this.#dropOverdue(this.#nowMs());
     this.#drop(({ isAwaited }) => isAwaited?.() === false, "its round ended while it was reconnecting");
     for (const held of this.#held.take(() => true)) this.#write(held, connection);
     const terms = this.#terms;
-    const isGuardedThere = terms !== undefined && this.#guard.canGuardItself(connection);
+    const isGuardedThere = terms !== undefined && this.#canGuardItself(connection);
+    const hasLostKeys = isGuardedThere && this.#gate.hasLostKeys(connection, terms, this.#nowMs());
     const admitting = isGuardedThere ? this.#admission.admitIdle(terms, connection) : undefined;
     // Once the node is reported back, a loss that this client can notice has its quarantine.
-    if (admitting === undefined || !this.#admission.hasLostKeys(connection)) this.#link.comeBack();
+    if (admitting === undefined || !hasLostKeys) this.#link.comeBack();
     else void admitting.then(() => this.#isOpenOn(connection) && this.#link.comeBack());
   };
 
@@ -359,29 +369,26 @@ export class RedisNode implements LockNode {
       return;
     }
     if (this.#permissions.areDue(connection)) void this.#pollPermissions(connection);
-    this.#durableGrants.forgetEnded(command);
     this.#broken.noteDelete(command, untilMs);
-    const decision = this.#guard.evaluate(command, connection);
-    if (decision.kind !== "write") {
-      void this.#replyTo(decision).then((reply) => this.#settle(settle, reply));
+    const terms = termsOf(command);
+    const sentAtMs = terms === undefined ? 0 : this.#nowMs();
+    const isGuardedThere =
+      terms !== undefined && command.kind !== "trust" && this.#canGuardItself(connection);
+    const clearance = this.#gate.clear(command, connection, sentAtMs);
+    if (clearance.kind !== "write") {
+      void this.#replyTo(clearance, connection, untilMs).then((reply) => this.#settle(settle, reply));
       return;
     }
-    const { command: written } = decision;
-    if ((written.kind === "acquire" || written.kind === "extend") && written.guard !== undefined) {
-      if (this.#admission.hasLostKeys(connection)) {
-        const voting = this.#admission.vote({ terms: written.guard, connection }, untilMs);
-        void voting.then((vote) => this.#settle(settle, vote));
-        return;
-      }
-      this.#admission.warnOfDowngrade(connection);
-      this.#guardWriter.prepareRaise(written.guard);
+    if (isGuardedThere) {
+      this.#guardWarnings.ofDowngrade(connection);
+      this.#guardWriter.prepareRaise(terms);
     }
-    const sentAtMs = isGuarded(command) ? this.#nowMs() : 0;
+    const { command: written } = clearance;
     const exchange = new Exchange(
       { command, written, connection, sentAtMs, untilMs, settle },
       this.#exchangeEnds,
     );
-    exchange.confirm = this.#promotions.watch(exchange);
+    if (this.#gate.expectsFacts(exchange)) exchange.confirm = this.#facts.inquire(exchange);
     if (this.#plainAcquires.send(written, exchange)) {
       this.#time(exchange);
       return;
@@ -402,28 +409,65 @@ export class RedisNode implements LockNode {
   #time(exchange: Exchange): void {
     if (this.#timed !== undefined) return;
     this.#timed = exchange;
-    this.#timedAtMs = isGuarded(exchange.command) ? exchange.sentAtMs : this.#nowMs();
+    this.#timedAtMs = termsOf(exchange.command) === undefined ? this.#nowMs() : exchange.sentAtMs;
+  }
+
+  #canGuardItself(connection: ServerConnection): boolean {
+    if (this.#gate.canGuardItself(connection)) return true;
+    this.#guardWarnings.ofFallback(connection);
+    return false;
   }
 
   /** Answers a command that is not written. */
-  #replyTo(decision: Exclude<GuardDecision, { kind: "write" }>): Promise<NodeReply> {
-    if (decision.kind === "answer") return Promise.resolve(decision.reply);
+  #replyTo(
+    clearance: Exclude<Clearance, { kind: "write" }>,
+    connection: ServerConnection,
+    untilMs: number,
+  ): Promise<NodeReply> {
+    if (isReply(clearance)) return Promise.resolve(clearance);
+    if (clearance.kind === "admit")
+      return this.#admission.vote({ terms: clearance.terms, connection }, untilMs);
     return this.#client
       .get(GUARD_KEY)
-      .then(decision.replyTo, () => unknownReply(`${GUARD_KEY} could not be read`, { mayHaveRun: false }))
+      .then(
+        (guard) => this.#gate.judgeConflict(clearance, guard ?? "", this.#nowMs()),
+        () => unknownReply(`${GUARD_KEY} could not be read`, { mayHaveRun: false }),
+      )
       .then(this.#report);
+  }
+
+  /** Leads a reply through the gate. Most replies count at once. */
+  #judge(exchange: Exchange, reply: NodeReply): void {
+    const { written, connection, untilMs } = exchange;
+    const terms = termsOf(written);
+    if ("guard" in reply && terms !== undefined) {
+      // The new guard's quarantine may have to cover a promotion too.
+      const confirm = exchange.confirm ?? this.#facts.inquire(exchange);
+      const applicant = { terms, connection, refused: { guard: reply.guard ?? "", confirm } };
+      void this.#admission.vote(applicant, untilMs).then((vote) => {
+        this.#count(exchange, reply.mayHold === true ? afterWrite(vote) : vote);
+      });
+      return;
+    }
+    if (exchange.confirm === undefined) {
+      const ruling = this.#gate.judge(
+        exchange,
+        reply,
+        termsOf(exchange.command) === undefined ? 0 : this.#nowMs(),
+      );
+      if (isReply(ruling)) {
+        this.#count(exchange, ruling);
+        return;
+      }
+    }
+    const confirm = exchange.confirm ?? this.#facts.inquire(exchange);
+    void confirm(reply).then((vote) => this.#count(exchange, vote));
   }
 
   #count(exchange: Exchange, reply: NodeReply): void {
     if (exchange.encoded !== undefined) this.#plainAcquires.noteReply(reply, exchange);
-    const { command, connection, settle } = exchange;
-    const vote = this.#guard.complete(reply, exchange);
-    // The client-side fallback has served the quarantine of a server that votes.
-    if (vote.kind === "granted" && vote.guardedBy === "process") this.#admission.noteQuarantined(connection);
-    if (connection.durability === "durable") {
-      this.#durableGrants.forgetEnded(command);
-      if (vote.kind === "granted") this.#durableGrants.noteGrant(command, exchange.sentAtMs);
-    }
+    const { command, settle } = exchange;
+    const vote = this.#gate.noteVote(exchange, reply);
     if (this.#twemproxy?.isDetected === true && command.kind === "acquire" && vote.kind === "granted") {
       void this.#twemproxy.confirm(command, vote).then((confirmed) => this.#settle(settle, confirmed));
     } else this.#settle(settle, this.#report(vote));
@@ -438,9 +482,14 @@ export class RedisNode implements LockNode {
       this.#terms = undefined;
       this.#warnOnce(`does not vote, as it is guarded for ${reply.found}: ${MISMATCH_REMEDY}`);
     } else return reply;
-    this.#admission.noteGuardChange();
+    this.#noteGuardChange();
     return reply;
   };
+
+  #noteGuardChange(): void {
+    this.#guardWarnings.noteGuardChange();
+    this.#guardWriter.repeatRaises();
+  }
 
   readonly #warnOnce = (message: string): void => {
     if (this.#warnings.has(message)) return;
@@ -454,26 +503,22 @@ export class RedisNode implements LockNode {
         this.#timed = undefined;
         this.#link.noteAnswer(this.#timedAtMs, this.#nowMs());
       }
-      exchange.confirm ??= this.#promotions.watchLate(exchange);
-      const { confirm, written, connection, untilMs } = exchange;
-      if ("guard" in reply && "guard" in written && written.guard !== undefined) {
-        const applicant = {
-          terms: written.guard,
-          connection,
-          refused: { guard: reply.guard ?? "", confirm },
-        };
-        void this.#admission.vote(applicant, untilMs).then((vote) => {
-          this.#count(exchange, reply.mayHold === true ? afterWrite(vote) : vote);
-        });
-      } else if (confirm === undefined) this.#count(exchange, reply);
-      else void confirm(reply).then((vote) => this.#count(exchange, vote));
+      this.#judge(exchange, reply);
     },
     failed: (exchange, failure) => {
       const { command, connection, encoded, untilMs, settle } = exchange;
       if (exchange === this.#timed) this.#timed = undefined;
-      this.#durableGrants.forgetEnded(command);
+      if (failure === UNMERGED && this.#isOpenOn(connection)) {
+        this.#write({ command, untilMs, settle }, connection);
+        return;
+      }
+      this.#gate.grants.forgetEnded(command);
       if (encoded !== undefined && isServerError(failure)) {
-        this.#guard.noteError(encoded, failure.message);
+        // After any denied script, the encoder stops sending the guard's too.
+        if (encoded.name === "EVAL" && isCommandDenied(failure.message)) {
+          this.#gate.noteScriptsDenied();
+          this.#guardWarnings.scriptDenial = failure.message;
+        }
         if (this.#encoder.noteError(encoded, failure.message) && this.#isOpenOn(connection)) {
           // A late acquire is no vote, and would block the node for a TTL from now.
           const isOverdue = command.kind === "acquire" && this.#nowMs() >= untilMs;
@@ -494,7 +539,7 @@ export class RedisNode implements LockNode {
   async #pollPermissions(connection: ServerConnection): Promise<void> {
     const latest = await this.#permissions.ask(connection);
     if (latest === undefined || !this.#isOpenOn(connection)) return;
-    this.#guard.recognize(connection, latest);
+    if (latest.identity !== connection.identity) this.#gate.noteRecognized(connection);
     if (latest === connection) this.#onConnected(latest);
     else this.#handshakes.repeat();
   }

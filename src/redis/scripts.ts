@@ -87,6 +87,22 @@ export const GUARDED_RESUME_SCRIPT = GUARD + resumeFrom(3, 5);
 export const GUARDED_EXTEND_SCRIPT = GUARD + extendFrom(3);
 
 /**
+ * Extends each key by itself. ARGV has a value and a TTL for each, from the fifth on. Returns one letter per key: `y` if
+ * it has that value, `m` if it is missing, and `f` if it has another.
+ */
+export const GUARDED_EXTEND_EACH_SCRIPT = `${GUARD}
+local marks = {}
+for at = 3, #KEYS do
+  local value, ttl = redis.call('GET', KEYS[at]), ARGV[2 * at]
+  if value == ARGV[2 * at - 1] then
+    local left = redis.call('PTTL', KEYS[at])
+    if left >= 0 and left < tonumber(ttl) then redis.call('PEXPIRE', KEYS[at], ttl) end
+    marks[at - 2] = 'y'
+  else marks[at - 2] = value and 'f' or 'm' end
+end
+return table.concat(marks)`;
+
+/**
  * Follows a plain acquire whose guard read failed. It never grants. It must not delete the value either: the other
  * nodes may have granted the lock, and an extension may already have counted this key.
  */
@@ -193,3 +209,8 @@ return ''`.trim();
 /** KEYS: guard, quarantine. ARGV: the new guard (empty to keep the old one), length of the quarantine, `isExact`, its value. */
 export const RESET_GUARD_SCRIPT = `${quarantineFor("ARGV[4]", "ARGV[3] == 'true'")}
 if ARGV[1] ~= '' then redis.call('SET', KEYS[1], ARGV[1]) end`.trim();
+
+/** Makes a durable guard volatile. It keeps the `run_id`, so a restart that nobody has seen yet costs a quarantine. KEYS: guard. */
+export const END_DURABILITY_SCRIPT = `
+local rest = string.match(redis.call('GET', KEYS[1]) or '', '^(.*) durable$')
+if rest then redis.call('SET', KEYS[1], rest .. ' volatile') end`.trim();

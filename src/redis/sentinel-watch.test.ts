@@ -25,6 +25,6 @@ test.each([
     sentinel.emit("reconnecting", pauseMs);
     await watch.choose({ host: "127.0.0.1", port: 1 });
 
-    expect(await watch.isCurrent(systemClock.nowMs() + 1400)).toBe(isCovered);
+    expect(watch.view?.covers(systemClock.nowMs() + 1400)).toBe(isCovered);
   },
 );

@@ -1,4 +1,5 @@
 /** Parses the replies to INFO, ROLE and CONFIG GET. */
+import type { Replication } from "../core/gate/server.ts";
 import type { NodeFacts } from "../ports/node.ts";
 
 /** Parses the `name:value` lines of INFO; empty without a reply. */
@@ -28,6 +29,34 @@ export function runIdIn(fields: ReadonlyMap<string, string>): string | undefined
   const isVaried = runId.length >= RUN_ID_LENGTH_MIN && new Set(runId).size >= RUN_ID_DISTINCT_MIN;
   // Guards store the leading word only, and all clients must agree on it.
   return isVaried && !isRepeatedPattern && /\d/.test(runId) ? /^\w{8,}/.exec(runId)?.[0] : undefined;
+}
+
+/** Parses the reply to `INFO replication`. */
+export function replicationFrom(info: unknown): Replication {
+  const fields = infoFieldsFrom(info);
+  const isNonZero = (name: string): boolean => /[^0]/.test(fields.get(name) ?? "");
+  const isReplica = fields.get("role") === "slave";
+  // The field counts from 1: it is the first byte that the server did not copy.
+  const promotedFrom = {
+    id: fields.get("master_replid2") ?? "",
+    offset: Number(fields.get("second_repl_offset")) - 1,
+  };
+  return {
+    id: fields.get("master_replid"),
+    offset: Number(fields.get("master_repl_offset") ?? Infinity),
+    promotedFrom: isNonZero("master_replid2") ? promotedFrom : undefined,
+    hasReplicas: isNonZero("repl_backlog_active") || isNonZero("connected_slaves"),
+    isReplica,
+    isReadOnly: isReplica && fields.get("slave_read_only") === "1",
+  };
+}
+
+const MILLIS_PER_SECOND = 1000;
+
+/** The least time for which the process has run. Redis subtracts two whole seconds, and so may report one too many. */
+export function uptimeMsIn(fields: ReadonlyMap<string, string>): number | undefined {
+  const seconds = Number(fields.get("uptime_in_seconds"));
+  return Number.isInteger(seconds) ? Math.max(0, seconds - 1) * MILLIS_PER_SECOND : undefined;
 }
 
 /** An answer is `undefined` if the server gave an error. */

@@ -4,6 +4,7 @@
  */
 import type { Socket } from "node:net";
 import type { Command, Redis } from "ioredis";
+import { BACKEND_CHANGED, judgeProxiedGrant } from "../core/gate/proxied-grant.ts";
 import { GUARD_KEY } from "../core/guard-record.ts";
 import { type AcquireCommand, type NodeReply, resourcesOf } from "../ports/command.ts";
 import { isServerError } from "./server-errors.ts";
@@ -17,8 +18,6 @@ const BACKEND_FAILURE =
 const RUN_ID_SCRIPT = "return string.match(redis.call('INFO', ARGV[1]), 'run_id:(%w+)')";
 const PING = "*1\r\n$4\r\nPING\r\n";
 const CLIENT_ID = "*2\r\n$6\r\nCLIENT\r\n$2\r\nID\r\n";
-const SHARDED =
-  'twemproxy stores these resources on different servers: set hash_tag: "{}" in its pool and a keyPrefix such as "{locks}:" in all clients';
 
 /** Detection of the proxy for one client, and the precautions that apply behind it. */
 export class Twemproxy {
@@ -73,9 +72,9 @@ export class Twemproxy {
         command.guard === undefined ? this.#backendId : this.#readBackendId(),
         command.others === undefined ? [] : this.#client.mget(...resourcesOf(command)),
       ]);
-      if (before !== now) throw new Error("the server behind twemproxy was restarted or replaced");
-      if (values.every((value) => value === command.value)) return grant;
-      return { kind: "unknown", cause: SHARDED, mayHaveRun: true };
+      const vote = judgeProxiedGrant(grant, command.value, { runIds: [before, now], values });
+      if (vote.kind === "unknown" && vote.cause === BACKEND_CHANGED) throw new Error(vote.cause);
+      return vote;
     } catch (failure) {
       const error = failure instanceof Error ? failure : new Error(String(failure));
       // Without a run_id, the next connection starts a quarantine.

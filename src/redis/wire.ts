@@ -1,14 +1,6 @@
 /** Encodes lock commands for Redis and decodes the replies, without I/O. */
-import {
-  describeGuard,
-  type Durability,
-  GUARD_KEY,
-  QUARANTINE_KEY,
-  quarantineMsOf,
-  recordFromText,
-  recordText,
-  UNREPORTED,
-} from "../core/guard-record.ts";
+import { expectedGuard, type GuardHolder, guardToWrite } from "../core/gate/server.ts";
+import { GUARD_KEY, mismatchReply, QUARANTINE_KEY, quarantineMsOf } from "../core/guard-record.ts";
 import {
   type AcquireCommand,
   type DeleteCommand,
@@ -21,7 +13,6 @@ import {
   type LockCommand,
   MISSING,
   type NodeReply,
-  type Refusal,
   resourcesOf,
 } from "../ports/command.ts";
 import {
@@ -70,19 +61,13 @@ export interface WireCommand {
   readonly text?: string;
 }
 
-/** The server's identity, as learned by the handshake. */
-export interface WireContext {
-  /** Without it, no guarded command is sent. */
-  readonly runId: string | undefined;
-  /** `durable` only if verified. */
-  readonly durability: Durability;
-  readonly writesVolatile?: boolean;
-}
+/** The server's identity, as learned by the handshake. Without a `run_id`, no guarded command is sent. */
+export type WireContext = GuardHolder;
 
 /** Encodes a lock command. */
 export function wireFromCommand(command: LockCommand | GuardCommand, context: WireContext): WireCommand {
   if (command.kind === "trust") {
-    return { name: "SET", args: [GUARD_KEY, newRecordOf(command.guard, context), "NX"] };
+    return { name: "SET", args: [GUARD_KEY, guardToWrite(command.guard, context), "NX"] };
   }
   const isGuarded = "guard" in command && command.guard !== undefined;
   return isGuarded ? guarded(command, context) : unguarded(command);
@@ -130,9 +115,24 @@ function guarded(
   const { value, ttlMs, guard } = command;
   if (guard === undefined) throw new Error("a guarded command needs guard terms");
   const keys = [GUARD_KEY, QUARANTINE_KEY, ...resourcesOf(command)];
-  const args = [value, String(ttlMs), recordOf(guard, context), String(quarantineMsOf(guard))];
+  const args = [value, String(ttlMs), ...guardArgsOf(guard, context)];
   if (command.kind === "acquire" && command.replaces !== undefined) args.push(command.replaces);
   return script(text, keys, args);
+}
+
+/** By connection, for the terms that it has used last. */
+const guardArgs = new WeakMap<
+  WireContext,
+  { readonly terms: GuardTerms; readonly args: readonly string[] }
+>();
+
+/** The expected guard and the length of a quarantine. Every renewal sends them, so they are built only once. */
+function guardArgsOf(terms: GuardTerms, context: WireContext): readonly string[] {
+  const known = guardArgs.get(context);
+  if (known?.terms === terms) return known.args;
+  const args = [expectedGuard(terms, context), String(quarantineMsOf(terms))];
+  guardArgs.set(context, { terms, args });
+  return args;
 }
 
 function guardedScriptFor(command: AcquireCommand | ExtendCommand): string {
@@ -141,26 +141,9 @@ function guardedScriptFor(command: AcquireCommand | ExtendCommand): string {
   return command.replaces === undefined ? GUARDED_ACQUIRE_SCRIPT : GUARDED_REPLACE_SCRIPT;
 }
 
-/** The guard values under which this client accepts a vote. A durable client also accepts `volatile`. */
-export function guardRecords(terms: GuardTerms, context: WireContext): readonly string[] {
-  const raised = { ...terms, longestLifetimeMs: quarantineMsOf(terms) };
-  const volatile = { ...context, durability: "volatile" } as const;
-  return [...new Set([terms, raised].flatMap((each) => [recordOf(each, context), recordOf(each, volatile)]))];
-}
-
 /** The script that follows a plain acquire whose guard read failed. */
 export function checkGuard(command: AcquireCommand, context: WireContext): WireCommand {
   return guarded(command, context, CHECK_GUARD_SCRIPT);
-}
-
-/** The guard as this connection writes it. */
-export function newRecordOf(terms: GuardTerms, context: WireContext): string {
-  return recordOf(terms, context.writesVolatile === true ? { ...context, durability: "volatile" } : context);
-}
-
-/** The guard that a vote on this connection expects. */
-function recordOf(terms: GuardTerms, { runId = UNREPORTED, durability }: WireContext): string {
-  return recordText({ runId, durability, terms });
 }
 
 /** Decodes a reply. An unexpected one is `unknown`, because the command may have run. */
@@ -198,13 +181,6 @@ function replyFromPair([what, detail]: readonly unknown[]): NodeReply | undefine
     return { kind: "refused", reason: "quarantined", leftMs: Number(detail) };
   }
   return what === SCRIPT_MISMATCHED ? { ...mismatchReply(detail), guard: detail } : undefined;
-}
-
-/** The vote of a node whose guard has another configuration. */
-export function mismatchReply(guard: string): Extract<Refusal, { reason: "mismatched" }> {
-  const refusal = { kind: "refused", reason: "mismatched", found: describeGuard(guard) } as const;
-  const membership = recordFromText(guard)?.terms.membership;
-  return membership === undefined ? refusal : { ...refusal, membership };
 }
 
 /**

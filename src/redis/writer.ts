@@ -4,10 +4,11 @@
  *
  * Consecutive single-key deletes in a write become one script call. Only a delete that this call performed counts. Every
  * other is sent again alone, which is safe at any later time because its value has ended. A denied key or a sharding
- * proxy therefore changes no reply.
+ * proxy therefore changes no reply. Consecutive extensions share a call too: see `merged-extensions.ts`.
  */
 import type { Redis } from "ioredis";
 import { nextRealTick, setRealImmediate } from "../runtime/real-timers.ts";
+import { answerAt, extendEach, haveSameGuard, isMergeableExtension, UNMERGED } from "./merged-extensions.ts";
 import { DELETE_SCRIPT, SCRIPT_GRANTED } from "./scripts.ts";
 import { isServerError } from "./server-errors.ts";
 import { type WireCommand, wireText } from "./wire.ts";
@@ -22,7 +23,7 @@ end
 if #own > 0 then redis.call('DEL', unpack(own)) end
 return table.concat(marks)`.trim();
 
-/** Fewer deletes save too little to pay for the longer script. */
+/** Fewer commands save too little to pay for the longer script. */
 const MERGED_MIN = 8;
 /** The server does nothing else while it runs the script. */
 const MERGED_MAX = 100;
@@ -53,6 +54,8 @@ interface Collector {
 export class CommandWriter {
   /** Set it for each connection. It turns itself off if a delete succeeds only alone. */
   mergesDeletes = true;
+  /** Set it for each connection. It turns itself off if the server rejects a shared call. */
+  mergesExtensions = true;
   readonly #client: WritableClient;
   readonly #collector: Collector;
   #waiting: QuickCommand[] = [];
@@ -106,25 +109,40 @@ export class CommandWriter {
     if (text !== "") this.#client.stream.write(text, "latin1");
   };
 
-  /** Replaces each long run of deletes by one call. The order is unchanged. */
+  /** Replaces each long run of deletes or extensions by one call. The order is unchanged. */
   #merged(commands: readonly QuickCommand[]): readonly QuickCommand[] {
-    if (!this.mergesDeletes || commands.length < MERGED_MIN) return commands;
+    if (commands.length < MERGED_MIN) return commands;
     const merged: QuickCommand[] = [];
     let run: QuickCommand[] = [];
     const endRun = (): void => {
-      if (run.length >= MERGED_MIN) merged.push(this.#callFor(run));
-      else merged.push(...run);
+      if (run.length < MERGED_MIN) merged.push(...run);
+      else merged.push(run[0]?.mergesAs === "delete" ? this.#deleteCall(run) : this.#extendCall(run));
       run = [];
     };
     for (const command of commands) {
-      if (run.length === MERGED_MAX || (run.length > 0 && !command.isMergeable)) endRun();
-      (command.isMergeable ? run : merged).push(command);
+      const [first] = run;
+      if (run.length === MERGED_MAX || (first !== undefined && !canShareCall(first, command))) endRun();
+      const isOn = command.mergesAs === "delete" ? this.mergesDeletes : this.mergesExtensions;
+      (isOn && command.mergesAs !== undefined ? run : merged).push(command);
     }
     endRun();
     return merged;
   }
 
-  #callFor(run: readonly QuickCommand[]): QuickCommand {
+  #extendCall(run: readonly QuickCommand[]): QuickCommand {
+    return new QuickCommand(extendEach(run.map(({ command }) => command)), {
+      onAnswer: (answer) => {
+        for (const [index, { recipient }] of run.entries()) recipient.onAnswer(answerAt(answer, index));
+      },
+      onFailure: (failure) => {
+        const isRejected = isServerError(failure);
+        if (isRejected) this.mergesExtensions = false;
+        for (const { recipient } of run) recipient.onFailure(isRejected ? UNMERGED : failure);
+      },
+    });
+  }
+
+  #deleteCall(run: readonly QuickCommand[]): QuickCommand {
     const onAnswer = (answer: unknown): void => {
       const deleted = typeof answer === "string" && answer.length === run.length ? answer : "";
       for (const [index, one] of run.entries()) {
@@ -147,9 +165,14 @@ export class CommandWriter {
       },
       onFailure: (failure) => recipient.onFailure(failure),
     });
-    alone.isMergeable = false;
+    alone.mergesAs = undefined;
     this.#add(alone);
   }
+}
+
+function canShareCall(first: QuickCommand, next: QuickCommand): boolean {
+  if (first.mergesAs !== next.mergesAs) return false;
+  return first.mergesAs === "delete" || haveSameGuard(first.command, next.command);
 }
 
 /** By first delete. Without a key prefix all nodes share their command objects, so a call is encoded once. */
@@ -219,7 +242,7 @@ class QuickCommand implements SendableCommand {
   readonly args: readonly string[];
   readonly command: WireCommand;
   readonly recipient: Recipient;
-  isMergeable: boolean;
+  mergesAs: "delete" | "extension" | undefined;
   /** Encoded at once, while the encoding for the previous node is cached, unless it may not be needed. */
   readonly #text: string | undefined;
   readonly isTraced = true;
@@ -229,8 +252,8 @@ class QuickCommand implements SendableCommand {
     this.name = LOWER_CASE[command.name];
     this.args = command.args;
     this.command = command;
-    this.isMergeable = command.name === "EVAL" && command.args[0] === DELETE_SCRIPT;
-    this.#text = command.text ?? (this.isMergeable ? undefined : wireText(command));
+    this.mergesAs = command.name === "EVAL" ? mergeKindOf(command) : undefined;
+    this.#text = command.text ?? (this.mergesAs === undefined ? wireText(command) : undefined);
     this.recipient = recipient;
   }
 
@@ -250,6 +273,11 @@ class QuickCommand implements SendableCommand {
   setReplyContext(): void {
     // Replies are not mapped.
   }
+}
+
+function mergeKindOf(script: WireCommand): QuickCommand["mergesAs"] {
+  if (script.args[0] === DELETE_SCRIPT) return "delete";
+  return isMergeableExtension(script) ? "extension" : undefined;
 }
 
 /** Prefixes the command's keys or channel. */

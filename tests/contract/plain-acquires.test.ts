@@ -6,7 +6,7 @@ import fc from "fast-check";
 import { expect, test } from "vitest";
 import { runIdOf, SimulatedNode } from "../../harness/simulation/redis/simulated-node.ts";
 import type { AcquireCommand, NodeReply } from "../../src/ports/command.ts";
-import { PlainAcquires } from "../../src/redis/guard.ts";
+import { PlainAcquires } from "../../src/redis/plain-acquires.ts";
 import type { ServerConnection } from "../../src/redis/handshake.ts";
 import { replyFromWire, type WireCommand } from "../../src/redis/wire.ts";
 import type { Recipient } from "../../src/redis/writer.ts";

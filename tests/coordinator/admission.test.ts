@@ -160,7 +160,7 @@ describe("a client without durable", () => {
     expect(refusal.votes[2]).toMatchObject({ reason: "quarantined" });
   });
 
-  test("keeps the guard durable in reconfigure, and never makes one durable", async () => {
+  test("never makes a guard durable, and ends a durable one in reconfigure", async () => {
     const { servers, open } = await deployDurable(1);
     await open({ keyPrefix: "plain:" }, TRUST).ready();
     expect(await askAll(servers, "GET", "plain:redlock:guard")).toEqual([
@@ -168,7 +168,7 @@ describe("a client without durable", () => {
     ]);
     await open({ durable: true }, TRUST).ready();
     await open({ names: ["renamed"] }).reconfigure();
-    expect(await askAll(servers, "GET", "redlock:guard")).toEqual(DURABLE_GUARD);
+    expect(await askAll(servers, "GET", "redlock:guard")).toEqual([expect.stringMatching(/ volatile$/)]);
   });
 
   test.each(["before", "after"])(

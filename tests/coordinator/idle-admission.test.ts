@@ -8,7 +8,8 @@ import { LONG_MS, openClient, restart, startServer } from "./deployment.fixture.
 const SYNCED = ["--appendonly", "yes", "--appendfsync", "always"];
 const PATIENT = { timeout: 20_000 };
 
-test("a client without durable keeps the guard of its only node durable", async () => {
+/** It cannot know whether `reconfigure()` has switched durability off since it last read the guard. */
+test("a client without durable gives its emptied node a volatile guard, although it has seen a durable one", async () => {
   const server = await startServer();
   await restart([server], SYNCED);
   const fleet = openClient(createNodes([server.url], { durable: true }), { firstUse: "trust" });
@@ -19,7 +20,7 @@ test("a client without durable keeps the guard of its only node durable", async 
   await restart([server], [...SYNCED, "--appenddirname", "new-disk"]);
 
   await expect.poll(() => server.ask("EXISTS", "redlock:quarantine"), PATIENT).toBe(1);
-  expect(await server.ask("GET", "redlock:guard")).toMatch(/ durable$/);
+  expect(await server.ask("GET", "redlock:guard")).toMatch(/ volatile$/);
 });
 
 test("a guarded /drop-in client that has locked starts the quarantine when it reconnects", async () => {

@@ -17,7 +17,7 @@ import {
   urlsOf,
 } from "./deployment.fixture.ts";
 
-const RELEASES = ["abc3eba", "3ac8e8d", "edc0cdc"];
+const RELEASES = ["abc3eba", "3ac8e8d", "edc0cdc", "000bd70"];
 const root = join(import.meta.dirname, "..", "..");
 const released = new Map<string, typeof Redlock>();
 
@@ -40,7 +40,12 @@ beforeAll(async () => {
     const entry = (await import(join(folder, commit, "src", "index.ts"))) as { Redlock: typeof Redlock };
     released.set(commit, entry.Redlock);
   }
-  expect([...released.values()].map(({ prototype }) => "ready" in prototype)).toEqual([false, true, true]);
+  expect([...released.values()].map(({ prototype }) => "ready" in prototype)).toEqual([
+    false,
+    true,
+    true,
+    true,
+  ]);
   return () => rmSync(folder, { recursive: true });
 }, 120_000);
 
@@ -129,7 +134,7 @@ test.each(["current", "released"])(
   },
 );
 
-test.each(RELEASES)("probe() reports a durable guard that %s has downgraded", async (commit) => {
+test.each(RELEASES.slice(0, 3))("probe() reports a durable guard that %s has downgraded", async (commit) => {
   const servers = await startServers(1);
   await restart(servers, ["--appendonly", "yes", "--appendfsync", "always"]);
   const fleet = openClient(createNodes(urlsOf(servers), { durable: true }), { firstUse: "trust" });

@@ -2,6 +2,7 @@
 import { execFileSync } from "node:child_process";
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, test } from "vitest";
+import { caught } from "../../src/caught.fixture.ts";
 import { Redlock } from "../../src/index.ts";
 import type { ConfiguredServer } from "../servers/configured-servers.fixture.ts";
 import { useServerRoom } from "./server-room.fixture.ts";
@@ -10,9 +11,9 @@ const { room, opened } = useServerRoom();
 const TTL_MS = 2000;
 const SLOW = { timeout: 30_000 };
 
-async function open(sentinels: readonly ConfiguredServer[]): Promise<Redlock> {
+async function open(sentinels: readonly ConfiguredServer[], nodeTimeoutMs = 500): Promise<Redlock> {
   const redlock = new Redlock([{ sentinels: sentinels.map(({ url }) => url), name: "locks" }], {
-    nodeTimeoutMs: 500,
+    nodeTimeoutMs,
     restartGuard: { maxTtlMs: TTL_MS, firstUse: "trust" },
   });
   opened.push(redlock);
@@ -65,25 +66,34 @@ test("a promoted master is quarantined for the maximum TTL and the margin", asyn
   expect(Math.max(...leftMs)).toBeLessThanOrEqual(TTL_MS + 2001);
 });
 
-test("a client that was paused during the switch takes no vote from the old master", async () => {
-  const [old, next] = await Promise.all([room.start(), room.start()]);
-  const sentinel = await room.startSentinel("locks", old);
-  // The permission that earlier releases asked for, which hides the epochs.
-  await sentinel.ask("ACL", "SETUSER", "default", "-sentinel|master");
-  const lagging = await room.startSentinel("locks", old);
-  const redlock = await open([lagging, sentinel]);
-  const script = `
+test.each([0, 300])(
+  "a client that was paused during the switch, and is busy for %i ms in its acquire, takes no vote from the old master",
+  async (busyMs) => {
+    const [old, next] = await Promise.all([room.start(), room.start()]);
+    const sentinel = await room.startSentinel("locks", old);
+    // The permission that earlier releases asked for, which hides the epochs.
+    await sentinel.ask("ACL", "SETUSER", "default", "-sentinel|master");
+    const lagging = await room.startSentinel("locks", old);
+    const redlock = await open([lagging, sentinel], TTL_MS);
+    const script = `
     const sentinel = new (require("ioredis"))(${String(sentinel.port)}, "127.0.0.1", { enableReadyCheck: false });
     sentinel.call("SENTINEL", "REMOVE", "locks");
     sentinel.call("SENTINEL", "MONITOR", "locks", "127.0.0.1", ${String(next.port)}, 1)
       .then(() => setTimeout(() => sentinel.disconnect(), 1600));`;
 
-  execFileSync(process.execPath, ["-e", script], { cwd: import.meta.dirname });
+    execFileSync(process.execPath, ["-e", script], { cwd: import.meta.dirname });
 
-  await expect(redlock.acquire("leader", TTL_MS, { waitMs: 0 })).rejects.toMatchObject({
-    code: "unavailable",
-  });
-});
+    const asking = caught(redlock.acquire("leader", TTL_MS, { waitMs: 0 }));
+    // The Sentinels are asked either with the command or after its reply.
+    for (let turn = 0; turn < 3; turn++) {
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, busyMs);
+      await new Promise(setImmediate);
+    }
+
+    expect(await asking).toMatchObject({ code: "unavailable" });
+    expect((await asking).votes[0]).not.toMatchObject({ cause: "no answer yet" });
+  },
+);
 
 test("an isolated Sentinel that names a writable earlier master is outranked, and is never followed", async () => {
   const { replica, sentinel, failOver } = await startGroup();

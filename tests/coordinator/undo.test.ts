@@ -148,8 +148,10 @@ describe("a node that was unreachable", () => {
 
   test("is not awaited if it was never sent the value", async () => {
     const [, , last] = proxies;
+    const dialCount = last?.dialledAtMs.length ?? 0;
     last?.refuse();
-    await delay(50);
+    // Until two attempts have failed, commands wait for the reconnect.
+    await expect.poll(() => last?.dialledAtMs.length).toBeGreaterThan(dialCount + 2);
     for (let count = 0; count < 5; count++)
       await (await redlock.acquire("orders", LONG_MS, { waitMs: 1000 })).release();
     await direct[2]?.config("RESETSTAT");

@@ -75,7 +75,11 @@ export function prepare({ clients, settings, ttlMs }: Pick<Call, "clients" | "se
   const links = [...clients].map(linkOf);
   links.forEach((link, index) => link.openDedicated(names?.[index] ?? defaultNodeName(index)));
   const awaitsReconnect = settings.nodeTimeoutMs === undefined;
-  return { ...rules, awaitsReconnect, guard: { ...guard, survey: () => surveyGuards(links, guard) } };
+  return {
+    ...rules,
+    awaitsReconnect,
+    guard: { ...guard, driftFactor, survey: () => surveyGuards(links, guard) },
+  };
 }
 
 /** An acquire, an extension or a release. Each throws `ExecutionError` if its last attempt fails. */

@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
 import type { AcquireCommand, NodeReply } from "../ports/command.ts";
-import { PlainAcquires } from "./guard.ts";
+import { PlainAcquires } from "./plain-acquires.ts";
 import type { ServerConnection } from "./handshake.ts";
 import type { WireCommand } from "./wire.ts";
 import type { Recipient } from "./writer.ts";

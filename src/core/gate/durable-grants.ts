@@ -2,14 +2,22 @@
  * The locks that a durable node has granted to this client. An old AOF holds a valid guard, so only the absence of such
  * a lock shows that the node has lost writes.
  */
-import type { GuardCommand, LockCommand } from "../ports/command.ts";
-import type { NodeLook } from "../ports/node.ts";
-import { isTransientError } from "./server-errors.ts";
+import type { GuardCommand, LockCommand } from "../../ports/command.ts";
+import type { NodeLook } from "../../ports/node.ts";
 
-interface Grant {
+/** A key that the node must still have. */
+export interface Grant {
+  readonly resource: string;
   readonly value: string;
   /** The key lasts at least until this time. */
   readonly untilMs: number;
+}
+
+/** The key of a grant, as it was found after a reconnect. */
+export interface GrantReading {
+  readonly grant: Grant;
+  readonly key: NodeLook;
+  readonly atMs: number;
 }
 
 /** The oldest grant is dropped. A rollback loses the newest writes first. */
@@ -37,7 +45,7 @@ export class DurableGrants {
     const known = this.#grants.get(resource);
     const untilMs = Math.max(sentAtMs + SHARE_OF_TTL * ttlMs, known?.value === value ? known.untilMs : 0);
     this.#grants.delete(resource);
-    this.#grants.set(resource, { value, untilMs });
+    this.#grants.set(resource, { resource, value, untilMs });
     if (this.#grants.size <= GRANTS_MAX) return;
     const [oldest = ""] = this.#grants.keys();
     this.#grants.delete(oldest);
@@ -51,23 +59,16 @@ export class DurableGrants {
     this.#transferred.delete(oldest);
   }
 
-  /**
-   * Whether the node lacks a live grant, or its latest extension. A key that cannot be read counts as lost.
-   * @returns `undefined` if the server cannot answer yet.
-   */
-  async isAnyLost(
-    read: (resource: string) => Promise<NodeLook>,
-    nowMs: () => number,
-  ): Promise<boolean | undefined> {
-    const live = [...this.#grants].filter(([, { untilMs }]) => untilMs > nowMs());
-    const checks = live.map(async ([resource, grant]) => {
-      const key = await read(resource);
-      if (this.#grants.get(resource) !== grant) return false;
-      if (key.kind === "unknown" && isTransientError(key.cause)) return undefined;
+  liveAt(nowMs: number): readonly Grant[] {
+    return [...this.#grants.values()].filter(({ untilMs }) => untilMs > nowMs);
+  }
+
+  /** Whether the node lacks a live grant, or its latest extension. A key that cannot be read counts as lost. */
+  isAnyLost(readings: readonly GrantReading[]): boolean {
+    return readings.some(({ grant, key, atMs }) => {
+      if (this.#grants.get(grant.resource) !== grant) return false;
       const leftMs = key.kind === "found" && key.value === grant.value ? (key.leftMs ?? Infinity) : 0;
-      return leftMs < grant.untilMs - nowMs();
+      return leftMs < grant.untilMs - atMs;
     });
-    const answers = await Promise.all(checks);
-    return answers.includes(undefined) ? undefined : answers.includes(true);
   }
 }

@@ -1,0 +1,120 @@
+/**
+ * Detects failback. A master that is demoted and promoted again keeps its `run_id`, its guard and possibly its
+ * connections, but holds another server's data. Only its replication ID changes.
+ *
+ * On a node that replicates, a vote therefore needs a reading of `INFO replication` from after its command. The first
+ * client to see a promotion quarantines the node and records the ID in `REPLICATION_KEY`. The ID has a key of its own
+ * because every client, of any version, must write the same guard.
+ *
+ * Votes of other nodes need no reading while the latest one is recent. Its age is checked with each command, because a
+ * paused client would miss a poll.
+ */
+import type { GuardTerms } from "../../ports/command.ts";
+import { quarantineMsOf } from "../guard-record.ts";
+import type { Replication } from "./server.ts";
+
+/** How long commands go without a reading. Twice this is allowed at the reply, so that a slow link adds no round trip. */
+const TRUSTED_MS = 100;
+
+/** The span for which a server process keeps one replication ID. */
+export interface Epoch {
+  readonly runId: string;
+  readonly replicationId: string | undefined;
+  readonly isPromoted: boolean;
+  /** It only counts as promoted, because `repl-backlog-ttl` is too short to rule that out. */
+  readonly mayHidePromotion: boolean;
+  replicates: boolean;
+  /** Start of the client-side quarantine, for a client that cannot record the promotion. */
+  seenAtMs: number;
+}
+
+/** The answers to one reading. */
+export interface ReplicationAnswers {
+  readonly runId: string;
+  readonly replication: Replication;
+  readonly askedAtMs: number;
+  /** `REPLICATION_KEY` and `QUARANTINE_KEY`: `null` if missing, and `undefined` if they were not read. */
+  readonly recordedId?: string | null | undefined;
+  readonly quarantine?: string | null | undefined;
+  /** `repl-backlog-ttl`, if `needsBacklogTtl` asked for it. */
+  readonly backlogTtlMs?: number | undefined;
+}
+
+/** What a reading means for the commands that were sent before it. */
+export interface Reading {
+  readonly epoch: Epoch;
+  /** The server was promoted, and that is not recorded or its quarantine is not over. */
+  readonly isUnsettled: boolean;
+}
+
+/** The replication state of one node, as one client knows it. */
+export class Promotions {
+  readonly #mayBeStandalone: boolean;
+  #epoch: Epoch | undefined;
+  /** When the server on the current connection was last asked and found not to replicate. */
+  #standaloneAtMs = -Infinity;
+  #askedAtMs = -Infinity;
+
+  /** @param mayBeStandalone false behind Sentinel or in a Cluster, where a node counts as replicating even without a replica. */
+  constructor(mayBeStandalone: boolean) {
+    this.#mayBeStandalone = mayBeStandalone;
+  }
+
+  noteClosed(): void {
+    this.#standaloneAtMs = -Infinity;
+  }
+
+  /** Whether a command that is written now needs a reading behind it. */
+  isDueAtSend(nowMs: number): boolean {
+    return nowMs - this.#standaloneAtMs >= TRUSTED_MS;
+  }
+
+  /** Whether a command without a reading needs one after all: the client or the command may have been delayed. */
+  isDueAtReply(nowMs: number): boolean {
+    return nowMs - this.#standaloneAtMs >= 2 * TRUSTED_MS;
+  }
+
+  /** Whether the next reading should include the keys that record a promotion. */
+  needsKeys(runId: string): boolean {
+    return this.#epoch?.runId !== runId || this.#epoch.isPromoted;
+  }
+
+  /** Whether the ID has changed without any sign of a promotion. */
+  needsBacklogTtl(runId: string, { id, promotedFrom }: Replication): boolean {
+    const known = this.#epoch;
+    return (
+      known?.runId === runId &&
+      known.replicationId !== (id ?? known.replicationId) &&
+      promotedFrom === undefined
+    );
+  }
+
+  note(answers: ReplicationAnswers, terms: GuardTerms, nowMs: number): Reading {
+    const { runId, replication, askedAtMs, recordedId, quarantine } = answers;
+    let epoch = this.#epoch?.runId === runId ? this.#epoch : undefined;
+    const replicationId = replication.id ?? epoch?.replicationId;
+    if (epoch === undefined || epoch.replicationId !== replicationId) {
+      const mayHidePromotion = this.#mayHidePromotion(answers, terms, nowMs);
+      const isPromoted = replication.promotedFrom !== undefined || mayHidePromotion;
+      epoch = { runId, replicationId, isPromoted, mayHidePromotion, replicates: isPromoted, seenAtMs: nowMs };
+    }
+    epoch.replicates ||= replication.hasReplicas;
+    this.#epoch = epoch;
+    // Without an ID, another reading would show nothing.
+    const trustedFromMs = replicationId === undefined ? Infinity : askedAtMs;
+    this.#standaloneAtMs = this.#mayBeStandalone && !epoch.replicates ? trustedFromMs : -Infinity;
+    this.#askedAtMs = askedAtMs;
+    const isSettled = recordedId === replicationId && quarantine === null;
+    return { epoch, isUnsettled: epoch.isPromoted && !isSettled };
+  }
+
+  /**
+   * The ID also changes with the first replica and when the backlog is freed. The latter erases `master_replid2`, but
+   * no sooner than `repl-backlog-ttl` after a promotion. Normally every lost lock has expired by then.
+   */
+  #mayHidePromotion({ backlogTtlMs = 0 }: ReplicationAnswers, terms: GuardTerms, nowMs: number): boolean {
+    // With 0 the backlog is never freed.
+    if (backlogTtlMs === 0 || backlogTtlMs > quarantineMsOf(terms)) return false;
+    return this.#epoch?.replicates === true || nowMs - this.#askedAtMs >= backlogTtlMs;
+  }
+}

@@ -1,0 +1,85 @@
+/** The facts that a client reads from a server, and which guards it accepts and writes there. */
+import type { GuardTerms } from "../../ports/command.ts";
+import { type Durability, quarantineMsOf, recordFromText, recordText, UNREPORTED } from "../guard-record.ts";
+
+/** The result of one handshake. A field that the server does not report is `undefined`. */
+export interface Server {
+  /** Changes with every server start. */
+  readonly runId: string | undefined;
+  /** The `run_id`, or a connection label if there is none. */
+  readonly identity: string;
+  /** The database and the key prefix. Two nodes may share a process if these differ. */
+  readonly keySpace: string;
+  /** The text of the guard key during the handshake. */
+  readonly guard?: string | undefined;
+  /** The ACL error for the guard's keys, if any. */
+  readonly whyNoGuardKeys: string | undefined;
+  /** `durable` if the server's settings were verified. Such a connection leaves a durable guard as it is. */
+  readonly durability: Durability;
+  /** The client has the `durable` option. */
+  readonly isDeclaredDurable: boolean;
+  /** The process has run for at least this long, by its own clock. */
+  readonly uptimeMs?: number | undefined;
+  readonly replication: Replication;
+}
+
+/** One reading of `INFO replication`. */
+export interface Replication {
+  /** Names the stream of writes that the server produces or copies. A promotion starts a new stream. */
+  readonly id?: string | undefined;
+  /** The bytes of that stream so far. */
+  readonly offset?: number | undefined;
+  /** The stream that the server copied until it was promoted, and how much of it. */
+  readonly promotedFrom?: { readonly id: string; readonly offset: number } | undefined;
+  /** It has replicas, or has had some recently. */
+  readonly hasReplicas: boolean;
+  readonly isReplica: boolean;
+  /** It is a replica that rejects writes, and so can grant nothing. */
+  readonly isReadOnly: boolean;
+}
+
+/** The part of a server that its guard names. */
+export type GuardHolder = Pick<Server, "runId" | "durability"> & Partial<Pick<Server, "isDeclaredDurable">>;
+
+/** Whether the server's settings were verified, and the client or the guard relies on them. */
+export function isDurableNode({ durability, isDeclaredDurable, guard = "" }: Server): boolean {
+  return durability === "durable" && (isDeclaredDurable || isDurableGuard(guard));
+}
+
+/** Whether the guard lets its node vote right after a restart. */
+export function isDurableGuard(guard: string): boolean {
+  return recordFromText(guard)?.durability === "durable";
+}
+
+/** The guard that a vote on this server expects. */
+export function expectedGuard(terms: GuardTerms, { runId = UNREPORTED, durability }: GuardHolder): string {
+  return recordText({ runId, durability, terms });
+}
+
+/**
+ * The guard to write. Only the operator can vouch that a server never starts from a backup. A client without the
+ * `durable` option therefore keeps a durable guard, but never creates one.
+ */
+export function guardToWrite(terms: GuardTerms, server: GuardHolder, replaced = ""): string {
+  const mayBeDurable = server.isDeclaredDurable === true || isDurableGuard(replaced);
+  return expectedGuard(terms, { ...server, durability: mayBeDurable ? server.durability : "volatile" });
+}
+
+/** The guards under which this client accepts a vote. A durable server may also have a volatile guard. */
+export function acceptedGuards(terms: GuardTerms, server: GuardHolder): readonly string[] {
+  const raised = { ...terms, longestLifetimeMs: quarantineMsOf(terms) };
+  const volatile = { ...server, durability: "volatile" } as const;
+  const guards = [terms, raised].flatMap((each) => [
+    expectedGuard(each, server),
+    expectedGuard(each, volatile),
+  ]);
+  return [...new Set(guards)];
+}
+
+/**
+ * Whether a plain `SET` is a vote, given the guard and the quarantine key as they were read behind it. For all other
+ * commands, the `GUARD` script makes the same check on the server.
+ */
+export function allowsVote(guard: unknown, quarantine: unknown, accepted: readonly string[]): boolean {
+  return quarantine === null && typeof guard === "string" && accepted.includes(guard);
+}

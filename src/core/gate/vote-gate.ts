@@ -1,0 +1,249 @@
+/**
+ * Decides whether a node's reply is a vote. A client has one gate for each node.
+ *
+ * A reply of `OK` is not enough. The server may have restarted or failed back and so have lost another client's key, or
+ * two nodes may be the same server. The gate is a state machine without I/O: `src/redis` tells it what it has observed,
+ * through the `note…` methods, and does what it rules. The gate is asked at four points:
+ *
+ * | When | Method | Rulings |
+ * |---|---|---|
+ * | After a handshake | `screen` | use the connection, refuse it, or read this client's locks first |
+ * | Before a command | `clear` | write it, refuse it, read the guard first, or start an admission |
+ * | At its reply | `judge` | count it, refuse it, read the Sentinels or the replication first, or quarantine |
+ * | When the guard is not valid | `admissionOf` | adopt the guard, quarantine, veto, or survey the other nodes first |
+ *
+ * For example, a failback happens while the client is paused. Its `SET` is answered `OK`. `judge` asks for the
+ * replication state, because the last reading is old. That shows a promotion, so `judge` asks for it to be recorded,
+ * which starts a quarantine. The third time, it returns `quarantined`.
+ */
+import type { GuardCommand, GuardTerms, LockCommand, NodeReply } from "../../ports/command.ts";
+import type { GivenAs, Seat } from "../../ports/node.ts";
+import { mismatchReply, quarantineMsOf, recordFromText } from "../guard-record.ts";
+import { type Ballot, type Clearance, type Facts, type Ruling, termsOf } from "./ballot.ts";
+import { DurableGrants, type Grant, type GrantReading } from "./durable-grants.ts";
+import { Promotions, type Reading } from "./promotions.ts";
+import { Seating } from "./seats.ts";
+import { REPLACED, SENTINEL_MARGIN_MS } from "./sentinel-view.ts";
+import { ServerHistory } from "./server-history.ts";
+import { isDurableGuard, isDurableNode, type Server } from "./server.ts";
+
+/** The fixed facts about a node. */
+export interface GateOptions {
+  readonly node: string;
+  readonly givenAs: GivenAs;
+  readonly wantsScripts: boolean;
+  /** See `Seat.onContested`. The gate only stores it. */
+  readonly onContested: (server: string) => void;
+}
+
+/** What to do about a connection after its handshake. */
+export type Screening =
+  | { readonly kind: "use" }
+  /** Another node has this server. */
+  | { readonly kind: "duplicate"; readonly seat: Seat }
+  /** Read these keys, and ask again. */
+  | { readonly kind: "read-locks"; readonly grants: readonly Grant[] }
+  /** Repeat the handshake shortly. */
+  | { readonly kind: "too-early" };
+
+/** After a durable server has loaded its data, the holders' retries get this long to notice a loss before others vote. */
+const WITNESS_LEAD_MS = 250;
+/** The commands after a pause share one poll of the Sentinels, which may have begun before the pause. */
+const POLLS_MAX = 2;
+
+/** The gate of one node. All times are on the client's monotonic clock. */
+export class VoteGate {
+  readonly seating: Seating;
+  readonly promotions: Promotions;
+  readonly grants = new DurableGrants();
+  readonly #history = new ServerHistory();
+  readonly #wantsScripts: boolean;
+  #areScriptsDenied = false;
+  /** When this client saw the end of loading; `undefined` while it lasts. */
+  #loadedAtMs: number | undefined = -Infinity;
+  /** On this connection the server was found without a guard. */
+  #foundUnguarded: Server | undefined;
+  /** The configuration last read from the guard key. Only the client-side fallback uses it. */
+  #storedTerms: GuardTerms | undefined;
+  /** Until then, a lock taken under another node list may be valid. */
+  #conflictEndsAtMs = -Infinity;
+
+  constructor({ node, givenAs, wantsScripts, onContested }: GateOptions) {
+    this.seating = new Seating(node, onContested);
+    this.promotions = new Promotions(givenAs !== "sentinel" && givenAs !== "cluster");
+    this.#wantsScripts = wantsScripts;
+  }
+
+  /** The server has answered a handshake with LOADING. */
+  noteLoading(): void {
+    this.#loadedAtMs = undefined;
+  }
+
+  /** The connection is in use from now on, or its permissions have changed. */
+  noteOpen({ guard = "" }: Server): void {
+    this.#areScriptsDenied = false;
+    this.#storedTerms = recordFromText(guard)?.terms;
+  }
+
+  /** @param atMs when a command that the server has answered was sent. */
+  noteHeard(server: Server, atMs: number): void {
+    this.#history.noteHeard(server, atMs);
+  }
+
+  noteClosed(): void {
+    this.#loadedAtMs = -Infinity;
+    this.seating.leave();
+    this.promotions.noteClosed();
+  }
+
+  /** A server without a `run_id` has reported one after all. */
+  noteRecognized(provisional: Server): void {
+    this.#history.forget(provisional);
+  }
+
+  noteScriptsDenied(): void {
+    this.#areScriptsDenied = true;
+  }
+
+  /** An admission that knew of a loss has quarantined the server, so that all clients see it. */
+  noteQuarantined(server: Server): void {
+    this.#history.noteQuarantined(server);
+  }
+
+  /** Call with the final reply to a command. @returns the vote, which says so if the client kept the guard by itself. */
+  noteVote({ command, written, connection, sentAtMs }: Ballot, reply: NodeReply): NodeReply {
+    // The guard now exists, written by this client or a concurrent one.
+    if (command.kind === "trust" && reply.kind !== "unknown") this.#history.trust(connection);
+    this.grants.forgetEnded(command);
+    if (reply.kind !== "granted") return reply;
+    if (connection.durability === "durable") this.grants.noteGrant(command, sentAtMs);
+    if (command.kind === "survey") this.#foundUnguarded = connection;
+    if (command === written) return reply;
+    this.#history.noteQuarantined(connection);
+    return { ...reply, guardedBy: "process" };
+  }
+
+  /** Whether the guard runs on the server. If not, the client keeps a quarantine by itself. */
+  canGuardItself({ runId, whyNoGuardKeys }: Server): boolean {
+    return (
+      this.#wantsScripts && !this.#areScriptsDenied && runId !== undefined && whyNoGuardKeys === undefined
+    );
+  }
+
+  /** Whether the server casts no vote until this client has quarantined it. */
+  hasLostKeys(server: Server, terms: GuardTerms, nowMs: number): boolean {
+    return this.#history.hasLostKeys(server, terms, nowMs);
+  }
+
+  /** @param locks the answer to `read-locks`. */
+  screen(server: Server, nowMs: number, locks?: readonly GrantReading[]): Screening {
+    if (locks === undefined) {
+      const { runId, keySpace } = server;
+      const seat = runId === undefined ? undefined : this.seating.take(`${runId} ${keySpace}`);
+      if (seat !== undefined) return { kind: "duplicate", seat };
+      const grants = isDurableNode(server) ? this.grants.liveAt(nowMs) : [];
+      if (grants.length > 0) return { kind: "read-locks", grants };
+    }
+    this.#history.meet(server, nowMs);
+    if (this.grants.isAnyLost(locks ?? [])) this.#history.noteMissingLock(server);
+    this.#loadedAtMs ??= nowMs;
+    const isEarly = nowMs < this.#loadedAtMs + WITNESS_LEAD_MS && isDurableGuard(server.guard ?? "");
+    return { kind: isEarly && !this.#history.isSuspected(server) ? "too-early" : "use" };
+  }
+
+  /** @param nowMs is read only for a command that names a guard. */
+  clear(command: LockCommand | GuardCommand, server: Server, nowMs: number): Clearance {
+    this.grants.forgetEnded(command);
+    // Written even without scripts, so that a later start is not mistaken for the first use.
+    if (command.kind === "trust" && this.#foundUnguarded !== server)
+      return {
+        kind: "unknown",
+        cause: "the node was not found unguarded on this connection",
+        mayHaveRun: false,
+      };
+    if ((command.kind !== "acquire" && command.kind !== "extend") || command.guard === undefined)
+      return { kind: "write", command };
+    const { guard: terms } = command;
+    if (this.canGuardItself(server))
+      return this.hasLostKeys(server, terms, nowMs) ? { kind: "admit", terms } : { kind: "write", command };
+    const found = this.#storedTerms;
+    if (found !== undefined && found.membership !== terms.membership)
+      return { kind: "read-guard", found, terms };
+    const leftMs = Math.max(
+      this.#history.quarantineLeftMs(server, terms, nowMs),
+      this.#conflictEndsAtMs - nowMs,
+    );
+    if (leftMs > 0) return { kind: "refused", reason: "quarantined", leftMs, guardedBy: "process" };
+    return { kind: "write", command: { ...command, guard: undefined } };
+  }
+
+  /** Answers `read-guard`. The fallback does not read the quarantine key, so it waits by itself after a reconfiguration. */
+  judgeConflict(
+    { found, terms }: Extract<Clearance, { kind: "read-guard" }>,
+    guard: string,
+    nowMs: number,
+  ): NodeReply {
+    const leftMs = Math.max(found.longestLifetimeMs, quarantineMsOf(terms));
+    this.#conflictEndsAtMs = Math.max(this.#conflictEndsAtMs, nowMs + leftMs);
+    this.#storedTerms = recordFromText(guard)?.terms;
+    const { membership } = this.#storedTerms ?? terms;
+    return membership === terms.membership
+      ? { kind: "refused", reason: "quarantined", leftMs }
+      : mismatchReply(guard);
+  }
+
+  /** Whether to gather facts behind a command, which saves a round trip if `judge` asks for them. */
+  expectsFacts({ command, connection, sentAtMs }: Ballot): boolean {
+    return (
+      termsOf(command) !== undefined &&
+      connection.runId !== undefined &&
+      this.promotions.isDueAtSend(sentAtMs)
+    );
+  }
+
+  /** @param nowMs is read only for a command that names a guard. */
+  judge(ballot: Ballot, reply: NodeReply, nowMs: number): Ruling {
+    const { command, connection, facts } = ballot;
+    const terms = termsOf(command);
+    if (terms === undefined || connection.runId === undefined) return reply;
+    if (reply.kind === "unknown" || (reply.kind === "refused" && reply.reason === "mismatched")) return reply;
+    // Only the client whose guard was written has vouched for the node.
+    if (command.kind === "trust" && reply.kind !== "granted") return reply;
+    if (facts === undefined)
+      return this.promotions.isDueAtReply(nowMs) ? { kind: "read-replication" } : reply;
+    const objection = judgeSentinels(facts, ballot.sentAtMs);
+    if (objection !== undefined) return objection;
+    if (facts.replication === undefined) return { kind: "read-replication" };
+    if (!facts.replication.isUnsettled) return reply;
+    return judgePromotion({ ...ballot, facts, terms, reading: facts.replication }, nowMs) ?? reply;
+  }
+}
+
+function judgeSentinels({ sentinels, pollCount }: Facts, sentAtMs: number): Ruling | undefined {
+  if (sentinels === undefined) return undefined;
+  const isCovered = sentinels.covers(sentAtMs);
+  if (!isCovered && pollCount < POLLS_MAX) return { kind: "poll-sentinels" };
+  if (isCovered && sentinels.successor === undefined) return undefined;
+  return { kind: "unknown", cause: REPLACED, mayHaveRun: true };
+}
+
+type Promoted = Pick<Ballot, "written"> & { facts: Facts; terms: GuardTerms; reading: Reading };
+
+/** @returns `undefined` if the promotion's quarantine is over. */
+function judgePromotion(
+  { written, facts, terms, reading: { epoch } }: Promoted,
+  nowMs: number,
+): Ruling | undefined {
+  const { recorded, sentinels } = facts;
+  const { replicationId = "" } = epoch;
+  if (written.kind === "trust") {
+    epoch.seenAtMs = -Infinity;
+    return recorded === undefined ? { kind: "record-promotion", replicationId, quarantineMs: 0 } : undefined;
+  }
+  const quarantineMs = quarantineMsOf(terms) + (sentinels === undefined ? 0 : SENTINEL_MARGIN_MS);
+  if (recorded === undefined && termsOf(written) !== undefined)
+    return { kind: "record-promotion", replicationId, quarantineMs };
+  // A client that cannot record the promotion keeps the quarantine by itself.
+  const leftMs = typeof recorded === "number" ? recorded : epoch.seenAtMs + quarantineMs - nowMs;
+  return leftMs > 0 ? { kind: "refused", reason: "quarantined", leftMs, mayHold: true } : undefined;
+}

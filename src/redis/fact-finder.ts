@@ -1,0 +1,162 @@
+/** Gathers what the gate asks for before a reply counts: the replication state, and polls of the Sentinels. */
+import type { Redis } from "ioredis";
+import { type Ballot, type Facts, isReply, type Request, termsOf } from "../core/gate/ballot.ts";
+import type { Reading } from "../core/gate/promotions.ts";
+import type { VoteGate } from "../core/gate/vote-gate.ts";
+import { QUARANTINE_KEY, REPLICATION_KEY } from "../core/guard-record.ts";
+import type { GuardTerms, NodeReply } from "../ports/command.ts";
+import { ManagedClient } from "./client.ts";
+import type { ConfirmReply } from "./exchange.ts";
+import { RECORD_PROMOTION_SCRIPT } from "./scripts.ts";
+import type { SentinelWatch } from "./sentinel-watch.ts";
+import { failureText, isServerError, isTransientError, unknownReply } from "./server-errors.ts";
+import { replicationFrom } from "./server-info.ts";
+import { atEndOfTick } from "./writer.ts";
+
+const MILLIS_PER_SECOND = 1000;
+/** The default of `repl-backlog-ttl`. */
+const BACKLOG_TTL_S = 3600;
+
+interface FactFinderOptions {
+  readonly client: Redis;
+  readonly gate: VoteGate;
+  /** Writes the lock commands that are still buffered. */
+  readonly flush: () => void;
+  readonly nowMs: () => number;
+  /** Reports each message once. */
+  readonly warn: (message: string) => void;
+}
+
+/** A ballot whose replication state is being read. */
+interface Inquiry {
+  readonly ballot: Ballot;
+  readonly facts: Facts;
+  readonly reading: Promise<Reading | Error>;
+}
+
+/** The readings of one node. */
+export class FactFinder {
+  readonly #options: FactFinderOptions;
+  readonly #sentinels: SentinelWatch | undefined;
+  /** Shared by the commands of the current tick. */
+  #nextReading: Promise<Reading | Error> | undefined;
+
+  constructor(options: FactFinderOptions) {
+    this.#options = options;
+    if (options.client instanceof ManagedClient) this.#sentinels = options.client.watchSentinels();
+  }
+
+  /**
+   * Reads the replication state behind the commands of this tick.
+   * @returns the step that leads the ballot's reply through the gate.
+   */
+  inquire(ballot: Ballot): ConfirmReply {
+    const terms = termsOf(ballot.command);
+    const { runId } = ballot.connection;
+    if (terms === undefined || runId === undefined) throw new Error("only a guarded vote needs facts");
+    this.#nextReading ??= new Promise((resolve) => {
+      atEndOfTick(() => {
+        this.#nextReading = undefined;
+        this.#options.flush();
+        resolve(this.#read(runId, terms).catch(errorFrom));
+      });
+    });
+    ballot.facts = { sentinels: this.#sentinels?.view, pollCount: 0 };
+    const inquiry = { ballot, facts: ballot.facts, reading: this.#nextReading };
+    return (reply) => this.#confirm(inquiry, reply);
+  }
+
+  /** The gate makes each request at most twice, which bounds the loop. */
+  async #confirm(inquiry: Inquiry, reply: NodeReply): Promise<NodeReply> {
+    const { gate, nowMs } = this.#options;
+    try {
+      for (;;) {
+        const ruling = gate.judge(inquiry.ballot, reply, nowMs());
+        if (isReply(ruling)) return ruling;
+        await this.#answer(ruling, inquiry);
+      }
+    } catch (failure) {
+      return unknownReply(failureText(errorFrom(failure).message), { mayHaveRun: true });
+    }
+  }
+
+  async #answer(request: Request, { facts, reading }: Inquiry): Promise<void> {
+    if (request.kind === "record-promotion") facts.recorded = await this.#record(request);
+    else if (request.kind === "poll-sentinels") {
+      await this.#sentinels?.pollFor(facts.sentinels);
+      facts.pollCount += 1;
+    } else {
+      const read = await reading;
+      if (read instanceof Error) throw read;
+      facts.replication = read;
+    }
+  }
+
+  async #read(runId: string, terms: GuardTerms): Promise<Reading> {
+    const { client, gate, nowMs, warn } = this.#options;
+    const askedAtMs = nowMs();
+    // The quarantine is read last: it is written together with the ID, possibly between the two reads.
+    const keys = gate.promotions.needsKeys(runId) ? [REPLICATION_KEY, QUARANTINE_KEY] : [];
+    const [info, recordedId, quarantine] = await Promise.all([
+      client.call("INFO", "replication").catch(ignoreRefusal),
+      ...keys.map((key) => client.get(key).catch(ignoreRefusal)),
+    ]);
+    const replication = replicationFrom(info);
+    const ttlS = gate.promotions.needsBacklogTtl(runId, replication) ? await this.#readBacklogTtlS() : 0;
+    const answers = {
+      runId,
+      replication,
+      askedAtMs,
+      recordedId,
+      quarantine,
+      backlogTtlMs: ttlS * MILLIS_PER_SECOND,
+    };
+    const reading = gate.promotions.note(answers, terms, nowMs());
+    if (ttlS > 0 && reading.epoch.mayHidePromotion) {
+      warn(
+        `has a new replication ID, and its repl-backlog-ttl of ${String(ttlS)} s is too short to rule out a failback, ` +
+          "so it is quarantined: set that above the maximum TTL",
+      );
+    }
+    return reading;
+  }
+
+  async #readBacklogTtlS(): Promise<number> {
+    const config = await this.#options.client.call("CONFIG", "GET", "repl-backlog-ttl").catch(ignoreRefusal);
+    return Number((Array.isArray(config) ? config[1] : undefined) ?? BACKLOG_TTL_S);
+  }
+
+  async #record({
+    replicationId,
+    quarantineMs,
+  }: Extract<Request, { kind: "record-promotion" }>): Promise<number | "denied"> {
+    const { client, warn } = this.#options;
+    if (quarantineMs === 0) {
+      await client.set(REPLICATION_KEY, replicationId).catch(ignoreRefusal);
+      return 0;
+    }
+    try {
+      const keys = [REPLICATION_KEY, QUARANTINE_KEY];
+      return Number(
+        await client.eval(RECORD_PROMOTION_SCRIPT, keys.length, ...keys, replicationId, quarantineMs),
+      );
+    } catch (failure) {
+      if (!isServerError(failure) || !failure.message.startsWith("NOPERM")) throw failure;
+      warn(
+        `was promoted, and this user may not record that in ${REPLICATION_KEY}: every new client leaves the node out ` +
+          "for one maximum TTL. Add the key to the user's ACL",
+      );
+      return "denied";
+    }
+  }
+}
+
+/** Swallows a lasting refusal, such as a missing ACL permission. */
+function ignoreRefusal(failure: unknown): undefined {
+  if (!isServerError(failure) || isTransientError(failure.message)) throw failure;
+  return undefined;
+}
+
+function errorFrom(failure: unknown): Error {
+  return failure instanceof Error ? failure : new Error(String(failure));
+}
