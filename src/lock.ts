@@ -1,6 +1,6 @@
 /** The handle of an acquired lock. */
 import { type Resources, targetText } from "./arguments.ts";
-import { extend, type ExtendOutcome, renew } from "./core/extend.ts";
+import { CROWD_COUNT, extend, type ExtendOutcome, renew } from "./core/extend.ts";
 import type { Ending } from "./core/lease.ts";
 import { type QueuedGrant, leave, releaseQueued } from "./core/queueing.ts";
 import type { Held } from "./core/release.ts";
@@ -180,7 +180,10 @@ export class Lock implements AsyncDisposable {
       stop.abort();
     };
     const abort = { signal: stop.signal, reasonOf: () => new Error("the renewal was stopped") };
-    const renewal = renew(lease, { ttlMs, maxHoldMs }, () => this.#extendOnce(ttlMs, { isRenewal: true }));
+    const isCrowded = (): boolean => driver.interruptibleCount >= CROWD_COUNT;
+    const renewal = renew(lease, { ttlMs, maxHoldMs, isCrowded }, () =>
+      this.#extendOnce(ttlMs, { isRenewal: true }),
+    );
     driver.run(renewal, { isInterruptible: true, keepAlive: false, abort }).catch(ignoreStop);
   }
 

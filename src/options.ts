@@ -14,7 +14,8 @@ export interface RedlockOptions {
   readonly quorum?: number;
   /**
    * How long a round waits for a silent node, in milliseconds above 0; default 50. If it is unset, an acquire or an
-   * extension waits for a quorum's replies for a tenth of its TTL, from 50 to 1000, and then 50 for the other nodes.
+   * extension waits for a quorum's votes for a tenth of its TTL, from 50 to 1000, also for a node that is reconnecting.
+   * The other nodes and a release then get 50, plus twice the measured round trip.
    */
   readonly nodeTimeoutMs?: number;
   /** Share of the TTL given up for clock drift, 0 to 0.5; default 0.01. */

@@ -16,6 +16,7 @@ import { measureLoad } from "./parts/load.ts";
 import { measureMajority } from "./parts/majority.ts";
 import { measureMemory } from "./parts/memory.ts";
 import { measureOpenLoop } from "./parts/open-loop.ts";
+import { measureRenewal } from "./parts/renewal.ts";
 import { installPeers } from "./peers/install-peers.ts";
 import { type AnyRow, tableOf } from "./row.ts";
 import { runParts } from "./run-parts.ts";
@@ -29,6 +30,7 @@ const PARTS: ReadonlyMap<string, Part> = new Map([
   ["contention", measureContention],
   ["faults", measureFaults],
   ["majority", measureMajority],
+  ["renewal", measureRenewal],
   ["memory", measureMemory],
   ["import", measureImport],
 ]);

@@ -3,6 +3,8 @@
 export interface Subject {
   /** Resolves with how it is given back; rejects when it is not granted. */
   acquire(resource: string, ttlMs: number): Promise<GiveBack>;
+  /** Takes a lock and renews it after each third of its TTL. The result releases it, and says whether it was kept. */
+  readonly hold?: (resource: string, ttlMs: number) => Promise<() => Promise<boolean>>;
   close(): unknown;
 }
 
@@ -25,4 +27,4 @@ export const PEER_NAMES = [
 ] as const;
 
 export type PeerName = (typeof PEER_NAMES)[number];
-export type SubjectName = FloorName | OurName | PeerName;
+export type SubjectName = FloorName | OurName | "drop-in" | PeerName;

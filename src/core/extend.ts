@@ -210,6 +210,19 @@ export interface Renewal {
   readonly ttlMs: number;
   /** Renewal stops after this many milliseconds, so that a hung holder cannot block others for ever (S32). */
   readonly maxHoldMs?: number | undefined;
+  /** Whether so many locks are being renewed that they should be `aligned`. */
+  readonly isCrowded?: () => boolean;
+}
+
+/** From this many renewing locks, a socket write for each would take most of the process's time. */
+export const CROWD_COUNT = 64;
+const ALIGNED_SHARE = 1 / 60;
+const ALIGNED_MAX_MS = 100;
+
+/** Moves a renewal to the nearest of the times that all locks with this TTL share, so that one write carries many. */
+export function aligned(atMs: number, ttlMs: number): number {
+  const stepMs = Math.min(ttlMs * ALIGNED_SHARE, ALIGNED_MAX_MS);
+  return Math.round(atMs / stepMs) * stepMs;
 }
 
 /** `limit`: `maxHoldMs` was reached. `impossible`: the nodes cannot set this TTL. */
@@ -227,7 +240,7 @@ const RENEWALS_MAX = 1_000_000;
  */
 export function* renew<MoreEffects = Effect>(
   lease: Lease,
-  { ttlMs, maxHoldMs = Infinity }: Renewal,
+  { ttlMs, maxHoldMs = Infinity, isCrowded }: Renewal,
   extendOnce: () => Generator<Effect | MoreEffects, ExtendOutcome, Resumption>,
 ): Generator<Effect | MoreEffects, RenewalEnd, Resumption> {
   let nowMs = yield* now();
@@ -237,7 +250,7 @@ export function* renew<MoreEffects = Effect>(
       lease.deadlineMs - ttlMs * RENEW_BEFORE_SHARE,
       nowMs + lease.remainingMs(nowMs) * RENEW_AFTER_SHARE,
     );
-    yield sleepUntil(renewAtMs);
+    yield sleepUntil(isCrowded?.() === true ? aligned(renewAtMs, ttlMs) : renewAtMs);
     if (lease.isOver(yield* now())) return "over";
     // A delayed extension succeeds only before the old deadline, and so before the limit.
     if (lease.deadlineMs >= limitMs) return "limit";

@@ -77,6 +77,11 @@ export class Driver {
     return this.#detached.size;
   }
 
+  /** The number of renewals, acquires and extensions in progress. */
+  get interruptibleCount(): number {
+    return this.#interruptible.size;
+  }
+
   /** Whether any procedure or wait is in progress. */
   get isBusy(): boolean {
     return !this.#isIdle || this.#interruptible.size > 0;

@@ -48,7 +48,18 @@ const OPENERS = {
       retry === false
         ? { acquireAttemptsLimit: 1 }
         : { acquireTimeout: TTL_SPARE, retryInterval: retry.delayMs + retry.jitterMs / 2 };
-    return subject(clients, async (resource, ttlMs) => {
+    const hold = async (resource, ttlMs) => {
+      let isKept = true;
+      const onLockLost = () => (isKept = false);
+      const mutex = new RedlockMutex(clients, resource, {
+        lockTimeout: ttlMs,
+        refreshInterval: ttlMs / 3,
+        onLockLost,
+      });
+      await mutex.acquire();
+      return () => mutex.release().then(() => isKept);
+    };
+    const opened = await subject(clients, async (resource, ttlMs) => {
       const mutex = new RedlockMutex(clients, resource, {
         lockTimeout: ttlMs,
         refreshInterval: 0,
@@ -57,6 +68,7 @@ const OPENERS = {
       await mutex.acquire();
       return () => mutex.release();
     });
+    return { ...opened, hold };
   },
   "redis-kit": async (urls, retry) => {
     const { createClient } = await import("redis");

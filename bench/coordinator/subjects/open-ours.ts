@@ -1,4 +1,6 @@
 /** The coordinator as it is shipped. */
+import { Redis } from "ioredis";
+import { Redlock as DropIn } from "../../../src/drop-in.ts";
 import { Redlock } from "../../../src/index.ts";
 import type { OurName, Retry, Subject } from "../subject.ts";
 
@@ -19,6 +21,42 @@ export async function openOurs(urls: readonly string[], retry: Retry, name: OurN
       const lock = await redlock.acquire(resource, ttlMs, patience);
       return () => lock.release();
     },
+    hold: (resource, ttlMs) => holdIn((body) => redlock.using(resource, ttlMs, body)),
     close: () => redlock.close(),
   };
+}
+
+/** `/drop-in` with its defaults, except that it renews as often as the coordinator does. */
+export async function openDropIn(urls: readonly string[]): Promise<Subject> {
+  const redlock = new DropIn(urls.map((url) => new Redis(url).on("error", () => undefined)));
+  await (await redlock.acquire(["bench:first"], 1000)).release();
+  return {
+    acquire: async (resource, ttlMs) => {
+      const lock = await redlock.acquire([resource], ttlMs);
+      return () => lock.release();
+    },
+    hold: (resource, ttlMs) =>
+      holdIn((body) =>
+        redlock.using([resource], ttlMs, { automaticExtensionThreshold: (2 * ttlMs) / 3 }, body),
+      ),
+    close: () => redlock.quit(),
+  };
+}
+
+/** Resolves once the body of a `using` runs. */
+function holdIn(
+  use: (body: (signal: AbortSignal) => Promise<boolean>) => Promise<boolean>,
+): Promise<() => Promise<boolean>> {
+  return new Promise((resolve, reject) => {
+    const used = use(
+      (signal) =>
+        new Promise((leave) => {
+          resolve(() => {
+            leave(!signal.aborted);
+            return used.catch(() => false);
+          });
+        }),
+    );
+    used.catch(reject);
+  });
 }

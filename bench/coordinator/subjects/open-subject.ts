@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import type { PeerName, Retry, Subject, SubjectName } from "../subject.ts";
 import { openBatched } from "./open-batched.ts";
-import { openOurs } from "./open-ours.ts";
+import { openDropIn, openOurs } from "./open-ours.ts";
 import { openRaw } from "./open-raw.ts";
 
 export interface SubjectSpec {
@@ -19,6 +19,8 @@ export function openSubject({ name, urls, retry, peersFolder }: SubjectSpec): Pr
     case "ours":
     case "ours-unguarded":
       return openOurs(urls, retry, name);
+    case "drop-in":
+      return openDropIn(urls);
     case "raw":
     case "raw-corked":
       return openRaw(urls, retry, name === "raw-corked");

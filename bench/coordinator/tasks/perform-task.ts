@@ -1,6 +1,7 @@
 import type { Subject } from "../subject.ts";
 import { runContend } from "./run-contend.ts";
 import { runFail } from "./run-fail.ts";
+import { runHold } from "./run-hold.ts";
 import { runLoad } from "./run-load.ts";
 import { runMemory } from "./run-memory.ts";
 import { runOpenLoop } from "./run-open-loop.ts";
@@ -15,6 +16,7 @@ const PERFORMERS: {
   "open-loop": runOpenLoop,
   contend: runContend,
   fail: runFail,
+  hold: runHold,
   memory: runMemory,
 };
 

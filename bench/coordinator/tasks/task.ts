@@ -25,6 +25,11 @@ export interface Tasks {
   };
   /** The time until an acquire is refused. */
   readonly fail: { readonly ask: { readonly attemptCount: number }; readonly result: FailResult };
+  /** Locks that are only renewed. */
+  readonly hold: {
+    readonly ask: { readonly lockCount: number; readonly ttlMs: number; readonly durationMs: number };
+    readonly result: { readonly cpuMs: number; readonly lostCount: number };
+  };
   /** The heap after a collection, looked at again and again while many locks come and go. */
   readonly memory: {
     readonly ask: { readonly opCount: number; readonly sampleCount: number; readonly concurrency: number };

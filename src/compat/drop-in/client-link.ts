@@ -4,6 +4,7 @@
  * By default commands go through the client itself, so keys, Cluster routing and connection lifetime are those of
  * redlock 5. The restart guard must know which server process answers, so it uses a dedicated connection.
  */
+import { Writable } from "node:stream";
 import type { Redis } from "ioredis";
 import { isIoredisClient, propertyOf } from "../../arguments.ts";
 import { misuse } from "../../errors.ts";
@@ -19,7 +20,7 @@ import {
 import type { GuardReport, LockNode, Seats } from "../../ports/node.ts";
 import { endpointsFrom } from "../../redis/node-list.ts";
 import { isServerError } from "../../redis/server-errors.ts";
-import { clearRealTimeout, setRealTimeout } from "../../runtime/real-timers.ts";
+import { clearRealTimeout, nextRealTick, setRealTimeout } from "../../runtime/real-timers.ts";
 import { emitWarning, systemTimers } from "../../runtime/system.ts";
 import { CLOSED_POLL_MS, isClientClosed } from "../quit-client.ts";
 import { type Client, isDefaultScript, refusalError, ResourceLockedError, type Scripts } from "./api.ts";
@@ -71,6 +72,7 @@ export class ClientLink {
   readonly #acquires = new Map<string, Promise<ClientReply>>();
   readonly #watch: ConnectionWatch;
   #pendingCount = 0;
+  #answerCount = 0;
   #spare: { readonly link: ClientLink; readonly close: () => void } | undefined;
   /** Resolves when its code has been loaded: without the restart guard, an application loads only its own ioredis. */
   #dedicated: Promise<LockNode | undefined> | undefined;
@@ -186,7 +188,7 @@ export class ClientLink {
     const own = this.#evaluate(command, call);
     if (!isIoredisClient(this.client) || !isDefaultScript(SCRIPT_OF[command.kind], call.scripts))
       return await own;
-    const early = await unlessLate(own);
+    const early = await this.#unlessSilent(own);
     const isStuck =
       early === undefined ||
       (early.kind === "unknown" && (early.cause.includes("READONLY") || this.client.status !== "ready"));
@@ -200,6 +202,19 @@ export class ClientLink {
     // A spare that never connects leaves its commands unanswered.
     const reply = first.kind === "unknown" ? ((await unlessLate(granted)) ?? first) : first;
     return { ...reply, mayBeRepeat: true };
+  }
+
+  /**
+   * Resolves to `undefined` once the connection has been silent for `SPARE_AFTER_MS`. One that is only working off a
+   * backlog answers in order, and a spare would double its server's load. A Cluster's answers may be of other servers.
+   */
+  async #unlessSilent(reply: Promise<ClientReply>): Promise<ClientReply | undefined> {
+    for (;;) {
+      const answerCount = this.#answerCount;
+      const answer = await unlessLate(reply);
+      const isCluster = propertyOf(this.client, "isCluster") === true;
+      if (answer !== undefined || answerCount === this.#answerCount || isCluster) return answer;
+    }
   }
 
   #openSpare(): ClientLink {
@@ -225,9 +240,11 @@ export class ClientLink {
     const args = kind === "delete" ? [value] : [value, String(command.ttlMs)];
     const wasConnected = propertyOf(this.client, "status") === "ready";
     this.#pendingCount += 1;
+    if (this.#pendingCount > 1) shareWrite(propertyOf(this.client, "stream"));
     try {
       // Not EVALSHA: a retry after NOSCRIPT would run after commands that were sent later.
       const answer = await this.client.eval(scripts[SCRIPT_OF[kind]].value, keys.length, ...keys, ...args);
+      this.#answerCount += 1;
       if (answer === undefined) throw new TypeError("eval returned no result");
       const count = Number(answer);
       if (count === keys.length) return GRANTED;
@@ -241,6 +258,13 @@ export class ClientLink {
       this.#pendingCount -= 1;
     }
   }
+}
+
+/** ioredis writes each command by itself. This lets the commands of one tick share a system call. */
+function shareWrite(stream: unknown): void {
+  if (!(stream instanceof Writable) || stream.writableCorked > 0) return;
+  stream.cork();
+  nextRealTick(() => stream.uncork());
 }
 
 /** Resolves to `undefined` after `SPARE_AFTER_MS`. Replies that arrived during a process pause are read first. */

@@ -2,6 +2,7 @@
 /* eslint-disable @typescript-eslint/max-params -- The signatures are those of redlock 5. */
 import { EventEmitter } from "node:events";
 import { isNodeRedisClient } from "../../arguments.ts";
+import { aligned, CROWD_COUNT } from "../../core/extend.ts";
 import { Lease } from "../../core/lease.ts";
 import type { Held } from "../../core/release.ts";
 import { Round } from "../../core/round.ts";
@@ -31,6 +32,9 @@ type Routine<Result> = (signal: RedlockAbortSignal) => Promise<Result>;
 /** An automatic extension is retried until the lock's deadline. */
 const RENEWAL_RETRIES = { retryCount: -1, retryDelay: 50, retryJitter: 25 };
 const THRESHOLD_MARGIN_MS = 100;
+
+/** The locks that `using` is renewing in this process. */
+let renewingCount = 0;
 
 /** The lease behind each handle, on the monotonic clock. */
 const leases = new WeakMap<Lock, Held>();
@@ -173,6 +177,7 @@ export class Redlock extends EventEmitter {
     const lock = await this.acquire(resources, duration, settings);
     const signal = keepAlive(lock, duration, settings);
     let result: Result;
+    renewingCount += 1;
     try {
       signal.throwIfAborted();
       result = await routine(signal);
@@ -181,6 +186,8 @@ export class Redlock extends EventEmitter {
       // A failed release must not hide this error. Unconfirmed deletes are repeated in the background.
       await this.release(lock, { ...settings, retryCount: 0 }).catch(() => undefined);
       throw error;
+    } finally {
+      renewingCount -= 1;
     }
     await lock.release();
     return result;
@@ -208,7 +215,8 @@ function keepAlive(first: Lock, duration: number, settings: Settings): RedlockAb
     controller.abort(new ExecutionError(message, failure?.attempts ?? [], code, failure?.cause));
   };
   const schedule = (lock: Lock): void => {
-    const remainingMs = lease.remainingMs(systemClock.nowMs());
+    const nowMs = systemClock.nowMs();
+    const remainingMs = lease.remainingMs(nowMs);
     if (remainingMs === 0) return;
     const renew = (): void => {
       lock.redlock
@@ -217,9 +225,11 @@ function keepAlive(first: Lock, duration: number, settings: Settings): RedlockAb
           if (error instanceof ExecutionError) failure = error;
         });
     };
-    cancelTimer = systemTimers.after(renewalDelayMs(remainingMs, settings), inThisContext(renew), {
-      keepAlive: true,
-    });
+    const delayMs = renewalDelayMs(remainingMs, settings);
+    // A small threshold may leave no time to spare.
+    const isAligned = renewingCount >= CROWD_COUNT && delayMs < remainingMs / 2;
+    const waitMs = isAligned ? aligned(nowMs + delayMs, duration) - nowMs : delayMs;
+    cancelTimer = systemTimers.after(waitMs, inThisContext(renew), { keepAlive: true });
   };
 
   const world = { clock: systemClock, timers: systemTimers, inThisContext };
