@@ -24,7 +24,7 @@ inline printStart() {
 
 inline printNode(n) {
   printf("[%d,%d,%d,%d,%d,%d,", guard[n], has(current, n), has(kept, n), has(target, n), quarantine[n], has(marked, n));
-  printf("%d]", (n < 3 -> wait[n] : 0))
+  printf("%d]", wait[n])
 }
 
 inline printNodes(set) {
@@ -66,31 +66,42 @@ inline surveys() {
 }
 
 inline admissions() {
-  for (input : 0 .. GUARDS * 64 * 5 * 2 - 1) {
+  for (input : 0 .. GUARDS * 64 * 5 * 2 * 3 - 1) {
     digits = input;
     take(code, GUARDS); take(given, 2); setNode(0, given);
     take(kept, 2); take(durable, 2); take(lost, 2); take(promoted, 2); take(idle, 2);
-    take(given, 5); take(verdictTtl, 2); verdictTtl++;
+    take(given, 5); take(verdictTtl, 2); verdictTtl++; take(pause[0], 3);
     verdict = (given == 1 -> majority : (given == 2 -> unopposed : (given == 3 -> opposed : (given == 4 -> undecided : NONE))));
     admit(0, 0, lost, promoted, idle);
     printf("{\"of\":\"admission\","); printNodes(1);
+    printf("\"pause\":%d,\"length\":%d,", pause[0], admittedLength);
     printf("\"durable\":%d,\"lost\":%d,\"promoted\":%d,\"idle\":%d,\"verdict\":\"", durable, lost, promoted, idle);
     printm(verdict); printf("\",\"verdictTtl\":%d,\"ttl\":%d,\"kind\":\"", verdictTtl, admittedTtl);
     printm(admission); printf("\"}\n")
   }
-  kept = 0
+  kept = 0; pause[0] = 0
 }
 
-/* Any three guards, a quarantine on the first node, and a stored wait on the first or second. */
+/* Any guards, a quarantine on the first node, and a stored wait on the first or second. Five come in one order only. */
 inline repairs() {
-  for (input : 0 .. GUARDS * GUARDS * GUARDS * 36 - 1) {
-    digits = input; wait[0] = 0; wait[1] = 0;
-    for (node : 0 .. 2) { take(code, GUARDS); setNode(node, 1) }
-    take(quarantine[0], 3); take(marked, 2); take(given, 2); take(wait[given], 3);
-    planRepair(0);
-    printf("{\"of\":\"repair\","); printNodes(7);
-    printf("\"isMinority\":%d,\"quarantine\":%d,\"wait\":%d}\n", isMinority, planQuarantine, planWait)
-  }
+  input = GUARDS * GUARDS * GUARDS * 36 * (size(terms[0]) == 5 -> GUARDS * GUARDS : 1);
+  do
+  :: input == 0 -> break
+  :: else ->
+     input--; digits = input; wait[0] = 0; wait[1] = 0; previous = 0; isSorted = 1;
+     for (node : 0 .. size(terms[0]) - 1) {
+       take(code, GUARDS); setNode(node, 1);
+       isSorted = isSorted && code >= previous; previous = code
+     }
+     take(quarantine[0], 3); take(marked, 2); take(given, 2); take(wait[given], 3);
+     if
+     :: isSorted || size(terms[0]) < 5 ->
+        planRepair(0);
+        printf("{\"of\":\"repair\","); printNodes(members(terms[0]));
+        printf("\"isMinority\":%d,\"quarantine\":%d,\"wait\":%d}\n", isMinority, planQuarantine, planWait)
+     :: else
+     fi
+  od;
   quarantine[0] = 0; marked = 0; wait[0] = 0; wait[1] = 0
 }
 
@@ -103,7 +114,7 @@ active proctype table() {
       terms[0] = (client <= 1 -> SHORT : (client <= 3 -> LONG : (client == 4 -> SOLO : WIDE)));
       deployment[0] = (client == 1 -> 1 : (client == 3 -> 2 : 0));
       surveys(); admissions();
-      if :: size(terms[0]) == 3 -> repairs() :: else fi
+      if :: size(terms[0]) > 1 -> repairs() :: else fi
     }
     skip
   }

@@ -48,9 +48,9 @@ byte missing[2];    /* Durable nodes on which it will miss its key when it recon
 byte standalone[2]; /* Nodes that it has found not to replicate. */
 byte claim[2];      /* The node whose guard it has decided to write, plus 1. */
 byte claimed[2];    /* The configuration that it will write. */
+byte claimedFor[2]; /* The length of the quarantine that it will start. */
 byte conflicts[2];  /* Nodes on which it has seen another node list. */
 byte vetoEnd[2];    /* Ticks until those conflicts end; 0 if that is not known. */
-byte pause[2];      /* Ticks that it waits on its own clock after reconfigure(). */
 
 /* The extensions of client 0. */
 byte own;           /* Nodes whose key has the value of its latest attempt. */
@@ -77,6 +77,8 @@ byte hurt;          /* Nodes that have lost data. */
 byte spared;        /* Nodes that the current reconfigure() must not quarantine. */
 bit  isExcused;     /* No correctly guarded node was among the majority that answered the last survey of client 1. */
 bit  blind;         /* A misconfigured client has written a guard. */
+byte met[2];        /* Nodes that have answered a client while their running server was guarded for another node list. */
+byte metEnd[2];     /* Ticks until one of them, now guarded for that client, ends its quarantine; 0 if none has said so. */
 
 /* Local to one step. */
 hidden byte i, answer, length, voters, node, pass, isWitness, isFair, alike, unlike;
@@ -91,12 +93,12 @@ hidden byte guardBefore[5], quarantineBefore[5], currentBefore, wereBoth, isChan
 /* The client whose configuration is the final one. */
 #define LAST (SCENARIO == TYPO || SCENARIO == SHRUNK -> 0 : 1)
 
-/* The promises compare the state before and after a step. They know nothing of the rules. */
+/* The promises compare the state before and after a step. They read the servers and the leases, never a client's memory. */
 
 #define require(promise, condition) assert((ONLY != 0 && ONLY != promise) || (condition))
 #define wrong(c) (c == 1 && call == 0 && (SCENARIO == TYPO || SCENARIO == SHRUNK || SCENARIO == RELIST))
 /* Assumption: two running configurations have met. It excuses no lock granted after reconfigure(). */
-#define unmet(c) (blind && call != DONE && conflicts[c] == 0)
+#define unmet(c) (blind && call != DONE && met[c] == 0)
 /* Beside removed nodes, a guard from an earlier process cannot be told from an old snapshot. */
 #define isCorrect(n) (guard[n] == first && (has(current, n) || SCENARIO != SHRUNK))
 
@@ -110,6 +112,16 @@ inline noteAnswers(seen) {
   for (i : 0 .. 4) { isExcused = isExcused && !(has(seen, i) && isCorrect(i)) }
   /* A configuration that has won a majority is the correct one from then on. */
   isExcused = isExcused || (blind && SCENARIO != SHRUNK && guarded(terms[1]) >= quorum(terms[1]))
+}
+
+/* Node n answers client c. A conflict lasts until a node that showed it is guarded for the client and votes again. */
+inline noteMeeting(c, n) {
+  if
+  :: has(current, n) && otherList(c, n) -> add(met[c], n); metEnd[c] = 0
+  :: has(current, n) && accepts(c, n) && has(met[c], n) ->
+     metEnd[c] = quarantine[n]; met[c] = (quarantine[n] == 0 -> 0 : met[c])
+  :: else
+  fi
 }
 
 inline checkClient(c) {
@@ -144,21 +156,25 @@ inline startQuarantine(n, isMarked) {
   fi
 }
 
+inline dropClaim(c) {
+  claim[c] = 0; claimed[c] = NONE; claimedFor[c] = 0
+}
+
 /* Writes are compare-and-set on one connection, so any change cancels those that were decided. */
 inline cancelClaims(n) {
-  claimed[0] = (claim[0] == n + 1 -> NONE : claimed[0]); claim[0] = (claim[0] == n + 1 -> 0 : claim[0]);
-  claimed[1] = (claim[1] == n + 1 -> NONE : claimed[1]); claim[1] = (claim[1] == n + 1 -> 0 : claim[1])
+  if :: claim[0] == n + 1 -> dropClaim(0) :: else fi;
+  if :: claim[1] == n + 1 -> dropClaim(1) :: else fi
 }
 
 inline setGuard(n, value) {
   guard[n] = value; add(current, n);
-  drop(kept, n); kept = kept | (durable & (1 << n));
+  drop(kept, n); kept = kept | ((has(durable, n) || planted(FALSE_DURABLE)) << n);
   cancelClaims(n)
 }
 
 inline writeClaim(c) {
   i = claim[c] - 1;
-  length = (on(QUARANTINE) -> max(quarantineOf(c), pause[c]) : 0);
+  length = (on(QUARANTINE) -> claimedFor[c] : 0);
   startQuarantine(i, 0);
   setGuard(i, claimed[c]);
   drop(missing[c], i)
@@ -208,7 +224,7 @@ inline endConflict(c, n) {
 inline ask(c, n, seen) {
   answer = REFUSED;
   raise(c, n);
-  verdict = NONE; isWitness = has(missing[c], n) && on(WITNESS);
+  verdict = NONE; isWitness = has(missing[c] & durable, n) && on(WITNESS);
   /* The lock script adopts a durable guard by itself. */
   current = current | ((accepts(c, n) && has(kept & durable, n) && !isWitness) << n);
   do
@@ -225,13 +241,14 @@ inline ask(c, n, seen) {
      endConflict(c, n);
      answer = (quarantine[n] > 0 -> REFUSED : (key[n] > 0 -> HELD : GRANTED))
   :: admission == quarantined || admission == forced ->
-     claim[c] = n + 1;
+     claim[c] = n + 1; claimedFor[c] = admittedLength;
      claimed[c] = (admittedTtl > ttl(terms[c]) -> LONG : terms[c])
   :: admission == mismatched && otherList(c, n) ->
      add(conflicts[c], n); vetoEnd[c] = 0;
      validity[c] = (on(VETO) -> 0 : validity[c])
   :: else
-  fi
+  fi;
+  noteMeeting(c, n)
 }
 
 inline vote(c, n, seen) {
@@ -265,7 +282,8 @@ inline forgetAttempt(c) {
 }
 
 inline stop(c) {
-  terms[c] = NONE; deployment[c] = 0; claim[c] = 0; claimed[c] = NONE; conflicts[c] = 0; vetoEnd[c] = 0; pause[c] = 0;
+  terms[c] = NONE; deployment[c] = 0; dropClaim(c); conflicts[c] = 0; vetoEnd[c] = 0; pause[c] = 0;
+  met[c] = 0; metEnd[c] = 0;
   validity[c] = (believes(c) -> validity[c] : 0);
   forgetAttempt(c)
 }
@@ -297,7 +315,7 @@ inline clientStep(c, n, seen) {
   :: d_step { claim[c] != 0 -> remember(); writeClaim(c); checkClient(c) }
   /* Assumption: a client that an old disk has voted for reconnects before a rival asks. */
   :: claim[c] == 0 ->
-     pick(n, members(terms[c]) & ~(missing[1 - c] & ~missing[c]));
+     pick(n, members(terms[c]) & ~(missing[1 - c] & ~missing[c] & durable));
      pickAnswers(c, n, seen);
      d_step {
        if :: wrong(c) -> noteAnswers(seen); isExcused = isExcused && seen != 0 :: else fi;
@@ -306,7 +324,7 @@ inline clientStep(c, n, seen) {
   /* Each deployment is finished on both clients before the next starts. */
   :: d_step {
        SCENARIO == RAISE && deployment[c] < 3 && deployment[c] <= deployment[1 - c] && validity[c] == 0 ->
-       deployment[c]++; terms[c] = (deployment[c] >= 2 -> LONG : SHORT); claim[c] = 0; claimed[c] = NONE
+       deployment[c]++; terms[c] = (deployment[c] >= 2 -> LONG : SHORT); dropClaim(c)
      }
   :: SCENARIO == RENEWAL && c == 0 ->
      if
@@ -334,13 +352,16 @@ inline tick() {
   }
   less(wait[0]); less(wait[1]); less(wait[2]); less(renewal);
   for (i : 0 .. 1) {
-    conflicts[i] = (vetoEnd[i] == 1 -> 0 : conflicts[i]);
+    conflicts[i] = (vetoEnd[i] == 1 || planted(VETO_FADES) -> 0 : conflicts[i]);
+    met[i] = (metEnd[i] == 1 -> 0 : met[i]); less(metEnd[i]);
     less(validity[i]); less(vetoEnd[i]); less(pause[i]);
     forgetAttempt(i)
   }
 }
 
 inline loseData(n) {
+  /* A holder looks for its lock only if a durable process granted it. */
+  missing[0] = missing[0] | (votes[0] & durable & (1 << n)); missing[1] = missing[1] | (votes[1] & durable & (1 << n));
   hurt = hurt | ((SCENARIO <= RENEWAL) << n);
   key[n] = 0; drop(own, n); quarantine[n] = 0; drop(marked, n); wait[n] = 0
 }
@@ -356,14 +377,15 @@ inline restart(n, found) {
 inline fault(n) {
   faults++;
   if
-  :: d_step { restart(n, NONE); drop(kept, n) }
+  :: d_step { restart(n, NONE); drop(kept, n); drop(missing[0], n); drop(missing[1], n) }
   :: d_step { restart(n, guard[n]); drop(durable, n) }
   :: d_step { SCENARIO != DURABLE -> i = snapshot(n); restart(n, i) }
   :: d_step { SCENARIO == RESTARTS -> loseData(n); newId[n] = FAILBACK }
   :: d_step { SCENARIO == RESTARTS && newId[n] == 0 -> newId[n] = BACKUP; standalone[0] = 0; standalone[1] = 0 }
   :: d_step { has(durable, n) -> drop(current, n); cancelClaims(n) }
-  :: d_step { SCENARIO == DURABLE && !has(kept, n) -> restart(n, guard[n]); add(durable, n) }
-  :: d_step { /* An old disk. */
+  /* A process without an AOF loses its keys, whatever its guard says and whatever the next process is. */
+  :: d_step { SCENARIO == DURABLE && !has(durable, n) -> restart(n, guard[n]); add(durable, n) }
+  :: d_step { /* An old disk. Clients that saw the previous process without an AOF notice it as well. */
        SCENARIO == DURABLE -> restart(n, first); add(kept, n); add(durable, n);
        missing[0] = missing[0] | (votes[0] & (1 << n)); missing[1] = missing[1] | (votes[1] & (1 << n))
      }
@@ -461,7 +483,7 @@ inline recover(c, alive) {
        for (node : 0 .. 2) {
          if
          :: has(alive, node) ->
-            claim[c] = 0;
+            dropClaim(c);
             do
             :: ask(c, node, alive);
                if

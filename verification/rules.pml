@@ -30,6 +30,8 @@
 #define FEW_ANSWERS    2097152 /* A survey needs no majority of answers. */
 #define ENDS_EARLY     4194304 /* A quarantine is one tick too short. */
 #define GUARDS_FIRST   8388608 /* reconfigure() changes guards before every node is quarantined. */
+#define FALSE_DURABLE  16777216 /* A guard says durable, although its server is not. */
+#define VETO_FADES     33554432 /* A client forgets a conflict as time passes. */
 
 #define on(rule)       ((OFF & rule) == 0)
 #define planted(error) ((OFF & error) != 0)
@@ -64,13 +66,15 @@ byte durable;       /* The running process is durable. */
 byte target;        /* redlock:raise holds LONG. */
 byte quarantine[5];
 byte marked;        /* The quarantine's value is `reconfigured`. */
-byte wait[3];       /* redlock:reconfiguring. */
+byte wait[5];       /* redlock:reconfiguring. */
 
 /* Clients. */
 byte terms[2];      /* NONE: stopped. Its lock stays valid. */
 byte deployment[2]; /* Of a raise from SHORT to LONG. */
+byte pause[2];      /* Ticks that it waits on its own clock after reconfigure(). */
 
 #define guarded(value)  ((guard[0] == value) + (guard[1] == value) + (guard[2] == value))
+#define guardedFor(c, value) (guarded(value) + (size(terms[c]) == 5) * ((guard[3] == value) + (guard[4] == value)))
 #define quarantineOf(c) (deployment[c] == 1 && on(RAISE_FIRST) -> 2 : ttl(terms[c]))
 #define accepts(c, n)   (guard[n] == terms[c] || (deployment[c] == 1 && guard[n] == LONG))
 #define raises(c, n)    (deployment[c] == 2 && guard[n] == SHORT)
@@ -83,7 +87,7 @@ hidden byte at, holding, differing, isConflict, isOwn, otherQuorum, hasOtherList
 
 /* Verdicts and admissions. NONE is a survey that is not decided yet, or not taken. */
 mtype = { majority, unopposed, opposed, undecided, valid, adopt, promotion, quarantined, forced, surveyed, mismatched };
-hidden byte verdict, verdictTtl, admission, admittedTtl;
+hidden byte verdict, verdictTtl, admission, admittedTtl, admittedLength;
 
 /* verdictFrom: the nodes in `seen` have answered, and if `isComplete` the others have failed. */
 inline survey(c, seen, isComplete) {
@@ -110,7 +114,7 @@ inline survey(c, seen, isComplete) {
   fi
 }
 
-/* admissionOf: what client c does about node n, given `verdict`. */
+/* admissionOf: what client c does about node n, given `verdict`, and for how long a quarantine would be. */
 inline admit(c, n, hasLostKeys, isPromoted, isIdle) {
   isOwn = guard[n] == NONE || accepts(c, n);
   admittedTtl = ttl(guard[n]);
@@ -132,7 +136,8 @@ inline admit(c, n, hasLostKeys, isPromoted, isIdle) {
         admittedTtl = (admission == adopt -> admittedTtl : verdictTtl)
      :: else
      fi
-  fi
+  fi;
+  admittedLength = (admission == quarantined -> max(quarantineOf(c), pause[c]) : quarantineOf(c))
 }
 
 /* The plan of a reconfigure() call. */
@@ -141,19 +146,19 @@ bit  isMinority;
 byte planQuarantine;
 byte planWait;
 
-/* repairOf, for a configuration on nodes 0 to 2. */
+/* repairOf, for a configuration on the first three or five nodes. */
 inline planRepair(c) {
   outdated = 0; otherQuorum = 0; hasOtherList = 0; earlier = 0;
-  for (at : 0 .. 2) {
+  for (at : 0 .. size(terms[c]) - 1) {
     outdated = outdated | ((!holds(c, at)) << at);
     hasOtherList = hasOtherList || otherList(c, at);
-    otherQuorum = otherQuorum || (otherList(c, at) && guarded(guard[at]) >= quorum(guard[at]));
+    otherQuorum = otherQuorum || (otherList(c, at) && guardedFor(c, guard[at]) >= quorum(guard[at]));
     earlier = max(earlier, wait[at]);
     earlier = (has(marked, at) && on(EARLIER_CALL) -> max(earlier, quarantine[at]) : earlier)
   }
-  isMinority = outdated == 0 || (count(outdated) == 1 && on(MINORITY) && !(otherQuorum && on(OTHER_QUORUM)));
+  isMinority = outdated == 0 || (size(terms[c]) - count(outdated) >= quorum(terms[c]) && on(MINORITY) && !(otherQuorum && on(OTHER_QUORUM)));
   planQuarantine = max(quarantineOf(c), earlier);
-  for (at : 0 .. 2) {
+  for (at : 0 .. size(terms[c]) - 1) {
     if
     :: has(outdated, at) && (!isMinority || (otherList(c, at) && on(OTHER_TTL))) ->
        planQuarantine = max(planQuarantine, ttl(guard[at]))

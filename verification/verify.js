@@ -51,6 +51,8 @@ const ERRORS = [
   ["FEW_ANSWERS", "TYPO", 2],
   ["ENDS_EARLY", "RESTARTS", 1],
   ["GUARDS_FIRST", "RELIST", 1],
+  ["FALSE_DURABLE", "DURABLE", 1],
+  ["VETO_FADES", "TYPO", 1],
 ];
 
 const cache = process.env.XDG_CACHE_HOME ?? join(homedir(), ".cache");

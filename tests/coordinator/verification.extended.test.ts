@@ -3,11 +3,12 @@ import { execFile } from "node:child_process";
 import { join } from "node:path";
 import { isDeepStrictEqual, promisify } from "node:util";
 import { expect, test } from "vitest";
+import { ACQUIRE, gateOf, MASTER, serverOf } from "../../src/core/gate/gate.fixture.ts";
 import { admissionOf } from "../../src/core/guard-admission.ts";
 import { membershipOf, recordText } from "../../src/core/guard-record.ts";
 import { repairOf } from "../../src/core/guard-repair.ts";
 import { verdictFrom } from "../../src/core/guard-survey.ts";
-import type { GuardTerms, GuardVerdict } from "../../src/ports/command.ts";
+import { GRANTED, type GuardTerms, type GuardVerdict } from "../../src/ports/command.ts";
 import type { GuardState } from "../../src/ports/node.ts";
 import { optionalProgram } from "../servers/other-servers.ts";
 
@@ -22,7 +23,7 @@ test("Spin verifies every scenario with one fault, and catches every missing rul
   const output = await verify("--small");
 
   expect(output.match(/^ok .*verified, \d+ states$/gm)).toHaveLength(9);
-  expect(output.match(/^ok .*with the error.*: a counterexample/gm)).toHaveLength(5);
+  expect(output.match(/^ok .*with the error.*: a counterexample/gm)).toHaveLength(7);
 }, 480_000);
 
 /** A line that decisions.pml prints. Times are in ticks. */
@@ -33,7 +34,7 @@ type Row = Readonly<Record<RowNumber, number>> & {
   readonly kind: string;
 };
 type RowNumber =
-  | ("terms" | "deployment" | "list" | "size" | "ttl" | "isComplete" | "verdictTtl")
+  | ("terms" | "deployment" | "list" | "size" | "ttl" | "isComplete" | "verdictTtl" | "pause" | "length")
   | ("durable" | "lost" | "promoted" | "idle" | "isMinority" | "quarantine" | "wait");
 type ModelNode = readonly [
   guard: number,
@@ -87,10 +88,25 @@ function surveyed(row: Row): Decisions {
   ];
 }
 
-function verdictOf({ verdict: kind, verdictTtl }: Row): GuardVerdict | undefined {
+function verdictOf({ verdict: kind, verdictTtl, pause }: Row): GuardVerdict | undefined {
   if (kind === "0") return undefined;
   if (kind === "undecided") return { kind };
-  return kind === "opposed" ? { kind, guard: "another" } : { kind, longestLifetimeMs: verdictTtl * TICK_MS };
+  if (kind === "opposed") return { kind, guard: "another" };
+  return { kind, longestLifetimeMs: verdictTtl * TICK_MS, quarantineMs: pause * TICK_MS };
+}
+
+/** The quarantine that the gate asks for after a promotion. */
+function promotionMs(terms: GuardTerms): unknown {
+  const [gate, command] = [gateOf(), { ...ACQUIRE, guard: terms }];
+  const replication = { ...MASTER, promotedFrom: { id: "earlier", offset: 0 } };
+  const reading = gate.promotions.note({ runId: RUN_ID, replication, askedAtMs: 0 }, terms, 0);
+  const facts = { pollCount: 0, replication: reading };
+  const ruling = gate.judge(
+    { command, written: command, connection: serverOf(RUN_ID), sentAtMs: 0, facts },
+    GRANTED,
+    0,
+  );
+  return "quarantineMs" in ruling && ruling.quarantineMs;
 }
 
 function admitted(row: Row): Decisions {
@@ -106,9 +122,17 @@ function admitted(row: Row): Decisions {
   const admission = admissionOf(candidate, verdictOf(row));
   const names: Readonly<Record<string, string>> = { survey: "surveyed", quarantine: "quarantined" };
   const kind = "isForced" in admission && admission.isForced ? "forced" : admission.kind;
+  const lengthMs =
+    kind === "promotion"
+      ? promotionMs(candidate.terms)
+      : "quarantineMs" in admission && admission.quarantineMs;
   return [
-    [names[kind] ?? kind, "longestLifetimeMs" in admission && admission.longestLifetimeMs],
-    [row.kind, ["adopt", "quarantined", "forced"].includes(row.kind) && row.ttl * TICK_MS],
+    [names[kind] ?? kind, "longestLifetimeMs" in admission && admission.longestLifetimeMs, lengthMs],
+    [
+      row.kind,
+      ["adopt", "quarantined", "forced"].includes(row.kind) && row.ttl * TICK_MS,
+      ["promotion", "quarantined", "forced"].includes(row.kind) && row.length * TICK_MS,
+    ],
   ];
 }
 
@@ -137,6 +161,7 @@ test("the model and the code take the same survey, admission and repair decision
     const differing = inputs.filter((row) => !isDeepStrictEqual(...decide(row)));
 
     expect(inputs.length).toBeGreaterThan(30_000);
+    expect(inputs.some((row) => clientOf(row).size === 5)).toBe(true);
     expect(
       differing.slice(0, 3).map((row) => `${JSON.stringify(row)}: ${JSON.stringify(decide(row))}`),
     ).toEqual([]);
