@@ -57,11 +57,11 @@ function earlyExpiryTimeline(settings: LabSettings, options: EarlyExpiry): Timel
 const FAST_RATE = 1.05;
 const COVERED_RATE = 1.01;
 
-export function fastClocksTimeline(settings: LabSettings, rate: number): Timeline {
+export function fastClocksTimeline(settings: LabSettings, rate: number, scenario = "S10"): Timeline {
   const { nodeCount, quorum, ttlMs } = settings;
   const fast = nodeNames(nodeCount).slice(0, quorum);
   return earlyExpiryTimeline(settings, {
-    scenario: "S10",
+    scenario,
     ttlMinMs: 1000,
     skews: fast.map((node) => [`skew-${node.toLowerCase()}`, { kind: "skew-clock", node, rate }]),
     fastRate: rate,
@@ -71,12 +71,14 @@ export function fastClocksTimeline(settings: LabSettings, rate: number): Timelin
   });
 }
 
-const unlessUncovered: NonNullable<Scenario["unfit"]> = ({ ttlMs, driftFactor }, { expect }) => {
-  const gapMs = deadlineOf({ startedAtMs: 0, ttlMs, driftFactor }) - ttlMs / FAST_RATE;
-  // W2 needs this long to acquire and write between the expiry and W1's write.
-  if (expect.danger !== "invalid" || gapMs >= 24) return undefined;
-  return `needs a smaller drift factor: ${driftFactor} already covers these clocks.`;
-};
+const unlessUncovered =
+  (rate: number): NonNullable<Scenario["unfit"]> =>
+  ({ ttlMs, driftFactor }, { expect }) => {
+    const gapMs = deadlineOf({ startedAtMs: 0, ttlMs, driftFactor }) - ttlMs / rate;
+    // W2 needs this long to acquire and write between the expiry and W1's write.
+    if (expect.danger !== "invalid" || gapMs >= 24) return undefined;
+    return `needs a smaller drift factor: ${driftFactor} already covers these clocks.`;
+  };
 
 /** The drift allowance covers a rate error of drift / (TTL - drift): 1.07% for these settings. */
 export const fastNodeClocks = defineScenario({
@@ -88,7 +90,7 @@ export const fastNodeClocks = defineScenario({
     ttlMs: 3000,
   },
   story: (settings) => fastClocksTimeline(settings, FAST_RATE),
-  unfit: unlessUncovered,
+  unfit: unlessUncovered(FAST_RATE),
   variants: [
     {
       name: "plain",
@@ -192,11 +194,16 @@ const slewed =
     });
   };
 
-/** A control. NTP's maximum slew changes a one-second TTL by 0.5 ms, well within the drift allowance. */
+/** The default `maxslewrate` of chrony. */
+const CHRONY_RATE = 1 + 1 / 12;
+
+/** A slew of 500 ppm changes a one-second TTL by 0.5 ms, well within the drift allowance. chrony's default is not. */
 const slewedClocks = defineScenario({
   id: "S57",
   title: "NTP slews the clocks",
-  summary: "Node clocks run 500 ppm fast or slow. W1 keeps the lock until its deadline, and W2 waits.",
+  summary:
+    "Node clocks run 500 ppm fast or slow, and W2 waits for W1. At chrony's default rate, W2 does not.",
+  unfit: unlessUncovered(CHRONY_RATE),
   story: slewed({ nodes: FAST }),
   variants: [
     { name: "fast", summary: "All nodes run fast.", expect: {} },
@@ -206,6 +213,13 @@ const slewedClocks = defineScenario({
       summary: "All nodes run fast, and the holder runs slow.",
       story: slewed({ nodes: FAST, holder: SLOW }),
       expect: {},
+    },
+    {
+      name: "chrony-default",
+      summary: "Without maxslewrate, chrony runs A, B and C 8.3% fast: two holders.",
+      settings: { ttlMs: 3000 },
+      story: (settings) => fastClocksTimeline(settings, CHRONY_RATE, "S57"),
+      expect: OVERLAP_AND_STALE,
     },
   ],
 });

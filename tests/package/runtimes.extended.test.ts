@@ -11,7 +11,11 @@ const run = promisify(execFile);
 const folder = mkdtempSync(join(tmpdir(), "redlock-lab-runtimes-"));
 const PROGRAM = join(import.meta.dirname, "runtimes.fixture.mjs");
 const RUNTIMES = {
-  deno: { scope: "@deno", path: "deno", flags: ["run", "--allow-all", "--no-lock", "--cached-only"] },
+  deno: {
+    scope: "@deno",
+    path: "deno",
+    flags: ["run", "--allow-net", "--allow-env", "--allow-sys", "--allow-read", "--no-lock", "--cached-only"],
+  },
   bun: { scope: "@oven", path: "bin/bun", flags: ["--no-install"] },
 };
 /** Neither may contact its makers or write to the user's home. */

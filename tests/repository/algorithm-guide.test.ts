@@ -1,4 +1,4 @@
-import { existsSync, readFileSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 
@@ -12,4 +12,14 @@ test("docs/internals/coordinator.md names existing code and tests for each of it
   expect(rules).toHaveLength(10);
   for (const rule of rules) expect(rule).toMatch(/- Code: .*src\/.*\n- Tests: .*[.]test[.]ts/);
   expect(paths.filter((path) => !existsSync(join(root, path)))).toEqual([]);
+});
+
+test("it lists every file of the gate for an auditor", () => {
+  const guide = readFileSync(join(root, "docs", "internals", "coordinator.md"), "utf8");
+  const section = guide.split("\n## ").find((one) => one.startsWith("What an auditor must read"));
+  const files = readdirSync(join(root, "src", "core", "gate")).filter(
+    (name) => !/[.](test|fixture)[.]/.test(name),
+  );
+
+  expect(files.filter((name) => section?.includes(`src/core/gate/${name}`) !== true)).toEqual([]);
 });

@@ -102,7 +102,10 @@ export function clockRatesMarkdown(regions: readonly SafeRegion[]): string {
     "",
     "The guaranteed rate is allowance / (TTL - allowance). The margin beyond it comes from the few milliseconds that commands",
     "take to reach the nodes; do not rely on it. Leases overlap at a slightly higher rate, because S10's second worker",
-    "starts a few milliseconds after the keys expire. For comparison, NTP slews a clock by at most 0.05 %.",
+    "starts a few milliseconds after the keys expire.",
+    "",
+    "Time daemons change a clock's rate to correct it. ntpd does so by at most 0.05 %, but chrony by up to 8.3 % by default,",
+    "which is beyond every row. Set `maxslewrate 500` in chrony.conf, on nodes and clients, to limit it to 0.05 % too.",
     "",
   ].join("\n");
 }
