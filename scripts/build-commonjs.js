@@ -22,6 +22,7 @@ const pastMocks = {
   name: "ioredis-past-mocks",
   setup(plugin) {
     plugin.onResolve({ filter: /^ioredis$/ }, ({ path }) => ({ path, namespace: "past-mocks" }));
+    plugin.onResolve({ filter: /^ioredis\/built\// }, ({ path }) => ({ path, external: true }));
     plugin.onLoad({ filter: /^/, namespace: "past-mocks" }, () => ({
       contents: `exports.Redis = require("ioredis/built/Redis.js").default;
         exports.AbstractConnector = require("ioredis/built/connectors/AbstractConnector.js").default;`,
