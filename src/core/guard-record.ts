@@ -168,7 +168,7 @@ export class MembershipConflicts {
 export function mismatchReply(guard: string): Extract<Refusal, { reason: "mismatched" }> {
   const refusal = { kind: "refused", reason: "mismatched", found: describeGuard(guard) } as const;
   const membership = recordFromText(guard)?.terms.membership;
-  return membership === undefined ? refusal : { ...refusal, membership };
+  return membership === undefined ? refusal : { membership, ...refusal };
 }
 
 /** Describes a guard. Histories store this text in votes, so rewording it changes digests. */

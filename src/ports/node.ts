@@ -55,7 +55,6 @@ export interface LockNode {
    * @param isAwaited lets the node queue the command for a reconnect that is under way. It is sent only if this then
    *   still returns true.
    */
-  // eslint-disable-next-line @typescript-eslint/max-params -- Custom nodes implement the first three.
   send(
     command: SentCommand,
     untilMs: number,

@@ -13,25 +13,52 @@ export class Link {
   /** When the latest measured command was sent. The server was still answering then, however late its reply was read. */
   heardAtMs = -Infinity;
   readonly #node: string;
+  readonly #nowMs: () => number;
   readonly #emit: (event: NodeEvent) => void;
   #isUnreachable = false;
   #isClosed = false;
   #brokeAtMs = -Infinity;
   #closeCount = 0;
+  /** The command whose round trip is being measured. One at a time costs few readings of the clock. */
+  #timed: object | undefined;
+  /** When that command, or the handshake, was sent. */
+  #timedAtMs = 0;
 
-  constructor(node: string, emit: (event: NodeEvent) => void) {
+  constructor(node: string, nowMs: () => number, emit: (event: NodeEvent) => void) {
     this.#node = node;
+    this.#nowMs = nowMs;
     this.#emit = emit;
   }
 
-  noteAnswer(sentAtMs: number, nowMs: number): void {
-    this.roundTripMs = nowMs - sentAtMs;
+  startHandshake(): void {
+    this.#timed = undefined;
+    this.#timedAtMs = this.#nowMs();
+  }
+
+  endHandshake(): void {
+    this.noteAnswer(this.#timedAtMs);
+  }
+
+  startTiming(command: object): void {
+    if (this.#timed !== undefined) return;
+    this.#timed = command;
+    this.#timedAtMs = this.#nowMs();
+  }
+
+  endTiming(command: object, isAnswered: boolean): void {
+    if (command !== this.#timed) return;
+    this.#timed = undefined;
+    if (isAnswered) this.noteAnswer(this.#timedAtMs);
+  }
+
+  noteAnswer(sentAtMs: number): void {
+    this.roundTripMs = this.#nowMs() - sentAtMs;
     this.heardAtMs = sentAtMs;
   }
 
   /** A connection that was in use has ended. */
-  noteBreak(nowMs: number): void {
-    this.#brokeAtMs = nowMs;
+  noteBreak(): void {
+    this.#brokeAtMs = this.#nowMs();
     this.#closeCount = 0;
   }
 
@@ -41,8 +68,10 @@ export class Link {
   }
 
   /** Whether the connection has only just broken, so that the next one may be moments away. */
-  isReconnecting(nowMs: number): boolean {
-    return !this.#isClosed && this.#closeCount <= CLOSES_MAX && nowMs < this.#brokeAtMs + RECONNECT_MS;
+  get isReconnecting(): boolean {
+    return (
+      !this.#isClosed && this.#closeCount <= CLOSES_MAX && this.#nowMs() < this.#brokeAtMs + RECONNECT_MS
+    );
   }
 
   /** A connection has closed, or could not be made. */

@@ -97,10 +97,6 @@ export class RedisNode implements LockNode {
   #state: State = { kind: "first" };
   /** The configuration in the latest guarded command, unless the node has refused it. */
   #terms: GuardTerms | undefined;
-  /** The command whose round trip is being measured. One at a time costs few readings of the clock. */
-  #timed: Exchange | undefined;
-  /** When that command, or the handshake, was sent. */
-  #timedAtMs = 0;
   #outstandingCount = 0;
   #nextSearchAtMs = 0;
   /** While connected, the default reason for the next disconnect. */
@@ -133,13 +129,13 @@ export class RedisNode implements LockNode {
       this.#releases = releases;
       this.listen = (resource, onRelease) => releases.listen(resource, onRelease);
     }
-    this.#link = new Link(name, (event) => {
+    this.#link = new Link(name, nowMs, (event) => {
       this.#emit(event);
     });
     const disconnectReason = (): string => this.#disconnectReason;
     this.#factsAsker = new FactsAsker({ node: name, client: this.#client, givenAs, disconnectReason });
     this.#client.on("error", this.#onError).on("close", this.#onClose);
-    this.#client.on("pong", (sentAtMs: number) => this.#link.noteAnswer(sentAtMs, nowMs()));
+    this.#client.on("pong", (sentAtMs: number) => this.#link.noteAnswer(sentAtMs));
     this.#handshakes = this.#openHandshakes(isDeclaredDurable);
   }
 
@@ -160,7 +156,7 @@ export class RedisNode implements LockNode {
     } else if (this.#state.kind === "open") {
       this.#outstandingCount += 1;
       this.#write({ command, untilMs, settle }, this.#state.connection);
-    } else if (isAwaited !== undefined && this.#link.isReconnecting(this.#nowMs())) {
+    } else if (isAwaited !== undefined && this.#link.isReconnecting) {
       this.#outstandingCount += 1;
       this.#held.push({ command, untilMs, settle, isAwaited });
     } else if (this.#isHeldBack(command, untilMs)) {
@@ -265,11 +261,10 @@ export class RedisNode implements LockNode {
       onAsked: () => {
         this.#disconnectReason = CLOSED;
         this.#state = { kind: "handshake" };
-        this.#timed = undefined;
-        this.#timedAtMs = this.#nowMs();
+        this.#link.startHandshake();
       },
       screen: (connection) => {
-        this.#link.noteAnswer(this.#timedAtMs, this.#nowMs());
+        this.#link.endHandshake();
         return this.#admission.screen(connection);
       },
       onDeferred: (cause) => {
@@ -300,12 +295,12 @@ export class RedisNode implements LockNode {
   /** Drops all queued commands except cleanup, and those that wait for a reconnect while there is hope of one. */
   readonly #markUnreachable = (cause: string): void => {
     if (this.#state.kind === "open") {
-      this.#link.noteBreak(this.#nowMs());
+      this.#link.noteBreak();
       this.#gate.noteHeard(this.#state.connection, this.#link.heardAtMs);
     }
     this.#disconnectReason = cause;
     this.#state = UNREACHABLE;
-    const isReconnecting = this.#link.isReconnecting(this.#nowMs());
+    const { isReconnecting } = this.#link;
     this.#drop(
       ({ command, isAwaited }) => !isCleanup(command) && !(isReconnecting && isAwaited !== undefined),
     );
@@ -390,7 +385,7 @@ export class RedisNode implements LockNode {
     );
     if (this.#gate.expectsFacts(exchange)) exchange.confirm = this.#facts.inquire(exchange);
     if (this.#plainAcquires.send(written, exchange)) {
-      this.#time(exchange);
+      this.#link.startTiming(exchange);
       return;
     }
     const encoded = this.#encoder.encode(written, connection);
@@ -401,15 +396,9 @@ export class RedisNode implements LockNode {
       return;
     }
     exchange.encoded = encoded;
-    this.#time(exchange);
+    this.#link.startTiming(exchange);
     writeEncoded(this.#writer, encoded, exchange);
     if (command.kind === "delete" && command.wasHeld === true) this.#releases?.emit(command, this.#writer);
-  }
-
-  #time(exchange: Exchange): void {
-    if (this.#timed !== undefined) return;
-    this.#timed = exchange;
-    this.#timedAtMs = termsOf(exchange.command) === undefined ? this.#nowMs() : exchange.sentAtMs;
   }
 
   #canGuardItself(connection: ServerConnection): boolean {
@@ -499,15 +488,12 @@ export class RedisNode implements LockNode {
 
   readonly #exchangeEnds: ExchangeEnds = {
     replied: (exchange, reply) => {
-      if (exchange === this.#timed) {
-        this.#timed = undefined;
-        this.#link.noteAnswer(this.#timedAtMs, this.#nowMs());
-      }
+      this.#link.endTiming(exchange, true);
       this.#judge(exchange, reply);
     },
     failed: (exchange, failure) => {
       const { command, connection, encoded, untilMs, settle } = exchange;
-      if (exchange === this.#timed) this.#timed = undefined;
+      this.#link.endTiming(exchange, false);
       if (failure === UNMERGED && this.#isOpenOn(connection)) {
         this.#write({ command, untilMs, settle }, connection);
         return;

@@ -25,7 +25,7 @@ function extendAll(locks: readonly Lock[]): Promise<string[]> {
     extending.map((one) =>
       one.then(
         () => "extended",
-        ({ code }: RedlockError) => code,
+        (error: unknown) => (error as RedlockError).code,
       ),
     ),
   );

@@ -66,7 +66,7 @@ describe("an address that leads to the replica and back", () => {
     ["after one maximum TTL", 1000, () => delay(1000)],
     ["from a writable replica", LONG_MS, () => undefined],
   ])("%s costs a quarantine", async (when, maxTtlMs, stay) => {
-    const { master, replica, client, moveTo } = await deploy(maxTtlMs);
+    const { master, replica, moveTo } = await deploy(maxTtlMs);
     if (when.includes("writable")) await replica.ask("CONFIG", "SET", "replica-read-only", "no");
 
     await moveTo(replica);

@@ -50,8 +50,8 @@ export class ServerHistory {
   /** Call for each handshake. */
   meet(server: Server, nowMs: number): void {
     const earlier = this.#visitOf(server);
-    const known = earlier ?? { heardAtMs: NEVER, seenAtMs: nowMs, lostBeforeMs: NEVER, glimpse: undefined };
-    const visit: Visit = { ...known, server };
+    const { heardAtMs = NEVER, seenAtMs = nowMs, lostBeforeMs = NEVER, glimpse } = earlier ?? {};
+    const visit: Visit = { server, heardAtMs, seenAtMs, lostBeforeMs, glimpse };
     if (earlier !== undefined)
       this.#judgeReturn(visit, this.#visits.slice(this.#visits.indexOf(earlier) + 1), nowMs);
     if (isDurableNode(server)) this.#judgeDisk(visit, nowMs);

@@ -62,13 +62,16 @@ export function expectedGuard(terms: GuardTerms, { runId = UNREPORTED, durabilit
  */
 export function guardToWrite(terms: GuardTerms, server: GuardHolder, replaced = ""): string {
   const mayBeDurable = server.isDeclaredDurable === true || isDurableGuard(replaced);
-  return expectedGuard(terms, { ...server, durability: mayBeDurable ? server.durability : "volatile" });
+  return expectedGuard(terms, {
+    runId: server.runId,
+    durability: mayBeDurable ? server.durability : "volatile",
+  });
 }
 
 /** The guards under which this client accepts a vote. A durable server may also have a volatile guard. */
 export function acceptedGuards(terms: GuardTerms, server: GuardHolder): readonly string[] {
-  const raised = { ...terms, longestLifetimeMs: quarantineMsOf(terms) };
-  const volatile = { ...server, durability: "volatile" } as const;
+  const raised = { membership: terms.membership, longestLifetimeMs: quarantineMsOf(terms) };
+  const volatile = { runId: server.runId, durability: "volatile" } as const;
   const guards = [terms, raised].flatMap((each) => [
     expectedGuard(each, server),
     expectedGuard(each, volatile),

@@ -16,7 +16,14 @@
  * replication state, because the last reading is old. That shows a promotion, so `judge` asks for it to be recorded,
  * which starts a quarantine. The third time, it returns `quarantined`.
  */
-import type { GuardCommand, GuardTerms, LockCommand, NodeReply } from "../../ports/command.ts";
+import type {
+  AcquireCommand,
+  ExtendCommand,
+  GuardCommand,
+  GuardTerms,
+  LockCommand,
+  NodeReply,
+} from "../../ports/command.ts";
 import type { GivenAs, Seat } from "../../ports/node.ts";
 import { mismatchReply, quarantineMsOf, recordFromText } from "../guard-record.ts";
 import { type Ballot, type Clearance, type Facts, type Ruling, termsOf } from "./ballot.ts";
@@ -120,7 +127,7 @@ export class VoteGate {
     if (command.kind === "survey") this.#foundUnguarded = connection;
     if (command === written) return reply;
     this.#history.noteQuarantined(connection);
-    return { ...reply, guardedBy: "process" };
+    return { guardedBy: "process", ...reply };
   }
 
   /** Whether the guard runs on the server. If not, the client keeps a quarantine by itself. */
@@ -174,7 +181,7 @@ export class VoteGate {
       this.#conflictEndsAtMs - nowMs,
     );
     if (leftMs > 0) return { kind: "refused", reason: "quarantined", leftMs, guardedBy: "process" };
-    return { kind: "write", command: { ...command, guard: undefined } };
+    return { kind: "write", command: withoutGuard(command) };
   }
 
   /** Answers `read-guard`. The fallback does not read the quarantine key, so it waits by itself after a reconfiguration. */
@@ -215,8 +222,14 @@ export class VoteGate {
     if (objection !== undefined) return objection;
     if (facts.replication === undefined) return { kind: "read-replication" };
     if (!facts.replication.isUnsettled) return reply;
-    return judgePromotion({ ...ballot, facts, terms, reading: facts.replication }, nowMs) ?? reply;
+    return (
+      judgePromotion({ written: ballot.written, facts, terms, reading: facts.replication }, nowMs) ?? reply
+    );
   }
+}
+
+function withoutGuard(command: AcquireCommand | ExtendCommand): LockCommand {
+  return Object.assign({}, command, { guard: undefined });
 }
 
 function judgeSentinels({ sentinels, pollCount }: Facts, sentAtMs: number): Ruling | undefined {
