@@ -23,7 +23,9 @@ export async function startCluster(context: LocalContext | DockerContext): Promi
   assertSupported(context, technique);
   await context.linksOpen;
   const primary = await startMember(context, "A", technique);
-  const standbys = await allEnded(standbyNames(technique).map((name) => startMember(context, name, technique)));
+  const standbys = await allEnded(
+    standbyNames(technique).map((name) => startMember(context, name, technique)),
+  );
   const failover = standbys.length === 0 ? undefined : await Failover.start(context, primary, standbys);
   const members = [primary, ...standbys];
   const leader = (): NamedServer => failover?.leader ?? primary;

@@ -93,7 +93,8 @@ export class Failover {
       } catch {
         failures += 1;
       }
-      if (failures === 0 || this.#standbys.some(({ server }) => !server.isRunning)) seenMs = performance.now();
+      if (failures === 0 || this.#standbys.some(({ server }) => !server.isRunning))
+        seenMs = performance.now();
       if (failures > 0 && performance.now() - seenMs > DOWN_AFTER_MS) await this.#promote();
       await delay(PROBE_MS);
     }
