@@ -74,7 +74,8 @@ byte deployment[2]; /* Of a raise from SHORT to LONG. */
 byte pause[2];      /* Ticks that it waits on its own clock after reconfigure(). */
 
 #define guarded(value)  ((guard[0] == value) + (guard[1] == value) + (guard[2] == value))
-#define guardedFor(c, value) (guarded(value) + (size(terms[c]) == 5) * ((guard[3] == value) + (guard[4] == value)))
+#define sameList(n, m)  (list(guard[n]) == list(guard[m]))
+#define listedLike(c, n) (sameList(0, n) + sameList(1, n) + sameList(2, n) + (size(terms[c]) == 5) * (sameList(3, n) + sameList(4, n)))
 #define quarantineOf(c) (deployment[c] == 1 && on(RAISE_FIRST) -> 2 : ttl(terms[c]))
 #define accepts(c, n)   (guard[n] == terms[c] || (deployment[c] == 1 && guard[n] == LONG))
 #define raises(c, n)    (deployment[c] == 2 && guard[n] == SHORT)
@@ -152,7 +153,7 @@ inline planRepair(c) {
   for (at : 0 .. size(terms[c]) - 1) {
     outdated = outdated | ((!holds(c, at)) << at);
     hasOtherList = hasOtherList || otherList(c, at);
-    otherQuorum = otherQuorum || (otherList(c, at) && guardedFor(c, guard[at]) >= quorum(guard[at]));
+    otherQuorum = otherQuorum || (otherList(c, at) && listedLike(c, at) >= quorum(guard[at]));
     earlier = max(earlier, wait[at]);
     earlier = (has(marked, at) && on(EARLIER_CALL) -> max(earlier, quarantine[at]) : earlier)
   }

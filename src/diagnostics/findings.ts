@@ -139,7 +139,7 @@ function deniedFindings(reported: readonly Reported[]): readonly Finding[] {
 
 function unreachedFindings(report: NodeReport): readonly Finding[] {
   if (report.kind === "told") return [];
-  const message = `${report.node} did not answer the probe in time: ${report.cause}`;
+  const message = `${report.node} could not be probed: ${report.cause}`;
   return [{ code: "unreached", severity: "warning", nodes: [report.node], message }];
 }
 

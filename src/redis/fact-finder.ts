@@ -102,6 +102,7 @@ export class FactFinder {
       ...keys.map((key) => client.get(key).catch(ignoreRefusal)),
     ]);
     const replication = replicationFrom(info);
+    gate.noteRole(runId, replication, askedAtMs);
     const ttlS = gate.promotions.needsBacklogTtl(runId, replication) ? await this.#readBacklogTtlS() : 0;
     const answers = {
       runId,

@@ -12,6 +12,8 @@ export class Link {
   roundTripMs = 0;
   /** When the latest measured command was sent. The server was still answering then, however late its reply was read. */
   heardAtMs = -Infinity;
+  /** The server of the connection that broke last. */
+  brokenRunId: string | undefined;
   readonly #node: string;
   readonly #nowMs: () => number;
   readonly #emit: (event: NodeEvent) => void;
@@ -57,7 +59,8 @@ export class Link {
   }
 
   /** A connection that was in use has ended. */
-  noteBreak(): void {
+  noteBreak(runId: string | undefined): void {
+    this.brokenRunId = runId;
     this.#brokeAtMs = this.#nowMs();
     this.#closeCount = 0;
   }

@@ -295,7 +295,7 @@ export class RedisNode implements LockNode {
   /** Drops all queued commands except cleanup, and those that wait for a reconnect while there is hope of one. */
   readonly #markUnreachable = (cause: string): void => {
     if (this.#state.kind === "open") {
-      this.#link.noteBreak();
+      this.#link.noteBreak(this.#state.connection.runId);
       this.#gate.noteHeard(this.#state.connection, this.#link.heardAtMs);
     }
     this.#disconnectReason = cause;
@@ -319,6 +319,9 @@ export class RedisNode implements LockNode {
     this.#broken.sweep(this.#nowMs());
     this.#dropOverdue(this.#nowMs());
     this.#drop(({ isAwaited }) => isAwaited?.() === false, "its round ended while it was reconnecting");
+    // Another server may have voted in the same round through another node.
+    if (connection.runId !== this.#link.brokenRunId)
+      this.#drop(({ isAwaited }) => isAwaited !== undefined, "it has reconnected to another server");
     for (const held of this.#held.take(() => true)) this.#write(held, connection);
     const terms = this.#terms;
     const isGuardedThere = terms !== undefined && this.#canGuardItself(connection);

@@ -99,6 +99,18 @@ describe("after the server has reset the connection", () => {
     expect(await servers[0]?.ask("EXISTS", "orders")).toBe(0);
   });
 
+  test("a command that has waited is not sent to another server", async () => {
+    const [first, second] = [await startServer(), await startServer()];
+    await openClient([second.url], { firstUse: "trust" }).ready();
+    const proxy = await proxyTo(first);
+    const client = await openDefault([proxy.url]);
+    const away = untilAway(client);
+    proxy.moveTo(second.port);
+    await away;
+
+    expect((await caught(client.acquire("orders", LONG_MS))).message).toContain("another server");
+  });
+
   test("a node that is known to be down fails at once, with the cause", async () => {
     const server = await startServer();
     const client = await openDefault([server.url]);

@@ -99,6 +99,37 @@ describe("an address that leads to the replica and back", () => {
   });
 });
 
+test("an earlier failback does not excuse a master that was replaced again and not demoted", async () => {
+  const [master, other] = [await startServer(), await startServer()];
+  await follow(other, master);
+  const proxy = await proxyTo(master);
+  const client = openClient([proxy.url], TRUST);
+  await client.ready();
+  const swap = async (promoted: ConfiguredServer, demoted: ConfiguredServer) => {
+    await promoted.ask("REPLICAOF", "NO", "ONE");
+    await follow(demoted, promoted);
+  };
+  const serveQuarantine = async (asker: Redlock, server: ConfiguredServer) => {
+    await caught(asker.ready({ waitMs: 0 }));
+    await endQuarantines([server]);
+  };
+  await swap(other, master);
+  await reconnecting(client, () => proxy.moveTo(other.port));
+  await serveQuarantine(client, other);
+  await client.acquire("warm", LONG_MS);
+  await expectKeyOn([master], "warm");
+  await swap(master, other);
+  await serveQuarantine(openClient([master.url]), master);
+  await expect.poll(() => other.ask("GET", "redlock:guard")).toBe(await master.ask("GET", "redlock:guard"));
+  await other.ask("REPLICAOF", "NO", "ONE");
+  await serveQuarantine(client, other);
+  await client.acquire("orders", LONG_MS);
+
+  await reconnecting(client, () => proxy.moveTo(master.port));
+
+  expect(await caught(openClient([proxy.url]).acquire("orders", LONG_MS))).toMatchObject(QUARANTINED);
+});
+
 describe("a client that is cut off while its node becomes durable", () => {
   async function returnAfter(maxTtlMs: number, uptimeS: number): Promise<Redlock> {
     const node = await startServer();

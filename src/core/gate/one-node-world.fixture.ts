@@ -111,7 +111,9 @@ export class Client {
   /** One attempt. @returns whether it got the lock. */
   lock(): boolean {
     // A replica answers READONLY, after which the client dials again.
-    if (this.#open === undefined || this.#open.process.replication.isReplica) this.connect();
+    const open = this.#open?.process;
+    if (open !== undefined) this.#gate.noteRole(open.runId, open.replication, this.#world.nowMs);
+    if (open === undefined || open.replication.isReplica) this.connect();
     const { process, server } = this.#open!;
     if (process.replication.isReplica) return false;
     const { nowMs } = this.#world;

@@ -7,6 +7,8 @@ export class Seating {
   readonly #onContested: (server: string) => void;
   #seats: Seats = new Map();
   #seat: Seat | undefined;
+  /** The seat before that, which stays in the map as one that was left. */
+  #earlier: Seat | undefined;
 
   /** @param onContested stored with the seat, for the node that finds it taken. */
   constructor(node: string, onContested: (server: string) => void) {
@@ -33,8 +35,12 @@ export class Seating {
    * @returns the other node's seat, if the claim is refused.
    */
   take(server: string): Seat | undefined {
-    if (this.#seat !== undefined && this.#seats.get(this.#seat.server) === this.#seat)
-      this.#seats.delete(this.#seat.server);
+    this.leave();
+    if (this.#seat !== undefined && this.#seat.server !== server) {
+      this.#free(this.#earlier);
+      this.#earlier = this.#seat;
+    }
+    for (const own of [this.#seat, this.#earlier]) if (own?.server === server) this.#free(own);
     this.#seat = undefined;
     const other = this.#seats.get(server);
     if (other === undefined) {
@@ -46,5 +52,9 @@ export class Seating {
 
   leave(): void {
     if (this.#seat !== undefined) this.#seat.isOpen = false;
+  }
+
+  #free(seat: Seat | undefined): void {
+    if (seat !== undefined && this.#seats.get(seat.server) === seat) this.#seats.delete(seat.server);
   }
 }

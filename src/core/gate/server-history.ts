@@ -10,13 +10,13 @@
  * | Suspicion | Proof |
  * |---|---|
  * | R served the address | R was a read-only replica, and M was back before R could have served a quarantine |
- * | R served the address | M copied R and was then promoted, so that promotion has a quarantine of its own |
+ * | R served the address | M copied R and was then promoted, which has a quarantine of its own, and R has just been seen as a replica |
  * | A durable server follows one without an AOF, and may have loaded an old file | It has run for one maximum TTL |
  * | A durable server lacks a lock that it granted | None |
  */
 import type { GuardTerms } from "../../ports/command.ts";
 import { quarantineMsOf, recordFromText } from "../guard-record.ts";
-import { isDurableNode, type Server } from "./server.ts";
+import { isDurableNode, type Replication, type Server } from "./server.ts";
 
 /** What the client knows of one server. Times are on its monotonic clock. */
 interface Visit {
@@ -27,6 +27,10 @@ interface Visit {
   seenAtMs: number;
   /** The server may lack keys that were granted before this time: `NEVER` if none, `UNKNOWN` without a bound. */
   lostBeforeMs: number;
+  /** The stream of writes that it had when it was last seen to take writes, and the offsets at which it was seen. */
+  asMaster: { readonly id: string | undefined; readonly first: number; readonly last: number } | undefined;
+  /** When it was seen as a read-only replica, unless it has been seen to take writes since. */
+  replicaAtMs: number;
   /** The address has led to read-only replicas. Whether that was too long depends on the maximum TTL. */
   glimpse: { readonly awayMs: number; readonly backAtMs: number } | undefined;
 }
@@ -51,7 +55,16 @@ export class ServerHistory {
   meet(server: Server, nowMs: number): void {
     const earlier = this.#visitOf(server);
     const { heardAtMs = NEVER, seenAtMs = nowMs, lostBeforeMs = NEVER, glimpse } = earlier ?? {};
-    const visit: Visit = { server, heardAtMs, seenAtMs, lostBeforeMs, glimpse };
+    const visit: Visit = {
+      server,
+      heardAtMs,
+      seenAtMs,
+      lostBeforeMs,
+      glimpse,
+      asMaster: undefined,
+      replicaAtMs: NEVER,
+    };
+    noteRole(visit, server.replication, nowMs);
     if (earlier !== undefined)
       this.#judgeReturn(visit, this.#visits.slice(this.#visits.indexOf(earlier) + 1), nowMs);
     if (isDurableNode(server)) this.#judgeDisk(visit, nowMs);
@@ -70,7 +83,16 @@ export class ServerHistory {
   /** @param atMs when a command that the server has answered was sent. */
   noteHeard(server: Server, atMs: number): void {
     const visit = this.#visitOf(server);
-    if (visit !== undefined) visit.heardAtMs = atMs;
+    if (visit === undefined) return;
+    visit.heardAtMs = atMs;
+    // The client may have been paused before it read the handshake's answers.
+    visit.replicaAtMs = Math.min(visit.replicaAtMs, atMs);
+  }
+
+  /** Call for each reading of the replication state: a server's role can change under an open connection. */
+  noteReplication(runId: string, replication: Replication, askedAtMs: number): void {
+    const visit = this.#visitOf({ identity: runId });
+    if (visit !== undefined) noteRole(visit, replication, askedAtMs);
   }
 
   noteMissingLock(server: Server): void {
@@ -107,7 +129,7 @@ export class ServerHistory {
     return Math.max(0, seenAtMs + quarantineMsOf(terms) - nowMs);
   }
 
-  #visitOf({ identity }: Server): Visit | undefined {
+  #visitOf({ identity }: Pick<Server, "identity">): Visit | undefined {
     const latest = this.#visits.at(-1);
     if (latest?.server.identity === identity) return latest;
     return this.#visits.findLast(({ server }) => server.identity === identity);
@@ -116,14 +138,17 @@ export class ServerHistory {
   /** @param others the servers that the address has led to since this one. */
   #judgeReturn(visit: Visit, others: readonly Visit[], nowMs: number): void {
     if (others.length === 0) return;
-    const master = others.findLast(({ server }) => !server.replication.isReadOnly)?.server;
-    if (master === undefined) {
-      const awayMs = Math.max(nowMs - visit.heardAtMs, visit.glimpse?.awayMs ?? 0);
-      visit.glimpse = { awayMs, backAtMs: nowMs };
-      return;
+    const master = others.findLast(({ asMaster }) => asMaster !== undefined);
+    // From this time on, another server would have needed a promotion and a quarantine to grant a lock.
+    let safeAtMs = visit.heardAtMs;
+    if (master !== undefined) {
+      const sightings = others.filter(({ server }) => server.identity === master.server.identity);
+      const demotedAtMs = sightings.at(-1)?.replicaAtMs ?? NEVER;
+      safeAtMs = wasPromotedAfter(visit.server, master) ? demotedAtMs : NEVER;
     }
-    visit.seenAtMs = nowMs;
-    if (!wasPromotedAfter(visit.server, master)) visit.lostBeforeMs = UNKNOWN;
+    if (master !== undefined || safeAtMs === NEVER) visit.seenAtMs = nowMs;
+    if (safeAtMs === NEVER) visit.lostBeforeMs = UNKNOWN;
+    else visit.glimpse = { awayMs: Math.max(nowMs - safeAtMs, visit.glimpse?.awayMs ?? 0), backAtMs: nowMs };
   }
 
   /** A replica can grant a lock only after a promotion and a quarantine, which a fast clock may shorten. */
@@ -150,13 +175,25 @@ export class ServerHistory {
   }
 }
 
+function noteRole(
+  visit: Visit,
+  { id, offset = Infinity, isReplica, isReadOnly }: Replication,
+  atMs: number,
+): void {
+  visit.replicaAtMs = isReadOnly ? atMs : NEVER;
+  if (isReadOnly) return;
+  const known = visit.asMaster?.id === id ? visit.asMaster : undefined;
+  // A writable replica keeps its own writes out of every stream.
+  visit.asMaster = { id: isReplica ? undefined : id, first: known?.first ?? offset, last: offset };
+}
+
 /**
- * Whether `server` was promoted after the client had met `master`. It was, if it has copied writes that `master` had
- * not yet made at that time. The ID alone could be left from an earlier failover.
+ * Whether `server` was promoted after the client had last seen the other one as a master. It was, if it has copied all
+ * that the client saw there, and more than it saw at first. The ID alone could be left from an earlier failover.
  */
-function wasPromotedAfter({ replication: { promotedFrom } }: Server, { replication }: Server): boolean {
-  if (promotedFrom === undefined || replication.isReplica) return false;
-  return promotedFrom.id === replication.id && promotedFrom.offset > (replication.offset ?? Infinity);
+function wasPromotedAfter({ replication: { promotedFrom } }: Server, { asMaster }: Visit): boolean {
+  if (promotedFrom === undefined || promotedFrom.id !== asMaster?.id) return false;
+  return promotedFrom.offset > asMaster.first && promotedFrom.offset >= asMaster.last;
 }
 
 /**

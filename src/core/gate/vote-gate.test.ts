@@ -62,6 +62,14 @@ describe("two nodes that reach one server", () => {
     expect([second.screen(M, 0).kind, second.screen(M, 0).kind]).toEqual(["duplicate", "use"]);
   });
 
+  test("so is a seat whose node has moved on, except to that node", () => {
+    const [first, second] = seated();
+    meeting([[R, 0]], first);
+    expect(second.screen(M, 0).kind).toBe("duplicate");
+    first.noteClosed();
+    expect([first.screen(M, 0).kind, first.screen(R, 0).kind]).toEqual(["use", "use"]);
+  });
+
   test("are found out when they join a coordinator", () => {
     const seats: Seats = new Map();
     const gates = [meeting([[M, 0]]), meeting([[M, 0]], gateOf({ node: "B" }))];
@@ -106,12 +114,44 @@ describe("a server that is back at its address", () => {
     expect(clearedAfter([M, 0], [REPLICA, 1], [M, TTL_MS], [REPLICA, TTL_MS], [M, TTL_MS + 1])).toBe("admit");
   });
 
-  test.each([
-    ["has copied the other master since the client met that", { id: "second", offset: 51 }, "write"],
-    ["had stopped copying it by then", { id: "second", offset: 50 }, "admit"],
-    ["has copied a third server", { id: "another", offset: 51 }, "admit"],
-  ])("and was promoted when it %s gets the ruling for that", (_how, from, kind) => {
-    expect(clearedAfter([M, 0], [R, 1], [promoted(from), 2])).toBe(kind);
+  describe("after a failback", () => {
+    const COPIED = { id: "second", offset: 60 };
+    const DEMOTED = REPLICA.replication;
+    const later = (changes: Partial<Replication>) => ({ ...R.replication, ...changes });
+
+    /** The client has these readings of R under one connection, and is back on M at `backAtMs`. */
+    function clearedBack(
+      from: Replication["promotedFrom"],
+      readings: readonly Replication[],
+      backAtMs = 3,
+    ): string {
+      const gate = meeting([
+        [M, 0],
+        [R, 1],
+      ]);
+      for (const reading of readings) gate.noteRole("r", reading, 2);
+      return meeting([[promoted(from), backAtMs]], gate).clear(ACQUIRE, M, backAtMs).kind;
+    }
+
+    test("votes if it has copied all that the client saw on the other master, which is now a replica", () => {
+      expect(clearedBack(COPIED, [later({ offset: 60 }), DEMOTED])).toBe("write");
+      expect(clearedAfter([M, 0], [R, 1], [REPLICA, 2], [promoted(COPIED), 3])).toBe("write");
+    });
+
+    test.each([
+      ["it had stopped copying when the client met the other", { id: "second", offset: 50 }, [DEMOTED]],
+      ["it has copied a third server", { id: "another", offset: 60 }, [DEMOTED]],
+      ["the other had writes that it has not copied", COPIED, [later({ offset: 61 }), DEMOTED]],
+      ["the other was promoted again", COPIED, [DEMOTED, later({ id: "fourth" }), DEMOTED]],
+      ["the other was never seen as a replica", COPIED, []],
+      ["the other has taken writes since", COPIED, [DEMOTED, later({})]],
+    ])("is quarantined if %s", (_why, from, readings) => {
+      expect(clearedBack(from, readings)).toBe("admit");
+    });
+
+    test("is quarantined if the other has had time for a promotion and its quarantine", () => {
+      expect(clearedBack(COPIED, [DEMOTED], 2 + TTL_MS)).toBe("admit");
+    });
   });
 
   test("is not suspected because of a connection whose run_id came late", () => {

@@ -32,7 +32,7 @@ import { Promotions, type Reading } from "./promotions.ts";
 import { Seating } from "./seats.ts";
 import { REPLACED, SENTINEL_MARGIN_MS } from "./sentinel-view.ts";
 import { ServerHistory } from "./server-history.ts";
-import { isDurableGuard, isDurableNode, type Server } from "./server.ts";
+import { isDurableGuard, isDurableNode, type Replication, type Server } from "./server.ts";
 
 /** The fixed facts about a node. */
 export interface GateOptions {
@@ -95,6 +95,10 @@ export class VoteGate {
   /** @param atMs when a command that the server has answered was sent. */
   noteHeard(server: Server, atMs: number): void {
     this.#history.noteHeard(server, atMs);
+  }
+
+  noteRole(runId: string, replication: Replication, askedAtMs: number): void {
+    this.#history.noteReplication(runId, replication, askedAtMs);
   }
 
   noteClosed(): void {
