@@ -12,6 +12,8 @@ export interface Target {
   readonly section: ReportedSection | undefined;
   /** The usual time from grant to release on this kind of key, or 0 before the first release. */
   readonly holdMs: number;
+  /** How often this fault has come too late. */
+  readonly missCount: number;
 }
 
 export interface AimParts {
@@ -27,8 +29,8 @@ interface Wish {
   readonly paceMs: number;
   /** The kinds of key that this fault has hit. */
   readonly hit: ReadonlySet<Lease["kind"]>;
-  /** The fault has come too late before, so it is aimed at the start of a hold. */
-  readonly isEager: boolean;
+  /** A fault that has come too late is aimed at the start of a hold. */
+  readonly missCount: number;
   readonly accepts: (lease: Lease) => boolean;
 }
 
@@ -40,7 +42,7 @@ const FIRST_SPAN_MS = 20;
 /** Resolves when a lease is part of the way through its usual hold, or to undefined at `untilMs`. */
 export async function aim(
   parts: AimParts,
-  { random, untilMs, paceMs, hit, isEager, accepts }: Wish,
+  { random, untilMs, paceMs, hit, missCount, accepts }: Wish,
 ): Promise<Target | undefined> {
   const { instances, leases, targets, nowMs } = parts;
   const choosyUntilMs = Math.min(nowMs() + Math.max(CHOOSY_MS, 1.5 * paceMs), (nowMs() + untilMs) / 2);
@@ -60,7 +62,9 @@ export async function aim(
     const holdMs = holdOf(lease, leases.recent());
     // A long hold is hit early, so that the holder has work left when it learns of its loss.
     const spanMs = holdMs > ttlOf(lease) ? ttlOf(lease) / 4 : holdMs || FIRST_SPAN_MS;
-    await instances.until(lease.fromMs + spanMs * (0.1 + (isEager ? 0 : 0.6 * random.fraction())) - nowMs());
+    await instances.until(
+      lease.fromMs + spanMs * (0.1 + (missCount > 0 ? 0 : 0.6 * random.fraction())) - nowMs(),
+    );
     const worker = [...lease.receivers].at(-1) ?? lease.worker ?? instances.openSections()[0]?.worker ?? "W1";
     const section = instances.openSections().findLast((open) => open.worker === worker);
     const isEarly = section === undefined && instances.hasLines() && nowMs() < choosyUntilMs;
@@ -68,7 +72,7 @@ export async function aim(
     const locks = targets
       .recent()
       .filter((one) => accepts(one) && one.worker === worker && one.kind.isLock && endOf(one) > nowMs());
-    return { lease: lease.kind.isLock ? lease : (locks.at(-1) ?? lease), worker, section, holdMs };
+    return { lease: lease.kind.isLock ? lease : (locks.at(-1) ?? lease), worker, section, holdMs, missCount };
   }
   return undefined;
 }

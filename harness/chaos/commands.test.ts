@@ -75,3 +75,16 @@ test.each([
   expect(leases).toMatchObject([{ value: "0:123", expiresMs: 300 * rewriteCount + 1000 }]);
   expect(leases[0]?.kind.isLock).toBe(isLock);
 });
+
+test.each([
+  ["a lock that is stuck from its first acquire", 20, "orders"],
+  ["an idempotency key with a repeated request", 1, undefined],
+])("a key without a TTL that is never deleted may be %s", (_, askCount, blocked) => {
+  const commands = new Commands();
+  const key = { node: "A", resource: "orders", value: "owner-1", cause: "command", atMs: 1 } as const;
+  commands.record({ kind: "key-set", ...key, expiresInMs: null, by: { ...by("SET"), condition: "NX" } });
+  for (let atMs = 2; atMs < 2 + askCount; atMs++)
+    commands.begin({ ...FROM, worker: "W2", atMs, client: "c", args: ["SET", "orders", "owner-2", "NX"] });
+
+  expect(commands.leases.blockedKey()).toBe(blocked);
+});

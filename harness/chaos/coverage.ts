@@ -14,11 +14,13 @@ const NAMES_MAX = 5;
 /** Instances that meet at fewer than this share of the keys do so by chance. */
 const MEETING_SHARE = 0.05;
 
+export const blockedText = (key: string): string =>
+  `${key} has no TTL, and the instance that set it has not deleted it. If it is your lock, it is blocked for ever, as happens after a crash or a timeout: give it a TTL.`;
+
 /** @param lockKeys the patterns of `--lock-key`. */
 export function whyNoLock(lockKeys: readonly string[] | undefined, leases: Leases): string {
-  const permanent = leases.permanentNamedKey();
-  if (permanent !== undefined)
-    return `${permanent} matches --lock-key, but it has no TTL and its creator did not delete it. If it is a lock, give it a TTL, or a crashed holder blocks it for ever.`;
+  const blocked = leases.blockedKey();
+  if (blocked !== undefined) return blockedText(blocked);
   const keys =
     lockKeys === undefined
       ? "If its lock is of another kind, name the key with --lock-key."

@@ -22,11 +22,20 @@ interface InjectionParts {
 export interface Strike {
   readonly lease: Lease;
   readonly forMs: number;
+  /** The holder to pause until the fault is in force, because a signal is quicker than a proxy or a server. */
+  readonly pinned?: string | undefined;
   /** Called as soon as the hit is certain. */
   readonly onHit: () => void;
   /** Called just before a long fault that hit is healed. */
   readonly onEnd?: () => void;
 }
+
+interface InForce {
+  readonly inForceMs: number;
+  readonly heal: () => Promise<void>;
+}
+
+const pauseOf = (worker: string): Fault => ({ kind: "pause-worker", worker, forMs: 0 });
 
 /** A release shows in the record within this time. A short lease cannot spare all of it. */
 export const noticeMsOf = (lease: Lease): number => Math.min(MARGIN_MS / 2, ttlOf(lease) / 10);
@@ -55,6 +64,15 @@ export class Injections {
     faults: readonly Fault[],
     body: (inForceMs: number) => Promise<Value>,
   ): Promise<Value> {
+    const { inForceMs, heal } = await this.#begin(kind, faults);
+    try {
+      return await body(inForceMs);
+    } finally {
+      await heal();
+    }
+  }
+
+  async #begin(kind: ChaosFault, faults: readonly Fault[]): Promise<InForce> {
     const { cluster, pace, nowMs } = this.#parts;
     const sentMs = nowMs();
     const periods = faults.map((fault) => ({ kind, ...faultTargets(fault), fromMs: sentMs, toMs: Infinity }));
@@ -62,41 +80,44 @@ export class Injections {
     pace.healedMs = Infinity;
     const applied = await allEnded(faults.map((fault) => cluster.inject(`${kind}-${++this.#count}`, fault)));
     const fromMs = nowMs();
-    try {
-      return await body(this.nodeDownMs >= sentMs ? this.nodeDownMs : fromMs);
-    } finally {
+    const heal = async (): Promise<void> => {
       const forMs = Math.round(nowMs() - fromMs);
       for (const one of applied)
         this.faults.push("forMs" in one.fault ? { ...one, fault: { ...one.fault, forMs } } : one);
       await allEnded(
         applied.filter(({ fault }) => !INSTANT_FAULTS.has(fault.kind)).map((one) => cluster.heal(one)),
       );
-      pace.healedMs = nowMs();
       for (const period of periods) period.toMs = nowMs();
-    }
+      if (this.periods.every(({ toMs }) => toMs < Infinity)) pace.healedMs = nowMs();
+    };
+    return { inForceMs: this.nodeDownMs >= sentMs ? this.nodeDownMs : fromMs, heal };
   }
 
   /** Injects faults for `forMs`. Heals them early, and resolves to false, if they missed the lease. */
-  async strike(
-    kind: ChaosFault,
-    faults: readonly Fault[],
-    { lease, forMs, onHit, onEnd }: Strike,
-  ): Promise<boolean> {
+  async strike(kind: ChaosFault, faults: readonly Fault[], strike: Strike): Promise<boolean> {
     const { instances } = this.#parts;
+    const { lease, forMs, pinned, onHit, onEnd } = strike;
+    const begin = (): Promise<InForce> => this.#begin(kind, faults);
+    const { inForceMs, heal } = await (pinned === undefined
+      ? begin()
+      : this.during("pause", [pauseOf(pinned)], begin));
     const noticeMs = noticeMsOf(lease);
-    const hasHit = async (inForceMs: number): Promise<boolean> => {
-      if (await instances.until(noticeMs, () => endOf(lease) <= inForceMs || undefined)) return false;
-      onHit();
-      return true;
-    };
-    if (forMs <= noticeMs)
-      return await hasHit(await this.during(kind, faults, (atMs) => instances.until(forMs).then(() => atMs)));
-    return await this.during(kind, faults, async (inForceMs) => {
-      if (!(await hasHit(inForceMs))) return false;
-      await instances.until(forMs - noticeMs);
-      onEnd?.();
-      return true;
-    });
+    const missed = (): true | undefined => endOf(lease) <= inForceMs || undefined;
+    try {
+      if (await instances.until(Math.min(forMs, noticeMs), missed)) return false;
+      if (forMs > noticeMs) {
+        onHit();
+        await instances.until(forMs - noticeMs);
+        onEnd?.();
+        return true;
+      }
+    } finally {
+      await heal();
+    }
+    // The fault was over before a release could show.
+    if (await instances.until(noticeMs - forMs, missed)) return false;
+    onHit();
+    return true;
   }
 
   /**
@@ -108,7 +129,7 @@ export class Injections {
     body: (missed: () => true | undefined, fromMs: number) => Promise<Value>,
   ): Promise<Value> {
     const { instances } = this.#parts;
-    return this.during("pause", [{ kind: "pause-worker", worker, forMs: 0 }], (fromMs) => {
+    return this.during("pause", [pauseOf(worker)], (fromMs) => {
       const missed = (): true | undefined =>
         lease.releasedMs < Infinity ||
         lease.activeMs > fromMs + MARGIN_MS ||

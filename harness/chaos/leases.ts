@@ -59,6 +59,8 @@ const RECENT_COUNT = 500;
 const FIRST_EXPIRY_MS = 20;
 /** If more names than this are created alike under one prefix, their last part is an id. */
 const SIBLINGS_MAX = 10;
+/** An idempotency key is asked for again too, but only a few times. */
+const BLOCKED_ASKS_MIN = 5;
 
 export class Leases {
   readonly #patterns: readonly RegExp[];
@@ -130,9 +132,12 @@ export class Leases {
     return [...this.#recent].filter((lease) => mayBeLock(lease) && isGranted(lease));
   }
 
-  /** A key that `--lock-key` names, but that neither expires nor is released. */
-  permanentNamedKey(): string | undefined {
-    return this.#all.find((lease) => lease.kind.isNamed && !mayBeLock(lease))?.key;
+  /** A key without a TTL that was never released, although `--lock-key` names it or other instances ask for it. */
+  blockedKey(): string | undefined {
+    const isWanted = ({ kind, creation }: Lease): boolean =>
+      kind.isNamed ||
+      (creation === "conditional" && kind.outsiders.asked >= BLOCKED_ASKS_MIN * kind.created.conditional);
+    return this.#all.findLast((lease) => endOf(lease) === Infinity && isWanted(lease))?.key;
   }
 
   /** The nodes that the service uses for a key. */

@@ -11,7 +11,7 @@ import { majorityOf } from "../model/plan/lab-settings.ts";
 import { RandomStream } from "../model/random-stream.ts";
 import { countText } from "../report/text.ts";
 import { aim, type AimParts, type Target } from "./aim.ts";
-import { keysText } from "./coverage.ts";
+import { blockedText, keysText } from "./coverage.ts";
 import { type Injections, noticeMsOf, type Strike } from "./injections.ts";
 import { IncompleteRunError } from "./instances.ts";
 import { endOf, type Lease, type TimedEvent, ttlOf } from "./leases.ts";
@@ -54,6 +54,7 @@ const RIVAL_WAIT_MS = 10_000;
 const REUSES_MIN = 3;
 const TTL_MAX_MS = 300_000;
 const DELAYED_ACQUIRES_MAX = 8;
+const MISSES_BEFORE_PIN = 2;
 /** If this many sections have shown no key that guards them, more will not either. */
 const LEARNING_SECTIONS = 10;
 
@@ -186,7 +187,7 @@ export class Nemesis {
     const what = `the ${faultName(kind)} fault to hit a lock holder`;
     return await progress.during({ what, limitMs: isFirst ? untilMs - nowMs() : 0 }, async () => {
       for (let missCount = 0; ; missCount++) {
-        const target = await aim(this.#parts, { ...wish, isEager: missCount > 0 });
+        const target = await aim(this.#parts, { ...wish, missCount });
         if (target === undefined && !isFirst) return false;
         if (target === undefined) throw new IncompleteRunError(this.#whyMissed(kind, missCount));
         this.#checkTtl(target.lease);
@@ -197,7 +198,9 @@ export class Nemesis {
   }
 
   #whyMissed(kind: ChaosFault, missCount: number): string {
-    const { settings, instances } = this.#parts;
+    const { settings, instances, targets } = this.#parts;
+    const latest = targets.recent().at(-1);
+    if (latest !== undefined && endOf(latest) === Infinity) return blockedText(latest.key);
     const within = `within ${timeText(settings.timeout)}`;
     const hold = `hold each lock for ${timeText(instances.holdMinMs)} or more`;
     if (missCount === 0)
@@ -293,10 +296,11 @@ export class Nemesis {
 
   async #disturb(
     kind: "restart" | "clock" | "partition" | "latency",
-    { lease, worker }: Target,
+    target: Target,
     turn: Turn,
   ): Promise<boolean> {
     const { pace, nowMs } = this.#parts;
+    const { lease, worker } = target;
     const isInstant = kind === "restart" || kind === "clock";
     const nodes = this.#pickNodes(lease, turn, isInstant);
     const ttlMs = Math.min(ttlOf(lease), TTL_MAX_MS);
@@ -323,36 +327,40 @@ export class Nemesis {
     const holder = { isStalled: false };
     const onEnd = (): void =>
       void (holder.isStalled = pace.isStalled(lease.kind, worker, { atMs: nowMs(), slackMs: ttlMs }));
-    if (!(await this.#strike(turn, faults, { lease, forMs, sentence, onEnd }))) return false;
+    if (!(await this.#strike(turn, faults, { target, forMs, sentence, onEnd }))) return false;
     if (kind === "partition" && turn.isFirst && holder.isStalled)
       await this.#delayAcquires(lease, nodes, turn);
     return true;
   }
 
   /** A quick restart is over before any client gives up, so it cannot show what the service does without Redis. */
-  #takeDown({ lease }: Target, turn: Turn): Promise<boolean> {
+  #takeDown(target: Target, turn: Turn): Promise<boolean> {
     const { settings, pace } = this.#parts;
-    const nodes = this.#pickNodes(lease, turn, false);
+    const nodes = this.#pickNodes(target.lease, turn, false);
     const forMs = settings.faultDuration ?? pace.outageMs;
     const why = settings.faultDuration === undefined ? ", until common clients have given up retrying" : "";
     return this.#strike(
       turn,
       nodes.map((node) => ({ kind: "crash-node", node, downForMs: forMs })),
-      { lease, forMs, sentence: `Taking ${nodes.join(", ")} down for ${timeText(forMs)}${why}` },
+      { target, forMs, sentence: `Taking ${nodes.join(", ")} down for ${timeText(forMs)}${why}` },
     );
   }
 
   async #strike(
     turn: Turn,
     faults: readonly Fault[],
-    { sentence, ...strike }: Omit<Strike, "onHit"> & { readonly sentence: string },
+    { target, sentence, ...strike }: Pick<Strike, "forMs" | "onEnd"> & { target: Target; sentence: string },
   ): Promise<boolean> {
     const { injections, progress } = this.#parts;
-    const { lease, forMs } = strike;
+    const { lease, worker, holdMs, missCount } = target;
+    const { forMs } = strike;
+    // A short hold may always be over before the fault is in force. A pause within a long one could excuse a bug.
+    const pinned =
+      missCount >= MISSES_BEFORE_PIN && holdMs < ttlOf(lease) / 2 && !lease.isRenewed ? worker : undefined;
     const onHit = (): void => this.#tell(turn, `${sentence}.`);
     const wait = { what: `the end of the ${faultName(turn.kind)} fault`, limitMs: forMs };
     const hasHit = await progress.during(wait, () =>
-      injections.strike(turn.kind, faults, { ...strike, onHit }),
+      injections.strike(turn.kind, faults, { ...strike, lease, pinned, onHit }),
     );
     // A long fault takes no time from the others.
     if (hasHit && turn.isFirst)
@@ -392,13 +400,14 @@ export class Nemesis {
   /** A service may handle one of the errors and not the other, so the first round has both. */
   async #answerErrors(turn: Turn): Promise<void> {
     for (const reply of shuffled(["OOM", "READONLY"] as const, turn.random).slice(turn.isFirst ? 0 : 1))
-      await this.#untilHit(turn, ({ lease }) => {
+      await this.#untilHit(turn, (target) => {
+        const { lease } = target;
         const nodes = this.#pickNodes(lease, turn, false);
         const forMs = this.#lengthMs(lease, turn);
         return this.#strike(
           turn,
           nodes.map((node) => ({ kind: "errors", node, reply, forMs })),
-          { lease, forMs, sentence: `Making ${nodes.join(", ")} answer ${reply} for ${timeText(forMs)}` },
+          { target, forMs, sentence: `Making ${nodes.join(", ")} answer ${reply} for ${timeText(forMs)}` },
         );
       });
   }

@@ -24,6 +24,7 @@ test.concurrent.for([
   ["counting-leader", "SILENT=1", "pause --verify true", 0, "Lock keys: chief."],
   ["short-renewed-job", "", "failover", 0, "holds import"],
   ["plain", "HOLD_MS=10", "failover", 0, "The failover of A lost"],
+  ["plain", "HOLD_MS=10", "partition,errors --fault-duration 500ms", 0, "and 3 faults"],
   ["msetnx", "DB=1", "failover,errors", 0, "The failover of A lost"],
 ] as const)(
   "%s %s under %s exits %d",
