@@ -16,12 +16,14 @@ interface TargetParts {
 
 /** Matching sections to leases takes some milliseconds, so it is done seldom and on the latest sections. */
 const LEARN_EVERY_MS = 500;
+/** On a busy machine, it must leave the lab time to follow the commands. */
+const REST_PER_WORK = 20;
 const SECTIONS_MAX = 200;
 
 export class Targets {
   readonly #parts: TargetParts;
   #guards: ReadonlySet<KeyKind> = new Set();
-  #learnedMs = -Infinity;
+  #nextLearningMs = 0;
 
   constructor(parts: TargetParts) {
     this.#parts = parts;
@@ -30,13 +32,14 @@ export class Targets {
   /** The most recently active last. */
   recent(): readonly Lease[] {
     const { instances, leases, nowMs } = this.#parts;
-    if (nowMs() >= this.#learnedMs + LEARN_EVERY_MS && instances.hasLines()) this.#learnGuards();
+    if (nowMs() >= this.#nextLearningMs && instances.hasLines()) this.#learnGuards();
     return worthHitting(leases.recent(), instances.hasLines());
   }
 
   /** The first few sections may fit another key by chance, so each result replaces the one before. */
   #learnGuards(): void {
     const { instances, leases, nowMs, epochMs } = this.#parts;
+    const fromMs = nowMs();
     const { guarded } = proveSections({
       sections: [
         ...instances.logs.flatMap((log) => log.sections.slice(-SECTIONS_MAX)),
@@ -47,7 +50,7 @@ export class Targets {
       leases: leases.recent().toSorted((left, right) => left.fromMs - right.fromMs),
       epochMs,
     });
-    this.#learnedMs = nowMs();
+    this.#nextLearningMs = nowMs() + Math.max(LEARN_EVERY_MS, REST_PER_WORK * (nowMs() - fromMs));
     if (guarded.length === 0) return;
     for (const kind of this.#guards) kind.guardsSections = false;
     this.#guards = new Set(guarded.flat().map(({ lease }) => lease.kind));
