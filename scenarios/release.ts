@@ -131,24 +131,42 @@ const plainDelete = defineScenario({
   ],
 });
 
-/** Slow replies separate a foreign lock's GET from its DEL by more than a TTL. An atomic release needs no reply. */
+/**
+ * Once W1's release has read its key, whatever it sends next is held back until W2 has the lock. The read is the
+ * trigger, because a release may begin with other commands, such as WATCH. An atomic release has no separate read.
+ */
 function slowCompareTimeline(settings: LabSettings): Timeline {
   const { nodeCount, ttlMs } = settings;
-  const latencyMs = Math.round(ttlMs * 1.1);
-  requireNodeTimeout(settings, "S26", latencyMs + 100);
-  const slow = { ...slowRequests("W1", nodeNames(nodeCount), latencyMs), direction: "reply" } as const;
+  const nodes = nodeNames(nodeCount);
+  // On real servers, the lab needs this time to see the read and to slow the links.
+  const replyMs = Math.round(ttlMs * 0.15);
+  const requestMs = Math.round(ttlMs * 0.8);
+  requireNodeTimeout(settings, "S26", replyMs + requestMs + 100);
+  const slowReplies = { ...slowRequests("W1", nodes, replyMs), direction: "reply" } as const;
   const base = lateDeleteTimeline(settings, {
     scenario: "S26",
     holderWorkMs: Math.round(ttlMs * 0.3),
     rivalAfterMs: 20,
     rivalWaitMs: ttlMs,
-    thirdAfterMs: latencyMs + 50,
-    faults: [inject("slow-replies", after(granted("W1")), slow)],
+    thirdAfterMs: replyMs + requestMs + 50,
+    faults: [inject("slow-replies", after(granted("W1")), slowReplies)],
   });
-  return withPreconditions(base, [
+  const command = { kind: "command-run", worker: "W1" } as const;
+  const onRead = {
+    kind: "after",
+    event: { ...command, isRead: true },
+    since: event("W1", "write-invoked"),
+  } as const;
+  const faults = [...base.faults, inject("late-delete", onRead, slowRequests("W1", nodes, requestMs))];
+  return withPreconditions({ ...base, faults }, [
     inOrder(applied("slow-replies"), event("W1", "release-invoked")),
-    // A lock that gives up on its GET deletes nothing, which proves nothing.
-    inOrder({ kind: "key-deleted" }, event("W2", "write-invoked")),
+    // A lock that gives up on its read deletes nothing, which proves nothing.
+    {
+      kind: "if-applied",
+      fault: "late-delete",
+      ifSo: { earlier: granted("W2"), later: { ...command, isRead: false } },
+      otherwise: { earlier: { kind: "key-deleted" }, later: event("W2", "write-invoked") },
+    },
   ]);
 }
 
@@ -170,7 +188,7 @@ const getThenDelete = defineScenario({
       name: "plain",
       summary: "One script compares and deletes atomically.",
       foreign: {
-        summary: "W1's replies are delayed until W2 has the lock, so its release must be atomic.",
+        summary: "After W1's release reads its key, its next command is delayed until W2 has the lock.",
         settings: { nodeTimeoutMs: 3000 },
         story: slowCompareTimeline,
         // A lock that releases on one node after another adds up the delays.

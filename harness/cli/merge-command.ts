@@ -139,7 +139,10 @@ function mergeReports(reports: readonly ShardReport[], command: string): Explore
   };
   const sum = all.reduce((total, report) => addTallies(total, report.tally), EMPTY_TALLY);
   const tally = { ...sum, failedIndex: found?.index ?? sum.failedIndex };
-  const interrupted = all.some((report) => report.interrupted);
+  const ending = {
+    interrupted: all.some(({ interrupted }) => interrupted),
+    ...(all.some(({ timedOut }) => timedOut) && { timedOut: true as const }),
+  };
   return {
     schema: EXPLORE_SCHEMA,
     command,
@@ -147,11 +150,11 @@ function mergeReports(reports: readonly ShardReport[], command: string): Explore
     shards: [{ number: 1, count: 1 }],
     // Shards run in parallel.
     durationMs: Math.max(...all.map(({ durationMs }) => durationMs)),
-    interrupted,
+    ...ending,
     tally,
     found,
     ...others,
-    exitCode: exploreExitCode({ tally, found, ...others, interrupted }),
+    exitCode: exploreExitCode({ tally, found, ...others, ...ending }),
   };
 }
 

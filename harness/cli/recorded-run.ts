@@ -24,6 +24,10 @@ export interface RecordedRun {
   readonly backend: string | undefined;
   /** Present for deterministic backends only. */
   readonly recorded: { readonly digest: string; readonly labVersion: string } | undefined;
+  /** Set if the run failed: its worst causes, and the first rule that it broke. Older results name no cause or code. */
+  readonly failure?:
+    | { readonly causes: readonly string[]; readonly checker: string; readonly code: string | undefined }
+    | undefined;
 }
 
 /** Earlier versions stored the schedules of a search under these names, and without their promises. */
@@ -40,7 +44,17 @@ const RESULT_SCHEMA = z.object({
   digest: z.string().optional(),
   labVersion: z.string().optional(),
   scheduleDigest: z.string().nullish(),
-  checkers: z.array(z.object({ checker: CHECKER_ID_SCHEMA, expected: z.enum(["valid", "invalid", "any"]) })),
+  checkers: z.array(
+    z.object({
+      checker: CHECKER_ID_SCHEMA,
+      expected: z.enum(["valid", "invalid", "any"]),
+      met: z.boolean().optional(),
+      verdict: z
+        .object({ evidence: z.array(z.object({ code: z.string().optional() })).optional() })
+        .optional(),
+    }),
+  ),
+  diagnoses: z.array(z.object({ code: z.string(), severity: z.string().optional() })).optional(),
 });
 
 /** @param path a `schedule.json`, or a run folder that contains one. */
@@ -77,9 +91,19 @@ function resultBeside(file: string, schedule: unknown): Omit<RecordedRun, "file"
   return {
     expect: Object.fromEntries(checkers.map(({ checker, expected }) => [checker, expected])),
     failOn,
+    failure: failureOf(data),
     title,
     summary,
     backend,
     recorded: digest === undefined || labVersion === undefined ? undefined : { digest, labVersion },
   };
+}
+
+function failureOf({ checkers, diagnoses = [] }: z.infer<typeof RESULT_SCHEMA>): RecordedRun["failure"] {
+  const broken = checkers.find(({ met, verdict }) => met === false && verdict?.evidence !== undefined);
+  if (broken === undefined) return undefined;
+  const causes = diagnoses
+    .filter(({ severity }) => severity === diagnoses[0]?.severity)
+    .map(({ code }) => code);
+  return { causes, checker: broken.checker, code: broken.verdict?.evidence?.[0]?.code };
 }

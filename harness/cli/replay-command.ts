@@ -15,6 +15,7 @@ import type { ReplayOptions } from "./command-options.ts";
 import type { CliContext, Invocation } from "./context.ts";
 import { isSamePlace } from "./read-file.ts";
 import { readRecordedRun, type RecordedRun } from "./recorded-run.ts";
+import { searchNearby } from "./replay-nearby.ts";
 import { runAndReport } from "./run-and-report.ts";
 
 export async function replayCommand(
@@ -32,18 +33,28 @@ export async function replayCommand(
   const options = { ...given, backend: given.backend ?? backendFor(recorded) };
   const adapter = await adapterFor(recorded, options);
   if (adapter === undefined) assertLockIsThere(recorded.plan.strategy);
+  const nearby =
+    options.backend === "simulated" && adapter === undefined
+      ? await searchNearby(recorded, {
+          backend: await context.lab.createBackend("simulated", {}),
+          labVersion: context.version,
+        })
+      : undefined;
+  const plan = nearby?.plan ?? recorded.plan;
   const request = {
-    scenarios: [scenarioOf(recorded)],
+    scenarios: [scenarioOf({ ...recorded, plan })],
     named: true,
     variants: [],
     overrides: {},
     repeat: options.repeat,
     concurrency: options.concurrency,
-    seed: recorded.plan.seed,
+    seed: plan.seed,
     failOn: recorded.failOn,
   };
   const finish = (run: RunResult): RunResult => ({
-    ...compared(run, recorded, context.version),
+    ...(nearby === undefined
+      ? compared(run, recorded, context.version)
+      : { ...run, notes: [nearby.note, ...(run.notes ?? [])] }),
     replay: replayOf(file, [run.backend, ...replayArguments(options)]),
   });
   return await runAndReport({ request, options, command, finish, adapter }, context);

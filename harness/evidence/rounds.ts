@@ -6,7 +6,7 @@ import { groupBy } from "../model/group-by.ts";
 import type { EventOf, NodeName, WorkerId } from "../model/history/event.ts";
 import { eventsAmong, eventsOf } from "../model/history/events-of.ts";
 import { type History, oncePerHistory } from "../model/history/history.ts";
-import { isScript, READS } from "./commands/command-table.ts";
+import { isScript } from "./commands/command-table.ts";
 import { type Call, callsOf } from "./leases/calls.ts";
 import { linkOutages, nodeOutages } from "./outages.ts";
 
@@ -17,9 +17,9 @@ export interface Round {
   readonly worker: WorkerId;
   /** Such as `SET NX`, or `the script`. */
   readonly name: string;
-  /** The worker's calls that were open when it was sent. `undefined` if that is unknown. */
+  /** The calls that may have sent it: none for a background task. `undefined` if that is unknown. */
   readonly calls: readonly Call[] | undefined;
-  /** The only open call. */
+  /** The only such call. */
   readonly call: Call | undefined;
   readonly commands: [CommandRun, ...CommandRun[]];
   readonly writes: KeyWrite[];
@@ -78,8 +78,7 @@ export const roundsIn = (history: History, call: Call): readonly Round[] =>
 
 export const sentAtMs = ({ sentAtMs: sentMs, atMs }: CommandRun): number => sentMs ?? atMs;
 
-export const isRead = ({ commands: [{ command }] }: Round): boolean =>
-  Object.hasOwn(READS, command.toLowerCase());
+export const isRead = ({ commands }: Round): boolean => commands[0].isRead === true;
 
 /** The nodes that said no with an ordinary reply. */
 export const refusersOf = ({ commands }: Round): readonly NodeName[] =>

@@ -45,6 +45,8 @@ export interface SearchRules {
   readonly failOn?: Severity | undefined;
   /** Shrinks to the cause with this code instead of to the main finding. */
   readonly code?: string | undefined;
+  /** Ends the shrinking early. */
+  readonly isOverdue?: (() => boolean) | undefined;
 }
 
 /** @returns `undefined` if the schedule has no finding. */
@@ -58,7 +60,8 @@ export function counterexampleFrom(
   if (first.finding === undefined) return undefined;
   const shrunk = shrinkSchedule(withPromises(first.plan), {
     allow,
-    fails: (smaller) => failsAlike(checkSchedule(smaller, failOn), first, code),
+    fails: (smaller) =>
+      rules.isOverdue?.() !== true && failsAlike(checkSchedule(smaller, failOn), first, code),
     triesMax,
   });
   const checked = checkSchedule(shrunk.plan, failOn);

@@ -70,13 +70,19 @@ export async function exploreOnServers(search: ServerSearch): Promise<ServerFind
     supportedSchedules(search).map(({ index, plan }) =>
       limit(async () => {
         if (signal.aborted || index > lowestFailed) return;
-        const result = await execute({ index, plan }, search).catch((error: unknown) => {
-          if (!(error instanceof UnsupportedError)) throw error;
-          // Only a worker can tell that a module has no `extend` or is re-entrant.
-          const workers = plan.workers.map((worker) => plainWorker(worker));
-          simplified.add(index);
-          return execute({ index, plan: { ...plan, workers, staging: [] } }, search);
-        });
+        const result = await execute({ index, plan }, search)
+          .catch((error: unknown) => {
+            if (!(error instanceof UnsupportedError)) throw error;
+            // Only a worker can tell that a module has no `extend` or is re-entrant.
+            const workers = plan.workers.map((worker) => plainWorker(worker));
+            simplified.add(index);
+            return execute({ index, plan: { ...plan, workers, staging: [] } }, search);
+          })
+          .catch((error: unknown) => {
+            // A search that is stopped keeps the schedules that had ended.
+            if (!signal.aborted) throw error;
+          });
+        if (result === undefined) return;
         executed.push(result);
         lowestFailed = Math.min(
           lowestFailed,

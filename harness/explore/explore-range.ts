@@ -50,6 +50,7 @@ const RUNAWAYS_MAX = 5;
 export function exploreBlock(
   { fromIndex, toIndex }: { readonly fromIndex: number; readonly toIndex: number },
   options: SearchOptions,
+  onSchedule?: (soFar: Tally, hasFinding: boolean) => void,
 ): Tally {
   let tally = EMPTY_TALLY;
   let runawayCount = 0;
@@ -60,6 +61,7 @@ export function exploreBlock(
       tally,
       mayHideWorse(checked, options) ? { ...own, failedIndex: undefined, lateIndex: index } : own,
     );
+    onSchedule?.(tally, checked.finding !== undefined);
     if (tally.failedIndex !== undefined) break;
     if (own.causes !== undefined && isRunaway(checked)) runawayCount += 1;
   }

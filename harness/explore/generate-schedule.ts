@@ -37,7 +37,7 @@ import {
 } from "./generate-faults.ts";
 import { after, type Draft } from "./pattern.ts";
 import { withAnyPattern } from "./patterns.ts";
-import { scaledToLease } from "./scale-schedule.ts";
+import { fittedToLock } from "./scale-schedule.ts";
 import { withSpreadFault } from "./spread-fault.ts";
 
 export interface GeneratorOptions {
@@ -54,6 +54,7 @@ export interface GeneratorOptions {
   readonly failOn?: Severity | undefined;
   /** Set for a lock whose leases have this length, whatever the TTL. */
   readonly leaseMs?: number;
+  readonly keyOutlivesLease?: true;
 }
 
 export const NODES_MAX = 7;
@@ -86,7 +87,7 @@ export function generateSchedule(index: number, options: GeneratorOptions): RunP
   const varied = isForeignLock(options.strategy)
     ? withSecondCaller(plan, stream.fork("second caller"))
     : plan;
-  return scaledToLease(varied, options.leaseMs);
+  return fittedToLock(varied, options);
 }
 
 /** @param seed the seed of the run itself. */
@@ -362,6 +363,6 @@ function probeOf({ ttlMs }: LabSettings, atMs: number): WorkerPlan {
     ttlMs,
     workMs: 0,
     waitMs: HEALED_MS,
-    startWhen: { kind: "at", atMs },
+    startWhen: { kind: "at", atMs, calmWithinMs: HEALED_MS },
   };
 }

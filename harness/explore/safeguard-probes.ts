@@ -6,7 +6,7 @@ import { DEFAULT_SETTINGS, type LabSettings, majorityOf, nodeNames } from "../mo
 import type { RunPlan } from "../model/plan/run-plan.ts";
 import type { CauseCode } from "../verdict/causes/cause-table.ts";
 import type { GeneratorOptions } from "./generate-schedule.ts";
-import { scaledToLease } from "./scale-schedule.ts";
+import { fittedToLock } from "./scale-schedule.ts";
 
 export interface Probe {
   readonly plan: RunPlan;
@@ -69,8 +69,11 @@ export function safeguardProbes({
   strategy,
   seed,
   nodeCount,
-  leaseMs,
-}: Pick<GeneratorOptions, "strategy" | "seed" | "nodeCount" | "leaseMs">): readonly Probe[] {
+  ...measured
+}: Pick<
+  GeneratorOptions,
+  "strategy" | "seed" | "nodeCount" | "leaseMs" | "keyOutlivesLease"
+>): readonly Probe[] {
   const nodes = nodeNames(nodeCount ?? 3);
   const settings: LabSettings = {
     ...DEFAULT_SETTINGS,
@@ -99,6 +102,6 @@ export function safeguardProbes({
       demands: { contention: true, events: [] },
       limitMs: 5 * TTL_MS,
     });
-    return { codes, plan: scaledToLease(plan, leaseMs) };
+    return { codes, plan: fittedToLock(plan, measured) };
   });
 }

@@ -6,8 +6,19 @@ import type { RunPlan } from "../model/plan/run-plan.ts";
 const ROUND_TRIPS_MS = 10;
 const TTL_FIELDS = new Set(["ttlMs", "extendMs"]);
 
+/** Adds what was measured about the lock to a schedule. */
+export function fittedToLock(
+  plan: RunPlan,
+  { leaseMs, keyOutlivesLease }: { readonly leaseMs?: number; readonly keyOutlivesLease?: true },
+): RunPlan {
+  return scaledToLease(
+    keyOutlivesLease ? { ...plan, settings: { ...plan.settings, keyOutlivesLease } } : plan,
+    leaseMs,
+  );
+}
+
 /** Every TTL becomes `leaseMs`, and the other times keep their proportion to it. */
-export function scaledToLease(plan: RunPlan, leaseMs: number | undefined): RunPlan {
+function scaledToLease(plan: RunPlan, leaseMs: number | undefined): RunPlan {
   if (leaseMs === undefined) return plan;
   const factor = leaseMs / plan.settings.ttlMs;
   const scaled = JSON.stringify(plan, (field, value: unknown) => {

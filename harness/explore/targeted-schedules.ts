@@ -26,10 +26,14 @@ const TARGETS: Readonly<Record<string, string>> = {
 export function targetedSchedules(
   catalogue: readonly Scenario[],
   backend: Backend,
-  { strategy, seed, allow, faultsMax, nodeCount, leaseMs }: GeneratorOptions,
+  { strategy, seed, allow, faultsMax, nodeCount, leaseMs, keyOutlivesLease }: GeneratorOptions,
 ): readonly RunPlan[] {
   const scenarios = Object.keys(TARGETS).flatMap((id) => catalogue.filter((scenario) => scenario.id === id));
-  const overrides = { ...(nodeCount && { nodeCount }), ...(leaseMs !== undefined && { ttlMs: leaseMs }) };
+  const overrides = {
+    ...(nodeCount && { nodeCount }),
+    ...(leaseMs !== undefined && { ttlMs: leaseMs }),
+    ...(keyOutlivesLease && { keyOutlivesLease }),
+  };
   return listRuns({
     scenarios,
     backend,

@@ -77,6 +77,8 @@ export interface PoolRequest {
 interface Answer {
   readonly block: Block;
   readonly tally: Tally;
+  /** False while the thread is still in the block. */
+  readonly isDone: boolean;
 }
 
 /** @throws what a thread threw: a fault of ours. */
@@ -114,12 +116,12 @@ class PoolProgress {
     return block;
   }
 
-  take({ block, tally }: Answer): boolean {
+  take({ block, tally, isDone }: Answer): boolean {
+    this.#scheduleCount += tally.scheduleCount - (this.#tallies.get(block.number)?.scheduleCount ?? 0);
     this.#tallies.set(block.number, tally);
     if (tally.failedIndex !== undefined) this.#lowestFailed = Math.min(this.#lowestFailed, block.number);
-    this.#scheduleCount += tally.scheduleCount;
     this.#request.onProgress(this.#scheduleCount);
-    return true;
+    return isDone;
   }
 
   /** Blocks above the lowest that failed may or may not have been explored: they do not count. */

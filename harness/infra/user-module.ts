@@ -6,8 +6,8 @@ import { pathToFileURL } from "node:url";
 import { UsageError } from "../model/errors.ts";
 import { packageRoot } from "./paths.ts";
 
-const TYPESCRIPT = [".ts", ".mts"];
-const JAVASCRIPT = [".js", ".mjs"];
+const TYPESCRIPT = [".ts", ".mts", ".cts"];
+const JAVASCRIPT = [".js", ".mjs", ".cjs"];
 /** A TypeScript file outside an ESM package arrives as CommonJS, its exports one `default` deeper. */
 const DEFAULTS_MAX = 2;
 const OURS = "redlock-lab";
@@ -37,7 +37,9 @@ export function loadFailure(path: string, cause: unknown): UsageError {
 export function userFile(path: string, what: string): string {
   const file = resolve(path);
   if (![...TYPESCRIPT, ...JAVASCRIPT].includes(extname(file))) {
-    throw new UsageError(`${path} is not a ${what} module: its name has to end with .ts, .mts, .js or .mjs.`);
+    throw new UsageError(
+      `${path} is not a ${what} module: its name has to end with .ts, .mts, .cts, .js, .mjs or .cjs.`,
+    );
   }
   if (!existsSync(file) || !statSync(file).isFile()) throw new UsageError(`There is no file ${path}.`);
   return file;

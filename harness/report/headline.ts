@@ -1,7 +1,8 @@
 /** Summarises runs and verdicts as data and short phrases, for use in any report format. */
 import { hasCalls } from "../model/history/history.ts";
 import { isForeignLock } from "../clients/libraries.ts";
-import { areRelated } from "./causes.ts";
+import { ownHarmOf } from "../verdict/causes/cause.ts";
+import { areRelated, type RunCause } from "./causes.ts";
 import { type Finding, findingsOf, harmlessTokenFinding, keptEveryUpdate } from "./findings.ts";
 import type { CheckerResult, RunOutcome, RunResult } from "../verdict/run-result.ts";
 
@@ -172,12 +173,12 @@ export function variantRow({ run, headline, matched, total }: VariantSummary): r
 }
 
 /** The harm that one cause did. A run with several causes has only the worst harm as its headline. */
-export function harmOf(run: RunResult, { seqs }: { readonly seqs: readonly number[] }): string {
+export function harmOf(run: RunResult, { code, seqs }: Pick<RunCause, "code" | "seqs">): string {
   const { header, events } = run;
   const [finding] = findingsOf(run).flatMap((one): readonly Finding[] => {
     const related =
       header && one.evidence.find((evidence) => areRelated(seqs, evidence.seqs, { header, events }));
     return related === undefined ? [] : [{ ...one, evidence: [related] }];
   });
-  return finding === undefined ? headlineOf(run).text : violationText(finding, run);
+  return ownHarmOf(code) ?? (finding === undefined ? headlineOf(run).text : violationText(finding, run));
 }

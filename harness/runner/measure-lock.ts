@@ -2,6 +2,7 @@
  * Measures a user's lock before it is tested, with a few runs on healthy nodes: how many nodes it uses, how long a
  * dead holder blocks a rival, and whether a live one renews.
  */
+import pLimit from "p-limit";
 import type { Backend, CompletedRun } from "../backends/backend.ts";
 import { adapterClientOf, isLockPath } from "../clients/libraries.ts";
 import { isSingleServerError, keyOfResource, NO_KEY } from "../clients/module/key-layout.ts";
@@ -22,6 +23,8 @@ interface MeasuredLock {
   readonly leaseMs?: number;
   /** Set if the lease is `leaseMs` at longer TTLs too. */
   readonly isFixed?: true;
+  /** Set if a rival gets in long before the key expires. */
+  readonly keyOutlivesLease?: true;
   /** All that was learned. */
   readonly sentence: string;
 }
@@ -32,6 +35,8 @@ export interface LockToMeasure {
   /** The number of nodes, if the user chose one. */
   readonly nodeCount: number | undefined;
   readonly signal: AbortSignal;
+  /** Default: 1, because runs with `--port-base` need the same ports. */
+  readonly concurrency?: number;
 }
 
 const TTLS_MS = [1_000, 5_000] as const;
@@ -44,6 +49,8 @@ const EQUAL_SHARE = 0.02;
 const RETRY_MS = 150;
 const REAL_WAIT_MAX_MS = 65_000;
 const BISECTIONS = 15;
+/** Taking over an old lease may need a few more round trips than taking a free key. A simulated one takes about 4 ms. */
+const TAKEOVER_MS = 30;
 
 /** Libraries and built-in clients are known. */
 export function needsMeasuring(strategy: string): boolean {
@@ -79,18 +86,22 @@ async function measureOn(lock: LockToMeasure): Promise<MeasuredLock> {
   );
   const isScaled = shortMs >= LEASE_MIN_MS && (isFixed ? !overclaims : hasFloor);
   const leaseMs = Math.min(shortMs, longMs);
+  const keyOutlivesLease =
+    shortMs >= LEASE_MIN_MS && (expirySetBy(survey, "W1") ?? 0) > 2 * shortMs + MARGIN_MS;
   const facts = [
     keysText(survey),
     isFixed
-      ? `a dead holder blocks it for ${secondsText(leaseMs)} at any TTL`
+      ? `A dead holder blocks it for ${secondsText(leaseMs)} at any TTL`
       : blockingText(shortMs, longMs),
+    ...(keyOutlivesLease ? ["The key itself lives longer than that"] : []),
     ...(await renewalText(lock, survey, shortMs)),
-    ...(isScaled ? [`schedules are scaled to a TTL of ${secondsText(leaseMs)}`] : []),
+    ...(isScaled ? [`The schedules are scaled to a TTL of ${secondsText(leaseMs)}`] : []),
   ];
   return {
     ...nodes,
     ...(isScaled && { leaseMs, ...(isFixed && { isFixed }) }),
-    sentence: `Measured: ${facts.join("; ")}.`,
+    ...(keyOutlivesLease && { keyOutlivesLease }),
+    sentence: `Measured: ${facts.join(". ")}.`,
   };
 }
 
@@ -110,17 +121,15 @@ function leaseLengths(lock: LockToMeasure, survey: CompletedRun): Promise<readon
   // Real time is spent only if the keys do not already follow the TTL.
   if (!lock.backend.isDeterministic && shortMs !== null && longMs !== null && longMs > 3 * shortMs)
     return Promise.resolve([shortMs, longMs].map(rounded));
-  return Promise.all(
-    TTLS_MS.map(async (ttlMs, index) => {
-      if (lock.backend.isDeterministic) return rounded(await bisectLease(lock, ttlMs));
-      const expiryMs = expiries[index] ?? Infinity;
-      const isEndless = expiryMs === Infinity && survey.header.opaqueKeys !== true;
-      const waitMs = Math.min(REAL_WAIT_MAX_MS, (isEndless ? ttlMs : expiryMs) + MARGIN_MS);
-      const { blockedMs } = await succeedDeadHolder(lock, ttlMs, { delayMs: 0, waitMs });
-      if (blockedMs > expiryMs - RETRY_MS) return rounded(expiryMs);
-      return Math.abs(blockedMs - ttlMs) < RETRY_MS ? ttlMs : rounded(Math.max(0, blockedMs - RETRY_MS));
-    }),
-  );
+  return pLimit(lock.concurrency ?? 1).map(TTLS_MS, async (ttlMs, index) => {
+    if (lock.backend.isDeterministic) return rounded(await bisectLease(lock, ttlMs));
+    const expiryMs = expiries[index] ?? Infinity;
+    const isEndless = expiryMs === Infinity && survey.header.opaqueKeys !== true;
+    const waitMs = Math.min(REAL_WAIT_MAX_MS, (isEndless ? ttlMs : expiryMs) + MARGIN_MS);
+    const { blockedMs } = await succeedDeadHolder(lock, ttlMs, { delayMs: 0, waitMs });
+    if (blockedMs > expiryMs - RETRY_MS) return rounded(expiryMs);
+    return Math.abs(blockedMs - ttlMs) < RETRY_MS ? ttlMs : rounded(Math.max(0, blockedMs - RETRY_MS));
+  });
 }
 
 /** The expiry that the worker's acquire left on its key. */
@@ -137,13 +146,18 @@ async function bisectLease(lock: LockToMeasure, ttlMs: number): Promise<number> 
   let [lowMs, highMs] = [1, TTL_MAX_MS + RETRY_MS];
   const { tookMs } = await succeedDeadHolder(lock, ttlMs, { delayMs: highMs, waitMs: MARGIN_MS });
   if (tookMs === Infinity) return Infinity;
+  let leaseMs = highMs;
   for (let step = 0; step < BISECTIONS; step++) {
     const delayMs = Math.sqrt(lowMs * highMs);
     const rival = await succeedDeadHolder(lock, ttlMs, { delayMs, waitMs: Math.ceil(2 * tookMs) });
-    if (rival.tookMs <= tookMs + 2) highMs = delayMs;
-    else lowMs = delayMs;
+    if (rival.tookMs > tookMs + TAKEOVER_MS) lowMs = delayMs;
+    else {
+      highMs = delayMs;
+      // The extra time may also have been a short wait for the lease to end.
+      leaseMs = Math.min(leaseMs, delayMs + Math.max(0, rival.tookMs - tookMs));
+    }
   }
-  return Math.min(highMs, TTL_MAX_MS);
+  return Math.min(leaseMs, TTL_MAX_MS);
 }
 
 /** W1 is killed at its grant, and W2 asks `delayMs` later. Both times are `Infinity` if W2 did not get in. */
@@ -206,7 +220,11 @@ async function renewalText(lock: LockToMeasure, survey: CompletedRun, leaseMs: n
   const [, rival] = eventsOf(run, "acquire-granted");
   const release = eventsOf(run, "release-invoked").find(({ worker }) => worker === "W1");
   if (release === undefined) return [];
-  return [rival !== undefined && rival.seq < release.seq ? "a live one does not renew" : "a live one renews"];
+  return [
+    rival !== undefined && rival.seq < release.seq
+      ? "A live holder does not renew it"
+      : "A live holder renews it",
+  ];
 }
 
 function keysText({ header, keyLayout = NO_KEY }: CompletedRun): string {
@@ -220,9 +238,10 @@ function keysText({ header, keyLayout = NO_KEY }: CompletedRun): string {
 }
 
 function blockingText(...lengthsMs: readonly number[]): string {
+  if (lengthsMs.every((ms, at) => ms === TTLS_MS[at])) return "A dead holder blocks it for one TTL";
   if (lengthsMs.every((ms) => ms === Infinity))
-    return "a dead holder blocks it for longer than the lab waits";
-  return `a dead holder blocks it for ${lengthsMs.map(secondsText).join(" and ")} at TTLs of ${TTLS_MS.map(secondsText).join(" and ")}`;
+    return "A dead holder blocks it for longer than the lab waits";
+  return `A dead holder blocks it ${TTLS_MS.map((ttlMs, at) => `for ${secondsText(lengthsMs[at] ?? Infinity)} at a TTL of ${secondsText(ttlMs)}`).join(", and ")}`;
 }
 
 /** To three digits, and no finer than the 10 ms that a round trip can blur. */

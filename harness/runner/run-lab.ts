@@ -41,17 +41,22 @@ export async function runAll(request: LabRequest, checkers: Checkers): Promise<r
     listRuns(request).some(({ plan, whyNot }) => plan !== undefined && whyNot === undefined && isRedis(plan));
   if (strategy === undefined || !needsMeasuring(strategy) || !usesRedis())
     return await runListed({ ...request, measured: {} }, checkers);
-  const lock = await measureLock({ backend, strategy, nodeCount: overrides.nodeCount, signal }).catch(
-    (cause: unknown) => {
-      if (cause instanceof UsageError) throw cause;
-      // The runs report an interruption, or servers that do not start.
-      return undefined;
-    },
-  );
+  const lock = await measureLock({
+    concurrency: request.concurrency,
+    backend,
+    strategy,
+    nodeCount: overrides.nodeCount,
+    signal,
+  }).catch((cause: unknown) => {
+    if (cause instanceof UsageError) throw cause;
+    // The runs report an interruption, or servers that do not start.
+    return undefined;
+  });
   const measured = {
     ...(lock?.nodeCount !== undefined &&
       clientOf(strategy).nodeCount === undefined && { nodeCount: lock.nodeCount }),
     ...(lock?.leaseMs !== undefined && { ttlMs: lock.leaseMs }),
+    ...(lock?.keyOutlivesLease && { keyOutlivesLease: lock.keyOutlivesLease }),
   };
   const runs = await runListed({ ...request, measured, overrides: { ...measured, ...overrides } }, checkers);
   return runs.map((run) =>

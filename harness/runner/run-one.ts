@@ -16,6 +16,7 @@ import { holdsOf } from "../evidence/leases/holds.ts";
 import { votersOf } from "../evidence/keys/key-lives.ts";
 import { endOfRun } from "../evidence/moment.ts";
 import { workerDeaths, workerPauses } from "../evidence/outages.ts";
+import { applied } from "../model/plan/builders.ts";
 import type { RunPlan, Precondition } from "../model/plan/run-plan.ts";
 import type { Expectations } from "../model/plan/scenario.ts";
 import type { Severity } from "../model/severity.ts";
@@ -178,6 +179,13 @@ function unmet(history: History, condition: Precondition): string | undefined {
       return notGrantedBy(history, condition.worker, condition.nodes);
     case "order":
       return notInOrder(history.events, condition.earlier, condition.later);
+    case "if-applied": {
+      const { events } = history;
+      const isApplied = events.some((event) => matchesPattern(event, applied(condition.fault)));
+      const { earlier, later } = isApplied ? condition.ifSo : condition.otherwise;
+      const first = events.findIndex((event) => matchesPattern(event, earlier));
+      return notInOrder(events.slice(Math.max(0, first)), earlier, later);
+    }
   }
 }
 

@@ -1,6 +1,7 @@
 /** Decides when a scenario that a foreign lock never got into is skipped, instead of being inconclusive. */
 import { eventsOf } from "../model/history/events-of.ts";
 import type { History } from "../model/history/history.ts";
+import { patternsOf } from "../model/faults/trigger.ts";
 import type { RunPlan } from "../model/plan/run-plan.ts";
 import { holdsByValue } from "../evidence/leases/holds.ts";
 import { keyLives } from "../evidence/keys/key-lives.ts";
@@ -40,9 +41,7 @@ function watchesKeys({ faults, workers, staging, demands }: RunPlan): boolean {
   const triggers = [...faults.map(({ when }) => when), ...workers.map(({ startWhen }) => startWhen)];
   return [
     ...triggers.flatMap((trigger) => (trigger.kind === "after" ? trigger.event : [])),
-    ...staging.flatMap((condition) =>
-      condition.kind === "order" ? [condition.earlier, condition.later] : [],
-    ),
+    ...staging.flatMap(patternsOf),
     ...demands.events,
   ].some(({ kind }) => kind.startsWith("key-"));
 }

@@ -54,9 +54,9 @@ test("histories check with the same verdicts", async () => {
 });
 
 test("a counterexample that depended on the earlier handshake's timing does not pass silently", async () => {
-  const { out } = await redlockLab(["replay", pathOf("3ac8e8d/explore-clock-jump-1")], { cwd });
+  const { exitCode, out } = await redlockLab(["replay", pathOf("3ac8e8d/explore-clock-jump-1")], { cwd });
 
-  expect(out).toMatch(/0\.1\.0\srecorded\sanother\shistory/);
+  expect(exitCode, out).toBe(1);
 });
 
 test.each([

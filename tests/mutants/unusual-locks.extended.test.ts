@@ -50,7 +50,7 @@ describe("in simulation", { timeout: 120_000 }, () => {
     ["own-keys", undefined, /no single key/],
     ["fixed-ttl", 30_000, /30 s at any TTL/],
     ["fixed-semaphore", 20_000, /collection.*20 s at any TTL/],
-    ["fixed-renewing", 9_000, /a live one renews/],
+    ["fixed-renewing", 9_000, /A live holder renews/],
     ["minimum-ttl", 4_000, /4 s and 5 s/],
     ["bug-claims-ttl", undefined, /0.4 s at any TTL/],
     ["bug-endless-set", undefined, /longer than the lab waits/],

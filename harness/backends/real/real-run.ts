@@ -248,6 +248,7 @@ function headerOf(
     retryCapMs: RETRY.retryCapMs,
     fencing,
     ...(keyLayout.isOpaque && { opaqueKeys: true }),
+    ...(plan.settings.keyOutlivesLease && { keyOutlivesLease: true }),
     nodeStampUncertaintyMs: NODE_STAMP_UNCERTAINTY_MS + clockUncertaintyMs,
     schedulingGraceMs: SCHEDULING_GRACE_MS,
   });

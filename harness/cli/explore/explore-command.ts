@@ -7,7 +7,7 @@ import { explorePool } from "../../host/thread-pool.ts";
 import { countText } from "../../report/text.ts";
 import { WHOLE } from "../../runner/lab-request.ts";
 import { createSimulatedBackend } from "../../simulation/whole-stack/whole-stack.ts";
-import { type CliContext, liveLine, type Invocation } from "../context.ts";
+import { type CliContext, type Invocation } from "../context.ts";
 import { listenForInterruption } from "../interruption.ts";
 import { openSearchFolder } from "../results-folder.ts";
 import { type Searched, showEveryCause } from "./every-cause.ts";
@@ -22,6 +22,7 @@ import {
 } from "./explore-report.ts";
 import { withMeasuredLock } from "./measured-lock.ts";
 import { showFound, reportSearch, type SearchPlace } from "./print-search.ts";
+import { SearchClock } from "./search-clock.ts";
 
 export const EXPLORE_FILE = "explore.json";
 
@@ -30,6 +31,7 @@ export async function exploreCommand(
   context: CliContext,
 ): Promise<number> {
   const startedMs = context.nowMs();
+  const clock = new SearchClock(options, context);
   const folder = openSearchFolder(options.out, context, options.junit);
   const question = await withMeasuredLock(parametersOf(options, context), {
     backend: createSimulatedBackend(),
@@ -37,15 +39,13 @@ export async function exploreCommand(
     options,
     context,
   });
-  const { tally, interrupted } = await search(options, question, context);
+  const { tally, ...ending } = await search(question, { options, context, clock });
   const durationMs = Math.round(context.nowMs() - startedMs);
-  const show = { options, folder };
+  const show = { options: { ...options, isOverdue: clock.isOverdue }, folder };
+  const probes = !ending.interrupted && ending.timedOut !== true && (options.shard?.number ?? 1) === 1;
   const { failedIndex: index } = tally;
   const shown = findsEveryCause(question)
-    ? await showEveryCause(
-        simulated(question, tally, !interrupted && (options.shard?.number ?? 1) === 1),
-        show,
-      )
+    ? await showEveryCause(simulated(question, tally, { probes, clock }), show)
     : {
         found: index === undefined ? null : showFound(generateSchedule(index, question), { ...show, index }),
       };
@@ -54,11 +54,11 @@ export async function exploreCommand(
     command,
     question,
     durationMs,
-    interrupted,
+    ...ending,
     tally,
     ...shown,
     shards: [options.shard ?? WHOLE],
-    exitCode: exploreExitCode({ tally, ...shown, interrupted }),
+    exitCode: exploreExitCode({ tally, ...shown, ...ending }),
   };
   return reportExploration(report, { folder, options, context });
 }
@@ -66,41 +66,46 @@ export async function exploreCommand(
 /** There may be many causes, so each gets fewer attempts than a single finding. */
 const TRIES_MAX = 200;
 
-function simulated(question: ExploreParameters, tally: Tally, probes: boolean): Searched {
+function simulated(
+  question: ExploreParameters,
+  tally: Tally,
+  { probes, clock: { isOverdue } }: { readonly probes: boolean; readonly clock: SearchClock },
+): Searched {
   return {
     question,
     tally,
     planOf: (index) => generateSchedule(index, question),
     shrink: (plan, _index, code) =>
-      Promise.resolve(counterexampleFrom(plan, { ...question, code }, TRIES_MAX)),
+      Promise.resolve(counterexampleFrom(plan, { ...question, code, isOverdue }, TRIES_MAX)),
     probe: (plan) => Promise.resolve(probes ? checkSchedule(plan, "safeguard") : undefined),
   };
 }
 
 async function search(
-  { shard = WHOLE, threads, json }: ExploreOptions,
   question: ExploreParameters,
-  context: CliContext,
-): Promise<{ readonly tally: Tally; readonly interrupted: boolean }> {
-  const output = json ? context.err : context.out;
+  {
+    options,
+    context,
+    clock,
+  }: { readonly options: ExploreOptions; readonly context: CliContext; readonly clock: SearchClock },
+): Promise<Pick<ExploreReport, "tally" | "interrupted" | "timedOut">> {
   const interruption = listenForInterruption(context);
-  const { signal } = interruption;
-  const blocks = blocksOf(question.schedules, shard);
+  const blocks = blocksOf(question.schedules, options.shard ?? WHOLE);
   const planned = blocks.reduce((sum, { fromIndex, toIndex }) => sum + toIndex - fromIndex, 0);
   try {
-    const tally = await explorePool({
-      options: question,
-      blocks,
-      threadCount: threads,
-      signal,
-      onProgress: (count) => {
-        liveLine(output, `${count} of ${planned} schedules`);
-      },
-    });
-    return { tally, interrupted: signal.aborted };
+    const { result: tally, isCut } = await clock.limit(interruption.signal, (signal) =>
+      explorePool({
+        options: question,
+        blocks,
+        threadCount: options.threads,
+        signal,
+        onProgress: (count) => clock.showProgress(count, planned),
+      }),
+    );
+    const isShort = isCut && tally.scheduleCount < planned;
+    return { tally, interrupted: interruption.signal.aborted, ...(isShort && { timedOut: true }) };
   } finally {
     interruption.stopListening();
-    liveLine(output, "");
   }
 }
 

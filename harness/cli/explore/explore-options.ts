@@ -39,9 +39,10 @@ export interface ExploreOptions extends ImageOptions, ExternalFlags, ExecFlag {
   readonly faultsMax?: number;
   readonly threads: number;
   readonly exhaustive?: true;
-  /** The next three only with `exhaustive`; defaults: `EXHAUSTIVE_DEFAULTS`. */
+  /** The next two only with `exhaustive`; defaults: `EXHAUSTIVE_DEFAULTS`. */
   readonly faults?: number;
   readonly messages?: number;
+  /** Default: none, or that of `EXHAUSTIVE_DEFAULTS`. */
   readonly seconds?: number;
   readonly shard?: Shard;
   readonly out?: string;
@@ -66,7 +67,7 @@ export const FAULTS_MAX_DEFAULT = 6;
 /** The default bounds take about a minute on two cores. The time limit allows for slower machines. */
 export const EXHAUSTIVE_DEFAULTS = { faults: 1, messages: 2, seconds: 300 } as const;
 
-const ONLY_EXHAUSTIVE = ["faults", "messages", "seconds"] as const;
+const ONLY_EXHAUSTIVE = ["faults", "messages"] as const;
 const ONLY_RANDOM = ["schedules", "faultsMax", "shard"] as const;
 
 /** @throws UsageError if an option does not apply to this kind of search. */
@@ -84,7 +85,7 @@ export function checkFit(options: ExploreOptions): void {
   throw new UsageError(
     isExhaustive
       ? `${flag} cannot be combined with --exhaustive.`
-      : `${flag} requires --exhaustive; limit a random search with --schedules and --faults-max.`,
+      : `${flag} requires --exhaustive; limit a random search with --schedules, --faults-max and --seconds.`,
   );
 }
 
@@ -159,7 +160,7 @@ const OPTIONS: readonly Option[] = [
   ),
   new Option(
     "--seconds <n>",
-    `with --exhaustive: time limit (default: ${EXHAUSTIVE_DEFAULTS.seconds})`,
+    `time limit; a search that reaches it without a finding exits 2 (default: none; ${EXHAUSTIVE_DEFAULTS.seconds} with --exhaustive)`,
   ).argParser(wholeNumber({ min: 1, max: 86_400 }, SECONDS)),
   new Option("--out <folder>", "results folder (default: redlock-lab-results/<time>)"),
   new Option("--junit <file>", "write JUnit XML here as well"),

@@ -40,6 +40,8 @@ const PARAMETERS = z.object({
   nodeCounts: z.array(count).readonly().exactOptional(),
   /** The measured lease of a lock that does not follow the TTL. */
   leaseMs: count.exactOptional(),
+  /** The lock was measured to let a rival in long before its key expires. */
+  keyOutlivesLease: z.literal(true).exactOptional(),
   failOn: severity,
   first: z.literal(true).exactOptional(),
 });
@@ -97,6 +99,8 @@ export const EXPLORE_REPORT = z.object({
   shards: z.array(z.object({ number: count.min(1), count: count.min(1) })).min(1),
   durationMs: z.number().min(0),
   interrupted: z.boolean(),
+  /** Set if `--seconds` ended the search before its last schedule. */
+  timedOut: z.literal(true).exactOptional(),
   tally: z.object({
     scheduleCount: count,
     vacuousCount: count,
@@ -154,10 +158,11 @@ export function foundFrom(index: number, counterexample: Counterexample, place: 
 }
 
 export function exploreExitCode(
-  report: Pick<ExploreReport, "tally" | "found" | "findings" | "interrupted">,
+  report: Pick<ExploreReport, "tally" | "found" | "findings" | "interrupted" | "timedOut">,
 ): number {
-  // A search without any contention proves nothing.
-  return searchExitCode(report, report.tally.vacuousCount < report.tally.scheduleCount);
+  // A search without any contention proves nothing, and one that stopped short has not passed.
+  const isShort = report.timedOut === true && findingsIn(report).length === 0;
+  return searchExitCode(report, !isShort && report.tally.vacuousCount < report.tally.scheduleCount);
 }
 
 export function searchExitCode(
@@ -216,7 +221,7 @@ export function exploreText(report: ExploreReport, isVerbose: boolean): string {
         ...(findings.length > 1 && { number: at + 1 }),
       }),
     ),
-    [searchedText(report), ...(isVerbose ? [] : brief)].flatMap(wrap),
+    [searchedText(report), ...stoppedText(report), ...(isVerbose ? [] : brief)].flatMap(wrap),
     ...(isVerbose ? [coverageLines(tally), allowedLines(tally), safeguardLines(safeguards)] : []),
   ]);
 }
@@ -224,6 +229,14 @@ export function exploreText(report: ExploreReport, isVerbose: boolean): string {
 function isFollower(found: Found, all: readonly Found[]): boolean {
   const others = all.filter((other) => rank(other) <= rank(found)).flatMap(({ cause }) => cause ?? []);
   return found.cause !== undefined && onlyFollows(found.cause, others);
+}
+
+function stoppedText({ interrupted, timedOut, question, shards }: ExploreReport): readonly string[] {
+  if (!interrupted && timedOut !== true) return [];
+  const whole = shards.some(({ count }) => count > 1) ? "all shards together have" : "the whole search has";
+  return [
+    `${interrupted ? "Ctrl-C" : "The time limit"} stopped it early; ${whole} ${countText(question.schedules, "schedule")}.`,
+  ];
 }
 
 function searchedText({ tally, question, durationMs }: ExploreReport): string {
@@ -270,6 +283,8 @@ function safeguardLines(safeguards: readonly Found[]): readonly string[] {
 function verdictLine(report: ExploreReport): string {
   const { tally, interrupted, question, safeguards = [] } = report;
   if (interrupted) return "Interrupted. No violation found so far.";
+  if (report.timedOut === true)
+    return "Inconclusive: the time limit ended the search, and it had found nothing. Raise --seconds, or lower --schedules.";
   if (tally.vacuousCount === tally.scheduleCount) return "Inconclusive: no schedule had contention.";
   const usual = safeguards.length > 0 ? "No bug found." : "No violation found.";
   return withLimits(question.failOn === undefined ? usual : nothingFound(question.failOn), report);

@@ -22,7 +22,11 @@ export async function withMeasuredLock(
 ): Promise<ExploreParameters> {
   const { strategy, nodeCount } = question;
   if (!needsMeasuring(strategy)) return question;
-  const { sentence, isFixed: _, ...measured } = await measureLock({ backend, strategy, nodeCount, signal });
+  const {
+    sentence,
+    isFixed: _,
+    ...measured
+  } = await measureLock({ backend, strategy, nodeCount, signal, concurrency: 2 });
   const print = (text: string): unknown =>
     (options.json === true ? context.err : context.out).write(`${plainText(text)}\n`);
   print(sentence);

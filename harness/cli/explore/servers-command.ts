@@ -9,10 +9,10 @@ import {
   exploreOnServers,
   type ServerFindings,
 } from "../../explore/explore-on-servers.ts";
-import { EMPTY_TALLY, findsEveryCause } from "../../explore/explore-range.ts";
+import { findsEveryCause } from "../../explore/explore-range.ts";
 import { targetedSchedules } from "../../explore/targeted-schedules.ts";
 import { type Adapter, probeAdapter, withAdapter } from "../../host/adapter.ts";
-import { InterruptedError, UsageError } from "../../model/errors.ts";
+import { UsageError } from "../../model/errors.ts";
 import type { RunPlan } from "../../model/plan/run-plan.ts";
 import { plainText } from "../../report/text.ts";
 import { WHOLE } from "../../runner/lab-request.ts";
@@ -32,6 +32,7 @@ import {
 } from "./explore-report.ts";
 import { withMeasuredLock } from "./measured-lock.ts";
 import { showCounterexample } from "./print-search.ts";
+import { SearchClock } from "./search-clock.ts";
 
 export async function exploreServersCommand(
   { options, command }: Invocation<ExploreOptions>,
@@ -39,6 +40,7 @@ export async function exploreServersCommand(
 ): Promise<number> {
   if (options.shard !== undefined) throw new UsageError("--shard requires --backend simulated.");
   const startedMs = context.nowMs();
+  const clock = new SearchClock(options, context);
   const adapter = await probeAdapter(options.exec);
   const servers = await context.lab.createBackend(options.backend, {
     redisImage: options.redisImage,
@@ -56,10 +58,14 @@ export async function exploreServersCommand(
     const targeted = isForeignLock(question.strategy)
       ? targetedSchedules(context.lab.scenarios, backend, question)
       : [];
-    const running = { options, backend, signal, context, targeted };
-    const findings = await searched(question, running, adapter);
-    const found = await shown(findings, question, { ...running, folder });
+    const running = { options, backend, signal, context, targeted, clock };
+    const { result: findings, isCut } = await clock.limit(signal, (stop) =>
+      searched(question, { ...running, signal: stop }, adapter),
+    );
+    const found = await shown(findings, question, { ...running, folder, isCut });
     const { tally, untried } = findings;
+    const isShort = isCut && tally.scheduleCount < question.schedules;
+    const ending = { interrupted: signal.aborted, ...(isShort && { timedOut: true as const }) };
     const report = {
       schema: EXPLORE_SCHEMA,
       command,
@@ -69,10 +75,10 @@ export async function exploreServersCommand(
       ...(targeted.length > 0 && {
         targeted: { scenarios: targeted.map(({ variant }) => variant), untried },
       }),
-      interrupted: signal.aborted,
+      ...ending,
       durationMs: Math.round(context.nowMs() - startedMs),
       shards: [WHOLE],
-      exitCode: exploreExitCode({ tally, ...found, interrupted: signal.aborted }),
+      exitCode: exploreExitCode({ tally, ...found, ...ending }),
     } as const;
     return reportExploration(report, { folder, options, context });
   } finally {
@@ -86,40 +92,34 @@ interface Running {
   readonly signal: AbortSignal;
   readonly context: CliContext;
   readonly targeted: readonly RunPlan[];
+  readonly clock: SearchClock;
 }
 
 async function searched(
   question: ExploreParameters,
-  { options, backend, signal, context, targeted }: Running,
+  { options, backend, signal, context, targeted, clock }: Running,
   adapter: Adapter | undefined,
 ): Promise<ServerFindings> {
   const output = options.json === true ? context.err : context.out;
   const named = new Set<string>();
   const startedMs = context.nowMs();
-  try {
-    return await exploreOnServers({
-      backend,
-      signal,
-      options: question,
-      scheduleCount: question.schedules,
-      adapter: adapter?.hello,
-      targeted,
-      concurrency: concurrencyOf(options),
-      onProgress: (count, { causes }) => {
-        liveLine(output, "");
-        for (const { code } of causes.filter((cause) => !named.has(cause.code))) {
-          named.add(code);
-          context.err.write(`Seen after ${Math.ceil((context.nowMs() - startedMs) / 1000)} s: ${code}\n`);
-        }
-        liveLine(output, `${count} of ${question.schedules} schedules`);
-      },
-    });
-  } catch (cause) {
-    if (cause instanceof InterruptedError) return { tally: EMPTY_TALLY, failed: [], untried: [] };
-    throw cause;
-  } finally {
-    liveLine(output, "");
-  }
+  return await exploreOnServers({
+    backend,
+    signal,
+    options: question,
+    scheduleCount: question.schedules,
+    adapter: adapter?.hello,
+    targeted,
+    concurrency: concurrencyOf(options),
+    onProgress: (count, { causes }) => {
+      liveLine(output, "");
+      for (const { code } of causes.filter((cause) => !named.has(cause.code))) {
+        named.add(code);
+        context.err.write(`Seen after ${Math.ceil((context.nowMs() - startedMs) / 1000)} s: ${code}\n`);
+      }
+      clock.showProgress(count, question.schedules);
+    },
+  });
 }
 
 /** For all findings together. */
@@ -128,7 +128,16 @@ const SHRINKING_MAX_MS = 120_000;
 async function shown(
   { tally, failed }: ServerFindings,
   question: ExploreParameters,
-  { options, backend, signal, folder, context, targeted }: Running & { readonly folder: ResultsFolder },
+  {
+    options,
+    backend,
+    signal,
+    folder,
+    context,
+    targeted,
+    clock,
+    isCut,
+  }: Running & { readonly folder: ResultsFolder; readonly isCut: boolean },
 ): Promise<Pick<ExploreReport, "found" | "findings" | "safeguards">> {
   const endMs = context.nowMs() + SHRINKING_MAX_MS;
   const rules = {
@@ -136,7 +145,7 @@ async function shown(
     signal,
     allow: options.allow,
     failOn: options.failOn,
-    isOverdue: () => context.nowMs() >= endMs,
+    isOverdue: () => context.nowMs() >= endMs || clock.isOverdue(),
   };
   const planOf = (index: number | undefined): RunPlan | undefined =>
     failed.find((one) => one.index === index)?.plan;
@@ -153,7 +162,7 @@ async function shown(
   const limit = pLimit(concurrencyOf(options));
   const probe = (plan: RunPlan): Promise<CheckedSchedule | undefined> =>
     limit(async () => {
-      if (signal.aborted || backend.whyNot(plan) !== undefined) return undefined;
+      if (signal.aborted || isCut || backend.whyNot(plan) !== undefined) return undefined;
       return checkHistory(await backend.play(plan, { signal }), plan, "safeguard");
     });
   const show = { options, folder };

@@ -261,3 +261,16 @@ function validUntilOf(lock: ForeignLock, held: unknown): number | undefined {
   if (validUntilMs === undefined || Number.isFinite(validUntilMs)) return validUntilMs;
   throw new UsageError(`validUntilMs returned ${String(validUntilMs)}: it has to be a time in milliseconds.`);
 }
+
+/** Rejects if the promise does not settle in time. */
+export async function within<Value>(limitMs: number, promise: Promise<Value>): Promise<Value> {
+  let timer: NodeJS.Timeout | undefined;
+  const limit = new Promise<never>((_resolve, reject) => {
+    timer = setTimeout(() => reject(new Error(`it has not settled within ${limitMs / 1000} s`)), limitMs);
+  });
+  try {
+    return await Promise.race([promise, limit]);
+  } finally {
+    clearTimeout(timer);
+  }
+}

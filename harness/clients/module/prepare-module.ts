@@ -8,12 +8,10 @@ import type { PreparedLock } from "../worker-lock.ts";
 import type { WorkerInit } from "../worker-protocol.ts";
 import type { ReadKeys } from "./key-layout.ts";
 import { loadLock } from "./load-lock.ts";
-import { type ForeignLock, ModuleLock } from "./module-lock.ts";
+import { type ForeignLock, ModuleLock, within } from "./module-lock.ts";
 import { warmUp } from "./warm-up.ts";
 
 const CREATE_LIMIT_MS = 8_000;
-const WARM_UP_LIMIT_MS = 8_000;
-const ADAPTER_WARM_UP_LIMIT_MS = 60_000;
 
 /**
  * @param builtIn a system's own client. Default: the module or library that the plan names.
@@ -54,10 +52,7 @@ export async function preparedLock(
 ): Promise<PreparedLock> {
   const name = lock.isRemote === true ? "The adapter" : init.strategy;
   const keyLayout = await explained(name, "it cannot lock a free resource", () =>
-    within(
-      lock.isRemote === true ? ADAPTER_WARM_UP_LIMIT_MS : WARM_UP_LIMIT_MS,
-      warmUp({ lock, init, readKeys }),
-    ),
+    warmUp({ lock, init, readKeys }),
   );
   if (typeof keyLayout === "string") throw new UsageError(`${name}: ${keyLayout}`);
   return {
@@ -125,17 +120,4 @@ export function checkedLock(made: unknown, name: string): LockUnderTest {
 /** Keeps the original object: the copy from `safeParse` would lose its class methods. */
 function isLock(made: unknown): made is LockUnderTest {
   return LOCK_SCHEMA.safeParse(made).success;
-}
-
-/** Rejects if the promise does not settle in time. */
-export async function within<Value>(limitMs: number, promise: Promise<Value>): Promise<Value> {
-  let timer: NodeJS.Timeout | undefined;
-  const limit = new Promise<never>((_resolve, reject) => {
-    timer = setTimeout(() => reject(new Error(`it has not settled within ${limitMs / 1000} s`)), limitMs);
-  });
-  try {
-    return await Promise.race([promise, limit]);
-  } finally {
-    clearTimeout(timer);
-  }
 }

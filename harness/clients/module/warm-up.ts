@@ -10,7 +10,7 @@ import {
   type ReadKeys,
   type WatchedLease,
 } from "./key-layout.ts";
-import { acquireInTime, type ForeignLock, handleAfter, pause } from "./module-lock.ts";
+import { acquireInTime, type ForeignLock, handleAfter, pause, within } from "./module-lock.ts";
 
 export const WARM_UP_TTL_MS = 2_000;
 /** A lock is content with a quorum: the others are connected, and have the scripts, a little later. */
@@ -18,6 +18,11 @@ const ROUNDS = 3;
 /** Long enough to see a key that is set for a thousandth of the TTL. */
 const LONG_TTL_MS = 200_000;
 const PAUSE_MS = 20;
+/** Each call has its own limit, because a lock may wait for seconds before it asks. */
+const CALL_LIMIT_MS = 8_000;
+const ADAPTER_CALL_LIMIT_MS = 60_000;
+/** If one key stands for all resources, the workers compete for it. A slow lock needs several attempts to win. */
+const ATTEMPTS_MIN = 8;
 const DAY_MS = 86_400_000;
 
 interface Trial {
@@ -100,18 +105,29 @@ async function watchLease(
   const hint = (lock.keyPrefix ?? "") + resource;
   const value = lock.value?.(lease);
   const held = (await readKeys?.(hint)) ?? [];
-  await lock.release(handleAfter(lease, await lock.extend?.(lease, WARM_UP_TTL_MS)));
+  const extended = await within(limitOf(lock), Promise.resolve(lock.extend?.(lease, WARM_UP_TTL_MS)));
+  await within(limitOf(lock), Promise.resolve(lock.release(handleAfter(lease, extended))));
   await pause(PAUSE_MS);
   const hasOthers = held.flat().some((key) => key.resource !== hint);
   return { resource, value, hint, held, released: (hasOthers ? await readKeys?.(hint) : undefined) ?? [] };
 }
 
+const limitOf = ({ isRemote }: ForeignLock): number =>
+  isRemote === true ? ADAPTER_CALL_LIMIT_MS : CALL_LIMIT_MS;
+
 async function acquireFree(lock: ForeignLock, resource: string, ttlMs = WARM_UP_TTL_MS): Promise<unknown> {
   // The key of an earlier lease may have to expire first.
-  const outcome = await acquireInTime(lock, { resource, ttlMs, waitMs: 1.5 * WARM_UP_TTL_MS });
-  if (outcome.kind === "held") return outcome.held;
-  const { cause = "acquire returned null, false or 0" } = outcome;
-  throw cause instanceof Error ? cause : new Error(String(cause));
+  const request = { resource, ttlMs, waitMs: 1.5 * WARM_UP_TTL_MS };
+  let attemptCount = 0;
+  const count = (): void => void (attemptCount += 1);
+  for (;;) {
+    count();
+    const outcome = await within(limitOf(lock), acquireInTime(lock, request, count));
+    if (outcome.kind === "held") return outcome.held;
+    if (outcome.code === "contended" && attemptCount < ATTEMPTS_MIN) continue;
+    const { cause = "acquire returned null, false or 0" } = outcome;
+    throw cause instanceof Error ? cause : new Error(String(cause));
+  }
 }
 
 /** Detects a deadline that is a duration, in seconds, or on the other clock. */

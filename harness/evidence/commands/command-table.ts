@@ -27,11 +27,19 @@ const ROWS = new Map(Object.entries({ ...READS, ...WRITES }));
 export const isScript = (name: string): boolean => /^(eval|evalsha|fcall)(_ro)?$/i.test(name);
 
 /** A command as a history stores it: its name and its condition, and none of its values. */
-export function commandName([name = "", ...args]: Args): { command: string; condition?: string } {
+export function commandName([name = "", ...args]: Args): {
+  command: string;
+  condition?: string;
+  isRead?: true;
+} {
   const command = name.toUpperCase();
   const options = /^(SET|P?EXPIRE(AT)?)$/.test(command) ? args.slice(2).map((one) => one.toUpperCase()) : [];
   const condition = options.find((option) => /^(NX|XX|GT|LT|IFEQ|IFNE)$/.test(option));
-  return { command, ...(condition !== undefined && { condition }) };
+  return {
+    command,
+    ...(condition !== undefined && { condition }),
+    ...(Object.hasOwn(READS, name.toLowerCase()) && { isRead: true }),
+  };
 }
 
 /** The keys of a command, given with its name. A command that is not in the table has none. */

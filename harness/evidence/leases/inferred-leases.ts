@@ -35,7 +35,11 @@ export function inferLease(history: History, grant: Grant): InferredLease | unde
   const graceMs = header.nodeTimeoutMs + header.schedulingGraceMs;
   return {
     value: owned?.value,
-    expiryMs: isOpaque ? requestedEndMs(history, grant) : owned && quorumExpiryMs(history, owned, "earliest"),
+    // A deadline in the value was computed before the command was sent, however late that command ran.
+    expiryMs:
+      isOpaque || (owned && header.keyOutlivesLease)
+        ? requestedEndMs(history, grant)
+        : owned && quorumExpiryMs(history, owned, "earliest"),
     unableToReport: (grant.deadlineMs === null ? workerPauses(history) : [])
       .filter(({ worker }) => worker === grant.worker)
       .map(({ fromMs, toMs }) => ({ fromMs, toMs: toMs + graceMs })),

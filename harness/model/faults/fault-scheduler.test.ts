@@ -356,3 +356,29 @@ describe("FaultScheduler under any order of events", () => {
     },
   );
 });
+
+describe("a worker that waits for calm", () => {
+  function afterFirstWorkerStarted(): FaultScheduler {
+    const probe = worker("probe", { kind: "at", atMs: 100, calmWithinMs: 5000 });
+    const scheduler = new FaultScheduler({
+      workers: [worker("W1", at(0)), probe],
+      faults: [pause("f", at(0))],
+    });
+    scheduler.due(0);
+    scheduler.observe({ kind: "fault-applied", fault: "f", nodes: [], workers: ["W1"], seq: 0, atMs: 0 });
+    scheduler.due(500);
+    scheduler.observe({ kind: "fault-healed", fault: "f", nodes: [], workers: ["W1"], seq: 1, atMs: 500 });
+    return scheduler;
+  }
+
+  test("starts when the faults have healed and the other workers have finished", () => {
+    const scheduler = afterFirstWorkerStarted();
+    scheduler.observe({ kind: "worker-finished", worker: "W1", seq: 2, atMs: 900 });
+
+    expect(scheduler.nextDueMs()).toBe(900);
+  });
+
+  test("starts at its bound if another worker never finishes", () => {
+    expect(afterFirstWorkerStarted().nextDueMs()).toBe(5100);
+  });
+});

@@ -5,7 +5,7 @@
 import type { EventKind, HistoryEvent, WorkerId } from "../history/event.ts";
 import type { WorkerPlan } from "../workload/worker-plan.ts";
 import { faultDurationMs, type PlannedFault } from "./fault.ts";
-import { matchesPattern, type Step, type Trigger } from "./trigger.ts";
+import { type EventPattern, matchesPattern, type Step, type Trigger } from "./trigger.ts";
 
 // Triggers are indexed by event kind, because most events match none.
 
@@ -139,6 +139,10 @@ export class FaultScheduler {
   /** Faults that are being applied or healed. */
   readonly #underway = new Set<string>();
   #lastEventMs = 0;
+  /** The action that waits for calm. It is scheduled at its bound, and moves forward to `fromMs` at the earliest. */
+  #awaitingCalm: { readonly action: Action; readonly fromMs: number } | undefined;
+  /** The actions whose triggers count no events yet. */
+  #dormant: readonly { readonly since: EventPattern; readonly waiting: Waiting }[] = [];
 
   constructor(plan: ScheduledPlan) {
     this.#plan = plan;
@@ -149,6 +153,7 @@ export class FaultScheduler {
     for (const [index, worker] of plan.workers.entries()) {
       this.#arm(worker.startWhen, plan.faults.length + index, { kind: "start-worker", worker });
     }
+    this.#noticeCalm();
   }
 
   /**
@@ -163,6 +168,8 @@ export class FaultScheduler {
     const isTurn = this.#takeTurn(event);
     const fired = this.#waiting.size === 0 ? NONE_WAITING : this.#waiting.takeFired(event);
     this.#scheduleAll(fired, atMs);
+    if (this.#dormant.length > 0) this.#awaken(event);
+    if (isTurn) this.#noticeCalm();
     return isTurn || fired.length > 0 || this.#isQuiet();
   }
 
@@ -240,8 +247,31 @@ export class FaultScheduler {
   }
 
   #arm(trigger: Trigger, rank: number, action: Action): void {
-    if (trigger.kind === "at") this.#schedule({ dueMs: trigger.atMs, rank, action });
-    else this.#waiting.add({ trigger, rank, action, matchCount: 0 });
+    if (trigger.kind === "at") {
+      const { atMs, calmWithinMs } = trigger;
+      if (calmWithinMs !== undefined) this.#awaitingCalm = { action, fromMs: atMs };
+      this.#schedule({ dueMs: atMs + (calmWithinMs ?? 0), rank, action });
+      return;
+    }
+    const waiting = { trigger, rank, action, matchCount: 0 };
+    const since = trigger.kind === "after" ? trigger.since : undefined;
+    if (since === undefined) this.#waiting.add(waiting);
+    else this.#dormant = [...this.#dormant, { since, waiting }];
+  }
+
+  #awaken(event: HistoryEvent): void {
+    const awake = this.#dormant.filter(({ since }) => matchesPattern(event, since));
+    for (const { waiting } of awake) this.#waiting.add(waiting);
+    this.#dormant = this.#dormant.filter((one) => !awake.includes(one));
+  }
+
+  #noticeCalm(): void {
+    const [only, other] = this.#scheduled;
+    if (only === undefined || other !== undefined || only.action !== this.#awaitingCalm?.action) return;
+    if (this.#atWorkCount > 0 || this.#underway.size > 0) return;
+    const dueMs = Math.max(this.#awaitingCalm.fromMs, this.#lastEventMs);
+    this.#scheduled[0] = { ...only, dueMs: Math.min(dueMs, only.dueMs) };
+    this.#awaitingCalm = undefined;
   }
 
   #scheduleAll(fired: readonly Waiting[], atMs: number): void {

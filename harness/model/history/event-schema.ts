@@ -256,6 +256,7 @@ const COMMAND_RUN = event("command-run", {
   /** In upper case. A script is one command, such as `EVAL`. */
   command: name,
   condition: name.exactOptional(),
+  isRead: z.literal(true).exactOptional(),
   within: z.literal("transaction").exactOptional(),
   /** As in the `by` of the key events that it caused. Absent if the node rejected the command. */
   step: count.exactOptional(),
@@ -264,7 +265,7 @@ const COMMAND_RUN = event("command-run", {
   /** The first word of an error, such as `NOSCRIPT`. */
   error: name.exactOptional(),
   sentAtMs: duration.exactOptional(),
-  /** The worker's calls that were open when it sent the command. */
+  /** The call that sent it, or each that may have. Empty if the code that sent it had outlived its call. */
   calls: names.exactOptional(),
 });
 
@@ -321,6 +322,8 @@ export const HEADER_SCHEMA = strictObject({
   claimsRestartGuard: z.literal(true).exactOptional(),
   /** The lock has no key that names one owner, as with a sorted set. Only what its callers saw can be checked. */
   opaqueKeys: z.literal(true).exactOptional(),
+  /** The lock was measured to let a rival in long before its key expires, so the expiry is not its lease. */
+  keyOutlivesLease: z.literal(true).exactOptional(),
   /** The error bound of node timestamps; 0 in simulation. */
   nodeStampUncertaintyMs: duration,
   /** The error bound of worker timestamps; absent if all workers share a clock. */

@@ -109,14 +109,23 @@ const pattern = strictObject({
   worker: name.optional(),
   node: name.optional(),
   fault: name.optional(),
+  /** For `command-run`: whether the command only reads. */
+  isRead: z.boolean().optional(),
 });
 
 export const TRIGGER_SCHEMA = z.discriminatedUnion("kind", [
-  strictObject({ kind: z.literal("at"), atMs: ms }),
+  strictObject({
+    kind: z.literal("at"),
+    atMs: ms,
+    /** Waits up to this much longer for calm: no other worker is at work, and every planned fault has come and ended. */
+    calmWithinMs: ms.optional(),
+  }),
   strictObject({
     /** `delayMs` (default 0) after the `nth` (default 1) matching event. */
     kind: z.literal("after"),
     event: pattern,
+    /** Events count only after this one. */
+    since: pattern.optional(),
     nth: z.int().min(1).max(COUNT_MAX).optional(),
     delayMs: ms.optional(),
   }),
@@ -469,6 +478,13 @@ const staging = z.discriminatedUnion("kind", [
     kind: z.literal("order"),
     earlier: pattern,
     later: pattern,
+  }),
+  strictObject({
+    /** For a fault that only some locks trigger. In each case, a match of `later` follows the first match of `earlier`. */
+    kind: z.literal("if-applied"),
+    fault: name,
+    ifSo: strictObject({ earlier: pattern, later: pattern }),
+    otherwise: strictObject({ earlier: pattern, later: pattern }),
   }),
 ]);
 

@@ -47,6 +47,8 @@ export const SETTINGS_SCHEMA = strictObject({
   endsConnections: z.boolean(),
   /** A node that may have lost keys does not vote for the maximum TTL. */
   restartGuard: z.boolean(),
+  /** Measured: the lock's key lives far longer than its lease, as when the value holds the deadline. */
+  keyOutlivesLease: z.literal(true).exactOptional(),
 });
 
 /** Some of the settings, as a scenario, a variant or the command line gives them. */

@@ -9,7 +9,7 @@ import {
   targetsLeader,
   targetsPeers,
 } from "../faults/fault.ts";
-import type { EventPattern, Trigger } from "../faults/trigger.ts";
+import { patternsOf, type EventPattern, type Trigger } from "../faults/trigger.ts";
 import type { EventKind, WorkerId } from "../history/event.ts";
 import { PLAIN_ERRORS, messageFromIssues } from "../schema-errors.ts";
 import { isRedis } from "../system-name.ts";
@@ -131,11 +131,11 @@ function patterns(input: Timeline): readonly { readonly by: string; readonly pat
     ...input.workers.map(({ id, startWhen }) => ({ by: `worker ${id}`, trigger: startWhen })),
   ];
   const ofTriggers = triggers.flatMap(({ by, trigger }) =>
-    trigger.kind === "after" ? [{ by, pattern: trigger.event }] : [],
+    trigger.kind === "after"
+      ? [trigger.event, trigger.since ?? []].flat().map((pattern) => ({ by, pattern }))
+      : [],
   );
-  const ofPreconditions = input.staging.flatMap((condition) =>
-    condition.kind === "order" ? [condition.earlier, condition.later] : [],
-  );
+  const ofPreconditions = input.staging.flatMap(patternsOf);
   return [
     ...ofTriggers,
     ...ofPreconditions.map((pattern) => ({ by: "the staging", pattern })),

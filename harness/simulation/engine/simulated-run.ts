@@ -268,6 +268,7 @@ function headerOf(plan: RunPlan, { timerGraceMs = 0, keyLayout }: Environment): 
     fencing,
     ...(plan.settings.restartGuard ? { longestLifetimeMs: longestLifetimeMs(plan) } : {}),
     ...(keyLayout?.isOpaque && { opaqueKeys: true }),
+    ...(plan.settings.keyOutlivesLease && { keyOutlivesLease: true }),
     nodeStampUncertaintyMs: 0,
     schedulingGraceMs: slowClockGraceMs(plan) + timerGraceMs,
   };

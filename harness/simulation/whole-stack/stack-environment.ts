@@ -4,7 +4,7 @@ import { agreedLayout, keyOfResource, NO_KEY } from "../../clients/module/key-la
 import { type KeyLayout, LAB_KEY_PREFIX } from "../../clients/worker-lock.ts";
 import { workerSettings } from "../../clients/worker-protocol.ts";
 import { UsageError } from "../../model/errors.ts";
-import type { CallId, EventBody, WorkerId } from "../../model/history/event.ts";
+import type { EventBody } from "../../model/history/event.ts";
 import { placeOf, storedName } from "../../evidence/commands/key-space.ts";
 import { isGuardKey } from "../../evidence/keys/guard-silences.ts";
 import { deniedCommandsOf } from "../../model/plan/run-plan.ts";
@@ -19,6 +19,7 @@ import type { Environment } from "../engine/fault-injector.ts";
 import { VirtualProcess } from "../engine/process/virtual-process.ts";
 import { ProcessFailure } from "../engine/simulated-run.ts";
 import type { VirtualNode } from "../engine/virtual-node.ts";
+import { CallTracker } from "./call-tracker.ts";
 import type { PrepareClient } from "./load-client.ts";
 import { EscapeError, NodeProcess } from "./node-process.ts";
 import { StreamLink } from "./sockets.ts";
@@ -41,7 +42,8 @@ interface Endpoint {
 const EPOCH_MS = 1_893_456_000_000;
 const SECOND_MS = 1_000;
 const FIRST_PORT = 7_001;
-const SET_UP_LIMIT_MS = 20_000;
+/** A warm-up takes several leases, and each has a limit of its own. */
+const SET_UP_LIMIT_MS = 120_000;
 /** Time after `close` for timers to fire and sockets to close. */
 const CLOSE_LIMIT_MS = 15_000;
 /** Enough for the round trips of a new connection on a healthy link. */
@@ -62,7 +64,6 @@ export class StackEnvironment implements Environment {
   readonly #endpoints: readonly Endpoint[];
   /** The resource of each key of a foreign lock. */
   #resources: ReadonlyMap<string, string> | undefined;
-  readonly #openCalls = new Map<WorkerId, readonly CallId[]>();
   #originMs = 0;
   #phase: "set-up" | "timeline" | "tear-down" = "set-up";
 
@@ -171,17 +172,11 @@ export class StackEnvironment implements Environment {
   }
 
   readonly #record = (body: EventBody): void => {
-    if (this.#phase === "tear-down") return;
-    if ("call" in body) {
-      const others = (this.#openCalls.get(body.worker) ?? []).filter((call) => call !== body.call);
-      this.#openCalls.set(body.worker, body.kind.endsWith("-invoked") ? [...others, body.call] : others);
-    }
-    this.#parts.record(body);
+    if (this.#phase !== "tear-down") this.#parts.record(body);
   };
 
-  #sendingNow(worker: WorkerId): Sending | undefined {
-    if (this.#resources === undefined) return undefined;
-    return { sentAtMs: this.#parts.queue.nowMs - this.#originMs, calls: this.#openCalls.get(worker) ?? [] };
+  #sendingNow({ sending }: CallTracker): Sending | undefined {
+    return this.#resources && { sentAtMs: this.#parts.queue.nowMs - this.#originMs, ...sending };
   }
 
   /** A script may build the lock's key itself. If no single key is the lock, any command may belong to it. */
@@ -213,7 +208,8 @@ export class StackEnvironment implements Environment {
     const { plan, queue } = this.#parts;
     const random = this.#parts.random.fork(worker.id);
     const process = new VirtualProcess({ id: worker.id, queue, random });
-    const links = this.#openLinks(process, random);
+    const calls = new CallTracker();
+    const links = this.#openLinks(process, random, calls);
     const members = links.map(({ nodeName }, index) => ({
       name: nodeName,
       url: `redis://${HOST}:${FIRST_PORT + index}`,
@@ -248,6 +244,7 @@ export class StackEnvironment implements Environment {
       init,
       isGenerated: plan.promises !== undefined,
       node,
+      calls,
       links,
       resource,
       record: this.#record,
@@ -255,8 +252,8 @@ export class StackEnvironment implements Environment {
     });
   }
 
-  #openLinks(process: VirtualProcess, random: RandomStream): readonly StreamLink[] {
-    const parts = { queue: this.#parts.queue, process, sendingNow: () => this.#sendingNow(process.id) };
+  #openLinks(process: VirtualProcess, random: RandomStream, calls: CallTracker): readonly StreamLink[] {
+    const parts = { queue: this.#parts.queue, process, sendingNow: () => this.#sendingNow(calls) };
     return this.#endpoints.map(
       ({ node, server }) =>
         new StreamLink({ ...parts, node, server, random: random.fork(`link ${node.name}`) }),

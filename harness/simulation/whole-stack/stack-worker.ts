@@ -12,6 +12,7 @@ import { runWorker } from "../../backends/real/worker/worker-driver.ts";
 import type { SimulatedWorker } from "../engine/fault-injector.ts";
 import { ServiceChannel } from "../engine/network/service-channel.ts";
 import type { ProcessClock, VirtualProcess } from "../engine/process/virtual-process.ts";
+import type { CallTracker } from "./call-tracker.ts";
 import type { PrepareClient, PreparedClient } from "./load-client.ts";
 import { type NodeProcess, VirtualTimer } from "./node-process.ts";
 import type { StreamLink } from "./sockets.ts";
@@ -21,6 +22,7 @@ export interface StackWorkerParts {
   /** The generator cannot know whether a lock can extend or is re-entrant, so extensions and callers are optional. */
   readonly isGenerated: boolean;
   readonly node: NodeProcess;
+  readonly calls: CallTracker;
   readonly links: readonly StreamLink[];
   readonly resource: ProtectedResource;
   readonly record: (body: EventBody) => void;
@@ -71,7 +73,10 @@ export class StackWorker implements SimulatedWorker {
 
   start(): void {
     const { client, node } = this;
-    const { plan, counterUrl } = this.#parts.init;
+    const {
+      init: { plan, counterUrl },
+      calls,
+    } = this.#parts;
     if (client === undefined) throw new Error(`worker ${plan.id} was not prepared`);
     const { foreign } = client;
     const fitting =
@@ -81,10 +86,17 @@ export class StackWorker implements SimulatedWorker {
     const clock = new DeadlineTracker(this.#parts, client);
     const transfers = TRANSFERS.get(this.#parts.resource) ?? [];
     TRANSFERS.set(this.#parts.resource, transfers);
+    if (foreign !== undefined) node.storages.add(calls.storage);
     const host = {
       clock,
-      note: (event: WorkerEvent) => clock.note(event),
-      startLocking: (context: LockContext) => client.startLocking({ ...context, transfers }),
+      note: (event: WorkerEvent) => {
+        calls.note(event);
+        clock.note(event);
+      },
+      startLocking: (context: LockContext) => {
+        const lock = client.startLocking({ ...context, transfers });
+        return foreign === undefined ? lock : calls.track(lock);
+      },
       askResource: this.#askResource,
       fencing: counterUrl !== undefined,
       sleep: this.#sleep,

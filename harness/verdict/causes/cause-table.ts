@@ -58,6 +58,8 @@ export interface CauseRow extends Rules {
   readonly fix: string;
   /** Whether the run shows that the fix is already in place. It is then not advised. */
   readonly hasFix?: (run: KnownRun) => boolean;
+  /** Set if the evidence that proves this cause would misname its harm. */
+  readonly harm?: string;
   /** Default: a bug. */
   readonly severity?: Rating;
   /** The causes and symptoms that follow from this one. They are not listed beside it if it is a bug. */
@@ -147,6 +149,7 @@ const ROWS = {
     change: (change, { history }) =>
       change.check === "value" &&
       isByRival(change) &&
+      !seen.isTakeover(history, change) &&
       `${facts.changeText(history, change)}, because both use the owner value ${JSON.stringify(change.value)}`,
   },
   "shared-owner": {
@@ -165,6 +168,7 @@ const ROWS = {
 
   // Commands.
   "set-then-expire": {
+    harm: "A key was created without an expiry",
     fix: "Set the value and the expiry in one command: SET key value NX PX ttl",
     explains: ["unchecked-extension", "no-expiry", "no-recovery"],
     change: (change, { history }) => {
@@ -207,6 +211,7 @@ const ROWS = {
   overwrite: {
     fix: "Create keys only with SET NX",
     explains: ["lease-overlap", "no-verdict"],
+    leadsTo: ["retaken-key"],
     change: (change, run) => change.did === "replaced" && seen.overwrite(change, run),
     lapse: ({ how, hold, key }) => how === "replaced" && `a SET replaced ${hold.worker}'s key on ${key.node}`,
   },
@@ -489,8 +494,15 @@ const ROWS = {
     loss: ({ hold, key, outlivedBy }, run) => outlivedBy === "suspension" && pausedAt(key.toMs, hold, run),
     evidence: (evidence, run) => {
       const late = facts.lateWriteOf(run.history, evidence);
-      const paused = late && pausedAt(late.endMs, late.hold, run);
-      return paused && { ...paused, seqs: late.seqs };
+      if (late === undefined || !facts.wasPausedAt(run.history, late.hold, late.endMs)) return undefined;
+      const { hold, endMs, seqs } = late;
+      // A lease without a deadline is interrupted at the start of the pause, but its key expires later.
+      const expiredMs = hold.grant.deadlineMs === null ? facts.keyExpiryMs(run.history, hold) : endMs;
+      const paused = expiredMs !== undefined && pausedAt(expiredMs, hold, run);
+      return {
+        cause: paused ? paused.cause : `${hold.worker} was paused during its lease, and wrote afterwards`,
+        seqs,
+      };
     },
   },
   "late-write": {

@@ -69,6 +69,9 @@ export function withoutSymptoms<Item extends Ranked>(items: readonly Item[]): re
 export const explains = (code: string, other: string): boolean =>
   isCauseCode(code) && CAUSES[code].explains?.includes(other) === true;
 
+export const ownHarmOf = (code: string): string | undefined =>
+  isCauseCode(code) ? CAUSES[code].harm : undefined;
+
 /** Whether the first cause can produce the second one. */
 export const leadsTo = (code: string, other: string): boolean =>
   isCauseCode(code) && CAUSES[code].leadsTo?.includes(other) === true;

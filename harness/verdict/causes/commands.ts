@@ -125,5 +125,7 @@ export function effectOf(history: History, event: Write): string {
   const expiry =
     event.expiresInMs === null ? "without expiry" : `to expire in ${Math.round(event.expiresInMs)} ms`;
   if (key === undefined) return `set ${event.resource} ${expiry.replace("to expire in", "for")}`;
-  return value === event.value ? `set ${whose} ${expiry}` : `replaced ${whose}`;
+  return value === event.value
+    ? `set ${whose.startsWith("the key that") ? "its key" : whose} ${expiry}`
+    : `replaced ${whose}`;
 }

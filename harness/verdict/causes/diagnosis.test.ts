@@ -102,7 +102,7 @@ test("a slow release is not shown with the commands of its acquire", () => {
   expect(storyOf({ history, plan: undefined }, [seq])).toEqual([
     "   4.0 ms  W1  acquire succeeded, valid until 988 ms",
     " 300.0 ms  W1  calls release",
-    " 900.0 ms  W1  DEL in a script on A: removed its own key",
+    " 900.0 ms  W1  DEL in a script on A: removed the key that it had set",
     "3200.0 ms  W1  release has still not returned",
   ]);
 });

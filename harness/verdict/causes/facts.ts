@@ -70,7 +70,7 @@ export function changeText(history: History, change: KeyChange): string {
   return `${command} ${did} ${keyText(history, change)} on ${event.node} at ${formatMs(event.atMs)} ms`;
 }
 
-/** A process can have several callers, and a caller several leases. A key is "its own" only for the lease that set it. */
+/** A process can have several callers, and a caller several leases. So a key is the sender's only if the same lease set it. */
 export function keyText(history: History, change: KeyChange): string {
   const owner = ownerName(history, change);
   const call = roundOf(history, change.event)?.call;
@@ -84,7 +84,7 @@ export function keyText(history: History, change: KeyChange): string {
     setBy.id !== holdsById(history).get(call.hold)?.call;
   if (isOfOtherLease) return `the key of another acquire by ${owner}`;
   const hasOneCaller = callsOf(history).every(({ id, worker }) => worker !== owner || callerOf(id) === owner);
-  return call !== undefined || hasOneCaller ? "its own key" : `${owner}'s key`;
+  return call !== undefined || hasOneCaller ? "the key that it had set" : `${owner}'s key`;
 }
 
 /** Whether the event is the fault `delete-key`. If its sender is unknown, only the fault tells it from a bare DEL. */
@@ -282,6 +282,10 @@ export function wasPausedAt(history: History, { worker, granted, votes }: Hold, 
   if (votes === undefined && granted.atMs >= atMs) return false;
   return workerPauses(history).some((one) => one.worker === worker && one.fromMs <= atMs && atMs <= one.toMs);
 }
+
+/** When the first key of the lease expired, if one did. */
+export const keyExpiryMs = (history: History, hold: Hold): number | undefined =>
+  keysOf(history, hold).find(({ end, toMs }) => end.kind === "expired" && toMs > hold.granted.atMs)?.toMs;
 
 /** The first lease that was granted during this one. */
 export const rivalOf = (history: History, { resource, granted, declared }: Hold): Hold | undefined =>

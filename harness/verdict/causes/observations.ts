@@ -34,18 +34,24 @@ export function unsupportedCall(grant: facts.Minority["grant"], { history }: Kno
   const round = rounds.find((one) => refusersOf(one).length > 0) ?? rounds[0];
   if (round === undefined) {
     const fix = `Report success only after ${nodes.length === 1 ? "the node has" : "a majority of the nodes have"} confirmed it; an error or a timeout is a failure`;
-    return { cause: `${success}, although no node had run a write for it`, seqs: [grant.seq], fix };
+    return {
+      cause: `${success}, although no node had ${call.kind === "acquire" ? "stored" : "renewed"} its key`,
+      seqs: [grant.seq],
+      fix,
+    };
   }
   const answered = round.commands.filter(({ atMs }) => atMs <= grant.atMs);
   const silent = nodes.filter((node) => answered.every((command) => command.node !== node));
   const refusal = answered.find(({ reply }) => reply === "nil" || reply === "0")?.reply;
   const hasError = silent.length > 0 || answered.some(({ reply }) => reply === "error");
+  // With some yeses, the lock may only ask for too few. With none, it must have counted something else.
+  const hasYes = answered.some(({ reply }) => reply !== "nil" && reply !== "0" && reply !== "error");
   const remedies = [
     nodes.length === 1
       ? "Report success only if the reply says yes"
       : `Report success only if at least ${quorum} of the ${nodes.length} nodes say yes`,
-    ...(refusal === undefined ? [] : [`The reply ${refusal} is a no, although it is not an error`]),
-    ...(hasError ? ["An error or a missing reply is a no"] : []),
+    ...(hasYes || refusal === undefined ? [] : [`The reply ${refusal} is a no, although it is not an error`]),
+    ...(hasError && (!hasYes || refusal === undefined) ? ["An error or a missing reply is a no"] : []),
   ];
   const [first, ...others] = answered;
   const replies = [
@@ -83,10 +89,12 @@ export function uncheckedDelete(change: KeyChange, { history }: KnownRun): Obser
 
 /** An acquire that did not get the key, but set its expiry. */
 export function refusedAcquireExtends(change: KeyChange, { history }: KnownRun): Observed | false {
-  const calls = roundOf(history, change.event)?.calls ?? [];
+  const round = roundOf(history, change.event);
+  if (change.did !== "extended" || change.check === "get" || round?.call?.kind !== "acquire") return false;
   const [sender, owner] = [senderName(history, change.event), ownerName(history, change)];
-  const isRefused = calls.length > 0 && calls.every(({ kind }) => kind === "acquire");
-  if (change.did !== "extended" || !isRefused || (!isByRival(change) && sender === owner)) return false;
+  // On real servers, a renewal timer of the same process can seem to be part of the acquire.
+  const isOwn = !isByRival(change) && (sender === owner || round.commands[0].calls === undefined);
+  if (isOwn) return false;
   const command = change.event.by?.command ?? "command";
   return {
     cause: `${sender ?? "a caller"}'s acquire did not get the key, but its ${command} still reset the expiry of ${owner ?? "another caller"}'s key. A dead holder's key then lives for as long as anyone asks for it`,
@@ -95,12 +103,23 @@ export function refusedAcquireExtends(change: KeyChange, { history }: KnownRun):
   };
 }
 
+/** Whether an acquire read the key and then changed it. The value that it presented is then the holder's, not its own. */
+export function isTakeover(history: History, { event }: KeyChange): boolean {
+  const call = roundOf(history, event)?.call;
+  return (
+    call?.kind === "acquire" &&
+    roundsIn(history, call).some((round) => isRead(round) && round.commands[0].seq < event.seq)
+  );
+}
+
 /** A delete that presented the right value, during the lease. */
 export function ownDelete(change: KeyChange, { history }: KnownRun): Observed {
   const text = facts.changeText(history, change);
   const round = roundOf(history, change.event);
   const seen = { cause: `${text}, with the owner's value and during the lease`, seqs: change.seqs };
   if (round === undefined) return seen;
+  if (isByRival(change) && isTakeover(history, change))
+    return { ...seen, fix: "Take over a key only after its holder's lease has ended" };
   if (round.call?.kind === "release" && round.call.hold !== change.hold?.id)
     return {
       ...seen,

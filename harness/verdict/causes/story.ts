@@ -24,7 +24,7 @@ import { formatMs, listOf } from "../checker.ts";
 import { keysOf } from "../redis/observed-grants.ts";
 import type { KnownRun } from "./claims.ts";
 import { type Command, commandsBehind, effectOf } from "./commands.ts";
-import { cite } from "./facts.ts";
+import { cite, rivalOf } from "./facts.ts";
 import { faultSentence } from "./fault-sentence.ts";
 import { lastAttempt, repliesText } from "./replies.ts";
 
@@ -82,7 +82,8 @@ function stepsBehind(history: History, seqs: readonly number[]): readonly Line[]
   const blockers = calls.flatMap((call) => blockersOf(history, call));
   const writes = commandsBehind(history, seqs);
   const others = writes.flatMap((write) => write.events.flatMap((event) => holdsAround(history, event)));
-  const involved = [...new Set([...holds, ...others])];
+  const rivals = holds.flatMap((hold) => rivalOf(history, hold) ?? []);
+  const involved = [...new Set([...holds, ...others, ...rivals])];
   const steps = [
     ...events.flatMap((event) => eventLines(history, event)),
     ...calls.flatMap((call) => callLines(history, call, CITED)),
@@ -93,7 +94,11 @@ function stepsBehind(history: History, seqs: readonly number[]): readonly Line[]
     ...blockers.flatMap((key) => keyLines(history, key)),
     ...involved.flatMap((hold) => holdLines(history, hold)),
   ];
-  const harmMs = Math.max(...events.map(({ atMs }) => atMs), ...calls.map((call) => endOf(history, call)));
+  const harmMs = Math.max(
+    ...events.map(({ atMs }) => atMs),
+    ...calls.map((call) => endOf(history, call)),
+    ...rivals.map(({ granted }) => granted.atMs),
+  );
   const ends = involved.flatMap((hold) => endLines(history, hold, { harmMs, isCited: holds.includes(hold) }));
   // What followed the harm does not explain it.
   const lastMs = Math.max(harmMs, ...ends.map(({ atMs }) => atMs)) + history.header.nodeTimeoutMs;
@@ -236,7 +241,8 @@ function endLines(
   { harmMs, isCited }: { readonly harmMs: number; readonly isCited: boolean },
 ): readonly Line[] {
   const { granted, believedUntil, actual } = hold;
-  const lastMs = isCited ? Math.max(harmMs, believedUntil.atMs, actual.at(-1)?.to.atMs ?? 0) : harmMs;
+  const heldUntilMs = hasCalls(history.header) ? believedUntil.atMs : (actual.at(-1)?.to.atMs ?? 0);
+  const lastMs = isCited ? Math.max(harmMs, heldUntilMs) : harmMs;
   const askedMs = callsOf(history).find(({ id }) => id === hold.call)?.invoked.atMs ?? granted.atMs;
   // Several callers may use one owner value.
   const own = keysOf(history, hold).filter(

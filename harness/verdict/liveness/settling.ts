@@ -11,6 +11,7 @@ import {
   type WorkerPause,
   workerPauses,
 } from "../../evidence/outages.ts";
+import { PROBE } from "../../model/plan/promises.ts";
 import type { CoverageRequirements } from "../../model/plan/run-plan.ts";
 import { type Evidence, formatMs, unknown, VALID, type Verdict, verdictFromEvidence } from "../checker.ts";
 
@@ -50,9 +51,12 @@ const HUNG_AFTER_MS = 5_000;
 function hasHung(call: Call, history: History): boolean {
   if (call.returned !== undefined || !eventsOf(history, "story-ended").some(({ cause }) => cause === "limit"))
     return false;
-  // An acquire that retries until it succeeds has not hung while others take turns.
+  // An acquire that retries until it succeeds has not hung while others take turns. The probe comes too late to be one of them.
   const turns = call.kind === "acquire" ? (["acquire-granted"] as const) : [];
-  const calmMs = eventsAmong(history, ["fault-applied", "fault-healed", ...turns]).at(-1)?.atMs ?? 0;
+  const calmMs =
+    eventsAmong(history, ["fault-applied", "fault-healed", ...turns]).findLast(
+      (event) => !("worker" in event) || event.worker !== PROBE,
+    )?.atMs ?? 0;
   // A call without a time limit waits for as long as a fault lasts.
   const isHeldUp = [
     ...workerPauses(history).filter(({ worker }) => worker === call.worker),

@@ -220,6 +220,7 @@ export function findWrongUnits(history: History): readonly Evidence[] {
       return shortMs !== undefined && isUndisturbed(history, grant) ? wrongExpiry(grant, ttlMs, shortMs) : [];
     }),
   );
+  if (history.header.keyOutlivesLease === true) return short;
   return [...findLongExpiries(history, TTL_FACTOR_MAX * longestTtlOf(history)), ...short];
 }
 

@@ -58,27 +58,41 @@ export function checkRecovery(history: History, _demands?: CoverageRequirements,
 }
 
 export function findFailedProbe(history: History, plan?: RunPlan): readonly Evidence[] {
-  const { invoked, returned, resource } =
-    acquiresOf(history).findLast(({ worker }) => worker === PROBE) ?? {};
-  if (invoked === undefined || returned?.code === undefined) return [];
-  if (eventsOf(history, "fault-healed").some(({ atMs }) => atMs > invoked.atMs)) return [];
-  // If the probe fails at once, the run may end before a fault does.
-  const isUnhealed = eventsOf(history, "fault-applied").some(({ fault: id, atMs }) => {
-    const planned = plan?.faults.find((one) => one.id === id);
-    return planned !== undefined && atMs + (faultDurationMs(planned.fault) ?? 0) > invoked.atMs;
-  });
-  if (isUnhealed) return [];
+  const probe = acquiresOf(history).findLast(({ worker }) => worker === PROBE);
+  if (probe?.returned?.code === undefined) return [];
+  const { invoked, returned } = probe;
   const [fromMs, toMs] = [invoked.atMs, returned.moment.atMs];
-  // A lock that others still use has recovered. Their keys may outlast their leases by one TTL.
-  const lastTry = { fromMs: Math.max(fromMs, toMs - longestTtlOf(history)), toMs };
+  if (!wasCalm(probe, { history, plan })) return [];
+  const sentence = `all faults had healed, but ${PROBE} tried from ${formatMs(fromMs)} to ${formatMs(toMs)} ms without acquiring`;
+  return [{ code: "no-recovery", sentence, fromMs, toMs, seqs: [invoked.seq, returned.moment.seq] }];
+}
+
+/**
+ * The probe starts when the run is calm, so its failure counts. That does not hold for a probe that started at its bound
+ * or on an event, nor for that of an older schedule, which started at a fixed time. So the history must show the calm.
+ */
+function wasCalm(
+  { invoked, returned, resource }: AcquireCall,
+  { history, plan }: { readonly history: History; readonly plan: RunPlan | undefined },
+): boolean {
+  const faultEndsMs = [
+    ...eventsOf(history, "fault-healed").map(({ atMs }) => atMs),
+    ...eventsOf(history, "fault-applied").flatMap(({ fault, atMs, forMs }) => {
+      const planned = plan?.faults.find(({ id }) => id === fault)?.fault;
+      return planned === undefined && forMs === undefined
+        ? []
+        : atMs + (forMs ?? (planned && faultDurationMs(planned)) ?? 0);
+    }),
+  ];
+  // The keys of other callers may outlast their leases by one TTL.
+  const toMs = returned?.moment.atMs ?? Infinity;
+  const lastTry = { fromMs: Math.max(invoked.atMs, toMs - longestTtlOf(history)), toMs };
   const isInUse = holdsOf(history).some(
     (hold) =>
       hold.resource === resource &&
       touches({ fromMs: hold.granted.atMs, toMs: hold.believedUntil.atMs }, lastTry),
   );
-  if (returned.code === "contended" && isInUse) return [];
-  const sentence = `all faults had healed, but ${PROBE} tried from ${formatMs(fromMs)} to ${formatMs(toMs)} ms without acquiring`;
-  return [{ code: "no-recovery", sentence, fromMs, toMs, seqs: [invoked.seq, returned.moment.seq] }];
+  return faultEndsMs.every((endMs) => endMs <= invoked.atMs) && !(isInUse && returned?.code === "contended");
 }
 
 function factsOf(history: History, timelineEndMs: number): Facts {

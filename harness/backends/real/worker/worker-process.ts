@@ -12,7 +12,7 @@ import type { Step } from "../../../model/faults/trigger.ts";
 import type { WorkerEvent, WorkerId } from "../../../model/history/event.ts";
 
 const ENTRY = "harness/backends/real/worker/worker-main.ts";
-const READY_TIMEOUT_MS = 20_000;
+const READY_TIMEOUT_MS = 60_000;
 /** The worker limits each start-up step of an adapter itself, with a more precise error. */
 const ADAPTER_READY_TIMEOUT_MS = 200_000;
 const STDERR_KEPT_CHARS = 2000;

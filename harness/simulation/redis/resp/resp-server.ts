@@ -34,8 +34,13 @@ import { isSubscriberOnly, notify, SUBSCRIBE_COMMANDS } from "./pub-sub.ts";
 import { SERVER_COMMANDS, SESSION_COMMANDS } from "./server-commands.ts";
 import type { Call, Server, Session } from "./session.ts";
 
-/** When a worker sent some bytes, and which of its calls were open. */
-export type Sending = Pick<EventOf<"command-run">, "sentAtMs" | "calls">;
+/** When a worker sent some bytes, and for which call. */
+export interface Sending {
+  readonly sentAtMs: number;
+  readonly calls: readonly string[];
+  /** One write can carry the commands of several calls. Each of these may then have sent each command. */
+  readonly openCalls: readonly string[];
+}
 
 export type ServedCommand = Omit<EventOf<"command-run">, "seq" | "atMs" | "resource">;
 
@@ -97,7 +102,7 @@ export class RespServer {
   readonly #log = new ChangeLog(textOf);
   /** In the order in which they blocked, which is the order in which Redis serves them. */
   readonly #blocked = new Map<Session, Blocked>();
-  readonly #sendings = new WeakMap<Args, Sending>();
+  readonly #sendings = new WeakMap<Args, Omit<Sending, "openCalls">>();
   /** The reports of the running command, or of the commands in the running transaction. */
   readonly #reports: (() => void)[] = [];
   #hasKeyChanged = false;
@@ -170,8 +175,16 @@ export class RespServer {
     return {
       receive: (bytes, sending) =>
         this.#ifOpen(session, () => {
-          for (const command of reader.read(bytes)) {
-            if (sending !== undefined) this.#sendings.set(command, sending);
+          const commands = [...reader.read(bytes)];
+          for (const command of commands) {
+            if (sending !== undefined) {
+              const { sentAtMs, calls, openCalls } = sending;
+              const isMixed = commands.length > 1 && openCalls.some((call) => !calls.includes(call));
+              this.#sendings.set(command, {
+                sentAtMs,
+                calls: isMixed && calls.length > 0 ? openCalls : calls,
+              });
+            }
             enqueue(() => this.#serve(command, session, peer));
           }
         }),

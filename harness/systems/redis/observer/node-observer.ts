@@ -180,8 +180,9 @@ export class NodeObserver {
     const key = (named.command === "WATCH" ? args.slice(1) : keysNamedBy(args)).find((one) =>
       this.#isObserved(one),
     );
-    if (key === undefined) return;
-    const place = { node, worker, resource: this.#resourceOf(key) };
+    // MONITOR shows nothing but its EXEC of a transaction that WATCH has stopped.
+    if (key === undefined && named.command !== "EXEC") return;
+    const place = { node, worker, ...(key !== undefined && { resource: this.#resourceOf(key) }) };
     onLockCommand({ kind: "command-run", ...place, ...named, ...this.#ledger.running }, this.#lineAtMs);
   }
 
