@@ -42,13 +42,7 @@ export async function exploreServersCommand(
   const startedMs = context.nowMs();
   const clock = new SearchClock(options, context);
   const adapter = await probeAdapter(options.exec);
-  const servers = await context.lab.createBackend(options.backend, {
-    redisImage: options.redisImage,
-    toxiproxyImage: options.toxiproxyImage,
-    external: externalOptionsFrom(options.backend, options),
-    notify: (sentence) => context.err.write(`${sentence}\n`),
-  });
-  const backend = withAdapter(servers, adapter);
+  const backend = withAdapter(await openBackend(options, context), adapter);
   const folder = openSearchFolder(options.out, context, options.junit);
   const asked = parametersOf({ ...options, strategy: adapter?.strategy ?? options.strategy }, context);
   const interruption = listenForInterruption(context);
@@ -84,6 +78,15 @@ export async function exploreServersCommand(
   } finally {
     interruption.stopListening();
   }
+}
+
+function openBackend(options: ExploreOptions, context: CliContext): Promise<Backend> {
+  return context.lab.createBackend(options.backend, {
+    redisImage: options.redisImage,
+    toxiproxyImage: options.toxiproxyImage,
+    external: externalOptionsFrom(options.backend, options),
+    notify: (sentence) => context.err.write(`${sentence}\n`),
+  });
 }
 
 interface Running {
