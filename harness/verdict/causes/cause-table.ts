@@ -35,16 +35,8 @@ import type { Facts } from "./facts.ts";
 import * as seen from "./observations.ts";
 import * as section from "./section-facts.ts";
 
-export interface Observed {
-  /** A sentence without its full stop. */
-  readonly cause: string;
-  readonly seqs: readonly number[];
-  /** Replaces the row's fix. It is empty if the record shows no remedy. */
-  readonly fix?: string;
-}
-
 /** A sentence alone cites the events of its fact. */
-export type Observation = string | Observed;
+export type Observation = string | seen.Observed;
 
 export type Rules = {
   readonly [Kind in keyof Facts]?: (fact: Facts[Kind], run: KnownRun) => Observation | false | undefined;

@@ -10,11 +10,18 @@ import { linkOutages, nodeOutages, workerPauses } from "../../evidence/outages.t
 import { isRead, refusersOf, roundOf, roundsIn, roundsOf, sentAtMs } from "../../evidence/rounds.ts";
 import type { History } from "../../model/history/history.ts";
 import { formatMs, listOf } from "../checker.ts";
-import type { Observed } from "./cause-table.ts";
 import type { KnownRun } from "./claims.ts";
 import * as facts from "./facts.ts";
 import type { Facts } from "./facts.ts";
 import { lastAttempt, repliesText } from "./replies.ts";
+
+export interface Observed {
+  /** A sentence without its full stop. */
+  readonly cause: string;
+  readonly seqs: readonly number[];
+  /** Replaces the row's fix. It is empty if the record shows no remedy. */
+  readonly fix?: string;
+}
 
 /** The record shows no remedy. */
 export const NO_FIX = "";
@@ -51,6 +58,9 @@ export function unsupportedCall(grant: facts.Minority["grant"], { history }: Kno
       ? "Report success only if the reply says yes"
       : `Report success only if at least ${quorum} of the ${nodes.length} nodes say yes`,
     ...(hasYes || refusal === undefined ? [] : [`The reply ${refusal} is a no, although it is not an error`]),
+    ...(hasYes && refusal !== undefined
+      ? [`Either the lock asks for fewer, or it counts the reply ${refusal} as a yes`]
+      : []),
     ...(hasError && (!hasYes || refusal === undefined) ? ["An error or a missing reply is a no"] : []),
   ];
   const [first, ...others] = answered;
