@@ -192,7 +192,7 @@ test("a table counts the database for all its rows or for none", () => {
 
   expect(redlock.servers).toBe(5 + best!.servers);
   expect(redlock.perYear.downtimeSeconds).toBeGreaterThanOrEqual(best!.perYear.downtimeSeconds!);
-  expect(decisionOf(candidates, EXAMPLE).rows[0]!.cells.slice(1, 4)).toEqual(["0", "no more", "0"]);
+  expect(decisionOf(candidates, EXAMPLE).rows[0]!.cells.slice(1, 4)).toEqual(["0", "none added", "0"]);
   expect(choiceOf("efficiency", { ...EXAMPLE, resource: "transactional" })!.design).toBe("database");
 });
 

@@ -80,7 +80,7 @@ const ALWAYS_SHOWN = [OWN_LOCK, "redlock-3", "redlock-5"];
 /** The table of all cases has no headline for each, so its conditions must say what else the choice needs. */
 const CONDITIONS: Readonly<Partial<Record<Case, string>>> = {
   fenceable: "If the resource's database issues tokens and checks them on reads and writes",
-  neither: "If it can do neither (an email, a payment API), and has no idempotency key",
+  neither: "If the resource checks no token or idempotency key (an email, a payment API)",
 };
 
 /** The table has room for a word, so similar faults share one. The matrix keeps them apart. */
@@ -209,7 +209,7 @@ function caseRow({ answer, best, field }: Comparison, index: number): DecisionRo
       cells: cells.with(-1, `${cells.at(-1) ?? ""}; the tokens stop the damage`),
     };
   if (best.design !== "database") return { condition, isChoice: true, cells };
-  const added = isPriced(field.parameters) ? ["0", "no more", "0"] : ["0", "no more"];
+  const added = isPriced(field.parameters) ? ["0", "none added", "0"] : ["0", "none added"];
   return { condition, isChoice: true, cells: [...cells.slice(0, 1), ...added, ...cells.slice(-1)] };
 }
 

@@ -201,7 +201,8 @@ export function yearlyCost(result: Assessed, { parameters }: Field): readonly st
 /** Says which of the risks of these candidates their costs leave out. */
 export function unpricedText(results: readonly Assessed[], parameters: Parameters): readonly string[] {
   if (!isPriced(parameters) || results.every((own) => own.risks === 0)) return [];
-  if (parameters.costPerIncident === undefined) return ["Second holders are unpriced (costPerIncident)."];
+  if (parameters.costPerIncident === undefined)
+    return ["The costs leave out the damage that two holders do (costPerIncident)."];
   const unpriced = results.flatMap((own) => unpricedFaults(own, parameters));
   const faults = parameters.faults.filter((fault) => unpriced.includes(fault));
   return faults.length === 0 ? [] : [`Unpriced, for lack of a rate in faultsPerYear: ${faultsText(faults)}.`];
