@@ -8,6 +8,7 @@ import {
   Redlock,
   RedlockError,
   type RedlockOptions,
+  type RestartGuardOptions,
 } from "../../src/index.ts";
 import { startRedisServers, type RedisServers } from "../servers/redis-servers.fixture.ts";
 
@@ -37,6 +38,13 @@ function redlockWith(restartGuard: RedlockOptions["restartGuard"], urls = cluste
 async function trusting(): Promise<Redlock> {
   const redlock = redlockWith({ maxTtlMs: MAX_TTL_MS, firstUse: "trust" });
   await (await redlock.acquire("warm", TTL_MS, { waitMs: 1000 })).release();
+  return redlock;
+}
+
+/** The first vote of a new node reports its quarantine only if the guard can be written within the round. */
+function patientWith(restartGuard: RestartGuardOptions): Redlock {
+  const redlock = new Redlock(cluster.urls, { restartGuard, nodeTimeoutMs: TTL_MS });
+  opened.push(redlock);
   return redlock;
 }
 
@@ -111,7 +119,7 @@ describe("a client without scripts that trusts a first use", () => {
 
 describe("the restart guard on real servers", () => {
   test("a new cluster waits one maximum TTL once, and says for how long", async () => {
-    const redlock = waiting();
+    const redlock = patientWith({ maxTtlMs: MAX_TTL_MS });
     const startedMs = performance.now();
     const refused = await failureOf(redlock.acquire("orders", TTL_MS));
     expect(refused.code).toBe("unavailable");
@@ -181,7 +189,7 @@ describe("the restart guard on real servers", () => {
 
   test("trusts no node if one was guarded before", async () => {
     await onNode("E", "SET", "redlock:guard", "x");
-    const redlock = redlockWith({ maxTtlMs: MAX_TTL_MS, firstUse: "trust" });
+    const redlock = patientWith({ maxTtlMs: MAX_TTL_MS, firstUse: "trust" });
     expect((await failureOf(redlock.acquire("orders", TTL_MS))).message).toMatch(/[A-D] quarantined/);
   });
 
