@@ -80,9 +80,18 @@ export const sentAtMs = ({ sentAtMs: sentMs, atMs }: CommandRun): number => sent
 
 export const isRead = ({ commands }: Round): boolean => commands[0].isRead === true;
 
-/** The nodes that said no with an ordinary reply. */
-export const refusersOf = ({ commands }: Round): readonly NodeName[] =>
-  commands.filter(({ reply }) => reply === "nil" || reply === "0").map(({ node }) => node);
+/**
+ * The nodes that said no with an ordinary reply. That is usually nil or 0, but Redisson's script answers nil when it has
+ * set the key. If such a reply came with a write, the nodes that wrote nothing are the ones that said no.
+ */
+export function refusersOf({ commands, writes }: Round): readonly NodeName[] {
+  const hasWritten = (command: CommandRun): boolean => writes.some(({ node }) => node === command.node);
+  const isEmpty = ({ reply }: CommandRun): boolean => reply === "nil" || reply === "0";
+  const isInverted = commands.some((command) => isEmpty(command) && hasWritten(command));
+  return commands
+    .filter((command) => (isInverted ? !hasWritten(command) && command.reply !== "error" : isEmpty(command)))
+    .map(({ node }) => node);
+}
 
 function nameOf({ command, condition, within }: CommandRun): string {
   const name = isScript(command) ? "the script" : [command, condition ?? []].flat().join(" ");

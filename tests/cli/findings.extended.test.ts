@@ -46,6 +46,27 @@ describe("a finding", { timeout: 300_000 }, () => {
     expect(causes.map(({ code }) => code)).not.toContain("validity-from-replies");
   });
 
+  test("does not call nil a no if the script answers it when it has set the key", async () => {
+    const script = "if redis.call('set', KEYS[1], ARGV[1], 'NX', 'PX', ARGV[2]) then return nil end return 7";
+    const send = `words[0] === "SET" ? node.eval("${script}", 1, words[1], words[2], words[5]).then((no) => no ?? "OK") : node.call(...words)`;
+    const { causes } = await search(lock({ send, isQuorum: "yesCount >= 1" }), "--schedules 12 --nodes 3");
+
+    expect(causes[0]?.code).toBe("minority-grant");
+    expect(causes[0]?.fix).not.toMatch(/reply nil|is a no/);
+  });
+
+  test("gives one cause, and no advice on extensions, if a refused acquire shortens the holder's key", async () => {
+    const acquire = `async acquire(key, ttlMs) {
+      const held = await take(key, ttlMs);
+      if (!held && (await redis.pttl(key)) < ttlMs / 2) await redis.pexpire(key, 1);
+      return held;
+    }`;
+    const { causes } = await search(single("shortens.mjs", acquire), "--schedules 40");
+
+    const advice = causes.filter(({ code }) => ["unchecked-extension", "shortened-expiry"].includes(code));
+    expect(advice).toMatchObject([{ fix: expect.stringContaining("In an acquire") }]);
+  });
+
   test("shows that a script answered 0 to an extension that succeeded", async () => {
     const extend =
       "extend: async ({ key, id }, ttlMs) => (await redis.eval(RENEW, 1, key, id, ttlMs)) !== null";

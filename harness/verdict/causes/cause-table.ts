@@ -360,7 +360,9 @@ const ROWS = {
     fix: "Set the new expiry only if it is later than the current one",
     loss: (loss, { history }) => {
       const beforeMs = loss.outlivedBy === "deadline" ? facts.loweredFromMs(history, loss.key) : undefined;
-      if (beforeMs === undefined) return undefined;
+      const last = writesOf(history, loss.key).at(-1);
+      // A rival's write is no extension, and has a row of its own.
+      if (beforeMs === undefined || (last && isByRival(changeOf(history, last)))) return undefined;
       return `an extension lowered the expiry: ${facts.expiredText(loss)}, not ${formatMs(beforeMs)} ms`;
     },
   },

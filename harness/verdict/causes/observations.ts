@@ -49,19 +49,15 @@ export function unsupportedCall(grant: facts.Minority["grant"], { history }: Kno
   }
   const answered = round.commands.filter(({ atMs }) => atMs <= grant.atMs);
   const silent = nodes.filter((node) => answered.every((command) => command.node !== node));
-  const refusal = answered.find(({ reply }) => reply === "nil" || reply === "0")?.reply;
+  const refusers = refusersOf(round);
+  const refusal = answered.find(({ node }) => refusers.includes(node))?.reply;
   const hasError = silent.length > 0 || answered.some(({ reply }) => reply === "error");
-  // With some yeses, the lock may only ask for too few. With none, it must have counted something else.
-  const hasYes = answered.some(({ reply }) => reply !== "nil" && reply !== "0" && reply !== "error");
+  const hasYes = answered.some(({ node, reply }) => !refusers.includes(node) && reply !== "error");
   const remedies = [
     nodes.length === 1
       ? "Report success only if the reply says yes"
       : `Report success only if at least ${quorum} of the ${nodes.length} nodes say yes`,
-    ...(hasYes || refusal === undefined ? [] : [`The reply ${refusal} is a no, although it is not an error`]),
-    ...(hasYes && refusal !== undefined
-      ? [`Either the lock asks for fewer, or it counts the reply ${refusal} as a yes`]
-      : []),
-    ...(hasError && (!hasYes || refusal === undefined) ? ["An error or a missing reply is a no"] : []),
+    ...miscounted({ refusal, hasError, hasYes }),
   ];
   const [first, ...others] = answered;
   const replies = [
@@ -69,6 +65,28 @@ export function unsupportedCall(grant: facts.Minority["grant"], { history }: Kno
     ...(silent.length === 0 ? [] : [`${listOf(silent)} had not answered`]),
   ];
   return { cause: `${replies.join("; ")}, yet ${success}`, seqs: [grant.seq], fix: remedies.join(". ") };
+}
+
+/** With no yes at all, the lock must have counted something else. With some, it may only ask for too few. */
+function miscounted(replies: {
+  readonly refusal: string | undefined;
+  readonly hasError: boolean;
+  readonly hasYes: boolean;
+}): readonly string[] {
+  const { refusal, hasError, hasYes } = replies;
+  if (!hasYes) {
+    return [
+      ...(refusal === undefined ? [] : [`The reply ${refusal} is a no, although it is not an error`]),
+      ...(hasError ? ["An error or a missing reply is a no"] : []),
+    ];
+  }
+  const others = [
+    ...(refusal === undefined ? [] : [`the reply ${refusal}`]),
+    ...(hasError ? ["an error or a missing reply"] : []),
+  ];
+  return others.length === 0
+    ? []
+    : [`Either the lock asks for fewer, or it counts ${others.join(" or ")} as a yes`];
 }
 
 // Commands.
@@ -100,12 +118,17 @@ export function uncheckedDelete(change: KeyChange, { history }: KnownRun): Obser
 /** An acquire that did not get the key, but set its expiry. */
 export function refusedAcquireExtends(change: KeyChange, { history }: KnownRun): Observed | false {
   const round = roundOf(history, change.event);
-  if (change.did !== "extended" || change.check === "get" || round?.call?.kind !== "acquire") return false;
+  if (change.did !== "extended" || round?.call?.kind !== "acquire") return false;
   const [sender, owner] = [senderName(history, change.event), ownerName(history, change)];
   // On real servers, a renewal timer of the same process can seem to be part of the acquire.
   const isOwn = !isByRival(change) && (sender === owner || round.commands[0].calls === undefined);
   if (isOwn) return false;
   const command = change.event.by?.command ?? "command";
+  // It has read the key first, so it meant to change it.
+  if (change.check === "get") {
+    const cause = `${facts.changeText(history, change)}, in an acquire that had not got the key`;
+    return { cause, seqs: change.seqs, fix: "In an acquire, leave the expiry of another caller's key alone" };
+  }
   return {
     cause: `${sender ?? "a caller"}'s acquire did not get the key, but its ${command} still reset the expiry of ${owner ?? "another caller"}'s key. A dead holder's key then lives for as long as anyone asks for it`,
     seqs: change.seqs,
@@ -205,9 +228,7 @@ export function undecidedCall(
   const round = call && roundsIn(history, call).at(-1);
   if (code !== "hung-call" || call === undefined || round?.call !== call) return undefined;
   const { commands } = round;
-  const noCount = commands.filter(
-    ({ reply }) => reply === "nil" || reply === "0" || reply === "error",
-  ).length;
+  const noCount = refusersOf(round).length + commands.filter(({ reply }) => reply === "error").length;
   const isSplit = noCount > 0 && noCount < nodes.length && nodes.length - noCount < quorum;
   const [fromMs, toMs] = [
     sentAtMs(commands[0]),
