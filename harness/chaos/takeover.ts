@@ -49,7 +49,7 @@ export async function testTakeover(parts: TakeoverParts, target: Target): Promis
     const seen = `${key} has no TTL, and no other instance took it from a paused holder within ${timeText(timeoutMs)}.`;
     if (mayHaveDeadline(lease))
       throw new IncompleteRunError(
-        `${seen} Its value holds a time, which may be a later deadline. If so, shorten the deadline or raise --timeout. If not, give the key a TTL.`,
+        `${seen} The other instances may read a later deadline from its value. If so, shorten the deadline or raise --timeout. If not, give the key a TTL.`,
       );
     for (const node of lease.votes.keys())
       record({ kind: "key-found", node, resource: key, value, expiresInMs: null, atMs: nowMs() });
@@ -57,9 +57,13 @@ export async function testTakeover(parts: TakeoverParts, target: Target): Promis
   });
 }
 
-/** Many owner values contain a time. It is no deadline if the rivals ask for the key without ever reading it. */
+/**
+ * Rivals that read the key may find a deadline there, in any encoding. Rivals that only try to set it cannot. A script
+ * may do either, so then the value must show a time.
+ */
 function mayHaveDeadline({ value, kind: { outsiders } }: Lease): boolean {
-  if (outsiders.asked > 0 && outsiders.used + outsiders.scripted === 0) return false;
+  if (outsiders.used > 0) return true;
+  if (outsiders.asked > 0 && outsiders.scripted === 0) return false;
   const isNearNow = (digits: string): boolean =>
     Math.abs(Number(digits.slice(0, 10)) - Date.now() / 1000) < DAY_SECONDS;
   return /\d{4}-\d\d-\d\d[T ]\d\d:/.test(value) || (value.match(/\d{10,}/g) ?? []).some(isNearNow);
