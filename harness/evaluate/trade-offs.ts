@@ -43,7 +43,12 @@ export function alternativesOf(
 ): readonly Alternative[] {
   const priced = breakEvens.flatMap((breakEven) => {
     const choice = field.pool.find(({ name }) => name === breakEven.choice);
-    return choice === undefined ? [] : { choice, breakEven, condition: conditionOf(breakEven) };
+    if (choice === undefined) return [];
+    return {
+      choice,
+      breakEven,
+      condition: conditionOf(breakEven, best) + addedRiskText(choice, best, field),
+    };
   });
   const unpriced = [
     { choice: withoutRepairs(best, field), condition: "you cannot wait for a server's repair" },
@@ -54,8 +59,21 @@ export function alternativesOf(
   return [...priced, ...unpriced.filter(({ choice }) => !named.includes(choice.name))];
 }
 
-function conditionOf({ of, side, value }: BreakEven): string {
-  if (of === "incidentsPerYear") return `it has two holders less than ${frequencyText(value)}`;
+/** A few hundred a year can buy a risk that has no rate, and so no price, although a second holder is dear. */
+function addedRiskText(choice: Assessed, best: Assessed, { parameters }: Field): string {
+  if (!pricesIncidents(parameters)) return "";
+  const shared = unpricedFaults(best, parameters);
+  const added = unpricedFaults(choice, parameters).filter((fault) => !shared.includes(fault));
+  return added.length === 0 ? "" : ` (unpriced: two holders after ${faultsText(added)})`;
+}
+
+function conditionOf({ of, side, value }: BreakEven, best: Assessed): string {
+  if (of === "incidentsPerYear") {
+    // The choice's own rate may be a range too, and the break-even holds only at its upper end.
+    const { low = 0, high = 0 } = best.perYear.incidents ?? {};
+    const assumed = low < high ? `, while ${best.title} has them ${frequencyText(high)}` : "";
+    return `it has two holders less than ${frequencyText(value)}${assumed}`;
+  }
   return `${of === "costPerMinuteDown" ? "a minute down" : "a second holder"} costs ${side} ${roughly(value)}`;
 }
 
@@ -201,8 +219,7 @@ export function yearlyCost(result: Assessed, { parameters }: Field): readonly st
 /** Says which of the risks of these candidates their costs leave out. */
 export function unpricedText(results: readonly Assessed[], parameters: Parameters): readonly string[] {
   if (!isPriced(parameters) || results.every((own) => own.risks === 0)) return [];
-  if (parameters.costPerIncident === undefined)
-    return ["The costs leave out the damage that two holders do (costPerIncident)."];
+  if (parameters.costPerIncident === undefined) return ["Two holders have no price (costPerIncident)."];
   const unpriced = results.flatMap((own) => unpricedFaults(own, parameters));
   const faults = parameters.faults.filter((fault) => unpriced.includes(fault));
   return faults.length === 0 ? [] : [`Unpriced, for lack of a rate in faultsPerYear: ${faultsText(faults)}.`];
