@@ -45,9 +45,12 @@ export async function loadTestcontainers(): Promise<Testcontainers> {
   try {
     return await import("testcontainers");
   } catch (cause) {
-    throw new InfrastructureError(`To run containers, the lab needs testcontainers. To get it: ${INSTALL}`, {
-      cause,
-    });
+    throw new InfrastructureError(
+      `The docker backend and --image need testcontainers. To get it: ${INSTALL}`,
+      {
+        cause,
+      },
+    );
   }
 }
 
