@@ -65,7 +65,7 @@ export class Link {
     this.#closeCount = 0;
   }
 
-  /** The server has answered a handshake, but cannot be used. */
+  /** The server has answered, but cannot be used. */
   noteRefusal(): void {
     this.#brokeAtMs = -Infinity;
   }

@@ -21,6 +21,7 @@ import type {
 } from "../ports/node.ts";
 import { NodeAdmission } from "./admission.ts";
 import { endClient, isUsable, ManagedClient, restWhenIdle, twemproxyOf } from "./client.ts";
+import { isLoginFailure } from "./connector.ts";
 import {
   Exchange,
   type ExchangeEnds,
@@ -298,6 +299,8 @@ export class RedisNode implements LockNode {
       this.#link.noteBreak(this.#state.connection.runId);
       this.#gate.noteHeard(this.#state.connection, this.#link.heardAtMs);
     }
+    // ioredis 5 reports a failed login only after the handshake. The next attempt would fail too.
+    if (isLoginFailure(cause)) this.#link.noteRefusal();
     this.#disconnectReason = cause;
     this.#state = UNREACHABLE;
     const { isReconnecting } = this.#link;
