@@ -2,7 +2,7 @@
  * A Docker engine for tests: the one that is running, or one of their own with its socket and all its data in a
  * temporary folder, started from the programs that `scripts/set-up.sh docker` installs. It changes no firewall.
  */
-import { execFile, execFileSync, spawn } from "node:child_process";
+import { execFile, execFileSync, spawn, spawnSync } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
@@ -85,6 +85,8 @@ async function startOwn() {
   const stop = async (): Promise<void> => {
     child.kill("SIGTERM");
     await ended;
+    // The engine mounts the host's network here for a container that uses it, and leaves it mounted.
+    spawnSync("umount", [join(folder, "exec-root", "netns", "default")]);
     rmSync(folder, { recursive: true, force: true });
   };
   for (let poll = 0; poll < START_POLLS_MAX && child.exitCode === null; poll++) {
