@@ -58,10 +58,10 @@ export function clientOf(name: string): Client {
   const found = CLIENTS.find((client) => client.name === name) ?? adapterClientOf(name);
   if (found !== undefined) return found;
   if (isLockPath(name)) return moduleClient(name);
-  const names = CLIENTS.map((client) => client.name).filter((known) => !known.startsWith("mutant:"));
+  const names = CLIENTS.map((client) => client.name).filter((known) => !/^mutant:|\+/.test(known));
   throw new UsageError(
     `There is no strategy ${JSON.stringify(name)}. There are: ${names.join(", ")}; ` +
-      "mutants, which `redlock-lab list --strategies` names; or a file, ./my-lock.ts.",
+      "variants and mutants, which `redlock-lab list --strategies` names; or a file, ./my-lock.ts.",
   );
 }
 

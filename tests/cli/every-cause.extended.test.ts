@@ -100,5 +100,5 @@ test.each<[SmallLock, number]>([
 
   expect(exitCode, out).toBe(code);
   expect(out.split("\n").length).toBeLessThan(40);
-  expect(out.match(/^shared-owner \(a bug\)/gm) ?? []).toHaveLength(code);
+  expect(out.match(/\(shared-owner, a bug\)$/gm) ?? []).toHaveLength(code);
 });

@@ -73,7 +73,7 @@ export function reportSearch(
 
 function timelineOf(found: Found, { folder, options, context }: SearchPlace): readonly string[] {
   const run = readStoredRun(join(folder.path, found.folder));
-  const layout = { ...layoutFor(context), ascii: options.ascii === true, omitsCauses: true };
+  const layout = { ...layoutFor(context), ascii: options.ascii === true, omitsCauses: true, verbose: true };
   return run === undefined ? [] : [terminalReport([{ ...run, replay: found.replay }], layout)];
 }
 
