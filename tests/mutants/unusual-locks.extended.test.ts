@@ -44,14 +44,14 @@ async function causesOf(name: UnusualLock, toIndex = 30) {
 
 describe("in simulation", { timeout: 120_000 }, () => {
   test.each<[UnusualLock, number | undefined, RegExp]>([
-    ["database-3", undefined, /key orders in database 3.* 1 s and 5 s.*does not renew/],
+    ["database-3", undefined, /key orders in database 3.* for one TTL.*does not renew/],
     ["one-key", undefined, /key leader/],
     ["encoded-key", undefined, /key b3JkZXJz/],
     ["own-keys", undefined, /no single key/],
     ["fixed-ttl", 30_000, /30 s at any TTL/],
     ["fixed-semaphore", 20_000, /collection.*20 s at any TTL/],
     ["fixed-renewing", 9_000, /A live holder renews/],
-    ["minimum-ttl", 4_000, /4 s and 5 s/],
+    ["minimum-ttl", 4_000, /4 s at a TTL of 1 s, and for 5 s at a TTL of 5 s/],
     ["bug-claims-ttl", undefined, /0.4 s at any TTL/],
     ["bug-endless-set", undefined, /longer than the lab waits/],
   ])("%s is measured", async (name, leaseMs, facts) => {
@@ -143,7 +143,7 @@ describe("one schedule", { timeout: 60_000 }, () => {
     );
 
     expect(checkSchedule({ ...plan, workers }).causes).toMatchObject([
-      { code: "lease-overlap", cause: expect.stringContaining("different TTLs, 2000 ms and 100 ms") },
+      { code: "lease-overlap", cause: expect.stringContaining("different TTLs: 2000 ms and 100 ms") },
     ]);
   });
 
