@@ -35,7 +35,7 @@ test("explore names the bug of a module, and replay confirms the fix", async () 
     diagnoses: [{ kind: "bug", cause: expect.stringMatching(/GET.*DEL/) }],
     replayOnServers: expect.stringContaining("--backend local"),
   });
-  const replay = () => lab("replay", join("out", found!.folder));
+  const replay = () => lab("replay", join("out", found!.folder), "--verbose");
   expect(await replay()).toMatchObject({ exitCode: 1, out: expect.stringContaining(found!.digest) });
   lock({}, "mine.mjs");
   expect(await replay()).toMatchObject({ exitCode: 0 });
