@@ -13,6 +13,9 @@ function connection(clientId: number): ServerConnection {
     identity: "r1",
     durability: "volatile",
     whyNotDurable: undefined,
+    keySpace: "0 ",
+    isDeclaredDurable: false,
+    replication: { hasReplicas: false, isReplica: false, isReadOnly: false },
   };
 }
 
