@@ -2,18 +2,18 @@
 import { spawnSync } from "node:child_process";
 import { cpSync, readdirSync, readFileSync, rmSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { describe, expect, onTestFinished, test } from "vitest";
+import { describe, expect, test } from "vitest";
 import { findRedisServer, requireProgram } from "../../harness/infra/programs.ts";
 import { caught } from "../../src/caught.fixture.ts";
 import { createNodes, type NodeOptions, Redlock, type RestartGuardOptions } from "../../src/index.ts";
 import type { ConfiguredServer } from "../servers/configured-servers.fixture.ts";
-import { TcpProxy } from "../servers/tcp-proxy.fixture.ts";
 import {
   askAll,
   endQuarantines,
   expectKeyOn,
   LONG_MS,
   openClient,
+  proxyTo,
   restart,
   startServer,
   startServers,
@@ -24,12 +24,6 @@ import {
 const TRUST = { firstUse: "trust" } as const;
 const SYNCED = ["--appendonly", "yes", "--appendfsync", "always"];
 const PATIENT = { timeout: 20_000 };
-
-async function proxyTo(server: ConfiguredServer | undefined): Promise<TcpProxy> {
-  const proxy = await TcpProxy.start(server?.port ?? 0);
-  onTestFinished(proxy.close);
-  return proxy;
-}
 
 /** Runs an operation, and waits until the client has admitted this many connections after it. */
 async function reconnecting(client: Redlock, operation: () => unknown, count = 1): Promise<void> {

@@ -2,24 +2,16 @@
 import { describe, expect, onTestFinished, test } from "vitest";
 import { caught } from "../../src/caught.fixture.ts";
 import { Redlock } from "../../src/index.ts";
-import type { ConfiguredServer } from "../servers/configured-servers.fixture.ts";
-import { TcpProxy } from "../servers/tcp-proxy.fixture.ts";
 import {
   expectKeyOn,
   LONG_MS,
   openClient,
+  proxyTo,
   restart,
   startServer,
   startServers,
   urlsOf,
 } from "./deployment.fixture.ts";
-
-async function proxyTo(server: ConfiguredServer | undefined, delayMs = 0): Promise<TcpProxy> {
-  const proxy = await TcpProxy.start(server?.port ?? 0);
-  onTestFinished(proxy.close);
-  proxy.delayMs = delayMs;
-  return proxy;
-}
 
 async function openDefault(urls: readonly string[]): Promise<Redlock> {
   await openClient(urls, { firstUse: "trust" }).ready();

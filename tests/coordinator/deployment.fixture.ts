@@ -3,6 +3,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { expect, onTestFinished } from "vitest";
 import { Redlock, type RestartGuardOptions } from "../../src/index.ts";
 import { type ConfiguredServer, openServerRoom } from "../servers/configured-servers.fixture.ts";
+import { TcpProxy } from "../servers/tcp-proxy.fixture.ts";
 
 /** Longer than any test, so that no lock or quarantine ends by itself. */
 export const LONG_MS = 600_000;
@@ -18,6 +19,14 @@ export async function startServer(): Promise<ConfiguredServer> {
 
 export function startServers(count: number): Promise<ConfiguredServer[]> {
   return Promise.all(Array.from({ length: count }, startServer));
+}
+
+/** @param delayMs applies in each direction. */
+export async function proxyTo(server: ConfiguredServer | undefined, delayMs = 0): Promise<TcpProxy> {
+  const proxy = await TcpProxy.start(server?.port ?? 0);
+  onTestFinished(proxy.close);
+  proxy.delayMs = delayMs;
+  return proxy;
 }
 
 export function urlsOf(servers: readonly { readonly url: string }[]): string[] {

@@ -2,16 +2,16 @@
 import { cpSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { describe, expect, onTestFinished, test } from "vitest";
+import { describe, expect, test } from "vitest";
 import { caught } from "../../src/caught.fixture.ts";
 import { createNodes, type Redlock } from "../../src/index.ts";
 import type { ConfiguredServer } from "../servers/configured-servers.fixture.ts";
-import { TcpProxy } from "../servers/tcp-proxy.fixture.ts";
 import {
   endQuarantines,
   expectKeyOn,
   LONG_MS,
   openClient,
+  proxyTo,
   restart,
   startServer,
 } from "./deployment.fixture.ts";
@@ -20,12 +20,6 @@ const TRUST = { firstUse: "trust" } as const;
 const SYNCED = ["--appendonly", "yes", "--appendfsync", "always"];
 const PATIENT = { timeout: 20_000 };
 const QUARANTINED = { votes: [{ reason: "quarantined" }] };
-
-async function proxyTo(server: ConfiguredServer): Promise<TcpProxy> {
-  const proxy = await TcpProxy.start(server.port);
-  onTestFinished(proxy.close);
-  return proxy;
-}
 
 async function follow(replica: ConfiguredServer, master: ConfiguredServer): Promise<void> {
   await replica.ask("REPLICAOF", "127.0.0.1", String(master.port));
