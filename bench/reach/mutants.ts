@@ -26,7 +26,7 @@ export interface MutantSet {
 }
 
 const MUTATED =
-  /^(core\/|runtime\/|redis\/(guard|promotion-watch|durable-grants|batch)|diagnostics\/reconfigure)/;
+  /^(core\/|runtime\/|redis\/(guard-writer|plain-acquires|fact-finder|merged-extensions)|diagnostics\/reconfigure)/;
 /** These mostly change messages or produce code that would not compile. */
 const EXCLUDED_MUTATORS = ["StringLiteral", "ObjectLiteral"];
 /** Evaluated once, before any switch is set. */
