@@ -21,7 +21,7 @@ const NO_TIME_CHECK = "`acquire` returns on a quorum without checking the elapse
 const TEXTBOOK = "It sets the key and its expiry atomically, and a script releases it only for its owner.";
 const EVEN_SPLIT = {
   bugs: ["expired-grant", "hung-call"],
-  text: "The lab is right: `_attemptOperation` settles only on a majority for or against, so a tie on an even number of nodes never settles.",
+  text: "The lab is right: `_attemptOperation` waits for a majority for or against. On an even number of nodes a tie has neither, so the call never returns.",
 };
 
 export const TUNING_SET: readonly CorpusLibrary[] = [
@@ -66,7 +66,7 @@ export const TUNING_SET: readonly CorpusLibrary[] = [
     source: `${NO_TIME_CHECK} A failed refresh deletes the keys before it calls \`onLockLost\`.`,
     review: {
       bugs: ["expired-grant", "live-key-deleted", "unnoticed-expiry"],
-      text: "The lab is right: the refresh timer starts after the replies, so after a slow acquire the keys expire first.",
+      text: "The lab is right: the refresh timer starts only when the replies arrive. After a slow acquire, the keys expire before the first refresh.",
     },
   },
   {
@@ -76,7 +76,7 @@ export const TUNING_SET: readonly CorpusLibrary[] = [
     source: "`stop` sends GET, then DEL.",
     review: {
       bugs: ["get-then-del", "unchecked-extension", "unnoticed-expiry"],
-      text: "The lab is right: a renewal is GET, then PEXPIRE, and with slow replies the key expires between them.",
+      text: "The lab is right: a renewal sends GET and then a separate PEXPIRE. If replies are slow, the key expires between the two commands.",
     },
   },
   {
@@ -86,7 +86,7 @@ export const TUNING_SET: readonly CorpusLibrary[] = [
     source: TEXTBOOK,
     review: {
       bugs: ["unnoticed-expiry"],
-      text: "The lab is right: the first renewal is due half a TTL after the reply is read, so after a longer delay the key expires first.",
+      text: "The lab is right: the first renewal is due half a TTL after the client reads the reply. If the client reads it over half a TTL late, the key expires first.",
     },
   },
   {
@@ -142,14 +142,14 @@ export const HELD_OUT_SET: readonly CorpusLibrary[] = [
     tested: "@kontsedal/locco 0.1.0",
     label: [],
     source: TEXTBOOK,
-    firstTry: "Right: no bug. S58 was inconclusive.",
+    firstTry: "Right: no bug. S58 gave no verdict.",
   },
   {
     name: "chat-state-redis",
     tested: "@chat-adapter/state-redis 4.41.1",
     label: ["validity-from-replies"],
     source: "`expiresAt` is computed after the reply.",
-    firstTry: "Right, but the same bug was also reported under two other codes.",
+    firstTry: "Right, but the lab also reported the same bug under two other codes.",
   },
   { name: "node-mutex", tested: "node-mutex 0.2.2", label: [], source: TEXTBOOK, firstTry: "Right: no bug." },
   {
@@ -157,14 +157,15 @@ export const HELD_OUT_SET: readonly CorpusLibrary[] = [
     tested: "@huangang/nestjs-simple-redis-lock 0.7.1",
     label: ["shared-owner"],
     source: "All callers of one service share its `uuid`, so a late `unlock` deletes another caller's key.",
-    firstTry: "**False pass.** S64 finds the bug, and was added to the suite afterwards.",
+    firstTry:
+      "**False pass.** The lab missed the bug. S64 finds it, but we chose that scenario knowing the bug, so it does not count here.",
   },
   {
     name: "redis-kit-lock",
     tested: "@redis-kit/lock 0.1.0-3",
     label: ["validity-from-replies"],
     source: "`extend` computes `expiresAt` after the replies, with no drift allowance.",
-    firstTry: "Right, but the same bug was also reported under one other code. S58 was inconclusive.",
+    firstTry: "Right, but the lab also reported the same bug under one other code. S58 gave no verdict.",
   },
 ];
 

@@ -5,6 +5,7 @@ import { availableParallelism } from "node:os";
 import { join } from "node:path";
 import { Command } from "commander";
 import pLimit from "p-limit";
+import { packageVersion } from "../../harness/host/run-files.ts";
 import { packageRoot } from "../../harness/infra/paths.ts";
 import { EXIT_CODES } from "../../harness/report/exit-code.ts";
 import { jsonText } from "../../harness/report/text.ts";
@@ -18,7 +19,7 @@ const COMMIT = execFileSync("git", ["rev-parse", "--short", "HEAD"], {
   cwd: packageRoot(),
   encoding: "utf8",
 }).trim();
-const MACHINE = `commit ${COMMIT} on ${process.platform} ${process.arch}, ${availableParallelism()} cores, Node.js ${process.versions.node}`;
+const MACHINE = `redlock-lab ${packageVersion()} (commit ${COMMIT}) on ${process.platform} ${process.arch}, ${availableParallelism()} cores, Node.js ${process.versions.node}`;
 
 const program = new Command("npm run scorecard --")
   .description(

@@ -1,4 +1,5 @@
 /** Which scenario catches which strategy, as a page for readers. */
+import { packageVersion } from "../../harness/host/run-files.ts";
 import type { CheckerName } from "../../harness/model/checker-name.ts";
 import type { Scenario } from "../../harness/model/plan/scenario.ts";
 import type { Strategy } from "../../harness/clients/strategies/strategy.ts";
@@ -37,12 +38,21 @@ export function matrixMarkdown(matrix: StrategyMatrix): string {
   return [
     "# Which scenario catches which mutant",
     "",
-    "Written by `npm run matrix`, checked by `npm run test:extended`. A mutant is the shipped coordinator with one rule broken. Each",
-    `of the ${scenarios.length} scenarios was run with each of them on the simulated backend, seed ${seed}.`,
+    "This report tests the scenarios themselves. A *mutant* is our coordinator with one rule broken on purpose, and at least one",
+    "scenario should catch each mutant. Row 0 is the unchanged algorithm, which no scenario should catch.",
+    "",
+    `Each of the ${scenarios.length} scenarios ran with each row of the table, in simulation, with seed ${seed}.`,
+    `Measured with redlock-lab ${packageVersion()}. \`npm run matrix\` generates the report, and \`npm run test:extended\` checks that it is current.`,
+    "",
+    "The names in brackets are the [checkers](../docs/reference/checkers.md) that found a violation.",
     "",
     ...markdownTable(["#", "strategy", "what it does", "caught by"], strategies.map(strategyRow(matrix))),
     "",
-    "● caught: a required property was violated. · held. ? inconclusive.",
+    "The next table has the same results by scenario. The number of a column is the number of a strategy in the table above.",
+    "",
+    "- `●`: the scenario caught the strategy. A run violated a property that the scenario requires.",
+    "- `·`: no run violated such a property.",
+    "- `?`: the runs gave no verdict.",
     "",
     ...markdownTable(["scenario", ...numbers], scenarios.map(scenarioRow(matrix))),
     "",
