@@ -32,8 +32,12 @@ interface Point {
 
 type Chooser = (value: number) => Assessed | undefined;
 
-/** From a hundredth of a cent to a trillion, in four steps for each power of ten. */
-const PRICES = Array.from({ length: 65 }, (_, step) => 10 ** (step / 4 - 4));
+const STEPS = [1, 1.8, 3.2, 5.6];
+/**
+ * From a hundredth of a cent to a trillion, in four steps for each power of ten. They are read from decimal text,
+ * because the last digit of `10 ** x` differs between versions of Node.js, and so would the stored break-evens.
+ */
+const PRICES = Array.from({ length: 65 }, (_, at) => Number(`${STEPS[at % 4]}e${Math.floor(at / 4) - 4}`));
 /** Nobody's price is wrong by a larger factor. */
 const DISTANCE_MAX = 10_000;
 const PRECISION = 1e-5;
