@@ -58,9 +58,12 @@ export function resultsOf({
   trials,
   ownSearch,
 }: Pick<Evaluation, "parameters" | "trials" | "ownSearch">): Results {
+  const controls = trials.filter(({ timing }) => timing === "control");
   const rows = candidatesOf(parameters).map((candidate) => {
     const own = trials.filter((trial) => trial.candidate === candidate.name && trial.timing !== "control");
-    const cells = parameters.faults.map((fault) => cellOf(candidate, fault, trials));
+    // Each cell reads these several times, and a full run has hundreds of trials.
+    const relevant = [...own, ...controls];
+    const cells = parameters.faults.map((fault) => cellOf(candidate, fault, relevant));
     return { candidate, own, cells, sampled: cells.filter(({ damaged }) => damaged.of > 0) };
   });
   const commonFaults = parameters.faults.filter((fault) =>
@@ -117,9 +120,9 @@ function followerCrashes(
   fault: FaultName,
   all: readonly Trial[],
 ): readonly Measurement[] {
-  return all.flatMap((own) =>
-    own.candidate === name && own.fault === fault && own.timing === "follower" ? (own.measurement ?? []) : [],
-  );
+  return all
+    .filter((own) => own.candidate === name && own.fault === fault && own.timing === "follower")
+    .flatMap(({ measurement }) => measurement ?? []);
 }
 
 function safetyOf(
