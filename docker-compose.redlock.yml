@@ -8,8 +8,9 @@
 # By hand: a way to the first master that can be slowed, cut and closed, on port 19001.
 #   curl -d '{"name": "a", "listen": "0.0.0.0:19001", "upstream": "127.0.0.1:6381"}' http://127.0.0.1:8474/proxies
 #
-# Variables: APPENDFSYNC (always, everysec, no), REDIS_IMAGE, TOXIPROXY_IMAGE. Where nothing can be pulled, scripts/build-images.sh
-# makes stand-ins and prints the variables that name them.
+# Variables: APPENDFSYNC (always, everysec, no), REDIS_IMAGE, TOXIPROXY_IMAGE. If you cannot pull images, build substitutes
+# and set the variables that name them (in a checkout of the lab, the path is scripts/build-images.sh):
+#   eval "$(bash node_modules/redlock-lab/scripts/build-images.sh)"
 
 x-node: &node
   image: ${REDIS_IMAGE:-redis:8.4.0-bookworm}

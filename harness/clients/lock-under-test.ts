@@ -13,7 +13,7 @@ export interface WorkerUnderTest {
   readonly nodeTimeoutMs: number;
   /** The scenario's clock drift factor, for example 0.01. */
   readonly driftFactor: number;
-  /** System-specific connection details. Sentinel gives `masterName`, `sentinels` and `addressMap`: see docs/guides/testing-your-lock.md. */
+  /** System-specific connection details. Sentinel gives `masterName`, `sentinels` and `addressMap`: see docs/reference/lock-modules.md. */
   readonly clientOptions?: Readonly<Record<string, string>> | undefined;
 }
 

@@ -50,9 +50,9 @@ describe("the example project", () => {
 
 describe("docs/guides/testing-your-lock.md", () => {
   test("shows tests that pass", async () => {
-    const blocks = (await codeIn("guides/testing-your-lock.md")).filter((code) =>
-      code.includes('from "vitest"'),
-    );
+    const [lock = "", ...examples] = await codeIn("guides/testing-your-lock.md");
+    const blocks = examples.filter((code) => code.includes('from "vitest"'));
+    await project.write("my-lock.ts", lock);
     for (const [index, code] of blocks.entries()) await project.write(`tests/guide-${index}.test.ts`, code);
 
     const { code, stdout, stderr } = await runTests("tests/guide-");

@@ -3,35 +3,36 @@ import { z } from "zod";
 import { FAULT_SCHEMA } from "../../harness/model/plan/plan-schema.ts";
 
 const MEANINGS: Readonly<Record<string, string>> = {
-  worker: "a worker id: `W1`, `W2`, …",
-  workers: 'a list: `["W1", "W2"]`',
-  node: "`A`, `B`, …; or `leader`, in a system that has one",
-  nodes: 'a list: `["A", "B"]`',
-  peers: "servers whose links to `nodes` are affected too; only for systems with server-to-server links",
-  resource: "the name of the locked resource",
-  forMs: "the duration; if optional and omitted, until the run ends",
-  downForMs: "the downtime; if omitted, the node never restarts",
-  byMs: "the size of the clock step; negative steps backward",
-  rate: "the clock rate: 1.05 is 5% fast",
-  how: "`refuse` closes connections and refuses new ones; `lose` drops traffic silently",
-  misroutes: "the refused address leads to another node; simulation only",
+  worker: "The id of a worker: `W1`, `W2` and so on.",
+  workers: 'A list of workers, such as `["W1", "W2"]`.',
+  node: "The name of a node: `A`, `B` and so on. In a system that has a leader, it can be `leader`.",
+  nodes: 'A list of nodes, such as `["A", "B"]`.',
+  peers:
+    "The servers whose links to `nodes` are affected too. Only a system whose servers talk to each other has such links.",
+  resource: "The name of the locked resource.",
+  forMs: "How long the fault lasts. If you omit it where it is optional, the fault lasts until the run ends.",
+  downForMs: "How long the node stays down. If you omit it, the node never restarts.",
+  byMs: "The size of the clock step. A negative number steps the clock backward.",
+  rate: "The speed of the clock. At 1.05, the clock runs 5% fast.",
+  how: "`refuse` closes the connections and refuses new ones. `lose` drops the traffic silently.",
+  misroutes: "The refused address leads to another node instead. This works only in simulation.",
   direction:
-    "`request` (worker to node) or `reply` (node to worker); `cut-link` accepts it only with `lose` and defaults to `both`",
-  latencyMs: "the delay added to each message",
-  jitterMs: "the random variation of that delay, up or down",
-  share: "the fraction of messages dropped: 0.1 is one in ten",
+    "`request` is from the worker to the node, and `reply` is from the node to the worker. `cut-link` accepts a direction only with `lose`, and its default is `both`.",
+  latencyMs: "The delay that is added to each message.",
+  jitterMs: "How much that delay varies at random, up or down.",
+  share: "The fraction of the messages that is dropped. At 0.1, one message in ten is dropped.",
   resumeWith:
-    "whether the resumed process handles `timers` or `replies` first; random if omitted. `caller` is a blocked event loop: the caller's work ends with the pause, and its next step comes first (like `replies` for a built-in strategy)",
+    "What the process handles first after the pause: its `timers` or the nodes' `replies`. If you omit it, the choice is random. `caller` models a caller whose own work blocks the event loop. That work ends with the pause, and the caller's next step comes before any timer or reply. For a built-in strategy, `caller` acts like `replies`.",
   snapshotAgeMs:
-    "the node comes back with the data of this long before the fault. With `fail-back`, that is the data of its first replica, which has just attached",
+    "The node comes back with the data that it had this long before the fault. With `fail-back`, this old data comes from the node's first replica, which has just attached.",
   persistence:
-    "the node's persistence from this restart on. An append-only file that is switched off stays on the disk, and is loaded when it is switched on again",
-  replica: "counted from 1; `fail-over` and `fail-back` default to the first",
+    "The node's persistence from this restart on. If you switch the append-only file off, the file stays on the disk. The node loads that old file when you switch it on again.",
+  replica: "The number of the replica, counted from 1. `fail-over` and `fail-back` use the first by default.",
   outrunsReplication:
-    "real backends hold the replica from the start, because no kill is faster than replication",
+    "The master dies before its last write reaches the replica. No real kill is that fast, so real backends stop the replication from the start of the run.",
   reply:
-    "`OOM`: the node is full, but still deletes and extends keys. `READONLY`: it has become a replica. `LOADING`, `BUSY` and `NOAUTH` reject reads too",
-  lostCount: "the number of increments lost",
+    "With `OOM`, the node is full, but it still deletes and extends keys. With `READONLY`, the node has become a replica. With `LOADING`, `BUSY` and `NOAUTH`, it rejects reads too.",
+  lostCount: "The number of increments that the counter loses.",
 };
 
 const OBJECT = z.object({
