@@ -1,11 +1,14 @@
-/** When something was out of reach: nodes, links, workers. Spans that never ended reach to `Infinity`. */
+/**
+ * Finds when nodes were down, links were faulty and workers were paused. A span that never ended has `toMs` of
+ * `Infinity`.
+ */
 import type { DownCause, HistoryEvent, NodeName, WorkerId } from "../model/history/event.ts";
 import { eventsAmong, eventsOf } from "../model/history/events-of.ts";
 import { type History, oncePerHistory } from "../model/history/history.ts";
 
 export interface NodeOutage {
   readonly node: NodeName;
-  /** A stalled node answers later; one that is down forgets what it was asked. */
+  /** A stalled node answers its requests later. A node that is down never answers them. */
   readonly kind: DownCause | "stalled";
   readonly fromMs: number;
   readonly toMs: number;
@@ -27,7 +30,7 @@ export interface WorkerPause {
   readonly toMs: number;
 }
 
-/** Its end is written down when it comes. */
+/** An outage while the history is being read. `toMs` is filled in when its end is reached. */
 type Running<Outage> = Outage & { toMs: number };
 
 /** Outages of nodes in the order of their ends; those of one node never overlap. */
@@ -57,7 +60,7 @@ function readNodeOutages(history: History): readonly NodeOutage[] {
   return [...outages, ...open.values()];
 }
 
-/** A fault that names both workers and nodes is one of links. */
+/** The faults on links. The history marks them by naming both workers and nodes. */
 export const linkOutages = oncePerHistory(readLinkOutages);
 
 function readLinkOutages(history: History): readonly LinkOutage[] {

@@ -28,7 +28,10 @@ function readReachability(history: History): Reachability {
   const isCutOff = (worker: WorkerId, node: NodeName, atMs?: number): boolean =>
     mute.some((outage) => outage.node === node && covers(outage, atMs)) ||
     cuts.some((cut) => covers(cut, atMs) && cut.workers.includes(worker) && cut.nodes.includes(node));
-  /** Number of nodes reachable at `atMs` or, without it, throughout the run. */
+  /**
+   * The number of nodes that the worker reaches at `atMs`. Without `atMs`, the number that it reaches throughout the
+   * run.
+   */
   const reaches = (worker: WorkerId, atMs?: number): number =>
     nodes.length - nodes.filter((node) => isCutOff(worker, node, atMs)).length;
 
@@ -52,7 +55,7 @@ function readReachability(history: History): Reachability {
   return { cutOff, withoutQuorum };
 }
 
-/** Always true without a time. */
+/** Without `atMs`, the question is whether the span covers any time of the run, so the answer is yes. */
 function covers(span: SpanMs, atMs: number | undefined): boolean {
   return atMs === undefined || contains(span, atMs);
 }

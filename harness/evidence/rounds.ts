@@ -53,7 +53,8 @@ export const roundsOf = oncePerHistory((history): readonly Round[] => {
       latest.set(key, round);
       rounds.push(round);
     }
-    // The commands of a transaction share their step.
+    // All commands of a transaction have the same step. So there, a write belongs only to the command whose name it
+    // records.
     const ofStep = writes.get(`${node} ${step}`) ?? [];
     const isAlone = command.within === undefined && command.command !== "EXEC";
     round.writes.push(
@@ -106,7 +107,11 @@ function belongsTo({ commands }: Round, command: CommandRun, { header }: History
   );
 }
 
-/** MONITOR shows when a command ran. A fault may have held it up, so it may be from a call that has ended since. */
+/**
+ * The calls that may have sent a command on a real node, or `undefined` if that is unknown. MONITOR shows when the
+ * command ran, not when it was sent. Normally the sender is a call that was open at that time. But if a fault delayed
+ * the command, the sender may be a call that has ended since.
+ */
 function openCalls(history: History, { worker, node, atMs }: CommandRun): readonly Call[] | undefined {
   const { nodeStampUncertaintyMs: marginMs, nodeTimeoutMs } = history.header;
   const delays = [

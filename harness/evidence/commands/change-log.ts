@@ -1,4 +1,10 @@
-/** Follows the commands of one node in the order of execution, and adds to each key event the command that caused it. */
+/**
+ * Adds to each key event the command that caused it: who sent the command, and whether the sender had read the key
+ * first. That tells a bare DEL from a GET followed by DEL, and both from a script that compares and deletes.
+ *
+ * The caller passes in the commands of one node, in the order in which the node ran them. A *step* is what the node
+ * runs atomically: one plain command, one script or one transaction.
+ */
 import type { EventOf, KeyCause, Sender } from "../../model/history/event.ts";
 import { isScript, keysNamedBy, READS } from "./command-table.ts";
 import type { Args } from "./command.ts";
@@ -15,12 +21,12 @@ export interface ExecutedCommand {
   readonly args: Args;
 }
 
-/** For each key that was read and not written since: whether GET read it. */
+/** The keys that a sender has read and has not changed since. The value is true if one of the reads was a GET. */
 type Reads = Map<string, boolean>;
 
 interface Connection {
   readonly id: string;
-  /** For each watched key: as in `Reads`, or undefined until this connection reads it. */
+  /** The keys that this connection watches. The value is `undefined` until it reads the key, and then as in `Reads`. */
   readonly watched: Map<string, boolean | undefined>;
   isInTransaction: boolean;
 }
@@ -33,10 +39,13 @@ export class ChangeLog implements KeyLog {
   claims: Args = [];
   readonly #decode: (key: string) => string;
   readonly #connections = new Map<string | number, Connection>();
-  /** By worker, which may read and write on different connections of a pool; otherwise by connection. */
+  /**
+   * A worker with a connection pool may read on one connection and write on another. So reads are kept per worker, and
+   * per connection only if the worker is unknown.
+   */
   readonly #reads = new Map<string | Connection, Reads>();
   readonly #scriptReads = new Set<string>();
-  /** The events of the running step. Their resources are stored names. */
+  /** The events of the running step. The `resource` of each is still the key's `storedName`. */
   readonly #events: KeyEvent[] = [];
   #connectionCount = 0;
   #step = 0;
@@ -55,7 +64,10 @@ export class ChangeLog implements KeyLog {
     return this.#connection.isInTransaction && this.#connections.get(client) === this.#connection;
   }
 
-  /** Whether the running script or transaction may go on to give a new key its expiry or owner. */
+  /**
+   * Whether the running step may still complete a key that it has created. A script may run SETNX and then PEXPIRE, or
+   * fill a hash field by field. Until it has finished, the key's expiry or owner is not final.
+   */
   get isOpen(): boolean {
     const isAtomic = this.#command.client === undefined || this.#connection.isInTransaction;
     const isHash = /^h/i.test(this.#events.find(({ kind }) => kind === "key-set")?.by?.command ?? "");
@@ -82,11 +94,13 @@ export class ChangeLog implements KeyLog {
 
   /** Adds an effect of the running command. */
   record(event: KeyEvent): void {
-    // Only a change outdates a read: another caller's refused SET NX does not.
+    // The sender has changed the key, so its earlier read is used up. A command that changes nothing, such as a refused
+    // SET NX from another caller in the same process, never gets here and leaves the read in place.
     if (this.#informedBy.has(event.resource)) this.#senderReads().delete(event.resource);
     const at = this.#events.findLastIndex(({ resource }) => resource === event.resource);
     const created = this.#events[at];
-    // A key that gets its expiry in the atomic step that creates it was never without one.
+    // A script may create a key and then set its expiry. No client can see the key between the two commands, so the log
+    // records one `key-set` that already has the expiry.
     if (event.kind === "key-raised" && created?.kind === "key-set" && created.expiresInMs === null) {
       this.#events[at] = { ...created, expiresInMs: event.expiresInMs };
     } else this.#events.push(this.#withCause(event));
@@ -180,7 +194,10 @@ export class ChangeLog implements KeyLog {
   }
 }
 
-/** Some locks pass the owner's value as a further key. */
+/**
+ * A script's *claims* are the arguments that may be the caller's owner value. Most locks pass that value in ARGV. Some
+ * pass it as a further key, so the keys after the first count too.
+ */
 function claimsOf([, , keyCount, ...args]: Args): Args {
   return [...args.slice(Number(keyCount)), ...args.slice(1, Number(keyCount))];
 }

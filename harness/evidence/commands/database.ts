@@ -18,9 +18,9 @@ export type KeyEvent = Extract<
 
 /** Receives the effects of the running command. */
 export interface KeyLog {
-  /** What the running command requires of its key. */
+  /** The condition that the running command puts on its key, such as NX. */
   condition: string | undefined;
-  /** The owner values that the running script may present. */
+  /** The arguments of the running script that may be the caller's owner value. */
   readonly claims: readonly string[];
   record(event: KeyEvent): void;
   amendOwner(name: string, value: string): boolean;
@@ -73,7 +73,12 @@ export class Database {
     this.#holder.notify?.(event, this.nameOf(key));
   }
 
-  /** Records the command's condition. A real node's word overrides `isMet`, which may rest on a later timestamp. */
+  /**
+   * Records a condition such as NX, and returns whether the command goes ahead.
+   *
+   * The observer replays a real node's command with a timestamp that is slightly late, so it may compute `isMet`
+   * wrongly. If the real node reported that the key changed, the condition was met, whatever `isMet` says.
+   */
   requires(key: string, condition: string, isMet: boolean): boolean {
     this.#holder.log.condition = condition;
     return isMet || this.#holder.hasChanged?.(this.nameOf(key)) === true;
@@ -138,7 +143,8 @@ export class Database {
       return;
     }
     const value = stored.label ?? stored.value;
-    // Replacing a claimed value is a hand-off, not an overwrite.
+    // The command presented the old value, so it acts for the old owner and passes the lock on. That is recorded as a
+    // delete and a new key, so that it does not look like an overwrite of another client's key.
     if (old !== undefined && old.value !== value && this.#claims.includes(old.value))
       this.#recordDelete(resource, old);
     log.record({
@@ -151,7 +157,9 @@ export class Database {
     });
   }
 
-  /** Whoever creates a counter owns it; counting on changes no owner. */
+  /**
+   * A counter's value changes with each INCR, but its owner stays the same. So key events keep showing the first value.
+   */
   setCounter(key: string, value: string): void {
     const found = this.find(key);
     if (found === undefined) this.set(key, { value, expiresAtMs: Infinity });
@@ -159,7 +167,10 @@ export class Database {
     this.notify("incrby", key);
   }
 
-  /** The fields that a hash has after the step that created it, or replaced its owner, name its owner. */
+  /**
+   * Stores a hash. Key events show one value for it, which `hashOwner` picks from its fields. That value is fixed at
+   * the end of the step that creates the hash. It changes later only if an HSET replaces the owner.
+   */
   setHash(key: string, fields: ReadonlyMap<string, string>, event: string): void {
     const { keys, log } = this.#holder;
     const found = this.find(key);
@@ -228,7 +239,10 @@ export class Database {
     else log.record({ kind: "key-deleted", node, resource, cause, ...this.#claimOn(key) });
   }
 
-  /** A member with a new score counts as added, because that is how a semaphore renews. */
+  /**
+   * Records the members that a collection gained and lost. A semaphore renews a permit by giving its member a new
+   * score, so such a member counts as added.
+   */
   #recordMembers(resource: string, old: StoredKey | undefined, next: StoredKey | undefined): void {
     const [before, after] = [scoresOf(old), scoresOf(next)];
     this.#holder.log.record({

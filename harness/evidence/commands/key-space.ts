@@ -54,7 +54,10 @@ export function foundKey(name: string, key: StoredKey, wallMs: number): FoundKey
   return key.collection === undefined ? found : { ...found, isCollection: true };
 }
 
-/** In whole microseconds, because a double holds the time of day only to a quarter of one. */
+/**
+ * The time that the key has left. It is rounded to whole microseconds, because a double that holds milliseconds since
+ * 1970 is only exact to about a quarter of a microsecond.
+ */
 export function lifetimeMs({ expiresAtMs }: Pick<StoredKey, "expiresAtMs">, wallMs: number): number | null {
   if (expiresAtMs === Infinity) return null;
   const leftMs = Math.max(0, expiresAtMs - wallMs);

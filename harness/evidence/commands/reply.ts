@@ -15,7 +15,10 @@ export const failure = (text: string): Reply => ({ kind: "error", text });
 export const OK = status("OK");
 export const SYNTAX_ERROR = "ERR syntax error";
 
-/** What a history stores of a reply. Any text or larger number could be the value of a key that is not a lock. */
+/**
+ * Reduces a reply to its kind, which is all that a history stores. A text, or a number other than 0 and 1, could be the
+ * user's data from a key that is not a lock.
+ */
 export function replyKind(reply: Reply): Pick<EventOf<"command-run">, "reply" | "error"> {
   if (reply === null) return { reply: "nil" };
   if (typeof reply === "string") return { reply: "text" };

@@ -1,6 +1,11 @@
 /**
- * The periods in which the restart guard kept a node from voting. They are derived from the guard's keys, so clock
- * faults count as they did on the node. The keys are not trusted: a period ends when a client counts the node's vote.
+ * Finds the *silences* of each node: the periods in which the restart guard kept the node from voting.
+ *
+ * A node that restarts empty has lost the holder's key. That is harmless while the node cannot vote, so the checkers
+ * need to know these periods. They are read from the lives of the guard's own keys. A clock fault on the node therefore
+ * shortens a silence here, just as it did in the run.
+ *
+ * A faulty client may ignore the guard's keys. So a silence also ends as soon as any client counts the node's vote.
  */
 import { GUARD_KEY, GUARD_KEYS, QUARANTINE_KEY } from "../../../src/internal.ts";
 import { acquiresOf } from "../leases/calls.ts";
@@ -13,7 +18,10 @@ import { keyLives, livesOf } from "./key-lives.ts";
 
 export { GUARD_KEY, QUARANTINE_KEY };
 
-/** Half-open. `toMs` is `Infinity` if the node received no further command. */
+/**
+ * One period in which a node could not vote. It excludes `toMs`, which is `Infinity` if no command reached the node
+ * again.
+ */
 export interface GuardSilence {
   readonly node: NodeName;
   readonly fromMs: number;
@@ -25,7 +33,9 @@ export function isGuardKey(resource: string): boolean {
   return GUARD_KEYS.includes(resource);
 }
 
-/** In no particular order, and those of one node may overlap; none if the guard is off. */
+/**
+ * The silences of all nodes, in no particular order. Those of one node may overlap. There are none if the guard is off.
+ */
 export const guardSilences = oncePerHistory(readGuardSilences);
 
 function readGuardSilences(history: History): readonly GuardSilence[] {
@@ -72,7 +82,10 @@ function keysOf(history: History, id: string): readonly KeyLife[] {
   return livesOf(history, hold?.value).filter(({ resource }) => resource === hold?.resource);
 }
 
-/** A grant that reports no votes counted the node if too few other nodes had its key. */
+/**
+ * Whether a grant must have counted this node's vote. The lock reported no votes, so the only proof is that the other
+ * nodes with its key were too few for a quorum.
+ */
 function wasNeeded(history: History, counted: CountedVote["counted"], node: NodeName): boolean {
   if (counted.kind !== "acquire-granted") return false;
   const untilMs = counted.atMs + history.header.nodeStampUncertaintyMs;
@@ -87,7 +100,8 @@ function castAt(history: History, counted: CountedVote["counted"], node: NodeNam
     case "extend-granted":
       return eventsOf(history, "extend-invoked").find(({ call }) => call === counted.call)?.atMs;
     case "acquire-failed": {
-      // A queued caller may report the votes of an earlier call in its process.
+      // A caller in the local queue may fail without an attempt of its own, and report the votes of an earlier caller's
+      // attempt. So the vote may be as old as the oldest call of the process that was still open.
       const calls = acquiresOf(history).filter(({ worker }) => worker === counted.worker);
       const own = calls.find(({ id }) => id === counted.call)?.invoked.atMs ?? 0;
       return calls.find(({ returned }) => (returned?.moment.atMs ?? Infinity) >= own)?.invoked.atMs;
@@ -96,9 +110,11 @@ function castAt(history: History, counted: CountedVote["counted"], node: NodeNam
 }
 
 /**
- * After a failback, the node is about to be quarantined. A real client notices the failback only after its write: it
- * discards that vote and records the promotion. The client-side fallback discards votes in the same way, but records
- * nothing. After a restart, it sends no write until its own quarantine is over.
+ * The silences that no quarantine key shows. There are two cases:
+ * - The node has failed over and back. A real client notices that only after it has written its lock key. It discards
+ *   that vote, and then records the promotion in a guard key. The silence lasts until that record.
+ * - The clients use the guard's client-side fallback, which discards votes in the same way but records nothing. After a
+ *   restart, such a client sends no write until its own quarantine is over. The silence lasts until a write.
  */
 function withoutQuarantineKey(history: History): readonly GuardSilence[] {
   return eventsOf(history, "node-down")
@@ -118,7 +134,10 @@ function usesFallback(history: History): boolean {
   );
 }
 
-/** The gaps between valid guards. */
+/**
+ * The periods in which a node had no valid guard key. `guards` are the lives of that node's guard key, in order of
+ * time.
+ */
 function withoutGuard(guards: readonly KeyLife[]): readonly GuardSilence[] {
   const silences: GuardSilence[] = [];
   let sinceMs = 0;
@@ -134,7 +153,10 @@ function withoutGuard(guards: readonly KeyLife[]): readonly GuardSilence[] {
   return silences;
 }
 
-/** The node had this guard before a restart. Even a durable node votes only once a client has rewritten it. */
+/**
+ * Whether the node reloaded this guard key from its disk after a restart. Such a key describes the earlier server
+ * process. Even a node that lost no data votes only after a client has rewritten the key.
+ */
 function isOfEarlierProcess({ value }: KeyLife, before: readonly KeyLife[]): boolean {
   const first = before.findIndex((life) => life.value === value);
   if (first < 0) return false;

@@ -13,10 +13,13 @@ import { sendersOf, writesOf } from "./natural-expiry.ts";
 export type KeyEvent = EventOf<"key-set" | "key-raised" | "key-deleted">;
 
 /**
+ * How a command checked the key's owner before it changed the key:
  * - `value`: it presented the stored value.
  * - `other-value`: it presented another owner's value, and changed the key all the same.
- * - `atomic`: it had a condition on the value, or its script or transaction read or created the key. The history does not show what it compared.
- * - `get`: its connection had read the key with a separate command.
+ * - `atomic`: it had a condition on the value, or its script or transaction read or created the key. The history does
+ *   not show what it compared.
+ * - `get`: its sender had read the key with a separate command, so the key may have changed in between.
+ * - `none`: it checked nothing.
  * - `unknown`: its arguments name no owner, and its reads were not recorded.
  */
 type Check = "value" | "other-value" | "atomic" | "get" | "none" | "unknown";
@@ -72,7 +75,10 @@ export function endingOf(history: History, key: KeyLife): KeyChange | undefined 
   return isKeyEvent(event) ? changeOf(history, event) : undefined;
 }
 
-/** The command that created the key without an expiry, if this change is the next one and gave it one. */
+/**
+ * Recognises SETNX followed by PEXPIRE. If this change gave the key its first expiry, and the write before it created
+ * the key without one, returns that earlier write.
+ */
 export function creationWithoutExpiry(history: History, { key, event }: KeyChange): KeyEvent | undefined {
   const [set, next] = key === undefined ? [] : writesOf(history, key);
   return set?.expiresInMs === null && next === event ? set : undefined;
@@ -82,7 +88,9 @@ function checkOf(history: History, event: KeyEvent, key: KeyLife | undefined): C
   const { by } = event;
   const claimedValue = "claimedValue" in event ? event.claimedValue : undefined;
   if (claimedValue === event.value) return "value";
-  // A script's claim is taken from its arguments, so one that was never stored may be a TTL or a flag.
+  // The command presented something other than the stored value. For a script, the lab only guesses that from the
+  // arguments, and may have picked a TTL or a flag. So it counts as another owner's value only if some key has stored
+  // it, or if the lock reports its votes.
   if (claimedValue !== undefined && (knownOf(history).hasVotes || livesOf(history, claimedValue).length > 0))
     return "other-value";
   if ("afterGet" in event || by?.read === "separately") return isBareRelease(history, event) ? "none" : "get";
@@ -95,10 +103,14 @@ function checkOf(history: History, event: KeyEvent, key: KeyLife | undefined): C
   return compares || by.read !== undefined || creation?.by?.step === by.step ? "atomic" : "none";
 }
 
-/** A release that read nothing has checked nothing. An earlier GET of its process belongs to a renewal or an acquire. */
+/**
+ * Whether a release changed the key without reading it during that call. Its process may have sent a GET earlier, but
+ * that GET belonged to a renewal or an acquire, and is no check for this release.
+ */
 function isBareRelease(history: History, event: KeyEvent): boolean {
   const call = roundOf(history, event)?.call;
-  // Only a recorded time of sending places every read of the call.
+  // A fault can delay a GET so that it seems to belong to another call. So the answer is certain only if the history
+  // records which call sent each command, or if there was no fault.
   const isRecorded =
     roundOf(history, event)?.commands[0].calls !== undefined || !hasEvent(history, "fault-applied");
   return call?.kind === "release" && isRecorded && !roundsIn(history, call).some(isRead);
@@ -117,19 +129,25 @@ export function ownerName(history: History, { key, hold, owner }: KeyChange): st
   return hold !== undefined && hold.worker === owner ? callerOf(hold.id) : owner;
 }
 
-/** Whether both workers are known, and the same one. Its callers share its connections. */
+/**
+ * Whether the worker that set the key also sent the command. False if either is unknown. This compares processes, not
+ * callers, because the callers of one process share its connections.
+ */
 export const isByOwner = ({ sender, owner }: KeyChange): boolean => sender !== undefined && sender === owner;
 
-/** Whether both workers are known, and differ. */
+/** Whether another worker than the key's owner sent the command. False if either is unknown. */
 export const isByRival = ({ sender, owner }: KeyChange): boolean =>
   sender !== undefined && owner !== undefined && sender !== owner;
 
-/** Whether the key's own worker replaced it, in one step, with a value that no caller was granted. */
+/**
+ * Whether the key's own worker replaced it, in one step, with a value that no caller was granted. For example, some
+ * locks release by storing the word `free` instead of deleting the key.
+ */
 export function isRewritten(history: History, key: KeyLife | undefined): boolean {
   return key !== undefined && [...rewritesOf(history).values()].includes(key);
 }
 
-/** Whether the key is the result of that, such as the word `free` that a release leaves behind. */
+/** Whether this key is the new value of such a replacement: `free`, in the example of `isRewritten`. */
 export const isRewrite = (history: History, key: KeyLife): boolean => rewritesOf(history).has(key);
 
 const rewritesOf = oncePerHistory((history): ReadonlyMap<KeyLife, KeyLife> => {

@@ -1,4 +1,7 @@
-/** One life of a key on a node: the span of true time in which the node would have shown it, and its end. */
+/**
+ * A key's *life* is the interval in which one node stored one value under that key. Its times are those of the run, not
+ * those of the node's clock. This file also lists the ways in which a life can end.
+ */
 import type { DownCause, NodeName } from "../../model/history/event.ts";
 import type { NodeClock } from "./node-clock.ts";
 
@@ -26,18 +29,18 @@ export interface KeyLife {
   readonly fromMs: number;
   readonly toMs: number;
   readonly end: LifeEnd;
-  /** The events that created and ended it. Expiry has no event. */
+  /** The events that created, renewed and ended it, in order. An expiry has no event. */
   readonly seqs: readonly number[];
 }
 
 /** The lookup key for a node, resource and value. */
 export function keyOf(node: NodeName, resource: string, value: string): string {
-  // With their lengths, so that no two triples have one name.
+  // The lengths keep the parts apart. Without them, "ab" + "c" and "a" + "bc" would give the same key.
   return `${node.length} ${resource.length} ${node}${resource}${value}`;
 }
 
-// A life of a key while it lasts, and the life itself when it has ended. One object from the beginning to the end: a
-// run has more of them than of anything else but events.
+// A `RunningLife` is updated while its key exists, and the same object is then returned as the finished `KeyLife`. A
+// copy would be costly, because only events are more numerous than lives in a run.
 
 const NONE: readonly number[] = [];
 const STILL_THERE: LifeEnd = { kind: "still-there" };
@@ -50,7 +53,7 @@ export interface LifeStart {
   readonly seq: number;
 }
 
-/** The event that ended it, or the end of the run. */
+/** The time and the event at which a life ends. There is no event if the run ended first. */
 export interface Ending {
   readonly atMs: number;
   readonly seq?: number;
@@ -61,7 +64,7 @@ export class RunningLife implements KeyLife {
   readonly resource: string;
   readonly value: string;
   readonly fromMs: number;
-  /** Until it has ended: when it will expire, as things are. */
+  /** While the key exists, this is the time at which it will expire if nothing else happens to it. */
   toMs = Infinity;
   end = STILL_THERE;
   readonly #madeBySeq: number;
@@ -89,7 +92,10 @@ export class RunningLife implements KeyLife {
     return this.#expiresAtWallMs - clock.wallMs(atMs);
   }
 
-  /** The key has a new expiry. What was done to the clock before has no say in it. */
+  /**
+   * Gives the key a new expiry. Earlier clock faults do not affect that expiry, so they are forgotten as possible
+   * causes.
+   */
   expireIn(expiresInMs: number | null, atMs: number, clock: NodeClock): void {
     this.#expiresAtWallMs = expiresInMs === null ? Infinity : clock.wallMs(atMs) + expiresInMs;
     this.#jumpedByMs = 0;
@@ -101,26 +107,26 @@ export class RunningLife implements KeyLife {
     this.#changedBySeqs = [...this.#changedBySeqs, seq];
   }
 
-  /** The clock of the node has been stepped. */
+  /** Call this after the node's clock has been stepped. It moves the key's expiry. */
   jump(byMs: number, clock: NodeClock): void {
     this.#jumpedByMs += byMs;
     this.#foresee(clock);
   }
 
-  /** The clock of the node runs at another rate. */
+  /** Call this after the rate of the node's clock has changed. It moves the key's expiry. */
   changeRate(clock: NodeClock): void {
     this.#fastestRate = Math.max(this.#fastestRate, clock.rate);
     this.#foresee(clock);
   }
 
-  /** It has come to the end that was foreseen. */
+  /** Ends the life at `toMs`, by expiry. If a clock fault made the key expire early, `end` names that fault. */
   expire(): void {
     if (this.#jumpedByMs > 0) this.end = { kind: "expired-by-jump", byMs: this.#jumpedByMs };
     else if (this.#fastestRate > 1) this.end = { kind: "expired-by-rate", rate: this.#fastestRate };
     else this.end = EXPIRED;
   }
 
-  /** It has come to another end. */
+  /** Ends the life in any way other than expiry, such as a delete or a crash. */
   stop({ atMs, seq }: Ending, end: LifeEnd): void {
     this.toMs = atMs;
     this.end = end;

@@ -1,7 +1,9 @@
 /**
- * The intervals in which a node held a value. They are computed from node events and clocks, because Redis reports
- * an expiry only when it deletes the key. An interval ends when the node goes down; a new one starts if the key is
- * recovered.
+ * Computes the life of every key: the interval in which a node stored one value under that key.
+ *
+ * Redis reports an expiry only when it gets round to deleting the key, which can be late. So the lab computes the
+ * expiry from the TTL and the node's clock. A life also ends when the node goes down. If the node recovers the key from
+ * its disk, a new life begins.
  */
 import { groupBy } from "../../model/group-by.ts";
 import type { EventOf, NodeName } from "../../model/history/event.ts";
@@ -39,7 +41,8 @@ function readKeyLives(history: History): readonly KeyLife[] {
   }
   for (const event of eventsAmong(history, CHANGES)) trackers.get(event.node)?.apply(event);
   const endMs = endOfRun(history.events).atMs;
-  // One by one: flatMap and concat take longer than all the rest.
+  // The lives are pushed one by one, because `flatMap` or `concat` would take longer than all the rest of this
+  // function.
   const lives: KeyLife[] = [];
   for (const tracker of trackers.values()) for (const life of tracker.finish(endMs)) lives.push(life);
   return lives;
@@ -55,8 +58,9 @@ const NONE: readonly KeyLife[] = [];
 const livesByValue = oncePerHistory((history) => groupBy(keyLives(history), ({ value }) => value));
 
 /**
- * The time by which a holder knew that a node had its key; the node's timestamp can be later. Without votes, any
- * node counts.
+ * For each granted key, the time at which its acquire returned. A real node's timestamp for the SET can be later than
+ * that, but the grant proves that the key was already there. If the lock reports no votes, the time applies to every
+ * node.
  */
 function grantStamps(history: History): ReadonlyMap<string, number> {
   const stamps = new Map<string, number>();

@@ -1,14 +1,20 @@
-/** Reads the owner of a lock from what its commands store and present. Real and simulated nodes share these rules. */
+/**
+ * Finds the owner value in what a lock's commands store, and in their arguments. Real and simulated nodes share these
+ * rules.
+ */
 
 /** Shorter arguments, such as a TTL or a flag, occur inside values by chance. */
 const OWNER_CHARACTERS_MIN = 8;
 
-/** A field named by a word, such as `owner`, is the same for all clients. */
+/** Whether the name of a hash field may be an owner's id. A plain word, such as `owner`, is not: all clients use it. */
 export const isOwnerField = (field: string): boolean => !/^[a-z_]{1,12}$/i.test(field);
 
 /**
- * The owner of a hash: the field of `{ "9f2c41d7": 1 }`, and the value of `{ owner: "9f2c41d7" }` or `{ index: 7 }`.
- * It is the longest text that is neither a number nor a field named by a word, or else the longest value.
+ * Picks the text that identifies the owner of a hash. In `{ "9f2c41d7": 1 }` that is the field's name. In
+ * `{ owner: "9f2c41d7" }` and `{ index: 7 }` it is the value.
+ *
+ * The candidates are the field names that are not plain words, and the values that are not numbers. The longest
+ * candidate wins. If there is no candidate, the longest value wins.
  */
 export function hashOwner(entries: Iterable<readonly [string, string]>): string {
   const longest = (texts: readonly string[]): string =>
@@ -32,8 +38,10 @@ export function hasReplacedOwner(
 }
 
 /**
- * The value on whose behalf a script acts: the stored one if an argument is that value or one contains the other, as
- * JSON does an id. Otherwise its first argument.
+ * The owner value that a script presented. `claims` are its arguments, and `value` is what the key stores.
+ *
+ * An argument matches if it equals the stored value, or if one contains the other, as when a key stores JSON with the
+ * caller's id in it. The result is then the stored value. If no argument matches, the result is the first argument.
  */
 export function claimOn(claims: readonly string[], value: string): string | undefined {
   const names = (claim: string): boolean => claim === value || isPart(claim, value) || isPart(value, claim);

@@ -31,7 +31,12 @@ export function wasCutOff(history: History, worker: WorkerId, span: SpanMs & Pic
     .some(({ fromMs, toMs }) => touches({ fromMs, toMs: toMs + RECONNECT_ALLOWANCE_MS }, span));
 }
 
-/** Until when a key may block others: one TTL from `fromMs`, or from the last extension that a fault may have delayed. */
+/**
+ * The time until which a key is an excuse for a waiter that does not get the lock.
+ *
+ * A key excuses for at most one TTL from `fromMs`. But a fault may have delayed an extension, which then reached the
+ * node late. In that case the TTL counts from the last such extension.
+ */
 export function blocksUntilMs(history: History, life: KeyLife, fromMs: number): number {
   const delayedMs = life.seqs
     .flatMap((seq) => history.events[seq] ?? [])
@@ -45,7 +50,7 @@ export function blocksUntilMs(history: History, life: KeyLife, fromMs: number): 
   return Math.min(life.toMs, Math.max(fromMs, delayedMs ?? fromMs) + longestTtlOf(history));
 }
 
-/** No write may block a lock for longer than this. */
+/** The longest TTL that the header or any call names. No single write may block a lock for longer than this. */
 export const longestTtlOf = oncePerHistory((history) =>
   eventsAmong(history, ["acquire-invoked", "extend-invoked"]).reduce(
     (longestMs, { ttlMs }) => Math.max(longestMs, ttlMs),

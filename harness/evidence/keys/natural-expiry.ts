@@ -1,4 +1,7 @@
-/** Computes how long a lock's keys were meant to live, whatever deleted, overwrote or lost them earlier. */
+/**
+ * Computes when a lock's keys would have expired if nothing had deleted, overwritten or lost them. If a lock reports no
+ * deadline, this is the time until which its holder could expect to have the lock.
+ */
 import type { EventOf } from "../../model/history/event.ts";
 import type { History } from "../../model/history/history.ts";
 import type { KeyLife } from "./key-life.ts";
@@ -10,7 +13,10 @@ export interface OwnedGrant {
   readonly value: string;
   readonly invokedMs: number;
   readonly grantedMs: number;
-  /** The longest TTL that its calls asked for. A key may outlive it, but the holder may not rely on that. */
+  /**
+   * The longest TTL that its acquire and extensions asked for. A key may live longer, but the holder may not rely on
+   * that.
+   */
   readonly ttlMs: number;
 }
 
@@ -24,7 +30,9 @@ export function writesOf({ events }: History, key: KeyLife): readonly EventOf<"k
     .filter(({ value }) => value === key.value);
 }
 
-/** The workers that set the key, if they were recorded. Stored simulations name them as `owner`. */
+/**
+ * The workers that set the key, if they were recorded. Some stored simulations have the worker in `owner`, not in `by`.
+ */
 export function sendersOf(history: History, key: KeyLife): readonly string[] {
   return writesOf(history, key).flatMap((write) =>
     write.kind === "key-set" ? (write.by?.worker ?? write.owner ?? []) : [],
@@ -37,8 +45,11 @@ export function keysSince(history: History, { resource, value, invokedMs }: Owne
 }
 
 /**
- * The first time at which fewer than a quorum of the keys are unexpired, renewals included. It is before the grant if
- * they had expired by then. A grant by a minority lasts as long as that minority.
+ * The time at which too many of a grant's keys have expired, renewals included. For example, the keys on three nodes
+ * expire at 1000, 1002 and 1004 ms. With a quorum of two, that time is 1002 ms.
+ *
+ * If the keys had expired before the acquire returned, the result lies before the grant. If fewer nodes than a quorum
+ * ever had the key, the grant lasts until the first of those keys expires.
  * @param bound `earliest` subtracts the drift allowance, and `latest` adds it.
  */
 export function quorumExpiryMs(history: History, grant: OwnedGrant, bound: "earliest" | "latest"): number {
@@ -79,8 +90,10 @@ function lastRenewalOf(history: History, key: KeyLife): EventOf<"key-set" | "key
 }
 
 /**
- * A key without expiry may hold its deadline in its value, so it counts for one TTL.
- * @param earliestTtlMs if set, the earliest end of a lease of at most this length; otherwise the key's latest end.
+ * When one key expires, with a margin for drift. A lock may set no expiry and keep its deadline in the value instead,
+ * so a key without an expiry counts as lasting one TTL.
+ * @param earliestTtlMs if set, the result is the earliest possible end of a lease of at most this length. Otherwise it
+ * is the latest possible end of the key.
  */
 function expiryMs(history: History, key: KeyLife, earliestTtlMs: number | undefined): number {
   const { driftFactor, nodeStampUncertaintyMs, ttlMs } = history.header;

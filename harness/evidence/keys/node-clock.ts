@@ -1,9 +1,15 @@
-/** A node's wall clock against true time: it runs at a rate and is stepped. Expiry runs by it. */
+/**
+ * Converts between the time of the run and one node's wall clock, which decides when that node's keys expire. A fault
+ * can step that clock or change its rate.
+ */
 
-/** Rates count in whole parts per billion, so that whole milliseconds come out whole: 115 ms in 100 at 1.15. */
+/**
+ * A rate is stored in whole parts per billion, to avoid floating-point error. At a rate of 1.15, 100 ms must give
+ * exactly 115 ms, but `100 * 1.15` is 114.99999999999999.
+ */
 const RATE_ONE_PPB = 1_000_000_000;
 const NS_PER_MS = 1_000_000;
-/** Eighths of a millisecond are exact in binary: what is made of them has nothing to round. */
+/** A multiple of an eighth of a millisecond is exact in binary, so it needs no rounding. */
 const EXACT_PER_MS = 8;
 
 export class NodeClock {
@@ -16,7 +22,10 @@ export class NodeClock {
     return this.#rate;
   }
 
-  /** In whole nanoseconds: fractions that add up to a whole millisecond must not end just below it. */
+  /**
+   * What the clock shows at this time of the run. It is rounded to whole nanoseconds, so that fractions that add up to
+   * a whole millisecond do not end just below it.
+   */
   wallMs(atMs: number): number {
     if (this.#rate === 1) {
       const exactMs = this.#wallAtSinceMs + (atMs - this.#sinceMs);
@@ -27,8 +36,9 @@ export class NodeClock {
   }
 
   /**
-   * True time at which the clock shows `wallMs`, but not before its last change: what a step has skipped is
-   * reached at the step. `Infinity` if the clock does not run forward.
+   * The time of the run at which the clock shows `wallMs`. If the clock was already past that reading at its last
+   * change, as after a step forward, the result is the time of that change. It is `Infinity` if the clock does not run
+   * forward.
    */
   reachesMs(wallMs: number): number {
     const aheadMs = wallMs - this.#wallAtSinceMs;

@@ -1,4 +1,4 @@
-/** The keys of one node while its events go by; what has ended is kept as lives. */
+/** Replays the events of one node in order, tracks its current keys, and collects each key's life when it ends. */
 import type { EventOf, HistoryEvent, NodeName } from "../../model/history/event.ts";
 import { storedName } from "../commands/key-space.ts";
 import { type Ending, type KeyLife, keyOf, type LifeEnd, RunningLife } from "./key-life.ts";
@@ -7,9 +7,12 @@ import { NodeClock } from "./node-clock.ts";
 /** The key of one resource. */
 interface Slot {
   open: RunningLife | undefined;
-  /** The last that has expired; an extension stamped late may show that it has not. */
+  /**
+   * The life that expired last. A real node's timestamps are slightly late, so an extension can seem to come just after
+   * the expiry. That extension reopens this life.
+   */
   expired: RunningLife | undefined;
-  /** The keys present at the last crash. */
+  /** The value that the key had when the node last went down. */
   valueAtDown: string | undefined;
 }
 
@@ -30,7 +33,7 @@ export class NodeKeys {
     node: NodeName,
     rules: {
       readonly uncertaintyMs: number;
-      /** When the owner of a key heard of it, by `keyOf`. */
+      /** The time at which the acquire that set a key returned. The argument comes from `keyOf`. */
       readonly grantedAtMs: (key: string) => number | undefined;
     },
   ) {
@@ -78,7 +81,7 @@ export class NodeKeys {
     return this.#lives;
   }
 
-  /** As it is at the time of the event: what is over by then has expired. */
+  /** The slot of the event's key. If that key has expired by the time of the event, its life is ended first. */
   #slotAt({
     resource,
     database = 0,
@@ -119,8 +122,10 @@ export class NodeKeys {
   }
 
   /**
-   * A key found after a restart either survived it, or was set before the observer reconnected. The latter counts
-   * from when its owner got the reply.
+   * When the life of a key begins that the observer found after a restart. There are two cases:
+   * - The node had the same value when it went down. The key survived, and counts from the node's return.
+   * - A client set the key before the observer had reconnected. The key counts from the return of that client's
+   *   acquire.
    */
   #recoveredSinceMs({ valueAtDown }: Slot, event: EventOf<"key-set">): number {
     if (valueAtDown === event.value) return this.#isDown ? event.atMs : this.#upSinceMs;
@@ -132,7 +137,10 @@ export class NodeKeys {
     return this.#grantedAtMs(keyOf(this.#node, resource, value)) ?? atMs;
   }
 
-  /** Stamped a little late: it happened before the node went down, and has gone with it. */
+  /**
+   * Whether a command ran just before the node went down, although its timestamp is slightly later. Its key was then
+   * lost in the crash.
+   */
   #wentDownWith(atMs: number): boolean {
     return this.#isDown && atMs - this.#downSinceMs <= this.#uncertaintyMs;
   }

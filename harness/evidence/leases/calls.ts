@@ -1,4 +1,4 @@
-/** Calls of workers into the coordinator, each with its return if there was one. */
+/** Pairs each call of acquire, extend or release with its return, if it returned. */
 import type { CallId, EventOf, FailureCode, HoldId, WorkerId } from "../../model/history/event.ts";
 import { eventsAmong } from "../../model/history/events-of.ts";
 import { type History, oncePerHistory } from "../../model/history/history.ts";
@@ -27,7 +27,7 @@ export type AcquireCall = CallBase & {
 
 export type Call = AcquireCall | (CallBase & { readonly kind: "extend" | "release"; readonly hold: HoldId });
 
-/** Its return is written down when it comes. */
+/** A call while the history is being read. `returned` is filled in when its return is reached. */
 type RunningCall = Call & { returned: CallReturn | undefined };
 
 /** All calls, in the order in which they were invoked. */
@@ -94,7 +94,7 @@ function callFrom(
   return { kind, id, worker, hold, invoked: event, returned: undefined };
 }
 
-/** The acquires among them. */
+/** All acquires, in the order in which they were invoked. */
 export const acquiresOf = oncePerHistory((history) => callsOf(history).filter(isAcquire));
 
 const atomicGroups = oncePerHistory((history) => {

@@ -1,4 +1,7 @@
-/** The holds of a history, each with all that became of it. */
+/**
+ * Builds the holds of a history. A hold is one successful acquire, with its lease and its critical section. See
+ * ../known.ts for an example.
+ */
 import type { Vote } from "../../../src/internal.ts";
 import { groupBy } from "../../model/group-by.ts";
 import type { CallId, Deadline, EventOf, HoldId, WorkerId } from "../../model/history/event.ts";
@@ -15,8 +18,9 @@ import {
   type Span,
 } from "../moment.ts";
 
-// A hold is one lease. Its declared interval is what the lock promised; its actual interval is the critical section
-// (docs/reference/checkers.md). It is a class with lazy fields because a history can have a million holds.
+// `declared` is the hold's lease: what the lock promised. `actual` is its critical section: what the worker did
+// (docs/reference/checkers.md). A history can have a million holds, so this is a class that stores a field only when an
+// event changes it.
 
 /** `open`: the run ended before the lease. */
 export type HoldEnding = "released" | "expired" | "lost" | "killed" | "open";
@@ -44,7 +48,10 @@ export class Hold {
   #leases: readonly Span[] | undefined;
   #sections: readonly Span[] = NONE;
   #sectionEntered: Moment | undefined;
-  /** After a release, a loss or a kill nothing counts any more; after a deadline a revival does. */
+  /**
+   * True after a release, a reported loss or a kill: no later event changes the lease. An expiry is not final, because
+   * a late extension can still revive the lease.
+   */
   #isFinal = false;
 
   constructor(grant: EventOf<"acquire-granted">, runEnd: Moment, inferred?: InferredLease) {
@@ -56,7 +63,7 @@ export class Hold {
   get id(): HoldId {
     return this.#grant.hold;
   }
-  /** The acquire that brought it. */
+  /** The acquire that was granted. */
   get call(): CallId {
     return this.#grant.call;
   }
@@ -92,7 +99,7 @@ export class Hold {
   get firstDeadlineMs(): number {
     return this.#deadlineOf(this.#grant).atMs;
   }
-  /** Its deadline as extensions raised it, and where disturbed clocks moved it. */
+  /** The deadline after all extensions, and after any fault on the holder's clock that moved it. */
   get lastDeadlineMs(): number {
     return this.#lastDeadlineMs ?? this.firstDeadlineMs;
   }
@@ -101,7 +108,7 @@ export class Hold {
     const spans = unionOf(this.#leases ?? [this.#onlyLease()]);
     return this.#inferred?.unableToReport.reduce(without, spans) ?? spans;
   }
-  /** When the value was ended for good. */
+  /** The end of the lease: the last deadline, or an earlier release, reported loss or kill. */
   get believedUntil(): Moment {
     return this.#until ?? this.#deadlineOf(this.#grant);
   }
@@ -114,7 +121,7 @@ export class Hold {
   }
 
   apply(event: HoldEvent): void {
-    // An event is a moment: to note its time apart would double what a hold takes.
+    // The event itself serves as the moment. A separate object for its time would double the memory of a hold.
     const at: Moment = event;
     switch (event.kind) {
       case "extend-granted":
@@ -164,7 +171,10 @@ export class Hold {
     return { from: this.granted, to: this.believedUntil };
   }
 
-  /** An extension that returns after the old deadline counts from its return: a dead lock revived has to show. */
+  /**
+   * Adds the interval that an extension promised, which starts when the extension returns. If that is after the old
+   * deadline, the lease has a gap. The gap must stay visible, because it shows that an expired lock was revived.
+   */
   #raise(lease: Span): void {
     if (this.#isFinal) return;
     this.#leases = [...(this.#leases ?? [this.#onlyLease()]), lease];
@@ -214,7 +224,8 @@ function without(spans: readonly Span[], gap: InferredLease["unableToReport"][nu
 
 /** Expects spans in the order of their starts. */
 function unionOf(spans: readonly Span[]): readonly Span[] {
-  // An array that grows reserves 17 slots, which would double the size of a hold.
+  // Most holds have a single span, which gets an array of exactly that size. An array that grows by `push` reserves 17
+  // slots, and that would double the memory of a hold.
   const [first] = spans;
   if (first !== undefined && spans.length === 1) return isBefore(first.from, first.to) ? [first] : NONE;
   const union: Span[] = [];
@@ -245,7 +256,10 @@ const holdsSharingValue = oncePerHistory((history) => groupBy(holdsOf(history), 
 export const holdsWithValue = (history: History, value: string | undefined): readonly Hold[] =>
   (value === undefined ? undefined : holdsSharingValue(history).get(value)) ?? [];
 
-/** The hold that a value stood for at this time: if possible, one of the worker that created the key. */
+/**
+ * The hold to which a key with this value belonged at this time. Some locks use one value for many holds. The holds of
+ * the worker that created the key are then preferred.
+ */
 export function holdOfKey(
   history: History,
   { value, atMs, creator }: { value: string; atMs: number; creator?: WorkerId | undefined },
@@ -298,7 +312,9 @@ function readHolds(history: History): readonly Hold[] {
 
 class HoldReader {
   readonly holds: Hold[] = [];
-  /** Events nearly always refer to the worker's latest hold, so the index of the others is lazy. */
+  /**
+   * Each worker's latest hold. Nearly every event refers to that hold, so `#others` is built only when one does not.
+   */
   readonly #last = new Map<WorkerId, Hold>();
   #others: Map<HoldId, Hold> | undefined;
   readonly #dead = new Set<WorkerId>();
@@ -311,7 +327,8 @@ class HoldReader {
     this.#others?.set(hold.id, hold);
     const loss = this.#earlyLosses.get(hold.id);
     if (loss !== undefined) hold.apply(loss);
-    // An event stamped after the kill was sent happened just before it took effect, and starts no lease.
+    // A kill is recorded when the lab sends the signal, and the worker may report a grant just before it dies. The dead
+    // worker never uses that grant, so its lease is empty.
     if (this.#dead.has(hold.worker)) hold.kill(hold.granted);
   }
 

@@ -15,7 +15,10 @@ export interface InferredLease {
   readonly value: string | undefined;
   /** The end of a lease without a reported deadline; `undefined` if its owner is unknown. */
   readonly expiryMs: number | undefined;
-  /** The spans in which the lock could not report a loss. They are not part of a lease that lasts until it does. */
+  /**
+   * The worker's pauses, if its lease has no deadline and lasts until the lock reports a loss. A paused lock cannot
+   * report anything, so these spans are cut out of the lease.
+   */
   readonly unableToReport: readonly SpanMs[];
 }
 
@@ -31,11 +34,13 @@ export function inferLease(history: History, grant: Grant): InferredLease | unde
   if (grant.votes !== undefined || !hasCalls(header) || !(isOpaque || hasEvent(history, "key-set")))
     return undefined;
   const owned = ownedGrant(history, grant);
-  // A resumed lock needs one round trip to learn of its loss.
+  // After a pause, the lock needs one round trip to learn that it has lost its keys.
   const graceMs = header.nodeTimeoutMs + header.schedulingGraceMs;
   return {
     value: owned?.value,
-    // A deadline in the value was computed before the command was sent, however late that command ran.
+    // In two cases the keys' expiry does not give the lease: the keys are unreadable, or they outlive the lease because
+    // the value holds the deadline. A client computes such a deadline before it sends the command, so the lease counts
+    // from the call, however late the command ran.
     expiryMs:
       isOpaque || (owned && header.keyOutlivesLease)
         ? requestedEndMs(history, grant)
@@ -46,7 +51,10 @@ export function inferLease(history: History, grant: Grant): InferredLease | unde
   };
 }
 
-/** The grant with its reported or inferred owner; `undefined` if that is unknown, or its keys say nothing. */
+/**
+ * The grant with its reported or inferred owner value. `undefined` if that is unknown, or if the lock's keys name no
+ * owner.
+ */
 export function ownedGrant(history: History, grant: Grant): OwnedGrant | undefined {
   if (history.header.opaqueKeys === true) return undefined;
   const { resource, hold, atMs, value = ownersOf(history).get(hold) } = grant;
@@ -56,7 +64,10 @@ export function ownedGrant(history: History, grant: Grant): OwnedGrant | undefin
   return value === undefined ? undefined : { resource, value, invokedMs, grantedMs: atMs, ttlMs };
 }
 
-/** One TTL, less drift, after the earliest time at which the last successful call can have taken effect. */
+/**
+ * The end of a lease, computed from the calls alone. It lies one TTL, less the drift allowance, after the earliest time
+ * at which the last successful call can have taken effect.
+ */
 function requestedEndMs(history: History, grant: Grant): number {
   const extension = extensionsOf(history).get(grant.hold)?.at(-1);
   const { atMs, ttlMs } = requestOf(history, extension ?? grant);
@@ -65,7 +76,10 @@ function requestedEndMs(history: History, grant: Grant): number {
   return fromMs + ttlMs - Math.ceil(ttlMs * history.header.driftFactor) - EXPIRY_PRECISION_MS;
 }
 
-/** When a call that waited added its member to a collection; 0 if that is unknown, as with two callers in a process. */
+/**
+ * When a waiting acquire added its member to a collection, as a semaphore does when it gets a permit. The result is 0
+ * if that is unknown, for example because two callers of the process were waiting at once.
+ */
 function addedAtMs(history: History, grant: Grant): number {
   const askedMs = requestOf(history, grant).atMs;
   const calls = acquiresOf(history).filter(

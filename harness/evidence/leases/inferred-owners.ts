@@ -1,9 +1,11 @@
 /**
- * Infers owners where the recorded senders do not decide: in stored histories, for unknown senders, and for two callers
- * in one process. No other file guesses an owner.
+ * Works out which owner value belongs to which grant, for a lock that does not report it. No other file guesses an
+ * owner.
  *
- * The owner value of a grant is the one that its worker set during the call. If there are several, the candidates are
- * narrowed until one is left, or else the owner is unknown.
+ * Usually that is easy. If W1 stored only the value `a` during its acquire, then `a` is the owner value of that grant.
+ * It is harder if the call made several attempts, if two callers of one process asked at once, or if the history does
+ * not record who sent a command. There are then several candidates, and rules narrow them down. If the rules do not
+ * decide, the owner stays unknown.
  */
 import { groupBy } from "../../model/group-by.ts";
 import { acquiresOf, type Call, callsOf } from "./calls.ts";
@@ -39,7 +41,8 @@ export function inferOwners(history: History): ReadonlyMap<HoldId, string> {
   const invocations = new Map(callsOf(history).map(({ id, invoked }) => [id, invoked.atMs]));
   const observed = new Set(eventsOf(history, "key-set").map(({ resource }) => resource));
   const owners = new Map(grants.flatMap(({ hold, value }) => (value === undefined ? [] : [[hold, value]])));
-  // Each pass can remove a candidate from the holds that are still open, so the certain owners come first.
+  // Once a value is assigned to one hold, it is a worse candidate for the others. So the passes repeat until one
+  // assigns nothing, and the certain owners are assigned before any are guessed.
   const assign = (find: typeof ownerOf): void => {
     for (let knownCount = -1; owners.size > knownCount; ) {
       knownCount = owners.size;
@@ -59,7 +62,7 @@ export function inferOwners(history: History): ReadonlyMap<HoldId, string> {
 const keysFor = (search: Search): readonly KeyLife[] =>
   keyLives(search.history).filter((key) => mayBelongTo(key, search));
 
-/** Applies each rule that leaves a candidate. */
+/** Applies the rules in order. A rule that would remove every candidate is skipped. */
 function narrow(keys: readonly KeyLife[], rules: readonly Rule[], search: Search): readonly Candidate[] {
   return rules.reduce<readonly Candidate[]>(
     (candidates, rule) => {
@@ -79,7 +82,8 @@ function ownerOf(search: Search): string | undefined {
   const { history, grant } = search;
   const keys = keysFor(search);
   if (keys.length === 0) return mayHaveMissedKeys(search) ? undefined : noKeyOf(grant.hold);
-  // A key that a restart recovered has no sender.
+  // A key that a restart recovered has no sender, so one key with a sender is enough to show that senders were
+  // recorded.
   const isSenderKnown = keys.some((key) => sendersOf(history, key).length > 0);
   const rules = [
     ...CERTAIN_RULES,
@@ -87,17 +91,21 @@ function ownerOf(search: Search): string | undefined {
     ...(isSenderKnown || !wasDelayed(search) ? [livesAtGrant] : []),
   ];
   const left = narrow(keys, rules, search);
-  // All that remain are the worker's own attempts, and its last one succeeded.
+  // If senders are known and no second caller competes, all remaining candidates are attempts of this call. The call
+  // succeeded, so its last attempt is the one that was granted.
   const isDecided =
     left.length === 1 || (isSenderKnown && (!hasSecondCaller(search) || haveExpired(left, grant)));
   return isDecided ? lastAttempt(left.flat()) : undefined;
 }
 
-/** Then it makes no difference which caller had which key. */
+/** Whether all candidates had expired before the grant. It then makes no difference which caller had which key. */
 const haveExpired = (candidates: readonly Candidate[], grant: Grant): boolean =>
   candidates.flat().every(({ end, toMs }) => end.kind === "expired" && toMs <= grant.atMs);
 
-/** A delayed attempt can reach one node after its successor reached another, but each node sees them in order. */
+/**
+ * The value of the last attempt. Time alone does not show it: a delayed attempt can reach node A after the next attempt
+ * has reached node B. But each node gets the attempts in order, so the last one is followed by no other on any node.
+ */
 function lastAttempt(keys: readonly KeyLife[]): string | undefined {
   const latestFirst = keys.toSorted((one, other) => (other.seqs[0] ?? 0) - (one.seqs[0] ?? 0));
   const isFollowed = ({ value }: KeyLife): boolean =>
@@ -107,7 +115,10 @@ function lastAttempt(keys: readonly KeyLife[]): string | undefined {
   return (latestFirst.find((key) => !isFollowed(key)) ?? latestFirst[0])?.value;
 }
 
-/** A re-entrant lock may grant again without a write. */
+/**
+ * Whether the key may be this grant's. It need not have been set during the call, because a re-entrant lock may grant
+ * again on a key that the worker already has.
+ */
 function mayBelongTo(key: KeyLife, search: Search): boolean {
   const { history, grant, invokedMs, owners } = search;
   const uncertaintyMs = history.header.nodeStampUncertaintyMs;
@@ -158,7 +169,10 @@ const wasNotUndone: Rule = (keys, { grant }) =>
 
 const isUnclaimed: Rule = ([key], { owners }) => ![...owners.values()].includes(key?.value ?? "");
 
-/** Its owner's deletes, if there are any, came after this hold's release began. */
+/**
+ * Whether the deletes fit this hold. If the key's owner deleted it after the grant, this hold's release must have begun
+ * first.
+ */
 const fitsRelease: Rule = (keys, { history, grant }) => {
   const { nodeStampUncertaintyMs } = history.header;
   const releasedMs = releaseOf(history, grant)?.invoked.atMs ?? Infinity;
@@ -184,7 +198,10 @@ function releaseOf(history: History, { hold }: Grant): Call | undefined {
   return callsOf(history).find((call) => call.kind === "release" && call.hold === hold);
 }
 
-/** A delayed call may return when its own keys have expired and a rival's are alive. */
+/**
+ * Whether a pause or a link fault hit the worker during the call. Such a call may return after its own keys have
+ * expired. The keys that are alive at its return may then be a rival's.
+ */
 function wasDelayed({ history, grant, invokedMs }: Search): boolean {
   return [
     ...workerPauses(history).filter(({ worker }) => worker === grant.worker),
@@ -223,7 +240,10 @@ export function callersAt(
 
 type Entrant = Pick<Grant, "worker" | "resource">;
 
-/** Whether a service's section may have had the key. @param sharers the sections that were matched to its value. */
+/**
+ * Whether the instance behind a service's section may have owned this key.
+ * @param sharers the sections that were matched to the key's value.
+ */
 export function mayHaveKey(
   history: History,
   { key, sharers }: { readonly key: KeyLife; readonly sharers: readonly Entrant[] },
@@ -235,11 +255,17 @@ export function mayHaveKey(
     : !sharers.some((one) => one.resource === resource && one.worker !== worker);
 }
 
-/** Without a sender, a section was matched to its key by time, and one with another name may be a different lock. */
+/**
+ * Whether the key can be trusted to be the lock of this resource. If its sender was not recorded, the section was
+ * matched to the key by time alone. The key's name must then contain the resource, or it may belong to a different
+ * lock.
+ */
 export const isKeyFor = (history: History, key: KeyLife, resource: string): boolean =>
   sendersOf(history, key).length > 0 || key.resource.includes(resource);
 
-// Renewals that rewrite the value, as from `9f2c41d7:1790000000988` to `9f2c41d7:1790000001321`, keep one owner.
+// The rest of this file handles locks that rewrite their value when they renew, for example from
+// `9f2c41d7:1790000000988` to `9f2c41d7:1790000001321`. Both values must count as one owner, or each renewal would look
+// like a new holder.
 
 /** The events, with each rewritten value replaced by the first one of its lease. */
 export function withStableOwners(history: History): readonly HistoryEvent[] {
@@ -269,14 +295,19 @@ export function withStableOwners(history: History): readonly HistoryEvent[] {
     }));
 }
 
-/** A command is recorded before its effects, so the previous effect lies before the commands. */
+/**
+ * The event before this one, skipping `command-run` events. Each command is recorded before its effects, so such events
+ * can lie between two changes of a key.
+ */
 function eventBefore({ events }: History, seq: number): HistoryEvent | undefined {
   let before = seq - 1;
   while (events[before]?.kind === "command-run") before -= 1;
   return events[before];
 }
 
-/** An extension that sets its live key again does what PEXPIRE does. */
+/**
+ * Some locks extend with SET instead of PEXPIRE. If a `key-set` falls within an extension, it becomes a `key-raised`.
+ */
 function asExtension(history: History, event: HistoryEvent): HistoryEvent {
   if (event.kind !== "key-set" || event.expiresInMs === null) return event;
   const { seq, atMs, node, resource, value, expiresInMs, by, owner = by?.worker } = event;
@@ -316,7 +347,8 @@ function successions(history: History): readonly { readonly old: KeyLife; readon
 function isRenewal(history: History, old: KeyLife, next: KeyLife): boolean {
   const [[before], [sender]] = [sendersOf(history, old), sendersOf(history, next)];
   if (before !== undefined && sender !== undefined && before !== sender) return false;
-  // A key without expiry may hold its deadline in its value, and be taken over after it.
+  // A key without an expiry may hold its deadline in its value. If it is replaced about one TTL after its last write,
+  // that is a takeover by a new holder and not a renewal.
   const write = writesOf(history, old).at(-1);
   if (write?.expiresInMs === null && next.fromMs - write.atMs >= 0.9 * history.header.ttlMs) return false;
   if (old.end.kind === "deleted") return old.end.claimedValue === old.value && isSwap(history, old, next);
@@ -324,13 +356,17 @@ function isRenewal(history: History, old: KeyLife, next: KeyLife): boolean {
   const words = wordsOf(old.value);
   if (words !== wordsOf(next.value)) return false;
   if (old.end.kind === "overwritten") return sender !== undefined || words !== "";
-  // After a gap, the same words are common: `host:1` and `host:2` are two owners. An id in JSON is not.
+  // The old key ended before the new one was set. Equal words prove too little here, because `host:1` and `host:2` are
+  // two owners. So this is a renewal only if both values are JSON with the same strings, and one string is a long id.
   return /^\{.*"(?=[^",]*\d)[^",]{16,}"/s.test(old.value) && textsOf(old.value) === textsOf(next.value);
 }
 
 /**
- * A script that compares and replaces a value is recorded as a delete and a set. So are a late undo and the next attempt,
- * but they do not bring a new value during an extension.
+ * Whether an extension replaced the old value with the new one.
+ *
+ * A script that compares and replaces a value is recorded as a delete and a set. A late undo followed by the next
+ * attempt is recorded in the same way. The difference is that the script runs during an extension, and brings a value
+ * that no node had before.
  */
 function isSwap(history: History, old: KeyLife, next: KeyLife): boolean {
   const call = openExtension(history, next.fromMs, sendersOf(history, next)[0]);
@@ -361,11 +397,17 @@ function mayBeAcquired(history: History, key: KeyLife, extension: Call): boolean
 /** Redis keeps a key for up to a millisecond after its expiry. */
 const isAdjacent = (old: KeyLife, next: KeyLife): boolean => next.fromMs - old.toMs <= EXPIRY_PRECISION_MS;
 
-/** Whether a process that replaced its own value kept the owner, and did not hand the key to another of its callers. */
+/**
+ * Whether two values differ only in their numbers and dates. A process that replaces its value in this way has renewed
+ * its lease. Otherwise it may have handed the key to another of its callers.
+ */
 export const hasSameOwner = (old: string, next: string): boolean =>
   wordsOf(old) !== "" && wordsOf(old) === wordsOf(next);
 
-/** The value without its numbers and dates. The words are sorted, because Lua tables have no order. */
+/**
+ * The words of a value, without its numbers and dates. They are sorted, because a Lua script may encode the fields of a
+ * table in any order.
+ */
 function wordsOf(value: string): string {
   const words = value.replaceAll(/\d{4}-\d\d-\d\dT[\d:.]+Z?/g, "").match(/[a-z\d]+/gi) ?? [];
   return words

@@ -6,9 +6,15 @@ import type { LoggedSection, Mark, Source } from "./source.ts";
 
 /** Two transports may stamp one record this far apart. */
 const COPY_MS = 2;
-/** Lines that follow each other more closely may coincide with another holder's by chance. */
+/**
+ * A matching line proves a copy only if it comes more than this long after the line before it. In a denser log, it may
+ * match a line of another holder by chance.
+ */
 const DISTINCT_MS = 4 * COPY_MS;
-/** Two real holders may begin and end one section together. */
+/**
+ * A file needs this many matching lines to count as a copy. Two real holders may begin and end one section together,
+ * which gives two matches.
+ */
 const DISTINCT_LINES_MIN = 3;
 const NEIGHBOURS_MAX = 32;
 
@@ -37,7 +43,10 @@ export function withoutCopiedLines(marks: Mark[], sources: readonly Source[], no
   return [...lines.values()].flat();
 }
 
-/** Returns the lines outside the originals' time range, or `undefined` unless all lines inside it are copies. */
+/**
+ * If `lines` copy `originals`, returns the lines that are not copies, which all lie outside the originals' time range.
+ * Returns `undefined` if a line inside that range has no original, or if too few lines match.
+ */
 function unrepeated(lines: readonly Mark[], originals: readonly Mark[]): Mark[] | undefined {
   const [first, last] = [originals[0], originals.at(-1)];
   if (first === undefined || last === undefined) return undefined;
@@ -57,7 +66,10 @@ function unrepeated(lines: readonly Mark[], originals: readonly Mark[]): Mark[] 
   return distinctCount >= DISTINCT_LINES_MIN ? rest : undefined;
 }
 
-/** Drops a section that begins and ends with another, and notes the doubt. Expects the sections in order. */
+/**
+ * Two sections that begin and end together may be one section that was logged twice, or a real overlap. The log cannot
+ * tell which. So the second is dropped, with a note that keeps the log from passing. Expects the sections in order.
+ */
 export function withoutTwins(sections: readonly LoggedSection[], notes: Notes): readonly LoggedSection[] {
   return sections.filter((section, index) => {
     const other = sections[index - 1];

@@ -31,7 +31,8 @@ export class CsvRows {
     if (this.#pending.length === 0) {
       if (this.#table === undefined) return line <= HEADER_LINE_MAX && this.#takeHeader(text, line === 1);
       if (JSON_START.test(text)) return false;
-      // Joined exports may differ in their columns.
+      // A file may be several exports joined together, each with its own header. So a line without digits may start a
+      // new table.
       if (!/\d/.test(text) && this.#takeHeader(text)) return true;
       this.#line = line;
     }
@@ -70,7 +71,8 @@ export class CsvRows {
       const parser = new Papa.Parser({ delimiter, newline: "\n" });
       const columns = cellsOf(parser, text.replace(/^\uFEFF/, ""))?.map((cell) => cell.trim()) ?? [];
       if (columns.length < 2 || !columns.every((name) => COLUMN_NAME.test(name))) continue;
-      // Prose with commas has spaces.
+      // A first line without spaces is taken for a header, because a sentence with commas would have spaces. Any other
+      // line must name a known column.
       const isPlain = isFirst && !text.includes(" ") && !columns.includes("");
       if (!isPlain && !columns.some((name) => isKnownField(name) || this.#chosen.includes(name))) continue;
       this.#table = { parser, columns };

@@ -8,8 +8,10 @@ import type { Source } from "./source.ts";
 const SWAP_MIN_MS = 27 * DAY_MS;
 
 /**
- * A number above 12 shows the order. Without one, the order that keeps the lines closest together is taken.
- * Ambiguous dates were read day first; this moves their lines if that was wrong.
+ * A date such as `25/03/2026` shows the order, because 25 is no month. If no date shows it, the order that keeps the
+ * lines closest together in time is taken.
+ *
+ * The parser has already read each ambiguous date day first. If the month comes first, this function moves those lines.
  */
 export function orderDates(parts: readonly LogFile[], notes: Notes): void {
   const sources = parts.flatMap((part) => part.sources);
@@ -20,7 +22,8 @@ export function orderDates(parts: readonly LogFile[], notes: Notes): void {
   const isMonthFirst = shown.size === 1 ? shown.has("month") : monthFirstMs < dayFirstMs;
   const isDecided =
     shown.size === 1 || (shown.size === 0 && Math.min(dayFirstMs, monthFirstMs) < SWAP_MIN_MS);
-  // Events have deadlines in other forms, which could not be moved with them.
+  // A full event also has a deadline, which may be written in another form and could not be moved with its date. So
+  // events that would need moving are treated like dates of unknown order.
   if (!isDecided || (isMonthFirst && ambiguous.some(({ origin }) => origin.isEvent))) {
     for (const source of ambiguous) source.isUntimed = true;
     notes.add("date-order", ambiguous[0].origin);

@@ -1,4 +1,10 @@
-/** Finds the times and lines that could hide or invent an overlap. Such evidence proves neither a pass nor a violation. */
+/**
+ * Finds the times and lines of a log that cannot be trusted. For example, two hosts may log local times in different
+ * zones. Their sections could then seem to overlap when they did not, or the reverse. Such evidence proves neither a
+ * pass nor a violation, so it gets a note, and its sections count as untimed.
+ *
+ * A *collector* is a program that gathers a service's output and adds its own timestamp, such as Docker or journald.
+ */
 import { groupBy } from "../../model/group-by.ts";
 import type { LogFile } from "./log-file.ts";
 import { isEpochMs } from "./log-time.ts";
@@ -12,12 +18,14 @@ type Range = Pick<Source, "fromMs" | "toMs">;
 /** Nearly all time zones differ by a multiple of this. */
 const ZONE_MS = 1_800_000;
 const ZONES_APART_MAX = 28;
-/** Hosts that run side by side begin and end within this. */
+/**
+ * The logs of two hosts that ran side by side are assumed to start within this time of each other, and also to end so.
+ */
 const ALIGNMENT_MS = 300_000;
 const COMPARED_HOSTS_MAX = 100;
 /** A collector stamps the lines of one flushed buffer closer together than this. */
 const BURST_MS = 2;
-/** Fewer sections may all take no time by chance. */
+/** At least this many sections must all have no length before the timestamps are doubted. Fewer may do so by chance. */
 const INSTANTS_MIN = 3;
 /** A collector that reads unbuffered output is assumed to be at most this late. */
 const COLLECTOR_LAG_MS = 10;
@@ -44,7 +52,8 @@ export function checkClocks(sources: readonly Source[], notes: Notes): void {
   if (local.some(({ repeatsHour }) => repeatsHour))
     for (const source of local) distrust(source, "clock-change", notes);
   const whole = rangeOf(sources);
-  // A shorter log is too close to the zoned times for any other offset.
+  // If only some times have a zone, the others are read as UTC. In a log that then spans at most half an hour, that
+  // must be right: any other zone would have put them further from the zoned times. In a longer log it is in doubt.
   const isDoubtful =
     local.length < sources.length ? whole.toMs - whole.fromMs > ZONE_MS : areZonesApart(local);
   if (isDoubtful) for (const source of local) distrust(source, "mixed-zones", notes);
@@ -70,7 +79,11 @@ function distrust(source: Source, code: NoteCode, notes: Notes): void {
   notes.add(code, source.origin);
 }
 
-/** Whether one host's lines lie a time zone away from another's: at both ends, or anywhere if it seems to run alone. */
+/**
+ * Whether two hosts seem to log in different time zones. There are two signs:
+ * - One host's log starts and ends a whole number of half hours after another's.
+ * - One host seems to have run alone, but would have run beside another if its times were in another zone.
+ */
 function areZonesApart(sources: readonly Source[]): boolean {
   const hosts = [
     ...groupBy(sources, ({ origin, worker }) => origin.host ?? worker.replace(origin.process, "")).values(),
@@ -92,7 +105,7 @@ function areAligned(one: Range, other: Range): boolean {
   return zones !== 0 && Math.abs(zones) <= ZONES_APART_MAX && isAligned("fromMs") && isAligned("toMs");
 }
 
-/** Expects disjoint ranges. */
+/** Whether a shift by some time zone would make the two ranges overlap. Expects disjoint ranges. */
 function meetInAnotherZone(one: Range, other: Range): boolean {
   const zones = Math.ceil(gapMs(one, other) / ZONE_MS);
   const { fromMs, toMs } = rangeOf([one, other]);
@@ -106,20 +119,25 @@ export function rangeOf(ranges: readonly Range[]): Range {
   };
 }
 
-/** Buffered lines reach the collector together, so their sections seem to take no time. */
+/**
+ * Finds output that was buffered. A service may flush many lines at once, and the collector then gives them all nearly
+ * the same time. Their sections seem to take no time, so an overlap could not show.
+ */
 export function checkBuffering(sections: readonly LoggedSection[], notes: Notes): void {
   const balances = new Map<Source, number>();
   const previousMs = new Map<Source, number>();
   for (const { source, fromMs, toMs, isPaired } of sections) {
     if (source.origin.writer === "logger" || !isPaired) continue;
-    // A slow collector spreads a burst out, but leaves no idle time between its sections.
+    // A slow collector spreads a flushed buffer over a few milliseconds. The sign is then that both the section and the
+    // gap before it are very short.
     const idleMs = Math.abs(fromMs - (previousMs.get(source) ?? Infinity));
     const isBurst = toMs - fromMs < BURST_MS || Math.max(toMs - fromMs, idleMs) < COLLECTOR_LAG_MS;
     previousMs.set(source, toMs);
     balances.set(source, (balances.get(source) ?? 0) + (isBurst ? 1 : -1));
   }
   for (const [source, balance] of balances) if (balance >= 0) distrust(source, "buffered", notes);
-  // A collector's time, or business data, can also look like the logger's.
+  // A time field may look like the logger's own, but really be a collector's time or business data. The sign is that
+  // every section has no length, although the clock is finer than seconds.
   const instants = sections.every(({ fromMs, toMs }) => fromMs === toMs)
     ? sections.filter(
         ({ isPaired, source }) => isPaired && source.readings.some((ms) => ms % SECOND_MS !== 0),
@@ -128,7 +146,11 @@ export function checkBuffering(sections: readonly LoggedSection[], notes: Notes)
   if (instants.length >= INSTANTS_MIN) notes.add("no-duration", instants[0]?.source.origin);
 }
 
-/** Keeps the overlaps that hold even if lines are lost, rounded down, or stamped late. */
+/**
+ * Keeps an overlap only if it survives the log's known errors: lost lines, a coarse clock, and a collector's delay.
+ * Each overlapping section is shrunk to the part that is certain. If its overlap then vanishes, it is marked as
+ * untimed.
+ */
 export function withProvedTimes(
   sections: readonly LoggedSection[],
   { isLossy, apartMs }: { readonly isLossy: (source: Source) => boolean; readonly apartMs: number },
@@ -144,7 +166,8 @@ export function withProvedTimes(
       apartMs,
     ).keys(),
   );
-  // A section that lost a leave and the next enter looks like one long section. Only its two instants are certain.
+  // Suppose that the logger lost a leave line and the next enter line. Two sections then look like one long section. So
+  // in a log that loses lines, only the instants of the enter and the leave are certain.
   const all = sections.flatMap((section) => {
     if (!suspects.has(section) || !isLossy(section.source) || !section.isPaired) return section;
     const instants = [

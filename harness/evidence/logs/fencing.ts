@@ -1,4 +1,8 @@
-/** The `token` and `wrote` fields of enter and leave lines, and what they prove. See "Fencing" in docs/guides/testing-your-service.md. */
+/**
+ * The `token` and `wrote` fields of enter and leave lines, and what they prove. `token` is the section's fencing token.
+ * `wrote` is the version of the resource that the section wrote. Together they show whether the store rejected a late
+ * holder.
+ */
 import { groupBy } from "../../model/group-by.ts";
 
 export interface Fencing {
@@ -34,13 +38,20 @@ function integerOf(value: unknown): bigint | undefined {
 
 export const hasWritten = ({ wrote }: Fencing): boolean => typeof wrote === "bigint";
 
-/** Returns a test for the sections that may overlap: a token counts only if the store's answer is checked too. */
+/**
+ * Returns a test for whether fencing makes a section's overlap harmless. A token alone is not enough, because the store
+ * may ignore it. The section must also report `wrote`, or a `--verify` command must have checked the store.
+ */
 export function fencedAmong(all: readonly Fencing[], isVerified = false): (section: Fencing) => boolean {
   const hasWrites = all.some(hasWritten);
   return ({ token, wrote }) => token !== undefined && (isVerified || (hasWrites && wrote !== undefined));
 }
 
-/** Versions order the accepted writes without a clock. Of two equal versions, the one listed later is stale. */
+/**
+ * Finds lost updates and stale writes from the versions that the sections wrote, so it needs no clock. Two writes of
+ * the same version are a lost update, and the one that is listed later is blamed. A write is stale if the write before
+ * it had a higher token, or had the same token and came from another worker.
+ */
 export function writeConflicts<Write extends Writer>(all: readonly Write[]): readonly WriteConflict<Write>[] {
   const conflicts: WriteConflict<Write>[] = [];
   for (const writes of groupBy(all.filter(hasWritten), ({ resource }) => resource).values()) {

@@ -3,7 +3,9 @@
 /** Within a role, earlier names win. Names are compared without case, punctuation and `GROUPS`. */
 const NAMES = {
   time: "atms time timestamp ts timemillis instant timeunixnano asctime realtimetimestamp timegenerated eventtime",
-  /** Business data uses these names as often as loggers do. */
+  /**
+   * These may name the logger's time, but just as often they are business data. So they rank below the names in `time`.
+   */
   date: "created datetime date at t",
   host: "podname pod hostname host hosthostname machinename computer instanceid logstreamname logstream",
   instance: "worker instance serviceinstanceid",

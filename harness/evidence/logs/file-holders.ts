@@ -1,4 +1,7 @@
-/** Decides which files are one holder, if their lines name no host. */
+/**
+ * Decides which files come from the same holder, if their lines name no host. `app.log.1` and `app.log` are usually one
+ * rotated log, but `web-1.log` and `web-2.log` may be two hosts.
+ */
 import { groupBy } from "../../model/group-by.ts";
 import type { LogFile } from "./log-file.ts";
 import type { Notes } from "./notes.ts";
@@ -13,7 +16,10 @@ interface Holder {
 /** The number or date at the end of a name, before its extension. */
 const NUMBER = /[._-]?\d+(?=(?:\.[a-z]+)?$)/i;
 
-/** Numbered files continue each other if their time ranges are disjoint. Renames the workers of their sources. */
+/**
+ * Treats files with similar names as one holder if their time ranges do not overlap. Gives their sources one `worker`
+ * name.
+ */
 export function joinRotatedFiles(parts: readonly LogFile[], notes: Notes): void {
   const unnamed = ({ sources }: LogFile) => sources.filter(({ origin }) => origin.host === undefined);
   let holders = parts.flatMap((part): Holder[] => {
@@ -29,7 +35,8 @@ export function joinRotatedFiles(parts: readonly LogFile[], notes: Notes): void 
   );
   const names = new Set(holders.map(({ name }) => name));
   const count = holders.length;
-  // `web-1.log` continues in `web-11.log`, whether or not `web-2.log` was written at the same time.
+  // Some loggers rotate by appending a digit, so `web-1.log` continues in `web-11.log`. These pairs are joined first,
+  // because `web-2.log` from another host may overlap both in time, and would keep the whole family apart.
   holders = joined(
     holders,
     (name) => shorterNames(name).findLast((base) => names.has(base)) ?? name,
@@ -73,7 +80,10 @@ function isBefore(earlier: Holder, later: Holder): boolean {
   return earlier.toMs <= later.fromMs;
 }
 
-/** A file that was copied while it grew shares lines with its successor. */
+/**
+ * Whether the later file begins with a line of the earlier one. That happens if rotation copies a file while it still
+ * grows.
+ */
 function repeats({ files }: Holder, { fromMs }: Holder): boolean {
   return files.some(({ marks }) => marks.some(({ atMs }) => atMs === fromMs));
 }

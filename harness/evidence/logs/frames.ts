@@ -9,7 +9,12 @@ export interface Frame {
   readonly content: string | Fields;
   /** The line on which it begins. */
   readonly line: number;
-  /** `cut`: the input ends inside it. `partial`: the complete part of a truncated document. `misfit`: not a row of its table. */
+  /**
+   * Why the frame may be incomplete:
+   * - `cut`: the input ends inside it.
+   * - `partial`: it is the complete part of a truncated document.
+   * - `misfit`: it stands in a table, but is not a row of that table.
+   */
   readonly flaw?: "cut" | "partial" | "misfit" | undefined;
 }
 

@@ -38,7 +38,7 @@ export const TIME_KEYS = ["atMs", "deadlineMs", "undecidedAtMs"] as const;
 
 const GZIP_AS_TEXT = "\u001f\ufffd\b";
 const ACTION = /(?<![a-z])(?:enter|leave)(?![a-z])/i;
-/** V8 copies shorter substrings. */
+/** V8 copies a substring that is shorter than this. A longer one keeps the whole original string in memory. */
 const SLICED_LENGTH_MIN = 13;
 const SHARED_STRINGS_MAX = 4096;
 /** The lines of several processes may be this much out of order in one file. */
@@ -56,7 +56,10 @@ export class LogFile implements Place {
   readonly segments: Segment[] = [];
   readonly marks: Mark[] = [];
   readonly sources: Source[] = [];
-  /** The first invalid event or header. Among enter and leave lines, it is only other output. */
+  /**
+   * The error for the first invalid event or header. It is thrown only if the log turns out to be a history of events.
+   * In a log of enter and leave lines, that line is just other output of the service.
+   */
   refusal: UsageError | undefined;
   /** Its times have no date and go back, as they do at midnight. */
   spansDays = false;
@@ -92,7 +95,10 @@ export class LogFile implements Place {
     return this.segments.length + this.marks.length > 0;
   }
 
-  /** If it has no records, it may have them in a format that was not understood. */
+  /**
+   * Whether a lack of records is suspicious, because the file may have them in a format that was not understood. That
+   * is so if the user named the file, or if it mentions a lock and the word enter or leave.
+   */
   get isSuspect(): boolean {
     return this.#options.isOptional !== true || (this.#hints.hasLock && this.#hints.hasAction);
   }
@@ -181,7 +187,8 @@ export class LogFile implements Place {
     const isEnter = lock === "enter";
     if (record.fields["wrote"] !== undefined && wrote === undefined) this.notes.add("unreadable-write", this);
     for (const resource of markers.map((one) => this.#shared(one.resource))) {
-      // Empty fields would add a third to the memory of a large log.
+      // Most lines have no holder, token or version. Storing those fields empty would add a third to a large log's
+      // memory.
       this.marks.push(
         (holder ?? token ?? wrote) === undefined
           ? { source, resource, isEnter, atMs: time.ms, line, place }
@@ -325,7 +332,10 @@ export class LogFile implements Place {
     this.#events[this.#places.add(written)] = compact;
   }
 
-  /** JSON.parse allocates objects of the exact size, a third smaller than those that grew field by field. */
+  /**
+   * Copies an event to save memory. JSON.parse allocates an object of the exact size, which is a third smaller than an
+   * object that grew field by field.
+   */
   #compact(event: LoggedEvent): LoggedEvent {
     // eslint-disable-next-line @typescript-eslint/no-unsafe-type-assertion -- A copy of a validated event.
     const copy = JSON.parse(JSON.stringify(event)) as LoggedEvent;
@@ -353,7 +363,10 @@ export class LogFile implements Place {
     return known;
   }
 
-  /** Returns one copy of a recurring name. The clone keeps a substring from retaining its whole chunk. */
+  /**
+   * Returns one shared copy of a name that recurs. The name is cloned, because V8 would otherwise keep in memory the
+   * whole chunk of the file that the name was cut from.
+   */
   #shared(text: string): string {
     const known = this.#strings.get(text);
     if (known !== undefined) return known;

@@ -37,7 +37,7 @@ const FAILURES_MAX = 32;
 const MAY_HOLD_RECORD = /lock|kind|atMs|seq|version|"MESSAGE" ?: ?\[/i;
 const RECORD_FRAGMENT =
   /(?<![?&/])\block[\\"']*\s*(?:=>?\s*[\\"']*|:\s*[\\"']+)(?:enter|leave)\b|"lock\\*"\s*(?::\s*[\\"]*\w*)?$|"atMs\\*"|^\{"seq"|"version":\s*1,\s*"scenario"|"kind\\*":\s*\\*"(?:acquire|extend|release|section|belief|write|key)-/i;
-/** Without "resource", this is prose. */
+/** Matches `lock: enter`. Ordinary prose can contain that too, so it counts only in a line that also has "resource". */
 const COLON_PAIR = /\block[\\"']*:\s*(?:enter|leave)\b/i;
 const COLOUR = /\p{Cc}\[[\d;]*m/gu;
 /** `Lock`, `_lock` or `labels.lock`, as collectors rename and flatten fields. */
@@ -63,7 +63,10 @@ export function markersOf({ fields, context }: LogRecord): readonly Marker[] {
   return resourcesOf(layers).map((resource) => ({ lock, resource, holder, token, wrote }));
 }
 
-/** A logger may keep the fields that are bound to a request, such as its MDC, beside the message. */
+/**
+ * The resources that a record names. A logger may put the fields of a request, such as Java's MDC, in a nested object
+ * beside the message. So nested objects are searched if no layer names a resource itself.
+ */
 function resourcesOf(layers: Context): readonly string[] {
   return resourcesIn(layers) ?? resourcesIn(layers.flatMap(childrenOf)) ?? [];
 }
@@ -117,7 +120,10 @@ function actionOf(lock: unknown): Marker["lock"] | undefined {
   return action === "enter" || action === "leave" ? action : undefined;
 }
 
-/** Applications use these names too, so one of them alone does not make a record. */
+/**
+ * Which kind of record these fields are, if any. An application's own lines also have fields such as `kind`, `seq` or
+ * `version`. So such a name counts only with a known value, or together with other fields of the record.
+ */
 function kindOf(fields: Fields): LogRecord["kind"] | undefined {
   if (actionOf(fields["lock"]) !== undefined) return "marker";
   const { kind } = fields;
@@ -174,7 +180,10 @@ function noteUnknownWord(fields: Fields, context: Context, found: ParsedLine): v
   if (resource !== undefined || resourcesOf([fields, ...context]).length > 0) found.unknownWord = word;
 }
 
-/** Several fields may render one record, such as its text and its data. Keeps the one in the most objects. */
+/**
+ * A logger may write one record twice in a line: as text in the message, and as structured data. This keeps one of
+ * them, and prefers the one that is nested in the most objects.
+ */
 function withoutRepetition(records: readonly LogRecord[]): readonly LogRecord[] {
   if (records.some(({ kind }) => kind !== "marker")) return records;
   const markers = records.map((record) =>
@@ -238,7 +247,7 @@ function searchText(raw: string, context: Context, found: ParsedLine): void {
   }
   const inObjects = found.records.slice(before);
   const { fields, prefix, lockCount } = pairsIn(inObjects.length > 0 ? rest : text);
-  // The message may repeat the fields that follow it.
+  // A line may have the record as text, followed by the same record as an object. The object has already been read.
   if (lockCount === 1 && inObjects.length === 1 && inObjects[0]?.fields["lock"] === fields["lock"]) return;
   if (inObjects.length === 0 && lockCount < 2) searchFields(fields, [prefix, ...context], found);
   found.isDamaged ||= inObjects.length > 0 || found.records.length === before;

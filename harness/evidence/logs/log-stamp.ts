@@ -1,4 +1,7 @@
-/** Maps the fields and prefixes around a record to its time and its process. */
+/**
+ * Finds the time and the process of a record. Either may be in the record itself, or in the *layers* around it: the
+ * logger's object, a collector's envelope, or a text prefix. A line often has several times, and this file chooses one.
+ */
 import { fieldName, type Role } from "./field-names.ts";
 import { type Fields, fieldsOf, type LogRecord, nameOf } from "./log-line.ts";
 import { isEpochMs, type LogTime, parseTime, timeIn, timeOfDayIn } from "./log-time.ts";
@@ -15,7 +18,10 @@ export interface StampTime extends LogTime {
   readonly writer: "logger" | "collector" | "unknown";
   /** A local time that a daylight saving change skips or repeats. */
   readonly isAmbiguous?: boolean;
-  /** The field may hold business data. `rival` is another time of the same line. */
+  /**
+   * Set if the field may be business data, such as the time of an order, and not the time of logging. `rival` is
+   * another time on the same line. `isCertain` means that the logger's own time contradicts the field.
+   */
   readonly doubt?: { readonly rival: StampTime | undefined; readonly isCertain: boolean } | undefined;
 }
 
@@ -41,7 +47,7 @@ interface Candidate {
   readonly isCollector: boolean;
 }
 
-/** What the layers of one record offer. Depth 0 is the record itself. */
+/** The times and names that were found in the layers of one record. Depth 0 is the record itself. */
 interface Offers {
   readonly times: Candidate[];
   host: Name | undefined;
@@ -70,7 +76,10 @@ const HOST_PREFIXES = [
   // `aws logs tail`.
   /^\S+\.\d{6}\+00:00 (\S+\/\S+|i-[\da-f]+) /,
 ];
-/** Container runtimes write nanoseconds. Syslog, `aws logs tail` and Fluent Bit follow. */
+/**
+ * Matches a prefix that a collector added. In order: a container runtime, which writes nanoseconds; syslog;
+ * `aws logs tail`; and Fluent Bit.
+ */
 const COLLECTOR_PREFIX =
   /\.\d{9}(?:Z|[+-]\d\d:\d\d) (?:std(?:out|err) [FP] )?|:\d\d\S* [\w.-]+ [\w.-]+\[\d+\]: |^\S+\.\d{6}\+00:00 (?:\S+\/\S+|i-[\da-f]+) |: \[+\d{10}\.\d+,/;
 /** pino-pretty's `INFO (name/4711):`. */
@@ -121,7 +130,8 @@ function readFields(layer: Fields, depth: number, offers: Offers): void {
     isEnvelope ||= name.isEnvelope;
     hasLevel ||= name.role === "level";
   }
-  // A collector may merge its fields into the logger's object.
+  // Envelope fields usually mean that a collector wrote this layer. But a collector may also merge its fields into the
+  // logger's object. If the record itself has a log level, it is still the logger's.
   const isCollector = isEnvelope && !(hasLevel && depth === 0);
   if (hasLevel && !isCollector) offers.loggerDepth = Math.min(offers.loggerDepth, depth);
   for (const field of keys) {
@@ -181,7 +191,8 @@ function timesOf(candidates: readonly Candidate[], loggerDepth: number): Time[] 
   const times: Time[] = [];
   for (const { time, field, depth, rank, isCollector } of candidates) {
     if (time === undefined) continue;
-    // Collectors state the zone of a prefix.
+    // A time is the logger's if it is in the record, or no further out than the log level. A prefix without a zone is
+    // the logger's too, because collectors always state the zone in theirs.
     const isOwn =
       depth === 0 ||
       (depth <= loggerDepth && loggerDepth < Infinity) ||
@@ -193,7 +204,10 @@ function timesOf(candidates: readonly Candidate[], loggerDepth: number): Time[] 
   return times;
 }
 
-/** The innermost time wins, because it was taken closest to the event. A small number may be a duration. */
+/**
+ * Chooses one of a line's times. The innermost time wins, because it was taken closest to the event. A field that may
+ * be business data ranks lower. A number that is too small for a date ranks last, because it may be a duration.
+ */
 function bestTime(offers: Offers): StampTime | undefined {
   const grade = ({ form, field, rank }: Time): number =>
     form === "relative" && field !== "atMs" ? 2 : Number(rank >= AMBIGUOUS_RANK);
@@ -202,7 +216,8 @@ function bestTime(offers: Offers): StampTime | undefined {
   );
   const [first] = times;
   if (first === undefined || first.field === "atMs") return first;
-  // An envelope confirms that a field such as `datetime` is the logger's.
+  // A field such as `datetime` may be business data. If a time further out agrees with it, it is the logger's time
+  // after all.
   const confirmed = times.find((time) => time.depth < first.depth && grade(time) === 1 && agree(time, first));
   const best = first.writer === "logger" ? first : (confirmed ?? first);
   const others = times.filter((time) => time !== best && time.form !== "relative" && isEpochMs(time.ms));
@@ -224,7 +239,10 @@ function zoneOffsetMs(local: LogTime, other: LogTime): number {
   return Math.abs(offsetMs) <= ZONE_MAX_MS ? offsetMs : 0;
 }
 
-/** A collector's time, or Python's `created`, reveals the zone of a local time on the same line. */
+/**
+ * Gives a zone to a local time, if the same line has a second time that is exact: the *witness*. That is a collector's
+ * time, or the `created` that Python logs beside `asctime`. The difference between the two times is the zone's offset.
+ */
 function withZone(time: Time, others: readonly Time[]): StampTime {
   if (time.form !== "no-zone") return time;
   const witness = others.find(
@@ -233,7 +251,7 @@ function withZone(time: Time, others: readonly Time[]): StampTime {
       (writer !== "logger" || (field === "created" && form === "seconds" && time.field === "asctime")),
   );
   if (witness === undefined) return time;
-  // The witness also shows the order of day and month.
+  // A date such as `04/03/2026` has two readings. The one that lies close to the witness is right.
   const ms = [time.ms, time.ms + (time.date?.shiftMs ?? 0)]
     .map((localMs) => localMs - zoneOffsetMs({ ...time, ms: localMs }, witness))
     .find((exactMs) => Math.abs(exactMs - witness.ms) <= COLLECTOR_LAG_MS);

@@ -53,7 +53,10 @@ const OTHER_DATES = [
   String.raw`\b${MONTH} +(?<day>\d\d?),? (?:(?<year>\d{4}),? (?:@ )?)?`,
   String.raw`^[IWEF](?<month>\d\d)(?<day>\d\d) `,
 ].map((date) => new RegExp(String.raw`${date}(?=\d\d?:\d\d:)`, "i"));
-/** A leap year far from every real log, so that such times never pass for dated ones. */
+/**
+ * The year for dates that have none. It is a leap year, so that 29 February is valid. It is far from every real log, so
+ * that such a time is never mistaken for a full date.
+ */
 const UNKNOWN_YEAR = "1972";
 /** The years 2001 to 2096 in seconds. The range is narrow, so that the size of a number reveals its unit. */
 const EPOCH = { min: 1e9, max: 4e9 };
@@ -81,7 +84,8 @@ export function parseTime(value: unknown): LogTime | undefined {
   }
   if (/^\d+(?:\.\d+)?(?:e\+?\d+)?$/i.test(text)) return numericTime(Number(text), text);
   const time = timeIn(text);
-  // A suffix such as "CST" would change the meaning.
+  // The time has no known zone, but other text stands beside it. That may be an ambiguous zone such as "CST", so the
+  // time is not read at all.
   if (time?.form === "no-zone" && withIsoDate(text).replace(DATE_TIME, "") !== "") return undefined;
   return time && { ...time, written: text };
 }
@@ -95,7 +99,7 @@ function numericTime(value: number, written: string | number = value): LogTime |
   return { form: "relative", ms: value, written };
 }
 
-/** Consecutive lines share their day. */
+/** Caches the last date that was parsed, because consecutive lines usually have the same one. */
 const lastDay = { text: "", ms: NaN };
 
 /** Finds the first date and time in the text. */
@@ -119,7 +123,8 @@ export function timeIn(text: string): LogTime | undefined {
 /** Finds a time without a date, such as `12:34:56.789`, and puts it on a day before all others. */
 export function timeOfDayIn(text: string): LogTime | undefined {
   const match = TIME_OF_DAY.exec(text);
-  // Part of a date in an unknown format may precede it.
+  // If a date in an unknown format precedes the time, the line does have a date, and must not be read as if it had
+  // none.
   if (match === null || /\d[-/.]\d+[-/.]\d/.test(text.slice(0, match.index))) return undefined;
   const time = timeIn(`1970-01-01 ${match[0]}`);
   return time && { ...time, written: match[0] };

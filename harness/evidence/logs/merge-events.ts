@@ -16,7 +16,10 @@ export interface MergedEvents {
 }
 
 const LAB_BACKENDS = ["simulated", "local", "docker", "external"];
-/** Any uncertainty stops the checkers from ordering simultaneous events by `seq`, which merging makes up. */
+/**
+ * Merging invents the order of events that have the same time. The checkers trust that order only if the header has no
+ * timestamp uncertainty. So a merged history gets this tiny uncertainty.
+ */
 const TIE_MS = 0.001;
 const SHARED_SETTINGS = ["system", "quorum", "fencing", "evidence"] as const;
 const BOUNDS = [
@@ -111,7 +114,11 @@ function withoutDuplicates(events: readonly LoggedEvent[], notes: Notes): readon
   });
 }
 
-/** `seq` may count per run, file or process. In each case no number is more frequent than the one before it. */
+/**
+ * Notes a gap in `seq`, which means that events are missing. The numbering may restart in each file or process, so a
+ * number may occur several times. But every counter passes 4 before it reaches 5. If 5 occurs more often than 4, a 4 is
+ * missing.
+ */
 function checkNumbering(events: readonly LoggedEvent[], notes: Notes): void {
   const first = events.reduce((least, { seq }) => Math.min(least, seq), events[0]?.seq ?? 0);
   if (first > 0) notes.add("late-start", `seq ${first}`);

@@ -11,7 +11,10 @@ interface Bracket {
 
 export class OpenDocument {
   text = "";
-  /** The line on which the text would begin, if the removed elements had preceded their envelope. */
+  /**
+   * The line number of the start of `text`. Each `cut` adds the lines that it removed, so that the elements that remain
+   * keep their true line numbers.
+   */
   line: number;
   wasCut = false;
   readonly #open: Bracket[] = [];

@@ -11,7 +11,11 @@ interface OpenHold {
   last: number;
 }
 
-/** A section ends at the hold's last event. So does a lease if lines were lost; otherwise it keeps its deadline. */
+/**
+ * Adds the missing end of each open hold. An open section ends at the hold's last event. An open lease keeps its
+ * deadline, unless the log has lost lines. The release may be among those, so the lease then ends at the last event
+ * too.
+ */
 export function closeOpenHolds(events: readonly LoggedEvent[], notes: Notes): readonly LoggedEvent[] {
   const hasLostLines = notes
     .list()
@@ -52,7 +56,8 @@ function openHolds(events: readonly LoggedEvent[], notes: Notes): ReadonlyMap<st
     if (event.kind === "section-left" && !hold.isInside) notes.add("missing-enter", event.hold);
     if (event.kind.startsWith("section-")) hold.isInside = event.kind === "section-entered";
     if (event.kind === "release-invoked" || event.kind === "belief-ended") hold.isLeased = false;
-    // A release may be slow, and the resource may record a write long after it was sent.
+    // Two kinds of event do not show that the hold was still in use: the return of a release, which may be slow, and
+    // the resource's record of a request, which may come long after the request was sent.
     if (event.kind !== "release-returned" && !event.kind.endsWith("-judged")) hold.last = event.seq;
     if (!hold.isInside && !hold.isLeased) holds.delete(event.hold);
   }

@@ -2,14 +2,20 @@
 import { firstIndex } from "../../model/binary-search.ts";
 import { groupBy } from "../../model/group-by.ts";
 
-/** The latest possible entry and the earliest possible exit. For a short section, `toMs` may precede `fromMs`. */
+/**
+ * The part of a section that is certain: from its latest possible entry to its earliest possible exit. If the section
+ * is shorter than the uncertainty of its times, `toMs` may precede `fromMs`.
+ */
 export interface Interval {
   readonly resource: string;
   readonly fromMs: number;
   readonly toMs: number;
 }
 
-/** Maps each such section to one rival. Both had begun more than `apartMs` before the other could have ended. */
+/**
+ * Maps each section that overlaps another to one such rival. An overlap counts only if each of the two sections began
+ * more than `apartMs` before the other ended.
+ */
 export function findRivals<Item extends Interval>(all: readonly Item[], apartMs = 0): Map<Item, Item> {
   const rivals = new Map<Item, Item>();
   for (const own of groupBy(all, ({ resource }) => resource).values()) {

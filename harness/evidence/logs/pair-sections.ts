@@ -26,7 +26,10 @@ interface Pairer {
 /** Each named task gets a lane in the timeline, and a service may name a new one for every request. */
 const NAMED_TASKS_MAX = 8;
 
-/** Returns the sections by resource, then by time. An unpaired line proves only its own instant. Empties the files. */
+/**
+ * Returns the sections, sorted by resource and then by time. A line without its partner becomes a section of no length,
+ * because it proves only its own instant. The files' `marks` are emptied, to save memory.
+ */
 export function pairSections(
   parts: readonly LogFile[],
   apartMs: number,
@@ -57,7 +60,8 @@ export function pairSections(
       compare(left.resource, right.resource) || left.fromMs - right.fromMs || left.toMs - right.toMs,
   );
   checkBuffering(sections, notes);
-  // An exception may skip a leave, but only the logger loses enters, and all hosts share its settings.
+  // A missing leave may be the service's fault, as after an exception. A missing enter can only be the logger's. All
+  // hosts share the logger's settings, so after two missing enters every host is assumed to lose lines.
   const isLossy = ({ worker }: Source): boolean => lostEnterCount > 1 || lossy.has(worker);
   return withProvedTimes(withoutTwins(sections, notes), { isLossy, apartMs }, notes);
 }
@@ -106,7 +110,7 @@ function emitter(
   pairer: Pairer,
 ): (enter: Mark, leave: Mark, fencing: Fencing) => void {
   const { originMs, notes, sections, unpaired } = pairer;
-  // If one process has the resource to itself, its tasks are the competitors.
+  // If only one process uses the resource, its concurrent tasks compete with each other. Each then counts as a worker.
   const isAlone = marks.every(({ source }) => source.worker === marks[0]?.source.worker);
   const tasks = new Set<string | undefined>();
   return (enter, leave, { token, wrote }) => {
@@ -139,14 +143,19 @@ function emitter(
 }
 
 function noteLoss(mark: Mark, pairer: Pairer): void {
-  // Damaged lines explain the loss, and show where it is.
+  // If the file has damaged lines, they explain the missing line and show where it was. The rest of the file is still
+  // trusted.
   if (mark.source.origin.damagedLines.length > 0) return;
   pairer.lossy.add(mark.source.worker);
   if (!mark.isEnter) pairer.lostEnterCount += 1;
   pairer.notes.add("lost-lines", placeOf(mark));
 }
 
-/** Lets each task's lines of one instant alternate, unless one file gives their order. */
+/**
+ * Orders the lines that have the same time. If they come from one file that is in order, that order stays. Otherwise
+ * each task's lines are made to alternate between enter and leave, beginning with a leave if the task is inside a
+ * section.
+ */
 function orderTies(marks: Mark[]): void {
   const isOrdered = ({ source }: Mark): boolean => source.fallingCount === 0 && !source.isExport;
   if (marks.every((mark, index) => mark.atMs !== marks[index + 1]?.atMs)) return;
@@ -191,7 +200,7 @@ function checkResolution(marks: readonly Mark[], notes: Notes): void {
     const next = marks[index + 1];
     if (next?.resource !== mark.resource) continue;
     const isRival = next.source.worker !== mark.source.worker || next.holder !== mark.holder;
-    // The digits after the tick are no measure of time.
+    // A coarse clock may print further digits that measure nothing, so times are compared in whole ticks.
     const tickMs = Math.max(mark.source.tickMs, next.source.tickMs);
     const isSameTick = tickMs > 0 && Math.floor(mark.atMs / tickMs) === Math.floor(next.atMs / tickMs);
     if (isRival && isSameTick) notes.add("coarse-time", placeOf(mark));

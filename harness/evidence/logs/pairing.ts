@@ -17,7 +17,10 @@ interface Pair<Line> extends Fencing {
 
 interface Entry<Line> {
   readonly enter: Line;
-  /** Further enters at the same time: duplicates, unless each gets a leave at another time. */
+  /**
+   * How many more enter lines had the same time. Each counts as a duplicate, unless it gets its own leave line at
+   * another time.
+   */
   copies: number;
   /** The holder entered again, so the leave of this section may be lost. */
   isBuried: boolean;
@@ -29,7 +32,11 @@ interface Holder<Line> {
   last: { readonly leave: Line; readonly closed: Entry<Line> | undefined } | undefined;
 }
 
-/** A leave closes its holder's latest enter, so a crash causes no false overlap. */
+/**
+ * A leave line closes the latest open enter line of its holder. Suppose that a process crashes inside a section,
+ * restarts, and enters again. If its next leave closed the older enter, that section would span the downtime and
+ * overlap every other holder.
+ */
 export class Pairing<Line extends SectionLine> {
   readonly #holders = new Map<string | undefined, Holder<Line>>();
   /** The holders that left at `#leftMs`, and the versions that they reported. */
@@ -66,13 +73,17 @@ export class Pairing<Line extends SectionLine> {
     const closed = copy ?? open.pop();
     holder.last = { leave, closed };
     const enter = closed?.enter;
-    // Copies of lines from one instant pair up into further sections of no length, but report no further write.
+    // If a section of no length is logged twice, the copy pairs up as a second section with the same version. That
+    // would look like a lost update, so the copy reports no write.
     const isCopy = this.#isRepeated(leave) && (enter ?? leave).atMs === leave.atMs;
     const wrote = isCopy ? null : leave.wrote;
     return { enter, wrote, token: enter?.token ?? leave.token, inner: last?.closed && last.leave };
   }
 
-  /** A holder that only one of the two lines names does not separate them. */
+  /**
+   * The holder that a leave line belongs to. A service may name the holder on only one of a section's two lines. The
+   * leave then belongs to the holder that entered last.
+   */
   #nameOf({ holder }: Line): string | undefined {
     const isOpen = (this.#holders.get(holder)?.open.length ?? 0) > 0;
     return isOpen || (holder !== undefined && this.#lastEntered !== undefined) ? holder : this.#lastEntered;
@@ -89,7 +100,10 @@ export class Pairing<Line extends SectionLine> {
     return typeof wrote === "bigint" && versions.size === versions.add(`${wrote} ${holder}`).size;
   }
 
-  /** Drops the holders that are done, because each request may name a new one. */
+  /**
+   * Forgets the holders that have no open section. A service may name a new holder for each request, so the map would
+   * otherwise grow without end.
+   */
   #forget(leftMs: number): void {
     for (const name of this.#recent.names) {
       const { open, last } = this.#holder(name);

@@ -10,9 +10,12 @@ export interface RecordPlace {
   readonly time: string;
 }
 
-/** Joined into one string, a million places take about 35 MB. */
+/** Places are joined into one string for every so many of them. A million places then take about 35 MB. */
 const BATCH = 256;
-/** A parsed number keeps this many characters of its text. */
+/**
+ * A time that was parsed as a number may have been rounded. Only this many leading characters are sure to match the
+ * file.
+ */
 const EXACT_CHARACTERS = 15;
 
 export class Places {
@@ -48,7 +51,8 @@ export class Places {
     const frame = this.#frame;
     const start = typeof written === "number" ? String(written).slice(0, EXACT_CHARACTERS) : written;
     const at = frame.text.indexOf(start);
-    // After a miss, further searches of a large frame would take quadratic time.
+    // If the time is not found, the rest of the frame is dropped. Searching it again for every record would take
+    // quadratic time.
     const [before, rest] = at < 0 ? ["", ""] : [frame.text.slice(0, at), frame.text.slice(at)];
     frame.line += lineBreaksIn(before);
     frame.text = rest.slice(start.length);

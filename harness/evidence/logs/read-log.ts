@@ -42,7 +42,7 @@ export function readLog(parts: readonly LogFile[], options: LogOptions = {}): Lo
     part.end();
     notes.addAll(part.notes);
   }
-  // The command that repeats the check must not name a folder's unrelated files.
+  // `files` goes into the command that repeats the check, so the unrelated files of a folder are left out.
   const files = parts.filter((part) => part.hasRecords || part.isSuspect).map(({ file }) => file);
   const name = files.join() === "-" ? "Standard input" : filesText(parts.map(({ file }) => file));
   const marked = parts.find(({ marks }) => marks.length > 0);
@@ -95,7 +95,10 @@ function sectionPlaces(sections: readonly LoggedSection[]): Log["placeOf"] {
   };
 }
 
-/** An application's own lines may resemble single events, but not a header with events, or a grant. */
+/**
+ * Whether the file is a history of full events. One of an application's own lines may look like an event by chance. So
+ * the file must have a header with events, or an `acquire-granted`.
+ */
 function isHistory({ segments, refusal }: LogFile): boolean {
   return segments.some(
     ({ header, events }) =>
@@ -104,7 +107,10 @@ function isHistory({ segments, refusal }: LogFile): boolean {
   );
 }
 
-/** A file without records may be the one that holds the overlap. */
+/**
+ * Throws if no file has records, and notes each file that has none. An unreadable file may be the one that shows the
+ * overlap.
+ */
 function checkFiles(parts: readonly LogFile[], name: string, notes: Notes): void {
   const read = new Set(parts.filter(({ hasRecords }) => hasRecords).map(({ file }) => unrotatedName(file)));
   if (read.size === 0) {
@@ -139,7 +145,8 @@ function readSections(
   const unfenced = overlaps.filter(([section]) => !isFenced(section));
   if (unfenced.some(([{ token }]) => token !== undefined)) notes.add("token-only");
   if (unfenced.length > 0) notes.add("sampling");
-  // Overlaps within the clock uncertainty get a note.
+  // An overlap within the clock uncertainty is no violation, but the report mentions it. So an excerpt must keep it
+  // too.
   const apparent = clockUncertainty > 0 ? [...findRivals(timed)] : [];
   const kept = all.length > sectionsMax ? excerptOf(all, [unfenced, overlaps, apparent]) : all;
   if (kept.length < all.length) notes.add("excerpt", `${kept.length} of ${all.length}`);
@@ -154,7 +161,10 @@ function readSections(
 
 type Groups = readonly (readonly LoggedSection[])[];
 
-/** Selects the sections that decide the verdicts, because each takes five events. Expects the order of `pairSections`. */
+/**
+ * Selects the sections that decide the verdicts of a large log. Each section becomes five events, so a history of all
+ * of them would be too large. Expects the order of `pairSections`.
+ */
 function excerptOf(all: readonly LoggedSection[], overlaps: readonly Groups[]): readonly LoggedSection[] {
   const handOvers: LoggedSection[][] = [];
   for (const [index, section] of all.entries()) {

@@ -1,10 +1,19 @@
-/** Takes a clock's resolution from its readings. Digits prove nothing: `HH:mm:ss:ms` prints four that add no precision. */
+/**
+ * Finds how coarse a log's clock is, from the times that it gave. The number of printed digits does not show that. For
+ * example, the mistaken format `HH:mm:ss:ms` prints the minute and the second again, where milliseconds were meant.
+ */
 import { groupBy } from "../../model/group-by.ts";
 
 export const SECOND_MS = 1000;
-/** A fine clock gives this many round readings in a row only in a log that was written by hand. */
+/**
+ * With this many different times that are all multiples of 10 or 100 ms, the clock is taken to be that coarse. A fine
+ * clock would not give them by chance.
+ */
 const ROUND_READINGS_MIN = 12;
-/** One process can log two lines in one millisecond by chance. */
+/**
+ * A process must repeat a time this often before its clock counts as coarse. A single repeat may be two lines in one
+ * millisecond.
+ */
 const OWN_TIES_MIN = 2;
 const READINGS_MAX = 10_000;
 
@@ -25,7 +34,8 @@ export function measureClocks(sources: readonly Clocked[]): void {
     const readings = own.flatMap((source) => source.readings);
     return { own, readings, ...withinSeconds(readings) };
   });
-  // Long sections give a process one reading per second, but its rivals' readings may share those seconds.
+  // A clock is shown to be fine by two different times within one second. A process with long sections may never log
+  // twice in a second. So the times of all such processes are also examined together.
   const together = withinSeconds(clocks.filter(({ hasSteps }) => !hasSteps).flatMap((one) => one.readings));
   for (const { own, readings, hasSteps, tieCount } of clocks) {
     const standsWithRivals = !together.hasSteps && together.tieCount > 0 && !isInTenths(readings);

@@ -8,7 +8,10 @@ const LIST = /^\[(.*)\]$/s;
 const QUOTED_ITEM = /"([^"]*)"|'([^']*)'/g;
 const NUMBER = /^\d+$/;
 
-/** A list in the singular field stays one name, in JSON, until `splitLists` has seen the whole log. */
+/**
+ * The resources of a line. `"resource": ["orders", "stock"]` may mean two resources, or one name in two parts. It stays
+ * one name, encoded as JSON, until `splitLists` has seen the whole log.
+ */
 export function resourceNames({ resource, resources }: Readonly<Record<string, unknown>>): readonly string[] {
   const items = itemsOf(resource);
   return items.length > 1
@@ -20,7 +23,7 @@ export function resourceNames({ resource, resources }: Readonly<Record<string, u
 function itemsOf(value: unknown): readonly string[] {
   if (typeof value === "number") return [String(value)];
   if (Array.isArray(value)) {
-    // `["order", 17]` is one composite name.
+    // A list that mixes types, such as `["order", 17]`, is one name in several parts.
     const isComposite = value.some((item) => typeof item !== typeof value[0]);
     return isComposite
       ? [JSON.stringify(value)]
@@ -44,8 +47,11 @@ function partsOf(name: string): readonly string[] {
 }
 
 /**
- * Gives each name of a list its own line, if the log shows that its lists hold several: a name is also logged alone, or
- * at another position. A number, or a word that leads several lists, may be a part of a name all the same.
+ * Splits a line with a list into one line for each name, if the log shows that its lists are several resources.
+ *
+ * `["orders", "stock"]` is two resources if `stock` is also logged alone, or at another position in another list. There
+ * are two exceptions. A word that only ever comes first, in several lists, may be a prefix, as in `["user", "alice"]`
+ * and `["user", "bob"]`. A number may be an id, so its position proves nothing.
  */
 export function splitLists<Line extends Pick<Interval, "resource">>(lines: Line[]): Line[] {
   if (!lines.some(isList)) return lines;
@@ -68,7 +74,10 @@ export function splitLists<Line extends Pick<Interval, "resource">>(lines: Line[
   });
 }
 
-/** Names two sections that overlap only if the lists that `splitLists` left whole are several resources. */
+/**
+ * `splitLists` may have left whole a list that is really several resources. If that would hide an overlap, this names
+ * the two sections' resources, so that the report can state the doubt.
+ */
 export function doubtfulLists(sections: readonly Interval[], apartMs = 0): string | undefined {
   const parts = (sections.some(isList) ? sections : []).flatMap(({ resource: name, fromMs, toMs }) =>
     [...new Set(partsOf(name))].map((resource) => ({ name, resource, fromMs, toMs })),

@@ -7,7 +7,10 @@ import type { Interval } from "./overlaps.ts";
 /** An interval in which a worker was certainly in the critical section. It may have no length. */
 export interface Section extends Interval, Fencing {
   readonly worker: string;
-  /** The times are only those of the report, so the section proves its write but no overlap. */
+  /**
+   * The section's true times are unknown, and those given only place it in the report. It proves its write, but no
+   * overlap.
+   */
   readonly isUntimed?: boolean;
   /** The lease that the nodes granted for it: `null` if they granted none, and absent if that is unknown. */
   readonly grant?: Grant | null | undefined;

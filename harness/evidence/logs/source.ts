@@ -1,4 +1,7 @@
-/** Summarises the lines that one process wrote to one file with one clock. */
+/**
+ * A *source* is the lines that one process wrote to one file with one clock. This file collects what is needed to
+ * decide whether that clock can be trusted.
+ */
 import type { StampTime } from "./log-stamp.ts";
 import type { LogTime, NumericDate } from "./log-time.ts";
 import type { Place } from "./notes.ts";
@@ -47,11 +50,14 @@ interface Origin extends Place {
   readonly damagedLines: readonly number[];
   readonly places: Places;
   readonly lacksDate: boolean;
-  /** The lines of each numeric date are a source of their own. */
+  /**
+   * Set for a date such as `04/03/2026`. Each such date gets its own source, so that `orderDates` can move its lines
+   * together.
+   */
   readonly date: NumericDate | undefined;
 }
 
-/** Another field must advance this much to show that the chosen time stands still. */
+/** If two lines have the same time while another time field advances by this much, the chosen field is not a clock. */
 const ADVANCE_MS = 20;
 const TASKS_MAX = 4096;
 const HOUR_MS = 3_600_000;
@@ -75,7 +81,10 @@ export class Source implements Clocked {
   rivalField: string | undefined;
   #frozenCount = 0;
   #lastMs = NaN;
-  /** Whether two consecutive lines were most of one clock hour apart, in each direction. */
+  /**
+   * Whether the time ever rose, or fell, by half an hour or more from one line to the next, within one hour of the
+   * clock.
+   */
   readonly #hourSteps = { hasRise: false, hasFall: false };
   #previous: Map<string, StampTime> | undefined;
 
@@ -84,7 +93,10 @@ export class Source implements Clocked {
     this.worker = (origin.host ?? origin.file) + origin.process;
   }
 
-  /** The time field looks like business data: in half of the sections, it is equal on both lines. */
+  /**
+   * Whether the time field looks like business data. It does if about half of the sections have the same time on their
+   * enter and leave lines.
+   */
   get isFrozen(): boolean {
     return this.#frozenCount * 4 >= this.lineCount;
   }
@@ -119,7 +131,8 @@ export class Source implements Clocked {
   #noteHourStep(ms: number): void {
     const stepMs = ms - this.#lastMs;
     const isSameHour = Math.floor(ms / HOUR_MS) === Math.floor(this.#lastMs / HOUR_MS);
-    // A second copy of the log starts again at exactly the same time.
+    // If a file holds the same log twice, the time jumps back to exactly its first value. That is no daylight saving
+    // change.
     if (!isSameHour || Math.abs(stepMs) < HOUR_MS / 2 || ms === this.fromMs || ms === this.toMs) return;
     this.#hourSteps[stepMs > 0 ? "hasRise" : "hasFall"] = true;
   }

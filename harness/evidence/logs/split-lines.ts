@@ -2,7 +2,10 @@
 
 const CRI = /^(\S+ (std(?:out|err)) )([FP])(?: |$)(.*)$/s;
 const DOCKER = /^(\{"log":")(.*)(","stream":"(std(?:out|err))",.*\})$/s;
-/** Docker splits at this size. A shorter text without a line break comes from a collector that strips them. */
+/**
+ * Docker splits a long line into parts of this size, and only the last part ends in a line break. Some collectors strip
+ * line breaks, so a shorter part counts as the last even without one.
+ */
 const DOCKER_PART_BYTES = 16_384;
 const ESCAPED_LINE_END = /(?<!\\)(?:\\\\)*\\n$/;
 

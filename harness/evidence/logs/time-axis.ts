@@ -4,16 +4,22 @@ import { type LoggedEvent, type Segment, TIME_KEYS } from "./log-file.ts";
 import { isEpochMs, originText, parseTime, sinceOrigin } from "./log-time.ts";
 import type { Notes } from "./notes.ts";
 
-/** Units differ by a factor of 1,000. A lease that is wrong by much less is a bug for the checkers to find. */
+/**
+ * Seconds and milliseconds differ by a factor of 1,000. A lease that is off by this factor or more is taken for a wrong
+ * unit. A smaller error is left to the checkers, because it may be a bug of the lock.
+ */
 const UNIT_FACTOR_MIN = 300;
-/** A later first event was not counted from the start of the run. */
+/**
+ * If the first event is later than this, the times do not count from the start of the run, and `rebase` shifts them.
+ */
 const START_MS_MAX = 1e7;
 
 type Times = Partial<Record<(typeof TIME_KEYS)[number], number | null>>;
 
 /** Converts in place. Throws a `UsageError` if the times contradict the durations. */
 export function convertTimes({ file, events }: Segment, ttlMs: number, notes: Notes): void {
-  // A monotonic clock in milliseconds can be as large as a date in seconds. The leases show which it is.
+  // A number such as 1,700,000,000 may be a date in seconds, or a monotonic clock in milliseconds. If a lease has about
+  // its stated length when its times are read as milliseconds, they are milliseconds.
   const isInMs = events.some(
     (event) => !isEpochMs(event.atMs) && Math.abs(Math.log10(leaseRatio(event, ttlMs) ?? 0)) < 1,
   );
