@@ -28,7 +28,7 @@ const SYSTEM_INDEPENDENT: Partial<Checkers> = {
   vacuity: checkVacuity,
 };
 
-/** The checkers that need no calls. */
+/** The checkers for a service's history, which has critical sections but no calls to the lock. */
 const SECTION_CHECKERS: Partial<Record<CheckerId, Checker>> = {
   actual: checkActualOverlap,
   stale: checkReportedWrites,
@@ -40,7 +40,8 @@ export const SYSTEM_CHECKERS: Record<string, Readonly<Partial<Record<CheckerId, 
   [DEFAULT_SYSTEM]: {
     danger: withoutValues(withoutDeadlines(checkDanger)),
     hygiene: withoutValues(withoutDeadlines(checkHygiene)),
-    // These two derive their bounds from key lifetimes and assume that there are no elections.
+    // These two compute their time limits from the lives of keys. That would be wrong for a system that must first
+    // elect a leader.
     recovery: withoutDeadlines(checkRecovery),
     progress: withoutDeadlines(checkProgress),
     "redis:api": checkApiContract,
@@ -88,7 +89,9 @@ export function checkerOf(name: CheckerId): Checker {
   });
 }
 
-/** A history with a hole and a checker with a fault give no answer; neither is a pass. */
+/**
+ * Wraps a checker so that it returns `unknown` if the history is malformed or the checker throws. That is not a pass.
+ */
 export function guarded(check: Checker): Checker {
   return (history, ...context) => {
     try {

@@ -1,4 +1,42 @@
-/** The only way from a history to verdicts: runs the checkers, classifies their evidence and decides the outcome. */
+/**
+ * Start here to read `harness/verdict`. This folder judges a run, and `checkRun` is the only way from a history to
+ * verdicts.
+ *
+ * The checkers work on the intervals that `harness/evidence` reads from the history (see ../evidence/known.ts). A
+ * *hold* is one successful acquire. Its *lease* is the time for which the lock promised that the worker was the only
+ * holder. Its *section* is the time in which the worker really did the protected work.
+ *
+ * For example, W1 acquires with a TTL of 1000 ms and is paused from 50 to 1500 ms. Its key expires, and W2 acquires:
+ *
+ *     hold   lease          section
+ *     W1/1   4 to 988       10 to 1520
+ *     W2/1   1104 to 1610   1110 to 1600
+ *
+ * `checkRun` judges this in four steps:
+ *
+ * 1. Each *checker* tests one property, and returns a *verdict* (all-checkers.ts). `declared` compares the leases. They
+ *    do not overlap, so its verdict is `valid`. `actual` compares the sections, and its verdict is `invalid`. Its
+ *    *evidence* is the overlap from 1110 to 1520 ms. A checker that cannot decide returns `unknown`, which is not a
+ *    pass.
+ * 2. Each piece of evidence gets a *severity* (causes/classify.ts). It shows a `bug`, a missing `safeguard`, or a
+ *    `limit` of every lease. This overlap is a limit, because no lock can stop a paused worker.
+ * 3. The run's *standard* says which evidence fails it (standard.ts). By default every checker must be valid, so the
+ *    outcome is `violated`. A scenario that expects the overlap passes, with the outcome `matched`. So does a run with
+ *    `--fail-on bug`.
+ * 4. A run that would pass is searched for *leads* (leads.ts). A lead is a suspicion that the history neither proves
+ *    nor rules out. It makes the outcome `inconclusive`.
+ *
+ * Here is a lead. Suppose that W1 is not paused, and replaces its value at 100 ms with one that the lab cannot relate
+ * to it. The lab cannot tell whether that key protects W1's lease from 100 to 988 ms. A rival that asks for the lock in
+ * that span decides the question. If the rival is refused, the lead is closed. If it gets in, `declared` reports two
+ * overlapping leases. ../runner/rivals.ts adds such a rival to the plan.
+ *
+ * Reports also say why a violation happened, and how to fix it. Start at causes/diagnosis.ts for that.
+ *
+ * Comments in this folder name three kinds of lock user. The *coordinator* is the library in `src`, which reports its
+ * votes and deadlines. A *foreign lock* is any lock that is not ours, and may report neither. A *service* is a program
+ * that only prints a line when it enters or leaves a section, so its history has no calls (see ../chaos/chaos-run.ts).
+ */
 import {
   type Checkers,
   type Evidence,
@@ -34,13 +72,15 @@ export interface Evaluation extends Pick<RunResult, "checkers" | "reason" | "fai
 }
 
 export interface RunToCheck extends Terms {
-  /** Default: the plan's, or else contention. */
+  /**
+   * What the run must have exercised to count as a test. The default is the plan's, or else that two workers competed.
+   */
   readonly demands?: CoverageRequirements;
   /** Verdicts that were reached outside the history, such as that of a `--verify` command. */
   readonly observed?: Readonly<Partial<Record<CheckerId, Verdict>>> | undefined;
   /** A reason why the run cannot pass. Only a safety violation outranks it. */
   readonly gap?: string | undefined;
-  /** Leaves out the checkers that cannot fail the run. */
+  /** Set while searching many schedules. The checkers that cannot fail the run are then left out. */
   readonly isSearch?: boolean;
   readonly checkers?: Checkers;
 }
@@ -89,7 +129,11 @@ function runChecker(checker: CheckerId, run: RunToCheck): Verdict {
   }
 }
 
-/** A worker that has moved the guards to its own node list is held to a majority of that list, not to the run's quorum. */
+/**
+ * Runs a checker, allowing for workers that have reconfigured the nodes. Such a worker has moved the restart guards to
+ * its own node list, so it needs only a majority of that list. Its evidence of a missing quorum is therefore taken from
+ * a second check, which uses its list in place of the run's.
+ */
 function withOwnQuorums(check: (history: History) => Verdict, { history, plan }: RunToCheck): Verdict {
   let verdict = check(history);
   for (const { id, membership: nodes, client } of plan?.workers ?? []) {
@@ -122,14 +166,20 @@ function resultOf(checker: CheckerId, verdict: Verdict, run: RunToCheck): Checke
   return compare({ checker, verdict: sorted }, expected === "invalid" ? "invalid" : "any");
 }
 
-/** The reason why evidence that `failOn` allows may hide a bug, if there is one. */
+/**
+ * With `--fail-on`, a run passes despite milder evidence. In two cases such evidence may hide a bug, and this returns
+ * the reason:
+ * - A checker reached its limit of evidence, so later violations were never classified.
+ * - The lock was slow and no grant followed, so it may be stuck for good.
+ */
 function hiddenBug(results: readonly CheckerResult[], run: RunToCheck): string | undefined {
   const { history, failOn, only = [] } = run;
   if (failOn === undefined || results.some(({ met }) => !met)) return undefined;
   const lastGrantMs = eventsOf(history, "acquire-granted").at(-1)?.atMs ?? -1;
   for (const { checker, verdict } of results) {
     if (verdict.kind !== "invalid" || (only.length > 0 && !only.includes(checker))) continue;
-    // The other checkers report the causes of these two.
+    // `actual` and `stale` report only consequences. A bug behind them also shows in another checker, so they may be
+    // full.
     if (verdict.evidence.length >= EVIDENCE_MAX && checker !== "actual" && checker !== "stale")
       return `${checker}: only the first ${EVIDENCE_MAX} violations were classified; check a shorter run.`;
     const last = verdict.evidence.find(
@@ -174,8 +224,10 @@ export function decisiveViolation(results: readonly CheckerResult[]): Violation 
 }
 
 /**
- * Precedence: safety violation, liveness violation, unknown verdict, missing expected violation.
- * @param isAllowing evidence that `failOn` allowed shows that its checker applied.
+ * Decides the outcome. The first of these that occurred wins: a safety violation, a liveness violation, an unknown
+ * verdict, and an expected violation that is missing.
+ * @param isAllowing set under `--fail-on`. Evidence that was too mild to fail the run then still shows that something
+ * was checked.
  */
 function conclude(
   results: readonly CheckerResult[],
@@ -200,7 +252,10 @@ function conclude(
   return { outcome: "matched", reason: describeMatched(results) };
 }
 
-/** A run proves nothing if none of the checkers that it is about applies. Returns the first of them in that case. */
+/**
+ * A run proves nothing if none of the checkers that it is about applies. Those are the checkers that expect a violation
+ * or, if there are none, all that must be valid. Returns the first of them if none applies.
+ */
 function nothingApplies(results: readonly CheckerResult[]): CheckerResult | undefined {
   const asked = results.filter(({ checker, expected }) => expected !== "any" && checker !== "vacuity");
   const violations = asked.filter(({ expected }) => expected === "invalid");

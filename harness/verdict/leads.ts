@@ -1,4 +1,10 @@
-/** Suspicions that the recorded facts do not decide. A lead is never a bug, but a run with an open one does not pass. */
+/**
+ * Finds leads: suspicions that the history neither proves nor rules out. check-run.ts has an example. A lead is never
+ * reported as a bug, but a run with an open lead does not pass. There are three kinds:
+ * - `unread-key`: the holder's key has a value or a write that the lab cannot read, so the lease may be unprotected.
+ * - `missing-signal`: the lock set its expired key again, and the lab has no way to hear whether it reported the loss.
+ * - `separate-check`: the holder read its key and extended it with a separate command, which did no harm in this run.
+ */
 import { changeOf } from "../evidence/keys/key-change.ts";
 import { knownOf } from "../evidence/known.ts";
 import { acquiresOf } from "../evidence/leases/calls.ts";
@@ -20,7 +26,10 @@ export interface Lead extends SpanMs, Pick<Hold, "worker" | "resource"> {
   readonly sentence: string;
   readonly fix: string;
   readonly seqs: readonly number[];
-  /** A rival that asks within the span decides it: if it gets in, `declared` reports the overlap. */
+  /**
+   * Set if a rival can decide the lead by asking for the lock within the span. If the rival gets in, `declared` reports
+   * the overlap.
+   */
   readonly needsRival: boolean;
 }
 
@@ -60,7 +69,10 @@ export function leadsOf(history: History): readonly Lead[] {
   ];
 }
 
-/** A rival alone cannot decide these: a schedule must also delay the holder between its two commands. */
+/**
+ * Finds the first renewal that sent GET and then a separate command, such as PEXPIRE. A rival alone cannot turn that
+ * into harm. A schedule must also delay the holder between its two commands.
+ */
 function separateChecks(history: History): readonly Lead[] {
   return eventsOf(history, "key-raised")
     .flatMap((event): readonly Lead[] => {

@@ -1,4 +1,9 @@
-/** The standard that a run holds one checker to: the verdict that it expects, and the evidence that fails it. */
+/**
+ * Decides the *standard* for each checker of a run: which verdict the run expects, and which evidence fails it.
+ *
+ * The same evidence can pass one run and fail another. A scenario states the verdicts that it expects. A generated
+ * schedule lists what its lock promises instead. `--fail-on` overrides both, and decides by severity alone.
+ */
 import type { CheckerId } from "../model/checker-name.ts";
 import { eventsOf, hasEvent } from "../model/history/events-of.ts";
 import { type History, hasCalls } from "../model/history/history.ts";
@@ -12,7 +17,10 @@ import { isTextbook, promises } from "./causes/claims.ts";
 export interface Terms {
   readonly history: History;
   readonly plan?: RunPlan | undefined;
-  /** A checker that is not named must be valid or, if the plan has `promises`, show no broken one. */
+  /**
+   * The verdicts that the run expects. A checker that is not named here must be valid. If the plan lists `promises`,
+   * such a checker need only show no broken promise.
+   */
   readonly expect?: Expectations | undefined;
   /** Evidence of this kind or worse fails the run, expected or not, and no other evidence does. */
   readonly failOn?: Severity | undefined;
@@ -37,7 +45,8 @@ export function standardFor(checker: CheckerId, terms: Terms): Standard {
   if (only.length > 0 && !isSelected) return IGNORED;
   const stated = terms.expect?.[checker] ?? (isSelected ? "valid" : undefined);
   const expected = stated ?? (isHeldTo(checker, terms) ? "valid" : "any");
-  // Slowness is only a missing safeguard of a lock that promises no progress, so `--fail-on bug` needs no verdict on it.
+  // If a lock promises no progress, slowness is at worst a missing safeguard. That cannot fail `--fail-on bug`, so an
+  // `unknown` from `recovery` or `progress` does not matter either.
   const needsNoVerdict =
     isAboutSpeed(checker) && failOn === "bug" && !isSelected && !promises({ history, plan }, "progress");
   return {
@@ -47,7 +56,8 @@ export function standardFor(checker: CheckerId, terms: Terms): Standard {
     fails({ code, severity }) {
       // A scenario may allow slow calls, but not a crash.
       if (code === "aborted-run") return true;
-      // Such a key ends a chaos run, so nothing else has been tested.
+      // A chaos run stops when it finds a key that never expires. Its other faults were never tried, so it must not
+      // pass.
       if (code === "unexpiring-key" && !hasCalls(history.header)) return true;
       if (failOn !== undefined) return isAtLeast(severity, failOn);
       if (stated !== undefined || plan?.promises === undefined) return expected === "valid";
@@ -68,7 +78,8 @@ const PROMISE_OF: Partial<Record<CheckerId, LockPromise>> = {
 /** Whether the lock must keep all of the checker's rules, if the run states no expectation. */
 export function isHeldTo(checker: CheckerId, { history, plan }: Terms): boolean {
   const { header } = history;
-  // A service's commands count only by their severity, and fencing makes its overlaps harmless.
+  // There are two exceptions for a service. If it prints lines, a careless command fails it only through `--fail-on`.
+  // If it uses fencing, its overlaps are harmless.
   if (
     !hasCalls(header) &&
     ((checker === "hygiene" && hasEvent(history, "section-entered")) ||
@@ -76,7 +87,8 @@ export function isHeldTo(checker: CheckerId, { history, plan }: Terms): boolean 
   )
     return false;
   if (plan?.promises === undefined) return true;
-  // No lock keeps a late holder out of its section, and a shrunk schedule may lack contention.
+  // The plan is a generated schedule. No lock can keep a late holder out of its section, so `actual` may fail.
+  // Shrinking may have removed all contention, so `vacuity` may be unknown.
   if (checker === "actual" || checker === "vacuity") return false;
   if (checker === "stale") return header.fencing;
   if (checker === "tokens")
@@ -90,10 +102,12 @@ function breaksPromise(
   severity: Severity,
   run: { history: History; plan: RunPlan },
 ): boolean {
-  // These are consequences of an unprotected lease, which is not counted again.
+  // Overlapping sections, and stale writes without fencing, break no promise by themselves. If an unprotected lease
+  // caused them, `declared` or `danger` already reports that.
   if (checker === "actual" || (checker === "stale" && !run.history.header.fencing)) return false;
   if (severity === "bug") return true;
-  // A textbook lock need not have every safeguard, unless the plan lifts an assumption in order to test one.
+  // What remains is milder than a bug. It fails our own clients if it concerns their leases. A foreign lock need not
+  // have every safeguard, so it fails only if the plan goes beyond Redlock's assumptions in order to test one.
   const toleratesGaps = isTextbook(run) && firstOutside(run.plan, []) === undefined;
   return (checker === "declared" || checker === "danger") && !toleratesGaps;
 }

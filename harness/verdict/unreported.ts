@@ -11,8 +11,8 @@ import {
 } from "./checker.ts";
 
 /**
- * If a deadline is unreported, checks with the longest and the shortest possible lease. When both verdicts agree,
- * so does the verdict for every deadline in between.
+ * If a lease has no known deadline, runs the checker twice: with the longest possible lease, and with the shortest. If
+ * both verdicts agree, the verdict is the same for every deadline in between. Otherwise it is `unknown`.
  */
 export function withoutDeadlines(check: Checker): Checker {
   return (history, ...context) => {
@@ -21,7 +21,8 @@ export function withoutDeadlines(check: Checker): Checker {
     if (unreported === undefined || longest.kind === "unknown") return longest;
     const shortest = check(withShortestLeases(history), ...context);
     if (shortest.kind === "valid" && longest.kind === "valid") return shortest;
-    // A lease of no length makes its own grant look late, so both must show the same kind of evidence.
+    // The shortest lease has no length, which makes its own grant look late. So evidence is certain only if the longest
+    // lease gives evidence with the same code.
     const certain = evidenceIn(shortest).filter(({ code }) =>
       evidenceIn(longest).some((one) => one.code === code),
     );
@@ -36,7 +37,10 @@ export function withoutDeadlines(check: Checker): Checker {
 const evidenceIn = (verdict: Verdict): readonly Evidence[] =>
   verdict.kind === "invalid" ? verdict.evidence : [];
 
-/** Keys cannot be attributed to a lock that does not report its owner value. */
+/**
+ * Runs a checker that needs to know whose key is whose. The verdict is `unknown` if some hold's owner value is neither
+ * reported nor inferred, and `not-applicable` if the lock's keys name no owner at all.
+ */
 export function withoutValues(check: Checker): Checker {
   return (history, ...context) => {
     const { hasReadableKeys, withoutOwner: unreported } = knownOf(history);

@@ -1,11 +1,16 @@
 /**
- * Every cause that the lab can name, and every symptom. No other file decides a severity.
+ * The table of causes, and the table of symptoms. No other file decides a severity.
  *
- * A row has a rule for each kind of fact that can prove it. A rule returns the observation, or nothing if the fact
- * proves nothing. A fact belongs to the first row that it proves, so a narrow cause stands before a wide one.
+ * A *symptom* is what a checker reports, such as two overlapping leases. A *cause* is why that happened, such as a
+ * release that does not check the owner. A *fact* is something that the history records, such as "W1's DEL removed W2's
+ * key, and had not read it" (facts.ts). That fact is of the kind `change`, and it proves the cause `unchecked-delete`.
+ *
+ * Each cause has a row, with one rule for each kind of fact that can prove it. A rule returns the *observation*: the
+ * sentence that the report prints. It returns nothing if the fact does not prove this cause. The first row that a fact
+ * proves wins, so a narrow cause must stand before a wide one.
  *
  * Wrong advice is worse than none. A row's `fix` must be something that every lock with this cause lacks. If locks
- * differ in what they lack, the rule reads the record and returns its own fix, or none: see observations.ts.
+ * differ in what they lack, the rule reads the history and returns its own fix, or none: see observations.ts.
  */
 import {
   changeOf,
@@ -35,7 +40,7 @@ import type { Facts } from "./facts.ts";
 import * as seen from "./observations.ts";
 import * as section from "./section-facts.ts";
 
-/** A sentence alone cites the events of its fact. */
+/** What a rule saw. If it is a plain sentence, the cause cites the events of the fact. */
 export type Observation = string | seen.Observed;
 
 export type Rules = {
@@ -50,11 +55,11 @@ export interface CauseRow extends Rules {
   readonly fix: string;
   /** Whether the run shows that the fix is already in place. It is then not advised. */
   readonly hasFix?: (run: KnownRun) => boolean;
-  /** Set if the evidence that proves this cause would misname its harm. */
+  /** The headline for the harm. Set it if the headline of the checker's evidence would be misleading for this cause. */
   readonly harm?: string;
   /** Default: a bug. */
   readonly severity?: Rating;
-  /** The causes and symptoms that follow from this one. They are not listed beside it if it is a bug. */
+  /** The causes and symptoms that follow from this cause. If this cause is a bug, they are not listed beside it. */
   readonly explains?: readonly string[];
   /** The causes that this one can produce in other runs. The terminal leaves them out beside it. */
   readonly leadsTo?: readonly string[];
@@ -67,13 +72,19 @@ const bugIfPromised =
   (_, run) =>
     claims.promises(run, promise) ? "bug" : "safeguard";
 
-/** A fault that the lock claims to survive excuses nothing. */
+/**
+ * Rates a cause as a limit if a fault broke one of these assumptions. Otherwise it is a bug. It is also a bug if the
+ * lock claims to survive that fault.
+ */
 const limitUnder =
   (...assumptions: readonly Allowance[]): Rating =>
   (cited, run) =>
     claims.isExcused(assumptions, cited, run) ? "limit" : "bug";
 
-/** A clock fault can also cut a quarantine short. */
+/**
+ * Rates a node's loss of data. If a fault excuses it, a lock without a restart guard lacks a safeguard, and a lock with
+ * one has met a limit. Clock faults are an excuse too, because they can cut the guard's quarantine short.
+ */
 const lostDataUnder =
   (...assumptions: readonly Allowance[]): Rating =>
   (cited, run) => {
@@ -81,7 +92,10 @@ const lostDataUnder =
     return severity === "limit" && !claims.hasGuard(run) ? "safeguard" : severity;
   };
 
-/** A restart that waits one TTL does not protect a key that lives longer. */
+/**
+ * Rates the loss of a whole server. Keeping a restarted node out for one TTL does not protect a key whose expiry is
+ * longer than that. So for such a key, a lock without a restart guard lacks a safeguard, whatever the fault was.
+ */
 const lostServerUnder =
   (...assumptions: readonly Allowance[]): Rating =>
   (cited, run) =>
@@ -95,11 +109,18 @@ const withGoodClock =
   (cited, run) =>
     claims.hasClockFault(cited, run) ? "safeguard" : rating(cited, run);
 
-/** The guard is what refuses a client with another node list. */
+/**
+ * Rates a grant by a minority. A worker with a different node list may count a majority of that list, and only the
+ * restart guard can detect the mismatch. Without the guard, that is a missing safeguard and not a bug.
+ */
 const ofMinority: Rating = (cited, run) =>
   !claims.hasGuard(run) && claims.hasOwnNodeList(cited, run) ? "safeguard" : "bug";
 
-/** Redlock requires the check. The single-server algorithm has none. */
+/**
+ * Rates an acquire that succeeded after its keys had expired. Redlock requires a check of the elapsed time, so that is
+ * a bug. The single-server algorithm has no such check, so a lock on one node that reports no deadline only lacks a
+ * safeguard.
+ */
 const ofLateGrant = withGoodClock(({ holds }, { history }) =>
   history.header.nodes.length === 1 && holds.some(lacksDeadline) ? "safeguard" : "bug",
 );
@@ -192,7 +213,8 @@ const ROWS = {
     explains: [...OF_LONG_LEASES, "no-recovery", "no-verdict"],
     evidence: (evidence, { history }) => {
       if (evidence.code === "wrong-expiry") return evidence.sentence;
-      // An expiry above the requested TTL is a cause only if its key kept the lock from recovering.
+      // A key may be given a longer expiry than the requested TTL without any harm. That is a cause only if this key is
+      // the one that kept a waiter out.
       const blocking = facts.blockersOf(history, evidence).flatMap(({ seqs }) => seqs);
       const long = findLongExpiries(history).find(({ seqs }) => seqs.some((seq) => blocking.includes(seq)));
       return (
@@ -209,7 +231,7 @@ const ROWS = {
   },
   "get-then-del": {
     fix: "Compare and delete in one Lua script",
-    // A connection that two callers share can hide the GET.
+    // If two callers share a connection, one may use up the record of the other's GET. That DEL then looks unchecked.
     explains: ["unchecked-delete"],
     change: (change, { history }) =>
       change.did === "removed" &&
@@ -297,7 +319,8 @@ const ROWS = {
   "minority-grant": {
     fix: "Count an error or a timeout as a refusal, require a majority of all configured nodes, and give every client the same node list",
     severity: ofMinority,
-    // A second caller that is granted without a key looks like one that re-entered.
+    // If a second caller of a process is granted the lock without setting a key, it seems to share the first caller's
+    // value. So `shared-owner` is only a symptom here.
     explains: ["shared-owner", "unprotected-lease", "lease-overlap"],
     leadsTo: [...OF_LONG_LEASES, "old-vote", "unrenewed-expiry", "expired-grant", "validity-from-replies"],
     minority: (minority, run) =>
@@ -344,7 +367,8 @@ const ROWS = {
   // Leases that outlive their keys.
   "unnoticed-expiry": {
     fix: "Report the lock as lost one TTL after the last confirmed renewal was sent",
-    // A cited grant is the lock's own claim to hold. Work that outlasts the key does not show what the lock reported.
+    // If the cause cites a grant, the lock itself claimed a lease beyond its key, which is a bug. A service shows only
+    // that its work went on. Its lock may have reported the loss, so that is only a missing safeguard.
     severity: withGoodClock(({ events }) =>
       events.some(({ kind }) => kind === "acquire-granted") ? "bug" : "safeguard",
     ),
@@ -361,7 +385,7 @@ const ROWS = {
     loss: (loss, { history }) => {
       const beforeMs = loss.outlivedBy === "deadline" ? facts.loweredFromMs(history, loss.key) : undefined;
       const last = writesOf(history, loss.key).at(-1);
-      // A rival's write is no extension, and has a row of its own.
+      // If a rival lowered the expiry, that was no extension by the holder. `unchecked-extension` covers that case.
       if (beforeMs === undefined || (last && isByRival(changeOf(history, last)))) return undefined;
       return `an extension lowered the expiry: ${facts.expiredText(loss)}, not ${formatMs(beforeMs)} ms`;
     },
@@ -394,7 +418,8 @@ const ROWS = {
     fix: "Time the lease on a monotonic clock from before the first command, and subtract a drift allowance",
     severity: withGoodClock(),
     explains: ["unprotected-lease"],
-    // A key that the grant's call did not write was not among its votes.
+    // The key must be one that the grant's call wrote. Any other key was not among its votes, so its expiry says
+    // nothing about how the lock computed the deadline.
     loss: (loss, run) =>
       loss.outlivedBy === "deadline" &&
       (loss.grant === undefined || loss.vote !== undefined) && {
@@ -429,7 +454,8 @@ const ROWS = {
     loss: (loss, { history }) =>
       facts.wasReplaced(history, loss.key) && `${loss.key.node} changed servers and ${facts.lostText(loss)}`,
   },
-  // On real servers a replacement has downtime, so the history shows it as a restart.
+  // On real servers, replacing a node takes time. The history then shows a restart, and this row matches instead of
+  // `failover`.
   "restarted-empty": {
     kind: "limit",
     fix: "Use appendfsync always, or keep a restarted node from voting for the maximum TTL",
@@ -490,7 +516,8 @@ const ROWS = {
       const late = facts.lateWriteOf(run.history, evidence);
       if (late === undefined || !facts.wasPausedAt(run.history, late.hold, late.endMs)) return undefined;
       const { hold, endMs, seqs } = late;
-      // A lease without a deadline is interrupted at the start of the pause, but its key expires later.
+      // If the lease has no deadline, `endMs` is the start of the pause, where the lab cuts such a lease off. The
+      // sentence needs the time at which the key really expired, which is later.
       const expiredMs = hold.grant.deadlineMs === null ? facts.keyExpiryMs(run.history, hold) : endMs;
       const paused = expiredMs !== undefined && pausedAt(expiredMs, hold, run);
       return {
@@ -518,7 +545,8 @@ const ROWS = {
     hasFix: claims.isFenced,
     severity: () => "limit",
     lapse: (lapse) =>
-      // A library may give up a lock that it cannot renew.
+      // A library that cannot renew its lock may release it while the work goes on. During a link fault, that counts as
+      // being cut off, and not as an early release.
       lapse.how === "released" && lapse.hindrance === "link"
         ? lapse.isRenewing && `while its link was faulty, ${section.releaseText(lapse)}`
         : section.isCutOff(lapse) && section.cutOffText(lapse),
@@ -584,11 +612,17 @@ export type CauseCode = keyof typeof ROWS;
 
 export const CAUSES: Readonly<Record<CauseCode, CauseRow>> = ROWS;
 
-/** The tokens of the lab's own clients are explained by their scenarios. */
+/**
+ * Whether the evidence is about fencing tokens that a foreign lock issues itself. If the lab's own clients get bad
+ * tokens, the scenario has arranged that, and no cause is needed.
+ */
 const isAboutOwnTokens = ({ code }: Facts["evidence"], run: KnownRun): boolean =>
   (code === "repeated-token" || code === "falling-token") && claims.isTextbook(run);
 
-/** A script that read the key is the owner's doing if the owner sent it. */
+/**
+ * Whether a delete acted for the key's owner. Either it presented the stored value, or the owner's worker sent it in an
+ * atomic step that read the key.
+ */
 const isOwnDelete = (change: Facts["change"]): boolean =>
   change.did === "removed" && (change.check === "value" || (change.check === "atomic" && isByOwner(change)));
 
@@ -598,7 +632,7 @@ const pausedAt = (atMs: number, hold: Hold, { history }: KnownRun): Exclude<Obse
     seqs: [hold.granted.seq],
   };
 
-/** The reasons for a violation that no row names. */
+/** The severities of violations whose cause has no row. */
 export const UNNAMED = {
   unknown: "bug",
   /** The fault `delete-key`. */
@@ -607,7 +641,10 @@ export const UNNAMED = {
   pausedWithoutDeadline: "safeguard",
 } as const satisfies Record<string, Severity>;
 
-/** Fencing makes a late holder of a service harmless, but does not repair a lock that is misused. */
+/**
+ * Whether fencing makes an overlap in a service harmless. It does so for a holder that is late. It does not excuse any
+ * other bug, such as work without the lock.
+ */
 export function isFencedOff(cause: Rated | undefined, { header }: History): boolean {
   return header.fencing && (cause?.severity !== "bug" || CAUSES[cause.code].isLateness === true);
 }
@@ -620,7 +657,12 @@ interface Rated {
 export const ofServiceOverlap = (cause: Rated | undefined, history: History): Severity =>
   isFencedOff(cause, history) ? "limit" : (cause?.severity ?? UNNAMED.unknown);
 
-/** Without fencing, an overlap can lose an update. @param overlaps those of its resource at that time. */
+/**
+ * Rates a stale write or a lost update of a service. If the writer had a fencing token, the store should have rejected
+ * the write, so that is a bug. Otherwise the write takes the worst severity of the overlaps behind it. A limit then
+ * becomes a missing safeguard, because fencing would have prevented the harm.
+ * @param overlaps the severities of the overlaps on that resource at the time of the write.
+ */
 export function ofServiceWrite(hold: Hold | undefined, overlaps: readonly Severity[]): Severity {
   if (hold === undefined || hold.fencingToken !== undefined) return "bug";
   return worstOf(overlaps.map((one) => (one === "limit" ? "safeguard" : one))) ?? UNNAMED.unknown;
@@ -629,8 +671,11 @@ export function ofServiceWrite(hold: Hold | undefined, overlaps: readonly Severi
 const MISUSES: readonly CauseCode[] = ["unlocked-section", "wrong-key", "early-release", "short-ttl"];
 
 /**
- * A service's history without senders was matched by times. There, the misuses and a bare DEL give some sections
- * another's lease and so imitate each other, and only the commonest is named.
+ * Whether a cause is probably a false echo of a more frequent one.
+ *
+ * If a service's history does not record who sent each command, its sections were matched to leases by time alone. A
+ * misuse of the lock, or a DEL without an owner check, then gives some sections the wrong lease. Those sections look
+ * like a different misuse. So only the most frequent of these causes is named.
  */
 export const isImitation = (code: CauseCode, countOf: (code: CauseCode) => number): boolean =>
   MISUSES.includes(code) && Math.max(...MISUSES.map(countOf), countOf("unchecked-delete")) > countOf(code);
@@ -639,10 +684,10 @@ export const isImitation = (code: CauseCode, countOf: (code: CauseCode) => numbe
 export type Symptom = Facts["evidence"] & { readonly ofLeases: () => Severity | undefined };
 
 interface SymptomRow {
-  /** Set if a promise decides, whatever the cause. */
+  /** Set if the severity depends on whether the lock makes this promise, and not on the cause. */
   readonly promise?: LockPromise;
   readonly severity: Rating<Symptom>;
-  /** What the record shows the lock to lack, although it proves no cause. */
+  /** Advice for a symptom without a proven cause. It names something that the history shows the lock to lack. */
   readonly fix?: (evidence: Evidence, run: KnownRun) => string;
 }
 
@@ -661,20 +706,25 @@ const ofChange: Rating = ({ events }, run) => {
   return isKeyEvent(last) && clockTakeoverText(changeOf(run.history, last), run) ? "safeguard" : "bug";
 };
 
-/** Fencing stops a late write, so without it there is at least a missing safeguard. */
+/**
+ * Rates a stale write or a lost update. Fencing would have stopped it, so without fencing it is at least a missing
+ * safeguard.
+ */
 const ofWrite: Rating<Symptom> = (symptom, run) => {
   if (claims.isFenced(run)) return symptom.ofLeases() ?? ofTokens(symptom, run);
   return symptom.ofLeases() === "bug" ? "bug" : "safeguard";
 };
 
-/** By the code of their evidence. Evidence that is not listed is a bug. */
+/** The symptoms, by the code of their evidence. Evidence whose code is not listed is a bug. */
 export const SYMPTOMS: Readonly<Partial<Record<string, SymptomRow>>> = {
   "lease-overlap": OF_LEASES,
   "unprotected-lease": OF_LEASES,
   "no-quorum": OF_LEASES,
   "late-grant": { severity: ofLateGrant },
   "section-overlap": {
-    // A holder cannot help outliving its lease, but it can finish its work before it releases.
+    // If a worker released the lock before the overlap began and went on working, that is its own bug. Otherwise the
+    // overlap is as severe as whatever left the leases unprotected. If they were protected, a holder outlived its
+    // lease, which no lock can prevent.
     severity: ({ holds, fromMs, ofLeases }) =>
       holds.some(({ ending, believedUntil }) => ending === "released" && believedUntil.atMs <= fromMs)
         ? "bug"

@@ -59,7 +59,9 @@ interface Ranked {
   readonly severity: Severity;
 }
 
-/** Counts a bug once, although it shows in several ways. */
+/**
+ * Drops the items that follow from a bug in the list. One bug often shows in several ways, and should be reported once.
+ */
 export function withoutSymptoms<Item extends Ranked>(items: readonly Item[]): readonly Item[] {
   const bugs = items.filter(({ severity }) => severity === "bug");
   return items.filter(({ code }) => !bugs.some((bug) => explains(bug.code, code)));

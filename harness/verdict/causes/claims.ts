@@ -1,4 +1,8 @@
-/** What a run's lock claims to survive, from its header and its plan. Without a plan, nothing excuses the lock. */
+/**
+ * Answers what the lock of a run claims to survive. The same harm can be a bug of one lock and a limit of another. For
+ * example, an empty restart is no excuse for a lock that claims a restart guard. The claims come from the header and
+ * the plan. Without a plan, the lock is held to every promise.
+ */
 import { COORDINATOR, isForeignLock } from "../../clients/libraries.ts";
 import { promisesFor } from "../../clients/promises.ts";
 import { requestOf } from "../../evidence/leases/calls.ts";
@@ -24,10 +28,16 @@ export interface Cited {
   readonly holds: readonly Hold[];
 }
 
-/** The lock claims only the textbook algorithm. It may trust its wall clock, and keep its token counter on the nodes. */
+/**
+ * Whether this is a foreign lock, which is held only to the published algorithm. Such a lock may trust its wall clock,
+ * and may keep its token counter on the lock's own nodes.
+ */
 export const isTextbook = ({ plan }: KnownRun): boolean => plan !== undefined && isForeignLock(plan.strategy);
 
-/** The coordinator already follows the textbook, so textbook advice would point away from its bugs. */
+/**
+ * Whether a finding gets a fix. The fixes describe the published algorithm, which the coordinator already follows. For
+ * a bug in the coordinator they would only mislead.
+ */
 export const takesAdvice = ({ plan }: KnownRun): boolean => plan?.strategy !== COORDINATOR.name;
 
 export const promises = ({ plan }: KnownRun, promise: LockPromise): boolean =>
@@ -36,7 +46,7 @@ export const promises = ({ plan }: KnownRun, promise: LockPromise): boolean =>
 export const hasGuard = ({ history: { header } }: KnownRun): boolean =>
   header.longestLifetimeMs !== undefined || header.claimsRestartGuard === true;
 
-/** Fencing protects a read-modify-write only if the read is fenced too. */
+/** Whether the resource is fully fenced. If it is read and then written, the read must check the token too. */
 export const isFenced = ({ history, plan }: KnownRun): boolean =>
   history.header.fencing && (plan?.settings.fenceReads !== false || !hasEvent(history, "read-judged"));
 
@@ -55,7 +65,10 @@ export const hasClockFault = ({ holds }: Cited, run: KnownRun): boolean =>
       holds.some(({ worker }) => worker === fault.worker),
   );
 
-/** The assumption that a fault broke, unless the lock's restart guard is meant to cover it. */
+/**
+ * The assumption of Redlock that a fault broke. `undefined` if it broke none, or if the lock's restart guard should
+ * cover it.
+ */
 export function assumptionOf({ fault }: EventOf<"fault-applied">, run: KnownRun): Allowance | undefined {
   const { plan } = run;
   const planned = plan?.faults.find(({ id }) => id === fault);
@@ -90,7 +103,10 @@ export function isExcused(
   });
 }
 
-/** Tokens need one counter that loses nothing between the grants. */
+/**
+ * Whether the token source excuses tokens that repeat or fall. Tokens are reliable only if they come from one counter,
+ * and that counter lost no data between the grants.
+ */
 export const lacksDurableCounter = (holds: readonly Hold[], run: KnownRun): boolean =>
   run.plan !== undefined && (run.plan.settings.tokenSource !== "counter" || losesCounter(holds, run));
 
@@ -99,7 +115,8 @@ export function losesCounter(holds: readonly Hold[], run: KnownRun): boolean {
   const { history, plan } = run;
   if (plan === undefined) return false;
   const grantsMs = holds.map(({ granted }) => granted.atMs);
-  // A textbook lock may wait for a reply without a time limit.
+  // A foreign lock may wait for a reply without a time limit. It may then have drawn its token at any time since its
+  // call began.
   const askedMs = isTextbook(run) ? holds.map(({ grant }) => requestOf(history, grant).atMs) : [];
   const fromMs = Math.min(...askedMs, Math.min(...grantsMs) - history.header.nodeTimeoutMs);
   return eventsOf(history, "fault-applied")

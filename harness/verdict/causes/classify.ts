@@ -1,4 +1,7 @@
-/** Gives a piece of evidence the severity that the table has for its symptom and its causes. */
+/**
+ * Gives a piece of evidence its severity. cause-table.ts has a rule for each symptom, and many of those rules depend on
+ * why the cited leases were unprotected. This file finds those reasons and applies the rule.
+ */
 import type { Hold } from "../../evidence/leases/holds.ts";
 import { workerPauses } from "../../evidence/outages.ts";
 import { contains } from "../../evidence/reachability.ts";
@@ -21,7 +24,8 @@ export function classify(evidence: Evidence, run: KnownRun): Severity {
   if (!hasCalls(history.header)) return classifySections(evidence, history);
   const row = SYMPTOMS[evidence.code ?? ""];
   const cited = cite(history, evidence.seqs);
-  // A value that a reset counter repeats explains everything but a command that ignores the value.
+  // Some locks take their owner values from a counter. If a node loses that counter, two holds get the same value, and
+  // that explains most evidence about them. It does not explain a broken promise, or a command that ignores the value.
   const repeat = cited.holds.map((hold) => lostCounter(hold, run)).find(Boolean);
   if (repeat !== undefined && row?.promise === undefined && evidence.code !== "foreign-change")
     return rated(repeat, run).severity;
@@ -43,7 +47,10 @@ function leaseSeverities(hold: Hold, run: KnownRun): readonly Severity[] {
   return severities.length === 0 && findDangers(history, [hold]).length > 0 ? [UNNAMED.unknown] : severities;
 }
 
-/** Without keys to explain it, an overlap has one known cause: a paused holder that has no deadline to check. */
+/**
+ * For a system other than Redis masters, the lab sees no keys, and can explain an overlap in only one way. The holder
+ * was paused while a rival acquired, and its lock has no deadline that it could have checked afterwards.
+ */
 function pauseSeverities(hold: Hold, rivals: readonly Hold[], { history }: KnownRun): readonly Severity[] {
   const missedRival = workerPauses(history)
     .filter(({ worker }) => worker === hold.worker)

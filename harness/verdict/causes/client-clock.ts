@@ -7,7 +7,10 @@ import { formatMs } from "../checker.ts";
 import { isTextbook, type KnownRun } from "./claims.ts";
 import { changeText } from "./facts.ts";
 
-/** The observation, if the sender had read the key and its clock was ahead by at least the time that the key had left. */
+/**
+ * Describes such a takeover, or returns `undefined` if the change was not one. The rival must have read the key. Its
+ * wall clock must have been ahead of the holder's by at least the time that the key had left.
+ */
 export function clockTakeoverText(change: KeyChange | undefined, run: KnownRun): string | undefined {
   if (change?.key === undefined || change.did === "extended" || !isByRival(change) || !isTextbook(run))
     return undefined;

@@ -23,14 +23,18 @@ export interface Command {
 
 const COMMANDS_MAX = 6;
 
-/** In order of time. If there are too many, those that are cited stay, and then the latest. */
+/**
+ * The commands behind these events, in order of time. If there are too many, the cited commands are kept first, and
+ * then the latest.
+ */
 export function commandsBehind(history: History, seqs: readonly number[]): readonly Command[] {
   const cited = seqs.flatMap((seq) => history.events[seq] ?? []);
   const ofKeys = cited
     .flatMap((event) => keysAt(history, event))
     .flatMap((key) => [key.seqs[0], writesOf(history, key).at(-1)?.seq, key.seqs.at(-1)])
     .map((seq) => history.events[seq ?? -1]);
-  // Only a call's own commands bear on evidence that cites nothing but that release or extension.
+  // Some evidence is about one release or extension alone, such as a slow release. The earlier commands of the acquire
+  // would only distract from it, so they are left out.
   const isOneCall = cited.every(({ kind }) => /^(release|extend)-(invoked|returned|failed)$/.test(kind));
   const fromMs = isOneCall ? (cited[0]?.atMs ?? 0) - history.header.nodeStampUncertaintyMs : -Infinity;
   const events = [...new Set([...cited.slice(-2), ...ofKeys])]
@@ -68,7 +72,11 @@ function keysAt(history: History, event: HistoryEvent): readonly KeyLife[] {
   );
 }
 
-/** If the keys show no owner, the last writes before a cited grant or failure, since the first cited call. */
+/**
+ * The writes to keys that name no owner, such as a sorted set. They cannot be traced to a lease, so they are chosen by
+ * time: from the first cited call to the last cited return. If a cited acquire failed, they count from the start of the
+ * run.
+ */
 function unreadWrites(history: History, cited: readonly HistoryEvent[]): readonly Write[] {
   const calls = cited.filter((event) => event.kind === "acquire-granted" || event.kind === "acquire-failed");
   const fromMs = Math.min(

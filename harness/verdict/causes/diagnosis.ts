@@ -68,13 +68,14 @@ function keyCauses(run: KnownRun): readonly Found[] {
     .map((hold) => lostCounter(hold, run))
     .find(Boolean);
   const shared = repeated ?? sharedValue(run);
-  // Then no key can be attributed by its value.
+  // Two callers use the same owner value, so a value does not show whose key it is. Only evidence that does not depend
+  // on values can be trusted.
   if (shared !== undefined) {
     const others = causesIn(
       hygiene.filter((evidence) => !dependsOnValue(history, evidence)),
       run,
     );
-    // A value that no command compares is not what did the harm.
+    // If the lock never compares values, unique values would not have helped. The other causes are then the real ones.
     const isMoot = repeated === undefined && others.some(Boolean) && comparesNoValue(history);
     return isMoot ? others : [shared, ...others];
   }
@@ -84,7 +85,8 @@ function keyCauses(run: KnownRun): readonly Found[] {
     ...causesIn(evidenceOf(ALL_CHECKERS.danger, history), run),
     ...causesIn(evidenceOf(ALL_CHECKERS.tokens, history), run),
   ];
-  // A schedule that was shrunk to a safety violation is not about slow calls.
+  // A generated schedule that shows a safety violation was shrunk to keep that violation. Its slow calls are beside the
+  // point.
   const slow =
     plan?.promises !== undefined && unsafe.some(Boolean) ? [] : evidenceOf(ALL_CHECKERS.settling, history);
   return [...unsafe, ...causesIn([...findFailedProbe(history), ...slow], run)];
@@ -115,7 +117,8 @@ function causesIn(evidence: readonly Evidence[], run: KnownRun): readonly Found[
     if (one.code !== "unprotected-lease") return causeOf("evidence", { ...one, ...cited }, run);
     const hold = holdsOf(history).find(({ granted }) => one.seqs.includes(granted.seq));
     if (hold === undefined) return [];
-    // A lock that reports no votes may have a quarantine that the history does not show.
+    // A node that lost its data seems to leave the lease unprotected. But a lock that reports no votes may have a
+    // quarantine of its own, which the history does not show. So the loss is blamed only if a rival really got in.
     const mayBeGuarded = hold.votes === undefined && rivalOf(history, hold) === undefined;
     return lossesIn(history, hold, one)
       .map((loss) => (mayBeGuarded ? asExpiredBy(history, loss, one.fromMs) : loss))
@@ -124,7 +127,10 @@ function causesIn(evidence: readonly Evidence[], run: KnownRun): readonly Found[
   });
 }
 
-/** A node that returns after the key's expiry has not lost it. */
+/**
+ * If a node was down until after the key would have expired anyway, the restart is not to blame. The loss becomes an
+ * expiry.
+ */
 function asExpiredBy(history: History, loss: Loss, atMs: number): Loss {
   const { hold, key } = loss;
   const write = writesOf(history, key).at(-1);

@@ -70,7 +70,11 @@ export function changeText(history: History, change: KeyChange): string {
   return `${command} ${did} ${keyText(history, change)} on ${event.node} at ${formatMs(event.atMs)} ms`;
 }
 
-/** A process can have several callers, and a caller several leases. So a key is the sender's only if the same lease set it. */
+/**
+ * Names the key that a command changed, such as "W2's key". One process can have several callers, and one caller
+ * several leases. So the text is "the key that it had set" only if nothing shows that another caller or lease set the
+ * key.
+ */
 export function keyText(history: History, change: KeyChange): string {
   const owner = ownerName(history, change);
   const call = roundOf(history, change.event)?.call;
@@ -87,7 +91,10 @@ export function keyText(history: History, change: KeyChange): string {
   return call !== undefined || hasOneCaller ? "the key that it had set" : `${owner}'s key`;
 }
 
-/** Whether the event is the fault `delete-key`. If its sender is unknown, only the fault tells it from a bare DEL. */
+/**
+ * Whether the lab itself deleted the key, with the fault `delete-key`. If the sender was not recorded, that looks like
+ * a client's DEL without an owner check. It then counts as the lab's if such a fault hit the node at that time.
+ */
 export function isInjected(event: HistoryEvent | undefined, run: KnownRun): boolean {
   if (event?.kind !== "key-deleted" || event.claimedValue !== undefined || event.cause !== "command")
     return false;
@@ -95,7 +102,10 @@ export function isInjected(event: HistoryEvent | undefined, run: KnownRun): bool
   return faultsNear(run.history, event).some((applied) => kindOfFault(applied, run) === "delete-key");
 }
 
-/** Whether the event may be the fault `delete-key`. Where no kind is recorded, any fault without a duration may be. */
+/**
+ * Whether the lab may have deleted the key, so that the lock must not be blamed. Some stored histories do not record
+ * the kind of a fault. There, any fault on that node that was never healed may have been `delete-key`.
+ */
 export const mayBeInjected = (history: History, event: KeyEvent): boolean =>
   event.kind === "key-deleted" &&
   event.by?.worker === undefined &&
@@ -149,7 +159,12 @@ export function isLate(kind: Grant["kind"], evidence: Facts["evidence"], { histo
 export interface Loss {
   readonly hold: Hold;
   readonly key: KeyLife;
-  /** Set if the key expired on time: the reason why the holder went on believing in its lease. */
+  /**
+   * Set if the key expired on time, but the lease went on. It says why the holder still believed in its lease:
+   * - `suspension`: its machine was suspended.
+   * - `deadline`: its deadline lay after the key's expiry.
+   * - `silence`: its lease lasts until the lock reports a loss, and the lock did not report this one.
+   */
   readonly outlivedBy?: "suspension" | "deadline" | "silence" | undefined;
   /** The first grant with a deadline after the key's end. */
   readonly grant?: Grant | undefined;
@@ -159,7 +174,7 @@ export interface Loss {
 }
 
 export function lossOf(history: History, hold: Hold, lost: KeyLife): Loss {
-  // A spread leaves out the getter `seqs`.
+  // `seqs` is a getter, and a spread does not copy getters of a class.
   const key = { ...lost, seqs: lost.seqs, end: lapseOf(history, lost) ?? lost.end };
   const { driftFactor, nodeStampUncertaintyMs: marginMs } = history.header;
   const { end } = key;
@@ -177,7 +192,8 @@ export function lossOf(history: History, hold: Hold, lost: KeyLife): Loss {
 function whyOutlived(history: History, { hold, key, grant }: Loss): Loss["outlivedBy"] {
   if (eventsOf(history, "worker-suspended").some(({ worker }) => worker === hold.worker)) return "suspension";
   if (grant === undefined || typeof grant.deadlineMs === "number") return "deadline";
-  // A lease that lasts until the lock reports its loss has nothing to report while a quorum remains.
+  // This lease has no deadline, and lasts until the lock reports a loss. While a quorum of its keys remains, there is
+  // no loss to report. So only an expiry that costs the quorum counts as silence.
   const owned = grant.deadlineMs === null ? ownedGrant(history, hold.grant) : undefined;
   return owned && key.toMs >= quorumExpiryMs(history, owned, "earliest") ? "silence" : undefined;
 }
@@ -190,7 +206,10 @@ export const expiredText = ({ hold, key }: Loss): string =>
 export const outlivedText = (loss: Loss): string =>
   `${expiredText(loss)}, but the lease ran until ${formatMs(loss.hold.lastDeadlineMs)} ms`;
 
-/** Zero downtime means that another server took the node's place. */
+/**
+ * Whether the key was lost because another server took the node's place. The history shows that as a demotion, or as an
+ * outage of no length.
+ */
 export const wasReplaced = (history: History, { node, end, toMs }: KeyLife): boolean =>
   end.kind === "node-down" &&
   (end.cause === "demoted" || nodeOutages(history).some((down) => down.node === node && down.toMs === toMs));
@@ -212,7 +231,11 @@ export function keptOldExpiry(history: History, { hold, key, grant }: Loss): boo
   return key.toMs > askedMs && writes.every(({ atMs }) => atMs < askedMs || atMs > grant.atMs);
 }
 
-/** Whether the attempt that set this key was refused by a node whose later key counted for the same grant. */
+/**
+ * Whether the grant mixed the votes of two attempts. For example, the first attempt sets this key on A, while B still
+ * has a rival's key. A later attempt gets B, and the lock counts both A and B. The key on A then expires before the
+ * lease ends.
+ */
 export function hasOldVote(history: History, { hold, key, grant, vote }: Loss): boolean {
   if (grant === undefined || vote === undefined) return false;
   const refusing = keyLives(history).filter(
@@ -225,7 +248,10 @@ export function hasOldVote(history: History, { hold, key, grant, vote }: Loss): 
   );
 }
 
-/** How long the holder waited for the reply to its vote, if its deadline leaves out most of that time. */
+/**
+ * Detects a lock that counts its validity from the replies, and not from the request. Returns the time from the node's
+ * write to the grant, if the lock subtracted less than half of that time from its lease.
+ */
 export function ignoredWaitMs({ grant, vote }: Loss, run: KnownRun): number | undefined {
   const { history } = run;
   if (grant === undefined || vote === undefined || mayHaveClockFault(grant.worker, grant.atMs, run))
@@ -239,7 +265,10 @@ export function ignoredWaitMs({ grant, vote }: Loss, run: KnownRun): number | un
   return waitedMs > driftMs && deductedMs < driftMs + waitedMs / 2 ? waitedMs : undefined;
 }
 
-/** Whether a fault had disturbed the worker's clock. One whose kind is unknown may have, if it hit only the worker. */
+/**
+ * Whether a fault may have disturbed the worker's clock by this time. Some stored histories do not record the kind of a
+ * fault. There, any fault on the worker alone may have done so, unless a recorded pause accounts for it.
+ */
 export function mayHaveClockFault(worker: string, atMs: number, run: KnownRun): boolean {
   const faults = eventsOf(run.history, "fault-applied").filter(
     (fault) => fault.atMs <= atMs && fault.nodes.length === 0 && fault.workers.includes(worker),
@@ -278,7 +307,8 @@ export function breachesOf(hold: Hold, run: KnownRun): readonly Breach[] {
 // Workers that were late.
 
 export function wasPausedAt(history: History, { worker, granted, votes }: Hold, atMs: number): boolean {
-  // Without vote times, the pause may have come before a validity check that is missing.
+  // The acquire itself returned after this time, and the lock reports no votes. A check of the elapsed time would have
+  // caught the pause, and the lock may lack that check. So the pause is no excuse.
   if (votes === undefined && granted.atMs >= atMs) return false;
   return workerPauses(history).some((one) => one.worker === worker && one.fromMs <= atMs && atMs <= one.toMs);
 }
@@ -296,7 +326,10 @@ export const rivalOf = (history: History, { resource, granted, declared }: Hold)
       declared.some(({ from, to }) => from.atMs <= other.granted.atMs && other.granted.atMs < to.atMs),
   );
 
-/** The write that an unfenced resource accepted after a lease that no other lease overlapped. */
+/**
+ * Recognises a write that simply came too late. The lease had ended, no other lease overlapped it, and the resource
+ * accepted the write because it checks no fencing tokens.
+ */
 export function lateWriteOf(
   history: History,
   { code, events }: Facts["evidence"],
@@ -307,10 +340,11 @@ export function lateWriteOf(
   const hold = holdsById(history).get(write?.hold ?? "");
   if ((code !== "stale-write" && code !== "lost-update") || write === undefined || hold === undefined)
     return undefined;
-  // The lock has done its part: the scenario's resource ignores its tokens.
+  // A foreign lock may issue fencing tokens that the scenario's resource ignores. That lock must not be told to add
+  // fencing.
   const hasOwnTokens = hold.votes === undefined && hold.fencingToken !== undefined && isRedis(history.header);
   if (history.header.fencing || hasOwnTokens || rivalOf(history, hold) !== undefined) return undefined;
-  // A pause interrupts a lease that lasts until the lock reports its loss.
+  // A lease without a deadline is cut off at the holder's first pause. So its end is the end of its first interval.
   const end = (hold.grant.deadlineMs === null ? hold.declared[0]?.to : undefined) ?? hold.believedUntil;
   return write.atMs < end.atMs
     ? undefined
@@ -322,7 +356,7 @@ export function longWaitText(history: History, { code, seqs, fromMs, toMs }: Evi
   const { nodeTimeoutMs, schedulingGraceMs } = history.header;
   if (code !== "late-call" && code !== "hung-call" && code !== "slow-acquire") return undefined;
   const call = callsOf(history).find(({ invoked }) => invoked.seq === seqs[0]);
-  // A lock with timeouts may spend one on its last attempt and one on the undo.
+  // Even a lock with timeouts may need two of them: one for its last attempt, and one to undo that attempt.
   const boundMs = (call?.kind === "acquire" ? call.waitMs : 0) + 2 * nodeTimeoutMs + schedulingGraceMs;
   if (call === undefined || toMs - fromMs <= boundMs) return undefined;
   const coversMost = (outage: SpanMs): boolean =>
@@ -337,7 +371,7 @@ export function longWaitText(history: History, { code, seqs, fromMs, toMs }: Evi
 
 // Keys that kept a waiter out.
 
-/** The keys that were alive when the call of a `no-recovery` gave up. */
+/** The keys that kept a waiter out: those that were alive when it gave up. Empty for any evidence but `no-recovery`. */
 export const blockersOf = (history: History, { code, toMs }: Evidence): readonly KeyLife[] =>
   code === "no-recovery" ? keyLives(history).filter((key) => key.fromMs < toMs && toMs <= key.toMs) : [];
 

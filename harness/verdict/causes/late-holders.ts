@@ -1,10 +1,17 @@
-/** Finds the bug that a service's commands prove without any log line. A chaos history has only the keys that are locks. */
+/**
+ * Finds a holder that was late and changed its successor's key. The commands alone prove this bug, so it needs no enter
+ * or leave lines. It cannot be confused with a service's use of its data, because the history of a chaos run has only
+ * lock keys.
+ */
 import { changeOf, isByRival, type KeyEvent } from "../../evidence/keys/key-change.ts";
 import { eventsAmong } from "../../model/history/events-of.ts";
 import { type History, oncePerHistory } from "../../model/history/history.ts";
 import { type Cause, causeOf } from "./cause.ts";
 
-/** The first change of a successor's key by an instance that had not released its own lease on that key. */
+/**
+ * For example: W1's lease expires, W2 takes the key, and W1's release then deletes W2's key. Returns the cause of the
+ * first such change by an instance that had set the key and had not yet deleted it.
+ */
 export const lateHolders = oncePerHistory((history: History): readonly Cause[] => {
   const unreleased = new Map<string, KeyEvent>();
   for (const event of eventsAmong(history, ["key-set", "key-raised", "key-deleted"])) {
@@ -13,14 +20,16 @@ export const lateHolders = oncePerHistory((history: History): readonly Cause[] =
     const own = unreleased.get(place);
     if (event.kind === "key-set") unreleased.set(place, event);
     if (event.kind === "key-deleted") unreleased.delete(place);
-    // A conditional SET found no key, even if its time seems to lie before the expiry.
+    // A conditional SET succeeds only if the key is gone. So it replaced nothing, even if its timestamp lies just
+    // before the computed expiry of the old key.
     if (
       own === undefined ||
       (event.kind === "key-set" && (event.by.condition === "NX" || event.by.read === "in-script"))
     )
       continue;
     const change = changeOf(history, event);
-    // Presenting the current value is a transfer, unless all instances use that value.
+    // An instance that presents the key's current value was given that value, so the lock was transferred to it. That
+    // does not follow if its own lease had the same value, because then all instances may use one constant.
     const isTransfer = change.check === "value" && own.value !== change.value;
     if (!isByRival(change) || isTransfer || change.check === "atomic") continue;
     const cause = causeOf("change", change, { history, plan: undefined });

@@ -67,7 +67,11 @@ export function unsupportedCall(grant: facts.Minority["grant"], { history }: Kno
   return { cause: `${replies.join("; ")}, yet ${success}`, seqs: [grant.seq], fix: remedies.join(". ") };
 }
 
-/** With no yes at all, the lock must have counted something else. With some, it may only ask for too few. */
+/**
+ * Says which replies the lock may have counted wrongly. If no node said yes, the lock certainly counted a refusal or an
+ * error as a yes. If some nodes said yes, the lock may instead require too few of them, so the advice names both
+ * possibilities.
+ */
 function miscounted(replies: {
   readonly refusal: string | undefined;
   readonly hasError: boolean;
@@ -103,7 +107,8 @@ export function overwrite(change: KeyChange, { history }: KnownRun): Observed {
       ...seen,
       fix: "Check and write in one step, with SET NX or a Lua script: another caller can come between two commands",
     };
-  // The history does not show what a script compared.
+  // A script or transaction read the key and then replaced it. The history does not show what it compared, so there is
+  // no advice.
   return change.check === "atomic" && round !== undefined ? { ...seen, fix: NO_FIX } : seen;
 }
 
@@ -120,11 +125,12 @@ export function refusedAcquireExtends(change: KeyChange, { history }: KnownRun):
   const round = roundOf(history, change.event);
   if (change.did !== "extended" || round?.call?.kind !== "acquire") return false;
   const [sender, owner] = [senderName(history, change.event), ownerName(history, change)];
-  // On real servers, a renewal timer of the same process can seem to be part of the acquire.
+  // On real servers, a command is assigned to whichever call was open when it ran. A renewal timer of the same process
+  // can then seem to be part of the acquire, and must not be blamed.
   const isOwn = !isByRival(change) && (sender === owner || round.commands[0].calls === undefined);
   if (isOwn) return false;
   const command = change.event.by?.command ?? "command";
-  // It has read the key first, so it meant to change it.
+  // The acquire read the key first, so it changed the expiry on purpose. This is not SETNX followed by a blind PEXPIRE.
   if (change.check === "get") {
     const cause = `${facts.changeText(history, change)}, in an acquire that had not got the key`;
     return { cause, seqs: change.seqs, fix: "In an acquire, leave the expiry of another caller's key alone" };
@@ -136,7 +142,10 @@ export function refusedAcquireExtends(change: KeyChange, { history }: KnownRun):
   };
 }
 
-/** Whether an acquire read the key and then changed it. The value that it presented is then the holder's, not its own. */
+/**
+ * Whether an acquire read the key and then changed it. If it presented the holder's value, it had just read that value.
+ * So this does not show that two callers share a value.
+ */
 export function isTakeover(history: History, { event }: KeyChange): boolean {
   const call = roundOf(history, event)?.call;
   return (
@@ -182,7 +191,10 @@ export function releaseFix(history: History, hold: string | undefined): Pick<Obs
 
 // Leases.
 
-/** Which part of the arithmetic lets the lease outlast its key. */
+/**
+ * The fix for a lease that outlasts its key. It depends on the mistake: the lease is longer than the key's whole
+ * expiry, or the drift allowance is too small, or the lease was counted from too late a time.
+ */
 export function overclaimFix({ grant, vote, key }: facts.Loss, run: KnownRun): Pick<Observed, "fix"> {
   const { history } = run;
   const command = roundOf(history, vote)?.commands[0];
@@ -201,7 +213,10 @@ export function overclaimFix({ grant, vote, key }: facts.Loss, run: KnownRun): P
 
 // Stuck locks.
 
-/** A key that kept the last caller out, and that a process goes on renewing although no caller was granted it. */
+/**
+ * Finds a key that kept a waiter out because a process goes on renewing it, although no caller was ever granted it.
+ * That happens if an acquire gives up, and its attempt succeeds afterwards.
+ */
 export function orphanRenewal(evidence: Facts["evidence"], { history }: KnownRun): Observed | undefined {
   for (const key of facts.blockersOf(history, evidence)) {
     const [set, ...renewals] = writesOf(history, key);
@@ -263,7 +278,8 @@ export function lateCallFix(
   if (late.length > 1) return "Stop retrying when waitMs is used up";
   const last = lastAttempt(history, call).flatMap((round) => round.commands);
   const isAnswered = history.header.nodes.every((node) => last.some((command) => command.node === node));
-  // A node that answers late has still answered. A call that stays open after that was not waiting for it.
+  // A timeout helps only if the call was waiting for a node. If every node has run the last command and the call is
+  // still open, it is stuck for another reason.
   const outages = [
     ...linkOutages(history).filter(({ workers }) => workers.includes(call.worker)),
     ...nodeOutages(history),

@@ -7,13 +7,17 @@ import { listOf } from "../checker.ts";
 
 const ROUNDS_MAX = 4;
 
-/** A call that waits sends the same commands again and again. Its last attempt begins with the last use of its first one. */
+/**
+ * The rounds of a call's last attempt. A waiting acquire repeats the same commands, such as SET NX and then the undo
+ * script. So its last attempt begins where its first command was last sent.
+ */
 export function lastAttempt(history: History, call: Call): readonly Round[] {
   const all = roundsIn(history, call);
   const sure = all.filter((round) => round.call !== undefined);
   const rounds = (sure.length > 0 ? sure : all).toSorted((left, right) => sentMs(left) - sentMs(right));
   const last = rounds.findLast(({ name }) => name === rounds[0]?.name);
-  // The nodes that a fault delayed make a round of their own.
+  // If a fault delayed a command on some nodes, those nodes form a separate round with the same name. It is part of the
+  // attempt.
   const isOfLast = (round: Round): boolean =>
     last !== undefined &&
     (rounds.indexOf(round) >= rounds.indexOf(last) ||

@@ -1,7 +1,11 @@
 /**
- * Explains the enter and leave lines of a chaos run from the keys on the nodes. There, a grant has the `value` of its
- * section's lease, or `votes` if it had none. Without either, an overlap has no known cause. This file only collects
- * the facts; the table of causes names them.
+ * Finds out why the sections of a service overlapped, or ran without the lock. It compares the sections of a chaos run
+ * with the keys on the nodes. This file only collects the facts, and the table of causes names them.
+ *
+ * A service reports no calls, so `harness/chaos` writes a grant into the history for each section:
+ * - If the section had a lease, the grant has the `value` of that lease.
+ * - If it had none, the grant has `votes`: the nodes that had stored the instance's key, which may be none.
+ * - If that is unknown, the grant has neither, and an overlap of this section has no known cause.
  */
 import { type Evidence, type Verdict, verdictFromEvidence } from "../checker.ts";
 import { evidenceFrom } from "../exclusion/mutual-exclusion.ts";
@@ -42,7 +46,10 @@ const STAMP_ERROR_MS = 5;
 const FAULT_DELAY_MS = 250;
 /** A leave line that is printed once the release has returned follows it within this time. */
 const RELEASE_REPLY_MS = 25;
-/** Fewer early releases may be stalls between the release and the leave line. */
+/**
+ * A resource needs this many early releases before they count as a bug. A correct service may now and then stall
+ * between its release and its leave line.
+ */
 const EARLY_RELEASES_MIN = 10;
 
 const hasSenders = oncePerHistory((history) =>
@@ -56,7 +63,10 @@ const hasLeases = oncePerHistory(
       holdsOf(history).some(({ value, votes }) => value !== undefined || votes !== undefined)),
 );
 
-/** The verdict of a checker if the leases show a violation. Overlaps come worst first, so that no limit hides a bug. */
+/**
+ * A checker's verdict on a service, if the keys show a violation. Otherwise `undefined`. A verdict keeps only its first
+ * pieces of evidence, so overlaps are sorted worst first. Many limits could otherwise push out a bug.
+ */
 export function checkSectionLeases(checker: string, history: History): Verdict | undefined {
   if (!hasLeases(history)) return undefined;
   const evidenceOf = (code: string, { cause, seqs }: Cause): Evidence => {
@@ -128,7 +138,10 @@ function unchecked(history: History, event: KeyEvent): Cause | undefined {
   return isChecked ? undefined : proven(history, "change", change);
 }
 
-/** One for each cause, however many rivals entered meanwhile. */
+/**
+ * The overlaps of sections, worst first. If several rivals entered during one section for the same reason, they count
+ * once.
+ */
 const overlapsOf = oncePerHistory((history): readonly Overlap[] => {
   const overlaps = new Map<string, Overlap>();
   const inside = new Map<string, Set<Hold>>();
@@ -155,7 +168,9 @@ function overlapOf(history: History, holds: readonly [Hold, Hold], cause: Cause 
     code: "section-overlap",
     ...evidenceFrom(both, `both were in the critical section of ${resource}`),
   };
-  // The story needs both sections. They are cited after the rating, to which a grant would be the lock's own claim.
+  // The story must show both sections, so the cause cites both grants. They are added only after the cause has been
+  // rated. The rating would take a cited grant for the lock's own claim to hold, but the lab only inferred these
+  // grants.
   const seqs = [...new Set([...(cause?.seqs ?? []), ...holds.map(({ granted }) => granted.seq)])];
   const diagnosis = cause && { ...rated(history, cause), seqs };
   const severity = ofServiceOverlap(diagnosis, history);
@@ -172,7 +187,8 @@ function causeOf(history: History, [first, second]: readonly [Hold, Hold]): Caus
   const [older, younger] = one.fromMs <= other.fromMs ? [first, second] : [second, first];
   const losses = [older, younger].map((hold) => lossOf(history, hold, second.granted.atMs));
   const [worst] = worstFirst(losses.flatMap((loss) => (loss === undefined ? [] : rated(history, loss))));
-  // A fault explains an overlap only if it let a key pass from one holder to the other.
+  // If the two sections locked different keys, they never excluded each other, and a fault is not to blame. The
+  // exception is a holder with several keys, of which one did pass to the other holder.
   if (one.resource === other.resource || hasPassedKey(history, older, younger)) return worst;
   const keys = [one.resource, other.resource] as const;
   return proven(history, "keys", {
@@ -182,7 +198,10 @@ function causeOf(history: History, [first, second]: readonly [Hold, Hold]): Caus
   });
 }
 
-/** A holder may have several keys, and its section is matched to only one of them. */
+/**
+ * Whether a key that the first holder lost was then taken by the second. A holder may have several keys, and its
+ * section is matched to only one of them. So this searches all keys that ended without a delete.
+ */
 function hasPassedKey(history: History, from: Hold, to: Hold): boolean {
   const { lapsed, byKey, calls } = indexOf(history);
   const mayHold = (hold: Hold, key: KeyLife): boolean =>
@@ -197,7 +216,10 @@ function hasPassedKey(history: History, from: Hold, to: Hold): boolean {
   );
 }
 
-/** A value that no command compares does no harm. Older histories do not record every read. */
+/**
+ * Whether any command compared this owner value. If none did, sharing the value cannot be the cause. A history without
+ * senders does not record every read, so there the answer is assumed to be yes.
+ */
 const isCompared = (history: History, { value }: Hold): boolean =>
   value !== undefined && (!hasSenders(history) || indexOf(history).compared.has(value));
 
@@ -205,14 +227,18 @@ const constantValue = oncePerHistory((history) => sharedValue({ history, plan: u
 
 const unlockedSections = (history: History): readonly Cause[] => [...ungrantedSections(history).values()];
 
-/** A late holder needs luck to hit a rival's key, so a lock that never compares the owner counts without that harm. */
+/**
+ * Finds deletes and renewals that do not compare the owner value. Such a command hits a rival's key only with unlucky
+ * timing, which a run may never have. So the command counts even if it did no harm.
+ */
 const uncheckedCommands = oncePerHistory((history): readonly Cause[] => {
   const seqs = new Set(holdsOf(history).flatMap((hold) => keysOf(history, hold).flatMap((key) => key.seqs)));
   const habits = (["key-deleted", "key-raised"] as const).flatMap((kind) => {
     const all = eventsAmong(history, [kind]).filter(({ seq }) => seqs.has(seq));
     const bare = all.filter(({ claimedValue }) => claimedValue === undefined);
     const foreign = all.filter(({ claimedValue, value }) => (claimedValue ?? value) !== value);
-    // A section may be matched to a cache entry by chance, but not most sections. A key with checked deletes is a lock.
+    // A bare DEL is normal for a cache entry, and a section may have been matched to one by chance. So a bare command
+    // counts only if most commands are bare, or if the key also has checked deletes, which show that it is a lock.
     const locks = new Set(
       all.flatMap((one) => (one.kind === "key-deleted" && one.claimedValue ? one.resource : [])),
     );
@@ -227,7 +253,10 @@ const uncheckedCommands = oncePerHistory((history): readonly Cause[] => {
   return [...late, ...habits.filter(({ code }) => code !== late[0]?.code)];
 });
 
-/** Work without the lock is a bug even if no rival happened to enter. */
+/**
+ * Finds work that went on without the lock: after a refused renewal, or after an early release. That is a bug even if
+ * no rival happened to enter.
+ */
 const unprotectedWork = oncePerHistory((history): readonly Cause[] =>
   [...groupBy(holdsOf(history), ({ resource }) => resource).values()].flatMap((holds) => {
     const ignored = holds.flatMap((hold) => ignoredRefusal(history, hold) ?? []);
@@ -249,7 +278,8 @@ function releaseInFirstHalf(history: History, hold: Hold): Cause | undefined {
   const [enteredMs, leftMs] = [hold.granted.atMs, hold.believedUntil.atMs];
   const key = decisiveKey(history, hold, Math.min((enteredMs + leftMs) / 2, leftMs - RELEASE_REPLY_MS));
   if (key?.end.kind !== "deleted" || !isKeyFor(history, key, hold.resource)) return undefined;
-  // Late lines shift a section, but do not make it longer than its lease.
+  // A leave line that is merely printed late also seems to follow the release. But such a delay shifts both lines, and
+  // does not make the section longer than its lease. So the section must be about twice as long as the key's life.
   if (leftMs - enteredMs < 2 * (key.toMs - key.fromMs) + RELEASE_REPLY_MS) return undefined;
   const cause = lossOf(history, hold, key.toMs);
   return cause?.code === "early-release" ? cause : undefined;
@@ -265,7 +295,8 @@ const indexOf = oncePerHistory((history) => {
   return {
     lives: groupBy(lives, ({ value }) => value),
     byKey,
-    // The expiry that follows a SETNX is no renewal.
+    // The keys that were renewed. A key needs two writes with an expiry, because the PEXPIRE after a SETNX is part of
+    // the acquire.
     renewed: new Set(
       lives.flatMap((key) =>
         writesOf(history, key).filter((one) => one.expiresInMs !== null).length > 1 ? key.resource : [],
@@ -316,7 +347,8 @@ function lossOf(history: History, hold: Hold, atMs: number): Cause | undefined {
     const isInTime = hold.believedUntil.atMs <= key.toMs + STAMP_ERROR_MS;
     return unchecked(history, last) ?? (isInTime ? undefined : ended("released"));
   }
-  // A node stamps a command after it has run it, so a key can seem to have a little time left.
+  // The key was overwritten. A node stamps a command after running it, so a key that had just expired can seem to have
+  // a little time left. Only a key with clearly more time left counts as replaced.
   if (end.kind === "overwritten" && end.remainingMs > Math.min(ttlOf(history, hold) / 4, FAULT_DELAY_MS))
     return ended("replaced");
   const overstay = proven(history, "overstay", overstayOf(history, hold, key));
@@ -327,7 +359,10 @@ function lossOf(history: History, hold: Hold, atMs: number): Cause | undefined {
     : proven(history, "loss", factOfLoss(history, hold, key));
 }
 
-/** A real failover has downtime, so only the fault tells it from a restart. An older history has only the fault's id. */
+/**
+ * Whether the key was lost in a failover. On real servers a failover has downtime, just as a restart does, so only the
+ * kind of the fault tells them apart. If a stored history lacks the kind, it is taken from the fault's id.
+ */
 function wasFailedOver(history: History, { end, node, toMs }: KeyLife): boolean {
   const applied = eventsOf(history, "fault-applied").find(
     ({ nodes, atMs }) => nodes.includes(node) && atMs >= toMs,
@@ -337,7 +372,8 @@ function wasFailedOver(history: History, { end, node, toMs }: KeyLife): boolean 
 }
 
 function overstayOf(history: History, hold: Hold, key: KeyLife): Overstay {
-  // A finite job ends sooner or later, but a leader that misses its loss stays for as long as the fault lasts.
+  // A job ends by itself, so some overlap after a lost lock is unavoidable. A leader never ends by itself: if it misses
+  // its loss, it runs beside its successor for as long as the fault lasts. So rivals are counted only for leaders.
   const rivals =
     leaderships(history)
       .get(hold.resource)
@@ -357,7 +393,10 @@ function overstayOf(history: History, hold: Hold, key: KeyLife): Overstay {
   };
 }
 
-/** The holds of each resource whose lock is renewed, and is given up only after a fault or when its instance ends. */
+/**
+ * The holds of the resources that are used for leader election. Such a lock is renewed, and its holder gives it up only
+ * after a fault or when its instance ends.
+ */
 const leaderships = oncePerHistory((history): ReadonlyMap<string, readonly Hold[]> => {
   const ends = eventsOf(history, "worker-finished");
   const endsByItself = (hold: Hold): boolean => {
@@ -373,12 +412,15 @@ const leaderships = oncePerHistory((history): ReadonlyMap<string, readonly Hold[
   };
   const isRenewed = (hold: Hold): boolean =>
     keysOf(history, hold).some((key) => writesOf(history, key).length > 1);
-  // Older histories do not record when an instance ends.
+  // Without `worker-finished` events, a shutdown looks like the end of a job. So such a history has no leaders.
   const byResource = groupBy(ends.length === 0 ? [] : holdsOf(history), ({ resource }) => resource);
   return new Map([...byResource].filter(([, holds]) => holds.some(isRenewed) && !holds.some(endsByItself)));
 });
 
-/** A jump can take effect after its timestamp. The key that it expired then seems to be overwritten. */
+/**
+ * A clock jump can take effect shortly after its timestamp. By the lab's computation the key is then still alive when a
+ * rival sets it, so it seems to be overwritten. This corrects its end to an expiry by that jump.
+ */
 function withLateJump(history: History, key: KeyLife): KeyLife {
   const jump = eventsOf(history, "clock-jumped").find(
     ({ node, atMs }) => node === key.node && atMs <= key.toMs && key.toMs <= atMs + FAULT_DELAY_MS,
@@ -405,10 +447,11 @@ function noticeOf(history: History, hold: Hold, key: KeyLife): Overstay["notice"
   const refusals = indexOf(history).refusals.get(hold.id) ?? [];
   const refusal = refusals.find(({ atMs }) => decisiveKey(history, hold, atMs) !== undefined);
   const paused = pauses(history, hold);
-  // After a pause, a library may see on its own clock that the lock has expired, and send no renewal.
+  // The holder could know of its loss once a renewal was refused. Without a refusal, it could know at the end of its
+  // pause, because a library can see on its own clock that the lock has expired.
   const atMs = refusal?.atMs ?? paused.find((one) => meets(one, { fromMs: key.toMs, toMs: key.toMs }))?.toMs;
   if (atMs === undefined) return undefined;
-  // During a link fault, the refusal may not have reached the holder.
+  // Time under a link fault does not count against the holder, because the refusal may not have reached it.
   const workedMs = remainderMs(hold, atMs, [...paused, ...linkFaults(history, hold)]);
   return {
     atMs,
@@ -439,7 +482,8 @@ function hindranceOf(history: History, hold: Hold, key: KeyLife): Lapse["hindran
   const { toMs } = key;
   const unrenewed = { fromMs: writesOf(history, key).at(-1)?.atMs ?? key.fromMs, toMs };
   const paused = pauses(history, hold);
-  // An earlier pause is no excuse if the work outlasts the TTL without it.
+  // If the work outlasts the TTL even without its pauses, an earlier pause is no excuse. Only a pause at the expiry is
+  // one then.
   const isTooLong = remainderMs(hold, unrenewed.fromMs, paused) >= ttlOf(history, hold);
   if (paused.some((pause) => meets(pause, isTooLong ? { fromMs: toMs - FAULT_DELAY_MS, toMs } : unrenewed)))
     return "pause";

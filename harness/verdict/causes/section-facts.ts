@@ -10,11 +10,14 @@ import { formatMs, listOf } from "../checker.ts";
 export interface SectionFacts {
   /** A section that began without a valid lease. */
   readonly entry: Entry;
-  /** A section that went on after its lease had lost its majority. It says how the lease ended. */
+  /** A section that went on after its lease had lost its majority. This fact says how the lease ended. */
   readonly lapse: Lapse;
-  /** The same section. It says how long the holder went on, although it could have known of the loss. */
+  /**
+   * Also a section that outlasted its lease. This fact says how long the holder went on after it could have known of
+   * the loss.
+   */
   readonly overstay: Overstay;
-  /** Two overlapping sections under different keys, of which neither passed from one holder to the other. */
+  /** Two sections of one resource that overlapped because their holders locked different keys. */
   readonly keys: KeyPair;
   /** A key without a TTL that no rival took from its paused holder. */
   readonly stuck: StuckKey;
@@ -29,9 +32,9 @@ export interface Entry extends Fact {
   /** The nodes that had stored the instance's latest attempt or lease. Empty if it had none. */
   readonly voters: readonly NodeName[];
   readonly quorum: number;
-  /** The last of those keys to expire before the section began. */
+  /** The last of those nodes' keys that expired before the section began, if any did. */
   readonly expired?: KeyLife | undefined;
-  /** That key had been renewed, so it was a lease and not a slow attempt. */
+  /** Whether the `expired` key had been renewed. If so, it belonged to a real lease, and not to a slow attempt. */
   readonly wasRenewed?: boolean;
   /** The faults and the rival that kept the instance from the lock, as clauses. */
   readonly obstacles?: readonly string[];
@@ -55,11 +58,14 @@ export interface Overstay extends Fact {
   readonly hold: Hold;
   readonly key: KeyLife;
   readonly ttlMs: number;
-  /** The refused renewal, or else the end of the pause, after which the holder could know; and its time at work since. */
+  /**
+   * When the holder could first know of its loss: at a refused renewal, or else at the end of its pause. `workedMs` is
+   * how long it went on working after that.
+   */
   readonly notice:
     | (Fact & { readonly atMs: number; readonly isRefusal: boolean; readonly workedMs: number })
     | undefined;
-  /** How long a leader, whose section never ends by itself, ran beside its successors. */
+  /** For a leader, whose section never ends by itself: how long it went on working while a successor worked too. */
   readonly besideMs: number | undefined;
 }
 

@@ -39,7 +39,7 @@ export const comparesNoValue = (history: History): boolean =>
       (event.by !== undefined && changeOf(history, event).check === "none"),
   );
 
-/** A counter as owner value repeats when a node loses its data. */
+/** Explains an owner value that repeats because it comes from a counter, and a node lost that counter with its data. */
 export function lostCounter(hold: Hold, run: KnownRun): Cause | undefined {
   const { history } = run;
   const [first, second] = /^\d+$/.test(hold.value ?? "") ? sharersOf(history, hold) : [];
@@ -47,7 +47,8 @@ export function lostCounter(hold: Hold, run: KnownRun): Cause | undefined {
   const lost = keysOf(history, first)
     .filter((key) => (sendersOf(history, key)[0] ?? first.worker) === first.worker)
     .find((key) => wasRetakenAfterLoss(history, key));
-  // No owner value saves a lease whose key is lost.
+  // The value repeated because the node lost the first holder's key during its lease. A unique value would not have
+  // saved that lease, so the lost key is the cause.
   if (lost !== undefined) return causeOf("loss", lossOf(history, first, lost), run);
   return losesCounter([first, second], run) ? sharing([first, second], true, run) : undefined;
 }
@@ -64,7 +65,10 @@ function wasRetakenAfterLoss(history: History, key: KeyLife): boolean {
   return set?.kind === "key-set" && set.cause === "command" && set.atMs < expiryMs;
 }
 
-/** Whether both held the lock on the same keys, or the release of the first deleted the keys of the second. */
+/**
+ * Whether sharing a value did harm. Either both holds had the lock at once on the same keys, or the first one's release
+ * deleted the keys of the second.
+ */
 function didHarm(history: History, first: Hold, second: Hold): boolean {
   if (first.granted.seq > second.granted.seq) return false;
   const grantedMs = second.granted.atMs;

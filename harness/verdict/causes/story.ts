@@ -34,7 +34,7 @@ interface Line {
   readonly seq: number;
   readonly actor: string;
   readonly text: string;
-  /** The lightest lines are dropped from a story that is too long. */
+  /** How much the line matters. If a story is too long, the lines of least weight are dropped. */
   readonly weight: number;
 }
 
@@ -61,7 +61,10 @@ export function storyOf(run: KnownRun, seqs: readonly number[]): readonly string
 
 const byTime = (left: Line, right: Line): number => left.atMs - right.atMs || left.seq - right.seq;
 
-/** A step can be reached in several ways. It keeps its greatest weight. */
+/**
+ * Removes duplicates. The same line may be collected both as context and as cited evidence, and then keeps the greater
+ * weight.
+ */
 function distinct(lines: readonly Line[]): Line[] {
   const lightestFirst = lines.toSorted((left, right) => left.weight - right.weight);
   return [...new Map(lightestFirst.map((line) => [`${line.seq} ${line.actor} ${line.text}`, line])).values()];
@@ -76,7 +79,7 @@ function callerNotes(lines: readonly Line[]): readonly string[] {
 
 function stepsBehind(history: History, seqs: readonly number[]): readonly Line[] {
   const { events, holds } = cite(history, seqs);
-  // The calls of a service are inferred: nobody saw them begin or succeed.
+  // A service's calls are not shown. Nobody observed them: the lab only inferred them from the keys.
   const ids = events.flatMap((event) => ("call" in event && hasCalls(history.header) ? event.call : []));
   const calls = callsOf(history).filter(({ id }) => ids.includes(id));
   const blockers = calls.flatMap((call) => blockersOf(history, call));
@@ -152,7 +155,12 @@ function writeLines(history: History, command: Command): readonly Line[] {
   return [{ atMs: events[0].atMs, seq: events[0].seq, actor: sender, text, weight: CONTEXT }];
 }
 
-/** A round, with its read and its transaction, and with the end of its acquire or of the call that it outlived. */
+/**
+ * The lines for a round, and for what belongs with it:
+ * - the separate read that came before it;
+ * - the other commands of its transaction;
+ * - the return of its acquire or, if it was sent outside any call, the return of the worker's previous call.
+ */
 function roundLines(history: History, round: Round): readonly Line[] {
   const { worker, call, commands, writes } = round;
   const hasRead = writes.some(({ by }) => by?.read === "separately" || by?.read === "watched");
@@ -234,7 +242,10 @@ const KEY_ENDS: Partial<Record<KeyLife["end"]["kind"], string>> = {
   evicted: "was evicted",
 };
 
-/** The ends of a lease's keys that no command caused, if they came before the harm or during the lease. */
+/**
+ * The lines for keys of this lease that ended without a command, as by expiry or a crash. They are shown if they ended
+ * before the harm or, for a cited hold, during its lease. If the lease outlived them, its own end gets a line too.
+ */
 function endLines(
   history: History,
   hold: Hold,

@@ -9,7 +9,10 @@ import { eventsOf } from "../../model/history/events-of.ts";
 import type { History } from "../../model/history/history.ts";
 import { type Cause, causeOf } from "./cause.ts";
 
-/** `chaos` records `key-found` during a pause only if it has waited in vain for a rival to take the key. */
+/**
+ * Finds a key that would block the lock for ever. `chaos` pauses the holder of a key without a TTL, and waits for a
+ * rival to take it. It records `key-found` during that pause only if no rival did, so that event is the proof.
+ */
 export function stuckKeys(history: History): readonly Cause[] {
   for (const { value, node, atMs, expiresInMs } of eventsOf(history, "key-found")) {
     const pause = workerPauses(history).find(({ fromMs, toMs }) => fromMs < atMs && atMs <= toMs);
@@ -23,7 +26,10 @@ export function stuckKeys(history: History): readonly Cause[] {
   return [];
 }
 
-/** Whether a rival read an old key without a TTL and took it over, as with a deadline in the value. That is its expiry. */
+/**
+ * Whether a rival read a key without a TTL, and took it when over half of its lease had passed. Some locks keep the
+ * deadline in the value and work this way. The takeover then counts as the key's expiry, and not as an overwrite.
+ */
 export function wasTakenOver(history: History, key: KeyLife, leaseMs: number): boolean {
   const change = endingOf(history, key);
   const writes = writesOf(history, key);

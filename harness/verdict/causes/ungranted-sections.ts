@@ -1,6 +1,7 @@
 /**
- * Explains the sections of a chaos run that began without a lease. Their grant has `votes`: none, or those of the attempt
- * or the expired lease that the instance took for a grant.
+ * Explains the sections of a chaos run that began without a lease. The history gives such a section a grant with
+ * `votes`. The list is empty if the instance had no key at all. Otherwise it names the nodes of a failed attempt or an
+ * expired lease, which the instance mistook for a valid lock.
  */
 import { keyLives, livesOf } from "../../evidence/keys/key-lives.ts";
 import { writesOf } from "../../evidence/keys/natural-expiry.ts";

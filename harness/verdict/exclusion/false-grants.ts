@@ -13,7 +13,10 @@ import { type Evidence, formatMs, listOf } from "../checker.ts";
 
 type GrantEvent = EventOf<"acquire-granted"> | EventOf<"extend-granted">;
 
-/** `remainingMs()` is read right after the stamp; both clocks are rounded. */
+/**
+ * A client reads `remainingMs()` just after the event's timestamp, and both are rounded. So this much is not a false
+ * claim.
+ */
 const ROUNDING_MS = 1;
 
 export function findFalseGrants(history: History): readonly Evidence[] {
@@ -36,7 +39,10 @@ function grantedCount(votes: readonly Vote[]): number {
   return count;
 }
 
-/** Late votes only add to the count, so a shortfall also existed at the decision. */
+/**
+ * The recorded votes may include some that arrived after the client had decided. Those can only raise the count. So if
+ * the recorded votes are too few, they were also too few at the decision.
+ */
 function withoutQuorum(event: GrantEvent, votes: readonly Vote[], quorum: number): Evidence {
   const granted = votes.filter(({ kind }) => kind === "granted").map(({ node }) => node);
   const who = granted.length === 0 ? "no node" : `${listOf(granted)} only`;
@@ -86,9 +92,13 @@ function evidenceOf({ worker, hold, atMs, seq }: GrantEvent, what: string, code 
 }
 
 /**
- * Finds extensions whose quorum was reached after the lease ended. A lock that reports no votes may wait that long for
- * the replies, if its keys did not lapse: the time until it returns is not part of the lease. Skips locks that report no deadline, and holds
- * whose deadline moved, because their round trips were measured on a faulty clock.
+ * Finds extensions that reached their quorum only after the lease had ended.
+ *
+ * A lock that reports no votes is excused if its keys never expired. It only waited long for the replies, and the time
+ * until its extension returned does not count as part of the lease.
+ *
+ * Two kinds of hold are skipped. A hold without a reported deadline has nothing to compare with. A hold whose deadline
+ * moved measured its round trips on a faulty clock.
  */
 export function findLateExtensions(history: History): readonly Evidence[] {
   if (!hasEvent(history, "extend-granted")) return [];
@@ -131,7 +141,7 @@ function evaluate(
     .flatMap((vote) => (vote.kind === "granted" ? [vote.roundTripMs] : []))
     .sort((left, right) => left - right)
     .slice(header.quorum - 1);
-  // The commands were sent no earlier than the invocation.
+  // The quorum was reached no earlier than this, because the commands cannot have been sent before the call began.
   const decidedMs = Math.max(invokedMs + decisiveMs, event.undecidedAtMs ?? 0);
   if (decidedMs < deadlineMs) return [];
   return [

@@ -26,8 +26,11 @@ export function emptyIntervalTable(rowCount: number): IntervalTable {
 }
 
 /**
- * Overlapping rows of different owners, ordered by the later start; no more than `pairsMax`. Empty intervals
- * overlap nothing, unless `areShortened`: an interval that uncertainty has emptied still overlaps one that surrounds it.
+ * Finds pairs of overlapping rows that have different owners, ordered by the later start. Returns at most `pairsMax`
+ * pairs.
+ *
+ * An empty interval normally overlaps nothing. Set `areShortened` if the intervals were shortened to allow for clock
+ * uncertainty. An interval that became empty in that way did exist, so it still overlaps an interval that surrounds it.
  */
 export function findOverlappingRows(
   table: IntervalTable,

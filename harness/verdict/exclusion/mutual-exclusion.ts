@@ -31,7 +31,10 @@ export function checkActualOverlap(history: History): Verdict {
   return checkOverlap(history, QUERIES.actual);
 }
 
-/** The longest of the first overlaps that would count if the workers' clocks were exact. */
+/**
+ * Finds an overlap that the clock uncertainty may have hidden, by checking as if the workers' clocks were exact.
+ * Returns the longest among the overlaps that fit into one verdict.
+ */
 export function findApparentOverlap(history: History, checker: keyof typeof QUERIES): Evidence | undefined {
   const verdict = checkOverlap(history, QUERIES[checker], 0);
   if (verdict.kind !== "invalid") return undefined;
@@ -70,7 +73,10 @@ interface Rows {
   readonly owners: number[];
 }
 
-/** Compares holds by their ids: values and tokens of two holds can be equal. */
+/**
+ * Finds overlaps between different holds. A hold is known by its id, because two holds can have the same value or
+ * token.
+ */
 function checkOverlap(history: History, query: OverlapQuery, apartMs = workersApartMs(history)): Verdict {
   const holds = holdsOf(history);
   if (holds.length === 0) return unknown("no worker ever held a resource");
@@ -94,7 +100,7 @@ function checkOverlap(history: History, query: OverlapQuery, apartMs = workersAp
 
 /** Sweep state for one resource. */
 interface Queue {
-  /** Holds that began before an earlier one ended, and those earlier ones. No others can overlap. */
+  /** The holds that may overlap: each hold that began before an earlier one had ended, and those earlier ones. */
   readonly candidates: Hold[];
   /** The latest hold, if it began after all others had ended. */
   alone: Hold | undefined;

@@ -36,7 +36,8 @@ function outerSpans(history: History): Spans {
     const event = history.events[index];
     if (event === undefined) continue;
     if (event.kind === "release-returned") releasedMs.set(event.hold, event.atMs);
-    // A release that never returned may not have reached the nodes.
+    // Events are read backwards, so a return of this release would have been seen already. A release that never
+    // returned may not have reached the nodes, so its hold has no end.
     if (event.kind === "release-invoked" && !releasedMs.has(event.hold)) releasedMs.set(event.hold, Infinity);
     if (event.kind === "acquire-granted") {
       row -= 1;

@@ -51,13 +51,16 @@ const HUNG_AFTER_MS = 5_000;
 function hasHung(call: Call, history: History): boolean {
   if (call.returned !== undefined || !eventsOf(history, "story-ended").some(({ cause }) => cause === "limit"))
     return false;
-  // An acquire that retries until it succeeds has not hung while others take turns. The probe comes too late to be one of them.
+  // Find the last time at which the call had a reason to wait. That is the last fault or, for an acquire, the last
+  // grant: a waiter may keep losing while others take turns. The probe's grant does not count, because the probe runs
+  // only at the end.
   const turns = call.kind === "acquire" ? (["acquire-granted"] as const) : [];
   const calmMs =
     eventsAmong(history, ["fault-applied", "fault-healed", ...turns]).findLast(
       (event) => !("worker" in event) || event.worker !== PROBE,
     )?.atMs ?? 0;
-  // A call without a time limit waits for as long as a fault lasts.
+  // A lock without timeouts waits for as long as a fault lasts. If a fault never ended, the call is late but has not
+  // hung.
   const isHeldUp = [
     ...workerPauses(history).filter(({ worker }) => worker === call.worker),
     ...linkOutages(history).filter(({ workers }) => workers.includes(call.worker)),
@@ -109,7 +112,10 @@ function boundOf(call: Call, history: History): number {
   }
 }
 
-/** A token is useless after the TTL, so a client waits no longer. */
+/**
+ * The extra time that an acquire may take to get its fencing token. The token is useless after one TTL, so that is the
+ * limit.
+ */
 function tokenIssueMs({ fencing, ttlMs }: HistoryHeader): number {
   return fencing ? ttlMs : 0;
 }

@@ -36,7 +36,10 @@ export const NEEDS_EXACT_TIMES = "the API contract is checked only in simulation
 interface Rule {
   readonly property: NonNullable<Evidence["property"]>;
   readonly check: (client: Client) => Iterable<Breach>;
-  /** The drop-in entry keeps the promises of redlock 5, which lack this one. */
+  /**
+   * The rule does not apply to the drop-in entry. That entry makes only the promises of redlock 5, and this is not one
+   * of them.
+   */
   readonly exceptDropIn?: true;
 }
 
@@ -80,7 +83,8 @@ const RULES: Readonly<Record<string, Rule>> = {
 export const checkApiContract: Checker = (history, _demands, plan) => {
   if (plan?.strategy !== "coordinator") return notApplicable("it needs a plan for the strategy coordinator");
   if (history.header.backend !== "simulated") return notApplicable(NEEDS_EXACT_TIMES);
-  // `settling` reports an aborted run, whose calls were cut short. A breach of safety before that still counts.
+  // If the run was aborted, its calls were cut short, and the liveness rules would blame them wrongly. `settling`
+  // reports the abort. The safety rules still apply to what happened before it.
   const isAborted = findAbort(history) !== undefined;
   const rules = Object.entries(RULES).filter(([, { property }]) => !isAborted || property === "safety");
   const clients = plan.workers.map((worker) => new Client(worker, history, plan));

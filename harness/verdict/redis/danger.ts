@@ -1,6 +1,9 @@
 /**
- * The `danger` checker. If at most N - q nodes block other clients during a lease, a quorum is free to grant the
- * lock again. This is a violation even if no other client tried. So is a vote of a quarantined node.
+ * The `danger` checker: during a lease, no other client may be able to acquire.
+ *
+ * For example, W1 holds A, B and C of five nodes, and C restarts empty. C, D and E would now grant the lock to anyone.
+ * That is a violation even if no other client asks. In general, more than N - quorum nodes must block other clients
+ * throughout a lease. Counting the vote of a quarantined node is a violation too.
  */
 import {
   type Evidence,
@@ -69,13 +72,20 @@ export function findDangers(history: History, holds: readonly Hold[]): readonly 
 const certainDangersOf = (history: History, holds: readonly Hold[]): readonly Danger[] =>
   dangersOf(history, holds).filter((danger) => !restsOnValues(history, danger));
 
-/** The spans in which a lease was unprotected only if the lab has read its keys correctly. */
+/**
+ * The spans in which a lease seems unprotected, but may be protected by keys that the lab cannot read. They become
+ * leads.
+ */
 export const findDoubtfulSpans = (history: History): readonly (SpanMs & { readonly hold: Hold })[] =>
   dangersOf(history, holdsOf(history))
     .filter((danger) => restsOnValues(history, danger))
     .map(({ support: { hold }, fromMs, toMs }) => ({ hold, fromMs, toMs }));
 
-/** Whether enough nodes had a key that the holder's worker wrote, with a value or a command that the lab cannot read. */
+/**
+ * Whether the danger may be only apparent. A foreign lock may rewrite its key with a value that the lab cannot relate
+ * to the hold, or with a command that the lab does not know. This is true if such keys would be enough to protect the
+ * lease.
+ */
 function restsOnValues(
   history: History,
   { support: { hold }, steps: [step], fromMs, toMs }: Danger,
@@ -112,7 +122,10 @@ function dangersOf(history: History, holds: readonly Hold[]): readonly Danger[] 
     .filter((danger) => !isObserverLag(history, danger));
 }
 
-/** A grant proves that its keys existed. Key lives account for that only if the lock reported its value. */
+/**
+ * Whether a danger at the start of a lease is only the observer's delay. A real node's timestamp for a key can be later
+ * than the grant. key-lives.ts corrects that if the lock reported its value, so this handles the locks that did not.
+ */
 function isObserverLag(history: History, { support: { hold }, fromMs, toMs }: Danger): boolean {
   const { nodeStampUncertaintyMs } = history.header;
   if (nodeStampUncertaintyMs === 0 || hold.grant.value !== undefined || fromMs !== hold.granted.atMs)
@@ -145,7 +158,10 @@ function unprovenDanger({ fromMs, toMs, support }: Danger): Verdict {
   );
 }
 
-/** @param blockersMax the number of nodes that a quorum can do without. */
+/**
+ * Joins the consecutive steps in which too few nodes blocked a rival.
+ * @param blockersMax N - quorum. If no more nodes than this block, the others can form a quorum.
+ */
 function dangersIn(support: HoldSupport, blockersMax: number): readonly Danger[] {
   const dangers: Danger[] = [];
   for (const step of support.steps) {

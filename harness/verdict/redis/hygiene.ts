@@ -60,7 +60,10 @@ function findWrongChanges(history: History): readonly Evidence[] {
   return [...touches, ...overwrites].sort((left, right) => left.fromMs - right.fromMs);
 }
 
-/** The fast path: a checked extension, or a checked delete that no lease with this value outlasts. */
+/**
+ * A quick test that clears most commands. An extension is right if it presented the key's value. So is a delete, if
+ * every lease with that value has ended.
+ */
 const isPlainlyRight = (history: History, event: EventOf<"key-raised" | "key-deleted">): boolean =>
   event.claimedValue === event.value &&
   (event.kind === "key-raised" ||
@@ -82,7 +85,8 @@ function wrongTouch(history: History, change: KeyChange): Evidence | undefined {
   if (check !== "value" && !(check === "atomic" && isByOwner(change)))
     return evidenceOf("foreign-change", change, `without a value check${lease}`);
   if (did === "extended" || isRewritten(history, change.key)) return undefined;
-  // A library that retries inside its acquire may undo an attempt and use the value again.
+  // The delete came before the grant. A library may undo one attempt and use the same value for the next, which is
+  // harmless. So a foreign lock is blamed only if such a delete really left the lease unprotected.
   if (isEarlier && !hasVotes && !wasUndone(history, hold)) return undefined;
   const code = event.seq < hold.granted.seq ? "reused-value" : "early-delete";
   return evidenceOf(code, change, `with the owner's value${lease}`);
@@ -110,7 +114,8 @@ function wrongOverwrite(history: History, key: KeyLife): Evidence | undefined {
   if (change === undefined || key.end.kind !== "overwritten") return undefined;
   if (key.end.remainingMs <= history.header.nodeStampUncertaintyMs || lapseOf(history, key) !== undefined)
     return undefined;
-  // A holder may rewrite its own key, and a client that has read a key may take it if its lease is over.
+  // A foreign lock may overwrite a live key in two cases. A holder may rewrite its own key. A rival that has read the
+  // key may take it once the holder's lease is over, as with a deadline in the value.
   const isInLease = change.hold !== undefined && isLeased(history, change.hold, change.event);
   const isBlind = change.check === "none" && !isByOwner(change);
   const isAllowed = isRewritten(history, key) || !(isInLease || isBlind);
@@ -144,7 +149,10 @@ function ownerOf(history: History, value: string): string {
 // Leaks. A key that remains after its lease or attempt ended is a leak, unless its owner died or the delete may
 // have been lost. A key without expiry is always a leak.
 
-/** Cleaning up after a fault is a safeguard, but a release that deletes nothing without any fault is broken. */
+/**
+ * Whether releases returned, but no key was ever deleted in a run without faults. A key that stays after a fault shows
+ * only a missing safeguard. A release that deletes nothing on healthy nodes is a bug.
+ */
 export const neverReleases = (history: History): boolean =>
   hasEvent(history, "release-returned") &&
   !hasEvent(history, "key-deleted") &&
@@ -196,7 +204,10 @@ function whyLeaked(found: Found, history: History): string | undefined {
   return `${key}, with ${left}${hold === undefined ? "" : `; its lease had ended at ${formatMs(fromMs)} ms`}`;
 }
 
-/** `Infinity` if its acquire is still open, or its lock expired without a release and may leave keys to expire. */
+/**
+ * The time from which the owner should have deleted this key. It is `Infinity` in two cases: the acquire is still open,
+ * or the lease expired without a release, in which case the keys may be left to expire.
+ */
 function unusedSinceMs({ node, resource, value }: Found, hold: Hold | undefined, history: History): number {
   if (hold !== undefined) {
     const wasReleased = eventsOf(history, "release-invoked").some((release) => release.hold === hold.id);

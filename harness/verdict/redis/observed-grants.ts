@@ -17,11 +17,20 @@ import { longestTtlOf } from "../../evidence/keys/key-owners.ts";
 
 export type Grant = EventOf<"acquire-granted" | "extend-granted">;
 
-/** A lock may round the TTL, or subtract a margin from it. */
+/**
+ * An expiry of at least this share of the requested TTL is accepted, because a lock may round the TTL or subtract a
+ * margin.
+ */
 const TTL_SHARE_MIN = 0.9;
-/** A wrong unit gives a factor of 1000. A fixed TTL of the lock's own stays below half of that. */
+/**
+ * An expiry above this many TTLs shows a wrong unit. Confusing seconds with milliseconds gives a factor of 1000. A lock
+ * that ignores the requested TTL and uses a fixed one is assumed to stay below half of that.
+ */
 const TTL_FACTOR_MAX = 500;
-/** A thousandth of the TTL, rounded up to whole milliseconds. */
+/**
+ * An expiry below this share of the TTL shows a wrong unit. That mistake gives a thousandth, but rounding up to whole
+ * milliseconds can make it more.
+ */
 const WRONG_UNIT_SHARE = 0.01;
 
 export const grantsOf = oncePerHistory((history) =>
@@ -34,8 +43,9 @@ export function keysOf(history: History, hold: Hold | undefined): readonly KeyLi
 }
 
 /**
- * How the lease ran out, if the key was replaced when it was about one TTL old on its node's clock. A key with a longer
- * expiry, or none, may hold its deadline in its value.
+ * Recognises an overwrite that is really an expiry. Some locks keep the deadline in the value, and give the key a
+ * longer expiry or none. A rival replaces such a key once it is about one TTL old on the node's clock. Returns the kind
+ * of expiry in that case, and otherwise `undefined`.
  */
 export function lapseOf(history: History, key: KeyLife): LifeEnd | undefined {
   const { node, end, toMs } = key;
@@ -57,7 +67,10 @@ export function lapseOf(history: History, key: KeyLife): LifeEnd | undefined {
 const observedHolds = (history: History): readonly Hold[] =>
   holdsOf(history).filter(({ hasInferredExpiry, value }) => hasInferredExpiry && value !== undefined);
 
-/** Successful calls that the keys do not support. With a reported deadline, most of them show as unprotected leases. */
+/**
+ * Finds successful calls that the keys on the nodes do not support. Most of these checks are only for grants without a
+ * deadline. If the lock reports a deadline, the same mistakes show as an unprotected lease.
+ */
 export function findUnsupportedGrants(history: History): readonly Evidence[] {
   return observedHolds(history).flatMap((hold) => [
     ...findRetake(history, hold).filter((retake) => !mayBeReported(history, hold, retake)),
@@ -74,8 +87,9 @@ export function findUnsupportedGrants(history: History): readonly Evidence[] {
 }
 
 /**
- * Grants by exactly half of the nodes. Those keep out a majority, but not a rival with the same lock, which accepts the
- * other half. A grant by fewer nodes shows as an unprotected lease.
+ * Finds grants by exactly half of the nodes, such as two of four. Two keys keep a correct rival from its quorum of
+ * three, so the lease does not look unprotected. But a rival with the same faulty lock accepts the other two nodes. A
+ * grant by fewer than half does show as an unprotected lease.
  */
 export function findGrantsByHalf(history: History): readonly Evidence[] {
   const { hasVotes, hasReadableKeys } = knownOf(history);
@@ -155,14 +169,18 @@ export function possibleVoters(history: History, grant: Grant): readonly NodeNam
   const missed = eventsAmong(history, ["node-down", "node-up"]).filter(
     ({ atMs }) => nodeStampUncertaintyMs > 0 && atMs >= fromMs && atMs <= toMs + schedulingGraceMs,
   );
-  // A node also answers yes to an unchecked extension of another owner's key.
+  // If the lock extends without an owner check, a node with a rival's key answers yes too. That is a different bug,
+  // which `hygiene` reports, so such a node counts as a voter here.
   const others = (seen.length < quorum ? eventsOf(history, "key-raised") : []).filter(
     ({ atMs, value, claimedValue }) => claimedValue !== value && atMs >= fromMs && atMs <= toMs,
   );
   return nodes.filter((name) => [...seen, ...missed, ...others].some(({ node }) => node === name));
 }
 
-/** Delays and clock faults can make an absolute expiry short. */
+/**
+ * Whether no fault came before the grant. A lock may set an absolute expiry, which a delay or a clock fault makes look
+ * too short.
+ */
 function isUndisturbed(history: History, grant: Grant): boolean {
   return eventsOf(history, "fault-applied").every(({ atMs }) => atMs > grant.atMs);
 }
@@ -187,7 +205,10 @@ function wrongExpiry(grant: Grant, ttlMs: number, expiresInMs: number): readonly
   );
 }
 
-/** A short expiry that the lock renews in time does no harm. */
+/**
+ * Finds a call that set a shorter expiry than the requested TTL. It counts only if the lease then really expired early,
+ * because a short expiry does no harm if the lock renews it in time.
+ */
 function findShortExpiry(history: History, grant: Grant, hold: Hold): readonly Evidence[] {
   const { atMs, ttlMs } = requestOf(history, grant);
   const longestMs = Math.max(...expiriesSetBy(history, grant, hold));
@@ -211,7 +232,10 @@ export function findLongExpiries(
   );
 }
 
-/** Expiries in another unit than the requested TTL. A long one does its harm even if its call never returns. */
+/**
+ * Finds expiries that were set in the wrong unit, such as seconds for milliseconds. A long expiry is found from the key
+ * alone, because it blocks others even if its call never returns.
+ */
 export function findWrongUnits(history: History): readonly Evidence[] {
   const short = observedHolds(history).flatMap((hold) =>
     (grantsByHold(history).get(hold.id) ?? []).flatMap((grant) => {
@@ -224,7 +248,11 @@ export function findWrongUnits(history: History): readonly Evidence[] {
   return [...findLongExpiries(history, TTL_FACTOR_MAX * longestTtlOf(history)), ...short];
 }
 
-/** Retaken keys whose loss the lock may have reported in a way that its wrapper does not pass on. */
+/**
+ * Finds keys that expired and were set again, where the lab cannot tell whether the lock reported the loss. The library
+ * may have reported it, while the user's wrapper has no `signal` to pass that on. These become leads, and not
+ * violations.
+ */
 export const findUnheardLosses = (history: History): readonly (readonly [Hold, Evidence])[] =>
   observedHolds(history).flatMap((hold) =>
     findRetake(history, hold)
@@ -232,7 +260,12 @@ export const findUnheardLosses = (history: History): readonly (readonly [Hold, E
       .map((retake) => [hold, retake] as const),
   );
 
-/** Whether the wrapper has no way to report a loss, and the key was set again by the command that acquires. */
+/**
+ * Whether the library may have noticed the loss and acquired anew, unseen by the lab. Three things must be true:
+ * - The lease is not one that lasts until the lock reports a loss.
+ * - No successful extension had begun by then. That call could have reported the loss.
+ * - The key was set again by the same command that acquires.
+ */
 function mayBeReported(history: History, hold: Hold, { seqs, toMs }: Evidence): boolean {
   const hasExtended = (grantsByHold(history).get(hold.id) ?? []).some(
     (grant) => grant.kind === "extend-granted" && requestOf(history, grant).atMs <= toMs,
@@ -247,7 +280,10 @@ function mayBeReported(history: History, hold: Hold, { seqs, toMs }: Evidence): 
   return hold.grant.deadlineMs !== null && !hasExtended && isAcquiring;
 }
 
-/** A renewal that sets the keys again after they expired hides from the holder that others may have held the lock. */
+/**
+ * Finds a renewal that set the keys again after they had expired. Others may have held the lock in between, and such a
+ * renewal hides that from the holder.
+ */
 function findRetake(history: History, hold: Hold): readonly Evidence[] {
   const owned = ownedGrant(history, hold.grant);
   if (owned === undefined) return [];
@@ -276,7 +312,10 @@ function findRetake(history: History, hold: Hold): readonly Evidence[] {
   ];
 }
 
-/** Whether a write at this time can only be a renewal of the hold that the lock treated as a success. */
+/**
+ * Whether a write at this time must have been a renewal of this hold, and the lock treated it as a success. It is false
+ * if the write may belong to another acquire, or if the lock reported a loss.
+ */
 function isSilentRenewal(history: History, hold: Hold, atMs: number): boolean {
   const { worker, value, grant } = hold;
   if (holdsOf(history).some((other) => other.value === value && other.worker !== worker)) return false;
@@ -294,7 +333,8 @@ function isSilentRenewal(history: History, hold: Hold, atMs: number): boolean {
   if (last !== undefined)
     return last.kind === "extend" && last.returned !== undefined && last.returned.code === undefined;
   const wasReported = eventsOf(history, "belief-ended").some((ended) => ended.hold === hold.id);
-  // An earlier attempt with the same value can arrive late.
+  // If the worker's link was faulty before the grant, this write may be an earlier attempt with the same value that
+  // arrived late.
   const wasDelayed = linkOutages(history).some(
     ({ workers, fromMs }) => workers.includes(worker) && fromMs <= grant.atMs,
   );

@@ -38,8 +38,9 @@ export function checkProgress(history: History): Verdict {
 const livesByResource = oncePerHistory((history) => groupBy(keyLives(history), ({ resource }) => resource));
 
 /**
- * Each key blocks for one TTL at most, but not on a node that granted the call's only attempt. If no keys were
- * recorded, one may be left at the start of the span.
+ * The spans in which keys on the nodes excuse the call's failure. Each key excuses for one TTL at most. If the call
+ * made only one attempt, a key on a node that granted that attempt excuses nothing. If no keys were recorded at all,
+ * one key is assumed to exist at the start of the span.
  */
 function blockingKeys({ call, span }: Opportunity, history: History): readonly SpanMs[] {
   const ttlMs = longestTtlOf(history);
@@ -72,11 +73,15 @@ function isUnsuccessful({ returned }: AcquireCall): boolean {
   return returned === undefined || returned.code === "contended" || returned.code === "unavailable";
 }
 
-/** A call needs one retry delay and one round, unless it was unblocked from start to end. */
+/**
+ * Whether the call should have succeeded within the span. A waiter needs one retry delay and one round to notice that
+ * the lock is free. If nothing blocked the call from its start to its end, it needs no such time.
+ */
 function hasTimeEnough({ call, span }: Opportunity, history: History): boolean {
   const { retryCapMs, nodeTimeoutMs, schedulingGraceMs } = history.header;
   const isWholeCall = span.fromMs === call.invoked.atMs && span.toMs === call.returned?.moment.atMs;
-  // A queued caller makes no attempt while another one is ahead of it, even if that one is between retries.
+  // The shortcut is only for a worker with one caller. A queued caller makes no attempt while another caller is ahead
+  // of it, even if that other caller is only waiting to retry.
   if (isWholeCall && !hasOtherCallers(call, history)) return true;
   return span.toMs - span.fromMs > retryCapMs + nodeTimeoutMs + schedulingGraceMs;
 }

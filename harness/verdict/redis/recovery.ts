@@ -68,8 +68,11 @@ export function findFailedProbe(history: History, plan?: RunPlan): readonly Evid
 }
 
 /**
- * The probe starts when the run is calm, so its failure counts. That does not hold for a probe that started at its bound
- * or on an event, nor for that of an older schedule, which started at a fixed time. So the history must show the calm.
+ * Whether the probe had a fair chance. The *probe* is a last worker that tests whether the lock can still be acquired.
+ *
+ * It normally starts when the run is calm: all faults have ended, and the other workers have finished. But it may also
+ * start because its wait for calm ran out, on an event, or at a fixed time in a stored schedule. So its failure counts
+ * only if the history shows that the faults had ended and that no other holder was in the way.
  */
 function wasCalm(
   { invoked, returned, resource }: AcquireCall,
@@ -84,7 +87,8 @@ function wasCalm(
         : atMs + (forMs ?? (planned && faultDurationMs(planned)) ?? 0);
     }),
   ];
-  // The keys of other callers may outlast their leases by one TTL.
+  // Another holder's keys may outlast its lease by one TTL. So any lease within the last TTL of the probe's wait is an
+  // excuse.
   const toMs = returned?.moment.atMs ?? Infinity;
   const lastTry = { fromMs: Math.max(invoked.atMs, toMs - longestTtlOf(history)), toMs };
   const isInUse = holdsOf(history).some(
@@ -106,7 +110,8 @@ function factsOf(history: History, timelineEndMs: number): Facts {
     acquires: acquiresOf(history),
     timelineEndMs,
     impaired: (worker) => [
-      // A worker is no longer impaired in the instant that the reconnect allowance ends.
+      // The window starts exactly when the time to reconnect ends, and `touches` counts a shared endpoint. So the span
+      // is shortened a little, or every worker would count as impaired at the start of the window.
       ...disconnectedSpans(worker, history).map(({ fromMs, toMs }) => ({
         fromMs,
         toMs: toMs - CONNECTED_MS,
@@ -136,9 +141,11 @@ function evaluate(disruption: Disruption, facts: Facts): Outcome {
 }
 
 /**
- * A key is stranded if its owner was paused, dead, without a quorum or cut off from its node. It can collide with
- * every retry of a healthy worker, so the bound restarts when it is gone. Keys that are rolled back at once, and
- * keys that a healthy owner leaves behind, do not count.
+ * The time at which the last stranded key is gone. For example, W2 sets two keys and is paused before it can undo them.
+ * Those keys can defeat every retry of a healthy worker, so the time limit starts again when they are gone.
+ *
+ * A key is *stranded* if its owner was paused, dead, without a quorum, or cut off from the key's node. A key that is
+ * undone at once does not count. Nor does a key that a healthy owner leaves behind.
  */
 function endOfStrandedKeys({ resource, overAtMs }: Disruption, window: Window, facts: Facts): number {
   const { history, lives, impaired } = facts;
@@ -202,7 +209,8 @@ function eligibleCalls(resource: string, window: Window, facts: Facts): readonly
     const isWaiting = span.fromMs < window.fromMs && span.toMs >= window.toMs;
     if (span.fromMs < window.fromMs && !isWaiting) return false;
     if (call.returned?.code === "aborted" && !isWaiting) return false;
-    // It may wait for another resource, or be queued behind a call that does. `progress` checks such calls.
+    // This worker has a call for several resources. That call may be waiting for another resource, and the worker's
+    // other calls may be queued behind it. So they prove nothing here, and `progress` checks them instead.
     if (calls.some((own) => own.worker === call.worker && partsOf(own, facts.history).length > 1))
       return false;
     // A round that could not finish within the window proves nothing.

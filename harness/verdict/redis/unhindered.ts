@@ -20,7 +20,10 @@ export interface Hindrances {
   readonly unhindered: (call: AcquireCall, untilMs: number) => readonly SpanMs[];
 }
 
-/** A fault that starts in the instant a call ends may have ended it. */
+/**
+ * An impairment is taken to begin this much earlier. If a fault starts in the instant in which a call fails, it may be
+ * the cause.
+ */
 const TOUCH_MS = 0.001;
 
 export const hindrancesOf = oncePerHistory(readHindrances);
@@ -60,7 +63,8 @@ function rivalsByCall(history: History): ReadonlyMap<string, readonly SpanMs[]> 
       (other) => endOf(other) >= call.invoked.atMs,
     );
     for (const other of active) {
-      // A local queue must make progress, unless a caller in it waits for another resource too.
+      // Callers of one process wait in a local queue and cannot split the vote, so they are no excuse for each other.
+      // The exception is a call for several resources, which may hold up the queue while it waits for another resource.
       const isSingle = (one: AcquireCall): boolean => partsOf(one, history).length === 1;
       if (other.worker === call.worker && isSingle(call) && isSingle(other)) continue;
       if (!areOfDifferentCallers(call, other)) continue;
@@ -91,8 +95,11 @@ function impairmentsOf(worker: WorkerId, history: History): readonly SpanMs[] {
 }
 
 /**
- * If no client records a loss of data on the node, each one quarantines it for one maximum TTL from when it notices. After
- * a restart, it writes nothing until then. It notices a failback with a write, or says so in a vote.
+ * The quarantines that a worker keeps in its own memory. If no client writes a guard key after a node has lost its
+ * data, each client quarantines the node for one maximum TTL from when it notices the loss.
+ * - After a restart, the client writes nothing to the node during its quarantine. So its first write marks the end.
+ * - After a failback, the client notices only when it writes. The quarantine counts from the first call that reports
+ *   it, or else from that write.
  */
 function ownQuarantines(worker: WorkerId, history: History): readonly GuardSilence[] {
   const { longestLifetimeMs, nodeTimeoutMs } = history.header;

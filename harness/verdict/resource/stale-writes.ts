@@ -1,7 +1,10 @@
 /**
- * The `stale` checker: the resource must not accept a write from an older holder. Holds are ranked by the return
- * of the acquire, or by its deadline if earlier, so a late return does not make a hold newer. A read that carries
- * a token counts like a write.
+ * The `stale` checker: the resource must not accept a write from an older holder after one from a newer holder. A read
+ * that carries a fencing token counts like a write.
+ *
+ * Holds are ordered by the return of their acquire. But an acquire may return after its deadline, for example after a
+ * pause, when a rival has already taken over. Such a hold is ordered by its deadline, so that the late return does not
+ * make it the newer one.
  */
 import type { EventOf } from "../../model/history/event.ts";
 import { eventsAmong, eventsOf, hasEvent } from "../../model/history/events-of.ts";
@@ -61,7 +64,10 @@ function staleAmong(evaluated: readonly Access[], history: History): readonly Ev
   return evidence;
 }
 
-/** Ranks within `apartMs` of each other cannot be ordered. */
+/**
+ * Checks one accepted write against the newest hold and the highest token so far. Two holds within `apartMs` of each
+ * other cannot be ordered, because their clocks may differ by that much.
+ */
 function evaluate(accepted: Accepted, newest: Newest, apartMs: number): readonly Evidence[] {
   const [rank, newestRank] = [rankOf(accepted.hold), rankOf(newest.byRank.hold)];
   if (isBefore(rank, newestRank) && (apartMs === 0 || newestRank.atMs - rank.atMs > apartMs)) {
@@ -118,8 +124,9 @@ function evidenceOf(stale: Accepted, newer: Accepted, because: string): Evidence
   };
 }
 
-// Lost updates. Every acknowledged write must be on the `basedOn` chain of the last write. A blind write replaces
-// everything on purpose, so earlier writes are not checked.
+// Lost updates. A write's `basedOn` names the write that its worker had read. Following `basedOn` back from the last
+// write gives a chain, and an acknowledged write that is not on that chain was lost. A write without a preceding read
+// replaces everything on purpose, so the writes before it are not checked.
 
 type Write = EventOf<"write-judged">;
 

@@ -34,7 +34,9 @@ export function checkTokenOrder(history: History): Verdict {
 function tokenHoldsByResource(history: History): ReadonlyMap<string, readonly TokenHold[]> {
   const tokenHolds = holdsOf(history).flatMap((hold) => {
     if (hold.fencingToken === undefined) return [];
-    // A lock without a deadline hands out its token even if its keys have expired. The token belongs to their time.
+    // A lock that reports no deadline may return its token after its keys have expired, when a rival already has a
+    // higher one. The token was issued while the keys were alive. So the hold is placed in their last millisecond, and
+    // not at its return.
     const { grant, firstDeadlineMs, granted } = hold;
     if (grant.deadlineMs === undefined && hold.hasInferredExpiry && firstDeadlineMs < granted.atMs) {
       return {

@@ -20,7 +20,10 @@ const RESUME_TIMEOUT_COUNT = 20;
 /** The start-up probe is repeated, and waits for its answers, this long at most. */
 const PROBE_MS = 1100;
 
-/** After `waitMs`, a contended acquire has one node timeout each for the queue, its attempt and the check for data. */
+/**
+ * A contended acquire must return soon after `waitMs`. It may take three more node timeouts: one in the local queue,
+ * one for its last attempt, and one to check whether the blocking key is data and not a lock.
+ */
 export function* contendedWaits({ calls, plan, worker }: Client): Generator<Breach> {
   if (plan.faults.length > 0 || plan.deployment !== undefined || worker.client?.entry !== undefined) return;
   const boundMs = worker.waitMs + 3 * plan.settings.nodeTimeoutMs + PROMPT_MS;
@@ -29,7 +32,11 @@ export function* contendedWaits({ calls, plan, worker }: Client): Generator<Brea
       yield [call.invoked, `${call.id} waited for more than ${boundMs} ms`];
 }
 
-/** `contended` needs a vote that says so, unless a local caller was in the way. `unavailable` needs a cause. */
+/**
+ * The code of a failed acquire must be true. `contended` needs a node that answered "held", or no votes at all, which
+ * means that a caller of the same process was in the way. `unavailable` must not occur in a run without any fault or
+ * mismatch.
+ */
 export function* errorCodes({ history, plan, worker }: Client): Generator<Breach> {
   const { faults, deployment, settings, workers } = plan;
   const isAgreed = workers.every(
@@ -44,7 +51,10 @@ export function* errorCodes({ history, plan, worker }: Client): Generator<Breach
   }
 }
 
-/** By default, an acquire waits a tenth of its TTL for a quorum's replies. Queued callers may share older votes. */
+/**
+ * With the default timeout, an acquire must wait a tenth of its TTL, up to one second, before it gives up on silent
+ * nodes. Workers with several callers are skipped, because a queued caller may report the votes of an earlier attempt.
+ */
 export function* timeouts({ calls, history, worker, skipMs }: Client): Generator<Breach> {
   if (worker.client?.defaultTimeout !== true || worker.client.callers !== undefined) return;
   for (const { id, invoked, returned } of calls) {
@@ -80,7 +90,11 @@ export function* waits(client: Client): Generator<Breach> {
   }
 }
 
-/** The start-up probe refuses a replica, until an acquire has repeated the probe after the node's promotion. */
+/**
+ * Whether the client may believe that a node is a replica, which makes an acquire fail at once as `misuse`. The client
+ * learns that from its start-up probe. It keeps the belief after the node's promotion, until an acquire repeats the
+ * probe.
+ */
 function mayKnowReplica(client: Client, call: SpanMs): boolean {
   const { history, worker, calls } = client;
   const start = eventsOf(history, "worker-started").find((event) => event.worker === worker.id);
@@ -101,7 +115,7 @@ function decidedByMs(write: EventOf<"key-set">, history: History): number {
   return write.atMs + (isResume ? RESUME_TIMEOUT_COUNT : 1) * history.header.nodeTimeoutMs * SKEW_MAX;
 }
 
-/** A released or never granted value must go once its owner reaches the node. */
+/** Once a value is released or its attempt has failed, the client must delete it from every node that it can reach. */
 export function* unusedKeys(client: Client): Generator<Breach> {
   const { history, worker } = client;
   for (const { node, resource, value, fromMs, toMs, seqs } of keyLives(history)) {
@@ -109,7 +123,8 @@ export function* unusedKeys(client: Client): Generator<Breach> {
     // A restart or a failover can bring back a key whose delete was confirmed.
     const origin = history.events[seqs[0] ?? -1];
     if (origin?.kind !== "key-set" || origin.cause !== "command") continue;
-    // The readiness probe is left to expire, which a backward clock jump delays. It blocks no client.
+    // The key of the readiness probe is never deleted, because it expires after 1 ms. A backward clock jump can keep it
+    // for longer, but it blocks no client.
     if (resource === "redlock:ready" && origin.expiresInMs === 1) continue;
     if (ownersOf(history, value).some((owner) => owner !== worker.id)) continue;
     const hold = holdsByValue(history).get(value);
@@ -117,10 +132,12 @@ export function* unusedKeys(client: Client): Generator<Breach> {
     const span = spanFrom(toMs - CLEAN_UP_MS, CLEAN_UP_MS);
     if ((hold === undefined ? decidedByMs(origin, history) : (release?.atMs ?? Infinity)) > span.fromMs)
       continue;
-    // No reconnect tells the client that the errors have ended.
+    // If a delete gets an error reply, the client pauses before it repeats the delete. No reconnect tells it when the
+    // errors have ended, so the key may stay for that whole pause.
     const pause = { fromMs: span.fromMs - REPEAT_PAUSE_MS * SKEW_MAX, toMs };
     if (client.errors.some((one) => one.node === node && one.toMs >= fromMs && touches(one, pause))) continue;
-    // The drop-in entry sends each delete once.
+    // The drop-in entry never repeats a delete. So it is blamed only if it could reach the node for the key's whole
+    // life.
     if (client.reaches(node, client.isDropIn ? { fromMs: fromMs - PROMPT_MS, toMs } : span))
       yield [origin, `the unused key set on ${node} at ${formatMs(fromMs)} stayed until ${formatMs(toMs)}`];
   }

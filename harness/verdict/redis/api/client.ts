@@ -13,7 +13,10 @@ import { majorityOf } from "../../../model/plan/lab-settings.ts";
 import type { RunPlan } from "../../../model/plan/run-plan.ts";
 import type { WorkerPlan } from "../../../model/workload/worker-plan.ts";
 
-/** Several round trips on healthy links, but less than any generated node timeout. */
+/**
+ * A call counts as prompt within this time. It allows several round trips on healthy links, but is less than any node
+ * timeout that a generated schedule uses.
+ */
 export const PROMPT_MS = 15;
 /** Timers notice a suspension within this time. */
 const WAKE_UP_MS = 100;
@@ -21,7 +24,7 @@ const WAKE_UP_MS = 100;
 export const CLEAN_UP_MS = 250;
 /** The longest pause after a failed login. */
 const LOGIN_PAUSE_MS = 4000;
-/** Covers the generated rates of a worker's clock. */
+/** No generated schedule makes a worker's clock run faster or slower than by this factor. */
 export const SKEW_MAX = 1.06;
 /** The coordinator rounds each suspension up by this much. */
 const SUSPENSION_GRAIN_MS = 21;
@@ -32,7 +35,10 @@ export type Breach = readonly [at: Moment, sentence: string];
 
 export const isTargeted = (node: NodeName, { faults }: RunPlan): boolean =>
   faults.some(({ fault }) => "node" in fault && fault.node === node && fault.kind !== "back-up-node");
-/** True without faults too. All clients then use scripts. */
+/**
+ * Whether the plan has no faults other than these kinds, and uses the default deployment, in which all clients use
+ * scripts. It is also true for a plan without faults.
+ */
 export const hasOnly = ({ faults, deployment }: RunPlan, ...kinds: readonly FaultKind[]): boolean =>
   deployment === undefined && faults.every(({ fault }) => kinds.includes(fault.kind));
 export const endOf = ({ returned }: Call): number => returned?.moment.atMs ?? Infinity;
@@ -65,13 +71,13 @@ export class Client {
     );
   }
 
-  /** Of its own node list. */
+  /** The quorum that this worker needs. If it has its own node list, that is a majority of the list. */
   get quorum(): number {
     const { membership } = this.worker;
     return membership ? majorityOf(membership.length) : this.history.header.quorum;
   }
 
-  /** The locks that it sent. */
+  /** The locks that this worker transferred to others. */
   get transfers(): readonly Transfer[] {
     return [...transfersOf(this.history).values()].filter(({ sent }) => sent.worker === this.worker.id);
   }
@@ -93,7 +99,7 @@ export class Client {
       .map(({ fromMs, toMs }) => ({ fromMs, toMs: toMs + WAKE_UP_MS }));
   }
 
-  /** Includes the time to drain a slow link and to reconnect. */
+  /** When this worker could not use the node. Each span includes the time to drain a slow link and to reconnect. */
   outages(node: NodeName): readonly SpanMs[] {
     const drainMs = this.plan.faults.reduce(
       (sum, { fault }) => sum + (fault.kind === "slow-link" ? fault.latencyMs : 0),

@@ -19,10 +19,16 @@ import {
 /** Run ID, format version, node list, maximum TTL and durability, as every release must be able to read them. */
 const GUARD_FORMAT = /^\S+ 1 (\[.+\]) (\d+) (?:durable|volatile)$/;
 
-/** In the vote of a node that had no guard when it voted. That is no veto, even if another client claims it next. */
+/**
+ * A vote has this text if the node had no guard key when it voted. Such a vote reports no other node list, even if
+ * another client writes its own list to the node right afterwards.
+ */
 const LACKS_GUARD = "it needs a new guard";
 
-/** After a node has reported another node list, no lock is granted while a lock under that list may be valid. */
+/**
+ * A node may report that another client uses a different node list. That is a *veto*: this client must then grant no
+ * lock for as long as a lock under the other list may be valid.
+ */
 export function* conflicts(client: Client): Generator<Breach> {
   const { history, worker, plan, calls } = client;
   if (worker.client?.entry !== undefined) return;
@@ -33,10 +39,13 @@ export function* conflicts(client: Client): Generator<Breach> {
     const guard = guards.find((life) => life.node === node && life.fromMs <= atMs && atMs < life.toMs);
     const origin = history.events[guard?.seqs[0] ?? -1];
     const [, list = ownList, maxTtlMs] = GUARD_FORMAT.exec(guard?.value ?? "") ?? [];
-    // An earlier process's guard is only a refusal.
+    // A guard key that was reloaded from disk belongs to an earlier server process. The node then refuses, but does not
+    // veto.
     if (guard === undefined || list === ownList || origin?.kind !== "key-set" || origin.cause !== "command")
       return 0;
-    // The vote's own word counts only if the node may have been read before it got this guard.
+    // The vote may say that the node had no guard. That is believed only if the node could have been read before it got
+    // this guard. If the guard was there well before the call, and all links were healthy, the client must have seen
+    // it.
     const isSeen =
       guard.fromMs < call.fromMs - CLEAN_UP_MS &&
       plan.nodes.every((each) => client.reaches(each, { fromMs: guard.fromMs, toMs: atMs }));
@@ -60,7 +69,10 @@ export function* conflicts(client: Client): Generator<Breach> {
   }
 }
 
-/** A lock ends when a healthy node reports another node list, even if the others have made a quorum before. */
+/**
+ * A node may report another node list only after the other nodes have already granted the lock. The lock must then end
+ * promptly. This is checked only while all links are healthy.
+ */
 export function* lateConflicts(client: Client): Generator<Breach> {
   const { history, worker, plan } = client;
   if (worker.membership !== undefined || plan.deployment !== undefined) return;
@@ -76,7 +88,10 @@ export function* lateConflicts(client: Client): Generator<Breach> {
   }
 }
 
-/** The guard's writes, which the history does not attribute. They are checked once, with the first worker. */
+/**
+ * The writes to one of the guard's keys. The rules run once for each worker, but these writes are not attributed to a
+ * worker. So only the first worker gets them, and each is checked once.
+ */
 function guardWrites({ history, plan, worker }: Client, key: string): readonly EventOf<"key-set">[] {
   return worker === plan.workers[0]
     ? eventsOf(history, "key-set").filter(({ resource }) => resource === key)
@@ -97,7 +112,10 @@ export function* needlessQuarantines(client: Client): Generator<Breach> {
       yield [write, `${write.node} was quarantined although it had lost nothing`];
 }
 
-/** A vote reports no more of a quarantine than was left when its call began. Queued callers may share older votes. */
+/**
+ * A vote must not report a longer quarantine than was left when its call began. Workers with several callers are
+ * skipped, because a queued caller may report the votes of an earlier attempt.
+ */
 export function* quarantineLengths({ calls, history, plan, worker }: Client): Generator<Breach> {
   if (!hasOnly(plan, "fail-back", "flush-node") || worker.client?.callers !== undefined) return;
   const starts = eventsOf(history, "key-set").filter(({ resource }) => resource === QUARANTINE_KEY);
@@ -105,7 +123,8 @@ export function* quarantineLengths({ calls, history, plan, worker }: Client): Ge
     const event = returned && history.events[returned.moment.seq];
     if (event?.kind !== "acquire-failed" && event?.kind !== "acquire-granted") continue;
     const wrong = event.votes?.find((vote) => {
-      // Not the last one alone: a failback can bring an earlier quarantine back while the vote is under way.
+      // Take the latest end of all the node's quarantines, and not only that of the last one. A failback can bring an
+      // earlier quarantine back while the vote is under way.
       const endsMs = starts
         .filter(({ node, seq }) => node === vote.node && seq < event.seq)
         .map(({ atMs, expiresInMs }) => atMs + (expiresInMs ?? Infinity));
@@ -116,7 +135,10 @@ export function* quarantineLengths({ calls, history, plan, worker }: Client): Ge
   }
 }
 
-/** A client that trusts new nodes, and has them to itself while it starts, waits for no quarantine. */
+/**
+ * A client with `firstUse: "trust"` must not wait for a quarantine of new nodes. This is checked only if no other
+ * worker and no fault came before the client had started.
+ */
 export function* firstUse(client: Client): Generator<Breach> {
   const { calls, history, plan, worker } = client;
   const startOf = ({ startWhen }: WorkerPlan): number => (startWhen.kind === "at" ? startWhen.atMs : 0);

@@ -15,7 +15,10 @@ import { type Breach, type Client, hasOnly, PROMPT_MS, ROUNDING_MS, SKEW_MAX, sp
 
 const EXPIRY_GRAIN_MS = 2;
 
-/** A grant has a quorum and time left, less drift. An extension neither shortens nor revives a lease. */
+/**
+ * A grant must have a quorum, must come before its deadline, and must subtract the drift allowance. An extension must
+ * neither shorten a lease nor revive an expired one.
+ */
 export function* grants({ history, plan, worker, quorum, skipMs, isDropIn }: Client): Generator<Breach> {
   const { driftFactor } = history.header;
   const hasTrueClock = !plan.faults.some(({ fault }) => /worker-clock|suspend/.test(fault.kind));
@@ -30,7 +33,8 @@ export function* grants({ history, plan, worker, quorum, skipMs, isDropIn }: Cli
     if (yesCount < quorum) yield [event, `${event.call} succeeded with ${yesCount} votes`];
     if (Math.min(deadlineMs, beforeMs ?? Infinity) < atMs)
       yield [event, `${event.call} succeeded after the deadline`];
-    // As in redlock 5, an extension of the drop-in entry sets the time that is left.
+    // The drop-in entry may shorten a lease. As in redlock 5, its extension sets the remaining time, whatever that was
+    // before.
     if (!isDropIn && deadlineMs < (beforeMs ?? 0) - skipMs)
       yield [event, `${event.call} shortened the lease`];
     if (kind === "acquire-granted" && (event.remainingMs ?? 0) > worker.ttlMs * (1 - driftFactor) - 2)
@@ -43,7 +47,10 @@ export function* grants({ history, plan, worker, quorum, skipMs, isDropIn }: Cli
   }
 }
 
-/** The least time since the first command, and the fixed part of the drift allowance. Concurrent extensions mix their votes. */
+/**
+ * The time that the client must at least have subtracted from the TTL: its fastest round trip, plus the fixed 2 ms of
+ * the drift allowance. It is 0 if extensions may run concurrently, because a vote may then belong to another extension.
+ */
 function spentMs({ votes = [] }: EventOf<"acquire-granted" | "extend-granted">, worker: WorkerPlan): number {
   const timesMs = votes.flatMap((vote) => (vote.kind === "granted" ? vote.roundTripMs : []));
   const isMixed = worker.extendMs > 0 && (worker.client?.call !== undefined || worker.renews === true);
@@ -53,7 +60,10 @@ function spentMs({ votes = [] }: EventOf<"acquire-granted" | "extend-granted">, 
 const longestExtensionMs = (id: string, history: History): number =>
   Math.max(...eventsOf(history, "extend-invoked").map(({ hold, ttlMs }) => (hold === id ? ttlMs : 0)));
 
-/** At each grant, a quorum keeps the key until the deadline, plus drift. The holder need not stay that long to show it. */
+/**
+ * At each grant, a quorum of nodes must have a key that outlasts the deadline by the drift allowance. This rule
+ * compares the expiries directly, so it finds a wrong deadline even if the holder releases long before it.
+ */
 export function* deadlines({ history, plan, worker, quorum, holds }: Client): Generator<Breach> {
   if (plan.faults.some(({ fault }) => /clock|suspend/.test(fault.kind))) return;
   const ttlsMs = eventsAmong(history, ["acquire-invoked", "extend-invoked"])
@@ -125,7 +135,10 @@ export function* checkedWrites({ history, holds, worker }: Client): Generator<Br
 const endingOf = (hold: string, history: History): string | undefined =>
   eventsOf(history, "belief-ended").find((event) => event.hold === hold)?.reason;
 
-/** A release does not claim more than it knows. That of the drop-in entry claims only that the keys are gone. */
+/**
+ * The outcome of a release must be true. It is `expired` if the lease had already ended, and `released` only if a
+ * quorum answered. The drop-in entry is exempt, because its release claims only that the keys are gone.
+ */
 export function* releaseOutcomes({ history, worker }: Client): Generator<Breach> {
   const { quorum } = history.header;
   for (const event of eventsOf(history, "release-returned").filter((own) => own.worker === worker.id)) {
@@ -150,7 +163,8 @@ export function* releases(client: Client): Generator<Breach> {
     );
     if (failure !== undefined && hasOnly(client.plan, "fail-back"))
       yield [event, `the release of ${id} failed on ${failure.node} although it was healthy`];
-    // A hand-off is unconfirmed if its successor aborts.
+    // A release may hand the lock to the next local caller. If that caller aborts, the release is unconfirmed although
+    // the nodes are healthy. So workers that abort are skipped.
     const isCertain =
       hold.ending === "released" &&
       endingOf(id, client.history) === "released" &&
@@ -188,14 +202,15 @@ export function* promptCalls(client: Client): Generator<Breach> {
 export function* renewals(client: Client): Generator<Breach> {
   const { renews, maxHoldMs = Infinity, ttlMs } = client.worker;
   const { call, receives } = client.worker.client ?? {};
-  // A resume replaces `using`. Without scripts, a change of the TTL stops renewal.
+  // A worker that receives a transferred lock resumes it and does not call `using`, so it does not renew. A deployment
+  // without scripts is skipped too, because there a change of the TTL stops renewal.
   const isUsing =
     call?.endsWith("using") === true && (receives ?? client.plan.deployment?.scripts) === undefined;
   if (renews !== true && !isUsing) return;
   for (const hold of client.holds) {
     const heldMs = hold.believedUntil.atMs - hold.granted.atMs;
     if (!client.isSupported(hold, hold.believedUntil.atMs)) continue;
-    // A slow token source can leave too little time for a renewal.
+    // A very short lease is excused: a slow token source may have used up the time in which it could have been renewed.
     if (hold.ending === "expired" && heldMs > PROMPT_MS && heldMs * SKEW_MAX < maxHoldMs)
       yield [hold.granted, `${hold.id} was not renewed`];
     if (heldMs > (maxHoldMs + ttlMs) * SKEW_MAX)

@@ -25,14 +25,22 @@ const HAND_OFFS_MAX = 8;
 const STREAK_MS = 750;
 const TURN_MS = 30;
 
-/** Callers of the other entries have a coordinator each. A pause, a token fault or a resume changes the order. */
+/**
+ * The acquires that must keep the order of the local queue. There are none if the worker uses a compatibility entry,
+ * where each caller has its own coordinator. There are also none if a pause, a token fault or a resume may change the
+ * order.
+ */
 function queuedCalls({ pauses, worker, history }: Client): readonly AcquireCall[] {
   const { entry, tokenFault, receives } = worker.client ?? {};
   const isOrdered = pauses.length === 0 && (entry ?? tokenFault) === undefined && receives !== "resume";
   return isOrdered ? acquiresOf(history).filter((call) => call.worker === worker.id) : [];
 }
 
-/** A call whose wait is over leaves the queue before it checks whether a `held` key is data. It may die meanwhile. */
+/**
+ * The time until which the call was certainly in the local queue. That is usually its return. But a call that gives up
+ * on a `held` key first leaves the queue, and then checks whether the key is data. It returns up to one node timeout
+ * later, or never, if its worker is killed meanwhile.
+ */
 function queuedUntilMs(call: AcquireCall, { history, skipMs }: Client): number {
   const end = history.events[call.returned?.moment.seq ?? -1];
   const mayHaveRead =
@@ -45,7 +53,10 @@ function queuedUntilMs(call: AcquireCall, { history, skipMs }: Client): number {
   return Math.max(waitEndMs, endMs - history.header.nodeTimeoutMs * SKEW_MAX);
 }
 
-/** Only a waiter for several resources may be overtaken, and not at once if a local holder blocks it. */
+/**
+ * The callers of one process get a resource in the order in which they asked. Only a waiter for several resources may
+ * be overtaken. If a holder in the same process blocks that waiter, it keeps its place for at least `OVERTAKE_MS`.
+ */
 export function* queueOrder(client: Client): Generator<Breach> {
   const acquires = queuedCalls(client);
   for (const [index, call] of acquires.entries()) {
@@ -64,12 +75,17 @@ export function* queueOrder(client: Client): Generator<Breach> {
   }
 }
 
-/** The first holder does not block a free resource through a waiter that wants both. Later holders may, for longer. */
+/**
+ * A blocked waiter must not keep others from a free resource. For example, one caller holds X, a second waits for X and
+ * Y, and a third asks for Y alone. The third must overtake the second in time. This is checked only during the first
+ * hold, because a waiter may keep its place for longer behind later holders.
+ */
 export function* overtaking(client: Client): Generator<Breach> {
   const { history, plan } = client;
   const acquires = queuedCalls(client);
   const [head, ...behind] = acquires.filter(({ partOf }) => partOf === undefined);
-  // With only one waiter in between, the holder may be remote and the call may want several resources.
+  // The simplest case has three calls: the first asks for one resource, the second waits, and the third should
+  // overtake. Only there may the holder be in another process, and the third call ask for several resources.
   const isShort = head !== undefined && partsOf(head, history).length === 1 && behind.length === 2;
   const first = isShort
     ? holdsOf(history).find(({ resource }) => resource === head.resource)
@@ -106,7 +122,10 @@ export function* succession(client: Client): Generator<Breach> {
   }
 }
 
-/** With turn-taking, a process pauses once it has held a resource for 750 ms. A failed call may end its streak. */
+/**
+ * With turn-taking, a process that has held a resource for 750 ms in a row must pause, so that other processes get a
+ * turn. A failed call may reset that count, so only the holds before the first failure are checked.
+ */
 export function* turns({ worker, plan, holds, calls }: Client): Generator<Breach> {
   const { turnTaking, call, transfers, receives, tokenFault } = worker.client ?? {};
   if (turnTaking !== true || call === "try-acquire" || (transfers ?? receives ?? tokenFault) !== undefined)

@@ -7,7 +7,10 @@ import { keyLives } from "../../../evidence/keys/key-lives.ts";
 import type { Transfer } from "../../../evidence/leases/transfers.ts";
 import { type Breach, type Client, isTargeted, PROMPT_MS } from "./client.ts";
 
-/** A string is resumed or released at most once. A delete ignores the guard, so it may count a key that a restart brought back. */
+/**
+ * A transferred lock is resumed or released at most once. Releases count only if no fault hit a node. A restart can
+ * bring a deleted key back, and a second release then succeeds, because deletes ignore the restart guard.
+ */
 export function* consumedOnce({ transfers, plan }: Client): Generator<Breach> {
   const keepsDeletes = !plan.nodes.some((node) => isTargeted(node, plan));
   for (const { steps } of transfers) {
@@ -30,7 +33,10 @@ export function replacedBy({ seq, node, by }: EventOf<"key-set">, { events }: Hi
     : undefined;
 }
 
-/** A resume replaces the transferred value on a quorum, and a release deletes it there. A free key is no vote. */
+/**
+ * A resume must replace the transferred value on a quorum of nodes, and a release must delete it on a quorum. A node
+ * that no longer has the key does not count.
+ */
 export function* swaps({ transfers, history }: Client): Generator<Breach> {
   for (const event of transfers.flatMap(({ steps }) => steps.filter(({ step }) => step === "released"))) {
     const deletes = eventsOf(history, "key-deleted").filter(
@@ -52,7 +58,10 @@ export function* swaps({ transfers, history }: Client): Generator<Breach> {
   }
 }
 
-/** The commands that changed a transferred value on a node, except those that the sender may have had in flight. */
+/**
+ * The commands that changed a value's key after the value was transferred. A write that the sender may have sent before
+ * the transfer is left out.
+ */
 function changesAfter(
   { sent }: Transfer,
   client: Client,
