@@ -1,4 +1,7 @@
-/** Picks the lease that a fault hits. Its sender is the holder. */
+/**
+ * Chooses the lease that a fault should hit, and the moment. The holder is the instance that set the lease's key, or
+ * the last one that the lease was transferred to.
+ */
 import type { RandomStream } from "../model/random-stream.ts";
 import type { Instances } from "./instances.ts";
 import { endOf, type Lease, type Leases, median, ttlOf } from "./leases.ts";
@@ -29,17 +32,23 @@ interface Wish {
   readonly paceMs: number;
   /** The kinds of key that this fault has hit. */
   readonly hit: ReadonlySet<Lease["kind"]>;
-  /** A fault that has come too late is aimed at the start of a hold. */
+  /** How often this fault has come too late. After a miss, it is aimed at the very start of a lease. */
   readonly missCount: number;
   readonly accepts: (lease: Lease) => boolean;
 }
 
-/** How long to prefer a holder that is inside its section, and a kind of key that is new. Buffered lines never show one. */
+/**
+ * For this long, `aim` waits for an ideal target: a holder that is inside its section, on a kind of key that this fault
+ * has not hit yet. Then it takes any holder, because a service that buffers its lines never shows an open section.
+ */
 const CHOOSY_MS = 3000;
-/** Stands in for the hold of a lock that is left to expire. */
+/** The assumed time from grant to release, if no release has been seen. Some locks are always left to expire. */
 const FIRST_SPAN_MS = 20;
 
-/** Resolves when a lease is part of the way through its usual hold, or to undefined at `untilMs`. */
+/**
+ * Waits for a lease, and resolves part of the way through the time for which such a lease is usually held. Resolves to
+ * `undefined` if it finds none by `untilMs`.
+ */
 export async function aim(
   parts: AimParts,
   { random, untilMs, paceMs, hit, missCount, accepts }: Wish,
@@ -51,7 +60,8 @@ export async function aim(
     const lease = await instances.until(untilMs - sinceMs, () => {
       const all = targets.recent().filter(accepts);
       const unhit = all.filter(({ kind }) => kind.isLock && !hit.has(kind));
-      // A renewal in the middle of a hold will do if no hold begins.
+      // A lease that has just begun is best. A leader may never begin a new one, so after twice the usual time of a
+      // hold, a lease that has just been renewed will do.
       const isFresh = (one: Lease): boolean =>
         one.activeMs >= sinceMs && (one.fromMs >= sinceMs || nowMs() >= sinceMs + 2 * holdOf(one, all));
       return (unhit.length > 0 && nowMs() < choosyUntilMs ? unhit : all).findLast(
@@ -60,7 +70,8 @@ export async function aim(
     });
     if (lease === undefined) break;
     const holdMs = holdOf(lease, leases.recent());
-    // A long hold is hit early, so that the holder has work left when it learns of its loss.
+    // A hold that outlasts its TTL is hit within the first quarter of the TTL. The holder then still has work left when
+    // it learns of its loss, so the run shows whether it stops.
     const spanMs = holdMs > ttlOf(lease) ? ttlOf(lease) / 4 : holdMs || FIRST_SPAN_MS;
     await instances.until(
       lease.fromMs + spanMs * (0.1 + (missCount > 0 ? 0 : 0.6 * random.fraction())) - nowMs(),

@@ -1,4 +1,48 @@
-/** One chaos run: starts the servers and instances, injects faults, heals, verifies and cleans up. */
+/**
+ * Start here to read `harness/chaos`. This folder tests a whole service, and needs no access to its code. It starts
+ * several copies of the service, called *instances*, and injects faults while they take their locks.
+ *
+ * The lab cannot see the service's calls to its lock library. It has two other sources:
+ * - The commands that each instance sends to Redis. From these it derives *leases* (leases.ts). A lease here is one
+ *   instance's value under one key. It lasts from the write that reached a majority of the nodes until the release or
+ *   the expiry.
+ * - The enter and leave lines that each instance prints. Each pair is a *section*, short for critical section: the time
+ *   in which the instance did the protected work (service-log.ts).
+ *
+ * For example, with one node:
+ *
+ *      100 ms  W1 sends SET lock:orders a NX PX 1000
+ *      101 ms  W1 prints {"lock":"enter","resource":"orders"}
+ *      120 ms  the lab pauses W1 until 1400 ms
+ *     1200 ms  W2 sends SET lock:orders b NX PX 1000
+ *     1201 ms  W2 prints its enter line
+ *     1249 ms  W2 prints its leave line
+ *     1250 ms  W2 releases
+ *     1450 ms  W1 prints its leave line
+ *
+ *     instance   lease          section
+ *     W1         100 to 1100    101 to 1450
+ *     W2         1200 to 1250   1201 to 1249
+ *
+ * Nobody tells the lab that `lock:orders` is a lock, or that it guards `orders`. The lab learns the first from how the
+ * key is used (key-kind.ts), and the second from which leases accompany the sections (guards.ts). It then matches each
+ * section to its lease (grants.ts). A section with its lease is a *hold*, the unit that the checkers work on.
+ *
+ * Here W2's section lies inside W1's, so the `actual` checker reports an overlap. W1's lease expired during the pause,
+ * so the cause is `holder-paused`. That is a limit of every lease, and not a bug of the service.
+ *
+ * A run has five steps:
+ *
+ * 1. Start the servers and the instances, and wait for the first lock (instances.ts).
+ * 2. Inject one fault at a time (nemesis.ts). A fault tests little while nobody holds the lock, so each is aimed at a
+ *    lease (aim.ts).
+ * 3. Check that every instance locks again after the faults (recovery.ts).
+ * 4. Stop the instances, and run the user's `--verify` command.
+ * 5. Turn the record into a history, and have `harness/verdict` check it (verdict.ts). A run that has tested too little
+ *    has a *gap*, and is inconclusive (coverage.ts).
+ *
+ * This file drives those steps, and cleans up afterwards.
+ */
 import { join } from "node:path";
 import type { Backend } from "../backends/backend.ts";
 import { LiveCluster } from "../backends/real/live/live-cluster.ts";
@@ -38,7 +82,7 @@ export type ChaosOutcome = Pick<
 
 /** Further rounds of faults are skipped after this many key events, to bound memory. */
 const KEY_EVENTS_MAX = 500_000;
-/** A larger step of the wall clock makes the timestamps in lines unusable. */
+/** If the wall clock was stepped by this much during the run, the times in the service's lines are not used. */
 const CLOCK_STEP_MS = 1.5;
 /** A service may take this long to give up on its connection and shut down. */
 const EXIT_DELAY_MS = 5000;
@@ -129,13 +173,16 @@ class ChaosRun {
     }
     if (event.kind === "node-up") this.#downMs.delete(event.node);
     if ("node" in event && event.kind.startsWith("key-")) {
-      // A node runs a few more commands before the kill reaches it. Their keys are lost with it.
+      // A node runs a few more commands before the kill reaches it. Their events are moved to just before the
+      // `node-down`, so that their keys count as lost in the crash.
       const atMs = Math.min(event.atMs, (this.#downMs.get(event.node) ?? Infinity) - 0.001);
       this.#commands.record({ ...event, atMs });
     } else if ("fault" in event && event.fault.startsWith("errors"))
-      // A node that rejects writes is as useless to every instance as one that is cut off.
+      // A node that rejects writes is as useless as one that nobody can reach. Naming every instance in the event makes
+      // the checkers treat it as a link fault.
       this.#events.push({ ...event, workers: this.#cluster.instances });
-    // In a history a killed worker never returns, but an instance does. Its fault event remains.
+    // The checkers assume that a killed worker never returns, but a killed instance is started again. So
+    // `worker-killed` is dropped, and only the event of the fault records the kill.
     else if (event.kind !== "worker-killed") this.#events.push(event);
   }
 
@@ -183,7 +230,10 @@ class ChaosRun {
     this.#notes.push(...notes);
   }
 
-  /** An instance may notice a fault only at its next command, when its lease ends, or when it reconnects. */
+  /**
+   * Whether a recent fault can explain why this instance exited. The exit may come well after the fault, because an
+   * instance may notice it only at its next command, when its lease ends, or when it reconnects.
+   */
   #followsFault(id: string, bornMs: number): boolean {
     const sinceMs = this.#cluster.clock.nowMs() - this.#commands.pace.ms - this.#ttlMs() - EXIT_DELAY_MS;
     return this.#injections.periods.some(
@@ -286,12 +336,16 @@ class ChaosRun {
       seed: this.#request.settings.seed,
       settings: { ...plan.settings, ttlMs },
       faults: this.#injections.faults.slice(0, FAULTS_MAX),
-      // An incomplete run lacks this event, so `check` cannot pass its folder either.
+      // Only a run without a gap gets a `story-ended` event. The plan demands that event, so that a later `check` of an
+      // incomplete run's folder is inconclusive too.
       demands: { contention: false, events: [{ kind: "story-ended" }] },
     };
   }
 
-  /** The best of three readings, since the lab may be preempted between the two clocks. */
+  /**
+   * The wall-clock time at which the run's clock showed 0. If the lab is preempted between reading the two clocks, the
+   * result is too low. So this takes the highest of three readings.
+   */
   #readEpoch(): number {
     return Math.max(...[1, 2, 3].map(() => Date.now() - this.#cluster.clock.nowMs()));
   }

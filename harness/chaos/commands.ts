@@ -10,7 +10,10 @@ import { creationOf, type KeyChange, type Lease, Leases, type TimedEvent } from 
 import { Pace } from "./pace.ts";
 
 interface Command extends ClientCommand {
-  /** Equal for all calls of one script, or of one plain command. */
+  /**
+   * Identifies the kind of command, without its keys and values: a script's hash, or a command's name and whether it
+   * has NX.
+   */
   readonly signature: string;
   /** The names of the commands that its script has called so far. */
   readonly calls: string[];
@@ -31,22 +34,32 @@ const UNIQUE_LENGTH_MIN = 6;
 const SHARING_MAX = 100;
 
 export class Commands {
-  /** The leases so far. The nodes' events arrive interleaved, so these are good only for aiming. */
+  /**
+   * The leases so far, for aiming faults only. Events from different nodes do not arrive in order of time, so these
+   * leases may be slightly wrong. `finish` derives the exact ones.
+   */
   readonly leases: Leases;
   readonly pace = new Pace();
   readonly keyEvents: TimedEvent[] = [];
   readonly #lockKeys: readonly string[];
   readonly #contested = new Set<string>();
   readonly #running = new Map<NodeName, Command>();
-  /** The signatures that have renewed a lease. */
+  /**
+   * The signatures of the commands that have renewed a lease. If such a command changes nothing, a renewal was refused.
+   */
   readonly #renewals = new Set<string>();
   /** The commands that presented a lease's value and changed nothing. */
   readonly #idle = new Set<Command>();
-  /** The first value of the lease, for each key and value that a renewal wrote. */
+  /**
+   * Some locks write a new value with each renewal. This maps the key and each new value to the lease's first value.
+   */
   readonly #firstValues = new Map<string, string>();
   /** The database in which each key was seen first. */
   readonly #databases = new Map<string, number>();
-  /** The observer reports a compared SET as a delete and a new key. This is that delete, until the key follows. */
+  /**
+   * The observer reports a SET that compared the old value as two events: a delete, and then a new key. The delete
+   * waits here until the new key shows whether the two were only a renewal.
+   */
   #replaced: KeyChange | undefined;
 
   /** @param lockKeys the patterns of `--lock-key`. */
@@ -111,7 +124,8 @@ export class Commands {
     const refusing = new Map<Lease, Set<NodeName>>();
     for (const command of this.#idle) {
       const { worker, node, atMs, signature } = command;
-      // An error reply is not a refusal.
+      // During an `errors` fault, a renewal changes nothing because the node rejects every write. That does not tell
+      // the holder that it has lost the lock, so it is no refusal.
       const isError = faults.some(
         (one) => one.kind === "errors" && one.nodes.includes(node) && isDuring(one, atMs),
       );
@@ -134,7 +148,10 @@ export class Commands {
     return { ...event, resource: this.#nameOf(resource, database) };
   }
 
-  /** One name in two databases is two keys. */
+  /**
+   * The same name in two databases is two different keys. The first one seen keeps its name, and any other gets its
+   * database added.
+   */
   #nameOf(key: string, database: number): string {
     const isFirst = (this.#databases.get(key) ?? database) === database;
     return isFirst ? key : `${key} (database ${database})`;
@@ -146,7 +163,10 @@ export class Commands {
       .filter((key) => leases.lockKindOf(key) !== undefined);
   }
 
-  /** The leases whose key and value the command names. A value that others may have guessed counts only for its creator. */
+  /**
+   * The leases whose key and value are both among the command's arguments. Another instance may name a short or shared
+   * value by chance, or try to set it with NX. Such a value counts only if the lease's own instance sent the command.
+   */
   #presented(command: ClientCommand, leases: Leases): readonly Lease[] {
     const { args, worker, atMs } = command;
     return this.#keysOf(command, leases).flatMap((key) =>
@@ -164,13 +184,17 @@ export class Commands {
     );
   }
 
-  /** The sender's own lease, if the sender has just rewritten its value, as with a new deadline or a count of renewals. */
+  /**
+   * Some locks renew by writing a new value, for example with a later deadline or a count of renewals. If this write is
+   * such a renewal by the holder, returns the lease that it renews.
+   */
   #renewedBy(event: Extract<KeyChange, { kind: "key-set" }>): Lease | undefined {
     const held = this.leases.heldAt(event);
     if (held === undefined || event.by?.condition === "NX" || event.by?.worker !== held.worker)
       return undefined;
     if (event.by?.within === "script" && hasSameOwner(held.value, event.value)) return held;
-    // A conditional write that replaced nothing is a new acquire: the node had lost the key.
+    // A conditional write succeeds only on a missing key, unless it compared and replaced the old value. If it replaced
+    // nothing, the node had lost the key, and this is a new acquire.
     const hasReplaced = creationOf(event) !== "conditional" || this.#replaced !== undefined;
     const keepsTtl = held.hasTtl === (event.expiresInMs !== null);
     return held.worker !== undefined && held.creation === "conditional" && hasReplaced && keepsTtl
@@ -182,7 +206,11 @@ export class Commands {
     return this.#firstValues.get(`${key} ${value}`) ?? value;
   }
 
-  /** A script that read nothing before its call has presented no value, whatever its arguments. */
+  /**
+   * Replaces rewritten values with the lease's first value. Also drops `claimedValue` if the script has called nothing
+   * but this DEL or PEXPIRE. Such a script never read the key, so it compared nothing, even if the owner value is among
+   * its arguments.
+   */
   #withFirstValues(event: KeyChange, command: Command | undefined): KeyChange {
     const value = this.#firstValue(event.resource, event.value);
     if (!("claimedValue" in event)) return { ...event, value };

@@ -11,7 +11,10 @@ const NO_LOCK =
   "No lock appeared on the nodes. A lock is a key that is set conditionally, and then expires or is deleted by its creator. Make the service lock through REDIS_URL or REDIS_URLS.";
 const MAKE_THEM_MEET = "To make them meet, give all instances the same few resources.";
 const NAMES_MAX = 5;
-/** Instances that meet at fewer than this share of the keys do so by chance. */
+/**
+ * Two instances *meet* at a key if one asks for it while the other holds it. If they meet at less than this share of
+ * the keys, that is taken for chance, and not for real competition.
+ */
 const MEETING_SHARE = 0.05;
 
 export const blockedText = (key: string): string =>
@@ -28,7 +31,10 @@ export function whyNoLock(lockKeys: readonly string[] | undefined, leases: Lease
   return `${NO_LOCK} ${keys} Raise --timeout if the service starts slowly, locks on a schedule or quarantines new servers.`;
 }
 
-/** The gap that makes the sections' leases unusable, if any. It outranks doubts about lines, which it can cause. */
+/**
+ * Says why the lab could not follow the service's locks, if it could not. This reason is reported before any doubt
+ * about the lines. Without leases, lines look late even if they are not, so that doubt would mislead.
+ */
 export function missingLocks(
   { leases, keyEvents }: ChaosRecord,
   { grants, guarded }: Proof,
@@ -113,7 +119,11 @@ function withoutLines({ leases }: ChaosRecord): string {
   return `${checked} To check for overlaps and for work without the lock, print and flush {"lock":"enter","resource":"NAME"} and {"lock":"leave","resource":"NAME"}, or pass --verify.`;
 }
 
-/** Without a meeting, only the commands can show that a second instance would have been refused. */
+/**
+ * Says why the run has not shown that these keys exclude a second instance, if it has not. The best proof is that
+ * instances met at the keys. Otherwise the commands must show two things: the acquire is conditional, and every
+ * instance would use the same key for the same resource.
+ */
 function whyUntested(pairs: readonly Pair[], contested: ReadonlySet<string>): string | undefined {
   const leases = pairs.map(({ lease }) => lease);
   const keys = keysText(leases);
@@ -135,7 +145,8 @@ function followsFromResource(pairs: readonly Pair[]): boolean {
   const byResource = [...groupBy(pairs, ({ section }) => section.resource).values()];
   if (byResource.some((own) => countOf(own, ({ lease }) => lease.key) > 1)) return false;
   if (byResource.some((own) => countOf(own, workerOf) > 1)) return true;
-  // An id in a template may be the instance's own, unless another instance uses it too.
+  // No resource was locked by two instances, so compare the keys' templates. A further id in the template may be the
+  // instance's own, as in `lock:17:worker3`. The template counts only if it has no such id, or if two instances use it.
   const byTemplate = [...groupBy(pairs, ({ lease, section }) => templateOf(lease.key, section.resource))];
   return (
     byTemplate.length === 1 &&

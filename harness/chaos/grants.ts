@@ -1,4 +1,8 @@
-/** Finds the lease behind each critical section, among the leases that were granted or transferred to its instance. */
+/**
+ * Matches each critical section to the lease under which it ran. guards.ts has learnt which keys guard the section's
+ * resource. This file picks the best lease on those keys, among the leases that the section's instance created or
+ * received. A section for which there is none may have run without the lock.
+ */
 import { firstIndex } from "../model/binary-search.ts";
 import { groupBy } from "../model/group-by.ts";
 import type { NodeName } from "../model/history/event.ts";
@@ -17,9 +21,15 @@ export interface NodeObservations {
 
 export interface Ungranted {
   readonly section: ReportedSection;
-  /** The attempt, or the long expired lease, that the instance took for a grant. */
+  /**
+   * What the instance mistook for a valid lock, if anything: an attempt without a majority, or a lease that had long
+   * expired.
+   */
   readonly mistaken: Lease | undefined;
-  /** A late line, or a command that the lab could not attribute, may explain it. */
+  /**
+   * The section may have had a lease after all. Its line may have been late, or the lab may not know who sent a
+   * command.
+   */
   readonly isDoubtful: boolean;
 }
 
@@ -56,7 +66,7 @@ export class Grants {
     return this.groups.map(({ sections }) => sections.flatMap(pairsOf)).filter(({ length }) => length > 0);
   }
 
-  /** The groups of which no resource, and no similarly named one, was ever locked. */
+  /** The groups whose sections never had a lock. A group is left out if a resource with a similar name did have one. */
   get neverLocked(): readonly Group[] {
     const kindOf = ({ name }: Group): string => kindOfResource(name);
     const locked = new Set(this.groups.filter(({ guards }) => guards.length > 0).map(kindOf));
@@ -64,8 +74,9 @@ export class Grants {
   }
 
   /**
-   * The sections of locked resources that no grant preceded.
-   * @param isExact whether the lines have their own times. Otherwise a lease without a section excuses a later line.
+   * The sections that began without a lease, although their resource is locked at other times.
+   * @param isExact whether the lines have their own times. If they do not, a line may have arrived late, so an earlier
+   * lease that no section took can excuse it.
    */
   ungranted(isExact: boolean): readonly Ungranted[] {
     const neverLocked = new Set(this.neverLocked);
@@ -90,7 +101,8 @@ export class Grants {
     const isTransferred = sections.some(
       (one) => (this.#leases.get(one)?.worker ?? one.worker) !== one.worker,
     );
-    // If leases are often taken without a section, one of them says little about a late line.
+    // A *spare* is a lease that no section took. It may belong to a section whose line arrived late. But if the service
+    // often locks without printing a section, there is always a spare nearby, and it excuses nothing.
     const excusesLateLine = !isExact && spares.size <= missing.length + sections.length / 10;
     return missing.flatMap((section) => {
       const at = firstIndex(own, (lease) => !hasBegun(lease, section));
@@ -109,7 +121,11 @@ export class Grants {
     });
   }
 
-  /** A killed node may not report its last command. That was no grant if another holder stayed inside its lease. */
+  /**
+   * Whether the section may have had a lease that the lab missed, because the node was killed before it reported the
+   * command. That is ruled out if another instance was still working under its own lease on the resource, since the
+   * node would then have refused.
+   */
   #isAtCrash({ enter, resource }: ReportedSection, sections: readonly ReportedSection[]): boolean {
     const crash = this.#observed.faults?.find(
       ({ kind, fromMs }) =>
@@ -145,14 +161,22 @@ export class Grants {
     }
   }
 
-  /** The first difference decides, and less is better. */
+  /**
+   * Ranks a lease as the match for a section. Ranks are compared in order, and lower is better: the best guard first,
+   * then a lease that has not expired, is not released too early and is not yet taken, and last the closest fit in
+   * time.
+   */
   #ranksOf(pair: Pair, guards: readonly string[]): readonly number[] {
     const { lease, section } = pair;
     const flaws = [lease.expiresMs < section.enter.afterMs, !covers(pair), this.#uses.has(lease)];
     return [guards.indexOf(relationOf(pair)), ...flaws.map(Number), misfitMs(pair)];
   }
 
-  /** A lease admits its first section however late. A renewing holder needs up to one TTL to learn of its loss. */
+  /**
+   * Whether the section may count as running under this lease. The first section of a lease always may, however late it
+   * began. A further section must begin before the lease expires, not counting pauses and delays. A holder that renews
+   * gets one more TTL, because it may need that long to learn of its loss.
+   */
   #isUsable({ lease, section: { worker, enter } }: Pair): boolean {
     const pausedMs = (this.#observed.faults ?? [])
       .filter((one) => (one.kind === "pause" || one.kind === "latency") && affects(one, worker))
@@ -173,11 +197,13 @@ export class Grants {
       section.enter.afterMs <= attempt.expiresMs &&
       covers({ lease: attempt, section })
     ) {
-      // Further votes may follow the entry. Before a majority of them, the acquire was simply not awaited.
+      // The attempt is to blame if it never got a majority, or if it had its votes before the section began and some
+      // had expired. If its majority came only after the section began, the service simply did not await its acquire.
       const hadMajority = votersOf({ lease: attempt, section }).length >= majorityOf(attempt.kind.width);
       if (hadMajority || !isGranted(attempt)) return attempt;
     }
-    // A leader does many pieces of work under one lease.
+    // A leader runs many sections under one lease. If it goes on after that lease has expired, that lease is what it
+    // relied on.
     const lease = this.#previous.get(section);
     const isLeader = lease?.isRenewed === true && (this.#uses.get(lease) ?? 0) > 1;
     return isLeader && covers({ lease, section }) ? lease : undefined;
@@ -190,7 +216,8 @@ function mayExplain(
   { isExact, isTransferred }: Record<"isExact" | "isTransferred", boolean>,
 ): boolean {
   const { lease, section } = pair;
-  // A receiver that is cut off or killed never presents the value.
+  // Another instance's lease may have been transferred to this one. The lab sees a transfer only when the receiver
+  // presents the value, and a receiver that is cut off or killed never does.
   if (lease.worker !== section.worker) return (isTransferred || lease.worker === undefined) && covers(pair);
   return (
     lease.releasedMs < Infinity &&
@@ -208,7 +235,11 @@ const hasBegun = ({ fromMs }: Lease, { enter }: ReportedSection): boolean =>
 const covers = ({ lease, section: { enter, leave = enter } }: Pair): boolean =>
   leave.afterMs <= lease.releasedMs + KEY_STAMP_ERROR_MS;
 
-/** In each instance's order of entry. An expired lease counts if it is the instance's latest, or a fault came between. */
+/**
+ * For each section, the leases that its instance may have had when it entered. The sections are in each instance's
+ * order of entry. A released lease is no candidate. An expired lease still is one if it is the instance's latest, or if
+ * a fault may have delayed the instance since.
+ */
 function candidatesOf(
   sections: readonly ReportedSection[],
   { leases, faults = [] }: NodeObservations,

@@ -1,6 +1,13 @@
 /**
- * Learns from the run which keys guard a resource. An instance holds other keys too, such as a heartbeat, an idempotency
- * key or another task's lock, and none of those may excuse a section.
+ * Learns from the run which keys guard a resource. Such a key is called a *guard* here, which has nothing to do with
+ * the restart guard.
+ *
+ * During a section on `order:17`, an instance may hold `lock:17`, a heartbeat key, an idempotency key and another
+ * task's lock. Only `lock:17` protects the section. If the other keys counted, they would hide work that was done
+ * without the lock.
+ *
+ * So each pair of key and resource is reduced to a *relation*, such as "`lock:` followed by the resource's id". The
+ * relations that best accompany a resource's sections are its guards.
  */
 import { groupBy } from "../model/group-by.ts";
 import type { Lease } from "./leases.ts";
@@ -10,7 +17,10 @@ import type { ReportedSection } from "./service-log.ts";
 /** The leases that a section's instance may have had when it entered. */
 export type Candidates = ReadonlyMap<ReportedSection, readonly Lease[]>;
 
-/** The sections of one resource or, if it has too few to learn from, of similarly named ones. */
+/**
+ * The sections from which one set of guards is learnt. They are those of one resource. Resources with fewer than
+ * `GROUP_MIN` sections are pooled with those that have similar names.
+ */
 export interface Group {
   readonly name: string;
   readonly sections: readonly ReportedSection[];
@@ -31,11 +41,17 @@ interface Usage {
 }
 
 const GROUP_MIN = 5;
-/** A lock that is held in this share of the sections guards them, whatever inner locks they take. */
+/**
+ * A lock that is held during this share of a resource's sections is an outer lock, such as one around a whole batch. It
+ * guards those sections even if each also takes a lock of its own.
+ */
 const OUTER_SHARE = 0.9;
 const WEIGHTS = { lock: 1, conditional: 0.4, other: 0.1 };
 
-/** Equal for all pairs of key and resource that one line of a service's code would produce. */
+/**
+ * The key's name, with the resource's id replaced by `HOLE` and any other id by `*`. `lock:17` for `order:17` and
+ * `lock:18` for `order:18` have the same relation, because one line of the service's code produces both.
+ */
 export const relationOf = ({ lease, section }: Pair): string =>
   kindOfKey(templateOf(lease.key, section.resource));
 
@@ -60,12 +76,16 @@ export function misfitMs({ lease: { fromMs, releasedMs }, section: { enter, leav
   return Math.abs(enter.beforeMs - fromMs) + atEndMs;
 }
 
-/** Takes the best relation, and then those that mostly cover further sections, as a second code path does. */
+/**
+ * The relations that guard these sections, best first. After the best one, a further relation is added if most of its
+ * sections have no guard yet. That happens if a second code path locks the same resource with another key.
+ */
 function guardsOf(sections: readonly ReportedSection[], usage: Usage): readonly string[] {
   const pairs = sections.flatMap((section) =>
     (usage.candidates.get(section) ?? [])
       .map((lease) => ({ section, lease }))
-      // The times are too coarse to keep a short section from touching the lease before or after it.
+      // The times are coarse, so a short section may also seem to touch the lease before or after its own. A lease
+      // counts only if this section is its best fit, or if the two certainly overlap.
       .filter((pair) => usage.fits.get(pair.lease) === section || intersects(pair)),
   );
   const ranked = [...groupBy(pairs, relationOf)]
@@ -91,7 +111,8 @@ function guardsOf(sections: readonly ReportedSection[], usage: Usage): readonly 
       onKeys.some(({ kind, isRenewed }) => kind.isLock || isRenewed) &&
       reached.size >= OUTER_SHARE * group.size;
     if (!isOuter && !(isUsual && isFurther)) continue;
-    // An idempotency key fits each section better than the lock around a batch of them, but is no lock.
+    // A service may take one lock around a batch, and set an idempotency key for each section. The idempotency key fits
+    // each section better, but is no lock. So the outer lock goes first.
     const isLock = onKeys.some(({ kind }) => kind.isLock);
     if (isOuter && isLock && !hasLock) guards.unshift(relation);
     else guards.push(relation);
@@ -101,7 +122,11 @@ function guardsOf(sections: readonly ReportedSection[], usage: Usage): readonly 
   return guards;
 }
 
-/** A guard is taken anew for many sections, and has the same key whenever the resource is the same. */
+/**
+ * Scores a relation as a guard. A real guard uses the same key whenever the resource is the same, so only the most used
+ * key of each resource counts. Each lease on that key adds to the score, and adds most if the key is used like a lock.
+ * The score doubles if the key contains the resource's id.
+ */
 function rate(
   relation: string,
   pairs: readonly Pair[],

@@ -22,7 +22,10 @@ interface InjectionParts {
 export interface Strike {
   readonly lease: Lease;
   readonly forMs: number;
-  /** The holder to pause until the fault is in force, because a signal is quicker than a proxy or a server. */
+  /**
+   * A holder to pause until the fault is in force, so that it cannot release first. A pause is a signal, which takes
+   * effect sooner than a change to a proxy or a server.
+   */
   readonly pinned?: string | undefined;
   /** Called as soon as the hit is certain. */
   readonly onHit: () => void;
@@ -37,14 +40,20 @@ interface InForce {
 
 const pauseOf = (worker: string): Fault => ({ kind: "pause-worker", worker, forMs: 0 });
 
-/** A release shows in the record within this time. A short lease cannot spare all of it. */
+/**
+ * How long to wait for a release to show in the record, before a fault counts as a hit. For a short lease the wait is
+ * at most a tenth of the TTL.
+ */
 export const noticeMsOf = (lease: Lease): number => Math.min(MARGIN_MS / 2, ttlOf(lease) / 10);
 
 export class Injections {
   /** As they were injected, including those that missed. */
   readonly faults: PlannedFault[] = [];
   readonly periods: FaultPeriod[] = [];
-  /** When a node was last killed. Its keys are lost at that moment, long before its successor is ready. */
+  /**
+   * When a node was last killed. A restart or a failover counts as in force from then, because the keys are lost at the
+   * kill. The new server is ready only much later.
+   */
   nodeDownMs = -Infinity;
   readonly #parts: InjectionParts;
   #count = 0;
@@ -114,15 +123,16 @@ export class Injections {
     } finally {
       await heal();
     }
-    // The fault was over before a release could show.
+    // The fault was so short that a release just before it may not be in the record yet. Wait for that before counting
+    // a hit.
     if (await instances.until(noticeMs - forMs, missed)) return false;
     onHit();
     return true;
   }
 
   /**
-   * Pauses the holder while `body` runs. A paused holder does nothing, so `missed` is true once the record shows a
-   * release, a renewal or a leave line.
+   * Pauses the holder while `body` runs. `body` can call `missed` to ask whether the pause came too late. A paused
+   * holder does nothing, so a release, a renewal or a leave line in the record shows that the pause missed the lease.
    */
   paused<Value>(
     { lease, worker, section }: Target,

@@ -98,7 +98,10 @@ export class Instances {
     );
   }
 
-  /** A shorter hold is over before a fault reaches it. The engine needs some time to freeze a container. */
+  /**
+   * The shortest time for which a service must hold its lock so that a fault can hit it. A container needs longer,
+   * because the engine takes some time to freeze it.
+   */
   get holdMinMs(): number {
     return this.#options.image === undefined ? 10 : 100;
   }
@@ -162,7 +165,10 @@ export class Instances {
     for (const { log } of this.#running.values()) log.poll();
   }
 
-  /** As systemd and Docker do, ends the rest of the process group before the next start. */
+  /**
+   * Starts an instance again after it exited. Like systemd and Docker, this first kills what is left of its process
+   * group.
+   */
   async #restart(id: string, { service, log, bornMs, seenMs }: Running): Promise<void> {
     this.#options.onEnd(id);
     await service.kill();
@@ -173,7 +179,10 @@ export class Instances {
     if (this.#timers.length > 0) this.start(id, "exit");
   }
 
-  /** The command may be a restart loop of its own, in which the holder is a child process. */
+  /**
+   * Notes the exits of an instance's child processes. The user's command may be a script that restarts the real service
+   * in a loop. A holder can then die inside its section while the instance itself keeps running.
+   */
   #watchChildren(): void {
     for (const running of this.#running.values()) {
       const { service, log, children, seenMs } = running;

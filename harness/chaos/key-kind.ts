@@ -1,9 +1,24 @@
-/** Tells locks from a service's other keys, by how the keys of one kind are created and removed. */
+/**
+ * Tells locks from a service's other keys, such as cache entries, sessions, rate limits and idempotency keys.
+ *
+ * One key shows too little, so similar keys are counted together. `lock:17` and `lock:18` are both of the *kind*
+ * `lock:*`. A kind is a lock if its keys are created conditionally, have a TTL, are removed by their creator, and are
+ * otherwise left alone by the other instances.
+ */
 
-/** `unclear`: the reply may decide, as with INCR, or a script may have checked something else. */
+/**
+ * How a key was created:
+ * - `conditional`: with NX, or after a read in the same atomic step.
+ * - `blind`: by a plain write, which succeeds even if the key exists.
+ * - `unclear`: in another way. The client may decide from the reply, as with INCR, or a script may have checked another
+ *   key.
+ */
 export type Creation = "conditional" | "blind" | "unclear";
 
-/** An operator may clear a lock, or look at it, now and then. */
+/**
+ * One exception is tolerated for every so many ordinary uses, because an operator may look at a lock or clear it now
+ * and then.
+ */
 const USUAL_PER_STRAY = 20;
 
 export class KeyKind {
@@ -12,15 +27,23 @@ export class KeyKind {
   readonly isNamed: boolean;
   readonly created: Record<Creation, number> = { conditional: 0, blind: 0, unclear: 0 };
   /**
-   * Leases by the first instance that removed, replaced or renewed them: `own` is the holder, `late` had not yet released
-   * an earlier lease on the key, and `stranger` is any other.
+   * Counts the leases by who first removed, replaced or renewed them:
+   * - `own`: the holder.
+   * - `late`: an instance that had not released its earlier lease on the key, and may have thought that it still held
+   *   it.
+   * - `stranger`: any other instance.
    */
   readonly handled = { own: 0, late: 0, stranger: 0 };
-  /** Deletes and renewals that presented the key's value, and deletes that checked nothing in the same step. */
+  /**
+   * `checked` counts the deletes and renewals that presented the key's value. `bare` counts the deletes that neither
+   * presented it nor read the key in their script.
+   */
   readonly changes = { checked: 0, bare: 0 };
   /**
-   * Commands of instances that had not created the key: attempts to take it, and reads or changes of its content.
-   * `scripted` counts the attempts that were scripts, and so may have read it.
+   * Counts the commands of instances that had not created the key:
+   * - `asked`: attempts to take the key.
+   * - `used`: reads or changes of its content.
+   * - `scripted`: those attempts that were scripts, and so may also have read the key.
    */
   readonly outsiders = { asked: 0, used: 0, scripted: 0 };
   /** Renewals that set the key again, not counting the first one of each lease. */
@@ -45,37 +68,57 @@ export class KeyKind {
     return this.isNamed || (this.hasTtl && (this.isOwned || this.#isLeaderKey) && !this.isShared);
   }
 
-  /** A framework has locks of its own, which are checked but are not what the user wants to test. */
+  /**
+   * Whether faults should aim at this kind first. A framework may have locks of its own. They are checked too, but they
+   * are not what the user wants to test.
+   */
   get isPreferred(): boolean {
     return this.isNamed || this.guardsSections;
   }
 
-  /** It is used like a lock, but often has no TTL. An idempotency key has none either, but its creator leaves it. */
+  /**
+   * Whether this looks like a lock that often has no TTL. An idempotency key may have no TTL either. The difference is
+   * that a lock's creator deletes it again.
+   */
   get lacksTtl(): boolean {
     const { own } = this.handled;
     const isOften = this.unexpiringCount > 0 && this.unexpiringCount * USUAL_PER_STRAY >= own;
     return isOften && this.#isUsual(this.created.conditional) && this.#isUsual(own);
   }
 
-  /** Any instance drops a cache entry or a session, and none drops a rate limit or an idempotency key. */
+  /**
+   * Whether these keys are created conditionally, and then removed or renewed by their creator. That rules out a cache
+   * entry or a session, which any instance deletes. It also rules out a rate limit or an idempotency key, which nobody
+   * deletes.
+   */
   get isOwned(): boolean {
     const { own, late, stranger } = this.handled;
     const isOwn = own > 0 && own >= late && own >= stranger * USUAL_PER_STRAY;
     return isOwn && this.#isUsual(this.created.conditional) && this.#isUsual(own + late);
   }
 
-  /** An instance that is refused a lock leaves its key alone. Data is used by instances that did not create it. */
+  /**
+   * Whether these keys are shared data. Other instances read or change data, but they only try to take a lock, and
+   * leave it alone if they are refused. A key whose owner value is ever checked is not data.
+   */
   get isShared(): boolean {
     return this.changes.checked === 0 && this.outsiders.used * USUAL_PER_STRAY > this.outsiders.asked;
   }
 
-  /** Also true for a lock that is left to expire, or is taken wrongly. Only enter and leave lines can confirm that. */
+  /**
+   * A weaker test than `isLock`. It also accepts a lock that is left to expire, or that is taken without a condition.
+   * Such a key counts as a lock only if enter and leave lines show that it guards sections.
+   */
   get mayBeLock(): boolean {
     const isUsed = this.#isUsual(this.created.conditional) || this.#isUsual(this.handled.own);
     return this.isNamed || isUsed || this.changes.checked > 0;
   }
 
-  /** A leader may never release, but it keeps renewing while the others ask. Nobody else asks for a heartbeat key. */
+  /**
+   * Whether this is the key of a leader election. A leader may never release, so `isOwned` misses it. But the leader
+   * keeps rewriting its key while other instances ask for it. A heartbeat key is rewritten too, but nobody else asks
+   * for it.
+   */
   get #isLeaderKey(): boolean {
     return this.rewrittenCount > 0 && this.outsiders.asked > 0 && this.#isUsual(this.created.conditional);
   }

@@ -22,15 +22,18 @@ export interface Lease {
   readonly creation: Creation;
   /** When each node stored it. */
   readonly votes: Map<NodeName, number>;
-  /** The most nodes that had it at one time. */
+  /** The largest number of nodes that had its key at the same time. */
   support: number;
-  /** The first write that counted. */
+  /** The time of the earliest write that had not yet expired at `fromMs`. */
   firstMs: number;
-  /** The write that made a majority, or else the last one. */
+  /**
+   * The start of the lease: the time of the write that made a majority. If there was no majority, the time of the last
+   * write.
+   */
   fromMs: number;
   /** The latest write or renewal. */
   activeMs: number;
-  /** Without a TTL, the time from which a rival may take it over. */
+  /** When its key expires. If the key has no TTL, the time from which a rival may take it over. */
   expiresMs: number;
   hasTtl: boolean;
   /** Its holder's first delete on any node. */
@@ -50,16 +53,22 @@ interface Key {
   readonly creators: Set<string>;
 }
 
-/** A count may equal a script's argument by chance. */
+/**
+ * Matches a value that is a small number, such as a rate limit's count. It may equal a script's argument by chance, so
+ * a match is no proof of an owner check.
+ */
 const COUNT = /^\d{1,3}$/;
 /** These neither show nor change a key's content. */
 const PROBE = /^(EXISTS|P?TTL|P?EXPIRE(AT|TIME)?|TYPE)$/i;
 const RECENT_COUNT = 500;
 /** An expiry that follows the write this closely belongs to the acquire, as after SETNX. */
 const FIRST_EXPIRY_MS = 20;
-/** If more names than this are created alike under one prefix, their last part is an id. */
+/** Once this many names under one prefix have been created alike, their last part is taken for an id. See `#kindOf`. */
 const SIBLINGS_MAX = 10;
-/** An idempotency key is asked for again too, but only a few times. */
+/**
+ * A key counts as a blocked lock only if others have asked for it this many times per creation. An idempotency key also
+ * stays and is asked for again, but only a few times.
+ */
 const BLOCKED_ASKS_MIN = 5;
 
 export class Leases {
@@ -92,7 +101,8 @@ export class Leases {
         event.by?.condition !== "NX"
       )
         return this.#renew(held, event);
-      // A creator that replaces its key has not released it: an idempotency key gets its result that way.
+      // A blind write over a live key counts as a removal only if another instance sent it. A creator that overwrites
+      // its own key has not released it: that is how an idempotency key gets its result.
       if (isLive && creationOf(event) === "blind" && held.worker !== event.by?.worker)
         this.#noteHandler(held, event);
       this.#set(key, event);
@@ -155,7 +165,10 @@ export class Leases {
     return this.#keys.get(key)?.byValue.get(value) ?? [];
   }
 
-  /** Copies what no event shows: the counts of commands that changed nothing, and the result of a takeover. */
+  /**
+   * Copies from the leases that were tracked during the run what the key events do not show. That is the counts of
+   * commands that changed nothing, and how long a lease without a TTL lasts.
+   */
   learnFrom(live: Leases): void {
     for (const [resource, { kind }] of this.#keys) {
       const known = live.#keys.get(resource)?.kind;
@@ -193,7 +206,14 @@ export class Leases {
     return key;
   }
 
-  /** An id may look like a word. A kind of one key would show neither how it is used nor how many nodes it needs. */
+  /**
+   * Finds the kind of a new key. `kindOfKey` recognises ids with digits, so `lock:17` and `lock:18` are one kind. It
+   * cannot see that `alice` in `lock:alice` is an id too. Each user would get a kind with a single key, which has too
+   * few leases to show whether it is a lock, or how many nodes it uses.
+   *
+   * So this also counts the names that share a prefix and were created conditionally with about the same TTL. After
+   * `SIBLINGS_MAX` of them, all further names share the kind `lock:*`.
+   */
   #kindOf(event: KeyChange): KeyKind {
     const isNamed = this.#patterns.some((pattern) => pattern.test(event.resource));
     const named = (id: string, name: string): KeyKind => {
@@ -215,7 +235,8 @@ export class Leases {
   #noteHandler(lease: Lease, event: KeyChange): keyof KeyKind["handled"] {
     const worker = event.by?.worker;
     const earlier = this.#keys.get(lease.key)?.byWorker.get(worker);
-    // A value that the instance has set itself is a constant, not a transfer.
+    // An instance that presents another's value has received the lease in a transfer. That does not follow if its own
+    // last lease had the same value, because then all instances may use one constant.
     const isPresented = "claimedValue" in event && event.claimedValue === lease.value;
     if (isPresented && worker !== undefined && earlier?.value !== lease.value) lease.receivers.add(worker);
     const isOwn = worker === lease.worker || lease.receivers.has(worker ?? "");
@@ -238,10 +259,12 @@ export class Leases {
     const isAgain = lease.isRenewed && event.atMs - lease.activeMs >= FIRST_EXPIRY_MS;
     this.#prolong(lease, event.atMs, event.expiresInMs);
     if (isFirstExpiry) return undefined;
-    // An idempotency key is rewritten too, but only once.
+    // A leader rewrites its key again and again, but an idempotency key is rewritten only once. So the first rewrite is
+    // not counted.
     if (isAgain && event.kind === "key-set") lease.kind.rewrittenCount += 1;
     lease.isRenewed = true;
-    // A session or a rate limit is prolonged too, but without an owner check.
+    // A session or a rate limit also gets its expiry raised, but without an owner check. So only a renewal that
+    // presents the value is a sign of a lock.
     if (event.kind === "key-raised" && event.claimedValue === lease.value && !COUNT.test(lease.value)) {
       lease.kind.changes.checked += 1;
       this.#noteHandler(lease, event);
@@ -268,7 +291,9 @@ export class Leases {
   #set(key: Key, event: Extract<KeyChange, { kind: "key-set" }>): void {
     const { value, node, atMs, expiresInMs, by } = event;
     const known = key.byValue.get(value)?.findLast(({ worker }) => worker === by?.worker);
-    // Some libraries use one value for all leases of a thread, or for all attempts of a call.
+    // The same value does not always mean the same lease. Some libraries use one value for all leases of a thread, or
+    // for all attempts of a call. A write begins a new lease if the old one was released, or if it was granted and has
+    // since expired or already has this node's vote.
     const isOver = (lease: Lease): boolean =>
       lease.releasedMs < atMs || (isGranted(lease) && (lease.expiresMs < atMs || lease.votes.has(node)));
     const lease = known === undefined || isOver(known) ? this.#begin(key, event) : known;

@@ -10,10 +10,17 @@ export const HOLE = "\0";
 
 export const kindOfKey = (key: string): string => key.replaceAll(ID, "*");
 
-/** `user:alice` and `user:bob` are of one kind too. Keys are not grouped like this: a prefix often covers a whole service. */
+/**
+ * The kind of a resource. Its last part counts as an id even if it is a word, so `user:alice` and `user:bob` are one
+ * kind. `kindOfKey` does not do that, because `shop:lock` and `shop:cache` share a prefix but are used very
+ * differently.
+ */
 export const kindOfResource = (resource: string): string => kindOfKey(resource.replace(LAST_PART, "*"));
 
-/** The key with a `HOLE` for each id that it shares with the resource. */
+/**
+ * The key with a `HOLE` for each id that it shares with the resource. For `order:17`, `v2:lock:17` becomes `v2:lock:`
+ * and a hole.
+ */
 export function templateOf(key: string, resource: string): string {
   return [...(LAST_PART.exec(resource) ?? []), ...(resource.match(ID) ?? [])].reduce((text, id) => {
     const at = text.lastIndexOf(id);

@@ -1,6 +1,12 @@
 /**
- * Injects one fault at a time. The seed picks the order, gaps and nodes; each fault then waits for a lease to hit, and is
- * aimed again if it missed. The long outage comes last, so that the clients' back-off disturbs no other fault.
+ * Injects the faults of a chaos run, one at a time. As in Jepsen, the part that does so is called the nemesis.
+ *
+ * The faults come in *rounds*. The first round has every chosen kind of fault, and further rounds repeat it until
+ * `--duration` is over. The seed picks the order, the gaps and the nodes. Each fault waits for a lease to hit, and is
+ * aimed again if the lease ended first.
+ *
+ * If `restart` is among the faults, a long outage of the nodes comes last. Clients back off after it, which would
+ * disturb any fault that followed.
  */
 import type { LiveCluster } from "../backends/real/live/live-cluster.ts";
 import { allEnded } from "../infra/async.ts";
@@ -35,7 +41,10 @@ interface NemesisParts extends AimParts {
 
 interface Turn {
   readonly kind: ChaosFault;
-  /** Each choice takes its own fork, so that it does not depend on the number of misses. */
+  /**
+   * Each random choice forks its own stream from this one. A miss then does not change the later choices for the same
+   * seed.
+   */
   readonly random: RandomStream;
   /** The run cannot pass unless this fault hits. */
   readonly isFirst: boolean;
@@ -48,14 +57,23 @@ type Attempt = (target: Target, untilMs: number) => Promise<boolean>;
 
 const GAP_MS = { min: 200, spread: 600 };
 const RESTART_DOWN_MS = 50;
-/** After the first round, a pause waits this long, or two paces, for another instance to acquire. */
+/**
+ * After the first round, a pause waits this long for another instance to acquire. It waits twice `Pace.ms` if that is
+ * longer.
+ */
 const RIVAL_WAIT_MS = 10_000;
-/** A key that has had fewer leases may never be wanted again, as with one lock per order. */
+/**
+ * A pause normally waits for a rival on the same key. But with one lock per order, nobody may ever want that key again.
+ * So if a key has had fewer leases than this, a lease on another key of its kind will do.
+ */
 const REUSES_MIN = 3;
 const TTL_MAX_MS = 300_000;
 const DELAYED_ACQUIRES_MAX = 8;
 const MISSES_BEFORE_PIN = 2;
-/** If this many sections have shown no key that guards them, more will not either. */
+/**
+ * The lab stops waiting to learn which key guards the sections once an instance has printed this many. More would not
+ * help.
+ */
 const LEARNING_SECTIONS = 10;
 
 const isEndless = ({ expiresMs }: Lease): boolean => expiresMs === Infinity;
@@ -103,11 +121,16 @@ export class Nemesis {
     await this.#untilHit(turn, (target) => this.#takeDown(target, turn));
   }
 
-  /** Waits until it is clear which lock to aim at, and then for a renewal, or for a lease that follows another. */
+  /**
+   * Prepares the faults. It waits until it is clear which lock to aim at. It then waits for a renewal or a second
+   * lease, which shows how often the service uses that lock.
+   */
   async #learnPace(): Promise<void> {
     const { instances, targets, pace, settings, progress, nowMs } = this.#parts;
     const locks = (): readonly Lease[] => worthHitting(targets.recent(), false);
-    // The first key may be an idempotency key, or a framework's own lock with a long TTL.
+    // The first key to appear may be the wrong one: an idempotency key, or a framework's own lock with a long TTL. So a
+    // key is accepted without lines or `--lock-key` only if it acts like a lock, and a fault can outlast it within
+    // `--timeout`.
     const isPlausible = (lease: Lease): boolean =>
       lease.kind.isLock &&
       settings.lockKey === undefined &&
@@ -146,7 +169,10 @@ export class Nemesis {
     progress.say(`Faults aim at ${keysText(locks())}, with leases of up to ${timeText(ttlMs)}. ${forecast}`);
   }
 
-  /** The length of every other fault follows from that of a lease. */
+  /**
+   * If a lock has no TTL, finds out how long its leases last (takeover.ts). That must come first, because the other
+   * faults take their length from the length of a lease.
+   */
   async #testEndlessLeases(): Promise<void> {
     const { targets, settings, nowMs } = this.#parts;
     if (!targets.recent().some((lease) => isEndless(lease) && lease.releasedMs < Infinity)) return;
@@ -168,7 +194,7 @@ export class Nemesis {
     else if (kind === "kill") await this.#untilHit(turn, (target) => this.#kill(target, turn));
     else if (kind === "errors") await this.#answerErrors(turn);
     else if (kind !== "failover") await this.#untilHit(turn, (target) => this.#disturb(kind, target, turn));
-    // A failover uses up the replica.
+    // A failover uses up the node's replica, so only the first round has one.
     else if (isFirst) await this.#failOver(turn);
   }
 
@@ -250,7 +276,8 @@ export class Nemesis {
 
   #rivalOf({ lease, worker, section }: Target, sinceMs: number): Lease | undefined {
     const { instances, leases } = this.#parts;
-    // A rival that locks another key by mistake is known by its lines.
+    // A faulty rival may lock a different key for the same resource. No new lease on this key then appears, but the
+    // rival's enter line shows that it got in.
     const isEntered = instances
       .openSections()
       .some((open) => open.worker !== worker && open.resource === section?.resource);
@@ -265,14 +292,17 @@ export class Nemesis {
 
   async #letRivalWork({ lease, holdMs }: Target, rival: Lease): Promise<void> {
     const { instances, leases, pace, nowMs } = this.#parts;
-    // The damage is done if the rival writes before the paused holder does. A long hold needs no help with that.
+    // The pause does its harm if the rival writes before the paused holder does, so it goes on until the rival has
+    // released. That wait is skipped for a lock that is held beyond its TTL or renewed: the two will overlap without
+    // it.
     if (holdMs > ttlOf(rival) || lease.isRenewed) return;
     await instances.waitFor(
       { what: `the next holder to release ${rival.key}`, limitMs: Math.min(ttlOf(rival), ttlOf(lease)) },
       () => rival.releasedMs < Infinity || undefined,
     );
     await instances.until(MARGIN_MS);
-    // A release without an owner check does its damage only while a successor holds the key.
+    // If the service releases without an owner check, that does harm only while another instance holds the key. So the
+    // holder is resumed only when there is such a successor.
     const sinceMs = nowMs();
     if (lease.kind.changes.bare > 0 && rival.key === lease.key)
       await instances.waitFor(
@@ -333,7 +363,10 @@ export class Nemesis {
     return true;
   }
 
-  /** A quick restart is over before any client gives up, so it cannot show what the service does without Redis. */
+  /**
+   * Takes a majority of the nodes down for a long time. An ordinary restart is over before any client gives up, so it
+   * cannot show what the service does when its commands finally fail.
+   */
   #takeDown(target: Target, turn: Turn): Promise<boolean> {
     const { settings, pace } = this.#parts;
     const nodes = this.#pickNodes(target.lease, turn, false);
@@ -354,7 +387,9 @@ export class Nemesis {
     const { injections, progress } = this.#parts;
     const { lease, worker, holdMs, missCount } = target;
     const { forMs } = strike;
-    // A short hold may always be over before the fault is in force. A pause within a long one could excuse a bug.
+    // A short hold may always be over before the fault is in force. After repeated misses, the holder is therefore
+    // paused until the fault has begun. A long or renewed hold is never paused like this, because the checkers could
+    // then blame the pause for what is really a bug.
     const pinned =
       missCount >= MISSES_BEFORE_PIN && holdMs < ttlOf(lease) / 2 && !lease.isRenewed ? worker : undefined;
     const onHit = (): void => this.#tell(turn, `${sentence}.`);
@@ -362,15 +397,19 @@ export class Nemesis {
     const hasHit = await progress.during(wait, () =>
       injections.strike(turn.kind, faults, { ...strike, lease, pinned, onHit }),
     );
-    // A long fault takes no time from the others.
+    // Some faults last longer in the first round. The run is extended by the difference, so that the later rounds keep
+    // their time.
     if (hasHit && turn.isFirst)
       this.#endMs += Math.max(0, forMs - this.#lengthMs(lease, { ...turn, isFirst: false }));
     return hasHit;
   }
 
   /**
-   * A lock that waits for silent nodes may count votes that have expired meanwhile. That shows only if the key is free
-   * both when the acquire begins and when it ends, so instances are cut off until one has collected such votes.
+   * Tests whether an acquire counts votes that have expired. A lock that waits for silent nodes may get A's vote, wait
+   * for longer than the TTL, and then add B's vote to it.
+   *
+   * That happens only if the key is free both when the acquire begins and when it ends, which takes luck. So this cuts
+   * off one instance after another, until one has collected such votes or the tries are used up.
    */
   async #delayAcquires(lease: Lease, nodes: readonly NodeName[], { random }: Turn): Promise<void> {
     const { cluster, injections, instances, leases, pace, settings, progress, nowMs } = this.#parts;
@@ -412,7 +451,10 @@ export class Nemesis {
       });
   }
 
-  /** The replicas lag by one TTL, so that they have neither the holder's key nor an older one. */
+  /**
+   * Fails nodes over to replicas that lack the holder's key. Replication is first stopped for one TTL, so that any
+   * older lock key on the replicas has expired too.
+   */
   async #failOver(turn: Turn): Promise<void> {
     const { injections, instances, settings } = this.#parts;
     let nodes: readonly NodeName[] = [];
@@ -425,7 +467,8 @@ export class Nemesis {
       await instances.waitFor({ what: `the replicas to fall behind on ${lease.key}`, limitMs });
       return true;
     });
-    // A miss uses up the replicas too. An empty server then stands in for a replica that lags.
+    // A failover that misses the lease still uses up the replicas. Further tries replace the nodes with empty servers,
+    // which lack the key just as a lagging replica does.
     let hasReplicas = true;
     await this.#untilHit(turn, (target) =>
       this.#promote(target, nodes, () => {
@@ -456,7 +499,9 @@ export class Nemesis {
       await instances.until(Math.min(target.holdMs / 4, MARGIN_MS / 2));
       return true;
     };
-    // A test's sections are usually over before clients have reconnected, so the holder is slowed down, within its lease.
+    // In a test, a section is usually over before the other clients have reconnected, so no overlap could show. The
+    // holder is therefore paused during the failover, but not beyond its lease. A holder that renews needs no such
+    // help.
     const hasHit = await (lease.isRenewed
       ? promote()
       : injections.paused(

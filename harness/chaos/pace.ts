@@ -1,4 +1,7 @@
-/** Learns how often a service asks for its locks, so that faults and waits last long enough. */
+/**
+ * Learns the service's *pace*: how often it uses its locks. A job that locks once a minute would never notice a fault
+ * of ten seconds, so faults and waits are lengthened by the pace.
+ */
 import type { KeyKind } from "./key-kind.ts";
 import type { ChaosFault, ChaosSettings } from "./options.ts";
 import { timeText } from "./progress.ts";
@@ -9,9 +12,12 @@ export const MARGIN_MS = 250;
 const PARTITION_MS = 10_000;
 /** By default, ioredis 5 fails a command after 11 s without a connection, and ioredis 6 after up to 76 s. */
 const OUTAGE_MS = 80_000;
-/** The lease expires, a rival takes over, and the holder has another TTL to notice. */
+/**
+ * The first partition also lasts at least this many TTLs. In that time the lease expires, a rival takes over, and the
+ * holder has another TTL to notice.
+ */
 const PARTITION_TTLS = 2.5;
-/** A faster pace adds nothing to a fault. */
+/** If the service uses its locks more often than this, its pace is not added to the length of a fault. */
 const BUSY_MS = 1000;
 
 export class Pace {
@@ -19,7 +25,10 @@ export class Pace {
   healedMs = 0;
   readonly #kinds = new Map<KeyKind, { gapMs: number; readonly lastMs: Map<string | undefined, number> }>();
 
-  /** The longest time for which an instance sent no command on a kind of lock that faults aim at, outside faults. */
+  /**
+   * The pace: the longest time for which an instance sent no command on the locks that faults aim at. Silence during a
+   * fault does not count.
+   */
   get ms(): number {
     const all = [...this.#kinds];
     const preferred = all.filter(([{ isPreferred }]) => isPreferred);
@@ -40,7 +49,10 @@ export class Pace {
     return atMs - (this.#kinds.get(kind)?.lastMs.get(worker) ?? atMs) > this.ms + slackMs;
   }
 
-  /** The length of a fault in the first round. A fault that keeps the service from locking includes its next attempt. */
+  /**
+   * The length of a fault in the first round. A partition or an `errors` fault is lengthened by the pace, so that the
+   * service tries to lock at least once during it.
+   */
   firstLengthMs(kind: ChaosFault, ttlMs: number): number {
     if (kind === "partition") return this.#waitMs + Math.max(PARTITION_MS, Math.ceil(PARTITION_TTLS * ttlMs));
     return (kind === "errors" ? this.#waitMs : 0) + ttlMs + MARGIN_MS;

@@ -23,7 +23,7 @@ export class Progress {
     this.#print = print;
   }
 
-  /** The sentence also explains the waits that are open. */
+  /** Prints a sentence. The open waits then count as explained, and get no message of their own. */
   say(sentence: string): void {
     for (const wait of this.#waits) wait.isTold = true;
     this.#print(sentence);

@@ -1,6 +1,6 @@
 /**
- * Checks that every instance locks again after the faults. One that may only be losing to the others gets its chance
- * when those are stopped.
+ * Checks that every instance locks again after the faults. An instance that gets no lock may be stuck, or may only be
+ * losing to the others. To tell which, the lab stops the instances that have locked, and waits again.
  */
 import { listOf } from "../verdict/checker.ts";
 import type { AimParts } from "./aim.ts";
@@ -30,7 +30,8 @@ export async function awaitRecovery(parts: RecoveryParts): Promise<readonly stri
   const healedMs = nowMs();
   const waiting = new Set(ids);
   const waitingCount = (): number => {
-    // The verdict reports an unknown sender.
+    // A lease with an unknown sender counts for every instance. That cannot cause a false pass, because the verdict
+    // reports the unknown sender as a gap.
     for (const { worker, receivers, activeMs } of targets.recent())
       for (const id of worker === undefined ? ids : [worker, ...receivers])
         if (activeMs > healedMs) waiting.delete(id);
@@ -64,8 +65,11 @@ export async function awaitRecovery(parts: RecoveryParts): Promise<readonly stri
 }
 
 /**
- * An instance that exits after some time of its own accord may always have done so under a fault. It gets that time
- * again. The loop ends, because the exit of a process that started after the faults ends the run.
+ * Checks that the instances do not also exit without a fault. A service may always exit after, say, 20 s. With frequent
+ * faults, each such exit seemed to be caused by one. So after the last fault, the lab waits for the usual lifetime of
+ * an instance.
+ *
+ * The loop ends: if a process that started after the faults exits, that counts as a crash and ends the run.
  */
 async function awaitQuiet({ instances, timeoutMs }: RecoveryParts): Promise<void> {
   const { exits } = instances;

@@ -1,6 +1,18 @@
 /**
- * Decides what enter and leave lines prove. A line without its own time may have waited in the service's buffer, so it
- * counts only if the keys on the nodes confirm it. See "How lines are timed" in docs/guides/testing-your-service.md.
+ * Decides what a service's enter and leave lines prove about overlaps.
+ *
+ * If every line has a plausible time of its own, those times decide. The exception is a time in a text prefix if the
+ * lines arrive in bursts, because a pipe may have added that prefix late.
+ *
+ * Without such times, the lab knows only when it read each line, and a line may have waited in the service's buffer. A
+ * late leave line would make two correct sections seem to overlap. So such a section counts only as far as its lease
+ * confirms it.
+ *
+ * Lines that match no lease are usually just late, and make the run inconclusive. But lateness cannot explain
+ * everything. Without times of their own, sections still count in three cases:
+ * - They could not fit into the run one after another (`crowdedSections`).
+ * - They typically last over twice as long as their leases (`crowdedSections`).
+ * - At least `UNLOCKED_MIN` of them have no lease, and their lines did not arrive in bursts.
  */
 import { groupBy } from "../model/group-by.ts";
 import { findRivals, type Interval } from "../evidence/logs/overlaps.ts";
@@ -22,7 +34,7 @@ export interface Observations extends NodeObservations {
 export interface Proof {
   /** Intervals that overlap only if the real sections did. */
   readonly certain: readonly Section[];
-  /** The other sections. */
+  /** The sections whose times are too doubtful to prove an overlap. */
   readonly untimed: readonly Section[];
   readonly overlapping: readonly ReportedSection[];
   /** The reason why the lines cannot rule out an overlap. */
@@ -44,7 +56,10 @@ const RELAY_DELAY_MAX_MS = 500;
 const PROMPT_SHARE = 0.8;
 /** An asynchronous logger may lose this much output when its process ends. */
 const LOST_OUTPUT_MS = 1000;
-/** Without their own times, fewer sections than this that lack a grant may be late lines that took another's lease. */
+/**
+ * If lines have no times of their own, at least this many sections must lack a lease before that counts. One or two may
+ * be late lines that were matched wrongly.
+ */
 const UNLOCKED_MIN = 3;
 const REMEDY =
   'Flush every line and print leave before the release, or add "time" (Unix milliseconds) to every line.';
@@ -106,7 +121,8 @@ function endedByExit(section: ReportedSection, leases: readonly Lease[]): Report
       one.fromMs <= enter.beforeMs &&
       enter.afterMs <= one.releasedMs,
   );
-  // A process that ended before the holder's last command was not the holder.
+  // Several processes of the instance may have exited during the section. One that was gone before the lease's last
+  // command cannot have been the holder.
   const lastMs = Math.max(lease?.activeMs ?? 0, lease?.refusalsMs.at(-1) ?? 0);
   const exit = exits.find(({ goneMs }) => goneMs >= lastMs);
   return exit === undefined
@@ -168,7 +184,7 @@ function stampedSections({ sections, epochMs }: Observations): readonly Reported
   }));
 }
 
-/** The instances for which `isOdd` holds too often to be chance. */
+/** The instances for which `isOdd` holds in too many sections to be chance: see `PROMPT_SHARE`. */
 function workersWith(
   sections: readonly ReportedSection[],
   isOdd: (one: ReportedSection, next?: ReportedSection) => boolean,
@@ -178,7 +194,10 @@ function workersWith(
     .map(([worker]) => worker);
 }
 
-/** The instances whose lines arrive well after their own times, so that the last ones may be lost. */
+/**
+ * The instances whose lines arrive well after they were stamped. Such a logger may lose its last lines when the process
+ * ends, so a missing leave line does not show that the section was still open.
+ */
 function laggingWorkers({ sections, epochMs = 0, isRelayed = false }: Observations): readonly string[] {
   const allowedMs = isRelayed ? RELAY_DELAY_MAX_MS : WALL_CLOCK_ERROR_MS;
   return workersWith(
@@ -206,7 +225,7 @@ interface Comparison {
   readonly grants: Grants;
   /** The sections whose lease was not released before their leave line. */
   readonly confirmed: ReadonlyMap<ReportedSection, Bounds>;
-  /** The instances with many other sections. */
+  /** The instances that have too many unconfirmed sections. Their lines may be late. */
   readonly late: readonly string[];
   /** The late instances whose lines also come in bursts. */
   readonly buffered: readonly string[];
@@ -220,7 +239,8 @@ function compareWithLeases(observed: Observations): Comparison {
     const lease = grants.leaseOf(section);
     const { fromMs, toMs } = readBounds(section);
     if (lease === undefined || toMs > lease.releasedMs + KEY_STAMP_ERROR_MS) continue;
-    // Clipped to their leases, two sections can overlap only if the first lease was still unreleased.
+    // Each section is cut down to the time from its lease's start to its release. Two such sections can then overlap
+    // only if the first holder had not yet released, so a late leave line cannot fake an overlap.
     const untilMs = Math.min(toMs, lease.releasedMs - KEY_STAMP_ERROR_MS);
     confirmed.set(section, boundsOf(section, Math.max(fromMs, lease.fromMs), untilMs));
   }
@@ -247,8 +267,13 @@ const isBurst = (line: LineTime | undefined, next: LineTime | undefined): boolea
   line !== undefined && next !== undefined && next.afterMs < line.beforeMs && line.afterMs < next.beforeMs;
 
 /**
- * Late lines still count if their sections cannot fit into the run one after another, or last far longer than their
- * leases. A delay shifts the typical section but does not lengthen it, unless the next enter line flushes its leave line.
+ * The sections that count although their lines may be late. A delay moves both lines of a typical section, and does not
+ * make it longer. So lateness cannot explain the sections of a resource in two cases:
+ * - Laid end to end, they would take longer than the run did. Some must have overlapped.
+ * - They typically last over twice as long as their leases.
+ *
+ * There is one exception: a leave line may stay in the buffer until the next enter line flushes it. That does lengthen
+ * its section, so such a section counts as having no length.
  */
 function crowdedSections(sections: readonly ReportedSection[], grants: Grants): ReadonlySet<ReportedSection> {
   const crowded = [...groupBy(sections, ({ resource }) => resource).values()].filter((own) => {
@@ -277,8 +302,9 @@ function overlapsAmong(all: readonly Bounds[]): ReadonlySet<ReportedSection> {
 }
 
 /**
- * A section shorter than its uncertainty becomes an instant. It is left out if that would put it inside a section
- * that it was not proven to overlap.
+ * A section that is shorter than the uncertainty of its times becomes a single instant in the history. That instant may
+ * fall inside another section, and the checker would report an overlap that was never proven. Such an instant is left
+ * out.
  */
 function withoutDoubtfulInstants(all: readonly Bounds[]): readonly Bounds[] {
   return [...groupBy(all, ({ resource }) => resource).values()].flatMap((own) => {

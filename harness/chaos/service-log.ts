@@ -14,13 +14,19 @@ import {
 import { ownTimeOf } from "../evidence/logs/log-stamp.ts";
 import { Pairing, type SectionLine } from "../evidence/logs/pairing.ts";
 
-/** A line was written between two reads. A slow lab widens these bounds, but cannot make them wrong. */
+/**
+ * When a line was written: after the lab's previous read of the file, and before the read that returned the line. If
+ * the lab is slow, these bounds get wider, but they stay true.
+ */
 export interface LineTime {
   readonly afterMs: number;
   readonly beforeMs: number;
   /** The line's own time, in milliseconds since 1970. */
   readonly stamp?: number | undefined;
-  /** The time is in a text prefix, which a pipe may have added after the line left a buffer. */
+  /**
+   * The time comes from a text prefix. A pipe may have added that prefix after the line left the service's buffer, so
+   * it may be late.
+   */
   readonly isPrefix?: boolean;
 }
 
@@ -128,13 +134,15 @@ export class ServiceLog {
     const beforeMs = this.#nowMs();
     for (const [index, piece] of text.split("\n").entries()) {
       if (index > 0) this.#endLine({ afterMs: this.#partialAfterMs, beforeMs });
-      // A pause can separate a line from its newline, so the first byte gives the lower bound.
+      // A pause can come between a line's text and its newline. So the lower bound is taken when the line's first byte
+      // arrives.
       if (this.#partial === "") this.#partialAfterMs = this.#drainedMs - this.lagMs;
       this.#partial += piece;
       if (this.#partial.length > 2 * LINE_END_CHARS)
         this.#partial = this.#partial.slice(0, LINE_END_CHARS) + this.#partial.slice(-LINE_END_CHARS);
     }
-    // A logger writes all lines of a record at once.
+    // A record may span several lines, but a logger writes them all at once. If the output ends with a whole line, the
+    // record is complete.
     if (this.#partial === "") this.#fields.flush();
   }
 
@@ -159,7 +167,10 @@ export class ServiceLog {
     }
   }
 
-  /** The service runs on this machine, so its clock supplies a missing zone or date. */
+  /**
+   * The line's own time, in milliseconds since 1970. It may lack a zone or a date. The service runs on this machine, so
+   * the time is shifted in steps of a quarter of an hour until it is near the previous line's, or near the present.
+   */
   #stampOf(record: LogRecord): number | undefined {
     const own = ownTimeOf(record);
     if (own?.form !== "no-zone") return own?.ms;

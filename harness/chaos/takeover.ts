@@ -58,8 +58,10 @@ export async function testTakeover(parts: TakeoverParts, target: Target): Promis
 }
 
 /**
- * Rivals that read the key may find a deadline there, in any encoding. Rivals that only try to set it cannot. A script
- * may do either, so then the value must show a time.
+ * Whether the key's value may hold a deadline that has not passed yet. That depends on what the rivals do:
+ * - If they read the key, they may find a deadline there, in any encoding.
+ * - If they only try to set the key, they cannot see one.
+ * - A script may do either. The value must then visibly contain a time.
  */
 function mayHaveDeadline({ value, kind: { outsiders } }: Lease): boolean {
   if (outsiders.used > 0) return true;

@@ -16,7 +16,10 @@ interface TargetParts {
 
 /** Matching sections to leases takes some milliseconds, so it is done seldom and on the latest sections. */
 const LEARN_EVERY_MS = 500;
-/** On a busy machine, it must leave the lab time to follow the commands. */
+/**
+ * After each matching, the lab waits at least this many times as long as the matching took. On a busy machine, that
+ * leaves it time to follow the commands.
+ */
 const REST_PER_WORK = 20;
 const SECTIONS_MAX = 200;
 
@@ -36,7 +39,10 @@ export class Targets {
     return worthHitting(leases.recent(), instances.hasLines());
   }
 
-  /** The first few sections may fit another key by chance, so each result replaces the one before. */
+  /**
+   * Learns which kinds of key guard the latest sections. The first few sections may fit a wrong key by chance, so each
+   * result replaces the previous one.
+   */
   #learnGuards(): void {
     const { instances, leases, nowMs, epochMs } = this.#parts;
     const fromMs = nowMs();
@@ -59,8 +65,9 @@ export class Targets {
 }
 
 /**
- * The keys that guard sections or match `--lock-key`. Until there are any, every key with a TTL is a candidate.
- * Without lines to show that another key guards some work, certain locks come first.
+ * The leases that faults should aim at. The keys that guard sections or match `--lock-key` come first. Until one is
+ * known, every key with a TTL is a candidate, because the lines may yet show that it guards the work. If the service
+ * prints no lines, the keys that act like locks are preferred.
  */
 export function worthHitting(leases: readonly Lease[], hasLines: boolean): readonly Lease[] {
   const preferred = leases.filter(({ kind }) => kind.isPreferred);

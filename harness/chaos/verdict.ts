@@ -27,7 +27,8 @@ export function evaluateChaos(
   const proof = proveSections(record);
   const isFenced =
     proof.overlapping.length > 0 && proof.overlapping.every(fencedAmong(sections, verified !== undefined));
-  // Writes are checked without clocks, so doubts about timing do not matter if every section fences.
+  // If every section has a fencing token, the verdict rests on the writes. They are checked without clocks, so it does
+  // not matter whether lines were late.
   const lateLines = isFenced && sections.every(({ token }) => token !== undefined) ? undefined : proof.doubt;
   const lists = doubtfulLists(proof.certain);
   const doubt = lists === undefined ? lateLines : `${LIST_DOUBT} (${lists}).`;
@@ -69,7 +70,10 @@ function hintsFor({ checkers, outcome, failOn }: Evaluation): readonly string[] 
   return outcome === "violated" && failOn === undefined ? [FENCING_HINT, FAIL_ON_HINT] : [FENCING_HINT];
 }
 
-/** A fault of a chaos run is healed when it has done its job or has missed, whatever length it was given. */
+/**
+ * Records how long each fault really lasted. A chaos run heals a fault when it has done its job or has missed, so the
+ * planned length may be wrong.
+ */
 function withRealLengths(events: readonly TimedEvent[]): readonly TimedEvent[] {
   const healedMs = new Map(
     events.flatMap((event) => (event.kind === "fault-healed" ? [[event.fault, event.atMs]] : [])),
@@ -81,12 +85,13 @@ function withRealLengths(events: readonly TimedEvent[]): readonly TimedEvent[] {
   );
 }
 
-/** Other keys hold the service's data, which does not belong in its results. */
+/** The events of the lock keys only. The other keys hold the service's data, which must not end up in the results. */
 function eventsOfLocks({ keyEvents, endMs }: ChaosRecord, locks: readonly Lease[]): readonly TimedEvent[] {
   const keys = new Set(locks.map(({ key }) => key));
   const events = keyEvents.filter((event) => "resource" in event && keys.has(event.resource));
   const owners = new Set(events.flatMap((event) => ("value" in event ? event.value : [])));
-  // A script's claim is one of its arguments, and may be anything that the service passed to it.
+  // `claimedValue` is taken from a script's arguments, so it may be any data that the service passed. It is kept only
+  // if it is the owner value of a lock.
   return events
     .filter(({ atMs }) => atMs >= 0 && atMs <= endMs)
     .map((event) =>
