@@ -1,4 +1,6 @@
+import { setImmediate } from "node:timers/promises";
 import { describe, expect, test } from "vitest";
+import { caught } from "../caught.fixture.ts";
 import { createMemoryNodes } from "../memory-nodes.ts";
 import { Redlock } from "../redlock.ts";
 import { WakeQueue } from "./driver.ts";
@@ -27,7 +29,9 @@ describe("WakeQueue", () => {
     expect(woken).toEqual([1, 2]);
   });
 
-  test("thousands of simultaneous aborts are all delivered, and leave the resource free", async () => {
+  // Each caller that gives up wakes the next one in the local queue. If those wake-ups were nested, the stack would
+  // overflow at about 1,500 callers, and the rest would never get an answer.
+  test("thousands of callers that give up at once all get an answer, and the resource is not lost", async () => {
     const redlock = new Redlock(createMemoryNodes());
     const locks = await Promise.all(Array.from({ length: 5000 }, () => redlock.tryAcquire("orders", 5000)));
     const held = locks.filter((lock) => lock !== undefined);
@@ -36,4 +40,38 @@ describe("WakeQueue", () => {
     await (await redlock.acquire("orders", 5000)).release();
     await redlock.close();
   });
+
+  test.each([
+    ["one shared signal", 1],
+    ["a signal each", 5000],
+  ])(
+    "thousands of simultaneous aborts are all delivered, and leave the resource free: %s",
+    async (_signals, signalCount) => {
+      const nodes = createMemoryNodes();
+      const [redlock, rival] = [new Redlock(nodes), new Redlock(nodes)];
+      const held = await rival.acquire("orders", 30_000);
+      const aborters = Array.from({ length: signalCount }, () => new AbortController());
+      let settledCount = 0;
+      const waiting = Array.from({ length: 5000 }, (_, index) => {
+        const { signal } = aborters[index % signalCount]!;
+        return caught(redlock.acquire("orders", 30_000, { waitMs: 60_000, signal })).finally(() => {
+          settledCount += 1;
+        });
+      });
+      await setImmediate();
+      expect(settledCount).toBe(0);
+
+      for (const aborter of aborters) aborter.abort();
+      const errors = await Promise.all(waiting);
+      expect(errors.filter(({ code }) => code === "aborted")).toHaveLength(5000);
+
+      // One attempt fails if an aborted caller has left a key on the nodes, or still has its place in the queue.
+      await held.release();
+      for (const coordinator of [rival, redlock]) {
+        const lock = await coordinator.tryAcquire("orders", 30_000);
+        expect((await lock?.release())?.kind).toBe("released");
+      }
+      await Promise.all([redlock.close(), rival.close()]);
+    },
+  );
 });
