@@ -68,6 +68,7 @@ return value`;
 
 /** A client with the default retries, which gives up only after more than a minute. */
 let patient;
+const patientClient = () => (patient ??= new Redis(REDIS_URL).on("error", () => undefined));
 
 const SERVICES = {
   async "long-ttl"() {
@@ -75,7 +76,8 @@ const SERVICES = {
     await Promise.allSettled([withLock("housekeeping", () => delay(150), { take }), stock()]);
   },
   async "deadline-in-value"() {
-    const value = await redis.eval(TAKE_IF_OVERDUE, 1, "mutex/1", randomUUID(), TTL);
+    // A take that timed out could still set the key, and nobody would hold it until its deadline.
+    const value = await patientClient().eval(TAKE_IF_OVERDUE, 1, "mutex/1", randomUUID(), TTL);
     if (value !== null) await inside("stock").then(() => release("mutex/1", value));
   },
   "permanent-keys": () =>
@@ -98,9 +100,8 @@ const SERVICES = {
     ),
   "bug-no-ttl": () => stock({ take: (key, token) => redis.set(key, token, "NX") }),
   "bug-open-when-down"() {
-    patient ??= new Redis(REDIS_URL).on("error", () => undefined);
     const isDown = ({ name }) => name === "MaxRetriesPerRequestError";
-    return stock({ take: (key, token) => patient.set(key, token, "PX", TTL, "NX").catch(isDown) });
+    return stock({ take: (key, token) => patientClient().set(key, token, "PX", TTL, "NX").catch(isDown) });
   },
   plain: stock,
   msetnx: () => stock({ take: (key, token) => redis.eval(CLAIM, 1, key, token, TTL) }),

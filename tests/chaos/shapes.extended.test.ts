@@ -48,6 +48,6 @@ test.concurrent.for([
     });
 
     expect(await lab.ended, lab.text()).toBe(exitCode);
-    expect(lab.text()).toContain(text);
+    expect(lab.text(), lab.text()).toContain(text);
   },
 );

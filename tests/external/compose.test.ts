@@ -52,6 +52,8 @@ describe.each(COMPOSE)("Compose %s", (_version, program) => {
         for (const port of MASTERS) {
           expect(await setting(port, "maxmemory-policy")).toEqual({ kind: "text", text: "noeviction" });
           expect(await setting(port, "appendfsync")).toEqual({ kind: "text", text: "always" });
+          // On a disk that other tests keep busy, one fsync can outlast a lock's TTL.
+          await askRedis(port, ["CONFIG", "SET", "appendonly", "no"], { limitMs: 20_000 });
         }
         const published = engine
           .docker("ps", "--format", "{{.Ports}}")
