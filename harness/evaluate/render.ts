@@ -67,7 +67,7 @@ export function evaluationText(evaluation: Evaluation, detail: Detail = "normal"
 }
 
 /** `textTable` wraps only one column, and here both the first and the last can be long. */
-function decisionTable({ head, rows }: Decision): readonly string[] {
+export function decisionTable({ head, rows }: Decision): readonly string[] {
   const full = rows.filter(({ cells }) => cells.length > 1);
   const indent = rows[0]?.condition === undefined ? 0 : 3;
   const last = head.length - 1;

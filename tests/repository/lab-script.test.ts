@@ -13,8 +13,10 @@ function runLab(setUp: string, args: readonly string[] = [], failing = "nothing"
   const folder = mkdtempSync(join(tmpdir(), "redlock-lab-script-"));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   for (const name of ["bin", "scripts"]) mkdirSync(join(folder, name));
-  const script = join(folder, "scripts", "lab.mjs");
-  copyFileSync(packageFile("scripts/lab.js"), script);
+  writeFileSync(join(folder, "package.json"), '{ "type": "module" }');
+  for (const file of ["scripts/lab.js", "scripts/try-set-up.js"])
+    copyFileSync(packageFile(file), join(folder, file));
+  const script = join(folder, "scripts", "lab.js");
   writeFileSync(join(folder, "scripts", "set-up.sh"), setUp);
   writeFileSync(
     join(folder, "bin", "redlock-lab.js"),

@@ -9,7 +9,7 @@ import { copyRuns, readEvaluation, reportEvaluation } from "./evaluation-files.t
 import { readProfile } from "./profile-file.ts";
 
 /** The full run on real servers that reports/evaluation.md describes. */
-const SHIPPED_RUN = "reports/evaluation.json";
+export const SHIPPED_RUN = "reports/evaluation.json";
 
 export function priceStoredTrials(options: EvaluateOptions, context: CliContext): number {
   const { from, backend, seed, profile, ...given } = options;

@@ -1,0 +1,89 @@
+/** What `npm start` says about its runs. Every result and number comes from a run's record. */
+import type { HistoryEvent } from "../../model/history/event.ts";
+import { TOUR } from "../../playground/tour.ts";
+import { headlineOf } from "../../report/headline.ts";
+import { textTable } from "../../report/table.ts";
+import { plainText, WIDTH_DEFAULT, wrapLines } from "../../report/text.ts";
+import type { RunResult } from "../../verdict/run-result.ts";
+
+type Lines = readonly string[];
+type EventOf<Kind> = Extract<HistoryEvent, { readonly kind: Kind }>;
+
+const INDENT = 2;
+
+/** @param runs the variants `plain` and `fenced` of S01. */
+export function pausedHolderLines(runs: readonly RunResult[]): Lines {
+  const [plain, fenced] = ["plain", "fenced"].map((name) => runs.find(({ variant }) => variant === name));
+  if (plain?.outcome !== "matched" || fenced?.outcome !== "matched") return runs.flatMap(problemLines);
+  const at = (event: HistoryEvent): string => `${Math.round(event.atMs)} ms`;
+  const token = (worker: string): string => String(eventOf(fenced, "write-judged", worker).fencingToken);
+  const grant = eventOf(plain, "acquire-granted", "W1");
+  const steps = [
+    [at(grant), `Worker W1 takes a lock that lasts ${plain.header?.ttlMs} ms. Then W1 is paused.`],
+    [at(eventOf(plain, "write-judged", "W2")), "The lock has expired, so W2 takes it and writes."],
+    [
+      at(eventOf(plain, "write-judged", "W1")),
+      "W1 wakes up and overwrites W2's data. No lock can stop this.",
+    ],
+  ];
+  return [
+    ...textTable(steps, { indent: INDENT, right: [0], width: WIDTH_DEFAULT }),
+    ...indented(
+      "The fix is a fencing token: a number that grows with each new holder. In a second run, the storage " +
+        `rejects W1's token ${token("W1")}, because it has seen token ${token("W2")}.`,
+    ),
+  ];
+}
+
+function eventOf<Kind extends HistoryEvent["kind"]>(
+  run: RunResult,
+  kind: Kind,
+  worker: string,
+): EventOf<Kind> {
+  const found = run.events.find(
+    (event): event is EventOf<Kind> => event.kind === kind && "worker" in event && event.worker === worker,
+  );
+  if (found === undefined) throw new Error(`${run.scenario} ${run.variant} has no ${kind} of ${worker}.`);
+  return found;
+}
+
+/** One row for each case of the article, and then the reason for each run that did not end as expected. */
+export function articleLines(runs: readonly RunResult[]): Lines {
+  const rows = TOUR.map(({ name, scenario, failingVariant, mitigatedVariant, fix }) => {
+    const result = (variant: string): string =>
+      resultText(runs.find((run) => run.scenario === scenario && run.variant === variant));
+    return [name, result(failingVariant), fix, result(mitigatedVariant)];
+  });
+  return [
+    ...textTable([["Case", "Without the fix", "Fix", "With the fix"], ...rows], { indent: INDENT }),
+    ...indented("Redlock already has the last fix. The lab removes it to show why it is needed."),
+    ...runs.flatMap(problemLines),
+  ];
+}
+
+function resultText(run: RunResult | undefined): string {
+  if (run === undefined) return "not run";
+  if (run.outcome !== "matched") return run.outcome === "skipped" ? "skipped" : "see below";
+  const { status, text } = headlineOf(run);
+  const hasTwoHolders = run.checkers.some(
+    ({ checker, verdict }) =>
+      checker === "declared" &&
+      verdict.kind === "invalid" &&
+      verdict.evidence.some(({ seqs }) => seqs.length > 1),
+  );
+  if (status === "held") return "1 holder";
+  if (status === "contained") return hasTwoHolders ? "2 holders, data safe" : "data safe";
+  if (hasTwoHolders) return "2 holders";
+  return text.startsWith("Stale write accepted") ? "data overwritten" : text.toLowerCase();
+}
+
+function problemLines(run: RunResult): Lines {
+  if (run.outcome === "matched") return [];
+  const lines = indented(`${run.scenario} ${run.variant}: ${headlineOf(run).text}. ${run.reason}`);
+  // The command is never wrapped, so that it can be pasted.
+  return run.outcome === "skipped" ? lines : [...lines, `  ${plainText(run.replay)}`];
+}
+
+function indented(text: string): Lines {
+  return wrapLines(text, WIDTH_DEFAULT - INDENT).map((line) => " ".repeat(INDENT) + line);
+}

@@ -1,0 +1,94 @@
+/**
+ * `npm start`: a newcomer's first look at the lab, in three parts. It shows Kleppmann's paused holder in simulation,
+ * runs the seven cases of his article on real servers, and prints the answer of the shipped evaluation.
+ */
+import { existsSync } from "node:fs";
+import { join, resolve } from "node:path";
+import { pathToFileURL } from "node:url";
+import type { BackendName } from "../../backends/backend.ts";
+import { decisionOf } from "../../evaluate/decision.ts";
+import { decisionTable } from "../../evaluate/render.ts";
+import { resultsOf } from "../../evaluate/results.ts";
+import { packageFile } from "../../infra/paths.ts";
+import { EXIT_CODES, mostSevere } from "../../report/exit-code.ts";
+import { plainText, WIDTH_DEFAULT, wrapLines } from "../../report/text.ts";
+import { RUN_FILES, type RunResult } from "../../verdict/run-result.ts";
+import { type CliContext, layoutFor, liveLine } from "../context.ts";
+import { readEvaluation } from "../evaluate/evaluation-files.ts";
+import { SHIPPED_RUN } from "../evaluate/stored-prices.ts";
+import { main } from "../main.ts";
+import { processContext } from "../process-context.ts";
+import { defaultResultsPath } from "../results-folder.ts";
+import { readStoredIndex } from "../stored-results.ts";
+import { articleLines, pausedHolderLines } from "./start-text.ts";
+
+interface Ran {
+  readonly exitCode: number;
+  readonly runs: readonly RunResult[];
+}
+
+/**
+ * Returns the exit code.
+ *
+ * @param setUp installs the servers. If it cannot, it returns the reason and the remedy.
+ */
+export async function start(
+  setUp: () => string | undefined,
+  context: CliContext = processContext(),
+): Promise<number> {
+  const { strong } = layoutFor(context).palette;
+  const print = (...lines: readonly string[]): void => context.out.write(`${lines.join("\n")}\n`);
+  const folder = defaultResultsPath(new Date(context.nowMs()).toISOString());
+
+  print(strong("A lock holder is paused, and its lock expires (simulated)"));
+  const paused = await run(["S01", "--variant", "plain,fenced"], join(folder, "paused-holder"), context);
+  if (paused.runs.length === 0 || paused.exitCode === EXIT_CODES.interrupted) return paused.exitCode;
+  print(...pausedHolderLines(paused.runs), "");
+
+  const problem = await waitingFor("Installing Redis and Toxiproxy, once (a minute or two)", context, setUp);
+  const backend: BackendName = problem === undefined ? "local" : "simulated";
+  const place = backend === "local" ? "on five real Redis masters behind Toxiproxy" : "in simulation";
+  print(strong(`Kleppmann's seven cases, ${place}`));
+  const article = await waitingFor("Running 14 tests (under a minute)", context, () =>
+    run(["kleppmann", "--backend", backend], folder, context),
+  );
+  if (article.exitCode === EXIT_CODES.interrupted) return article.exitCode;
+  print(...articleLines(article.runs), "", ...shippedAnswer(strong), "");
+
+  if (problem !== undefined)
+    print("The cases were only simulated, because the servers are missing. To get them:", problem, "");
+  const page = resolve(folder, "index.html");
+  if (existsSync(page)) print(`Open the timelines: ${plainText(pathToFileURL(page).href)}`);
+  return mostSevere([paused.exitCode, article.exitCode]);
+}
+
+/** Runs `redlock-lab run` without its report. Its errors still reach standard error. */
+async function run(args: readonly string[], folder: string, context: CliContext): Promise<Ran> {
+  const out = { write: () => undefined, isTerminal: false, columns: undefined };
+  const exitCode = await main(["run", ...args, "--out", folder], { ...context, out });
+  return { exitCode, runs: existsSync(join(folder, RUN_FILES.result)) ? readStoredIndex(folder).runs : [] };
+}
+
+/** A terminal shows the note until the work is done. */
+async function waitingFor<Value>(
+  note: string,
+  { out }: CliContext,
+  work: () => Value | Promise<Value>,
+): Promise<Value> {
+  liveLine(out, `${note} ...`);
+  const value = await work();
+  liveLine(out, "");
+  return value;
+}
+
+/** The shipped run is stored with the prices of the example profile. */
+function shippedAnswer(strong: (text: string) => string): readonly string[] {
+  const evaluation = readEvaluation(packageFile(SHIPPED_RUN));
+  const decision = decisionOf(resultsOf(evaluation).candidates, evaluation.parameters);
+  return [
+    ...wrapLines(decision.headline, WIDTH_DEFAULT).map(strong),
+    ...decisionTable(decision),
+    "This table is a stored run on real servers, with example prices. Use your own:",
+    "  npx redlock-lab evaluate --from --profile examples/profile.json",
+  ];
+}
