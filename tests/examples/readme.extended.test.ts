@@ -43,7 +43,7 @@ function startSnippet(code: string, before: string, redis: RedisServers) {
 }
 
 test.concurrent.for([
-  ["README.md", "## The coordinator", "doWork"],
+  ["README.md", "## Use the coordinator", "doWork"],
   ["docs/guides/using-the-coordinator.md", "## Example", "doWork"],
   ["src/README.md", "# @redlock-lab/coordinator", "work"],
 ] as const)(

@@ -9,7 +9,7 @@ import { processesWith } from "../cli/redlock-lab.fixture.ts";
 const run = promisify(execFile);
 
 /** npm hands its settings down to the tests that it runs; the user's project must not see them. */
-const CLEAN_ENVIRONMENT = Object.fromEntries(
+export const CLEAN_ENVIRONMENT = Object.fromEntries(
   Object.entries(process.env).filter(([name]) => !/^npm_|^INIT_CWD$|^NODE_PATH$/i.test(name)),
 );
 
