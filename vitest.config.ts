@@ -3,6 +3,7 @@ import { availableParallelism } from "node:os";
 import { join } from "node:path";
 import { defineConfig } from "vitest/config";
 import { OTHER_SERVERS } from "./tests/servers/other-servers.ts";
+import { progressReporter } from "./tests/progress-reporter.ts";
 import { skipReporter } from "./tests/skip-reporter.ts";
 import { SlowFirst } from "./tests/slow-first.ts";
 import { selectedSuite, suiteOf } from "./tests/suites.ts";
@@ -50,9 +51,13 @@ const PARALLEL_SERVER_TESTS = [
 /** Generous limits: they only delay a failure, and a busy machine must not cause one. */
 const LIMITS = { expect: { poll: { timeout: 10_000 } }, testTimeout: 120_000, hookTimeout: 120_000 };
 
+/** Many tests provoke the coordinator's warnings. Listeners still get them, but Node.js does not print them. */
+const QUIET = { execArgv: ["--disable-warning=RedlockWarning"] };
+
 /** Many of these files wait for servers, so one worker per core would leave the machine idle. */
 const PARALLEL = {
   ...LIMITS,
+  ...QUIET,
   maxWorkers: Math.min(Math.floor(availableParallelism() * 1.5), availableParallelism() + 2),
   sequence: { groupOrder: 1 },
 };
@@ -69,7 +74,7 @@ const OLDEST_IOREDIS = {
 
 export default defineConfig({
   test: {
-    reporters: ["default", "json", skipReporter],
+    reporters: ["minimal", "json", progressReporter(), skipReporter],
     outputFile: { json: reportFile },
     sequence: { sequencer: SlowFirst },
     projects: [
@@ -85,6 +90,7 @@ export default defineConfig({
           sequence: { groupOrder: 0 },
           // Nothing here waits; a property takes long on a machine that is busy with something else.
           testTimeout: 30_000,
+          ...QUIET,
         },
       },
       {
@@ -114,6 +120,7 @@ export default defineConfig({
           fileParallelism: false,
           sequence: { groupOrder: 2 },
           ...LIMITS,
+          ...QUIET,
         },
       },
       ...(suite === "extended" ? [OLDEST_IOREDIS] : []),

@@ -16,7 +16,11 @@ const EXTENDED: readonly RegExp[] = [
   /^tests\/cli\/(ci-guide|explore-on-servers|own-lock|strategies)\./,
   /^tests\/(mutants\/|sweeps\/|(determinism\/search|cli\/explore|external\/refusals)\.)/,
   /^tests\/coordinator\/(acl|guard-acl|moving-masters)\./,
-  /^tests\/repository\/(architecture|ci-script|lint)\./,
+  /^tests\/repository\/(architecture|ci-script|lint|lab-script|set-up-script|suites|test-on-node-script)\./,
+  // Many simulated runs or many processes, for behaviour that quicker tests also touch.
+  /^harness\/(evaluate\/(evaluation|decision|trade-offs)|explore\/exhaustive\/walk)\.test/,
+  /^tests\/(determinism\/catalogue|whole-stack\/(wide-draws|ordinary-code))\./,
+  /^tests\/(cli\/(fail-on|playground|report)|docker\/no-engine|e2e\/nothing-left)\./,
 ];
 
 /** @param file relative to the repository. */

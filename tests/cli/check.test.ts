@@ -9,13 +9,14 @@ import { extended, historyOf, hold, section, settled } from "../../harness/model
 import { formatHistory } from "../../harness/model/history/jsonl.ts";
 import type { LabReport } from "../../harness/verdict/run-result.ts";
 import { HEADER, holdLines, jsonLines, markLines } from "../../harness/runner/log.fixture.ts";
-import { CLI_SCRIPT, redlockLab } from "./redlock-lab.fixture.ts";
+import { inProcess } from "./in-process.fixture.ts";
+import { CLI_SCRIPT } from "./redlock-lab.fixture.ts";
 
 let cwd = "";
 
 beforeAll(async () => {
   cwd = mkdtempSync(join(tmpdir(), "redlock-lab-check-"));
-  await redlockLab(["run", "S14", "--out", "recorded"], { cwd });
+  await inProcess(["run", "S14", "--out", "recorded"], { cwd });
   mkdirSync(join(cwd, "logs"));
   for (const [host, fromMs] of [
     ["a", 0],
@@ -51,7 +52,7 @@ function goodHistory(): string {
   return formatHistory({ header, events: own.map((event, seq) => ({ ...event, seq })) });
 }
 
-const check = (...argv: readonly string[]) => redlockLab(["check", ...argv], { cwd });
+const check = (...argv: readonly string[]) => inProcess(["check", ...argv], { cwd });
 
 describe("redlock-lab check", () => {
   test("a run folder is checked against its recorded expectations", async () => {
@@ -141,7 +142,7 @@ describe("redlock-lab check", () => {
     const name = JSON.stringify("a\u001b[2J\u0007\u202e\n::error::b");
     writeFileSync(join(cwd, "named.log"), markLines("a+1 b+2 a-50 b-90").replaceAll('"orders"', name));
     const env = { GITHUB_ACTIONS: "true", GITHUB_STEP_SUMMARY: join(cwd, "step.md") };
-    const { exitCode, out } = await redlockLab(["check", "named.log", "--junit", "xml/check.xml"], {
+    const { exitCode, out } = await inProcess(["check", "named.log", "--junit", "xml/check.xml"], {
       cwd,
       env,
     });
@@ -236,7 +237,7 @@ interface Said {
 
 describe("redlock-lab export", () => {
   test("merges logs, with its notes on standard error", async () => {
-    const { out, err } = await redlockLab(["export", "logs", "--merge", "--format", "porcupine"], { cwd });
+    const { out, err } = await inProcess(["export", "logs", "--merge", "--format", "porcupine"], { cwd });
 
     expect(
       out
@@ -248,8 +249,8 @@ describe("redlock-lab export", () => {
   });
 
   test("writes to standard output, or to a file", async () => {
-    const { out } = await redlockLab(["export", "good.jsonl", "--format", "porcupine"], { cwd });
-    const edn = await redlockLab(["export", "good.jsonl", "--format", "edn", "--out", "good.edn"], { cwd });
+    const { out } = await inProcess(["export", "good.jsonl", "--format", "porcupine"], { cwd });
+    const edn = await inProcess(["export", "good.jsonl", "--format", "edn", "--out", "good.edn"], { cwd });
 
     expect(out.split("\n")).toHaveLength(5);
     expect(edn).toMatchObject({ exitCode: 0, out: "" });
@@ -265,7 +266,7 @@ describe("redlock-lab export", () => {
     ],
     [["good.jsonl", "--format", "edn", "--out", "recorded"], "recorded cannot be written: it is a folder.\n"],
   ])("%j exits 64 with a message", async (argv, sentence) => {
-    const { exitCode, err } = await redlockLab(["export", ...argv], { cwd });
+    const { exitCode, err } = await inProcess(["export", ...argv], { cwd });
 
     expect(exitCode).toBe(64);
     expect(err).toContain(sentence);

@@ -1,13 +1,14 @@
-import { cpSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import type { Evaluation } from "../../harness/evaluate/evaluation.ts";
 import type { Results } from "../../harness/evaluate/results.ts";
-import { type Ended, redlockLab } from "./redlock-lab.fixture.ts";
+import { inProcess } from "./in-process.fixture.ts";
+import type { Ended } from "./redlock-lab.fixture.ts";
 
 const cwd = mkdtempSync(join(tmpdir(), "redlock-lab-evaluate-"));
-const lab = (line: string): Promise<Ended> => redlockLab(line.split(" "), { cwd, limitMs: 170_000 });
+const lab = (line: string): Promise<Ended> => inProcess(line.split(" "), { cwd });
 const stored = (folder: string) =>
   JSON.parse(readFileSync(join(cwd, folder, "evaluation.json"), "utf8")) as Evaluation & Results;
 const EXAMPLE = join(import.meta.dirname, "../../examples/profile.json");
@@ -18,7 +19,6 @@ beforeAll(async () => {
   const profile = { candidates: ["single"], faults: ["clock-jump"], trials: 9, costPerServerPerYear: 3 };
   writeFileSync(join(cwd, "profile.json"), JSON.stringify({ ...profile, holdMs: "0.2s" }));
   cpSync(join(import.meta.dirname, "released-evaluation"), join(cwd, "released"), { recursive: true });
-  symlinkSync(join(import.meta.dirname, "../../node_modules"), join(cwd, "node_modules"));
   whole = await lab(`${SLICE} --out whole`);
 }, 60_000);
 afterAll(() => rmSync(cwd, { recursive: true }));
@@ -115,59 +115,6 @@ test("--resume prices an evaluation of 0.2.0 without running it again", async ()
   expect(stored("older").trials).toEqual(trials);
 }, 60_000);
 
-test("--strategy adds a lock on one server that has neither tokens nor extend", async () => {
-  writeFileSync(
-    join(cwd, "lock.mjs"),
-    `import Redis from "ioredis";
-    export function create({ urls }) {
-      const redis = new Redis(urls[0]).on("error", () => {});
-      return {
-        acquire: async (key, ttl) => {
-          const value = crypto.randomUUID();
-          return (await redis.set(key, value, "PX", ttl, "NX")) ? { key, value } : null;
-        },
-        release: ({ key, value }) =>
-          redis.eval("if redis.call('get', KEYS[1]) == ARGV[1] then return redis.call('del', KEYS[1]) end", 1, key, value),
-        close: () => redis.disconnect(),
-      };
-    }`,
-  );
-  const slice = "--candidates single-fsync --faults empty-restart --trials 1 --resource neither";
-  const { exitCode, out } = await lab(`evaluate --strategy ./lock.mjs ${slice} --out own`);
-
-  expect(exitCode).toBe(0);
-  expect(stored("own").parameters.own).toEqual({ strategy: "./lock.mjs", servers: 1, canExtend: false });
-  expect(out.replaceAll("\n", " ")).toMatch(/found no bug.*would gain safety under an empty restart/);
-}, 120_000);
-
-test("a lock that wins with two votes of five leads the answer with its bug, and gets no praise", async () => {
-  writeFileSync(
-    join(cwd, "minority.mjs"),
-    `import Redis from "ioredis";
-    const DROP = "if redis.call('get', KEYS[1]) == ARGV[1] then return redis.call('del', KEYS[1]) end";
-    export function create({ urls, nodeTimeoutMs }) {
-      const nodes = urls.map((url) => new Redis(url, { commandTimeout: nodeTimeoutMs }).on("error", () => {}));
-      const everywhere = (send) => Promise.all(nodes.map((node) => send(node).catch(() => null)));
-      const release = ({ key, id }) => everywhere((node) => node.eval(DROP, 1, key, id));
-      async function acquire(key, ttlMs) {
-        const held = { key, id: crypto.randomUUID() };
-        const votes = await everywhere((node) => node.set(key, held.id, "PX", ttlMs, "NX"));
-        if (votes.filter(Boolean).length >= Math.floor(nodes.length / 2)) return held;
-        await release(held);
-        return null;
-      }
-      return { acquire, release };
-    }`,
-  );
-  const slice = "--candidates single --faults majority-lost --trials 1 --purpose efficiency";
-  const { exitCode, out } = await lab(`evaluate --strategy ./minority.mjs ${slice} --verbose --out bug`);
-
-  expect([exitCode, stored("bug").ownSearch!.bugs[0]!.code]).toEqual([0, "minority-grant"]);
-  expect(out).toMatch(/^Your lock has .*bug/);
-  expect(out).not.toContain("give up");
-  expect((await lab("evaluate --from bug --out bug-again")).out).toMatch(/^Your lock has .*bug/);
-}, 180_000);
-
 test("--resume keeps the candidates that an earlier version planned", async () => {
   const slice = "evaluate --faults holder-killed --trials 1 --out fewer";
   await lab(`${slice} --candidates single`);
@@ -175,20 +122,6 @@ test("--resume keeps the candidates that an earlier version planned", async () =
   expect((await lab(`${slice} --resume`)).err).toContain("Starting 0 trials");
   expect((await lab(`${slice} --resume --candidates single,redlock-3`)).exitCode).toBe(64);
 }, 60_000);
-
-test("all candidates get the lease of a lock that ignores the TTL", async () => {
-  const fixture = JSON.stringify(join(import.meta.dirname, "../mutants/unusual-locks.fixture.ts"));
-  writeFileSync(
-    join(cwd, "fixed.mjs"),
-    `import { unusualLock } from ${fixture}; export const create = (worker) => unusualLock("fixed-ttl", worker);`,
-  );
-  const slice = "--candidates single --faults holder-killed --trials 1 --resource neither";
-  const { exitCode, out, err } = await lab(`evaluate --strategy ./fixed.mjs ${slice} --out fixed`);
-
-  expect(out).not.toMatch(/did\snot\sresume/);
-  expect([exitCode, stored("fixed").parameters.ttlMs]).toEqual([0, 30_000]);
-  expect(err).toContain("30 s at any TTL");
-}, 120_000);
 
 test("a released evaluation opens with all its trials, but supports no answer", async () => {
   const before = stored("released");

@@ -4,12 +4,12 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
 import type { ExploreReport } from "../../harness/cli/explore/explore-report.ts";
-import { redlockLab } from "./redlock-lab.fixture.ts";
+import { inProcess } from "./in-process.fixture.ts";
 
 const cwd = mkdtempSync(join(tmpdir(), "redlock-lab-fail-on-"));
 afterAll(() => rmSync(cwd, { recursive: true, force: true }));
 
-const lab = (line: string) => redlockLab(line.split(" "), { cwd });
+const lab = (line: string) => inProcess(line.split(" "), { cwd });
 const exitOf = async (line: string) => (await lab(line)).exitCode;
 
 async function explore(options: string): Promise<ExploreReport> {

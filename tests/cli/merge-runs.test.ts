@@ -4,10 +4,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import type { LabReport } from "../../harness/verdict/run-result.ts";
-import { redlockLab } from "./redlock-lab.fixture.ts";
+import { inProcess } from "./in-process.fixture.ts";
 
 const cwd = mkdtempSync(join(tmpdir(), "redlock-lab-merge-"));
-const lab = (line: string) => redlockLab(line.split(" "), { cwd });
+const lab = (line: string) => inProcess(line.split(" "), { cwd });
 const stored = (folder: string) =>
   JSON.parse(readFileSync(join(cwd, folder, "result.json"), "utf8")) as LabReport;
 const RUN = "run S01 S14 --fail-on limit --max-p99-ms 9000";

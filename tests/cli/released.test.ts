@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
 import type { ExploreReport } from "../../harness/cli/explore/explore-report.ts";
 import type { LabReport, RunResult } from "../../harness/verdict/run-result.ts";
-import { redlockLab } from "./redlock-lab.fixture.ts";
+import { inProcess } from "./in-process.fixture.ts";
 
 const RUNS = [
   "S01-fenced-1",
@@ -27,7 +27,7 @@ const verdictsOf = ({ checkers }: RunResult) =>
   Object.fromEntries(checkers.map(({ checker, expected, verdict }) => [checker, [expected, verdict.kind]]));
 
 async function lab(command: string, names: readonly string[], expected = 0): Promise<unknown> {
-  const { exitCode, out, err } = await redlockLab([command, ...names.map(pathOf), "--json"], { cwd });
+  const { exitCode, out, err } = await inProcess([command, ...names.map(pathOf), "--json"], { cwd });
   expect(exitCode, err).toBe(expected);
   return JSON.parse(out);
 }
@@ -54,7 +54,7 @@ test("histories check with the same verdicts", async () => {
 });
 
 test("a counterexample that depended on the earlier handshake's timing does not pass silently", async () => {
-  const { exitCode, out } = await redlockLab(["replay", pathOf("3ac8e8d/explore-clock-jump-1")], { cwd });
+  const { exitCode, out } = await inProcess(["replay", pathOf("3ac8e8d/explore-clock-jump-1")], { cwd });
 
   expect(exitCode, out).toBe(1);
 });

@@ -3,13 +3,13 @@ import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:f
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { redlockLab } from "./redlock-lab.fixture.ts";
+import { inProcess } from "./in-process.fixture.ts";
 
 let cwd = "";
 
 beforeAll(async () => {
   cwd = mkdtempSync(join(tmpdir(), "redlock-lab-replay-"));
-  await redlockLab(["run", "S07", "--out", "recorded"], { cwd });
+  await inProcess(["run", "S07", "--out", "recorded"], { cwd });
 });
 afterAll(() => rmSync(cwd, { recursive: true, force: true }));
 
@@ -22,7 +22,7 @@ function change(file: string, alter: (text: string) => string): void {
 
 describe("redlock-lab replay", () => {
   test("a run folder replays with the same digest and expectations", async () => {
-    const { exitCode, out } = await redlockLab(["replay", recorded("plain"), "--out", "again"], { cwd });
+    const { exitCode, out } = await inProcess(["replay", recorded("plain"), "--out", "again"], { cwd });
 
     const before: unknown = JSON.parse(readFileSync(join(cwd, recorded("plain"), "result.json"), "utf8"));
     expect(exitCode).toBe(0);
@@ -33,7 +33,7 @@ describe("redlock-lab replay", () => {
   test("without a run folder, every violation of a schedule counts", async () => {
     const file = join(cwd, "mine.json");
     writeFileSync(file, readFileSync(join(cwd, recorded("plain"), "schedule.json")));
-    const { exitCode, out } = await redlockLab(["replay", "mine.json"], { cwd });
+    const { exitCode, out } = await inProcess(["replay", "mine.json"], { cwd });
 
     expect(exitCode).toBe(1);
     expect(out).toContain("redlock-lab replay mine.json --backend simulated");
@@ -43,7 +43,7 @@ describe("redlock-lab replay", () => {
     change(join(recorded("fenced"), "result.json"), (text) =>
       text.replace(/"digest": "[0-9a-f]+"/, '"digest": "0123456789abcdef"'),
     );
-    const { exitCode, out } = await redlockLab(["replay", recorded("fenced")], { cwd });
+    const { exitCode, out } = await inProcess(["replay", recorded("fenced")], { cwd });
 
     expect(exitCode).toBe(5);
     expect(out).toContain("0123456789abcdef");
@@ -53,7 +53,7 @@ describe("redlock-lab replay", () => {
     const edited = join("edited", "S07-plain-1");
     cpSync(join(cwd, recorded("plain")), join(cwd, edited), { recursive: true });
     change(join(edited, "schedule.json"), (text) => text.replace('"byMs": 2000', '"byMs": 3000'));
-    const { exitCode, out } = await redlockLab(["replay", edited], { cwd });
+    const { exitCode, out } = await inProcess(["replay", edited], { cwd });
 
     expect(exitCode).toBe(1);
     expect(out).toContain("edited after its run");
@@ -61,7 +61,7 @@ describe("redlock-lab replay", () => {
 
   test("does not overwrite the replayed run", async () => {
     const before = readFileSync(join(cwd, recorded("plain"), "history.jsonl"), "utf8");
-    const { exitCode, err } = await redlockLab(["replay", recorded("plain"), "--out", "recorded"], { cwd });
+    const { exitCode, err } = await inProcess(["replay", recorded("plain"), "--out", "recorded"], { cwd });
 
     expect(exitCode).toBe(64);
     expect(err).toMatch(/is the run being replayed; name another folder with --out\.\n$/);
@@ -71,7 +71,7 @@ describe("redlock-lab replay", () => {
   test("rejects an empty file", async () => {
     writeFileSync(join(cwd, "empty.json"), "");
 
-    expect((await redlockLab(["replay", "empty.json"], { cwd })).err).toBe(
+    expect((await inProcess(["replay", "empty.json"], { cwd })).err).toBe(
       "redlock-lab: empty.json is empty.\n",
     );
   });
@@ -83,7 +83,7 @@ describe("redlock-lab replay", () => {
     [join("recorded", "summary.md"), "cannot be read"],
     [join("recorded", "result.json"), "is the index of several runs"],
   ])("%s exits 64 with a message", async (file, sentence) => {
-    const { exitCode, out, err } = await redlockLab(["replay", file], { cwd });
+    const { exitCode, out, err } = await inProcess(["replay", file], { cwd });
 
     expect({ exitCode, out }).toEqual({ exitCode: 64, out: "" });
     expect(err).toContain(sentence);

@@ -5,13 +5,13 @@ import { join } from "node:path";
 import { gunzipSync } from "node:zlib";
 import { afterAll, expect, test } from "vitest";
 import type { EvaluationPage } from "../../harness/evaluate/page.ts";
-import { redlockLab } from "./redlock-lab.fixture.ts";
+import { inProcess } from "./in-process.fixture.ts";
 
 const cwd = mkdtempSync(join(tmpdir(), "redlock-lab-report-"));
 cpSync(join(import.meta.dirname, "released"), join(cwd, "released"), { recursive: true });
 afterAll(() => rmSync(cwd, { recursive: true }));
 
-const lab = (command: string) => redlockLab(command.split(" "), { cwd, limitMs: 60_000 });
+const lab = (command: string) => inProcess(command.split(" "), { cwd });
 
 async function pageFrom(command: string, folder: string): Promise<EvaluationPage> {
   const { out, err } = await lab(`${command} --out ${folder}`);
