@@ -241,7 +241,8 @@ function explainNeither(best: Assessed, { pool }: Field): Explanation {
   const outside = unsafe.every((fault) => best.outsideAssumptions.includes(fault)) ? "outside" : "despite";
   const ranked = pool.toSorted((left, right) => left.risks - right.risks);
   const isAlone = pool.every((own) => own === best || own.risks > best.risks);
-  const standing = `${best.title} is ${isAlone ? "the one" : "the cheapest of those"} that broke least.`;
+  // Not "the cheapest": costs within 1% count as equal, so the table can show a rival that costs a little less.
+  const standing = `${best.title} is ${isAlone ? "the one" : "the best of those"} that broke least.`;
   return {
     headline: isUniversal
       ? `No lease is safe, so use an idempotency key if you can. Otherwise, ${standing}`

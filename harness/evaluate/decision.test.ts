@@ -161,14 +161,14 @@ describe("second holders", () => {
 
   test("a rate's break-even names the rate that it assumes for the choice, and an alternative its unpriced risks", () => {
     const two = candidates.filter(({ name }) => ["single", "redlock-3"].includes(name));
+    // Only ZooKeeper survives a clock jump. Among all candidates, measured stops would decide whether it is the choice.
+    const unlike = candidates.filter(({ name }) => ["replicated", "zookeeper-guarded"].includes(name));
     const prices = { purpose: "efficiency", costPerMinuteDown: 0.01, costPerIncident: 10_000 } as const;
     const jumps = { ...EXAMPLE, ...prices, faultsPerServerPerYear: 0.01, faultsPerYear: { "clock-jump": 2 } };
     const dear = { ...EXAMPLE, purpose: "efficiency", costPerIncident: 1e6 } as const;
 
     expect(JSON.stringify(decisionOf(two, jumps))).toMatch(/less than [^"]*, while one Redis has them/);
-    expect(JSON.stringify(decisionOf(candidates, dear))).toMatch(
-      /unpriced: two holders after [^"]*a clock jump/,
-    );
+    expect(JSON.stringify(decisionOf(unlike, dear))).toMatch(/unpriced: two holders after [^"]*a clock jump/);
   });
 
   test("a few trials give the same range, whichever of them hit, and many narrow it", () => {

@@ -185,7 +185,7 @@ function disagreements({ title, cells }: CandidateResult): readonly string[] {
     [availability, followerAvailability].flatMap((own) =>
       own?.disagreement === undefined
         ? []
-        : `The trials of ${title} under ${faultsText([fault])} disagree (${own.disagreement.join("; ")}); the median counts.`,
+        : `The trials of ${title} under ${faultsText([fault])} disagree on how long work stopped (${own.disagreement.join("; ")}). The table shows the median.`,
     ),
   );
 }

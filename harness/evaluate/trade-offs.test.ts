@@ -221,7 +221,7 @@ describe("repeats", () => {
 
     expect(answer("efficiency", ONE, own).choice).toBe("redlock-3");
     expect(textOf(ONE, own)).toContain(
-      "Redlock on three servers under a server crash disagree (did not resume; none; none)",
+      "Redlock on three servers under a server crash disagree on how long work stopped (did not resume; none; none)",
     );
   });
 });
