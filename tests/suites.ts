@@ -20,7 +20,7 @@ const EXTENDED: readonly RegExp[] = [
   // Many simulated runs or many processes, for behaviour that quicker tests also touch.
   /^harness\/(evaluate\/(evaluation|decision|trade-offs)|explore\/exhaustive\/walk)\.test/,
   /^tests\/(determinism\/catalogue|whole-stack\/(wide-draws|ordinary-code))\./,
-  /^tests\/(cli\/(fail-on|playground|report)|docker\/no-engine|e2e\/nothing-left)\./,
+  /^tests\/(cli\/(command-line|fail-on|playground|report)|docker\/no-engine|e2e\/nothing-left)\./,
 ];
 
 /** @param file relative to the repository. */
