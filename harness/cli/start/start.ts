@@ -10,7 +10,7 @@ import { decisionOf } from "../../evaluate/decision.ts";
 import { decisionTable } from "../../evaluate/render.ts";
 import { resultsOf } from "../../evaluate/results.ts";
 import { packageFile } from "../../infra/paths.ts";
-import { EXIT_CODES, mostSevere } from "../../report/exit-code.ts";
+import { EXIT_CODES, exitMeaning, mostSevere } from "../../report/exit-code.ts";
 import { plainText, WIDTH_DEFAULT, wrapLines } from "../../report/text.ts";
 import { RUN_FILES, type RunResult } from "../../verdict/run-result.ts";
 import { type CliContext, layoutFor, liveLine } from "../context.ts";
@@ -59,7 +59,9 @@ export async function start(
     print("The cases were only simulated, because the servers are missing. To get them:", problem, "");
   const page = resolve(folder, "index.html");
   if (existsSync(page)) print(`Open the timelines: ${plainText(pathToFileURL(page).href)}`);
-  return mostSevere([paused.exitCode, article.exitCode]);
+  const exitCode = mostSevere([paused.exitCode, article.exitCode]);
+  if (exitCode !== EXIT_CODES.ok) print(`Exit code ${exitCode}: ${exitMeaning(exitCode)}. See above.`);
+  return exitCode;
 }
 
 /** Runs `redlock-lab run` without its report. Its errors still reach standard error. */
