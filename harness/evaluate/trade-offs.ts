@@ -219,7 +219,8 @@ export function yearlyCost(result: Assessed, { parameters }: Field): readonly st
 /** Says which of the risks of these candidates their costs leave out. */
 export function unpricedText(results: readonly Assessed[], parameters: Parameters): readonly string[] {
   if (!isPriced(parameters) || results.every((own) => own.risks === 0)) return [];
-  if (parameters.costPerIncident === undefined) return ["Two holders have no price (costPerIncident)."];
+  if (parameters.costPerIncident === undefined)
+    return ["The costs omit damage from two holders: set costPerIncident to count it."];
   const unpriced = results.flatMap((own) => unpricedFaults(own, parameters));
   const faults = parameters.faults.filter((fault) => unpriced.includes(fault));
   return faults.length === 0 ? [] : [`Unpriced, for lack of a rate in faultsPerYear: ${faultsText(faults)}.`];
