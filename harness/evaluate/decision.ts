@@ -117,7 +117,7 @@ export function decisionOf(candidates: Candidates, parameters: Parameters): Deci
     lead: only === undefined ? "" : [...caseLead(only), verdict].join(" "),
     head: [
       only === undefined ? "Use" : "Option",
-      "Servers",
+      "Extra servers",
       ...(isPriced(parameters) ? ["Yearly downtime", "Yearly cost"] : ["Stop after a crash"]),
       "What still gives two holders",
     ],
@@ -194,7 +194,7 @@ function payOffText(
   if (price === undefined || price < (parameters.costPerMinuteDown ?? 0) || best?.servers === 5) return [];
   if (alternatives.some(({ breakEven }) => breakEven?.value === price)) return [];
   const where = cases.length > 1 ? ` in case ${index + 1}` : "";
-  return [`Five servers pay off${where} above ${roughly(price)} a minute.`];
+  return [`Five servers pay off${where} if a minute down costs over ${roughly(price)}.`];
 }
 
 function caseRow({ answer, best, field }: Comparison, index: number): DecisionRow {

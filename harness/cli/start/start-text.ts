@@ -56,7 +56,10 @@ export function articleLines(runs: readonly RunResult[]): Lines {
   });
   return [
     ...textTable([["Case", "Without the fix", "Fix", "With the fix"], ...rows], { indent: INDENT }),
-    ...indented("Redlock already has the last fix. The lab removes it to show why it is needed."),
+    ...indented(
+      "The restart guard keeps a restarted server from voting. Redlock already checks the elapsed time, " +
+        "so the last two cases fail only with that check removed.",
+    ),
     ...runs.flatMap(problemLines),
   ];
 }

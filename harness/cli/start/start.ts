@@ -58,7 +58,8 @@ export async function start(
   if (problem !== undefined)
     print("The cases were only simulated, because the servers are missing. To get them:", problem, "");
   const page = resolve(folder, "index.html");
-  if (existsSync(page)) print(`Open the timelines: ${plainText(pathToFileURL(page).href)}`);
+  if (existsSync(page))
+    print(`Open this page for each case's timeline: ${plainText(pathToFileURL(page).href)}`);
   const exitCode = mostSevere([paused.exitCode, article.exitCode]);
   if (exitCode !== EXIT_CODES.ok) print(`Exit code ${exitCode}: ${exitMeaning(exitCode)}. See above.`);
   return exitCode;
