@@ -54,6 +54,9 @@ test("the stock service fails under a pause, and leaves the usual results", asyn
     /\(holder-paused, [^]*^Cause[^]* lab +pauses W\d for [1-9]\d+ ms[^]*^Fix: [^]*^Repeat: npx redlock-lab chaos /m,
   );
   expect(lab.text()).not.toMatch(/checkers/i);
+  const result = readFileSync(join(lab.out, "result.json"), "utf8");
+  expect(result).toMatch(/"severity": ?"safeguard"/);
+  expect(result).not.toMatch(/"severity": ?"bug"/);
   expect(readFileSync(join(lab.out, "junit.xml"), "utf8")).toContain("<failure");
   expect(readFileSync(join(lab.out, "chaos-service-1/logs/W1.log"), "utf8")).toContain('"lock":"enter"');
   expect(await redlockLab(["check", "chaos-service-1"], { cwd: lab.out })).toMatchObject({ exitCode: 1 });

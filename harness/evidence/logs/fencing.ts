@@ -16,7 +16,7 @@ interface Writer extends Fencing {
   readonly resource: string;
 }
 
-interface WriteConflict<Write> {
+export interface WriteConflict<Write> {
   readonly code: "lost-update" | "stale-write";
   readonly earlier: Write;
   readonly later: Write;

@@ -9,6 +9,8 @@
  */
 import { type Evidence, type Verdict, verdictFromEvidence } from "../checker.ts";
 import { evidenceFrom } from "../exclusion/mutual-exclusion.ts";
+import { evidenceFromConflict, reportedWrites } from "../resource/reported-writes.ts";
+import { writeConflicts } from "../../evidence/logs/fencing.ts";
 import { firstIndex } from "../../model/binary-search.ts";
 import { groupBy } from "../../model/group-by.ts";
 import { eventsAmong, eventsOf, hasEvent } from "../../model/history/events-of.ts";
@@ -29,6 +31,7 @@ import type { Lapse, Overstay } from "./section-facts.ts";
 import { lateHolders } from "./late-holders.ts";
 import { ungrantedSections } from "./ungranted-sections.ts";
 import { stuckKeys, wasTakenOver } from "./unexpiring-keys.ts";
+import { setbacksBehind } from "./setbacks.ts";
 import { sharedValue } from "./shared-values.ts";
 
 type Period = Pick<Evidence, "fromMs" | "toMs">;
@@ -65,7 +68,7 @@ const hasLeases = oncePerHistory(
 
 /**
  * A checker's verdict on a service, if the keys show a violation. Otherwise `undefined`. A verdict keeps only its first
- * pieces of evidence, so overlaps are sorted worst first. Many limits could otherwise push out a bug.
+ * pieces of evidence, so overlaps and writes are sorted worst first. Milder evidence could otherwise push out a bug.
  */
 export function checkSectionLeases(checker: string, history: History): Verdict | undefined {
   if (!hasLeases(history)) return undefined;
@@ -75,6 +78,7 @@ export function checkSectionLeases(checker: string, history: History): Verdict |
   };
   const evidence = [
     ...(checker === "actual" ? overlapsOf(history).map((overlap) => overlap.evidence) : []),
+    ...(checker === "stale" ? conflictingWrites(history) : []),
     ...(checker === "declared" ? unlockedSections(history).map((one) => evidenceOf("no-quorum", one)) : []),
     ...(checker === "hygiene"
       ? uncheckedCommands(history).map((one) => evidenceOf("foreign-change", one))
@@ -104,22 +108,32 @@ export function diagnoseSections(history: History): readonly RatedCause[] {
   );
 }
 
-export function classifySections({ code, fromMs, toMs, seqs }: Evidence, history: History): Severity {
+export function classifySections(evidence: Evidence, history: History): Severity {
+  const { code, seqs } = evidence;
   const overlaps = hasLeases(history) ? overlapsOf(history) : [];
   if (code === "section-overlap") {
-    const overlap = overlaps.find(({ evidence }) => evidence.seqs.every((seq) => seqs.includes(seq)));
+    const overlap = overlaps.find((one) => one.evidence.seqs.every((seq) => seqs.includes(seq)));
     return overlap?.severity ?? ofServiceOverlap(undefined, history);
   }
-  const write = history.events[seqs[0] ?? -1];
-  const hold = write?.kind === "write-returned" ? holdsById(history).get(write.hold) : undefined;
-  const during = overlaps.filter(
-    ({ resource, evidence }) => resource === hold?.resource && meets(evidence, { fromMs, toMs }),
-  );
-  return ofServiceWrite(
-    hold,
-    during.map(({ severity }) => severity),
+  const ofWrite = (conflict: Evidence, setbacks: readonly Severity[] = []): Severity => {
+    const write = history.events[conflict.seqs[0] ?? -1];
+    const hold = write?.kind === "write-returned" ? holdsById(history).get(write.hold) : undefined;
+    const during = overlaps.filter((one) => one.resource === hold?.resource && meets(one.evidence, conflict));
+    return ofServiceWrite(hold, [...during.map(({ severity }) => severity), ...setbacks]);
+  };
+  const setbacks = setbacksBehind(history).get(seqs[0] ?? -1) ?? [];
+  return ofWrite(
+    evidence,
+    setbacks.map((setback) => ofWrite(evidenceFromConflict(setback))),
   );
 }
+
+const conflictingWrites = (history: History): readonly Evidence[] =>
+  worstFirst(
+    writeConflicts(reportedWrites(history))
+      .map(evidenceFromConflict)
+      .map((evidence) => ({ evidence, severity: classifySections(evidence, history) })),
+  ).map(({ evidence }) => evidence);
 
 const meets = (one: Period, other: Period): boolean => one.fromMs <= other.toMs && other.fromMs <= one.toMs;
 
