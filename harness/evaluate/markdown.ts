@@ -10,7 +10,7 @@ import { type Evaluation, PROFILE_FIELDS, type Trial } from "./evaluation.ts";
 import { mastersAnswer } from "./masters.ts";
 import { leaseText, switchingAnswer } from "./own-options.ts";
 import { capital, figure, grouped, SAFETY_TEXTS, stopText } from "./phrases.ts";
-import { limits, scope, unfinished } from "./render.ts";
+import { disagreements, limits, scope, unfinished } from "./render.ts";
 import { type CandidateResult, resultsOf, trialsOf } from "./results.ts";
 import { type Proportion, sum } from "./statistics.ts";
 import { contentionTable, estimateTables, summaryTable } from "./tables.ts";
@@ -95,6 +95,7 @@ function setUpSection(evaluation: Evaluation): readonly Lines[] {
       `Seed ${markdownCode(parameters.seed)}, redlock-lab ${markdownCode(parameters.labVersion)}, profile ${markdownCode(JSON.stringify(Object.fromEntries(profile)))}.`,
       "The method and its limits are in docs/internals/evaluation.md.",
     ],
+    disagreements(evaluation).map((text) => `- ${markdownText(text)}`),
     executions.map(
       ({ command, hardware, startedAt, durationMs, concurrency }) =>
         `- ${markdownCode(command)}: ${markdownText(startedAt.slice(0, 10))}, ${Math.round(durationMs / 1000)} s, up to ${countText(concurrency, "trial")} at a time, on ${markdownCode(hardware)}.`,

@@ -1,6 +1,14 @@
 /** Renders an evaluation for the terminal and as JSON. */
 import { textTable } from "../report/table.ts";
-import { listText, paragraphs, plainText, truncate, WIDTH_DEFAULT, wrapLines } from "../report/text.ts";
+import {
+  countText,
+  listText,
+  paragraphs,
+  plainText,
+  truncate,
+  WIDTH_DEFAULT,
+  wrapLines,
+} from "../report/text.ts";
 import { type Answer, answersOf, requestedCases } from "./answers.ts";
 import { hasFollowers } from "./candidates.ts";
 import { type Decision, decisionOf } from "./decision.ts";
@@ -116,7 +124,7 @@ function reasonLines(
       ? []
       : [...textTable([head, ...rows], { right: [1], width: WIDTH_DEFAULT }), ...wrap(note)],
     [
-      ...wrap([scope(evaluation), ...limits(evaluation)].join(" ")),
+      ...wrap([scope(evaluation), ...limits(evaluation), ...disagreements(evaluation)].join(" ")),
       ...[...new Set(answers.map(({ next }) => next))].map((command) => `Next: ${command}`),
     ],
   ];
@@ -165,6 +173,7 @@ export function scope({ parameters, trials, interrupted, shard }: Evaluation): s
 export function limits(evaluation: Evaluation): readonly string[] {
   const { backend, faults, candidates, method } = evaluation.parameters;
   const results = resultsOf(evaluation).candidates;
+  const disagreeing = disagreements(evaluation).length;
   const tuned = Object.entries({ sentinel: "Sentinel", etcd: "etcd", zookeeper: "ZooKeeper" }).flatMap(
     ([prefix, name]) => (candidates.some((candidate) => candidate.startsWith(prefix)) ? [name] : []),
   );
@@ -175,17 +184,28 @@ export function limits(evaluation: Evaluation): readonly string[] {
       : []),
     ...(tuned.length === 0 ? [] : [`Failover is tuned to be fast for ${listText(tuned)}.`]),
     ...(method === 2 && results.some(hasFollowers) ? ["The crash of a follower was not measured."] : []),
-    // Simulated trials differ by their seeds alone.
-    ...(backend === "simulated" ? [] : results.flatMap(disagreements)),
+    ...(disagreeing === 0
+      ? []
+      : [
+          `In ${countText(disagreeing, "measurement")}, the trials disagree on how long work stopped.`,
+          "The tables show the median, and evaluation.md lists each trial.",
+        ]),
   ];
 }
 
-function disagreements({ title, cells }: CandidateResult): readonly string[] {
+/** One sentence for each measurement whose trials gave very different stops. */
+export function disagreements(evaluation: Evaluation): readonly string[] {
+  // Simulated trials differ by their seeds alone.
+  if (evaluation.parameters.backend === "simulated") return [];
+  return resultsOf(evaluation).candidates.flatMap(disagreementsOf);
+}
+
+function disagreementsOf({ title, cells }: CandidateResult): readonly string[] {
   return cells.flatMap(({ fault, availability, followerAvailability }) =>
     [availability, followerAvailability].flatMap((own) =>
       own?.disagreement === undefined
         ? []
-        : `The trials of ${title} under ${faultsText([fault])} disagree on how long work stopped (${own.disagreement.join("; ")}). The table shows the median.`,
+        : `The trials of ${title} under ${faultsText([fault])} disagree on how long work stopped (${own.disagreement.join("; ")}).`,
     ),
   );
 }
