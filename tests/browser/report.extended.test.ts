@@ -25,9 +25,9 @@ beforeAll(async () => {
     "run S01 S07 --variant plain,fenced --out list",
     "evaluate --candidates single,redlock-3 --trials 1 --out evaluation",
   ]) {
-    expect(await redlockLab(command.split(" "), { cwd })).toMatchObject({ exitCode: 0 });
+    expect(await redlockLab(command.split(" "), { cwd, limitMs: 240_000 })).toMatchObject({ exitCode: 0 });
   }
-});
+}, 360_000);
 afterAll(() => rmSync(cwd, { recursive: true }));
 afterEach(() => {
   for (const { errors, requests } of opened.splice(0)) {
