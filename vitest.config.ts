@@ -10,6 +10,9 @@ import { selectedSuite, suiteOf } from "./tests/suites.ts";
 
 const suite = selectedSuite();
 
+// The core suite uses no registry, and each Node.js process would spend a fifth of a second reading these certificates.
+if (suite === "core") delete process.env["NODE_EXTRA_CA_CERTS"];
+
 /** Build output, and the files of the suite that is not selected. Projects only decide how a file is scheduled. */
 const EXCLUDED = [
   "**/{dist,node_modules}/**",
