@@ -114,7 +114,7 @@ function castAt(history: History, counted: CountedVote["counted"], node: NodeNam
  * - The node has failed over and back. A real client notices that only after it has written its lock key. It discards
  *   that vote, and then records the promotion in a guard key. The silence lasts until that record.
  * - The clients use the guard's client-side fallback, which discards votes in the same way but records nothing. After a
- *   restart, such a client sends no write until its own quarantine is over. The silence lasts until a write.
+ *   restart, such a client sends no new write until its own quarantine is over. The silence lasts until such a write.
  */
 function withoutQuarantineKey(history: History): readonly GuardSilence[] {
   return eventsOf(history, "node-down")
@@ -123,9 +123,25 @@ function withoutQuarantineKey(history: History): readonly GuardSilence[] {
       const writes = eventsOf(history, "key-set").filter(
         (set) => set.seq > seq && set.node === node && set.cause === "command",
       );
-      const end = writes.find(({ resource }) => cause !== "demoted" || isGuardKey(resource));
+      const end = writes.find((set) =>
+        cause === "demoted" ? isGuardKey(set.resource) : !isFromQuarantiningClient(history, set),
+      );
       return { node, fromMs: atMs, toMs: end?.atMs ?? Infinity };
     });
+}
+
+/**
+ * A write that waited for a reconnect is sent before the client has quarantined the node, and its vote is discarded.
+ * The record shows this: the next vote of that node that the sender reports is `quarantined`.
+ */
+function isFromQuarantiningClient(history: History, { node, seq, by }: EventOf<"key-set">): boolean {
+  if (by?.sender !== "worker") return false;
+  for (const event of eventsAmong(history, ["acquire-granted", "acquire-failed", "extend-granted"])) {
+    if (event.seq < seq || event.worker !== by.worker) continue;
+    const vote = event.votes?.find((one) => one.node === node && one.kind !== "unknown");
+    if (vote !== undefined) return vote.kind === "refused" && vote.reason === "quarantined";
+  }
+  return false;
 }
 
 function usesFallback(history: History): boolean {
