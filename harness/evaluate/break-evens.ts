@@ -32,7 +32,9 @@ interface Point {
 
 type Chooser = (value: number) => Assessed | undefined;
 
+/** Four prices that divide one power of ten into equal ratios. */
 const STEPS = [1, 1.8, 3.2, 5.6];
+
 /**
  * From a hundredth of a cent to a trillion, in four steps for each power of ten. They are read from decimal text,
  * because the last digit of `10 ** x` differs between versions of Node.js, and so would the stored break-evens.

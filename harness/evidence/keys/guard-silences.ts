@@ -131,8 +131,10 @@ function withoutQuarantineKey(history: History): readonly GuardSilence[] {
 }
 
 /**
- * A write that waited for a reconnect is sent before the client has quarantined the node, and its vote is discarded.
- * The record shows this: the next vote of that node that the sender reports is `quarantined`.
+ * Whether the sender of this write kept the node in quarantine all the same.
+ *
+ * For example, an extension waits for a restarted node to reconnect, and is sent as soon as the connection is back. The
+ * client then quarantines the node and discards its vote. So the client's next report of that node is `quarantined`.
  */
 function isFromQuarantiningClient(history: History, { node, seq, by }: EventOf<"key-set">): boolean {
   if (by?.sender !== "worker") return false;
