@@ -103,6 +103,27 @@ export class HeldCommands {
   }
 }
 
+/**
+ * The scripted acquires in flight that may be sent again if the server rejects scripts. One whose value has ended since
+ * may not: it would run after the delete or the hand-off, and its key would stay for a whole TTL.
+ */
+export class RepeatableAcquires {
+  readonly #values = new Set<string>();
+
+  /** Call it for every command that is written. */
+  noteWrite({ command, encoded }: Exchange): void {
+    if (command.kind === "delete") this.#values.delete(command.value);
+    if (command.kind !== "acquire") return;
+    if (command.replaces !== undefined) this.#values.delete(command.replaces);
+    if (encoded?.name === "EVAL") this.#values.add(command.value);
+  }
+
+  /** Call it for every reply or failure. @returns false for an acquire that may not be sent again. */
+  noteEnd({ command }: Exchange): boolean {
+    return command.kind !== "acquire" || this.#values.delete(command.value);
+  }
+}
+
 /** Writes a command together with its fallback. Sent later, the fallback could run after its own undo. */
 export function writeEncoded(
   writer: Pick<CommandWriter, "write">,

@@ -27,6 +27,7 @@ import {
   type ExchangeEnds,
   type HeldCommand,
   HeldCommands,
+  RepeatableAcquires,
   type Settle,
   isCleanup,
   writeEncoded,
@@ -79,6 +80,7 @@ export class RedisNode implements LockNode {
   readonly #factsAsker: FactsAsker;
   readonly #nowMs: () => number;
   readonly #held = new HeldCommands();
+  readonly #repeatable = new RepeatableAcquires();
   readonly #broken = new BrokenConnections((of) => endOnServer(this.#client, of));
   readonly #gate: VoteGate;
   readonly #guardWarnings: GuardWarnings;
@@ -402,6 +404,7 @@ export class RedisNode implements LockNode {
       return;
     }
     exchange.encoded = encoded;
+    this.#repeatable.noteWrite(exchange);
     this.#link.startTiming(exchange);
     writeEncoded(this.#writer, encoded, exchange);
     if (command.kind === "delete" && command.wasHeld === true) this.#releases?.emit(command, this.#writer);
@@ -495,11 +498,13 @@ export class RedisNode implements LockNode {
   readonly #exchangeEnds: ExchangeEnds = {
     replied: (exchange, reply) => {
       this.#link.endTiming(exchange, true);
+      if (exchange.encoded !== undefined) this.#repeatable.noteEnd(exchange);
       this.#judge(exchange, reply);
     },
     failed: (exchange, failure) => {
       const { command, connection, encoded, untilMs, settle } = exchange;
       this.#link.endTiming(exchange, false);
+      const isRepeatable = this.#repeatable.noteEnd(exchange);
       if (failure === UNMERGED && this.#isOpenOn(connection)) {
         this.#write({ command, untilMs, settle }, connection);
         return;
@@ -514,7 +519,7 @@ export class RedisNode implements LockNode {
         if (this.#encoder.noteError(encoded, failure.message) && this.#isOpenOn(connection)) {
           // A late acquire is no vote, and would block the node for a TTL from now.
           const isOverdue = command.kind === "acquire" && this.#nowMs() >= untilMs;
-          if (isOverdue)
+          if (isOverdue || !isRepeatable)
             this.#settle(settle, unknownReply(failureText(failure.message), { mayHaveRun: false }));
           else this.#write({ command, untilMs, settle }, connection);
           return;
