@@ -7,9 +7,10 @@ test("an acquire whose script was denied is not sent again after its own rollbac
   const file = new URL("overtaken-acquire.schedule.json", import.meta.url);
   const plan = planFromJson(JSON.parse(readFileSync(file, "utf8")), file.pathname);
   const { finding, history } = checkSchedule(plan);
-  const keysOf = (kind) =>
+  const keysOf = (kind: "key-set" | "key-deleted") =>
     history.events
-      .filter((event) => event.kind === kind && event.resource === "orders")
+      .flatMap((event) => (event.kind === kind ? [event] : []))
+      .filter(({ resource }) => resource === "orders")
       .map(({ node, value }) => `${node} ${value}`)
       .sort();
 
