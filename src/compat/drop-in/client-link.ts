@@ -9,6 +9,7 @@ import type { Redis } from "ioredis";
 import { isIoredisClient, propertyOf } from "../../arguments.ts";
 import { misuse } from "../../errors.ts";
 import {
+  type DeleteCommand,
   FOREIGN,
   GRANTED,
   HELD,
@@ -97,29 +98,19 @@ export class ClientLink {
   }
 
   /** Sends a command through the application's client. Never rejects. */
-  async send(command: SentCommand, call: ScriptCall): Promise<ClientReply> {
+  send(command: SentCommand, call: ScriptCall): Promise<ClientReply> {
     switch (command.kind) {
       case "acquire": {
         const reply = this.#evaluate(command, call);
         this.#acquires.set(command.value, reply);
-        return await reply.finally(() => this.#acquires.delete(command.value));
+        return reply.finally(() => this.#acquires.delete(command.value));
       }
       case "extend":
-        return await this.#evaluateWithSpare(command, call);
-      case "delete": {
-        const breakCount = this.#watch.countBreaks();
-        const reply = await (command.wasHeld === true
-          ? this.#evaluateWithSpare(command, call)
-          : this.#evaluate(command, call));
-        // A Cluster redirection lets a delete overtake the acquire that it rolls back.
-        const overtaken = this.#acquires.get(command.value);
-        if (reply.kind === "granted") return reply;
-        if (overtaken === undefined)
-          return this.#watch.countBreaks() > breakCount ? { ...reply, mayBeRepeat: true } : reply;
-        return (await overtaken).kind === "refused" ? reply : await this.#evaluate(command, call);
-      }
+        return this.#evaluateWithSpare(command, call);
+      case "delete":
+        return this.#delete(command, call);
       default:
-        return notSent(`${command.kind} needs a dedicated connection`);
+        return Promise.resolve(notSent(`${command.kind} needs a dedicated connection`));
     }
   }
 
@@ -180,19 +171,43 @@ export class ClientLink {
     await (await node)?.close();
   }
 
+  async #delete(command: DeleteCommand, call: ScriptCall): Promise<ClientReply> {
+    const breakCount = this.#watch.countBreaks();
+    const reply = await (command.wasHeld === true
+      ? this.#evaluateWithSpare(command, call)
+      : this.#evaluate(command, call));
+    // A Cluster redirection lets a delete overtake the acquire that it rolls back.
+    const overtaken = this.#acquires.get(command.value);
+    if (reply.kind === "granted") return reply;
+    if (overtaken === undefined)
+      return this.#watch.countBreaks() > breakCount ? { ...reply, mayBeRepeat: true } : reply;
+    return (await overtaken).kind === "refused" ? reply : await this.#evaluate(command, call);
+  }
+
   /**
    * The application's connection may be silent, waiting to reconnect, or on a former master, while a new one would work.
    * The default extension and delete never create a key, so they are safe on any connection and in any order.
+   *
+   * This is not an async function, because thousands of renewals may wait here and their promises dominate the cost.
    */
-  async #evaluateWithSpare(command: LockCommand, call: ScriptCall): Promise<ClientReply> {
+  #evaluateWithSpare(command: LockCommand, call: ScriptCall): Promise<ClientReply> {
     const own = this.#evaluate(command, call);
-    if (!isIoredisClient(this.client) || !isDefaultScript(SCRIPT_OF[command.kind], call.scripts))
-      return await own;
-    const early = await this.#unlessSilent(own);
-    const isStuck =
-      early === undefined ||
-      (early.kind === "unknown" && (early.cause.includes("READONLY") || this.client.status !== "ready"));
-    if (!isStuck || this.isClosed) return await own;
+    const { client } = this;
+    if (!isIoredisClient(client) || !isDefaultScript(SCRIPT_OF[command.kind], call.scripts)) return own;
+    return new Promise((resolve) => {
+      const useSpare = (): void => resolve(this.isClosed ? own : this.#raceSpare(own, command, call));
+      const stopWatching = this.#whenSilent(useSpare);
+      void own.then((reply) => {
+        if (!stopWatching()) return;
+        const isStuck =
+          reply.kind === "unknown" && (reply.cause.includes("READONLY") || client.status !== "ready");
+        if (isStuck) useSpare();
+        else resolve(reply);
+      });
+    });
+  }
+
+  async #raceSpare(own: Promise<ClientReply>, command: LockCommand, call: ScriptCall): Promise<ClientReply> {
     const spare = this.#openSpare().#evaluate(command, call);
     // The spare does not follow `select()`, so only the client's own connection can show that a lock is lost.
     const granted = spare.then((reply) => (reply.kind === "granted" ? reply : own));
@@ -205,16 +220,27 @@ export class ClientLink {
   }
 
   /**
-   * Resolves to `undefined` once the connection has been silent for `SPARE_AFTER_MS`. One that is only working off a
-   * backlog answers in order, and a spare would double its server's load. A Cluster's answers may be of other servers.
+   * Calls back once the connection has been silent for `SPARE_AFTER_MS`. One that is only working off a backlog answers
+   * in order, and a spare would double its server's load. A Cluster's answers may be of other servers.
+   * @returns a function that stops watching, and returns false if the callback has already run.
    */
-  async #unlessSilent(reply: Promise<ClientReply>): Promise<ClientReply | undefined> {
-    for (;;) {
-      const answerCount = this.#answerCount;
-      const answer = await unlessLate(reply);
-      const isCluster = propertyOf(this.client, "isCluster") === true;
-      if (answer !== undefined || answerCount === this.#answerCount || isCluster) return answer;
-    }
+  #whenSilent(callback: () => void): () => boolean {
+    let isWatching = true;
+    let answerCount = this.#answerCount;
+    const look = (): void => {
+      if (!isWatching) return;
+      isWatching = answerCount !== this.#answerCount && propertyOf(this.client, "isCluster") !== true;
+      answerCount = this.#answerCount;
+      if (isWatching) cancel = whenLate(look);
+      else callback();
+    };
+    let cancel = whenLate(look);
+    return () => {
+      const wasWatching = isWatching;
+      isWatching = false;
+      cancel();
+      return wasWatching;
+    };
   }
 
   #openSpare(): ClientLink {
@@ -267,12 +293,15 @@ function shareWrite(stream: unknown): void {
   nextRealTick(() => stream.uncork());
 }
 
-/** Resolves to `undefined` after `SPARE_AFTER_MS`. Replies that arrived during a process pause are read first. */
+/** Calls back after `SPARE_AFTER_MS`. Replies that arrived during a process pause are read first. */
+function whenLate(callback: () => void): () => void {
+  return systemTimers.after(SPARE_AFTER_MS, () => setImmediate(callback), { keepAlive: false });
+}
+
+/** Resolves to `undefined` after `SPARE_AFTER_MS`. */
 function unlessLate(reply: Promise<ClientReply>): Promise<ClientReply | undefined> {
   return new Promise((resolve) => {
-    const cancel = systemTimers.after(SPARE_AFTER_MS, () => setImmediate(resolve, undefined), {
-      keepAlive: false,
-    });
+    const cancel = whenLate(() => resolve(undefined));
     void reply.then(resolve).finally(cancel);
   });
 }
