@@ -2,13 +2,17 @@
  * Chooses the leases that are worth a fault. A Celery worker, for example, takes its own `unacked_mutex` for five
  * minutes, beside the lock that the user wants to test. Only aiming depends on this choice: every lock is checked.
  */
-import type { Instances } from "./instances.ts";
 import type { KeyKind } from "./key-kind.ts";
 import type { Lease, Leases } from "./leases.ts";
 import { proveSections } from "./sections.ts";
+import type { ReportedSection } from "./service-log.ts";
 
 interface TargetParts {
-  readonly instances: Instances;
+  readonly instances: {
+    readonly logs: readonly { readonly sections: readonly ReportedSection[] }[];
+    hasLines(): boolean;
+    openSections(): readonly ReportedSection[];
+  };
   readonly leases: Leases;
   readonly nowMs: () => number;
   readonly epochMs: number;
@@ -27,6 +31,8 @@ export class Targets {
   readonly #parts: TargetParts;
   #guards: ReadonlySet<KeyKind> = new Set();
   #nextLearningMs = 0;
+  /** How many sections had ended at the last matching. */
+  #learnedCount = 0;
 
   constructor(parts: TargetParts) {
     this.#parts = parts;
@@ -35,7 +41,14 @@ export class Targets {
   /** The most recently active last. */
   recent(): readonly Lease[] {
     const { instances, leases, nowMs } = this.#parts;
-    if (nowMs() >= this.#nextLearningMs && instances.hasLines()) this.#learnGuards();
+    const count = instances.logs.reduce((sum, { sections }) => sum + sections.length, 0);
+    // The first sections tell the most, and a short run must not give up on what was learned before them. So the rest
+    // also ends when their number has more than doubled, which happens only a few times in a run.
+    const isDue = nowMs() >= this.#nextLearningMs || count > 2 * this.#learnedCount;
+    if (isDue && instances.hasLines()) {
+      this.#learnedCount = count;
+      this.#learnGuards();
+    }
     return worthHitting(leases.recent(), instances.hasLines());
   }
 
