@@ -63,8 +63,12 @@ describe("a node that loads a snapshot with an old guard", () => {
     await openClient(urls, { raisedFromMs: SHORT_MS }).ready();
     await restart(last);
     const client = openClient(urls);
-    await client.ready();
-    expect((await askAll(last, "PTTL", "redlock:quarantine"))[0]).toBeGreaterThan(SHORT_MS);
+    // The earlier clients may change the old guard while this one replaces it. It then tries again at its next call.
+    const quarantineMs = async () => {
+      await client.ready();
+      return (await askAll(last, "PTTL", "redlock:quarantine"))[0];
+    };
+    await expect.poll(quarantineMs).toBeGreaterThan(SHORT_MS);
     await endQuarantines(last);
     await expectAllVotes(client, LONG_MS);
   });
