@@ -52,7 +52,8 @@ export async function runFailover(
   expect(backend.whyNot(plan)).toBeUndefined();
   const { events } = await backend.play(plan, { signal: new AbortController().signal });
   const leaders = events.flatMap((event) => (event.kind === "fault-applied" ? event.nodes : []));
-  expect(new Set(leaders).size).toBe(2);
+  const ends = events.filter(({ kind }) => kind === "acquire-granted" || kind === "acquire-failed");
+  expect(new Set(leaders).size, `Leaders: ${leaders.join()}. Acquires: ${JSON.stringify(ends)}`).toBe(2);
   return events;
 }
 

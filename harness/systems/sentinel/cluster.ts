@@ -13,6 +13,7 @@ import type { RedisServer, RedisSpec } from "../redis/server/redis-server.ts";
 import { awaitReplication, REPLICATION_ARGUMENTS } from "../redis/server/replication.ts";
 import type { Cluster, DockerContext, LocalContext, NodeServer, RunContext } from "../system.ts";
 import { announcedPort, type Channel, endpointsOf, HOST, routedPort } from "./addresses.ts";
+import { agreedPort, type PrimaryView } from "./primary.ts";
 
 type CreateRedis = (node: NodeName, spec: RedisSpec) => RedisServer;
 type Machine = Readonly<Record<Channel, RedisServer>>;
@@ -126,14 +127,19 @@ async function agreedPrimary(
   { ports }: RunContext,
   machines: readonly Machine[],
 ): Promise<NodeName | undefined> {
-  const addresses = await Promise.all(
-    machines.map(({ sentinel }) => query(sentinel, "GET-MASTER-ADDR-BY-NAME").catch(() => [])),
-  );
-  const named = addresses.map((address) => Number(respText(address.at(1))));
-  return machines.find(({ redis: { name: node, isRunning } }) => {
-    const votes = named.filter((port) => port === announcedPort(ports, { node, channel: "redis" }));
-    return isRunning && votes.length >= majorityOf(machines.length);
-  })?.redis.name;
+  const views = await Promise.all(machines.map(({ sentinel }) => viewOf(sentinel).catch(() => [])));
+  const port = agreedPort(views.flat(), machines.length);
+  return machines.find(
+    ({ redis: { name: node, isRunning } }) =>
+      isRunning && port === announcedPort(ports, { node, channel: "redis" }),
+  )?.redis.name;
+}
+
+/** `SENTINEL MASTER` has an address too, but it names the old primary until every replica follows the new one. */
+async function viewOf(sentinel: RedisServer): Promise<PrimaryView> {
+  const fields = (await query(sentinel, "MASTER")).map(respText);
+  const address = await query(sentinel, "GET-MASTER-ADDR-BY-NAME");
+  return { epoch: Number(fields[fields.indexOf("config-epoch") + 1]), port: Number(respText(address.at(1))) };
 }
 
 async function query({ address }: RedisServer, subcommand: string): Promise<readonly RespValue[]> {
