@@ -22,6 +22,8 @@ function turns(service: Service, fromMs: number, writes: readonly Write[]): Serv
 }
 
 interface Story {
+  /** What W2 writes before W1's section: one version at most. */
+  readonly before?: readonly Write[];
   /** What W2 writes from 1110 ms on, when W1's key has expired. */
   readonly meanwhile?: readonly Write[];
   /** What W1 writes at the end of its section. */
@@ -31,9 +33,11 @@ interface Story {
   readonly isPaused?: boolean;
 }
 
-function setBack({ meanwhile = [9, 10, 11], late = 9, afterwards, isPaused = true }: Story): Service {
+function setBack(story: Story): Service {
+  const { before = [], meanwhile = [9, 10, 11], late = 9, afterwards, isPaused = true } = story;
   const leftMs = 1100 + meanwhile.length * 100;
-  const service = new Service().set("old", 100).work("W1", [101, leftMs], fieldsOf(late));
+  const service = turns(new Service(), 10, before).by("W1");
+  service.set("old", 100).work("W1", [101, leftMs], fieldsOf(late));
   if (isPaused) service.pause("W1", 120, leftMs - 10);
   return turns(turns(service, 1110, meanwhile), leftMs + 10, afterwards);
 }
@@ -99,12 +103,27 @@ test.each<readonly [string, Story, string]>([
   [
     "a holder that only reports its write late sets nothing back",
     { late: 8, meanwhile: [9, 10], afterwards: [9, 10] },
-    "violated 9:safeguard 10:bug",
+    "violated 9:bug 10:bug",
   ],
   [
     "a store that goes back without a late write is a bug",
     { late: { wrote: null }, afterwards: [9, 10, 11] },
-    "violated 9:safeguard 10:bug 11:bug",
+    "violated 9:bug 10:bug 11:bug",
+  ],
+  [
+    "an overlap does not excuse a repeat by a section that began after it",
+    { late: { wrote: null }, meanwhile: [9], afterwards: [9, 10] },
+    "violated 9:bug",
+  ],
+  [
+    "an overlap does not excuse a repeat of a version from before it",
+    { before: [8], late: { wrote: null }, meanwhile: [{ wrote: null }], afterwards: [8, 9] },
+    "violated 8:bug",
+  ],
+  [
+    "a paused holder's repeat of its second rival's version lacks a safeguard",
+    { meanwhile: [{ wrote: null }, 9], afterwards: [10] },
+    "matched 9:safeguard",
   ],
 ])("%s", (_name, story, expected) => {
   expect(resultOf(setBack(story))).toBe(expected);
@@ -122,6 +141,14 @@ test("a late write may land after that of a rival whose leave line comes later",
   expect(resultOf(turns(service, 1410, [10, 11, 12]))).toBe(
     "matched 9:safeguard 10:safeguard 11:safeguard 12:safeguard",
   );
+});
+
+test("a rival that read before the late write and leaves after it lacks a safeguard", () => {
+  const service = setBack({ meanwhile: [{ wrote: null }], afterwards: [] })
+    .by("W3")
+    .set("rival", 1170);
+  service.work("W3", [1171, 1220], { wrote: 9n }).release("rival", 1221);
+  expect(resultOf(service)).toBe("matched 9:safeguard");
 });
 
 test("a verdict that is full of explained repeats still shows a later bug", () => {

@@ -661,8 +661,8 @@ export const ofServiceOverlap = (cause: Rated | undefined, history: History): Se
  * Rates a stale write or a lost update of a service. If the writer had a fencing token, the store should have rejected
  * the write, so that is a bug. Otherwise the write takes the worst severity of its causes. A limit then becomes a
  * missing safeguard, because fencing would have prevented the harm.
- * @param causes the severities of the overlaps on that resource at the time of the write, and of the late writes that
- * it follows from (setbacks.ts).
+ * @param causes the severities of the overlaps that the writer was in, and of the late writes that it follows from
+ * (setbacks.ts).
  */
 export function ofServiceWrite(hold: Hold | undefined, causes: readonly Severity[]): Severity {
   if (hold === undefined || hold.fencingToken !== undefined) return "bug";

@@ -9,8 +9,8 @@
  */
 import { type Evidence, type Verdict, verdictFromEvidence } from "../checker.ts";
 import { evidenceFrom } from "../exclusion/mutual-exclusion.ts";
-import { evidenceFromConflict, reportedWrites } from "../resource/reported-writes.ts";
-import { writeConflicts } from "../../evidence/logs/fencing.ts";
+import { evidenceFromConflict, type ReportedWrite, reportedWrites } from "../resource/reported-writes.ts";
+import { type WriteConflict, writeConflicts } from "../../evidence/logs/fencing.ts";
 import { firstIndex } from "../../model/binary-search.ts";
 import { groupBy } from "../../model/group-by.ts";
 import { eventsAmong, eventsOf, hasEvent } from "../../model/history/events-of.ts";
@@ -40,8 +40,10 @@ interface Overlap {
   readonly evidence: Evidence;
   readonly diagnosis: RatedCause | undefined;
   readonly severity: Severity;
-  readonly resource: string;
+  readonly holds: readonly Hold[];
 }
+
+type Conflict = WriteConflict<ReportedWrite>;
 
 /** Covers the error between the time of a line and that of a key. */
 const STAMP_ERROR_MS = 5;
@@ -110,30 +112,48 @@ export function diagnoseSections(history: History): readonly RatedCause[] {
 
 export function classifySections(evidence: Evidence, history: History): Severity {
   const { code, seqs } = evidence;
-  const overlaps = hasLeases(history) ? overlapsOf(history) : [];
   if (code === "section-overlap") {
-    const overlap = overlaps.find((one) => one.evidence.seqs.every((seq) => seqs.includes(seq)));
+    const overlap = overlapsOf(history).find((one) => one.evidence.seqs.every((seq) => seqs.includes(seq)));
     return overlap?.severity ?? ofServiceOverlap(undefined, history);
   }
-  const ofWrite = (conflict: Evidence, setbacks: readonly Severity[] = []): Severity => {
-    const write = history.events[conflict.seqs[0] ?? -1];
-    const hold = write?.kind === "write-returned" ? holdsById(history).get(write.hold) : undefined;
-    const during = overlaps.filter((one) => one.resource === hold?.resource && meets(one.evidence, conflict));
-    return ofServiceWrite(hold, [...during.map(({ severity }) => severity), ...setbacks]);
+  const conflict = conflictsOf(history).get(seqs[0] ?? -1);
+  return conflict === undefined ? ofServiceWrite(undefined, []) : ofConflict(history, conflict);
+}
+
+/** The conflicts, by the `seq` of the later write. */
+const conflictsOf = oncePerHistory(
+  (history): ReadonlyMap<number, Conflict> =>
+    new Map(writeConflicts(reportedWrites(history)).map((conflict) => [conflict.later.seq, conflict])),
+);
+
+/**
+ * An overlap explains a conflict only if the later writer could have read too early because of it. So that writer was
+ * in the overlap, or its section meets that of an earlier writer who was. An overlap of other sections at about the
+ * same time explains nothing.
+ */
+function ofConflict(history: History, conflict: Conflict): Severity {
+  const ofWrite = ({ earlier, later }: Conflict, setbacks: readonly Severity[] = []): Severity => {
+    const writers = meets(earlier, later) ? [earlier.hold, later.hold] : [later.hold];
+    const own = overlapsOf(history).filter(({ holds }) => holds.some(({ id }) => writers.includes(id)));
+    return ofServiceWrite(holdsById(history).get(later.hold), [
+      ...own.map(({ severity }) => severity),
+      ...setbacks,
+    ]);
   };
-  const setbacks = setbacksBehind(history).get(seqs[0] ?? -1) ?? [];
+  const setbacks = setbacksBehind(history).get(conflict.later.seq) ?? [];
   return ofWrite(
-    evidence,
-    setbacks.map((setback) => ofWrite(evidenceFromConflict(setback))),
+    conflict,
+    setbacks.map((setback) => ofWrite(setback)),
   );
 }
 
 const conflictingWrites = (history: History): readonly Evidence[] =>
   worstFirst(
-    writeConflicts(reportedWrites(history))
-      .map(evidenceFromConflict)
-      .map((evidence) => ({ evidence, severity: classifySections(evidence, history) })),
-  ).map(({ evidence }) => evidence);
+    [...conflictsOf(history).values()].map((conflict) => ({
+      conflict,
+      severity: ofConflict(history, conflict),
+    })),
+  ).map(({ conflict }) => evidenceFromConflict(conflict));
 
 const meets = (one: Period, other: Period): boolean => one.fromMs <= other.toMs && other.fromMs <= one.toMs;
 
@@ -157,6 +177,7 @@ function unchecked(history: History, event: KeyEvent): Cause | undefined {
  * once.
  */
 const overlapsOf = oncePerHistory((history): readonly Overlap[] => {
+  if (!hasLeases(history)) return [];
   const overlaps = new Map<string, Overlap>();
   const inside = new Map<string, Set<Hold>>();
   for (const event of eventsAmong(history, ["section-entered", "section-left"])) {
@@ -188,7 +209,7 @@ function overlapOf(history: History, holds: readonly [Hold, Hold], cause: Cause 
   const seqs = [...new Set([...(cause?.seqs ?? []), ...holds.map(({ granted }) => granted.seq)])];
   const diagnosis = cause && { ...rated(history, cause), seqs };
   const severity = ofServiceOverlap(diagnosis, history);
-  return { evidence, resource, severity, diagnosis: isFencedOff(diagnosis, history) ? undefined : diagnosis };
+  return { evidence, holds, severity, diagnosis: isFencedOff(diagnosis, history) ? undefined : diagnosis };
 }
 
 function causeOf(history: History, [first, second]: readonly [Hold, Hold]): Cause | undefined {

@@ -9,6 +9,7 @@ import { type Evidence, notApplicable, type Verdict, verdictFromEvidence } from 
 export interface ReportedWrite {
   readonly seq: number;
   readonly worker: string;
+  readonly hold: string;
   readonly resource: string;
   readonly token: bigint | undefined;
   readonly wrote: bigint;
@@ -29,7 +30,16 @@ export const reportedWrites = oncePerHistory((history): readonly ReportedWrite[]
     if (version === undefined || !accepted || hold === undefined) return [];
     const { resource, fencingToken, granted } = hold;
     const token = fencingToken === undefined ? undefined : BigInt(fencingToken);
-    return { seq, worker, resource, token, wrote: BigInt(version), fromMs: granted.atMs, toMs: atMs };
+    return {
+      seq,
+      worker,
+      hold: id,
+      resource,
+      token,
+      wrote: BigInt(version),
+      fromMs: granted.atMs,
+      toMs: atMs,
+    };
   }),
 );
 
