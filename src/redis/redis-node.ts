@@ -159,7 +159,7 @@ export class RedisNode implements LockNode {
     } else if (this.#state.kind === "open") {
       this.#outstandingCount += 1;
       this.#write({ command, untilMs, settle }, this.#state.connection);
-    } else if (isAwaited !== undefined && this.#link.isReconnecting) {
+    } else if (this.#state.kind === "away" && isAwaited !== undefined && this.#link.isReconnecting) {
       this.#outstandingCount += 1;
       this.#held.push({ command, untilMs, settle, isAwaited });
     } else if (this.#isHeldBack(command, untilMs)) {
