@@ -53,6 +53,8 @@ const PENDING_MAX = 10_000;
 const SPARE_AFTER_MS = 250;
 /** A spare connection serves all locks for this long. The next one resolves the address again. */
 const SPARE_LIFETIME_MS = 2000;
+/** The words of ioredis. */
+const CLOSED = "Connection is closed.";
 const SCRIPT_OF = { acquire: "acquireScript", extend: "extendScript", delete: "releaseScript" } as const;
 
 let linkCount = 0;
@@ -71,13 +73,15 @@ export class ClientLink {
   readonly id = ++linkCount;
   /** Unanswered acquires, by owner value. */
   readonly #acquires = new Map<string, Promise<ClientReply>>();
+  /** Settles each unanswered delete. */
+  readonly #deletes = new Set<(reply: ClientReply) => void>();
   readonly #watch: ConnectionWatch;
   #pendingCount = 0;
   #answerCount = 0;
   #spare: { readonly link: ClientLink; readonly close: () => void } | undefined;
   /** Resolves when its code has been loaded: without the restart guard, an application loads only its own ioredis. */
   #dedicated: Promise<LockNode | undefined> | undefined;
-  #whyNoDedicated = "Connection is closed.";
+  #whyNoDedicated = CLOSED;
   #closedPoll: NodeJS.Timeout | undefined;
 
   constructor(client: Client) {
@@ -108,7 +112,13 @@ export class ClientLink {
       case "extend":
         return this.#evaluateWithSpare(command, call);
       case "delete":
-        return this.#delete(command, call);
+        return new Promise((resolve) => {
+          this.#deletes.add(resolve);
+          void this.#delete(command, call).then((reply) => {
+            this.#deletes.delete(resolve);
+            resolve(reply);
+          });
+        });
       default:
         return Promise.resolve(notSent(`${command.kind} needs a dedicated connection`));
     }
@@ -169,6 +179,15 @@ export class ClientLink {
     this.#dedicated = undefined;
     clearInterval(this.#closedPoll);
     await (await node)?.close();
+  }
+
+  /**
+   * Fails the unanswered deletes of a client that has quit. If ioredis was reconnecting then, it never settles their
+   * commands, and a rollback would wait for a minute.
+   */
+  abandonDeletes(): void {
+    for (const settle of this.#deletes) settle({ kind: "unknown", cause: CLOSED, mayHaveRun: true });
+    this.#deletes.clear();
   }
 
   async #delete(command: DeleteCommand, call: ScriptCall): Promise<ClientReply> {
@@ -263,8 +282,11 @@ export class ClientLink {
     if (this.#pendingCount >= (kind === "delete" ? 2 : 1) * PENDING_MAX) {
       return notSent(`${this.#pendingCount} commands are already waiting for this server`);
     }
+    const status = propertyOf(this.client, "status");
+    // A client that was closed between two tries would queue the command for ever.
+    if (status === "reconnecting" && this.isClosed) return notSent(CLOSED);
     const args = kind === "delete" ? [value] : [value, String(command.ttlMs)];
-    const wasConnected = propertyOf(this.client, "status") === "ready";
+    const wasConnected = status === "ready";
     this.#pendingCount += 1;
     if (this.#pendingCount > 1) shareWrite(propertyOf(this.client, "stream"));
     try {

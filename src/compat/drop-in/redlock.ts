@@ -198,6 +198,7 @@ export class Redlock extends EventEmitter {
     await Promise.all(
       [...this.clients].flatMap((client) => [linkOf(client).closeDedicated(), quitClient(client)]),
     );
+    for (const client of this.clients) linkOf(client).abandonDeletes();
   }
 }
 
