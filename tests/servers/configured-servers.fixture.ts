@@ -17,7 +17,7 @@ export interface ConfiguredServer {
   readonly stall: () => void;
   readonly resume: () => void;
   readonly kill: () => Promise<void>;
-  /** Starts it again, with other settings where some are given. */
+  /** Starts it again, with other settings where some are given. With `--key-load-delay`, it resolves while the server is loading. */
   readonly start: (settings?: readonly string[]) => Promise<void>;
 }
 
@@ -33,7 +33,8 @@ export interface ServerRoom {
 }
 
 const START_LIMIT_MS = 5_000;
-const READY = /[Rr]eady to accept connections|Sentinel ID is|Loading RDB produced/;
+const READY = /[Rr]eady to accept connections|Sentinel ID is/;
+const LOADING = /Loading RDB produced/;
 const LEDGER = { watchProcess: () => undefined, forgetProcess: () => undefined };
 const SLOT_COUNT = 16_384;
 
@@ -123,7 +124,8 @@ class Server implements ConfiguredServer {
       LEDGER,
     );
     this.#process = server;
-    const readiness = await server.becomeReady(() => Promise.resolve(READY.test(server.log())), {
+    const awaited = settings.includes("--key-load-delay") ? LOADING : READY;
+    const readiness = await server.becomeReady(() => Promise.resolve(awaited.test(server.log())), {
       limitMs: START_LIMIT_MS,
     });
     if (readiness !== "ready") {
