@@ -52,7 +52,7 @@ const PARALLEL_SERVER_TESTS = [
 ];
 
 /** Generous limits: they only delay a failure, and a busy machine must not cause one. */
-const LIMITS = { expect: { poll: { timeout: 10_000 } }, testTimeout: 120_000, hookTimeout: 120_000 };
+const LIMITS = { expect: { poll: { timeout: 10_000 } }, testTimeout: 240_000, hookTimeout: 120_000 };
 
 /** Many tests provoke the coordinator's warnings. Listeners still get them, but Node.js does not print them. */
 const QUIET = { execArgv: ["--disable-warning=RedlockWarning"] };

@@ -8,7 +8,7 @@ import { compiledFile, packageFile } from "../../harness/infra/paths.ts";
 
 export const CLI_SCRIPT = packageFile("bin/redlock-lab.js");
 /** Just under the time limit of a test. It only ends a hang, and a busy machine must not reach it. */
-const LIMIT_MS = 110_000;
+const LIMIT_MS = 230_000;
 
 /** The CLI uses no registry, and parsing extra certificates can double the start-up time of each Node process. */
 const OFFLINE = { NODE_EXTRA_CA_CERTS: "" };

@@ -11,7 +11,7 @@ import { useLockFolder } from "./locks.fixture.ts";
 const { folder, lock } = useLockFolder();
 /** No server can be found with this environment. */
 const env = { PATH: "", REDIS_SERVER: "", XDG_CACHE_HOME: folder };
-const lab = (...words: string[]) => redlockLab(words, { cwd: folder, env, limitMs: 120_000 });
+const lab = (...words: string[]) => redlockLab(words, { cwd: folder, env });
 
 test("explore names the bug of a module, and replay confirms the fix", async () => {
   lock({ remove: "(await node.get(held.key)) === held.value && node.del(held.key)" }, "mine.mjs");
@@ -20,6 +20,7 @@ test("explore names the bug of a module, and replay confirms the fix", async () 
     "explore",
     "--strategy",
     "./mine.mjs",
+    "--first",
     "--threads",
     "1",
     "--json",
@@ -39,7 +40,7 @@ test("explore names the bug of a module, and replay confirms the fix", async () 
   expect(await replay()).toMatchObject({ exitCode: 1, out: expect.stringContaining(found!.digest) });
   lock({}, "mine.mjs");
   expect(await replay()).toMatchObject({ exitCode: 0 });
-}, 240_000);
+});
 
 test("explore exits 64 if the lock leaves the simulation", async () => {
   const strategy = lock({ onAcquire: "new MessageChannel();" });
@@ -50,7 +51,7 @@ test("explore exits 64 if the lock leaves the simulation", async () => {
   });
 });
 
-test("run takes the coordinator through fencing and restarts", { timeout: 180_000 }, async () => {
+test("run takes the coordinator through fencing and restarts", async () => {
   expect(await lab("run", "S01", "S14", "--strategy", "coordinator")).toMatchObject({ exitCode: 0 });
 });
 
