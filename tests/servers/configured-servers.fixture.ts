@@ -17,7 +17,10 @@ export interface ConfiguredServer {
   readonly stall: () => void;
   readonly resume: () => void;
   readonly kill: () => Promise<void>;
-  /** Starts it again, with other settings where some are given. With `--key-load-delay`, it resolves while the server is loading. */
+  /**
+   * Starts the server again, with new settings if any are given, and waits until it has loaded its data.
+   * A test that passes `--key-load-delay` wants to see the server load, so it waits only until loading begins.
+   */
   readonly start: (settings?: readonly string[]) => Promise<void>;
 }
 
