@@ -12,7 +12,7 @@ write("settings.json", "{}");
 
 function run(strategy: string, backend: string) {
   const options = ["--variant", "plain", "--fail-on", "bug", "--backend", backend, "--strategy", strategy];
-  return redlockLab(["run", "S25", ...options], { cwd: folder, limitMs: 80_000 });
+  return redlockLab(["run", "S25", ...options], { cwd: folder });
 }
 
 const onClient = (imports: string, connect: string): string => `${imports}
@@ -28,7 +28,7 @@ const POSTGRES = onClient(
   'await new pg.Client({ host, port, user: "lab" }).connect()',
 );
 
-describe.concurrent.each(["simulated", "local"])("on %s", { timeout: 90_000 }, (backend) => {
+describe.concurrent.each(["simulated", "local"])("on %s", (backend) => {
   test.each([
     ["late.mjs", 'export const create = async (worker) => (await import("./app/index.ts")).create(worker);'],
     [

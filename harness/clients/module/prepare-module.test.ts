@@ -64,6 +64,20 @@ const refusalOf = async (module: string, change?: Partial<WorkerInit>): Promise<
 };
 
 describe("prepareModule", () => {
+  test.each(["return null", "throw new Error('Command timed out')"])(
+    "accepts a lock that can only %s in its first 8 s, as on a busy machine",
+    async (failure) => {
+      const refusal = await refusalOf(`
+        const readyMs = performance.now() + 8000;
+        export const create = () => ({
+          async acquire() { if (performance.now() < readyMs) ${failure}; return "held"; },
+          release() {},
+        });`);
+
+      expect(refusal).toHaveProperty("startLocking");
+    },
+  );
+
   test("creates the worker's lock and warms it up on every node", async () => {
     const lock = await prepared(
       initWith(`

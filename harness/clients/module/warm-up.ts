@@ -23,6 +23,8 @@ const CALL_LIMIT_MS = 8_000;
 const ADAPTER_CALL_LIMIT_MS = 60_000;
 /** If one key stands for all resources, the workers compete for it. A slow lock needs several attempts to win. */
 const ATTEMPTS_MIN = 8;
+/** On a busy machine, a new client can miss a short timeout for seconds, and then backs off before it reconnects. */
+const COLD_START_MS = 12_000;
 const DAY_MS = 86_400_000;
 
 interface Trial {
@@ -92,14 +94,21 @@ async function learnFromRunResources(trial: Trial): Promise<Learned> {
 }
 
 async function watchLease(
-  { lock, readKeys }: Trial,
+  trial: Trial,
   resource: string,
   { isLong = false, settleMs }: { readonly isLong?: boolean; readonly settleMs: number },
 ): Promise<WatchedLease> {
+  const { lock, init, readKeys } = trial;
+  const acquire = (): Promise<unknown> =>
+    acquireFree(lock, {
+      resource,
+      ttlMs: WARM_UP_TTL_MS,
+      forMs: init.isSimulated === true ? 0 : COLD_START_MS,
+    });
   // A lock may refuse the long TTL.
   const lease = await (isLong
-    ? acquireFree(lock, resource, LONG_TTL_MS).catch(() => acquireFree(lock, resource))
-    : acquireFree(lock, resource));
+    ? acquireFree(lock, { resource, ttlMs: LONG_TTL_MS, forMs: 0 }).catch(acquire)
+    : acquire());
   if (readKeys !== undefined) assertClock(lock, lease);
   if (settleMs > 0) await pause(settleMs);
   const hint = (lock.keyPrefix ?? "") + resource;
@@ -115,7 +124,12 @@ async function watchLease(
 const limitOf = ({ isRemote }: ForeignLock): number =>
   isRemote === true ? ADAPTER_CALL_LIMIT_MS : CALL_LIMIT_MS;
 
-async function acquireFree(lock: ForeignLock, resource: string, ttlMs = WARM_UP_TTL_MS): Promise<unknown> {
+/** Gives up on the first failed wait that ends after `forMs`. */
+async function acquireFree(
+  lock: ForeignLock,
+  { resource, ttlMs, forMs }: { readonly resource: string; readonly ttlMs: number; readonly forMs: number },
+): Promise<unknown> {
+  const untilMs = performance.now() + forMs;
   // The key of an earlier lease may have to expire first.
   const request = { resource, ttlMs, waitMs: 1.5 * WARM_UP_TTL_MS };
   let attemptCount = 0;
@@ -124,7 +138,8 @@ async function acquireFree(lock: ForeignLock, resource: string, ttlMs = WARM_UP_
     count();
     const outcome = await within(limitOf(lock), acquireInTime(lock, request, count));
     if (outcome.kind === "held") return outcome.held;
-    if (outcome.code === "contended" && attemptCount < ATTEMPTS_MIN) continue;
+    if (performance.now() < untilMs || (outcome.code === "contended" && attemptCount < ATTEMPTS_MIN))
+      continue;
     const { cause = "acquire returned null, false or 0" } = outcome;
     throw cause instanceof Error ? cause : new Error(String(cause));
   }
