@@ -50,12 +50,16 @@ describe("the wall clock of a node", needsLinux("the clock shim"), () => {
     control.setRate(rate);
     const startedNs = process.hrtime.bigint();
     const [startSeconds, startMicros] = await redis.time();
+    const firstReplyNs = process.hrtime.bigint();
     await delay(500);
+    const secondRequestNs = process.hrtime.bigint();
     const [seconds, micros] = await redis.time();
     const passedMs = Number(process.hrtime.bigint() - startedNs) / 1e6;
     const shownMs =
       (Number(seconds) - Number(startSeconds)) * 1e3 + (Number(micros) - Number(startMicros)) / 1e3;
-    expect(Math.abs(shownMs - passedMs * rate)).toBeLessThan(5);
+    // The server read its clock at some time between each request and its reply.
+    expect(shownMs).toBeGreaterThan((Number(secondRequestNs - firstReplyNs) / 1e6) * rate - 0.002);
+    expect(shownMs).toBeLessThan(passedMs * rate + 0.002);
     // The server reports only whole microseconds.
     expect(await clockErrorMs(node, redis)).toBeLessThan(0.002);
   });
