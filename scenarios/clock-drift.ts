@@ -3,6 +3,7 @@ import {
   after,
   appliedEvents,
   granted,
+  inOrder,
   type NamedFault,
   planSequence,
   planWorker,
@@ -12,9 +13,9 @@ import { defineScenario } from "../harness/model/plan/define-scenario.ts";
 import { type LabSettings, nodeNames } from "../harness/model/plan/lab-settings.ts";
 import { requireTtl } from "../harness/model/plan/requirements.ts";
 import type { Timeline } from "../harness/model/plan/run-plan.ts";
-import type { Scenario } from "../harness/model/plan/scenario.ts";
+import type { Scenario, Variant } from "../harness/model/plan/scenario.ts";
 import { deadlineOf } from "../src/internal.ts";
-import { OVERLAP_AND_STALE, timeline, wholeLease } from "./common.ts";
+import { event, OVERLAP_AND_STALE, timeline, wholeLease } from "./common.ts";
 
 interface EarlyExpiry {
   readonly scenario: string;
@@ -52,6 +53,19 @@ function earlyExpiryTimeline(settings: LabSettings, options: EarlyExpiry): Timel
     events: [...appliedEvents(skews), granted("W1"), granted("W2")],
     limitMs: options.limitMs,
   });
+}
+
+/**
+ * For a variant in which W2 gets in. It has about 100 ms to write first, which a busy machine can miss. So that order is
+ * a precondition, except for a foreign lock: its own drift allowance may keep W2 out.
+ */
+function rivalWritesFirst(story: Scenario["story"]): Pick<Variant, "story" | "foreign" | "expect"> {
+  const staging = [inOrder(event("W2", "write-judged"), event("W1", "write-invoked"))];
+  return {
+    story: (settings) => ({ ...story(settings), staging }),
+    foreign: { story },
+    expect: OVERLAP_AND_STALE,
+  };
 }
 
 const FAST_RATE = 1.05;
@@ -95,7 +109,7 @@ export const fastNodeClocks = defineScenario({
     {
       name: "plain",
       summary: "A 1% drift factor does not cover 5%: two holders.",
-      expect: OVERLAP_AND_STALE,
+      ...rivalWritesFirst((settings) => fastClocksTimeline(settings, FAST_RATE)),
     },
     {
       name: "within-drift",
@@ -150,14 +164,14 @@ const driftTooSmall = defineScenario({
       name: "no-drift",
       summary: "With a drift factor of 0, W2 acquires during W1's lease.",
       settings: { driftFactor: 0 },
-      expect: OVERLAP_AND_STALE,
+      ...rivalWritesFirst(smallDriftTimeline),
     },
     {
       name: "drift-zero",
       summary: "The client ignores the configured drift factor.",
       settings: { driftFactor: 0.001 },
       strategy: "mutant:drift-zero",
-      expect: OVERLAP_AND_STALE,
+      ...rivalWritesFirst(smallDriftTimeline),
     },
   ],
 });
@@ -218,8 +232,7 @@ const slewedClocks = defineScenario({
       name: "chrony-default",
       summary: "Without maxslewrate, chrony runs A, B and C 8.3% fast: two holders.",
       settings: { ttlMs: 3000 },
-      story: (settings) => fastClocksTimeline(settings, CHRONY_RATE, "S57"),
-      expect: OVERLAP_AND_STALE,
+      ...rivalWritesFirst((settings) => fastClocksTimeline(settings, CHRONY_RATE, "S57")),
     },
   ],
 });

@@ -239,6 +239,7 @@ function shortDelayTimeline(settings: LabSettings, options: ShortDelay): Timelin
             byMs: clockStepMs,
           }),
         );
+  const extension = holder.extendMs === undefined ? [] : [event("W1", "extend-granted")];
   return timeline(settings, {
     workers: [
       planWorker("W1", settings, { startWhen: whenAllHold(partition), ...holder }),
@@ -249,11 +250,13 @@ function shortDelayTimeline(settings: LabSettings, options: ShortDelay): Timelin
       }),
     ],
     faults: [...partition, ...downs, ...steps],
+    // W1 extends just before its deadline, which a busy machine can miss.
+    preconditions: extension.map((one) => inOrder(one, nodeEvent(forgetful[0] ?? "A", "node-down"))),
     events: [
       ...appliedEvents(partition),
       ...forgetful.flatMap((node) => [nodeEvent(node, "node-down"), nodeEvent(node, "node-up")]),
       ...appliedEvents(steps),
-      ...(holder.extendMs === undefined ? [] : [event("W1", "extend-granted")]),
+      ...extension,
       granted("W2"),
     ],
     limitMs: 4 * LONG_TTLS * ttlMs,

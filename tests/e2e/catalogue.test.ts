@@ -38,8 +38,8 @@ const variants = SCENARIOS.flatMap((scenario) =>
 const supported = variants.filter(({ whyNot }) => whyNot === undefined).map(({ folder }) => folder);
 const skipped = variants.filter(({ whyNot }) => whyNot !== undefined).map(({ folder }) => folder);
 
-function resultOf(folder: string): unknown {
-  return JSON.parse(readFileSync(join(lab.out, folder, "result.json"), "utf8"));
+function resultOf(folder: string): { reason: string } {
+  return JSON.parse(readFileSync(join(lab.out, folder, "result.json"), "utf8")) as { reason: string };
 }
 
 describe("redlock-lab run", () => {
@@ -61,7 +61,8 @@ describe("redlock-lab run", () => {
   });
 
   test.each(supported)("%s leaves a result, a schedule and a whole history", (folder) => {
-    expect(resultOf(folder)).toMatchObject({ outcome: "matched", backend: "local" });
+    const result = resultOf(folder);
+    expect(result, result.reason).toMatchObject({ outcome: "matched", backend: "local" });
     expect(existsSync(join(lab.out, folder, "schedule.json"))).toBe(true);
     const parsed = parseHistory(readFileSync(join(lab.out, folder, "history.jsonl"), "utf8"));
     expect(JSON.stringify(parsed).length).toBeGreaterThan(1000);
