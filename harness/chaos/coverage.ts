@@ -54,7 +54,10 @@ export function missingLocks(
   return `The service entered ${namesText(names)}, but never with a lock on these nodes. Take the lock before the enter line and release it after the leave line. If another store holds that lock, print no lines for it.`;
 }
 
-export function missingCoverage(record: ChaosRecord, { certain, guarded }: Proof): string | undefined {
+export function missingCoverage(
+  record: ChaosRecord,
+  { certain, guarded, lostLeave }: Proof,
+): string | undefined {
   const { sections, events, pauses, verified, contested } = record;
   if (!events.some(({ kind }) => kind === "fault-applied")) return "No fault was injected.";
   if (sections.length === 0) return verified === undefined ? withoutLines(record) : undefined;
@@ -71,7 +74,8 @@ export function missingCoverage(record: ChaosRecord, { certain, guarded }: Proof
   });
   return pauses.length === 0 || isInside
     ? undefined
-    : "No pause fell between an enter and a leave line. Raise --duration, or lengthen the critical section.";
+    : (lostLeave ??
+        "No pause fell between an enter and a leave line. Raise --duration, or lengthen the critical section.");
 }
 
 /** Names the locks, the keys that may be locks, and the locks at which the instances did not compete. */

@@ -39,6 +39,8 @@ export interface Proof {
   readonly overlapping: readonly ReportedSection[];
   /** The reason why the lines cannot rule out an overlap. */
   readonly doubt: string | undefined;
+  /** Set if a section has no leave line, and its instance may have lost that line. Gives the reason and the remedy. */
+  readonly lostLeave: string | undefined;
   readonly grants: Grants;
   /** The sections that had a lease, in groups of one resource or of similar ones. */
   readonly guarded: readonly (readonly Pair[])[];
@@ -91,6 +93,12 @@ export function proveSections(observed: Observations): Proof {
   );
   const overlapping = overlapsAmong(proven);
   const suspect = [...overlapsAmong(apparent)].find((section) => !overlapping.has(section));
+  const open = sections.find(
+    ({ worker, leave }) => isExact && leave === undefined && lagging.includes(worker),
+  );
+  const lostLeave =
+    open &&
+    `${open.worker} ended without a leave line for ${open.resource}. Its lines arrived late, so that line may be lost. Write each line synchronously. If the service already does, use a less busy machine.`;
   const timed = withoutDoubtfulInstants(proven);
   const isTimed = new Set(timed.map(({ section }) => section));
   return {
@@ -104,7 +112,10 @@ export function proveSections(observed: Observations): Proof {
     })),
     untimed: sections.filter((section) => !isTimed.has(section)).map(untimedSection),
     overlapping: [...overlapping],
-    doubt: doubtOf(isExact ? [] : late, suspect, unlocked.size === 0 ? ungranted[0]?.section : undefined),
+    doubt:
+      (suspect && lostLeave) ??
+      doubtOf(isExact ? [] : late, suspect, unlocked.size === 0 ? ungranted[0]?.section : undefined),
+    lostLeave,
     grants,
     guarded: grants.guarded,
   };

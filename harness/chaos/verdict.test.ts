@@ -130,6 +130,28 @@ describe("timing", () => {
     expect(outcomeOf({ sections: sections.with(0, open), ...keys })).toBe(outcome);
   });
 
+  test.each([1400, 5000])(
+    "late lines are named as the reason why a section killed at %d ms proves nothing",
+    (stoppedMs) => {
+      const stamped = (atMs: number, lateMs = 0): LineTime => ({
+        ...read(atMs + lateMs),
+        stamp: EPOCH_MS + atMs,
+      });
+      const { outcome, reason } = evaluate({
+        ...expired(),
+        sections: [
+          { worker: "W1", resource: "orders", enter: stamped(12, 40), stoppedMs },
+          section("W2", 0, 0, { enter: stamped(1102), leave: stamped(1149) }),
+        ],
+        contested: new Set(["lock:orders"]),
+        pauses: [{ worker: "W1", fromMs: 100, toMs: 1300 }],
+      });
+
+      expect(outcome).toBe("inconclusive");
+      expect(reason).toContain("W1 ended without a leave line for orders. Its lines arrived late");
+    },
+  );
+
   test.each([
     [80, "violated"],
     [35, "inconclusive"],

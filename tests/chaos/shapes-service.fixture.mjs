@@ -1,5 +1,6 @@
 // Services as teams write them, on one Redis. The argument picks one. SILENT turns the lines off, and DB picks a database.
 import { createHash, randomInt, randomUUID } from "node:crypto";
+import { writeSync } from "node:fs";
 import { setTimeout as delay } from "node:timers/promises";
 import { Redis } from "ioredis";
 
@@ -16,7 +17,8 @@ let isStopping = false;
 process.on("SIGTERM", () => (isStopping = true));
 
 function print(lock, resource) {
-  if (SILENT === undefined) console.log(JSON.stringify({ lock, resource, time: new Date() }));
+  // The first console.log of a process loads modules. On a busy machine, that line would arrive well after its time.
+  if (SILENT === undefined) writeSync(1, `${JSON.stringify({ lock, resource, time: Date.now() })}\n`);
 }
 
 async function inside(resource, job = () => delay(Number(process.env.HOLD_MS ?? 80))) {

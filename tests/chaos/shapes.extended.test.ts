@@ -28,7 +28,6 @@ test.concurrent.for([
   ["msetnx", "DB=1", "failover,errors", 0, "The failover of A lost"],
 ] as const)(
   "%s %s under %s exits %d",
-  { timeout: 180_000 },
   async ([service, prefix, faults, exitCode, text], { expect, onTestFinished }) => {
     const options = `--nodes 1 --instances 2 --duration 1s --fail-on bug --json --faults ${faults}`;
     const lab = startLab([
