@@ -41,7 +41,7 @@ async function download(page: Page, name: string): Promise<string> {
 }
 
 async function cliRuns(...args: string[]) {
-  const { out } = await redlockLab([...args, "--json"], { cwd, limitMs: 120_000 });
+  const { out } = await redlockLab([...args, "--json"], { cwd });
   return (JSON.parse(out) as { runs: { scenario: string; variant: string; digest: string }[] }).runs;
 }
 

@@ -61,7 +61,7 @@ test("the stock service fails under a pause, and leaves the usual results", asyn
   expect(readFileSync(join(lab.out, "chaos-service-1/logs/W1.log"), "utf8")).toContain('"lock":"enter"');
   expect(await redlockLab(["check", "chaos-service-1"], { cwd: lab.out })).toMatchObject({ exitCode: 1 });
   expect(await redlockLab(["replay", "chaos-service-1"], { cwd: lab.out })).toMatchObject({ exitCode: 64 });
-}, 120_000);
+});
 
 test("with fencing it passes every kind of fault", {
   ...needsLinux("the clock shim"),
@@ -104,16 +104,12 @@ test.each([
   ["stops", "silent", 2],
   ["loses", "lines", 0],
   ["loses", "silent", 0],
-])(
-  "if an instance %s and its output is %s, the exit code is %d",
-  async (second, mode, exitCode) => {
-    const options = ["--faults", "latency", ...SHORT_PAUSES, "--timeout", "5s", "--verify", "true"];
-    const lab = chaos(options, [...COUNTER, mode, "600", second]);
-    expect(await lab.ended, lab.text()).toBe(exitCode);
-    expect(lab.text().includes("W2 took no lock")).toBe(exitCode === 2);
-  },
-  60_000,
-);
+])("if an instance %s and its output is %s, the exit code is %d", async (second, mode, exitCode) => {
+  const options = ["--faults", "latency", ...SHORT_PAUSES, "--timeout", "5s", "--verify", "true"];
+  const lab = chaos(options, [...COUNTER, mode, "600", second]);
+  expect(await lab.ended, lab.text()).toBe(exitCode);
+  expect(lab.text().includes("W2 took no lock")).toBe(exitCode === 2);
+});
 
 test("the first partition lasts ten seconds", async () => {
   const lab = chaos(["--faults", "partition"], [...COUNTER, "lines", "600"]);

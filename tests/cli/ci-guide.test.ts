@@ -91,11 +91,10 @@ describe("docs/guides/ci.md", () => {
   test.each(ours(githubCommands()).map((argv) => [argv.join(" "), argv] as const))(
     "%s",
     async (_name, argv) => {
-      const { exitCode, out, err } = await redlockLab(shortened(argv), { cwd, limitMs: 120_000 });
+      const { exitCode, out, err } = await redlockLab(shortened(argv), { cwd });
 
       expect(exitCode, out + err).toBe(0);
     },
-    120_000,
   );
 
   test("docs/reference/cli.md lists every exit code", async () => {

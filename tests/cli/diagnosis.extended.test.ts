@@ -14,7 +14,7 @@ async function run(scenarios: string, bug: Bug) {
   const cwd = dirname(module);
   const argv = ["run", scenarios, "--backend", "local", "--strategy", module, "--ttl-ms", "2s", "--out", bug];
   const read = (name: string) => readFileSync(join(cwd, bug, name), "utf8");
-  return { ...(await redlockLab(argv, { cwd, limitMs: 55_000 })), read };
+  return { ...(await redlockLab(argv, { cwd })), read };
 }
 
 test.each([

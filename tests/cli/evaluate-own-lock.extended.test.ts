@@ -10,7 +10,7 @@ const cwd = mkdtempSync(join(tmpdir(), "redlock-lab-evaluate-"));
 symlinkSync(join(import.meta.dirname, "../../node_modules"), join(cwd, "node_modules"));
 afterAll(() => rmSync(cwd, { recursive: true }));
 
-const lab = (line: string): Promise<Ended> => redlockLab(line.split(" "), { cwd, limitMs: 170_000 });
+const lab = (line: string): Promise<Ended> => redlockLab(line.split(" "), { cwd });
 const stored = (folder: string) =>
   JSON.parse(readFileSync(join(cwd, folder, "evaluation.json"), "utf8")) as Evaluation;
 
@@ -37,7 +37,7 @@ test("--strategy adds a lock on one server that has neither tokens nor extend", 
   expect(exitCode).toBe(0);
   expect(stored("own").parameters.own).toEqual({ strategy: "./lock.mjs", servers: 1, canExtend: false });
   expect(out.replaceAll("\n", " ")).toMatch(/found no bug.*would gain safety under an empty restart/);
-}, 120_000);
+});
 
 test("a lock that wins with two votes of five leads the answer with its bug, and gets no praise", async () => {
   writeFileSync(
@@ -65,7 +65,7 @@ test("a lock that wins with two votes of five leads the answer with its bug, and
   expect(out).toMatch(/^Your lock has .*bug/);
   expect(out).not.toContain("give up");
   expect((await lab("evaluate --from bug --out bug-again")).out).toMatch(/^Your lock has .*bug/);
-}, 180_000);
+});
 
 test("all candidates get the lease of a lock that ignores the TTL", async () => {
   const fixture = JSON.stringify(join(import.meta.dirname, "../mutants/unusual-locks.fixture.ts"));
@@ -79,4 +79,4 @@ test("all candidates get the lease of a lock that ignores the TTL", async () => 
   expect(out).not.toMatch(/did\snot\sresume/);
   expect([exitCode, stored("fixed").parameters.ttlMs]).toEqual([0, 30_000]);
   expect(err).toContain("30 s at any TTL");
-}, 120_000);
+});

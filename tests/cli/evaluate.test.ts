@@ -20,7 +20,7 @@ beforeAll(async () => {
   writeFileSync(join(cwd, "profile.json"), JSON.stringify({ ...profile, holdMs: "0.2s" }));
   cpSync(join(import.meta.dirname, "released-evaluation"), join(cwd, "released"), { recursive: true });
   whole = await lab(`${SLICE} --out whole`);
-}, 60_000);
+});
 afterAll(() => rmSync(cwd, { recursive: true }));
 
 test("options override the profile, and the report fits 80 columns", () => {
@@ -44,7 +44,7 @@ test("merged shards equal the whole, and the run of a bad cell replays", async (
   const { exitCode, out } = await lab(`replay merged/${folder!} --out replayed`);
   expect(exitCode).toBe(0);
   expect(out).toMatch(/unfenced copy.*without fencing: 1 lost.*with fencing: 0 lost/s);
-}, 120_000);
+});
 
 test("the replay of a repeated token reports no lost update", async () => {
   await lab("evaluate --candidates redlock-5-fsync --faults empty-restart --trials 1 --out token");
@@ -53,7 +53,7 @@ test("the replay of a repeated token reports no lost update", async () => {
   const { out } = await lab(`replay token/${folder!} --out token-replayed`);
   expect(out).toMatch(/Token repeated.*without fencing: 0 lost/s);
   expect(out).not.toContain("Update lost");
-}, 120_000);
+});
 
 test("--resume completes an evaluation, but only with the same parameters", async () => {
   const before = stored("whole");
@@ -62,7 +62,7 @@ test("--resume completes an evaluation, but only with the same parameters", asyn
   expect((await lab(`${SLICE} --out whole --resume --seed 2`)).exitCode).toBe(64);
   expect((await lab(`${SLICE} --out whole --resume`)).exitCode).toBe(0);
   expect(stored("whole")).toMatchObject({ interrupted: false, trials: before.trials, executions: [{}, {}] });
-}, 60_000);
+});
 
 test("a profile may have comments, trailing commas, units and any spelling of a name", async () => {
   const text = `{ // Ours.
@@ -78,7 +78,7 @@ test("a profile may have comments, trailing commas, units and any spelling of a 
     repairMs: 7_200_000,
     faultsPerYear: { "clock-jump": 1 },
   });
-}, 60_000);
+});
 
 test("the example profile prices stored trials without running them again", async () => {
   const slice = "evaluate --candidates single,redlock-3 --faults restart --trials 1 --out priced";
@@ -87,7 +87,7 @@ test("the example profile prices stored trials without running them again", asyn
   const { out, err } = await lab(`${slice} --resume --resource fenceable --profile example.json`);
   expect(err).toContain("Starting 0 trials");
   expect(out).toMatch(/token: use Redlock on three servers.*costs\sunder\s10\./s);
-}, 60_000);
+});
 
 test("--from prices the shipped real run with a profile, and runs nothing", async () => {
   writeFileSync(join(cwd, "dear.json"), readFileSync(EXAMPLE, "utf8").replace('Down": 50', 'Down": 5e7'));
@@ -103,7 +103,7 @@ test("--from prices the shipped real run with a profile, and runs nothing", asyn
 
   const narrowed = await lab("evaluate --from --profile dear.json --candidates single,redlock-5 --out two");
   expect(narrowed.out).toMatch(/^Is Redlock worth five servers\? Not measured against three/);
-}, 60_000);
+});
 
 test("--resume prices an evaluation of 0.2.0 without running it again", async () => {
   cpSync(join(import.meta.dirname, "released/edc0cdc/evaluation"), join(cwd, "older"), { recursive: true });
@@ -113,7 +113,7 @@ test("--resume prices an evaluation of 0.2.0 without running it again", async ()
 
   expect([exitCode, err]).toEqual([0, expect.stringContaining("Starting 0 trials")]);
   expect(stored("older").trials).toEqual(trials);
-}, 60_000);
+});
 
 test("--resume keeps the candidates that an earlier version planned", async () => {
   const slice = "evaluate --faults holder-killed --trials 1 --out fewer";
@@ -121,7 +121,7 @@ test("--resume keeps the candidates that an earlier version planned", async () =
 
   expect((await lab(`${slice} --resume`)).err).toContain("Starting 0 trials");
   expect((await lab(`${slice} --resume --candidates single,redlock-3`)).exitCode).toBe(64);
-}, 60_000);
+});
 
 test("a released evaluation opens with all its trials, but supports no answer", async () => {
   const before = stored("released");
@@ -135,7 +135,7 @@ test("a released evaluation opens with all its trials, but supports no answer", 
     candidates: before.candidates.map(({ cells }) => ({ cells })),
   });
   expect((await lab("replay opened/single-holder-paused-worst-1 --out old-replay")).exitCode).toBe(0);
-}, 60_000);
+});
 
 test.each([
   [{ ttlMs: 1000, TTLMS: 2000 }, "twice"],

@@ -11,10 +11,10 @@ const correct = lock();
 const bareDel = lock({ remove: "node.del(held.key)" });
 
 const lab = (args: string, strategy: string) =>
-  redlockLab([...args.split(" "), "--strategy", strategy], { cwd: folder, limitMs: 170_000 });
+  redlockLab([...args.split(" "), "--strategy", strategy], { cwd: folder });
 const flowing = (text: string): string => text.replace(/\s+/g, " ");
 
-describe.concurrent("a user's lock", { timeout: 180_000 }, () => {
+describe.concurrent("a user's lock", () => {
   const SEARCH = "explore --schedules 20 --threads 1";
 
   test("that fails gets verdict, cause, commands and fix on one screen, and the rest on the page", async () => {
@@ -44,7 +44,7 @@ describe.concurrent("a user's lock", { timeout: 180_000 }, () => {
   });
 });
 
-describe("a user's lock on real servers", { timeout: 180_000 }, () => {
+describe("a user's lock on real servers", () => {
   const SEARCH = "explore --backend local --schedules 1 --first";
   // On a busy machine, the scenario's node timeout can fail every acquire of the warm-up.
   const connect = 'new Redis(url, { commandTimeout: 500 }).on("error", () => {})';

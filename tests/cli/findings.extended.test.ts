@@ -152,16 +152,14 @@ describe("a correct lock passes", { timeout: 300_000 }, () => {
 test.each([
   [0, "redis.multi().del(key).exec()"],
   [1, "redis.del(key)"],
-])("S26 exits %i if a release with WATCH ends in %s", { timeout: 120_000 }, async (exitCode, remove) => {
+])("S26 exits %i if a release with WATCH ends in %s", async (exitCode, remove) => {
   const release = `async release({ key, id }) { await redis.watch(key); if ((await redis.get(key)) === id) await ${remove}; }`;
   const result = await lab(`run S26 --variant plain --strategy ${single(`watch-${exitCode}.mjs`, release)}`);
 
   expect(result.exitCode, result.out).toBe(exitCode);
 });
 
-test("a search that reaches --seconds reports what it covered and exits 2, also after merge", {
-  timeout: 120_000,
-}, async () => {
+test("a search that reaches --seconds reports what it covered and exits 2, also after merge", async () => {
   const shard = (number: number) =>
     lab(`explore --schedules 10000k --seconds 5 --threads 1 --shard ${number}/2 --out part-${number}`);
   const exitCodes = [(await shard(1)).exitCode, (await shard(2)).exitCode];
@@ -173,7 +171,7 @@ test("a search that reaches --seconds reports what it covered and exits 2, also 
   expect(report.tally.scheduleCount).toBeGreaterThan(0);
 });
 
-test("replay finds a stored failure again after its timings have moved", { timeout: 120_000 }, async () => {
+test("replay finds a stored failure again after its timings have moved", async () => {
   const stored = join(import.meta.dirname, "released/3ac8e8d/explore-clock-jump-1");
   const { exitCode, out } = await lab(`replay ${stored} --json --out nearby`);
 

@@ -17,7 +17,7 @@ beforeAll(async () => {
   await lab(`${RUN} --shard 1/2 --out one`);
   await lab(`${RUN} --out two --shard=2/2 -q`);
   await lab(`${RUN} --seed 2 --shard 2/2 --out foreign`);
-}, 120_000);
+});
 afterAll(() => rmSync(cwd, { recursive: true, force: true }));
 
 test("merged shards equal the whole run, and can be checked again", async () => {

@@ -24,7 +24,7 @@ afterAll(() => rmSync(cwd, { recursive: true, force: true }));
 function runWithLock(name: string, module: string, ...more: readonly string[]) {
   writeFileSync(join(cwd, name), module);
   const argv = ["run", "S25", "--backend", "local", "--strategy", `./${name}`, ...more];
-  return redlockLab(argv, { cwd, limitMs: 50_000 });
+  return redlockLab(argv, { cwd });
 }
 
 describe("a user's lock", () => {
@@ -146,7 +146,7 @@ test("docs/reference/cli.md: redlock 5 violates mutual exclusion", async () => {
   const argv = line.replace(/#.*/, "").trim().split(/ +/).slice(2);
   const folder = await openRedlock5Folder(AbortSignal.timeout(60_000));
   try {
-    const { exitCode, out } = await redlockLab(argv, { cwd: folder, limitMs: 60_000 });
+    const { exitCode, out } = await redlockLab(argv, { cwd: folder });
 
     expect(exitCode, out.slice(-3000)).toBe(1);
     // This library does not check the remaining validity time.

@@ -29,7 +29,7 @@ test("the catalogue's page has every timeline, is under 5 MB, and can be rebuilt
   expect(page.runs.filter(({ timeline, outcome }) => !timeline && outcome !== "skipped")).toEqual([]);
   expect(statSync(join(cwd, "all/index.html")).size).toBeLessThan(5_000_000);
   expect(await pageFrom("report all", "again")).toEqual(page);
-}, 120_000);
+});
 
 test("an evaluation has a timeline per cell, and curves that add up to its availability", async () => {
   const page = await pageFrom(

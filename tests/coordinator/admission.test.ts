@@ -77,7 +77,7 @@ describe("a durable node that takes time to load its AOF", () => {
     expect(String(await askAll(servers, "INFO", "errorstats"))).toContain("errorstat_LOADING");
     const refusal = await caught(open().acquire("orders", LONG_MS));
     expect(refusal.votes).toMatchObject([{ reason: "quarantined" }]);
-  }, 60_000);
+  });
 
   test("is not won by a rival that has been asking all along", async () => {
     const { open, holder, restore } = await holdAfterBackup();
@@ -89,13 +89,13 @@ describe("a durable node that takes time to load its AOF", () => {
     expect((await caught(rival.ready({ waitMs: 0 }))).votes).toMatchObject([{ reason: "quarantined" }]);
     stop.abort();
     expect((await asking).code).toBe("aborted");
-  }, 60_000);
+  });
 
   test("keeps its vote if the AOF is current", async () => {
     const { servers, holder, held } = await holdAfterBackup();
     await reconnecting(holder, () => restart(servers, [...SYNCED, "--key-load-delay", "-100"]));
     await held.extend(LONG_MS);
-  }, 60_000);
+  });
 });
 
 describe("a client without durable", () => {
@@ -349,7 +349,7 @@ test("renewing locks survive a rolling restart of three nodes, also those taken 
   await Promise.all(locks.map((lock) => lock.extend(ttlMs)));
   await Promise.all(locks.map((lock) => lock.release()));
   await expect.poll(() => askAll(servers, "DBSIZE")).toEqual([1, 1, 1]);
-}, 60_000);
+});
 
 test("the guide's readiness probe passes only while a node votes", async () => {
   const guide = readFileSync(join(import.meta.dirname, "../../docs/guides/operating.md"), "utf8");

@@ -33,5 +33,4 @@ test.each([{}, { label: "web-1: job 42" }])(
     await resumed.release();
     await old.acquire(["orders"], LONG_MS, { retryCount: 10 });
   },
-  120_000,
 );

@@ -47,7 +47,7 @@ beforeAll(async () => {
     true,
   ]);
   return () => rmSync(folder, { recursive: true });
-}, 120_000);
+});
 
 describe.each(RELEASES)("beside %s", (commit) => {
   test.each([{}, { label: "web-1: job 42" }])(

@@ -40,7 +40,7 @@ async function finallyLeft(): Promise<readonly string[]> {
 describe("external servers", () => {
   test("run the link scenarios, and are left unchanged", async () => {
     const argv = ["run", "S19", "S20", "S43", ...external.where, "--out", "links"];
-    const { exitCode, out } = await redlockLab(argv, { cwd, limitMs: 60_000 });
+    const { exitCode, out } = await redlockLab(argv, { cwd });
 
     expect(exitCode, out).toBe(0);
     for (const run of [
@@ -92,7 +92,7 @@ describe("external servers", () => {
     expect(result).toContain(`--toxiproxy ${external.toxiproxyUrl}`);
 
     const search = ["explore", "--schedules", "2", ...external.where, "--out", "search"];
-    const { exitCode, out } = await redlockLab(search, { cwd, limitMs: 60_000 });
+    const { exitCode, out } = await redlockLab(search, { cwd });
     expect(exitCode, out).toBe(0);
     expect(await external.leftovers()).toEqual([]);
   });

@@ -141,7 +141,7 @@ test("isolating the leader cuts replication but not clients, and only fitting ch
   expect(check({}).outcome).toBe("matched");
   expect(check({ danger: "invalid" }).outcome).toBe("inconclusive");
   expect(check({ "pair:misspelt": "valid" }).outcome).toBe("inconclusive");
-}, 90_000);
+});
 
 test("what a system does not support is refused before anything starts", () => {
   expect(whyNotOnLocal(planOf("pair", { kind: "crash-node", node: "leader" }))).toContain("crash-node");

@@ -84,4 +84,4 @@ test("an interrupted evaluation keeps its finished trials and leaves nothing beh
   expect(interrupted).toBe(true);
   expect(trials.slice(0, 2)).toMatchObject([{ performance: { processes: 1 } }, { status: "counted" }]);
   expect(await eventually(() => lab.processes().length + lab.temporaryFiles().length === 0)).toBe(true);
-}, 150_000);
+});

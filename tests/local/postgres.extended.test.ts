@@ -155,5 +155,5 @@ test("a killed lab leaves no process, shared memory or data", async () => {
     expect(processes.filter((pid) => processStartTime(pid) !== undefined)).toEqual([]);
     expect(segmentOwners(servers)).toEqual([]);
     expect(dataFolders.filter(existsSync)).toEqual([]);
-  }, 30_000);
+  });
 });

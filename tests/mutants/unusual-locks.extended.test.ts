@@ -42,7 +42,7 @@ async function causesOf(name: UnusualLock, toIndex = 30) {
   return Object.keys(causes);
 }
 
-describe("in simulation", { timeout: 120_000 }, () => {
+describe("in simulation", () => {
   test.each<[UnusualLock, number | undefined, RegExp]>([
     ["database-3", undefined, /key orders in database 3.* for one TTL.*does not renew/],
     ["one-key", undefined, /key leader/],
@@ -111,7 +111,7 @@ describe("in simulation", { timeout: 120_000 }, () => {
   });
 });
 
-describe("one schedule", { timeout: 60_000 }, () => {
+describe("one schedule", () => {
   function alone(name: UnusualLock): RunPlan {
     const plan = generateSchedule(0, { ...SEARCH, faultsMax: 0, strategy: moduleOf(name), nodeCount: 1 });
     return { ...plan, workers: [planWorker("W1", plan.settings, { startWhen: at(0), workMs: 250 })] };
@@ -178,7 +178,7 @@ describe("one schedule", { timeout: 60_000 }, () => {
   });
 });
 
-describe("the command line", { timeout: 120_000 }, () => {
+describe("the command line", () => {
   const lab = (name: UnusualLock, ...words: string[]) =>
     redlockLab([...words, "--strategy", moduleOf(name), "--json"], { cwd });
 

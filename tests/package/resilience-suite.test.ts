@@ -41,7 +41,7 @@ describe("the example project", () => {
 
     expect(code, `${stdout}${stderr}`).toBe(0);
     expect(readdirSync(project.folder)).toEqual([...before, "junit.xml"].sort());
-  }, 120_000);
+  });
 
   test("type-checks", async () => {
     expect(await project.run("npx", "--no-install", "tsc")).toMatchObject({ code: 0, stdout: "" });

@@ -52,7 +52,7 @@ function waitsBeside(loop: WorkerPlan, faults?: RunPlan["faults"]): number[] {
   });
 }
 
-describe("a waiter beside a loop of 200 ms jobs", { timeout: 60_000 }, () => {
+describe("a waiter beside a loop of 200 ms jobs", () => {
   test("can wait for ten holds and more without turn-taking", () => {
     const waits = waitsBeside(looping({ turnTaking: false }, { acquireCount: 16 }));
     expect(waits.filter((waitMs) => waitMs > 10 * JOB_MS).length).toBeGreaterThan(SEEDS.length / 4);

@@ -10,7 +10,7 @@ import { type LockParts, scheduleOf, useLockFolder } from "./locks.fixture.ts";
 const { lock } = useLockFolder();
 const SINGLE: LockParts = { onAcquire: "for (const node of nodes.splice(1)) node.disconnect();" };
 
-describe("a home-made lock", { timeout: 180_000 }, () => {
+describe("a home-made lock", () => {
   test.each<[string, LockParts]>([
     ["a key prefix", { onAcquire: 'key = "lock:" + key;' }],
     ["a hash tag and a suffix", { onAcquire: 'key = "{" + key + "}:lock";' }],

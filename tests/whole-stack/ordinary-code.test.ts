@@ -40,23 +40,18 @@ test.each<[string, LockParts]>([
   ["node-redis 4", nodeRedis("redis-4")],
   ["node-redis 5", nodeRedis("redis-5")],
   ["node-redis 6", nodeRedis("redis-6")],
-])(
-  "a correct lock on %s has no finding, and the same histories in any order",
-  { timeout: 90_000 },
-  (_name, parts) => {
-    const strategy = lock(parts);
-    const plans = Array.from({ length: 4 }, (_, index) => scheduleOf(strategy, index, 6));
-    const runs = plans.map((plan) => ({ plan, result: stack.simulate(plan) }));
+])("a correct lock on %s has no finding, and the same histories in any order", (_name, parts) => {
+  const strategy = lock(parts);
+  const plans = Array.from({ length: 4 }, (_, index) => scheduleOf(strategy, index, 6));
+  const runs = plans.map((plan) => ({ plan, result: stack.simulate(plan) }));
 
-    expect(runs.flatMap(({ plan, result }) => checkHistory(result, plan).finding ?? [])).toEqual([]);
-    for (const { plan, result } of runs.toReversed())
-      expect(historyDigest(stack.simulate(plan))).toBe(historyDigest(result));
-  },
-);
+  expect(runs.flatMap(({ plan, result }) => checkHistory(result, plan).finding ?? [])).toEqual([]);
+  for (const { plan, result } of runs.toReversed())
+    expect(historyDigest(stack.simulate(plan))).toBe(historyDigest(result));
+});
 
 test.each(["ioredis", "ioredis-5", "iovalkey", "redis-3", "redis-4", "redis-5", "redis-6"])(
   "the processes share %s, which is slow to load",
-  { timeout: 60_000 },
   (name) => {
     const client = { "redis-3": NODE_REDIS_3 }[name] ?? (name.startsWith("io") ? ioredis : nodeRedis)(name);
     const top = `const client = require("${name}"); client.loadCount = (client.loadCount ?? 0) + 1;`;
@@ -66,7 +61,7 @@ test.each(["ioredis", "ioredis-5", "iovalkey", "redis-3", "redis-4", "redis-5", 
   },
 );
 
-describe("a lock can use", { timeout: 60_000 }, () => {
+describe("a lock can use", () => {
   mkdirSync(join(folder, "lib"));
   write("lib/script.lua", "return 1");
   write("lib/counter.cjs", "count = 0; exports.next = () => ++count;");

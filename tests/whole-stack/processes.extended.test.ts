@@ -23,7 +23,7 @@ function anotherStack(options: WholeStackOptions): WholeStack {
   return other;
 }
 
-describe("histories do not depend on the order of schedules", { timeout: 180_000 }, () => {
+describe("histories do not depend on the order of schedules", () => {
   test("for the coordinator, nor on whether processes share its code", () => {
     const plans = schedulesOf("coordinator", 20);
     const isolated = anotherStack({ hooks: write("hooks.mjs", "export const isolates = true;") });
@@ -95,7 +95,7 @@ test("a correct lock that does not report its deadline gets a verdict", () => {
   expect(plans.flatMap((plan) => findingOf(plan) ?? [])).toEqual([]);
 });
 
-describe("leaving the simulation is an error, even if the lock catches it", { timeout: 180_000 }, () => {
+describe("leaving the simulation is an error, even if the lock catches it", () => {
   const swallowing = (code: string) =>
     scheduleOf(lock({ onAcquire: `if (key === "orders") try { ${code} } catch {}` }));
 
