@@ -12,7 +12,9 @@ write("settings.json", "{}");
 
 function run(strategy: string, backend: string) {
   const options = ["--variant", "plain", "--fail-on", "bug", "--backend", backend, "--strategy", strategy];
-  return redlockLab(["run", "S25", ...options], { cwd: folder });
+  // ioredis applies the timeout to its handshake too. While these tests start together, that takes over 50 ms.
+  const patient = ["--node-timeout-ms", "1000", "--ttl-ms", "4000"];
+  return redlockLab(["run", "S25", ...options, ...patient], { cwd: folder });
 }
 
 const onClient = (imports: string, connect: string): string => `${imports}

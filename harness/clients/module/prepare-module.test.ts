@@ -104,7 +104,7 @@ describe("prepareModule", () => {
     ],
     [
       "export const create = () => ({ acquire: async () => null, release() {} });",
-      "it cannot lock a free resource: acquire returned null",
+      "it cannot lock a free resource: acquire returned null, false or 0. If its commands time out on a busy machine, raise --node-timeout-ms.",
     ],
     [
       "export const create = () => ({ acquire() { throw new Error('no idea'); }, release() {} });",

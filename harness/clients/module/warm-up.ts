@@ -140,7 +140,8 @@ async function acquireFree(
     if (outcome.kind === "held") return outcome.held;
     if (performance.now() < untilMs || (outcome.code === "contended" && attemptCount < ATTEMPTS_MIN))
       continue;
-    const { cause = "acquire returned null, false or 0" } = outcome;
+    const remedy = forMs > 0 ? ". If its commands time out on a busy machine, raise --node-timeout-ms." : "";
+    const { cause = `acquire returned null, false or 0${remedy}` } = outcome;
     throw cause instanceof Error ? cause : new Error(String(cause));
   }
 }
