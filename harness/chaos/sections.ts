@@ -93,12 +93,8 @@ export function proveSections(observed: Observations): Proof {
   );
   const overlapping = overlapsAmong(proven);
   const suspect = [...overlapsAmong(apparent)].find((section) => !overlapping.has(section));
-  const open = sections.find(
-    ({ worker, leave }) => isExact && leave === undefined && lagging.includes(worker),
-  );
-  const lostLeave =
-    open &&
-    `${open.worker} ended without a leave line for ${open.resource}. Its lines arrived late, so that line may be lost. Write each line synchronously. If the service already does, use a less busy machine.`;
+  const unproven = unlocked.size === 0 ? ungranted[0]?.section : undefined;
+  const lostLeave = isExact ? lostLeaveOf(sections, lagging) : undefined;
   const timed = withoutDoubtfulInstants(proven);
   const isTimed = new Set(timed.map(({ section }) => section));
   return {
@@ -112,9 +108,7 @@ export function proveSections(observed: Observations): Proof {
     })),
     untimed: sections.filter((section) => !isTimed.has(section)).map(untimedSection),
     overlapping: [...overlapping],
-    doubt:
-      (suspect && lostLeave) ??
-      doubtOf(isExact ? [] : late, suspect, unlocked.size === 0 ? ungranted[0]?.section : undefined),
+    doubt: (suspect && lostLeave) ?? doubtOf(isExact ? [] : late, suspect, unproven),
     lostLeave,
     grants,
     guarded: grants.guarded,
@@ -139,6 +133,14 @@ function endedByExit(section: ReportedSection, leases: readonly Lease[]): Report
   return exit === undefined
     ? section
     : { ...section, stoppedMs: Math.min(exit.aliveMs, lease?.releasedMs ?? Infinity) };
+}
+
+function lostLeaveOf(sections: readonly ReportedSection[], lagging: readonly string[]): string | undefined {
+  const open = sections.find(({ worker, leave }) => leave === undefined && lagging.includes(worker));
+  return (
+    open &&
+    `${open.worker} ended without a leave line for ${open.resource}. Its lines arrived late, so that line may be lost. Write each line synchronously. If the service already does, use a less busy machine.`
+  );
 }
 
 function doubtOf(
