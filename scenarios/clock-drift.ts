@@ -56,8 +56,11 @@ function earlyExpiryTimeline(settings: LabSettings, options: EarlyExpiry): Timel
 }
 
 /**
- * For a variant in which W2 gets in. It has about 100 ms to write first, which a busy machine can miss. So that order is
- * a precondition, except for a foreign lock: its own drift allowance may keep W2 out.
+ * Builds a variant in which W2 acquires during W1's lease, and writes before W1 does. W2 has less than 200 ms for that,
+ * and may be too slow on a busy machine. So the order of the writes is a precondition, and the lab repeats a run that
+ * misses it.
+ *
+ * A foreign lock gets no such precondition, because its own drift allowance may rightly keep W2 out.
  */
 function rivalWritesFirst(story: Scenario["story"]): Pick<Variant, "story" | "foreign" | "expect"> {
   const staging = [inOrder(event("W2", "write-judged"), event("W1", "write-invoked"))];

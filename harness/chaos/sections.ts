@@ -139,7 +139,7 @@ function lostLeaveOf(sections: readonly ReportedSection[], lagging: readonly str
   const open = sections.find(({ worker, leave }) => leave === undefined && lagging.includes(worker));
   return (
     open &&
-    `${open.worker} ended without a leave line for ${open.resource}. Its lines arrived late, so that line may be lost. Write each line synchronously. If the service already does, use a less busy machine.`
+    `${open.worker} ended without a leave line for ${open.resource}. Its lines arrived later than the times in them, so its logger may have lost that line at the exit. Make the service write each line at once, without a buffer. If it already does, use a less busy machine.`
   );
 }
 

@@ -23,7 +23,10 @@ const CALL_LIMIT_MS = 8_000;
 const ADAPTER_CALL_LIMIT_MS = 60_000;
 /** If one key stands for all resources, the workers compete for it. A slow lock needs several attempts to win. */
 const ATTEMPTS_MIN = 8;
-/** On a busy machine, a new client can miss a short timeout for seconds, and then backs off before it reconnects. */
+/**
+ * How long a lock on real servers may fail before the lab refuses it. On a busy machine, a new client's handshake can
+ * time out several times, and the client waits longer before each new try.
+ */
 const COLD_START_MS = 12_000;
 const DAY_MS = 86_400_000;
 
@@ -124,7 +127,7 @@ async function watchLease(
 const limitOf = ({ isRemote }: ForeignLock): number =>
   isRemote === true ? ADAPTER_CALL_LIMIT_MS : CALL_LIMIT_MS;
 
-/** Gives up on the first failed wait that ends after `forMs`. */
+/** Keeps trying for at least `forMs`. */
 async function acquireFree(
   lock: ForeignLock,
   { resource, ttlMs, forMs }: { readonly resource: string; readonly ttlMs: number; readonly forMs: number },
