@@ -1,5 +1,4 @@
 /** The interface between the lab and a system that stores locks. See "Add a system" in CONTRIBUTING.md. */
-import type { LimitFunction } from "p-limit";
 import type { Client } from "../clients/client.ts";
 import type { ReadKeys } from "../clients/module/key-layout.ts";
 import type { KeyLayout, PreparedLock } from "../clients/worker-lock.ts";
@@ -9,6 +8,7 @@ import type { ClockControl } from "../infra/clock/clock-control.ts";
 import type { ClockShim } from "../infra/docker/clock-shim.ts";
 import type { Engine } from "../infra/docker/engine.ts";
 import type { ImageNames } from "../infra/docker/images.ts";
+import type { StartLimit } from "../infra/start-limit.ts";
 import type { Supervisor } from "../infra/supervisor/supervisor.ts";
 import type { Fault, FaultKind } from "../model/faults/fault.ts";
 import type {
@@ -56,7 +56,7 @@ export interface RunContext {
   /** Register each cleanup here before starting the thing that needs it. */
   readonly closers: Closers;
   /** Limits how many processes start at once, across runs. */
-  readonly startLimit: LimitFunction;
+  readonly startLimit: StartLimit;
 }
 
 interface StartContext extends RunContext {

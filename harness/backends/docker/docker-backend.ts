@@ -5,6 +5,7 @@ import { type ClockShim, ensureClockShim, type MissingShim } from "../../infra/d
 import { connectToEngine } from "../../infra/docker/engine.ts";
 import { ensureImage, DEFAULT_IMAGES, type ImageNames, serverImage } from "../../infra/docker/images.ts";
 import { Supervisor } from "../../infra/supervisor/supervisor.ts";
+import { createStartLimit } from "../../infra/start-limit.ts";
 import { UnsupportedError } from "../../model/errors.ts";
 import { FAULT_CATALOGUE } from "../../model/faults/fault-catalogue.ts";
 import type { RunPlan } from "../../model/plan/run-plan.ts";
@@ -47,7 +48,7 @@ export async function createDockerBackend({
     ensureClockShim({ engine, image: await ensureImage(engine, name, notify), supervisor, notify });
   const redisShim = await shimFor(names.redis);
   let postgresShim: ReturnType<typeof shimFor> | undefined;
-  const startLimit = pLimit(STARTS_MAX);
+  const startLimit = createStartLimit(STARTS_MAX);
   const runLimit = pLimit(Math.max(1, Math.floor(availableParallelism() / CORES_PER_RUN)));
   const hostWith = (shim?: ClockShim): ServerHost => ({
     startLimit,

@@ -1,7 +1,7 @@
 /** The external backend: the user's own servers and Toxiproxy, with worker processes on this machine. */
-import pLimit from "p-limit";
 import { ToxiproxyClient } from "../../infra/proxy/toxiproxy-client.ts";
 import { Supervisor } from "../../infra/supervisor/supervisor.ts";
+import { createStartLimit } from "../../infra/start-limit.ts";
 import { DEFAULT_SETTINGS } from "../../model/plan/lab-settings.ts";
 import type { RunPlan } from "../../model/plan/run-plan.ts";
 import { openRedisCluster } from "../../systems/redis/cluster.ts";
@@ -44,7 +44,7 @@ export async function createExternalBackend(options: ExternalBackendOptions): Pr
   const linkPorts = new LinkPorts(cluster.listen, cluster.toxiproxyHost);
   const runIds = examined.map(({ facts }) => facts.runId);
   const listenHost = await dryRun({ cluster, runIds, supervisor, linkPorts });
-  const startLimit = pLimit(STARTS_MAX);
+  const startLimit = createStartLimit(STARTS_MAX);
   return {
     name: "external",
     isDeterministic: false,

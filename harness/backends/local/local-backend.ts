@@ -1,5 +1,4 @@
 /** The local backend: real redis-servers, a real toxiproxy-server and worker processes on this machine. */
-import pLimit from "p-limit";
 import { allEnded } from "../../infra/async.ts";
 import { buildClockShim, whyNoClockShim } from "../../infra/clock/clock-shim.ts";
 import { whyNoSentinelAddresses } from "../../infra/loopback.ts";
@@ -10,6 +9,7 @@ import { openRelays } from "../../infra/proxy/relays.ts";
 import { ToxiproxyServer } from "../../infra/proxy/toxiproxy-server.ts";
 import { onThisMachine } from "../../infra/resp/server-address.ts";
 import { Supervisor } from "../../infra/supervisor/supervisor.ts";
+import { createStartLimit } from "../../infra/start-limit.ts";
 import { FAULT_CATALOGUE } from "../../model/faults/fault-catalogue.ts";
 import { startSystem } from "../../systems/start-system.ts";
 import type { RunContext } from "../../systems/system.ts";
@@ -33,7 +33,7 @@ const HOST = "127.0.0.1";
  * const runs = await runLab({ ...request, backend: await createLocalBackend() });
  */
 export async function createLocalBackend({ portBase }: LocalBackendOptions = {}): Promise<Backend> {
-  const startLimit = pLimit(STARTS_MAX);
+  const startLimit = createStartLimit(STARTS_MAX);
   const compiler = await findCompiler();
   const unsupported = whyNoClockShim({
     platform: process.platform,

@@ -11,9 +11,21 @@ export interface WallClockReading {
 const TICKS = 3;
 /** A tick comes each millisecond; a machine this busy gives a coarser reading instead of none. */
 const READS_MAX = 200_000;
+/** Long enough for all nodes of one run to share a reading. */
+const REUSE_NS = 100_000_000n;
+
+let latest: WallClockReading | undefined;
+
+/** A new reading blocks the process for 3 ms, which delays other runs, so a recent one is used again. */
+export function readWallClock(): WallClockReading {
+  if (latest === undefined || process.hrtime.bigint() - latest.anchorMonotonicNs > REUSE_NS) {
+    latest = bestTick();
+  }
+  return latest;
+}
 
 /** Waits for the instants at which the millisecond changes, and keeps the one that was caught best. */
-export function readWallClock(): WallClockReading {
+function bestTick(): WallClockReading {
   let best = catchTick();
   for (let tick = 1; tick < TICKS; tick++) {
     const next = catchTick();
