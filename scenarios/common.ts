@@ -151,6 +151,14 @@ export function withWorker(base: Timeline, id: WorkerId, changes: Partial<Worker
 }
 
 /**
+ * For a timeline in which W1's extension fails at its deadline. W1 then leaves without writing. On real servers, a
+ * write waits for the lab's process, and could keep W1 in its section until W2 rightly acquires.
+ */
+export function leavesAtDeadline(base: Timeline): Timeline {
+  return withWorker(base, "W1", { checkBeforeWrite: true });
+}
+
+/**
  * Tests the whole lease that a foreign lock claims. W1 stays for another TTL after its write, because an earlier
  * release would hide a lease that outlasts its keys. Overstaying is W1's fault, so only the leases are compared.
  */

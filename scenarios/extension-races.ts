@@ -21,6 +21,7 @@ import {
   blackHole,
   event,
   inject,
+  leavesAtDeadline,
   nodeEvent,
   OVERLAP,
   OVERLAP_AND_STALE,
@@ -228,7 +229,7 @@ const shorteningExtension = defineScenario({
       name: "plain",
       summary: "An extension never lowers the expiry.",
       foreign: wholeLease((settings) => shorteningTimeline(settings, 0.35)),
-      realStory: (settings) => shorteningTimeline(settings, 0.35),
+      realStory: (settings) => leavesAtDeadline(shorteningTimeline(settings, 0.35)),
       expect: {},
     },
     {

@@ -24,6 +24,7 @@ import {
   blackHole,
   event,
   inject,
+  leavesAtDeadline,
   nodeEvent,
   OVERLAP,
   OVERLAP_AND_STALE,
@@ -346,7 +347,7 @@ const undoOfALostRenewal = defineScenario({
       name: "plain",
       summary: "The extension is retried, never undone.",
       foreign: wholeLease(realLostRenewal),
-      realStory: realLostRenewal,
+      realStory: (settings) => leavesAtDeadline(realLostRenewal(settings)),
       expect: {},
     },
     {
