@@ -143,3 +143,53 @@ describe("runOne with met preconditions", () => {
     expect(backend.executed).toHaveLength(1);
   });
 });
+
+describe("runOne on a machine that stalls", () => {
+  const STALL = "The lab's own process was stalled for 120 ms, which may have changed the result.";
+  const LATE = checkersThatSay({ settling: invalid("Late.") });
+
+  /** Each attempt has the next of these stalls. */
+  function stalling(...stallsMs: readonly number[]): Backend {
+    const backend = fakeBackend(() => PRECONDITION_MET);
+    return {
+      ...backend,
+      play: async (plan, context) => ({
+        ...(await backend.play(plan, context)),
+        longestStallMs: stallsMs[backend.executed.length - 1] ?? 0,
+      }),
+    };
+  }
+
+  test.each([
+    ["late", LATE, {}],
+    ["inconclusive", checkersThatSay({ vacuity: unknown("nothing happened") }), {}],
+    ["not-reproduced", checkersThatSay(), { stale: "invalid" }],
+  ] as const)("retries until an attempt has no stall: %s", async (outcome, checkers, expected) => {
+    const { result, retried } = await run({ backend: stalling(120, 49), checkers, expect: expected });
+
+    expect(retried).toEqual([STALL]);
+    expect(result).toMatchObject({ outcome, stagings: [STALL, "Preconditions met."] });
+    expect(result.notes).toBeUndefined();
+  });
+
+  test("keeps the verdict of the last attempt, and names its stall", async () => {
+    const { result } = await run({ backend: stalling(120, 120, 120), checkers: LATE });
+
+    expect(result).toMatchObject({
+      outcome: "late",
+      stagings: [STALL, STALL, "Preconditions met."],
+      notes: [`${STALL} Try again when the machine is less busy.`],
+    });
+  });
+
+  test.each([
+    ["a run that matched", checkersThatSay()],
+    ["a safety violation", checkersThatSay({ declared: invalid("Both."), settling: invalid("Late.") })],
+    ["a leftover key", checkersThatSay({ hygiene: invalid("Left."), settling: invalid("Late.") })],
+  ])("does not retry %s", async (_, checkers) => {
+    const { result, retried } = await run({ backend: stalling(120), checkers });
+
+    expect(retried).toEqual([]);
+    expect(result.notes).toBeUndefined();
+  });
+});

@@ -6,6 +6,7 @@
 import type { Backend, CompletedRun } from "../backends/backend.ts";
 import type { Checkers } from "../verdict/checker.ts";
 import { checkSettling, findAbort } from "../verdict/liveness/settling.ts";
+import { LIVENESS_CHECKERS } from "../model/checker-name.ts";
 import { InterruptedError } from "../model/errors.ts";
 import { type EventPattern, matchesPattern } from "../model/faults/trigger.ts";
 import { type Call, callsOf } from "../evidence/leases/calls.ts";
@@ -75,14 +76,19 @@ export async function runOne(request: RunRequest): Promise<Execution> {
     durationMs += recorded.events.at(-1)?.atMs ?? 0;
     const evaluation = check(request, recorded);
     const failures = unmetConditions(recorded, request.plan.staging);
-    const why = failures.join(" ");
-    stagings.push(failures.length === 0 ? PRECONDITIONS_MET : why);
+    const isFinal =
+      evaluation.outcome === "violated" ||
+      findAbort(recorded) !== undefined ||
+      isHanging(recorded, evaluation);
+    const stall = isFinal ? undefined : relevantStall(recorded, evaluation);
+    const isLast = stagings.length + 1 === attemptsMax;
+    // After the last attempt a stall excuses nothing: the verdict stands, and a note names the stall.
+    const why = failures.length === 0 && !isLast ? (stall ?? "") : failures.join(" ");
+    stagings.push(why === "" ? PRECONDITIONS_MET : why);
 
-    const isVague = failures.length > 0 || evaluation.outcome === "inconclusive";
     const notes = [
-      ...(evaluation.outcome === "matched" ? [] : slowAdapterNotes(recorded)),
-      ...(isVague && findLongExpiries(recorded).length > 0 ? [LONG_EXPIRY] : []),
-      ...(recorded.notes ?? []),
+      ...(stall === undefined ? [] : [`${stall} Try again when the machine is less busy.`]),
+      ...notesOn(recorded, evaluation, failures),
     ];
     const result = {
       ...(notes.length > 0 && { notes }),
@@ -92,12 +98,8 @@ export async function runOne(request: RunRequest): Promise<Execution> {
       header,
       events,
     };
-    const isFinal =
-      evaluation.outcome === "violated" ||
-      findAbort(recorded) !== undefined ||
-      isHanging(recorded, evaluation);
-    if (failures.length === 0 || isFinal) return { ...result, ...evaluation };
-    if (stagings.length === attemptsMax) return { ...result, ...preconditionsUnmet(evaluation, stagings) };
+    if (why === "" || isFinal) return { ...result, ...evaluation };
+    if (isLast) return { ...result, ...preconditionsUnmet(evaluation, stagings) };
     request.onRetry(why);
   }
 }
@@ -114,6 +116,32 @@ async function execute({ plan, backend, signal }: RunRequest): Promise<Completed
 
 function check({ plan, expect, failOn, checkers }: RunRequest, { header, events }: CompletedRun): Evaluation {
   return checkRun({ history: { header, events }, plan, expect, failOn, checkers });
+}
+
+/** As long as the default node timeout. A stall of that length can fail a call, or delay a fault past its target. */
+const STALL_MS = 50;
+
+/**
+ * Describes a stall of the machine, if it may explain why the run did not match. It can make a call late, or make the run
+ * miss what it should show. It cannot explain a leftover key or an open lead.
+ */
+function relevantStall({ longestStallMs = 0 }: CompletedRun, evaluation: Evaluation): string | undefined {
+  const { outcome, leads, checkers } = evaluation;
+  if (outcome === "matched" || leads !== undefined || longestStallMs < STALL_MS) return undefined;
+  const isAboutTime = checkers
+    .filter(({ met, verdict }) => !met && verdict.kind === "invalid")
+    .every(({ checker }) => LIVENESS_CHECKERS.some((name) => name === checker));
+  if (!isAboutTime) return undefined;
+  return `The lab's own process was stalled for ${Math.round(longestStallMs)} ms, which may have changed the result.`;
+}
+
+function notesOn(run: CompletedRun, { outcome }: Evaluation, failures: readonly string[]): readonly string[] {
+  const isVague = failures.length > 0 || outcome === "inconclusive";
+  return [
+    ...(outcome === "matched" ? [] : slowAdapterNotes(run)),
+    ...(isVague && findLongExpiries(run).length > 0 ? [LONG_EXPIRY] : []),
+    ...(run.notes ?? []),
+  ];
 }
 
 function preconditionsUnmet(evaluation: Evaluation, stagings: readonly string[]): Evaluation {

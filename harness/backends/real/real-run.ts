@@ -8,6 +8,7 @@ import { reservePorts } from "../../infra/port-reservation.ts";
 import { measureProcesses } from "../../infra/process-memory.ts";
 import { RunClock } from "../../infra/run-clock.ts";
 import { createRunFolder } from "../../infra/run-folder.ts";
+import { measureStalls } from "../../infra/stalls.ts";
 import { InterruptedError } from "../../model/errors.ts";
 import type { EventBody, HistoryEvent } from "../../model/history/event.ts";
 import { completeHeader, type HistoryHeader } from "../../model/history/history.ts";
@@ -129,7 +130,7 @@ class RealRun {
       },
     );
     this.#throwIfStopped();
-    const cause = await this.#runLoop(environment, nodes);
+    const { result: cause, longestStallMs } = await measureStalls(() => this.#runLoop(environment, nodes));
     this.#record({ kind: "story-ended", cause });
     this.#measureServers(environment);
     // A shop run ends by killing its workers, so no release is in flight.
@@ -142,8 +143,8 @@ class RealRun {
     const isForeign = isForeignLock(this.#options.plan.strategy);
     const { keyLayout } = environment;
     const run = isForeign
-      ? { header, events: withStableOwners({ header, events }), keyLayout }
-      : { header, events };
+      ? { header, events: withStableOwners({ header, events }), keyLayout, longestStallMs }
+      : { header, events, longestStallMs };
     if (this.#options.adapterCommand === undefined) return run;
     return { ...run, adapterStderr: new Map(environment.workers.map(({ id, stderr }) => [id, stderr])) };
   }
