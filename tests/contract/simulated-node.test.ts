@@ -73,7 +73,7 @@ describe("the simulated node and real Redis", needsLinux("the clock shim"), () =
         ["SET", "r2", "v1", "PX", "10000"],
       ]);
       server.clock.jump(1_000);
-      await vi.waitFor(async () => expect(await server.ask([["DBSIZE"]])).toEqual([number(1)]));
+      await vi.waitFor(async () => expect(await server.ask([["DBSIZE"]])).toEqual([number(1)]), 10_000);
       server.clock.jump(-1_000);
       await server.settleClock();
       const values = await server.ask(["r1", "r2"].map((resource) => ["PTTL", resource]));

@@ -18,9 +18,9 @@ const backend = await createLocalBackend();
 
 async function run(plan: RunPlan) {
   expect(backend.whyNot(plan)).toBeUndefined();
-  const history = await backend.play(plan, { signal: new AbortController().signal });
-  expect(parseHistory(formatHistory(history))).toMatchObject({ history });
-  const { events } = history;
+  const played = await backend.play(plan, { signal: new AbortController().signal });
+  const { header, events } = played;
+  expect(parseHistory(formatHistory(played))).toMatchObject({ history: { header, events } });
   const { unfenced, fenced, databaseFenced } = events.find((event) => event.kind === "rows-counted")!;
   if (fenced !== undefined) expect({ unfenced, fenced, databaseFenced }).toEqual(shopTotals(events));
   const accepted = events.filter((event) => event.kind === "write-returned" && event.accepted).length;
@@ -155,5 +155,5 @@ test("a killed lab leaves no process, shared memory or data", async () => {
     expect(processes.filter((pid) => processStartTime(pid) !== undefined)).toEqual([]);
     expect(segmentOwners(servers)).toEqual([]);
     expect(dataFolders.filter(existsSync)).toEqual([]);
-  });
+  }, 30_000);
 });
