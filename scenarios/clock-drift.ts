@@ -15,7 +15,7 @@ import { requireTtl } from "../harness/model/plan/requirements.ts";
 import type { Timeline } from "../harness/model/plan/run-plan.ts";
 import type { Scenario, Variant } from "../harness/model/plan/scenario.ts";
 import { deadlineOf } from "../src/internal.ts";
-import { event, OVERLAP_AND_STALE, timeline, wholeLease, withWorker } from "./common.ts";
+import { event, OVERLAP_AND_STALE, timeline, wholeLease } from "./common.ts";
 
 interface EarlyExpiry {
   readonly scenario: string;
@@ -71,21 +71,6 @@ function rivalWritesFirst(story: Scenario["story"]): Pick<Variant, "story" | "fo
   };
 }
 
-/**
- * Builds a variant in which W1 leaves just before W2 acquires. On real servers, a write waits for the lab's process and
- * could keep W1 in its section past its deadline. So W1 writes earlier there, and stays for as long as before.
- */
-function holderLeavesFirst(
-  story: Scenario["story"],
-): Pick<Variant, "story" | "realStory" | "foreign" | "expect"> {
-  const realStory = (settings: LabSettings): Timeline => {
-    const base = story(settings);
-    const halfMs = (base.workers[0]?.workMs ?? 0) / 2;
-    return withWorker(base, "W1", { workMs: Math.floor(halfMs), lingerMs: Math.ceil(halfMs) });
-  };
-  return { story, realStory, foreign: { story }, expect: {} };
-}
-
 const FAST_RATE = 1.05;
 const COVERED_RATE = 1.01;
 
@@ -132,13 +117,14 @@ export const fastNodeClocks = defineScenario({
     {
       name: "within-drift",
       summary: "The clocks are 1% fast, which the drift factor covers.",
-      ...holderLeavesFirst((settings) => fastClocksTimeline(settings, COVERED_RATE)),
+      story: (settings) => fastClocksTimeline(settings, COVERED_RATE),
+      expect: {},
     },
     {
       name: "drift-6-percent",
       summary: "With a 6% drift factor, W1 finishes before any key expires.",
       settings: { driftFactor: 0.06 },
-      ...holderLeavesFirst((settings) => fastClocksTimeline(settings, FAST_RATE)),
+      expect: {},
     },
   ],
 });
