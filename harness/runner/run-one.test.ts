@@ -146,7 +146,7 @@ describe("runOne with met preconditions", () => {
 
 describe("runOne on a machine that stalls", () => {
   const STALL = "The lab's own process was stalled for 120 ms, which may have changed the result.";
-  const LATE = checkersThatSay({ settling: invalid("Late.") });
+  const VACUOUS = checkersThatSay({ vacuity: unknown("nothing happened") });
 
   /** Each attempt has the next of these stalls. */
   function stalling(...stallsMs: readonly number[]): Backend {
@@ -161,8 +161,7 @@ describe("runOne on a machine that stalls", () => {
   }
 
   test.each([
-    ["late", LATE, {}],
-    ["inconclusive", checkersThatSay({ vacuity: unknown("nothing happened") }), {}],
+    ["inconclusive", VACUOUS, {}],
     ["not-reproduced", checkersThatSay(), { stale: "invalid" }],
   ] as const)("retries until an attempt has no stall: %s", async (outcome, checkers, expected) => {
     const { result, retried } = await run({ backend: stalling(120, 49), checkers, expect: expected });
@@ -173,19 +172,32 @@ describe("runOne on a machine that stalls", () => {
   });
 
   test("keeps the verdict of the last attempt, and names its stall", async () => {
-    const { result } = await run({ backend: stalling(120, 120, 120), checkers: LATE });
+    const { result } = await run({ backend: stalling(120, 120, 120), checkers: VACUOUS });
 
     expect(result).toMatchObject({
-      outcome: "late",
+      outcome: "inconclusive",
       stagings: [STALL, STALL, "Preconditions met."],
-      notes: [`${STALL} Try again when the machine is less busy.`],
+      notes: [`${STALL} This was the last of 3 attempts, so use a less busy machine.`],
     });
+  });
+
+  test("does not count a stalled attempt as one that missed its preconditions", async () => {
+    const missing = fakeBackend((_, count) => (count === 1 ? PRECONDITION_MET : PRECONDITION_UNMET));
+    const play: Backend["play"] = async (plan, context) => ({
+      ...(await missing.play(plan, context)),
+      longestStallMs: 120,
+    });
+
+    const { result } = await run({ backend: { ...missing, play }, checkers: VACUOUS });
+
+    expect(result.reason).toBe(`Preconditions not met in 2 attempts: ${WHY}`);
   });
 
   test.each([
     ["a run that matched", checkersThatSay()],
-    ["a safety violation", checkersThatSay({ declared: invalid("Both."), settling: invalid("Late.") })],
-    ["a leftover key", checkersThatSay({ hygiene: invalid("Left."), settling: invalid("Late.") })],
+    ["a safety violation", { ...VACUOUS, declared: () => invalid("Both.") }],
+    ["a late call", { ...VACUOUS, settling: () => invalid("Late.") }],
+    ["a leftover key", { ...VACUOUS, hygiene: () => invalid("Left.") }],
   ])("does not retry %s", async (_, checkers) => {
     const { result, retried } = await run({ backend: stalling(120), checkers });
 

@@ -1,12 +1,12 @@
 /**
- * Executes and checks one run, retrying only if its preconditions were not met. A safety violation, a crash or a hung
- * call is final even then. A late call is not, because a busy machine explains both it and the unmet
- * preconditions.
+ * Executes and checks one run. It retries if the preconditions were not met. A safety violation, a crash or a hung call
+ * is final even then. A late call is not, because a busy machine explains both it and the unmet preconditions.
+ *
+ * It also retries a run that lacks evidence, if the machine stalled during that run.
  */
 import type { Backend, CompletedRun } from "../backends/backend.ts";
 import type { Checkers } from "../verdict/checker.ts";
 import { checkSettling, findAbort } from "../verdict/liveness/settling.ts";
-import { LIVENESS_CHECKERS } from "../model/checker-name.ts";
 import { InterruptedError } from "../model/errors.ts";
 import { type EventPattern, matchesPattern } from "../model/faults/trigger.ts";
 import { type Call, callsOf } from "../evidence/leases/calls.ts";
@@ -87,7 +87,9 @@ export async function runOne(request: RunRequest): Promise<Execution> {
     stagings.push(why === "" ? PRECONDITIONS_MET : why);
 
     const notes = [
-      ...(stall === undefined ? [] : [`${stall} Try again when the machine is less busy.`]),
+      ...(stall === undefined
+        ? []
+        : [`${stall} This was the last of ${ATTEMPTS_MAX} attempts, so use a less busy machine.`]),
       ...notesOn(recorded, evaluation, failures),
     ];
     const result = {
@@ -120,19 +122,17 @@ function check({ plan, expect, failOn, checkers }: RunRequest, { header, events 
 
 /** As long as the default node timeout. A stall of that length can fail a call, or delay a fault past its target. */
 const STALL_MS = 50;
+const STALLED = "The lab's own process was stalled";
 
 /**
- * Describes a stall of the machine, if it may explain why the run did not match. It can make a call late, or make the run
- * miss what it should show. It cannot explain a leftover key or an open lead.
+ * Describes a stall of the machine, if the run lacks evidence that it should have produced. A run with an unexpected
+ * violation is never excused, because a second attempt could hide a fault that shows only sometimes.
  */
-function relevantStall({ longestStallMs = 0 }: CompletedRun, evaluation: Evaluation): string | undefined {
-  const { outcome, leads, checkers } = evaluation;
-  if (outcome === "matched" || leads !== undefined || longestStallMs < STALL_MS) return undefined;
-  const isAboutTime = checkers
-    .filter(({ met, verdict }) => !met && verdict.kind === "invalid")
-    .every(({ checker }) => LIVENESS_CHECKERS.some((name) => name === checker));
-  if (!isAboutTime) return undefined;
-  return `The lab's own process was stalled for ${Math.round(longestStallMs)} ms, which may have changed the result.`;
+function relevantStall({ longestStallMs = 0 }: CompletedRun, { checkers }: Evaluation): string | undefined {
+  const unmet = checkers.filter(({ met }) => !met);
+  const lacksEvidence = unmet.length > 0 && unmet.every(({ verdict }) => verdict.kind !== "invalid");
+  if (!lacksEvidence || longestStallMs < STALL_MS) return undefined;
+  return `${STALLED} for ${Math.round(longestStallMs)} ms, which may have changed the result.`;
 }
 
 function notesOn(run: CompletedRun, { outcome }: Evaluation, failures: readonly string[]): readonly string[] {
@@ -145,7 +145,8 @@ function notesOn(run: CompletedRun, { outcome }: Evaluation, failures: readonly 
 }
 
 function preconditionsUnmet(evaluation: Evaluation, stagings: readonly string[]): Evaluation {
-  const tries = stagings.length === 1 ? "" : ` in ${stagings.length} attempts`;
+  const missCount = stagings.filter((why) => !why.startsWith(STALLED)).length;
+  const tries = missCount === 1 ? "" : ` in ${missCount} attempts`;
   return {
     ...evaluation,
     outcome: "inconclusive",
