@@ -181,6 +181,19 @@ describe("runOne on a machine that stalls", () => {
     });
   });
 
+  test.each([
+    ["unavailable", ["W2 never acquired, and found too few nodes available."]],
+    ["contended", []],
+  ] as const)("an acquire that fails as %s causes these retries: %j", async (code, retries) => {
+    const failed = { kind: "acquire-failed", worker: "W2", call: "W2#1", resource: "orders", code } as const;
+    const first = eventsOf(grantedBy("W1", "A", "B", "C"), failed, { kind: "run-ended" });
+    const backend = fakeBackend((_, count) => (count === 1 ? first : PRECONDITION_MET));
+
+    const { retried } = await run({ backend, checkers: VACUOUS });
+
+    expect(retried).toEqual(retries);
+  });
+
   test("does not count a stalled attempt as one that missed its preconditions", async () => {
     const missing = fakeBackend((_, count) => (count === 1 ? PRECONDITION_MET : PRECONDITION_UNMET));
     const play: Backend["play"] = async (plan, context) => ({

@@ -2,7 +2,7 @@
  * Executes and checks one run. It retries if the preconditions were not met. A safety violation, a crash or a hung call
  * is final even then. A late call is not, because a busy machine explains both it and the unmet preconditions.
  *
- * It also retries a run that lacks evidence, if the machine stalled during that run.
+ * It also retries a run that lacks evidence, if the record shows a disturbance such as a stall.
  */
 import type { Backend, CompletedRun } from "../backends/backend.ts";
 import type { Checkers } from "../verdict/checker.ts";
@@ -12,6 +12,7 @@ import { type EventPattern, matchesPattern } from "../model/faults/trigger.ts";
 import { type Call, callsOf } from "../evidence/leases/calls.ts";
 import { historyDigest } from "../model/history/digest.ts";
 import type { HistoryEvent, NodeName } from "../model/history/event.ts";
+import { eventsOf } from "../model/history/events-of.ts";
 import type { History } from "../model/history/history.ts";
 import { holdsOf } from "../evidence/leases/holds.ts";
 import { votersOf } from "../evidence/keys/key-lives.ts";
@@ -68,6 +69,7 @@ export async function runOne(request: RunRequest): Promise<Execution> {
   // Retrying a deterministic run would change nothing.
   const attemptsMax = isDeterministic ? 1 : ATTEMPTS_MAX;
   const stagings: string[] = [];
+  const misses: string[] = [];
   let durationMs = 0;
 
   for (;;) {
@@ -80,18 +82,14 @@ export async function runOne(request: RunRequest): Promise<Execution> {
       evaluation.outcome === "violated" ||
       findAbort(recorded) !== undefined ||
       isHanging(recorded, evaluation);
-    const stall = isFinal ? undefined : relevantStall(recorded, evaluation);
+    const disturbance = isFinal ? undefined : disturbanceOf(recorded, evaluation);
     const isLast = stagings.length + 1 === attemptsMax;
-    // After the last attempt a stall excuses nothing: the verdict stands, and a note names the stall.
-    const why = failures.length === 0 && !isLast ? (stall ?? "") : failures.join(" ");
+    // After the last attempt a disturbance excuses nothing, and the verdict stands.
+    const why = failures.length === 0 && !isLast ? (disturbance?.sentence ?? "") : failures.join(" ");
     stagings.push(why === "" ? PRECONDITIONS_MET : why);
+    if (failures.length > 0) misses.push(why);
 
-    const notes = [
-      ...(stall === undefined
-        ? []
-        : [`${stall} This was the last of ${ATTEMPTS_MAX} attempts, so use a less busy machine.`]),
-      ...notesOn(recorded, evaluation, failures),
-    ];
+    const notes = [disturbance?.note ?? [], notesOn(recorded, evaluation, failures)].flat();
     const result = {
       ...(notes.length > 0 && { notes }),
       stagings,
@@ -101,7 +99,7 @@ export async function runOne(request: RunRequest): Promise<Execution> {
       events,
     };
     if (why === "" || isFinal) return { ...result, ...evaluation };
-    if (isLast) return { ...result, ...preconditionsUnmet(evaluation, stagings) };
+    if (isLast) return { ...result, ...preconditionsUnmet(evaluation, misses) };
     request.onRetry(why);
   }
 }
@@ -122,17 +120,32 @@ function check({ plan, expect, failOn, checkers }: RunRequest, { header, events 
 
 /** As long as the default node timeout. A stall of that length can fail a call, or delay a fault past its target. */
 const STALL_MS = 50;
-const STALLED = "The lab's own process was stalled";
+
+interface Disturbance {
+  readonly sentence: string;
+  /** For the report, if the last attempt was disturbed too. */
+  readonly note?: string;
+}
 
 /**
- * Describes a stall of the machine, if the run lacks evidence that it should have produced. A run with an unexpected
+ * Finds a recorded reason why a run lacks evidence, which a busy machine may have caused. A run with an unexpected
  * violation is never excused, because a second attempt could hide a fault that shows only sometimes.
  */
-function relevantStall({ longestStallMs = 0 }: CompletedRun, { checkers }: Evaluation): string | undefined {
+function disturbanceOf(run: CompletedRun, { checkers }: Evaluation): Disturbance | undefined {
   const unmet = checkers.filter(({ met }) => !met);
-  const lacksEvidence = unmet.length > 0 && unmet.every(({ verdict }) => verdict.kind !== "invalid");
-  if (!lacksEvidence || longestStallMs < STALL_MS) return undefined;
-  return `${STALLED} for ${Math.round(longestStallMs)} ms, which may have changed the result.`;
+  if (unmet.length === 0 || unmet.some(({ verdict }) => verdict.kind === "invalid")) return undefined;
+  const { longestStallMs = 0 } = run;
+  if (longestStallMs >= STALL_MS) {
+    const sentence = `The lab's own process was stalled for ${Math.round(longestStallMs)} ms, which may have changed the result.`;
+    const note = `${sentence} This was the last of ${ATTEMPTS_MAX} attempts, so use a less busy machine.`;
+    return { sentence, note };
+  }
+  // A stalled server or proxy shows only in the calls that it fails.
+  const holders = new Set(eventsOf(run, "acquire-granted").map(({ worker }) => worker));
+  const failed = eventsOf(run, "acquire-failed").find(
+    ({ worker, code }) => code === "unavailable" && !holders.has(worker),
+  );
+  return failed && { sentence: `${failed.worker} never acquired, and found too few nodes available.` };
 }
 
 function notesOn(run: CompletedRun, { outcome }: Evaluation, failures: readonly string[]): readonly string[] {
@@ -144,13 +157,12 @@ function notesOn(run: CompletedRun, { outcome }: Evaluation, failures: readonly 
   ];
 }
 
-function preconditionsUnmet(evaluation: Evaluation, stagings: readonly string[]): Evaluation {
-  const missCount = stagings.filter((why) => !why.startsWith(STALLED)).length;
-  const tries = missCount === 1 ? "" : ` in ${missCount} attempts`;
+function preconditionsUnmet(evaluation: Evaluation, misses: readonly string[]): Evaluation {
+  const tries = misses.length === 1 ? "" : ` in ${misses.length} attempts`;
   return {
     ...evaluation,
     outcome: "inconclusive",
-    reason: `Preconditions not met${tries}: ${stagings.at(-1) ?? ""}`,
+    reason: `Preconditions not met${tries}: ${misses.at(-1) ?? ""}`,
   };
 }
 

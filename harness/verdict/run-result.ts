@@ -51,7 +51,7 @@ export interface RunResult {
   readonly checkers: readonly CheckerResult[];
   /** Present if `--fail-on` decided which evidence fails the run. */
   readonly failOn?: Severity;
-  /** One entry per attempt, stating whether its preconditions were met, or that a stall disturbed it. */
+  /** One entry per attempt, stating whether its preconditions were met, or what disturbed it. */
   readonly stagings: readonly string[];
   /** The input that was skipped and the assumptions made in reading a log. */
   readonly notes?: readonly string[];
