@@ -144,6 +144,7 @@ export class Redlock implements AsyncDisposable {
       quorum: this.#rules.quorum,
       firstLimitMs: this.#rules.nodeTimeoutMs,
       isAutomatic: options.startUpProbe !== "off",
+      isInUse: () => this.#isInUse,
       conflicts: this.#rules.conflicts,
       emit: (finding) => reportFinding(finding, this.#observers),
     });

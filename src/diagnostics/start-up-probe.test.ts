@@ -51,7 +51,7 @@ class ProbedNode extends FakeNode {
   }
 }
 
-function probeOf(differences: readonly ProbedNode["facts"][], isAutomatic = true) {
+function probeOf(differences: readonly ProbedNode["facts"][], isAutomatic = true, isInUse = () => false) {
   const nodes = differences.map((facts, index) => {
     const node = new ProbedNode(String.fromCharCode(65 + index));
     node.facts = facts;
@@ -64,7 +64,7 @@ function probeOf(differences: readonly ProbedNode["facts"][], isAutomatic = true
     nodes,
     reported,
     clock,
-    probe: new StartUpProbe({ nodes, clock, quorum: 2, isAutomatic, firstLimitMs: 50, emit }),
+    probe: new StartUpProbe({ nodes, clock, quorum: 2, isAutomatic, isInUse, firstLimitMs: 50, emit }),
   };
 }
 
@@ -235,6 +235,26 @@ describe("StartUpProbe", () => {
     await probe.run(300);
     expect(nodes[0]?.limitsMs).toEqual([300]);
     expect(() => probe.check()).toThrow("A is a replica");
+  });
+
+  test.each([
+    ["a replica", replica, "A is a replica"],
+    ["a duplicate", { runId: "B" }, "A and B are one server"],
+  ])("when disabled, a requested probe refuses %s only until it is fixed", async (_what, facts, message) => {
+    const { probe, nodes, clock } = probeOf([facts, {}, "silent"], false);
+    await probe.run(300);
+    nodes[0]!.facts = {};
+    expect(() => probe.check()).toThrow(message);
+    await settled();
+    clock.atMs += 1000;
+    expect(probe.check()).toBeUndefined();
+    expect(nodes.map(({ limitsMs }) => limitsMs.length)).toEqual([2, 2, 2]);
+  });
+
+  test("when disabled, a requested probe only warns of a replica among nodes that are in use", async () => {
+    const { probe } = probeOf([replica, {}, {}], false, () => true);
+    expect(await probe.run(300)).toMatchObject([{ code: "replica", severity: "warning" }]);
+    expect(probe.check()).toBeUndefined();
   });
 
   test("nodes without probe support count toward the quorum, so late nodes are not awaited", async () => {

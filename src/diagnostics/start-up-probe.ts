@@ -11,6 +11,8 @@ interface StartUpProbeOptions {
   readonly quorum: number;
   /** Whether the first use starts a probe. */
   readonly isAutomatic: boolean;
+  /** Whether a quorum has voted. Without an automatic probe, this tells a later change from a wrong configuration. */
+  readonly isInUse?: () => boolean;
   /** The timeout of that probe, in milliseconds. */
   readonly firstLimitMs: number;
   /** Learns the nodes' guards, so that a slow node's conflict is known before the first quorum. */
@@ -55,7 +57,7 @@ export class StartUpProbe {
 
   /** Whether the nodes are refused only because of replicas that reject writes. A further probe may find masters. */
   get seesOnlyReplicas(): boolean {
-    if (this.#refusals.length === 0 || this.#isWaitedFor || !this.#options.isAutomatic) return false;
+    if (this.#refusals.length === 0 || this.#isWaitedFor) return false;
     return this.#refusals.every(({ code, nodes: [node = ""] }) => {
       const report = this.#reports.get(node);
       return code === "replica" && !(report?.kind === "told" && report.facts.isReadOnly === false);
@@ -71,7 +73,7 @@ export class StartUpProbe {
       this.#first ??= this.#askFirst();
       return this.#first;
     }
-    if (this.#options.isAutomatic && this.#isDue) {
+    if (this.#isDue) {
       this.#nextAtMs = this.#options.clock.nowMs() + PAUSE_MS;
       void this.askOpen();
     }
@@ -144,7 +146,9 @@ export class StartUpProbe {
     throw misuse(this.#refusals.map(({ message }) => message).join("; "));
   }
 
+  /** A refusal is always checked again, because its cause may pass and no other call would lift it. */
   get #isDue(): boolean {
+    if (!this.#options.isAutomatic && this.#refusals.length === 0) return false;
     return this.#open.length > 0 && this.#options.clock.nowMs() >= this.#nextAtMs;
   }
 
@@ -191,7 +195,8 @@ export class StartUpProbe {
   }
 
   readonly #evaluate = (): readonly Finding[] => {
-    const { nodes, quorum } = this.#options;
+    const { nodes, quorum, isAutomatic, isInUse } = this.#options;
+    this.#areInUse ||= !isAutomatic && isInUse?.() === true;
     const reports = nodes.map(
       ({ name }): NodeReport =>
         this.#reports.get(name) ?? { kind: "unreached", node: name, cause: NOT_ASKED },

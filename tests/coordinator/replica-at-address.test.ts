@@ -4,7 +4,7 @@ import { Redis } from "ioredis";
 import { expect, onTestFinished, test } from "vitest";
 import { reservePorts } from "../../harness/infra/port-reservation.ts";
 import { Redlock as DropIn } from "../../src/drop-in.ts";
-import type { Redlock } from "../../src/index.ts";
+import { Redlock } from "../../src/index.ts";
 import type { ConfiguredServer } from "../servers/configured-servers.fixture.ts";
 import { LONG_MS, NODE_TIMEOUT_MS, openClient, startServer } from "./deployment.fixture.ts";
 import { follow, PATIENT } from "./sentinel-group.fixture.ts";
@@ -69,6 +69,19 @@ test.each([
   proxy.to = master;
 
   expect(await calling).toBe("done");
+});
+
+test("without the start-up probe, a health check that meets the replica does not stop the client for ever", async () => {
+  const { master, replica, proxy } = await startDeployment();
+  proxy.to = replica;
+  const options = { startUpProbe: "off", restartGuard: "off", nodeTimeoutMs: NODE_TIMEOUT_MS } as const;
+  await using client = new Redlock([proxy.url], options);
+  expect(await client.probe({ limitMs: PATIENT.timeout })).toMatchObject([{ code: "replica" }]);
+
+  proxy.to = master;
+
+  await client.acquire("orders", LONG_MS, { waitMs: PATIENT.timeout });
+  expect(await master.ask("EXISTS", "orders")).toBe(1);
 });
 
 test("an address that is always a replica is named after waitMs, and an abort or close ends the wait", async () => {
