@@ -43,7 +43,10 @@ const TESTS_WITHOUT_SERVERS = [
   "tests/cli/{check,evaluate,explore,playground,released,replay,report}.test.ts",
 ];
 
-/** These install the lab's tarball. */
+/** These install packages or load users' modules, which differs between versions of Node.js. */
+const LOADING_TESTS = ["tests/package/**/*.test.ts", "tests/cli/loading-locks.extended.test.ts"];
+
+/** Those of them that install the lab's tarball. */
 const PACKED_LAB_TESTS = ["tests/package/{laboratory,resilience-suite,tutorial.extended}.test.ts"];
 
 /**
@@ -113,13 +116,21 @@ export default defineConfig({
         test: {
           name: "servers",
           include: ["tests/**/*.test.ts"],
-          exclude: [...EXCLUDED, ...TESTS_WITHOUT_SERVERS, ...PACKED_LAB_TESTS, ...SERIAL_TESTS],
+          exclude: [...EXCLUDED, ...TESTS_WITHOUT_SERVERS, ...LOADING_TESTS, ...SERIAL_TESTS],
           ...PARALLEL,
         },
       },
       {
         test: {
-          name: "packed",
+          name: "loading",
+          include: LOADING_TESTS,
+          exclude: [...EXCLUDED, ...PACKED_LAB_TESTS],
+          ...PARALLEL,
+        },
+      },
+      {
+        test: {
+          name: "loading-packed",
           include: PACKED_LAB_TESTS,
           exclude: EXCLUDED,
           globalSetup: "tests/package/pack-lab.ts",

@@ -45,7 +45,7 @@ afterEach(() => {
 });
 
 const OTHER_SUITE_REPORT = JSON.stringify(report(5, 0));
-const SUITES = ["core", "core-node-24", "extended"];
+const SUITES = ["core", "core-node-24", "loading", "extended"];
 
 /** The behaviour applies to `suite`; the other suites pass five tests each. */
 function runCi(suite: string, { ci = 0, setUp = 0, test = 0, check = 0, report }: Behaviour) {
@@ -84,22 +84,22 @@ describe(".ci/run", () => {
     {
       situation: "everything passes",
       behaviour: { report: report(12, 0) },
-      lastLine: "22 passed, 0 failed",
+      lastLine: "27 passed, 0 failed",
       status: 0,
     },
     {
       situation: "tests fail",
       behaviour: { test: 1, report: report(10, 2) },
-      lastLine: "20 passed, 2 failed",
+      lastLine: "25 passed, 2 failed",
       status: 1,
     },
     {
       situation: "a check fails as well",
       behaviour: { test: 1, check: 1, report: report(10, 2) },
-      lastLine: "20 passed, 3 failed",
+      lastLine: "25 passed, 3 failed",
       status: 1,
     },
-    { situation: "the runner crashes", behaviour: { test: 1 }, lastLine: "10 passed, 1 failed", status: 1 },
+    { situation: "the runner crashes", behaviour: { test: 1 }, lastLine: "15 passed, 1 failed", status: 1 },
     {
       situation: "the installation fails",
       behaviour: { ci: 1, report: report(12, 0) },
@@ -109,7 +109,7 @@ describe(".ci/run", () => {
     {
       situation: "an error outside every test",
       behaviour: { test: 1, report: report(12, 0) },
-      lastLine: "22 passed, 1 failed",
+      lastLine: "27 passed, 1 failed",
       status: 1,
     },
     {
@@ -118,19 +118,19 @@ describe(".ci/run", () => {
         test: 1,
         report: report(12, 0, { testResults: [{ status: "failed", assertionResults: [] }] }),
       },
-      lastLine: "22 passed, 1 failed",
+      lastLine: "27 passed, 1 failed",
       status: 1,
     },
     {
       situation: "a test is skipped",
       behaviour: { report: report(12, 0, { numPendingTests: 1 }) },
-      lastLine: "22 passed, 1 failed",
+      lastLine: "27 passed, 1 failed",
       status: 1,
     },
     {
       situation: "no test ran",
       behaviour: { report: report(0, 0) },
-      lastLine: "10 passed, 1 failed",
+      lastLine: "15 passed, 1 failed",
       status: 1,
     },
   ])("if $situation it ends with $lastLine", ({ behaviour, lastLine, status }) => {
@@ -146,7 +146,7 @@ describe(".ci/run", () => {
     expect(stdout.split("\n").slice(-4)).toEqual([
       `FAILED (${suite}) lock.test.ts: grants once`,
       "expected 2 to be 1",
-      "11 passed, 1 failed",
+      "16 passed, 1 failed",
       "",
     ]);
   });
