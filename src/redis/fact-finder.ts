@@ -33,7 +33,7 @@ interface FactFinderOptions {
 /** The facts for one ruling, and the reading behind its command if it has one. */
 interface Inquiry {
   readonly facts: Facts;
-  readonly reading?: Promise<Reading | Error>;
+  readonly reading?: Promise<Reading | Error> | undefined;
 }
 
 /** The readings of one node. */
@@ -67,13 +67,20 @@ export class FactFinder {
   }
 
   /**
-   * Reads the replication state behind the commands of this tick.
+   * For a guarded vote, reads the replication state behind the commands of this tick.
    * @returns the step that leads the ballot's reply through the gate.
    */
   inquire(ballot: Ballot): ConfirmReply {
     const terms = termsOf(ballot.command);
     const { runId } = ballot.connection;
-    if (terms === undefined || runId === undefined) throw new Error("only a guarded vote needs facts");
+    const reading = terms === undefined || runId === undefined ? undefined : this.#readBehind(runId, terms);
+    ballot.facts = { sentinels: this.sentinels, pollCount: 0 };
+    const inquiry = { facts: ballot.facts, reading };
+    const { gate, nowMs } = this.#options;
+    return (reply) => this.#rule(inquiry, () => gate.judge(ballot, reply, nowMs()));
+  }
+
+  #readBehind(runId: string, terms: GuardTerms): Promise<Reading | Error> {
     this.#nextReading ??= new Promise((resolve) => {
       atEndOfTick(() => {
         this.#nextReading = undefined;
@@ -81,10 +88,7 @@ export class FactFinder {
         resolve(this.#read(runId, terms).catch(errorFrom));
       });
     });
-    ballot.facts = { sentinels: this.sentinels, pollCount: 0 };
-    const inquiry = { facts: ballot.facts, reading: this.#nextReading };
-    const { gate, nowMs } = this.#options;
-    return (reply) => this.#rule(inquiry, () => gate.judge(ballot, reply, nowMs()));
+    return this.#nextReading;
   }
 
   /** The gate makes each request at most twice, which bounds the loop. */

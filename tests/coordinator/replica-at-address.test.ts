@@ -84,6 +84,33 @@ test("without the start-up probe, a health check that meets the replica does not
   expect(await master.ask("EXISTS", "orders")).toBe(1);
 });
 
+test.each([["on"], ["off"]])(
+  "with the guard %s, a replica that lacks a lock neither ends nor releases it",
+  async (guard) => {
+    const { master, replica, proxy, first } = await startDeployment();
+    await using unguarded = new Redlock([proxy.url], { restartGuard: "off", nodeTimeoutMs: NODE_TIMEOUT_MS });
+    const client = guard === "on" ? first : unguarded;
+    // The replica follows an address at which nobody listens, and so stays behind.
+    const nowhere = await reservePorts(1);
+    onTestFinished(() => nowhere.release());
+    await replica.ask("REPLICAOF", "127.0.0.1", String(nowhere.ports[0]));
+    const [released, extended] = [await client.acquire("a", LONG_MS), await client.acquire("b", LONG_MS)];
+    proxy.to = replica;
+    const isBack = new Promise((resolve) =>
+      client.observe(({ kind }) => kind === "node-back" && resolve(true)),
+    );
+    proxy.closeAll();
+    await isBack;
+
+    const extending = extended.extend(LONG_MS).then(() => "extended", String);
+    expect(await released.release()).toMatchObject({ kind: "unconfirmed" });
+    proxy.to = master;
+
+    await expect.poll(() => master.ask("EXISTS", "a"), PATIENT).toBe(0);
+    expect(await extending).toBe("extended");
+  },
+);
+
 test("an address that is always a replica is named after waitMs, and an abort or close ends the wait", async () => {
   const { replica } = await startDeployment();
   const client = openClient([replica.url]);

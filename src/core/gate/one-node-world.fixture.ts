@@ -148,11 +148,8 @@ export class Client {
     const { nowMs } = this.#world;
     const { runId, replication, data } = process;
     const facts: Facts = { pollCount: 0 };
-    for (
-      let ruling = this.#gate.judge(ballot, reply, nowMs);
-      ;
-      ruling = this.#gate.judge(ballot, reply, nowMs)
-    ) {
+    for (let count = 0; count < 10; count++) {
+      const ruling = this.#gate.judge(ballot, reply, nowMs);
       if (isReply(ruling)) return ruling;
       ballot.facts = facts;
       if (ruling.kind === "record-promotion") {
@@ -162,12 +159,14 @@ export class Client {
             quarantineUntilMs: nowMs + ruling.quarantineMs,
           });
         facts.recorded = data.quarantineUntilMs - nowMs;
-      } else {
+      } else if (ruling.kind === "read-replicas") facts.replicas = replication;
+      else {
         const quarantine = data.quarantineUntilMs > nowMs ? "on" : null;
         const answers = { runId, replication, askedAtMs: nowMs, recordedId: data.recordedId, quarantine };
         facts.replication = this.#gate.promotions.note(answers, TERMS, nowMs);
       }
     }
+    throw new Error("the gate keeps asking for facts");
   }
 
   #admit(process: Process, server: Server): void {

@@ -1,6 +1,6 @@
 /** One test for each check of the gate, and one for each proof that lets a suspicion lapse. */
 import { describe, expect, test } from "vitest";
-import { GRANTED, HELD, type NodeReply } from "../../ports/command.ts";
+import { FOREIGN, GRANTED, HELD, MISSING, type NodeReply } from "../../ports/command.ts";
 import type { NodeLook, Seats } from "../../ports/node.ts";
 import type { Ballot, Facts } from "./ballot.ts";
 import { ACQUIRE, gateOf, guardOf, MASTER, serverOf, TERMS, TTL_MS } from "./gate.fixture.ts";
@@ -38,6 +38,24 @@ const ballotOn = (connection: Server, changes: Partial<Ballot> = {}): Ballot => 
   sentAtMs: 0,
   facts: undefined,
   ...changes,
+});
+
+describe("a server that was a read-only replica at the handshake", () => {
+  const command = { kind: "delete", resource: "orders", value: "v1" } as const;
+  const deleting = (replicas?: Replication) =>
+    ballotOn(REPLICA, { command, written: command, facts: replicas && { pollCount: 0, replicas } });
+
+  test.each([MISSING, FOREIGN, HELD, GRANTED])("casts no vote with %o while it is one", (reply) => {
+    const gate = meeting([[REPLICA, 0]]);
+    expect(gate.judge(deleting(), reply, 0)).toEqual({ kind: "read-replicas" });
+    expect(gate.judge(deleting(REPLICA.replication), reply, 0)).toMatchObject({ kind: "unknown" });
+  });
+
+  test("votes after its promotion, which is read once", () => {
+    const gate = meeting([[REPLICA, 0]]);
+    expect(gate.judge(deleting(MASTER), MISSING, 0)).toBe(MISSING);
+    expect(gate.judge(deleting(), MISSING, 0)).toBe(MISSING);
+  });
 });
 
 describe("two nodes that reach one server", () => {

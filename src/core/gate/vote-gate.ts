@@ -65,6 +65,7 @@ const WITNESS_LEAD_MS = 250;
 /** The commands after a pause share one poll of the Sentinels, which may have begun before the pause. */
 const POLLS_MAX = 2;
 const CLOSED = "the connection was closed";
+const STALE = "it is a replica, whose keys may be out of date";
 const RETURNED = "Sentinel has failed over to another master and back, so this one may lack locks";
 
 /** The gate of one node. All times are on the client's monotonic clock. */
@@ -83,6 +84,8 @@ export class VoteGate {
   #loadedAtMs: number | undefined = -Infinity;
   /** On this connection the server was found without a guard. */
   #foundUnguarded: Server | undefined;
+  /** This connection began on a read-only replica, which has been promoted since. */
+  #foundPromoted: Server | undefined;
   /** The configuration last read from the guard key. Only the client-side fallback uses it. */
   #storedTerms: GuardTerms | undefined;
   /** Until then, a lock taken under another node list may be valid. */
@@ -241,6 +244,8 @@ export class VoteGate {
   /** @param nowMs is read only for a command that names a guard. */
   judge(ballot: Ballot, reply: NodeReply, nowMs: number): Ruling {
     const { command, connection, facts } = ballot;
+    const doubt = connection.replication.isReadOnly ? this.#judgeReplica(ballot, reply) : undefined;
+    if (doubt !== undefined) return doubt;
     const terms = termsOf(command);
     if (terms === undefined || connection.runId === undefined) return reply;
     if (reply.kind === "unknown" || (reply.kind === "refused" && reply.reason === "mismatched")) return reply;
@@ -302,6 +307,20 @@ export class VoteGate {
     const sentinels = this.#sentinels;
     if (this.#tenure.isOf(server) && sentinels?.confirms(nowMs) === true && sentinels.successor === undefined)
       this.#tenure.noteProof(nowMs);
+  }
+
+  /**
+   * A replica rejects only writes. A script that finds nothing to write still answers, from keys that may lag behind the
+   * master's. A release would then leave its key there, and an extension would give up a valid lock.
+   */
+  #judgeReplica({ command, connection, facts }: Ballot, reply: NodeReply): Ruling | undefined {
+    if (!("resource" in command) || reply.kind === "unknown" || this.#foundPromoted === connection)
+      return undefined;
+    if (facts?.replicas === undefined) return { kind: "read-replicas" };
+    if (facts.replicas.isReadOnly)
+      return { kind: "unknown", cause: STALE, mayHaveRun: reply.kind === "granted" };
+    this.#foundPromoted = connection;
+    return undefined;
   }
 
   /** A client that keeps the quarantine by itself must count it from its first proof that the server is the master. */
