@@ -37,7 +37,7 @@ const TICKS_PER_TIMEOUT = 20;
 const QUIET_TICKS_BEFORE_PING = 2;
 
 /** Watches every connection of a client. Commands in flight on a dropped connection fail as "may have run". */
-function startHeartbeat(client: Redis, silenceTimeoutMs: number): void {
+function startHeartbeat(client: ManagedClient, silenceTimeoutMs: number): void {
   const ping = pingerOf(client);
   client.on("connect", () => {
     const { stream } = client;
@@ -60,12 +60,13 @@ function startHeartbeat(client: Redis, silenceTimeoutMs: number): void {
  * Each answer emits `pong`, with the time at which it was asked. An error reply proves life too, but a user without
  * `+ping` would fill the ACL log, so it reads a key instead.
  */
-function pingerOf(client: Redis): () => void {
+function pingerOf(client: ManagedClient): () => void {
   let isDenied = false;
   return () => {
     if (client.status !== "ready") return;
     const sentAtMs = systemClock.nowMs();
-    const reply = isDenied && client.mode === "normal" ? client.get(GUARD_KEY) : client.ping();
+    const reply =
+      isDenied && client.mode === "normal" ? client.get(GUARD_KEY) : (client.askRole?.() ?? client.ping());
     reply.then(
       () => client.emit("pong", sentAtMs),
       (failure: unknown) => {
@@ -120,6 +121,8 @@ export class ManagedClient extends OneDatabaseClient {
   readonly twemproxy: Twemproxy = new Twemproxy(this);
   /** While it returns true, reconnections back off for up to 2 s. */
   isIdle = (): boolean => false;
+  /** If set, the heartbeat of this connection calls it instead of sending PING. */
+  askRole: (() => Promise<void>) | undefined;
   readonly #endpoint: Endpoint;
   readonly #locate: Locate;
   readonly #isFixed: boolean;
@@ -145,6 +148,7 @@ export class ManagedClient extends OneDatabaseClient {
     this.#locate = locatorOf(endpoint);
     this.#isFixed = endpoint.place.kind === "server" || endpoint.place.kind === "socket";
     this.on("connect", () => this.#pauses.noteConnected(systemClock.nowMs()));
+    this.on("close", () => (this.askRole = undefined));
     // A server at `maxclients` closes at once. A second write would then fail, and destroy the socket with the reason unread.
     this.on("ready", () => {
       const { stream } = this;

@@ -54,6 +54,17 @@ export class FactFinder {
     return this.#sentinels?.view;
   }
 
+  /** Lets an idle connection notice the demotion of a master that has replicas. Behind Sentinel, the polls do that. */
+  watchRole(runId: string, { hasReplicas, isReplica }: Replication): void {
+    const { client, nowMs } = this.#options;
+    if (!hasReplicas || isReplica || this.#sentinels !== undefined || !(client instanceof ManagedClient))
+      return;
+    client.askRole ??= async (): Promise<void> => {
+      const askedAtMs = nowMs();
+      this.#noteRole(runId, replicationFrom(await client.call("INFO", "replication")), askedAtMs);
+    };
+  }
+
   /** @returns why the connection's server may not start a quarantine now; `undefined` on proof that it is the only master. */
   async proveMaster(server: Server): Promise<NodeReply | undefined> {
     const facts = { sentinels: this.sentinels, pollCount: 0 };
@@ -119,6 +130,14 @@ export class FactFinder {
     }
   }
 
+  #noteRole(runId: string, replication: Replication, askedAtMs: number): void {
+    const { client, gate } = this.#options;
+    gate.noteRole(runId, replication, askedAtMs);
+    this.watchRole(runId, replication);
+    // A script that writes nothing gets no READONLY, which would have the same effect.
+    if (replication.isReadOnly && client instanceof ManagedClient) client.leaveReplica();
+  }
+
   /** The replies of one tick share it. */
   #readReplicas(): Promise<Replication> {
     this.#nextReplicas ??= new Promise<void>(atEndOfTick).then(async () => {
@@ -138,7 +157,7 @@ export class FactFinder {
       ...keys.map((key) => client.get(key).catch(ignoreRefusal)),
     ]);
     const replication = replicationFrom(info);
-    gate.noteRole(runId, replication, askedAtMs);
+    this.#noteRole(runId, replication, askedAtMs);
     const ttlS = gate.promotions.needsBacklogTtl(runId, replication) ? await this.#readBacklogTtlS() : 0;
     const answers = {
       runId,

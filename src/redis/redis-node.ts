@@ -333,8 +333,10 @@ export class RedisNode implements LockNode {
     this.#writer.mergesDeletes = this.#twemproxy?.isDetected !== true;
     this.#writer.mergesExtensions = true;
     this.#releases?.follow(connection.identity);
-    if (connection.replication.isReplica && connection.runId !== undefined)
-      this.#address.leaveReplica(connection.runId);
+    if (connection.runId !== undefined) {
+      if (connection.replication.isReplica) this.#address.leaveReplica(connection.runId);
+      this.#facts.watchRole(connection.runId, connection.replication);
+    }
     this.#broken.sweep(this.#nowMs());
     this.#dropOverdue(this.#nowMs());
     this.#drop(({ isAwaited }) => isAwaited?.() === false, "its round ended while it was reconnecting");

@@ -4,7 +4,7 @@ import { Redis } from "ioredis";
 import { expect, onTestFinished, test } from "vitest";
 import { reservePorts } from "../../harness/infra/port-reservation.ts";
 import { Redlock as DropIn } from "../../src/drop-in.ts";
-import { Redlock } from "../../src/index.ts";
+import { createNodes, Redlock } from "../../src/index.ts";
 import type { ConfiguredServer } from "../servers/configured-servers.fixture.ts";
 import { LONG_MS, NODE_TIMEOUT_MS, openClient, startServer } from "./deployment.fixture.ts";
 import { follow, PATIENT } from "./sentinel-group.fixture.ts";
@@ -54,6 +54,36 @@ test("an idle client returns to the master without a lock command", async () => 
   await expect.poll(() => clientCountOf(replica), PATIENT).toBe(0);
   await first.acquire("orders", LONG_MS, { waitMs: PATIENT.timeout });
   expect(await master.ask("EXISTS", "redlock:quarantine")).toBe(0);
+});
+
+test("an idle client leaves a master that is demoted under its connection", async () => {
+  const { master, replica, proxy } = await startDeployment();
+  await replica.ask("REPLICAOF", "NO", "ONE");
+  proxy.to = replica;
+
+  await follow(master, replica);
+
+  await expect.poll(() => replica.ask("EXISTS", "redlock:quarantine"), PATIENT).toBe(1);
+});
+
+test("a client leaves a demoted master that answers with a quarantine instead of READONLY", async () => {
+  const { master, replica, proxy, first } = await startDeployment();
+  await first.close();
+  // With this timeout, no heartbeat is sent during the test.
+  const client = openClient(createNodes([proxy.url], { silenceTimeoutMs: LONG_MS }));
+  await client.ready();
+  await expect.poll(() => replica.ask("EXISTS", "redlock:guard"), PATIENT).toBe(1);
+  await replica.ask("REPLICAOF", "NO", "ONE");
+  await replica.ask("SET", "redlock:quarantine", "1", "PX", String(LONG_MS));
+  // After a partial resynchronisation, the client would try to record a promotion, and get READONLY.
+  await master.ask("SET", "forces-a-full-resynchronisation", "1");
+  proxy.to = replica;
+  await follow(master, replica);
+  await expect.poll(() => master.ask("EXISTS", "redlock:quarantine"), PATIENT).toBe(1);
+
+  await expect(client.acquire(["a", "b"], LONG_MS)).rejects.toMatchObject({ code: "unavailable" });
+
+  await expect.poll(() => clientCountOf(master), PATIENT).toBe(0);
 });
 
 test.each([
