@@ -63,6 +63,16 @@ describe("undo", () => {
     expect(sentTo(2)).toEqual(["delete", "end-connection", "delete"]);
   });
 
+  test("stops repeating a failed delete once the acquire is known not to have run", () => {
+    const { world, acquired, sentTo } = undone([GRANTED, GRANTED], {
+      fateOf: ({ nodeIndex }) => (nodeIndex === 2 ? BROKEN : PROMPT),
+    });
+    world.at(30, () => acquired.settle(2, SENT_NEVER, 30));
+    world.runUntil(100_000);
+    expect(sentTo(2)).toEqual(["delete"]);
+    expect(world.orphanCount).toBe(0);
+  });
+
   test("the delete after the kill removes a value that the connection had already set", () => {
     const { world } = undone([LOST, GRANTED, GRANTED]);
     world.onSend = ({ command }) => {

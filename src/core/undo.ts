@@ -105,6 +105,8 @@ function* repeatDelete(deletes: Deletes, nodeIndex: number, rules: Rules): Proce
       const nextAtMs = (yield* now()) + pauseMs;
       if (nextAtMs >= giveUpAtMs) break;
       yield sleepUntil(nextAtMs);
+      // The acquire's reply may come after the delete's.
+      if (!canHold(ended, nodeIndex)) return { orphanCount: 0 };
       if (late() !== "none") areKilled = yield* endConnections(deletes, nodeIndex, rules);
       lastReply = yield* askOne(deletes, { nodeIndex, command }, rules);
       if (lastReply === undefined) break;
