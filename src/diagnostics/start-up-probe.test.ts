@@ -241,7 +241,7 @@ describe("StartUpProbe", () => {
     ["a replica", replica, "A is a replica"],
     ["a duplicate", { runId: "B" }, "A and B are one server"],
   ])("when disabled, a requested probe refuses %s only until it is fixed", async (_what, facts, message) => {
-    const { probe, nodes, clock } = probeOf([facts, {}, "silent"], false);
+    const { probe, nodes, clock } = probeOf([facts, {}, {}], false);
     await probe.run(300);
     nodes[0]!.facts = {};
     expect(() => probe.check()).toThrow(message);
@@ -249,6 +249,20 @@ describe("StartUpProbe", () => {
     clock.atMs += 1000;
     expect(probe.check()).toBeUndefined();
     expect(nodes.map(({ limitsMs }) => limitsMs.length)).toEqual([2, 2, 2]);
+  });
+
+  test("when disabled, a refused node that falls silent is asked until it answers", async () => {
+    const writable = { ...replica, isReadOnly: false };
+    const { probe, nodes, clock } = probeOf([writable, {}, {}], false);
+    await probe.run(300);
+    nodes[0]!.facts = "silent";
+    expect(() => probe.check()).toThrow("A is a replica");
+    await settled();
+    nodes[0]!.facts = writable;
+    clock.atMs += 1000;
+    expect(probe.check()).toBeUndefined();
+    await settled();
+    expect(() => probe.check()).toThrow("A is a replica");
   });
 
   test("when disabled, a requested probe only warns of a replica among nodes that are in use", async () => {

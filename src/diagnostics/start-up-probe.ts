@@ -45,6 +45,8 @@ export class StartUpProbe {
   /** The first probe found a quorum and no refusal. A node that later rejoins as a replica does not block acquisition. */
   #areInUse = false;
   #refusals: readonly Finding[] = [];
+  /** From then on, even a probe that was only requested is repeated: nothing else would lift its refusal. */
+  #hasRefused = false;
   /** The nodes to probe again. */
   #open: readonly LockNode[];
 
@@ -146,9 +148,8 @@ export class StartUpProbe {
     throw misuse(this.#refusals.map(({ message }) => message).join("; "));
   }
 
-  /** A refusal is always checked again, because its cause may pass and no other call would lift it. */
   get #isDue(): boolean {
-    if (!this.#options.isAutomatic && this.#refusals.length === 0) return false;
+    if (!this.#options.isAutomatic && !this.#hasRefused) return false;
     return this.#open.length > 0 && this.#options.clock.nowMs() >= this.#nextAtMs;
   }
 
@@ -205,6 +206,7 @@ export class StartUpProbe {
     const findings = checkNodes(reports, this.#areInUse ? quorum : undefined, areDuplicatesMuted);
     this.probedAtMs = this.#options.clock.nowMs();
     this.#refusals = findings.filter(({ severity }) => severity === "refusal");
+    this.#hasRefused ||= this.#refusals.length > 0;
     this.#areInUse ||= !this.#isFirstRound && this.#refusals.length === 0 && this.#thereCount >= quorum;
     this.#noteOpen();
     for (const finding of findings) this.#reportOnce(finding);
