@@ -65,12 +65,15 @@ function pingerOf(client: ManagedClient): () => void {
   return () => {
     if (client.status !== "ready") return;
     const sentAtMs = systemClock.nowMs();
+    const { askRole } = client;
     const reply =
-      isDenied && client.mode === "normal" ? client.get(GUARD_KEY) : (client.askRole?.() ?? client.ping());
+      askRole?.() ?? (isDenied && client.mode === "normal" ? client.get(GUARD_KEY) : client.ping());
     reply.then(
       () => client.emit("pong", sentAtMs),
       (failure: unknown) => {
-        isDenied ||= failure instanceof Error && isCommandDenied(failure.message);
+        if (!(failure instanceof Error && isCommandDenied(failure.message))) return;
+        if (askRole === undefined) isDenied = true;
+        else client.askRole = undefined;
       },
     );
   };

@@ -43,6 +43,8 @@ export class FactFinder {
   /** Shared by the commands of the current tick. */
   #nextReading: Promise<Reading | Error> | undefined;
   #nextReplicas: Promise<Replication> | undefined;
+  /** The server has been seen to accept writes on the current connection. */
+  #hasTakenWrites = false;
 
   constructor(options: FactFinderOptions) {
     this.#options = options;
@@ -54,15 +56,10 @@ export class FactFinder {
     return this.#sentinels?.view;
   }
 
-  /** Lets an idle connection notice the demotion of a master that has replicas. Behind Sentinel, the polls do that. */
-  watchRole(runId: string, { hasReplicas, isReplica }: Replication): void {
-    const { client, nowMs } = this.#options;
-    if (!hasReplicas || isReplica || this.#sentinels !== undefined || !(client instanceof ManagedClient))
-      return;
-    client.askRole ??= async (): Promise<void> => {
-      const askedAtMs = nowMs();
-      this.#noteRole(runId, replicationFrom(await client.call("INFO", "replication")), askedAtMs);
-    };
+  /** Call for each connection that comes into use. */
+  noteOpen({ runId, replication }: Server): void {
+    this.#hasTakenWrites = false;
+    if (runId !== undefined) this.#watchRole(runId, replication);
   }
 
   /** @returns why the connection's server may not start a quarantine now; `undefined` on proof that it is the only master. */
@@ -131,11 +128,24 @@ export class FactFinder {
   }
 
   #noteRole(runId: string, replication: Replication, askedAtMs: number): void {
-    const { client, gate } = this.#options;
-    gate.noteRole(runId, replication, askedAtMs);
-    this.watchRole(runId, replication);
-    // A script that writes nothing gets no READONLY, which would have the same effect.
-    if (replication.isReadOnly && client instanceof ManagedClient) client.leaveReplica();
+    this.#options.gate.noteRole(runId, replication, askedAtMs);
+    this.#watchRole(runId, replication);
+  }
+
+  /**
+   * Leaves a master that was demoted under this connection. READONLY does that too, but neither an idle client nor a
+   * script that writes nothing gets that reply. Behind Sentinel, the polls tell an idle client.
+   */
+  #watchRole(runId: string, { hasReplicas, isReplica, isReadOnly }: Replication): void {
+    const { client, nowMs } = this.#options;
+    if (!(client instanceof ManagedClient)) return;
+    this.#hasTakenWrites ||= !isReadOnly;
+    if (isReadOnly && this.#hasTakenWrites) client.leaveReplica();
+    if (this.#sentinels !== undefined || !(hasReplicas || isReplica)) return;
+    client.askRole ??= async (): Promise<void> => {
+      const askedAtMs = nowMs();
+      this.#noteRole(runId, replicationFrom(await client.call("INFO", "replication")), askedAtMs);
+    };
   }
 
   /** The replies of one tick share it. */

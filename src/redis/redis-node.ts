@@ -333,10 +333,9 @@ export class RedisNode implements LockNode {
     this.#writer.mergesDeletes = this.#twemproxy?.isDetected !== true;
     this.#writer.mergesExtensions = true;
     this.#releases?.follow(connection.identity);
-    if (connection.runId !== undefined) {
-      if (connection.replication.isReplica) this.#address.leaveReplica(connection.runId);
-      this.#facts.watchRole(connection.runId, connection.replication);
-    }
+    if (connection.replication.isReplica && connection.runId !== undefined)
+      this.#address.leaveReplica(connection.runId);
+    this.#facts.noteOpen(connection);
     this.#broken.sweep(this.#nowMs());
     this.#dropOverdue(this.#nowMs());
     this.#drop(({ isAwaited }) => isAwaited?.() === false, "its round ended while it was reconnecting");

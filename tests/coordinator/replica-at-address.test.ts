@@ -6,7 +6,7 @@ import { reservePorts } from "../../harness/infra/port-reservation.ts";
 import { Redlock as DropIn } from "../../src/drop-in.ts";
 import { createNodes, Redlock } from "../../src/index.ts";
 import type { ConfiguredServer } from "../servers/configured-servers.fixture.ts";
-import { LONG_MS, NODE_TIMEOUT_MS, openClient, startServer } from "./deployment.fixture.ts";
+import { catchUp, LONG_MS, NODE_TIMEOUT_MS, openClient, startServer } from "./deployment.fixture.ts";
 import { follow, PATIENT } from "./sentinel-group.fixture.ts";
 
 async function startDeployment() {
@@ -64,6 +64,25 @@ test("an idle client leaves a master that is demoted under its connection", asyn
   await follow(master, replica);
 
   await expect.poll(() => replica.ask("EXISTS", "redlock:quarantine"), PATIENT).toBe(1);
+});
+
+test("an idle client without PING leaves a replica that is promoted and demoted under its connection", async () => {
+  const { master, replica, proxy, first } = await startDeployment();
+  await first.close();
+  await replica.ask("ACL", "SETUSER", "default", "-ping");
+  proxy.to = replica;
+  const options = { startUpProbe: "off", restartGuard: "off" } as const;
+  await using client = new Redlock([proxy.url], options);
+  await catchUp(client);
+  await replica.ask("REPLICAOF", "NO", "ONE");
+  // The client's other looks at the address are short-lived, so an old connection that asks is the heartbeat.
+  const askers = () => replica.ask("CLIENT", "LIST");
+  await expect.poll(askers, PATIENT).toMatch(/ age=([3-9]|\d\d+) idle=0 .* cmd=info /);
+  proxy.to = master;
+
+  await follow(replica, master);
+
+  await expect.poll(() => clientCountOf(replica), PATIENT).toBe(0);
 });
 
 test("a client leaves a demoted master that answers with a quarantine instead of READONLY", async () => {
