@@ -12,7 +12,7 @@ import {
   workerPauses,
 } from "../../evidence/outages.ts";
 import { PROBE } from "../../model/plan/promises.ts";
-import type { CoverageRequirements } from "../../model/plan/run-plan.ts";
+import type { CoverageRequirements, RunPlan } from "../../model/plan/run-plan.ts";
 import { type Evidence, formatMs, unknown, VALID, type Verdict, verdictFromEvidence } from "../checker.ts";
 
 const NO_REQUIREMENTS: CoverageRequirements = { contention: false, events: [] };
@@ -25,7 +25,11 @@ interface TimedCall {
 }
 
 /** Unfinished calls of killed workers are ignored. */
-export function checkSettling(history: History, demands: CoverageRequirements = NO_REQUIREMENTS): Verdict {
+export function checkSettling(
+  history: History,
+  demands: CoverageRequirements = NO_REQUIREMENTS,
+  plan?: RunPlan,
+): Verdict {
   const abort = findAbort(history);
   if (abort !== undefined) return verdictFromEvidence([abort]);
   const calls = callsOf(history);
@@ -35,7 +39,7 @@ export function checkSettling(history: History, demands: CoverageRequirements = 
   let open: TimedCall | undefined;
   for (const call of calls) {
     if (call.returned === undefined && killed.has(call.worker)) continue;
-    const evaluated = evaluate(call, history);
+    const evaluated = evaluate(call, history, turnPauseMs(call, plan));
     if (hasHung(call, history)) late.unshift(evidenceOf(evaluated, "hung-call"));
     else if (evaluated.tookMs > evaluated.boundMs) late.push(evidenceOf(evaluated, "late-call"));
     else if (call.returned === undefined) open ??= evaluated;
@@ -84,11 +88,19 @@ function describeOpen({ call, tookMs, boundMs }: TimedCall): string {
   return `the run ended while ${call.kind} ${call.id} of ${call.worker} had spent ${spent} allowed`;
 }
 
-function evaluate(call: Call, history: History): TimedCall {
+/** The longest pause that the coordinator takes before an acquire, so that other processes get a turn. */
+const TURN_PAUSE_MS = 120;
+
+function turnPauseMs({ kind, worker }: Call, plan: RunPlan | undefined): number {
+  const takesTurns = plan?.workers.find(({ id }) => id === worker)?.client?.turnTaking === true;
+  return kind === "acquire" && takesTurns ? TURN_PAUSE_MS : 0;
+}
+
+function evaluate(call: Call, history: History, extraMs = 0): TimedCall {
   const endMs = call.returned?.moment.atMs ?? endOfRun(history.events).atMs;
   const pausedMs = pausedDuring(call, endMs, workerPauses(history));
   // A paused client may have sent its commands late, so it may wait for up to one more node timeout.
-  const boundMs = boundOf(call, history) + Math.min(pausedMs, history.header.nodeTimeoutMs);
+  const boundMs = boundOf(call, history) + extraMs + Math.min(pausedMs, history.header.nodeTimeoutMs);
   return { call, endMs, tookMs: endMs - call.invoked.atMs - pausedMs, boundMs };
 }
 
