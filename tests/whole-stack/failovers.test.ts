@@ -303,3 +303,25 @@ test.each<[RunPlan["deployment"], Fault, string]>([
 ])("a fault that does not fit the deployment %j is refused", (deployment, fault, message) => {
   expect(() => planOf(deployment, [worker("W1", 0)], [0, fault])).toThrow(message);
 });
+
+test("a slow node that turns out to be a replica may stop a new client that has had its first locks", () => {
+  const starter = worker("W1", 3000, {
+    acquireCount: 6,
+    idleMs: 428,
+    workMs: 0,
+    client: { startUp: "late" },
+  });
+  const single = planOf(
+    PROXY,
+    [starter],
+    [1000, { kind: "redirect-address", node: "A", to: "replica", forMs: 3000, keepsConnections: true }],
+    [2500, { kind: "slow-link", ...LINK, direction: "reply", latencyMs: 1000, forMs: 1000 }],
+  );
+  const { W1 } = outcomesOf({
+    ...single,
+    nodes: ["A", "B", "C"],
+    settings: { ...SETTINGS, nodeCount: 3, quorum: 2 },
+  });
+
+  expect([W1[0], W1[2], W1[5]]).toEqual([expect.any(Number), "misuse", expect.any(Number)]);
+});

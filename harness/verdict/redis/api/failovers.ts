@@ -21,6 +21,8 @@ import {
 const ANSWER_LIFE_MS = 1500;
 /** An idle client pings this often, so it may last have heard its master this long before a fault. */
 const PING_MS = 750;
+/** The start-up probe asks a silent node again after this time, and waits this long for its answer. */
+const PROBE_PAUSE_MS = 1000;
 
 /** No call between an old master and its successor may count a vote of their node. */
 export function* replacedVotes(client: Client): Generator<Breach> {
@@ -117,11 +119,18 @@ export function* outages(client: Client): Generator<Breach> {
   }
 }
 
-/** The start-up probe refuses even one replica, whatever the other nodes say. */
+/**
+ * The start-up probe refuses even one replica, whatever the other nodes say.
+ *
+ * A first grant does not show that the probe has passed, because slow nodes are probed in the background. A call one
+ * pause later probes them again, and that probe has ended after another pause. So only a grant after that shows it.
+ */
 function startsOnReplica(client: Client, span: SpanMs): boolean {
   const { plan, worker, holds } = client;
-  const isStarting =
-    worker.client?.startUp === "late" && holds.every(({ granted }) => granted.atMs > span.toMs);
+  const nextGrantMs = (afterMs: number): number =>
+    holds.find(({ granted }) => granted.atMs > afterMs + PROBE_PAUSE_MS)?.granted.atMs ?? Infinity;
+  const passedAtMs = nextGrantMs(nextGrantMs(nextGrantMs(-Infinity)));
+  const isStarting = worker.client?.startUp === "late" && passedAtMs > span.toMs;
   const mayBeReplica = (node: NodeName): boolean =>
     faultsOn(node, client).some(
       ({ fault }) => fault.kind === "redirect-address" || fault.kind === "fail-over",
