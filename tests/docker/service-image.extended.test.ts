@@ -1,8 +1,16 @@
 /** `chaos --image`, with an image that is built here from this machine's Node.js and a test service. */
 import { execFileSync } from "node:child_process";
-import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import {
+  copyFileSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { buildSync } from "esbuild";
 import { afterAll, beforeAll, expect, test, type TestContext } from "vitest";
 import { packageFile } from "../../harness/infra/paths.ts";
@@ -13,7 +21,7 @@ const IMAGE = "redlock-lab-test/shop:ci";
 const SECRET = "hunter2-of-the-test";
 const DOCKERFILE = `FROM scratch
 COPY . /
-ENV PATH=/bin
+ENV PATH=${dirname(process.execPath)}
 USER 1234
 CMD ["node", "/shapes.mjs", "plain"]
 `;
@@ -24,8 +32,11 @@ function buildImage(): void {
   const root = mkdtempSync(join(tmpdir(), "redlock-lab-image-"));
   try {
     const libraries = execFileSync("ldd", [process.execPath], { encoding: "utf8" }).match(/\/\S+/g) ?? [];
-    for (const file of libraries) cpSync(file, join(root, file), { dereference: true });
-    cpSync(process.execPath, join(root, "bin/node"), { dereference: true });
+    // Each file keeps its path, because some builds of Node.js look for their libraries beside the program.
+    for (const file of [process.execPath, ...libraries]) {
+      mkdirSync(dirname(join(root, file)), { recursive: true });
+      copyFileSync(file, join(root, file));
+    }
     buildSync({
       entryPoints: Object.fromEntries(
         ["shapes", "counter", "topology"].map((name) => [
