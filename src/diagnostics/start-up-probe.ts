@@ -11,7 +11,10 @@ interface StartUpProbeOptions {
   readonly quorum: number;
   /** Whether the first use starts a probe. */
   readonly isAutomatic: boolean;
-  /** Whether a quorum has voted. Without an automatic probe, this tells a later change from a wrong configuration. */
+  /**
+   * Whether a quorum of the nodes has voted before. It is read only if the probe is not automatic. A replica among such
+   * nodes then causes a warning instead of a refusal.
+   */
   readonly isInUse?: () => boolean;
   /** The timeout of that probe, in milliseconds. */
   readonly firstLimitMs: number;
@@ -45,7 +48,7 @@ export class StartUpProbe {
   /** The first probe found a quorum and no refusal. A node that later rejoins as a replica does not block acquisition. */
   #areInUse = false;
   #refusals: readonly Finding[] = [];
-  /** From then on, even a probe that was only requested is repeated: nothing else would lift its refusal. */
+  /** A probe has refused the nodes. Later calls then probe again even if that is not automatic, so that the refusal can end. */
   #hasRefused = false;
   /** The nodes to probe again. */
   #open: readonly LockNode[];

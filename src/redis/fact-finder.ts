@@ -133,8 +133,9 @@ export class FactFinder {
   }
 
   /**
-   * Leaves a master that was demoted under this connection. READONLY does that too, but neither an idle client nor a
-   * script that writes nothing gets that reply. Behind Sentinel, the polls tell an idle client.
+   * Reconnects if the master on this connection has become a replica. A READONLY reply also causes a reconnect, but only
+   * a write gets that reply. So on a server that replicates, the heartbeat reads the role too. That is not needed behind
+   * Sentinel, where the client polls the Sentinels.
    */
   #watchRole(runId: string, { hasReplicas, isReplica, isReadOnly }: Replication): void {
     const { client, nowMs } = this.#options;

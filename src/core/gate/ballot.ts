@@ -43,6 +43,7 @@ export type Request =
   /**
    * Read the replication state again, after the reply. A master that was stalled may answer the command before it has
    * noticed that a replica is gone, and may just have read that replica's old acknowledgements.
+   * The same reading shows whether a connection that began on a replica still leads to one.
    */
   | { readonly kind: "read-replicas" }
   /** Store the ID in `REPLICATION_KEY`, with a quarantine unless it is stored already. 0 stores it without one. */

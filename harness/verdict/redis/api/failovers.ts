@@ -122,8 +122,9 @@ export function* outages(client: Client): Generator<Breach> {
 /**
  * The start-up probe refuses even one replica, whatever the other nodes say.
  *
- * A first grant does not show that the probe has passed, because slow nodes are probed in the background. A call one
- * pause later probes them again, and that probe has ended after another pause. So only a grant after that shows it.
+ * Suppose that a new client gets its first lock at 0 s, while one node has not answered the probe. A call after 1 s
+ * probes that node again in the background, which takes up to 1 s and may still end in a refusal. So the probe is known
+ * to have passed only after three grants that are more than 1 s apart.
  */
 function startsOnReplica(client: Client, span: SpanMs): boolean {
   const { plan, worker, holds } = client;
