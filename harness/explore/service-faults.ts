@@ -270,6 +270,33 @@ const rollout: Incident = (service) => {
 };
 
 /**
+ * New Sentinels start before the old ones end, so the group is larger for a moment. Later, one Sentinel is replaced.
+ * While the replicas vouch for the master, a client needs no Sentinel, so another fault then takes that proof away.
+ */
+const overlappingRollout: Incident = (service) => {
+  const { random } = service;
+  const replace = (sentinels: readonly number[]): FaultOf<"hold-sentinels"> => ({
+    kind: "hold-sentinels",
+    node: "A",
+    sentinels,
+    forMs: between(random, 600, 2_000),
+    areReplaced: true,
+  });
+  const overlap = (): Fault => ({ ...replace(someSentinels(service)), overlaps: true });
+  const last: Incident = pick(
+    random,
+    () => [{ atMs: 0, fault: FAULTS.replication(service) }],
+    () => [{ atMs: 0, fault: FAULTS.failover(service) }],
+    partition,
+  );
+  return [
+    { atMs: 0, fault: overlap() },
+    { atMs: 3_000, fault: random.below(4) === 0 ? overlap() : replace(oneOf(random, allSentinels(service))) },
+    ...last(service).map(({ atMs, fault }) => ({ atMs: 6_000 + atMs, fault })),
+  ];
+};
+
+/**
  * A node misses some of the locks that W1 is taking. W1 is then paused, so that all its renewals fall due at once, and
  * the node answers them differently.
  */
@@ -287,8 +314,10 @@ const backlog: Incident = (service) => {
 export function incidentOf(service: Service): readonly TimedFault[] {
   const { random, behind, hasKeeper } = service;
   if (hasKeeper && random.boolean()) return backlog(service);
-  if (service.sentinelList === "one-name" && service.sentinelCount > 1 && random.boolean())
-    return pick(random, rollout, rollout, lostPod)(service);
+  if (service.sentinelList === "one-name" && service.sentinelCount > 1) {
+    if (random.boolean()) return pick(random, rollout, rollout, lostPod)(service);
+    if (random.fork("overlap").boolean()) return overlappingRollout(service);
+  }
   if (behind !== "sentinel" || random.boolean()) return [];
   return pick(
     random,

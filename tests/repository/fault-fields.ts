@@ -49,6 +49,8 @@ const MEANINGS: Readonly<Record<string, string>> = {
     "After this time, the promoted server restarts as a replica of the old master. It is promoted again when the fault ends.",
   areReplaced:
     "New Sentinels take their places, with new ids and addresses. Until the fault ends, the new ones know no epoch and no peer.",
+  overlaps:
+    "With `areReplaced`: the old Sentinels run beside the new ones until the fault ends. All of them meet at once, and none is out of date.",
   forgetsEpoch: "The Sentinels have restarted with an old file, and name the master with epoch 0.",
   to: "Where the address leads. Connections to the replica stay open after the fault, and connections to the other master are closed.",
   lostCount: "The number of increments that the counter loses.",

@@ -276,6 +276,33 @@ describe("with Sentinels as teams deploy them", () => {
     },
   );
 
+  test("a running client locks after a rollout that overlaps and a later replacement", () => {
+    const overlap: Fault = { ...replace(1), sentinels: [1, 2, 3], overlaps: true } as Fault;
+    const lagging: Fault = { kind: "hold-replication", node: "A", replica: 1, forMs: 15_000 };
+    const workers = [worker("W1", 0, { acquireCount: 2, idleMs: 12_000 })];
+
+    expect(
+      outcomesOf(planOf(ONE_NAME, workers, [500, overlap], [3500, replace(3)], [6500, lagging])).W1,
+    ).toEqual([expect.any(Number), expect.any(Number)]);
+  });
+
+  test.each([SENTINEL, ONE_NAME])(
+    "the first acquire after a freeze succeeds, although the Sentinels have closed their connections (%j)",
+    (deployment) => {
+      const { W1 } = outcomesOf(
+        planOf(
+          deployment,
+          [worker("W1", 0, { acquireCount: 2, idleMs: 3000 })],
+          [100, { kind: "hold-replication", node: "A", replica: 1, forMs: 15_000 }],
+          [1200, { kind: "pause-worker", worker: "W1", forMs: 4000 }],
+          [3000, { kind: "reset-link", ...ALL_SENTINELS }],
+        ),
+      );
+
+      expect(W1).toEqual([expect.any(Number), expect.any(Number)]);
+    },
+  );
+
   test("locking resumes after a failover, although every listed Sentinel is gone", () => {
     const plan = planOf(
       { ...SENTINEL, sentinelList: "outdated" },

@@ -1,5 +1,12 @@
 /** The rules for plans whose nodes are behind Sentinel or a proxy: what they may contain, and what is safe in them. */
-import { type Fault, type FaultKind, type FaultOf, faultTargets, sentinelLinksOf } from "../faults/fault.ts";
+import {
+  type Fault,
+  faultDurationMs,
+  type FaultKind,
+  type FaultOf,
+  faultTargets,
+  sentinelLinksOf,
+} from "../faults/fault.ts";
 import { longestLifetimeMs, type RunPlan, type Timeline } from "./run-plan.ts";
 
 type Deployed = Pick<Timeline, "deployment">;
@@ -38,6 +45,11 @@ export function resetsEpoch(fault: Fault): boolean {
   return fault.kind === "hold-sentinels" && (fault.forgetsEpoch === true || fault.areReplaced === true);
 }
 
+/** Whether new Sentinels run beside those that they replace, while the fault lasts. */
+export function isOverlap(fault: Fault): boolean {
+  return fault.kind === "hold-sentinels" && fault.overlaps === true;
+}
+
 /** The end of a sentence about the first fault or setting that does not fit `deployment.behind`. */
 export function firstGroupMistake(timeline: Timeline, replicaCount: number): string | undefined {
   if (timeline.deployment?.behind !== undefined && replicaCount === 0)
@@ -61,6 +73,7 @@ function mistakeOf(fault: Fault, timeline: Deployed): string | undefined {
   if (fault.kind === "redirect-address" && behind !== "proxy") return 'needs deployment.behind: "proxy"';
   if ("areReplaced" in fault && timeline.deployment?.sentinelList !== "one-name")
     return 'gives Sentinels new addresses, which needs deployment.sentinelList: "one-name"';
+  if (isOverlap(fault) && !("areReplaced" in fault)) return "has overlaps, which needs areReplaced";
   if (fault.kind === "fail-over") return failoverMistake(fault, timeline);
   if (behind === undefined) return undefined;
   const isKnown = "node" in fault ? SUPPORTED_KINDS.includes(fault.kind) : !("misroutes" in fault);
@@ -98,10 +111,29 @@ export function isSafeFailover(fault: FaultOf<"fail-over">, plan: RunPlan): bool
   const around = faultsAround(fault.node, plan);
   const hidesSentinels = around.some((one) => sentinelLinksOf(one) ?? one.kind === "hold-sentinels");
   const needsMemory = plan.deployment.sentinelList !== undefined || fault.revertsAfterMs !== undefined;
-  if (needsMemory && hidesSentinels && hasLateClient(plan)) return false;
+  if ((needsMemory && hidesSentinels && hasLateClient(plan)) || isRolloutDisturbed(plan)) return false;
   if (fault.skipsDemotion !== true) return true;
   const failovers = around.filter(({ kind }) => kind === "fail-over");
   return failovers.length <= 2 && !hidesSentinels && !hasLateClient(plan);
+}
+
+/**
+ * Sentinels must not be added during a partition or a failover. Two of five and a new one look like a whole group of
+ * three, and an overlap can make their number even. Only one new Sentinel in a group of three misleads no running client.
+ */
+function isRolloutDisturbed(plan: RunPlan): boolean {
+  const spans = plan.faults.flatMap(({ fault, when }) => {
+    if (!sentinelLinksOf(fault) && fault.kind !== "hold-sentinels" && fault.kind !== "fail-over") return [];
+    const fromMs = when.kind === "at" ? when.atMs : -Infinity;
+    const spreadMs = fault.kind === "fail-over" ? (fault.spreadMs ?? 0) : 0;
+    const toMs = when.kind === "at" ? fromMs + (faultDurationMs(fault) ?? 0) + spreadMs : Infinity;
+    return [{ fault, fromMs, toMs }];
+  });
+  return spans
+    .filter(({ fault }) => isOverlap(fault) || ("areReplaced" in fault && sentinelCountOf(plan) > 3))
+    .some((one) =>
+      spans.some((other) => other !== one && other.fromMs <= one.toMs && one.fromMs <= other.toMs),
+    );
 }
 
 /**

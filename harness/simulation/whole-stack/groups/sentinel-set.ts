@@ -2,7 +2,8 @@
  * The Sentinels of one node, and the addresses under which clients find them.
  *
  * A fault names a Sentinel by its place in the group. If Sentinel 2 is replaced, the new process takes that place, with
- * a new id and a new port. The old port stays silent, as the address of a deleted pod does.
+ * a new id and a new port. The old port stays silent, as the address of a deleted pod does. In a rollout that overlaps,
+ * both run for a while, and share the link to their place.
  */
 import type { FaultOf } from "../../../model/faults/fault.ts";
 import type { RunPlan } from "../../../model/plan/run-plan.ts";
@@ -34,6 +35,7 @@ export class SentinelSet {
   readonly #parts: SetParts;
   readonly #deadPorts: readonly number[];
   readonly #byPort = new Map<number, Sentinel>();
+  readonly #leaving = new Map<FaultOf<"hold-sentinels">, readonly Sentinel[]>();
 
   constructor(parts: SetParts, configuration: Configuration) {
     const port = FIRST_PORT + parts.index * PORTS_PER_NODE;
@@ -62,25 +64,34 @@ export class SentinelSet {
     return { server: sentinel.server, node: { ...sentinel.node, isListening: false } };
   }
 
-  hold({ sentinels, forgetsEpoch, areReplaced }: FaultOf<"hold-sentinels">): void {
-    for (const number of sentinels) {
-      const held = this.#at(number - 1);
-      held.hold(true);
-      if (forgetsEpoch === true) held.forgetEpoch();
-      if (areReplaced !== true) continue;
-      const successor = held.replace(held.port + PORTS_PER_GENERATION);
-      this.members[number - 1] = successor;
-      this.#byPort.set(successor.port, successor);
-    }
+  /** The members, and the Sentinels that still run beside their successors. */
+  get running(): readonly Sentinel[] {
+    return [...this.members, ...[...this.#leaving.values()].flat()];
   }
 
-  release({ sentinels }: FaultOf<"hold-sentinels">): void {
-    for (const number of sentinels) this.#at(number - 1).hold(false);
+  hold(fault: FaultOf<"hold-sentinels">): void {
+    const held = fault.sentinels.map((number) => this.#at(number - 1));
+    if (fault.overlaps === true) this.#leaving.set(fault, held);
+    for (const one of held) {
+      if (fault.overlaps !== true) one.hold(true);
+      if (fault.forgetsEpoch === true) one.forgetEpoch();
+      if (fault.areReplaced !== true) continue;
+      const successor = one.successor(one.port + PORTS_PER_GENERATION);
+      this.members[this.members.indexOf(one)] = successor;
+      this.#byPort.set(successor.port, successor);
+      if (fault.overlaps !== true) one.stop();
+    }
+    this.#introduce();
+  }
+
+  release(fault: FaultOf<"hold-sentinels">): void {
+    for (const one of this.#leaving.get(fault) ?? []) one.stop();
+    if (!this.#leaving.delete(fault)) for (const number of fault.sentinels) this.#at(number - 1).hold(false);
     this.#introduce();
   }
 
   #introduce(): void {
-    const talking = this.members.filter(({ isHeld }) => !isHeld);
+    const talking = this.running.filter(({ isHeld }) => !isHeld);
     for (const one of talking) one.meet(talking);
   }
 

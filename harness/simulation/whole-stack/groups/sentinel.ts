@@ -38,7 +38,7 @@ export class Sentinel implements Listener {
     connect: (peer) => {
       const reader = new CommandReader();
       const receive = (bytes: string): void => {
-        if (this.#isReplaced) return;
+        if (this.#isStopped) return;
         for (const command of reader.read(bytes)) peer.write(encodeReply(this.answer(command), 2));
       };
       return { receive, close: () => undefined };
@@ -54,7 +54,7 @@ export class Sentinel implements Listener {
   #switchedAtMs: number;
   #holdCount = 0;
   #heldFromMs = Infinity;
-  #isReplaced = false;
+  #isStopped = false;
 
   constructor(port: number, parts: SentinelParts, configuration: Configuration) {
     this.port = port;
@@ -100,13 +100,18 @@ export class Sentinel implements Listener {
     this.#switchedAtMs = this.#parts.nowMs();
   }
 
-  /** Falls silent for good. @returns a new Sentinel that names the same master with epoch 0, and knows no peer. */
-  replace(port: number): Sentinel {
+  /** A new Sentinel that names the same master, and knows no peer. Its epoch is 0 until it hears the others. */
+  successor(port: number): Sentinel {
     const successor = new Sentinel(port, this.#parts, { ...this.#known, epoch: 0 });
-    successor.#announced = this.#announced;
     successor.#holdCount = this.#holdCount;
-    this.#isReplaced = true;
+    successor.hear(this.#announced);
     return successor;
+  }
+
+  /** Falls silent for good. */
+  stop(): void {
+    this.hold(true);
+    this.#isStopped = true;
   }
 
   answer(command: Args): Reply {

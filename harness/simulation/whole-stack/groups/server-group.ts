@@ -157,7 +157,7 @@ export class ServerGroup implements FaultTarget {
     const configuration = this.#configuration;
     queue.at(queue.nowMs + ANNOUNCE_MS, () => this.sentinels?.members[sentinel - 1]?.lead(configuration));
     queue.at(queue.nowMs + ANNOUNCE_MS + spreadMs, () => {
-      for (const one of this.sentinels?.members ?? []) one.hear(configuration);
+      for (const one of this.sentinels?.running ?? []) one.hear(configuration);
       if (this.#latestFailover?.strandsReplicas !== true) this.#moveReplicas();
     });
   }

@@ -15,7 +15,7 @@ import { quarantinesOf } from "../../../evidence/keys/guard-silences.ts";
 import type { SpanMs } from "../../../evidence/moment.ts";
 import { RECONNECT_ALLOWANCE_MS } from "../../../evidence/reachability.ts";
 import { type RunPlan, usesFallback } from "../../../model/plan/run-plan.ts";
-import { sentinelCountOf } from "../../../model/plan/server-groups.ts";
+import { isOverlap, sentinelCountOf } from "../../../model/plan/server-groups.ts";
 import type { WorkerPlan } from "../../../model/workload/worker-plan.ts";
 
 /** A new master behind Sentinel is quarantined this much longer. */
@@ -134,7 +134,8 @@ const drainMs = (fault: Fault): number => ("latencyMs" in fault ? fault.latencyM
 
 /**
  * The times at which most Sentinels are silent, slow or out of date together. A minority is missed
- * only by a new client that does not list them all, because it may know no other Sentinel yet.
+ * only by a new client that does not list them all, because it may know no other Sentinel yet. After a rollout that
+ * overlaps, the dead peers count too, so every client may need every Sentinel.
  */
 function sentinelOutages(faults: readonly Applied[], { plan, worker }: Client): readonly Chain[] {
   const troubles = faults.flatMap(({ fault, fromMs, toMs }) => {
@@ -145,7 +146,10 @@ function sentinelOutages(faults: readonly Applied[], { plan, worker }: Client): 
     const { fromMs } = trouble;
     const present = troubles.filter((one) => one.fromMs <= fromMs && fromMs <= one.toMs + one.allowanceMs);
     const troubled = new Set(present.flatMap(({ sentinels }) => sentinels));
-    const isMost = 2 * troubled.size > sentinelCountOf(plan);
+    const deadCount = faults
+      .filter((one) => isOverlap(one.fault) && one.fromMs <= fromMs)
+      .flatMap(({ fault }) => sentinelsOf(fault) ?? []).length;
+    const isMost = 2 * troubled.size + deadCount > sentinelCountOf(plan);
     const mayKnowNoOther = plan.deployment?.sentinelList !== undefined && worker.client?.startUp === "late";
     return isMost || mayKnowNoOther ? [{ ...trouble, mayLose: false }] : [];
   });

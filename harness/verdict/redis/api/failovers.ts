@@ -5,7 +5,7 @@ import { eventsAmong, eventsOf } from "../../../model/history/events-of.ts";
 import { QUARANTINE_KEY } from "../../../evidence/keys/guard-silences.ts";
 import type { SpanMs } from "../../../evidence/moment.ts";
 import { touches } from "../../../evidence/reachability.ts";
-import { ANNOUNCE_MS, sentinelCountOf } from "../../../model/plan/server-groups.ts";
+import { ANNOUNCE_MS, isOverlap, sentinelCountOf } from "../../../model/plan/server-groups.ts";
 import { type Breach, CLEAN_UP_MS, type Client, PROMPT_MS } from "./client.ts";
 import { type Applied, excusesOf, faultsOn, isShortBlock, REDIAL_MS, SENTINEL_MARGIN_MS } from "./excuses.ts";
 
@@ -79,7 +79,8 @@ function learnsAtMs(sentinel: number, { fault, fromMs }: Applied, faults: readon
   let atMs = fromMs + (fault.spreadMs ?? 0);
   for (const hold of faults) {
     const isHeld = hold.fault.kind === "hold-sentinels" && hold.fault.sentinels.includes(sentinel);
-    if (isHeld && hold.fromMs <= atMs + ANNOUNCE_MS) atMs = Math.max(atMs, hold.toMs);
+    if (isHeld && !isOverlap(hold.fault) && hold.fromMs <= atMs + ANNOUNCE_MS)
+      atMs = Math.max(atMs, hold.toMs);
   }
   return atMs;
 }
@@ -93,7 +94,11 @@ function hasKnownBounds(client: Client): boolean {
   return isPlain && faults.length > 0 && faults.every(({ fault }) => isShortBlock(fault, client));
 }
 
-/** While a quorum of nodes has no excuse, an acquire gets votes, a release is confirmed, and a renewed lock lasts. */
+/**
+ * While a quorum of nodes has no excuse, an acquire gets votes, a release is confirmed, and a renewed lock lasts. Every
+ * excuse ends soon after its fault, and none depends on what a client remembers. So once the servers have been healthy
+ * for a while, a running client must lock just as a new one does.
+ */
 export function* outages(client: Client): Generator<Breach> {
   const { history, plan, worker, quorum, holds } = client;
   if (!hasKnownBounds(client)) return;
