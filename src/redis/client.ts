@@ -25,7 +25,7 @@ import {
   type SocketAddress,
 } from "./connector.ts";
 import type { Endpoint } from "./endpoint.ts";
-import { sentinelPauseMs, SentinelWatch, type WatchListener } from "./sentinel-watch.ts";
+import { SentinelWatch, type WatchListener } from "./sentinel-watch.ts";
 import { failureText, isCommandDenied, isServerError, isServerFull } from "./server-errors.ts";
 import { Twemproxy } from "./twemproxy.ts";
 
@@ -174,11 +174,14 @@ export class ManagedClient extends OneDatabaseClient {
     const { place } = this.#endpoint;
     if (place.kind !== "sentinel") return undefined;
     const common = { access: place.access, db: 0, confirm: undefined, silenceTimeoutMs: SENTINEL_SILENCE_MS };
-    const special = { enableOfflineQueue: true, retryStrategy: () => sentinelPauseMs(this.isIdle()) };
     this.#sentinels = new SentinelWatch({
       ...listener,
       place,
-      open: (at) => openClient({ ...this.#endpoint, ...common, place: { kind: "server", ...at } }, special),
+      open: (at, pauseMs) =>
+        openClient(
+          { ...this.#endpoint, ...common, place: { kind: "server", ...at } },
+          { enableOfflineQueue: true, retryStrategy: () => pauseMs(this.isIdle()) },
+        ),
       leave: () => this.#reconnect(new Error(REPLACED)),
     });
     return this.#sentinels;

@@ -226,6 +226,8 @@ export interface SentinelPlace {
   readonly masterName: string;
   readonly access: Access;
   readonly natMap: AddressMap;
+  /** Whether to dial the Sentinels that the listed ones announce. False for `updateSentinels: false` of ioredis. */
+  readonly dialsPeers: boolean;
 }
 
 /** The location of a node. */

@@ -74,7 +74,7 @@ function fromSentinel(options: unknown, rootNodes: readonly unknown[]): Found {
   const sentinels = rootNodes.map((node) => translated(hostAndPortOf(node, SENTINEL_PORT), natMap));
   const { access } = connectionOf(sharedSettingsOf(options, "sentinelClientOptions"));
   return {
-    place: { kind: "sentinel", sentinels, masterName, access, natMap },
+    place: { kind: "sentinel", sentinels, masterName, access, natMap, dialsPeers: true },
     ...connectionOf(sharedSettingsOf(options, "nodeClientOptions")),
   };
 }

@@ -177,6 +177,7 @@ function fromSentinels(entry: unknown, sentinels: unknown, options: NodeOptions)
     place: {
       kind: "sentinel",
       sentinels: asked.servers,
+      dialsPeers: true,
       masterName,
       access: {
         username: undefined,
@@ -436,6 +437,7 @@ function sentinelPlace(options: object, sentinels: readonly unknown[]): Place {
       propertyOf(options, "sentinelTLS"),
     ),
     natMap: clientNatMapOf(options),
+    dialsPeers: propertyOf(options, "updateSentinels") !== false,
   };
 }
 

@@ -1,5 +1,6 @@
 /** The connection to one address of a Sentinel, and the questions that a poll asks there. */
 import type { Redis } from "ioredis";
+import { systemEntropy } from "../runtime/system.ts";
 import type { HostAndPort } from "./endpoint.ts";
 import { isCommandDenied, isServerError } from "./server-errors.ts";
 
@@ -14,25 +15,37 @@ export interface SentinelReplies {
   readonly peers: readonly Fields[] | undefined;
 }
 
+/** The pause between attempts to reach a Sentinel. An idle client pauses for half of the second value or more. */
+const PAUSE_MS = 500;
+const IDLE_PAUSE_MS = 1200;
+const BACKOFF_MAX_MS = 60_000;
+
+/** What a link needs from its watch. */
+export interface LinkOptions {
+  readonly masterName: string;
+  /** Opens a client that asks `pauseMs` before each further attempt to connect. */
+  readonly open: (pauseMs: (isIdle: boolean) => number) => Redis;
+  /** Whether the client can do without this address. */
+  readonly isDispensable: () => boolean;
+}
+
 /** One address. If it is a name, each connection may reach another Sentinel. */
 export class SentinelLink {
   /** A poll has waited for it in vain, and it has not answered since. */
   isSilent = false;
   /** When the latest answer was asked for, and how long it took. */
   latest: { readonly askedAtMs: number; readonly roundTripMs: number } | undefined;
-  readonly #open: () => Redis;
-  readonly #masterName: string;
+  readonly #options: LinkOptions;
   /** The subcommands that were denied on the current connection. Asking again would fill the Sentinel's ACL log. */
   readonly #denied = new Set<string>();
   #client: Redis;
   #spare: Redis | undefined;
+  /** The present pause, while the link backs off; otherwise 0. */
+  #backoffMs = 0;
+  #isEnded = false;
 
-  constructor(masterName: string, open: () => Redis) {
-    this.#masterName = masterName;
-    this.#open = () =>
-      open()
-        .on("error", () => undefined)
-        .on("close", () => this.#denied.clear());
+  constructor(options: LinkOptions) {
+    this.#options = options;
     this.#client = this.#open();
   }
 
@@ -41,9 +54,18 @@ export class SentinelLink {
     return this.#client.status === "reconnecting";
   }
 
-  /** @returns `undefined` if there is no usable answer. Never rejects. */
+  /**
+   * A Sentinel may have closed the connection while this process was frozen, so a link that has not been silent gets a
+   * second try at once.
+   * @returns `undefined` if there is no usable answer. Never rejects.
+   */
   async ask(): Promise<SentinelReplies | undefined> {
-    return this.isClosed ? undefined : await this.#askOn(this.#client);
+    if (this.#backoffMs > 0 && !this.#options.isDispensable()) this.#endPause();
+    const client = this.#client;
+    const replies = this.isClosed ? undefined : await this.#askOn(client);
+    if (replies !== undefined || this.isSilent) return replies;
+    this.#endPause();
+    return client === this.#client ? undefined : await this.#askOn(this.#client);
   }
 
   /** Like `ask`, on a new connection. The old one may only be slow, so it stays until the new one has answered. */
@@ -63,8 +85,31 @@ export class SentinelLink {
   }
 
   close(): void {
+    this.#isEnded = true;
     this.#client.disconnect();
     this.#spare?.disconnect();
+  }
+
+  #open(): Redis {
+    return this.#options
+      .open((isIdle) => this.#nextPauseMs(isIdle))
+      .on("error", () => undefined)
+      .on("close", () => this.#denied.clear());
+  }
+
+  /** An address that has never answered may be out of reach for good, as when its TLS certificate has another name. */
+  #nextPauseMs(isIdle: boolean): number {
+    const backsOff = this.latest === undefined && this.#options.isDispensable();
+    this.#backoffMs = backsOff ? Math.min(2 * Math.max(this.#backoffMs, IDLE_PAUSE_MS), BACKOFF_MAX_MS) : 0;
+    if (!backsOff && !isIdle) return PAUSE_MS;
+    return (Math.max(this.#backoffMs, IDLE_PAUSE_MS) * (1 + systemEntropy.fraction())) / 2;
+  }
+
+  #endPause(): void {
+    this.#backoffMs = 0;
+    if (!this.isClosed || this.#isEnded) return;
+    this.#client.disconnect();
+    this.#client = this.#open();
   }
 
   /**
@@ -72,11 +117,12 @@ export class SentinelLink {
    * master must not get the new epoch, so the epoch is read first.
    */
   async #askOn(client: Redis): Promise<SentinelReplies | undefined> {
+    const { masterName } = this.#options;
     const [fields, found, id, peers] = await Promise.all([
-      this.#askIfAllowed(client, "master", this.#masterName),
-      client.call("SENTINEL", "get-master-addr-by-name", this.#masterName),
+      this.#askIfAllowed(client, "master", masterName),
+      client.call("SENTINEL", "get-master-addr-by-name", masterName),
       this.#askIfAllowed(client, "myid"),
-      this.#askIfAllowed(client, "sentinels", this.#masterName),
+      this.#askIfAllowed(client, "sentinels", masterName),
     ]).catch((): readonly unknown[] => []);
     const isReplaced = client !== this.#client && client !== this.#spare;
     if (!Array.isArray(found) || isReplaced) return undefined;

@@ -1,13 +1,24 @@
 /** Says how the configured list of Sentinels differs from the group that answers. Each text follows the node's name. */
 import type { SentinelGroup } from "../core/gate/sentinel-group.ts";
 import { REMEDY } from "../core/gate/sentinel-view.ts";
+import { hostAndPortText, type SentinelPlace } from "./endpoint.ts";
 
 const RISK = "During a failover or a partition, two clients can then hold a lock";
 
 /** Why the client locks although it does not hear half of the group; `undefined` if it does not do so. */
-export function riskOf(group: SentinelGroup, nowMs: number): string | undefined {
+export function riskOf(
+  group: SentinelGroup,
+  { dialsPeers }: SentinelPlace,
+  nowMs: number,
+): string | undefined {
   const recent = group.recentAnswers(nowMs);
   if (group.confirmedAtMs(recent) === -Infinity) return undefined;
+  if (!group.isHalf(recent) && !dialsPeers) {
+    return (
+      "has updateSentinels: false, so this client asks only the listed Sentinels, which are fewer than half of the group. They may be out of date. " +
+      `${RISK}. List each Sentinel, or remove that option from the ioredis client`
+    );
+  }
   if (!group.isHalf(recent)) {
     const hidden = group.unheardPeers(nowMs).filter((peer) => group.isHidden(peer));
     return (
@@ -25,16 +36,15 @@ export function riskOf(group: SentinelGroup, nowMs: number): string | undefined 
 }
 
 /** The risk, and the addresses that do not answer. A Sentinel may only be restarting, so only `probe()` reports those. */
-export function problemsOf(
-  group: SentinelGroup,
-  listed: readonly string[],
-  nowMs: number,
-): readonly string[] {
+export function problemsOf(group: SentinelGroup, place: SentinelPlace, nowMs: number): readonly string[] {
+  const listed = place.sentinels.map(hostAndPortText);
   const recent = group.recentAnswers(nowMs);
   const answering = recent.map(({ address }) => address);
   const dead = listed.filter((address) => !answering.includes(address));
-  const unheard = group.unheardPeers(nowMs).filter(({ address }) => !listed.includes(address));
-  const risk = riskOf(group, nowMs);
+  const unheard = group
+    .unheardPeers(nowMs)
+    .filter((peer) => !listed.includes(peer.address) && (place.dialsPeers || !group.isHidden(peer)));
+  const risk = riskOf(group, place, nowMs);
   const problems = risk === undefined ? [] : [risk];
   if (recent.length > 0 && group.confirmedAtMs(recent) === -Infinity) {
     problems.push(

@@ -9,16 +9,13 @@ import type { Redis } from "ioredis";
 import { SentinelGroup } from "../core/gate/sentinel-group.ts";
 import { type SentinelAnswer, SentinelView } from "../core/gate/sentinel-view.ts";
 import { clearRealInterval, setRealImmediate, setRealInterval } from "../runtime/real-timers.ts";
-import { systemClock, systemEntropy } from "../runtime/system.ts";
+import { systemClock } from "../runtime/system.ts";
 import type { SocketAddress } from "./connector.ts";
 import { type HostAndPort, hostAndPortText, type SentinelPlace, translated } from "./endpoint.ts";
 import { SentinelLink, type SentinelReplies } from "./sentinel-link.ts";
 import { problemsOf, riskOf } from "./sentinel-warnings.ts";
 
-/** The interval between polls, and between attempts to reach a Sentinel. */
 const SENTINEL_POLL_MS = 500;
-/** An idle client pauses for half of this or more. */
-const IDLE_PAUSE_MS = 1200;
 /** A poll waits for a silent Sentinel for so many ticks. A later answer still counts. */
 const ANSWER_TICKS = 5;
 const TICK_MS = 50;
@@ -39,7 +36,7 @@ export interface WatchListener {
 
 interface WatchOptions extends WatchListener {
   readonly place: SentinelPlace;
-  readonly open: (at: HostAndPort) => Redis;
+  readonly open: (at: HostAndPort, pauseMs: (isIdle: boolean) => number) => Redis;
   /** Ends the connection to the master. */
   readonly leave: () => void;
 }
@@ -64,6 +61,8 @@ export class SentinelWatch {
   #view: SentinelView | undefined;
   #polling: Promise<void> | undefined;
   #riskyPollCount = 0;
+  /** Whether half of the Sentinels confirmed the master in the latest regular poll. */
+  #wasConfirmed = false;
   #isClosed = false;
 
   constructor(options: WatchOptions) {
@@ -108,7 +107,7 @@ export class SentinelWatch {
     const view = this.#view ?? new SentinelView(this.#group);
     const poll = { view, askedAtMs: systemClock.nowMs(), finish: () => undefined };
     await this.#askGroup(poll, Math.min(CHECK_TICKS, Math.ceil(limitMs / 2 / TICK_MS)));
-    return problemsOf(this.#group, this.#listed, poll.askedAtMs);
+    return problemsOf(this.#group, this.#options.place, poll.askedAtMs);
   }
 
   close(): void {
@@ -118,13 +117,14 @@ export class SentinelWatch {
   }
 
   async #watch(view: SentinelView): Promise<void> {
-    const { leave, warn, onUnconfirmed } = this.#options;
+    const { place, leave, warn, onUnconfirmed } = this.#options;
     const askedAtMs = systemClock.nowMs();
     await this.#poll(view);
     if (view !== this.#view || this.#isClosed) return;
+    this.#wasConfirmed = view.confirmedAtMs >= askedAtMs;
     if (view.shouldLeave(systemClock.nowMs())) leave();
-    else if (view.confirmedAtMs < askedAtMs) onUnconfirmed();
-    const risk = riskOf(this.#group, askedAtMs);
+    else if (!this.#wasConfirmed) onUnconfirmed();
+    const risk = riskOf(this.#group, place, askedAtMs);
     this.#riskyPollCount = risk === undefined ? 0 : this.#riskyPollCount + 1;
     if (risk !== undefined && this.#riskyPollCount === RISK_POLLS) warn(risk);
   }
@@ -145,7 +145,8 @@ export class SentinelWatch {
   async #askGroup(poll: Poll, tickCount: number): Promise<void> {
     await this.#askEach([...this.#links], poll, tickCount);
     const added = this.#updateLinks();
-    if (added.length > 0) await this.#askEach(added, poll, tickCount);
+    // A client that may not dial the peers must still note that it has learnt of them.
+    if (added.length > 0 || !this.#options.place.dialsPeers) await this.#askEach(added, poll, tickCount);
   }
 
   async #askEach(links: readonly AddressedLink[], poll: Poll, tickCount: number): Promise<void> {
@@ -158,12 +159,10 @@ export class SentinelWatch {
     // A Sentinel that has already missed a poll delays no vote.
     if (expected.length < asked.length) void Promise.all(expected).then(poll.finish);
     await listenFor(Promise.all(asked.map(({ answer }) => answer)), tickCount);
-    view.noteGroup(
-      this.#group.notePoll(
-        links.map(([address]) => address),
-        askedAtMs,
-      ),
-    );
+    // An address that the client may not dial counts as one that does not answer.
+    const polled = this.#options.place.dialsPeers ? links.map(([address]) => address) : this.#group.addresses;
+    this.#group.notePoll(polled, askedAtMs);
+    view.noteGroup(askedAtMs);
     for (const one of links) this.#noteSilence(one, poll);
   }
 
@@ -172,11 +171,9 @@ export class SentinelWatch {
     const { askedAtMs: heardAtMs = -Infinity, roundTripMs = 0 } = link.latest ?? {};
     if (heardAtMs >= poll.askedAtMs || this.#isClosed) return;
     const isOverdue = systemClock.nowMs() - heardAtMs > SENTINEL_POLL_MS + 2 * roundTripMs;
-    // An address that refuses connections gets one such attempt. After that, it is dialled at the usual pace.
-    const isWorthDialling = link.isClosed ? !link.isSilent : isOverdue;
     const isNeeded = this.#listed.includes(address) && poll.view.confirmedAtMs < poll.askedAtMs;
     link.isSilent = true;
-    if (isNeeded && isWorthDialling) void this.#ask([address, link], link.redial(), poll);
+    if (isNeeded && isOverdue && !link.isClosed) void this.#ask([address, link], link.redial(), poll);
   }
 
   async #ask(
@@ -199,7 +196,7 @@ export class SentinelWatch {
 
   /** Keeps one link for each address of the group. @returns the new links. */
   #updateLinks(): readonly AddressedLink[] {
-    const { addresses } = this.#group;
+    const addresses = this.#options.place.dialsPeers ? this.#group.addresses : [...new Set(this.#listed)];
     if (this.#isClosed) return [];
     for (const [address, link] of this.#links) {
       if (addresses.includes(address)) continue;
@@ -211,7 +208,11 @@ export class SentinelWatch {
 
   #openLink(address: string): AddressedLink {
     const { place, open } = this.#options;
-    const link = new SentinelLink(place.masterName, () => open(hostAndPortFrom(address)));
+    const link = new SentinelLink({
+      masterName: place.masterName,
+      open: (pauseMs) => open(hostAndPortFrom(address), pauseMs),
+      isDispensable: () => !this.#listed.includes(address) && this.#wasConfirmed,
+    });
     this.#links.set(address, link);
     return [address, link];
   }
@@ -275,9 +276,4 @@ function listenFor(answers: Promise<unknown>, ticksMax: number): Promise<void> {
     const timer = setRealInterval(() => ++tickCount === ticksMax && setRealImmediate(end), TICK_MS);
     void answers.then(end);
   });
-}
-
-/** The pause before the next attempt to reach a Sentinel. */
-export function sentinelPauseMs(isIdle: boolean): number {
-  return isIdle ? (IDLE_PAUSE_MS * (1 + systemEntropy.fraction())) / 2 : SENTINEL_POLL_MS;
 }

@@ -1,5 +1,6 @@
 /** Three pods, each with a Redis and a Sentinel, behind one name. A pod that is replaced gets new addresses and ids. */
 import { setTimeout as sleep } from "node:timers/promises";
+import { Redis } from "ioredis";
 import { expect, onTestFinished, test } from "vitest";
 import type { Redlock, SentinelAddress } from "../../src/index.ts";
 import { type ConfiguredServer, openServerRoom } from "../servers/configured-servers.fixture.ts";
@@ -110,6 +111,66 @@ test("while every pod is replaced, locking stops only for the master's failover"
   expect(await master.ask("EXISTS", "redlock:quarantine")).toBe(0);
 });
 
+test("a running client keeps locking after a rollout that overlaps, a replacement and a reset", async () => {
+  const { pods, name, connect, addPod } = await startPods();
+  const { client } = await connect();
+  const master = pods[0].redis;
+  const added = [await addPod(master), await addPod(master), await addPod(master)] as const;
+  await untilAcquainted([...pods, ...added]);
+  await expectLocking(client);
+
+  name.upstreamPort = added[0].sentinel.port;
+  await Promise.all([pods[0].sentinel.kill(), kill(pods[1]), kill(pods[2]), kill(added[2])]);
+  const running = [added[0], added[1], await addPod(master)];
+  await untilAcquainted(running);
+  await expectLocking(client);
+
+  for (const { sentinel } of running) await sentinel.ask("SENTINEL", "RESET", "locks");
+  await untilAcquainted(running);
+  await expectLocking(client);
+});
+
+/** Leads the announced addresses of all Sentinels to one listener, which closes each connection. */
+async function divert(pods: readonly Pod[]) {
+  const stranger = await proxyTo(undefined);
+  stranger.refuse();
+  const address = { host: "127.0.0.1", port: Number(new URL(stranger.url).port) };
+  const natMap = Object.fromEntries(pods.map(({ sentinel }) => [`127.0.0.1:${sentinel.port}`, address]));
+  return { stranger, natMap };
+}
+
+test("with updateSentinels: false, the client dials only the listed address, and warns once", async () => {
+  const { pods, name } = await startPods();
+  const { stranger, natMap } = await divert(pods);
+  const sentinels = [{ host: "127.0.0.1", port: Number(new URL(name.url).port) }];
+  const own = new Redis({ name: "locks", sentinels, natMap, updateSentinels: false, lazyConnect: true });
+  const client = openClient([own], { firstUse: "trust" });
+  const warnings = warningsOf(client);
+  await client.ready({ waitMs: PATIENT.timeout });
+
+  // Without this replica, only the Sentinels can confirm the master.
+  await pods[1].redis.kill();
+  await expectLocking(client);
+
+  await expect.poll(() => warnings).toEqual([expect.stringContaining("updateSentinels: false")]);
+  expect(await problemsOf(client)).toEqual(warnings);
+  expect(stranger.dialledAtMs).toEqual([]);
+});
+
+test("a client backs off from a Sentinel that it has never reached, until it needs that Sentinel", async () => {
+  const { pods, connect } = await startPods();
+  const { stranger, natMap } = await divert([pods[0]]);
+  const { client } = await connect({ natMap });
+  const lastPauseMs = () => stranger.dialledAtMs.at(-1)! - stranger.dialledAtMs.at(-2)!;
+  await expect.poll(lastPauseMs, PATIENT).toBeGreaterThan(4000);
+
+  stranger.moveTo(pods[0].sentinel.port);
+  stranger.accept();
+  await kill(pods[1]);
+
+  await expectLocking(client);
+});
+
 test("with an outdated list, probe() names the dead addresses, and locking resumes after a failover", async () => {
   const { pods, connect } = await startPods();
   const dead = [await proxyTo(undefined), await proxyTo(undefined)];
@@ -128,12 +189,7 @@ test.each([
   "if the other Sentinels %s, the client warns, and locks on when its own falls silent",
   async (why, remedy) => {
     const { pods, name, connect } = await startPods();
-    const nowhere = await proxyTo(undefined);
-    nowhere.refuse();
-    const unreachable = { host: "127.0.0.1", port: Number(new URL(nowhere.url).port) };
-    const natMap = Object.fromEntries(
-      pods.map(({ sentinel }) => [`127.0.0.1:${sentinel.port}`, unreachable]),
-    );
+    const { natMap } = await divert(pods);
     if (!why.includes("NAT"))
       for (const { sentinel } of pods) await sentinel.ask("ACL", "SETUSER", "default", "-sentinel|sentinels");
     const { client, warnings } = await connect({ natMap });

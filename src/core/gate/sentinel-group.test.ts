@@ -33,6 +33,8 @@ function after(stages: readonly Reachable[], listed = ["name"]) {
 
 const THREE = { name: "abc", a: "abc", b: "bac", c: "cab" };
 const FIVE = { name: "abcde", b: "bacde", c: "cabde", d: "dabce", e: "eabcd" };
+const SIX = { name: "abcxyz", b: "bacxyz", c: "cabxyz", x: "xabcyz", y: "yabcxz", z: "zabcxy" };
+const AFTER_OVERLAP = { name: "xABCyZw", y: "yABCxZw", w: "wxy" };
 
 test.each<[string, ...Reachable[]]>([
   ["a lone Sentinel", { name: "a" }],
@@ -42,6 +44,13 @@ test.each<[string, ...Reachable[]]>([
   ["three new ones", THREE, { name: "xyz", y: "yxz", z: "zxy" }],
   ["two of three, one of them reset", THREE, { name: "a", b: "baC" }],
   ["two of five, after a scale-down to three and a reset", FIVE, THREE, { name: "abC", b: "baC" }],
+  ["three after a rollout that overlapped and a replacement", THREE, SIX, AFTER_OVERLAP],
+  ["the same three after a reset", THREE, SIX, { name: "xyw", y: "yxw", w: "wxy" }],
+  [
+    "two of five and a new one, which is also how a scale-down looks",
+    FIVE,
+    { name: "abCDEx", b: "baCDEx", x: "xab" },
+  ],
   ["one behind NAT that hears another", { name: "abC" }],
 ])("a master is confirmed by %s", (_who, ...stages) => {
   expect(after(stages).isConfirmed).toBe(true);
@@ -55,7 +64,8 @@ test.each<[string, ...Reachable[]]>([
   ["one new Sentinel", THREE, { name: "x" }],
   ["one of three, and a new one beside it", THREE, { name: "aBCx", x: "xa" }],
   ["one of three and a new one, to a new client", { name: "xa", a: "aBCx" }],
-  ["two of five, and a new one beside them", FIVE, { name: "abCDEx", b: "baCDEx", x: "xab" }],
+  ["two of five, after a scale-up from three", THREE, FIVE, { name: "abCDE", b: "baCDE" }],
+  ["two of five, one of them reset", FIVE, { name: "ab", b: "baCDE" }],
   ["two of five, one of them reset, to a new client", { name: "ab", b: "baCDE" }],
   ["one of three, and a stranger at a dead peer's address", THREE, { name: "aBC", b: "xyz" }],
 ])("a master is not confirmed by %s", (_who, ...stages) => {

@@ -3,13 +3,16 @@
  *
  * Suppose that the client lists one name, which leads to S1. S1 knows S2 and S3, so the client asks those too, and needs
  * two confirmations. Later S4 replaces S3. S1 and S2 now know four Sentinels, because they never forget one, but S4 knows
- * three. So the group's size is the larger of two numbers, and silence lowers neither:
+ * three. So the group's size follows two rules, and silence never lowers it:
  *
- * - the most members that have answered one poll;
- * - the fewest Sentinels that any member has known. Below three, the length of the list counts instead.
+ * - it rises to the number of members that answer one poll;
+ * - it falls to the number of Sentinels that a member knows. Below three, the length of the list counts instead.
+ *
+ * A running client therefore never needs more answers than a new client would, as long as three Sentinels remain. The
+ * price is that two of five and a new one pass for a group of three, because a scale-down looks just the same.
  *
  * If a partition leaves S1 alone, and S5 starts beside it, those two must not make a majority. So a new Sentinel becomes a
- * member only when it has met more of the group than a minority could show it.
+ * member only when it has met two others.
  */
 
 /** A vote needs a poll, and answers to questions, from at most this long before its command. */
@@ -55,7 +58,7 @@ export class SentinelGroup {
 
   constructor(listed: readonly string[]) {
     this.#listed = [...new Set(listed)];
-    for (const address of listed) this.#add(address);
+    this.#learn(this.#listed);
   }
 
   /** The addresses to poll. */
@@ -71,32 +74,31 @@ export class SentinelGroup {
 
   /** @returns false if the answer is not from this group: the address of a deleted pod may be given to any other. */
   noteAnswer(answer: GroupAnswer): boolean {
-    const { address, id, peers, askedAtMs } = answer;
+    const { address, id, askedAtMs } = answer;
     const contact = this.#contacts.get(address);
     if (contact === undefined || !(this.#listed.includes(address) || isKnownTo(this.#answers, id)))
       return false;
     contact.isMember = this.#isMember(answer);
     contact.latest = answer;
     if (!contact.isMember) return true;
-    const knownCount = 1 + (peers?.length ?? 0);
-    if (knownCount >= GROUP_MIN) this.#fewestKnown = Math.min(this.#fewestKnown, knownCount);
+    this.#fewestKnown = Math.min(this.#fewestKnown, groupSizeIn(answer));
     const together = this.#members(this.#answers).filter((one) => one.askedAtMs === askedAtMs);
     this.#mostHeard = Math.max(this.#mostHeard, countOf(together));
     return true;
   }
 
-  /**
-   * Call at the end of a poll. Learns addresses, and forgets some if half of the group has answered.
-   * @returns the addresses whose Sentinels have left the group.
-   */
-  notePoll(polled: readonly string[], askedAtMs: number): readonly string[] {
+  /** Call at the end of a poll. Learns addresses, and forgets some if half of the group has answered. */
+  notePoll(polled: readonly string[], askedAtMs: number): void {
     for (const [address, contact] of this.#contacts) contact.wasPolled ||= polled.includes(address);
     const recent = this.recentAnswers(askedAtMs);
     const unheard = this.unheardPeers(askedAtMs);
-    const mayForget = recent.every(({ peers }) => peers !== undefined) && this.isHalf(recent);
-    const gone = mayForget ? this.#forget(recent, unheard) : [];
-    for (const { address } of unheard.toSorted((a, b) => a.silentMs - b.silentMs)) this.#add(address);
-    return gone;
+    const members = this.#members(recent);
+    const fewestKnownNow = Math.min(...members.map(groupSizeIn));
+    this.#mostHeard = Math.min(this.#mostHeard, Math.max(countOf(members), fewestKnownNow));
+    if (recent.every(({ peers }) => peers !== undefined) && this.isHalf(recent))
+      this.#forget(recent, unheard);
+    const liveliestFirst = [...recent, ...unheard.toSorted((a, b) => a.silentMs - b.silentMs)];
+    this.#learn(liveliestFirst.map(({ address }) => address));
   }
 
   recentAnswers(nowMs: number): readonly GroupAnswer[] {
@@ -156,7 +158,7 @@ export class SentinelGroup {
   }
 
   #isMember({ address, id, peers }: GroupAnswer): boolean {
-    if (peers === undefined || peers.length >= halfOf(Math.max(GROUP_MIN, this.#mostHeard))) return true;
+    if (peers === undefined || 1 + peers.length >= GROUP_MIN) return true;
     // A member stays one after SENTINEL RESET.
     if (this.#members(this.#answers).some((member) => member.id === id)) return true;
     // A process at a member's own address has replaced that member. A short list has names that lead to any process.
@@ -165,21 +167,21 @@ export class SentinelGroup {
   }
 
   /** After SENTINEL RESET on each Sentinel, none of them knows those that were removed. */
-  #forget(recent: readonly GroupAnswer[], unheard: readonly Peer[]): readonly string[] {
-    const knownCounts = recent.map(({ peers = [] }) => 1 + peers.length);
-    this.#mostHeard = Math.min(this.#mostHeard, Math.max(countOf(recent), ...knownCounts));
+  #forget(recent: readonly GroupAnswer[], unheard: readonly Peer[]): void {
     const inUse = new Set([...recent, ...unheard].map(({ address }) => address));
     const gone = this.addresses.filter(
       (address) =>
         !inUse.has(address) && !unheard.some(({ id }) => id === this.#contacts.get(address)?.latest?.id),
     );
     for (const address of gone) if (!this.#listed.includes(address)) this.#contacts.delete(address);
-    return gone;
   }
 
-  #add(address: string): void {
-    if (!this.#contacts.has(address) && this.#contacts.size < ADDRESSES_MAX)
-      this.#contacts.set(address, { wasPolled: false, isMember: false });
+  /** If there are too many addresses, the first ones are kept, so that dead peers cannot crowd out a live one. */
+  #learn(addresses: readonly string[]): void {
+    const kept = [...new Set([...this.#listed, ...addresses, ...this.addresses])].slice(0, ADDRESSES_MAX);
+    for (const address of this.addresses) if (!kept.includes(address)) this.#contacts.delete(address);
+    for (const address of kept)
+      if (!this.#contacts.has(address)) this.#contacts.set(address, { wasPolled: false, isMember: false });
   }
 
   #members(answers: readonly GroupAnswer[]): readonly GroupAnswer[] {
@@ -189,6 +191,11 @@ export class SentinelGroup {
   get #answers(): readonly GroupAnswer[] {
     return [...this.#contacts.values()].map(({ latest }) => latest).filter((one) => one !== undefined);
   }
+}
+
+/** The number of Sentinels that this one knows, itself included; `Infinity` if that says nothing about the group. */
+function groupSizeIn({ peers = [] }: GroupAnswer): number {
+  return 1 + peers.length >= GROUP_MIN ? 1 + peers.length : Infinity;
 }
 
 function isKnownTo(answers: readonly GroupAnswer[], id: string | undefined): boolean {

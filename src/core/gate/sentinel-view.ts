@@ -23,7 +23,7 @@ export const SENTINEL_MARGIN_MS = 2000;
 
 /** What to do if too few Sentinels answer. */
 export const REMEDY =
-  "Bring the Sentinels back. If they were removed for good, run SENTINEL RESET on each remaining Sentinel. If fewer than three remain, also correct the list and restart this client";
+  "Check that the Sentinels run, and that this client can reach them. If some were removed for good, run SENTINEL RESET on each remaining Sentinel. If fewer than three remain, also correct the list and restart this client";
 
 /** Why a vote does not count, or a connection ended. */
 export const REPLACED = "Sentinel has replaced this master";
@@ -90,11 +90,14 @@ export class SentinelView {
     this.#evaluate();
   }
 
-  /** Call after the group has noted a poll. What a former member said is dropped if a majority names the master without it. */
-  noteGroup(gone: readonly string[]): void {
-    const staying = this.#ours.filter(({ address }) => !gone.includes(address));
-    if (this.#group.isMajority(staying))
-      for (const one of this.#ours) if (!staying.includes(one)) this.#answers.delete(one.address);
+  /**
+   * Call after the group has noted a poll. If half of the group names the master, the old answers of silent Sentinels are
+   * dropped. One of them may have a higher epoch than a group that was set up anew, and would then block it for ever.
+   */
+  noteGroup(askedAtMs: number): void {
+    const recent = this.#ours.filter((one) => askedAtMs - one.askedAtMs <= TRUSTED_MS);
+    if (this.#group.confirmedAtMs(recent) > -Infinity)
+      for (const one of this.#ours) if (!recent.includes(one)) this.#answers.delete(one.address);
     this.#evaluate();
   }
 
