@@ -109,7 +109,11 @@ export class Redlock implements AsyncDisposable {
     try {
       const roundTripMs = (): number =>
         nodes.reduce((most, node) => Math.max(most, node.roundTripMs ?? 0), 0);
-      this.#rules = this.#withSurvey({ ...rulesFrom(nodes, options), roundTripMs });
+      this.#rules = this.#withSurvey({
+        ...rulesFrom(nodes, options),
+        roundTripMs,
+        blockingDeletes: new Set(),
+      });
     } catch (error) {
       for (const node of nodes) void node.close();
       throw error;
@@ -397,8 +401,9 @@ export class Redlock implements AsyncDisposable {
   }
 
   /**
-   * Aborts waiting acquires, gives pending deletes one node timeout, and closes the connections. It neither releases
-   * held locks nor stops bodies of `using`. Never rejects.
+   * Aborts waiting acquires, gives pending deletes one node timeout, and closes the connections. It waits up to 2 s more
+   * while an undeleted key would block other clients. It neither releases held locks nor stops bodies of `using`. Never
+   * rejects.
    */
   close(): Promise<void> {
     this.#closing ??= this.#close();
@@ -528,7 +533,8 @@ export class Redlock implements AsyncDisposable {
     // If a listener calls `close` during a release, let the deletes be sent first.
     await Promise.resolve();
     this.#waiters.close();
-    await this.#driver.close(closedError(), this.#rules.nodeTimeoutMs);
+    const { nodeTimeoutMs, blockingDeletes = [] } = this.#rules;
+    await this.#driver.close(closedError(), nodeTimeoutMs, () => [...blockingDeletes].some((test) => test()));
     await Promise.all(this.#nodes.map((node) => node.close()));
   }
 }

@@ -25,6 +25,8 @@ export interface Rules {
   readonly guard: GuardTerms | undefined;
   /** State of one client, never shared between two; absent if the restart guard is off. */
   readonly conflicts?: MembershipConflicts;
+  /** State of one client: for each delete in the background, a test of whether its keys still block other clients. */
+  readonly blockingDeletes?: Set<() => boolean>;
   /** `trust` skips the quarantine if no node has a guard yet. */
   readonly firstUse: "wait" | "trust";
 }

@@ -37,6 +37,8 @@ export interface Deletes {
   readonly command: DeleteCommand;
   /** After this no node can hold the value any more. */
   readonly giveUpAtMs: number;
+  /** The nodes on which only a repeated delete was answered. */
+  confirmedLater?: readonly number[];
 }
 
 const REPEATS_MAX = 1000;
@@ -65,6 +67,7 @@ export function* followDeletes(deletes: Deletes, rules: Rules): Procedure<Detach
   const nextReply: Effect = { kind: "receive", record: round, untilMs: giveUpAtMs };
   const repeated: number[] = [];
   round.listenFor((nodeIndex) => round.silentCount === 0 || mustRepeatAt(deletes, nodeIndex));
+  const untrack = track(deletes, rules);
   try {
     for (;;) {
       for (const nodeIndex of nodesToRepeat(deletes, repeated)) {
@@ -76,8 +79,32 @@ export function* followDeletes(deletes: Deletes, rules: Rules): Procedure<Detach
     }
   } catch {
     // The driver is being closed.
+  } finally {
+    untrack?.();
   }
   return { orphanCount: unconfirmedCount(deletes) };
+}
+
+/** Lets `close` wait for deletes that block other clients. @returns a function that ends this. */
+function track(deletes: Deletes, { quorum, blockingDeletes }: Rules): (() => void) | undefined {
+  if (deletes.round.grantedCount >= quorum) return undefined;
+  const isBlocking = (): boolean => blocksOthers(deletes, quorum);
+  blockingDeletes?.add(isBlocking);
+  return () => blockingDeletes?.delete(isBlocking);
+}
+
+/**
+ * Whether a key is left, and too few nodes have answered for another client to find a quorum without that key. A failed
+ * attempt leaves no key on a node that has stayed silent: either it was never sent, or the delete is right behind it.
+ */
+function blocksOthers({ ended, round, confirmedLater = [] }: Deletes, quorum: number): boolean {
+  const unconfirmed = Array.from({ length: round.nodeCount }, (_, nodeIndex) => nodeIndex).filter(
+    (nodeIndex) =>
+      (round.replyOf(nodeIndex)?.kind ?? "unknown") === "unknown" && !confirmedLater.includes(nodeIndex),
+  );
+  const hasKey = (nodeIndex: number): boolean =>
+    canHold(ended, nodeIndex) && (ended.wasHeld === true || ended.acquired.replyOf(nodeIndex) !== undefined);
+  return round.nodeCount - unconfirmed.length < quorum && unconfirmed.some(hasKey);
 }
 
 /** Nodes on which repetition has yet to start. */
@@ -99,6 +126,7 @@ function* repeatDelete(deletes: Deletes, nodeIndex: number, rules: Rules): Proce
   let areKilled = false;
   // Read each time: a delete on a dead socket fails before the commands in flight on it do.
   const late = (): Late => (areKilled ? "none" : lateOf(ended, nodeIndex));
+  const untrack = track(deletes, rules);
   try {
     for (let repeat = 1; repeat <= REPEATS_MAX && mustRepeat(lastReply, late()); repeat++) {
       const pauseMs = REPEAT_BACKOFF.baseMs + backoffMs(REPEAT_BACKOFF, repeat, yield* randomFraction());
@@ -110,10 +138,14 @@ function* repeatDelete(deletes: Deletes, nodeIndex: number, rules: Rules): Proce
       if (late() !== "none") areKilled = yield* endConnections(deletes, nodeIndex, rules);
       lastReply = yield* askOne(deletes, { nodeIndex, command }, rules);
       if (lastReply === undefined) break;
+      if (lastReply.kind !== "unknown")
+        deletes.confirmedLater = [...(deletes.confirmedLater ?? []), nodeIndex];
     }
   } catch {
     // The driver is closing before the delete was confirmed.
     return { orphanCount: 1 };
+  } finally {
+    untrack?.();
   }
   return { orphanCount: lastReply === undefined || lastReply.kind === "unknown" ? 1 : 0 };
 }

@@ -19,6 +19,9 @@ import { clearRealTimeout, setRealImmediate, setRealTimeout, TIMER_MAX_MS } from
 
 /** Under fake timers the limit of `close` never passes, so a real timer ends the wait this much later. */
 const CLOSE_MARGIN_MS = 500;
+/** `close` waits this much longer for a delete that blocks other clients, and checks at this interval. */
+const LINGER_MS = 2000;
+const LINGER_STEP_MS = 25;
 
 /** Beyond this limit, a background procedure sends its first commands and is abandoned. */
 const DETACHED_MAX = 20_000;
@@ -138,11 +141,16 @@ export class Driver {
   /**
    * Interrupts the interruptible runs, and waits up to `limitMs` for the rest. Remaining background procedures are
    * abandoned, with their timers.
+   * @param isBlocking whether a pending delete is worth a longer wait. A release that has no quorum yet is worth it too.
    */
-  async close(reason: Error, limitMs: number): Promise<void> {
+  async close(reason: Error, limitMs: number, isBlocking?: () => boolean): Promise<void> {
     this.#closed = { reason };
     for (const run of this.#interruptible.members) run.interrupt(reason);
     await this.#untilIdle(limitMs);
+    for (let leftMs = isBlocking ? LINGER_MS : 0; leftMs > 0; leftMs -= LINGER_STEP_MS) {
+      if (this.#uninterruptible.size === 0 && isBlocking?.() !== true) break;
+      await new Promise((resolve) => setRealTimeout(resolve, LINGER_STEP_MS));
+    }
     this.#isFollowing = false;
     for (const run of this.#detached.members) this.#giveUp(run);
   }

@@ -14,7 +14,15 @@ import {
 } from "../servers/configured-servers.fixture.ts";
 import { awakeMsOf } from "../paced-clock.fixture.ts";
 import { PATIENCE_MS } from "../../harness/model/patience.ts";
-import { LONG_MS, NODE_TIMEOUT_MS, WAIT } from "./deployment.fixture.ts";
+import {
+  expectKeyOn,
+  LONG_MS,
+  NODE_TIMEOUT_MS,
+  proxyTo,
+  startServers,
+  urlsOf,
+  WAIT,
+} from "./deployment.fixture.ts";
 
 let room: ServerRoom;
 let server: ConfiguredServer;
@@ -175,5 +183,48 @@ describe("close", () => {
     const before = resources();
     expect(() => new Redlock([server.url], { quorum: 7 })).toThrow("quorum must be");
     await expectNothingLeft(before);
+  });
+});
+
+describe("close after a release that met an outage", () => {
+  async function releaseWithout(downCount: number, nodeCount: number) {
+    const servers = await startServers(nodeCount);
+    const routes = await Promise.all(servers.map((one) => proxyTo(one)));
+    const redlock = new Redlock(urlsOf(routes), { restartGuard: "off" });
+    const lock = await redlock.acquire("orders", LONG_MS, WAIT);
+    await expectKeyOn(servers, "orders");
+    const down = routes.slice(0, downCount);
+    for (const route of down) route.refuse();
+    await lock.release();
+    return { servers, down, redlock };
+  }
+
+  test.each([
+    [1, 1],
+    [3, 5],
+  ])("delivers the deletes if %i of %i nodes return soon", async (downCount, nodeCount) => {
+    const { servers, down, redlock } = await releaseWithout(downCount, nodeCount);
+
+    const closing = redlock.close();
+    await delay(300);
+    for (const route of down) route.accept();
+    await closing;
+
+    const keys = await Promise.all(servers.map((one) => one.ask("EXISTS", "orders")));
+    expect(keys.filter((count) => count === 0).length).toBeGreaterThan(nodeCount / 2);
+  });
+
+  test("gives up if the node stays away", async () => {
+    const { redlock } = await releaseWithout(1, 1);
+
+    await redlock.close();
+
+    expect(redlock.orphanCount).toBe(1);
+  });
+
+  test("does not wait for a minority, whose keys block nobody", async () => {
+    const { redlock } = await releaseWithout(2, 5);
+
+    expect(await awakeMsOf(() => redlock.close())).toBeLessThan(1500);
   });
 });

@@ -1,7 +1,9 @@
 /** Each refusal by a real server appears in the vote with its error code and an explanation. */
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
-import { describe, expect, test } from "vitest";
+import { Redis } from "ioredis";
+import { describe, expect, onTestFinished, test } from "vitest";
+import DropIn from "../../src/drop-in.ts";
 import { mentioning } from "../../src/message-facts.fixture.ts";
 import { createNodes, Redlock, RedlockError } from "../../src/index.ts";
 import { LONG_MS, NODE_TIMEOUT_MS } from "./deployment.fixture.ts";
@@ -120,6 +122,16 @@ describe("an acquire on one node", () => {
     expect(causes.filter((cause) => cause.startsWith("MOVED: it belongs to a Redis Cluster"))).toHaveLength(
       2,
     );
+  });
+
+  test("/drop-in says how to name the master, if its client leads to a Sentinel", async () => {
+    const sentinel = await room.startSentinel("locks", await room.start());
+    const redlock = new DropIn([new Redis(sentinel.url)], { retryCount: 0, nodeTimeoutMs: 5000 });
+    onTestFinished(() => redlock.quit());
+
+    await expect(redlock.acquire(["orders"], 10_000)).rejects.toMatchObject({
+      cause: { message: expect.stringContaining("{sentinels: [address], name}") as unknown },
+    });
   });
 
   test("a Sentinel is not a lock server", async () => {

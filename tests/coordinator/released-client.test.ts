@@ -18,7 +18,7 @@ import {
   WAIT,
 } from "./deployment.fixture.ts";
 
-const RELEASES = ["abc3eba", "3ac8e8d", "edc0cdc", "000bd70", "10387b1", "8f56337"];
+const RELEASES = ["abc3eba", "3ac8e8d", "edc0cdc", "000bd70", "10387b1", "8f56337", "5f6c902"];
 const root = join(import.meta.dirname, "..", "..");
 const released = new Map<string, typeof Redlock>();
 
@@ -41,14 +41,9 @@ beforeAll(async () => {
     const entry = (await import(join(folder, commit, "src", "index.ts"))) as { Redlock: typeof Redlock };
     released.set(commit, entry.Redlock);
   }
-  expect([...released.values()].map(({ prototype }) => "ready" in prototype)).toEqual([
-    false,
-    true,
-    true,
-    true,
-    true,
-    true,
-  ]);
+  expect([...released.values()].map(({ prototype }) => "ready" in prototype)).toEqual(
+    RELEASES.map((commit) => commit !== "abc3eba"),
+  );
   return () => rmSync(folder, { recursive: true });
 });
 

@@ -55,6 +55,9 @@ const SPARE_AFTER_MS = 250;
 const SPARE_LIFETIME_MS = 2000;
 /** The words of ioredis. */
 const CLOSED = "Connection is closed.";
+const NO_EVAL = /^ERR unknown command ['`]eval/i;
+const SENTINEL_HINT =
+  "(if this address is a Redis Sentinel, name the master that it watches: new Redis({sentinels: [address], name}))";
 const DELETE_SCRIPT = "return redis.call('DEL', KEYS[1])";
 const SCRIPT_OF = { acquire: "acquireScript", extend: "extendScript", delete: "releaseScript" } as const;
 
@@ -93,6 +96,8 @@ export class ClientLink {
   /** The error that best explains a vote against. */
   explain(error: Error): Error {
     const { message } = error;
+    if (isServerError(error) && NO_EVAL.test(message))
+      return new Error(`${message.trim()} ${SENTINEL_HINT}`, { cause: error });
     if (error instanceof ResourceLockedError || isServerError(error)) return error;
     if (isIoredisClient(this.client)) return this.#watch.error ?? error;
     return new Error(`A client that is not an ioredis client failed: ${message}`, { cause: error });
