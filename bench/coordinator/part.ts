@@ -1,7 +1,7 @@
 /** A part of the benchmark: what it has, and what it gives. */
 import type { Rig } from "../rig/rig.ts";
 import type { AnyRow } from "./row.ts";
-import type { PeerName, Retry, SubjectName } from "./subject.ts";
+import type { PeerName, Retry, SentinelGroup, SubjectName } from "./subject.ts";
 import type { SubjectProcess } from "./subject-process.ts";
 
 export interface Bench {
@@ -20,6 +20,8 @@ export interface OpenOptions {
   readonly retry?: Retry;
   /** Where it connects; to the nodes themselves unless given. */
   readonly urls?: readonly string[];
+  /** Replaces the URLs. Only the coordinator and the peers on ioredis can use it. */
+  readonly group?: SentinelGroup | undefined;
 }
 
 export type Part = (bench: Bench) => Promise<readonly AnyRow[]>;

@@ -77,9 +77,15 @@ function benchFor(
     peers: peersFolder === undefined ? [] : PEER_NAMES,
     scale: isShort ? SHORT_SCALE : 1,
     roundCount: isShort ? 3 : 7,
-    open: async (name, { retry = false, urls = rig.nodes.map(({ url }) => url) } = {}) => {
+    open: async (name, { retry = false, urls = rig.nodes.map(({ url }) => url), group } = {}) => {
       signal.throwIfAborted();
-      const subject = await SubjectProcess.start({ name, urls, retry, peersFolder: peersFolder ?? "" });
+      const subject = await SubjectProcess.start({
+        name,
+        urls,
+        group,
+        retry,
+        peersFolder: peersFolder ?? "",
+      });
       opened.push(subject);
       if (signal.aborted) subject.close();
       return subject;

@@ -10,6 +10,13 @@ export interface Subject {
 
 export type GiveBack = () => Promise<unknown>;
 
+/** The master that Sentinels name, in the form that both ioredis and the coordinator accept. */
+export interface SentinelGroup {
+  readonly sentinels: readonly { readonly host: string; readonly port: number }[];
+  readonly name: string;
+  readonly natMap: Readonly<Record<string, { readonly host: string; readonly port: number }>>;
+}
+
 /** One attempt, or as many as it takes with pauses in between. */
 export type Retry = false | { readonly delayMs: number; readonly jitterMs: number };
 

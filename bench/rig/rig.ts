@@ -1,6 +1,6 @@
 /** Five real Redis servers, each with a proxy. They stop on `close` or when this process exits. */
 import { randomUUID } from "node:crypto";
-import { mkdtempSync, rmSync } from "node:fs";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { reservePorts } from "../../harness/infra/port-reservation.ts";
@@ -9,6 +9,7 @@ import type { ToxiproxyClient } from "../../harness/infra/proxy/toxiproxy-client
 import { ToxiproxyServer } from "../../harness/infra/proxy/toxiproxy-server.ts";
 import { Supervisor } from "../../harness/infra/supervisor/supervisor.ts";
 import { RedisProcess } from "../../harness/systems/redis/server/redis-process.ts";
+import type { RedisSpec } from "../../harness/systems/redis/server/redis-server.ts";
 
 export interface RigNode {
   readonly server: RedisProcess;
@@ -20,10 +21,17 @@ export interface RigNode {
 export interface Rig {
   readonly nodes: readonly RigNode[];
   readonly proxies: ToxiproxyClient;
+  /** Starts one more server, with a proxy and these lines in its configuration file. The caller may stop it early. */
+  readonly add: (name: string, spec: ExtraSpec) => Promise<RigNode>;
   /** Stops everything. Idempotent; never rejects. */
   readonly close: () => Promise<void>;
 }
 
+interface ExtraSpec extends Pick<RedisSpec, "extraArguments"> {
+  readonly lines: readonly string[];
+}
+
+const CONFIG_FILE = "server.conf";
 const NODE_COUNT = 5;
 const NODE_NAMES = ["A", "B", "C", "D", "E"];
 /** One port per node and per proxy, plus the Toxiproxy API. */
@@ -62,14 +70,26 @@ export async function openRig(): Promise<Rig> {
     });
     closers.push(() => proxyServer.stop());
     for (const node of nodes) await openProxy(node, proxyServer.client);
-    return { nodes, proxies: proxyServer.client, close };
+    const add: Rig["add"] = async (name, { lines, ...spec }) => {
+      const own = await reservePorts(2);
+      const node = makeNode(
+        { ...shared, ...spec, name, folder, program: redis.path, configFile: CONFIG_FILE },
+        own.ports,
+      );
+      closers.push(own.release, () => node.server.stop());
+      writeFileSync(join(folder, name, CONFIG_FILE), `${lines.join("\n")}\n`);
+      await node.server.start();
+      await openProxy(node, proxyServer.client);
+      return node;
+    };
+    return { nodes, proxies: proxyServer.client, add, close };
   } catch (error) {
     await close();
     throw error;
   }
 }
 
-interface NodeParts {
+interface NodeParts extends Pick<RedisSpec, "configFile" | "extraArguments"> {
   readonly name: string;
   readonly folder: string;
   readonly program: string;

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { summaryOf } from "../../bench/coordinator/parts/headline.ts";
+import { summaryOf } from "../../bench/coordinator/runs.ts";
 import { compareWithBestPeer } from "../../bench/coordinator/parts/load.ts";
 import { PEER_NAMES, type SubjectName } from "../../bench/coordinator/subject.ts";
 import type { LoadResult } from "../../bench/coordinator/tasks/task.ts";

@@ -1,19 +1,18 @@
 /** The published figures: five runs in fresh processes, directly and with network delay. */
-import { median } from "../../../harness/model/quantile.ts";
 import type { Bench, Part } from "../part.ts";
 import { compare, inRounds } from "../rounds.ts";
 import type { AnyRow, Row } from "../row.ts";
 import type { SubjectName } from "../subject.ts";
 import type { SubjectProcess } from "../subject-process.ts";
+import { DELAYED, RUN_COUNT, summaryOf, withDelay } from "../runs.ts";
 import { bestPeerOf } from "./load.ts";
+import { measureWithReplica } from "./replica.ts";
 
-const RUN_COUNT = 5;
 const CONCURRENCY = 64;
 const ROUND_MS = 300;
 /** Long enough for V8 to compile the hot code. */
 const WARM_UP_MS = 2000;
 const SEQUENTIAL_ROUND_COUNT = 15;
-const DELAY_MS = 1;
 
 /** How the subjects reach the servers. */
 interface Network {
@@ -24,22 +23,13 @@ interface Network {
 }
 
 export const measureHeadline: Part = async (bench) => {
-  const { nodes, proxies } = bench.rig;
+  const { nodes } = bench.rig;
   const direct = await measureOn({ suffix: "", urls: nodes.map(({ url }) => url), opCount: 150 }, bench);
-  const toxic = {
-    kind: "slow",
-    name: "delay",
-    direction: "reply",
-    latencyMs: DELAY_MS,
-    jitterMs: 0,
-  } as const;
-  for (const { proxyName } of nodes) await proxies.addToxic(proxyName, toxic);
-  try {
-    const urls = nodes.map(({ proxyUrl }) => proxyUrl);
-    return [...direct, ...(await measureOn({ suffix: `, ${DELAY_MS} ms delay`, urls, opCount: 30 }, bench))];
-  } finally {
-    for (const { proxyName } of nodes) await proxies.removeToxic(proxyName, toxic.name);
-  }
+  const urls = nodes.map(({ proxyUrl }) => proxyUrl);
+  const delayed = await withDelay(nodes, bench, () =>
+    measureOn({ suffix: DELAYED, urls, opCount: 30 }, bench),
+  );
+  return [...direct, ...delayed, ...(await measureWithReplica(bench))];
 };
 
 async function measureOn(network: Network, bench: Bench): Promise<readonly AnyRow[]> {
@@ -95,20 +85,4 @@ async function measureRun(
 
 function loadFor(durationMs: number) {
   return (subject: SubjectProcess) => subject.ask("load", { concurrency: CONCURRENCY, durationMs });
-}
-
-/** One row per figure: the medians of its runs, and the range of their ratios. */
-export function summaryOf(rows: readonly Row[]): readonly Row[] {
-  return [...new Set(rows.map(({ figure }) => figure))].map((figure) => {
-    const runs = rows.filter((row) => row.figure === figure);
-    const ratios = runs.map(({ ratio }) => ratio ?? Number.NaN);
-    const value = median(runs.map(({ baseline }) => baseline?.value ?? Number.NaN));
-    return {
-      figure,
-      ours: median(runs.map(({ ours }) => ours)),
-      baseline: { name: runs[0]?.baseline?.name ?? "", value },
-      ratio: median(ratios),
-      range: { least: Math.min(...ratios), most: Math.max(...ratios), runCount: runs.length },
-    };
-  });
 }

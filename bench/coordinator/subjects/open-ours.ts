@@ -1,15 +1,19 @@
 /** The coordinator as it is shipped. */
 import { Redis } from "ioredis";
 import { Redlock as DropIn } from "../../../src/drop-in.ts";
-import { Redlock } from "../../../src/index.ts";
+import { type NodeAddress, Redlock } from "../../../src/index.ts";
 import type { OurName, Retry, Subject } from "../subject.ts";
 
 const WAIT_MAX_MS = 60_000;
 const CONNECT_WAIT_MS = 5_000;
 const MAX_TTL_MS = 60_000;
 
-export async function openOurs(urls: readonly string[], retry: Retry, name: OurName): Promise<Subject> {
-  const redlock = new Redlock(urls, {
+export async function openOurs(
+  addresses: readonly NodeAddress[],
+  retry: Retry,
+  name: OurName,
+): Promise<Subject> {
+  const redlock = new Redlock(addresses, {
     // Each part starts on empty servers, so the first quarantine can be skipped.
     restartGuard: name === "ours" ? { maxTtlMs: MAX_TTL_MS, firstUse: "trust" } : "off",
     ...(retry === false ? {} : { retryBaseMs: 2 * retry.delayMs }),
