@@ -2,6 +2,7 @@
 import type { Redis } from "ioredis";
 import { type Ballot, type Facts, isReply, type Request, type Ruling, termsOf } from "../core/gate/ballot.ts";
 import type { Reading } from "../core/gate/promotions.ts";
+import type { ReadingTimes } from "../core/gate/replica-proof.ts";
 import type { SentinelView } from "../core/gate/sentinel-view.ts";
 import type { Replication, Server } from "../core/gate/server.ts";
 import type { VoteGate } from "../core/gate/vote-gate.ts";
@@ -13,18 +14,25 @@ import { RECORD_PROMOTION_SCRIPT } from "./scripts.ts";
 import type { SentinelWatch } from "./sentinel-watch.ts";
 import { failureText, isServerError, isTransientError, unknownReply } from "./server-errors.ts";
 import { replicationFrom } from "./server-info.ts";
-import { atEndOfTick } from "./writer.ts";
+import { type WireCommand, withText } from "./wire.ts";
+import { atEndOfTick, type CommandWriter } from "./writer.ts";
 
 const CLOSED = "the connection was closed";
 const MILLIS_PER_SECOND = 1000;
 /** The default of `repl-backlog-ttl`. */
 const BACKLOG_TTL_S = 3600;
 
+const READ_STATE = [withText({ name: "INFO", args: ["replication"] })];
+/** The quarantine is read last: it is written together with the ID, possibly between the two reads. */
+const READ_STATE_AND_KEYS = [
+  ...READ_STATE,
+  ...[REPLICATION_KEY, QUARANTINE_KEY].map((key) => withText({ name: "GET", args: [key] })),
+];
+
 interface FactFinderOptions {
   readonly client: Redis;
   readonly gate: VoteGate;
-  /** Writes the lock commands that are still buffered. */
-  readonly flush: () => void;
+  readonly writer: Pick<CommandWriter, "write" | "writeLast">;
   readonly nowMs: () => number;
   /** Reports each message once. */
   readonly warn: (message: string) => void;
@@ -40,7 +48,7 @@ interface Inquiry {
 export class FactFinder {
   readonly #options: FactFinderOptions;
   readonly #sentinels: SentinelWatch | undefined;
-  /** Shared by the commands of the current tick. */
+  /** Shared by the commands of the next write. */
   #nextReading: Promise<Reading | Error> | undefined;
   #nextReplicas: Promise<Replication> | undefined;
   /** The connection that is in use. */
@@ -85,7 +93,7 @@ export class FactFinder {
   }
 
   /**
-   * For a guarded vote, reads the replication state behind the commands of this tick.
+   * For a guarded vote, reads the replication state in the same write as its command, and behind it.
    * @returns the step that leads the ballot's reply through the gate.
    */
   inquire(ballot: Ballot): ConfirmReply {
@@ -101,10 +109,9 @@ export class FactFinder {
 
   #readBehind(server: Server, terms: GuardTerms): Promise<Reading | Error> {
     this.#nextReading ??= new Promise((resolve) => {
-      atEndOfTick(() => {
+      this.#options.writer.writeLast(() => {
         this.#nextReading = undefined;
-        this.#options.flush();
-        resolve(this.#read(server, terms).catch(errorFrom));
+        this.#read(server, terms).then(resolve, (failure: unknown) => resolve(errorFrom(failure)));
       });
     });
     return this.#nextReading;
@@ -118,30 +125,27 @@ export class FactFinder {
         if (isReply(ruling)) return ruling;
         // A further command would reach the server of the next connection.
         if (inquiry.facts.sentinels !== this.sentinels) throw new Error(CLOSED);
-        await this.#answer(ruling, inquiry);
+        if (ruling.kind === "read-replication") inquiry.facts.replication = readingOf(await inquiry.reading);
+        else await this.#answer(ruling, inquiry.facts);
       }
     } catch (failure) {
       return unknownReply(failureText(errorFrom(failure).message), { mayHaveRun: true });
     }
   }
 
-  async #answer(request: Request, { facts, reading }: Inquiry): Promise<void> {
+  async #answer(request: Request, facts: Facts): Promise<void> {
     if (request.kind === "record-promotion") facts.recorded = await this.#record(request);
     else if (request.kind === "read-replicas") facts.replicas = await this.#readReplicas();
-    else if (request.kind === "poll-sentinels") {
+    else {
       await this.#sentinels?.poll();
       facts.pollCount += 1;
-    } else {
-      const read = await reading;
-      if (read === undefined || read instanceof Error) throw read ?? new Error(CLOSED);
-      facts.replication = read;
     }
   }
 
   /** Reconnects if the master has become a replica. A READONLY reply causes that too, but only a write gets one. */
-  #noteRole(server: Server, replication: Replication, askedAtMs: number): void {
-    const { client, gate, nowMs } = this.#options;
-    const change = gate.noteRole(server, replication, { askedAtMs, nowMs: nowMs() });
+  #noteRole(server: Server, replication: Replication, times: ReadingTimes): void {
+    const { client, gate } = this.#options;
+    const change = gate.noteRole(server, replication, times);
     if (change === "demoted" && client instanceof ManagedClient) client.leaveReplica();
     this.#watchRole(server, replication);
   }
@@ -174,22 +178,19 @@ export class FactFinder {
     if (server === undefined) throw new Error(CLOSED);
     const askedAtMs = nowMs();
     const replication = replicationFrom(await client.call("INFO", "replication"));
-    this.#noteRole(server, replication, askedAtMs);
+    this.#noteRole(server, replication, { askedAtMs, nowMs: nowMs() });
     return replication;
   }
 
   async #read(server: Server, terms: GuardTerms): Promise<Reading> {
     const { runId = "" } = server;
-    const { client, gate, nowMs, warn } = this.#options;
+    const { gate, nowMs, warn } = this.#options;
     const askedAtMs = nowMs();
-    // The quarantine is read last: it is written together with the ID, possibly between the two reads.
-    const keys = gate.promotions.needsKeys(runId) ? [REPLICATION_KEY, QUARANTINE_KEY] : [];
-    const [info, recordedId, quarantine] = await Promise.all([
-      client.call("INFO", "replication").catch(ignoreRefusal),
-      ...keys.map((key) => client.get(key).catch(ignoreRefusal)),
-    ]);
+    const commands = gate.promotions.needsKeys(runId) ? READ_STATE_AND_KEYS : READ_STATE;
+    const [info, recordedId, quarantine] = await this.#askAll(commands);
     const replication = replicationFrom(info);
-    this.#noteRole(server, replication, askedAtMs);
+    const times = { askedAtMs, nowMs: nowMs() };
+    this.#noteRole(server, replication, times);
     const ttlS = gate.promotions.needsBacklogTtl(runId, replication) ? await this.#readBacklogTtlS() : 0;
     const answers = {
       runId,
@@ -199,7 +200,7 @@ export class FactFinder {
       quarantine,
       backlogTtlMs: ttlS * MILLIS_PER_SECOND,
     };
-    const reading = gate.promotions.note(answers, terms, nowMs());
+    const reading = gate.promotions.note(answers, terms, ttlS === 0 ? times.nowMs : nowMs());
     if (ttlS > 0 && reading.epoch.mayHidePromotion) {
       warn(
         `has a new replication ID, and its repl-backlog-ttl of ${String(ttlS)} s is too short to rule out a failback, ` +
@@ -207,6 +208,20 @@ export class FactFinder {
       );
     }
     return reading;
+  }
+
+  /** The answer to a command that the server refuses for good is `undefined`. */
+  #askAll(commands: readonly WireCommand[]): Promise<readonly (string | null | undefined)[]> {
+    return new Promise((resolve, reject) => {
+      const answers: (string | null | undefined)[] = [];
+      const onAnswer = (answer: unknown): void => {
+        answers.push(typeof answer === "string" || answer === null ? answer : undefined);
+        if (answers.length === commands.length) resolve(answers);
+      };
+      const onFailure = (failure: Error): void =>
+        isRefusal(failure) ? onAnswer(undefined) : reject(failure);
+      for (const command of commands) this.#options.writer.write(command, { onAnswer, onFailure });
+    });
   }
 
   async #readBacklogTtlS(): Promise<number> {
@@ -239,9 +254,18 @@ export class FactFinder {
   }
 }
 
-/** Swallows a lasting refusal, such as a missing ACL permission. */
+function readingOf(read: Reading | Error | undefined): Reading {
+  if (read === undefined || read instanceof Error) throw read ?? new Error(CLOSED);
+  return read;
+}
+
+/** Whether the failure is a lasting refusal, such as a missing ACL permission. */
+function isRefusal(failure: unknown): boolean {
+  return isServerError(failure) && !isTransientError(failure.message);
+}
+
 function ignoreRefusal(failure: unknown): undefined {
-  if (!isServerError(failure) || isTransientError(failure.message)) throw failure;
+  if (!isRefusal(failure)) throw failure;
   return undefined;
 }
 

@@ -5,11 +5,10 @@ import type { AcquireCommand, GuardCommand, GuardTerms, LockCommand, NodeReply }
 import type { Exchange } from "./exchange.ts";
 import type { ServerConnection } from "./handshake.ts";
 import { failureText, isServerError, isTransientError, unknownReply } from "./server-errors.ts";
-import { checkGuard, replyFromWire, unguarded, wireText } from "./wire.ts";
+import { checkGuard, replyFromWire, unguarded, withText } from "./wire.ts";
 import type { CommandWriter, Recipient } from "./writer.ts";
 
-const KEYS = { name: "MGET", args: [GUARD_KEY, QUARANTINE_KEY] } as const;
-const READ_GUARD = { ...KEYS, text: wireText(KEYS) };
+const READ_GUARD = withText({ name: "MGET", args: [GUARD_KEY, QUARANTINE_KEY] });
 
 /** A guard that was verified on a connection. */
 interface Finding {

@@ -131,7 +131,7 @@ export class RedisNode implements LockNode {
     this.#address = new AddressWatch(this.#client, opening.openClient);
     this.#checkDatabase = databaseCheckOf(opening, warn, nowMs);
     this.#gate = new VoteGate({ node: name, givenAs, wantsScripts, onContested: this.#onContested });
-    this.#facts = new FactFinder({ ...asked, gate: this.#gate, flush: this.#writer.flush, warn });
+    this.#facts = new FactFinder({ ...asked, gate: this.#gate, writer: this.#writer, warn });
     this.#admission = this.#openAdmission();
     if (opening.wantsWakeUps === true) {
       const releases = new ReleaseChannel({ openClient, warn });

@@ -33,37 +33,51 @@ export function runIdIn(fields: ReadonlyMap<string, string>): string | undefined
 
 /** Parses the reply to `INFO replication`. */
 export function replicationFrom(info: unknown): Replication {
-  const fields = infoFieldsFrom(info);
-  const isNonZero = (name: string): boolean => /[^0]/.test(fields.get(name) ?? "");
-  const isReplica = fields.get("role") === "slave";
-  // The field counts from 1: it is the first byte that the server did not copy.
-  const promotedFrom = {
-    id: fields.get("master_replid2") ?? "",
-    offset: Number(fields.get("second_repl_offset")) - 1,
-  };
+  const text = typeof info === "string" ? info : "";
+  const isReplica = fieldIn(text, "\nrole:") === "slave";
+  const formerId = fieldIn(text, "\nmaster_replid2:") ?? "";
   return {
-    id: fields.get("master_replid"),
-    offset: Number(fields.get("master_repl_offset") ?? Infinity),
-    promotedFrom: isNonZero("master_replid2") ? promotedFrom : undefined,
-    hasReplicas: isNonZero("repl_backlog_active") || isNonZero("connected_slaves"),
-    replicas: replicasIn(fields),
+    id: fieldIn(text, "\nmaster_replid:"),
+    offset: Number(fieldIn(text, "\nmaster_repl_offset:") ?? Infinity),
+    // The offset counts from 1: it is the first byte that the server did not copy.
+    promotedFrom: isNonZero(formerId)
+      ? { id: formerId, offset: Number(fieldIn(text, "\nsecond_repl_offset:")) - 1 }
+      : undefined,
+    hasReplicas:
+      isNonZero(fieldIn(text, "\nconnected_slaves:")) || isNonZero(fieldIn(text, "\nrepl_backlog_active:")),
+    replicas: replicasIn(text),
     isReplica,
-    isReadOnly: isReplica && fields.get("slave_read_only") === "1",
+    isReadOnly: isReplica && fieldIn(text, "\nslave_read_only:") === "1",
   };
+}
+
+/**
+ * Finds one field, which is much cheaper than `infoFieldsFrom`. Every vote on a master with a replica needs this.
+ * @param label the name between a line break and a colon.
+ */
+function fieldIn(text: string, label: string): string | undefined {
+  const at = text.indexOf(label);
+  if (at < 0 && !text.startsWith(label.slice(1))) return undefined;
+  const end = text.indexOf("\n", at + 1);
+  return text.slice(at + label.length, end < 0 ? undefined : end).trimEnd();
+}
+
+function isNonZero(value = ""): boolean {
+  return /[^0]/.test(value);
 }
 
 /**
  * Parses lines such as `slave0:ip=10.0.0.2,port=6379,state=online,offset=14,lag=0`. A backup with `redis-cli --rdb` is
  * listed with port 0. Nothing can promote it, so it is left out.
  */
-function replicasIn(fields: ReadonlyMap<string, string>): readonly Replica[] {
+function replicasIn(text: string): readonly Replica[] {
   const replicas: Replica[] = [];
   for (
-    let line = fields.get("slave0");
+    let line = fieldIn(text, "\nslave0:");
     line !== undefined;
-    line = fields.get(`slave${String(replicas.length)}`)
+    line = fieldIn(text, `\nslave${String(replicas.length)}:`)
   ) {
-    const [, address = line, state, lag] = /^(.*),state=(\w+),.*\blag=(-?\d+)/.exec(line) ?? [];
+    const [, address = line, state, lag] = /^(.*?),state=(\w+),.*\blag=(-?\d+)/.exec(line) ?? [];
     replicas.push({ address, isOnline: state === "online", lagS: Number(lag) });
   }
   return replicas.filter(({ address }) => !address.endsWith(",port=0"));

@@ -55,7 +55,7 @@ function rememberLatest<Input extends object, Output>(
 
 /** A Redis command with its arguments. */
 export interface WireCommand {
-  readonly name: "SET" | "EVAL" | "EXISTS" | "MGET" | "DELEX" | "DELIFEQ" | "PUBLISH";
+  readonly name: "SET" | "EVAL" | "EXISTS" | "GET" | "MGET" | "INFO" | "DELEX" | "DELIFEQ" | "PUBLISH";
   readonly args: readonly string[];
   /** The RESP encoding, if precomputed. */
   readonly text?: string;
@@ -204,6 +204,11 @@ export const wireText = rememberLatest(({ name, args }: WireCommand): string => 
   const bytes = args.map((arg) => Buffer.from(arg).toString("latin1"));
   return respText(name, bytes);
 });
+
+/** Adds the encoding to a command that is sent many times. */
+export function withText(command: WireCommand): WireCommand {
+  return { ...command, text: wireText(command) };
+}
 
 /** Joined, because each node's write would walk through the pieces of a concatenated string again. */
 function respText(name: string, args: readonly string[]): string {

@@ -11,7 +11,7 @@ import { nextRealTick, setRealImmediate } from "../runtime/real-timers.ts";
 import { answerAt, extendEach, haveSameGuard, isMergeableExtension, UNMERGED } from "./merged-extensions.ts";
 import { DELETE_SCRIPT, SCRIPT_GRANTED } from "./scripts.ts";
 import { isServerError } from "./server-errors.ts";
-import { type WireCommand, wireText } from "./wire.ts";
+import { type WireCommand, wireText, withText } from "./wire.ts";
 
 /** Compares each key with the value at its position in ARGV. Returns a `1` for each deleted key, and a `0` for others and repeats. */
 const DELETE_EACH_SCRIPT = `
@@ -61,6 +61,7 @@ export class CommandWriter {
   #waiting: QuickCommand[] = [];
   readonly #isBusy: () => boolean;
   #behind: { readonly command: WireCommand; readonly recipients: Recipient[] } | undefined;
+  #last: (() => void) | undefined;
   #text = "";
 
   /** @param isBusy whether many commands are under way. */
@@ -82,9 +83,14 @@ export class CommandWriter {
   }
 
   #add(command: QuickCommand): void {
-    // Deferred, so that continuations of settled promises join this write.
-    if (this.#waiting.length === 0) (this.#isBusy() ? afterArrivals : atEndOfTick)(this.flush);
+    this.#schedule();
     this.#waiting.push(command);
+  }
+
+  /** The write is deferred, so that continuations of settled promises join it. */
+  #schedule(): void {
+    if (this.#waiting.length === 0 && this.#last === undefined)
+      (this.#isBusy() ? afterArrivals : atEndOfTick)(this.flush);
   }
 
   /**
@@ -96,11 +102,19 @@ export class CommandWriter {
     this.#behind.recipients.push(recipient);
   }
 
+  /** Calls back just before the next write, so that the commands which the callback writes come last in it. */
+  writeLast(writeCommands: () => void): void {
+    this.#schedule();
+    this.#last = writeCommands;
+  }
+
   /** Writes the buffer now. Call it before closing the connection. */
   readonly flush = (): void => {
     const behind = this.#behind;
-    this.#behind = undefined;
+    const last = this.#last;
+    this.#behind = this.#last = undefined;
     if (behind !== undefined) this.write(behind.command, recipientForAll(behind.recipients));
+    last?.();
     const waiting = this.#merged(this.#waiting);
     this.#waiting = [];
     for (const command of waiting) this.#client.sendCommand(command, this.#collector);
@@ -188,7 +202,7 @@ function deleteEach(deletes: readonly WireCommand[]): WireCommand {
     return known.call;
   const argsAt = (index: number): string[] => deletes.map(({ args }) => args[index] ?? "");
   const args = [DELETE_EACH_SCRIPT, String(deletes.length), ...argsAt(2), ...argsAt(3)];
-  const call = { name: "EVAL", args, text: wireText({ name: "EVAL", args }) } as const;
+  const call = withText({ name: "EVAL", args });
   if (first !== undefined) encodedCalls.set(first, { deletes, call });
   return call;
 }
@@ -226,7 +240,9 @@ const LOWER_CASE: Readonly<Record<WireCommand["name"], string>> = {
   SET: "set",
   EVAL: "eval",
   EXISTS: "exists",
+  GET: "get",
   MGET: "mget",
+  INFO: "info",
   DELEX: "delex",
   DELIFEQ: "delifeq",
   PUBLISH: "publish",
@@ -282,7 +298,7 @@ function mergeKindOf(script: WireCommand): QuickCommand["mergesAs"] {
 
 /** Prefixes the command's keys or channel. */
 function withKeyPrefix(command: WireCommand, prefix: string): WireCommand {
-  if (prefix === "") return command;
+  if (prefix === "" || command.name === "INFO") return command;
   const { name, args } = command;
   const [firstKey, keyCount] =
     name === "EVAL" ? [2, Number(args[1])] : [0, name === "MGET" ? args.length : 1];

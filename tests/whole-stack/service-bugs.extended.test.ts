@@ -21,6 +21,7 @@ const REACHES: Readonly<Record<string, (plan: RunPlan) => boolean>> = {
   "blocked-caller-gets-no-time": (plan) => hasFault(plan, "delaysWrites"),
   "new-epoch-is-ignored": ({ faults }) => faults.filter(({ fault }) => fault.kind === "fail-over").length > 1,
   "returned-replica-vouches": (plan) => hasFault(plan, "revertsAfterMs"),
+  "group-never-shrinks": (plan) => hasFault(plan, "overlaps"),
   "list-is-the-whole-group": ({ deployment }) => deployment?.sentinelList === "one-name",
   [RARE]: (plan) =>
     hasFault(plan, "areReplaced") && plan.workers.some(({ client }) => client?.startUp === "late"),
