@@ -107,13 +107,9 @@ export class Redlock implements AsyncDisposable {
   constructor(members: Iterable<LockNode | NodeAddress>, options: RedlockOptions = {}) {
     const nodes = membersFrom(members);
     try {
-      const roundTripMs = (): number =>
-        nodes.reduce((most, node) => Math.max(most, node.roundTripMs ?? 0), 0);
-      this.#rules = this.#withSurvey({
-        ...rulesFrom(nodes, options),
-        roundTripMs,
-        blockingDeletes: new Set(),
-      });
+      const roundTripMs = (): number => longestRoundTripMs(nodes);
+      const state = { roundTripMs, blockingDeletes: new Set<() => boolean>() };
+      this.#rules = this.#withSurvey({ ...rulesFrom(nodes, options), ...state });
     } catch (error) {
       for (const node of nodes) void node.close();
       throw error;
@@ -537,4 +533,8 @@ export class Redlock implements AsyncDisposable {
     await this.#driver.close(closedError(), nodeTimeoutMs, () => [...blockingDeletes].some((test) => test()));
     await Promise.all(this.#nodes.map((node) => node.close()));
   }
+}
+
+function longestRoundTripMs(nodes: readonly LockNode[]): number {
+  return nodes.reduce((most, node) => Math.max(most, node.roundTripMs ?? 0), 0);
 }

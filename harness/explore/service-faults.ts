@@ -288,11 +288,13 @@ const overlappingRollout: Incident = (service) => {
     () => [{ atMs: 0, fault: FAULTS.replication(service) }],
     () => [{ atMs: 0, fault: FAULTS.failover(service) }],
     partition,
+    lostPod,
+    lostPod,
   );
   return [
     { atMs: 0, fault: overlap() },
     { atMs: 3_000, fault: random.below(4) === 0 ? overlap() : replace(oneOf(random, allSentinels(service))) },
-    ...last(service).map(({ atMs, fault }) => ({ atMs: 6_000 + atMs, fault })),
+    ...last(service).map(({ atMs, fault }) => ({ atMs: 9_000 + atMs, fault })),
   ];
 };
 
