@@ -1,4 +1,4 @@
-// The import rules of ARCHITECTURE.md. tests/repository/architecture.test.ts checks that each of them fires.
+// The import rules of ARCHITECTURE.md. tests/repository/architecture.extended.test.ts checks that each of them fires.
 
 const TEST_FILE = "[.](test|fixture)[.]ts$";
 const WORLD_FOLDERS =
@@ -39,8 +39,11 @@ const LAYERS = [
   "testkit",
   "cli",
 ];
-/** The same for harness/backends/; the other backends import no sibling but `real`. */
-const OTHER_BACKEND = { path: "^harness/backends/[^/]+/", pathNot: "^harness/backends/($1|real)/" };
+/** The same for harness/execution/backends/; the other backends import no sibling but `real`. */
+const OTHER_BACKEND = {
+  path: "^harness/execution/backends/[^/]+/",
+  pathNot: "^harness/execution/backends/($1|real)/",
+};
 
 /** A rule for shipped code: tests beside the code may import what they like. */
 function forbid(name, comment, from, to) {
@@ -129,13 +132,13 @@ module.exports = {
     forbid(
       "backends-are-independent",
       "Backends share code through backends/real only.",
-      { path: "^harness/backends/([^/]+)/" },
+      { path: "^harness/execution/backends/([^/]+)/" },
       OTHER_BACKEND,
     ),
     forbid(
       "real-runs-know-systems-by-interface",
       "Adding a system must not change these backends.",
-      { path: "^harness/backends/(real|local|docker)/" },
+      { path: "^harness/execution/backends/(real|local|docker)/" },
       {
         path: [
           "^harness/(systems/[^/]+|clients/(coordinator|strategies|mutants))/",
@@ -147,8 +150,8 @@ module.exports = {
     forbid(
       "systems-do-not-import-the-registry",
       "The registry imports the systems.",
-      { path: "^harness/systems/[^/]+/" },
-      { path: "^harness/systems/registry[.]ts$" },
+      { path: "^harness/execution/systems/[^/]+/" },
+      { path: "^harness/execution/systems/registry[.]ts$" },
     ),
     forbid(
       "src-has-two-entries",

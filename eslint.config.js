@@ -12,7 +12,7 @@ const DETERMINISTIC = [
   "src/core/**/*.ts",
   "src/ports/**/*.ts",
   "harness/{model,evidence,verdict,explore,report}/**/*.ts",
-  "harness/simulation/{engine,redis}/**/*.ts",
+  "harness/execution/simulation/{engine,redis}/**/*.ts",
   "scenarios/**/*.ts",
 ];
 
@@ -71,7 +71,7 @@ const AWAY_FROM_THE_WORLD = [
 ];
 
 export default defineConfig(
-  // The example is a project of its own: tests/package/resilience-suite.test.ts checks its types where it is installed.
+  // The example is a project of its own: tests/package/resilience-suite.extended.test.ts checks its types where it is installed.
   globalIgnores([
     "**/dist/",
     "node_modules/",
@@ -183,10 +183,10 @@ export default defineConfig(
   {
     name: "code that uses or tests deprecated names",
     files: [
-      "harness/clients/coordinator/compatible-entries.ts",
+      "harness/execution/clients/coordinator/compatible-entries.ts",
       "src/options.test.ts",
       "tests/coordinator/deprecated-names.test.ts",
-      "tests/peers/redlock-5.test.ts",
+      "tests/peers/redlock-5.extended.test.ts",
     ],
     rules: { "@typescript-eslint/no-deprecated": "off" },
   },

@@ -32,7 +32,7 @@ const reportFile =
 /** These also run on Valkey. CI runs the whole core suite on Redis 8.8. */
 const SERVER_COMPATIBILITY_TESTS = [
   "tests/coordinator/{coordinator,undo}.test.ts",
-  "tests/contract/{redis-node,resp-front,simulated-node}.test.ts",
+  "tests/execution/contract/{redis-node,resp-front,simulated-node}.test.ts",
 ];
 
 /** These replace the machine's clock, which the module reads once when it loads. */
@@ -53,7 +53,7 @@ const PACKED_LAB_TESTS = ["tests/package/{laboratory,resilience-suite,tutorial.e
  * These run last, one at a time. The catalogue needs a verdict from each of its runs, and on a saturated machine some
  * would be inconclusive. The test of stalls saturates the machine on purpose.
  */
-const SERIAL_TESTS = ["tests/e2e/catalogue.test.ts", "tests/local/stalls.test.ts"];
+const SERIAL_TESTS = ["tests/e2e/catalogue.extended.test.ts", "tests/execution/local/stalls.test.ts"];
 
 /** Generous limits: they only delay a failure, and a busy machine must not cause one. */
 const LIMITS = { expect: { poll: { timeout: 60_000 } }, testTimeout: 240_000, hookTimeout: 120_000 };

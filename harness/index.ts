@@ -2,9 +2,9 @@
 export {
   createExternalBackend,
   type ExternalBackendOptions,
-} from "./backends/external/external-backend.ts";
-export { createLocalBackend } from "./backends/local/local-backend.ts";
-export { createSimulatedBackend } from "./simulation/whole-stack/whole-stack.ts";
+} from "./execution/backends/external/external-backend.ts";
+export { createLocalBackend } from "./execution/backends/local/local-backend.ts";
+export { createSimulatedBackend } from "./execution/simulation/whole-stack/whole-stack.ts";
 export type {
   Backend,
   /** @deprecated Use `RunContext`. */
@@ -13,7 +13,7 @@ export type {
   /** @deprecated Use `CompletedRun`. */
   CompletedRun as PlayedRun,
   CompletedRun,
-} from "./backends/backend.ts";
+} from "./execution/backends/backend.ts";
 export { ALL_CHECKERS } from "./verdict/all-checkers.ts";
 export { CHECKER_NAMES, type CheckerId, type CheckerName } from "./model/checker-name.ts";
 export type { Evidence, Verdict } from "./verdict/checker.ts";
@@ -64,5 +64,5 @@ export type {
   /** @deprecated Use `WorkerUnderTest`. */
   WorkerUnderTest as WorkerOnTrial,
   WorkerUnderTest,
-} from "./clients/lock-under-test.ts";
+} from "./execution/clients/lock-under-test.ts";
 export type { WorkerPlan } from "./model/workload/worker-plan.ts";

@@ -17,10 +17,10 @@ const ENTRIES = [
   "harness/testkit/fast-check.ts",
   "harness/cli/main.ts",
   "harness/cli/process-context.ts",
-  "harness/backends/real/worker/worker-main.ts",
-  "harness/simulation/whole-stack/thread-main.ts",
-  "harness/host/explore-thread.ts",
-  "harness/host/exhaustive-thread.ts",
+  "harness/execution/backends/real/worker/worker-main.ts",
+  "harness/execution/simulation/whole-stack/thread-main.ts",
+  "harness/modes/explore/threads/explore-thread.ts",
+  "harness/modes/explore/threads/exhaustive-thread.ts",
 ];
 
 /** These are slow to load, and the lab gives none of their objects to a user's code. */

@@ -11,12 +11,12 @@ readonly TOXIPROXY_IMAGE_NAME=redlock-lab/toxiproxy:stand-in
 readonly POSTGRES_IMAGE_NAME=redlock-lab/postgres:stand-in
 readonly ETCD_IMAGE_NAME=redlock-lab/etcd:stand-in
 readonly ZOOKEEPER_IMAGE_NAME=redlock-lab/zookeeper:stand-in
-# Both are repeated in harness/infra/docker/clock-shim.ts.
+# Both are repeated in harness/execution/infra/docker/clock-shim.ts.
 readonly SHIM_PATH=/usr/lib/redlock-lab/clock-shim.so
 readonly SHIM_LABEL=redlock-lab.clock-shim
 
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
-shim_source=$here/../harness/infra/clock/clock-shim.c
+shim_source=$here/../harness/execution/infra/clock/clock-shim.c
 cache=${XDG_CACHE_HOME:-${HOME:-}/.cache}/redlock-lab
 PATH=$PATH:$cache/servers/docker
 

@@ -1,5 +1,5 @@
 /** Validates a caller's arguments, and describes them in errors without revealing passwords. */
-import { GUARD_KEYS } from "./core/guard-record.ts";
+import { GUARD_KEYS } from "./core/guard/guard-record.ts";
 import { misuse } from "./errors.ts";
 import { resourcesOf, type Target } from "./ports/command.ts";
 

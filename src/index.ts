@@ -10,7 +10,7 @@ export type {
 } from "./diagnostics/events.ts";
 export type { Finding, FindingCode } from "./diagnostics/findings.ts";
 export type { HeldKey, HeldKeys, Inspection } from "./diagnostics/inspection.ts";
-export type { Reconfiguration } from "./diagnostics/reconfigure.ts";
+export type { Reconfiguration } from "./operations/reconfigure.ts";
 export { RedlockError, type RedlockErrorCode, type RedlockErrorJson } from "./errors.ts";
 export {
   createEtcdTokens,
@@ -62,6 +62,6 @@ export type {
   SentinelAddress,
   HostAndPort,
   NatMap,
-} from "./redis/endpoint.ts";
+} from "./redis/address/endpoint.ts";
 export { Redlock } from "./redlock.ts";
 export type { LockBody } from "./using.ts";

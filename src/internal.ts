@@ -11,15 +11,15 @@ export {
   recordFromText,
   recordText,
   termsText,
-} from "./core/guard-record.ts";
+} from "./core/guard/guard-record.ts";
 export { Lease } from "./core/lease.ts";
-export { acquireQueued, releaseQueued } from "./core/queueing.ts";
+export { acquireQueued, releaseQueued } from "./core/queue/queueing.ts";
 export { type Held, release, type ReleaseOutcome } from "./core/release.ts";
 export { Round } from "./core/round.ts";
 export { backoffMs, majorityOf, deadlineOf, type Rules } from "./core/rules.ts";
 export { SuspendWatch } from "./core/suspend-watch.ts";
 export { undo } from "./core/undo.ts";
-export { Waiters } from "./core/waiters.ts";
+export { Waiters } from "./core/queue/waiters.ts";
 export { checkNodes } from "./diagnostics/findings.ts";
 export { RedlockError } from "./errors.ts";
 export { codeOfExtension } from "./failures.ts";
@@ -55,8 +55,8 @@ export type {
   MonotonicClock,
 } from "./ports/effect.ts";
 export type { NodeFacts, LockNode } from "./ports/node.ts";
-export { ReconnectPauses, CONNECTION_OPTIONS } from "./redis/connection-policy.ts";
-export { endpointFromEntry, readAddress } from "./redis/parse-endpoint.ts";
+export { ReconnectPauses, CONNECTION_OPTIONS } from "./redis/connection/connection-policy.ts";
+export { endpointFromEntry, readAddress } from "./redis/address/parse-endpoint.ts";
 export {
   SCRIPT_FOREIGN,
   SCRIPT_GRANTED,
@@ -64,14 +64,14 @@ export {
   SCRIPT_MISMATCHED,
   SCRIPT_MISSING,
   SCRIPT_QUARANTINED,
-} from "./redis/scripts.ts";
+} from "./redis/commands/scripts.ts";
 export { factsFromAnswers } from "./redis/server-info.ts";
-export { replyFromWire } from "./redis/wire.ts";
+export { replyFromWire } from "./redis/commands/wire.ts";
 export { Driver, type World } from "./runtime/driver.ts";
 export { ValiditySignal } from "./validity-signal.ts";
 
 interface Runtime {
-  readonly openClient: typeof import("./redis/client.ts").openClient;
+  readonly openClient: typeof import("./redis/connection/client.ts").openClient;
   readonly RedisNode: typeof import("./redis/redis-node.ts").RedisNode;
   readonly systemClock: typeof import("./runtime/system.ts").systemClock;
   readonly systemWorld: typeof import("./runtime/system.ts").systemWorld;
@@ -79,7 +79,7 @@ interface Runtime {
 
 /** Loads the parts that need ioredis or Node.js. They are not exported statically, so that the simulator avoids them. */
 export async function loadRuntime(): Promise<Runtime> {
-  const { openClient } = await import("./redis/client.ts");
+  const { openClient } = await import("./redis/connection/client.ts");
   const { RedisNode } = await import("./redis/redis-node.ts");
   const { systemClock, systemWorld } = await import("./runtime/system.ts");
   return { openClient, RedisNode, systemClock, systemWorld };

@@ -2,11 +2,11 @@
 import { type Resources, targetText } from "./arguments.ts";
 import { CROWD_COUNT, extend, type ExtendOutcome, renew } from "./core/extend.ts";
 import type { Ending } from "./core/lease.ts";
-import { type QueuedGrant, leave, releaseQueued } from "./core/queueing.ts";
+import { type QueuedGrant, leave, releaseQueued } from "./core/queue/queueing.ts";
 import type { Held } from "./core/release.ts";
 import type { Rules } from "./core/rules.ts";
 import { transferOf } from "./core/transfer.ts";
-import type { Waiters } from "./core/waiters.ts";
+import type { Waiters } from "./core/queue/waiters.ts";
 import {
   type Extension,
   observeExtension,

@@ -1,6 +1,6 @@
 /** The options of the coordinator and its methods, with defaults and validation. */
 import { assertKnownOptions, propertyOf, shown } from "./arguments.ts";
-import { MembershipConflicts, membershipOf } from "./core/guard-record.ts";
+import { MembershipConflicts, membershipOf } from "./core/guard/guard-record.ts";
 import { LABEL_MAX_LENGTH } from "./core/owner-value.ts";
 import { driftAllowanceMs, majorityOf, type Rules } from "./core/rules.ts";
 import { misuse } from "./errors.ts";

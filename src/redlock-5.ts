@@ -15,8 +15,8 @@ export {
   type RedlockAbortSignal,
   /** @deprecated Use the main entry, or `/drop-in` for the API of redlock 5. */
   ResourceLockedError,
-} from "./compat/redlock.ts";
+} from "./compat/redlock-5/redlock.ts";
 export type {
   /** @deprecated Use the main entry, or `/drop-in` for the API of redlock 5. */
   Settings,
-} from "./compat/settings.ts";
+} from "./compat/redlock-5/settings.ts";

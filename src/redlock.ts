@@ -1,13 +1,13 @@
 /** The coordinator's public class. */
 import { resourceFrom, type Resources, targetFrom, targetText } from "./arguments.ts";
 import type { AcquireRequest, Attempt } from "./core/acquire.ts";
-import { quarantineMsOf } from "./core/guard-record.ts";
-import { acquireQueued, type QueuedOutcome } from "./core/queueing.ts";
+import { quarantineMsOf } from "./core/guard/guard-record.ts";
+import { acquireQueued, type QueuedOutcome } from "./core/queue/queueing.ts";
 import { awaitQuorum, trustFirstUse } from "./core/readiness.ts";
 import type { Rules } from "./core/rules.ts";
 import { releaseTransfer, resume, type ResumeOutcome } from "./core/transfer.ts";
-import { Turns } from "./core/turns.ts";
-import { Waiters } from "./core/waiters.ts";
+import { Turns } from "./core/queue/turns.ts";
+import { Waiters } from "./core/queue/waiters.ts";
 import { DataWarning, explainContention } from "./diagnostics/contention.ts";
 import {
   observeAcquire,
@@ -20,9 +20,9 @@ import {
 import { type Finding, sentinelListFinding } from "./diagnostics/findings.ts";
 import { guardFindings } from "./diagnostics/guard-findings.ts";
 import { type Inspection, inspectionFrom, inspectNodes } from "./diagnostics/inspection.ts";
-import { MasterWait } from "./diagnostics/master-wait.ts";
-import { type Reconfiguration, reconfigure } from "./diagnostics/reconfigure.ts";
-import { StartUpProbe } from "./diagnostics/start-up-probe.ts";
+import { MasterWait } from "./operations/master-wait.ts";
+import { type Reconfiguration, reconfigure } from "./operations/reconfigure.ts";
+import { StartUpProbe } from "./operations/start-up-probe.ts";
 import { WaitWarning } from "./diagnostics/wait-warning.ts";
 import { misuse, RedlockError } from "./errors.ts";
 import { abortedError, acquireError, closedError, notReadyError } from "./failures.ts";
@@ -57,7 +57,7 @@ import type { GuardVerdict, Target } from "./ports/command.ts";
 import type { Procedure } from "./ports/effect.ts";
 import type { LockNode, Seats } from "./ports/node.ts";
 import { membersFrom } from "./redis/create-nodes.ts";
-import type { NodeAddress } from "./redis/endpoint.ts";
+import type { NodeAddress } from "./redis/address/endpoint.ts";
 import { Driver, type World } from "./runtime/driver.ts";
 import { KeyWatcher } from "./runtime/key-watcher.ts";
 import { ReleaseListener } from "./runtime/release-listener.ts";

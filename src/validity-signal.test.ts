@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import { Redlock as DropIn } from "./compat/drop-in/redlock.ts";
-import { Redlock as Redlock5 } from "./compat/redlock.ts";
+import { Redlock as Redlock5 } from "./compat/redlock-5/redlock.ts";
 import { createMemoryNodes } from "./memory-nodes.ts";
 import { Redlock } from "./redlock.ts";
 

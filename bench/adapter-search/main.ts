@@ -3,8 +3,8 @@ import { spawnSync } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
 import { availableParallelism, loadavg, tmpdir } from "node:os";
 import { join } from "node:path";
-import { EXPLORE_REPORT, findingsIn } from "../../harness/cli/explore/explore-report.ts";
-import { packageRoot } from "../../harness/infra/paths.ts";
+import { EXPLORE_REPORT, findingsIn } from "../../harness/modes/explore/output/explore-report.ts";
+import { packageRoot } from "../../harness/execution/infra/paths.ts";
 import { markdownTable } from "../../harness/report/table.ts";
 import { buildAdapter } from "../scorecard/adapters.ts";
 

@@ -1,6 +1,6 @@
 /** How many commands the servers have carried out, those within scripts included. */
-import { askRedis } from "../../harness/infra/resp/ask-redis.ts";
-import { respText } from "../../harness/infra/resp/resp-reader.ts";
+import { askRedis } from "../../harness/execution/infra/resp/ask-redis.ts";
+import { respText } from "../../harness/execution/infra/resp/resp-reader.ts";
 import type { Rig } from "../rig/rig.ts";
 
 const ANSWER_LIMIT_MS = 2000;

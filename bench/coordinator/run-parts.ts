@@ -1,5 +1,5 @@
 /** Measures one part after the other; what fails in one of them is a row, and the others go on. */
-import { askRedis } from "../../harness/infra/resp/ask-redis.ts";
+import { askRedis } from "../../harness/execution/infra/resp/ask-redis.ts";
 import { openRig, type Rig } from "../rig/rig.ts";
 import type { Bench, Part } from "./part.ts";
 import type { AnyRow, FailedRow } from "./row.ts";

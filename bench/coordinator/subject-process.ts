@@ -1,6 +1,6 @@
 /** The parent's side of a subject's process. */
 import { type ChildProcess, fork } from "node:child_process";
-import { compiledFile } from "../../harness/infra/paths.ts";
+import { compiledFile } from "../../harness/execution/infra/paths.ts";
 import type { SubjectName } from "./subject.ts";
 import type { SubjectSpec } from "./subjects/open-subject.ts";
 import { type Answer, CRASHED_ID, type Question, type TaskKind, type Tasks } from "./tasks/task.ts";

@@ -1,5 +1,5 @@
 /** `npm run bench:bugs`: searches for each planted bug of a file. The method is in docs/internals/simulation.md. */
-import { packageFile } from "../../harness/infra/paths.ts";
+import { packageFile } from "../../harness/execution/infra/paths.ts";
 import { textTable } from "../../harness/report/table.ts";
 import { MutantRunner } from "./mutant-runner.ts";
 import { type Mutant, plantBugs } from "./mutants.ts";

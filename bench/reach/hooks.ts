@@ -1,6 +1,6 @@
 /** Runs in the simulation thread: loads instrumented sources, switches mutants, and reports coverage and memory. */
 import { getEnvironmentData } from "node:worker_threads";
-import type { Lua } from "../../harness/simulation/redis/resp/lua.ts";
+import type { Lua } from "../../harness/execution/simulation/redis/resp/lua.ts";
 import { ACTIVE, COVERED, HITS_MAX, INSTRUMENTATION, type Instrumentation } from "./instrumented-stack.ts";
 
 // eslint-disable-next-line @typescript-eslint/no-unsafe-type-assertion -- openStack sets it.

@@ -1,8 +1,8 @@
 /** A whole-stack simulator that runs rewritten copies of the coordinator's compiled files. */
 import { readdirSync, readFileSync } from "node:fs";
 import { setEnvironmentData } from "node:worker_threads";
-import { WholeStack } from "../../harness/simulation/whole-stack/whole-stack.ts";
-import { compiledFile, packageFile } from "../../harness/infra/paths.ts";
+import { WholeStack } from "../../harness/execution/simulation/whole-stack/whole-stack.ts";
+import { compiledFile, packageFile } from "../../harness/execution/infra/paths.ts";
 
 export const INSTRUMENTATION = "instrumentation";
 

@@ -2,8 +2,8 @@
 import istanbul, { type CoverageMapData, type FileCoverage } from "istanbul-lib-coverage";
 import { createInstrumenter } from "istanbul-lib-instrument";
 import { z } from "zod";
-import type { WholeStack } from "../../harness/simulation/whole-stack/whole-stack.ts";
-import { checkHistory } from "../../harness/explore/check-schedule.ts";
+import type { WholeStack } from "../../harness/execution/simulation/whole-stack/whole-stack.ts";
+import { checkHistory } from "../../harness/modes/explore/check-schedule.ts";
 import { textTable } from "../../harness/report/table.ts";
 import { coordinatorFiles, openStack } from "./instrumented-stack.ts";
 import { benchCommand, count, print, scheduleAt, share } from "./options.ts";

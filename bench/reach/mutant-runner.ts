@@ -1,7 +1,7 @@
 /** Runs schedules with chosen mutants switched on. */
-import type { WholeStack } from "../../harness/simulation/whole-stack/whole-stack.ts";
+import type { WholeStack } from "../../harness/execution/simulation/whole-stack/whole-stack.ts";
 import { findAbort } from "../../harness/verdict/liveness/settling.ts";
-import { type CheckedSchedule, checkHistory } from "../../harness/explore/check-schedule.ts";
+import { type CheckedSchedule, checkHistory } from "../../harness/modes/explore/check-schedule.ts";
 import type { RunPlan } from "../../harness/model/plan/run-plan.ts";
 import { ACTIVE, COVERED, HITS_MAX, openStack } from "./instrumented-stack.ts";
 import type { Mutant, MutantSet } from "./mutants.ts";

@@ -4,8 +4,8 @@ import { readFileSync } from "node:fs";
 import { Instrumenter } from "@stryker-mutator/instrumenter";
 import ts from "typescript";
 import { z } from "zod";
-import { packageFile } from "../../harness/infra/paths.ts";
-import * as scripts from "../../src/redis/scripts.ts";
+import { packageFile } from "../../harness/execution/infra/paths.ts";
+import * as scripts from "../../src/redis/commands/scripts.ts";
 import { type CompiledFile, coordinatorFiles, type LuaEdit } from "./instrumented-stack.ts";
 
 export interface Mutant {

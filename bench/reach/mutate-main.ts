@@ -2,7 +2,7 @@
 import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
 import { z } from "zod";
-import { packageFile } from "../../harness/infra/paths.ts";
+import { packageFile } from "../../harness/execution/infra/paths.ts";
 import type { RunPlan } from "../../harness/model/plan/run-plan.ts";
 import { RandomStream } from "../../harness/model/random-stream.ts";
 import { MutantRunner } from "./mutant-runner.ts";

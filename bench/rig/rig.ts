@@ -3,13 +3,17 @@ import { randomUUID } from "node:crypto";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { reservePorts } from "../../harness/infra/port-reservation.ts";
-import { findRedisServer, findToxiproxyServer, requireProgram } from "../../harness/infra/programs.ts";
-import type { ToxiproxyClient } from "../../harness/infra/proxy/toxiproxy-client.ts";
-import { ToxiproxyServer } from "../../harness/infra/proxy/toxiproxy-server.ts";
-import { Supervisor } from "../../harness/infra/supervisor/supervisor.ts";
-import { RedisProcess } from "../../harness/systems/redis/server/redis-process.ts";
-import type { RedisSpec } from "../../harness/systems/redis/server/redis-server.ts";
+import { reservePorts } from "../../harness/execution/infra/port-reservation.ts";
+import {
+  findRedisServer,
+  findToxiproxyServer,
+  requireProgram,
+} from "../../harness/execution/infra/programs.ts";
+import type { ToxiproxyClient } from "../../harness/execution/infra/proxy/toxiproxy-client.ts";
+import { ToxiproxyServer } from "../../harness/execution/infra/proxy/toxiproxy-server.ts";
+import { Supervisor } from "../../harness/execution/infra/supervisor/supervisor.ts";
+import { RedisProcess } from "../../harness/execution/systems/redis/server/redis-process.ts";
+import type { RedisSpec } from "../../harness/execution/systems/redis/server/redis-server.ts";
 
 export interface RigNode {
   readonly server: RedisProcess;

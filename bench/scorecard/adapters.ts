@@ -2,7 +2,7 @@
 import { execFile } from "node:child_process";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { cacheFolder, packageFile } from "../../harness/infra/paths.ts";
+import { cacheFolder, packageFile } from "../../harness/execution/infra/paths.ts";
 
 const FOLDER = "examples/adapters";
 const BUILD_LIMIT_MS = 600_000;

@@ -5,7 +5,7 @@ import { availableParallelism } from "node:os";
 import { dirname, join } from "node:path";
 import { Command } from "commander";
 import pLimit from "p-limit";
-import { packageRoot, packageVersion } from "../../harness/infra/paths.ts";
+import { packageRoot, packageVersion } from "../../harness/execution/infra/paths.ts";
 import { EXIT_CODES } from "../../harness/report/exit-code.ts";
 import { jsonText } from "../../harness/report/text.ts";
 import { openQuestions, scorecardPage } from "./page.ts";

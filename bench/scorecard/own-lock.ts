@@ -1,5 +1,5 @@
 /** Our coordinator as a `--strategy` module, so that it runs the same timelines as the other libraries. */
-import type { CreateLock } from "../../harness/clients/lock-under-test.ts";
+import type { CreateLock } from "../../harness/execution/clients/lock-under-test.ts";
 import { createNodes, type Lock, Redlock } from "../../src/index.ts";
 import { TTL_MS } from "./suite.ts";
 

@@ -2,7 +2,7 @@
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { z } from "zod";
-import { readStoredRun } from "../../harness/cli/stored-results.ts";
+import { readStoredRun } from "../../harness/report/results/stored-results.ts";
 import { RUN_FILES } from "../../harness/verdict/run-result.ts";
 import { conditionOf } from "./condition.ts";
 

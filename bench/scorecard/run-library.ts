@@ -6,7 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { promisify } from "node:util";
-import { packageFile, packageRoot } from "../../harness/infra/paths.ts";
+import { packageFile, packageRoot } from "../../harness/execution/infra/paths.ts";
 import { EXIT_CODES } from "../../harness/report/exit-code.ts";
 import { ADAPTERS, buildAdapter } from "./adapters.ts";
 import { HELD_OUT_SET, type Pair, PAIRS, TUNING_SET } from "./corpus.ts";

@@ -1,6 +1,6 @@
 /** Measures the time to find one overlap among many holds, in an interval table and in a full history. */
 import { median } from "../../harness/model/quantile.ts";
-import { simulate } from "../../harness/simulation/engine/simulated-run.ts";
+import { simulate } from "../../harness/execution/simulation/engine/simulated-run.ts";
 import {
   emptyIntervalTable,
   findOverlappingRows,

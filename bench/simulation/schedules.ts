@@ -1,10 +1,13 @@
 /** Measures schedule throughput against the bare loop, memory growth and shrinking time. */
 import { median } from "../../harness/model/quantile.ts";
-import { simulate } from "../../harness/simulation/engine/simulated-run.ts";
+import { simulate } from "../../harness/execution/simulation/engine/simulated-run.ts";
 import type { Allowance } from "../../harness/model/plan/allowance.ts";
-import { checkSchedule } from "../../harness/explore/check-schedule.ts";
-import { type Counterexample, counterexampleFrom } from "../../harness/explore/counterexample.ts";
-import { generateSchedule } from "../../harness/explore/generate-schedule.ts";
+import { checkSchedule } from "../../harness/modes/explore/check-schedule.ts";
+import {
+  type Counterexample,
+  counterexampleFrom,
+} from "../../harness/modes/explore/shrinking/counterexample.ts";
+import { generateSchedule } from "../../harness/modes/explore/schedules/generate-schedule.ts";
 import { ALL_CHECKERS } from "../../harness/verdict/all-checkers.ts";
 import { runBareLoop } from "./bare-loop.ts";
 import { secondsOf } from "./measure.ts";

@@ -1,7 +1,7 @@
 /** Detects leaked keys, leaked connections and heap growth. */
 import { setTimeout as delay } from "node:timers/promises";
-import { askRedis } from "../../harness/infra/resp/ask-redis.ts";
-import { respText, type RespValue } from "../../harness/infra/resp/resp-reader.ts";
+import { askRedis } from "../../harness/execution/infra/resp/ask-redis.ts";
+import { respText, type RespValue } from "../../harness/execution/infra/resp/resp-reader.ts";
 import type { Rig } from "../rig/rig.ts";
 
 /** Deletes for an unreachable node are retried at least every two seconds. */

@@ -1,7 +1,7 @@
 /** Injects and heals random faults on single nodes. */
 import { setTimeout as delay } from "node:timers/promises";
 import type { RandomStream } from "../../harness/model/random-stream.ts";
-import { askRedis } from "../../harness/infra/resp/ask-redis.ts";
+import { askRedis } from "../../harness/execution/infra/resp/ask-redis.ts";
 import type { Rig, RigNode } from "../rig/rig.ts";
 
 interface NodeFault {

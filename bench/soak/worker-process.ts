@@ -1,6 +1,6 @@
 /** The parent's side of a worker. */
 import { type ChildProcess, fork } from "node:child_process";
-import { compiledFile } from "../../harness/infra/paths.ts";
+import { compiledFile } from "../../harness/execution/infra/paths.ts";
 import type { Ended, Command, Rest, WorkerMessage, WorkerSpec } from "./messages.ts";
 
 const ENTRY = "bench/soak/worker-main.ts";

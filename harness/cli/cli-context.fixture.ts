@@ -1,11 +1,11 @@
 /** A CLI context for tests that records output and starts no servers. */
-import type { Backend } from "../backends/backend.ts";
-import type { BackendOptions } from "../host/create-backend.ts";
+import type { Backend } from "../execution/backends/backend.ts";
+import type { BackendOptions } from "../execution/create-backend.ts";
 import type { Scenario } from "../model/plan/scenario.ts";
 import { runResult } from "../verdict/run-result.fixture.ts";
 import type { RunResult } from "../verdict/run-result.ts";
 import type { LabRequest } from "../runner/lab-request.ts";
-import type { CliContext, LabServices } from "./context.ts";
+import type { CliContext, LabServices } from "../modes/context.ts";
 
 export const SCENARIO: Scenario = {
   id: "S16",

@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import type { Program, ProgramName } from "../infra/programs.ts";
+import type { Program, ProgramName } from "../execution/infra/programs.ts";
 import { FAULT_CATALOGUE } from "../model/faults/fault-catalogue.ts";
 import { doctorJson, doctorText, type Examination, impossibleFaults, missingPrograms } from "./doctor.ts";
 

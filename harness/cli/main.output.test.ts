@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
 import { SCENARIOS } from "../../scenarios/index.ts";
 import { KLEPPMANN_CASES } from "../../scenarios/kleppmann.ts";
-import { createBackend } from "../host/create-backend.ts";
+import { createBackend } from "../execution/create-backend.ts";
 import type { Headline } from "../report/headline.ts";
 import { s01Result } from "../verdict/run-result.fixture.ts";
 import type { RunResult } from "../verdict/run-result.ts";

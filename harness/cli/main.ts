@@ -1,8 +1,8 @@
 /** The CLI entry point. */
 import { CommanderError } from "commander";
 import { EXIT_CODES, exitText } from "../report/exit-code.ts";
-import type { CliContext } from "./context.ts";
-import { failureFrom } from "./failure.ts";
+import type { CliContext } from "../modes/context.ts";
+import { failureFrom } from "../report/failure.ts";
 import { processContext } from "./process-context.ts";
 import { createProgram } from "./program.ts";
 

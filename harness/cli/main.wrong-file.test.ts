@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { formatHistory } from "../model/history/jsonl.ts";
-import { indexJson, runJson } from "../report/json.ts";
+import { indexJson, runJson } from "../report/results/json.ts";
 import { s01Result } from "../verdict/run-result.fixture.ts";
 import { fakeContext } from "./cli-context.fixture.ts";
 import { main } from "./main.ts";

@@ -1,10 +1,10 @@
 /** The CLI context of the real process. */
 import { isatty, type WriteStream } from "node:tty";
-import { createBackend } from "../host/create-backend.ts";
-import { reasonOf } from "../host/file-errors.ts";
-import { packageVersion } from "../infra/paths.ts";
+import { createBackend } from "../execution/create-backend.ts";
+import { reasonOf } from "../report/results/file-errors.ts";
+import { packageVersion } from "../execution/infra/paths.ts";
 import { EXIT_CODES, mostSevere } from "../report/exit-code.ts";
-import type { CliContext, Output } from "./context.ts";
+import type { CliContext, Output } from "../modes/context.ts";
 
 const SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
 

@@ -3,25 +3,25 @@
  * exit code to `onExit`; commander never exits the process.
  */
 import { Command } from "commander";
-import { BACKEND_NAMES } from "../backends/backend.ts";
+import { BACKEND_NAMES } from "../execution/backends/backend.ts";
 import { UsageError } from "../model/errors.ts";
 import { EXIT_MEANINGS, PRECEDENCE } from "../report/exit-code.ts";
 import { textTable } from "../report/table.ts";
 import { plainText } from "../report/text.ts";
 import { shellWord } from "../runner/replay-command.ts";
-import type { ChaosOptions } from "./chaos/chaos-options.ts";
-import { withoutVariableValues } from "./chaos/service-variables.ts";
-import type { CheckOptions, ExportOptions, ReplayOptions, RunOptions } from "./command-options.ts";
-import type { CliContext, DoctorOptions } from "./context.ts";
-import type { EvaluateOptions } from "./evaluate/evaluate-options.ts";
-import type { ExploreOptions } from "./explore/explore-options.ts";
-import { withoutPasswords } from "./failure.ts";
-import type { ListOptions } from "./list-command.ts";
-import type { MergeOptions } from "./merge-command.ts";
-import { refuseExtraArguments, separatorHint } from "./missing-flag.ts";
-import { groupOptions } from "./option-groups.ts";
-import { choiceOption, durationOption, numberOption } from "./option-values.ts";
-import type { PlaygroundOptions } from "./playground-command.ts";
+import type { ChaosOptions } from "./commands/chaos.ts";
+import { withoutVariableValues } from "./options/service-variables.ts";
+import type { CheckOptions, ExportOptions, ReplayOptions, RunOptions } from "./options/shared-options.ts";
+import type { CliContext, DoctorOptions } from "../modes/context.ts";
+import type { EvaluateOptions } from "./commands/evaluate.ts";
+import type { ExploreOptions } from "./commands/explore.ts";
+import { withoutPasswords } from "../report/failure.ts";
+import type { ListOptions } from "./commands/list.ts";
+import type { MergeOptions } from "../modes/stored/merge.ts";
+import { refuseExtraArguments, separatorHint } from "./options/missing-flag.ts";
+import { groupOptions } from "./options/option-groups.ts";
+import { choiceOption, durationOption, numberOption } from "./options/option-values.ts";
+import type { PlaygroundOptions } from "../modes/playground/serve.ts";
 
 const EXIT_CODE_HELP = [
   "",
@@ -142,32 +142,32 @@ function addList(program: Command, { context }: CommandContext): void {
     .option("--strategies", "list the lock implementations that --strategy accepts")
     .option("--json", "print JSON")
     .action(async (names: readonly string[], options: ListOptions) => {
-      const { listCommand } = await import("./list-command.ts");
+      const { listCommand } = await import("./commands/list.ts");
       await listCommand(names, options, context);
     });
 }
 
 async function addRun(program: Command, { context, onExit, commandLine }: CommandContext): Promise<void> {
-  const { addRunOptions } = await import("./command-options.ts");
+  const { addRunOptions } = await import("./options/shared-options.ts");
   addRunOptions(program.command("run"))
     .description("run the named scenarios, or all of them")
     .argument("[scenario...]", "ids (S01), aliases, scenario files, or kleppmann")
     .addHelpText("after", `${RUN_EXAMPLES}\n${EXIT_CODE_HELP}`)
     .action(async (names: readonly string[], options: RunOptions) => {
-      const { runCommand } = await import("./run-command.ts");
+      const { runCommand } = await import("./commands/run.ts");
       onExit(await runCommand(names, { options, command: commandLine }, context));
     });
 }
 
 async function addChaos(program: Command, { context, onExit, commandLine }: CommandContext): Promise<void> {
-  const { addChaosOptions, CHAOS_HELP } = await import("./chaos/chaos-options.ts");
+  const { addChaosOptions, CHAOS_HELP } = await import("./commands/chaos.ts");
   addChaosOptions(program.command("chaos"))
     .description("inject faults under your own service")
     .usage("[options] -- <command...>")
     .argument("[command...]", "starts one instance of the service; optional with --image")
     .addHelpText("after", `${CHAOS_HELP}\n${EXIT_CODE_HELP}`)
     .action(async (service: readonly string[], options: ChaosOptions) => {
-      const { chaosCommand } = await import("./chaos/chaos-command.ts");
+      const { chaosCommand } = await import("../modes/chaos/chaos-result.ts");
       onExit(await chaosCommand(service, { options, command: commandLine }, context));
     });
 }
@@ -176,19 +176,19 @@ async function addEvaluate(
   program: Command,
   { context, onExit, commandLine }: CommandContext,
 ): Promise<void> {
-  const { addEvaluateOptions } = await import("./evaluate/evaluate-options.ts");
+  const { addEvaluateOptions } = await import("./commands/evaluate.ts");
   addEvaluateOptions(program.command("evaluate"))
     .summary("compare Redlock with its alternatives")
     .description("compare Redlock with its alternatives and recommend one")
     .addHelpText("after", EVALUATE_EXAMPLES)
     .action(async (options: EvaluateOptions) => {
-      const { evaluateCommand } = await import("./evaluate/evaluate-command.ts");
+      const { evaluateCommand } = await import("../modes/evaluate/evaluate.ts");
       onExit(await evaluateCommand({ options, command: commandLine }, context));
     });
 }
 
 async function addExplore(program: Command, { context, onExit, commandLine }: CommandContext): Promise<void> {
-  const { addExploreOptions, checkFit } = await import("./explore/explore-options.ts");
+  const { addExploreOptions, checkFit } = await import("./commands/explore.ts");
   addExploreOptions(program.command("explore"))
     .summary("search fault schedules for a violation")
     .description("search fault schedules for violations and shrink the failing schedules")
@@ -202,11 +202,12 @@ async function addExplore(program: Command, { context, onExit, commandLine }: Co
 
 async function explorationFor({ exhaustive, backend }: ExploreOptions) {
   if (backend === "simulated") {
-    if (exhaustive === true) return (await import("./explore/exhaustive-command.ts")).exhaustiveCommand;
-    return (await import("./explore/explore-command.ts")).exploreCommand;
+    if (exhaustive === true)
+      return (await import("../modes/explore/exhaustive/search-exhaustively.ts")).exhaustiveCommand;
+    return (await import("../modes/explore/search.ts")).exploreCommand;
   }
   if (exhaustive === true) throw new UsageError("--exhaustive requires --backend simulated.");
-  return (await import("./explore/servers-command.ts")).exploreServersCommand;
+  return (await import("../modes/explore/search-servers.ts")).exploreServersCommand;
 }
 
 function addMerge(program: Command, { context, onExit, commandLine }: CommandContext): void {
@@ -219,25 +220,25 @@ function addMerge(program: Command, { context, onExit, commandLine }: CommandCon
     .option("--json", "print only JSON on standard output")
     .addHelpText("after", EXIT_CODE_HELP)
     .action(async (paths: readonly string[], options: MergeOptions) => {
-      const { mergeCommand } = await import("./merge-command.ts");
+      const { mergeCommand } = await import("../modes/stored/merge.ts");
       onExit(mergeCommand(paths, { options, command: commandLine }, context));
     });
 }
 
 async function addReplay(program: Command, { context, onExit, commandLine }: CommandContext): Promise<void> {
-  const { addReplayOptions } = await import("./command-options.ts");
+  const { addReplayOptions } = await import("./options/shared-options.ts");
   addReplayOptions(program.command("replay"))
     .description("run a recorded schedule again")
     .argument("<file>", "a schedule.json, or the folder of a run")
     .addHelpText("after", EXIT_CODE_HELP)
     .action(async (file: string, options: ReplayOptions) => {
-      const { replayCommand } = await import("./replay-command.ts");
+      const { replayCommand } = await import("../modes/run/replay.ts");
       onExit(await replayCommand(file, { options, command: commandLine }, context));
     });
 }
 
 async function addCheck(program: Command, { context, onExit, commandLine }: CommandContext): Promise<void> {
-  const { addCheckOptions } = await import("./command-options.ts");
+  const { addCheckOptions } = await import("./options/shared-options.ts");
   addCheckOptions(program.command("check"))
     .description("check a MONITOR capture, logs or histories")
     .argument(
@@ -246,7 +247,7 @@ async function addCheck(program: Command, { context, onExit, commandLine }: Comm
     )
     .addHelpText("after", EXIT_CODE_HELP)
     .action(async (files: readonly string[], options: CheckOptions) => {
-      const { checkCommand } = await import("./check-command.ts");
+      const { checkCommand } = await import("../modes/check/check.ts");
       onExit(await checkCommand(files, { options, command: commandLine }, context));
     });
 }
@@ -258,18 +259,18 @@ function addReport(program: Command, { context }: CommandContext): void {
     .argument("<folder>", "a results folder, or the folder of one run")
     .option("--out <folder>", "write index.html here (default: the same folder)")
     .action(async (folder: string, options: { readonly out?: string }) => {
-      const { reportCommand } = await import("./report-command.ts");
+      const { reportCommand } = await import("../modes/stored/rebuild-page.ts");
       reportCommand(folder, options, context);
     });
 }
 
 async function addExport(program: Command, { context }: CommandContext): Promise<void> {
-  const { addExportOptions } = await import("./command-options.ts");
+  const { addExportOptions } = await import("./options/shared-options.ts");
   addExportOptions(program.command("export"))
     .description("export a history for Jepsen (EDN) or Porcupine")
     .argument("[file...]", "a log, a history or the folder of a run; - or none for standard input")
     .action(async (files: readonly string[], options: ExportOptions) => {
-      const { exportCommand } = await import("./export-command.ts");
+      const { exportCommand } = await import("../modes/check/export.ts");
       await exportCommand(files, options, context);
     });
 }
@@ -285,7 +286,7 @@ function addPlayground(program: Command, { context }: CommandContext): void {
     .option("--out <folder>", "write a static site instead of serving it")
     .addOption(port.conflicts("out"))
     .action(async (options: PlaygroundOptions) => {
-      const { playgroundCommand } = await import("./playground-command.ts");
+      const { playgroundCommand } = await import("../modes/playground/serve.ts");
       await playgroundCommand(options, context);
     });
 }
@@ -302,13 +303,15 @@ function addConform(program: Command, { context }: CommandContext): void {
     )
     .addHelpText("after", "\nExits with 0 if the adapter conforms, and with 64 if it does not.")
     .action(async (words: readonly string[], { timeout }: { readonly timeout: number }) => {
-      const { conformCommand } = await import("./conform-command.ts");
+      const { conformCommand } = await import("./commands/conform.ts");
       await conformCommand(words, timeout, context);
     });
 }
 
 async function addDoctor(program: Command, { context, onExit }: CommandContext): Promise<void> {
-  const { IMAGE_OPTIONS, nodeAddressesOption, toxiproxyOptions } = await import("./backend-options.ts");
+  const { IMAGE_OPTIONS, nodeAddressesOption, toxiproxyOptions } = await import(
+    "./options/backend-options.ts"
+  );
   const command = program
     .command("doctor")
     .description("check the required programs and show how to install them")

@@ -1,13 +1,13 @@
 /** Resolves ids, aliases, `kleppmann` and file names to scenarios. */
 import { existsSync } from "node:fs";
 import { type ArticleCase, KLEPPMANN_CASES } from "../../scenarios/kleppmann.ts";
-import { loadUserModule } from "../infra/user-module.ts";
+import { loadUserModule } from "../execution/infra/user-module.ts";
 import { UsageError } from "../model/errors.ts";
 import { defineScenario } from "../model/plan/define-scenario.ts";
 import type { Scenario } from "../model/plan/scenario.ts";
-import { didYouMean, missingFlagHint } from "./missing-flag.ts";
-import { commaList } from "./option-values.ts";
-import { refuseOtherFile } from "./read-file.ts";
+import { didYouMean, missingFlagHint } from "./options/missing-flag.ts";
+import { commaList } from "./options/option-values.ts";
+import { refuseOtherFile } from "../report/results/read-file.ts";
 
 export interface Selection {
   readonly scenarios: readonly Scenario[];

@@ -2,13 +2,13 @@
  * The line that opens and closes every report, such as `Failed (exit code 1): Two clients held the lock.`
  * Its first word comes from the exit code alone, so the two cannot disagree.
  */
-import { isForeignLock } from "../clients/libraries.ts";
+import { isForeignLock } from "../model/locks/libraries.ts";
 import { listText } from "../model/list-text.ts";
 import type { LabReport, RunResult, ThresholdResult } from "../verdict/run-result.ts";
-import { failingCauses } from "./causes.ts";
+import { failingCauses } from "../verdict/findings.ts";
 import { CODE_OF_OUTCOME, CODE_OF_THRESHOLD, EXIT_CODES, exitText, outcomeWord } from "./exit-code.ts";
 import { harmOf, hasTwoHolders, headlineOf, isDemonstration } from "./headline.ts";
-import { isServiceRun } from "./service-report.ts";
+import { isServiceRun } from "./terminal/service-report.ts";
 import { countText, markdownText, plainText } from "./text.ts";
 
 export interface Conclusion {

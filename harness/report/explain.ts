@@ -7,11 +7,11 @@ import type { Hold } from "../evidence/leases/holds.ts";
 import type { KeyLife } from "../evidence/keys/key-life.ts";
 import { votersOf } from "../evidence/keys/key-lives.ts";
 import { hasCalls } from "../model/history/history.ts";
-import { allCauses, type CheckedRun } from "./causes.ts";
+import { allCauses, type CheckedRun } from "../verdict/findings.ts";
 import { causeAndFix } from "./finding-text.ts";
-import { type Finding, findingsOf, harmlessTokenFinding, staleWriteSeqs } from "./findings.ts";
+import { type Finding, findingsOf, harmlessTokenFinding, staleWriteSeqs } from "../verdict/violations.ts";
 import type { RunResult } from "../verdict/run-result.ts";
-import { keyBefore, type RunSpans, runSpansOf } from "./run-spans.ts";
+import { keyBefore, type RunSpans, runSpansOf } from "./timeline/run-spans.ts";
 import { msText } from "./text.ts";
 
 /** Explains the main violation, or the rejected write that prevented one. Otherwise returns `undefined`. */

@@ -1,13 +1,13 @@
 /** Summarises runs and verdicts as data and short phrases, for use in any report format. */
 import { hasCalls } from "../model/history/history.ts";
-import { isForeignLock } from "../clients/libraries.ts";
+import { isForeignLock } from "../model/locks/libraries.ts";
 import { writeConflicts } from "../evidence/logs/fencing.ts";
 import { reportedWrites } from "../verdict/resource/reported-writes.ts";
 import { outcomeWord } from "./exit-code.ts";
 import { countText } from "./text.ts";
 import { ownHarmOf } from "../verdict/causes/cause.ts";
-import { areRelated, type RunCause } from "./causes.ts";
-import { type Finding, findingsOf, harmlessTokenFinding, keptEveryUpdate } from "./findings.ts";
+import { areRelated, type RunCause } from "../verdict/findings.ts";
+import { type Finding, findingsOf, harmlessTokenFinding, keptEveryUpdate } from "../verdict/violations.ts";
 import type { CheckerResult, RunOutcome, RunResult } from "../verdict/run-result.ts";
 
 /** For each checker: the property it checks, and the headline of a violation. */

@@ -1,5 +1,5 @@
 /** The runner's input, progress events and sharding. */
-import type { Backend } from "../backends/backend.ts";
+import type { Backend } from "../execution/backends/backend.ts";
 import { UsageError } from "../model/errors.ts";
 import type { LabSettings } from "../model/plan/lab-settings.ts";
 import type { Scenario } from "../model/plan/scenario.ts";

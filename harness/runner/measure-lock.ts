@@ -4,10 +4,10 @@
  */
 import pLimit from "p-limit";
 import { durationText } from "../model/time-text.ts";
-import type { Backend, CompletedRun } from "../backends/backend.ts";
-import { adapterClientOf, isLockPath } from "../clients/libraries.ts";
-import { isSingleServerError, keyOfResource, NO_KEY } from "../clients/module/key-layout.ts";
-import { withPromises } from "../clients/promises.ts";
+import type { Backend, CompletedRun } from "../execution/backends/backend.ts";
+import { adapterClientOf, isLockPath } from "../model/locks/libraries.ts";
+import { isSingleServerError, keyOfResource, NO_KEY } from "../execution/clients/module/key-layout.ts";
+import { withPromises } from "../model/locks/lock-promises.ts";
 import { acquiresOf } from "../evidence/leases/calls.ts";
 import { UnsupportedError } from "../model/errors.ts";
 import type { PlannedFault } from "../model/faults/fault.ts";

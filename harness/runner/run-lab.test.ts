@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import type { Backend } from "../backends/backend.ts";
+import type { Backend } from "../execution/backends/backend.ts";
 import { InfrastructureError, UsageError } from "../model/errors.ts";
 import type { RunPlan, Precondition } from "../model/plan/run-plan.ts";
 import type { Variant } from "../model/plan/scenario.ts";

@@ -5,7 +5,7 @@ import { InterruptedError, UnsupportedError, UsageError } from "../model/errors.
 import { otherQuorum } from "../model/plan/resolve-plan.ts";
 import { longestLifetimeMs } from "../model/plan/run-plan.ts";
 import { isRedis } from "../model/system-name.ts";
-import { clientOf } from "../systems/registry.ts";
+import { clientOf } from "../execution/systems/registry.ts";
 import type { RunResult } from "../verdict/run-result.ts";
 import { ALL_CHECKERS } from "../verdict/all-checkers.ts";
 import { decisiveViolation } from "../verdict/check-run.ts";

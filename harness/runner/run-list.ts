@@ -1,6 +1,6 @@
 /** Expands a request into planned runs, before anything starts. */
-import type { Backend } from "../backends/backend.ts";
-import { isForeignLock } from "../clients/libraries.ts";
+import type { Backend } from "../execution/backends/backend.ts";
+import { isForeignLock } from "../model/locks/libraries.ts";
 import { UnfitSettingsError, UsageError } from "../model/errors.ts";
 import { type LabSettings, majorityOf } from "../model/plan/lab-settings.ts";
 import {
@@ -13,7 +13,7 @@ import {
 import type { RunPlan } from "../model/plan/run-plan.ts";
 import type { Expectation, Expectations, Scenario, Variant } from "../model/plan/scenario.ts";
 import { isRedis } from "../model/system-name.ts";
-import { assertSimulated, clientOf, selectClient } from "../systems/registry.ts";
+import { assertSimulated, clientOf, selectClient } from "../execution/systems/registry.ts";
 import { type LabRequest, shardOf, WHOLE } from "./lab-request.ts";
 
 export interface ListedRun {

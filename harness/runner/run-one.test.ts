@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import type { Backend } from "../backends/backend.ts";
+import type { Backend } from "../execution/backends/backend.ts";
 import { type Checkers, unknown } from "../verdict/checker.ts";
 import { InterruptedError } from "../model/errors.ts";
 import type { Precondition } from "../model/plan/run-plan.ts";

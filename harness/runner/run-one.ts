@@ -1,5 +1,5 @@
 /** Executes and checks one run. attempts.ts decides whether it is repeated. */
-import type { Backend, CompletedRun } from "../backends/backend.ts";
+import type { Backend, CompletedRun } from "../execution/backends/backend.ts";
 import type { Checkers } from "../verdict/checker.ts";
 import { checkSettling, findAbort } from "../verdict/liveness/settling.ts";
 import { InterruptedError } from "../model/errors.ts";

@@ -1,5 +1,5 @@
 /** Literal plans, histories and answers for the runner's tests. */
-import type { Backend, CompletedRun } from "../backends/backend.ts";
+import type { Backend, CompletedRun } from "../execution/backends/backend.ts";
 import { type Checkers, VALID, type Verdict } from "../verdict/checker.ts";
 import type { CheckerName } from "../model/checker-name.ts";
 import type { EventBody, HistoryEvent } from "../model/history/event.ts";

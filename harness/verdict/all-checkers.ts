@@ -12,7 +12,7 @@ import { type History, hasCalls } from "../model/history/history.ts";
 import { findMalformation } from "../model/history/malformation.ts";
 import type { RunPlan } from "../model/plan/run-plan.ts";
 import { DEFAULT_SYSTEM } from "../model/system-name.ts";
-import { checkSectionLeases } from "./causes/section-causes.ts";
+import { checkSectionLeases } from "./service/section-causes.ts";
 import { checkApiContract } from "./redis/api-contract.ts";
 import { checkDanger } from "./redis/danger.ts";
 import { checkHygiene } from "./redis/hygiene.ts";

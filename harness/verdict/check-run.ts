@@ -39,7 +39,7 @@
  *
  * Comments in this folder name three kinds of lock user. The *coordinator* is the library in `src`, which reports its
  * votes and deadlines. A *foreign lock* is any lock that is not ours, and may report neither. A *service* is a program
- * that only prints a line when it enters or leaves a section, so its history has no calls (see ../chaos/chaos-run.ts).
+ * that only prints a line when it enters or leaves a section, so its history has no calls (see ../modes/chaos/chaos-run.ts).
  */
 import {
   type Checkers,
@@ -66,7 +66,7 @@ import type { RunPlan, CoverageRequirements } from "../model/plan/run-plan.ts";
 import type { Expectation, Expectations } from "../model/plan/scenario.ts";
 import type { CheckerResult, RunOutcome, RunResult } from "./run-result.ts";
 import { addedCheckers, ALL_CHECKERS, checkerOf } from "./all-checkers.ts";
-import { type OpenDoubt, openDoubts } from "./calm-period.ts";
+import { type OpenDoubt, openDoubts } from "./service/calm-period.ts";
 import { classify } from "./causes/classify.ts";
 import { cite } from "./causes/facts.ts";
 import { type Lead, leadsOf } from "./leads.ts";

@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
 import { awaitRetry } from "./acquire.ts";
 import { notify } from "./effects.ts";
-import { HandOff } from "./hand-off.ts";
+import { HandOff } from "./queue/hand-off.ts";
 import { Round } from "./round.ts";
 import { VirtualWorld } from "./virtual-world.fixture.ts";
 

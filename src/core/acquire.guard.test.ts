@@ -3,7 +3,7 @@ import { describe, expect, test } from "vitest";
 import type { GuardTerms, NodeReply } from "../ports/command.ts";
 import { acquire, type AcquireOutcome } from "./acquire.ts";
 import { extend, type ExtendOutcome } from "./extend.ts";
-import { membershipOf } from "./guard-record.ts";
+import { membershipOf } from "./guard/guard-record.ts";
 import { Lease } from "./lease.ts";
 import { trustFirstUse } from "./readiness.ts";
 import { rulesOf } from "./rules.fixture.ts";

@@ -11,7 +11,7 @@ import {
   sleepUntil,
   type IssuedToken,
 } from "./effects.ts";
-import { type HandOff, type Swap, withHandOff } from "./hand-off.ts";
+import { type HandOff, type Swap, withHandOff } from "./queue/hand-off.ts";
 import { Lease } from "./lease.ts";
 import { withLabel } from "./owner-value.ts";
 import { askForVotes, awaitVotes, Round } from "./round.ts";

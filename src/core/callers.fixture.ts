@@ -1,11 +1,11 @@
 /** One process with its lines, in the virtual world; each caller has a number. */
 import type { AcquireRequest } from "./acquire.ts";
-import { acquireQueued, type QueuedGrant, type QueuedOutcome, releaseQueued } from "./queueing.ts";
+import { acquireQueued, type QueuedGrant, type QueuedOutcome, releaseQueued } from "./queue/queueing.ts";
 import type { ReleaseOutcome } from "./release.ts";
 import { rulesOf } from "./rules.fixture.ts";
 import type { Rules } from "./rules.ts";
 import { type FateOf, PROMPT, VirtualWorld } from "./virtual-world.fixture.ts";
-import { Waiters } from "./waiters.ts";
+import { Waiters } from "./queue/waiters.ts";
 
 export const TTL_MS = 1000;
 

@@ -2,7 +2,7 @@
 import type { GuardTerms, LockCommand } from "../ports/command.ts";
 import type { Procedure } from "../ports/effect.ts";
 import { generateValue, now, sleepUntil } from "./effects.ts";
-import { GUARD_KEY } from "./guard-record.ts";
+import { GUARD_KEY } from "./guard/guard-record.ts";
 import { askAll, askForVotes, awaitDecision, awaitVotes, limitOf, Round } from "./round.ts";
 import { quorumTimeoutMs, type Rules } from "./rules.ts";
 

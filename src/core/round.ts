@@ -2,7 +2,7 @@
 import type { GuardCommand, LockCommand, NodeReply, RefusalReason, Vote } from "../ports/command.ts";
 import type { Effect, Grace, Procedure, ReplyRecord, Waiter } from "../ports/effect.ts";
 import { now } from "./effects.ts";
-import type { MembershipConflicts } from "./guard-record.ts";
+import type { MembershipConflicts } from "./guard/guard-record.ts";
 import { replyTimeoutMs, type Rules } from "./rules.ts";
 
 /** The cause of a missing vote. Histories store this text and the next, so rewording them changes digests. */

@@ -1,6 +1,6 @@
 /** A coordinator's settings, and the arithmetic of quorum, validity and backoff. */
 import type { GuardTerms } from "../ports/command.ts";
-import type { MembershipConflicts } from "./guard-record.ts";
+import type { MembershipConflicts } from "./guard/guard-record.ts";
 
 /** The validated settings of one coordinator. */
 export interface Rules {

@@ -11,7 +11,7 @@ import type { AcquireCommand, Target } from "../ports/command.ts";
 import type { Procedure } from "../ports/effect.ts";
 import { type AcquireOutcome, type AcquireRequest, issueTokensFor, type Failure } from "./acquire.ts";
 import { detach, generateValue, now } from "./effects.ts";
-import { followSwap } from "./hand-off.ts";
+import { followSwap } from "./queue/hand-off.ts";
 import { Lease } from "./lease.ts";
 import { withLabel } from "./owner-value.ts";
 import type { Held, ReleaseOutcome } from "./release.ts";

@@ -5,9 +5,9 @@ import {
   QUARANTINE_KEY,
   quarantineMsOf,
   recordFromText,
-} from "../core/guard-record.ts";
-import { isStillDurable } from "../core/guard-repair.ts";
-import { holds, raises, termsIn } from "../core/guard-survey.ts";
+} from "../core/guard/guard-record.ts";
+import { isStillDurable } from "../core/guard/guard-repair.ts";
+import { holds, raises, termsIn } from "../core/guard/guard-survey.ts";
 import type { GuardTerms } from "../ports/command.ts";
 import type { GuardState, LockNode } from "../ports/node.ts";
 import type { Finding } from "./findings.ts";

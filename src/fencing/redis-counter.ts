@@ -1,7 +1,12 @@
 import type { TokenSource } from "../ports/effect.ts";
-import { type ManagedClient, openClient } from "../redis/client.ts";
-import { assertNodeOptions, type Endpoint, type NodeAddress, type NodeOptions } from "../redis/endpoint.ts";
-import { endpointFromEntry } from "../redis/parse-endpoint.ts";
+import { type ManagedClient, openClient } from "../redis/connection/client.ts";
+import {
+  assertNodeOptions,
+  type Endpoint,
+  type NodeAddress,
+  type NodeOptions,
+} from "../redis/address/endpoint.ts";
+import { endpointFromEntry } from "../redis/address/parse-endpoint.ts";
 import { failureText, isServerError } from "../redis/server-errors.ts";
 
 const KEY_PREFIX = "redlock:fencing:";

@@ -2,15 +2,15 @@ import { isIoredisClient, propertyOf } from "../arguments.ts";
 import { misuse } from "../errors.ts";
 import type { LockNode } from "../ports/node.ts";
 import { systemClock } from "../runtime/system.ts";
-import { openClient } from "./client.ts";
+import { openClient } from "./connection/client.ts";
 import {
   assertNames,
   assertNodeOptions,
   type Endpoint,
   type NodeAddress,
   type NodeOptions,
-} from "./endpoint.ts";
-import { defaultNodeName, endpointsFrom, isList } from "./node-list.ts";
+} from "./address/endpoint.ts";
+import { defaultNodeName, endpointsFrom, isList } from "./address/node-list.ts";
 import { RedisNode } from "./redis-node.ts";
 
 /**

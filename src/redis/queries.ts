@@ -1,9 +1,9 @@
 /** Queries other than lock commands, for the start-up probe and inspection. */
 import type { Redis } from "ioredis";
-import { GUARD_KEY } from "../core/guard-record.ts";
+import { GUARD_KEY } from "../core/guard/guard-record.ts";
 import type { GivenAs, NodeFacts, NodeLook, NodeReport } from "../ports/node.ts";
 import { systemClock } from "../runtime/system.ts";
-import { isUsable, twemproxyOf } from "./client.ts";
+import { isUsable, twemproxyOf } from "./connection/client.ts";
 import { failureText, isServerError, isTransientError } from "./server-errors.ts";
 import { factsFromAnswers } from "./server-info.ts";
 

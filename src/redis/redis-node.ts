@@ -7,7 +7,7 @@
 import type { Redis } from "ioredis";
 import { type Clearance, isReply, termsOf } from "../core/gate/ballot.ts";
 import { VoteGate } from "../core/gate/vote-gate.ts";
-import { GUARD_KEY, MISMATCH_REMEDY } from "../core/guard-record.ts";
+import { GUARD_KEY, MISMATCH_REMEDY } from "../core/guard/guard-record.ts";
 import type { GuardCommand, GuardTerms, LockCommand, NodeReply, SentCommand } from "../ports/command.ts";
 import type {
   GivenAs,
@@ -19,12 +19,12 @@ import type {
   NodeReport,
   Seats,
 } from "../ports/node.ts";
-import { AddressWatch } from "./address-watch.ts";
-import { NodeAdmission } from "./admission.ts";
-import { endClient, isUsable, ManagedClient, restWhenIdle, twemproxyOf } from "./client.ts";
-import { isLoginFailure } from "./connector.ts";
-import { databaseCheckOf } from "./database-check.ts";
-import type { Endpoint } from "./endpoint.ts";
+import { AddressWatch } from "./connection/address-watch.ts";
+import { NodeAdmission } from "./guard/admission.ts";
+import { endClient, isUsable, ManagedClient, restWhenIdle, twemproxyOf } from "./connection/client.ts";
+import { isLoginFailure } from "./connection/connector.ts";
+import { databaseCheckOf } from "./address/database-check.ts";
+import type { Endpoint } from "./address/endpoint.ts";
 import {
   Exchange,
   type ExchangeEnds,
@@ -34,10 +34,10 @@ import {
   type Settle,
   isCleanup,
   writeEncoded,
-} from "./exchange.ts";
-import { FactFinder } from "./fact-finder.ts";
-import { GuardWarnings } from "./guard-warnings.ts";
-import { GuardWriter } from "./guard-writer.ts";
+} from "./commands/exchange.ts";
+import { FactFinder } from "./guard/fact-finder.ts";
+import { GuardWarnings } from "./guard/guard-warnings.ts";
+import { GuardWriter } from "./guard/guard-writer.ts";
 import {
   BrokenConnections,
   endOnServer,
@@ -45,16 +45,16 @@ import {
   type Handshakes,
   PermissionPoller,
   type ServerConnection,
-} from "./handshake.ts";
-import { Link } from "./link.ts";
-import { UNMERGED } from "./merged-extensions.ts";
-import { PlainAcquires } from "./plain-acquires.ts";
+} from "./connection/handshake.ts";
+import { Link } from "./connection/link.ts";
+import { UNMERGED } from "./commands/merged-extensions.ts";
+import { PlainAcquires } from "./commands/plain-acquires.ts";
 import { askWithin, FactsAsker, inspectKey, whyNoAnswerText } from "./queries.ts";
 import { ReleaseChannel } from "./release-channel.ts";
 import { failureText, isCommandDenied, isServerError, isServerFull, unknownReply } from "./server-errors.ts";
-import type { Twemproxy } from "./twemproxy.ts";
-import { CommandEncoder, replyFromFailure } from "./wire.ts";
-import { CommandWriter } from "./writer.ts";
+import type { Twemproxy } from "./connection/twemproxy.ts";
+import { CommandEncoder, replyFromFailure } from "./commands/wire.ts";
+import { CommandWriter } from "./commands/writer.ts";
 
 /** Beyond this many outstanding commands, acquires and extensions fail locally. */
 const OUTSTANDING_MAX = 10_000;

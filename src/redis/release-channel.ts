@@ -5,8 +5,8 @@
  */
 import type { Redis } from "ioredis";
 import { type DeleteCommand, resourcesOf } from "../ports/command.ts";
-import type { CommandWriter } from "./writer.ts";
-import { endClient } from "./client.ts";
+import type { CommandWriter } from "./commands/writer.ts";
+import { endClient } from "./connection/client.ts";
 import { failureText, isServerError, isTransientError } from "./server-errors.ts";
 
 /** The delay before a subscription is retried after a transient error. */

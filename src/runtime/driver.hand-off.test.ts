@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import { acquireQueued, releaseQueued } from "../core/queueing.ts";
+import { acquireQueued, releaseQueued } from "../core/queue/queueing.ts";
 import { rulesOf } from "../core/rules.fixture.ts";
-import { Waiters } from "../core/waiters.ts";
+import { Waiters } from "../core/queue/waiters.ts";
 import { manualRuntime } from "./manual-runtime.fixture.ts";
 
 test("a process paused during a hand-off does not lose the swap", async () => {

@@ -1,4 +1,4 @@
-/** Wakes a waiter when a held key disappears, so that it finds the short pauses of `src/core/turns.ts`. */
+/** Wakes a waiter when a held key disappears, so that it finds the short pauses of `src/core/queue/turns.ts`. */
 import type { Attempt, WakeUps } from "../core/acquire.ts";
 import { quorumTimeoutMs, type Rules } from "../core/rules.ts";
 import { resourcesOf, type Target } from "../ports/command.ts";

@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { quantile } from "../../harness/model/quantile.ts";
-import { writePage } from "../../harness/host/html-report.ts";
+import { writePage } from "../../harness/report/results/html-report.ts";
 import { longRun } from "../../harness/report/html/long-run.fixture.ts";
 import { runsPage } from "../../harness/report/html/page.ts";
 import { EVENTS_MAX } from "../../harness/report/html/timeline-data.ts";

@@ -5,8 +5,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { gunzipSync, gzipSync } from "node:zlib";
 import { afterAll, expect, test } from "vitest";
-import { markLines } from "../../harness/runner/log.fixture.ts";
-import { A, B, hold, LATE, sent, take } from "../../harness/verdict/capture/capture.fixture.ts";
+import { markLines } from "../../harness/modes/logs/log.fixture.ts";
+import { A, B, hold, LATE, sent, take } from "../../harness/modes/capture/capture.fixture.ts";
 import { inProcess } from "./in-process.fixture.ts";
 import { CLI_SCRIPT, type Ended } from "./redlock-lab.fixture.ts";
 

@@ -8,7 +8,7 @@ import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { extended, historyOf, hold, section, settled } from "../../harness/model/history/history.fixture.ts";
 import { formatHistory } from "../../harness/model/history/jsonl.ts";
 import type { LabReport } from "../../harness/verdict/run-result.ts";
-import { HEADER, holdLines, jsonLines, markLines } from "../../harness/runner/log.fixture.ts";
+import { HEADER, holdLines, jsonLines, markLines } from "../../harness/modes/logs/log.fixture.ts";
 import { inProcess } from "./in-process.fixture.ts";
 import { CLI_SCRIPT } from "./redlock-lab.fixture.ts";
 

@@ -3,10 +3,10 @@ import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { createServer } from "node:net";
 import { describe, expect, onTestFinished, test } from "vitest";
-import type { ExploreReport } from "../../harness/cli/explore/explore-report.ts";
-import { packageFile } from "../../harness/infra/paths.ts";
-import { reservePorts } from "../../harness/infra/port-reservation.ts";
-import { useLockFolder } from "../whole-stack/locks.fixture.ts";
+import type { ExploreReport } from "../../harness/modes/explore/output/explore-report.ts";
+import { packageFile } from "../../harness/execution/infra/paths.ts";
+import { reservePorts } from "../../harness/execution/infra/port-reservation.ts";
+import { useLockFolder } from "../execution/whole-stack/locks.fixture.ts";
 import { redlockLab } from "./redlock-lab.fixture.ts";
 
 const { folder: cwd, write } = useLockFolder();
@@ -76,7 +76,7 @@ describe("a client that is created when its module loads", () => {
 });
 
 describe("the lab refuses", () => {
-  const adapter = readFileSync(packageFile("tests/adapters/adapter.fixture.mjs"), "utf8");
+  const adapter = readFileSync(packageFile("tests/execution/adapters/adapter.fixture.mjs"), "utf8");
 
   test.each([
     ["--strategy", PLAIN_DEL],

@@ -3,8 +3,8 @@ import { readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { expect, test } from "vitest";
 import { CAUSES } from "../../harness/verdict/causes/cause-table.ts";
-import type { Bug } from "../mutants/faulty-lock.fixture.ts";
-import { useFaultyModules } from "../mutants/faulty-modules.fixture.ts";
+import type { Bug } from "../verdict/faulty-lock.fixture.ts";
+import { useFaultyModules } from "../verdict/faulty-modules.fixture.ts";
 import { redlockLab } from "./redlock-lab.fixture.ts";
 
 const moduleWith = useFaultyModules();

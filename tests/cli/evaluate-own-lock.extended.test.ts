@@ -3,7 +3,7 @@ import { mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "n
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
-import type { Evaluation } from "../../harness/evaluate/evaluation.ts";
+import type { Evaluation } from "../../harness/modes/evaluate/evaluation.ts";
 import { type Ended, redlockLab } from "./redlock-lab.fixture.ts";
 
 const cwd = mkdtempSync(join(tmpdir(), "redlock-lab-evaluate-"));
@@ -68,7 +68,7 @@ test("a lock that wins with two votes of five leads the answer with its bug, and
 });
 
 test("all candidates get the lease of a lock that ignores the TTL", async () => {
-  const fixture = JSON.stringify(join(import.meta.dirname, "../mutants/unusual-locks.fixture.ts"));
+  const fixture = JSON.stringify(join(import.meta.dirname, "../verdict/unusual-locks.fixture.ts"));
   writeFileSync(
     join(cwd, "fixed.mjs"),
     `import { unusualLock } from ${fixture}; export const create = (worker) => unusualLock("fixed-ttl", worker);`,

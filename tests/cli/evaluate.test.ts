@@ -2,8 +2,8 @@ import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:f
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import type { Evaluation } from "../../harness/evaluate/evaluation.ts";
-import type { Results } from "../../harness/evaluate/results.ts";
+import type { Evaluation } from "../../harness/modes/evaluate/evaluation.ts";
+import type { Results } from "../../harness/modes/evaluate/pricing/results.ts";
 import { inProcess } from "./in-process.fixture.ts";
 import type { Ended } from "./redlock-lab.fixture.ts";
 

@@ -3,9 +3,9 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
-import type { ExploreReport } from "../../harness/cli/explore/explore-report.ts";
-import { useSmallLocks } from "../mutants/faulty-modules.fixture.ts";
-import type { SmallLock } from "../mutants/small-locks.fixture.ts";
+import type { ExploreReport } from "../../harness/modes/explore/output/explore-report.ts";
+import { useSmallLocks } from "../verdict/faulty-modules.fixture.ts";
+import type { SmallLock } from "../verdict/small-locks.fixture.ts";
 import { redlockLab } from "./redlock-lab.fixture.ts";
 
 const cwd = mkdtempSync(join(tmpdir(), "redlock-lab-causes-"));

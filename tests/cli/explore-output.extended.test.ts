@@ -2,8 +2,8 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
-import { searchPage } from "../../harness/cli/explore/search-page.ts";
-import { useLockFolder } from "../whole-stack/locks.fixture.ts";
+import { searchPage } from "../../harness/modes/explore/output/search-page.ts";
+import { useLockFolder } from "../execution/whole-stack/locks.fixture.ts";
 import { redlockLab } from "./redlock-lab.fixture.ts";
 
 const { folder, lock } = useLockFolder();

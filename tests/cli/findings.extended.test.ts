@@ -2,8 +2,8 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
-import type { ExploreReport } from "../../harness/cli/explore/explore-report.ts";
-import { useLockFolder } from "../whole-stack/locks.fixture.ts";
+import type { ExploreReport } from "../../harness/modes/explore/output/explore-report.ts";
+import { useLockFolder } from "../execution/whole-stack/locks.fixture.ts";
 import { redlockLab } from "./redlock-lab.fixture.ts";
 
 const { folder, write, lock } = useLockFolder();

@@ -2,7 +2,7 @@
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
-import { useLockFolder } from "../whole-stack/locks.fixture.ts";
+import { useLockFolder } from "../execution/whole-stack/locks.fixture.ts";
 import { redlockLab } from "./redlock-lab.fixture.ts";
 
 const { folder, lock, write } = useLockFolder();

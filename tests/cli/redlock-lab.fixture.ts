@@ -4,7 +4,7 @@ import { closeSync, mkdtempSync, openSync, readdirSync, readFileSync, rmSync } f
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { compiledFile, packageFile } from "../../harness/infra/paths.ts";
+import { compiledFile, packageFile } from "../../harness/execution/infra/paths.ts";
 
 export const CLI_SCRIPT = packageFile("bin/redlock-lab.js");
 /** Just under the time limit of a test. It only ends a hang, and a busy machine must not reach it. */

@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { onTestFinished } from "vitest";
-import { packageFile } from "../../harness/infra/paths.ts";
+import { packageFile } from "../../harness/execution/infra/paths.ts";
 import { spawnNode } from "./redlock-lab.fixture.ts";
 
 /** Runs the script behind `npm start` in a folder that is removed after the test. */

@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { expect, onTestFinished, test } from "vitest";
-import type { Backend } from "../../harness/backends/backend.ts";
+import type { Backend } from "../../harness/execution/backends/backend.ts";
 import { fakeContext } from "../../harness/cli/cli-context.fixture.ts";
 import type * as ProcessContext from "../../harness/cli/process-context.ts";
 import type * as Start from "../../harness/cli/start/start.ts";

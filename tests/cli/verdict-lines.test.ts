@@ -3,8 +3,8 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { A, B, hold, LATE, QUIET_START } from "../../harness/verdict/capture/capture.fixture.ts";
-import type { RunCause } from "../../harness/report/causes.ts";
+import { A, B, hold, LATE, QUIET_START } from "../../harness/modes/capture/capture.fixture.ts";
+import type { RunCause } from "../../harness/verdict/findings.ts";
 import { inProcess } from "./in-process.fixture.ts";
 
 const cwd = mkdtempSync(join(tmpdir(), "redlock-lab-verdict-"));

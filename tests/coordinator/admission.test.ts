@@ -3,7 +3,7 @@ import { spawnSync } from "node:child_process";
 import { cpSync, readFileSync, rmSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { describe, expect, test } from "vitest";
-import { findRedisServer, requireProgram } from "../../harness/infra/programs.ts";
+import { findRedisServer, requireProgram } from "../../harness/execution/infra/programs.ts";
 import { caught } from "../../src/caught.fixture.ts";
 import { createNodes, type NodeOptions, Redlock, type RestartGuardOptions } from "../../src/index.ts";
 import type { ConfiguredServer } from "../servers/configured-servers.fixture.ts";

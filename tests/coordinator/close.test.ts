@@ -5,7 +5,7 @@ import { connect } from "node:net";
 import { setTimeout as delay } from "node:timers/promises";
 import { Redis } from "ioredis";
 import { afterAll, afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from "vitest";
-import { reservePorts } from "../../harness/infra/port-reservation.ts";
+import { reservePorts } from "../../harness/execution/infra/port-reservation.ts";
 import { createNodes, type NodeAddress, Redlock, type RedlockOptions } from "../../src/index.ts";
 import {
   type ConfiguredServer,

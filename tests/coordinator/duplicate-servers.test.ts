@@ -1,7 +1,7 @@
 /** Two of the application's clients come to reach one server, under the entries with the API of redlock 5. */
 import { Redis } from "ioredis";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { Redlock as Redlock5 } from "../../src/compat/redlock.ts";
+import { Redlock as Redlock5 } from "../../src/compat/redlock-5/redlock.ts";
 import { Redlock as DropIn } from "../../src/drop-in.ts";
 import { TcpProxy } from "../servers/tcp-proxy.fixture.ts";
 import { expectKeyOn, LONG_MS, startServers, urlsOf } from "./deployment.fixture.ts";

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { createServer } from "node:tls";
 import { Cluster, Redis } from "ioredis";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
-import { reservePorts } from "../../harness/infra/port-reservation.ts";
+import { reservePorts } from "../../harness/execution/infra/port-reservation.ts";
 import {
   createNodes,
   createRedisCounter,
@@ -13,8 +13,8 @@ import {
   type NodeOptions,
   Redlock,
 } from "../../src/index.ts";
-import { openClient } from "../../src/redis/client.ts";
-import { endpointFromEntry } from "../../src/redis/parse-endpoint.ts";
+import { openClient } from "../../src/redis/connection/client.ts";
+import { endpointFromEntry } from "../../src/redis/address/parse-endpoint.ts";
 import {
   type ConfiguredServer,
   openServerRoom,

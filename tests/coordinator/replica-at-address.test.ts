@@ -2,7 +2,7 @@
 import { connect, createServer, type Socket } from "node:net";
 import { Redis } from "ioredis";
 import { expect, onTestFinished, test } from "vitest";
-import { reservePorts } from "../../harness/infra/port-reservation.ts";
+import { reservePorts } from "../../harness/execution/infra/port-reservation.ts";
 import { Redlock as DropIn } from "../../src/drop-in.ts";
 import { createNodes, Redlock } from "../../src/index.ts";
 import type { ConfiguredServer } from "../servers/configured-servers.fixture.ts";

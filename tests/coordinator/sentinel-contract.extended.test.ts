@@ -1,12 +1,12 @@
 /** A simulated node behind Sentinel shows a client the same facts as real servers do, at each stage of a failover. */
 import { expect, test } from "vitest";
-import { RespReader, type RespValue, respCommand } from "../../harness/infra/resp/resp-reader.ts";
-import { generateSchedule } from "../../harness/explore/generate-schedule.ts";
+import { RespReader, type RespValue, respCommand } from "../../harness/execution/infra/resp/resp-reader.ts";
+import { generateSchedule } from "../../harness/modes/explore/schedules/generate-schedule.ts";
 import { RandomStream } from "../../harness/model/random-stream.ts";
-import { EventQueue } from "../../harness/simulation/engine/event-queue.ts";
-import { loadLua } from "../../harness/simulation/redis/resp/lua.ts";
-import { ServerGroup } from "../../harness/simulation/whole-stack/groups/server-group.ts";
-import type { Listener } from "../../harness/simulation/whole-stack/sockets.ts";
+import { EventQueue } from "../../harness/execution/simulation/engine/event-queue.ts";
+import { loadLua } from "../../harness/execution/simulation/redis/resp/lua.ts";
+import { ServerGroup } from "../../harness/execution/simulation/whole-stack/groups/server-group.ts";
+import type { Listener } from "../../harness/execution/simulation/whole-stack/sockets.ts";
 import { replicationFrom } from "../../src/redis/server-info.ts";
 import { follow, PATIENT, startSentinelGroup } from "./sentinel-group.fixture.ts";
 

@@ -2,7 +2,7 @@
 import { Redis } from "ioredis";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import type { NodeReply } from "../../src/ports/command.ts";
-import { type ClientOptions, CONNECTION_OPTIONS } from "../../src/redis/connection-policy.ts";
+import { type ClientOptions, CONNECTION_OPTIONS } from "../../src/redis/connection/connection-policy.ts";
 import { RedisNode } from "../../src/redis/redis-node.ts";
 import { type RedisServers, startRedisServers } from "../servers/redis-servers.fixture.ts";
 

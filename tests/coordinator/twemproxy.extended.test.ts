@@ -5,8 +5,8 @@ import { connect } from "node:net";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { stringify } from "yaml";
-import { reservePorts } from "../../harness/infra/port-reservation.ts";
-import { ServerProcess } from "../../harness/infra/server-process.ts";
+import { reservePorts } from "../../harness/execution/infra/port-reservation.ts";
+import { ServerProcess } from "../../harness/execution/infra/server-process.ts";
 import {
   createNodes,
   createRedisCounter,

@@ -5,7 +5,7 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { audit } from "../../harness/verdict/capture/capture.fixture.ts";
+import { audit } from "../../harness/modes/capture/capture.fixture.ts";
 
 test("the captures keep their audits", async () => {
   const captures = readFileSync(join(import.meta.dirname, "captures.txt"), "utf8").split(/^# /m);

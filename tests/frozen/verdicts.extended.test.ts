@@ -5,15 +5,15 @@
 import { readdirSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { expect, test } from "vitest";
-import { createSimulatedBackend } from "../../harness/simulation/engine/simulated-run.ts";
-import { diagnoseRun } from "../../harness/report/causes.ts";
-import { indexJson } from "../../harness/report/json.ts";
+import { createSimulatedBackend } from "../../harness/execution/simulation/engine/simulated-run.ts";
+import { diagnoseRun } from "../../harness/verdict/findings.ts";
+import { indexJson } from "../../harness/report/results/json.ts";
 import type { RunResult } from "../../harness/verdict/run-result.ts";
 import { runLab } from "../../harness/runner/run-lab.ts";
-import { STRATEGIES } from "../../harness/clients/strategies/all-strategies.ts";
+import { STRATEGIES } from "../../harness/execution/clients/strategies/all-strategies.ts";
 import { SCENARIOS } from "../../scenarios/index.ts";
 import { redlockLab } from "../cli/redlock-lab.fixture.ts";
-import { unrecordedClaims } from "../mutants/recorded-claims.fixture.ts";
+import { unrecordedClaims } from "../verdict/recorded-claims.fixture.ts";
 
 interface Run extends Pick<RunResult, "scenario" | "variant" | "outcome" | "checkers"> {
   readonly diagnoses: readonly { readonly code: string; readonly severity: string }[];

@@ -3,7 +3,7 @@ import { readdirSync, readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
 import { expect, test } from "vitest";
-import { bundledFile, compiledFile } from "../../harness/infra/paths.ts";
+import { bundledFile, compiledFile } from "../../harness/execution/infra/paths.ts";
 
 const FOLDER = dirname(bundledFile("harness/index.ts"));
 const load = createRequire(import.meta.url) as (path: string) => Record<string, unknown>;
@@ -27,7 +27,7 @@ function loadedBy(entry: string): string[] {
 test("no module is in two chunks, so its classes and its state exist once", () => {
   const sources = readdirSync(FOLDER).flatMap(sourcesIn);
 
-  expect(sources).toContain("harness/systems/registry.ts");
+  expect(sources).toContain("harness/execution/systems/registry.ts");
   expect(sources.filter((source, index) => sources.indexOf(source) !== index)).toEqual([]);
 });
 
@@ -40,8 +40,8 @@ test("the package exports the same error classes as the unbundled modules", () =
 });
 
 test.each([
-  { entry: "main.js", needed: "harness/cli/failure.ts" },
-  { entry: "worker-main.js", needed: "harness/clients/worker-protocol.ts" },
+  { entry: "main.js", needed: "harness/report/failure.ts" },
+  { entry: "worker-main.js", needed: "harness/execution/clients/worker-protocol.ts" },
 ])("$entry starts without the scenarios, the checkers or a large package", ({ entry, needed }) => {
   const sources = loadedBy(entry);
 

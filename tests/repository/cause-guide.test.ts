@@ -7,7 +7,7 @@ test("docs/reference/causes.md is what npm run docs:causes writes", () => {
 });
 
 test("it explains the codes that the audit of a capture adds", () => {
-  const folder = new URL("../../harness/verdict/capture/", import.meta.url);
+  const folder = new URL("../../harness/modes/capture/audit/", import.meta.url);
   const codes = readdirSync(folder)
     .filter((name) => /^[\w-]+[.]ts$/.test(name))
     .flatMap(

@@ -1,9 +1,9 @@
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
-import { readEvaluation } from "../../harness/cli/evaluate/evaluation-files.ts";
-import { SHIPPED_RUNS, shippedRunFiles } from "../../harness/cli/evaluate/shipped-runs.ts";
-import { CANDIDATES } from "../../harness/evaluate/candidates.ts";
-import { packageFile } from "../../harness/infra/paths.ts";
+import { readEvaluation } from "../../harness/modes/evaluate/output/evaluation-files.ts";
+import { SHIPPED_RUNS, shippedRunFiles } from "../../harness/modes/evaluate/output/shipped-runs.ts";
+import { CANDIDATES } from "../../harness/modes/evaluate/candidates.ts";
+import { packageFile } from "../../harness/execution/infra/paths.ts";
 import { namedRuns, pricedWithExample, shippedFiles } from "./evaluation-report.ts";
 
 const read = (path: string) => readFileSync(packageFile(path), "utf8");

@@ -1,14 +1,14 @@
 /** Derives everything that the repository says about the shipped run from that run and the example profile. */
 import { readFileSync } from "node:fs";
-import { readProfile } from "../../harness/cli/evaluate/profile-file.ts";
-import { type Decision, decisionOf } from "../../harness/evaluate/decision.ts";
-import { type Evaluation, parametersFrom, SET_UP_FIELDS } from "../../harness/evaluate/evaluation.ts";
-import { evaluationMarkdown, sideBySideMarkdown } from "../../harness/evaluate/markdown.ts";
-import { QUESTION } from "../../harness/evaluate/masters.ts";
-import { shownRun } from "../../harness/evaluate/page.ts";
-import { evaluationJson, evaluationText } from "../../harness/evaluate/render.ts";
-import { resultsOf } from "../../harness/evaluate/results.ts";
-import { packageFile } from "../../harness/infra/paths.ts";
+import { readProfile } from "../../harness/modes/evaluate/profile-file.ts";
+import { type Decision, decisionOf } from "../../harness/modes/evaluate/answer/decision.ts";
+import { type Evaluation, parametersFrom, SET_UP_FIELDS } from "../../harness/modes/evaluate/evaluation.ts";
+import { evaluationMarkdown, sideBySideMarkdown } from "../../harness/modes/evaluate/output/markdown.ts";
+import { QUESTION } from "../../harness/modes/evaluate/answer/masters.ts";
+import { shownRun } from "../../harness/modes/evaluate/output/page.ts";
+import { evaluationJson, evaluationText } from "../../harness/modes/evaluate/output/render.ts";
+import { resultsOf } from "../../harness/modes/evaluate/pricing/results.ts";
+import { packageFile } from "../../harness/execution/infra/paths.ts";
 import { paragraphs } from "../../harness/report/text.ts";
 
 const README_PART = /(?<=<!-- generated: see reports\/README.md -->\n)[^]*(?=<!-- end -->)/;

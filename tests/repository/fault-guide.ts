@@ -1,5 +1,5 @@
 /** Renders docs/reference/faults.md: the faults and scenarios that each backend supports. */
-import { missingOnExternal, missingOnLocal } from "../../harness/backends/capabilities.ts";
+import { missingOnExternal, missingOnLocal } from "../../harness/execution/backends/capabilities.ts";
 import { FAULT_CATALOGUE } from "../../harness/model/faults/fault-catalogue.ts";
 import { resolvePlan } from "../../harness/model/plan/resolve-plan.ts";
 import type { RunPlan } from "../../harness/model/plan/run-plan.ts";

@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
-import type { Answer } from "../../harness/evaluate/answers.ts";
-import { ANSWERS } from "../../harness/playground/tour.ts";
+import type { Answer } from "../../harness/modes/evaluate/answer/answers.ts";
+import { ANSWERS } from "../../harness/modes/playground/tour.ts";
 
 const { answers } = JSON.parse(
   readFileSync(new URL("../../reports/evaluation.json", import.meta.url), "utf8"),

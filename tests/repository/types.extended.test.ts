@@ -1,7 +1,7 @@
 /** Tests need no types, so `npm run check` leaves them out. A few assert through the compiler, and are checked here. */
 import ts from "typescript";
 import { expect, test } from "vitest";
-import { packageFile, packageRoot } from "../../harness/infra/paths.ts";
+import { packageFile, packageRoot } from "../../harness/execution/infra/paths.ts";
 
 /** A matcher for types, or a mapped type that demands one example of each kind. */
 const TYPE_ASSERTION = /expectTypeOf[<(]|\[\w+ in \w+\]:/;

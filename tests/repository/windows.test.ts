@@ -2,7 +2,7 @@
 import { spawnSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
-import { packageFile } from "../../harness/infra/paths.ts";
+import { packageFile } from "../../harness/execution/infra/paths.ts";
 
 test("each npm script that needs Bash checks the platform first", () => {
   const { scripts } = JSON.parse(readFileSync(packageFile("package.json"), "utf8")) as {

@@ -5,10 +5,10 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { brotliCompressSync } from "node:zlib";
-import { inPlannedOrder, readEvaluation } from "../../harness/cli/evaluate/evaluation-files.ts";
-import { SHIPPED_RUNS } from "../../harness/cli/evaluate/shipped-runs.ts";
-import { assertSameParameters, parametersFrom } from "../../harness/evaluate/evaluation.ts";
-import { unfinished } from "../../harness/evaluate/render.ts";
+import { inPlannedOrder, readEvaluation } from "../../harness/modes/evaluate/output/evaluation-files.ts";
+import { SHIPPED_RUNS } from "../../harness/modes/evaluate/output/shipped-runs.ts";
+import { assertSameParameters, parametersFrom } from "../../harness/modes/evaluate/evaluation.ts";
+import { unfinished } from "../../harness/modes/evaluate/output/render.ts";
 import { RUN_FILES } from "../../harness/verdict/run-result.ts";
 import { namedRuns, pricedWithExample, shippedFiles } from "./evaluation-report.ts";
 

@@ -3,9 +3,9 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Redis } from "ioredis";
-import { type PortReservation, reservePorts } from "../../harness/infra/port-reservation.ts";
-import { findRedisServer, requireProgram } from "../../harness/infra/programs.ts";
-import { ServerProcess } from "../../harness/infra/server-process.ts";
+import { type PortReservation, reservePorts } from "../../harness/execution/infra/port-reservation.ts";
+import { findRedisServer, requireProgram } from "../../harness/execution/infra/programs.ts";
+import { ServerProcess } from "../../harness/execution/infra/server-process.ts";
 
 export interface ConfiguredServer {
   readonly port: number;

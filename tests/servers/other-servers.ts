@@ -1,13 +1,13 @@
 /** Locates the optional servers that `scripts/set-up.sh NAME` installs. */
 import { existsSync } from "node:fs";
 import { join } from "node:path";
-import { cacheFolder } from "../../harness/infra/paths.ts";
+import { cacheFolder } from "../../harness/execution/infra/paths.ts";
 import {
   findRedisServer,
   type FoundProgram,
   ownSearch,
   requireProgram,
-} from "../../harness/infra/programs.ts";
+} from "../../harness/execution/infra/programs.ts";
 import { selectedSuite } from "../suites.ts";
 
 const PROGRAMS = {

@@ -1,10 +1,10 @@
 /** The lab's PostgreSQL server, started for a test without a run. */
 import { randomUUID } from "node:crypto";
-import { Closers } from "../../harness/infra/async.ts";
-import { reservePorts } from "../../harness/infra/port-reservation.ts";
-import { Supervisor } from "../../harness/infra/supervisor/supervisor.ts";
-import { PostgresServer, urlOf } from "../../harness/systems/postgres/server/postgres-server.ts";
-import { processRuntime } from "../../harness/systems/postgres/server/process-runtime.ts";
+import { Closers } from "../../harness/execution/infra/async.ts";
+import { reservePorts } from "../../harness/execution/infra/port-reservation.ts";
+import { Supervisor } from "../../harness/execution/infra/supervisor/supervisor.ts";
+import { PostgresServer, urlOf } from "../../harness/execution/systems/postgres/server/postgres-server.ts";
+import { processRuntime } from "../../harness/execution/systems/postgres/server/process-runtime.ts";
 import { optionalProgram } from "./other-servers.ts";
 
 export interface TestDatabase {

@@ -3,8 +3,8 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Redis } from "ioredis";
-import { reservePorts } from "../../harness/infra/port-reservation.ts";
-import { RedisProcess } from "../../harness/systems/redis/server/redis-process.ts";
+import { reservePorts } from "../../harness/execution/infra/port-reservation.ts";
+import { RedisProcess } from "../../harness/execution/systems/redis/server/redis-process.ts";
 import { requireServer } from "./other-servers.ts";
 
 export interface RedisServers {

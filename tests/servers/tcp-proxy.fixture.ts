@@ -1,7 +1,7 @@
 /** The tests' TCP proxy. It delays, holds, breaks, refuses and redirects connections to a local server. */
 import { once } from "node:events";
 import { connect, createServer, type Socket } from "node:net";
-import { type PortReservation, reservePorts } from "../../harness/infra/port-reservation.ts";
+import { type PortReservation, reservePorts } from "../../harness/execution/infra/port-reservation.ts";
 
 interface Connection {
   readonly client: Socket;

@@ -3,12 +3,12 @@
  * recording has a clock of its own, so the result does not depend on the speed of the machine.
  */
 import { expect } from "vitest";
-import { Commands } from "../../harness/chaos/commands.ts";
-import { Service } from "../../harness/chaos/observations.fixture.ts";
-import type { ChaosRecord } from "../../harness/chaos/record.ts";
-import { NodeObserver } from "../../harness/systems/redis/observer/node-observer.ts";
-import { QUIET_START, START_MS } from "../../harness/verdict/capture/capture.fixture.ts";
-import type { useRig } from "../local/lab-rig.fixture.ts";
+import { Commands } from "../../harness/modes/chaos/watching/commands.ts";
+import { Service } from "../../harness/modes/chaos/observations.fixture.ts";
+import type { ChaosRecord } from "../../harness/modes/chaos/watching/record.ts";
+import { NodeObserver } from "../../harness/execution/systems/redis/observer/node-observer.ts";
+import { QUIET_START, START_MS } from "../../harness/modes/capture/capture.fixture.ts";
+import type { useRig } from "../execution/local/lab-rig.fixture.ts";
 import { type Held, openLock } from "./locks.fixture.ts";
 
 type Rig = ReturnType<typeof useRig>;

@@ -1,13 +1,13 @@
 /** `explore`, `chaos` and the audit of a capture name the same causes for one lock, and accuse no correct lock. */
 import { readFileSync } from "node:fs";
 import { describe, expect, test } from "vitest";
-import { evaluateChaos } from "../../harness/chaos/verdict.ts";
-import { checkSchedule } from "../../harness/explore/check-schedule.ts";
-import { generateSchedule } from "../../harness/explore/generate-schedule.ts";
+import { evaluateChaos } from "../../harness/modes/chaos/judging/verdict.ts";
+import { checkSchedule } from "../../harness/modes/explore/check-schedule.ts";
+import { generateSchedule } from "../../harness/modes/explore/schedules/generate-schedule.ts";
 import type { PlannedFault } from "../../harness/model/faults/fault.ts";
 import { at, planWorker } from "../../harness/model/plan/builders.ts";
 import type { WorkerPlan } from "../../harness/model/workload/worker-plan.ts";
-import { diagnoseRun } from "../../harness/report/causes.ts";
+import { diagnoseRun } from "../../harness/verdict/findings.ts";
 import {
   A,
   audit,
@@ -16,10 +16,10 @@ import {
   sent,
   summary,
   take,
-} from "../../harness/verdict/capture/capture.fixture.ts";
+} from "../../harness/modes/capture/capture.fixture.ts";
 import { withoutSymptoms } from "../../harness/verdict/causes/cause.ts";
-import { useRig } from "../local/lab-rig.fixture.ts";
-import { useLockFolder } from "../whole-stack/locks.fixture.ts";
+import { useRig } from "../execution/local/lab-rig.fixture.ts";
+import { useLockFolder } from "../execution/whole-stack/locks.fixture.ts";
 import { LOCKS } from "./locks.fixture.ts";
 import { record, TURN_COUNT } from "./recording.fixture.ts";
 

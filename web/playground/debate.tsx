@@ -1,6 +1,6 @@
 /** The start and the end of the tour: both main arguments in our words, and the answer of `evaluate`. */
 import type { JSX } from "preact";
-import { ANSWERS } from "../../harness/playground/tour.ts";
+import { ANSWERS } from "../../harness/modes/playground/tour.ts";
 
 export function Arguments({ isOpen }: { readonly isOpen: boolean }): JSX.Element {
   return (

@@ -1,7 +1,7 @@
 /** Checks and renders files that the user drops or picks. */
 import type { JSX } from "preact";
 import { useLayoutEffect, useState } from "preact/hooks";
-import type { Job } from "../../harness/playground/jobs.ts";
+import type { Job } from "../../harness/modes/playground/jobs.ts";
 import { Result } from "./result.tsx";
 
 type OnFiles = (files: readonly File[]) => void;

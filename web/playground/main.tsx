@@ -2,8 +2,8 @@
 import "./no-eval.ts";
 import { type JSX, render } from "preact";
 import { useLayoutEffect, useMemo, useState } from "preact/hooks";
-import type { Job } from "../../harness/playground/jobs.ts";
-import { formatRoute, parseRoute, type Route, select, START } from "../../harness/playground/route.ts";
+import type { Job } from "../../harness/modes/playground/jobs.ts";
+import { formatRoute, parseRoute, type Route, select, START } from "../../harness/modes/playground/route.ts";
 import "../shared/base.css";
 import { HistoryView, useFileDrop } from "./history-view.tsx";
 import "./playground.css";

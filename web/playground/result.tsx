@@ -1,7 +1,7 @@
 /** Runs a job and shows its outcome, timeline and downloads. */
 import type { JSX } from "preact";
 import { useLayoutEffect, useMemo, useState } from "preact/hooks";
-import type { Job, JobResult, Recording } from "../../harness/playground/jobs.ts";
+import type { Job, JobResult, Recording } from "../../harness/modes/playground/jobs.ts";
 import { Checks, Command, Diagnoses, Outcome } from "../shared/run.tsx";
 import { Timeline } from "../shared/timeline.tsx";
 import { useJob } from "./use-job.ts";

@@ -11,8 +11,8 @@ import {
   setUp,
   type Values,
   without,
-} from "../../harness/playground/controls.ts";
-import { type Route, select } from "../../harness/playground/route.ts";
+} from "../../harness/modes/playground/controls.ts";
+import { type Route, select } from "../../harness/modes/playground/route.ts";
 import { SCENARIOS } from "../../scenarios/index.ts";
 import { Result } from "./result.tsx";
 

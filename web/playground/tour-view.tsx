@@ -1,9 +1,9 @@
 /** The guided tour of Kleppmann's cases. */
 import type { JSX } from "preact";
 import { useMemo } from "preact/hooks";
-import { setUp } from "../../harness/playground/controls.ts";
-import { formatRoute, type Route, select } from "../../harness/playground/route.ts";
-import { TOUR, type TourStep } from "../../harness/playground/tour.ts";
+import { setUp } from "../../harness/modes/playground/controls.ts";
+import { formatRoute, type Route, select } from "../../harness/modes/playground/route.ts";
+import { TOUR, type TourStep } from "../../harness/modes/playground/tour.ts";
 import { ARTICLE_URL, REPLY_URL } from "../../scenarios/kleppmann.ts";
 import { Arguments, Conclusion } from "./debate.tsx";
 import { Result } from "./result.tsx";

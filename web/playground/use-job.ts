@@ -1,7 +1,7 @@
 /** The page's side of the Web Worker. */
 import { createContext } from "preact";
 import { useContext, useLayoutEffect, useState } from "preact/hooks";
-import type { Job, JobResult } from "../../harness/playground/jobs.ts";
+import type { Job, JobResult } from "../../harness/modes/playground/jobs.ts";
 
 interface Request {
   readonly job: Job;

@@ -3,8 +3,8 @@ import { scaleLinear } from "d3-scale";
 import { area, curveStepAfter } from "d3-shape";
 import type { VNode } from "preact";
 import { useRef } from "preact/hooks";
-import type { CandidateView, Step } from "../../harness/evaluate/page.ts";
-import { capital, outageText } from "../../harness/evaluate/phrases.ts";
+import type { CandidateView, Step } from "../../harness/modes/evaluate/output/page.ts";
+import { capital, outageText } from "../../harness/modes/evaluate/answer/phrases.ts";
 import { type Scale, TimeAxis, useWidth } from "../shared/axis.tsx";
 
 interface ChartProps {

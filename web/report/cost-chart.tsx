@@ -12,11 +12,11 @@ import {
   isMeasured,
   isSameSetUp,
   roundedPrice,
-} from "../../harness/evaluate/break-evens.ts";
-import { missingNumbers, totalCost } from "../../harness/evaluate/costs.ts";
-import type { Comparison } from "../../harness/evaluate/decision.ts";
-import { capital, figure, money, priceText } from "../../harness/evaluate/phrases.ts";
-import { type Assessed, meets, pricesIncidents } from "../../harness/evaluate/ranking.ts";
+} from "../../harness/modes/evaluate/pricing/break-evens.ts";
+import { missingNumbers, totalCost } from "../../harness/modes/evaluate/pricing/costs.ts";
+import type { Comparison } from "../../harness/modes/evaluate/answer/decision.ts";
+import { capital, figure, money, priceText } from "../../harness/modes/evaluate/answer/phrases.ts";
+import { type Assessed, meets, pricesIncidents } from "../../harness/modes/evaluate/pricing/ranking.ts";
 import { useWidth } from "../shared/axis.tsx";
 
 type Scale = ScaleLogarithmic<number, number>;

@@ -1,14 +1,14 @@
 /** The decision and its reasons, computed in the page from the measurements and the reader's numbers. */
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
-import { type Answer, answersOf, requestedCases } from "../../harness/evaluate/answers.ts";
-import { comparisonOf, type Decision, decisionOf } from "../../harness/evaluate/decision.ts";
-import type { Parameters } from "../../harness/evaluate/evaluation.ts";
-import { lockCaseOf, mastersAnswer } from "../../harness/evaluate/masters.ts";
-import { leaseText } from "../../harness/evaluate/own-options.ts";
-import type { EvaluationPage } from "../../harness/evaluate/page.ts";
-import { RISKS_HEADING } from "../../harness/evaluate/side-by-side.ts";
-import { estimateTables } from "../../harness/evaluate/tables.ts";
+import { type Answer, answersOf, requestedCases } from "../../harness/modes/evaluate/answer/answers.ts";
+import { comparisonOf, type Decision, decisionOf } from "../../harness/modes/evaluate/answer/decision.ts";
+import type { Parameters } from "../../harness/modes/evaluate/evaluation.ts";
+import { lockCaseOf, mastersAnswer } from "../../harness/modes/evaluate/answer/masters.ts";
+import { leaseText } from "../../harness/modes/evaluate/answer/own-options.ts";
+import type { EvaluationPage } from "../../harness/modes/evaluate/output/page.ts";
+import { RISKS_HEADING } from "../../harness/modes/evaluate/answer/side-by-side.ts";
+import { estimateTables } from "../../harness/modes/evaluate/output/tables.ts";
 import { Command } from "../shared/run.tsx";
 import { CostChart } from "./cost-chart.tsx";
 import { Numbers } from "./evaluation-numbers.tsx";

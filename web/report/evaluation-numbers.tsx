@@ -1,9 +1,9 @@
 /** The team's numbers, which the reader can change. Paper shows them under the assumptions instead. */
 import type { VNode } from "preact";
 import { useRef, useState } from "preact/hooks";
-import { CANDIDATES } from "../../harness/evaluate/candidates.ts";
-import type { Parameters } from "../../harness/evaluate/evaluation.ts";
-import { capital, faultsText } from "../../harness/evaluate/phrases.ts";
+import { CANDIDATES } from "../../harness/modes/evaluate/candidates.ts";
+import type { Parameters } from "../../harness/modes/evaluate/evaluation.ts";
+import { capital, faultsText } from "../../harness/modes/evaluate/answer/phrases.ts";
 
 interface Props {
   readonly initial: Parameters;

@@ -6,10 +6,10 @@ import {
   FAULT_TEXTS,
   faultLabel,
   type FaultName,
-} from "../../harness/evaluate/fault-list.ts";
-import type { CellView, EvaluationPage } from "../../harness/evaluate/page.ts";
-import { capital, duration, outageText, safetyText } from "../../harness/evaluate/phrases.ts";
-import type { Safety } from "../../harness/evaluate/cell.ts";
+} from "../../harness/modes/evaluate/fault-list.ts";
+import type { CellView, EvaluationPage } from "../../harness/modes/evaluate/output/page.ts";
+import { capital, duration, outageText, safetyText } from "../../harness/modes/evaluate/answer/phrases.ts";
+import type { Safety } from "../../harness/modes/evaluate/pricing/cell.ts";
 import { faultName } from "../../harness/model/faults/fault-names.ts";
 import type { RunView } from "../../harness/report/html/run-view.ts";
 import { countText } from "../../harness/report/text.ts";

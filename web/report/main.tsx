@@ -2,7 +2,7 @@
 import { render, type VNode } from "preact";
 import { useLayoutEffect, useState } from "preact/hooks";
 import "../shared/base.css";
-import type { EvaluationPage } from "../../harness/evaluate/page.ts";
+import type { EvaluationPage } from "../../harness/modes/evaluate/output/page.ts";
 import type { Page } from "../../harness/report/html/page.ts";
 import { Command } from "../shared/run.tsx";
 import { CaptureSection } from "./capture.tsx";

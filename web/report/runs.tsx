@@ -3,7 +3,7 @@ import type { ComponentChildren, VNode } from "preact";
 import { useMemo, useState } from "preact/hooks";
 import type { Page } from "../../harness/report/html/page.ts";
 import type { RunView } from "../../harness/report/html/run-view.ts";
-import { TOUR, type TourStep } from "../../harness/playground/tour.ts";
+import { TOUR, type TourStep } from "../../harness/modes/playground/tour.ts";
 import { ARTICLE_URL, type ArticleCase, KLEPPMANN_CASES, REPLY_URL } from "../../scenarios/kleppmann.ts";
 import { Checks, Command, Diagnoses, Marked, Outcome } from "../shared/run.tsx";
 import { Timeline } from "../shared/timeline.tsx";

@@ -1,7 +1,7 @@
 /** Draws the items of a timeline. Kinds differ in shape, so that colour is never the only clue. */
 import type { VNode } from "preact";
 import type { Lane } from "../../harness/report/html/timeline-data.ts";
-import type { Item, ItemKind } from "../../harness/report/timeline-items.ts";
+import type { Item, ItemKind } from "../../harness/report/timeline/timeline-items.ts";
 import type { Scale } from "./axis.tsx";
 
 /** A bar has a height, and a mark has a path relative to its centre. `y` is the centre within the lane. */

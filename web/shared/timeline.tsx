@@ -3,7 +3,7 @@ import type { VNode } from "preact";
 import { useId, useMemo, useRef } from "preact/hooks";
 import type { Lane, TimelineData, Violation } from "../../harness/report/html/timeline-data.ts";
 import { countText } from "../../harness/report/text.ts";
-import type { Item } from "../../harness/report/timeline-items.ts";
+import type { Item } from "../../harness/report/timeline/timeline-items.ts";
 import type { SpanMs } from "../../harness/evidence/moment.ts";
 import { type Scale, TimeAxis, millisecondsText, useWidth } from "./axis.tsx";
 import { itemLabels, itemShape, Legend, place, SHAPES, workerClass } from "./lanes.tsx";

@@ -1,7 +1,7 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { median } from "../../../harness/model/quantile.ts";
-import { askRedis } from "../../../harness/infra/resp/ask-redis.ts";
-import { QUARANTINE_KEY } from "../../../src/core/guard-record.ts";
+import { askRedis } from "../../../harness/execution/infra/resp/ask-redis.ts";
+import { QUARANTINE_KEY } from "../../../src/core/guard/guard-record.ts";
 import type { RigNode } from "../../rig/rig.ts";
 import type { Bench, Part } from "../part.ts";
 import type { Row } from "../row.ts";

@@ -2,7 +2,7 @@ import { execFileSync } from "node:child_process";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { median } from "../../../harness/model/quantile.ts";
-import { packageFile, packageRoot } from "../../../harness/infra/paths.ts";
+import { packageFile, packageRoot } from "../../../harness/execution/infra/paths.ts";
 import type { Part } from "../part.ts";
 
 const ROUND_COUNT = 9;

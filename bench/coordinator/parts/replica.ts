@@ -1,7 +1,11 @@
 /** The headline figures of the commonest use: one lock at a time, on one master with a replica. */
-import { pollUntil } from "../../../harness/infra/poll.ts";
+import { pollUntil } from "../../../harness/execution/infra/poll.ts";
 import { median } from "../../../harness/model/quantile.ts";
-import { askSentinel, MASTER_NAME, SENTINEL_SPEC } from "../../../harness/systems/redis/server/sentinel.ts";
+import {
+  askSentinel,
+  MASTER_NAME,
+  SENTINEL_SPEC,
+} from "../../../harness/execution/systems/redis/server/sentinel.ts";
 import type { RigNode } from "../../rig/rig.ts";
 import type { Bench, OpenOptions, Part } from "../part.ts";
 import { compare, inRounds, type Rounds } from "../rounds.ts";

@@ -4,7 +4,7 @@ import { createHash } from "node:crypto";
 import { copyFileSync, existsSync, mkdirSync, readFileSync, renameSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { cacheFolder, packageFile } from "../../../harness/infra/paths.ts";
+import { cacheFolder, packageFile } from "../../../harness/execution/infra/paths.ts";
 import { InfrastructureError } from "../../../harness/model/errors.ts";
 
 const FILES = ["package.json", "package-lock.json", "peers.js"];

@@ -1,6 +1,6 @@
 /** What `npm start` says about its runs. Every result and number comes from a run's record. */
 import type { HistoryEvent } from "../../model/history/event.ts";
-import { TOUR } from "../../playground/tour.ts";
+import { TOUR } from "../../modes/playground/tour.ts";
 import { hasTwoHolders, headlineOf } from "../../report/headline.ts";
 import { textTable } from "../../report/table.ts";
 import { plainText, WIDTH_DEFAULT, wrapLines } from "../../report/text.ts";

@@ -5,23 +5,23 @@
 import { existsSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { pathToFileURL } from "node:url";
-import type { BackendName } from "../../backends/backend.ts";
-import { decisionOf } from "../../evaluate/decision.ts";
-import { decisionLines } from "../../evaluate/render.ts";
-import { resultsOf } from "../../evaluate/results.ts";
-import { packageFile } from "../../infra/paths.ts";
+import type { BackendName } from "../../execution/backends/backend.ts";
+import { decisionOf } from "../../modes/evaluate/answer/decision.ts";
+import { decisionLines } from "../../modes/evaluate/output/render.ts";
+import { resultsOf } from "../../modes/evaluate/pricing/results.ts";
+import { packageFile } from "../../execution/infra/paths.ts";
 import { concludeRuns, conclusionLine } from "../../report/conclusion.ts";
 import { EXIT_CODES, mostSevere } from "../../report/exit-code.ts";
 import { plainText, WIDTH_DEFAULT, wrapLines } from "../../report/text.ts";
 import type { LabRequest } from "../../runner/lab-request.ts";
 import { RUN_FILES, type RunResult } from "../../verdict/run-result.ts";
-import { type CliContext, type LabServices, layoutFor, liveLine } from "../context.ts";
-import { readEvaluation } from "../evaluate/evaluation-files.ts";
-import { SHIPPED_RUN } from "../evaluate/stored-prices.ts";
+import { type CliContext, type LabServices, layoutFor, liveLine } from "../../modes/context.ts";
+import { readEvaluation } from "../../modes/evaluate/output/evaluation-files.ts";
+import { SHIPPED_RUN } from "../../modes/evaluate/stored-prices.ts";
 import { main } from "../main.ts";
 import { processContext } from "../process-context.ts";
-import { defaultResultsPath } from "../results-folder.ts";
-import { readStoredIndex } from "../stored-results.ts";
+import { defaultResultsPath } from "../../report/results/results-folder.ts";
+import { readStoredIndex } from "../../report/results/stored-results.ts";
 import { articleLines, pausedHolderLines } from "./start-text.ts";
 
 interface Ran {

@@ -1,5 +1,10 @@
 import { describe, expect, test } from "vitest";
-import { GUARD_KEY, QUARANTINE_KEY, recordText, REPLICATION_KEY } from "../../../src/core/guard-record.ts";
+import {
+  GUARD_KEY,
+  QUARANTINE_KEY,
+  recordText,
+  REPLICATION_KEY,
+} from "../../../src/core/guard/guard-record.ts";
 import type { EventOf } from "../../model/history/event.ts";
 import { guardSilences } from "./guard-silences.ts";
 import { type At, down, historyOf, hold, settled, up } from "../../model/history/history.fixture.ts";

@@ -7,7 +7,7 @@
  *
  * Names share a tree only if they have the same punctuation and a similar TTL. That keeps unrelated keys apart.
  */
-import { detached } from "../capture/monitor-line.ts";
+import { detached } from "./monitor-line.ts";
 
 /** The words that have been seen at one place, each with the place after it. */
 type Place = Map<string, Place>;

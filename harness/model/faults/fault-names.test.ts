@@ -1,6 +1,6 @@
 import { expect, expectTypeOf, test } from "vitest";
-import { CHAOS_FAULTS } from "../../chaos/options.ts";
-import { FAULT_NAMES } from "../../evaluate/fault-list.ts";
+import { CHAOS_FAULTS } from "../../modes/chaos/options.ts";
+import { FAULT_NAMES } from "../../modes/evaluate/fault-list.ts";
 import { ALLOWANCE_NAMES } from "../plan/allowance.ts";
 import { FAULT_CATALOGUE } from "./fault-catalogue.ts";
 import { faultName, type FaultSpelling, findFault } from "./fault-names.ts";

@@ -1,5 +1,5 @@
 /** A long simulated run: three workers on five nodes, and a pause that causes a stale write halfway. */
-import { simulate } from "../../simulation/engine/simulated-run.ts";
+import { simulate } from "../../execution/simulation/engine/simulated-run.ts";
 import { after, at, planWorker } from "../../model/plan/builders.ts";
 import type { RunPlan } from "../../model/plan/run-plan.ts";
 import { resultFromHistory } from "../../verdict/check-run.ts";

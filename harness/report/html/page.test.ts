@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { simulate } from "../../simulation/engine/simulated-run.ts";
+import { simulate } from "../../execution/simulation/engine/simulated-run.ts";
 import { type Section, sectionHistory } from "../../evidence/logs/section-history.ts";
 import { at } from "../../model/plan/builders.ts";
 import { resultFromHistory } from "../../verdict/check-run.ts";

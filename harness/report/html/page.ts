@@ -1,6 +1,6 @@
 /** The data of a report page, and the page for a list of runs. */
 import { KLEPPMANN_CASES } from "../../../scenarios/kleppmann.ts";
-import type { CaptureView } from "../capture-report.ts";
+import type { CaptureView } from "../../modes/capture/capture-report.ts";
 import { concludeRuns, type Conclusion, conclusionLine } from "../conclusion.ts";
 import { resultWord } from "../exit-code.ts";
 import { type Headline, isFailed } from "../headline.ts";

@@ -2,10 +2,10 @@
 import { hasCalls } from "../../model/history/history.ts";
 import { EVIDENCE_MAX } from "../../verdict/checker.ts";
 import { SEVERITY_NOUNS } from "../../model/severity.ts";
-import { allCauses, type RunCause } from "../causes.ts";
+import { allCauses, type RunCause } from "../../verdict/findings.ts";
 import { outcomeWord } from "../exit-code.ts";
 import { explainRun } from "../explain.ts";
-import { findingsOf } from "../findings.ts";
+import { findingsOf } from "../../verdict/violations.ts";
 import { checkerGlossary, type Headline, headlineOf, isFailed, verdictText } from "../headline.ts";
 import { type CheckerResult, runFolder, type RunResult } from "../../verdict/run-result.ts";
 import { countText } from "../text.ts";

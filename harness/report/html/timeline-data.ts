@@ -6,14 +6,14 @@ import type { EventOf, HistoryEvent } from "../../model/history/event.ts";
 import { eventsOf } from "../../model/history/events-of.ts";
 import { type History, hasCalls } from "../../model/history/history.ts";
 import { commandsBehind } from "../../verdict/causes/commands.ts";
-import { allCauses } from "../causes.ts";
-import { findingsOf, staleWriteSeqs } from "../findings.ts";
+import { allCauses } from "../../verdict/findings.ts";
+import { findingsOf, staleWriteSeqs } from "../../verdict/violations.ts";
 import { violationText } from "../headline.ts";
 import type { RunResult } from "../../verdict/run-result.ts";
-import { type RunSpans, runSpansOf } from "../run-spans.ts";
+import { type RunSpans, runSpansOf } from "../timeline/run-spans.ts";
 import { signedText } from "../text.ts";
-import { addNodes, addWorkers, at, type Item, type ItemKind, tokenText } from "../timeline-items.ts";
-import { faultLane } from "../timeline-lanes.ts";
+import { addNodes, addWorkers, at, type Item, type ItemKind, tokenText } from "../timeline/timeline-items.ts";
+import { faultLane } from "../timeline/timeline-lanes.ts";
 import type { SpanMs } from "../../evidence/moment.ts";
 
 export interface Lane {

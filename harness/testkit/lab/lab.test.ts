@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
-import type { Backend, RunContext, CompletedRun } from "../../backends/backend.ts";
-import { createSimulatedBackend } from "../../simulation/engine/simulated-run.ts";
+import type { Backend, RunContext, CompletedRun } from "../../execution/backends/backend.ts";
+import { createSimulatedBackend } from "../../execution/simulation/engine/simulated-run.ts";
 import { crashNode, pause } from "./fault-functions.ts";
 import { TestLab } from "./lab.ts";
 

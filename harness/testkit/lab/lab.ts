@@ -1,5 +1,5 @@
 /** A lab for one test. It collects faults until `verdict()` runs the schedule. */
-import type { Backend } from "../../backends/backend.ts";
+import type { Backend } from "../../execution/backends/backend.ts";
 import { InterruptedError, UsageError } from "../../model/errors.ts";
 import type { Fault, PlannedFault } from "../../model/faults/fault.ts";
 import type { History } from "../../model/history/history.ts";
@@ -8,7 +8,7 @@ import type { Expectations } from "../../model/plan/scenario.ts";
 import type { RunResult } from "../../verdict/run-result.ts";
 import { repeatNotes, withAttempts } from "../../runner/attempts.ts";
 import { decisiveViolation, resultFromHistory } from "../../verdict/check-run.ts";
-import { isSimulated } from "../../systems/registry.ts";
+import { isSimulated } from "../../execution/systems/registry.ts";
 import { checkInjection, type Injection, planInjections } from "./fault-functions.ts";
 import { type LabOptions, planLab } from "./plan-lab.ts";
 

@@ -3,8 +3,8 @@
  * every fault has healed and the lock has had time to recover.
  */
 import { z } from "zod";
-import type { Backend, BackendName } from "../../backends/backend.ts";
-import { COORDINATOR } from "../../clients/libraries.ts";
+import type { Backend, BackendName } from "../../execution/backends/backend.ts";
+import { COORDINATOR } from "../../model/locks/libraries.ts";
 import { faultDurationMs, type PlannedFault } from "../../model/faults/fault.ts";
 import type { Trigger } from "../../model/faults/trigger.ts";
 import type { WorkerId } from "../../model/history/event.ts";
@@ -17,7 +17,7 @@ import type { RunPlan, Timeline } from "../../model/plan/run-plan.ts";
 import { PARTIAL_SETTINGS_SCHEMA } from "../../model/plan/settings-schema.ts";
 import { parseInput } from "../../model/schema-errors.ts";
 import type { WorkerPlan } from "../../model/workload/worker-plan.ts";
-import { clientOf, selectClient } from "../../systems/registry.ts";
+import { clientOf, selectClient } from "../../execution/systems/registry.ts";
 
 export interface Declaration {
   readonly options: LabOptions;

@@ -1,8 +1,8 @@
 /** Simulates and checks one schedule synchronously, for property tests. */
 import fc from "fast-check";
-import { simulateAny } from "../../simulation/whole-stack/whole-stack.ts";
-import { withPromises } from "../../clients/promises.ts";
-import { findIn } from "../../explore/check-schedule.ts";
+import { simulateAny } from "../../execution/simulation/whole-stack/whole-stack.ts";
+import { withPromises } from "../../model/locks/lock-promises.ts";
+import { findIn } from "../../modes/explore/check-schedule.ts";
 import type { RunPlan } from "../../model/plan/run-plan.ts";
 import type { RunResult } from "../../verdict/run-result.ts";
 import { evaluateVerdicts, resultFromHistory } from "../../verdict/check-run.ts";

@@ -1,6 +1,6 @@
 /** fast-check arbitraries that use the generator and shrinker of `redlock-lab explore`. */
 import fc, { type Arbitrary, type Random, type Stream, type Value } from "fast-check";
-import { isForeignLock } from "../../clients/libraries.ts";
+import { isForeignLock } from "../../model/locks/libraries.ts";
 import type { FaultSpelling } from "../../model/faults/fault-names.ts";
 import { listText } from "../../model/list-text.ts";
 import { type Allowance, allowanceOf, mayBeGuarded } from "../../model/plan/allowance.ts";
@@ -9,9 +9,9 @@ import {
   GUARDED_SWARM_KINDS,
   REPLICA_KINDS,
   SWARM_KINDS,
-} from "../../explore/generate-faults.ts";
-import { draftOf, planFrom } from "../../explore/generate-schedule.ts";
-import { smallerSchedules } from "../../explore/shrink-schedule.ts";
+} from "../../modes/explore/schedules/generate-faults.ts";
+import { draftOf, planFrom } from "../../modes/explore/schedules/generate-schedule.ts";
+import { smallerSchedules } from "../../modes/explore/shrinking/shrink-schedule.ts";
 import { UsageError } from "../../model/errors.ts";
 import type { Fault } from "../../model/faults/fault.ts";
 import type { Trigger } from "../../model/faults/trigger.ts";
@@ -19,8 +19,8 @@ import { DEFAULT_SETTINGS, nodeNames, type Persistence } from "../../model/plan/
 import type { RunPlan } from "../../model/plan/run-plan.ts";
 import { NODE_COUNT_MAX } from "../../model/plan/settings-schema.ts";
 import { WORKER_DEFAULTS } from "../../model/workload/worker-plan.ts";
-import { faultText } from "../../report/fault-text.ts";
-import { assertSimulated } from "../../systems/registry.ts";
+import { faultText } from "../../report/timeline/fault-text.ts";
+import { assertSimulated } from "../../execution/systems/registry.ts";
 
 export interface ScheduleOptions {
   /**

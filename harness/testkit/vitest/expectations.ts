@@ -1,14 +1,14 @@
 /** Evaluates a run against a matcher's requirement and explains a failure. */
 import { findAbort } from "../../verdict/liveness/settling.ts";
-import { explainCauses } from "../../explore/counterexample.ts";
+import { explainCauses } from "../../modes/explore/shrinking/counterexample.ts";
 import type { CheckerName } from "../../model/checker-name.ts";
 import type { Expectation, Expectations } from "../../model/plan/scenario.ts";
 import { diagnosisLines, explainRun } from "../../report/explain.ts";
-import { unexpectedFindings } from "../../report/findings.ts";
+import { unexpectedFindings } from "../../verdict/violations.ts";
 import type { CheckerResult, RunResult, Threshold } from "../../verdict/run-result.ts";
 import { msText } from "../../report/text.ts";
 import { checkThresholds } from "../../report/threshold.ts";
-import { timelineText } from "../../report/timeline.ts";
+import { timelineText } from "../../report/timeline/timeline.ts";
 import { checkRun, evaluateVerdicts } from "../../verdict/check-run.ts";
 
 /** Required verdicts. Other checkers are ignored. */

@@ -1,7 +1,7 @@
-/** The matchers' results and messages. tests/package/resilience-suite.test.ts shows that they fail a real test. */
+/** The matchers' results and messages. tests/package/resilience-suite.extended.test.ts shows that they fail a real test. */
 import { beforeAll, describe, expect, test } from "vitest";
 import { facts } from "../../../src/message-facts.fixture.ts";
-import { createSimulatedBackend } from "../../simulation/engine/simulated-run.ts";
+import { createSimulatedBackend } from "../../execution/simulation/engine/simulated-run.ts";
 import type { RunResult } from "../../verdict/run-result.ts";
 import { crashNode, crashWorker, type Injection, jumpClock, pause } from "../lab/fault-functions.ts";
 import { TestLab } from "../lab/lab.ts";

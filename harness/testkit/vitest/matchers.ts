@@ -1,8 +1,8 @@
 /** The matchers that `redlock-lab/vitest` adds to `expect`, for the result of `lab.verdict()` or `judge`. */
-import { writePage } from "../../host/html-report.ts";
+import { writePage } from "../../report/results/html-report.ts";
 import { runsPage } from "../../report/html/page.ts";
-import { writeRunFiles } from "../../host/run-files.ts";
-import { packageVersion } from "../../infra/paths.ts";
+import { writeRunFiles } from "../../report/results/run-files.ts";
+import { packageVersion } from "../../execution/infra/paths.ts";
 import type { CheckerName } from "../../model/checker-name.ts";
 import { UsageError } from "../../model/errors.ts";
 import { digestOf, historyDigest } from "../../model/history/digest.ts";

@@ -1,10 +1,10 @@
 /** The Vitest fixture for a test that drives its own application. See docs/reference/api.md. */
 import { z } from "zod";
-import type { Backend } from "../../backends/backend.ts";
-import type { LiveCluster } from "../../backends/real/live/live-cluster.ts";
-import { outputOf } from "../../backends/real/live/service.ts";
-import { nodeCountOf, TOPOLOGIES } from "../../backends/real/live/setup.ts";
-import { Closers, SerialQueue } from "../../infra/async.ts";
+import type { Backend } from "../../execution/backends/backend.ts";
+import type { LiveCluster } from "../../execution/backends/real/live/live-cluster.ts";
+import { outputOf } from "../../execution/backends/real/live/service.ts";
+import { nodeCountOf, TOPOLOGIES } from "../../execution/backends/real/live/setup.ts";
+import { Closers, SerialQueue } from "../../execution/infra/async.ts";
 import { UsageError } from "../../model/errors.ts";
 import { type Fault, faultDurationMs, type PlannedFault } from "../../model/faults/fault.ts";
 import type { Persistence } from "../../model/plan/lab-settings.ts";
@@ -98,7 +98,7 @@ async function openCluster(
   const nodeCount = nodeCountOf(data, data.nodes, "the option nodes");
   if (topology !== "masters" && (replicaCount ?? 1) !== 1)
     throw new UsageError(`The ${topology} topology has one replica. Remove the option replicaCount.`);
-  const { LiveCluster } = await import("../../backends/real/live/live-cluster.ts");
+  const { LiveCluster } = await import("../../execution/backends/real/live/live-cluster.ts");
   const options = { ...data, nodeCount, replicaCount: replicaCount ?? 0, instanceCount: data.instances };
   const cluster = new TestCluster(
     await LiveCluster.open({ ...options, backend: await backendFor(backend) }, closers),

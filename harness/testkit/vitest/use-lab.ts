@@ -1,7 +1,7 @@
 /** The Vitest fixture: a lab that lives as long as the current test. */
 import { expect, onTestFinished } from "vitest";
-import { type Backend, BACKEND_NAMES, type BackendName } from "../../backends/backend.ts";
-import { createBackend } from "../../host/create-backend.ts";
+import { type Backend, BACKEND_NAMES, type BackendName } from "../../execution/backends/backend.ts";
+import { createBackend } from "../../execution/create-backend.ts";
 import { UsageError } from "../../model/errors.ts";
 import { type Lab, TestLab } from "../lab/lab.ts";
 import { checkLabOptions, type LabOptions } from "../lab/plan-lab.ts";

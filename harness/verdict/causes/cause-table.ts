@@ -31,14 +31,14 @@ import { findDangers } from "../redis/danger.ts";
 import { neverReleases } from "../redis/hygiene.ts";
 import * as claims from "./claims.ts";
 import type { KnownRun } from "./claims.ts";
-import { clockTakeoverText } from "./client-clock.ts";
-import { expiredCollection } from "./collections.ts";
-import * as expiries from "./expiries.ts";
+import { clockTakeoverText } from "./rules/client-clock.ts";
+import { expiredCollection } from "./rules/collections.ts";
+import * as expiries from "./rules/expiries.ts";
 import * as facts from "./facts.ts";
 import type { Facts } from "./facts.ts";
 import { mistakeIn } from "./mistake.ts";
-import * as seen from "./observations.ts";
-import * as overrun from "./overrun.ts";
+import * as seen from "./rules/observations.ts";
+import * as overrun from "./rules/overrun.ts";
 import {
   bugIfPromised,
   limitUnder,
@@ -49,10 +49,10 @@ import {
   type Rating,
   withGoodClock,
 } from "./ratings.ts";
-import { lingeringRenewal } from "./renewals.ts";
-import * as section from "./section-facts.ts";
-import { callMistake } from "./unsupported-calls.ts";
-import * as changes from "./wrong-changes.ts";
+import { lingeringRenewal } from "./rules/renewals.ts";
+import * as section from "../service/section-facts.ts";
+import { callMistake } from "./rules/unsupported-calls.ts";
+import * as changes from "./rules/wrong-changes.ts";
 
 /** What a rule saw. If it is a plain sentence, the cause cites the events of the fact. */
 export type Observation = string | seen.Observed;

@@ -3,8 +3,8 @@
  * example, an empty restart is no excuse for a lock that claims a restart guard. The claims come from the header and
  * the plan. Without a plan, the lock is held to every promise.
  */
-import { COORDINATOR, isForeignLock } from "../../clients/libraries.ts";
-import { promisesFor } from "../../clients/promises.ts";
+import { COORDINATOR, isForeignLock } from "../../model/locks/libraries.ts";
+import { promisesFor } from "../../model/locks/lock-promises.ts";
 import { requestOf } from "../../evidence/leases/calls.ts";
 import type { Hold } from "../../evidence/leases/holds.ts";
 import type { Fault } from "../../model/faults/fault.ts";

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { SCENARIOS } from "../../../scenarios/index.ts";
-import { createSimulatedBackend, simulate } from "../../simulation/engine/simulated-run.ts";
+import { createSimulatedBackend, simulate } from "../../execution/simulation/engine/simulated-run.ts";
 import { type At, historyOf, hold } from "../../model/history/history.fixture.ts";
 import type { History } from "../../model/history/history.ts";
 import { at } from "../../model/plan/builders.ts";

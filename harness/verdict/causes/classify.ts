@@ -17,8 +17,8 @@ import type { KnownRun } from "./claims.ts";
 import { leaseCauses } from "./diagnosis.ts";
 import { cite, isInjected } from "./facts.ts";
 import { lacksDeadline } from "./ratings.ts";
-import { classifySections } from "./section-causes.ts";
-import { lostCounter } from "./shared-values.ts";
+import { classifySections } from "../service/section-causes.ts";
+import { lostCounter } from "./rules/shared-values.ts";
 
 export function classify(evidence: Evidence, run: KnownRun): Severity {
   const { history } = run;

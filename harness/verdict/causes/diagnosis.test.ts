@@ -1,10 +1,10 @@
 import { expect, test } from "vitest";
 import { type At, down, up } from "../../model/history/history.fixture.ts";
-import { failingCauses } from "../../report/causes.ts";
+import { failingCauses } from "../findings.ts";
 import { causeAndFix } from "../../report/finding-text.ts";
 import { checkRun } from "../check-run.ts";
 import { found, rated } from "./cause.ts";
-import { storyOf } from "./story.ts";
+import { storyOf } from "./story/story.ts";
 import { diagnose } from "./diagnosis.ts";
 import { acquire, del, IN_SCRIPT, onOneServer, set } from "./sent.fixture.ts";
 

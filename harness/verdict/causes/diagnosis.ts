@@ -28,9 +28,9 @@ import {
 } from "./cause.ts";
 import type { KnownRun } from "./claims.ts";
 import { breachesOf, cite, isInherited, type Loss, lossOf, minorityOf, rivalOf } from "./facts.ts";
-import { diagnoseSections } from "./section-causes.ts";
-import { comparesNoValue, lostCounter, sharedValue } from "./shared-values.ts";
-import { storyOf } from "./story.ts";
+import { diagnoseSections } from "../service/section-causes.ts";
+import { comparesNoValue, lostCounter, sharedValue } from "./rules/shared-values.ts";
+import { storyOf } from "./story/story.ts";
 
 export interface Diagnosis extends RatedCause {
   /** The story: the calls, commands and faults that led to it, one line each. */

@@ -26,8 +26,8 @@ import { isRedis } from "../../model/system-name.ts";
 import { type Evidence, formatMs } from "../checker.ts";
 import { type Grant, grantsByHold, lapseOf, possibleVoters } from "../redis/observed-grants.ts";
 import { assumptionOf, type Cited, type KnownRun } from "./claims.ts";
-import { kindOfFault } from "./fault-sentence.ts";
-import type { SectionFacts } from "./section-facts.ts";
+import { kindOfFault } from "./story/fault-sentence.ts";
+import type { SectionFacts } from "../service/section-facts.ts";
 
 /** Each fact has the `seqs` of the events that record it. */
 export interface Facts extends SectionFacts {

@@ -19,7 +19,7 @@ import {
   type SentCommand,
 } from "../../ports/command.ts";
 import type { GuardReport, LockNode, Seats } from "../../ports/node.ts";
-import { endpointsFrom } from "../../redis/node-list.ts";
+import { endpointsFrom } from "../../redis/address/node-list.ts";
 import { isServerError } from "../../redis/server-errors.ts";
 import { clearRealTimeout, nextRealTick, setRealTimeout } from "../../runtime/real-timers.ts";
 import { emitWarning, systemTimers } from "../../runtime/system.ts";

@@ -1,11 +1,11 @@
 /**
  * The steps of an admission, and what its outcome means for the vote that waits for it. `admissionOf` decides about the
- * guard, and `src/redis/admission.ts` answers the requests.
+ * guard, and `src/redis/guard/admission.ts` answers the requests.
  */
 import { GRANTED, type GuardTerms, type GuardVerdict, type NodeReply } from "../../ports/command.ts";
 import type { GuardReset } from "../../ports/node.ts";
-import { type Admission, admissionOf, type Candidate } from "../guard-admission.ts";
-import { describeGuard, mismatchReply } from "../guard-record.ts";
+import { type Admission, admissionOf, type Candidate } from "../guard/guard-admission.ts";
+import { describeGuard, mismatchReply } from "../guard/guard-record.ts";
 import { SENTINEL_MARGIN_MS } from "./sentinel-view.ts";
 import type { Replication, Server } from "./server.ts";
 import type { VoteGate } from "./vote-gate.ts";

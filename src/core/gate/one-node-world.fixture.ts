@@ -4,7 +4,7 @@
  */
 import { GRANTED, HELD, type NodeReply } from "../../ports/command.ts";
 import type { NodeLook } from "../../ports/node.ts";
-import { admissionOf } from "../guard-admission.ts";
+import { admissionOf } from "../guard/guard-admission.ts";
 import { type Ballot, type Facts, isReply } from "./ballot.ts";
 import { ACQUIRE, gateOf, guardOf, MASTER, serverOf, TERMS, TTL_MS } from "./gate.fixture.ts";
 import { guardToWrite, type Replication, type Server } from "./server.ts";

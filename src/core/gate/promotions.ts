@@ -10,7 +10,7 @@
  * paused client would miss a poll.
  */
 import type { GuardTerms } from "../../ports/command.ts";
-import { quarantineMsOf } from "../guard-record.ts";
+import { quarantineMsOf } from "../guard/guard-record.ts";
 import type { Replication } from "./server.ts";
 
 /** How long commands go without a reading. Twice this is allowed at the reply, so that a slow link adds no round trip. */

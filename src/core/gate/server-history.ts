@@ -15,7 +15,7 @@
  * | A durable server lacks a lock that it granted | None |
  */
 import type { GuardTerms } from "../../ports/command.ts";
-import { quarantineMsOf, recordFromText } from "../guard-record.ts";
+import { quarantineMsOf, recordFromText } from "../guard/guard-record.ts";
 import { isDurableNode, type Replication, type Server } from "./server.ts";
 
 /** What the client knows of one server. Times are on its monotonic clock. */

@@ -1,6 +1,12 @@
 /** The facts that a client reads from a server, and which guards it accepts and writes there. */
 import type { GuardTerms } from "../../ports/command.ts";
-import { type Durability, quarantineMsOf, recordFromText, recordText, UNREPORTED } from "../guard-record.ts";
+import {
+  type Durability,
+  quarantineMsOf,
+  recordFromText,
+  recordText,
+  UNREPORTED,
+} from "../guard/guard-record.ts";
 
 /** The result of one handshake. A field that the server does not report is `undefined`. */
 export interface Server {

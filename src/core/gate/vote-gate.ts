@@ -25,7 +25,7 @@ import type {
   NodeReply,
 } from "../../ports/command.ts";
 import type { GivenAs, Seat } from "../../ports/node.ts";
-import { mismatchReply, quarantineMsOf, recordFromText } from "../guard-record.ts";
+import { mismatchReply, quarantineMsOf, recordFromText } from "../guard/guard-record.ts";
 import { type Ballot, type Clearance, type Facts, type Ruling, termsOf } from "./ballot.ts";
 import { DurableGrants, type Grant, type GrantReading } from "./durable-grants.ts";
 import { Promotions, type Reading } from "./promotions.ts";

@@ -1,0 +1,201 @@
+/** Options of `chaos`. */
+import { Command, InvalidArgumentError } from "commander";
+import { TOPOLOGIES } from "../../execution/backends/real/live/setup.ts";
+import { CHAOS_FAULTS, type ChaosFault, type ChaosSettings } from "../../modes/chaos/options.ts";
+import { faultName, findFault } from "../../model/faults/fault-names.ts";
+import { NODE_COUNT_MAX, SETTINGS_SCHEMA } from "../../model/plan/settings-schema.ts";
+import { labCommand, shellWord } from "../../runner/replay-command.ts";
+import {
+  OUTPUT_OPTIONS,
+  failOnOption,
+  lockKeyOption,
+  seedText,
+  type OutputOptions,
+} from "../options/shared-options.ts";
+import { choiceOption, commaList, durationOption, numberOption } from "../options/option-values.ts";
+import { repeatedVariable } from "../options/service-variables.ts";
+
+export type ChaosOptions = Omit<ChaosSettings, "nodes"> &
+  OutputOptions & {
+    /** The default depends on the topology. */
+    readonly nodes?: number;
+    readonly image?: string;
+    /** Each is `NAME` or `NAME=VALUE`. */
+    readonly env?: readonly string[];
+  };
+
+const FAULT_CHOICES = CHAOS_FAULTS.map(faultName).join(", ");
+const MINUTE_MS = 60_000;
+const TIME = { min: 1000, max: 30 * MINUTE_MS };
+
+export const CHAOS_HELP = `
+Each instance gets these variables:
+  always               REDIS_URL, REDIS_URLS (comma-separated), PORT,
+                       CHAOS_REDIS_HOST, CHAOS_REDIS_PORT, CHAOS_INSTANCE
+  for its data         CHAOS_DATA_URL, CHAOS_DATA_DIR
+  --topology sentinel  CHAOS_SENTINELS (host:port,...), CHAOS_SENTINEL_NAME
+  --tls                CHAOS_REDIS_CA (a PEM file)
+  --password           CHAOS_REDIS_PASSWORD
+To give one another name, write --env 'SERVER_PORT=\${PORT}'.
+An instance's commands can prove a bug. A pass also needs --verify, or
+these lines while it holds the lock:
+  {"lock":"enter","resource":"orders"}
+  {"lock":"leave","resource":"orders"}
+
+Examples:
+  redlock-lab chaos --fail-on bug --faults pause,partition,failover,errors -- node service.mjs
+  redlock-lab chaos --image shop:ci --env DATABASE_URL --fail-on bug
+  redlock-lab chaos --nodes 1 --verify ./check.sh -- java -jar app.jar`;
+
+export function addChaosOptions(command: Command): Command {
+  addServiceOptions(command)
+    .addOption(numberOption("--instances <n>", "copies of the service", { min: 2, max: 9 }).default(3))
+    .option("--faults <list>", `any of ${FAULT_CHOICES}`, faultList, ["pause", "restart", "partition"])
+    .addOption(
+      durationOption("--duration <time>", "how long to start faults, from the first lock", TIME).default(
+        MINUTE_MS,
+        "60s",
+      ),
+    )
+    .addOption(
+      durationOption(
+        "--fault-duration <time>",
+        "length of each fault (default: from the observed TTL; 80s for the outage of restart)",
+        {
+          ...TIME,
+          min: 1,
+        },
+      ),
+    )
+    .option(
+      "--expire-early",
+      "expire the keys of a paused or cut-off holder at once, instead of waiting for a long TTL (automatic above 300s)",
+    )
+    .addOption(lockKeyOption())
+    .option("--verify <command>", "shell command that checks your invariant at the end", shellCommand)
+    .addOption(
+      durationOption("--timeout <time>", "longest wait for a lock, and for --verify", TIME).default(
+        MINUTE_MS,
+        "60s",
+      ),
+    )
+    .option("--seed <text>", "random seed", seedText, "1");
+  addServerOptions(command);
+  for (const option of [failOnOption(), ...OUTPUT_OPTIONS]) command.addOption(option);
+  return command;
+}
+
+function addServerOptions(command: Command): Command {
+  return command
+    .addOption(
+      choiceOption(
+        "--topology <kind>",
+        "independent masters, or one primary with a replica",
+        TOPOLOGIES,
+      ).default("masters"),
+    )
+    .option("--tls", "make the servers require TLS")
+    .option("--password", "make the servers require a password, which the lab creates")
+    .addOption(
+      numberOption("--nodes <n>", "Redis masters (default: 5; other topologies have 1)", {
+        min: 1,
+        max: NODE_COUNT_MAX,
+      }),
+    )
+    .addOption(
+      choiceOption(
+        "--persistence <mode>",
+        "what a restarted node keeps",
+        SETTINGS_SCHEMA.shape.persistence.options,
+      ).default("none"),
+    )
+    .addOption(
+      choiceOption("--backend <name>", "where the servers run", ["local", "docker"]).default("local"),
+    );
+}
+
+function addServiceOptions(command: Command): Command {
+  return command
+    .option(
+      "--image <name>",
+      "run each instance as a container; a command replaces the image's CMD",
+      imageName,
+    )
+    .option(
+      "--env <name[=value]>",
+      "pass a variable to the instances, without storing its value; repeatable",
+      addVariable,
+    );
+}
+
+/** Names the seed and the faults even if they are the defaults, and leaves out the options for output. */
+export function repeatCommand(options: ChaosOptions, service: readonly string[]): string {
+  const { seed, faults, instances, nodes, persistence, duration, faultDuration, timeout, verify, failOn } =
+    options;
+  const { image, backend, redisImage, toxiproxyImage, topology, tls, password } = options;
+  const others = Object.entries({
+    image,
+    instances,
+    topology,
+    tls,
+    password,
+    nodes,
+    persistence,
+    duration,
+    faultDuration,
+    timeout,
+    verify,
+    failOn,
+    backend,
+    redisImage,
+    toxiproxyImage,
+  });
+  const declared = addChaosOptions(new Command()).options;
+  const changed = others.flatMap(([name, value]) => {
+    const option = declared.find((one) => one.attributeName() === name);
+    if (option?.long === undefined || value === undefined || value === option.defaultValue) return [];
+    if (value === true) return [option.long];
+    const isTime = typeof value === "number" && option.flags.endsWith("<time>");
+    return [option.long, isTime ? optionText(value) : String(value)];
+  });
+  const lab = labCommand(
+    "chaos",
+    "--seed",
+    seed,
+    "--faults",
+    faults.map(faultName).join(),
+    ...changed,
+    ...(options.expireEarly === true ? ["--expire-early"] : []),
+    ...(options.lockKey ?? []).flatMap((pattern) => ["--lock-key", pattern]),
+  );
+  return [
+    lab,
+    ...(options.env ?? []).flatMap((variable) => ["--env", repeatedVariable(variable)]),
+    ...(service.length === 0 ? [] : ["--", ...service.map(shellWord)]),
+  ].join(" ");
+}
+
+const optionText = (ms: number): string => (ms % 1000 === 0 ? `${ms / 1000}s` : `${ms}ms`);
+
+function faultList(text: string): readonly ChaosFault[] {
+  const names = new Set(commaList(text.toLowerCase()).map((name) => findFault(name, CHAOS_FAULTS)));
+  const faults = CHAOS_FAULTS.filter((fault) => names.has(fault));
+  if (faults.length > 0 && faults.length === names.size) return faults;
+  throw new InvalidArgumentError(`Give one or more of ${FAULT_CHOICES}, comma-separated.`);
+}
+
+function imageName(text: string): string {
+  if (/^\w[\w./:@-]*$/.test(text)) return text;
+  throw new InvalidArgumentError("Give the name of an image, such as shop:ci.");
+}
+
+/** Checked later, because an error here would print the value. */
+function addVariable(text: string, earlier: readonly string[] = []): readonly string[] {
+  return [...earlier, text];
+}
+
+/** An empty command, as from an unset variable, would always pass. */
+function shellCommand(text: string): string {
+  if (text.trim() !== "") return text;
+  throw new InvalidArgumentError("Give a command that exits 0 if your invariant holds.");
+}

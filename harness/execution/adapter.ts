@@ -1,0 +1,59 @@
+/** Connects `--exec` to a backend. The command travels beside the plan, so a stored plan cannot run one. */
+import type { Backend } from "./backends/backend.ts";
+import { ADAPTER_CLIENTS } from "../model/locks/libraries.ts";
+import { AdapterProcess } from "./clients/subprocess/adapter-process.ts";
+import type { Hello } from "./clients/subprocess/protocol.ts";
+import { Closers } from "./infra/async.ts";
+import { Supervisor } from "./infra/supervisor/supervisor.ts";
+import type { RunPlan } from "../model/plan/run-plan.ts";
+import { isRedis } from "../model/system-name.ts";
+
+export interface Adapter {
+  readonly command: string;
+  readonly hello: Hello;
+  /** The client's name in plans. */
+  readonly strategy: string;
+}
+
+/**
+ * Starts the command once, without servers, to learn what it supports.
+ * @returns `undefined` without a command.
+ * @throws AdapterError
+ */
+export async function probeAdapter(command: string | undefined): Promise<Adapter | undefined> {
+  if (command === undefined) return undefined;
+  const supervisor = await Supervisor.start();
+  const closers = new Closers();
+  closers.add(() => supervisor.close());
+  try {
+    const hello = await AdapterProcess.supervised(command, { supervisor, closers }).hello();
+    return { command, hello, strategy: ADAPTER_CLIENTS[hello.topology].name };
+  } finally {
+    await closers.closeAll();
+  }
+}
+
+export function withAdapter(backend: Backend, adapter: Adapter | undefined): Backend {
+  if (adapter === undefined) return backend;
+  return {
+    ...backend,
+    whyNot: (plan) => backend.whyNot(plan) ?? missingFeature(plan, adapter.hello),
+    play: async (plan, context) => {
+      const run = await backend.play(plan, { ...context, adapterCommand: adapter.command });
+      return adapter.hello.restartGuard
+        ? { ...run, header: { ...run.header, claimsRestartGuard: true } }
+        : run;
+    },
+  };
+}
+
+function missingFeature(plan: RunPlan, { topology, fencing, extend, concurrent }: Hello): string | undefined {
+  if (topology === "single" && isRedis(plan) && plan.nodes.length > 1) {
+    return `it has ${plan.nodes.length} independent nodes, but the adapter uses one.`;
+  }
+  if (plan.settings.fencing && !fencing) return "it needs fencing tokens, but the adapter has none.";
+  if (!concurrent && plan.workers.some(({ client }) => client?.callers !== undefined))
+    return "it has two callers in one process, but the adapter's hello does not set concurrent.";
+  const needsExtend = plan.workers.some(({ extendMs }) => extendMs > 0);
+  return needsExtend && !extend ? "it extends a lock, but the adapter cannot." : undefined;
+}

@@ -1,0 +1,45 @@
+/** A backend runs a plan. All backends emit the same events, so every checker works with each of them. */
+import type { KeyLayout } from "../clients/worker-lock.ts";
+import type { HistoryEvent } from "../../model/history/event.ts";
+import type { HistoryHeader } from "../../model/history/history.ts";
+import type { LabSettings } from "../../model/plan/lab-settings.ts";
+import type { RunPlan } from "../../model/plan/run-plan.ts";
+
+export interface RunContext {
+  /** Ends the run early; everything that was started is stopped before `play` returns. */
+  readonly signal: AbortSignal;
+  /** The shell command that starts the adapter, if the plan's strategy is `exec` or `exec-single`. */
+  readonly adapterCommand?: string | undefined;
+}
+
+export interface CompletedRun {
+  readonly header: HistoryHeader;
+  readonly events: readonly HistoryEvent[];
+  /** Where a foreign lock turned out to keep its keys. */
+  readonly keyLayout?: KeyLayout | undefined;
+  /** The end of each adapter's standard error, by worker. */
+  readonly adapterStderr?: ReadonlyMap<string, string>;
+  /** The longest stall of the lab's own process. The events have the stalls of all processes. */
+  readonly longestStallMs?: number;
+  /** Problems after the end of the history. */
+  readonly notes?: readonly string[];
+}
+
+export const BACKEND_NAMES = ["simulated", "local", "docker", "external"] as const;
+
+export type BackendName = (typeof BACKEND_NAMES)[number];
+
+export interface Backend {
+  readonly name: string;
+  /** Whether the same plan always gives the same history. */
+  readonly isDeterministic: boolean;
+  /** Default settings of this backend. Scenarios and options override them. */
+  readonly settings?: Partial<LabSettings>;
+  /** Returns the reason why the plan cannot run here, or `undefined` if it can. */
+  readonly whyNot: (plan: RunPlan) => string | undefined;
+  /**
+   * Runs a plan once.
+   * @throws InfrastructureError if a server, port or folder is unavailable.
+   */
+  readonly play: (plan: RunPlan, context: RunContext) => Promise<CompletedRun>;
+}

@@ -1,0 +1,132 @@
+/** Starts the servers, links, protected resource and workers of one run, and waits until all are connected. */
+import { join } from "node:path";
+import { agreedLayout } from "../../clients/module/key-layout.ts";
+import type { KeyLayout } from "../../clients/worker-lock.ts";
+import { type WatchedStep, workerSettings } from "../../clients/worker-protocol.ts";
+import { allEnded } from "../../infra/async.ts";
+import { ClockControl } from "../../infra/clock/clock-control.ts";
+import type { LinkFaults } from "../../infra/proxy/link-faults.ts";
+import type { Step } from "../../../model/faults/trigger.ts";
+import type { ReadChecked, WorkerEvent, WorkerId, WriteChecked } from "../../../model/history/event.ts";
+import type { RunPlan } from "../../../model/plan/run-plan.ts";
+import { ProtectedResource } from "../../../model/workload/protected-resource.ts";
+import type { WorkerPlan } from "../../../model/workload/worker-plan.ts";
+import type { Cluster, RunContext } from "../../systems/system.ts";
+import { ResourceServer } from "./resource/resource-server.ts";
+import { WorkerProcess, type WorkerProcessOptions } from "./worker/worker-process.ts";
+
+/** The part of a run that a backend provides. */
+export interface Servers {
+  readonly cluster: Cluster;
+  readonly links: LinkFaults;
+  /** The clock shim, if it can be loaded into workers. */
+  readonly shimPath?: string | undefined;
+}
+
+export interface EnvironmentOptions extends RunContext {
+  /** Rejects with an InfrastructureError if something does not start. */
+  readonly openServers: (context: RunContext) => Promise<Servers>;
+  readonly adapterCommand?: string | undefined;
+  readonly onWorkerEvent: (event: WorkerEvent, atMs: number) => void;
+  /** Does what is to happen right before a worker takes this step. */
+  readonly onWorkerStep: (worker: WorkerId, step: Step) => Promise<void>;
+  readonly onChecked: (checked: WriteChecked | ReadChecked) => void;
+  readonly onWorkerFault: (fault: Error) => void;
+}
+
+export interface Environment extends Servers {
+  readonly resource: ResourceServer;
+  readonly workers: readonly WorkerProcess[];
+  readonly keyLayout: KeyLayout;
+}
+
+interface StartedWorker {
+  readonly worker: WorkerProcess;
+  readonly layout: KeyLayout | undefined;
+}
+
+/** How long a worker may take to leave by itself. */
+const WORKER_GRACE_MS = 300;
+
+/** @throws InfrastructureError when something cannot be started. */
+export async function openEnvironment(options: EnvironmentOptions): Promise<Environment> {
+  const servers = await options.openServers(options);
+  const resource = await openResource(options, servers.cluster);
+  const started = await allEnded(
+    options.plan.workers.map((worker) => options.startLimit(() => startWorker(options, servers, worker))),
+  );
+  const keyLayout = agreedLayout(started.map(({ layout }) => layout));
+  return { ...servers, keyLayout, resource, workers: started.map(({ worker }) => worker) };
+}
+
+async function openResource(
+  { plan, closers, ports, onChecked, onWorkerFault }: EnvironmentOptions,
+  { shop }: Cluster,
+): Promise<ResourceServer> {
+  const server = await ResourceServer.start({
+    resource: new ProtectedResource(plan.settings),
+    port: ports.resourcePort,
+    onChecked: async (checked) => {
+      onChecked(checked);
+      try {
+        await shop?.apply?.(checked);
+      } catch (error) {
+        onWorkerFault(error instanceof Error ? error : new Error(String(error)));
+      }
+    },
+  });
+  closers.add(() => server.close());
+  return server;
+}
+
+async function startWorker(
+  options: EnvironmentOptions,
+  { cluster, shimPath }: Servers,
+  plan: WorkerPlan,
+): Promise<StartedWorker> {
+  const connection = cluster.connectionOf(plan.id);
+  const worker = new WorkerProcess({
+    init: {
+      adapterCommand: options.adapterCommand,
+      ...connection,
+      ...workerSettings(options.plan, plan, connection.nodes),
+      watchedSteps: watchedStepsOf(options.plan, plan.id),
+      resourcePort: options.ports.resourcePort,
+    },
+    wallClock: wallClockOf(options, plan.id, shimPath),
+    runLabel: options.runLabel,
+    ledger: options.supervisor,
+    onEvent: options.onWorkerEvent,
+    onStep: (step) => options.onWorkerStep(plan.id, step),
+    onFault: options.onWorkerFault,
+  });
+  options.closers.add(() => worker.end(WORKER_GRACE_MS));
+  return { worker, layout: await worker.ready() };
+}
+
+/** Only a worker whose clock will be stepped runs with the shim. */
+function wallClockOf(
+  { plan, folder, closers }: RunContext,
+  worker: WorkerId,
+  shimPath: string | undefined,
+): WorkerProcessOptions["wallClock"] {
+  const isStepped = plan.faults.some(
+    ({ fault }) => fault.kind === "jump-worker-clock" && fault.worker === worker,
+  );
+  if (!isStepped || shimPath === undefined) return undefined;
+  const control = new ClockControl(join(folder, `worker-${worker}.cell`));
+  closers.add(() => control.close());
+  return { control, environment: control.environment(shimPath) };
+}
+
+function watchedStepsOf(
+  { faults, workers }: Pick<RunPlan, "faults" | "workers">,
+  worker: WorkerId,
+): readonly WatchedStep[] {
+  const counts = new Map<Step, number>();
+  for (const trigger of [...faults.map(({ when }) => when), ...workers.map(({ startWhen }) => startWhen)]) {
+    if (trigger.kind !== "before-effect" || trigger.worker !== worker) continue;
+    counts.set(trigger.effect, Math.max(counts.get(trigger.effect) ?? 0, trigger.nth ?? 1));
+  }
+  return [...counts].map(([step, count]) => ({ step, count }));
+}

@@ -1,0 +1,118 @@
+/** Tells a service where the servers of a live cluster are, and what it needs to connect to them. */
+import { randomBytes } from "node:crypto";
+import { chmodSync, mkdirSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { openRelays } from "../../../infra/proxy/relays.ts";
+import { addressText, onThisMachine, type ServerAddress, urlOf } from "../../../infra/resp/server-address.ts";
+import type { NodeName, WorkerId } from "../../../../model/history/event.ts";
+import type { RunPlan } from "../../../../model/plan/run-plan.ts";
+import { systemOf } from "../../../systems/registry.ts";
+import type { Access, Cluster, RunContext } from "../../../systems/system.ts";
+import { relayAt } from "../link-relays.ts";
+import type { Setup } from "./setup.ts";
+
+const HOST = "127.0.0.1";
+const PASSWORD_BYTES = 16;
+const CA_FILE = "ca.pem";
+
+export async function createAccess({ tls, password }: Setup): Promise<Access> {
+  return {
+    // It starts with a letter, so that no configuration format reads it as a number.
+    password: password === true ? `p${randomBytes(PASSWORD_BYTES).toString("hex")}` : undefined,
+    // Loaded on demand, because the library is large.
+    certificate:
+      tls === true
+        ? await (await import("../../../infra/proxy/certificate.ts")).createCertificate()
+        : undefined,
+  };
+}
+
+/**
+ * A process that is no instance, such as `--verify`, bypasses the links. It still expects TLS, and only relays speak
+ * it. So with TLS, each port of a node needs one more port for a relay.
+ */
+export function directPortCount(plan: RunPlan, { tls }: Setup): number {
+  return tls === true ? plan.nodes.length * systemOf(plan).topology.clientChannels.length : 0;
+}
+
+export class Endpoints {
+  /** The folder of the authority's certificate. It holds nothing else, so a container may mount it. */
+  readonly caFolder: string | undefined;
+  readonly #context: RunContext;
+  readonly #cluster: Cluster;
+  readonly #directPorts: readonly number[];
+  readonly #channels: readonly [string, ...string[]];
+
+  /** @param directPorts `directPortCount` reserved ports. */
+  constructor(context: RunContext, cluster: Cluster, directPorts: readonly number[]) {
+    this.#context = context;
+    this.#cluster = cluster;
+    this.#directPorts = directPorts;
+    this.#channels = systemOf(context.plan).topology.clientChannels;
+    this.caFolder = context.access?.certificate && join(context.folder, "tls");
+  }
+
+  async open(): Promise<void> {
+    const { plan, ports, closers, access } = this.#context;
+    if (this.caFolder === undefined || access?.certificate === undefined) return;
+    mkdirSync(this.caFolder);
+    writeFileSync(join(this.caFolder, CA_FILE), access.certificate.ca);
+    // An image may run as any user, whatever the lab's umask.
+    chmodSync(this.caFolder, 0o755);
+    chmodSync(join(this.caFolder, CA_FILE), 0o644);
+    const relays = plan.nodes.flatMap((node) => {
+      const portOf = (channel: string): number => this.#portOf(undefined, node, channel);
+      return this.#channels.map((channel) => {
+        const ends = { port: portOf(channel), toPort: ports.serverPort(node, channel) };
+        return relayAt(this.#context, { worker: undefined, node, channel, portOf, ...ends });
+      });
+    });
+    await openRelays(relays, closers);
+  }
+
+  /** One for each node. That of a group leads to its current primary. */
+  urls(instance: WorkerId | undefined): string[] {
+    return this.#addresses(instance).map(urlOf);
+  }
+
+  variables(instance: WorkerId | undefined): Record<string, string> {
+    const { plan, access } = this.#context;
+    const { sentinelName } = this.#cluster;
+    const urls = this.urls(instance);
+    const sentinels = plan.nodes.flatMap((node) =>
+      (systemOf(plan).topology.sentinelChannels ?? []).map((channel) =>
+        addressText(onThisMachine(this.#portOf(instance, node, channel))),
+      ),
+    );
+    return {
+      REDIS_URLS: urls.join(),
+      REDIS_URL: urls[0] ?? "",
+      CHAOS_REDIS_HOST: HOST,
+      CHAOS_REDIS_PORT: String(this.#addresses(instance)[0]?.port),
+      ...(access?.password !== undefined && { CHAOS_REDIS_PASSWORD: access.password }),
+      ...(this.caFolder !== undefined && { CHAOS_REDIS_CA: join(this.caFolder, CA_FILE) }),
+      ...(sentinelName !== undefined && {
+        CHAOS_SENTINELS: sentinels.join(),
+        CHAOS_SENTINEL_NAME: sentinelName,
+      }),
+    };
+  }
+
+  #addresses(instance: WorkerId | undefined): readonly ServerAddress[] {
+    const { access } = this.#context;
+    return this.#cluster.nodes.map(({ name, group }) => ({
+      ...onThisMachine(
+        this.#portOf(instance, name, group?.primary.channel ?? this.#channels[0]),
+        access?.password,
+      ),
+      ...(access?.certificate !== undefined && { tlsHost: HOST }),
+    }));
+  }
+
+  #portOf(instance: WorkerId | undefined, node: NodeName, channel: string): number {
+    const { plan, ports } = this.#context;
+    if (instance !== undefined) return ports.linkPort(instance, node, channel);
+    const index = plan.nodes.indexOf(node) * this.#channels.length + this.#channels.indexOf(channel);
+    return this.#directPorts[index] ?? ports.serverPort(node, channel);
+  }
+}

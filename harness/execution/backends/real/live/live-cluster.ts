@@ -1,0 +1,283 @@
+/** Real servers and proxies for a user's own processes. Faults are injected on demand instead of from a plan. */
+import { chmodSync, mkdirSync } from "node:fs";
+import { join } from "node:path";
+import { allEnded, type Closers } from "../../../infra/async.ts";
+import { reservePorts } from "../../../infra/port-reservation.ts";
+import { commandRedis } from "../../../infra/resp/ask-redis.ts";
+import type { RespValue } from "../../../infra/resp/resp-reader.ts";
+import { onThisMachine } from "../../../infra/resp/server-address.ts";
+import { RunClock } from "../../../infra/run-clock.ts";
+import type { StallWatch } from "../../../infra/stalls/stall-watch.ts";
+import { UsageError } from "../../../../model/errors.ts";
+import { type Fault, isWorkerFault, type PlannedFault } from "../../../../model/faults/fault.ts";
+import type { EventBody, NodeName, WorkerId } from "../../../../model/history/event.ts";
+import { at, planWorker } from "../../../../model/plan/builders.ts";
+import {
+  DEFAULT_SETTINGS,
+  type LabSettings,
+  majorityOf,
+  nodeNames,
+} from "../../../../model/plan/lab-settings.ts";
+import type { RunPlan } from "../../../../model/plan/run-plan.ts";
+import { validateTimeline } from "../../../../model/plan/validate-plan.ts";
+import { systemOf } from "../../../systems/registry.ts";
+import type { Access, ObserverContext, RunContext } from "../../../systems/system.ts";
+import { portCount } from "../../../systems/topology.ts";
+import type { Backend } from "../../backend.ts";
+import type { ClusterNode } from "../cluster-node.ts";
+import type { Servers } from "../environment.ts";
+import { FaultInjector } from "../fault-injector.ts";
+import { openRunContext, type ServerBackend, watchNodes } from "../real-run.ts";
+import { createAccess, directPortCount, Endpoints } from "./endpoints.ts";
+import { maskSecret, type Service, type ServiceSpec } from "./service.ts";
+import { ServiceContainer, type ServiceImage } from "./service-container.ts";
+import { ServiceProcess } from "./service-process.ts";
+import { groupOf, type Setup } from "./setup.ts";
+
+export interface LiveOptions
+  extends Setup,
+    Pick<Access, "onMismatch">,
+    Pick<LabSettings, "nodeCount" | "persistence" | "replicaCount"> {
+  readonly backend: Backend;
+  readonly instanceCount: number;
+  /** Receives fault and key events, in order of arrival. */
+  readonly onEvent?: (event: EventBody & { readonly atMs: number }) => void;
+  readonly onCommand?: ObserverContext["onCommand"];
+}
+
+interface Parts extends Servers {
+  readonly backend: Backend;
+  readonly context: RunContext & { readonly stalls: StallWatch };
+  readonly clock: RunClock;
+  readonly nodes: readonly ClusterNode[];
+  readonly endpoints: Endpoints;
+  readonly servicePorts: readonly number[];
+  readonly record: (body: EventBody, atMs?: number) => void;
+}
+
+const DATA_FOLDER = "service-data";
+
+export class LiveCluster {
+  readonly clock: RunClock;
+  /** The servers and instances, without faults. */
+  readonly plan: RunPlan;
+  readonly instances: readonly WorkerId[];
+  /** A temporary folder that is removed with the cluster. */
+  readonly folder: string;
+  /** A Redis server that no fault touches. */
+  readonly dataUrl: string;
+  /** Knows the servers and the instances. It measures nothing until it is started. */
+  readonly stalls: StallWatch;
+  /** The password of the nodes, if they have one. No result may contain it. */
+  readonly password: string | undefined;
+  readonly #parts: Parts;
+  readonly #injector: FaultInjector;
+  readonly #processes = new Map<WorkerId, Service>();
+
+  private constructor(parts: Parts) {
+    this.#parts = parts;
+    this.clock = parts.clock;
+    this.stalls = parts.context.stalls;
+    this.plan = parts.context.plan;
+    this.folder = parts.context.folder;
+    this.instances = this.plan.workers.map(({ id }) => id);
+    this.dataUrl = parts.cluster.connectionOf("W1").counterUrl ?? "";
+    this.password = parts.context.access?.password;
+    const nodes = new Map(parts.nodes.map((node) => [node.name, node]));
+    this.#injector = new FaultInjector({
+      ...parts,
+      nodes,
+      workers: this.#processes,
+      keyLayout: { keyPrefix: "" },
+    });
+  }
+
+  /** @param closers receives every cleanup, even if the start fails. */
+  static async open(options: LiveOptions, closers: Closers): Promise<LiveCluster> {
+    const { backend, instanceCount, onEvent, onCommand, onMismatch } = options;
+    if (!startsServers(backend))
+      throw new UsageError(`The ${backend.name} backend starts no servers. Use local or docker.`);
+    const host = await backend.host();
+    const plan = planOf(options);
+    const access = { ...(await createAccess(options)), onMismatch };
+    const context = { ...(await openRunContext({ ...host, plan }, closers)), access };
+    const reserved = await reservePorts(
+      instanceCount + directPortCount(plan, options),
+      host.portBase === undefined ? {} : { base: host.portBase + portCount(plan, systemOf(plan).topology) },
+    );
+    closers.add(() => reserved.release());
+    mkdirSync(join(context.folder, DATA_FOLDER));
+    const servers = await host.openServers(context);
+    const endpoints = new Endpoints(context, servers.cluster, reserved.ports.slice(instanceCount));
+    await endpoints.open();
+    const clock = new RunClock(process.hrtime.bigint());
+    const record = (body: EventBody, atMs = clock.nowMs()): void => onEvent?.({ atMs, ...body });
+    const nodes = await watchNodes(servers, context, {
+      keyLayout: { keyPrefix: "" },
+      originNs: clock.originNs,
+      record,
+      onCommand,
+    });
+    return new LiveCluster({
+      ...servers,
+      backend,
+      context,
+      clock,
+      nodes,
+      record,
+      endpoints,
+      servicePorts: reserved.ports,
+    });
+  }
+
+  /** The nodes through an instance's proxies or, without an instance, bypassing all link faults. */
+  urls(instance?: WorkerId): string[] {
+    this.#assertKnown(instance);
+    return this.#parts.endpoints.urls(instance);
+  }
+
+  env(instance?: WorkerId): Record<string, string> {
+    this.#assertKnown(instance);
+    const { endpoints, servicePorts } = this.#parts;
+    return {
+      ...endpoints.variables(instance),
+      CHAOS_DATA_URL: this.dataUrl,
+      CHAOS_DATA_DIR: join(this.folder, DATA_FOLDER),
+      ...(instance === undefined
+        ? {}
+        : { CHAOS_INSTANCE: instance, PORT: String(servicePorts[this.instances.indexOf(instance)]) }),
+    };
+  }
+
+  /** Starts a process. Worker faults on `instance` then act on it. */
+  spawn(instance: WorkerId | undefined, spec: ServiceSpec): ServiceProcess {
+    const env = { ...this.env(instance), ...spec.env };
+    const started = new ServiceProcess({ ...spec, env }, this.#parts.context.supervisor);
+    if (instance !== undefined) this.stalls.add({ role: "worker", process: instance, pid: started.pid });
+    return this.#adopt(instance, spec, started);
+  }
+
+  /** Like `spawn`, but starts a container. */
+  spawnContainer(instance: WorkerId, image: ServiceImage, spec: ServiceSpec): Service {
+    const env = { ...this.env(instance), ...spec.env };
+    const folder = join(this.folder, DATA_FOLDER);
+    // The image may run as any user. The folder above stays private.
+    chmodSync(folder, 0o777);
+    const { supervisor } = this.#parts.context;
+    const { caFolder } = this.#parts.endpoints;
+    const folders = caFolder === undefined ? [folder] : [folder, caFolder];
+    const onStarted = (pid: number | undefined): void =>
+      this.stalls.add({ role: "worker", process: instance, pid });
+    return this.#adopt(
+      instance,
+      spec,
+      new ServiceContainer({ ...spec, env, instance, image, folders, onStarted }, supervisor),
+    );
+  }
+
+  #adopt<Started extends Service>(
+    instance: WorkerId | undefined,
+    { logFile }: ServiceSpec,
+    started: Started,
+  ): Started {
+    const { closers } = this.#parts.context;
+    const { password } = this;
+    // A service may print its configuration. Closers run in reverse order, so this one follows the kill.
+    if (password !== undefined) closers.add(() => maskSecret(logFile, password));
+    closers.add(() => started.kill());
+    if (instance !== undefined) this.#processes.set(instance, started);
+    return started;
+  }
+
+  /** Resolves when the fault is in force. It lasts until `heal`, whatever duration it states. */
+  async inject(id: string, fault: Fault): Promise<PlannedFault> {
+    const planned = { id, when: at(0), fault };
+    const { workers, staging, demands, limitMs, settings, topology } = this.plan;
+    validateTimeline({ workers, staging, demands, limitMs, faults: [planned] }, "of the cluster", {
+      ...settings,
+      topology,
+    });
+    const whyNot = this.#whyNot(fault) ?? this.#parts.backend.whyNot({ ...this.plan, faults: [planned] });
+    if (whyNot !== undefined) throw new UsageError(`Cannot inject ${fault.kind}: ${whyNot}`);
+    await this.#injector.perform({ kind: "apply-fault", fault: planned });
+    return { ...planned, when: at(Math.round(this.clock.nowMs())) };
+  }
+
+  async heal(fault: PlannedFault): Promise<void> {
+    await this.#injector.perform({ kind: "heal-fault", fault });
+  }
+
+  /** Sends a command of the lab to a node's primary, bypassing all link faults. @throws Error if it does not succeed. */
+  command(node: NodeName, args: readonly string[]): Promise<RespValue> {
+    const { cluster, context } = this.#parts;
+    const channel = cluster.nodes.find(({ name }) => name === node)?.group?.primary.channel;
+    return commandRedis(
+      onThisMachine(context.ports.serverPort(node, channel), context.access?.password),
+      args,
+    );
+  }
+
+  /** Waits for outstanding key events. @throws InfrastructureError if some were missed. */
+  async finish(): Promise<void> {
+    await allEnded(this.#parts.nodes.map((node) => node.finish()));
+  }
+
+  #assertKnown(instance: WorkerId | undefined): void {
+    if (instance !== undefined && !this.instances.includes(instance))
+      throw new UsageError(`There is no instance ${instance}. Use one of ${this.instances.join(", ")}.`);
+  }
+
+  #whyNot(fault: Fault): string | undefined {
+    if (fault.kind === "pause-worker" || fault.kind === "crash-worker") {
+      return this.#processes.get(fault.worker)?.isEnding === false
+        ? undefined
+        : `${fault.worker} has no process. Start one with spawn().`;
+    }
+    if (fault.kind === "fail-over" && fault.outrunsReplication === true)
+      return "inject hold-replication first, instead of outrunsReplication.";
+    const { topology } = this.plan;
+    if (fault.kind === "fail-over" && topology !== undefined && this.#parts.nodes[0]?.canAnswer === false)
+      return `${fault.node} is down or stalled. Heal that fault first.`;
+    if (fault.kind === "errors" && fault.reply === "READONLY" && topology === "cluster")
+      return "a primary in cluster mode never answers READONLY. Use OOM.";
+    if (fault.kind === "evict-key") return "a real server chooses which keys to evict. Use delete-key.";
+    return isWorkerFault(fault) || fault.kind === "rewind-counter"
+      ? "it applies only to the lab's own workers."
+      : undefined;
+  }
+}
+
+function startsServers(backend: Backend): backend is ServerBackend {
+  return "host" in backend;
+}
+
+/** Instances take the place of workers, so each gets its own proxies. Their workload is never run. */
+function planOf(options: LiveOptions): RunPlan {
+  const { nodeCount, persistence, instanceCount } = options;
+  const topology = groupOf(options);
+  const replicaCount = topology === undefined ? options.replicaCount : 1;
+  const settings = {
+    ...DEFAULT_SETTINGS,
+    nodeCount,
+    persistence,
+    replicaCount,
+    quorum: majorityOf(nodeCount),
+  };
+  return {
+    version: 1,
+    scenario: "chaos",
+    variant: "service",
+    ...(topology !== undefined && { topology }),
+    strategy: "service",
+    seed: "1",
+    nodes: nodeNames(nodeCount),
+    settings,
+    workers: Array.from({ length: instanceCount }, (_, index) =>
+      planWorker(`W${index + 1}`, settings, { startWhen: at(0) }),
+    ),
+    faults: [],
+    staging: [],
+    demands: { contention: true, events: [] },
+    limitMs: 3_600_000,
+  };
+}

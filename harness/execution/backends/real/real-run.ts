@@ -1,0 +1,293 @@
+/** One run on real servers, from an empty folder to a history, with nothing left behind. */
+import { randomUUID } from "node:crypto";
+import { setTimeout as delay } from "node:timers/promises";
+import { isForeignLock } from "../../../model/locks/libraries.ts";
+import { CLOSE_FAILED } from "../../clients/worker-protocol.ts";
+import { allEnded, Closers } from "../../infra/async.ts";
+import { reservePorts } from "../../infra/port-reservation.ts";
+import { measureProcesses } from "../../infra/process-memory.ts";
+import { RunClock } from "../../infra/run-clock.ts";
+import { createRunFolder } from "../../infra/run-folder.ts";
+import { StallWatch } from "../../infra/stalls/stall-watch.ts";
+import { InterruptedError } from "../../../model/errors.ts";
+import type { EventBody, HistoryEvent } from "../../../model/history/event.ts";
+import { completeHeader, type HistoryHeader } from "../../../model/history/history.ts";
+import { withStableOwners } from "../../../evidence/leases/inferred-owners.ts";
+import { systemField } from "../../../model/system-name.ts";
+import { RETRY } from "../../../model/workload/worker-plan.ts";
+import { systemOf } from "../../systems/registry.ts";
+import type { ObserverContext, RunContext } from "../../systems/system.ts";
+import { planPorts, portCount } from "../../systems/topology.ts";
+import type { Backend, CompletedRun } from "../backend.ts";
+import { ClusterNode } from "./cluster-node.ts";
+import { openEnvironment, type Environment, type EnvironmentOptions, type Servers } from "./environment.ts";
+import { FaultInjector } from "./fault-injector.ts";
+import { RunLoop } from "./run-loop.ts";
+
+/** A backend's means of starting servers. */
+export interface ServerHost extends Pick<EnvironmentOptions, "openServers" | "supervisor" | "startLimit"> {
+  readonly portBase: number | undefined;
+}
+
+/** A backend that starts servers of its own. */
+export interface ServerBackend extends Backend {
+  readonly host: () => Promise<ServerHost>;
+}
+
+export interface RealRunOptions extends ServerHost, Pick<EnvironmentOptions, "plan" | "adapterCommand"> {
+  /** The backend's name. */
+  readonly backend: string;
+  readonly signal: AbortSignal;
+}
+
+/** How long the final inspection waits for deletes in flight. */
+const SETTLE_LIMIT_MS = 1500;
+const SETTLE_POLL_MS = 20;
+/** How far the stamp of a node event may be from the truth; measured at 0.1 ms, and 1 ms on a busy machine. */
+const NODE_STAMP_UNCERTAINTY_MS = 2;
+/** How late a process may be scheduled where two cores serve a dozen of them. */
+const SCHEDULING_GRACE_MS = 500;
+
+/** @throws InfrastructureError | InterruptedError */
+export async function runOnServers(options: RealRunOptions): Promise<CompletedRun> {
+  const closers = new Closers();
+  const run = new RealRun(options, closers);
+  const completed = await run.execute().finally(() => closers.closeAll());
+  const { fault } = run;
+  return fault?.message.startsWith(CLOSE_FAILED) === true
+    ? { ...completed, notes: [fault.message] }
+    : completed;
+}
+
+/** Reserves the label, ports and folder of a run. */
+export async function openRunContext(
+  { plan, supervisor, startLimit, portBase }: ServerHost & Pick<RunContext, "plan">,
+  closers: Closers,
+): Promise<RunContext & { readonly stalls: StallWatch }> {
+  const { topology } = systemOf(plan);
+  const runLabel = randomUUID();
+  supervisor.watchRun(runLabel);
+  closers.add(() => supervisor.forgetRun(runLabel));
+  const stalls = new StallWatch(runLabel);
+  closers.add(async () => {
+    await stalls.close();
+  });
+  const reservation = await reservePorts(
+    portCount(plan, topology),
+    portBase === undefined ? {} : { base: portBase },
+  );
+  closers.add(() => reservation.release());
+  const folder = await createRunFolder(supervisor);
+  closers.add(() => folder.remove());
+  const ports = planPorts(plan, topology, reservation.ports);
+  return { plan, supervisor, startLimit, runLabel, folder: folder.path, ports, closers, stalls };
+}
+
+/** Starts an observer on every node, if the system has one. */
+export async function watchNodes(
+  { cluster, links }: Servers,
+  { plan, closers }: Pick<RunContext, "plan" | "closers">,
+  context: ObserverContext,
+): Promise<readonly ClusterNode[]> {
+  const workers = plan.workers.map(({ id }) => id);
+  return await allEnded(
+    cluster.nodes.map(async (server) => {
+      const observer = cluster.observe?.(server.name, context);
+      closers.add(() => observer?.close());
+      await observer?.watch();
+      return new ClusterNode({ server, observer, links, workers, record: context.record });
+    }),
+  );
+}
+
+class RealRun {
+  readonly #options: RealRunOptions;
+  readonly #closers: Closers;
+  readonly #recorder: Recorder;
+  #clock = new RunClock(process.hrtime.bigint());
+  #loop: RunLoop | undefined;
+  /** The first failure, which can precede the run loop. */
+  #fault: Error | undefined;
+
+  constructor(options: RealRunOptions, closers: Closers) {
+    this.#options = options;
+    this.#closers = closers;
+    this.#recorder = new Recorder((event) => this.#loop?.observe(event));
+  }
+
+  get fault(): Error | undefined {
+    return this.#fault;
+  }
+
+  async execute(): Promise<CompletedRun> {
+    const startedAt = new Date().toISOString();
+    const { stalls, ...context } = await openRunContext(this.#options, this.#closers);
+    const environment = await this.#open(context);
+    for (const { id, pid } of environment.workers) stalls.add({ role: "worker", process: id, pid });
+    stalls.start();
+    // Run time starts when everything is ready.
+    this.#clock = new RunClock(process.hrtime.bigint());
+    const nodes = await watchNodes(
+      environment,
+      { plan: this.#options.plan, closers: this.#closers },
+      {
+        keyLayout: environment.keyLayout,
+        originNs: this.#clock.originNs,
+        record: (body, atMs) => this.#record(body, atMs),
+      },
+    );
+    this.#throwIfStopped();
+    const cause = await this.#runLoop(environment, nodes);
+    this.#record({ kind: "story-ended", cause });
+    this.#measureServers(environment);
+    // A shop run ends by killing its workers, so no release is in flight.
+    if (this.#options.plan.workload === undefined) await settle(nodes);
+    await allEnded(nodes.map((node) => node.finish()));
+    await this.#countRows(environment);
+    this.#throwIfStopped();
+    const { events: stalled, ...unwatched } = await stalls.finish(this.#clock, this.#recorder.history());
+    for (const stall of stalled) this.#record(stall, stall.atMs);
+    this.#record({ kind: "run-ended" });
+    const header = { ...headerOf(this.#options, startedAt, environment), ...unwatched };
+    const events = this.#recorder.history();
+    const longestStallMs = stalled.reduce(
+      (ms, one) => Math.max(ms, one.role === "lab" ? one.longestMs : 0),
+      0,
+    );
+    const isForeign = isForeignLock(this.#options.plan.strategy);
+    const { keyLayout } = environment;
+    const run = isForeign
+      ? { header, events: withStableOwners({ header, events }), keyLayout, longestStallMs }
+      : { header, events, longestStallMs };
+    if (this.#options.adapterCommand === undefined) return run;
+    return { ...run, adapterStderr: new Map(environment.workers.map(({ id, stderr }) => [id, stderr])) };
+  }
+
+  #measureServers({ cluster }: Environment): void {
+    if (this.#options.plan.measuresServers !== true) return;
+    const measured = measureProcesses(cluster.serverPids?.() ?? []);
+    if (measured !== undefined) this.#record({ kind: "servers-measured", ...measured });
+  }
+
+  /** Stops all writers first, so that the rows and the history cover the same operations. */
+  async #countRows({ cluster: { shop }, workers, resource }: Environment): Promise<void> {
+    if (shop === undefined) return;
+    await allEnded(workers.map((worker) => worker.kill()));
+    await resource.close();
+    this.#record({ kind: "rows-counted", ...(await shop.count()) });
+  }
+
+  async #open(context: RunContext): Promise<Environment> {
+    this.#throwIfStopped();
+    const environment = await openEnvironment({
+      ...context,
+      openServers: this.#options.openServers,
+      adapterCommand: this.#options.adapterCommand,
+      onWorkerEvent: (event, atMs) => this.#recorder.record(event, atMs),
+      onWorkerStep: (worker, step) => this.#loop?.observeStep(worker, step) ?? Promise.resolve(),
+      onChecked: (checked) => this.#record(checked),
+      onWorkerFault: (fault) => this.#fail(fault),
+    });
+    return environment;
+  }
+
+  async #runLoop(
+    { links, resource, workers, cluster, keyLayout }: Environment,
+    nodes: readonly ClusterNode[],
+  ): Promise<"done" | "limit"> {
+    const injector = new FaultInjector({
+      clock: this.#clock,
+      nodes: new Map(nodes.map((node) => [node.name, node])),
+      workers: new Map(workers.map((worker) => [worker.id, worker])),
+      links,
+      resource,
+      cluster,
+      keyLayout,
+      record: (body, atMs) => this.#record(body, atMs),
+    });
+    this.#loop = new RunLoop({
+      plan: this.#options.plan,
+      nowMs: () => this.#clock.nowMs(),
+      perform: (action) => injector.perform(action),
+      signal: this.#options.signal,
+    });
+    return await this.#loop.run();
+  }
+
+  #record(body: EventBody, atMs = this.#clock.nowMs()): void {
+    this.#recorder.record(body, atMs);
+  }
+
+  #fail(fault: Error): void {
+    this.#fault ??= fault;
+    this.#loop?.fail(fault);
+  }
+
+  #throwIfStopped(): void {
+    if (this.#fault !== undefined) throw this.#fault;
+    if (this.#options.signal.aborted) throw new InterruptedError("The run was interrupted.");
+  }
+}
+
+/** Waits, for a bounded time, for background undo and release to finish. */
+async function settle(nodes: readonly ClusterNode[]): Promise<void> {
+  // A longer wait would let leaked keys expire unseen.
+  const untilMs = performance.now() + SETTLE_LIMIT_MS;
+  while (performance.now() < untilMs) {
+    const idle = await allEnded(nodes.map((node) => node.isIdle()));
+    if (idle.every(Boolean)) return;
+    await delay(SETTLE_POLL_MS);
+  }
+}
+
+function headerOf(
+  { plan, backend }: RealRunOptions,
+  startedAt: string,
+  { cluster: { header, clockUncertaintyMs = 0 }, keyLayout }: Environment,
+): HistoryHeader {
+  const { ttlMs, nodeTimeoutMs, fencing } = plan.settings;
+  return completeHeader({
+    version: 1,
+    scenario: plan.scenario,
+    variant: plan.variant,
+    backend,
+    seed: plan.seed,
+    startedAt,
+    nodes: plan.nodes,
+    workers: plan.workers.map(({ id }) => id),
+    ...systemField(plan.system),
+    ...header,
+    ttlMs,
+    nodeTimeoutMs,
+    retryCapMs: RETRY.retryCapMs,
+    fencing,
+    ...(keyLayout.isOpaque && { opaqueKeys: true }),
+    ...(plan.settings.keyOutlivesLease && { keyOutlivesLease: true }),
+    nodeStampUncertaintyMs: NODE_STAMP_UNCERTAINTY_MS + clockUncertaintyMs,
+    schedulingGraceMs: SCHEDULING_GRACE_MS,
+  });
+}
+
+// The fault scheduler sees events in arrival order. The history has them in timestamp order.
+
+export class Recorder {
+  readonly #events: HistoryEvent[] = [];
+  readonly #onEvent: (event: HistoryEvent) => void;
+
+  constructor(onEvent: (event: HistoryEvent) => void) {
+    this.#onEvent = onEvent;
+  }
+
+  record(body: EventBody, atMs: number): void {
+    const event: HistoryEvent = { ...body, seq: this.#events.length, atMs };
+    this.#events.push(event);
+    this.#onEvent(event);
+  }
+
+  /** In the order of time, numbered anew; what has the same stamp stays in the order of arrival. */
+  history(): readonly HistoryEvent[] {
+    return this.#events
+      .toSorted((left, right) => left.atMs - right.atMs || left.seq - right.seq)
+      .map((event, seq) => ({ ...event, seq }));
+  }
+}

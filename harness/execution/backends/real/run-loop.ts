@@ -1,0 +1,103 @@
+/** Feeds events to the fault scheduler and performs the actions that become due. */
+import { InterruptedError } from "../../../model/errors.ts";
+import { type Action, FaultScheduler } from "../../../model/faults/fault-scheduler.ts";
+import type { Step } from "../../../model/faults/trigger.ts";
+import type { HistoryEvent, WorkerId } from "../../../model/history/event.ts";
+import type { RunPlan } from "../../../model/plan/run-plan.ts";
+
+export interface RunLoopOptions {
+  readonly plan: RunPlan;
+  readonly nowMs: () => number;
+  /** Performs one action; rejects with an InfrastructureError when it cannot. */
+  readonly perform: (action: Action) => Promise<void>;
+  readonly signal: AbortSignal;
+}
+
+export class RunLoop {
+  readonly #options: RunLoopOptions;
+  readonly #scheduler: FaultScheduler;
+  readonly #performing = new Set<Promise<void>>();
+  #failure: Error | undefined;
+  #end:
+    | { readonly resolve: (cause: "done" | "limit") => void; readonly reject: (reason: unknown) => void }
+    | undefined;
+  #timer: NodeJS.Timeout | undefined;
+
+  constructor(options: RunLoopOptions) {
+    this.#options = options;
+    this.#scheduler = new FaultScheduler(options.plan);
+  }
+
+  observe(event: HistoryEvent): void {
+    this.#scheduler.observe(event);
+    if (this.#end !== undefined) this.#step();
+  }
+
+  /** Resolves when the actions planned before this step are done. The worker blocks until then. */
+  async observeStep(worker: WorkerId, step: Step): Promise<void> {
+    this.#scheduler.observeEffect(worker, step, this.#options.nowMs());
+    if (this.#end !== undefined) this.#step();
+    await Promise.allSettled(this.#performing);
+  }
+
+  /** Ends the run with an error. */
+  fail(reason: Error): void {
+    this.#end?.reject(reason);
+  }
+
+  /**
+   * Resolves when the timeline or its time limit ends.
+   * @throws InfrastructureError if an action fails, InterruptedError if the run is aborted.
+   */
+  async run(): Promise<"done" | "limit"> {
+    const { signal } = this.#options;
+    const interrupt = (): void => this.fail(new InterruptedError("The run was interrupted."));
+    signal.addEventListener("abort", interrupt, { once: true });
+    try {
+      const cause = await new Promise<"done" | "limit">((resolve, reject) => {
+        this.#end = { resolve, reject };
+        if (signal.aborted) interrupt();
+        else this.#step();
+      });
+      await this.#finish();
+      // A late failure still invalidates the run.
+      if (this.#failure !== undefined) throw this.#failure;
+      return cause;
+    } finally {
+      await this.#finish();
+      signal.removeEventListener("abort", interrupt);
+    }
+  }
+
+  /** Let pending actions finish before teardown. */
+  async #finish(): Promise<void> {
+    this.#end = undefined;
+    clearTimeout(this.#timer);
+    await Promise.allSettled(this.#performing);
+  }
+
+  #step(): void {
+    const { plan, nowMs } = this.#options;
+    for (const action of this.#scheduler.due(nowMs())) this.#perform(action);
+    if (this.#scheduler.isScenarioOver(nowMs())) this.#end?.resolve("done");
+    else if (nowMs() >= plan.limitMs) this.#end?.resolve("limit");
+    else this.#wake(Math.min(this.#scheduler.nextDueMs() ?? plan.limitMs, plan.limitMs));
+  }
+
+  #perform(action: Action): void {
+    const done = this.#options.perform(action).catch((reason: unknown) => {
+      this.#failure ??= reason instanceof Error ? reason : new Error(String(reason));
+      this.#end?.reject(this.#failure);
+    });
+    this.#performing.add(done);
+    void done.finally(() => this.#performing.delete(done));
+  }
+
+  #wake(atMs: number): void {
+    clearTimeout(this.#timer);
+    const delayMs = Math.max(0, atMs - this.#options.nowMs());
+    this.#timer = setTimeout(() => {
+      if (this.#end !== undefined) this.#step();
+    }, Math.ceil(delayMs));
+  }
+}

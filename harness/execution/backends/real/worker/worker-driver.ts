@@ -1,0 +1,159 @@
+/** Performs the effects of a worker's procedure in a real process: with a lock, the protected resource and timers. */
+import { setTimeout as delay } from "node:timers/promises";
+import { adapterClientOf, isForeignLock } from "../../../../model/locks/libraries.ts";
+import { offerServers } from "../../../clients/module/connecting.ts";
+import { explainOtherStore } from "../../../clients/module/other-store.ts";
+import type { LockContext, PreparedLock, WorkerLock } from "../../../clients/worker-lock.ts";
+import type { WorkerInit } from "../../../clients/worker-protocol.ts";
+import type {
+  WorkerEffect,
+  WorkerProcedure,
+  WorkerResumption,
+} from "../../../../model/workload/worker-effect.ts";
+import type { WorkerEvent } from "../../../../model/history/event.ts";
+import { callersOf, copyForResource } from "../../../../model/workload/callers.ts";
+import type { WorkerPlan } from "../../../../model/workload/worker-plan.ts";
+import { worker as workload } from "../../../../model/workload/worker-procedure.ts";
+import { isRedis } from "../../../../model/system-name.ts";
+import { systemOf } from "../../../systems/registry.ts";
+import type { AskResource } from "../resource/resource-client.ts";
+
+interface WorkerWorld extends Pick<LockContext, "worker" | "note"> {
+  readonly lock: WorkerLock;
+  readonly sleep: (forMs: number) => Promise<unknown>;
+  readonly askResource: AskResource;
+}
+
+interface WorkerHost extends Pick<LockContext, "clock" | "note">, Pick<PreparedLock, "startLocking"> {
+  readonly askResource: AskResource;
+  readonly fencing: boolean;
+  /** Stands for a caller's work and idle time. Default: a timer. */
+  readonly sleep?: WorkerWorld["sleep"] | undefined;
+}
+
+const DONE: WorkerResumption = { kind: "done" };
+
+/** @throws Error what the lock or the resource threw: a fault that ends the run. */
+export async function runWorker(plan: WorkerPlan, host: WorkerHost): Promise<void> {
+  const { clock, startLocking, fencing } = host;
+  const { askResource, sleep = delay } = plan.client?.inStep === true ? inStep(host) : host;
+  const worker = plan.id;
+  const callers = callersOf(plan);
+  let startedCount = 0;
+  let runningCount = callers.length;
+  const running = callers.map(async ({ plan: own, delayMs, alsoLocks }, index) => {
+    const note = (noted: WorkerEvent): void => {
+      if (noted.kind === "worker-started" && startedCount++ > 0) return;
+      if (noted.kind === "worker-finished" && --runningCount > 0) return;
+      const event = index === 0 ? noted : { ...noted, worker };
+      host.note(event);
+      for (const copy of alsoLocks.flatMap((resource) => copyForResource(event, resource) ?? []))
+        host.note(copy);
+    };
+    if (delayMs > 0) await delay(delayMs);
+    const lock = startLocking({ worker, clock, note, alsoLocks });
+    if (lock.startUp !== undefined) await lock.startUp();
+    await drive(workload(own, { fencing }), { worker, note, lock, askResource, sleep });
+  });
+  await Promise.all(running);
+}
+
+/** Longer than the spread of the callers' round trips to the resource. */
+const STEP_MS = 4;
+
+/** Holds back the callers until one shared timer fires. */
+function inStep({ askResource, sleep = delay }: WorkerHost): Pick<WorkerHost, "askResource" | "sleep"> {
+  let step: Promise<void> | undefined;
+  const nextStep = (): Promise<void> => (step ??= delay(STEP_MS).then(() => (step = undefined)));
+  return {
+    askResource: (question) => askResource(question).finally(nextStep),
+    sleep: (forMs) => sleep(forMs).finally(nextStep),
+  };
+}
+
+async function drive(procedure: WorkerProcedure, world: WorkerWorld): Promise<void> {
+  let step = procedure.next(DONE);
+  while (step.done !== true) {
+    const effect = step.value;
+    if (effect.kind === "note") {
+      // An event is stamped in the very step that caused it, so a note never waits for the event loop.
+      world.note(effect.event);
+      step = procedure.next(DONE);
+    } else step = procedure.next(await perform(effect, world));
+  }
+}
+
+async function perform(
+  effect: Exclude<WorkerEffect, { kind: "note" }>,
+  world: WorkerWorld,
+): Promise<WorkerResumption> {
+  const { lock } = world;
+  switch (effect.kind) {
+    case "sleep":
+      await world.sleep(effect.forMs);
+      return DONE;
+    case "acquire":
+      return await lock.acquire(effect);
+    case "extend":
+      return await lock.extend(effect.ttlMs);
+    case "remaining":
+      return { kind: "remaining", remainingMs: lock.remainingMs() };
+    case "write":
+    case "read":
+    case "stamp":
+      return await visit(effect, world);
+    case "release":
+      return await lock.release();
+    case "renew":
+      lock.renew(effect);
+      return DONE;
+    case "ask-replica":
+      if (lock.isOnReplica === undefined) throw new Error("this client cannot read from a replica");
+      return { kind: "replica-answered", isHeld: await lock.isOnReplica() };
+  }
+}
+
+async function visit(
+  effect: Extract<WorkerEffect, { kind: "write" | "read" | "stamp" }>,
+  { worker, askResource }: WorkerWorld,
+): Promise<WorkerResumption> {
+  switch (effect.kind) {
+    case "write": {
+      const { kind, ...request } = effect;
+      const { accepted } = await askResource({ kind, request: { ...request, worker } });
+      return { kind: "written", accepted };
+    }
+    case "read": {
+      const { kind, ...request } = effect;
+      const { accepted, saw = null } = await askResource({ kind, request: { ...request, worker } });
+      return { kind: "was-read", accepted, saw };
+    }
+    case "stamp": {
+      const { kind, ...request } = effect;
+      await askResource({ kind, request: { ...request, worker } });
+      return DONE;
+    }
+  }
+}
+
+// From a strategy to a lock that has talked to every node.
+
+/**
+ * @throws UsageError if the lock cannot be loaded or used.
+ * @throws UnsupportedError if the plan needs a feature that the lock lacks.
+ */
+export async function prepareLock(init: WorkerInit): Promise<PreparedLock> {
+  const keyReader = isRedis(init) ? systemOf(init).keyReader?.(init) : undefined;
+  const hints = isForeignLock(init.strategy) ? offerServers(init) : [];
+  if (adapterClientOf(init.strategy) !== undefined) {
+    const { prepareAdapter } = await import("../../../clients/subprocess/adapter-lock.ts");
+    return await prepareAdapter(init, keyReader, hints);
+  }
+  if (isForeignLock(init.strategy)) {
+    // Loaded only here: it takes as long as the rest of the worker, and every run starts several.
+    const { prepareModule } = await import("../../../clients/module/prepare-module.ts");
+    const prepare = (): Promise<PreparedLock> => prepareModule(init, undefined, keyReader);
+    return await (isRedis(init) ? explainOtherStore(init, hints, prepare) : prepare());
+  }
+  return await systemOf(init).prepareClient(init);
+}

@@ -1,0 +1,77 @@
+/**
+ * A worker process: the workload on a real lock. It writes its events with a blocking write to a
+ * pipe, so that nothing it has stamped is lost when it is killed, and leaves when the lab's end of its
+ * standard input closes.
+ */
+import type { PreparedLock } from "../../../clients/worker-lock.ts";
+import {
+  CLOSE_FAILED,
+  type FaultCause,
+  isWorkerGo,
+  isWorkerInit,
+  sendToLab,
+  type WorkerInit,
+} from "../../../clients/worker-protocol.ts";
+import { onJsonLine } from "../../../infra/json-lines.ts";
+import { RunClock } from "../../../infra/run-clock.ts";
+import { AdapterError, UnsupportedError, UsageError } from "../../../../model/errors.ts";
+import type { WorkerEvent } from "../../../../model/history/event.ts";
+import { isRedis } from "../../../../model/system-name.ts";
+import { type AskResource, connectToResource } from "../resource/resource-client.ts";
+import { prepareLock, runWorker } from "./worker-driver.ts";
+
+function main(): void {
+  let ready: Ready | undefined;
+  onJsonLine(process.stdin, (message) => {
+    if (isWorkerInit(message)) {
+      prepare(message)
+        .then((prepared) => {
+          ready = prepared;
+          sendToLab({ kind: "ready", keyLayout: prepared.keyLayout });
+        })
+        .catch(reportFailure);
+    } else if (isWorkerGo(message)) {
+      ready?.start(BigInt(message.originNs));
+    }
+  });
+  process.stdin.once("end", () => {
+    void (ready?.close() ?? Promise.resolve())
+      .catch((cause: unknown) => reportFailure(new UsageError(`${CLOSE_FAILED}: ${String(cause)}`)))
+      .then(() => process.exit(0));
+  });
+}
+
+interface Ready extends Pick<PreparedLock, "keyLayout" | "close"> {
+  readonly start: (originNs: bigint) => void;
+}
+
+/** Does all slow setup before the run starts. */
+async function prepare(init: WorkerInit): Promise<Ready> {
+  const { plan, counterUrl, resourcePort } = init;
+  const { startLocking, write, ...prepared } = await prepareLock(init);
+  const askResource: AskResource =
+    write === undefined
+      ? await connectToResource(resourcePort)
+      : async ({ kind }) => ({ accepted: kind !== "write" || (await write()) });
+  const start = (originNs: bigint): void => {
+    const clock = new RunClock(originNs);
+    const note = (event: WorkerEvent): void => sendToLab({ kind: "event", atMs: clock.nowMs(), event });
+    const fencing = counterUrl !== undefined || !isRedis(init);
+    runWorker(plan, { clock, note, startLocking, askResource, fencing }).catch(reportFailure);
+  };
+  return { ...prepared, start };
+}
+
+function reportFailure(fault: unknown): void {
+  const sentence = fault instanceof Error ? fault.message : String(fault);
+  const because = causeOf(fault);
+  sendToLab({ kind: "fault", sentence, ...(because === undefined ? {} : { because }) });
+}
+
+function causeOf(fault: unknown): FaultCause | undefined {
+  if (fault instanceof AdapterError) return "adapter";
+  if (fault instanceof UsageError) return "misuse";
+  return fault instanceof UnsupportedError ? "unplayable" : undefined;
+}
+
+main();

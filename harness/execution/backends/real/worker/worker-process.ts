@@ -1,0 +1,194 @@
+/** The lab's end of one worker process. */
+import { type ChildProcess, spawn } from "node:child_process";
+import type { Readable, Writable } from "node:stream";
+import { isForeignLock } from "../../../../model/locks/libraries.ts";
+import type { KeyLayout } from "../../../clients/worker-lock.ts";
+import { isWorkerMessage, type WorkerGo, type WorkerInit } from "../../../clients/worker-protocol.ts";
+import type { ClockControl } from "../../../infra/clock/clock-control.ts";
+import { withoutExtraCertificates } from "../../../infra/extra-certificates.ts";
+import { jsonLine, onJsonLine } from "../../../infra/json-lines.ts";
+import { bundledFile } from "../../../infra/paths.ts";
+import { type ProcessLedger, RUN_LABEL, signalGroup } from "../../../infra/supervisor/supervised.ts";
+import { AdapterError, InfrastructureError, UnsupportedError, UsageError } from "../../../../model/errors.ts";
+import { PATIENCE_MS } from "../../../../model/patience.ts";
+import type { Step } from "../../../../model/faults/trigger.ts";
+import type { WorkerEvent, WorkerId } from "../../../../model/history/event.ts";
+
+const ENTRY = "harness/execution/backends/real/worker/worker-main.ts";
+/** Longer than the limits that the worker puts on each step of its start, because their errors are more precise. */
+const READY_TIMEOUT_MS = 2 * PATIENCE_MS;
+const ADAPTER_READY_TIMEOUT_MS = 4 * PATIENCE_MS;
+const STDERR_KEPT_CHARS = 2000;
+
+const FAULTS = { misuse: UsageError, adapter: AdapterError, unplayable: UnsupportedError } as const;
+
+export interface WorkerProcessOptions {
+  readonly init: WorkerInit;
+  readonly wallClock?:
+    | { readonly control: ClockControl; readonly environment: NodeJS.ProcessEnv }
+    | undefined;
+  readonly runLabel: string;
+  readonly ledger: ProcessLedger;
+  readonly onEvent: (event: WorkerEvent, atMs: number) => void;
+  /** The worker blocks before the step until the returned promise settles. */
+  readonly onStep: (step: Step) => Promise<void>;
+  /** Reports a worker failure that the plan did not cause. */
+  readonly onFault: (fault: Error) => void;
+}
+
+export class WorkerProcess {
+  readonly id: WorkerId;
+  readonly pid: number;
+  readonly clockControl: ClockControl | undefined;
+  readonly #child: ChildProcess;
+  readonly #input: Writable;
+  readonly #goOn: Writable;
+  readonly #exited: Promise<void>;
+  readonly #ready: Promise<KeyLayout | undefined>;
+  #isStopped = false;
+  #isEnding = false;
+  #stderr = "";
+
+  constructor(options: WorkerProcessOptions) {
+    const { init, ledger, wallClock } = options;
+    this.clockControl = wallClock?.control;
+    this.id = init.plan.id;
+    // Its own process group: faults also reach its adapter, and a terminal's Ctrl-C reaches only the lab.
+    this.#child = spawn(process.execPath, [bundledFile(ENTRY)], {
+      detached: true,
+      stdio: ["pipe", "ignore", "pipe", "pipe", "pipe"],
+      env: { ...environmentFor(init), ...wallClock?.environment, [RUN_LABEL]: options.runLabel },
+    });
+    // A failed spawn shows as a missing pid below. A failed signal means that the process is gone.
+    this.#child.on("error", () => undefined);
+    const [input, , errors, events, goOn] = this.#child.stdio;
+    if (
+      this.#child.pid === undefined ||
+      !isWritable(input) ||
+      !isReadable(errors) ||
+      !isReadable(events) ||
+      !isWritable(goOn)
+    ) {
+      throw new InfrastructureError(
+        `Worker ${this.id} could not be started: ${process.execPath} does not run.`,
+      );
+    }
+    this.pid = this.#child.pid;
+    this.#input = input;
+    this.#goOn = goOn;
+    // Writes to a killed worker fail; that is expected.
+    input.on("error", () => undefined);
+    goOn.on("error", () => undefined);
+    errors.setEncoding("utf8").on("data", (text: string) => {
+      this.#stderr = (this.#stderr + text).slice(-STDERR_KEPT_CHARS);
+    });
+    ledger.watchProcess(this.pid);
+    this.#child.once("exit", () => signalGroup(this.pid, "SIGKILL"));
+    this.#exited = new Promise((resolve) => {
+      this.#child.once("close", () => {
+        ledger.forgetProcess(this.pid);
+        resolve();
+      });
+    });
+    this.#ready = this.#listen(events, options);
+    input.write(jsonLine(init));
+  }
+
+  /**
+   * Resolves when every node has answered this worker, to what its lock puts before a resource to name its key.
+   *
+   * @throws InfrastructureError, UsageError, UnsupportedError
+   */
+  ready(): Promise<KeyLayout | undefined> {
+    return this.#ready;
+  }
+
+  /** The end of its standard error, which includes its adapter's. */
+  get stderr(): string {
+    return this.#stderr;
+  }
+
+  go(originNs: bigint): void {
+    const message: WorkerGo = { kind: "go", originNs: originNs.toString() };
+    this.#input.write(jsonLine(message));
+  }
+
+  pause(): void {
+    this.#isStopped = signalGroup(this.pid, "SIGSTOP");
+  }
+
+  resume(): void {
+    this.#isStopped = false;
+    signalGroup(this.pid, "SIGCONT");
+  }
+
+  /** Kills the process at once and resolves when all it had written has been read. */
+  async kill(): Promise<void> {
+    this.#isEnding = true;
+    signalGroup(this.pid, "SIGKILL");
+    await this.#exited;
+  }
+
+  /** Asks the process to exit, and kills it if it is paused or too slow. */
+  async end(graceMs: number): Promise<void> {
+    this.#isEnding = true;
+    if (this.#isStopped) {
+      await this.kill();
+      return;
+    }
+    this.#input.end();
+    const timer = setTimeout(() => signalGroup(this.pid, "SIGKILL"), graceMs);
+    await this.#exited;
+    clearTimeout(timer);
+  }
+
+  #listen(
+    events: Readable,
+    { init, onEvent, onStep, onFault }: WorkerProcessOptions,
+  ): Promise<KeyLayout | undefined> {
+    return new Promise((resolve, reject) => {
+      const fail = (fault: Error): void => {
+        reject(fault);
+        onFault(fault);
+      };
+      const failed = (why: string): Error => new InfrastructureError(`Worker ${this.id} failed: ${why}.`);
+      const limitMs = init.adapterCommand === undefined ? READY_TIMEOUT_MS : ADAPTER_READY_TIMEOUT_MS;
+      const timer = setTimeout(() => fail(failed("it was not ready in time")), limitMs);
+      onJsonLine(events, (message) => {
+        if (!isWorkerMessage(message)) return;
+        if (message.kind === "event") onEvent(message.event, message.atMs);
+        else if (message.kind === "before-step")
+          void onStep(message.step).finally(() => this.#goOn.write("\n"));
+        else clearTimeout(timer);
+        if (message.kind === "ready") resolve(message.keyLayout);
+        if (message.kind !== "fault") return;
+        const { sentence, because } = message;
+        fail(because === undefined ? failed(sentence) : new FAULTS[because](sentence));
+      });
+      void this.#exited.then(() => {
+        clearTimeout(timer);
+        if (!this.#isEnding) fail(failed(`it exited unexpectedly${lastLine(this.#stderr)}`));
+      });
+    });
+  }
+}
+
+/** A foreign lock may connect to anything. The lab's own clients connect only to the addresses that they are given. */
+function environmentFor({ strategy, nodes, counterUrl }: WorkerInit): NodeJS.ProcessEnv {
+  const usesTls =
+    nodes.some(({ tlsHost }) => tlsHost !== undefined) || counterUrl?.startsWith("rediss:") === true;
+  return usesTls || isForeignLock(strategy) ? process.env : withoutExtraCertificates(process.env);
+}
+
+function lastLine(text: string): string {
+  const line = text.trim().split("\n").at(-1) ?? "";
+  return line === "" ? "" : ` (${line})`;
+}
+
+function isReadable(stream: unknown): stream is Readable {
+  return typeof stream === "object" && stream !== null && "read" in stream;
+}
+
+function isWritable(stream: unknown): stream is Writable {
+  return typeof stream === "object" && stream !== null && "write" in stream;
+}

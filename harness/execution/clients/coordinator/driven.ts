@@ -1,0 +1,138 @@
+/** Adapts a strategy's procedure to the coordinator's driver by performing the lab-only effects. */
+import type {
+  DetachedResult,
+  Driver,
+  Mailbox,
+  Procedure,
+  Resumption,
+  TokenSource,
+} from "../../../../src/internal.ts";
+import { blockBefore, type WatchedStep } from "../worker-protocol.ts";
+import type { Step } from "../../../model/faults/trigger.ts";
+import {
+  type LabCommand,
+  type LabEffect,
+  type LabProcedure,
+  type LabReply,
+  sendingSingly,
+} from "../strategies/lab-effect.ts";
+import type { LabNode, OtherCommand } from "./lab-node.ts";
+
+export interface DrivenWorld {
+  readonly driver: Driver;
+  /** In the order of the membership. */
+  readonly nodes: readonly LabNode[];
+  readonly nowMs: () => number;
+  readonly watchedSteps: WatchedSteps;
+}
+
+type SendEffect = Extract<LabEffect, { readonly kind: "send" }>;
+type SettleEffect = Extract<LabEffect, { readonly kind: "settle" }>;
+
+const DONE: Resumption = { kind: "done" };
+const END_OF_TICK: TokenSource = {
+  next: () => new Promise((resolve) => setImmediate(() => resolve(0n))),
+};
+
+/** A call into the lock; its return is a step of its own. */
+export function* drivenCall<Result>(procedure: LabProcedure<Result>, world: DrivenWorld): Procedure<Result> {
+  const result = yield* driven(procedure, world);
+  yield* comeTo("return", world);
+  return result;
+}
+
+/** Bounded by the procedure. */
+function* driven<Result>(procedure: LabProcedure<Result>, world: DrivenWorld): Procedure<Result> {
+  const wrapped = sendingSingly(procedure);
+  let step = wrapped.next(DONE);
+  while (step.done !== true) {
+    yield* comeTo(step.value.kind, world);
+    step = wrapped.next(yield* performed(step.value, world));
+  }
+  return step.value;
+}
+
+/**
+ * Blocks before a watched step. One promise-based effect first lets pending writes flush, without reading any
+ * reply.
+ */
+function* comeTo(step: LabEffect["kind"] | "return", { watchedSteps }: DrivenWorld): Procedure<void> {
+  if (!watchedSteps.take(step)) return;
+  yield { kind: "draw-token", source: END_OF_TICK, resource: "", untilMs: Infinity };
+  blockBefore(step);
+}
+
+function* performed(effect: LabEffect, world: DrivenWorld): Procedure<Resumption> {
+  switch (effect.kind) {
+    case "detach":
+      return yield { kind: "detach", procedure: driven<DetachedResult>(effect.procedure, world) };
+    case "settle":
+      if (settle(effect, world)) yield { kind: "notify", mailbox: effect.record };
+      return DONE;
+    case "send": {
+      const { command } = effect;
+      if (!isOther(command)) return yield { ...effect, command };
+      sendOther(effect, command, world);
+      return DONE;
+    }
+    default:
+      return yield effect;
+  }
+}
+
+function sendOther(
+  { nodeIndex, untilMs, record }: SendEffect,
+  command: OtherCommand,
+  world: DrivenWorld,
+): void {
+  world.nodes[nodeIndex]?.send(command, untilMs, (reply: LabReply) => {
+    // Counters are used outside rounds.
+    if (reply.kind === "counted" || !settle({ record, nodeIndex, reply }, world)) return;
+    void world.driver.run(deliver(record));
+  });
+}
+
+/** @returns whether a procedure may be waiting for it. */
+function settle(
+  { record, nodeIndex, reply }: Pick<SettleEffect, "record" | "nodeIndex" | "reply">,
+  { nowMs }: DrivenWorld,
+): boolean {
+  record.settle(nodeIndex, reply, nowMs());
+  return record.isNotified;
+}
+
+function* deliver(mailbox: Mailbox): Procedure<void> {
+  yield { kind: "notify", mailbox };
+}
+
+function isOther(command: LabCommand): command is OtherCommand {
+  switch (command.kind) {
+    case "acquire":
+    case "extend":
+    case "delete":
+    case "survey":
+    case "trust":
+    case "end-connection":
+      return false;
+    default:
+      return true;
+  }
+}
+
+// The steps of a worker right before which something is to happen: which comes next is counted here.
+
+export class WatchedSteps {
+  readonly #leftCounts: Map<string, number>;
+
+  constructor(watched: readonly WatchedStep[]) {
+    this.#leftCounts = new Map(watched.map(({ step, count }) => [step, count]));
+  }
+
+  /** Whether the lab has to be asked before this one; each one counts. */
+  take(step: string): step is Step {
+    const leftCount = this.#leftCounts.get(step) ?? 0;
+    if (leftCount === 0) return false;
+    this.#leftCounts.set(step, leftCount - 1);
+    return true;
+  }
+}

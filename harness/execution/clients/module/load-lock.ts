@@ -1,0 +1,54 @@
+/** From the name of a strategy to the `create` of a lock: a library of the user's, or a module of the user's own. */
+import { loadBundled, loadUserModule, userFile } from "../../infra/user-module.ts";
+import { UsageError } from "../../../model/errors.ts";
+import {
+  adapterClientOf,
+  COMMAND_REQUIRED,
+  isLockPath,
+  lockLibraryOf,
+} from "../../../model/locks/libraries.ts";
+import type { CreateLock } from "../lock-under-test.ts";
+import { createFromLibrary } from "./libraries.ts";
+import { userPackage } from "./user-library.ts";
+
+const LOCK = "lock";
+
+/**
+ * Checks without loading, so that the error comes before servers start.
+ * @throws UsageError if the file or library is missing.
+ */
+export function assertLockIsThere(strategy: string): void {
+  if (adapterClientOf(strategy) !== undefined) throw new UsageError(COMMAND_REQUIRED);
+  const library = lockLibraryOf(strategy);
+  if (library !== undefined) userPackage(library);
+  else if (isLockPath(strategy)) userFile(strategy, LOCK);
+}
+
+/** @throws UsageError */
+export async function loadLock(strategy: string): Promise<CreateLock> {
+  const library = lockLibraryOf(strategy);
+  if (library !== undefined) return createFromLibrary(library);
+  const exported = await loadUserModule(strategy, LOCK).catch((failure: unknown) =>
+    // If both fail, the error of Node.js is the one that the user can reproduce.
+    loadBundled(strategy).catch(() => {
+      throw failure;
+    }),
+  );
+  return exportedCreate(exported, strategy);
+}
+
+/** @throws UsageError if none of the objects has a `create` function. */
+export function exportedCreate(exported: readonly object[], strategy: string): CreateLock {
+  const found = exported
+    .flatMap((candidate) => ("create" in candidate ? [candidate.create] : []))
+    .find(isCreate);
+  if (found !== undefined) return found;
+  throw new UsageError(
+    `${strategy} exports no lock: it needs a function called create (CreateLock). To wrap a function such as withLock, see docs/guides/testing-your-lock.md.`,
+  );
+}
+
+/** Its result is validated later. */
+function isCreate(found: unknown): found is CreateLock {
+  return typeof found === "function";
+}

@@ -1,0 +1,320 @@
+/** Adapts a foreign lock to `WorkerLock`. Facts that the lock does not report are omitted from the history. */
+import { backoffMs } from "../../../../src/internal.ts";
+import { callerOf } from "../../../evidence/leases/calls.ts";
+import { UsageError } from "../../../model/errors.ts";
+import type { Deadline, EventOf, HoldId } from "../../../model/history/event.ts";
+import { RETRY } from "../../../model/workload/worker-plan.ts";
+import type { LockUnderTest } from "../lock-under-test.ts";
+import type {
+  AcquireRequest,
+  Extended,
+  Failed,
+  Granted,
+  LockContext,
+  Released,
+  WorkerLock,
+} from "../worker-lock.ts";
+import type { WorkerInit } from "../worker-protocol.ts";
+import { DeadlineClock, DeadlineWatch, withHeartbeat } from "./deadline-watch.ts";
+
+/** A user's lock, or the lab's wrapper around an adapter. */
+export interface ForeignLock<Lease = unknown> extends Omit<LockUnderTest<Lease>, "value"> {
+  value?(held: Lease): string | undefined;
+  /** Whether a lease without a deadline lasts until its signal aborts. Default: true if there is a signal. */
+  holdsUntilLost?(held: Lease): boolean;
+  /** Whether its calls are decided in another process. */
+  readonly isRemote?: boolean;
+}
+
+/** A failed call that certainly had no effect. Any other rejection may have had one. */
+export class DefiniteError extends Error {}
+
+interface Held {
+  /** As the lock gave it. */
+  readonly lock: unknown;
+  readonly hold: HoldId;
+}
+
+export class ModuleLock implements WorkerLock {
+  readonly #lock: ForeignLock;
+  readonly #context: LockContext;
+  readonly #clock: DeadlineClock;
+  readonly #watch: DeadlineWatch;
+  readonly #settings: Pick<WorkerInit, "keyPrefix" | "nodeTimeoutMs">;
+  #held: Held | undefined;
+  #deadlineMs = -Infinity;
+
+  constructor(
+    lock: ForeignLock,
+    settings: Pick<WorkerInit, "keyPrefix" | "nodeTimeoutMs">,
+    context: LockContext,
+  ) {
+    const { clock } = context;
+    this.#lock = lock;
+    this.#settings = settings;
+    this.#context = context;
+    this.#clock = new DeadlineClock(clock, lock.clock);
+    this.#watch = new DeadlineWatch(this.#clock, (deadlineMs) => {
+      if (this.#held !== undefined) this.#noteMoved(this.#held.hold, deadlineMs);
+    });
+  }
+
+  async acquire(request: AcquireRequest): Promise<Granted | Failed> {
+    const { keyPrefix, nodeTimeoutMs } = this.#settings;
+    const resource = keyPrefix + request.resource;
+    // A schedule that is scaled to a long lease would take thousands of attempts. The checkers allow for one timeout.
+    const pauseMs = Math.min(request.waitMs / ATTEMPTS_PER_LONG_WAIT, nodeTimeoutMs);
+    let retriedAtMs: number | undefined;
+    const onError = this.#errorNoter("acquire", request.hold);
+    const acquiring = acquireInTime(this.#lock, { ...request, resource, pauseMs, onError }, () => {
+      retriedAtMs = this.#context.clock.nowMs();
+    });
+    // The acquire is queued now, so the release hands the lock to it.
+    if (request.isHandOver) this.#letGo();
+    const { value: outcome, lastBeatMs } = await this.#watched(acquiring, request.ttlMs);
+    if (outcome.kind === "failed") return { kind: "failed", code: outcome.code, ...errorOf(outcome) };
+    const { held: lock } = outcome;
+    this.#held = { lock, hold: request.hold };
+    this.#noteLoss(this.#held);
+    const validUntilMs = validUntilOf(this.#lock, lock);
+    return {
+      kind: "granted",
+      ...reportedBy(this.#lock, lock),
+      ...undecidedAt(lastBeatMs),
+      ...this.#deadlineOf(validUntilMs),
+      ...(retriedAtMs !== undefined && { attemptedAtMs: retriedAtMs }),
+      ...(validUntilMs === undefined ? {} : { remainingMs: Math.max(0, this.#clock.leftMs(validUntilMs)) }),
+    };
+  }
+
+  async extend(ttlMs: number): Promise<Extended | Failed> {
+    const { lock, hold } = this.#current();
+    const extending = outcomeOf(async () => await this.#lock.extend?.(lock, ttlMs));
+    const { value: outcome, lastBeatMs } = await this.#watched(extending, ttlMs);
+    if (outcome.kind === "failed") {
+      this.#errorNoter("extend", hold)(outcome);
+      return { kind: "failed", code: codeOf(outcome.cause) };
+    }
+    this.#held = { lock: handleAfter(lock, outcome.held), hold };
+    const beforeMs = this.#deadlineMs;
+    const extended = this.#deadlineOf(validUntilOf(this.#lock, this.#held.lock));
+    // The extension shortened the lease.
+    if (this.#deadlineMs < beforeMs) this.#noteMoved(hold, this.#deadlineMs);
+    return { kind: "extended", ...undecidedAt(lastBeatMs), ...extended };
+  }
+
+  renew(): void {
+    // A plan that asks for it is refused when the worker gets ready.
+    throw new Error("automatic renewal is not supported for foreign locks");
+  }
+
+  /** A lock that reports neither a deadline nor a signal never appears to expire. */
+  remainingMs(): number {
+    const { lock } = this.#current();
+    if (this.#lock.signal?.(lock).aborted === true) return 0;
+    const validUntilMs = validUntilOf(this.#lock, lock);
+    return validUntilMs === undefined ? Infinity : Math.max(0, this.#clock.leftMs(validUntilMs));
+  }
+
+  async release(): Promise<Released> {
+    const { lock, hold } = this.#current();
+    this.#forget();
+    try {
+      const isConfirmed = Boolean((await this.#lock.release(lock)) ?? true);
+      return { kind: "released", outcome: isConfirmed ? "released" : "unconfirmed" };
+    } catch (cause) {
+      this.#errorNoter("release", hold)({ cause });
+      // An unconfirmed release must not stop the worker.
+      return { kind: "released", outcome: "unconfirmed" };
+    }
+  }
+
+  /** Releases what is held without waiting for it. */
+  #letGo(): void {
+    const { hold } = this.#current();
+    const { note, worker } = this.#context;
+    note({ kind: "belief-ended", worker, hold, reason: "released" });
+    void this.release();
+  }
+
+  #deadlineOf(validUntilMs: number | undefined): { readonly deadlineMs?: Deadline } {
+    this.#watch.stop();
+    this.#deadlineMs = validUntilMs === undefined ? -Infinity : this.#watch.watch(validUntilMs);
+    if (validUntilMs !== undefined) return { deadlineMs: this.#deadlineMs };
+    const holdsUntilLost = this.#lock.holdsUntilLost?.(this.#held?.lock) ?? this.#lock.signal !== undefined;
+    return holdsUntilLost ? { deadlineMs: null } : {};
+  }
+
+  #watched<Value>(call: Promise<Value>, ttlMs: number): ReturnType<typeof withHeartbeat<Value>> {
+    return withHeartbeat(call, () => this.#context.clock.nowMs(), {
+      ttlMs,
+      isRemote: this.#lock.isRemote === true,
+    });
+  }
+
+  /** Records the errors of one call. Its attempts often fail alike, so each message is recorded once. */
+  #errorNoter(method: EventOf<"lock-threw">["method"], hold: HoldId): (failure: Failure) => void {
+    const { note, worker } = this.#context;
+    const noted = new Set<string>();
+    return (failure) => {
+      const { error } = errorOf(failure);
+      if (error === undefined || noted.has(error) || noted.size === ERRORS_PER_CALL_MAX) return;
+      noted.add(error);
+      note({ kind: "lock-threw", worker, caller: callerOf(hold), method, error });
+    };
+  }
+
+  #noteMoved(hold: HoldId, deadlineMs: number): void {
+    const { note, worker } = this.#context;
+    note({ kind: "deadline-moved", worker, hold, deadlineMs });
+  }
+
+  #noteLoss({ lock, hold }: Held): void {
+    const signal = this.#lock.signal?.(lock);
+    const { note, worker } = this.#context;
+    const noteIt = (): void => note({ kind: "belief-ended", worker, hold, reason: "lost" });
+    if (signal?.aborted === true) noteIt();
+    else signal?.addEventListener("abort", noteIt, { once: true });
+  }
+
+  #forget(): void {
+    this.#watch.stop();
+    this.#held = undefined;
+  }
+
+  #current(): Held {
+    if (this.#held !== undefined) return this.#held;
+    throw new Error(`worker ${this.#context.worker} uses a lock that it does not hold`);
+  }
+}
+
+function undecidedAt(lastBeatMs: number | undefined): Pick<Granted, "undecidedAtMs"> {
+  return lastBeatMs === undefined ? {} : { undecidedAtMs: lastBeatMs };
+}
+
+interface Failure {
+  /** What the call was rejected with. */
+  readonly cause?: unknown;
+}
+
+type Attempt = { readonly kind: "held"; readonly held: unknown } | (Failed & Failure);
+
+const ERRORS_PER_CALL_MAX = 3;
+const ATTEMPTS_PER_LONG_WAIT = 100;
+
+interface Retrying extends Pick<AcquireRequest, "resource" | "ttlMs" | "waitMs"> {
+  /** The longest pause between attempts, if it is above the usual one. */
+  readonly pauseMs?: number;
+  /** Receives each attempt that failed. */
+  readonly onError?: (failure: Failure) => void;
+}
+
+/**
+ * Retries until `waitMs` is used up.
+ * @throws UsageError if the lock resolves to `undefined`, which is ambiguous.
+ */
+export async function acquireInTime(
+  lock: ForeignLock,
+  { resource, ttlMs, waitMs, pauseMs: capMs = 0, onError }: Retrying,
+  onRetry?: () => void,
+): Promise<Attempt> {
+  const untilMs = performance.now() + waitMs;
+  const backoff = { baseMs: RETRY.retryBaseMs, capMs: Math.max(capMs, RETRY.retryCapMs) };
+  for (let attempt = 1; ; attempt++) {
+    const leftMs = Math.max(0, Math.round(untilMs - performance.now()));
+    const outcome = await outcomeOf(() => lock.acquire(resource, ttlMs, { waitMs: leftMs }));
+    if (outcome.kind === "failed") onError?.(outcome);
+    const pauseMs = backoffMs(backoff, attempt, Math.random());
+    if (outcome.kind === "held" || performance.now() + pauseMs >= untilMs) return outcome;
+    await pause(pauseMs);
+    onRetry?.();
+  }
+}
+
+/** Whether a call has brought a lock: `acquire` and `extend` answer alike. */
+export async function outcomeOf(call: () => Promise<unknown>): Promise<Attempt> {
+  let held: unknown;
+  try {
+    held = await call();
+  } catch (cause) {
+    return { kind: "failed", code: codeOf(cause), cause };
+  }
+  if (held === undefined) {
+    throw new UsageError(
+      "acquire and extend have to return the lock, or null; one of them returned undefined.",
+    );
+  }
+  // Redis refuses with 0, which a wrapper may pass on.
+  return isFalsy(held) ? { kind: "failed", code: "contended" } : { kind: "held", held };
+}
+
+const isFalsy = (answer: unknown): boolean => [null, false, 0, 0n, ""].some((no) => no === answer);
+
+/** An extension may answer with a mere yes or no, and the handle then stays. */
+export const handleAfter = (held: unknown, answer: unknown): unknown =>
+  isFalsy(answer) || [undefined, true, 1, "OK"].some((yes) => yes === answer) ? held : answer;
+
+const ERROR_CHARS_MAX = 200;
+
+/** A message may quote a server's URL, and a history must not hold its password. */
+function errorOf({ cause }: Failure): Pick<Failed, "error"> {
+  if (cause === undefined) return {};
+  // A simulated lock has its own `Error` class.
+  const message: unknown =
+    typeof cause === "object" && cause !== null && "message" in cause ? cause.message : cause;
+  return {
+    error: String(message)
+      .replaceAll(/\/\/\S*@/g, "//")
+      .slice(0, ERROR_CHARS_MAX),
+  };
+}
+
+function codeOf(cause: unknown): Failed["code"] {
+  return cause instanceof DefiniteError ? "unavailable" : "unexplained";
+}
+
+export function pause(forMs: number): Promise<void> {
+  return new Promise((resolve) => {
+    setTimeout(resolve, forMs);
+  });
+}
+
+type Reported = Pick<Granted, "value" | "fencingToken">;
+
+/** @throws UsageError if the lock reports an invalid value. */
+function reportedBy(lock: ForeignLock, held: unknown): Reported {
+  const value = lock.value?.(held);
+  if (value !== undefined && typeof value !== "string") {
+    throw new UsageError(
+      `value returned ${String(value)}: it has to be the text that is stored on the nodes.`,
+    );
+  }
+  const token = lock.fencingToken?.(held);
+  if (token !== undefined && !/^\d+$/.test(String(token))) {
+    throw new UsageError(`fencingToken returned ${String(token)}: it has to be a whole number.`);
+  }
+  return {
+    ...(value === undefined ? {} : { value }),
+    ...(token === undefined ? {} : { fencingToken: String(token) }),
+  };
+}
+
+/** @throws UsageError if it is not a timestamp. */
+function validUntilOf(lock: ForeignLock, held: unknown): number | undefined {
+  const validUntilMs = lock.validUntilMs?.(held);
+  if (validUntilMs === undefined || Number.isFinite(validUntilMs)) return validUntilMs;
+  throw new UsageError(`validUntilMs returned ${String(validUntilMs)}: it has to be a time in milliseconds.`);
+}
+
+/** Rejects if the promise does not settle in time. */
+export async function within<Value>(limitMs: number, promise: Promise<Value>): Promise<Value> {
+  let timer: NodeJS.Timeout | undefined;
+  const limit = new Promise<never>((_resolve, reject) => {
+    timer = setTimeout(() => reject(new Error(`it has not settled within ${limitMs / 1000} s`)), limitMs);
+  });
+  try {
+    return await Promise.race([promise, limit]);
+  } finally {
+    clearTimeout(timer);
+  }
+}

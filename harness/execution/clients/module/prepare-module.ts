@@ -1,0 +1,123 @@
+/** Loads, validates and warms up a foreign lock. */
+import { z } from "zod";
+import { UnsupportedError, UsageError } from "../../../model/errors.ts";
+import { messageFromIssues, PLAIN_ERRORS } from "../../../model/schema-errors.ts";
+import { hasRivalCallers } from "../../../model/workload/callers.ts";
+import { isLockPath } from "../../../model/locks/libraries.ts";
+import type { CreateLock, LockUnderTest, WorkerUnderTest } from "../lock-under-test.ts";
+import type { PreparedLock } from "../worker-lock.ts";
+import type { WorkerInit } from "../worker-protocol.ts";
+import type { ReadKeys } from "./key-layout.ts";
+import { loadLock } from "./load-lock.ts";
+import { type ForeignLock, ModuleLock, within } from "./module-lock.ts";
+import { callLimitMs, warmUp } from "./warm-up.ts";
+
+/**
+ * @param builtIn a system's own client. Default: the module or library that the plan names.
+ * @param readKeys lets the warm-up learn the key names of a user's module.
+ * @throws UsageError if the lock cannot be loaded or used.
+ * @throws UnsupportedError if the plan needs a feature that the lock lacks.
+ */
+export async function prepareModule(
+  init: WorkerInit,
+  builtIn?: CreateLock,
+  readKeys?: ReadKeys,
+): Promise<PreparedLock> {
+  const { strategy } = init;
+  const create = builtIn ?? (await loadLock(strategy));
+  const made = await explained(strategy, "create failed", async () =>
+    within(callLimitMs(init), Promise.resolve(create(workerOf(init)))),
+  );
+  const lock = checkedLock(made, strategy);
+  assertFits(lock, init);
+  return await preparedLock(lock, init, isLockPath(strategy) ? readKeys : undefined);
+}
+
+export function workerOf({
+  nodes,
+  plan,
+  nodeTimeoutMs,
+  driftFactor,
+  clientOptions,
+}: WorkerInit): WorkerUnderTest {
+  return { urls: nodes.map(({ url }) => url), workerId: plan.id, nodeTimeoutMs, driftFactor, clientOptions };
+}
+
+/** Warms the lock up. @throws UsageError if that fails, or shows that its leases cannot be checked. */
+export async function preparedLock(
+  lock: ForeignLock,
+  init: WorkerInit,
+  readKeys: ReadKeys | undefined,
+): Promise<PreparedLock> {
+  const name = lock.isRemote === true ? "The adapter" : init.strategy;
+  const { keyLayout, isOffNodes } = await explained(name, "it cannot lock a free resource", () =>
+    warmUp({ lock, init, readKeys }),
+  );
+  if (typeof keyLayout === "string") throw new UsageError(`${name}: ${keyLayout}`);
+  return {
+    startLocking: (context) => new ModuleLock(lock, init, context),
+    keyLayout,
+    isOffNodes,
+    close: async () => {
+      await lock.close?.();
+    },
+  };
+}
+
+export function assertFits(lock: ForeignLock, { strategy, plan, isFenced }: WorkerInit): void {
+  if (isFenced && lock.fencingToken === undefined) {
+    throw new UnsupportedError(`The resource asks for fencing tokens, and ${strategy} has none.`);
+  }
+  if (plan.extendMs > 0 && lock.extend === undefined) {
+    throw new UnsupportedError(`${plan.id} extends its lock, which ${strategy} cannot do.`);
+  }
+  if (hasRivalCallers(plan) && lock.reentrant === true) {
+    throw new UnsupportedError(`${plan.id} has two callers, but ${strategy} is re-entrant per process.`);
+  }
+  if (plan.renews === true) {
+    throw new UnsupportedError(
+      `${plan.id} needs automatic renewal, which is not supported for foreign locks.`,
+    );
+  }
+}
+
+/** Wraps an error from the user's code in a UsageError that names the lock. */
+async function explained<Value>(name: string, what: string, call: () => Promise<Value>): Promise<Value> {
+  try {
+    return await call();
+  } catch (cause) {
+    throw new UsageError(`${name}: ${what}: ${reasonOf(cause)}`, { cause });
+  }
+}
+
+function reasonOf(cause: unknown): string {
+  return cause instanceof Error ? cause.message : String(cause);
+}
+
+const method = z.custom<unknown>((found) => typeof found === "function", { error: "expected a function" });
+
+const LOCK_SCHEMA = z.object({
+  acquire: method,
+  release: method,
+  extend: method.optional(),
+  validUntilMs: method.optional(),
+  clock: z.enum(["wall", "monotonic"]).optional(),
+  signal: method.optional(),
+  value: method.optional(),
+  keyPrefix: z.string().optional(),
+  fencingToken: method.optional(),
+  reentrant: z.boolean().optional(),
+  close: method.optional(),
+} satisfies Record<keyof LockUnderTest, z.ZodType>);
+
+/** @throws UsageError naming the first invalid member. */
+export function checkedLock(made: unknown, name: string): LockUnderTest {
+  if (isLock(made)) return made;
+  const { error } = LOCK_SCHEMA.safeParse(made, PLAIN_ERRORS);
+  throw new UsageError(messageFromIssues(`${name}: create did not return a valid lock`, error?.issues ?? []));
+}
+
+/** Keeps the original object: the copy from `safeParse` would lose its class methods. */
+function isLock(made: unknown): made is LockUnderTest {
+  return LOCK_SCHEMA.safeParse(made).success;
+}

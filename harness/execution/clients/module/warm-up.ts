@@ -1,0 +1,221 @@
+/** Takes a few leases with a foreign lock before the run starts, which connects it and shows its keys. */
+import { type KeyLayout, LAB_KEY_PREFIX } from "../worker-lock.ts";
+import type { WorkerInit } from "../worker-protocol.ts";
+import { PATIENCE_MS } from "../../../model/patience.ts";
+import {
+  agreedLayout,
+  findNamedKey,
+  findRecurringKey,
+  type Learned,
+  NO_KEY,
+  type ReadKeys,
+  showsLock,
+  usesKeyOf,
+  type WatchedLease,
+} from "./key-layout.ts";
+import { acquireInTime, type ForeignLock, handleAfter, pause, within } from "./module-lock.ts";
+
+export const WARM_UP_TTL_MS = 2_000;
+/** A lock is content with a quorum: the others are connected, and have the scripts, a little later. */
+const ROUNDS = 3;
+/** Long enough to see a key that is set for a thousandth of the TTL. */
+const LONG_TTL_MS = 200_000;
+const PAUSE_MS = 20;
+/** Each call has its own limit, because a lock may wait for seconds before it asks. */
+const SIMULATED_CALL_LIMIT_MS = 8_000;
+/** If one key stands for all resources, the workers compete for it. A slow lock needs several attempts to win. */
+const ATTEMPTS_MIN = 8;
+const DAY_MS = 86_400_000;
+
+interface Trial {
+  readonly lock: ForeignLock;
+  readonly init: WorkerInit;
+  /** Absent if the nodes cannot be read, or the lab knows the lock. Its `keyPrefix` is then taken as it is. */
+  readonly readKeys: ReadKeys | undefined;
+  /** Collects the leases during which the nodes were read. */
+  readonly watched: WatchedLease[];
+}
+
+interface WarmedUp {
+  /** `undefined` if the search for the key is left to the first worker. */
+  readonly keyLayout: Learned;
+  /** Whether this worker searched the nodes, and found no sign of the lock. */
+  readonly isOffNodes: boolean;
+}
+
+const BOUND_NAME =
+  "it keeps the first name that it is asked for, and ignores later names. Each worker warms up with a name of its own, " +
+  'so the workers would not compete. For a leader election, pass your lock one constant name, such as "leader".';
+
+/** A lease that shows a mistake in the user's wrapper. */
+class WrapperError extends Error {}
+
+export async function warmUp(given: Omit<Trial, "watched">): Promise<WarmedUp> {
+  const trial: Trial = { ...given, watched: [] };
+  try {
+    const keyLayout = (await learnFromOwnResources(trial)) ?? (await learnFromRunResources(trial));
+    return { keyLayout, isOffNodes: typeof keyLayout === "object" && isOffNodes(keyLayout, trial) };
+  } catch (error) {
+    if (error instanceof WrapperError) return { keyLayout: error.message, isOffNodes: false };
+    throw error;
+  }
+}
+
+function isOffNodes(layout: KeyLayout, { init, watched }: Trial): boolean {
+  if (init.runResources === undefined || watched.length === 0 || layout.keys !== undefined) return false;
+  // An unrelated key can change during one release by chance. So without a known key, half of the leases must show one.
+  return watched.filter(showsLock).length < (layout === NO_KEY ? watched.length / 2 : 1);
+}
+
+async function learnFromOwnResources(trial: Trial): Promise<Learned> {
+  const { lock, init, readKeys } = trial;
+  // A simulated process has no cold code, and an adapter has been warmed up.
+  const isWarm = init.isSimulated === true || lock.isRemote === true;
+  const isFirst = init.runResources !== undefined;
+  // A second look shows whether each lease has a key of its own.
+  const neededCount = isFirst && readKeys !== undefined ? 2 : 1;
+  const layouts: KeyLayout[] = readKeys === undefined ? [{ keyPrefix: lock.keyPrefix ?? "" }] : [];
+  let refusal: string | undefined;
+  for (let round = 1; round <= ROUNDS; round++) {
+    // A release that deletes nothing must not block the next round.
+    const resource = `${init.keyPrefix}${LAB_KEY_PREFIX}warm-up:${init.plan.id}${round > 1 ? `:${round}` : ""}`;
+    const isKnown = layouts.length === neededCount;
+    const lease = await watchLease(isKnown ? { ...trial, readKeys: undefined } : trial, resource, {
+      isLong: round === ROUNDS && layouts.length === 0 && refusal === undefined,
+      // The grant may have come before the slower nodes stored the key.
+      settleMs: isKnown || round === 1 ? 0 : round * PAUSE_MS,
+    });
+    const found = findNamedKey(lease);
+    const [first = lease] = trial.watched;
+    if (found === undefined && usesKeyOf(first.resource, lease)) return BOUND_NAME;
+    if (typeof found === "object") layouts.push(found);
+    else refusal = found;
+    // If the lock has one key for all resources, further rounds only keep the first worker waiting.
+    if (isWarm && (layouts.length === neededCount || (found === undefined && !isFirst))) break;
+  }
+  return layouts.length > 0 ? agreedLayout(layouts) : refusal;
+}
+
+/** A key that does not contain its resource's name, such as a digest or a constant, is found by locking that resource. */
+async function learnFromRunResources(trial: Trial): Promise<Learned> {
+  const { init } = trial;
+  if (init.runResources === undefined) return undefined;
+  // On shared servers, the key could be another application's.
+  if (init.keyPrefix !== "") return NO_KEY;
+  let layout: KeyLayout = NO_KEY;
+  for (const resource of init.runResources) {
+    const watch = (): Promise<WatchedLease> => watchLease(trial, resource, { settleMs: PAUSE_MS });
+    const found = findRecurringKey(await watch(), await watch());
+    if (typeof found === "string") return found;
+    const key = found?.keys?.[resource];
+    if (found === undefined || key === undefined || Object.values(layout.keys ?? {}).includes(key))
+      return NO_KEY;
+    layout = { ...found, keys: { ...layout.keys, [resource]: key } };
+  }
+  return layout;
+}
+
+interface Watch {
+  readonly isLong?: boolean;
+  readonly settleMs: number;
+}
+
+/** On a busy machine, an extension or a release can time out, or come after the lease has expired. */
+async function watchLease(trial: Trial, resource: string, watch: Watch): Promise<WatchedLease> {
+  const untilMs = performance.now() + (trial.init.isSimulated === true ? 0 : PATIENCE_MS);
+  for (;;) {
+    try {
+      return await watchOneLease(trial, resource, watch);
+    } catch (error) {
+      const isMistake = error instanceof WrapperError || error instanceof TypeError;
+      if (isMistake || performance.now() >= untilMs) throw error;
+      await pause(PAUSE_MS);
+    }
+  }
+}
+
+async function watchOneLease(
+  trial: Trial,
+  resource: string,
+  { isLong = false, settleMs }: Watch,
+): Promise<WatchedLease> {
+  const { lock, init, readKeys } = trial;
+  const acquire = (): Promise<unknown> =>
+    acquireFree(trial, {
+      resource,
+      ttlMs: WARM_UP_TTL_MS,
+      // On a busy machine, a new client's handshake can time out several times.
+      forMs: init.isSimulated === true ? 0 : PATIENCE_MS,
+    });
+  // A lock may refuse the long TTL.
+  const lease = await (isLong
+    ? acquireFree(trial, { resource, ttlMs: LONG_TTL_MS, forMs: 0 }).catch(acquire)
+    : acquire());
+  if (readKeys !== undefined) assertClock(lock, lease);
+  if (settleMs > 0) await pause(settleMs);
+  const hint = (lock.keyPrefix ?? "") + resource;
+  const value = lock.value?.(lease);
+  const held = (await readKeys?.(hint)) ?? [];
+  if (lock.extend !== undefined) init.onWarmUpCall?.("extend");
+  const extended = await within(callLimitMs(init), Promise.resolve(lock.extend?.(lease, WARM_UP_TTL_MS)));
+  init.onWarmUpCall?.("returned");
+  init.onWarmUpCall?.("release");
+  await within(callLimitMs(init), Promise.resolve(lock.release(handleAfter(lease, extended)))).catch(
+    blameRelease,
+  );
+  init.onWarmUpCall?.("returned");
+  await pause(PAUSE_MS);
+  const hasOthers = held.flat().some((key) => key.resource !== hint);
+  const released = (hasOthers ? await readKeys?.(hint) : undefined) ?? [];
+  const watched = { resource, value, hint, held, released };
+  if (readKeys !== undefined) trial.watched.push(watched);
+  return watched;
+}
+
+/** Keeps a TypeError as one, because `watchLease` does not try again after it. */
+function blameRelease(cause: unknown): never {
+  const message = `acquire succeeded, but release failed: ${cause instanceof Error ? cause.message : String(cause)}`;
+  throw cause instanceof TypeError ? new TypeError(message, { cause }) : new Error(message, { cause });
+}
+
+export const callLimitMs = ({ isSimulated }: WorkerInit): number =>
+  isSimulated === true ? SIMULATED_CALL_LIMIT_MS : PATIENCE_MS;
+
+/** Keeps trying for at least `forMs`. */
+async function acquireFree(
+  { lock, init }: Trial,
+  { resource, ttlMs, forMs }: { readonly resource: string; readonly ttlMs: number; readonly forMs: number },
+): Promise<unknown> {
+  const untilMs = performance.now() + forMs;
+  // The key of an earlier lease may have to expire first.
+  const request = { resource, ttlMs, waitMs: 1.5 * WARM_UP_TTL_MS };
+  let attemptCount = 0;
+  const count = (): void => {
+    attemptCount += 1;
+    init.onWarmUpCall?.("acquire");
+  };
+  for (;;) {
+    count();
+    const outcome = await within(callLimitMs(init), acquireInTime(lock, request, count));
+    if (outcome.kind === "held") {
+      init.onWarmUpCall?.("returned");
+      return outcome.held;
+    }
+    if (performance.now() < untilMs || (outcome.code === "contended" && attemptCount < ATTEMPTS_MIN))
+      continue;
+    const remedy = forMs > 0 ? ". If its commands time out on a busy machine, raise --node-timeout-ms." : "";
+    const { cause = `acquire returned null, false or 0${remedy}` } = outcome;
+    throw cause instanceof Error ? cause : new Error(String(cause));
+  }
+}
+
+/** Detects a deadline that is a duration, in seconds, or on the other clock. */
+function assertClock(lock: ForeignLock, lease: unknown): void {
+  const untilMs = lock.validUntilMs?.(lease);
+  if (untilMs === undefined) return;
+  const leftMs = untilMs - Date.now();
+  if (lock.clock === "monotonic" ? Math.abs(leftMs) >= DAY_MS : leftMs >= -DAY_MS) return;
+  throw new WrapperError(
+    `validUntilMs returned ${untilMs} for a new lease. Return a time like Date.now(), or like performance.now() with clock: "monotonic".`,
+  );
+}

@@ -1,0 +1,124 @@
+/** Presents an adapter as a `LockOnTrial`, inside a worker process. */
+import { signalGroup } from "../../infra/supervisor/supervised.ts";
+import { UsageError } from "../../../model/errors.ts";
+import { PATIENCE_MS } from "../../../model/patience.ts";
+import { COMMAND_REQUIRED } from "../../../model/locks/libraries.ts";
+import type { WorkerUnderTest } from "../lock-under-test.ts";
+import { notConnectedError } from "../module/connecting.ts";
+import type { ReadKeys } from "../module/key-layout.ts";
+import { DefiniteError, type ForeignLock, pause } from "../module/module-lock.ts";
+import { isUnseen } from "../module/other-store.ts";
+import { assertFits, preparedLock, workerOf } from "../module/prepare-module.ts";
+import { WARM_UP_TTL_MS } from "../module/warm-up.ts";
+import { LAB_KEY_PREFIX, type PreparedLock } from "../worker-lock.ts";
+import { sendToLab, type WorkerInit } from "../worker-protocol.ts";
+import { AdapterProcess, quote } from "./adapter-process.ts";
+import { findOtherRedis } from "./other-redis.ts";
+import { type Hello, PROTOCOL_VERSION, type Reply } from "./protocol.ts";
+
+const WARM_UP_CYCLES = 3;
+const WARM_UP_PAUSE_MS = 100;
+/** A restart guard may quarantine new nodes for one TTL, which is 120 s in `conform`. */
+const QUARANTINE_LIMIT_MS = 150_000;
+
+/**
+ * @param hints the result of `offerServers`.
+ * @throws AdapterError, UnsupportedError, UsageError
+ */
+export async function prepareAdapter(
+  init: WorkerInit,
+  readKeys: ReadKeys | undefined,
+  hints: readonly string[],
+): Promise<PreparedLock> {
+  if (init.adapterCommand === undefined) throw new UsageError(COMMAND_REQUIRED);
+  // The adapter must not outlive its worker, even if the lab is gone.
+  process.once("exit", () => signalGroup(process.pid, "SIGKILL"));
+  const adapter = new AdapterProcess(init.adapterCommand, {
+    onStderr: (text) => void process.stderr.write(text),
+  });
+  void adapter.failure.then(({ message }) =>
+    sendToLab({ kind: "fault", sentence: message, because: "adapter" }),
+  );
+  const lock = lockOf(adapter, await adapter.hello());
+  assertFits(lock, init);
+  await initialize(adapter, workerOf(init), init.plan.ttlMs);
+  const prefix = `${init.keyPrefix}${LAB_KEY_PREFIX}start-up:${init.plan.id}`;
+  await warmUp(adapter, prefix);
+  const prepared = await preparedLock(lock, init, readKeys);
+  if (!isUnseen(prepared, init.keyPrefix)) return prepared;
+  const server = await findOtherRedis(init.nodes, (round) => warmUp(adapter, `${prefix}:again-${round}`));
+  if (server === undefined) return prepared;
+  const advice = [
+    `It uses another Redis server, at ${server}.`,
+    ...hints,
+    "Connect the lock to the urls of the init message.",
+  ];
+  throw notConnectedError("The adapter", advice.join(" "));
+}
+
+/** @throws AdapterError */
+export async function initialize(
+  adapter: AdapterProcess,
+  worker: WorkerUnderTest,
+  ttlMs: number,
+): Promise<void> {
+  const { clientOptions = {} } = worker;
+  const reply = await adapter.ask({
+    type: "init",
+    protocol: PROTOCOL_VERSION,
+    ...worker,
+    ttlMs,
+    clientOptions,
+  });
+  if (reply.type !== "ok") throw await adapter.fail(`could not initialize.\n  reply: ${quote(reply)}`);
+}
+
+/** Loads code and opens connections before the run's clock starts. A cold runtime may miss its timeouts at first. */
+export async function warmUp(adapter: AdapterProcess, prefix: string): Promise<void> {
+  const { extend, restartGuard } = await adapter.hello();
+  const untilMs = performance.now() + (restartGuard ? QUARANTINE_LIMIT_MS : PATIENCE_MS);
+  const ttlMs = WARM_UP_TTL_MS;
+  for (let cycle = 0, failures = 0; cycle < WARM_UP_CYCLES + failures; cycle++) {
+    const reply = await adapter.ask({ type: "acquire", resource: `${prefix}:${cycle}`, ttlMs, waitMs: 0 });
+    if (reply.type === "ok") {
+      if (extend) await adapter.ask({ type: "extend", lease: reply.id, ttlMs });
+      await adapter.ask({ type: "release", lease: reply.id });
+    } else if (performance.now() < untilMs) {
+      failures += 1;
+      await pause(WARM_UP_PAUSE_MS);
+    } else
+      throw await adapter.fail(`cannot lock a free resource on healthy nodes.\n  reply: ${quote(reply)}`);
+  }
+}
+
+type Grant = Extract<Reply, { readonly type: "ok" }>;
+type AdapterLease = Grant & { readonly loss: AbortSignal };
+
+function lockOf(adapter: AdapterProcess, hello: Hello): ForeignLock<AdapterLease> {
+  const extend = async (lease: AdapterLease, ttlMs: number): Promise<AdapterLease | null> => {
+    const grant = grantOf(await adapter.send({ type: "extend", lease: lease.id, ttlMs: Math.ceil(ttlMs) }));
+    return grant && { ...lease, validUntilMs: grant.validUntilMs };
+  };
+  return {
+    async acquire(resource, ttlMs, { waitMs }) {
+      const times = { ttlMs: Math.ceil(ttlMs), waitMs: Math.floor(waitMs) };
+      const grant = grantOf(await adapter.send({ type: "acquire", resource, ...times }));
+      return grant && { ...grant, loss: adapter.lossOf(grant.id) };
+    },
+    release: async ({ id }) => (await adapter.send({ type: "release", lease: id })).type === "ok",
+    ...(hello.extend && { extend }),
+    ...(hello.fencing && { fencingToken: ({ token }: AdapterLease) => String(token) }),
+    validUntilMs: ({ validUntilMs }) => validUntilMs ?? undefined,
+    holdsUntilLost: ({ validUntilMs }) => validUntilMs === null,
+    signal: ({ loss }) => loss,
+    value: ({ value }) => value ?? undefined,
+    keyPrefix: hello.keyPrefix,
+    isRemote: true,
+    close: () => adapter.end(),
+  };
+}
+
+function grantOf(reply: Reply): Grant | null {
+  if (reply.type === "error") throw new (reply.definite ? DefiniteError : Error)(reply.message);
+  return reply.type === "ok" ? reply : null;
+}

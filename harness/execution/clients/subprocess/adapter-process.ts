@@ -1,0 +1,210 @@
+/** The lab's end of one adapter: starts it, pairs replies with requests and enforces the protocol. */
+import { type ChildProcessWithoutNullStreams, spawn } from "node:child_process";
+import { randomUUID } from "node:crypto";
+import { setTimeout as delay } from "node:timers/promises";
+import type { Closers } from "../../infra/async.ts";
+import { jsonLine } from "../../infra/json-lines.ts";
+import { RUN_LABEL, signalGroup } from "../../infra/supervisor/supervised.ts";
+import type { Supervisor } from "../../infra/supervisor/supervisor.ts";
+import { AdapterError } from "../../../model/errors.ts";
+import { PATIENCE_MS } from "../../../model/patience.ts";
+import {
+  type Hello,
+  type Message,
+  parseMessage,
+  type Reply,
+  type Request,
+  whyNotAnswer,
+} from "./protocol.ts";
+
+const LINE_CHARS_MAX = 65_536;
+const QUOTED_CHARS_MAX = 400;
+const STDERR_KEPT_CHARS = 4000;
+/** Standard error is another pipe, so its last lines can arrive after a failure is noticed. */
+const DRAIN_MS = 100;
+
+interface AdapterOptions {
+  readonly limitMs?: number;
+  /** Starts a new process group with this label. Without it, the adapter shares the group of its worker. */
+  readonly runLabel?: string;
+  readonly onStderr?: (text: string) => void;
+}
+
+export class AdapterProcess {
+  /** Resolves at the first crash or protocol violation. Open requests then stay unanswered. */
+  readonly failure: Promise<AdapterError>;
+  readonly #child: ChildProcessWithoutNullStreams;
+  readonly #limitMs: number;
+  readonly #handshake: Promise<Hello>;
+  readonly #closed: Promise<unknown>;
+  readonly #open = new Map<number, { readonly request: Request; readonly resolve: (reply: Reply) => void }>();
+  readonly #leases = new Map<number, AbortController>();
+  #onHello: (hello: Hello) => void = () => undefined;
+  #onFailure: (error: AdapterError) => void = () => undefined;
+  #hello: Hello | undefined;
+  #hasFailed = false;
+  #lastId = 0;
+  #lineCount = 0;
+  #partialLine = "";
+  #stderr = "";
+
+  /** @param command a shell command line. */
+  constructor(command: string, { limitMs = PATIENCE_MS, runLabel, onStderr }: AdapterOptions = {}) {
+    this.#limitMs = limitMs;
+    this.#handshake = new Promise((resolve) => (this.#onHello = resolve));
+    this.failure = new Promise((resolve) => (this.#onFailure = resolve));
+    const group = { detached: true, env: { ...process.env, [RUN_LABEL]: runLabel } };
+    this.#child = spawn(command, { shell: true, ...(runLabel === undefined ? {} : group) });
+    const { stdin, stdout, stderr } = this.#child;
+    // A failed write shows as an exit or as a missing reply.
+    stdin.on("error", () => undefined);
+    stdout.setEncoding("utf8").on("data", (text: string) => this.#read(text));
+    stderr.setEncoding("utf8").on("data", (text: string) => {
+      this.#stderr = (this.#stderr + text).slice(-STDERR_KEPT_CHARS);
+      onStderr?.(text);
+    });
+    this.#closed = new Promise((resolve) => this.#child.once("close", resolve));
+    this.#child.on("error", ({ message }) => void this.fail(`could not be started: ${message}.`));
+    this.#child.once("exit", (code, signal) => {
+      if (stdin.writableEnded) return;
+      const how = signal === null ? `exited with code ${code ?? 0}` : `was killed by ${signal}`;
+      void this.fail(`${how}${this.#hello === undefined ? " before it sent hello" : ""}.`);
+    });
+  }
+
+  /** Starts an adapter outside a worker. Its process group is killed by `closers`, or when the lab dies. */
+  static supervised(
+    command: string,
+    { supervisor, closers }: { readonly supervisor: Supervisor; readonly closers: Closers },
+    limitMs = PATIENCE_MS,
+  ): AdapterProcess {
+    const runLabel = randomUUID();
+    supervisor.watchRun(runLabel);
+    const adapter = new AdapterProcess(command, { limitMs, runLabel });
+    const { pid } = adapter.#child;
+    if (pid === undefined) return adapter;
+    supervisor.watchProcess(pid);
+    closers.add(() => void signalGroup(pid, "SIGKILL"));
+    return adapter;
+  }
+
+  /** @throws AdapterError */
+  hello(): Promise<Hello> {
+    return this.#within(
+      this.#handshake,
+      "send hello",
+      "Print it before reading input, end the line and flush.",
+    );
+  }
+
+  /** Has no time limit: during a run, the checkers decide whether a call took too long. */
+  send(request: Request): Promise<Reply> {
+    const id = ++this.#lastId;
+    if (request.type === "acquire") this.#leases.set(id, new AbortController());
+    if (request.type === "release") this.#leases.delete(request.lease);
+    return new Promise((resolve) => {
+      this.#open.set(id, { request, resolve });
+      this.#child.stdin.write(jsonLine({ id, ...request }));
+    });
+  }
+
+  /** `send` with a time limit. @throws AdapterError */
+  ask(request: Request): Promise<Reply> {
+    const remedy = "Check that the call cannot block, and that each reply ends its line and is flushed.";
+    return this.#within(this.send(request), `answer ${request.type}`, remedy);
+  }
+
+  /** Aborts when the adapter reports the lease as lost. */
+  lossOf(lease: number): AbortSignal {
+    return this.#leases.get(lease)?.signal ?? AbortSignal.abort();
+  }
+
+  /** Closes the adapter's input and waits for its exit. @throws AdapterError */
+  async end(): Promise<void> {
+    this.#child.stdin.end();
+    await this.#within(this.#closed, "exit", "It must exit when its standard input closes.");
+  }
+
+  /**
+   * Resolves to the first failure, with the open request and the end of standard error.
+   * @param what completes "The adapter ...".
+   */
+  fail(what: string): Promise<AdapterError> {
+    if (this.#hasFailed) return this.failure;
+    this.#hasFailed = true;
+    this.#child.stdout.pause();
+    const open = [...this.#open].map(([id, { request }]) => `  request: ${quote({ id, ...request })}`);
+    void delay(DRAIN_MS).then(() => {
+      const log = this.#stderr.trimEnd().replaceAll(/^(?=.)/gm, "  ");
+      const stderr = log === "" ? "Its standard error is empty." : `Its standard error ends with:\n${log}`;
+      this.#onFailure(new AdapterError([`The adapter ${what}`, ...open, stderr].join("\n")));
+    });
+    return this.failure;
+  }
+
+  async #within<Value>(step: Promise<Value>, verb: string, remedy: string): Promise<Value> {
+    const timer = setTimeout(() => {
+      const partial = this.#partialLine === "" ? "" : `\n  unfinished line: ${quote(this.#partialLine)}`;
+      void this.fail(`did not ${verb} within ${this.#limitMs / 1000} s. ${remedy}${partial}`);
+    }, this.#limitMs).unref();
+    await Promise.race([step, this.failure]);
+    clearTimeout(timer);
+    if (this.#hasFailed) throw await this.failure;
+    return await step;
+  }
+
+  #read(text: string): void {
+    const lines = (this.#partialLine + text).split("\n");
+    this.#partialLine = lines.pop() ?? "";
+    if (this.#partialLine.length > LINE_CHARS_MAX) lines.push(this.#partialLine);
+    for (const line of lines) {
+      if (this.#hasFailed) return;
+      this.#lineCount += 1;
+      const problem = this.#takeLine(line);
+      if (problem === undefined) continue;
+      void this.fail(
+        `broke the protocol in output line ${this.#lineCount}: ${problem}.\n  line: ${quote(line)}`,
+      );
+    }
+  }
+
+  /** Returns the problem with the line, if any. */
+  #takeLine(line: string): string | undefined {
+    if (line.length > LINE_CHARS_MAX)
+      return `it exceeds ${LINE_CHARS_MAX} characters; end each message with a newline`;
+    if (line.trim() === "") return undefined;
+    const message = parseMessage(line);
+    return typeof message === "string" ? message : this.#take(message);
+  }
+
+  #take(message: Message): string | undefined {
+    if (message.type === "hello") {
+      if (this.#hello !== undefined) return "hello must be sent only once";
+      this.#hello = message;
+      this.#onHello(message);
+      return undefined;
+    }
+    if (this.#hello === undefined) return "the first message must be hello";
+    if (message.type === "lost") {
+      // The report may cross the release of its lease.
+      this.#leases.get(message.lease)?.abort();
+      return message.lease < 1 || message.lease > this.#lastId
+        ? "lease: must be the id of an acquire"
+        : undefined;
+    }
+    const open = this.#open.get(message.id);
+    if (open === undefined) return `no open request has the id ${message.id}; answer each request once`;
+    const problem = whyNotAnswer(message, open.request, this.#hello);
+    if (problem !== undefined) return problem;
+    this.#open.delete(message.id);
+    if (message.type !== "ok") this.#leases.delete(message.id);
+    open.resolve(message);
+    return undefined;
+  }
+}
+
+/** Shortens a message for an error text. */
+export function quote(message: string | object): string {
+  const text = typeof message === "string" ? message : JSON.stringify(message);
+  return text.length > QUOTED_CHARS_MAX ? `${text.slice(0, QUOTED_CHARS_MAX)}...` : text;
+}

@@ -1,0 +1,158 @@
+/** The JSON Lines protocol between the lab and its workers. */
+import { readSync, writeSync } from "node:fs";
+import { jsonLine } from "../infra/json-lines.ts";
+import type { Step } from "../../model/faults/trigger.ts";
+import type { NodeName, WorkerEvent } from "../../model/history/event.ts";
+import { majorityOf, type TokenSourceKind } from "../../model/plan/lab-settings.ts";
+import { longestLifetimeMs, type RunPlan } from "../../model/plan/run-plan.ts";
+import { isRedis, systemField } from "../../model/system-name.ts";
+import { resourcesOf } from "../../model/workload/callers.ts";
+import type { WorkerPlan } from "../../model/workload/worker-plan.ts";
+import { isForeignLock } from "../../model/locks/libraries.ts";
+import type { KeyLayout } from "./worker-lock.ts";
+
+/** A node as one worker reaches it, through its own proxies. */
+export interface Member {
+  readonly name: NodeName;
+  readonly url: string;
+  /** The host name that the server's certificate must match. */
+  readonly tlsHost?: string;
+  /** The URLs of Sentinels that know the node by its name. They replace `url`. */
+  readonly sentinels?: readonly string[];
+}
+
+/** The first message to a worker. The second is `go`; end of input makes it exit. */
+export interface WorkerInit {
+  readonly kind: "init";
+  readonly plan: WorkerPlan;
+  readonly deployment?: RunPlan["deployment"];
+  readonly system?: string;
+  /** System-specific connection details, such as the addresses of Sentinels. */
+  readonly clientOptions?: Readonly<Record<string, string>>;
+  /** How it locks; `redlock`: by the coordinator as it is shipped. */
+  readonly strategy: string;
+  /** The value of `--exec`. */
+  readonly adapterCommand?: string | undefined;
+  /** The random share of a retry pause. The coordinator uses 1. */
+  readonly retryJitter: number;
+  /** The steps before which the worker must wait for the lab. */
+  readonly watchedSteps: readonly WatchedStep[];
+  /** The nodes of its membership in the order of their names, as this worker reaches them. */
+  readonly nodes: readonly Member[];
+  /** Put before every key on them. */
+  readonly keyPrefix: string;
+  /** The resources of all workers. Only the first worker gets them, to find a foreign lock's keys. */
+  readonly runResources?: readonly string[];
+  readonly quorum: number;
+  readonly nodeTimeoutMs: number;
+  readonly driftFactor: number;
+  /** Absent: the restart guard is off. */
+  readonly longestLifetimeMs?: number;
+  /** The resource refuses writes without a token. */
+  readonly isFenced: boolean;
+  readonly tokenSource: TokenSourceKind;
+  /** The Redis server that issues fencing tokens, if the system uses one. */
+  readonly counterUrl?: string;
+  readonly resourcePort: number;
+  /** A simulated worker needs to connect, but has no cold code to warm up. */
+  readonly isSimulated?: boolean;
+  /** Told when a call of the warm-up begins, and when it has succeeded. Only a simulated worker has it. */
+  readonly onWarmUpCall?: (step: "acquire" | "extend" | "release" | "returned") => void;
+}
+
+/** The part of a worker's first message that does not depend on the backend. */
+export function workerSettings(
+  run: RunPlan,
+  plan: WorkerPlan,
+  nodes: readonly Member[],
+): Omit<WorkerInit, "watchedSteps" | "keyPrefix" | "resourcePort"> {
+  const { settings } = run;
+  const { membership = run.nodes } = plan;
+  return {
+    kind: "init",
+    plan,
+    strategy: run.strategy,
+    ...(plan.id === run.workers[0]?.id && {
+      runResources: resourcesOf(run.workers),
+    }),
+    deployment: run.deployment,
+    retryJitter: settings.retryJitter,
+    nodes: nodes.filter(({ name }) => membership.includes(name)),
+    quorum: plan.membership === undefined ? settings.quorum : majorityOf(membership.length),
+    nodeTimeoutMs: settings.nodeTimeoutMs,
+    driftFactor: settings.driftFactor,
+    isFenced:
+      settings.fencing || (run.workload !== undefined && isRedis(run) && !isForeignLock(run.strategy)),
+    tokenSource: settings.tokenSource,
+    ...systemField(run.system),
+    ...(settings.restartGuard ? { longestLifetimeMs: longestLifetimeMs(run) } : {}),
+  };
+}
+
+export interface WatchedStep {
+  readonly step: Step;
+  readonly count: number;
+}
+
+/** Starts the procedure; times count from the origin, in nanoseconds of `process.hrtime`, as digits. */
+export interface WorkerGo {
+  readonly kind: "go";
+  readonly originNs: string;
+}
+
+export type WorkerMessage =
+  /** All nodes have answered; the worker can go. */
+  | { readonly kind: "ready"; readonly keyLayout?: KeyLayout | undefined }
+  | { readonly kind: "event"; readonly atMs: number; readonly event: WorkerEvent }
+  /** The worker is blocked before a watched step until the lab sends it a byte. */
+  | { readonly kind: "before-step"; readonly step: Step }
+  /** The worker failed. Without `because`, this is an infrastructure error. */
+  | { readonly kind: "fault"; readonly sentence: string; readonly because?: FaultCause };
+
+/** Starts the sentence of the one fault that can follow a run. */
+export const CLOSE_FAILED = "The lock's close function failed";
+
+/** `misuse`, `adapter`: the user's lock is broken. `unplayable`: the plan needs a feature that the lock lacks. */
+export type FaultCause = "misuse" | "adapter" | "unplayable";
+
+export function isWorkerInit(message: unknown): message is WorkerInit {
+  return hasKind(message) && message.kind === "init";
+}
+
+export function isWorkerGo(message: unknown): message is WorkerGo {
+  return hasKind(message) && message.kind === "go";
+}
+
+export function isWorkerMessage(message: unknown): message is WorkerMessage {
+  if (!hasKind(message)) return false;
+  return (
+    message.kind === "ready" ||
+    message.kind === "before-step" ||
+    message.kind === "event" ||
+    message.kind === "fault"
+  );
+}
+
+function hasKind(message: unknown): message is { readonly kind: unknown } {
+  return typeof message === "object" && message !== null && "kind" in message;
+}
+
+// Pipe I/O blocks, so that a timestamped event survives SIGKILL.
+
+const EVENTS_FD = 3;
+const GO_ON_FD = 4;
+
+/** Exits if the lab is gone. */
+export function sendToLab(message: WorkerMessage): void {
+  try {
+    writeSync(EVENTS_FD, jsonLine(message));
+  } catch {
+    process.exit(0);
+  }
+}
+
+/** Blocks the whole process until the lab has performed the actions planned before this step. */
+export function blockBefore(step: Step): void {
+  sendToLab({ kind: "before-step", step });
+  if (readSync(GO_ON_FD, Buffer.alloc(1)) === 0) process.exit(0);
+}

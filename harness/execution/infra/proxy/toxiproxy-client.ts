@@ -1,0 +1,245 @@
+/** `toxiproxy-node-client` with timeouts and the calls that it lacks. */
+import { type Bandwidth, type Latency, type Proxy, type Timeout, Toxiproxy } from "toxiproxy-node-client";
+import { InfrastructureError } from "../../../model/errors.ts";
+import { PATIENCE_MS } from "../../../model/patience.ts";
+import type { LinkDirection } from "../../../model/faults/fault.ts";
+import { type HttpAnswer, type HttpRequest, httpRequest } from "../http-request.ts";
+
+export type OneWay = Exclude<LinkDirection, "both">;
+
+/** A fault on one direction of a proxy. Its name is unique within the proxy. */
+export type Toxic =
+  /** Drops data. Removing it closes the connections, so that no partial message arrives. */
+  | { readonly kind: "lose"; readonly name: string; readonly direction: OneWay }
+  /** Holds requests back and delivers them in order when it ends. */
+  | { readonly kind: "hold"; readonly name: string; readonly direction: OneWay }
+  | {
+      readonly kind: "slow";
+      readonly name: string;
+      readonly direction: OneWay;
+      readonly latencyMs: number;
+      readonly jitterMs: number;
+    };
+
+export interface ProxySpec {
+  /** `w1-a`: the worker and the node. */
+  readonly name: string;
+  /** `host:port` on which Toxiproxy listens. */
+  readonly listen: string;
+  /** `host:port` to which it leads, as Toxiproxy reaches it. */
+  readonly upstream: string;
+  /** In force from the first connection on. */
+  readonly toxics?: readonly Toxic[];
+}
+
+export interface ProxyState {
+  readonly name: string;
+  readonly isEnabled: boolean;
+  readonly toxics: readonly string[];
+}
+
+type ToxiproxyPlace = { readonly port: number } | { readonly url: string };
+
+type ToxicAttributes = Bandwidth | Latency | Timeout;
+
+const HOST = "127.0.0.1";
+const NOT_FOUND = 404;
+
+export class ToxiproxyClient {
+  /** The address of Toxiproxy's API. */
+  readonly #url: string;
+  readonly #http: ToxiproxyHttp;
+  readonly #client: Toxiproxy;
+  readonly #proxies = new Map<string, Proxy>();
+
+  /** @param where a port of this machine, or a `url` without a slash at its end. */
+  constructor({ limitMs = PATIENCE_MS, ...where }: ToxiproxyPlace & { readonly limitMs?: number }) {
+    this.#url = "url" in where ? where.url : `http://${HOST}:${where.port}`;
+    this.#http = new ToxiproxyHttp({ limitMs });
+    this.#client = limitedClient(this.#url, this.#http);
+  }
+
+  /** @throws ToxiproxyError like every call here. */
+  version(): Promise<string> {
+    return this.#client.getVersion();
+  }
+
+  /** Opens the proxy only after its toxics are in place: a connection could slip through before. */
+  async createProxy({ name, listen, upstream, toxics = [] }: ProxySpec): Promise<void> {
+    const proxy = await this.#client.createProxy({
+      name,
+      listen,
+      upstream,
+      enabled: false,
+    });
+    this.#proxies.set(name, proxy);
+    try {
+      for (const toxic of toxics) await this.addToxic(name, toxic);
+      await this.setEnabled(name, true);
+    } catch (cause) {
+      // It could not listen: its name is free for another try.
+      await this.removeProxy(name);
+      throw cause;
+    }
+  }
+
+  /** A proxy that is not enabled has closed its connections and refuses new ones. */
+  async setEnabled(proxyName: string, isEnabled: boolean): Promise<void> {
+    await this.#http.request("PATCH", this.#proxyUrl(proxyName), { enabled: isEnabled });
+  }
+
+  async addToxic(proxyName: string, toxic: Toxic): Promise<void> {
+    const proxy = this.#proxies.get(proxyName);
+    if (proxy === undefined) throw new Error(`there is no proxy ${proxyName}`);
+    await proxy.addToxic<ToxicAttributes>({
+      name: toxic.name,
+      stream: toxic.direction === "request" ? "upstream" : "downstream",
+      toxicity: 1,
+      ...attributesOf(toxic),
+    });
+  }
+
+  /** Harmless when it is not there. */
+  async removeToxic(proxyName: string, toxicName: string): Promise<void> {
+    await this.#remove(`${this.#proxyUrl(proxyName)}/toxics/${encodeURIComponent(toxicName)}`);
+  }
+
+  /** Harmless when it is not there. */
+  async removeProxy(name: string): Promise<void> {
+    await this.#remove(this.#proxyUrl(name));
+    this.#proxies.delete(name);
+  }
+
+  /** Lists all proxies. */
+  async overview(): Promise<readonly Pick<ProxySpec, "name" | "listen">[]> {
+    return Object.values(await this.#client.getAll()).map(({ name, listen }) => ({ name, listen }));
+  }
+
+  /** Skips a proxy that is removed concurrently. */
+  async listProxies(): Promise<readonly ProxyState[]> {
+    const proxies = Object.values(await this.#client.getAll());
+    const states = await Promise.all(proxies.map((proxy) => this.#stateOf(proxy)));
+    return states.filter((state) => state !== undefined);
+  }
+
+  async #stateOf({ name, enabled }: { name: string; enabled: boolean }): Promise<ProxyState | undefined> {
+    try {
+      const toxics = toxicNames(await this.#http.request("GET", `${this.#proxyUrl(name)}/toxics`));
+      return { name, isEnabled: enabled, toxics };
+    } catch (error) {
+      if (error instanceof ToxiproxyError && error.status === NOT_FOUND) return undefined;
+      throw error;
+    }
+  }
+
+  async #remove(url: string): Promise<void> {
+    try {
+      await this.#http.request("DELETE", url);
+    } catch (error) {
+      if (!(error instanceof ToxiproxyError && error.status === NOT_FOUND)) throw error;
+    }
+  }
+
+  #proxyUrl(name: string): string {
+    return `${this.#url}/proxies/${encodeURIComponent(name)}`;
+  }
+}
+
+/** The library's client asks its `api` for everything; it is given one with limits. */
+function limitedClient(url: string, http: ToxiproxyHttp): Toxiproxy {
+  const client = new Toxiproxy(url);
+  Object.assign(client.api, {
+    get: async (path: string) => ({ data: await http.request("GET", path) }),
+    post: async (path: string, body?: unknown) => ({ data: await http.request("POST", path, body) }),
+    delete: (path: string) => http.request("DELETE", path),
+    getText: (path: string) => http.requestText("GET", path),
+  });
+  return client;
+}
+
+function attributesOf(toxic: Toxic) {
+  switch (toxic.kind) {
+    case "lose":
+      return { type: "timeout" as const, attributes: { timeout: 0 } };
+    case "hold":
+      return { type: "bandwidth" as const, attributes: { rate: 0 } };
+    case "slow":
+      return { type: "latency" as const, attributes: { latency: toxic.latencyMs, jitter: toxic.jitterMs } };
+  }
+}
+
+function toxicNames(answer: unknown): readonly string[] {
+  if (!Array.isArray(answer)) return [];
+  return answer.flatMap((toxic: unknown) =>
+    typeof toxic === "object" && toxic !== null && "name" in toxic ? [String(toxic.name)] : [],
+  );
+}
+
+// The way to Toxiproxy's control interface: every call has a time limit, and a refusal keeps the server's own
+// words and status. It takes the place of the transport inside `toxiproxy-node-client`, which has neither.
+
+export class ToxiproxyError extends InfrastructureError {
+  /** HTTP status; `undefined` when no answer came. */
+  readonly status: number | undefined;
+
+  constructor(message: string, options: { readonly status?: number; readonly cause?: unknown } = {}) {
+    super(message, "cause" in options ? { cause: options.cause } : undefined);
+    this.status = options.status;
+  }
+}
+
+export type HttpMethod = "GET" | "POST" | "PATCH" | "DELETE";
+
+class ToxiproxyHttp {
+  readonly #limitMs: number;
+
+  constructor({ limitMs }: { readonly limitMs: number }) {
+    this.#limitMs = limitMs;
+  }
+
+  /** @throws ToxiproxyError when the server refuses, is away, or is silent beyond the limit. */
+  async request(method: HttpMethod, url: string, body?: unknown): Promise<unknown> {
+    return parseAnswer(await this.requestText(method, url, body));
+  }
+
+  async requestText(method: HttpMethod, url: string, body?: unknown): Promise<string> {
+    const what = `${method} ${new URL(url).pathname}`;
+    const { status, text } = await this.#send(what, url, { method, json: body });
+    if (status >= 200 && status < 300) return text;
+    throw new ToxiproxyError(`Toxiproxy refused ${what}: ${refusalText(text)} (status ${status}).`, {
+      status,
+    });
+  }
+
+  async #send(what: string, url: string, request: Omit<HttpRequest, "signal">): Promise<HttpAnswer> {
+    const signal = AbortSignal.timeout(this.#limitMs);
+    try {
+      return await httpRequest(new URL(url), { ...request, signal });
+    } catch (cause) {
+      const reason = signal.aborted ? `no reply within ${this.#limitMs} ms` : failureText(cause);
+      throw new ToxiproxyError(`Toxiproxy did not answer ${what}: ${reason}.`, { cause });
+    }
+  }
+}
+
+/** Errors are JSON that is sent as plain text; proxies in between may answer with anything. */
+export function refusalText(body: string): string {
+  const answer = parseAnswer(body);
+  if (typeof answer === "object" && answer !== null && "error" in answer) return String(answer.error);
+  return body.trim() === "" ? "no reason given" : body.trim();
+}
+
+function parseAnswer(text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch {
+    // Nothing, or no JSON: the caller gets what there is.
+    return undefined;
+  }
+}
+
+function failureText(cause: unknown): string {
+  // A host with several addresses fails with one error for each, and no message of its own.
+  if (cause instanceof AggregateError) return cause.errors.map(failureText).join(", ");
+  return cause instanceof Error ? cause.message : String(cause);
+}

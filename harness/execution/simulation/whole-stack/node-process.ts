@@ -1,0 +1,234 @@
+/**
+ * The event loop of a simulated Node.js process. Each callback runs as one turn, which ends when its ticks and
+ * promise continuations have drained. A single variable therefore identifies the running process.
+ */
+import { AsyncResource } from "node:async_hooks";
+import { CONNECT_ADVICE } from "../../clients/module/connecting.ts";
+import { UsageError } from "../../../model/errors.ts";
+import type { RandomStream } from "../../../model/random-stream.ts";
+import type { Callback, EventQueue } from "../engine/event-queue.ts";
+import type { FaultyLink } from "../engine/network/link.ts";
+import type { Sleeper, VirtualProcess } from "../engine/process/virtual-process.ts";
+import { ProcessFailure } from "../engine/simulated-run.ts";
+import { withRef } from "./with-ref.ts";
+
+/** The lock did something that the simulation cannot follow, so the run proves nothing. */
+export class EscapeError extends UsageError {
+  /** @param advice what to do instead. Give it if real servers would refuse the lock too. */
+  constructor(reason: string, advice = "Test it with run --backend local.") {
+    super(
+      `The simulator cannot run this lock: ${reason.replace(/\.$/, "")}. ` +
+        `This is a limit of the simulator, not a finding about the lock. ${advice}`,
+    );
+  }
+}
+
+/** For a connection that leaves the simulation. Its address does not tell whether the lock itself is stored there. */
+export const OTHER_SERVER_ADVICE = `${CONNECT_ADVICE} If the lock does that already, and needs this other server as well, use run --backend local.`;
+
+/** A timer or socket. While it is open and referenced, it keeps a process from exiting. */
+export interface Handle {
+  readonly description: string;
+  hasRef(): boolean;
+}
+
+export interface NodeProcessParts {
+  readonly process: VirtualProcess;
+  readonly queue: EventQueue;
+  readonly random: RandomStream;
+  /** Unix time at the start of the simulation. */
+  readonly epochMs: number;
+  /** Whether `os.uptime()` includes suspensions. */
+  readonly noticesSuspension: boolean;
+  readonly linkTo: (port: number) => FaultyLink | undefined;
+  readonly afterTurn: () => void;
+}
+
+/** Time cannot advance while a process keeps scheduling immediates. */
+const TURNS_PER_INSTANT_MAX = 50_000;
+const TIMER_MAX_MS = 2 ** 31 - 1;
+const PID_COUNT = 2 ** 21;
+
+/** Node.js calls this between two timers: it runs all ticks and microtasks, then reports unhandled rejections. */
+const drain: unknown = Reflect.get(process, "_tickCallback");
+
+let running: NodeProcess | undefined;
+/** The process whose turn `outsideTurn` has interrupted. */
+let interrupted: NodeProcess | undefined;
+
+/** Runs synchronous work that belongs to no process, with the real globals. */
+export function outsideTurn<Result>(work: () => Result): Result {
+  const before = { running, interrupted };
+  interrupted ??= running;
+  running = undefined;
+  try {
+    return work();
+  } finally {
+    ({ running, interrupted } = before);
+  }
+}
+
+/** The process whose turn it is, if any. */
+export function runningProcess(): NodeProcess | undefined {
+  return running;
+}
+
+export function currentProcess(): NodeProcess {
+  if (running === undefined) escape("its Redis client does I/O while it is being imported");
+  return running;
+}
+
+/** Ends the run, even if the lock catches the error. */
+export function escape(reason: string, advice?: string): never {
+  const error = new EscapeError(reason, advice);
+  (running ?? interrupted)?.fail(error);
+  throw error;
+}
+
+export class NodeProcess {
+  readonly parts: NodeProcessParts;
+  readonly pid: number;
+  readonly platform = "linux";
+  readonly handles = new Set<Handle>();
+  /** The instances of AsyncLocalStorage in use. Node.js retains them until they are disabled. */
+  readonly storages = new Set<{ disable(): void }>();
+  readonly timeOriginMs: number;
+  beforeTurn: Callback | undefined;
+  socketCount = 0;
+  /** Connections that the network or a node broke, and that the process has not replaced. */
+  lostConnectionCount = 0;
+  /** The error of the lock's `close`. */
+  closeError: string | undefined;
+  #timerCount = 0;
+  #failure: Error | undefined;
+  #instantMs = 0;
+  #turnCount = 0;
+
+  constructor(parts: NodeProcessParts) {
+    this.parts = parts;
+    this.pid = 2 + parts.random.below(PID_COUNT);
+    this.timeOriginMs = parts.epochMs - parts.process.wallMs();
+  }
+
+  /** Unix time, with fractions of a millisecond. */
+  unixMs(): number {
+    return this.parts.process.wallMs() + this.timeOriginMs;
+  }
+
+  /** Runs a callback now, or when the process resumes. */
+  receive(callback: Callback): void {
+    this.parts.process.receive(() => this.turn(callback));
+  }
+
+  /** Must not be called from a promise continuation, because microtasks cannot drain there. */
+  turn(callback: Callback): void {
+    if (typeof drain !== "function") throw new EscapeError(`Node.js ${process.version} is not supported`);
+    this.#countTurn();
+    // eslint-disable-next-line @typescript-eslint/no-this-alias -- The virtual globals find their process here.
+    running = this;
+    this.beforeTurn?.();
+    this.attempt(callback);
+    Reflect.apply(drain, process, []);
+    running = undefined;
+    if (this.#failure !== undefined) throw this.#failure;
+    this.parts.afterTurn();
+  }
+
+  /** Runs a callback that has no caller to catch its errors. */
+  attempt(callback: Callback): void {
+    try {
+      callback();
+    } catch (error) {
+      this.crash("an uncaught exception", error);
+    }
+  }
+
+  /** Reports an error that would end a real process. */
+  crash(kind: string, error: unknown): void {
+    const reason = error instanceof Error ? `${error.name}: ${error.message}` : String(error);
+    this.fail(new ProcessFailure(`${this.parts.process.id} crashed with ${kind} (${reason})`));
+  }
+
+  /** Ends the run after this turn. The first failure counts. */
+  fail(error: Error): void {
+    this.#failure ??= error;
+  }
+
+  nextTimerId(): number {
+    this.#timerCount += 1;
+    return this.#timerCount;
+  }
+
+  #countTurn(): void {
+    const { nowMs } = this.parts.queue;
+    this.#turnCount = nowMs === this.#instantMs ? this.#turnCount + 1 : 0;
+    this.#instantMs = nowMs;
+    if (this.#turnCount > TURNS_PER_INSTANT_MAX)
+      throw new EscapeError("it calls setImmediate in an endless loop");
+  }
+}
+
+export type TimerKind = "setTimeout" | "setInterval" | "setImmediate";
+
+/** A timer of the running process, with the methods of Node's `Timeout`. */
+export class VirtualTimer extends withRef(Object) implements Handle, Sleeper {
+  readonly #owner = currentProcess();
+  readonly #id = this.#owner.nextTimerId();
+  readonly #kind: TimerKind;
+  readonly #delayMs: number;
+  #callback: Callback | undefined;
+  #dueAtMs: number | undefined;
+
+  constructor(kind: TimerKind, callback: Callback, delayMs = 1) {
+    super();
+    this.#kind = kind;
+    this.#delayMs = delayMs >= 1 && delayMs <= TIMER_MAX_MS ? Math.trunc(delayMs) : 1;
+    const context = this.#owner.storages.size === 0 ? undefined : new AsyncResource(kind);
+    this.#callback = () =>
+      context === undefined ? callback.call(this) : context.runInAsyncScope(callback, this);
+    this.refresh();
+  }
+
+  get description(): string {
+    return `a timer (${this.#kind}, ${this.#delayMs} ms)`;
+  }
+
+  /** Undocumented, but libraries read it to see whether a timer is pending. */
+  get _destroyed(): boolean {
+    return !this.#owner.handles.has(this);
+  }
+
+  refresh(): this {
+    if (this.#callback === undefined) return this;
+    const { process, queue } = this.#owner.parts;
+    const dueAtMs = process.nowMs() + this.#delayMs;
+    this.#dueAtMs = dueAtMs;
+    this.#owner.handles.add(this);
+    if (this.#kind === "setImmediate")
+      queue.at(queue.nowMs, () => process.receive(() => this.wakeAt(dueAtMs)));
+    else process.at(dueAtMs, this);
+    return this;
+  }
+
+  wakeAt(clockMs: number): void {
+    if (this.#callback === undefined || clockMs !== this.#dueAtMs) return;
+    this.#dueAtMs = undefined;
+    if (this.#kind === "setInterval") this.refresh();
+    else this.#owner.handles.delete(this);
+    this.#owner.turn(this.#callback);
+  }
+
+  close(): this {
+    this.#callback = undefined;
+    this.#owner.handles.delete(this);
+    return this;
+  }
+
+  [Symbol.toPrimitive](): number {
+    return this.#id;
+  }
+
+  [Symbol.dispose](): void {
+    this.close();
+  }
+}

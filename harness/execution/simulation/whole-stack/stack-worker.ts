@@ -1,0 +1,247 @@
+/** A simulated worker that runs the code of a real one: the same driver, lock adapter and Redis client. */
+import { isForeignLock } from "../../../model/locks/libraries.ts";
+import { serverVariables } from "../../clients/module/connecting.ts";
+import type { LockContext } from "../../clients/worker-lock.ts";
+import type { WorkerInit } from "../../clients/worker-protocol.ts";
+import { RunClock } from "../../infra/run-clock.ts";
+import { UsageError } from "../../../model/errors.ts";
+import type { EventBody, HoldId, WorkerEvent } from "../../../model/history/event.ts";
+import { hasRivalCallers } from "../../../model/workload/callers.ts";
+import type { ProtectedResource } from "../../../model/workload/protected-resource.ts";
+import { plainWorker } from "../../../model/workload/worker-plan.ts";
+import type { AskResource } from "../../backends/real/resource/resource-client.ts";
+import { runWorker } from "../../backends/real/worker/worker-driver.ts";
+import type { SimulatedWorker } from "../engine/fault-injector.ts";
+import { ServiceChannel } from "../engine/network/service-channel.ts";
+import type { ProcessClock, VirtualProcess } from "../engine/process/virtual-process.ts";
+import type { CallTracker } from "./call-tracker.ts";
+import type { PrepareClient, PreparedClient } from "./load-client.ts";
+import { type NodeProcess, VirtualTimer } from "./node-process.ts";
+import type { Outbox } from "./outbox.ts";
+import type { StreamLink } from "./sockets.ts";
+
+export interface StackWorkerParts {
+  readonly init: WorkerInit;
+  /** The generator cannot know whether a lock can extend or is re-entrant, so extensions and callers are optional. */
+  readonly isGenerated: boolean;
+  readonly node: NodeProcess;
+  readonly calls: CallTracker;
+  readonly outbox: Outbox;
+  readonly links: readonly StreamLink[];
+  readonly resource: ProtectedResource;
+  readonly record: (body: EventBody) => void;
+  /** The queue's time at the start of the timeline. */
+  readonly originMs: () => number;
+}
+
+/** The queue of transferred locks of each run. Its workers share the protected resource. */
+const TRANSFERS = new WeakMap<ProtectedResource, LockContext["transfers"]>();
+
+export class StackWorker implements SimulatedWorker {
+  readonly node: NodeProcess;
+  readonly process: VirtualProcess;
+  readonly links: readonly StreamLink[];
+  readonly resourceChannel: ServiceChannel;
+  readonly record: (body: EventBody) => void;
+  readonly #parts: StackWorkerParts;
+  client: PreparedClient | undefined;
+  /** Ends each caller's present work or idle time. */
+  readonly #sleepers = new Set<() => void>();
+  #state: "working" | "finished" | "closing" | "closed" = "working";
+
+  constructor(parts: StackWorkerParts) {
+    const { process, queue, random } = parts.node.parts;
+    this.#parts = parts;
+    this.node = parts.node;
+    this.process = process;
+    this.links = parts.links;
+    this.record = parts.record;
+    this.resourceChannel = new ServiceChannel({ queue, process, random: random.fork("resource") });
+  }
+
+  /** Sets `client` when the lock has connected. */
+  prepare(prepareClient: PrepareClient): void {
+    const { init, isGenerated } = this.#parts;
+    const required =
+      isGenerated && isForeignLock(init.strategy) ? { ...init, plan: plainWorker(init.plan) } : init;
+    const members = this.links.filter(({ nodeName }) => init.nodes.some(({ name }) => name === nodeName));
+    // This thread has its own copy of the environment, and can reach no server but the simulated ones.
+    Object.assign(process.env, serverVariables(init));
+    this.node.turn(() => {
+      prepareClient(required, () =>
+        Promise.resolve(members.map(({ parts }) => parts.node.server.findKeys())),
+      ).then(
+        (client) => (this.client = client),
+        (error: unknown) => this.node.fail(error instanceof Error ? error : new Error(String(error))),
+      );
+    });
+  }
+
+  start(): void {
+    const { client, node } = this;
+    const {
+      init: { plan, counterUrl },
+      calls,
+    } = this.#parts;
+    if (client === undefined) throw new Error(`worker ${plan.id} was not prepared`);
+    const { foreign } = client;
+    const fitting =
+      foreign === undefined
+        ? plan
+        : plainWorker(plan, {
+            extend: foreign.extend !== undefined,
+            concurrent: foreign.reentrant !== true || !hasRivalCallers(plan),
+          });
+    const clock = new DeadlineTracker(this.#parts, client);
+    const transfers = TRANSFERS.get(this.#parts.resource) ?? [];
+    TRANSFERS.set(this.#parts.resource, transfers);
+    if (foreign !== undefined) node.storages.add(calls.storage);
+    const host = {
+      clock,
+      note: (event: WorkerEvent) => {
+        calls.note(event);
+        clock.note(event);
+      },
+      startLocking: (context: LockContext) => {
+        const lock = client.startLocking({ ...context, transfers });
+        return foreign === undefined ? lock : calls.track(lock);
+      },
+      askResource: this.#askResource,
+      fencing: counterUrl !== undefined,
+      sleep: this.#sleep,
+    };
+    node.turn(() => {
+      runWorker(fitting, host).then(
+        () => (this.#state = "finished"),
+        (error: unknown) => (error instanceof UsageError ? node.fail(error) : node.crash("an error", error)),
+      );
+    });
+  }
+
+  /** Closes the lock, unless the worker is still busy or the lock has no `close`. */
+  close(): void {
+    const { client } = this;
+    if (client === undefined || this.#state !== "finished" || !this.process.isRunning) return;
+    if (client.foreign !== undefined && client.foreign.close === undefined) return;
+    this.#state = "closing";
+    this.node.turn(() => void client.close().then(() => (this.#state = "closed")));
+  }
+
+  /** Anything that outlives `close`. A foreign lock may keep handles that let the process exit. */
+  findLeak(): string | undefined {
+    if (this.#state === "closing") return "a pending close()";
+    if (this.#state !== "closed") return undefined;
+    const isStrict = this.client?.foreign === undefined;
+    for (const handle of this.node.handles) if (isStrict || handle.hasRef()) return handle.description;
+    return undefined;
+  }
+
+  readonly finishWork = (): void => {
+    this.node.turn(() => {
+      for (const wake of this.#sleepers) wake();
+    });
+  };
+
+  readonly delayWrites = (): void => this.#parts.outbox.delay();
+
+  readonly #sleep = (forMs: number): Promise<void> =>
+    new Promise((resolve) => {
+      const wake = (): void => {
+        timer.close();
+        this.#sleepers.delete(wake);
+        resolve();
+      };
+      const timer = new VirtualTimer("setTimeout", wake, forMs);
+      this.#sleepers.add(wake);
+    });
+
+  readonly #askResource: AskResource = (question) =>
+    new Promise((resolve) => {
+      this.resourceChannel.ask(
+        () => this.#answer(question),
+        (answer) => this.node.turn(() => resolve(answer)),
+      );
+    });
+
+  #answer({ kind, request }: Parameters<AskResource>[0]): Awaited<ReturnType<AskResource>> {
+    const { resource } = this.#parts;
+    if (kind === "stamp") {
+      resource.stamp(request.resource, request.hold);
+      return { accepted: true };
+    }
+    const result = kind === "write" ? resource.checkWrite(request) : resource.read(request);
+    this.record(result);
+    return result;
+  }
+}
+
+/** Smaller changes of a deadline are rounding errors. */
+const MOVE_MIN_MS = 0.001;
+
+/**
+ * The worker's run clock. Lock adapters report a deadline as the run time plus the time left on the lock's clock,
+ * which is wrong if that clock is skewed or stops. This converts deadlines exactly and follows later clock faults.
+ */
+class DeadlineTracker extends RunClock {
+  readonly #parts: StackWorkerParts;
+  readonly #clock: ProcessClock;
+  readonly #isWall: boolean;
+  /** The deadlines of open leases, on the lock's clock and in run time. */
+  readonly #leases = new Map<HoldId, { readonly clockMs: number; runMs: number }>();
+
+  constructor(parts: StackWorkerParts, { foreign }: PreparedClient) {
+    super(0n);
+    const { process, noticesSuspension } = parts.node.parts;
+    this.#parts = parts;
+    this.#isWall = foreign !== undefined && foreign.clock !== "monotonic";
+    const monotonic = foreign === undefined && noticesSuspension ? process.noticingClock : process;
+    this.#clock = this.#isWall ? process.wallClock : monotonic;
+    process.onClockMoved(() => this.#follow());
+  }
+
+  override nowMs(): number {
+    return this.#parts.node.parts.queue.nowMs - this.#parts.originMs();
+  }
+
+  override fromMonotonicMs(atMs: number): number {
+    return this.nowMs() + atMs - this.#parts.node.parts.process.nowMs();
+  }
+
+  note(event: WorkerEvent): void {
+    const { record, node } = this.#parts;
+    if (event.kind === "belief-ended" || event.kind === "release-invoked") this.#leases.delete(event.hold);
+    if (!("deadlineMs" in event) || typeof event.deadlineMs !== "number") {
+      record(event);
+      return;
+    }
+    // Date.now() drops the fraction.
+    const leftMs = event.deadlineMs - this.nowMs() - (this.#isWall ? node.unixMs() % 1 : 0);
+    const clockMs = this.#clock.nowMs() + leftMs;
+    const runMs = leftMs > 0 ? this.#runMs(clockMs) : this.nowMs() + leftMs;
+    if (event.kind === "deadline-moved" && !this.#hasMoved(event.hold, runMs)) return;
+    this.#leases.set(event.hold, { clockMs, runMs });
+    record({ ...event, deadlineMs: runMs });
+  }
+
+  #follow(): void {
+    for (const [hold, lease] of this.#leases) {
+      const deadlineMs = this.#runMs(lease.clockMs);
+      if (!this.#hasMoved(hold, deadlineMs)) continue;
+      lease.runMs = deadlineMs;
+      this.#parts.record({ kind: "deadline-moved", worker: this.#parts.init.plan.id, hold, deadlineMs });
+    }
+  }
+
+  #hasMoved(hold: HoldId, toMs: number): boolean {
+    const fromMs = this.#leases.get(hold)?.runMs ?? toMs;
+    // A stopped clock has no deadline in run time until it resumes.
+    return (
+      toMs !== Infinity && Math.abs(toMs - fromMs) > MOVE_MIN_MS && Math.max(fromMs, toMs) > this.nowMs()
+    );
+  }
+
+  /** Rounded to nanoseconds, as the clocks are. */
+  #runMs(clockMs: number): number {
+    return Math.round((this.#clock.runTimeMs(clockMs) - this.#parts.originMs()) * 1e6) / 1e6;
+  }
+}

@@ -1,0 +1,158 @@
+/**
+ * Simulates clients that use sockets, timers and promises. They run in a dedicated thread, whose globals are virtual
+ * and which can be stopped if the lock loops. The caller blocks, so both kinds of simulation are synchronous.
+ */
+import { MessageChannel, type MessagePort, receiveMessageOnPort, Worker } from "node:worker_threads";
+import { isWholeStack } from "../../../model/locks/libraries.ts";
+import { bundledFile } from "../../infra/paths.ts";
+import { InfrastructureError, revivedError, UsageError } from "../../../model/errors.ts";
+import type { RunPlan } from "../../../model/plan/run-plan.ts";
+import type { Backend } from "../../backends/backend.ts";
+import { whyNotOnWholeStack } from "../../backends/capabilities.ts";
+import {
+  createSimulatedBackend as createProcedureBackend,
+  type SimulationResult,
+  simulate,
+} from "../engine/simulated-run.ts";
+import { EscapeError } from "./node-process.ts";
+
+export interface WholeStackOptions {
+  /**
+   * The absolute path of a module that is imported in the thread. Its optional export `instrument(path, source)`
+   * rewrites each file of the lock before bundling, and `report()` supplies the result of `WholeStack.report`.
+   */
+  readonly hooks?: string;
+  /** Real time after which a single callback counts as an endless loop. Default: 10 s. */
+  readonly turnLimitMs?: number;
+}
+
+export interface ThreadData {
+  readonly port: MessagePort;
+  readonly signals: Int32Array;
+  readonly hooksFile: string | undefined;
+}
+
+/** Indices of `signals`: whether the answer was posted, and the number of turns in this run. */
+export const ANSWERED = 0;
+export const TURNS = 1;
+
+export type Request = RunPlan | "report";
+
+export interface Answer {
+  readonly result?: SimulationResult;
+  readonly report?: unknown;
+  readonly error?: Pick<Error, "name" | "message">;
+  /** The thread has real work pending, and must not be used again. */
+  readonly isTainted?: boolean;
+}
+
+interface Thread extends Pick<ThreadData, "port" | "signals"> {
+  readonly worker: Worker;
+}
+
+const POLL_MS = 100;
+const TURN_LIMIT_MS = 10_000;
+const LOAD_LIMIT_MS = 120_000;
+
+export class WholeStack {
+  readonly #options: WholeStackOptions;
+  #thread: Thread | undefined;
+
+  constructor(options: WholeStackOptions = {}) {
+    this.#options = options;
+  }
+
+  /**
+   * Simulates a plan with the kind of process that its strategy needs.
+   * @throws UsageError if the lock cannot be loaded or leaves the simulation.
+   * @throws UnsupportedError if the plan needs a feature that the lock lacks.
+   */
+  readonly simulate = (plan: RunPlan): SimulationResult => {
+    if (!isWholeStack(plan.strategy)) return simulate(plan);
+    const reason = whyNotOnWholeStack(plan);
+    if (reason !== undefined) throw new UsageError(`${plan.strategy} cannot run this schedule: ${reason}`);
+    const { result } = this.#ask(plan);
+    if (result === undefined) throw new Error("the simulation thread sent no result");
+    return result;
+  };
+
+  report(): unknown {
+    return this.#ask("report").report;
+  }
+
+  /** Ends the thread. The next run starts another one. */
+  close(): void {
+    void this.#thread?.worker.terminate();
+    this.#thread = undefined;
+  }
+
+  #ask(request: Request): Answer {
+    const { port, signals } = (this.#thread ??= this.#start());
+    signals.fill(0);
+    port.postMessage(request);
+    this.#wait(signals);
+    const received: { readonly message: Answer } | undefined = receiveMessageOnPort(port);
+    if (received?.message.isTainted === true) this.close();
+    if (received?.message.error !== undefined) throw revivedError(received.message.error);
+    return received?.message ?? {};
+  }
+
+  /** Counts polls instead of reading a clock, so that suspending the lab does not look like a loop. */
+  #wait(signals: Int32Array): void {
+    const { turnLimitMs = TURN_LIMIT_MS } = this.#options;
+    let turnCount = 0;
+    let stuckMs = 0;
+    while (Atomics.wait(signals, ANSWERED, 0, POLL_MS) !== "not-equal") {
+      const before = turnCount;
+      turnCount = Atomics.load(signals, TURNS);
+      stuckMs = turnCount === before ? stuckMs + POLL_MS : 0;
+      if (stuckMs <= (turnCount === 0 ? LOAD_LIMIT_MS : turnLimitMs)) continue;
+      this.close();
+      if (turnCount === 0)
+        throw new InfrastructureError("The simulation thread did not start; reinstall the package.");
+      throw new EscapeError(
+        `it is in an endless loop. One callback and its promises ran for ${turnLimitMs} ms without waiting for a ` +
+          "timer or a socket, and simulated clocks advance only between callbacks",
+      );
+    }
+  }
+
+  #start(): Thread {
+    const { port1, port2 } = new MessageChannel();
+    const signals = new Int32Array(new SharedArrayBuffer(2 * Int32Array.BYTES_PER_ELEMENT));
+    const worker = new Worker(bundledFile("harness/execution/simulation/whole-stack/thread-main.ts"), {
+      workerData: { port: port2, signals, hooksFile: this.#options.hooks } satisfies ThreadData,
+      transferList: [port2],
+      execArgv: [],
+      // Nearly all objects die with their run, unless a collection in the middle of it promotes them.
+      resourceLimits: { maxYoungGenerationSizeMb: 96 },
+    });
+    // A thread that dies stops making progress, which the blocked caller reports.
+    worker.on("error", () => undefined).unref();
+    return { worker, port: port1, signals };
+  }
+}
+
+/** `simulate` for every strategy. The thread starts on first use and does not keep the process alive. */
+export const simulateAny = new WholeStack().simulate;
+
+function whyNotAsProcedures({ strategy, workers }: RunPlan): string | undefined {
+  return workers.some(({ client }) => client !== undefined)
+    ? `${strategy} has one caller per process.`
+    : undefined;
+}
+
+/**
+ * The simulated backend, for built-in strategies, the coordinator, lock libraries and lock modules.
+ * @example
+ * const runs = await runLab({ ...request, backend: createSimulatedBackend() });
+ */
+export function createSimulatedBackend(): Backend {
+  const backend = createProcedureBackend(simulateAny);
+  return {
+    ...backend,
+    whyNot: (plan) =>
+      backend.whyNot(plan) ??
+      (isWholeStack(plan.strategy) ? whyNotOnWholeStack(plan) : whyNotAsProcedures(plan)),
+  };
+}

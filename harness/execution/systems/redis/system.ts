@@ -1,0 +1,46 @@
+/** Independent Redis masters: the system that Redlock is designed for. */
+import type { Client } from "../../../model/locks/client.ts";
+import { COORDINATOR, LIBRARIES } from "../../../model/locks/libraries.ts";
+import { DEFAULT_SYSTEM } from "../../../model/system-name.ts";
+import type { System } from "../system.ts";
+import { STRATEGIES } from "../../clients/strategies/all-strategies.ts";
+import { COUNTER, replicaNames } from "./services.ts";
+import { ALTERNATIVES, REDLOCK } from "../../clients/strategies/alternatives.ts";
+
+const isMutant = ({ name }: Client): boolean => name.startsWith("mutant:");
+
+export const REDIS: System = {
+  name: DEFAULT_SYSTEM,
+  clients: [REDLOCK, COORDINATOR, ...ALTERNATIVES, ...LIBRARIES, ...STRATEGIES.filter(isMutant)],
+  topology: {
+    clientChannels: ["client"],
+    peerChannels: [],
+    services: [COUNTER],
+    nodeServices: replicaNames,
+    hasRelays: true,
+    hasLeader: false,
+  },
+  serverFaults: [
+    "crash-node",
+    "lose-power",
+    "stall-node",
+    "errors",
+    "hold-sync",
+    "jump-clock",
+    "skew-clock",
+    "exchange-node",
+    "flush-node",
+    "flush-scripts",
+    "delete-key",
+    "evict-key",
+    "fail-over",
+    "fail-back",
+    "hold-replication",
+    "rewind-counter",
+  ],
+  startLocal: async (context) => (await import("./start-servers.ts")).startProcesses(context),
+  startDocker: async (context) => (await import("./start-servers.ts")).startContainers(context),
+  prepareClient: async (init) =>
+    (await import("../../clients/coordinator/prepare-client.ts")).prepareRedisClient(init),
+  keyReader: (init) => async (key) => (await import("./observer/node-keys.ts")).readNodeKeys(init, key),
+};

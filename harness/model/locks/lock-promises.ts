@@ -1,0 +1,51 @@
+/** The promises that each kind of client makes. */
+import type { LockPromise } from "../plan/promises.ts";
+import type { RunPlan } from "../plan/run-plan.ts";
+import { COORDINATOR, isForeignLock } from "./libraries.ts";
+
+/** The textbook algorithm sets no time limit on calls, and may leave keys to expire. */
+const TEXTBOOK: readonly LockPromise[] = ["availability"];
+
+/** The most that the plan's client promises under the plan's conditions. */
+export function promisesFor(plan: RunPlan): readonly LockPromise[] {
+  const { strategy, workers, messages } = plan;
+  if (isForeignLock(strategy)) return TEXTBOOK;
+  // Liveness bounds do not account for scripted message loss.
+  if (messages !== undefined) return ["cleanup"];
+  // Clients with different node lists, or without a token, must refuse to lock.
+  const hasConflict = workers.some(({ membership }) => membership !== undefined);
+  // A client that sees no correctly guarded node may claim an empty one, which stops the others until a repair.
+  const mayClaim = workers.some(({ membership }) => membership?.length === 1);
+  const isRepaired = workers.some(({ client }) => client?.reconfigures === true);
+  const lacksTokens = workers.some(({ client }) => client?.tokenFault !== undefined);
+  // The first call of a new coordinator also waits for the start-up probe, which `settling` does not allow for.
+  const startsLate = workers.some(({ client }) => client?.startUp === "late");
+  return [
+    ...(mayClaim && !isRepaired ? [] : TEXTBOOK),
+    ...(hasConflict || lacksTokens || mayStandBack(plan) ? [] : (["progress"] as const)),
+    ...(startsLate ? [] : (["time-limits"] as const)),
+    "cleanup",
+    ...(strategy === COORDINATOR.name ? (["api"] as const) : []),
+  ];
+}
+
+/** Whether a client may stay away from a healthy quorum for longer than the liveness bounds allow, as documented. */
+function mayStandBack({ workers, faults, deployment }: RunPlan): boolean {
+  // The bounds of `recovery` and `progress` assume one server per node. `redis:api` has bounds for these nodes.
+  if (deployment?.behind !== undefined) return true;
+  const replies = faults.map(({ fault }) => fault.kind === "errors" && fault.reply);
+  // The other entries copy a client's login, and pause after a failed one.
+  const logsIn = workers.some(({ client }) => client?.entry !== undefined);
+  // The start-up probe refuses even one replica.
+  const probes = logsIn || workers.some(({ client }) => client?.startUp === "cold");
+  // Without scripts, each client quarantines a promoted node from when it first sees it.
+  const minds = probes || deployment?.scripts !== undefined;
+  // Without a run_id, it quarantines every new connection.
+  if (deployment?.hidesRunId === true && faults.length > 0) return true;
+  return (logsIn && replies.includes("NOAUTH")) || (minds && replies.includes("READONLY"));
+}
+
+/** Holds a plan to its client's promises, unless it lists its own. */
+export function withPromises(plan: RunPlan): RunPlan {
+  return plan.promises === undefined ? { ...plan, promises: promisesFor(plan) } : plan;
+}

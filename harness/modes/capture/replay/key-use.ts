@@ -1,0 +1,100 @@
+/** The owner values in a step of a capture, and what the step leaves in a key according to the table of commands. */
+import { replayWrite } from "../../../evidence/commands/command-table.ts";
+import type { Args } from "../../../evidence/commands/command.ts";
+import { Database, type KeyLog } from "../../../evidence/commands/database.ts";
+import type { StoredKey } from "../../../evidence/commands/key-space.ts";
+import { hashOwner, isId } from "../../../evidence/keys/key-owner.ts";
+import type { CapturedLine } from "./kind-record.ts";
+import { detached } from "../../../evidence/traffic/monitor-line.ts";
+import type { Script } from "./scripts.ts";
+import type { KeyUse, Request } from "../../../evidence/traffic/reader.ts";
+
+/** The use of a key that is followed. */
+export interface Use extends KeyUse {
+  readonly request: Request;
+  readonly at: CapturedLine;
+  readonly script: Script | undefined;
+}
+
+/** A longer value is kept only in part, because a cache entry may be large. */
+const VALUE_LENGTH_MAX = 400;
+
+/** Whether the step stores something without a condition of NX. */
+export const writes = ({ acts }: KeyUse): boolean => acts.has("write") || acts.has("count");
+
+/** Whether the step is a SET with XX, which some locks use to renew or to release. */
+export const isRewrite = ({ calls }: KeyUse): boolean =>
+  calls.some(({ act, condition }) => act === "write" && condition === "XX");
+
+/** The owner value that a command of the step itself requires. */
+export const operandOf = ({ calls }: KeyUse): string | undefined =>
+  calls.find(({ presents }) => presents !== undefined)?.presents;
+
+/** The arguments that may be the sender's owner value. */
+export function wordsOf(use: Use): Args {
+  const { request, key, calls } = use;
+  const valuesOf = (wanted: string): Args =>
+    calls.flatMap(({ name, args }) => (name === wanted ? args.slice(1, 2) : []));
+  const operand = operandOf(use);
+  if (request.script === undefined) return operand === undefined ? valuesOf("set") : [operand];
+  // A script may build the name of a hash field from its arguments.
+  return [...valuesOf("hexists"), ...request.script.args.slice(2).filter((word) => word !== key)];
+}
+
+/** The items that the word names. An exact match wins, because the id of thread 1 is a part of that of thread 12. */
+export function namedBy<Item extends { readonly value: string }>(
+  words: Args,
+  items: readonly Item[],
+): readonly Item[] {
+  const exact = items.filter(({ value }) => words.some((word) => shortened(word) === value));
+  if (exact.length > 0) return exact;
+  const ids = words.filter(isId);
+  return items.filter(({ value }) => ids.some((word) => encloses(value, word) || encloses(word, value)));
+}
+
+/** Whether the text has the id between delimiters, as JSON has the caller's token. */
+function encloses(text: string, id: string): boolean {
+  const at = id.length < text.length && isId(id) ? text.indexOf(id) : -1;
+  return at >= 0 && !/\d/.test(text.charAt(at + id.length));
+}
+
+const NO_LOG: KeyLog = {
+  condition: undefined,
+  claimsOn: () => [],
+  record: () => undefined,
+  amendOwner: () => false,
+};
+
+/** Runs the step's commands on the key. A command that would fail changes nothing. */
+export function replay(use: Use, before: StoredKey | undefined): StoredKey | undefined {
+  let stored = before;
+  const { key, calls, at } = use;
+  const keys = {
+    find: (name: string) => (name === key ? stored : undefined),
+    set: (name: string, next: StoredKey): void => {
+      if (name === key) stored = next;
+    },
+    remove: (name: string): void => {
+      if (name === key) stored = undefined;
+    },
+    entries: () => [],
+  };
+  const database = new Database({ node: "", keys, log: NO_LOG, wallMs: at.atMs, decode: (one) => one }, 0);
+  for (const { name, args } of calls) replayWrite(name, args, database);
+  return stored;
+}
+
+/** The value that stands for the key's owner. In a sorted set, that is the member that the caller passed in. */
+export function ownerOf({ value, fields, collection }: StoredKey, use: Use): string {
+  if (fields !== undefined) return kept(hashOwner(fields));
+  return kept(
+    collection === undefined ? value : (collection.items.find((one) => wordsOf(use).includes(one)) ?? ""),
+  );
+}
+
+const shortened = (text: string): string =>
+  text.length <= VALUE_LENGTH_MAX
+    ? text
+    : text.slice(0, VALUE_LENGTH_MAX / 2) + text.slice(-VALUE_LENGTH_MAX / 2);
+
+export const kept = (text: string): string => detached(shortened(text));

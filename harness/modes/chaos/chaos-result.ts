@@ -1,0 +1,165 @@
+/** `redlock-lab chaos`: injects faults under a user's service, and reports like `run`. */
+import { readdirSync, renameSync, rmSync } from "node:fs";
+import { basename, join } from "node:path";
+import type { ServiceImage } from "../../execution/backends/real/live/service-container.ts";
+import { nodeCountOf, variableNames } from "../../execution/backends/real/live/setup.ts";
+import { type ChaosOutcome, type ChaosRequest, runChaos } from "./chaos-run.ts";
+import { attempt, makeFolder } from "../../report/results/run-files.ts";
+import { connectToEngine } from "../../execution/infra/docker/engine.ts";
+import { findImage } from "../../execution/infra/docker/images.ts";
+import { InfrastructureError, InterruptedError, UsageError } from "../../model/errors.ts";
+import { repeatNotes, withAttempts } from "../../runner/attempts.ts";
+import { runFolder, type RunResult } from "../../verdict/run-result.ts";
+import { plainText } from "../../report/text.ts";
+import type { CliContext, Invocation } from "../context.ts";
+import { runAndReport, type RunJob } from "../run/run.ts";
+import { type ChaosOptions, repeatCommand } from "../../cli/commands/chaos.ts";
+import { serviceVariables } from "../../cli/options/service-variables.ts";
+
+const LABELS = {
+  version: 1,
+  scenario: "chaos",
+  variant: "service",
+  repetition: 1,
+  title: "A service under faults",
+  stagings: [],
+  digest: undefined,
+} as const;
+
+const DOCKER_RUN_NOTE =
+  "A pause or a kill reaches only the docker client, not the container that it starts. Use --image NAME instead of docker run.";
+
+export async function chaosCommand(
+  service: readonly string[],
+  { options, command }: Invocation<ChaosOptions>,
+  context: CliContext,
+): Promise<number> {
+  const { seed } = options;
+  const settings = { ...options, nodes: nodeCountOf(options, options.nodes, "--nodes") };
+  const { image, env } = await serviceOf(service, options, context);
+  const notes = image === undefined && isDockerRun(service) ? [DOCKER_RUN_NOTE] : [];
+  const execute: RunJob["execute"] = async ({ backend, signal, onPlanned, onProgress }, { folder, say }) => {
+    const logFolder = join(folder, runFolder(LABELS), "logs");
+    attempt(logFolder, () => {
+      rmSync(logFolder, { recursive: true, force: true });
+      makeFolder(logFolder);
+    });
+    onPlanned?.(1);
+    for (const note of notes) say(note);
+    const outcome = await repeatedOutcomeOf({
+      backend,
+      signal,
+      logFolder,
+      image,
+      env,
+      command: service,
+      settings,
+      say: (sentence) => say(plainText(sentence)),
+    });
+    if (outcome === undefined) return [];
+    const result: RunResult = {
+      ...LABELS,
+      backend: backend.name,
+      seed,
+      replay: repeatCommand(options, service),
+      ...outcome,
+      notes: [...notes, ...(outcome.notes ?? [])],
+    };
+    onProgress({ kind: "run-finished", result });
+    return [result];
+  };
+  const request = {
+    scenarios: [],
+    named: true,
+    variants: [],
+    overrides: {},
+    repeat: 1,
+    concurrency: 1,
+    seed,
+  };
+  return await runAndReport({ request, options, command, execute, finish: (run) => run }, context);
+}
+
+async function serviceOf(
+  command: readonly string[],
+  { image, env = [], ...setup }: ChaosOptions,
+  context: CliContext,
+): Promise<Pick<ChaosRequest, "image" | "env">> {
+  if (command.length === 0 && image === undefined)
+    throw new UsageError("Name the service: give its command after --, or its image with --image.");
+  return {
+    env: serviceVariables(env, context.env, variableNames(setup)),
+    image: image === undefined ? undefined : await imageNamed(image),
+  };
+}
+
+/** A missing image is not pulled: a name like `shop:ci` may be a stranger's in a public registry. */
+async function imageNamed(name: string): Promise<ServiceImage> {
+  const engine = await connectToEngine();
+  if ((await findImage(engine, name)) !== undefined) return { engine, name };
+  throw new InfrastructureError(
+    `The Docker engine has no image ${name}. Build it with "docker build -t ${name} .", or get it with "docker pull ${name}".`,
+  );
+}
+
+function isDockerRun(command: readonly string[]): boolean {
+  const words = command.map((word) => basename(word)).join(" ");
+  return /^(sudo )?(docker|podman) (container )?run /.test(words);
+}
+
+/**
+ * Repeats a run that stalls left without a verdict. With `--verify` it does not, because that command may check data
+ * that the service keeps from one attempt to the next.
+ */
+async function repeatedOutcomeOf(
+  request: ChaosRequest,
+): Promise<(ChaosOutcome & Pick<RunResult, "earlierAttempts">) | undefined> {
+  const { logFolder, settings, say } = request;
+  const { last, earlier } = await withAttempts(
+    async (number) => {
+      if (number > 1) keepLogs(logFolder, number - 1);
+      const outcome = await outcomeOf(request);
+      const history = outcome?.header && { header: outcome.header, events: outcome.events };
+      return { outcome, history, whyRepeat: settings.verify === undefined ? outcome?.stallDoubt : undefined };
+    },
+    { isDeterministic: false, onRetry: (why) => say(`${why} Repeating the run.`) },
+  );
+  if (last.outcome === undefined) return undefined;
+  const { stallDoubt: _stallDoubt, notes = [], ...outcome } = last.outcome;
+  return {
+    ...outcome,
+    notes: [...repeatNotes("this run", earlier), ...notes],
+    ...(earlier.length > 0 && { earlierAttempts: earlier }),
+  };
+}
+
+/** Moves the logs of an attempt into a folder of their own. */
+function keepLogs(logFolder: string, number: number): void {
+  const kept = join(logFolder, `attempt-${number}`);
+  attempt(kept, () => {
+    makeFolder(kept);
+    for (const name of readdirSync(logFolder).filter((one) => one.endsWith(".log")))
+      renameSync(join(logFolder, name), join(kept, name));
+  });
+}
+
+/** Returns undefined if the run was interrupted. */
+async function outcomeOf(request: ChaosRequest): Promise<ChaosOutcome | undefined> {
+  try {
+    return await runChaos(request);
+  } catch (cause) {
+    if (cause instanceof InterruptedError) return undefined;
+    if (cause instanceof UsageError) throw cause;
+    const reason = cause instanceof Error ? cause.message : String(cause);
+    return {
+      outcome: "infrastructure",
+      reason,
+      summary: "Nothing was checked.",
+      checkers: [],
+      events: [],
+      durationMs: 0,
+      header: undefined,
+      plan: undefined,
+    };
+  }
+}

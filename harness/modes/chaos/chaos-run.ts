@@ -1,0 +1,507 @@
+/**
+ * Start here to read `harness/modes/chaos`. This folder tests a whole service, and needs no access to its code. It starts
+ * several copies of the service, called *instances*, and injects faults while they take their locks.
+ *
+ * The lab cannot see the service's calls to its lock library. It has two other sources:
+ * - The commands that each instance sends to Redis. From these it derives *leases* (modes/chaos/watching/leases.ts). A
+ *   lease here is one instance's value under one key. It lasts from the write that reached a majority of the nodes
+ *   until the release or the expiry.
+ * - The enter and leave lines that each instance prints. Each pair is a *section*, short for critical section: the time
+ *   in which the instance did the protected work (service-log.ts).
+ *
+ * For example, with one node:
+ *
+ *      100 ms  W1 sends SET lock:orders a NX PX 1000
+ *      101 ms  W1 prints {"lock":"enter","resource":"orders"}
+ *      120 ms  the lab pauses W1 until 1400 ms
+ *     1200 ms  W2 sends SET lock:orders b NX PX 1000
+ *     1201 ms  W2 prints its enter line
+ *     1249 ms  W2 prints its leave line
+ *     1250 ms  W2 releases
+ *     1450 ms  W1 prints its leave line
+ *
+ *     instance   lease          section
+ *     W1         100 to 1100    101 to 1450
+ *     W2         1200 to 1250   1201 to 1249
+ *
+ * Nobody tells the lab that `lock:orders` is a lock, or that it guards `orders`. The lab learns the first from how the
+ * key is used (key-kind.ts), and the second from which leases accompany the sections (guards.ts). It then matches each
+ * section to its lease (grants.ts). A section with its lease is a *hold*, the unit that the checkers work on.
+ *
+ * Here W2's section lies inside W1's, so the `actual` checker reports an overlap. W1's lease expired during the pause,
+ * so the cause is `holder-paused`. That is a limit of every lease, and not a bug of the service.
+ *
+ * A run has five steps:
+ *
+ * 1. Start the servers and the instances, and wait for the first lock (instances.ts).
+ * 2. Inject one fault at a time (nemesis.ts). A fault tests little while nobody holds the lock, so each is aimed at a
+ *    lease (aim.ts).
+ * 3. Check that every instance locks again after the faults (recovery.ts). If an instance was late, and may only have
+ *    been held up, go on without faults to see whether that recurs (calm.ts).
+ * 4. Stop the instances, and run the user's `--verify` command.
+ * 5. Turn the record into a history, and have `harness/verdict` check it (verdict.ts). A run that has tested too little
+ *    has a *gap*, and is inconclusive (coverage.ts).
+ *
+ * This file drives those steps, and cleans up afterwards.
+ */
+import { join } from "node:path";
+import { listText } from "../../model/list-text.ts";
+import { timeText } from "../../model/time-text.ts";
+import { median } from "../../model/quantile.ts";
+import type { Backend } from "../../execution/backends/backend.ts";
+import { LiveCluster } from "../../execution/backends/real/live/live-cluster.ts";
+import type { Evaluation } from "../../verdict/check-run.ts";
+import { unknown, VALID, type Verdict, verdictFromEvidence } from "../../verdict/checker.ts";
+import { Closers } from "../../execution/infra/async.ts";
+import type { MeasuredStalls } from "../../execution/infra/stalls/stall-watch.ts";
+import { InfrastructureError } from "../../model/errors.ts";
+import { FAULTS_MAX } from "../../model/plan/plan-schema.ts";
+import type { RunPlan } from "../../model/plan/run-plan.ts";
+import { SETTINGS_SCHEMA } from "../../model/plan/settings-schema.ts";
+import type { RunResult } from "../../verdict/run-result.ts";
+import { countText } from "../../report/text.ts";
+import type { ClientCommand } from "../../execution/systems/system.ts";
+import type { AimParts } from "./faults/aim.ts";
+import { keepCalm } from "./faults/calm.ts";
+import { afterEarlyExpiry } from "./judging/caveats.ts";
+import { Commands } from "./watching/commands.ts";
+import { whyNoLock } from "./judging/coverage.ts";
+import { EarlyExpiry } from "./faults/early-expiry.ts";
+import { affects, backOffMs } from "./watching/fault-period.ts";
+import { Injections } from "./faults/injections.ts";
+import {
+  IncompleteRunError,
+  Instances,
+  lastOutput,
+  masked,
+  type ServiceOptions,
+} from "./watching/instances.ts";
+import { isGranted, type TimedEvent, ttlOf } from "./watching/leases.ts";
+import { Mismatches } from "./judging/mismatches.ts";
+import { Nemesis } from "./faults/nemesis.ts";
+import type { ChaosSettings } from "./options.ts";
+import { Progress } from "./progress.ts";
+import { quarantineText } from "./judging/quarantines.ts";
+import type { ChaosRecord } from "./watching/record.ts";
+import { ReleasePauses } from "./faults/release-pause.ts";
+import { awaitRecovery } from "./faults/recovery.ts";
+import { Targets, worthHitting } from "./faults/targets.ts";
+import { evaluateChaos } from "./judging/verdict.ts";
+
+export interface ChaosRequest extends ServiceOptions {
+  readonly backend: Backend;
+  readonly settings: ChaosSettings;
+  readonly say: (sentence: string) => void;
+}
+
+export type ChaosOutcome = Pick<
+  RunResult,
+  "outcome" | "reason" | "checkers" | "header" | "events" | "plan" | "summary" | "durationMs" | "notes"
+> &
+  Pick<Evaluation, "stallDoubt">;
+
+/** Further rounds of faults are skipped after this many key events, to bound memory. */
+const KEY_EVENTS_MAX = 500_000;
+/** If the wall clock was stepped by this much during the run, the times in the service's lines are not used. */
+const CLOCK_STEP_MS = 1.5;
+/** A service may take this long to give up on its connection and shut down. */
+const EXIT_DELAY_MS = 5000;
+/** The shell's exit codes from here on mean "not executable", "not found" or "killed". */
+const SHELL_FAILURE = 126;
+const FORECAST_EVERY_MS = 2000;
+/** An instance that has sent nothing this long after the first lock misses faults, which the user should know. */
+const START_LAG_MS = 3000;
+
+/** @throws InfrastructureError, UsageError or InterruptedError, after cleaning up. */
+export async function runChaos(request: ChaosRequest): Promise<ChaosOutcome> {
+  const {
+    backend,
+    settings: { instances: instanceCount, nodes: nodeCount, persistence, topology, tls, password },
+  } = request;
+  const closers = new Closers();
+  let run: ChaosRun | undefined;
+  try {
+    const cluster = await LiveCluster.open(
+      {
+        backend,
+        instanceCount,
+        nodeCount,
+        persistence,
+        topology,
+        tls,
+        password,
+        replicaCount: request.settings.faults.includes("failover") ? 1 : 0,
+        onEvent: (event) => run?.record(event),
+        onCommand: (command) => run?.begin(command),
+        onMismatch: (mismatch, instance) => run?.mismatches.note(mismatch, instance),
+      },
+      closers,
+    );
+    run = new ChaosRun(request, cluster, closers);
+    return await run.execute();
+  } finally {
+    await closers.closeAll();
+  }
+}
+
+class ChaosRun {
+  readonly mismatches: Mismatches;
+  readonly #request: ChaosRequest;
+  readonly #cluster: LiveCluster;
+  readonly #instances: Instances;
+  readonly #injections: Injections;
+  readonly #expiry: EarlyExpiry;
+  readonly #nemesis: Nemesis;
+  readonly #releasePauses: ReleasePauses;
+  readonly #progress: Progress;
+  readonly #aimParts: AimParts;
+  readonly #commands: Commands;
+  /** The time at which each node that is down now was killed. */
+  readonly #downMs = new Map<string, number>();
+  readonly #notes: string[] = [];
+  readonly #events: TimedEvent[] = [];
+  readonly #gaps: string[] = [];
+  readonly #epochMs: number;
+  #calmFromMs: number | undefined;
+
+  constructor(request: ChaosRequest, cluster: LiveCluster, closers: Closers) {
+    this.#request = request;
+    this.#cluster = cluster;
+    this.#commands = new Commands(request.settings.lockKey);
+    this.#progress = new Progress(request.say);
+    this.#instances = new Instances(cluster, {
+      ...request,
+      progress: this.#progress,
+      followsFault: (id, bornMs) => this.#followsFault(id, bornMs),
+      onEnd: (worker) => this.record({ kind: "worker-finished", worker, atMs: cluster.clock.nowMs() }),
+    });
+    closers.add(() => this.#instances.close());
+    this.mismatches = new Mismatches({
+      setup: request.settings,
+      hasLocked: () => this.#commands.leases.recent().length > 0,
+      say: (sentence) => this.#progress.say(sentence),
+    });
+    closers.add(() => this.mismatches.close());
+    this.#epochMs = this.#readEpoch();
+    const { leases, pace } = this.#commands;
+    const parts = { instances: this.#instances, leases, nowMs: () => cluster.clock.nowMs() };
+    this.#aimParts = { ...parts, targets: new Targets({ ...parts, epochMs: this.#epochMs }) };
+    this.#injections = new Injections({ ...parts, cluster, pace });
+    this.#expiry = new EarlyExpiry({
+      ...parts,
+      cluster,
+      commands: this.#commands,
+      periods: this.#injections.periods,
+      settings: request.settings,
+      record: (event) => this.record(event),
+    });
+    this.#releasePauses = new ReleasePauses({
+      ...this.#aimParts,
+      cluster,
+      commands: this.#commands,
+      injections: this.#injections,
+    });
+    this.#nemesis = new Nemesis({
+      ...this.#aimParts,
+      settings: request.settings,
+      cluster,
+      pace,
+      injections: this.#injections,
+      expiry: this.#expiry,
+      releasePauses: this.#releasePauses,
+      progress: this.#progress,
+      record: (event) => this.record(event),
+      isFull: () => this.#commands.keyEvents.length > KEY_EVENTS_MAX,
+    });
+  }
+
+  begin(command: ClientCommand): void {
+    this.mismatches.noteCommand(command.worker);
+    if (command.sender === "lab") this.#expiry.noteCommand(command);
+    else this.#commands.begin(command);
+  }
+
+  record(event: TimedEvent): void {
+    this.#expiry.noteEvent(event);
+    if (event.kind === "node-down") {
+      this.#downMs.set(event.node, event.atMs);
+      this.#injections.nodeDownMs = event.atMs;
+    }
+    if (event.kind === "worker-paused") this.#injections.pausedMs = event.atMs;
+    if (event.kind === "node-up") this.#downMs.delete(event.node);
+    if ("node" in event && event.kind.startsWith("key-")) {
+      // A node runs a few more commands before the kill reaches it. Their events are moved to just before the
+      // `node-down`, so that their keys count as lost in the crash.
+      const atMs = Math.min(event.atMs, (this.#downMs.get(event.node) ?? Infinity) - 0.001);
+      this.#commands.record({ ...event, atMs });
+      return;
+    }
+    // The checkers assume that a killed worker never returns, but a killed instance is started again. So
+    // `worker-killed` is dropped, and only the event of the fault records the kill.
+    if (event.kind !== "worker-killed") this.#events.push(this.#forHistory(event));
+  }
+
+  #forHistory(event: TimedEvent): TimedEvent {
+    // A node that rejects writes is as useless as one that nobody can reach. Naming every instance in the event makes
+    // the checkers treat it as a link fault.
+    if ("fault" in event && event.fault.startsWith("errors"))
+      return { ...event, workers: this.#cluster.instances };
+    if (event.kind !== "fault-applied") return event;
+    // The short delay before a pause at a release cuts nobody off. Without nodes, the event is no link fault, which
+    // would turn a bug at the same time into a limit.
+    if (event.fault.startsWith("delay")) return { ...event, faultKind: "delay-replies", nodes: [] };
+    return event.faultKind === "pause-worker" ? { ...event, atMs: this.#injections.pausedMs } : event;
+  }
+
+  async execute(): Promise<ChaosOutcome> {
+    const { stalls, clock } = this.#cluster;
+    stalls.start();
+    try {
+      await this.#start();
+      await this.#expiry.during(() => this.#injectAndRecover());
+    } catch (cause) {
+      if (!(cause instanceof IncompleteRunError)) throw cause;
+      const hasStarted = this.#commands.leases.recent().length > 0 || this.#instances.hasLines();
+      if (this.#instances.crash !== undefined && !hasStarted)
+        throw new InfrastructureError(this.mismatches.before(cause.message));
+      const starting =
+        this.#instances.crash === undefined
+          ? this.mismatches.stillStarting(this.#cluster.instances)
+          : undefined;
+      const why = this.#whyQuarantined() ?? this.mismatches.beforeGap(cause.message);
+      this.#gaps.push(starting === undefined ? why : `${starting} If so, raise --timeout. If not: ${why}`);
+    }
+    await this.#instances.stop();
+    await this.#cluster.finish();
+    const stalled = await stalls.finish(clock, this.#events);
+    return this.#evaluate(await this.#verify(), stalled);
+  }
+
+  /** A wait for a lock that ran out says nothing about the service if a quarantine took most of its time. */
+  #whyQuarantined(): string | undefined {
+    const { nodes: nodeCount, timeout } = this.#request.settings;
+    if (this.#instances.crash !== undefined || this.#injections.periods.length === 0) return undefined;
+    return quarantineText(this.#commands.keyEvents, {
+      nodeCount,
+      sinceMs: this.#cluster.clock.nowMs() - timeout / 2,
+    });
+  }
+
+  async #start(): Promise<void> {
+    const { settings } = this.#request;
+    const { instances, targets, leases } = this.#aimParts;
+    for (const id of this.#cluster.instances) instances.start(id);
+    this.#progress.say(
+      `Started ${settings.instances} instances. Waiting up to ${timeText(settings.timeout)} for the first lock.`,
+    );
+    await instances.until(settings.timeout, () => targets.recent()[0] ?? (instances.hasLines() || undefined));
+    // A service that prints lines but takes no lock still runs for the duration, because its sections may overlap.
+    const limitMs = instances.hasLines() ? settings.duration : 0;
+    const lease = await instances.waitFor({ what: "a lock behind the enter lines", limitMs }, () =>
+      targets.recent().at(0),
+    );
+    if (lease === undefined)
+      throw new IncompleteRunError(
+        this.mismatches.before(`${whyNoLock(settings.lockKey, leases)} ${instances.logEnd()}`),
+      );
+  }
+
+  async #injectAndRecover(): Promise<void> {
+    const { forecast } = this.#nemesis;
+    const timer = setInterval(() => forecast.correct(), FORECAST_EVERY_MS);
+    const startTimer = setTimeout(() => {
+      const starting = this.mismatches.stillStarting(this.#cluster.instances);
+      if (starting !== undefined) this.#progress.say(starting);
+    }, START_LAG_MS);
+    try {
+      await this.#nemesis.run();
+    } finally {
+      clearInterval(timer);
+      clearTimeout(startTimer);
+    }
+    await this.#awaitRecovery();
+  }
+
+  async #awaitRecovery(): Promise<void> {
+    const last = this.#injections.periods.at(-1);
+    const notes = await awaitRecovery({
+      ...this.#aimParts,
+      ids: this.#cluster.instances,
+      timeoutMs: this.#request.settings.timeout + this.#commands.pace.ms,
+      backOffMs: last === undefined ? 0 : backOffMs(last),
+      progress: this.#progress,
+      onLocking: () => this.#keepCalm(),
+    });
+    this.#notes.push(...notes);
+  }
+
+  async #keepCalm(): Promise<void> {
+    if (!this.#instances.hasLines()) return;
+    const { stalls, clock } = this.#cluster;
+    const { settings, say } = this.#request;
+    // `--verify` has not run yet. If it fails later, the run fails whatever the calm period shows.
+    const verified = settings.verify === undefined ? undefined : VALID;
+    const judge = async (calmFromMs: number): Promise<Evaluation> =>
+      evaluateChaos({ ...this.#recordOf(verified, await stalls.soFar(clock, this.#events)), calmFromMs });
+    const isFull = (): boolean => this.#commands.keyEvents.length > 2 * KEY_EVENTS_MAX;
+    this.#calmFromMs = await keepCalm({ ...this.#aimParts, settings, say, judge, isFull });
+  }
+
+  /**
+   * Whether a recent fault can explain why this instance exited. The exit may come well after the fault, because an
+   * instance may notice it only at its next command, when its lease ends, or when it reconnects.
+   */
+  #followsFault(id: string, bornMs: number): boolean {
+    const sinceMs = this.#cluster.clock.nowMs() - this.#commands.pace.ms - this.#ttlMs() - EXIT_DELAY_MS;
+    return this.#injections.periods.some(
+      (period) => affects(period, id) && period.toMs >= bornMs && period.toMs + backOffMs(period) >= sinceMs,
+    );
+  }
+
+  async #verify(): Promise<Verdict | undefined> {
+    const {
+      settings: { verify, timeout },
+      env,
+      logFolder,
+    } = this.#request;
+    if (verify === undefined) return undefined;
+    if (this.#instances.crash !== undefined || this.#nemesis.hitCount === 0)
+      return unknown("--verify was not run, because the service crashed or no fault hit a lock holder.");
+    const fromMs = this.#cluster.clock.nowMs();
+    const logFile = join(logFolder, "verify.log");
+    const verifier = this.#cluster.spawn(undefined, {
+      command: ["/bin/sh", "-c", verify],
+      env: env(this.#cluster.env()),
+      logFile,
+    });
+    let exit: number | string | undefined;
+    void verifier.exited.then((value) => (exit = value));
+    const status = await this.#instances.waitFor(
+      { what: "--verify to finish", limitMs: timeout },
+      () => exit,
+    );
+    if (status === 0) return VALID;
+    if (status === undefined) return unknown("--verify did not finish in time. Raise --timeout.");
+    const sentence = `--verify exited (${status}): ${lastOutput(logFile, this.#cluster.password)}`;
+    if (typeof status === "string" || status >= SHELL_FAILURE) return unknown(sentence);
+    const failed = verdictFromEvidence([{ sentence, fromMs: 0, toMs: fromMs, seqs: [] }]);
+    // The lines show that nobody worked under an abandoned key, so its expiry damaged nothing.
+    const harmlessCount = this.#instances.hasLines() ? this.#expiry.abandoned.length : 0;
+    return this.#expiry.count > harmlessCount ? afterEarlyExpiry(failed) : failed;
+  }
+
+  #evaluate(verified: Verdict | undefined, stalls: MeasuredStalls): ChaosOutcome {
+    const record = this.#recordOf(verified, stalls);
+    const { lockKeys, calmShare: _calmShare, notes, ...result } = evaluateChaos(record);
+    const summary = this.#countsText(record) + (lockKeys === "" ? "" : ` Lock keys: ${lockKeys}.`);
+    return {
+      ...result,
+      plan: this.#plan(),
+      summary,
+      durationMs: record.endMs,
+      notes: [...this.#runNotes(), ...notes],
+    };
+  }
+
+  #countsText({ leases, sections }: ChaosRecord): string {
+    const { hitCount, attemptCount } = this.#nemesis;
+    const granted = leases.filter(isGranted);
+    const leaseCount = granted.filter(({ kind }) => kind.isLock).length || granted.length;
+    const faults =
+      hitCount === 0 && attemptCount > 0
+        ? `${countText(attemptCount, "fault")} that missed or did not finish`
+        : countText(hitCount, "fault");
+    return `${countText(leaseCount, "lease")}, ${countText(sections.length, "critical section")} and ${faults}.`;
+  }
+
+  /** The record up to now. A section that is still open counts as if its instance had just been stopped. */
+  #recordOf(verified: Verdict | undefined, { events: stalls, ...unwatched }: MeasuredStalls): ChaosRecord {
+    const {
+      scenario,
+      variant,
+      seed,
+      nodes,
+      settings: { quorum, ttlMs },
+    } = this.#plan();
+    const endMs = this.#cluster.clock.nowMs();
+    const open = this.#instances.openSections().map((section) => ({ ...section, stoppedMs: endMs }));
+    return {
+      ...this.#commands.finish(this.#injections.periods),
+      sections: [...this.#instances.logs.flatMap((log) => log.sections), ...open],
+      verified,
+      stalls,
+      endMs,
+      header: {
+        scenario,
+        variant,
+        seed,
+        nodes,
+        quorum,
+        ttlMs,
+        backend: this.#request.backend.name,
+        workers: this.#cluster.instances,
+        startedAt: new Date(this.#epochMs).toISOString(),
+        ...unwatched,
+      },
+      epochMs: Math.abs(this.#readEpoch() - this.#epochMs) < CLOCK_STEP_MS ? this.#epochMs : undefined,
+      expiresEarly: this.#expiry.isOn,
+      isRelayed: this.#request.image !== undefined,
+      failOn: this.#request.settings.failOn,
+      events: this.#events,
+      pauses: this.#nemesis.pauses,
+      faults: this.#injections.periods,
+      gaps: [...this.#gaps, ...this.#logProblems()],
+      keysPausedAtRelease: this.#releasePauses.hits.map(({ key }) => key),
+      calmFromMs: this.#calmFromMs,
+    };
+  }
+
+  #logProblems(): readonly string[] {
+    return this.#instances.logs.flatMap(({ problem }) =>
+      problem === undefined ? [] : masked(problem, this.#cluster.password),
+    );
+  }
+
+  #runNotes(): readonly string[] {
+    const { exits } = this.#instances;
+    const exited = `Instances exited ${countText(exits.length, "time")} after a fault and were started again, with these exit codes: ${listText([...new Set(exits.map(({ id, status }) => `${id} (${status})`))].sort())}.`;
+    return [
+      ...this.#expiry.abandoned.map(
+        ({ worker, key }) =>
+          `${worker} set ${key} at its start and then asked for it again, as if its first command had timed out. The key blocked every instance, so the lab expired it.`,
+      ),
+      ...this.#nemesis.notes,
+      ...(exits.length > 0 ? [exited] : []),
+      ...this.#notes,
+      ...(this.#commands.keyEvents.length > KEY_EVENTS_MAX
+        ? [`Faults stopped after ${KEY_EVENTS_MAX} key changes.`]
+        : []),
+    ];
+  }
+
+  #ttlMs(): number {
+    return median(worthHitting(this.#commands.leases.recent(), false).map(ttlOf)) || 0;
+  }
+
+  #plan(): RunPlan {
+    const { plan } = this.#cluster;
+    const ttlMs = SETTINGS_SCHEMA.shape.ttlMs.catch(plan.settings.ttlMs).parse(this.#ttlMs());
+    return {
+      ...plan,
+      seed: this.#request.settings.seed,
+      settings: { ...plan.settings, ttlMs },
+      faults: this.#injections.faults.slice(0, FAULTS_MAX),
+      // Only a run without a gap gets a `story-ended` event. The plan demands that event, so that a later `check` of an
+      // incomplete run's folder is inconclusive too.
+      demands: { contention: false, events: [{ kind: "story-ended" }] },
+    };
+  }
+
+  /**
+   * The wall-clock time at which the run's clock showed 0. If the lab is preempted between reading the two clocks, the
+   * result is too low. So this takes the highest of three readings.
+   */
+  #readEpoch(): number {
+    return Math.max(...[1, 2, 3].map(() => Date.now() - this.#cluster.clock.nowMs()));
+  }
+}

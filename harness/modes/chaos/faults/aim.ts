@@ -1,0 +1,96 @@
+/**
+ * Chooses the lease that a fault should hit, and the moment. The holder is the instance that set the lease's key, or
+ * the last one that the lease was transferred to.
+ */
+import { median } from "../../../model/quantile.ts";
+import type { RandomStream } from "../../../model/random-stream.ts";
+import type { Instances } from "../watching/instances.ts";
+import { endOf, type ServiceLease, type Leases, ttlOf } from "../watching/leases.ts";
+import type { ReportedSection } from "../watching/service-log.ts";
+import type { Targets } from "./targets.ts";
+
+export interface Target {
+  readonly lease: ServiceLease;
+  readonly worker: string;
+  /** The holder's latest open section, if its lines show one. */
+  readonly section: ReportedSection | undefined;
+  /** The usual time from grant to release on this kind of key, or 0 before the first release. */
+  readonly holdMs: number;
+  /** How often this fault has come too late. */
+  readonly missCount: number;
+}
+
+export interface AimParts {
+  readonly instances: Instances;
+  readonly leases: Leases;
+  readonly targets: Targets;
+  readonly nowMs: () => number;
+}
+
+interface Wish {
+  readonly random: RandomStream;
+  readonly untilMs: number;
+  readonly paceMs: number;
+  /** The kinds of key that this fault has hit. */
+  readonly hit: ReadonlySet<ServiceLease["kind"]>;
+  /** How often this fault has come too late. After a miss, it is aimed at the very start of a lease. */
+  readonly missCount: number;
+  readonly accepts: (lease: ServiceLease) => boolean;
+}
+
+/**
+ * For this long, `aim` waits for an ideal target: a holder that is inside its section, on a kind of key that this fault
+ * has not hit yet. Then it takes any holder, because a service that buffers its lines never shows an open section.
+ */
+const CHOOSY_MS = 3000;
+/** The assumed time from grant to release, if no release has been seen. Some locks are always left to expire. */
+const FIRST_SPAN_MS = 20;
+
+/**
+ * Waits for a lease, and resolves part of the way through the time for which such a lease is usually held. Resolves to
+ * `undefined` if it finds none by `untilMs`.
+ */
+export async function aim(
+  parts: AimParts,
+  { random, untilMs, paceMs, hit, missCount, accepts }: Wish,
+): Promise<Target | undefined> {
+  const { instances, leases, targets, nowMs } = parts;
+  const choosyUntilMs = Math.min(nowMs() + Math.max(CHOOSY_MS, 1.5 * paceMs), (nowMs() + untilMs) / 2);
+  while (nowMs() < untilMs) {
+    const sinceMs = nowMs();
+    const lease = await instances.until(untilMs - sinceMs, () => {
+      const all = targets.recent().filter(accepts);
+      const unhit = all.filter(({ kind }) => kind.isLock && !hit.has(kind));
+      // A lease that has just begun is best. A leader may never begin a new one, so after twice the usual time of a
+      // hold, a lease that has just been renewed will do.
+      const isFresh = (one: ServiceLease): boolean =>
+        one.activeMs >= sinceMs && (one.fromMs >= sinceMs || nowMs() >= sinceMs + 2 * holdOf(one, all));
+      return (unhit.length > 0 && nowMs() < choosyUntilMs ? unhit : all).findLast(
+        (one) => isFresh(one) && endOf(one) > nowMs(),
+      );
+    });
+    if (lease === undefined) break;
+    const holdMs = holdOf(lease, leases.recent());
+    // A hold that outlasts its TTL is hit within the first quarter of the TTL. The holder then still has work left when
+    // it learns of its loss, so the run shows whether it stops.
+    const spanMs = holdMs > ttlOf(lease) ? ttlOf(lease) / 4 : holdMs || FIRST_SPAN_MS;
+    await instances.until(
+      lease.fromMs + spanMs * (0.1 + (missCount > 0 ? 0 : 0.6 * random.fraction())) - nowMs(),
+    );
+    const worker = [...lease.receivers].at(-1) ?? lease.worker ?? instances.openSections()[0]?.worker ?? "W1";
+    const section = instances.openSections().findLast((open) => open.worker === worker);
+    const isEarly = section === undefined && instances.hasLines() && nowMs() < choosyUntilMs;
+    if (isEarly || endOf(lease) <= nowMs() || !accepts(lease) || !instances.isRunning(worker)) continue;
+    const locks = targets
+      .recent()
+      .filter((one) => accepts(one) && one.worker === worker && one.kind.isLock && endOf(one) > nowMs());
+    return { lease: lease.kind.isLock ? lease : (locks.at(-1) ?? lease), worker, section, holdMs, missCount };
+  }
+  return undefined;
+}
+
+/** The usual time from grant to release on this kind of key. */
+export function holdOf({ kind }: ServiceLease, leases: readonly ServiceLease[]): number {
+  const released = leases.filter((lease) => lease.kind === kind && lease.releasedMs < Infinity);
+  return median(released.map(({ fromMs, releasedMs }) => releasedMs - fromMs)) || 0;
+}

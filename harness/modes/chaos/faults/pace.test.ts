@@ -1,0 +1,45 @@
+import { expect, test } from "vitest";
+import { KeyKind } from "../../../evidence/traffic/key-kind.ts";
+import { Pace } from "./pace.ts";
+
+const LOCK = new KeyKind("lock", true);
+
+function paceOf(...timesMs: number[]): Pace {
+  const pace = new Pace();
+  for (const atMs of timesMs) pace.noteCommand(LOCK, "W1", atMs);
+  return pace;
+}
+
+test("the first partition includes the next tick of a schedule, and lets a leader notice its loss", () => {
+  expect(paceOf(5000, 5100).firstLengthMs("partition", 1500)).toBe(10_000);
+  expect(paceOf(5000, 5100, 20_100).firstLengthMs("partition", 1500)).toBe(25_000);
+  expect(paceOf().firstLengthMs("partition", 30_000)).toBe(75_000);
+});
+
+test("silence under a fault is not the service's pace", () => {
+  const pace = paceOf(100, 200);
+  pace.healedMs = 10_000;
+  pace.noteCommand(LOCK, "W1", 10_300);
+  expect(pace.ms).toBe(300);
+});
+
+test("busy keys of another kind do not hide a schedule", () => {
+  const pace = paceOf(0);
+  pace.noteCommand(new KeyKind("request:*", false), "W1", 14_900);
+  pace.noteCommand(LOCK, "W1", 15_000);
+  expect(pace.ms).toBe(15_000);
+});
+
+test("a framework's slow lock does not set the pace", () => {
+  const pace = paceOf(0, 200);
+  const housekeeping = Object.assign(new KeyKind("unacked_mutex", false), { hasTtl: true });
+  housekeeping.handled.own = housekeeping.created.conditional = 2;
+  for (const atMs of [0, 100_000]) pace.noteCommand(housekeeping, "W1", atMs);
+  expect([housekeeping.isLock, pace.ms]).toEqual([true, 200]);
+});
+
+test("an instance is stalled once its next command is overdue", () => {
+  const pace = paceOf(0, 5000);
+  const stalled = [10_500, 11_500].map((atMs) => pace.isStalled(LOCK, "W1", { atMs, slackMs: 1000 }));
+  expect(stalled).toEqual([false, true]);
+});

@@ -1,0 +1,137 @@
+/**
+ * Tells the user how long a chaos run will still take, and corrects that figure as the run goes.
+ *
+ * The first figure rests on a few seconds of observation. The service may later turn out to lock less often, or a fault
+ * may need several tries to hit. So the lab computes the figure again from the steps that remain, and adds what the
+ * finished faults took beyond their estimates.
+ */
+import { timeText } from "../../model/time-text.ts";
+import type { ChaosFault, ChaosSettings } from "./options.ts";
+import type { Pace } from "./faults/pace.ts";
+
+/** A fault of the first round, all later rounds, the long outage, or the wait for every instance to lock again. */
+export type Step = ChaosFault | "repeats" | "outage" | "recovery";
+
+/** What the nemesis knows now. */
+export interface Outlook {
+  /** How long a fault must wait for a lease to end. */
+  readonly ttlMs: number;
+  /** When `--duration` is over. */
+  readonly endMs: number;
+}
+
+interface ForecastParts {
+  readonly settings: Pick<ChaosSettings, "faults" | "faultDuration" | "instances">;
+  readonly pace: Pick<Pace, "ms" | "outageMs" | "firstLengthMs">;
+  readonly outlook: () => Outlook;
+  readonly nowMs: () => number;
+  readonly say: (sentence: string) => void;
+}
+
+/** The gap before a fault, and the time to aim it. */
+const AIM_MS = 1000;
+/** A correction is printed only if the end has moved by this much, and by `CHANGE_SHARE` of the time that is left. */
+const CHANGE_MS = 20_000;
+const CHANGE_SHARE = 0.25;
+/** A TTL or a period from this length on is what makes a run long. */
+const SLOW_MS = 10_000;
+
+export class Forecast {
+  readonly #parts: ForecastParts;
+  readonly #pending: Set<Step>;
+  /** How much longer than its estimate each finished fault took. */
+  readonly #overrunsMs: number[] = [];
+  #current: { readonly step: Step; readonly fromMs: number } | undefined;
+  #toldEndMs: number | undefined;
+
+  constructor(parts: ForecastParts) {
+    const { faults } = parts.settings;
+    this.#parts = parts;
+    this.#pending = new Set([...faults, "repeats", "recovery"]);
+    if (faults.includes("restart")) this.#pending.add("outage");
+  }
+
+  /** The first forecast, for the caller to print. Corrections begin after it. */
+  first({ mayExpireEarly }: { readonly mayExpireEarly: boolean }): string {
+    const { pace, settings, outlook, nowMs } = this.#parts;
+    const leftMs = this.#leftMs();
+    this.#toldEndMs = nowMs() + leftMs;
+    return [
+      `Instances use a lock every ${timeText(pace.ms)} or more often. The run will take about ${timeText(leftMs)} more.`,
+      ...(outlook().ttlMs >= SLOW_MS && settings.faultDuration === undefined
+        ? [`To make it faster, shorten the TTL${mayExpireEarly ? " or add --expire-early" : ""}.`]
+        : []),
+      ...(pace.ms >= SLOW_MS ? ["A service that locks more often makes it faster."] : []),
+    ].join(" ");
+  }
+
+  /** Ends the current step, and begins this one. */
+  begin(step: Step): void {
+    const nowMs = this.#parts.nowMs();
+    const ended = this.#current;
+    if (ended !== undefined && isFault(ended.step))
+      this.#overrunsMs.push(nowMs - ended.fromMs - this.#lengthMs(ended.step));
+    this.#pending.delete(step);
+    this.#current = { step, fromMs: nowMs };
+    this.correct();
+  }
+
+  /** Prints a new figure if the last one has become wrong. Call it every few seconds. */
+  correct(): void {
+    const { nowMs, say } = this.#parts;
+    if (this.#toldEndMs === undefined || this.#isOverdue()) return;
+    const leftMs = this.#leftMs();
+    const movedMs = nowMs() + leftMs - this.#toldEndMs;
+    if (Math.abs(movedMs) < Math.max(CHANGE_MS, CHANGE_SHARE * leftMs)) return;
+    this.#toldEndMs += movedMs;
+    say(
+      `The run is ${movedMs > 0 ? "slower" : "faster"} than expected. It will take about ${timeText(leftMs)} more.`,
+    );
+  }
+
+  /** Nobody knows when an overdue step will end. Its wait names its own limit, and the next step gets a new figure. */
+  #isOverdue(): boolean {
+    if (this.#current === undefined) return false;
+    const { outlook, nowMs } = this.#parts;
+    const { step, fromMs } = this.#current;
+    return nowMs() > (step === "repeats" ? outlook().endMs : fromMs + this.#lengthMs(step));
+  }
+
+  #leftMs(): number {
+    const { outlook, nowMs } = this.#parts;
+    const sum = (all: readonly number[]): number => all.reduce((total, ms) => total + ms, 0);
+    const overrunMs = Math.max(0, sum(this.#overrunsMs) / Math.max(1, this.#overrunsMs.length));
+    const restOf = (step: Step): number => {
+      if (this.#pending.has(step)) return this.#lengthMs(step) + (isFault(step) ? overrunMs : 0);
+      return this.#current?.step === step
+        ? Math.max(0, this.#current.fromMs + this.#lengthMs(step) - nowMs())
+        : 0;
+    };
+    const roundMs = sum(this.#parts.settings.faults.map(restOf));
+    const isRepeating = this.#pending.has("repeats") || this.#current?.step === "repeats";
+    // The long first partition does not count towards `--duration`.
+    const hasPartition = this.#pending.has("partition") || this.#current?.step === "partition";
+    const durationMs = outlook().endMs - nowMs() + (hasPartition ? this.#extensionMs() : 0);
+    return Math.max(roundMs, isRepeating ? durationMs : 0) + restOf("outage") + restOf("recovery");
+  }
+
+  #extensionMs(): number {
+    const { pace, settings, outlook } = this.#parts;
+    const { ttlMs } = outlook();
+    return settings.faultDuration === undefined ? pace.firstLengthMs("partition", ttlMs) - ttlMs : 0;
+  }
+
+  #lengthMs(step: Step): number {
+    const { settings, pace, outlook } = this.#parts;
+    if (step === "repeats") return 0;
+    if (step === "recovery") return settings.instances * pace.ms;
+    if (step === "outage") return (settings.faultDuration ?? pace.outageMs) + pace.ms;
+    const isInstant = step === "restart" || step === "clock" || step === "kill";
+    const ms = settings.faultDuration ?? (isInstant ? 0 : pace.firstLengthMs(step, outlook().ttlMs));
+    const rivalMs = step === "pause" || step === "failover" ? pace.ms : 0;
+    return (step === "errors" ? 2 : 1) * ms + rivalMs + pace.ms + AIM_MS;
+  }
+}
+
+const isFault = (step: Step): step is ChaosFault =>
+  step !== "repeats" && step !== "outage" && step !== "recovery";

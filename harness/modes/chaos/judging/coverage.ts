@@ -1,0 +1,173 @@
+/** Decides whether a chaos run that found no bug has shown enough to pass, and says what it lacked. */
+import { groupBy } from "../../../model/group-by.ts";
+import { listText } from "../../../model/list-text.ts";
+import { countText } from "../../../report/text.ts";
+import type { Pair } from "./guards.ts";
+import { isGranted, type ServiceLease, type Leases } from "../watching/leases.ts";
+import { kindOfKey, templateOf } from "../../../evidence/traffic/names.ts";
+import type { Proof } from "./sections.ts";
+import type { ChaosRecord } from "../watching/record.ts";
+
+const NO_LOCK =
+  "No lock appeared on the nodes. A lock is a key that is set conditionally, and then expires or is deleted by its creator. Make the service lock on the lab's servers, for example through REDIS_URL or REDIS_URLS.";
+const MAKE_THEM_MEET = "To make them meet, give all instances the same few resources.";
+const NAMES_MAX = 5;
+/**
+ * Two instances *meet* at a key if one asks for it while the other holds it. If they meet at less than this share of
+ * the keys, that is taken for chance, and not for real competition.
+ */
+const MEETING_SHARE = 0.05;
+
+export const blockedText = (key: string): string =>
+  `${key} has no TTL, and the instance that set it has not deleted it. If it is your lock, it is blocked for ever, as happens after a crash or a timeout: give it a TTL.`;
+
+/** @param lockKeys the patterns of `--lock-key`. */
+export function whyNoLock(lockKeys: readonly string[] | undefined, leases: Leases): string {
+  const blocked = leases.blockedKey();
+  if (blocked !== undefined) return blockedText(blocked);
+  const keys =
+    lockKeys === undefined
+      ? "If its lock is of another kind, name the key with --lock-key."
+      : `No key matched --lock-key ${lockKeys.join(", ")}.`;
+  return `${NO_LOCK} ${keys} Raise --timeout if the service starts slowly, locks on a schedule or quarantines new servers.`;
+}
+
+/**
+ * Says why the lab could not follow the service's locks, if it could not. This reason is reported before any doubt
+ * about the lines. Without leases, lines look late even if they are not, so that doubt would mislead.
+ */
+export function missingLocks(
+  { leases, keyEvents }: ChaosRecord,
+  { grants, guarded }: Proof,
+): string | undefined {
+  if (!leases.some(isGranted)) return NO_LOCK;
+  const kinds = new Set(guarded.flat().map(({ lease }) => lease.kind));
+  const used = leases.filter(({ kind }) => kinds.size === 0 || kind.isLock || kinds.has(kind));
+  const unattributed = used.find(({ worker }) => worker === undefined);
+  if (unattributed !== undefined)
+    return `The lab cannot tell which instance set ${unattributed.key}. Connect only through the instance's own REDIS_URL or REDIS_URLS.`;
+  const keys = new Set(used.map(({ key }) => key));
+  for (const event of keyEvents)
+    if (event.kind === "key-changed" && event.to === "unknown" && keys.has(event.resource))
+      return `The lab does not know what ${event.by?.command ?? "a command"} did to ${event.resource}, so it cannot follow that lock.`;
+  const names = grants.neverLocked.map(({ name }) => name);
+  if (names.length === 0) return undefined;
+  return `The service entered ${namesText(names)}, but never with a lock on these nodes. Take the lock before the enter line and release it after the leave line. If another store holds that lock, print no lines for it.`;
+}
+
+export function missingCoverage(
+  record: ChaosRecord,
+  { certain, guarded, lostLeave }: Proof,
+): string | undefined {
+  const { sections, events, pauses, verified, contested } = record;
+  if (!events.some(({ kind }) => kind === "fault-applied")) return "No fault was injected.";
+  if (sections.length === 0) return verified === undefined ? withoutLines(record) : undefined;
+  if (new Set(sections.map(({ worker }) => worker)).size === 1)
+    return "Only one instance entered a critical section. Give every instance work.";
+  const untested = guarded.map((pairs) => whyUntested(pairs, contested)).find(Boolean);
+  if (untested !== undefined || verified !== undefined) return untested;
+  // The lab may expire an orphaned key at the very end, to let an instance lock again. No line need follow that.
+  const faultMs =
+    events.findLast((event) => event.kind === "fault-applied" && event.faultKind !== "expire-early")?.atMs ??
+    0;
+  if (!certain.some(({ toMs }) => toMs > faultMs))
+    return "The lines end before the last fault. Flush every line, or flush on SIGTERM.";
+  const isInside = pauses.some(({ worker, fromMs, toMs }) => {
+    const middleMs = (fromMs + toMs) / 2;
+    return certain.some((one) => one.worker === worker && one.fromMs < middleMs && middleMs < one.toMs);
+  });
+  return pauses.length === 0 || isInside
+    ? undefined
+    : (lostLeave ??
+        "No pause fell between an enter and a leave line. Raise --duration, or lengthen the critical section.");
+}
+
+/** Names the keys that may be locks, and the locks at which the instances did not compete. */
+export function uncheckedKeys(
+  { contested, leases }: ChaosRecord,
+  { guarded }: Proof,
+  locks: readonly ServiceLease[],
+): readonly string[] {
+  const lonely = [...groupBy(guarded.flat(), ({ lease }) => lease.kind)].flatMap(([kind, pairs]) => {
+    const { metCount, keyCount, isUsual } = meetingsOf(pairs, contested);
+    if (isUsual) return [];
+    const except = metCount === 0 ? "" : `, except at ${metCount} of ${keyCount} keys`;
+    return `Contention. No two instances met at ${kind.name}${except}, so each section was checked against its own lease. ${MAKE_THEM_MEET}`;
+  });
+  const checked = new Set(locks.map(({ kind }) => kind));
+  const shared = leases.filter(({ kind }) => kind.isOwned && !checked.has(kind));
+  const data = `The keys ${keysText(shared)}, which instances also use without creating them, like cache entries. Name a lock among them with --lock-key.`;
+  return [...(shared.length === 0 ? [] : [data]), ...lonely.slice(0, NAMES_MAX)];
+}
+
+function meetingsOf(
+  pairs: readonly Pair[],
+  contested: ReadonlySet<string>,
+): { metCount: number; keyCount: number; isUsual: boolean } {
+  const keys = new Set(pairs.map(({ lease }) => lease.key));
+  const metCount = [...keys].filter((key) => contested.has(key)).length;
+  return { metCount, keyCount: keys.size, isUsual: metCount >= MEETING_SHARE * keys.size };
+}
+
+function withoutLines({ leases }: ChaosRecord): string {
+  const locks = leases.filter((lease) => lease.kind.isLock && isGranted(lease));
+  const bareCount = [...new Set(locks.map(({ kind }) => kind))].reduce(
+    (sum, kind) => sum + kind.changes.bare,
+    0,
+  );
+  const bare = bareCount === 0 ? "" : ` ${countText(bareCount, "delete")} had no owner check.`;
+  const checked =
+    locks.length === 0
+      ? `No key was set conditionally, removed by its creator and left alone by the others, so no command was checked. Name the lock with --lock-key; the candidates are ${keysText(leases)}.`
+      : `Only commands were checked, for a late holder that changes its successor's key: ${countText(locks.length, "lease")} on ${keysText(locks)}.${bare}`;
+  return `${checked} To check for overlaps and for work without the lock, print and flush {"lock":"enter","resource":"NAME"} and {"lock":"leave","resource":"NAME"}, or pass --verify.`;
+}
+
+/**
+ * Says why the run has not shown that these keys exclude a second instance, if it has not. The best proof is that
+ * instances met at the keys. Otherwise the commands must show two things: the acquire is conditional, and every
+ * instance would use the same key for the same resource.
+ */
+function whyUntested(pairs: readonly Pair[], contested: ReadonlySet<string>): string | undefined {
+  const leases = pairs.map(({ lease }) => lease);
+  const keys = keysText(leases);
+  if (2 * leases.filter(({ creation }) => creation === "blind").length > leases.length)
+    return `${keys} is set without a condition, so two instances that ask at once both get it. Create it with SET NX.`;
+  if (meetingsOf(pairs, contested).isUsual) return undefined;
+  const noMeeting = `No two instances met at ${keys}, and the commands do not show that`;
+  if (leases.some(({ creation }) => creation !== "conditional"))
+    return `${noMeeting} the acquire is conditional. ${MAKE_THEM_MEET}`;
+  return followsFromResource(pairs)
+    ? undefined
+    : `${noMeeting} the key follows from the resource alone. ${MAKE_THEM_MEET}`;
+}
+
+function followsFromResource(pairs: readonly Pair[]): boolean {
+  const countOf = (own: readonly Pair[], partOf: (pair: Pair) => unknown): number =>
+    new Set(own.map(partOf)).size;
+  const workerOf = ({ lease }: Pair): unknown => lease.worker;
+  const byResource = [...groupBy(pairs, ({ section }) => section.resource).values()];
+  if (byResource.some((own) => countOf(own, ({ lease }) => lease.key) > 1)) return false;
+  if (byResource.some((own) => countOf(own, workerOf) > 1)) return true;
+  // No resource was locked by two instances, so compare the keys' templates. A further id in the template may be the
+  // instance's own, as in `lock:17:worker3`. The template counts only if it has no such id, or if two instances use it.
+  const byTemplate = [...groupBy(pairs, ({ lease, section }) => templateOf(lease.key, section.resource))];
+  return (
+    byTemplate.length === 1 &&
+    byTemplate.every(([text, own]) => countOf(own, workerOf) > 1 || kindOfKey(text) === text)
+  );
+}
+
+export function keysText(leases: readonly ServiceLease[]): string {
+  const byKind = [...groupBy(leases, ({ kind }) => kind)];
+  return namesText(
+    byKind.map(([{ name }, [first, ...others]]) =>
+      first && others.every(({ key }) => key === first.key) ? first.key : name,
+    ),
+  );
+}
+
+export function namesText(names: readonly string[]): string {
+  const more = names.length > NAMES_MAX ? [`${names.length - NAMES_MAX} more`] : [];
+  return listText([...names.slice(0, NAMES_MAX), ...more]);
+}

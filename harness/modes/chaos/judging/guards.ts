@@ -1,0 +1,153 @@
+/**
+ * Learns from the run which keys guard a resource. Such a key is called a *guard* here, which has nothing to do with
+ * the restart guard.
+ *
+ * During a section on `order:17`, an instance may hold `lock:17`, a heartbeat key, an idempotency key and another
+ * task's lock. Only `lock:17` protects the section. If the other keys counted, they would hide work that was done
+ * without the lock.
+ *
+ * So each pair of key and resource is reduced to a *relation*, such as "`lock:` followed by the resource's id". The
+ * relations that best accompany a resource's sections are its guards.
+ */
+import { groupBy } from "../../../model/group-by.ts";
+import type { ServiceLease } from "../watching/leases.ts";
+import { HOLE, kindOfKey, kindOfResource, templateOf } from "../../../evidence/traffic/names.ts";
+import type { ReportedSection } from "../watching/service-log.ts";
+
+/** The leases that a section's instance may have had when it entered. */
+export type Candidates = ReadonlyMap<ReportedSection, readonly ServiceLease[]>;
+
+/**
+ * The sections from which one set of guards is learnt. They are those of one resource. Resources with fewer than
+ * `GROUP_MIN` sections are pooled with those that have similar names.
+ */
+export interface Group {
+  readonly name: string;
+  readonly sections: readonly ReportedSection[];
+  /** The relations of its guards, best first. Empty if it is never locked. */
+  readonly guards: readonly string[];
+}
+
+export interface Pair {
+  readonly section: ReportedSection;
+  readonly lease: ServiceLease;
+}
+
+interface Usage {
+  readonly candidates: Candidates;
+  /** The section that each lease fits best. */
+  readonly fits: ReadonlyMap<ServiceLease, ReportedSection>;
+  readonly byKey: ReadonlyMap<string, readonly ServiceLease[]>;
+}
+
+const GROUP_MIN = 5;
+/**
+ * A lock that is held during this share of a resource's sections is an outer lock, such as one around a whole batch. It
+ * guards those sections even if each also takes a lock of its own.
+ */
+const OUTER_SHARE = 0.9;
+const WEIGHTS = { lock: 1, conditional: 0.4, other: 0.1 };
+
+/**
+ * The key's name, with the resource's id replaced by `HOLE` and any other id by `*`. `lock:17` for `order:17` and
+ * `lock:18` for `order:18` have the same relation, because one line of the service's code produces both.
+ */
+export const relationOf = ({ lease, section }: Pair): string =>
+  kindOfKey(templateOf(lease.key, section.resource));
+
+export function learnGuards(candidates: Candidates, leases: readonly ServiceLease[]): readonly Group[] {
+  const fits = new Map<ServiceLease, ReportedSection>();
+  for (const [section, own] of candidates)
+    for (const lease of own) {
+      const best = fits.get(lease);
+      if (best === undefined || misfitMs({ lease, section }) < misfitMs({ lease, section: best }))
+        fits.set(lease, section);
+    }
+  const usage = { candidates, fits, byKey: groupBy(leases, ({ key }) => key) };
+  const byResource = groupBy([...candidates.keys()], ({ resource }) => resource);
+  const groups = groupBy([...candidates.keys()], ({ resource }) =>
+    (byResource.get(resource)?.length ?? 0) < GROUP_MIN ? kindOfResource(resource) : resource,
+  );
+  return [...groups].map(([name, sections]) => ({ name, sections, guards: guardsOf(sections, usage) }));
+}
+
+export function misfitMs({ lease: { fromMs, releasedMs }, section: { enter, leave } }: Pair): number {
+  const atEndMs = leave === undefined || releasedMs === Infinity ? 0 : Math.abs(releasedMs - leave.afterMs);
+  return Math.abs(enter.beforeMs - fromMs) + atEndMs;
+}
+
+/**
+ * The relations that guard these sections, best first. After the best one, a further relation is added if most of its
+ * sections have no guard yet. That happens if a second code path locks the same resource with another key.
+ */
+function guardsOf(sections: readonly ReportedSection[], usage: Usage): readonly string[] {
+  const pairs = sections.flatMap((section) =>
+    (usage.candidates.get(section) ?? [])
+      .map((lease) => ({ section, lease }))
+      // The times are coarse, so a short section may also seem to touch the lease before or after its own. A lease
+      // counts only if this section is its best fit, or if the two certainly overlap.
+      .filter((pair) => usage.fits.get(pair.lease) === section || intersects(pair)),
+  );
+  const ranked = [...groupBy(pairs, relationOf)]
+    .map(([relation, own]) => ({ relation, own, ...rate(relation, own) }))
+    .sort((left, right) => right.score - left.score || left.misfitMs - right.misfitMs);
+  const group = new Set(sections);
+  const covered = new Set<ReportedSection>();
+  const guards: string[] = [];
+  let hasLock = false;
+  for (const { relation, own, steadyCount } of ranked) {
+    const reached = new Set(own.map(({ section }) => section));
+    const keys = new Set(own.map(({ lease }) => lease.key));
+    const onKeys = [...keys].flatMap((key) => usage.byKey.get(key) ?? []);
+    const forGroup = onKeys.filter((lease) => {
+      const best = usage.fits.get(lease);
+      return best !== undefined && group.has(best) && relationOf({ lease, section: best }) === relation;
+    });
+    const isUsual =
+      relation.includes(HOLE) || 2 * steadyCount > group.size || 2 * forGroup.length > onKeys.length;
+    const isFurther = 2 * [...reached].filter((section) => !covered.has(section)).length > reached.size;
+    const isOuter =
+      keys.size === 1 &&
+      onKeys.some(({ kind, isRenewed }) => kind.isLock || isRenewed) &&
+      reached.size >= OUTER_SHARE * group.size;
+    if (!isOuter && !(isUsual && isFurther)) continue;
+    // A service may take one lock around a batch, and set an idempotency key for each section. The idempotency key fits
+    // each section better, but is no lock. So the outer lock goes first.
+    const isLock = onKeys.some(({ kind }) => kind.isLock);
+    if (isOuter && isLock && !hasLock) guards.unshift(relation);
+    else guards.push(relation);
+    hasLock ||= isLock;
+    for (const section of reached) covered.add(section);
+  }
+  return guards;
+}
+
+/**
+ * Scores a relation as a guard. A real guard uses the same key whenever the resource is the same, so only the most used
+ * key of each resource counts. Each lease on that key adds to the score, and adds most if the key is used like a lock.
+ * The score doubles if the key contains the resource's id.
+ */
+function rate(
+  relation: string,
+  pairs: readonly Pair[],
+): Record<"score" | "steadyCount" | "misfitMs", number> {
+  const steady = [...groupBy(pairs, ({ section }) => section.resource).values()].flatMap((own) =>
+    [...groupBy(own, ({ lease }) => lease.key).values()].reduce((most, each) =>
+      each.length > most.length ? each : most,
+    ),
+  );
+  const weightOf = ({ kind, creation }: ServiceLease): number =>
+    kind.isLock ? WEIGHTS.lock : creation === "conditional" ? WEIGHTS.conditional : WEIGHTS.other;
+  const weight = [...new Set(steady.map(({ lease }) => lease))].reduce(
+    (sum, lease) => sum + weightOf(lease),
+    0,
+  );
+  return {
+    score: relation.includes(HOLE) ? 2 * weight : weight,
+    steadyCount: new Set(steady.map(({ section }) => section)).size,
+    misfitMs: pairs.reduce((ms, pair) => ms + misfitMs(pair), 0) / pairs.length,
+  };
+}
+
+const intersects = ({ lease, section: { enter, leave } }: Pair): boolean =>
+  lease.fromMs < (leave?.afterMs ?? Infinity) && enter.beforeMs < lease.releasedMs;

@@ -1,0 +1,82 @@
+/** Lists what a chaos run did not check, and how to check it. */
+import { listText } from "../../../model/list-text.ts";
+import { timeText } from "../../../model/time-text.ts";
+import { hasWritten } from "../../../evidence/logs/fencing.ts";
+import type { ServiceLease } from "../watching/leases.ts";
+import { kindOfResource } from "../../../evidence/traffic/names.ts";
+import { groupBy } from "../../../model/group-by.ts";
+import { NOT_CHECKED } from "../../../verdict/stall-notes.ts";
+import type { CauseCode } from "../../../verdict/causes/cause-table.ts";
+import { keysText, namesText, uncheckedKeys } from "./coverage.ts";
+import type { ChaosRecord } from "../watching/record.ts";
+import type { Proof } from "./sections.ts";
+
+interface Checked {
+  readonly proof: Proof;
+  readonly locks: readonly ServiceLease[];
+  readonly hasPassed: boolean;
+}
+
+/** These show only when a lease runs out on the holder's own clock. */
+const NEED_THE_TTL: readonly CauseCode[] = [
+  "short-ttl",
+  "ignored-loss",
+  "stale-leader",
+  "unnoticed-expiry",
+  "expired-grant",
+];
+const ONCE_PER_TICK =
+  "If this is a scheduled job, that it runs only once per tick. Count the runs with --verify.";
+
+/** A run that did not pass lists only the keys, because a missed lock may be the reason. */
+export function uncheckedNotes(record: ChaosRecord, { proof, locks, hasPassed }: Checked): readonly string[] {
+  const ofPass = [
+    ...(record.verified === undefined ? [...data(record), ONCE_PER_TICK] : []),
+    ...lateCommit(record, proof, locks),
+    ...(record.expiresEarly === true ? [realExpiry(record)] : []),
+  ];
+  return [...(hasPassed ? ofPass : []), ...uncheckedKeys(record, proof, locks)].map(
+    (item) => `${NOT_CHECKED} ${item}`,
+  );
+}
+
+function data({ sections }: ChaosRecord): readonly string[] {
+  const kinds = [...groupBy(sections, ({ resource }) => kindOfResource(resource))];
+  const names = kinds.filter(([, own]) => !own.some(hasWritten)).map(([name]) => name);
+  if (names.length === 0) return [];
+  const which = names.length === kinds.length ? "" : ` of ${namesText(names)}`;
+  return [
+    `The data${which}. A read before the lock, a commit after the release, or a late holder without fencing can lose updates. Add "wrote" to the leave lines, or pass --verify.`,
+  ];
+}
+
+/** If no data was checked at all, the item on the data says so. */
+function lateCommit(
+  record: ChaosRecord,
+  { guarded }: Proof,
+  locks: readonly ServiceLease[],
+): readonly string[] {
+  const { leases, verified, pauses, keysPausedAtRelease = [] } = record;
+  const tested = new Set(
+    leases.filter(({ key }) => keysPausedAtRelease.includes(key)).map(({ kind }) => kind),
+  );
+  const withData = guarded
+    .flat()
+    .filter(({ section }) => verified !== undefined || hasWritten(section))
+    .map(({ lease }) => lease);
+  const untested = (guarded.length === 0 ? locks : withData).filter(({ kind }) => !tested.has(kind));
+  if (untested.length === 0) return [];
+  const remedy =
+    pauses.length === 0
+      ? "Add pause to --faults."
+      : "No other instance took a lock while its last holder was paused at the release. Raise --duration, or give the instances more work on the same few resources.";
+  return [`A commit after the release of ${keysText(untested)}. ${remedy}`];
+}
+
+function realExpiry({ leases, pauses }: ChaosRecord): string {
+  const isRenewed = leases.some((lease) => lease.isRenewed && lease.kind.isLock);
+  const causes = [...NEED_THE_TTL, ...(isRenewed ? [] : ["unchecked-extension"])];
+  const longestMs = Math.max(0, ...pauses.map(({ fromMs, toMs }) => toMs - fromMs));
+  const after = longestMs === 0 ? "" : ` after more than ${timeText(longestMs)}`;
+  return `A lease that runs out on the holder's own clock, because early expiry (--expire-early) was on. These causes were not tested: ${listText(causes)}. Nor was a wait for the lock that times out${after}. Run the service with a TTL of a few seconds.`;
+}

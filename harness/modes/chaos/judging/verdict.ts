@@ -1,0 +1,167 @@
+/** Turns the observations of a chaos run into a history, and has it checked. */
+import { timeText } from "../../../model/time-text.ts";
+import { notApplicable, unknown } from "../../../verdict/checker.ts";
+import type { History } from "../../../model/history/history.ts";
+import { fencedAmong, hasWritten } from "../../../evidence/logs/fencing.ts";
+import { LIST_DOUBT } from "../../../evidence/logs/notes.ts";
+import { doubtfulLists, splitLists } from "../../../evidence/logs/resource-names.ts";
+import { sectionHistory } from "../../../evidence/logs/section-history.ts";
+import { touches } from "../../../evidence/reachability.ts";
+import { findingsOf } from "../../../verdict/violations.ts";
+import { countText } from "../../../report/text.ts";
+import { checkRun, type Evaluation } from "../../../verdict/check-run.ts";
+import { caveatsOf, mayLimitExplainVerify } from "./caveats.ts";
+import { keysText, missingCoverage, missingLocks } from "./coverage.ts";
+import type { ServiceLease, TimedEvent } from "../watching/leases.ts";
+import type { ChaosRecord } from "../watching/record.ts";
+import { type Proof, proveSections } from "./sections.ts";
+import { endedAtRelease } from "../faults/held-replies.ts";
+import { uncheckedNotes } from "./unchecked.ts";
+
+const FENCING_HINT =
+  'No lock can stop a holder that outlives its lease. If your store rejects such a holder, print its fencing "token", and either print "wrote" or pass --verify: see docs/guides/testing-your-service.md.';
+const NO_FLAKE_HINT =
+  "Some bugs need a race that not every run has. The recorded events prove this one, even if the next run passes.";
+const FAIL_ON_HINT = "None of this evidence shows a bug. To fail only on bugs, add --fail-on bug.";
+const WITHHELD = "(not an owner value)";
+
+interface Evaluated extends Evaluation, History {
+  readonly notes: readonly string[];
+  /** Names the keys that were checked as locks. Empty if there were none. */
+  readonly lockKeys: string;
+}
+
+/** The result has a `stallDoubt` only if the run should be repeated. */
+export function evaluateChaos(logged: ChaosRecord): Evaluated {
+  const reported = { ...logged, sections: splitLists([...logged.sections]) };
+  const proof = prove(reported);
+  const ended = endedAtRelease(reported, proof);
+  if (ended.size === 0) return conclude(reported, proof);
+  const record = { ...reported, sections: reported.sections.map((one) => ended.get(one) ?? one) };
+  const evaluated = conclude(record, prove(record));
+  const note = `Set aside: in ${countText(ended.size, "critical section")}, the time from the release to the leave line. The lab had held up the reply to the release.`;
+  return { ...evaluated, notes: [note, ...evaluated.notes] };
+}
+
+/** The lab expires an abandoned key even if early expiry is off. */
+function prove(record: ChaosRecord): Proof {
+  const hasExpired = record.events.some(
+    (event) => "faultKind" in event && event.faultKind === "expire-early",
+  );
+  return proveSections({ ...record, expiresEarly: record.expiresEarly === true || hasExpired });
+}
+
+function conclude(record: ChaosRecord, proof: Proof): Evaluated {
+  const evaluated = evaluate(record, proof);
+  const { outcome, setAside = [] } = evaluated;
+  const [gap] = record.gaps;
+  if (evaluated.stallDoubt !== undefined && (gap !== undefined || record.calmFromMs !== undefined)) {
+    // A repeat could hide the gap, which may be a crash, or an overrun that has recurred.
+    const { stallDoubt, ...final } = evaluated;
+    return { ...final, reason: gap ?? stallDoubt };
+  }
+  if (outcome !== "matched" || setAside.length === 0) return evaluated;
+  // A section that a stall made late proves nothing, so the other sections alone must cover the faults.
+  const certain = proof.certain.filter((section) =>
+    setAside.every((late) => late.worker !== section.worker || !touches(late, section)),
+  );
+  const missing = missingCoverage(record, { ...proof, certain });
+  if (missing === undefined) return evaluated;
+  const stallDoubt = `Too little evidence remains without the sections that stalls made late. ${missing}`;
+  return { ...evaluate({ ...record, gaps: [stallDoubt] }, proof), stallDoubt };
+}
+
+function evaluate(record: ChaosRecord, proof: Proof): Evaluated {
+  const { sections, verified, stalls = [], endMs: atMs, calmFromMs = atMs } = record;
+  const isFenced =
+    proof.overlapping.length > 0 && proof.overlapping.every(fencedAmong(sections, verified !== undefined));
+  // If every section has a fencing token, the verdict rests on the writes. They are checked without clocks, so it does
+  // not matter whether lines were late.
+  const lateLines = isFenced && sections.every(({ token }) => token !== undefined) ? undefined : proof.doubt;
+  const lists = doubtfulLists(proof.certain);
+  const doubt = lists === undefined ? lateLines : `${LIST_DOUBT} (${lists}).`;
+  const missing = missingLocks(record, proof);
+  const gap = record.gaps[0] ?? missing ?? doubt ?? missingCoverage(record, proof);
+  const guards = new Set(proof.guarded.flat().map(({ lease }) => lease.kind));
+  const locks = record.leases.filter(({ kind }) => kind.isLock || guards.has(kind));
+  const reported = [...proof.certain, ...proof.untimed.filter(hasWritten)];
+  const firstLockMs = locks.reduce((ms, { firstMs }) => Math.min(ms, firstMs), Infinity);
+  const history = sectionHistory(reported, { ...record.header, fencing: isFenced, calmFromMs }, [
+    ...withRealLengths(record.events),
+    ...eventsOfLocks(record, locks),
+    // A service starts with many threads at once, and those waits concern no lease.
+    ...stalls.filter((stall) => stall.atMs + stall.forMs >= firstLockMs),
+    ...(gap === undefined ? [{ kind: "story-ended", cause: "done", atMs } as const] : []),
+    { kind: "run-ended", atMs },
+  ]);
+  const evaluation = checkRun({
+    history,
+    demands: { contention: false, events: [] },
+    failOn: record.failOn,
+    observed: {
+      ...(gap !== undefined && { vacuity: unknown(gap) }),
+      ...(doubt !== undefined && proof.overlapping.length === 0 && { actual: unknown(doubt) }),
+      ...(sections.length === 0 && { actual: notApplicable("the service printed no enter or leave line") }),
+      ...(verified !== undefined && { "service:verify": verified }),
+    },
+  });
+  const unlocked = evaluation.outcome === "violated" && missing !== undefined ? [missing] : [];
+  const hasPassed = evaluation.outcome === "matched";
+  const notes = [
+    ...unlocked,
+    ...(evaluation.notes ?? []),
+    ...caveatsOf(record, evaluation),
+    ...(isFenced || mayLimitExplainVerify(record, evaluation) ? [] : hintsFor(evaluation)),
+    ...(hasPassed ? calmNote(record) : []),
+    ...uncheckedNotes(record, { proof, locks, hasPassed }),
+  ];
+  return { ...history, ...evaluation, notes, lockKeys: keysText(locks) };
+}
+
+function calmNote({ calmFromMs, endMs }: ChaosRecord): readonly string[] {
+  if (calmFromMs === undefined) return [];
+  return [
+    `The service then ran for ${timeText(endMs - calmFromMs)} without faults, and the lateness did not recur.`,
+  ];
+}
+
+function hintsFor({ checkers, outcome, failOn }: Evaluation): readonly string[] {
+  if (outcome !== "violated") return [];
+  const kinds = findingsOf({ checkers }).flatMap(({ evidence }) => evidence.map(({ severity }) => severity));
+  if (kinds.includes("bug")) return [NO_FLAKE_HINT];
+  return failOn === undefined ? [FENCING_HINT, FAIL_ON_HINT] : [FENCING_HINT];
+}
+
+/**
+ * Records how long each fault really lasted. A chaos run heals a fault when it has done its job or has missed, so the
+ * planned length may be wrong.
+ */
+function withRealLengths(events: readonly TimedEvent[]): readonly TimedEvent[] {
+  const healedMs = new Map(
+    events.flatMap((event) => (event.kind === "fault-healed" ? [[event.fault, event.atMs]] : [])),
+  );
+  return events.map((event) =>
+    event.kind === "fault-applied" && event.forMs !== undefined
+      ? { ...event, forMs: Math.round((healedMs.get(event.fault) ?? event.atMs) - event.atMs) }
+      : event,
+  );
+}
+
+/** The events of the lock keys only. The other keys hold the service's data, which must not end up in the results. */
+function eventsOfLocks(
+  { keyEvents, endMs }: ChaosRecord,
+  locks: readonly ServiceLease[],
+): readonly TimedEvent[] {
+  const keys = new Set(locks.map(({ key }) => key));
+  const events = keyEvents.filter((event) => "resource" in event && keys.has(event.resource));
+  const owners = new Set(events.flatMap((event) => ("value" in event ? event.value : [])));
+  // `claimedValue` is taken from a script's arguments, so it may be any data that the service passed. It is kept only
+  // if it is the owner value of a lock.
+  return events
+    .filter(({ atMs }) => atMs >= 0 && atMs <= endMs)
+    .map((event) =>
+      "claimedValue" in event && !owners.has(event.claimedValue)
+        ? { ...event, claimedValue: WITHHELD }
+        : event,
+    );
+}

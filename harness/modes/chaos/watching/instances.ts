@@ -1,0 +1,230 @@
+/** Supervises the instances of a service, and follows their logs. */
+import { join } from "node:path";
+import { setTimeout as delay } from "node:timers/promises";
+import type { LiveCluster } from "../../../execution/backends/real/live/live-cluster.ts";
+import { outputOf, type Service } from "../../../execution/backends/real/live/service.ts";
+import {
+  CONTAINER_LOG_LAG_MS,
+  type ServiceImage,
+} from "../../../execution/backends/real/live/service-container.ts";
+import { allEnded } from "../../../execution/infra/async.ts";
+import { InterruptedError } from "../../../model/errors.ts";
+import { plainText } from "../../../report/text.ts";
+import type { Progress, Wait } from "../progress.ts";
+import { type ReportedSection, ServiceLog } from "./service-log.ts";
+
+export interface ServiceOptions {
+  readonly command: readonly string[];
+  /** Runs each instance as a container. */
+  readonly image?: ServiceImage | undefined;
+  /** The user's variables for one process. They may refer to the variables that the lab gives that process. */
+  readonly env: (lab: Readonly<Record<string, string>>) => Readonly<Record<string, string>>;
+  readonly logFolder: string;
+  readonly signal: AbortSignal;
+}
+
+interface Supervision {
+  readonly progress: Progress;
+  /** Whether a fault has lately hit the process that started at `bornMs`, so that it may exit. */
+  readonly followsFault: (id: string, bornMs: number) => boolean;
+  /** Called when an instance exits, or the lab begins to end it. */
+  readonly onEnd: (id: string) => void;
+}
+
+interface Running {
+  readonly service: Service;
+  readonly log: ServiceLog;
+  readonly bornMs: number;
+  /** The last time that its processes were listed. */
+  seenMs: number;
+  /** The earliest time at which each may have started, by process id. */
+  readonly children: Map<number, number>;
+}
+
+/** Ends the faults early. The evidence so far is still checked, but the run cannot pass. */
+export class IncompleteRunError extends Error {}
+
+const POLL_MS = 2;
+const CHILDREN_POLL_MS = 50;
+const RESTART_DELAY_MS = 300;
+const STOP_GRACE_MS = 5000;
+const QUOTED_BYTES = 600;
+const NO_OUTPUT = "(no output)";
+
+export class Instances {
+  /** One for each process, including those that have ended. */
+  readonly logs: ServiceLog[] = [];
+  /** The exits that followed a fault. Each instance was started again. */
+  readonly exits: { readonly id: string; readonly status: number | string; readonly lifeMs: number }[] = [];
+  /** Describes the first exit that no fault explains. */
+  crash: string | undefined;
+  readonly #cluster: LiveCluster;
+  readonly #options: ServiceOptions & Supervision;
+  readonly #running = new Map<string, Running>();
+  readonly #restarts = new Map<string, Promise<void>>();
+  readonly #timers = [
+    setInterval(() => this.#poll(), POLL_MS),
+    setInterval(() => this.#watchChildren(), CHILDREN_POLL_MS),
+  ];
+
+  constructor(cluster: LiveCluster, options: ServiceOptions & Supervision) {
+    this.#cluster = cluster;
+    this.#options = options;
+  }
+
+  start(id: string, after?: "kill" | "exit"): void {
+    const { command, env, image, logFolder } = this.#options;
+    const restarts = this.logs.length - this.#cluster.instances.length + 1;
+    const logFile = join(
+      logFolder,
+      after === undefined ? `${id}.log` : `${id}-after-${after}-${restarts}.log`,
+    );
+    const log = new ServiceLog(id, logFile, () => this.#nowMs());
+    if (image !== undefined) log.lagMs = CONTAINER_LOG_LAG_MS;
+    this.logs.push(log);
+    const spec = { command, env: env(this.#cluster.env(id)), logFile };
+    const service =
+      image === undefined ? this.#cluster.spawn(id, spec) : this.#cluster.spawnContainer(id, image, spec);
+    const running = { service, log, bornMs: this.#nowMs(), seenMs: this.#nowMs(), children: new Map() };
+    this.#running.set(id, running);
+    void service.exited.then(
+      (status) => {
+        if (service.isEnding) return;
+        if (this.#options.followsFault(id, running.bornMs)) {
+          this.exits.push({ id, status, lifeMs: this.#nowMs() - running.bornMs });
+          this.#restarts.set(
+            id,
+            this.#restart(id, running).catch((cause: unknown) => void (this.crash ??= String(cause))),
+          );
+        } else
+          this.crash ??= `${id} exited (${status}) although no fault had hit it, but a service must run until SIGTERM. See ${logFile}: ${lastOutput(logFile, this.#cluster.password)}`;
+      },
+      (cause: unknown) => void (this.crash ??= cause instanceof Error ? cause.message : String(cause)),
+    );
+  }
+
+  /**
+   * The shortest time for which a service must hold its lock so that a fault can hit it. A container needs longer,
+   * because the engine takes some time to freeze it.
+   */
+  get holdMinMs(): number {
+    return this.#options.image === undefined ? 10 : 100;
+  }
+
+  isRunning(id: string): boolean {
+    return this.#running.get(id)?.service.isEnding === false;
+  }
+
+  /** Ends an instance with `action`, then reads the rest of its log. */
+  async end(id: string, action: (service: Service) => Promise<unknown>): Promise<void> {
+    if (!this.isRunning(id)) await this.#restarts.get(id);
+    const running = this.#running.get(id);
+    if (running === undefined) return;
+    // The time of a crash is unknown, so open sections cannot be assumed to have lasted until now.
+    const stoppedMs = this.crash === undefined ? this.#nowMs() : undefined;
+    this.#options.onEnd(id);
+    await action(running.service);
+    running.log.finish(stoppedMs);
+    this.#running.delete(id);
+  }
+
+  async stop(ids = this.#cluster.instances): Promise<void> {
+    await allEnded(ids.map((id) => this.end(id, (service) => service.stop(STOP_GRACE_MS))));
+  }
+
+  async close(): Promise<void> {
+    for (const timer of this.#timers.splice(0)) clearInterval(timer);
+    await allEnded([
+      ...this.#restarts.values(),
+      ...[...this.#running.values()].map(({ service }) => service.kill()),
+    ]);
+    for (const log of this.logs) log.close();
+  }
+
+  /** Quotes the end of the first log that is not empty. A service usually says there why it cannot connect. */
+  logEnd(): string {
+    const ends = this.#cluster.instances.map((id) => ({
+      id,
+      text: lastOutput(join(this.#options.logFolder, `${id}.log`), this.#cluster.password),
+    }));
+    const end = ends.find(({ text }) => text !== NO_OUTPUT);
+    return end === undefined
+      ? "No instance printed anything."
+      : `The log of ${end.id} ends with: ${end.text}`;
+  }
+
+  hasLines(): boolean {
+    return this.logs.some(({ sections, openSections }) => sections.length + openSections.length > 0);
+  }
+
+  openSections(): readonly ReportedSection[] {
+    return [...this.#running.values()].flatMap(({ log }) => log.openSections);
+  }
+
+  /** Resolves to the first defined result of `probe`, or to undefined after `limitMs`. Rejects after a crash. */
+  async until<Value>(limitMs: number, probe?: () => Value | undefined): Promise<Value | undefined> {
+    const untilMs = performance.now() + limitMs;
+    for (;;) {
+      if (this.#options.signal.aborted) throw new InterruptedError("The run was interrupted.");
+      if (this.crash !== undefined) throw new IncompleteRunError(this.crash);
+      const value = probe?.();
+      if (value !== undefined || performance.now() >= untilMs) return value;
+      await delay(POLL_MS);
+    }
+  }
+
+  /** Like `until`, for a wait that may be long. */
+  waitFor<Value>(wait: Wait, probe?: () => Value | undefined): Promise<Value | undefined> {
+    return this.#options.progress.during(wait, () => this.until(wait.limitMs, probe));
+  }
+
+  #poll(): void {
+    for (const { log } of this.#running.values()) log.poll();
+  }
+
+  /**
+   * Starts an instance again after it exited. Like systemd and Docker, this first kills what is left of its process
+   * group.
+   */
+  async #restart(id: string, { service, log, bornMs, seenMs }: Running): Promise<void> {
+    this.#options.onEnd(id);
+    await service.kill();
+    log.noteExit({ bornMs, aliveMs: seenMs, goneMs: Infinity });
+    log.finish(seenMs);
+    this.#running.delete(id);
+    await delay(RESTART_DELAY_MS);
+    if (this.#timers.length > 0) this.start(id, "exit");
+  }
+
+  /**
+   * Notes the exits of an instance's child processes. The user's command may be a script that restarts the real service
+   * in a loop. A holder can then die inside its section while the instance itself keeps running.
+   */
+  #watchChildren(): void {
+    for (const running of this.#running.values()) {
+      const { service, log, children, seenMs } = running;
+      if (service.isEnding) continue;
+      running.seenMs = this.#nowMs();
+      const pids = service.descendants();
+      for (const pid of pids) if (!children.has(pid)) children.set(pid, seenMs);
+      for (const [pid, bornMs] of children)
+        if (!pids.includes(pid) && children.delete(pid))
+          log.noteExit({ bornMs, aliveMs: seenMs, goneMs: this.#nowMs() });
+    }
+  }
+
+  #nowMs(): number {
+    return this.#cluster.clock.nowMs();
+  }
+}
+
+/** The end of a process's output on one line, without stack frames and without the nodes' password. */
+export function lastOutput(logFile: string, password: string | undefined): string {
+  const lines = masked(outputOf(logFile, 16 * QUOTED_BYTES), password)
+    .split("\n")
+    .filter((line) => !/^\s+at /.test(line));
+  return plainText(lines.join(" ").replaceAll(/\s+/g, " ").trim()).slice(-QUOTED_BYTES) || NO_OUTPUT;
+}
+
+export const masked = (text: string, password: string | undefined): string =>
+  password === undefined ? text : text.replaceAll(password, "***");

@@ -1,0 +1,25 @@
+/** Everything that a chaos run recorded. Its verdict is a pure function of this. */
+import type { Section } from "../../../evidence/logs/section-history.ts";
+import type { HistoryHeader } from "../../../model/history/history.ts";
+import type { Severity } from "../../../model/severity.ts";
+import type { Verdict } from "../../../verdict/checker.ts";
+import type { KeyObservations } from "./commands.ts";
+import type { TimedEvent } from "./leases.ts";
+import type { Observations } from "../judging/sections.ts";
+
+export interface ChaosRecord extends Observations, KeyObservations {
+  readonly header: Partial<HistoryHeader>;
+  /** Faults and their effects on processes and nodes. */
+  readonly events: readonly TimedEvent[];
+  /** The pauses that caught the holder of a lease. */
+  readonly pauses: readonly Omit<Section, "resource">[];
+  /** The keys that a rival took while their last holder was paused between its release and the reply. */
+  readonly keysPausedAtRelease?: readonly string[];
+  /** When the calm period began, if the run had one. */
+  readonly calmFromMs?: number | undefined;
+  /** Reasons why the run cannot pass, such as a crash. A proven violation still counts. */
+  readonly gaps: readonly string[];
+  readonly verified: Verdict | undefined;
+  readonly endMs: number;
+  readonly failOn?: Severity | undefined;
+}

@@ -1,0 +1,127 @@
+/** The figures and names of an evaluation in words. The HTML report bundles this file. */
+import { groupBy } from "../../../model/group-by.ts";
+import { listText } from "../../../model/list-text.ts";
+import type { Candidate } from "../candidates.ts";
+import type { Cell, Safety } from "../pricing/cell.ts";
+import { causesFailover, FAULT_TEXTS, type FaultName } from "../fault-list.ts";
+
+const SAFETY_TEXTS: Readonly<Record<Safety, string>> = {
+  held: "held",
+  "two-holders": "two holders",
+  damage: "data lost",
+  undecided: "undecided",
+};
+
+export function safetyText({ safety, isUnsupported }: Pick<Cell, "safety" | "isUnsupported">): string {
+  return isUnsupported ? "not measured" : SAFETY_TEXTS[safety];
+}
+
+export function percent(share: number | undefined): string {
+  return share === undefined ? "?" : `${Math.round(100 * share)}%`;
+}
+
+export function duration(ms: number): string {
+  if (ms >= 3 * 3_600_000) return `${figure(ms / 3_600_000)} h`;
+  if (ms >= 120_000) return `${figure(ms / 60_000)} min`;
+  if (ms >= 1 && ms < 50) return `${Math.round(ms)} ms`;
+  return `${(ms / 1000).toFixed(ms < 9950 ? 1 : 0)} s`;
+}
+
+/** Whole numbers from 10, and two significant digits below. */
+export function figure(value: number | undefined): string {
+  if (value === undefined) return "?";
+  if (value > 0 && value < 1e-6) return "almost 0";
+  if (value < 10) return String(Number(value.toPrecision(2)));
+  return String(Math.round(value)).replaceAll(/\B(?=(\d{3})+$)/g, ",");
+}
+
+/** Estimates from a few trials deserve two significant digits. */
+export function roughly(value: number): string {
+  return figure(Number(value.toPrecision(2)));
+}
+
+/** A yearly cost: whole from 10, and in cents below. */
+export function amountText(value: number | undefined): string {
+  return value === undefined || value >= 10 ? figure(value) : priceText(Number(value.toFixed(2)));
+}
+
+/** A price with all its digits. One duplicate can cost a fraction of a cent, so this does not round to cents. */
+export function priceText(value: number): string {
+  const [whole = "", fraction = ""] = value
+    .toFixed(value < 1 ? 12 : 6)
+    .replace(/0+$/, "")
+    .split(".");
+  return figure(Number(whole)) + (fraction === "" ? "" : `.${fraction.padEnd(2, "0")}`);
+}
+
+export function secondsText(seconds: number | undefined): string {
+  if (seconds === undefined) return "?";
+  return seconds < 1 ? "< 1 s" : duration(1000 * seconds);
+}
+
+/** Labels an amount, or a range of amounts, with the profile's currency. */
+export function money(amount: string, { currency }: { readonly currency?: string | undefined }): string {
+  return currency === undefined || amount === "?" ? amount : `${amount} ${currency}`;
+}
+
+export function faultsText(faults: readonly FaultName[]): string {
+  return listText(faults.map((fault) => FAULT_TEXTS[fault][0]));
+}
+
+export function namesText(results: readonly Pick<Candidate, "title">[]): string {
+  return listText(results.map(({ title }) => title));
+}
+
+/** The makers of etcd never give it a capital. */
+export function capital(text: string): string {
+  return text.startsWith("etcd") ? text : text.charAt(0).toUpperCase() + text.slice(1);
+}
+
+export function sentence(text: string): string {
+  return `${capital(text)}.`;
+}
+
+export function rangeText(low: string, high: string): string {
+  return low === high ? high : `${low} to ${high}`;
+}
+
+/** Completes "it happens ...". */
+export function frequencyText(perYear: number): string {
+  if (roughly(perYear) === "1") return "once a year";
+  if (roughly(perYear) === "2") return "twice a year";
+  return perYear > 0.5 || perYear === 0
+    ? `${roughly(perYear)} times a year`
+    : `once in ${roughly(1 / perYear)} years`;
+}
+
+/** A stop after a repair that is shorter than this is the restart itself. */
+const NOTABLE_MS = 10_000;
+
+export function outageText(cell: Pick<Cell, "availability"> | undefined): string {
+  if (cell?.availability === undefined) return "not measured";
+  const { needsRepair, stoppedMs, recoveryMs } = cell.availability;
+  if (recoveryMs === null) return "did not resume";
+  if (cell.availability.unlocked !== undefined && !needsRepair) return "none, unlocked";
+  if (needsRepair) return stoppedMs < NOTABLE_MS ? "until repair" : `repair + ${duration(stoppedMs)}`;
+  return stoppedMs === 0 ? "none" : duration(stoppedMs);
+}
+
+/** The stop under a fault, with the provider's failover and the follower's crash if they add to it. */
+export function stopText(
+  { isManaged, cells }: Candidate & { readonly cells: readonly Cell[] },
+  fault: FaultName,
+): string {
+  const cell = cells.find((own) => own.fault === fault);
+  const isFailover = isManaged === true && causesFailover(fault) && cell?.availability?.needsRepair === false;
+  const leader = isFailover ? "its failover" : outageText(cell);
+  const follower = cell?.followerAvailability;
+  if (follower === undefined || (!follower.needsRepair && follower.recoveryMs !== null)) return leader;
+  return `${leader}; standby: ${outageText({ availability: follower }).replace("until ", "")}`;
+}
+
+export function grouped<Item>(
+  items: readonly Item[],
+  keyOf: (item: Item) => string,
+): readonly (readonly [string, readonly Item[]])[] {
+  return [...groupBy(items, keyOf)];
+}

@@ -1,0 +1,403 @@
+/** The locks, and the ways to do without one, that `evaluate` compares. */
+import { type LabSettings, majorityOf } from "../../model/plan/lab-settings.ts";
+import type { FaultName } from "./fault-list.ts";
+
+export interface Candidate {
+  /** The id, for flags and JSON. */
+  readonly name: string;
+  /** The name for people, as it stands inside a sentence. */
+  readonly title: string;
+  readonly summary: string;
+  readonly system: string;
+  readonly strategy: string;
+  /** `database` takes no separate lock: the faulted servers also store the protected rows. */
+  readonly design: "independent" | "primary-replica" | "consensus" | "database";
+  /** Machines in production. A Sentinel shares one with a Redis server. */
+  readonly servers: number;
+  /** The fewest servers that store a lock when it is granted, or a commit when it is acknowledged. */
+  readonly copies: number;
+  readonly settings: Partial<LabSettings>;
+  /** Whether its own servers issue fencing tokens. */
+  readonly hasTokens: boolean;
+  /** Whether its operator keeps a server that lost its data down for one TTL. */
+  readonly delaysEmptyRestart?: true;
+  /** Whether its clients carry on without the lock while the server does not answer. */
+  readonly failsOpen?: true;
+  /** Whether its servers share one address. The lab fails it over at once; `failoverMs` adds the provider's time. */
+  readonly isManaged?: true;
+  /** Whether its failover depends on a program that is not part of it. */
+  readonly needsManager?: true;
+  /** The catalogue's scenarios that give it two holders by an attack that the trials lack. */
+  readonly brokenIn?: Readonly<Partial<Record<FaultName, string>>>;
+  /** The faults under which its makers do not promise safety. This is our reading of their documents. */
+  readonly outsideAssumptions: readonly FaultName[];
+  /** What an operator must get right. This is advice, not a measurement. */
+  readonly operations: string;
+}
+
+/** The user's lock, from `--strategy` or `--exec`. */
+export interface OwnLock {
+  readonly strategy: string;
+  readonly servers: number;
+  readonly canExtend: boolean;
+}
+
+export const OWN_LOCK = "your-lock";
+
+type Deployment = Omit<Candidate, "name" | "title" | "summary" | "operations">;
+
+const ANY_LEASE: readonly FaultName[] = ["holder-paused"];
+/** Redis times its keys by the wall clock, and PostgreSQL its idle sessions. */
+const WALL_CLOCK_LEASE: readonly FaultName[] = ["clock-jump", ...ANY_LEASE];
+const QUICK_RESTARTS: readonly FaultName[] = ["empty-restart", "power-loss", "majority-lost"];
+const LOST_PRIMARY: readonly FaultName[] = [
+  "server-killed",
+  "two-servers-lost",
+  "minority-partition",
+  "isolated-leader",
+  ...QUICK_RESTARTS,
+];
+
+/** The algorithm as the Redis documentation gives it. The lab adds tokens from counters on the masters. */
+function textbook(servers: number): Deployment {
+  return {
+    system: "redis",
+    strategy: servers === 1 ? "single" : "redlock",
+    design: "independent",
+    servers,
+    copies: majorityOf(servers),
+    settings: { tokenSource: servers === 1 ? "node-counters" : "raised-counters" },
+    hasTokens: true,
+    outsideAssumptions: [...QUICK_RESTARTS, ...WALL_CLOCK_LEASE],
+  };
+}
+
+/** The safer procedure of the Redis documentation. */
+function durable(servers: number): Deployment {
+  const plain = textbook(servers);
+  return {
+    ...plain,
+    settings: { ...plain.settings, persistence: "aof-always" },
+    delaysEmptyRestart: true,
+    outsideAssumptions: WALL_CLOCK_LEASE,
+  };
+}
+
+/** This project's public class. It takes its tokens from a separate source. */
+function coordinator(servers: number): Deployment {
+  return {
+    ...textbook(servers),
+    strategy: "coordinator",
+    settings: { restartGuard: true, tokenSource: "counter" },
+    hasTokens: false,
+    outsideAssumptions: WALL_CLOCK_LEASE,
+  };
+}
+
+function sentinel(strategy: string, copies: number, persistence: LabSettings["persistence"]): Deployment {
+  return {
+    system: "sentinel",
+    strategy,
+    design: "primary-replica",
+    servers: 3,
+    copies,
+    settings: { persistence },
+    hasTokens: true,
+    outsideAssumptions: [...LOST_PRIMARY, ...WALL_CLOCK_LEASE],
+  };
+}
+
+function consensus(system: string, strategy = system): Deployment {
+  return {
+    system,
+    strategy,
+    design: "consensus",
+    servers: 3,
+    copies: 2,
+    settings: {},
+    hasTokens: true,
+    outsideAssumptions: ["empty-restart", ...ANY_LEASE],
+  };
+}
+
+function postgres(strategy: string): Deployment {
+  return {
+    system: "postgres",
+    strategy,
+    design: "database",
+    servers: 1,
+    copies: 1,
+    settings: {},
+    hasTokens: false,
+    outsideAssumptions: ["empty-restart"],
+  };
+}
+
+const MASTERS = "Independent machines, no eviction, no clock steps";
+const GUARD = "one node list and maximum TTL for all clients";
+const ROW_LOCK = "Keep all effects in the transaction; set an idle-in-transaction timeout.";
+
+export const CANDIDATES: readonly Candidate[] = [
+  {
+    name: "single",
+    title: "one Redis",
+    summary: "One Redis without persistence: SET NX PX, compare-and-delete",
+    operations: "No eviction, no clock steps; keep a crashed server down for one TTL.",
+    ...textbook(1),
+  },
+  {
+    name: "single-guarded",
+    title: "one Redis with a restart guard",
+    summary: "The coordinator on one Redis, with its restart guard",
+    operations:
+      "No eviction, no clock steps; one maximum TTL for all clients. A planned failover or resharding ends the held locks, and starts a quarantine.",
+    ...coordinator(1),
+  },
+  {
+    name: "single-fsync",
+    title: "one Redis with fsync",
+    summary: "One Redis with appendfsync always and a delayed empty restart",
+    operations:
+      "No eviction, no clock steps; a disk that honours fsync; delay an empty replacement by one TTL.",
+    ...durable(1),
+  },
+  {
+    name: "single-fail-open",
+    title: "one Redis that clients skip when it is down",
+    summary: "One Redis, and clients that carry on without the lock while it is down",
+    operations: "Use only if a duplicate is harmless, or if the resource checks its own tokens on reads too.",
+    ...textbook(1),
+    failsOpen: true,
+    hasTokens: false,
+    outsideAssumptions: [...LOST_PRIMARY, ...WALL_CLOCK_LEASE],
+  },
+  {
+    name: "replicated",
+    title: "Redis with a replica",
+    summary: "A primary and an asynchronous replica behind one address, as managed Redis offers",
+    operations: "No eviction, no clock steps; expect a failover to lose the newest locks.",
+    ...textbook(1),
+    strategy: "replicated",
+    design: "primary-replica",
+    servers: 2,
+    settings: { tokenSource: "node-counters", replicaCount: 1 },
+    isManaged: true,
+    outsideAssumptions: [...LOST_PRIMARY, ...WALL_CLOCK_LEASE],
+  },
+  {
+    name: "sentinel",
+    title: "Redis Sentinel",
+    summary: "A primary, two replicas and three Sentinels, with appendfsync everysec",
+    operations:
+      "Clients must follow failovers; set min-replicas-to-write; never restart an empty primary automatically.",
+    // Without persistence, a primary that restarts quickly would erase its replicas.
+    ...sentinel("sentinel", 1, "aof-everysec"),
+  },
+  {
+    name: "sentinel-wait",
+    title: "Redis Sentinel with WAIT",
+    summary: "Sentinel with WAIT for one replica, appendfsync always, and a delayed empty restart",
+    operations: "As for sentinel; send WAIT on the same connection and check its count.",
+    ...sentinel("sentinel-wait", 2, "aof-always"),
+    delaysEmptyRestart: true,
+    brokenIn: { "server-killed": "S36" },
+  },
+  {
+    name: "redlock-3",
+    title: "guarded Redlock on three servers",
+    summary: "The coordinator on three masters, with its restart guard",
+    operations: `${MASTERS}; ${GUARD}.`,
+    ...coordinator(3),
+  },
+  {
+    name: "redlock-5",
+    title: "guarded Redlock on five servers",
+    summary: "The coordinator on five masters, with its restart guard",
+    operations: `${MASTERS}; ${GUARD}.`,
+    ...coordinator(5),
+  },
+  {
+    name: "redlock-5-unguarded",
+    title: "textbook Redlock on five servers",
+    summary: "Textbook Redlock without persistence or a restart delay",
+    operations: `${MASTERS}; keep a crashed server down for one TTL.`,
+    ...textbook(5),
+  },
+  {
+    name: "redlock-5-fsync",
+    title: "textbook Redlock with fsync",
+    summary: "Textbook Redlock with appendfsync always and a delayed empty restart",
+    operations: `${MASTERS}; disks that honour fsync; delay an empty replacement by one TTL.`,
+    ...durable(5),
+  },
+  {
+    name: "postgres-advisory",
+    title: "a PostgreSQL advisory lock",
+    summary: "An advisory lock, with an idle timeout as its lease",
+    operations: "One session per holder, no transaction pooling; commit a token before using it.",
+    ...postgres("postgres-advisory"),
+    design: "independent",
+    hasTokens: true,
+    outsideAssumptions: [...LOST_PRIMARY, ...WALL_CLOCK_LEASE],
+  },
+  {
+    name: "etcd",
+    title: "etcd",
+    summary: "Three members: a lease and a transaction",
+    operations:
+      "Version 3.5 or later; fast disks and compaction; remove and re-add a member that lost its data.",
+    ...consensus("etcd"),
+    outsideAssumptions: ANY_LEASE,
+  },
+  {
+    name: "zookeeper",
+    title: "ZooKeeper",
+    summary: "Three members: an ephemeral sequential node",
+    operations: "Session timeout limits and JVM pauses; an empty member must not vote before it has synced.",
+    ...consensus("zookeeper", "zookeeper-stock"),
+  },
+  {
+    name: "zookeeper-guarded",
+    title: "ZooKeeper with a restart guard",
+    summary: "ZooKeeper with zookeeper.db.autocreate=false, so that an empty member does not vote",
+    operations: "Session timeout limits and JVM pauses; create the initialize file only for a new ensemble.",
+    ...consensus("zookeeper"),
+    outsideAssumptions: ANY_LEASE,
+  },
+  {
+    name: "postgres-row",
+    title: "a row lock on one PostgreSQL server",
+    summary: "No separate lock: SELECT FOR UPDATE on one server",
+    operations: ROW_LOCK,
+    ...postgres("postgres-row"),
+  },
+  {
+    name: "postgres-row-async",
+    title: "a PostgreSQL row lock with an asynchronous standby",
+    summary: "SELECT FOR UPDATE, with failover to an asynchronous standby",
+    operations: `${ROW_LOCK} A failover manager must stop the old primary.`,
+    ...postgres("postgres-row-async"),
+    needsManager: true,
+    servers: 2,
+    outsideAssumptions: LOST_PRIMARY,
+  },
+  {
+    name: "postgres-row-sync",
+    title: "a PostgreSQL row lock with a synchronous standby",
+    summary: "SELECT FOR UPDATE, with failover to a synchronous standby",
+    operations: `${ROW_LOCK} A failover manager must stop the old primary, and replace a lost standby.`,
+    ...postgres("postgres-row-sync"),
+    needsManager: true,
+    servers: 2,
+    copies: 2,
+    outsideAssumptions: [],
+  },
+  {
+    name: "postgres-row-quorum",
+    title: "a PostgreSQL row lock with two standbys",
+    summary: "SELECT FOR UPDATE on a primary with two standbys; a commit waits for either standby",
+    operations: `${ROW_LOCK} A failover manager must stop the old primary, and promote the standby that is furthest ahead.`,
+    ...postgres("postgres-row-quorum"),
+    needsManager: true,
+    servers: 3,
+    copies: 2,
+    outsideAssumptions: [],
+  },
+  {
+    name: "postgres-optimistic",
+    title: "a version column in PostgreSQL",
+    summary: "No separate lock: a version column",
+    operations: "Every writer checks the version; work before the commit must be safe to repeat.",
+    ...postgres("postgres-optimistic"),
+  },
+  {
+    name: "postgres-unique",
+    title: "a unique key in PostgreSQL",
+    summary: "No separate lock: a unique idempotency key",
+    operations: "Derive the key from the job, and commit it together with the job's effects.",
+    ...postgres("postgres-unique"),
+  },
+];
+
+export const CANDIDATE_NAMES: readonly string[] = CANDIDATES.map(({ name }) => name);
+
+/** The user's lock comes first, so that it wins a tie. */
+export function candidatesOf({
+  candidates,
+  own,
+}: {
+  readonly candidates: readonly string[];
+  readonly own?: OwnLock | undefined;
+}): readonly Candidate[] {
+  const named = CANDIDATES.filter(({ name }) => candidates.includes(name));
+  return own === undefined ? named : [ownCandidate(own), ...named];
+}
+
+function ownCandidate({ strategy, servers }: OwnLock): Candidate {
+  return {
+    name: OWN_LOCK,
+    title: "your lock",
+    summary: `Your lock (${strategy}), on Redis without persistence`,
+    operations: "Run a full `explore` on its code: an evaluation searches only briefly for bugs.",
+    ...textbook(servers),
+    strategy,
+    settings: {},
+    hasTokens: false,
+  };
+}
+
+/** The servers that a team must add to the largest set-up of the same system that it runs. */
+export function extraServersOf(candidate: Candidate, alreadyRuns: readonly string[] = []): number {
+  return Math.max(0, candidate.servers - runningServers(candidate, alreadyRuns));
+}
+
+/** The size of the team's largest set-up of the candidate's system, or 0 if that system is new to the team. */
+export function runningServers(candidate: Candidate, alreadyRuns: readonly string[] = []): number {
+  const running = CANDIDATES.filter(
+    (own) => alreadyRuns.includes(own.name) && productOf(own) === productOf(candidate),
+  );
+  return Math.max(0, ...running.map(({ servers }) => servers));
+}
+
+/** Sentinel is Redis too. */
+export function productOf({ system }: Candidate): string {
+  return system === "sentinel" ? "redis" : system;
+}
+
+export function restartedCount({ servers }: Candidate, fault: FaultName): number {
+  const counts: Partial<Record<FaultName, number>> = {
+    "server-killed": 1,
+    "empty-restart": 1,
+    "two-servers-lost": Math.min(2, servers),
+    "majority-lost": majorityOf(servers),
+    "power-loss": servers,
+  };
+  return counts[fault] ?? 0;
+}
+
+/** The addresses that its clients know. */
+export function nodeCountOf({ servers, isManaged }: Candidate): number {
+  return isManaged === true ? 1 : servers;
+}
+
+/** Whether its servers differ in their roles, so that the loss of each role is measured. */
+export function hasFollowers({ design, servers }: Pick<Candidate, "design" | "servers">): boolean {
+  return design !== "independent" && servers > 1;
+}
+
+/** Whether its nodes talk to each other, and one of them leads. */
+export function isReplicated(candidate: Candidate): boolean {
+  return hasFollowers(candidate) && candidate.isManaged !== true;
+}
+
+/** Whether a power loss needs a disk image. The clock shim tracks the synced bytes of Redis instead. */
+export function needsDiskImage({ system }: Candidate): boolean {
+  return system !== "redis" && system !== "sentinel";
+}
+
+/** A deployment that must break or stop under the fault. Otherwise the candidate's pass proves nothing. */
+export function controlOf(candidate: Candidate, fault: FaultName): Candidate {
+  return fault === "power-loss" && needsDiskImage(candidate)
+    ? { ...candidate, ...postgres("postgres-row-unsynced"), name: "postgres-row" }
+    : { name: "single", title: "", summary: "", operations: "", ...textbook(1) };
+}

@@ -1,0 +1,235 @@
+/** `redlock-lab evaluate`: compares Redlock with its alternatives under the same faults. */
+import { timeText } from "../../model/time-text.ts";
+import type { Backend } from "../../execution/backends/backend.ts";
+import { isLockPath, lockLibraryOf } from "../../model/locks/libraries.ts";
+import { assertLockIsThere } from "../../execution/clients/module/load-lock.ts";
+import { CANDIDATES } from "./candidates.ts";
+import {
+  assertSameParameters,
+  type Evaluation,
+  EVALUATION_FORMAT,
+  METHOD,
+  type Parameters,
+  parametersFrom,
+} from "./evaluation.ts";
+import { type FinishedTrial, repeatsOf, runTrials } from "./trials/run-trials.ts";
+import { listTrials, trialId, type TrialSpec } from "./trials/trial-plans.ts";
+import { type Adapter, probeAdapter, withAdapter } from "../../execution/adapter.ts";
+import { UsageError } from "../../model/errors.ts";
+import type { RunPlan } from "../../model/plan/run-plan.ts";
+import { isRedis } from "../../model/system-name.ts";
+import { countText } from "../../report/text.ts";
+import { shardOf, WHOLE } from "../../runner/lab-request.ts";
+import { checkExec } from "../../cli/options/backend-options.ts";
+import { type CliContext, type Invocation, liveLine } from "../context.ts";
+import { listenForInterruption, unlessInterrupted } from "../interruption.ts";
+import { openSearchFolder } from "../../report/results/results-folder.ts";
+import {
+  DEFAULT_CONCURRENCY,
+  DEFAULT_TRIALS,
+  DEFAULTS,
+  type EvaluateOptions,
+} from "../../cli/commands/evaluate.ts";
+import { readEvaluation, reportEvaluation, trialStore, writeCheckpoint } from "./output/evaluation-files.ts";
+import { findGaps, hardware, idleGate } from "./trials/machine.ts";
+import { withOwnLock } from "./trials/own-lock.ts";
+import { searchOwnLock } from "./trials/own-search.ts";
+import { readProfile } from "./profile-file.ts";
+import { priceStoredTrials } from "./stored-prices.ts";
+
+/** How often the trials are saved, and a piped output gets a progress line. */
+const CHECKPOINT_MS = 15_000;
+/** Each worker of a real trial is a process. */
+const WORKER_PROCESSES_MAX = 64;
+
+interface Prepared {
+  readonly backend: Backend;
+  readonly parameters: Parameters;
+  /** Whether the user chose the candidates. */
+  readonly isNamed: boolean;
+  readonly whyNot: (spec: TrialSpec) => string | undefined;
+  readonly signal: AbortSignal;
+}
+
+export async function evaluateCommand(
+  { options, command }: Invocation<EvaluateOptions>,
+  context: CliContext,
+): Promise<number> {
+  if (options.from !== undefined) return priceStoredTrials(options, context);
+  const { parameters, isNamed } = resolveParameters(options, context.version);
+  checkOwnLock(options);
+  const whyNot = await findGaps(parameters, isNamed);
+  const adapter = await probeAdapter(options.exec);
+  const { signal, stopListening } = listenForInterruption(context);
+  try {
+    const notify = (line: string): void => context.err.write(`${line}\n`);
+    const plain = await unlessInterrupted(
+      signal,
+      context.lab.createBackend(parameters.backend, { ...options, notify }),
+    );
+    const backend = adapter === undefined ? plain : withAdapterFor(plain, adapter);
+    const strategy = adapter?.strategy ?? options.strategy;
+    const nodes = adapter?.hello.topology === "single" ? 1 : options.nodes;
+    const fitted =
+      strategy === undefined
+        ? parameters
+        : await withOwnLock({ strategy, nodes }, { backend, parameters, signal, notify });
+    return await evaluate(
+      { options, command },
+      { backend, parameters: fitted, isNamed, whyNot, signal },
+      context,
+    );
+  } finally {
+    stopListening();
+  }
+}
+
+function checkOwnLock(options: EvaluateOptions): void {
+  const { strategy, exec, nodes } = options;
+  checkExec(options);
+  if (nodes !== undefined && (strategy ?? exec) === undefined)
+    throw new UsageError("--nodes is the size of your own lock: add --strategy or --exec.");
+  if (strategy === undefined) return;
+  if (!isLockPath(strategy) && lockLibraryOf(strategy) === undefined)
+    throw new UsageError(
+      "--strategy takes a module, such as ./my-lock.ts, or a library. Choose built-in locks with --candidates.",
+    );
+  assertLockIsThere(strategy);
+}
+
+/** Only the user's candidate runs through the adapter. */
+function withAdapterFor(plain: Backend, adapter: Adapter): Backend {
+  const backendOf = ({ strategy }: RunPlan): Backend =>
+    strategy === adapter.strategy ? withAdapter(plain, adapter) : plain;
+  return {
+    ...plain,
+    whyNot: (plan) => backendOf(plan).whyNot(plan),
+    play: (plan, playContext) => backendOf(plan).play(plan, playContext),
+  };
+}
+
+async function evaluate(
+  { options, command }: Invocation<EvaluateOptions>,
+  { backend, whyNot, signal, ...prepared }: Prepared,
+  context: CliContext,
+): Promise<number> {
+  const { shard = WHOLE } = options;
+  const { parameters, trials, executions } = resumed(options, prepared);
+  const isSimulated = parameters.backend === "simulated";
+  const concurrency = isSimulated ? 1 : concurrencyOf(options, parameters);
+  const startMs = context.nowMs();
+  const execution = {
+    command,
+    labVersion: context.version,
+    hardware: hardware(),
+    startedAt: new Date(startMs).toISOString(),
+    concurrency,
+  };
+  const folder = openSearchFolder(options.out, context);
+  const ownSearch = await searchOwnLock(parameters, { options, folder, context });
+  const snapshot = (interrupted: boolean): Evaluation => ({
+    schema: EVALUATION_FORMAT,
+    parameters,
+    shard,
+    interrupted,
+    ownSearch,
+    trials,
+    executions: [...executions, { ...execution, durationMs: Math.max(0, context.nowMs() - startMs) }],
+  });
+  const store = trialStore(folder);
+  const admit = isSimulated ? undefined : idleGate(signal);
+  const run = (specs: readonly TrialSpec[], announcement: string): Promise<void> => {
+    context.err.write(`${announcement}\n`);
+    const advance = progress(specs.length, context, () => writeCheckpoint(snapshot(true), folder));
+    const onFinished = (finished: FinishedTrial): void => {
+      trials.push(store(finished));
+      advance(finished);
+    };
+    return runTrials(specs, { backend, concurrency, signal, whyNot, admit, onFinished });
+  };
+  const planned = shardOf(listTrials(parameters), shard);
+  const done = new Set(trials.map(trialId));
+  const specs = planned.filter((spec) => !done.has(trialId(spec)));
+  await run(specs, `Starting ${countText(specs.length, "trial")} on the ${backend.name} backend.`);
+  liveLine(context.err, "");
+  const repeats = isSimulated || signal.aborted ? [] : repeatsOf(planned, trials);
+  if (repeats.length > 0)
+    await run(repeats, `Running ${countText(repeats.length, "repeat")} of the cells that decide an answer.`);
+  liveLine(context.err, "");
+  return reportEvaluation(snapshot(signal.aborted), { ...options, folder }, context);
+}
+
+function concurrencyOf({ concurrency }: EvaluateOptions, { workers }: Parameters): number {
+  return concurrency ?? Math.min(DEFAULT_CONCURRENCY, Math.floor(WORKER_PROCESSES_MAX / workers));
+}
+
+/** Options override the profile, which overrides the defaults. */
+function resolveParameters(
+  options: EvaluateOptions,
+  labVersion: string,
+): { readonly parameters: Parameters; readonly isNamed: boolean } {
+  const profile = options.profile === undefined ? {} : readProfile(options.profile);
+  const isSimulated = options.backend === "simulated";
+  const candidates = CANDIDATES.filter((candidate) => !isSimulated || isRedis(candidate)).map(
+    ({ name }) => name,
+  );
+  const trials = DEFAULT_TRIALS[isSimulated ? "simulated" : "real"];
+  const contenders = options.workers ?? profile.workers;
+  const defaults = { ...DEFAULTS, candidates, trials, contenders, labVersion, method: METHOD };
+  const parameters = parametersFrom({ ...defaults, ...profile, ...options });
+  const real = parameters.candidates.find((name) => !candidates.includes(name));
+  if (real !== undefined) throw new UsageError(`${real} runs only on real servers: add --backend local.`);
+  return { parameters, isNamed: (options.candidates ?? profile.candidates) !== undefined };
+}
+
+function resumed(
+  { resume, out, shard = WHOLE }: EvaluateOptions,
+  { parameters: wanted, isNamed }: Pick<Prepared, "parameters" | "isNamed">,
+): Pick<Evaluation, "parameters" | "trials" | "executions"> {
+  const fresh = { parameters: wanted, trials: [], executions: [] };
+  if (resume !== true) return fresh;
+  if (out === undefined)
+    throw new UsageError("--resume needs --out with the folder of the earlier evaluation.");
+  const earlier = readEvaluation(out);
+  const { method, labVersion, candidates } = earlier.parameters;
+  // The first method's trials had no controls, so all of them run again.
+  if (method === 1) return fresh;
+  // Earlier versions had fewer candidates. Their evaluations are completed as they were planned.
+  const isSubset = candidates.every((name) => wanted.candidates.includes(name));
+  const keepsCandidates = isSubset && (method !== METHOD || !isNamed);
+  const parameters = { ...wanted, method, labVersion, ...(keepsCandidates && { candidates }) };
+  assertSameParameters(parameters, earlier.parameters, out);
+  const { number, count } = earlier.shard;
+  if (number !== shard.number || count !== shard.count)
+    throw new UsageError(`${out} needs --shard ${number}/${count}.`);
+  return {
+    parameters,
+    trials: earlier.trials.filter(({ status }) => status === "counted"),
+    executions: earlier.executions,
+  };
+}
+
+function progress(
+  total: number,
+  { err, nowMs }: CliContext,
+  checkpoint: () => void,
+): (finished: FinishedTrial) => void {
+  let savedMs = nowMs();
+  // Latency trials run one at a time, so the rate is measured from the last of them.
+  let since = { atMs: savedMs, done: 0 };
+  let done = 0;
+  let lost = 0;
+  return ({ trial: { status, timing } }) => {
+    done += 1;
+    if (status === "failed" || status === "discarded") lost += 1;
+    if (timing === "latency") since = { atMs: nowMs(), done };
+    const leftMs = ((nowMs() - since.atMs) / (done - since.done)) * (total - done);
+    const outlook = timing === "latency" ? "measuring latency" : `about ${timeText(leftMs)} left`;
+    const line = `${done}/${total} trials${lost === 0 ? "" : `, ${lost} not counted`}; ${outlook}`;
+    liveLine(err, line);
+    if (nowMs() - savedMs < CHECKPOINT_MS) return;
+    savedMs = nowMs();
+    if (!err.isTerminal) err.write(`${line}\n`);
+    checkpoint();
+  };
+}

@@ -1,0 +1,286 @@
+/**
+ * Combines the measurements with the team's own rates and prices. It invents none. The HTML report bundles this file.
+ *
+ * A year costs servers, minutes down and second holders. The trials show which faults can give a second holder, but a
+ * few trials cannot show how often. Second holders are therefore a range, and the cost takes its upper end. The downtime
+ * has a range too: see spread.ts.
+ */
+import { type Candidate, extraServersOf, hasFollowers, runningServers } from "../candidates.ts";
+import { type Availability, type Cell, cellOf, riskyFaults, type Tried } from "./cell.ts";
+import type { Parameters } from "../evaluation.ts";
+import { causesFailover, type FaultName, hitsHolder, REPAIRED } from "../fault-list.ts";
+import { atEnd, type End, RATE_TRIALS_MIN } from "./spread.ts";
+import { type Proportion, type Range, sum } from "./statistics.ts";
+import { failsOverAfterLease, restartsWithinLease, teamLease, teamStopMs } from "./team-lease.ts";
+
+type Measured = Candidate & Tried;
+
+/** `isFenced`: the resource issues and checks its own tokens, which changes what is lost without the lock. */
+export type Pricing = Parameters & { readonly isFenced?: boolean };
+
+export interface Estimate {
+  /** Second holders. `expected` is the figure that has a price, which is the upper end of the range. */
+  readonly incidents: (Range & { readonly expected: number }) | undefined;
+  readonly incidentsFenced: Estimate["incidents"];
+  /** It includes the useful commits that a client loses while it fails open, and `assumed`. */
+  readonly downtimeSeconds: number | undefined;
+  /** What other trials could have given for `downtimeSeconds`. */
+  readonly downtimeRange?: Range | undefined;
+  /** A fault that was not measured is assumed to stop the candidate for this long. */
+  readonly assumed?: { readonly fault: FaultName; readonly seconds: number } | undefined;
+  /** The servers alone, without those that the team already runs. */
+  readonly cost: number | undefined;
+  /** The work of operating its system, if that is new to the team and has a price. */
+  readonly newSystemCost?: number | undefined;
+  /** The servers, a new system, the downtime and, with `costPerIncident`, the incidents. */
+  readonly totalCost: number | undefined;
+}
+
+/** A fault of one cell, on a server of one role. */
+interface Occurrence {
+  readonly cell: Cell;
+  readonly availability: Availability | undefined;
+  readonly isFollower?: boolean;
+  readonly perYear: number;
+  /** Without it, a repair is as fast as in the trials. */
+  readonly repairMs: number | undefined;
+}
+
+const PRICE_FIELDS = [
+  "repairMs",
+  "faultsPerServerPerYear",
+  "costPerServerPerYear",
+  "costPerMinuteDown",
+] as const;
+const DAY_MS = 86_400_000;
+const YEAR_MS = 365 * DAY_MS;
+/** The faults that show one, two and three servers down. No candidate survives more. */
+const OVERLAPS: readonly FaultName[] = ["server-killed", "two-servers-lost", "majority-lost"];
+
+/** A rate for an unmeasured fault makes the total unknown. */
+export function estimate(result: Measured, pricing: Pricing): Estimate {
+  // The page prices every candidate many times for each key that the reader types, so this copies only what it needs.
+  const cells = result.cells.filter(
+    ({ fault }) =>
+      OVERLAPS.includes(fault) || fault === "empty-restart" || (pricing.faultsPerYear?.[fault] ?? 0) > 0,
+  );
+  const priced = { ...result, cells };
+  const at = (end: End): Estimate => estimateOf(atEnd(priced, end, pricing), pricing);
+  const [ranked, low, high] = [at("ranked"), at("low"), at("high")];
+  const { downtimeSeconds: seconds, incidents } = ranked;
+  const ends = [seconds, low.downtimeSeconds, high.downtimeSeconds].filter((own) => own !== undefined);
+  return {
+    ...ranked,
+    incidents: incidents && { ...incidents, low: Math.min(incidents.low, low.incidents?.low ?? Infinity) },
+    downtimeRange: seconds === undefined ? undefined : { low: Math.min(...ends), high: Math.max(...ends) },
+  };
+}
+
+function estimateOf(result: Measured, pricing: Pricing): Estimate {
+  const { all, assumed } = occurrences(result, pricing);
+  // The design says that such a fault gives no second holder. Its stop is unknown, and the answer says so.
+  const measured = all.filter(({ cell }) => !cell.isSafeByDesign);
+  const total = (effect: (one: Occurrence) => number): number =>
+    all.length === 0 && assumed === undefined ? NaN : sum(measured.map((one) => one.perYear * effect(one)));
+  const incidents = (counts: (one: Occurrence) => Range): Estimate["incidents"] => {
+    const [low, high] = [total((one) => counts(one).low), total((one) => counts(one).high)];
+    return Number.isNaN(high) ? undefined : { expected: high, low, high };
+  };
+  const assumedMs = 1000 * (assumed?.seconds ?? 0);
+  const lacksRepairTime = pricing.faultsPerServerPerYear !== undefined && pricing.repairMs === undefined;
+  const downMs = lacksRepairTime
+    ? NaN
+    : Math.min(YEAR_MS, total((one) => downtimeMs(one, result, pricing)) + assumedMs);
+  const amounts = {
+    incidents: incidents((one) => secondHolders(one, result, pricing)),
+    incidentsFenced: incidents((one) => fencedDamage(one, pricing)),
+    downtimeSeconds: known(downMs / 1000),
+    assumed,
+    cost: known(extraServersOf(result, pricing.alreadyRuns) * (pricing.costPerServerPerYear ?? NaN)),
+    newSystemCost:
+      runningServers(result, pricing.alreadyRuns) === 0 ? pricing.costPerNewSystemPerYear : undefined,
+  };
+  return { ...amounts, totalCost: totalCost(amounts, pricing) };
+}
+
+/** The cost of a year at any price of a minute down and of a second holder. */
+export function totalCost(
+  {
+    cost = NaN,
+    newSystemCost = 0,
+    downtimeSeconds = NaN,
+    downtimeRange,
+    incidents,
+  }: Omit<Estimate, "totalCost">,
+  prices: Parameters,
+  end: End = "ranked",
+): number | undefined {
+  const { costPerMinuteDown = NaN, costPerIncident } = prices;
+  if (!isPriced(prices)) return undefined;
+  const seconds = end === "ranked" ? downtimeSeconds : (downtimeRange?.[end] ?? downtimeSeconds);
+  const count = incidents?.[end === "low" ? "low" : "high"] ?? NaN;
+  return known(
+    cost +
+      newSystemCost +
+      (costPerMinuteDown * seconds) / 60 +
+      (costPerIncident === undefined ? 0 : costPerIncident * count),
+  );
+}
+
+/** NaN if a cost is unknown. The costs are rounded first, so that a reader gets the same difference from the table. */
+export function costDifference(one: Estimate, other: Estimate): number {
+  const shown = ({ totalCost: cost = NaN }: Estimate): number => (cost < 10 ? cost : Math.round(cost));
+  return shown(one) - shown(other);
+}
+
+/** The same candidate, charged also for the servers that the team already runs. */
+export function withAllServers<Result extends Candidate & { readonly perYear: Estimate }>(
+  result: Result,
+  prices: Parameters,
+): Result {
+  const amounts = { ...result.perYear, cost: known(result.servers * (prices.costPerServerPerYear ?? NaN)) };
+  return { ...result, perYear: { ...amounts, totalCost: totalCost(amounts, prices) } };
+}
+
+/** The faults that can give it a second holder, but that the profile gives no rate. */
+export function unpricedFaults(result: Measured, pricing: Pricing): readonly FaultName[] {
+  const rated = occurrences(result, pricing).all.map(({ cell }) => cell.fault);
+  return riskyFaults(result).filter(
+    (fault) => fault !== "none" && !rated.includes(fault) && pricing.faultsPerYear?.[fault] !== 0,
+  );
+}
+
+function occurrences(
+  result: Measured,
+  pricing: Pricing,
+): { readonly all: readonly Occurrence[]; readonly assumed: Estimate["assumed"] } {
+  const { faultsPerYear = {}, repairMs } = pricing;
+  const { crashes, assumed } = serverCrashes(result, pricing);
+  const rated = result.cells
+    .filter(({ fault, verdict }) => (faultsPerYear[fault] ?? 0) > 0 && verdict !== "not-applicable")
+    .flatMap((cell) => byRole({ cell, perYear: faultsPerYear[cell.fault] ?? 0, repairMs }, result, pricing));
+  return { all: [...rated, ...crashes], assumed };
+}
+
+function known(value: number): number | undefined {
+  return Number.isFinite(value) ? value : undefined;
+}
+
+/** A crash hits each server equally often, and one of them leads. Earlier methods crashed only the leader. */
+function byRole(
+  occurrence: Omit<Occurrence, "availability">,
+  result: Measured,
+  { method }: Pricing,
+): readonly Occurrence[] {
+  const { cell, perYear } = occurrence;
+  const leader = { ...occurrence, availability: cell.availability };
+  if (cell.fault !== "server-killed" || !hasFollowers(result) || method < 3) return [leader];
+  const each = perYear / result.servers;
+  return [
+    { ...leader, perYear: each },
+    { ...leader, availability: cell.followerAvailability, isFollower: true, perYear: perYear - each },
+  ];
+}
+
+/** Servers fail independently. With `k` of them down at once, the first is repaired after `repairMs / k` on average. */
+function serverCrashes(
+  result: Measured,
+  pricing: Pricing,
+): { readonly crashes: readonly Occurrence[]; readonly assumed?: Estimate["assumed"] } {
+  const { faultsPerServerPerYear: rate, repairMs } = pricing;
+  const crashes: Occurrence[] = [];
+  if (rate === undefined || repairMs === undefined) return { crashes };
+  let perYear = result.servers * rate;
+  for (const [index, fault] of OVERLAPS.entries()) {
+    const down = index + 1;
+    const cell = cellOf(result, fault);
+    if (index > 0 && perYear === 0) break;
+    if (cell === undefined)
+      return { crashes, assumed: { fault, seconds: (perYear * repairMs) / down / 1000 } };
+    const own = byRole({ cell, perYear, repairMs: repairMs / down }, result, pricing);
+    crashes.push(...own);
+    const survived = own.filter(({ availability }) => availability?.needsRepair === false);
+    const downShare = Math.min(1, (rate * repairMs) / YEAR_MS);
+    perYear = (sum(survived.map((one) => one.perYear)) * (result.servers - down) * downShare) / down;
+  }
+  return { crashes };
+}
+
+/** The downtime of one fault; NaN if it is unknown. */
+function downtimeMs(occurrence: Occurrence, result: Measured, pricing: Pricing): number {
+  const { cell, availability, isFollower = false, repairMs } = occurrence;
+  if (availability === undefined || availability.recoveryMs === null) return NaN;
+  const stoppedMs = teamStopMs(result, { fault: cell.fault, stoppedMs: availability.stoppedMs }, pricing);
+  if (availability.needsRepair)
+    return (repairMs ?? availability.downtimeMs - availability.stoppedMs) + stoppedMs;
+  const failsOver = result.isManaged === true && !isFollower && causesFailover(cell.fault);
+  const failoverMs = failsOver ? (pricing.failoverMs ?? NaN) : 0;
+  return stoppedMs + failoverMs + unlockedLosses(occurrence, pricing).lostMs;
+}
+
+/** Trials keep the lock busy. In production a server fault can do damage only while the lock is held. */
+function exposure({ fault }: Cell, pricing: Pricing): number {
+  const { locksPerDay } = pricing;
+  const { holdMs } = teamLease(pricing);
+  return locksPerDay === undefined || hitsHolder(fault) ? 1 : Math.min(1, (locksPerDay * holdMs) / DAY_MS);
+}
+
+/** The useful work that a client loses by failing open during one fault, and the work that it repeats. */
+function unlockedLosses(
+  { cell, availability, repairMs }: Occurrence,
+  pricing: Pricing,
+): { readonly lostMs: number; readonly duplicates: number } {
+  const unlocked = availability?.unlocked;
+  if (unlocked === undefined) return { lostMs: 0, duplicates: 0 };
+  const { lostShare, duplicatesPerSecond } = pricing.isFenced === true ? unlocked.fenced : unlocked.unfenced;
+  const forMs = REPAIRED.includes(cell.fault) ? (repairMs ?? unlocked.forMs) : unlocked.forMs;
+  const busyMs = forMs * exposure(cell, pricing);
+  // Fewer long jobs fit into the same outage.
+  const jobsRatio = pricing.holdMs / teamLease(pricing).holdMs;
+  return { lostMs: lostShare * busyMs, duplicates: (jobsRatio * duplicatesPerSecond * busyMs) / 1000 };
+}
+
+/** The second holders of one fault. A client that fails open has one for each duplicate. */
+function secondHolders(occurrence: Occurrence, result: Measured, pricing: Pricing): Range {
+  const cell = decidingCell(occurrence.cell, result, pricing);
+  if (cell === undefined) return { low: 0, high: 0 };
+  const seen = cell.doubleHolders.count > cell.damaged.count ? cell.doubleHolders : cell.damaged;
+  const { low, high } = share(
+    { ...occurrence, cell },
+    riskyFaults(result).includes(cell.fault) && seen,
+    pricing,
+  );
+  const { duplicates } = unlockedLosses(occurrence, pricing);
+  return { low: Math.max(low, duplicates), high: Math.max(high, duplicates) };
+}
+
+/** The cell that shows whether this fault gives the team a second holder. Undefined if the fault cannot. */
+function decidingCell(cell: Cell, result: Measured, pricing: Pricing): Cell | undefined {
+  if (cell.fault === "server-killed" && failsOverAfterLease(result, pricing)) return undefined;
+  const isCrash = cell.fault === "server-killed" || cell.fault === "two-servers-lost";
+  return isCrash && restartsWithinLease(result, pricing) ? cellOf(result, "empty-restart") : cell;
+}
+
+/** The damage that the token from the grant leaves. */
+function fencedDamage(occurrence: Occurrence, pricing: Pricing): Range {
+  const { verdict, damagedFenced } = occurrence.cell;
+  return share(occurrence, verdict !== "no-damage" && verdict !== "needs-fencing" && damagedFenced, pricing);
+}
+
+/** The share of such faults that do harm. `seen` is false if the candidate survives the fault. */
+function share({ cell, isFollower = false }: Occurrence, seen: Proportion | false, pricing: Pricing): Range {
+  if (seen === false || isFollower) return { low: 0, high: 0 };
+  if (cell.verdict === "not-measured" && !cell.isUnsupported) return { low: NaN, high: NaN };
+  // `trials` is what every candidate had. Further trials of one candidate would lower only its bound, and so favour it.
+  const { low, high } = Math.min(seen.of, pricing.trials) < RATE_TRIALS_MIN ? { low: 0, high: 1 } : seen;
+  return { low: exposure(cell, pricing) * low, high: exposure(cell, pricing) * high };
+}
+
+export function isPriced(parameters: Parameters): boolean {
+  return PRICE_FIELDS.every((name) => parameters[name] !== undefined);
+}
+
+/** The profile fields that a comparison in money still lacks. */
+export function missingNumbers(parameters: Parameters): readonly string[] {
+  return PRICE_FIELDS.filter((name) => parameters[name] === undefined);
+}

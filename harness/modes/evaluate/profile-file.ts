@@ -1,0 +1,82 @@
+/** Reads a profile as people write it: with comments, trailing commas, units and any letter case. */
+import { existsSync } from "node:fs";
+import stripJsonComments from "strip-json-comments";
+import { PROFILE_FIELDS, profileFromJson } from "./evaluation.ts";
+import { FAULT_NAMES } from "./fault-list.ts";
+import { packageFile } from "../../execution/infra/paths.ts";
+import { UsageError } from "../../model/errors.ts";
+import { findFault } from "../../model/faults/fault-names.ts";
+import { MILLISECONDS, wholeNumber } from "../../cli/options/option-values.ts";
+import { readJson, statsOf } from "../../report/results/read-file.ts";
+import { orProblem } from "../../report/results/stored-results.ts";
+
+const toMs = wholeNumber(
+  { min: 0, max: Infinity },
+  { ...MILLISECONDS, factors: { ...MILLISECONDS.factors, min: 60_000, h: 3_600_000 } },
+);
+
+const EXAMPLE = "examples/profile.json";
+
+/** @throws UsageError naming every invalid field. */
+export function readProfile(file: string): ReturnType<typeof profileFromJson> {
+  if (file === EXAMPLE && !existsSync(file))
+    throw new UsageError(`There is no ${file} in this folder. Copy the example: ${packageFile(EXAMPLE)}`);
+  const json = readLooseJson(file);
+  const fieldName = (key: string): string =>
+    PROFILE_FIELDS.find((field) => field.toLowerCase() === key.toLowerCase()) ?? key;
+  const valueOf = (field: string, value: unknown): unknown => {
+    if (field === "faultsPerYear")
+      return mapObject(value, file, { name: storedName, value: (_, own) => nameOrValue(own) });
+    if (field === "currency") return typeof value === "string" ? value.trim() : value;
+    if (Array.isArray(value)) return value.map(nameOrValue);
+    return field.endsWith("Ms") && typeof value === "string" ? milliseconds(value) : nameOrValue(value);
+  };
+  return profileFromJson(mapObject(json, file, { name: fieldName, value: valueOf }), file);
+}
+
+function readLooseJson(file: string): unknown {
+  return readJson(file, (text) => stripJsonComments(text, { trailingCommas: true }));
+}
+
+/** Whether the path is meant as a profile, valid or not. Every file that the lab writes has a schema or a version. */
+export function isProfile(path: string): boolean {
+  if (statsOf(path)?.isFile() !== true) return false;
+  const json = orProblem(() => readLooseJson(path));
+  if (typeof json !== "object" || json === null || Array.isArray(json)) return false;
+  return !["schema", "version", "parameters"].some((field) => field in json);
+}
+
+/** The stored spelling of a fault, or any other name in lower case. */
+export function storedName(text: string): string {
+  const name = text.trim().toLowerCase();
+  return findFault(name, FAULT_NAMES) ?? name;
+}
+
+function nameOrValue(value: unknown): unknown {
+  if (typeof value !== "string") return value;
+  return /^\d+(\.\d+)?$/.test(value) ? Number(value) : storedName(value);
+}
+
+function milliseconds(text: string): unknown {
+  try {
+    return toMs(text.trim().replace(/ (?=[a-z])/i, ""));
+  } catch {
+    // The schema reports this value together with the other mistakes.
+    return text;
+  }
+}
+
+function mapObject(
+  json: unknown,
+  file: string,
+  map: { readonly name: (key: string) => string; readonly value: (name: string, value: unknown) => unknown },
+): unknown {
+  if (typeof json !== "object" || json === null || Array.isArray(json)) return json;
+  const mapped = new Map<string, unknown>();
+  for (const [key, value] of Object.entries(json)) {
+    const name = map.name(key);
+    if (mapped.has(name)) throw new UsageError(`The profile ${file} gives ${name} twice. Remove ${key}.`);
+    if (value !== null) mapped.set(name, map.value(name, value));
+  }
+  return Object.fromEntries(mapped);
+}

@@ -1,0 +1,29 @@
+/** The shipped run, without prices and with those of the example. */
+import { readFileSync } from "node:fs";
+import { evaluationFromJson, type Parameters, parametersFrom, SET_UP_FIELDS } from "./evaluation.ts";
+import { bestOf, type Case, fieldOf } from "./pricing/ranking.ts";
+import { resultsOf } from "./pricing/results.ts";
+
+export const SHIPPED = evaluationFromJson(
+  JSON.parse(readFileSync(new URL("../../../reports/evaluation.json", import.meta.url), "utf8")),
+  "evaluation.json",
+);
+export const SET_UP = parametersFrom({
+  purpose: "correctness",
+  ...Object.fromEntries(SET_UP_FIELDS.map((name) => [name, SHIPPED.parameters[name]])),
+});
+export const { candidates } = resultsOf({ ...SHIPPED, parameters: SET_UP });
+export const EXAMPLE: Parameters = {
+  ...SET_UP,
+  repairMs: 1_800_000,
+  failoverMs: 30_000,
+  faultsPerServerPerYear: 4,
+  costPerServerPerYear: 600,
+  costPerMinuteDown: 50,
+};
+
+export const resultOf = (name: string) => candidates.find((own) => own.name === name)!;
+export const choiceOf = (forCase: Case, parameters: Parameters) =>
+  bestOf(fieldOf(candidates, forCase, parameters))[0];
+export const asked = (forCase: Case, parameters: Parameters): Parameters =>
+  forCase === "efficiency" ? { ...parameters, purpose: forCase } : { ...parameters, resource: forCase };

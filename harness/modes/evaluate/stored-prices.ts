@@ -1,0 +1,60 @@
+/** `redlock-lab evaluate --from`: prices stored trials with the user's numbers, without running any. */
+import { dirname } from "node:path";
+import { type Parameters, parametersFrom, SET_UP_FIELDS, settingText } from "./evaluation.ts";
+import { packageFile } from "../../execution/infra/paths.ts";
+import { UsageError } from "../../model/errors.ts";
+import { shellWord } from "../../runner/replay-command.ts";
+import type { CliContext } from "../context.ts";
+import { isSamePlace } from "../../report/results/read-file.ts";
+import { openSearchFolder } from "../../report/results/results-folder.ts";
+import type { EvaluateOptions } from "../../cli/commands/evaluate.ts";
+import { copyRuns, readEvaluation, reportEvaluation } from "./output/evaluation-files.ts";
+import { isProfile, readProfile } from "./profile-file.ts";
+import { shippedRunFiles } from "./output/shipped-runs.ts";
+
+/** The full run on real servers that reports/evaluation.md describes. */
+export const SHIPPED_RUN = "reports/evaluation.json";
+
+/** The parts of the set-up that may differ from the stored trials. */
+const APPLIED: readonly string[] = ["candidates", "ttlMs", "holdMs"];
+
+export function priceStoredTrials(options: EvaluateOptions, context: CliContext): number {
+  const { from } = options;
+  if (typeof from === "string" && isProfile(from))
+    throw new UsageError(
+      `${from} is a profile, and --from takes stored trials. Use: evaluate --from --profile ${shellWord(from)}`,
+    );
+  const shipped = packageFile(SHIPPED_RUN);
+  const source = typeof from === "string" ? from : shipped;
+  const stored = readEvaluation(source);
+  const parameters = repriced(stored.parameters, options, context);
+  const absent = parameters.candidates.find((name) => !stored.parameters.candidates.includes(name));
+  if (absent !== undefined)
+    throw new UsageError(`${source} has no trials of ${absent}. Evaluate it without --from.`);
+  const folder = openSearchFolder(options.out, context);
+  if ([shipped, dirname(shipped)].some((place) => isSamePlace(source, place)))
+    for (const [path, text] of Object.entries(shippedRunFiles())) folder.write(path, text);
+  else copyRuns({ source, trials: stored.trials }, folder, context);
+  return reportEvaluation({ ...stored, parameters }, { ...options, folder }, context);
+}
+
+function repriced(stored: Parameters, options: EvaluateOptions, { err }: CliContext): Parameters {
+  const { from, backend, seed, profile, ...given } = options;
+  const wanted: Record<string, unknown> = {
+    ...(profile === undefined ? {} : readProfile(profile)),
+    ...given,
+  };
+  const setUp = Object.fromEntries(SET_UP_FIELDS.map((name) => [name, stored[name]]));
+  for (const [name, value] of Object.entries(setUp)) {
+    const [own, found] = [settingText(wanted[name] ?? value), settingText(value)];
+    if (!APPLIED.includes(name) && own !== found)
+      err.write(`The stored trials have ${name} ${found}. To measure ${own}, leave out --from.\n`);
+  }
+  // A profile replaces the stored prices, so that two sets of numbers never mix. The shipped ones are only an example.
+  const keepsPrices = profile === undefined && typeof from === "string";
+  const prices = keepsPrices ? { ...stored, ...stored.pricedFor } : { purpose: stored.purpose };
+  const team = { ...setUp, ...prices, ...wanted };
+  const { ttlMs, holdMs, candidates }: Record<string, unknown> = team;
+  const pricedFor = ttlMs === stored.ttlMs && holdMs === stored.holdMs ? undefined : { ttlMs, holdMs };
+  return parametersFrom({ ...team, ...setUp, candidates, pricedFor });
+}

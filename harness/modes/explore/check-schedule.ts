@@ -1,0 +1,140 @@
+/** Simulates a schedule and reduces its verdicts to its main finding and its causes. */
+import type { Backend } from "../../execution/backends/backend.ts";
+import { listText } from "../../model/list-text.ts";
+import { withRivals } from "../../runner/rivals.ts";
+import { leadsOf } from "../../verdict/leads.ts";
+import { simulateAny } from "../../execution/simulation/whole-stack/whole-stack.ts";
+import { type Evidence, isCrash } from "../../verdict/checker.ts";
+import { relevantFaults } from "../../verdict/relevant-faults.ts";
+import { isForeignLock } from "../../model/locks/libraries.ts";
+import { withPromises } from "../../model/locks/lock-promises.ts";
+import type { CheckerId } from "../../model/checker-name.ts";
+import type { FaultKind } from "../../model/faults/fault.ts";
+import { eventsOf, hasEvent } from "../../model/history/events-of.ts";
+import type { History } from "../../model/history/history.ts";
+import type { RunPlan } from "../../model/plan/run-plan.ts";
+import type { Severity } from "../../model/severity.ts";
+import { failingCauses, fromEvidence, type RunCause } from "../../verdict/findings.ts";
+import { evidenceKinds } from "../../verdict/violations.ts";
+import type { CheckerResult } from "../../verdict/run-result.ts";
+import { checkRun, decisiveViolation, type Evaluation } from "../../verdict/check-run.ts";
+
+export interface Finding {
+  /** `unchecked`: a checker threw or could not decide whether leases overlapped, or a lead is still open. */
+  readonly kind: "unsafe" | "late" | "unchecked";
+  readonly checker: CheckerId;
+  readonly evidence: Evidence;
+}
+
+export interface CheckedSchedule {
+  /** The schedule that ran, with the rivals that were sent. */
+  readonly plan: RunPlan;
+  readonly history: History;
+  readonly finding: Finding | undefined;
+  /** The distinct causes of a foreign lock's finding, worst first. */
+  readonly causes: readonly RunCause[];
+  /** Whether the run tested nothing: it had no contention, or a stall spoiled it. */
+  readonly isVacuous: boolean;
+  readonly evaluation: Evaluation;
+  /** The kinds of evidence that `failOn` allowed. */
+  readonly allowed?: readonly string[];
+  /** The faults that were applied. */
+  readonly applied: readonly AppliedFault[];
+}
+
+export interface AppliedFault {
+  readonly kind: FaultKind;
+  /** The fault affected a lock or a pending call. */
+  readonly isRelevant: boolean;
+}
+
+/** Repeats the schedule with rivals for as long as they can decide something. */
+export function checkSchedule(plan: RunPlan, failOn?: Severity): CheckedSchedule {
+  const checked = checkHistory(simulateAny(withPromises(plan)), plan, failOn);
+  const next = nextPlan(checked);
+  return next === undefined ? checked : checkSchedule(next, failOn);
+}
+
+/** `checkSchedule` on any backend. */
+export async function playChecked(
+  plan: RunPlan,
+  backend: Backend,
+  options: { readonly signal: AbortSignal; readonly failOn?: Severity | undefined },
+): Promise<CheckedSchedule> {
+  const checked = checkHistory(await backend.play(plan, { signal: options.signal }), plan, options.failOn);
+  const next = nextPlan(checked);
+  return next === undefined || backend.whyNot(next) !== undefined
+    ? checked
+    : await playChecked(next, backend, options);
+}
+
+function nextPlan({ plan, history, finding }: CheckedSchedule): RunPlan | undefined {
+  const isOpen = finding === undefined ? history.header.opaqueKeys === true : finding.kind === "unchecked";
+  return isOpen ? withRivals(plan, history) : undefined;
+}
+
+export function checkHistory(history: History, plan: RunPlan, failOn?: Severity): CheckedSchedule {
+  return { plan, history, ...findIn(history, plan, failOn), applied: appliedFaults(history, plan) };
+}
+
+export function findIn(
+  history: History,
+  plan: RunPlan,
+  failOn: Severity | undefined,
+): Pick<CheckedSchedule, "finding" | "causes" | "isVacuous" | "allowed" | "evaluation"> {
+  const evaluation = checkRun({ history, plan: withPromises(plan), failOn, isSearch: true });
+  const { checkers, stallDoubt, setAside = [] } = evaluation;
+  const isVacuous =
+    stallDoubt !== undefined ||
+    checkers.some(({ checker, verdict }) => checker === "vacuity" && verdict.kind !== "valid");
+  const violation = decisiveViolation(checkers);
+  if (violation === undefined) {
+    const allowed = failOn === undefined ? [] : evidenceKinds({ checkers });
+    const decided = checkers.filter(({ checker }) => setAside.every((one) => one.checker !== checker));
+    const [doubt] = [...leadsOf(history), ...undecided(decided, history)];
+    if (doubt === undefined) return { finding: undefined, causes: [], isVacuous, allowed, evaluation };
+    const { checker = "danger", code, sentence, fromMs, toMs, seqs, fix }: Doubt = doubt;
+    const evidence = { code, sentence, fromMs, toMs, seqs };
+    const causes = [{ ...fromEvidence(evidence, { history, plan }), fix }];
+    return { finding: { kind: "unchecked", checker, evidence }, causes, isVacuous, allowed, evaluation };
+  }
+  const { property, checker, evidence } = violation;
+  const causes = isForeignLock(plan.strategy) ? failingCauses({ ...history, checkers, plan }) : [];
+  return {
+    finding: { kind: property === "safety" ? "unsafe" : "late", checker, evidence },
+    causes: causes.map((cause) => (cause.isProven ? cause : withTtls(cause, history))),
+    isVacuous,
+    evaluation,
+  };
+}
+
+/** A story shows the faults, but not that callers asked for different TTLs. If no cause is proven, that is a hint. */
+function withTtls(cause: RunCause, history: History): RunCause {
+  const ttls = new Set(eventsOf(history, "acquire-invoked").map(({ ttlMs }) => `${ttlMs} ms`));
+  if (ttls.size < 2) return cause;
+  return { ...cause, cause: `${cause.cause}. The callers asked for different TTLs: ${listText([...ttls])}` };
+}
+
+/** A lead, or a checker that gave no verdict. */
+type Doubt = Evidence & { readonly code: string; readonly fix: string; readonly checker?: CheckerId };
+
+const NO_VERDICT_FIX = "Give the wrapper a validUntilMs function, which tells the lab when a lease ends";
+
+/** Any other unknown verdict is no finding, because other schedules can supply the evidence. */
+function undecided(results: readonly CheckerResult[], history: History): readonly Doubt[] {
+  return results.flatMap(({ checker, verdict }) => {
+    if (verdict.kind !== "unknown") return [];
+    const fix = isCrash(verdict) ? "Report this schedule as a bug of redlock-lab" : NO_VERDICT_FIX;
+    if (!isCrash(verdict) && (checker !== "declared" || !hasEvent(history, "acquire-granted"))) return [];
+    return { checker, code: "no-verdict", sentence: verdict.reason, fromMs: 0, toMs: 0, seqs: [], fix };
+  });
+}
+
+function appliedFaults(history: History, { faults }: RunPlan): readonly AppliedFault[] {
+  const kinds = new Map(faults.map(({ id, fault }) => [id, fault.kind]));
+  const relevant = relevantFaults(history);
+  return eventsOf(history, "fault-applied").flatMap(({ fault }) => {
+    const kind = kinds.get(fault);
+    return kind === undefined ? [] : [{ kind, isRelevant: relevant.has(fault) }];
+  });
+}

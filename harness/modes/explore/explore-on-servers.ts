@@ -1,0 +1,238 @@
+/**
+ * Runs a seed's supported schedules on real servers and keeps the failing ones. Results can vary between runs.
+ */
+import pLimit from "p-limit";
+import type { Backend } from "../../execution/backends/backend.ts";
+import type { Hello } from "../../execution/clients/subprocess/protocol.ts";
+import { UnsupportedError, UsageError } from "../../model/errors.ts";
+import { majorityOf } from "../../model/plan/lab-settings.ts";
+import type { RunPlan } from "../../model/plan/run-plan.ts";
+import { plainWorker } from "../../model/workload/worker-plan.ts";
+import { whyRepeat, withAttempts } from "../../runner/attempts.ts";
+import { unmetConditions } from "../../runner/run-one.ts";
+import type { EarlierAttempt } from "../../verdict/run-result.ts";
+import { type CheckedSchedule, checkHistory, checkSchedule, playChecked } from "./check-schedule.ts";
+import {
+  type Counterexample,
+  counterexampleFrom,
+  describeFailure,
+  failsAlike,
+  type SearchRules,
+} from "./shrinking/counterexample.ts";
+import { firstOutside } from "../../model/plan/envelope.ts";
+import {
+  addTallies,
+  EMPTY_TALLY,
+  finalTally,
+  type SearchOptions,
+  type Tally,
+  tallyOf,
+} from "./explore-range.ts";
+import { generateSchedule } from "./schedules/generate-schedule.ts";
+import { shrinkingSteps } from "./shrinking/shrink-schedule.ts";
+
+export interface ServerSearch {
+  readonly backend: Backend;
+  readonly options: SearchOptions;
+  /** The features of the adapter under test, if there is one. */
+  readonly adapter?: Hello | undefined;
+  /** These run first, and count towards `scheduleCount`. */
+  readonly targeted?: readonly RunPlan[];
+  readonly scheduleCount: number;
+  readonly concurrency: number;
+  readonly signal: AbortSignal;
+  readonly onProgress: (scheduleCount: number, latest: CheckedSchedule) => void;
+  readonly onRepeated?: (index: number, earlier: readonly EarlierAttempt[]) => void;
+}
+
+export interface ExecutedSchedule {
+  readonly index: number;
+  readonly plan: RunPlan;
+  readonly checked: CheckedSchedule;
+}
+
+export interface ServerFindings {
+  readonly tally: Tally;
+  /** The failing schedules. */
+  readonly failed: readonly ExecutedSchedule[];
+  /** The variants of the targeted schedules that did not run, or never as planned. */
+  readonly untried: readonly string[];
+}
+
+/** Bounds generation if the backend supports few schedules. */
+const GENERATED_PER_SCHEDULE_MAX = 100;
+
+/** @throws InfrastructureError if the servers are unavailable. */
+export async function exploreOnServers(search: ServerSearch): Promise<ServerFindings> {
+  const { concurrency, signal, onProgress, targeted = [] } = search;
+  const limit = pLimit(concurrency);
+  const executed: ExecutedSchedule[] = [];
+  const simplified = new Set<number>();
+  let lowestFailed = Infinity;
+  await Promise.all(
+    supportedSchedules(search).map(({ index, plan }) =>
+      limit(async () => {
+        if (signal.aborted || index > lowestFailed) return;
+        const result = await execute({ index, plan }, search)
+          .catch((error: unknown) => {
+            if (!(error instanceof UnsupportedError)) throw error;
+            // Only a worker can tell that a module has no `extend` or is re-entrant.
+            const workers = plan.workers.map((worker) => plainWorker(worker));
+            simplified.add(index);
+            return execute({ index, plan: { ...plan, workers, staging: [] } }, search);
+          })
+          .catch((error: unknown) => {
+            // A search that is stopped keeps the schedules that had ended.
+            if (!signal.aborted) throw error;
+          });
+        if (result === undefined) return;
+        executed.push(result);
+        lowestFailed = Math.min(
+          lowestFailed,
+          tallyOf(index, result.checked, search.options).failedIndex ?? Infinity,
+        );
+        onProgress(executed.length, result.checked);
+      }),
+    ),
+  ).finally(() => limit.clearQueue());
+  // Ignore indices above the first failure: whether they ran depends on timing.
+  const counted = executed.filter(({ index }) => index <= lowestFailed);
+  return {
+    tally: finalTally(
+      counted.reduce(
+        (sum, { index, checked }) => addTallies(sum, tallyOf(index, checked, search.options)),
+        EMPTY_TALLY,
+      ),
+    ),
+    failed: counted.filter(({ checked }) => checked.finding !== undefined),
+    untried: targeted
+      .filter((_, at) => simplified.has(at) || !counted.some((one) => one.index === at && isConclusive(one)))
+      .map(({ variant }) => variant),
+  };
+}
+
+/** Repeats a schedule whose events did not come in the planned order, or which a stall spoiled. */
+async function execute(
+  { index, plan }: Pick<ExecutedSchedule, "index" | "plan">,
+  { backend, signal, options, onRepeated }: ServerSearch,
+): Promise<ExecutedSchedule> {
+  const { last, earlier } = await withAttempts(async () => {
+    const checked = await playChecked(plan, backend, { signal, failOn: options.failOn });
+    const { history, evaluation } = checked;
+    const why = isConclusive({ plan, checked })
+      ? undefined
+      : whyRepeat(history, evaluation, unmetConditions(history, plan.staging));
+    return { checked, history, whyRepeat: why };
+  }, backend);
+  if (earlier.length > 0) onRepeated?.(index, earlier);
+  return { index, plan: last.checked.plan, checked: last.checked };
+}
+
+function isConclusive({ plan, checked }: Omit<ExecutedSchedule, "index">): boolean {
+  const { finding, evaluation, history } = checked;
+  if (finding !== undefined) return true;
+  return evaluation.stallDoubt === undefined && unmetConditions(history, plan.staging).length === 0;
+}
+
+function supportedSchedules({
+  backend,
+  options,
+  adapter,
+  scheduleCount,
+  targeted = [],
+}: ServerSearch): readonly Pick<ExecutedSchedule, "index" | "plan">[] {
+  const supported = targeted.slice(0, scheduleCount).map((plan, index) => ({ index, plan }));
+  const generatedMax = scheduleCount * GENERATED_PER_SCHEDULE_MAX;
+  for (let index = 0; index < generatedMax && supported.length < scheduleCount; index += 1) {
+    const generated = generateSchedule(
+      index,
+      adapter?.topology === "single" ? { ...options, nodeCount: 1 } : options,
+    );
+    const plan = adapter === undefined ? generated : forAdapter(generated, adapter);
+    // Some faults were within the assumptions only because of the restart guard.
+    if (adapter !== undefined && firstOutside(plan, options.allow) !== undefined) continue;
+    // Locking without scripts needs newer servers than the default ones.
+    if (plan.deployment?.scripts !== undefined) continue;
+    if (backend.whyNot(plan) === undefined) supported.push({ index: targeted.length + index, plan });
+  }
+  return supported;
+}
+
+/** Removes the features that the adapter lacks. */
+function forAdapter(plan: RunPlan, { extend, concurrent }: Hello): RunPlan {
+  return {
+    ...plan,
+    settings: { ...plan.settings, quorum: majorityOf(plan.nodes.length), restartGuard: false },
+    workers: plan.workers.map(({ renews, maxHoldMs, ...worker }) =>
+      plainWorker(worker, { extend, concurrent }),
+    ),
+  };
+}
+
+// Shrinking uses the simulator if the failure reproduces there, and otherwise the servers, within a budget.
+
+export interface ServerShrinking extends SearchRules {
+  readonly backend: Backend;
+  readonly signal: AbortSignal;
+  /** Whether the time for shrinking is used up. */
+  readonly isOverdue: () => boolean;
+}
+
+const TRIES_MAX = 30;
+
+/** @throws InfrastructureError if the servers are unavailable. */
+export async function counterexampleOnServers(
+  failed: ExecutedSchedule,
+  shrinking: ServerShrinking,
+): Promise<Counterexample | undefined> {
+  const simulated = shrinkInSimulation(failed, shrinking);
+  if (simulated !== undefined) return simulated;
+  const { smallest, triesCount } = await shrinkOnServers(failed, shrinking);
+  const { finding } = smallest.checked;
+  if (finding === undefined) return undefined;
+  return {
+    ...describeFailure({ ...smallest, triesCount }, finding, shrinking),
+    faultCountBefore: failed.plan.faults.length,
+  };
+}
+
+function shrinkInSimulation(
+  { plan, checked }: ExecutedSchedule,
+  rules: SearchRules,
+): Counterexample | undefined {
+  try {
+    return failsAlike(checkSchedule(plan, rules.failOn), checked, rules.code)
+      ? counterexampleFrom(plan, rules)
+      : undefined;
+  } catch (error) {
+    // An adapter cannot be simulated, and a module may leave the simulation.
+    if (error instanceof UsageError) return undefined;
+    throw error;
+  }
+}
+
+async function shrinkOnServers(
+  failed: ExecutedSchedule,
+  { backend, allow, failOn, code, signal, isOverdue }: ServerShrinking,
+): Promise<{ readonly smallest: Omit<ExecutedSchedule, "index">; readonly triesCount: number }> {
+  let smallest: Omit<ExecutedSchedule, "index"> = failed;
+  let triesCount = 0;
+  const failsToo = async (plan: RunPlan): Promise<boolean> => {
+    if (signal.aborted || isOverdue() || backend.whyNot(plan) !== undefined) return false;
+    triesCount += 1;
+    // An interruption ends the shrinking but keeps the finding.
+    const history = await backend.play(plan, { signal }).catch((error: unknown) => {
+      if (signal.aborted) return undefined;
+      throw error;
+    });
+    if (history === undefined) return false;
+    const checked = checkHistory(history, plan, failOn);
+    if (!failsAlike(checked, failed.checked, code)) return false;
+    smallest = { plan, checked };
+    return true;
+  };
+  const steps = shrinkingSteps(failed.plan, { allow, triesMax: TRIES_MAX });
+  let step = steps.next(false);
+  while (step.done !== true) step = steps.next(await failsToo(step.value));
+  return { smallest, triesCount };
+}

@@ -1,0 +1,210 @@
+/** Explores a block of schedule indices and counts its coverage. Deterministic. */
+import { isForeignLock } from "../../model/locks/libraries.ts";
+import type { FaultKind } from "../../model/faults/fault.ts";
+import { isDetail } from "../../model/history/event.ts";
+import { eventsOf } from "../../model/history/events-of.ts";
+import type { Severity } from "../../model/severity.ts";
+import { worstFirst } from "../../verdict/causes/cause.ts";
+import type { Shard } from "../../runner/lab-request.ts";
+import type { CheckedSchedule } from "./check-schedule.ts";
+import type { SearchRules } from "./shrinking/counterexample.ts";
+import { checkIndex, type ScheduleOptions } from "./schedules/search-schedule.ts";
+
+export interface SearchOptions extends ScheduleOptions, SearchRules {
+  /** Stops the search of a foreign lock at its first finding. */
+  readonly first?: true;
+}
+
+/** The first of the schedules that show a cause at its worst. */
+export interface Sighting {
+  readonly index: number;
+  readonly severity: Severity;
+  /** The number of schedules with this cause. */
+  readonly count: number;
+  /** Set for a suspicion that the lab could not decide. */
+  readonly isUndecided?: true;
+}
+
+export interface Tally {
+  readonly scheduleCount: number;
+  readonly vacuousCount: number;
+  /** Per fault kind, the schedules in which it was applied, and in which it affected a lock or call. */
+  readonly faults: Readonly<
+    Partial<Record<FaultKind, { readonly applied: number; readonly relevant: number }>>
+  >;
+  /** With `failOn`: the schedules that showed each kind of milder evidence. */
+  readonly allowed?: Readonly<Record<string, number>>;
+  /** Index of the first failing schedule, which ends the block. */
+  readonly failedIndex: number | undefined;
+  /** Index of the first schedule with a liveness violation that did not end the block. */
+  readonly lateIndex?: number;
+  /** By code, if the search goes on after a finding. */
+  readonly causes?: Readonly<Record<string, Sighting>>;
+}
+
+export const EMPTY_TALLY: Tally = { scheduleCount: 0, vacuousCount: 0, faults: {}, failedIndex: undefined };
+
+/** The unit of work for threads and shards. */
+const BLOCK_SIZE = 100;
+
+/** A schedule that runs to the simulator's limits is expensive, so a block ends after this many. */
+const RUNAWAYS_MAX = 5;
+
+type Range = Pick<Block, "fromIndex" | "toIndex">;
+
+export function exploreBlock(
+  range: Range,
+  options: SearchOptions,
+  onSchedule?: (soFar: Tally, hasFinding: boolean) => void,
+): Tally {
+  let last = EMPTY_TALLY;
+  for (const { tally, hasFinding } of exploreSteps(range, options)) {
+    last = tally;
+    onSchedule?.(tally, hasFinding);
+  }
+  return last;
+}
+
+/** Yields the block's tally after each schedule. */
+export function* exploreSteps(
+  { fromIndex, toIndex }: Range,
+  options: SearchOptions,
+): Generator<{ readonly tally: Tally; readonly hasFinding: boolean }> {
+  let tally = EMPTY_TALLY;
+  let runawayCount = 0;
+  for (let index = fromIndex; index < toIndex && runawayCount < RUNAWAYS_MAX; index += 1) {
+    const checked = checkIndex(index, options);
+    const own = tallyOf(index, checked, options);
+    tally = addTallies(
+      tally,
+      mayHideWorse(checked, options) ? { ...own, failedIndex: undefined, lateIndex: index } : own,
+    );
+    yield { tally, hasFinding: checked.finding !== undefined };
+    if (tally.failedIndex !== undefined) break;
+    if (own.causes !== undefined && isRunaway(checked)) runawayCount += 1;
+  }
+}
+
+function isRunaway({ history }: CheckedSchedule): boolean {
+  const { events } = history;
+  const hitsLimit = eventsOf(history, "story-ended").some(({ cause }) => cause === "limit");
+  return (
+    hitsLimit ||
+    (events.length > EVENTS_MAX && events.filter(({ kind }) => !isDetail(kind)).length > EVENTS_MAX)
+  );
+}
+
+/** Twenty times the events of a long schedule. */
+const EVENTS_MAX = 10_000;
+
+export function findsEveryCause({ strategy, first }: Pick<SearchOptions, "strategy" | "first">): boolean {
+  return isForeignLock(strategy) && first !== true;
+}
+
+/**
+ * A safety bug in our own clients often shows first as a liveness violation, so the search goes on. It stops at a
+ * crash, because every such schedule may run to the simulator's limits.
+ */
+function mayHideWorse({ finding }: CheckedSchedule, { strategy }: SearchOptions): boolean {
+  return finding?.kind === "late" && finding.evidence.code !== "aborted-run" && !isForeignLock(strategy);
+}
+
+/** A search that has failed goes on for at least this many schedules after its last new cause. */
+const QUIET_SCHEDULES = 50;
+
+/** Whether a search that has reached `toIndex` has failed, and no longer finds anything new. */
+export function hasSettled({ causes = {} }: Tally, toIndex: number): boolean {
+  const failing = Object.values(causes).filter(({ isUndecided }) => isUndecided !== true);
+  return failing.length > 0 && failing.every(({ index }) => index + QUIET_SCHEDULES < toIndex);
+}
+
+/** The tally of a finished search: if nothing ended it, its first finding is the failure. */
+export function finalTally({ lateIndex, ...tally }: Tally): Tally {
+  const indices = Object.values(tally.causes ?? {}).map(({ index }) => index);
+  return {
+    ...tally,
+    failedIndex: tally.failedIndex ?? (indices.length > 0 ? Math.min(...indices) : lateIndex),
+  };
+}
+
+/** The tally of one schedule. */
+export function tallyOf(
+  index: number,
+  { finding, causes, isVacuous, allowed = [], applied }: CheckedSchedule,
+  options: SearchOptions,
+): Tally {
+  const faults: Partial<Record<FaultKind, { applied: number; relevant: number }>> = {};
+  for (const { kind, isRelevant } of applied) {
+    const counted = (faults[kind] ??= { applied: 1, relevant: 0 });
+    if (isRelevant && !isVacuous) counted.relevant = 1;
+  }
+  const goesOn = findsEveryCause(options) && causes.length > 0;
+  return {
+    ...(allowed.length > 0 && { allowed: Object.fromEntries(allowed.map((kind) => [kind, 1])) }),
+    scheduleCount: 1,
+    vacuousCount: isVacuous ? 1 : 0,
+    faults,
+    failedIndex: finding === undefined || goesOn ? undefined : index,
+    ...(goesOn && {
+      causes: Object.fromEntries(
+        causes.map(({ code, severity }) => [
+          code,
+          { index, severity, count: 1, ...(finding?.kind === "unchecked" && { isUndecided: true as const }) },
+        ]),
+      ),
+    }),
+  };
+}
+
+/** Sums two tallies, keeping the lower failing index. */
+export function addTallies(left: Tally, right: Tally): Tally {
+  const faults: Partial<Record<string, { applied: number; relevant: number }>> = {};
+  for (const [kind, { applied, relevant }] of [
+    ...Object.entries(left.faults),
+    ...Object.entries(right.faults),
+  ]) {
+    const sum = (faults[kind] ??= { applied: 0, relevant: 0 });
+    sum.applied += applied;
+    sum.relevant += relevant;
+  }
+  const failed = [left.failedIndex, right.failedIndex].filter((index) => index !== undefined);
+  const lateIndex = Math.min(left.lateIndex ?? Infinity, right.lateIndex ?? Infinity);
+  const allowed = { ...left.allowed };
+  for (const [kind, count] of Object.entries(right.allowed ?? {}))
+    allowed[kind] = (allowed[kind] ?? 0) + count;
+  return {
+    ...(Object.keys(allowed).length > 0 && { allowed }),
+    ...(lateIndex < Infinity && { lateIndex }),
+    ...((left.causes ?? right.causes) !== undefined && { causes: addSightings(left.causes, right.causes) }),
+    scheduleCount: left.scheduleCount + right.scheduleCount,
+    vacuousCount: left.vacuousCount + right.vacuousCount,
+    faults,
+    failedIndex: failed.length === 0 ? undefined : Math.min(...failed),
+  };
+}
+
+function addSightings(left: Tally["causes"] = {}, right: Tally["causes"] = {}): Record<string, Sighting> {
+  const sum = { ...left };
+  for (const [code, other] of Object.entries(right)) {
+    const known = sum[code];
+    const both = [known ?? [], other].flat().sort((one, two) => one.index - two.index);
+    sum[code] = { ...(worstFirst(both)[0] ?? other), count: other.count + (known?.count ?? 0) };
+  }
+  return sum;
+}
+
+export interface Block {
+  readonly number: number;
+  readonly fromIndex: number;
+  readonly toIndex: number;
+}
+
+/** The blocks of a shard, the lowest first. */
+export function blocksOf(scheduleCount: number, { number, count }: Shard): readonly Block[] {
+  const blocks: Block[] = [];
+  for (let block = number - 1; block * BLOCK_SIZE < scheduleCount; block += count) {
+    const fromIndex = block * BLOCK_SIZE;
+    blocks.push({ number: block, fromIndex, toIndex: Math.min(fromIndex + BLOCK_SIZE, scheduleCount) });
+  }
+  return blocks;
+}

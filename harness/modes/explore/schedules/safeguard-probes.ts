@@ -1,0 +1,112 @@
+/** A few fixed schedules, each of which shows whether a user's lock has one optional safeguard. */
+import { withPromises } from "../../../model/locks/lock-promises.ts";
+import type { Fault, PlannedFault } from "../../../model/faults/fault.ts";
+import { after, at, granted, planWorker } from "../../../model/plan/builders.ts";
+import {
+  DEFAULT_SETTINGS,
+  type LabSettings,
+  majorityOf,
+  nodeNames,
+} from "../../../model/plan/lab-settings.ts";
+import type { RunPlan } from "../../../model/plan/run-plan.ts";
+import type { CauseCode } from "../../../verdict/causes/cause-table.ts";
+import type { GeneratorOptions } from "./generate-schedule.ts";
+import { fittedToLock } from "./scale-schedule.ts";
+
+export interface Probe {
+  readonly plan: RunPlan;
+  /** The causes that show a missing safeguard. */
+  readonly codes: readonly CauseCode[];
+}
+
+interface Outline extends Pick<Probe, "codes"> {
+  readonly name: string;
+  readonly holderWorkMs: number;
+  readonly faults: readonly Omit<PlannedFault, "id">[];
+}
+
+const TTL_MS = 2_000;
+const NODE_TIMEOUT_MS = 200;
+const AFTER_GRANT = after(granted("W1"), 20);
+
+function outlines(nodes: readonly string[]): readonly Outline[] {
+  const lateMs = 1.25 * TTL_MS;
+  const links = { workers: ["W1"], direction: "reply", latencyMs: lateMs, forMs: lateMs } as const;
+  const slow = (slowed: readonly string[]): Outline["faults"] => [
+    { when: at(0), fault: { kind: "slow-link", ...links, nodes: slowed } },
+  ];
+  const restart = (node: string): Fault => ({ kind: "crash-node", node, downForMs: 20 });
+  return [
+    {
+      name: "restart",
+      codes: ["restarted-empty", "volatile-counter"],
+      holderWorkMs: 0.9 * TTL_MS,
+      faults: nodes.map((node) => ({ when: AFTER_GRANT, fault: restart(node) })),
+    },
+    {
+      name: "pause",
+      codes: ["holder-paused"],
+      holderWorkMs: 300,
+      faults: [{ when: AFTER_GRANT, fault: { kind: "pause-worker", worker: "W1", forMs: 1.5 * TTL_MS } }],
+    },
+    { name: "late-replies", codes: ["expired-grant"], holderWorkMs: 50, faults: slow(nodes) },
+    {
+      name: "client-clock",
+      codes: ["client-clock"],
+      holderWorkMs: 0.9 * TTL_MS,
+      faults: [{ when: AFTER_GRANT, fault: { kind: "jump-worker-clock", worker: "W2", byMs: 2 * TTL_MS } }],
+    },
+    {
+      name: "silent-node",
+      codes: ["unbounded-wait"],
+      holderWorkMs: 50,
+      faults: [
+        {
+          when: at(0),
+          fault: { kind: "slow-link", ...links, latencyMs: 0.7 * TTL_MS, nodes: nodes.slice(0, 1) },
+        },
+      ],
+    },
+  ];
+}
+
+export function safeguardProbes({
+  strategy,
+  seed,
+  nodeCount,
+  ...measured
+}: Pick<
+  GeneratorOptions,
+  "strategy" | "seed" | "nodeCount" | "leaseMs" | "keyOutlivesLease"
+>): readonly Probe[] {
+  const nodes = nodeNames(nodeCount ?? 3);
+  const settings: LabSettings = {
+    ...DEFAULT_SETTINGS,
+    nodeCount: nodes.length,
+    quorum: majorityOf(nodes.length),
+    ttlMs: TTL_MS,
+    nodeTimeoutMs: NODE_TIMEOUT_MS,
+    persistence: "none",
+    restartGuard: false,
+  };
+  return outlines(nodes).map(({ name, codes, holderWorkMs, faults }) => {
+    const plan = withPromises({
+      version: 1,
+      scenario: "explore",
+      variant: name,
+      seed,
+      nodes,
+      strategy,
+      settings,
+      workers: [
+        planWorker("W1", settings, { startWhen: at(10), workMs: holderWorkMs }),
+        planWorker("W2", settings, { startWhen: at(TTL_MS / 4), waitMs: 2 * TTL_MS }),
+      ],
+      faults: faults.map((fault, index) => ({ id: `f${index + 1}`, ...fault })),
+      staging: [],
+      demands: { contention: true, events: [] },
+      limitMs: 5 * TTL_MS,
+    });
+    return { codes, plan: fittedToLock(plan, measured) };
+  });
+}

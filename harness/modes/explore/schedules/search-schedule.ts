@@ -1,0 +1,77 @@
+/**
+ * The schedules of a search in simulation. Each index has a generated schedule. For a user's lock, some of these get a
+ * second resource, or a last acquire by each process. The first indices also have a systematic schedule each. That
+ * schedule replaces none, so a search of 50 schedules runs the first 50 of its seed, as any longer search does.
+ */
+import { isForeignLock } from "../../../model/locks/libraries.ts";
+import type { RunPlan } from "../../../model/plan/run-plan.ts";
+import { RandomStream } from "../../../model/random-stream.ts";
+import type { Severity } from "../../../model/severity.ts";
+import { worstFirst } from "../../../verdict/causes/cause.ts";
+import { MEASURED_NODE_COUNT } from "./accepted-workloads.ts";
+import { type CheckedSchedule, checkSchedule } from "../check-schedule.ts";
+import { withSecondResource } from "../patterns/foreign-patterns.ts";
+import { generateSchedule, type GeneratorOptions, planFrom } from "./generate-schedule.ts";
+import { fittedToLock } from "./scale-schedule.ts";
+import { withSurvivorProbes } from "./survivor-probes.ts";
+import { systematicDrafts } from "./systematic-drafts.ts";
+
+export interface ScheduleOptions extends GeneratorOptions {
+  /** The length of the search. Without it, no systematic schedule runs. */
+  readonly schedules?: number;
+  /** Set if the lock was measured to keep two resources apart. */
+  readonly severalResources?: true;
+  readonly failOn?: Severity | undefined;
+}
+
+/** One in so many generated schedules gets each addition. */
+const SECOND_RESOURCE_ODDS = 8;
+const SURVIVOR_ODDS = 4;
+
+/** Simulates the schedules of an index. The result is that of the generated one, with the findings of both. */
+export function checkIndex(index: number, options: ScheduleOptions): CheckedSchedule {
+  const generated = checkSchedule(generatedSchedule(index, options), options.failOn);
+  const plan = systematicSchedule(index, options);
+  if (plan === undefined) return generated;
+  const systematic = checkSchedule(plan, options.failOn);
+  const causes = worstFirst([...generated.causes, ...systematic.causes]);
+  return {
+    ...generated,
+    finding: (rankOf(systematic) < rankOf(generated) ? systematic : generated).finding,
+    causes: causes.filter((cause) => cause === causes.find(({ code }) => code === cause.code)),
+  };
+}
+
+/** The schedule of an index that shows this cause at its worst. Without `code`, the one with the worse finding. */
+export function failingSchedule(index: number, options: ScheduleOptions, code?: string): RunPlan {
+  const generated = generatedSchedule(index, options);
+  const systematic = systematicSchedule(index, options);
+  if (systematic === undefined) return generated;
+  const runs = [generated, systematic]
+    .map((plan) => ({ ...checkSchedule(plan, options.failOn), plan }))
+    .sort((left, right) => rankOf(left) - rankOf(right));
+  const sightings = runs.flatMap(({ plan, causes }) => causes.map((cause) => ({ ...cause, plan })));
+  return (worstFirst(sightings).find((sighting) => sighting.code === code) ?? runs[0])?.plan ?? generated;
+}
+
+/** Lower is worse. */
+const rankOf = ({ finding }: CheckedSchedule): number =>
+  ["unsafe", "late", "unchecked", undefined].indexOf(finding?.kind);
+
+function systematicSchedule(index: number, options: ScheduleOptions): RunPlan | undefined {
+  const { strategy, schedules, seed, faultsMax, nodeCount = MEASURED_NODE_COUNT } = options;
+  if (!isForeignLock(strategy) || schedules === undefined) return undefined;
+  const drafts = systematicDrafts(nodeCount, options.severalResources === true);
+  const draft = drafts.filter(({ faults }) => faults.length <= faultsMax)[index];
+  return draft && withSurvivorProbes(fittedToLock(planFrom(draft, `${seed}/${index}`, options), options));
+}
+
+function generatedSchedule(index: number, options: ScheduleOptions): RunPlan {
+  const generated = generateSchedule(index, options);
+  if (!isForeignLock(options.strategy)) return generated;
+  const random = RandomStream.fromSeed(generated.seed).fork("additions");
+  const hasProbes = random.below(SURVIVOR_ODDS) === 0;
+  const hasSecond = options.severalResources === true && random.below(SECOND_RESOURCE_ODDS) === 0;
+  const plan = hasSecond ? withSecondResource(generated, random) : generated;
+  return hasProbes ? withSurvivorProbes(plan) : plan;
+}

@@ -1,0 +1,181 @@
+/**
+ * The schedules with which the search of a user's lock begins. Most disturb one call in one way.
+ *
+ * Many bugs lie in the handling of one error. For example, a release throws, and the line that stops the renewal never
+ * runs. Random faults need hundreds of schedules to hit that call, and to leave the rest of the run alone.
+ */
+import type { Fault } from "../../../model/faults/fault.ts";
+import type { Trigger } from "../../../model/faults/trigger.ts";
+import { at, planWorker } from "../../../model/plan/builders.ts";
+import {
+  DEFAULT_SETTINGS,
+  type LabSettings,
+  majorityOf,
+  nodeNames,
+} from "../../../model/plan/lab-settings.ts";
+import { RandomStream } from "../../../model/random-stream.ts";
+import { WORKER_DEFAULTS, type WorkerPlan } from "../../../model/workload/worker-plan.ts";
+import { FOREIGN_PATTERNS, SECOND_RESOURCE } from "../patterns/foreign-patterns.ts";
+import { after, type Draft, HOLDER, RIVAL, withPattern } from "../patterns/pattern.ts";
+
+const TTL_MS = 1_000;
+/** A reply this late misses the node timeout, but arrives within the lease. */
+const SHORT_MS = 300;
+/** A reply this late arrives after the rival has taken the lock. */
+const LONG_MS = 1_300;
+
+/** When a fault starts, how long it lasts, and what the holder must do to get there. */
+interface Aim {
+  readonly when: Trigger;
+  readonly forMs: number;
+  readonly holder?: Partial<WorkerPlan>;
+}
+
+const CALLS: readonly Aim[] = [
+  { when: after("release-invoked"), forMs: SHORT_MS },
+  { when: after("acquire-invoked"), forMs: SHORT_MS },
+  { when: after("extend-invoked"), forMs: SHORT_MS, holder: { extendMs: TTL_MS, lingerMs: TTL_MS } },
+  // A lock that renews itself does so within the first TTL. The holder then works on, or releases during that renewal.
+  { when: after("acquire-granted", 20), forMs: 850, holder: { workMs: 1_500 } },
+  { when: after("acquire-granted", 20), forMs: 850, holder: { workMs: 900 } },
+];
+
+/** A call may consist of several commands. These faults start once its first command has run. */
+const SECOND_COMMANDS = (["acquire-invoked", "release-invoked"] as const).map(
+  (kind): Aim => ({
+    when: { kind: "after", since: { kind, worker: HOLDER }, event: { kind: "command-run", worker: HOLDER } },
+    forMs: SHORT_MS,
+  }),
+);
+
+/** The holder asks again while the key of its failed release is still there. */
+const QUICK_RETURN: Aim = {
+  when: after("release-invoked"),
+  forMs: 100,
+  holder: { workMs: 500, idleMs: 200 },
+};
+
+type Disturbance = (nodes: readonly string[], forMs: number) => readonly Fault[];
+
+const errors: Disturbance = (nodes, forMs) =>
+  nodes.map((node) => ({ kind: "errors", node, reply: "READONLY", forMs }));
+const brokenConnection: Disturbance = (nodes, forMs) => [
+  { kind: "cut-link", workers: [HOLDER], nodes, how: "refuse", forMs },
+];
+const late =
+  (direction: "request" | "reply", latencyMs: number): Disturbance =>
+  (nodes, forMs) => [
+    { kind: "slow-link", workers: [HOLDER], nodes, direction, latencyMs, forMs: Math.max(forMs, latencyMs) },
+  ];
+
+/** The most telling drafts come first, because a short search has no room for all. */
+export function systematicDrafts(nodeCount: number, hasSeveralResources: boolean): readonly Draft[] {
+  const settings: LabSettings = {
+    ...DEFAULT_SETTINGS,
+    nodeCount,
+    quorum: majorityOf(nodeCount),
+    ttlMs: TTL_MS,
+    nodeTimeoutMs: 50,
+    restartGuard: false,
+  };
+  const disturbed = (aims: readonly Aim[], disturb: Disturbance): readonly Draft[] =>
+    aims.map(({ when, forMs, holder }) => ({
+      settings,
+      workers: holderAndRival(settings, holder),
+      faults: disturb(nodeNames(nodeCount), forMs).map((fault, index) => ({
+        id: `f${index + 1}`,
+        when,
+        fault,
+      })),
+    }));
+  return [
+    ...disturbed([...CALLS, ...SECOND_COMMANDS], errors),
+    ...(hasSeveralResources ? [100, 1_500].map((delayMs) => twoResources(settings, delayMs)) : []),
+    ...[late("reply", LONG_MS), late("request", LONG_MS), late("reply", SHORT_MS), brokenConnection].flatMap(
+      (disturb) => disturbed(CALLS, disturb),
+    ),
+    ...disturbed([QUICK_RETURN], errors),
+    ...troubledHolders(settings),
+    ...(nodeCount > 1 ? doubtfulQuorums(settings) : []),
+  ];
+}
+
+/** A lock on several nodes must count its votes, keep the keys that it counted, and know how long they last. */
+function doubtfulQuorums(settings: LabSettings): readonly Draft[] {
+  const nodes = nodeNames(settings.nodeCount);
+  const [majority, minority] = [nodes.slice(0, settings.quorum), nodes.slice(settings.quorum)];
+  const draftOf = (atStart: readonly Fault[], atExtension: readonly Fault[] = []): Draft => ({
+    settings,
+    workers: holderAndRival(settings, { acquireCount: 1, workMs: 500, extendMs: TTL_MS, lingerMs: TTL_MS }),
+    faults: [
+      ...atStart.map((fault) => ({ when: at(0), fault })),
+      ...atExtension.map((fault) => ({ when: after("extend-invoked"), fault })),
+    ].map((planned, index) => ({ id: `f${index + 1}`, ...planned })),
+  });
+  return [
+    // With the usual node timeout, the client would give up before these replies arrive.
+    { ...draftOf(late("reply", LONG_MS)(nodes, 0)), settings: { ...settings, nodeTimeoutMs: 2 * TTL_MS } },
+    draftOf(brokenConnection(majority, TTL_MS)),
+    draftOf([], errors(majority, SHORT_MS)),
+    // The extension needs the keys whose replies came too late for the acquire.
+    draftOf(late("reply", SHORT_MS)(minority, 0), errors(majority.slice(0, minority.length), SHORT_MS)),
+    // These clocks are fast, but within the drift that Redlock allows for.
+    draftOf(majority.map((node) => ({ kind: "skew-clock", node, rate: 1 + 0.9 * settings.driftFactor }))),
+  ];
+}
+
+/** The holder dies, extends too late, or shares its process with a rival. The patterns add pauses and partitions. */
+function troubledHolders(settings: LabSettings): readonly Draft[] {
+  const draftOf = (holder: Aim["holder"]): Draft => ({
+    settings,
+    workers: holderAndRival(settings, holder),
+    faults: [],
+  });
+  const crash = {
+    id: "f1",
+    when: after("acquire-granted"),
+    fault: { kind: "crash-worker", worker: HOLDER },
+  } as const;
+  const client = { callers: [{ delayMs: 10, resources: [WORKER_DEFAULTS.resource] }] };
+  return [
+    { ...draftOf({ ttlMs: 2 * TTL_MS }), faults: [crash] },
+    { ...draftOf({ extendMs: TTL_MS }), faults: [{ ...crash, when: after("extend-granted") }] },
+    // The first extension comes while the rival holds the lock, and the second finds no key.
+    draftOf({ workMs: LONG_MS, extendMs: TTL_MS, lingerMs: SHORT_MS }),
+    draftOf({ workMs: LONG_MS, client }),
+    ...FOREIGN_PATTERNS.map((pattern) =>
+      withPattern(
+        draftOf({}),
+        { choose: () => pattern, faultsMax: Infinity },
+        RandomStream.fromSeed("systematic"),
+      ),
+    ),
+  ];
+}
+
+/** The holder acquires twice, so that its second lease meets whatever the fault has left behind. */
+function holderAndRival(settings: LabSettings, holder: Aim["holder"]): readonly WorkerPlan[] {
+  const patient = { waitMs: 2 * TTL_MS, grantsMax: 0 };
+  return [
+    planWorker(HOLDER, settings, {
+      ...patient,
+      startWhen: at(1),
+      acquireCount: 2,
+      idleMs: TTL_MS,
+      workMs: 100,
+      ...holder,
+    }),
+    planWorker(RIVAL, settings, { ...patient, startWhen: at(50), workMs: 700 }),
+  ];
+}
+
+/** One process holds two resources for several TTLs. The rival comes later, and shows how long a single lease lasts. */
+function twoResources(settings: LabSettings, delayMs: number): Draft {
+  const long = { waitMs: TTL_MS, workMs: 4 * TTL_MS };
+  const client = { callers: [{ delayMs, resources: [SECOND_RESOURCE] }] };
+  const workers = [
+    planWorker(HOLDER, settings, { ...long, startWhen: at(0), client }),
+    planWorker(RIVAL, settings, { ...long, startWhen: at(long.workMs), workMs: 5 * TTL_MS }),
+  ];
+  return { settings, workers, faults: [] };
+}

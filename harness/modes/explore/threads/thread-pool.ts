@@ -1,0 +1,238 @@
+/** Threads that are given one task after the other. What they are given, and what is made of the answers, is the caller's. */
+import { setImmediate } from "node:timers/promises";
+import { Worker } from "node:worker_threads";
+import type { Bound, StartTally } from "../exhaustive/bound.ts";
+import { startsOf, type WalkTask } from "../exhaustive/walk.ts";
+import {
+  addTallies,
+  type Block,
+  EMPTY_TALLY,
+  exploreSteps,
+  finalTally,
+  hasSettled,
+  type SearchOptions,
+  type Tally,
+} from "../explore-range.ts";
+import { bundledFile } from "../../../execution/infra/paths.ts";
+import { revivedError } from "../../../model/errors.ts";
+
+export interface ThreadWork<Task, Answer> {
+  /** The source of the thread's entry point. */
+  readonly file: string;
+  readonly data: unknown;
+  readonly threadCount: number;
+  /** The next task; `undefined` if nothing is left. */
+  readonly next: () => Task | undefined;
+  /** @returns whether the thread has done with its task. */
+  readonly take: (answer: Answer) => boolean;
+  /** Ends all threads at once, whatever they are doing. */
+  readonly stop?: AbortSignal;
+}
+
+/** @throws what a thread threw: a fault of ours. */
+async function runThreads<Task, Answer>(work: ThreadWork<Task, Answer>): Promise<void> {
+  const threads = Array.from(
+    { length: work.threadCount },
+    () => new Worker(bundledFile(work.file), { workerData: work.data }),
+  );
+  const end = (): Promise<unknown> => Promise.all(threads.map((thread) => thread.terminate()));
+  const onStop = (): void => void end();
+  work.stop?.addEventListener("abort", onStop);
+  try {
+    await Promise.all(threads.map((thread) => feed(thread, work)));
+  } finally {
+    work.stop?.removeEventListener("abort", onStop);
+    await end();
+  }
+}
+
+/** Resolves when nothing is left for the thread, or when it has been ended. */
+function feed<Task, Answer>(thread: Worker, { next, take }: ThreadWork<Task, Answer>): Promise<void> {
+  return new Promise((resolve, reject) => {
+    const giveNext = (): void => {
+      const task = next();
+      if (task === undefined) resolve();
+      else thread.postMessage(task);
+    };
+    thread.on("message", (answer: Answer) => {
+      if (take(answer)) giveNext();
+    });
+    thread.once("error", (error) =>
+      reject(
+        error.name === "UsageError" || error.name === "InfrastructureError" ? revivedError(error) : error,
+      ),
+    );
+    thread.once("exit", () => resolve());
+    giveNext();
+  });
+}
+
+// Explores with several threads. Which thread takes which block changes nothing: what counts are the blocks up to
+// the lowest that ends the search, each explored from its first index on.
+
+export interface PoolRequest {
+  readonly options: SearchOptions;
+  readonly blocks: readonly Block[];
+  /** With 0, the calling thread explores. It then notices the signal only between two schedules. */
+  readonly threadCount: number;
+  /** Ends a search for every cause at the first block after which it `hasSettled`. */
+  readonly stopsWhenSettled: boolean;
+  readonly signal: AbortSignal;
+  readonly onProgress: (scheduleCount: number) => void;
+}
+
+interface Answer {
+  readonly block: Block;
+  readonly tally: Tally;
+  /** False while the thread is still in the block. */
+  readonly isDone: boolean;
+}
+
+/** @throws what a thread threw: a fault of ours. */
+export async function explorePool(request: PoolRequest): Promise<Tally> {
+  const { options, threadCount, blocks, signal } = request;
+  const progress = new PoolProgress(request);
+  if (threadCount === 0) await exploreHere(request, progress);
+  else
+    await runThreads<Block, Answer>({
+      file: "harness/modes/explore/threads/explore-thread.ts",
+      data: options,
+      threadCount: Math.min(threadCount, Math.max(1, blocks.length)),
+      stop: AbortSignal.any([signal, progress.settled.signal]),
+      next: () => progress.next(),
+      take: (answer) => progress.take(answer),
+    });
+  return finalTally(progress.tally());
+}
+
+async function exploreHere({ options, signal }: PoolRequest, progress: PoolProgress): Promise<void> {
+  for (let block = progress.next(); block !== undefined; block = progress.next()) {
+    let tally = EMPTY_TALLY;
+    for ({ tally } of exploreSteps(block, options)) {
+      progress.take({ block, tally, isDone: false });
+      await setImmediate();
+      if (signal.aborted) return;
+    }
+    progress.take({ block, tally, isDone: true });
+  }
+}
+
+class PoolProgress {
+  readonly settled = new AbortController();
+  readonly #request: PoolRequest;
+  readonly #tallies = new Map<number, Tally>();
+  readonly #done = new Set<number>();
+  #nextPlace = 0;
+  #lastBlock = Infinity;
+  #scheduleCount = 0;
+
+  constructor(request: PoolRequest) {
+    this.#request = request;
+  }
+
+  /** The next block that can still matter; `undefined` if there is none. */
+  next(): Block | undefined {
+    const { blocks, signal } = this.#request;
+    const block = blocks[this.#nextPlace];
+    if (signal.aborted || block === undefined || block.number > this.#lastBlock) return undefined;
+    this.#nextPlace += 1;
+    return block;
+  }
+
+  take({ block, tally, isDone }: Answer): boolean {
+    this.#scheduleCount += tally.scheduleCount - (this.#tallies.get(block.number)?.scheduleCount ?? 0);
+    this.#tallies.set(block.number, tally);
+    if (tally.failedIndex !== undefined) this.#lastBlock = Math.min(this.#lastBlock, block.number);
+    this.#request.onProgress(this.#scheduleCount);
+    if (isDone && this.#request.stopsWhenSettled) this.#stopIfSettled(block);
+    return isDone;
+  }
+
+  /** Goes through the blocks in their own order, so the order in which the threads finish them changes nothing. */
+  #stopIfSettled(finished: Block): void {
+    this.#done.add(finished.number);
+    let sum = EMPTY_TALLY;
+    for (const { number, toIndex } of this.#request.blocks) {
+      if (!this.#done.has(number)) return;
+      sum = addTallies(sum, this.#tallies.get(number) ?? EMPTY_TALLY);
+      if (!hasSettled(sum, toIndex)) continue;
+      this.#lastBlock = Math.min(this.#lastBlock, number);
+      this.settled.abort();
+      return;
+    }
+  }
+
+  /** Blocks above the last one may or may not have been explored: they do not count. */
+  tally(): Tally {
+    const counted = [...this.#tallies]
+      .filter(([number]) => number <= this.#lastBlock)
+      .toSorted(([left], [right]) => left - right);
+    return counted.reduce((sum, [, tally]) => addTallies(sum, tally), EMPTY_TALLY);
+  }
+}
+
+// Walks one bound with several threads, until it has been walked, something was found, or the time is over.
+
+export interface WalkedBound {
+  readonly bound: Bound;
+  readonly startsInAll: number;
+  /** The results of fully explored starts, in order, up to the first failure. */
+  readonly tallies: readonly StartTally[];
+  /** All runs, including those of unfinished starts. */
+  readonly simulatedCount: number;
+}
+
+type WalkAnswer =
+  | { readonly kind: "progress"; readonly count: number }
+  | { readonly kind: "done"; readonly task: WalkTask; readonly tally: StartTally };
+
+export async function walkBound(
+  bound: Bound,
+  {
+    threadCount,
+    stop,
+    onSimulated,
+  }: {
+    readonly threadCount: number;
+    readonly stop: AbortSignal;
+    readonly onSimulated: (count: number) => void;
+  },
+): Promise<WalkedBound> {
+  const startsInAll = startsOf(bound).length;
+  const tallies = new Map<number, StartTally>();
+  let nextStart = 0;
+  let lowestFailed = Infinity;
+  let simulatedCount = 0;
+  await runThreads<WalkTask, WalkAnswer>({
+    file: "harness/modes/explore/threads/exhaustive-thread.ts",
+    data: undefined,
+    threadCount: Math.min(threadCount, startsInAll),
+    stop,
+    next: () => {
+      if (stop.aborted || nextStart >= startsInAll || nextStart > lowestFailed) return undefined;
+      nextStart += 1;
+      return { bound, startIndex: nextStart - 1 };
+    },
+    take: (answer) => {
+      if (answer.kind === "progress") {
+        simulatedCount += answer.count;
+        onSimulated(answer.count);
+        return false;
+      }
+      const { task, tally } = answer;
+      tallies.set(task.startIndex, tally);
+      if (tally.failed !== undefined) lowestFailed = Math.min(lowestFailed, task.startIndex);
+      return true;
+    },
+  });
+  const counted = [...tallies]
+    .filter(([index]) => index <= lowestFailed)
+    .toSorted(([left], [right]) => left - right);
+  const walked = counted.reduce((sum, [, { scheduleCount }]) => sum + scheduleCount, 0);
+  return {
+    bound,
+    startsInAll,
+    tallies: counted.map(([, tally]) => tally),
+    simulatedCount: Math.max(simulatedCount, walked),
+  };
+}

@@ -1,0 +1,85 @@
+/** `redlock-lab playground`: serves the playground's single page on loopback, or writes it to a folder. */
+import { once } from "node:events";
+import { writeFileSync } from "node:fs";
+import { createServer, type RequestListener, type Server } from "node:http";
+import { join } from "node:path";
+import { isReplaceable, webAsset } from "../../report/results/html-report.ts";
+import { reasonOf } from "../../report/results/file-errors.ts";
+import { attempt, makeFolder } from "../../report/results/run-files.ts";
+import { InfrastructureError, UsageError } from "../../model/errors.ts";
+import { htmlDocument } from "../../report/html/document.ts";
+import type { CliContext } from "../context.ts";
+
+export interface PlaygroundOptions {
+  readonly out?: string;
+  readonly port?: number;
+}
+
+const HOST = "127.0.0.1";
+const DEFAULT_PORTS = Array.from({ length: 20 }, (_, index) => 8379 + index);
+
+export async function playgroundCommand(
+  { out, port }: PlaygroundOptions,
+  context: CliContext,
+): Promise<void> {
+  // The worker's source is part of the page, because a page opened from disk cannot load a worker by URL.
+  const page = htmlDocument({
+    kind: "playground",
+    title: "Redlock playground",
+    script: webAsset("playground.js"),
+    style: webAsset("playground.css"),
+    data: webAsset("playground-worker.js"),
+    fallback: ["The playground needs a current browser with JavaScript enabled."],
+  });
+  if (out !== undefined) {
+    context.out.write(
+      `Playground: ${writeSite(out, page)}\nOpen it in a browser, or upload it to a static host.\n`,
+    );
+    return;
+  }
+  const server = createServer(servePage(page));
+  const bound = await listen(server, port === undefined ? DEFAULT_PORTS : [port]);
+  const stopListening = context.onInterrupt(() => server.close().closeAllConnections());
+  context.out.write(`Playground: http://${HOST}:${bound}/\nPress Ctrl-C to stop.\n`);
+  await once(server, "close");
+  stopListening();
+}
+
+/** Replaces an earlier playground, but no other page. Returns the path of the file. */
+function writeSite(folder: string, page: string): string {
+  const file = join(folder, "index.html");
+  attempt(folder, () => makeFolder(folder));
+  if (!isReplaceable(file, "playground")) {
+    throw new UsageError(
+      `${file} exists and is not a playground. Remove it, or name another folder with --out.`,
+    );
+  }
+  attempt(file, () => writeFileSync(file, page));
+  return file;
+}
+
+function servePage(page: string): RequestListener {
+  return ({ method, url = "/" }, response) => {
+    if (method !== "GET" && method !== "HEAD") response.writeHead(405, { allow: "GET, HEAD" }).end();
+    else if (/^\/(index\.html)?(\?|$)/.test(url)) {
+      response
+        .writeHead(200, { "content-type": "text/html; charset=utf-8", "cache-control": "no-cache" })
+        .end(page);
+    } else
+      response.writeHead(404, { "content-type": "text/plain" }).end("Not found. The playground is at /.\n");
+  };
+}
+
+/** Binds the first free port and returns it. */
+async function listen(server: Server, ports: readonly number[]): Promise<number> {
+  let failure = "";
+  for (const port of ports) {
+    try {
+      await once(server.listen(port, HOST), "listening");
+      return port;
+    } catch (cause) {
+      failure = `${HOST}:${port}: ${reasonOf(cause).replace("EADDRINUSE", "the port is in use")}`;
+    }
+  }
+  throw new InfrastructureError(`The playground cannot listen on ${failure}. Choose another with --port.`);
+}

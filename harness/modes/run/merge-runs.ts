@@ -1,0 +1,89 @@
+/** `redlock-lab merge` for the shards of `run`. */
+import { cpSync, existsSync } from "node:fs";
+import { join } from "node:path";
+import { attempt } from "../../report/results/run-files.ts";
+import { UsageError } from "../../model/errors.ts";
+import { exitCodeFor } from "../../report/exit-code.ts";
+import type { LabReport, RunResult } from "../../verdict/run-result.ts";
+import { plainText } from "../../report/text.ts";
+import { checkThresholds } from "../../report/threshold.ts";
+import { assertAllShards, type Shard, shardFrom, WHOLE } from "../../runner/lab-request.ts";
+import type { CliContext, Invocation } from "../context.ts";
+import { printRuns } from "../../report/results/publish.ts";
+import { openSearchFolder } from "../../report/results/results-folder.ts";
+import { readStoredIndex } from "../../report/results/stored-results.ts";
+
+interface RunShard {
+  readonly source: string;
+  readonly shard: Shard;
+  /** The arguments that select the runs. */
+  readonly selection: string;
+  readonly index: ReturnType<typeof readStoredIndex>;
+}
+
+/** The options that may differ between the machines of one split. */
+const MACHINE_OPTIONS =
+  / (?:--(?:shard|out|junit|concurrency|port-base)[ =](?:'[^']*'|\S)+|--(?:json|ascii|verbose|quiet)|-[vq]+)(?= |$)/g;
+
+export function mergeRuns(
+  folders: readonly string[],
+  { options, command }: Invocation<{ readonly out?: string; readonly json?: true }>,
+  context: CliContext,
+): number {
+  const shards = folders.map(readShard).sort((left, right) => left.shard.number - right.shard.number);
+  const other = shards.find(({ selection }) => selection !== shards[0]?.selection);
+  if (other !== undefined) {
+    throw new UsageError(
+      `${other.source} is from \`${other.selection}\`, but ${shards[0]?.source} is from \`${shards[0]?.selection}\`; run every shard with the same arguments.`,
+    );
+  }
+  assertAllShards(shards);
+  const merged = mergedReport(shards, command);
+  const folder = openSearchFolder(options.out, context);
+  for (const { source, index } of shards) {
+    for (const { folder: name } of index.runs) {
+      const [from, to] = [join(source, name), join(folder.path, name)];
+      if (existsSync(from)) attempt(to, () => cpSync(from, to, { recursive: true }));
+    }
+  }
+  folder.writeReport(merged);
+  const report = { ...merged, exitCode: folder.settle(merged.exitCode, context.err) };
+  const footer = `Results: ${plainText(folder.path)}\n${folder.pageLine()}`;
+  printRuns(report, { ...options, quiet: true, footer }, context);
+  return report.exitCode;
+}
+
+function readShard(source: string): RunShard {
+  const index = readStoredIndex(source);
+  if (!/^redlock-lab run(?: |$)/.test(index.command))
+    throw new UsageError(
+      `${source} is the result of \`${index.command}\`; name the shards of \`run --shard i/n\`.`,
+    );
+  const notice = index.runs.find((run) => run.notice !== undefined)?.notice;
+  if (notice !== undefined) throw new UsageError(`${source} is incomplete; copy its whole folder. ${notice}`);
+  const shard = [...index.command.matchAll(/ --shard[ =](\S+)/g)].at(-1)?.[1];
+  const selection = index.command.replaceAll(MACHINE_OPTIONS, "");
+  return { source, index, selection, shard: shard === undefined ? WHOLE : shardFrom(shard) };
+}
+
+/** Restores the order of the runs, and measures the limits over all of them. */
+function mergedReport(shards: readonly RunShard[], command: string): LabReport {
+  const indexes = shards.map(({ index }) => index);
+  const runs = indexes
+    .flatMap((index) => index.runs.map(({ folder, ...run }, place) => ({ run, place })))
+    .sort((left, right) => left.place - right.place)
+    .map(({ run }): RunResult => run);
+  const thresholds = checkThresholds(indexes[0]?.thresholds ?? [], runs);
+  const interrupted = indexes.some((index) => index.interrupted);
+  return {
+    version: 1,
+    command,
+    startedAt: indexes.map(({ startedAt }) => startedAt).sort()[0] ?? "",
+    // Shards run in parallel.
+    durationMs: Math.max(...indexes.map(({ durationMs }) => durationMs)),
+    exitCode: exitCodeFor(runs, { interrupted, thresholds }),
+    interrupted,
+    runs,
+    thresholds,
+  };
+}

@@ -1,0 +1,122 @@
+/** `redlock-lab replay`: runs a recorded schedule on any backend. */
+import { dirname, join } from "node:path";
+import type { BackendName } from "../../execution/backends/backend.ts";
+import { adapterClientOf, isForeignLock } from "../../model/locks/libraries.ts";
+import { assertLockIsThere } from "../../execution/clients/module/load-lock.ts";
+import { type Adapter, probeAdapter } from "../../execution/adapter.ts";
+import { UsageError } from "../../model/errors.ts";
+import type { Scenario } from "../../model/plan/scenario.ts";
+import { systemField } from "../../model/system-name.ts";
+import { runFolder, type RunResult } from "../../verdict/run-result.ts";
+import { replayOf } from "../../runner/replay-command.ts";
+import { isSimulated } from "../../execution/systems/registry.ts";
+import { checkExec, type ExecFlag, replayArguments } from "../../cli/options/backend-options.ts";
+import type { ReplayOptions } from "../../cli/options/shared-options.ts";
+import type { CliContext, Invocation } from "../context.ts";
+import { isSamePlace } from "../../report/results/read-file.ts";
+import { readRecordedRun, type RecordedRun } from "../../report/results/recorded-run.ts";
+import { searchNearby } from "./replay-nearby.ts";
+import { runAndReport } from "./run.ts";
+import { searchAgainLine } from "./search-again.ts";
+
+export async function replayCommand(
+  file: string,
+  { options: given, command }: Invocation<ReplayOptions>,
+  context: CliContext,
+): Promise<number> {
+  const recorded = readRecordedRun(file);
+  if (recorded.plan.strategy === "service") {
+    throw new UsageError(
+      `${file} is a chaos run, which needs your service. Run the "replay" command in its result.json.`,
+    );
+  }
+  keepRecorded(recorded, given.out);
+  const options = { ...given, backend: given.backend ?? backendFor(recorded) };
+  const adapter = await adapterFor(recorded, options);
+  if (adapter === undefined) assertLockIsThere(recorded.plan.strategy);
+  const nearby =
+    options.backend === "simulated" && adapter === undefined
+      ? await searchNearby(recorded, {
+          backend: await context.lab.createBackend("simulated", {}),
+          labVersion: context.version,
+        })
+      : undefined;
+  const plan = nearby?.plan ?? recorded.plan;
+  const request = {
+    scenarios: [scenarioOf({ ...recorded, plan })],
+    named: true,
+    variants: [],
+    overrides: {},
+    repeat: options.repeat,
+    concurrency: options.concurrency,
+    seed: plan.seed,
+    failOn: recorded.failOn,
+  };
+  const finish = (run: RunResult): RunResult => ({
+    ...(nearby === undefined
+      ? compared(run, recorded, context.version)
+      : { ...run, notes: [nearby.note, ...(run.notes ?? [])] }),
+    replay: replayOf(file, [run.backend, ...replayArguments(options)]),
+  });
+  const adviseAfterPass = (): string | undefined => searchAgainLine(recorded, options);
+  return await runAndReport({ request, options, command, finish, adapter, adviseAfterPass }, context);
+}
+
+async function adapterFor(
+  { plan: { strategy } }: RecordedRun,
+  options: ExecFlag & { readonly backend: BackendName },
+): Promise<Adapter | undefined> {
+  if (options.exec !== undefined && adapterClientOf(strategy) === undefined) {
+    throw new UsageError(`The schedule is for ${strategy}. Omit --exec, or change its "strategy" to "exec".`);
+  }
+  checkExec(options);
+  return await probeAdapter(options.exec);
+}
+
+/**
+ * A foreign lock that ran on real servers replays on this machine, since the original external servers may be
+ * unreachable.
+ */
+function backendFor({ plan, backend }: RecordedRun): BackendName {
+  const isRealForeignRun = isForeignLock(plan.strategy) && backend !== "simulated";
+  if (isSimulated(plan.strategy) && !isRealForeignRun) return "simulated";
+  return backend === "docker" ? "docker" : "local";
+}
+
+/** Refuses to overwrite the run that is being replayed. */
+function keepRecorded({ file, plan }: RecordedRun, out: string | undefined): void {
+  if (out === undefined) return;
+  const written = join(out, runFolder({ ...plan, repetition: 1 }));
+  if (isSamePlace(written, dirname(file))) {
+    throw new UsageError(`${written} is the run being replayed; name another folder with --out.`);
+  }
+}
+
+/** Wraps the recorded plan as a scenario with one variant. */
+function scenarioOf({ plan, expect, title, summary }: RecordedRun): Scenario {
+  const { version: _version, seed: _seed, nodes: _nodes, ...rest } = plan;
+  const { scenario, variant, system, strategy, settings, ...timeline } = rest;
+  return {
+    id: scenario,
+    title: title ?? "Recorded schedule",
+    summary: summary ?? "Replayed from a file.",
+    ...systemField(system),
+    settings,
+    story: () => timeline,
+    variants: [{ name: variant, summary: summary ?? "Replayed from a file.", strategy, expect }],
+  };
+}
+
+/** On a deterministic backend, the same plan and lab version must produce the same history. */
+function compared(run: RunResult, { recorded, plan }: RecordedRun, labVersion: string): RunResult {
+  // The user may have fixed the lock since.
+  if (isForeignLock(plan.strategy)) return run;
+  const isComparable = run.digest !== undefined && run.repetition === 1 && recorded !== undefined;
+  if (!isComparable || run.digest === recorded.digest) return run;
+  if (recorded.labVersion !== labVersion) {
+    const note = `Version ${recorded.labVersion} recorded another history, so a race may now go the other way. \`check\` reads the recorded one.`;
+    return { ...run, notes: [note, ...(run.notes ?? [])] };
+  }
+  const reason = `The history digest is ${run.digest}; it was ${recorded.digest} when it was recorded.`;
+  return { ...run, outcome: "non-deterministic", reason };
+}

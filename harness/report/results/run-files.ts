@@ -1,0 +1,66 @@
+/** Writes the files of one run. */
+import { existsSync, mkdirSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { dirname, join, resolve } from "node:path";
+import { UsageError } from "../../model/errors.ts";
+import { formatHistory } from "../../model/history/jsonl.ts";
+import { runJson } from "./json.ts";
+import { attemptFile, type EarlierAttempt, RUN_FILES, type RunResult } from "../../verdict/run-result.ts";
+import { reasonOf } from "./file-errors.ts";
+
+// The files of one run: its result, its history and its schedule, in a folder of their own.
+
+/** @throws UsageError */
+export function writeRunFiles(folder: string, run: RunResult, labVersion: string): void {
+  attempt(folder, () => {
+    makeFolder(folder);
+    // Stale files of an earlier run would be mistaken for this run's.
+    const attempts = readdirSync(folder).filter((name) => name === attemptFile(Number(/\d+/.exec(name))));
+    for (const name of [...Object.values(RUN_FILES), ...attempts])
+      rmSync(join(folder, name), { force: true });
+    writeAttempts(folder, run.earlierAttempts ?? []);
+    writeFileSync(join(folder, RUN_FILES.result), runJson(run, { labVersion }));
+    if (run.header !== undefined) {
+      const history = { header: run.header, events: run.events };
+      writeFileSync(join(folder, RUN_FILES.history), formatHistory(history));
+    }
+    if (run.plan !== undefined) {
+      writeFileSync(join(folder, RUN_FILES.schedule), `${JSON.stringify(run.plan, undefined, 2)}\n`);
+    }
+  });
+}
+
+/** Writes the histories of the attempts that were repeated. @throws UsageError */
+export function writeAttempts(folder: string, earlier: readonly EarlierAttempt[]): void {
+  for (const [index, { history }] of earlier.entries()) {
+    if (history === undefined) continue;
+    attempt(folder, () => {
+      makeFolder(folder);
+      writeFileSync(join(folder, attemptFile(index + 1)), formatHistory(history));
+    });
+  }
+}
+
+/**
+ * Creates a folder level by level, because recursive mkdir loops forever in places such as /proc.
+ * @returns the first folder created, if any.
+ */
+export function makeFolder(path: string): string | undefined {
+  const missing: string[] = [];
+  // On Windows the root, a drive, may be missing too.
+  for (let folder = resolve(path); !existsSync(folder) && !missing.includes(folder); folder = dirname(folder))
+    missing.push(folder);
+  for (const folder of missing.toReversed()) mkdirSync(folder);
+  // If it is a file, mkdir reports that.
+  if (missing.length === 0) mkdirSync(path, { recursive: true });
+  return missing.at(-1);
+}
+
+/** @throws UsageError */
+export function attempt<Result>(path: string, write: () => Result): Result {
+  if (path === "") throw new UsageError("An empty path cannot be written; name a folder or a file.");
+  try {
+    return write();
+  } catch (cause) {
+    throw new UsageError(`${path} cannot be written: ${reasonOf(cause)}.`, { cause });
+  }
+}

@@ -1,0 +1,26 @@
+import { expect, test } from "vitest";
+import { checkerResults, invalid, runResult, s14Result } from "../../verdict/run-result.fixture.ts";
+import type { RunResult } from "../../verdict/run-result.ts";
+import { diagnoseRun } from "../../verdict/findings.ts";
+import { terminalReport } from "./terminal-report.ts";
+import { PLAIN_PALETTE } from "../text.ts";
+
+const report = (run: RunResult, omitsCauses = false): string =>
+  terminalReport([run], { width: 200, ascii: false, palette: PLAIN_PALETTE, omitsCauses });
+
+test("a scenario's description is labelled, so that it does not read as a finding", () => {
+  const title = "Release deletes without comparing";
+
+  expect(report(runResult({ title }))).toContain(`\nScenario: ${title}.`);
+  expect(report(runResult({ title: "Stored history", plan: undefined }))).toContain("\nStored history.");
+});
+
+test("an explanation is left out only if a printed cause says the same", () => {
+  const cause = diagnoseRun(s14Result())[0]?.cause ?? "no cause";
+  const run = { ...s14Result(), checkers: checkerResults({ hygiene: invalid(cause) }) };
+
+  expect(report(run)).toContain(`: ${cause}.\n`);
+  expect(report(run)).not.toContain("=> ");
+  expect(report(run, true)).toContain(`=> ${cause}.`);
+  expect(report(s14Result())).toContain("=> ");
+});

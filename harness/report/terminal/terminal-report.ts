@@ -1,0 +1,294 @@
+/** The terminal report: timelines for a few scenarios, a table for several, an overview for many. */
+import type { ArticleCase } from "../../../scenarios/kleppmann.ts";
+import { isForeignLock } from "../../model/locks/libraries.ts";
+import { DEFAULT_STRATEGY } from "../../model/plan/resolve-plan.ts";
+import { type ShopTotals, shopTotals } from "../../model/workload/shop.ts";
+import { causeReport } from "./cause-report.ts";
+import { diagnosisLines, explainRun } from "../explain.ts";
+import { wrapProse } from "../finding-text.ts";
+import { evidenceKinds } from "../../verdict/violations.ts";
+import {
+  checkerGlossary,
+  headlineOf,
+  isDemonstration,
+  isFailed,
+  notableVerdicts,
+  summariseVariants,
+  VARIANT_HEADINGS,
+  variantRow,
+  type VariantSummary,
+} from "../headline.ts";
+import type { RunResult } from "../../verdict/run-result.ts";
+import { NOT_CHECKED } from "../../verdict/stall-notes.ts";
+import { isServiceRun, serviceReport } from "./service-report.ts";
+import { textTable } from "../table.ts";
+import { countText, type Paint, type Palette, paragraphs, plainText, truncate, wrapLines } from "../text.ts";
+import { type TimelineOptions, timelineText } from "../timeline/timeline.ts";
+
+export interface ReportLayout extends Required<TimelineOptions> {
+  /** Describe every variant and every failed run. Overrides `quiet`. */
+  readonly verbose?: boolean;
+  /** Print only the failures. */
+  readonly quiet?: boolean;
+  /** The caller prints the likely causes and fixes. */
+  readonly omitsCauses?: boolean;
+  /** Present the runs as these cases. */
+  readonly cases?: readonly ArticleCase[];
+}
+
+type Lines = readonly string[];
+type Variants = readonly VariantSummary[];
+
+const DETAILED_SCENARIOS_MAX = 2;
+const TABLE_SCENARIOS_MAX = 12;
+const DETAILED_FAILURES_MAX = 3;
+const PASSES_SHOWN_MAX = 6;
+const OVERVIEW_ROWS_MAX = 30;
+const SAFE_COLUMN_WIDTH = 27;
+
+export function terminalReport(runs: readonly RunResult[], layout: ReportLayout): string {
+  const { verbose = false, cases = [], width, palette } = layout;
+  const quiet = layout.quiet === true && !verbose;
+  const variants = summariseVariants(runs);
+  const failed = variants.filter(({ run }) => isFailed(run));
+  const scenarioCount = new Set(runs.map(({ scenario }) => scenario)).size;
+  const isDetailed = verbose || (!quiet && scenarioCount <= DETAILED_SCENARIOS_MAX);
+  const isOwnLock = runs.some(({ plan }) => plan !== undefined && isForeignLock(plan.strategy));
+  if (runs.some(isServiceRun) && !verbose)
+    return paragraphs([
+      ...runs.flatMap((run) => serviceReport(run, { ...layout, omitsPass: runs.length === 1 })),
+      noteLines(runs, width),
+    ]);
+  if (isOwnLock && !verbose && cases.length === 0) return groupedReport(runs, layout);
+  const hasTable = verbose || (!quiet && cases.length === 0 && scenarioCount <= TABLE_SCENARIOS_MAX);
+  const detailed = [
+    ...(isDetailed ? variants.map(({ run }) => run).filter((run) => !isFailed(run)) : []),
+    ...(isDetailed ? runs.filter(isFailed) : failed.map(({ run }) => run)).slice(
+      0,
+      verbose ? Infinity : DETAILED_FAILURES_MAX,
+    ),
+  ];
+  const glossary = checkerGlossary(
+    detailed.filter((run) => listsCheckers(run, layout)).flatMap(checkersToExplain),
+  );
+  return paragraphs([
+    ...(quiet || hasTable || cases.length > 0 ? [] : overview(variants, layout)),
+    ...detailed.map((run) => runDetail(run, layout)),
+    glossary.length === 0 ? [] : ["What the checkers require:", ...textTable(glossary, { width, indent: 2 })],
+    noteLines(runs, width),
+    variantTable(hasTable ? variants : failed, layout),
+    ...(quiet ? [] : caseStudies(variants, layout)),
+    [
+      ...skipLines(runs, width),
+      ...(quiet || !runs.some(isCoreOnly) ? [] : [palette.faint(CORE_ONLY)]),
+      ...(isDetailed || quiet ? [] : [palette.faint(MORE_DETAIL)]),
+    ],
+  ]);
+}
+
+const MORE_DETAIL = "For timelines and reasons, run one scenario or add --verbose.";
+
+function groupedReport(runs: readonly RunResult[], layout: ReportLayout): string {
+  const { width, palette } = layout;
+  const variants = summariseVariants(runs);
+  const passed = variants.length > PASSES_SHOWN_MAX ? [] : variants.filter(({ run }) => !isFailed(run));
+  return paragraphs([
+    passed.flatMap((variant) => {
+      const { run, headline } = variant;
+      const reason = run.outcome === "skipped" ? ` ${run.reason}` : "";
+      return wrapLines(`${run.scenario} ${run.variant}: ${headline.text}.${reason}`, width).map(
+        paintOf(variant, palette),
+      );
+    }),
+    ...causeReport(runs, layout),
+    [
+      ...noteLines(runs, width),
+      ...skipLines(runs, width),
+      palette.faint("For timelines and checkers, add --verbose."),
+    ],
+  ]);
+}
+
+function noteLines(runs: readonly RunResult[], width: number): Lines {
+  const notes = [...new Set(runs.flatMap((run) => run.notes ?? []))];
+  const unchecked = notes.filter((note) => note.startsWith(NOT_CHECKED));
+  const itemLines = (note: string): Lines =>
+    wrapLines(note.slice(NOT_CHECKED.length), width - 2).map((line, at) => `${at === 0 ? "-" : " "} ${line}`);
+  return [
+    ...notes
+      .filter((note) => !unchecked.includes(note))
+      .flatMap((note) => wrapLines(plainText(`Note: ${note}`), width)),
+    ...(unchecked.length === 0 ? [] : [NOT_CHECKED, ...unchecked.flatMap(itemLines)]),
+  ];
+}
+
+const CORE_ONLY = "This ran our algorithm alone; --strategy coordinator runs the whole library.";
+
+const isCoreOnly = ({ backend, plan }: RunResult): boolean =>
+  backend === "simulated" && plan?.strategy === DEFAULT_STRATEGY;
+
+function skipLines(runs: readonly RunResult[], width: number): Lines {
+  if (!runs.some(({ outcome }) => outcome === "skipped")) return [];
+  return wrapLines(
+    "A skipped run does not fit this lock, this backend or these settings. summary.md gives each reason.",
+    width,
+  );
+}
+
+function paintOf({ run, headline }: Pick<VariantSummary, "run" | "headline">, palette: Palette): Paint {
+  if (isFailed(run)) return palette.bad;
+  if (headline.status === "unknown") return palette.faint;
+  return headline.status === "broken" ? palette.notable : palette.good;
+}
+
+/** For a checked log, the checkers are the only statement of what was tested. */
+const listsCheckers = ({ plan }: RunResult, { verbose }: ReportLayout): boolean =>
+  verbose === true || plan === undefined;
+
+function runDetail(run: RunResult, layout: ReportLayout): Lines {
+  const { palette, width } = layout;
+  const headline = headlineOf(run);
+  const explanation = explainRun(run);
+  const timeline = explanation !== undefined || isFailed(run) ? timelineText(run, layout) : "";
+  const causes = layout.omitsCauses === true ? [] : diagnosisLines(run);
+  const isNews = explanation !== undefined && !causes.some((line) => line.endsWith(`: ${explanation}.`));
+  const verdicts = notableVerdicts(run).map((words) => words.join(" "));
+  const kinds = evidenceKinds(run);
+  return [
+    ...wrapLines(
+      `${run.scenario} ${run.variant}${isDemonstration(run) ? ", as expected" : ""}: ${headline.text}`,
+      width,
+    ).map(paintOf({ run, headline }, palette)),
+    ...wrapLines(`${run.plan === undefined ? "" : "Scenario: "}${run.title}. ${run.summary}`, width),
+    // The command is never wrapped, so that it can be pasted.
+    ...(isFailed(run) ? [palette.strong(plainText(run.replay))] : []),
+    ...(run.outcome === "matched" ? [] : wrapLines(`${run.outcome}: ${run.reason}`, width)),
+    ...(timeline === "" ? [] : ["", timeline, ""]),
+    ...(isNews ? wrapLines(`=> ${explanation}.`, width).map(palette.strong) : []),
+    ...[...causes, ...shopDamage(run)].flatMap((line) => wrapProse(line, width)),
+    ...(verdicts.length === 0 || !listsCheckers(run, layout)
+      ? []
+      : wrapLines(`Checkers: ${verdicts.join(", ")}.`, width)),
+    ...(kinds.length === 0 || !listsCheckers(run, layout)
+      ? []
+      : wrapLines(`Evidence: ${kinds.join(", ")}.`, width)),
+    ...(run.digest === undefined ? [] : [palette.faint(`History digest: ${run.digest}`)]),
+  ];
+}
+
+/** The damage to both copies of the shop's tables. A client without tokens has no fenced copy. */
+function shopDamage({ plan, events }: RunResult): Lines {
+  if (plan?.workload !== "shop") return [];
+  if (!events.some((event) => event.kind === "read-judged" && event.fencingToken !== undefined)) return [];
+  const { unfenced, fenced } = shopTotals(events);
+  const text = ({ stock, jobs }: ShopTotals): string =>
+    [
+      countText(stock?.lostUpdates ?? 0, "lost update"),
+      countText(stock?.oversold ?? 0, "oversold item"),
+      countText(jobs?.duplicates ?? 0, "duplicate job"),
+    ].join(", ");
+  return [
+    ...(plan.settings.fencing
+      ? []
+      : ["The result, timeline and checkers describe the unfenced copy of the data."]),
+    `Damage without fencing: ${text(unfenced)}.`,
+    `Damage with fencing: ${text(fenced)}.`,
+  ];
+}
+
+function variantTable(variants: Variants, { width, palette }: ReportLayout): Lines {
+  if (variants.length === 0) return [];
+  const paints = [palette.faint, ...variants.map((variant) => paintOf(variant, palette))];
+  return textTable([VARIANT_HEADINGS, ...variants.map(variantRow)], { width, paints });
+}
+
+function overview(variants: Variants, layout: ReportLayout): readonly Lines[] {
+  const matched = variants.filter(({ run }) => run.outcome === "matched");
+  const regular = matched.filter(({ run }) => run.plan?.strategy.startsWith("mutant:") !== true);
+  const count = (among: Variants, status: string): number =>
+    among.filter(({ headline }) => headline.status === status).length;
+  const totals = [
+    [count(matched, "held"), "kept mutual exclusion"],
+    [count(matched, "contained"), "had overlapping clients, but no stale write was accepted"],
+    [count(regular, "broken"), "broke as expected (see above)"],
+    [
+      count(matched, "broken") - count(regular, "broken"),
+      "caught a mutant (the client with one rule deliberately broken)",
+    ],
+  ].filter(([number]) => number !== 0);
+  return [
+    expectedFailures(regular, layout),
+    totals.length === 0
+      ? []
+      : [
+          "Variants that:",
+          ...textTable(
+            totals.map((row) => row.map(String)),
+            { width: layout.width, indent: 2, right: [0] },
+          ),
+        ],
+  ];
+}
+
+/** One row for each scenario that broke, grouped by result, with the variants that stayed safe. */
+function expectedFailures(variants: Variants, { width, palette }: ReportLayout): Lines {
+  const broken = variants
+    .filter(({ headline }) => headline.status === "broken")
+    .filter(({ run }, at, all) => all[at - 1]?.run.scenario !== run.scenario);
+  if (broken.length === 0) return [];
+  const shown = broken.slice(0, OVERVIEW_ROWS_MAX);
+  const [head = "", ...rows] = textTable(
+    [
+      ["Broke as expected", "Prevented in variant"],
+      ...shown.map(({ run }) => [
+        truncate(`${run.scenario} ${run.title}`, width - SAFE_COLUMN_WIDTH - 4),
+        safeVariantsText(variants.filter((other) => other.run.scenario === run.scenario)),
+      ]),
+    ],
+    { indent: 2 },
+  );
+  return [
+    palette.strong(head),
+    ...[...new Set(shown.map(({ headline }) => headline.text))].flatMap((text) => [
+      palette.notable(`${text}:`),
+      ...rows.filter((_, at) => shown[at]?.headline.text === text),
+    ]),
+    ...(broken.length > shown.length ? [`  and ${broken.length - shown.length} more`] : []),
+  ];
+}
+
+function safeVariantsText(variants: Variants): string {
+  const names = variants
+    .filter(({ headline: { status } }) => status === "held" || status === "contained")
+    .map(({ run }) => run.variant);
+  const texts = names.map(
+    (_, at) =>
+      names.slice(0, at + 1).join(", ") + (at + 1 < names.length ? ` +${names.length - at - 1}` : ""),
+  );
+  return texts.findLast(({ length }) => length <= SAFE_COLUMN_WIDTH) ?? texts[0] ?? "(none in this run)";
+}
+
+function caseStudies(variants: Variants, { cases = [], width, palette }: ReportLayout): readonly Lines[] {
+  return cases.map(({ claim, scenario, failingVariant, mitigatedVariant, mitigation }, index) => {
+    const result = (name: string): Lines => {
+      const found = variants.find(({ run }) => run.scenario === scenario && run.variant === name);
+      const text = found?.run.outcome === "skipped" ? `Skipped. ${found.run.reason}` : found?.headline.text;
+      const paint = found === undefined ? palette.faint : paintOf(found, palette);
+      return textTable([[`${scenario} ${name}:`, text ?? "Not run"]], { width, indent: 3, paints: [paint] });
+    };
+    return [
+      ...wrapLines(`${index + 1}. ${claim}`, width).map(palette.strong),
+      ...result(failingVariant),
+      ...textTable([[mitigation]], { width, indent: 3 }),
+      ...result(mitigatedVariant),
+    ];
+  });
+}
+
+/** Enter and leave lines answer few checkers, so those are explained instead of all the others. */
+function checkersToExplain(run: RunResult): readonly string[] {
+  if (run.header?.evidence !== "sections") return notableVerdicts(run).map(([checker]) => checker);
+  return run.checkers
+    .filter(({ verdict }) => verdict.kind !== "not-applicable")
+    .map(({ checker }) => checker);
+}

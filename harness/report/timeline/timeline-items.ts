@@ -1,0 +1,134 @@
+/** The spans of workers and nodes, shared by the terminal and HTML timelines. */
+import { hasCalls } from "../../model/history/history.ts";
+import { QUARANTINE_KEY } from "../../../src/internal.ts";
+import { acquiresOf } from "../../evidence/leases/calls.ts";
+import { isGuardKey } from "../../evidence/keys/guard-silences.ts";
+import type { HoldEnding } from "../../evidence/leases/holds.ts";
+import type { LifeEnd } from "../../evidence/keys/key-life.ts";
+import { keyLives } from "../../evidence/keys/key-lives.ts";
+import { sendersOf } from "../../evidence/keys/natural-expiry.ts";
+import type { SpanMs } from "../../evidence/moment.ts";
+import type { RunSpans } from "./run-spans.ts";
+
+type BarKind =
+  | "violation"
+  | "fault"
+  | "acquire"
+  | "lease"
+  | "section"
+  | "paused"
+  | "key"
+  | "down"
+  | "quarantine";
+type MarkKind =
+  | "command"
+  | "strike"
+  | "failed"
+  | "granted"
+  | "refused"
+  | "unknown"
+  | "accepted"
+  | "rejected"
+  | "stale";
+export type ItemKind = BarKind | MarkKind;
+
+export interface Item extends SpanMs {
+  readonly kind: ItemKind;
+  /** Drawn if there is room. */
+  readonly label?: string;
+  readonly detail: string;
+  /** The worker whose colour it takes. */
+  readonly worker?: string | undefined;
+  readonly resource?: string;
+}
+
+type Add = (lane: string, item: Item) => void;
+
+export const at = (atMs: number): SpanMs => ({ fromMs: atMs, toMs: atMs });
+
+const LEASE_ENDS: Readonly<Record<HoldEnding, string>> = {
+  released: "it released the lock",
+  expired: "the lease expired",
+  lost: "it learned that the lock was lost",
+  killed: "it was killed",
+  open: "the run ended",
+};
+
+export const tokenText = ({ fencingToken }: { readonly fencingToken?: string | undefined }): string =>
+  fencingToken === undefined ? "" : `, token ${fencingToken}`;
+
+/** Adds each worker's acquires, pauses and death, then its leases and critical sections. */
+export function addWorkers(spans: RunSpans, add: Add): void {
+  const { history, pauses, deaths } = spans;
+  const acquires = hasCalls(history.header) ? acquiresOf(history) : [];
+  for (const { worker, invoked, returned, resource } of acquires) {
+    const toMs = returned?.moment.atMs ?? deaths.get(worker) ?? Infinity;
+    const detail = `${worker} asked for ${resource}: ${returned === undefined ? "no result" : (returned.code ?? "granted")}`;
+    add(worker, { kind: "acquire", fromMs: invoked.atMs, toMs, worker, resource, detail });
+  }
+  for (const { worker, fromMs, toMs } of pauses) {
+    add(worker, { kind: "paused", fromMs, toMs, label: "paused", detail: `${worker} was paused` });
+  }
+  for (const [worker, fromMs] of deaths) {
+    add(worker, { kind: "strike", ...at(fromMs), label: "killed", detail: `${worker} was killed` });
+  }
+  addHolds(spans, add);
+}
+
+function addHolds({ history, holds }: RunSpans, add: Add): void {
+  const isOneResource = holds.every(({ resource }) => resource === holds[0]?.resource);
+  for (const hold of holds) {
+    const { worker, resource } = hold;
+    for (const { from, to } of hasCalls(history.header) ? hold.declared : []) {
+      const label = `${isOneResource ? "lease" : resource}${tokenText(hold)}`;
+      const detail = `${worker} believed it held ${resource} (${hold.id}${tokenText(hold)}) until ${LEASE_ENDS[hold.ending]}`;
+      add(worker, { kind: "lease", fromMs: from.atMs, toMs: to.atMs, worker, resource, label, detail });
+    }
+    for (const { from, to } of hold.actual) {
+      const detail = `${worker} worked on ${resource} (${hold.id})`;
+      add(worker, {
+        kind: "section",
+        fromMs: from.atMs,
+        toMs: to.atMs,
+        worker,
+        resource,
+        label: isOneResource ? "working" : resource,
+        detail,
+      });
+    }
+  }
+}
+
+const KEY_ENDS: Readonly<Record<LifeEnd["kind"], string>> = {
+  expired: "it expired",
+  "expired-by-jump": "a clock jump expired it early",
+  "expired-by-rate": "a fast clock expired it early",
+  "node-down": "the node went down",
+  deleted: "it was deleted",
+  flushed: "the node was flushed",
+  evicted: "it was evicted",
+  overwritten: "it was overwritten",
+  unknown: "a command changed it in an unknown way",
+  "still-there": "the run ended",
+};
+
+/** Adds each node's keys and quarantines, then its outages. */
+export function addNodes({ history, owners, outages }: RunSpans, add: Add): void {
+  for (const key of keyLives(history)) {
+    const { node, resource, value, fromMs, toMs, end } = key;
+    if (!isGuardKey(resource)) {
+      const worker = owners.has(value) ? (sendersOf(history, key)[0] ?? owners.get(value)) : undefined;
+      const whose = worker === undefined ? "a key with no known holder" : `${worker}'s key`;
+      const detail = `Node ${node} stored ${whose} for ${resource} until ${KEY_ENDS[end.kind]}`;
+      const label = worker ?? (hasCalls(history.header) ? "no known holder" : resource);
+      add(node, { kind: "key", fromMs, toMs, worker, resource, label, detail });
+    } else if (resource === QUARANTINE_KEY) {
+      const detail = `The restart guard kept ${node} from voting`;
+      add(node, { kind: "quarantine", fromMs, toMs, label: "quarantined", detail });
+    }
+  }
+  for (const { node, kind, fromMs, toMs } of outages) {
+    const label = kind.replace("-", " ");
+    add(node, { kind: "down", fromMs, toMs, label, detail: `Node ${node} did not answer: ${label}` });
+  }
+}

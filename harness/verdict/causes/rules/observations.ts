@@ -1,0 +1,154 @@
+/**
+ * What a rule of the table saw, and the rules for locks that get stuck. One cause can have several remedies, so these
+ * functions read the commands and replies, and return the observation with only the fix that the lock lacks.
+ */
+import { touches } from "../../../evidence/reachability.ts";
+import { livesOf } from "../../../evidence/keys/key-lives.ts";
+import { writesOf } from "../../../evidence/keys/natural-expiry.ts";
+import { callerOf, callsOf } from "../../../evidence/leases/calls.ts";
+import { type Hold, holdsWithValue } from "../../../evidence/leases/holds.ts";
+import { delaysFor } from "../../../evidence/outages.ts";
+import { refusersOf, roundOf, roundsIn, roundsOf, sentAtMs } from "../../../evidence/rounds.ts";
+import type { Answered } from "../../../model/history/event.ts";
+import type { History } from "../../../model/history/history.ts";
+import type { KnownRun } from "../claims.ts";
+import * as facts from "../facts.ts";
+import type { Facts } from "../facts.ts";
+import { purposeOf } from "../purpose.ts";
+
+export interface Observed {
+  /** A sentence without its full stop. */
+  readonly cause: string;
+  readonly seqs: readonly number[];
+  /** Replaces the row's fix. It is empty if the record shows no remedy. */
+  readonly fix?: string;
+}
+
+/** The record shows no remedy. */
+export const NO_FIX = "";
+
+// Owner values.
+
+/** Two callers of one process held the lock together. The second may have stored nothing, as on a local re-entry. */
+export function sharedOwner(
+  { holds: [first, second], seqs }: facts.Sharing,
+  { history }: KnownRun,
+): Observed {
+  const hasStored = ({ call }: Hold): boolean =>
+    roundsOf(history).some(({ calls, writes }) => writes.length > 0 && calls?.some(({ id }) => id === call));
+  const isRecorded = roundsOf(history)[0]?.commands[0].calls !== undefined;
+  const guest = isRecorded ? [second, first].find((hold) => !hasStored(hold)) : undefined;
+  if (guest === undefined) {
+    const cause = `two callers in ${first.worker}'s process use the same owner value, ${JSON.stringify(first.value)}`;
+    return { cause, seqs };
+  }
+  return {
+    cause: `${callerOf(guest.id)}'s acquire succeeded without storing a key of its own. It relied on the key of another caller in its process`,
+    seqs,
+    fix: "Give each acquire its own random owner value, and let it succeed only if it stores that value, even if the process holds the lock already. If callers in one process may share the lock, declare it re-entrant",
+  };
+}
+
+// Releases.
+
+/** A key that no caller was granted. It is blamed on a failed attempt unless the history shows another sender. */
+export function leftoverAttempt(
+  { code, events: [key] }: Facts["evidence"],
+  { history }: KnownRun,
+): string | false {
+  if (code !== "leftover-key" || key?.kind !== "key-found") return false;
+  const life = livesOf(history, key.value).findLast(({ node }) => node === key.node);
+  const [set] = life === undefined ? [] : writesOf(history, life);
+  const purpose = set && purposeOf(history, set);
+  return purpose !== "extend" && purpose !== "release" && `a failed attempt left its key on ${key.node}`;
+}
+
+/** The fix for a release that left its key behind. `undefined` if the commands were not recorded. */
+export function releaseFix(history: History, hold: string | undefined): Pick<Observed, "fix"> {
+  const call = callsOf(history).find((one) => one.kind === "release" && one.hold === hold);
+  if (call === undefined || roundsOf(history).length === 0) return {};
+  const commands = roundsIn(history, call).flatMap((round) => round.commands);
+  if (commands.length === 0) return { fix: "Send the release for the key that acquire set, and await it" };
+  if (commands.at(-1)?.error === "NOSCRIPT") return { fix: "Fall back to EVAL if EVALSHA answers NOSCRIPT" };
+  if (history.header.nodes.some((node) => commands.every((command) => command.node !== node)))
+    return { fix: "Send the release to every node, also to those that did not confirm the acquire" };
+  // The release found the key and sent no write, or its conditional delete was refused.
+  const isRefused = commands
+    .flatMap((command): readonly Answered[] =>
+      command.reply === "error" ? [command] : (command.ran ?? [command]),
+    )
+    .every(({ isRead, reply }) => isRead === true || reply === "0" || reply === "nil");
+  return { fix: isRefused ? "Compare the key with the very value that acquire stored" : NO_FIX };
+}
+
+// Stuck locks.
+
+/**
+ * Finds a key that kept a waiter out because a process goes on renewing it, although no caller was ever granted it.
+ * That happens if an acquire gives up, and its attempt succeeds afterwards.
+ */
+export function orphanRenewal(evidence: Facts["evidence"], { history }: KnownRun): Observed | undefined {
+  for (const key of facts.blockersOf(history, evidence)) {
+    const [set, ...renewals] = writesOf(history, key);
+    const last = renewals.at(-1);
+    const worker = last?.by?.worker;
+    if (set === undefined || last === undefined || worker === undefined || worker !== set.by?.worker)
+      continue;
+    const isForNobody =
+      holdsWithValue(history, key.value).length === 0 && roundOf(history, last)?.calls?.length === 0;
+    if (!isForNobody || last.atMs < evidence.fromMs) continue;
+    const cause = `${worker}'s process keeps renewing a key that no caller was granted, so nobody will release it`;
+    return { cause, seqs: [set.seq, last.seq, ...evidence.seqs] };
+  }
+  return undefined;
+}
+
+/** A call that never returned, although every node had answered its last command and no fault held up a reply. */
+export function undecidedCall(
+  { code, seqs }: Facts["evidence"],
+  { history }: KnownRun,
+): Observed | undefined {
+  const { nodes, nodeTimeoutMs, quorum } = history.header;
+  const call = callsOf(history).find(({ invoked }) => invoked.seq === seqs[0]);
+  const round = call && roundsIn(history, call).at(-1);
+  if (code !== "hung-call" || call === undefined || round?.call !== call) return undefined;
+  const { commands } = round;
+  const noCount = refusersOf(round).length + commands.filter(({ reply }) => reply === "error").length;
+  const isSplit = noCount > 0 && noCount < nodes.length && nodes.length - noCount < quorum;
+  const [fromMs, toMs] = [
+    sentAtMs(commands[0]),
+    Math.max(...commands.map(({ atMs }) => atMs)) + nodeTimeoutMs,
+  ];
+  const isDisturbed = delaysFor(history, call.worker).some((delay) => touches(delay, { fromMs, toMs }));
+  const isSilentSince = (history.events.at(-1)?.atMs ?? 0) - toMs > 2 * history.header.ttlMs;
+  if (commands.length < nodes.length || !isSplit || isDisturbed || !isSilentSince) return undefined;
+  const votes = `${nodes.length - noCount} for and ${noCount} against`;
+  return {
+    cause: `all ${nodes.length} nodes answered, ${votes}, and ${callerOf(call.id)}'s ${call.kind} never returned`,
+    seqs,
+  };
+}
+
+/** The fix for a call that was late or never returned. A wait for a silent node is the cause `unbounded-wait`. */
+export function lateCallFix(
+  { seqs, toMs }: Pick<Facts["evidence"], "seqs" | "toMs">,
+  { history }: KnownRun,
+): string {
+  const call = callsOf(history).find(({ invoked }) => invoked.seq === seqs[0]);
+  if (call === undefined) return NO_FIX;
+  const dueMs =
+    call.invoked.atMs + (call.kind === "acquire" ? call.waitMs : 0) + history.header.nodeTimeoutMs;
+  const late = roundsIn(history, call).filter(
+    ({ commands }) => sentAtMs(commands[0]) > Math.max(dueMs, (dueMs + toMs) / 2),
+  );
+  return late.length > 1 ? "Stop retrying when waitMs is used up" : NO_FIX;
+}
+
+/** The fix for a process that crashed or did not close. The simulator recorded how. */
+export function abortFix({ sentence }: Pick<Facts["evidence"], "sentence">): string {
+  if (sentence.includes("unhandled rejection"))
+    return "Catch this rejection: every promise that nobody awaits, as in a timer, needs a catch";
+  if (sentence.includes("uncaught exception"))
+    return "Catch this error; if a Redis client emitted it, add a listener for its error event";
+  return sentence.includes(" leaked ") ? "Stop all timers and connections in close" : NO_FIX;
+}

@@ -1,0 +1,96 @@
+/** Finds two callers with one owner value. Their keys cannot be told apart by value, so this is decided first. */
+import { changeOf } from "../../../evidence/keys/key-change.ts";
+import type { KeyLife } from "../../../evidence/keys/key-life.ts";
+import { keysOf, livesOf } from "../../../evidence/keys/key-lives.ts";
+import { writesOf } from "../../../evidence/keys/natural-expiry.ts";
+import { callerOf, requestOf } from "../../../evidence/leases/calls.ts";
+import { type Hold, holdsOf, holdsWithValue } from "../../../evidence/leases/holds.ts";
+import { eventsAmong, eventsOf } from "../../../model/history/events-of.ts";
+import { hasCalls, type History } from "../../../model/history/history.ts";
+import { findDangers } from "../../redis/danger.ts";
+import { ownKeysOf } from "../../redis/observed-grants.ts";
+import { type Cause, causeOf } from "../cause.ts";
+import { type KnownRun, losesCounter } from "../claims.ts";
+import { lossOf, type Sharing } from "../facts.ts";
+
+const sharersOf = (history: History, { value, resource }: Hold): readonly Hold[] =>
+  holdsWithValue(history, value).filter((other) => other.resource === resource);
+
+function sharing(fact: Sharing, run: KnownRun): Cause | undefined {
+  return causeOf(
+    "sharing",
+    { ...fact, seqs: [...fact.holds.map(({ granted }) => granted.seq), ...fact.seqs] },
+    run,
+  );
+}
+
+/** @param isHarmful whether two holds with one value interfered. */
+export function sharedValue(run: KnownRun, isHarmful = didHarm): Cause | undefined {
+  for (const hold of holdsOf(run.history)) {
+    const other = sharersOf(run.history, hold).find(
+      (each) => callerOf(each.id) !== callerOf(hold.id) && isHarmful(run.history, hold, each),
+    );
+    if (other === undefined) continue;
+    const seqs = keyTakenBy(run.history, hold, other)?.seqs.slice(-1) ?? [];
+    return sharing({ holds: [hold, other], isCounterReset: false, seqs }, run);
+  }
+  return undefined;
+}
+
+/** Whether the recorded commands show that the lock changes its keys without reading them. */
+export const comparesNoValue = (history: History): boolean =>
+  eventsAmong(history, ["key-set", "key-raised", "key-deleted"]).every(
+    (event) =>
+      ("cause" in event && event.cause !== "command") ||
+      (event.by !== undefined && changeOf(history, event).check === "none"),
+  );
+
+/** Explains an owner value that repeats because it comes from a counter, and a node lost that counter with its data. */
+export function lostCounter(hold: Hold, run: KnownRun): Cause | undefined {
+  const { history } = run;
+  const [first, second] = /^\d+$/.test(hold.value ?? "") ? sharersOf(history, hold) : [];
+  if (first === undefined || second === undefined) return undefined;
+  const lost = ownKeysOf(history, first).find((key) => wasRetakenAfterLoss(history, key));
+  // The value repeated because the node lost the first holder's key during its lease. A unique value would not have
+  // saved that lease, so the lost key is the cause.
+  if (lost !== undefined) return causeOf("loss", lossOf(history, first, lost), run);
+  const holds = [first, second] as const;
+  return losesCounter(holds, run) ? sharing({ holds, isCounterReset: true, seqs: [] }, run) : undefined;
+}
+
+/** Whether the node lost the key, and a command set the same value again before the key would have expired. */
+function wasRetakenAfterLoss(history: History, key: KeyLife): boolean {
+  if (key.end.kind !== "node-down" && key.end.kind !== "flushed") return false;
+  const last = writesOf(history, key).at(-1);
+  const expiryMs = (last?.atMs ?? key.fromMs) + (last?.expiresInMs ?? Infinity);
+  const next = livesOf(history, key.value).find(
+    (life) => life !== key && life.node === key.node && life.fromMs >= key.toMs,
+  );
+  const [set] = next === undefined ? [] : writesOf(history, next);
+  return set?.kind === "key-set" && set.cause === "command" && set.atMs < expiryMs;
+}
+
+/** Whether the second hold was granted on the keys of the first, or lost its own to the first one's release. */
+function didHarm(history: History, first: Hold, second: Hold): boolean {
+  if (first.granted.seq > second.granted.seq) return false;
+  const grantedMs = second.granted.atMs;
+  const isShared = ({ fromMs, toMs }: KeyLife): boolean =>
+    fromMs <= first.granted.atMs && Math.min(toMs, first.believedUntil.atMs) > grantedMs;
+  // A reply that comes after its key has expired gives two holders with any values.
+  const isLate = second.believedUntil.atMs <= grantedMs;
+  return (
+    !isLate && (keysOf(history, first).some(isShared) || keyTakenBy(history, first, second) !== undefined)
+  );
+}
+
+/** A key that was deleted during the second hold, after the first one had called release. */
+function keyTakenBy(history: History, first: Hold, second: Hold): KeyLife | undefined {
+  const release = eventsOf(history, "release-invoked").find(({ hold }) => hold === first.id);
+  if (release === undefined || !hasCalls(history.header)) return undefined;
+  const { atMs } =
+    findDangers(history, [second]).length > 0 ? requestOf(history, second.grant) : second.granted;
+  return keysOf(history, first).find(
+    ({ end, toMs }) =>
+      end.kind === "deleted" && toMs >= Math.max(release.atMs, atMs) && toMs < second.believedUntil.atMs,
+  );
+}

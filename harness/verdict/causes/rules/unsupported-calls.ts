@@ -1,0 +1,191 @@
+/**
+ * Explains an acquire or an extension that succeeded although too few nodes had its key. The replies decide between
+ * three mistakes:
+ * - The lock *miscounted*: too few nodes said yes.
+ * - The call was *idle*: enough nodes said yes, but its commands changed nothing.
+ * - The call was *misdirected*: it extended the key of another lease.
+ *
+ * A call with enough yeses that did its work made no mistake, and is not accused.
+ */
+import { actOf } from "../../../evidence/commands/command-table.ts";
+import { changeOf } from "../../../evidence/keys/key-change.ts";
+import { keysOf } from "../../../evidence/keys/key-lives.ts";
+import { type Call, callerOf, callsOf } from "../../../evidence/leases/calls.ts";
+import { holdsById } from "../../../evidence/leases/holds.ts";
+import { outagesFor } from "../../../evidence/outages.ts";
+import {
+  type CommandRun,
+  isRead,
+  refusersOf,
+  type Round,
+  roundsIn,
+  roundsOf,
+  nameOf,
+} from "../../../evidence/rounds.ts";
+import type { History } from "../../../model/history/history.ts";
+import { listText } from "../../../model/list-text.ts";
+import type { KnownRun } from "../claims.ts";
+import { changeText, type Minority, votesText } from "../facts.ts";
+import type { Observed } from "./observations.ts";
+import { CALL_NOUNS } from "../purpose.ts";
+import { lastAttempt, repliesText, replyText } from "../replies.ts";
+
+/** `unrenewed`: an idle extension whose key still existed. `unsupported`: any other miscounted or idle call. */
+type Mistake = "unsupported" | "unrenewed" | "misdirected";
+
+interface Explained extends Omit<Observed, "seqs"> {
+  readonly mistake: Mistake;
+}
+
+interface Success {
+  readonly history: History;
+  readonly grant: Minority["grant"];
+  readonly call: Call;
+  /** `W1's acquire succeeded`. */
+  readonly text: string;
+}
+
+/** The observation, if the call made this mistake. */
+export function callMistake(
+  mistake: Mistake,
+  minority: Minority | undefined,
+  run: KnownRun,
+): Observed | undefined {
+  const explained = minority && explain(minority, run);
+  if (minority === undefined || explained?.mistake !== mistake) return undefined;
+  const { cause, fix } = explained;
+  return { cause, seqs: minority.seqs, ...(fix !== undefined && { fix }) };
+}
+
+function explain(minority: Minority, run: KnownRun): Explained | undefined {
+  const { history } = run;
+  const { grant } = minority;
+  const call = callsOf(history).find(({ id }) => id === grant.call);
+  if (call === undefined || roundsOf(history)[0]?.commands[0].reply === undefined) {
+    const what = grant.kind === "acquire-granted" ? " was granted the lock" : "'s lock was extended";
+    return { mistake: "unsupported", cause: `${grant.worker}${what} ${votesText(minority, run)}` };
+  }
+  const success = { history, grant, call, text: `${callerOf(call.id)}'s ${CALL_NOUNS[call.kind]} succeeded` };
+  const rounds = lastAttempt(history, call).filter((round) => !isRead(round));
+  const round = rounds.find((one) => refusersOf(one).length > 0) ?? rounds[0];
+  if (round === undefined) return withoutWrite(success);
+  const answered = round.commands.filter(({ atMs }) => atMs <= grant.atMs);
+  const yeses = answered.filter(({ node, reply }) => !refusersOf(round).includes(node) && reply !== "error");
+  if (yeses.length < history.header.quorum) return miscounted(success, round);
+  const writes = rounds.flatMap((one) => one.writes);
+  const idle = yeses.filter((yes) => !addsField(yes) && writes.every((write) => write.node !== yes.node));
+  if (yeses.length - idle.length < history.header.quorum) return idleCall(success, round, idle);
+  const other = writes
+    .flatMap((write) => (write.kind === "key-raised" ? changeOf(history, write) : []))
+    .find(({ hold }) => call.kind === "extend" && hold !== undefined && hold.id !== grant.hold);
+  return (
+    other && {
+      mistake: "misdirected",
+      cause: `${changeText(history, other)}, and ${success.text}`,
+      fix: "Extend only if the key has the value that this lease's acquire stored. Keep that value in the handle that acquire returns",
+    }
+  );
+}
+
+/** The lab follows only one field of a hash. A second field causes no key event, but the reply shows that it was stored. */
+const addsField = (command: CommandRun): boolean =>
+  (command.ran ?? [command]).some(
+    (step) =>
+      ["write", "create"].includes(actOf(step.command)) && step.key === undefined && step.reply === "1",
+  );
+
+/**
+ * Whether a fault may have kept the call's commands from the nodes. A fault that has ended counts too, because the
+ * client may still be reconnecting.
+ */
+const mayBeUnsent = ({ history, call, grant }: Success): boolean =>
+  outagesFor(history, call.worker).some(({ fromMs }) => fromMs <= grant.atMs);
+
+/** Whether a quorum of nodes had the lease's key when they ran these commands, or else when the call began. */
+function hasKeys({ history, call, grant }: Success, commands: readonly CommandRun[] = []): boolean {
+  const live = keysOf(history, holdsById(history).get(grant.hold)).filter(({ node, fromMs, toMs }) => {
+    const { atMs } = commands.find((command) => command.node === node) ?? call.invoked;
+    return fromMs <= atMs && atMs <= toMs;
+  });
+  return live.length >= history.header.quorum;
+}
+
+/** No node ran a command of the call that could change the key. */
+function withoutWrite(success: Success): Explained {
+  const { history, call, text } = success;
+  const isAcquire = call.kind === "acquire";
+  const reads = listText([...new Set(roundsIn(history, call).map(({ name }) => name))]);
+  const cause = `${text}, although no node had ${isAcquire ? "stored" : "renewed"} its key`;
+  const confirmed = history.header.nodes.length === 1 ? "the node has" : "a majority of the nodes have";
+  const fix = `Report success only after ${confirmed} confirmed it; an error or a timeout is a failure`;
+  if (mayBeUnsent(success)) return { mistake: "unsupported", cause, fix };
+  const ran =
+    reads === "" ? "No command of that call reached the key" : `That call sent only ${reads} to the key`;
+  if (isAcquire) {
+    const always =
+      "Take the key on the server in every acquire. What the process remembers or reads may be out of date";
+    return { mistake: "unsupported", cause: `${cause}. ${ran}`, fix: `${always}. ${fix}` };
+  }
+  return {
+    mistake: hasKeys(success) ? "unrenewed" : "unsupported",
+    cause: `${cause}. ${ran}`,
+    fix: `In every extension, set the expiry of the key that acquire stored, in a Lua script that first compares its value. ${fix}`,
+  };
+}
+
+function idleCall(
+  success: Success,
+  round: Round,
+  [first, ...others]: readonly CommandRun[],
+): Explained | undefined {
+  if (first === undefined) return undefined;
+  const isAcquire = success.call.kind === "acquire";
+  const refused = first.ran?.findLast(
+    ({ isRead: reads, key, reply }) =>
+      reads !== true && key === undefined && (reply === "nil" || reply === "0"),
+  );
+  const inner =
+    refused === undefined ? "" : `. In the script, ${nameOf(refused)} answered ${replyText(refused)}`;
+  const effect = isAcquire ? "stored no key" : "did not change the key's expiry";
+  const cause = `${repliesText({ ...round, commands: [first, ...others] })} but ${effect}, and ${success.text}${inner}`;
+  if (isAcquire)
+    return {
+      mistake: "unsupported",
+      cause,
+      fix: "Report success only if this call has stored the key; let the reply say whether it did",
+    };
+  if (!hasKeys(success, round.commands))
+    return {
+      mistake: "unsupported",
+      cause,
+      fix: "Report an extension as successful only if the key had this caller's value and got its new expiry; let the reply say whether it did",
+    };
+  const why =
+    refused?.condition === "NX" ? ". With NX, the command does nothing to a key that has an expiry" : "";
+  return {
+    mistake: "unrenewed",
+    cause,
+    fix: `In the extension, run PEXPIRE key ttl after the owner check${why}`,
+  };
+}
+
+/** The replies do not show whether the lock asks for too few votes or counts a no as a yes, so the fix covers both. */
+function miscounted(success: Success, round: Round): Explained {
+  const { nodes, quorum } = success.history.header;
+  const answered = round.commands.filter(({ atMs }) => atMs <= success.grant.atMs);
+  const silent = nodes.filter((node) => answered.every((command) => command.node !== node));
+  const refusal = answered.find(({ node }) => refusersOf(round).includes(node));
+  const needed =
+    nodes.length === 1 ? "the reply says" : `at least ${quorum} of the ${nodes.length} nodes say`;
+  const refusalText = refusal === undefined ? "" : `, and so is the reply ${replyText(refusal)}`;
+  const [first, ...others] = answered;
+  const replies = [
+    ...(first === undefined ? [] : [repliesText({ ...round, commands: [first, ...others] })]),
+    ...(silent.length === 0 ? [] : [`${listText(silent)} had not answered`]),
+  ];
+  return {
+    mistake: "unsupported",
+    cause: `${replies.join("; ")}, yet ${success.text}`,
+    fix: `Report success only if ${needed} yes. An error or a missing reply is a no${refusalText}`,
+  };
+}

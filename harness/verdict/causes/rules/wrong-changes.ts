@@ -1,0 +1,222 @@
+/**
+ * Explains a command that removed, replaced or extended a key that it should have left alone. The cause depends on what
+ * the sender had checked, and the fix on the call that sent the command.
+ */
+import { callsOf } from "../../../evidence/leases/calls.ts";
+import { type Mistake, mistakeIn } from "../mistake.ts";
+import { actOf } from "../../../evidence/commands/command-table.ts";
+import { isByRival, type KeyChange, ownerName, senderName } from "../../../evidence/keys/key-change.ts";
+import { livesOf } from "../../../evidence/keys/key-lives.ts";
+import { sendersOf, writesOf } from "../../../evidence/keys/natural-expiry.ts";
+import { holdsWithValue } from "../../../evidence/leases/holds.ts";
+import { isRead, roundOf, roundsIn, sentAtMs } from "../../../evidence/rounds.ts";
+import type { History } from "../../../model/history/history.ts";
+import type { KnownRun } from "../claims.ts";
+import { changeText, type Minority } from "../facts.ts";
+import { NO_FIX, type Observed } from "./observations.ts";
+import { purposeOf, purposeText, readBefore } from "../purpose.ts";
+import { lastAttempt } from "../replies.ts";
+
+const LEAVE_TO_EXPIRY =
+  "Never take a key from another caller in an acquire. Let the key's expiry end a lease";
+
+/** `GET`, or as much as is known of the separate read before the change. */
+const readName = (history: History, { event }: KeyChange): string =>
+  readBefore(history, event)?.command ?? ("afterGet" in event ? "GET" : "a read");
+
+/** What the sender had looked at before it changed the key, if anything. */
+function lookText(history: History, change: KeyChange): string | undefined {
+  const { read, readWith } = change.event.by ?? {};
+  if (actOf(readWith) === "probe") return `after ${readWith}, which does not show whose key it is`;
+  if (read === "in-script") return "although its script had read the key";
+  return change.check === "get"
+    ? `after a separate ${readName(history, change).replace("a read", "read")}`
+    : undefined;
+}
+
+/** The fix for a release or a renewal that does not compare the owner. A lock that has a script is not told to write one. */
+function checkFix({ event }: KeyChange, verb: "Delete" | "Extend" | "Renew" | "Release"): string {
+  return event.by?.within === "script"
+    ? `In the script, ${verb.toLowerCase()} the key only if its value equals this caller's owner value`
+    : `${verb} in a Lua script, and only if the key still has this caller's value`;
+}
+
+/**
+ * Whether the key changed between the sender's separate read and its write. If it did not, a script would have read the
+ * same key and made the same mistake, so the gap between the two commands is not the cause.
+ */
+function isRace(history: History, { event, key, check }: KeyChange): boolean {
+  const purpose = purposeOf(history, event);
+  // An acquire may remove a key that has no expiry, and for that PTTL is the right check.
+  if (check !== "get" && !(purpose === "acquire" && event.by?.read === "separately")) return false;
+  if (purpose === undefined) return true;
+  const read = readBefore(history, event);
+  return read !== undefined && (key?.seqs ?? []).some((seq) => read.seq < seq && seq < event.seq);
+}
+
+/** The mistake in a change. A separate read counts as its check only if there was a race. */
+function mistakeOf(history: History, change: KeyChange): Mistake | undefined {
+  if (isRace(history, change)) return mistakeIn({ ...change, check: "get" });
+  return mistakeIn(change.check === "get" ? { ...change, check: "none" } : change);
+}
+
+function raceText(history: History, change: KeyChange, what: string): string {
+  const name = readName(history, change);
+  const text = `${name} and ${change.event.by?.command ?? "the write"} are separate commands, and ${what}`;
+  const wasGone = readBefore(history, change.event)?.number === -2;
+  return wasGone ? `${text}. ${name} had answered -2, which means that the key did not exist` : text;
+}
+
+// Deletes.
+
+export function racingDelete(change: KeyChange, { history }: KnownRun): Observed | false {
+  if (mistakeOf(history, change) !== "get-then-del") return false;
+  const { event, seqs } = change;
+  const [name, remove] = [readName(history, change), event.by?.command ?? "the delete"];
+  const cause = raceText(
+    history,
+    change,
+    purposeText(history, event, "release") + changeText(history, change),
+  );
+  if (purposeOf(history, event) === "acquire") {
+    const fix = `Run the ${name} and the ${remove} in one Lua script, so that no other caller can take the key between them`;
+    return { cause, seqs, fix };
+  }
+  return { cause, seqs };
+}
+
+export function uncheckedDelete(change: KeyChange, { history }: KnownRun): Observed | false {
+  const { event, seqs } = change;
+  const purpose = purposeOf(history, event);
+  if (mistakeOf(history, change) !== "unchecked-delete") return false;
+  const text = `${purposeText(history, event, "release")}${changeText(history, change)}`;
+  const cause = `${text}, ${lookText(history, change) ?? "without checking whose key it was"}`;
+  const fix = `${LEAVE_TO_EXPIRY}. To undo an attempt, delete the key only if it has this attempt's value`;
+  if (purpose === "acquire" && event.by?.read !== undefined) return { cause, seqs, fix };
+  return { cause, seqs, fix: checkFix(change, "Delete") };
+}
+
+/**
+ * Whether the sender presented a value that it had just read from the key. That does not show that two callers share a
+ * value. Outside an acquire, a lock with a constant value may read first too, so the sender must never have stored it.
+ */
+export function hasBorrowedValue(history: History, { event, value, sender = "" }: KeyChange): boolean {
+  const call = roundOf(history, event)?.call;
+  if (call === undefined) return false;
+  const hasStored = livesOf(history, value).some((key) => sendersOf(history, key).includes(sender));
+  return (
+    (call.kind === "acquire" || !hasStored) &&
+    roundsIn(history, call).some((round) => isRead(round) && round.commands[0].seq < event.seq)
+  );
+}
+
+/**
+ * A delete during the lease that acted for the key's owner. Either it presented the stored value, or the owner's worker
+ * sent it in an atomic step that read the key.
+ */
+export function ownDelete(change: KeyChange, { history }: KnownRun): Observed | false {
+  if (!isOwnDelete(change) || grantFromMemory(history, change) !== undefined) return false;
+  const how = change.check === "value" ? "with the owner's value and during the lease" : "during the lease";
+  const cause = `${purposeText(history, change.event)}${changeText(history, change)}, ${how}`;
+  const fix = ownDeleteFix(history, change);
+  return { cause, seqs: change.seqs, ...(fix !== undefined && { fix }) };
+}
+
+export const isOwnDelete = (change: KeyChange): boolean =>
+  change.did === "removed" &&
+  (change.check === "value" || (change.check === "atomic" && change.whose === "own"));
+
+/**
+ * W1 sends its delete, and a fault delays it. W1's next acquire succeeds without a command, and the delete then removes
+ * the key. The mistake is that grant, and not the delete.
+ */
+export function grantFromMemory(history: History, { event, hold }: KeyChange): Minority | undefined {
+  const sent = roundOf(history, event)?.commands[0];
+  const acquire = callsOf(history).find(({ id }) => id === hold?.call);
+  if (hold === undefined || acquire === undefined || sent?.calls === undefined) return undefined;
+  const isFromMemory = sentAtMs(sent) <= hold.granted.atMs && roundsIn(history, acquire).length === 0;
+  return isFromMemory ? { grant: hold.grant, voters: [], seqs: [hold.granted.seq, event.seq] } : undefined;
+}
+
+/** A late undo, a shared variable and a reused value all send the same delete. The row's fix covers each of them. */
+function ownDeleteFix(history: History, change: KeyChange): string | undefined {
+  const purpose = purposeOf(history, change.event);
+  // The command set an expiry in the past, and `wrong-expiry` could not tell why.
+  if (actOf(change.event.by?.command) === "expire") return NO_FIX;
+  if (purpose === "extend")
+    return "Do not delete the key when an extension fails, because the old lease may still be running";
+  if (!isByRival(change) || !hasBorrowedValue(history, change)) return undefined;
+  return purpose === "acquire"
+    ? "Take over a key only after its holder's lease has ended"
+    : "Release with the value that acquire stored, and not with one that was read from the key";
+}
+
+// Overwrites.
+
+export function overwrite(change: KeyChange, { history }: KnownRun): Observed | false {
+  if (change.did !== "replaced") return false;
+  const { event, check } = change;
+  const cause = `${purposeText(history, event, "acquire")}${changeText(history, change)}`;
+  const seen = { cause, seqs: change.key?.seqs ?? change.seqs };
+  const round = roundOf(history, event);
+  const purpose = purposeOf(history, event);
+  if (purpose === "release") return { ...seen, fix: checkFix(change, "Release") };
+  // A client library may send an acquire's command after that call has timed out, so no call is open then either. A
+  // renewal differs in that it writes the value of a lease.
+  const isOfLease = holdsWithValue(history, event.value).some(({ granted }) => granted.seq < event.seq);
+  const isRenewal =
+    (event.by?.condition === "XX" && purpose !== "acquire") ||
+    (round?.calls?.every(({ kind }) => kind !== "acquire") === true && (round.calls.length > 0 || isOfLease));
+  if (isRenewal) return { ...seen, fix: checkFix(change, "Renew") };
+  if (isRace(history, change)) {
+    const fix =
+      "Take a free key only with SET NX. Check and change an existing key in one Lua script, because another caller can come between two commands";
+    return { ...seen, cause: raceText(history, change, cause), fix };
+  }
+  // A script or transaction read the key and then replaced it. The history does not show what it compared.
+  if (check === "atomic" && round !== undefined)
+    return { ...seen, fix: purpose === "acquire" ? LEAVE_TO_EXPIRY : NO_FIX };
+  return seen;
+}
+
+// Extensions.
+
+export function uncheckedExtension(change: KeyChange, run: KnownRun): Observed | false {
+  const { history } = run;
+  const { event, seqs } = change;
+  if (mistakeIn(change) !== "unchecked-extension") return false;
+  const purpose = purposeOf(history, event);
+  const how = lookText(history, change) ?? "without comparing the owner value";
+  const cause = `${purposeText(history, event, "extend")}${changeText(history, change)}, ${how}`;
+  const fix =
+    purpose === "acquire"
+      ? "In an acquire, set the expiry in the same command or Lua script that takes the key or finds this caller's value in it"
+      : checkFix(change, purpose === "release" ? "Release" : "Extend");
+  return refusedAcquireExtends(change, run) || { cause, seqs, fix };
+}
+
+function lowersExpiry(history: History, { key, event }: KeyChange): boolean {
+  const [beforeMs = Infinity, afterMs = Infinity] = (key === undefined ? [] : writesOf(history, key))
+    .filter(({ seq }) => seq <= event.seq)
+    .slice(-2)
+    .map(({ atMs, expiresInMs }) => atMs + (expiresInMs ?? Infinity));
+  return afterMs < beforeMs && beforeMs < Infinity;
+}
+
+/** An acquire that did not get the key, but prolonged it. */
+export function refusedAcquireExtends(change: KeyChange, { history }: KnownRun): Observed | false {
+  const round = roundOf(history, change.event);
+  if (change.did !== "extended" || round?.call?.kind !== "acquire") return false;
+  const [sender, owner] = [senderName(history, change.event), ownerName(history, change)];
+  // On real servers, a command is assigned to whichever call was open when it ran. A renewal timer of the same process
+  // can then seem to be part of the acquire, and must not be blamed.
+  const isOwn = !isByRival(change) && (sender === owner || round.commands[0].calls === undefined);
+  const { returned } = round.call;
+  const wasGranted =
+    returned !== undefined && returned.code === undefined && lastAttempt(history, round.call).includes(round);
+  if (isOwn || wasGranted || lowersExpiry(history, change)) return false;
+  const fix =
+    "Set the value and the expiry in one command, which leaves another caller's key alone: SET key value NX PX ttl";
+  const cause = `${changeText(history, change)}, in an acquire that did not get the key. A dead holder's key can then live for as long as anyone asks for it`;
+  return { cause, seqs: change.seqs, fix };
+}

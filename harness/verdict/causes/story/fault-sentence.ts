@@ -1,0 +1,91 @@
+/** What the lab did to apply a fault, as a line of a story: `pauses W1 for 1500 ms`. */
+import { type Fault, type FaultKind, sentinelLinksOf } from "../../../model/faults/fault.ts";
+import type { EventOf } from "../../../model/history/event.ts";
+import { listText } from "../../../model/list-text.ts";
+import { isRedis } from "../../../model/system-name.ts";
+import { formatMs } from "../../checker.ts";
+import type { KnownRun } from "../claims.ts";
+
+type Applied = EventOf<"fault-applied">;
+
+const plannedFault = ({ fault }: Applied, { plan }: KnownRun): Fault | undefined =>
+  plan?.faults.find(({ id }) => id === fault)?.fault;
+
+/** An older history does not record the kind. Its plan has it, if the plan was stored too. */
+export const kindOfFault = (applied: Applied, run: KnownRun): string | undefined =>
+  applied.faultKind ?? plannedFault(applied, run)?.kind;
+
+/** `WORKERS` and `NODES` stand for the fault's targets. */
+const SENTENCES: Readonly<Partial<Record<string, string>>> = {
+  "pause-worker": "pauses WORKERS",
+  "suspend-worker": "suspends the machine of WORKERS",
+  "crash-worker": "kills WORKERS",
+  "jump-worker-clock": "steps the wall clock of WORKERS",
+  "skew-worker-clock": "changes the clock rate of WORKERS",
+  "slow-resource": "delays the writes of WORKERS",
+  "cut-link": "cuts WORKERS off from NODES",
+  "slow-link": "delays the MESSAGES between WORKERS and NODES",
+  "lossy-link": "drops packets between WORKERS and NODES",
+  "reset-link": "resets the connections of WORKERS to NODES",
+  "crash-node": "takes NODES down",
+  "lose-power": "cuts the power of NODES",
+  "stall-node": "stalls NODES",
+  errors: "makes NODES answer with errors",
+  "hold-sync": "blocks fsync on NODES",
+  "jump-clock": "steps the clock of NODES",
+  "skew-clock": "changes the clock rate of NODES",
+  "flush-node": "flushes NODES",
+  "flush-scripts": "flushes the script cache of NODES",
+  "evict-key": "makes NODES evict the key",
+  "delete-key": "deletes the key on NODES",
+  "exchange-node": "replaces NODES with an empty server",
+  "fail-over": "fails NODES over to a replica",
+  "fail-back": "fails NODES over to a replica and back",
+  "back-up-node": "backs up NODES",
+  "hold-replication": "stops the replication of NODES",
+  "hold-sentinels": "keeps Sentinels of NODES out of date",
+  "redirect-address": "redirects the address of NODES",
+  "rewind-counter": "rewinds the token counter",
+  // Only `chaos` injects these, so no plan has them.
+  "expire-early": "expires a key early on NODES",
+  "delay-replies": "looks for a release to pause at, and so delays all replies",
+} satisfies Record<FaultKind | "expire-early" | "delay-replies", string>;
+
+const PLANNED_FAILOVER = "promotes the replica of NODES, and lets the old primary accept writes";
+
+const MESSAGES = { request: "commands", reply: "replies", both: "messages" } as const;
+
+export function faultSentence(applied: Applied, run: KnownRun): string {
+  const { nodes, workers, forMs } = applied;
+  const fault = plannedFault(applied, run);
+  const kind = kindOfFault(applied, run) ?? "";
+  const sentence = kind === "fail-over" && forMs !== undefined ? PLANNED_FAILOVER : SENTENCES[kind];
+  if (sentence === undefined)
+    return `applies the fault ${applied.fault} to ${listText([...workers, ...nodes])}`;
+  const named = sentence
+    .replace("WORKERS", () => listText(workers) || "the other servers")
+    .replace("NODES", () => (fault && sentinelLinksOf(fault) ? "Sentinels of " : "") + listText(nodes))
+    .replace("MESSAGES", MESSAGES[fault?.kind === "slow-link" ? fault.direction : "both"]);
+  if ((kind === "crash-node" || kind === "lose-power") && forMs !== undefined)
+    return `${named}, and restarts it ${formatMs(forMs)} ms later${dataText(fault, run)}`;
+  return `${named}${sizeText(fault)}${forMs === undefined || kind === "reset-link" ? "" : ` for ${formatMs(forMs)} ms`}`;
+}
+
+/** Says nothing where the plan does not settle it: a replica may bring the data back, or a fault change the persistence. */
+function dataText(fault: Fault | undefined, { plan }: KnownRun): string {
+  if (plan === undefined || fault === undefined || !isRedis(plan) || plan.deployment?.behind !== undefined)
+    return "";
+  if ("snapshotAgeMs" in fault) return " from an old snapshot";
+  const isVolatile =
+    plan.settings.persistence === "none" && plan.faults.every((one) => !("persistence" in one.fault));
+  return isVolatile ? " without its data" : "";
+}
+
+function sizeText(fault: Fault | undefined): string {
+  if (fault === undefined) return "";
+  if ("latencyMs" in fault)
+    return ` by ${formatMs(fault.latencyMs)} ms${fault.forMs === undefined ? "" : ","}`;
+  if (fault.kind === "errors") return ` (${fault.reply})`;
+  if ("byMs" in fault) return ` by ${formatMs(fault.byMs)} ms`;
+  return "rate" in fault ? ` to ${fault.rate}` : "";
+}

@@ -1,0 +1,335 @@
+/** Encodes lock commands for Redis and decodes the replies, without I/O. */
+import { expectedGuard, type GuardHolder, guardToWrite } from "../../core/gate/server.ts";
+import { GUARD_KEY, mismatchReply, QUARANTINE_KEY, quarantineMsOf } from "../../core/guard/guard-record.ts";
+import {
+  type AcquireCommand,
+  type DeleteCommand,
+  type ExtendCommand,
+  FOREIGN,
+  GRANTED,
+  type GuardCommand,
+  type GuardTerms,
+  HELD,
+  type LockCommand,
+  MISSING,
+  type NodeReply,
+  resourcesOf,
+} from "../../ports/command.ts";
+import {
+  ACQUIRE_SCRIPT,
+  DELETE_ALL_SCRIPT,
+  DELETE_SCRIPT,
+  EXTEND_SCRIPT,
+  GUARDED_ACQUIRE_SCRIPT,
+  GUARDED_EXTEND_SCRIPT,
+  GUARDED_REPLACE_SCRIPT,
+  GUARDED_RESUME_SCRIPT,
+  REPLACE_SCRIPT,
+  RESUME_SCRIPT,
+  SCRIPT_FOREIGN,
+  SCRIPT_GRANTED,
+  SCRIPT_HELD,
+  SCRIPT_MISMATCHED,
+  SCRIPT_MISSING,
+  SCRIPT_QUARANTINED,
+  CHECK_GUARD_SCRIPT,
+} from "./scripts.ts";
+import {
+  failureText,
+  isCommandDenied,
+  isDeniedInScript,
+  isServerError,
+  unknownReply,
+} from "../server-errors.ts";
+
+/** Memoizes the latest call, so that a round encodes its command once for all nodes. */
+function rememberLatest<Input extends object, Output>(
+  make: (input: Input) => Output,
+): (input: Input) => Output {
+  let latest: { readonly input: Input; readonly output: Output } | undefined;
+  return (input) => {
+    if (latest?.input !== input) latest = { input, output: make(input) };
+    return latest.output;
+  };
+}
+
+/** A Redis command with its arguments. */
+export interface WireCommand {
+  readonly name: "SET" | "EVAL" | "EXISTS" | "GET" | "MGET" | "INFO" | "DELEX" | "DELIFEQ" | "PUBLISH";
+  readonly args: readonly string[];
+  /** The RESP encoding, if precomputed. */
+  readonly text?: string;
+}
+
+/** The server's identity, as learned by the handshake. Without a `run_id`, no guarded command is sent. */
+export type WireContext = GuardHolder;
+
+/** Encodes a lock command. */
+export function wireFromCommand(command: LockCommand | GuardCommand, context: WireContext): WireCommand {
+  if (command.kind === "trust") {
+    return { name: "SET", args: [GUARD_KEY, guardToWrite(command.guard, context), "NX"] };
+  }
+  const isGuarded = "guard" in command && command.guard !== undefined;
+  return isGuarded ? guarded(command, context) : unguarded(command);
+}
+
+/** The same for every node. */
+export const unguarded = rememberLatest((command: Exclude<LockCommand | GuardCommand, { kind: "trust" }>) => {
+  switch (command.kind) {
+    case "acquire":
+      return unguardedAcquire(command);
+    case "extend":
+      return script(EXTEND_SCRIPT, resourcesOf(command), [command.value, String(command.ttlMs)]);
+    case "delete":
+      return script(deleteScriptFor(command), resourcesOf(command), [command.value]);
+    case "survey":
+      return { name: "EXISTS", args: [GUARD_KEY] } as const;
+  }
+});
+
+function deleteScriptFor({ others }: DeleteCommand): string {
+  return others === undefined ? DELETE_SCRIPT : DELETE_ALL_SCRIPT;
+}
+
+/** A plain acquire of one resource needs no script. */
+function unguardedAcquire(command: AcquireCommand): WireCommand {
+  const { resource, others, value, ttlMs, replaces } = command;
+  const ttl = String(ttlMs);
+  if (replaces !== undefined) {
+    const text = command.mustReplace === true ? RESUME_SCRIPT : REPLACE_SCRIPT;
+    return script(text, resourcesOf(command), [value, ttl, replaces]);
+  }
+  if (others !== undefined) return script(ACQUIRE_SCRIPT, resourcesOf(command), [value, ttl]);
+  return { name: "SET", args: [resource, value, "PX", ttl, "NX"] };
+}
+
+function script(text: string, keys: readonly string[], args: readonly string[]): WireCommand {
+  return { name: "EVAL", args: [text, String(keys.length), ...keys, ...args] };
+}
+
+function guarded(
+  command: AcquireCommand | ExtendCommand,
+  context: WireContext,
+  text = guardedScriptFor(command),
+): WireCommand {
+  const { value, ttlMs, guard } = command;
+  if (guard === undefined) throw new Error("a guarded command needs guard terms");
+  const keys = [GUARD_KEY, QUARANTINE_KEY, ...resourcesOf(command)];
+  const args = [value, String(ttlMs), ...guardArgsOf(guard, context)];
+  if (command.kind === "acquire" && command.replaces !== undefined) args.push(command.replaces);
+  return script(text, keys, args);
+}
+
+/** By connection, for the terms that it has used last. */
+const guardArgs = new WeakMap<
+  WireContext,
+  { readonly terms: GuardTerms; readonly args: readonly string[] }
+>();
+
+/** The expected guard and the length of a quarantine. Every renewal sends them, so they are built only once. */
+function guardArgsOf(terms: GuardTerms, context: WireContext): readonly string[] {
+  const known = guardArgs.get(context);
+  if (known?.terms === terms) return known.args;
+  const args = [expectedGuard(terms, context), String(quarantineMsOf(terms))];
+  guardArgs.set(context, { terms, args });
+  return args;
+}
+
+function guardedScriptFor(command: AcquireCommand | ExtendCommand): string {
+  if (command.kind === "extend") return GUARDED_EXTEND_SCRIPT;
+  if (command.mustReplace === true) return GUARDED_RESUME_SCRIPT;
+  return command.replaces === undefined ? GUARDED_ACQUIRE_SCRIPT : GUARDED_REPLACE_SCRIPT;
+}
+
+/** The script that follows a plain acquire whose guard read failed. */
+export function checkGuard(command: AcquireCommand, context: WireContext): WireCommand {
+  return guarded(command, context, CHECK_GUARD_SCRIPT);
+}
+
+/** Decodes a reply. An unexpected one is `unknown`, because the command may have run. */
+export function replyFromWire(kind: (LockCommand | GuardCommand)["kind"], answer: unknown): NodeReply {
+  const reply = Array.isArray(answer) ? replyFromPair(answer) : replyFromCode(kind, answer);
+  if (reply !== undefined) return reply;
+  return { kind: "unknown", cause: `unexpected answer to ${kind}: ${String(answer)}`, mayHaveRun: true };
+}
+
+function replyFromCode(kind: (LockCommand | GuardCommand)["kind"], answer: unknown): NodeReply | undefined {
+  const isPlain = kind === "acquire" || kind === "trust";
+  if (kind === "survey") return answer === 0 ? GRANTED : answer === 1 ? HELD : undefined;
+  switch (answer) {
+    case "OK":
+      return isPlain || kind === "extend" ? GRANTED : undefined;
+    case null:
+      // SET IFEQ does not distinguish a missing key from another value.
+      return isPlain ? HELD : kind === "extend" ? MISSING : undefined;
+    case SCRIPT_GRANTED:
+      return GRANTED;
+    case SCRIPT_HELD:
+      return HELD;
+    case SCRIPT_MISSING:
+      return MISSING;
+    case SCRIPT_FOREIGN:
+      return FOREIGN;
+    default:
+      return undefined;
+  }
+}
+
+function replyFromPair([what, detail]: readonly unknown[]): NodeReply | undefined {
+  if (typeof detail !== "string") return undefined;
+  if (what === SCRIPT_QUARANTINED) {
+    return { kind: "refused", reason: "quarantined", leftMs: Number(detail) };
+  }
+  return what === SCRIPT_MISMATCHED ? { ...mismatchReply(detail), guard: detail } : undefined;
+}
+
+/**
+ * Turns a failure into `unknown`. After an error reply the command has not run; after a disconnect it may have, or may
+ * yet.
+ * @param sent the failed command, used to explain script errors.
+ */
+export function replyFromFailure(failure: unknown, disconnectReason: string, sent?: WireCommand): NodeReply {
+  if (!isServerError(failure)) return unknownReply(disconnectReason, { mayHaveRun: true });
+  const { message } = failure;
+  const cause = failureText(message, sent?.name === "EVAL" ? sent.args[0] : undefined);
+  const reply = unknownReply(cause, { mayHaveRun: false });
+  const isDenied = message.startsWith("NOPERM ") || isDeniedInScript(message);
+  return isDenied ? { ...reply, isFinal: true, isDenied } : reply;
+}
+
+/** Encodes a command as RESP, one character per byte, to be written as Latin-1 without conversion. */
+export const wireText = rememberLatest(({ name, args }: WireCommand): string => {
+  const text = respText(name, args);
+  if (Buffer.byteLength(text) === text.length) return text;
+  const bytes = args.map((arg) => Buffer.from(arg).toString("latin1"));
+  return respText(name, bytes);
+});
+
+/** Adds the encoding to a command that is sent many times. */
+export function withText(command: WireCommand): WireCommand {
+  return { ...command, text: wireText(command) };
+}
+
+/** Joined, because each node's write would walk through the pieces of a concatenated string again. */
+function respText(name: string, args: readonly string[]): string {
+  const lines = [`*${args.length + 1}`, `$${name.length}`, name];
+  for (const arg of args) lines.push(`$${arg.length}`, arg);
+  lines.push("");
+  return lines.join("\r\n");
+}
+
+const NO_IFEQ = /syntax error/i;
+const DELETE_COMMANDS: readonly ("DELEX" | "DELIFEQ")[] = ["DELEX", "DELIFEQ"];
+
+const NO_DELETE = "neither DELEX nor DELIFEQ is available";
+const NO_IFEQ_SET = "the server has no SET … IFEQ";
+const SEVERAL = "locking several resources requires a script";
+const NOT_ONE_TTL = "SET … IFEQ can extend a lock only to the TTL that it was acquired for";
+
+/** A command, with an optional fallback that is pipelined behind it. */
+export type EncodedCommand = WireCommand & { readonly orElse?: WireCommand };
+
+/** The command to write, or the reason why there is none. */
+export type Encoded = EncodedCommand | Unsupported;
+
+interface Unsupported {
+  readonly name: undefined;
+  readonly unsupported: string;
+  /** True if permission to run scripts would resolve it. */
+  readonly isDenied: boolean;
+}
+
+/**
+ * Chooses between scripts and compare commands for one node. It learns by trying, which is safe because a rejected
+ * command has not run. See docs/internals/coordinator.md.
+ */
+export class CommandEncoder {
+  readonly #wantsScripts: boolean;
+  #areScriptsRun: boolean;
+  #whyNoScripts = "scripts are turned off";
+  #unusable = new Set<string>();
+  /** The unusable commands that exist but are denied by ACL. */
+  readonly #denied = new Set<string>();
+
+  constructor({ wantsScripts }: { readonly wantsScripts: boolean }) {
+    this.#wantsScripts = wantsScripts;
+    this.#areScriptsRun = wantsScripts;
+  }
+
+  /** Call on a new connection, or when permissions have changed. */
+  onConnected(): void {
+    this.#areScriptsRun = this.#wantsScripts;
+    this.#unusable = new Set();
+  }
+
+  get areScriptsDenied(): boolean {
+    return !this.#areScriptsRun && this.#wantsScripts;
+  }
+
+  encode(command: LockCommand | GuardCommand, context: WireContext): Encoded {
+    if (this.#areScriptsRun) return wireFromCommand(command, context);
+    if ("others" in command && command.others !== undefined) return this.#unsupported(SEVERAL);
+    switch (command.kind) {
+      case "delete":
+        return this.#encodeDelete(command.resource, command.value);
+      case "extend":
+        return this.#encodeExtend(command);
+      case "acquire":
+        return this.#encodeAcquire(command, context);
+      default:
+        return wireFromCommand(command, context);
+    }
+  }
+
+  /** Records a rejection. Returns whether to retry with another encoding. */
+  noteError({ name, args }: WireCommand, message: string): boolean {
+    if (name === "SET") {
+      if (args.includes("IFEQ") && NO_IFEQ.test(message)) this.#unusable.add("SET");
+      return false;
+    }
+    if (!isCommandDenied(message)) return false;
+    if (name === "EVAL") {
+      this.#areScriptsRun = false;
+      this.#whyNoScripts = `scripts are denied (${failureText(message)})`;
+    } else {
+      this.#unusable.add(name);
+      if (message.startsWith("NOPERM ")) this.#denied.add(name);
+    }
+    return true;
+  }
+
+  #unsupported(what: string): Encoded {
+    // A changed TTL fails at once, so that the caller can still extend with the original one.
+    const isDenied = this.areScriptsDenied && what !== NOT_ONE_TTL;
+    return { name: undefined, unsupported: `${this.#whyNoScripts}, and ${what}`, isDenied };
+  }
+
+  #encodeDelete(resource: string, value: string): Encoded {
+    const name = DELETE_COMMANDS.find((one) => !this.#unusable.has(one));
+    if (name === undefined) {
+      // The permission may be granted later, so the next delete tries again.
+      for (const denied of this.#denied) this.#unusable.delete(denied);
+      this.#denied.clear();
+      return this.#unsupported(NO_DELETE);
+    }
+    return { name, args: name === "DELEX" ? [resource, "IFEQ", value] : [resource, value] };
+  }
+
+  /** A hand-off falls back to SET NX, because the value to replace may be gone. A resume must not. */
+  #encodeAcquire(command: AcquireCommand, context: WireContext): Encoded {
+    const { resource, value, ttlMs, replaces } = command;
+    if (replaces === undefined) return wireFromCommand(command, context);
+    const swap = { name: "SET", args: [resource, value, "PX", String(ttlMs), "IFEQ", replaces] } as const;
+    if (command.mustReplace === true)
+      return this.#unusable.has("SET") ? this.#unsupported(NO_IFEQ_SET) : swap;
+    const plain = wireFromCommand({ ...command, replaces: undefined }, context);
+    return this.#unusable.has("SET") ? plain : { ...swap, orElse: plain };
+  }
+
+  /** SET IFEQ could shorten the expiry, unless every TTL of this value is the same. */
+  #encodeExtend({ resource, value, ttlMs, hasOneTtl }: Extract<LockCommand, { kind: "extend" }>): Encoded {
+    if (this.#unusable.has("SET")) return this.#unsupported(NO_IFEQ_SET);
+    if (hasOneTtl !== true) return this.#unsupported(NOT_ONE_TTL);
+    return { name: "SET", args: [resource, value, "PX", String(ttlMs), "IFEQ", value] };
+  }
+}

@@ -1,0 +1,345 @@
+/**
+ * The connection handshake: server identity, permissions and durability. Also kills broken connections by the ids
+ * learned there.
+ */
+import type { Redis } from "ioredis";
+import { isDurableGuard, type Server } from "../../core/gate/server.ts";
+import { GUARD_KEY } from "../../core/guard/guard-record.ts";
+import { GRANTED, type NodeReply, type SentCommand } from "../../ports/command.ts";
+import { failureText, isCommandDenied, isServerError, isTransientError } from "../server-errors.ts";
+import { infoFieldsFrom, modeIn, replicationFrom, runIdIn, uptimeMsIn } from "../server-info.ts";
+
+/** The result of a handshake: the facts for the gate, and those for warnings and cleanup. */
+export interface ServerConnection extends Server {
+  /** Unique only within one server process. */
+  readonly clientId: string | undefined;
+  readonly whyNoRunId: string | undefined;
+  /** Set if the check of the durable settings failed. */
+  readonly whyNotDurable: string | undefined;
+  /** The node is not declared durable, and a guard that says so would be downgraded from this connection. */
+  readonly mayDowngrade?: boolean;
+}
+
+/** The reason why a server is not used yet. With `redials`, its address is resolved again before the next try. */
+export interface PutOff {
+  readonly kind: "put-off";
+  readonly cause: string;
+  readonly redials?: boolean;
+}
+
+type HandshakeResult = { readonly kind: "met"; readonly connection: ServerConnection } | PutOff;
+
+let connectionCount = 0;
+
+/** Runs one handshake. Never rejects. */
+export async function readServerConnection(
+  client: Redis,
+  { isDeclaredDurable }: { readonly isDeclaredDurable: boolean },
+): Promise<HandshakeResult> {
+  // Every client checks durability, because a guard can become durable while the connection is open.
+  const [clientId, info, guardKey, config, state] = await Promise.all([
+    answerOrFailure(client.call("CLIENT", "ID")),
+    answerOrFailure(client.call("INFO", "server")),
+    answerOrFailure(client.get(GUARD_KEY)),
+    answerOrFailure(client.call("CONFIG", "GET", "*append*")),
+    answerOrFailure(client.call("INFO", "replication")),
+  ]);
+  // Only the read of a key fails while the server loads its data. Redis checks ACLs first, so any other error means
+  // that the guard key is permitted.
+  const noAnswer = [clientId, info, config, state].find(isNoAnswer) ?? [guardKey].find(isLoading);
+  if (noAnswer !== undefined) return { kind: "put-off", cause: failureText(noAnswer.message) };
+  connectionCount += 1;
+  const fields = infoFieldsFrom(info);
+  const runId = runIdIn(fields);
+  const denial = [config, info, state].find((answer) => answer instanceof Error);
+  const notDurable =
+    denial === undefined
+      ? whyNotFrom(Array.isArray(config) ? config.map(String) : [], `${String(info)}\n${String(state)}`)
+      : failureText(denial.message);
+  const guard = typeof guardKey === "string" ? guardKey : undefined;
+  const hasDurableGuard = isDurableGuard(guard ?? "");
+  const connection: ServerConnection = {
+    clientId: typeof clientId === "number" ? String(clientId) : undefined,
+    runId,
+    whyNoRunId: runId === undefined ? whyNot(info) : undefined,
+    whyNoGuardKeys: isKeyDenied(guardKey) ? failureText(guardKey.message) : undefined,
+    guard,
+    identity: runId ?? `connection ${String(connectionCount)}`,
+    durability: notDurable === undefined ? "durable" : "volatile",
+    whyNotDurable: notDurable,
+    isDeclaredDurable,
+    keySpace: `${String(client.options.db ?? 0)} ${client.options.keyPrefix ?? ""}`,
+    uptimeMs: uptimeMsIn(fields),
+    replication: replicationFrom(state),
+    mayDowngrade: !isDeclaredDurable && notDurable !== undefined && (hasDurableGuard || denial !== undefined),
+  };
+  return { kind: "met", connection };
+}
+
+/** Kills a broken connection on the server, which discards its pending commands. Never rejects. */
+export async function endOnServer(
+  client: Redis,
+  { broken, successor }: { readonly broken: ServerConnection; readonly successor: ServerConnection },
+): Promise<NodeReply> {
+  const { clientId, runId } = broken;
+  if (clientId === undefined || runId === undefined) return cannotEnd("the server did not report its id");
+  if (successor.runId !== runId) return cannotEnd("the server was restarted or replaced");
+  try {
+    await client.call("CLIENT", "KILL", "ID", clientId);
+    return GRANTED;
+  } catch (failure) {
+    return cannotEnd(isServerError(failure) ? failure.message : "the next connection was closed too");
+  }
+}
+
+/** The reply for a connection that could not be killed. */
+export function cannotEnd(cause: string): NodeReply {
+  return { kind: "unknown", cause: `the old connection was not ended: ${cause}`, mayHaveRun: false };
+}
+
+async function answerOrFailure(answer: Promise<unknown>): Promise<unknown> {
+  try {
+    return await answer;
+  } catch (failure) {
+    return failure;
+  }
+}
+
+/** A transient, connection or protocol error. */
+function isNoAnswer(answer: unknown): answer is Error {
+  return answer instanceof Error && (!isServerError(answer) || isTransientError(answer.message));
+}
+
+function isLoading(answer: unknown): answer is Error {
+  return answer instanceof Error && /^(LOADING|BUSY)\b/.test(answer.message);
+}
+
+/** Whether the ACL denied the key, as opposed to the command. */
+function isKeyDenied(answer: unknown): answer is Error {
+  return answer instanceof Error && answer.message.startsWith("NOPERM") && !isCommandDenied(answer.message);
+}
+
+function whyNot(info: unknown): string {
+  return info instanceof Error ? failureText(info.message) : "its INFO has none, or a placeholder";
+}
+
+/** The delay before a deferred handshake is retried. */
+const PAUSE_MS = 50;
+/** The delay before a connection to the wrong server is replaced. */
+const REDIAL_PAUSE_MS = 1000;
+
+interface HandshakeHooks {
+  readonly isDeclaredDurable: boolean;
+  /** The handshake has been sent. */
+  readonly onAsked: () => void;
+  /** Checks the server that has answered. Never rejects. */
+  readonly screen?: (connection: ServerConnection) => Promise<PutOff | undefined>;
+  /** The server cannot answer yet, or was turned away. */
+  readonly onDeferred: (cause: string) => void;
+  readonly onEstablished: (connection: ServerConnection) => void;
+}
+
+/** The handshakes of one client. */
+export interface Handshakes {
+  /** Starts over on the open connection. */
+  readonly repeat: () => void;
+  /** Resolves when the latest try has ended, in any way. */
+  readonly settled: () => Promise<void>;
+}
+
+/** Runs the handshake on each connection. It retries transient errors such as BUSY until the connection closes. */
+export function handshakeOnConnect(client: Redis, hooks: HandshakeHooks): Handshakes {
+  const { isDeclaredDurable, onAsked, screen, onDeferred, onEstablished } = hooks;
+  let latest: object | undefined;
+  let pause: NodeJS.Timeout | undefined;
+  let running = Promise.resolve();
+  const handshake = async (): Promise<void> => {
+    const own = {};
+    latest = own;
+    const isCurrent = (): boolean => latest === own && client.status === "ready";
+    onAsked();
+    const read = await readServerConnection(client, { isDeclaredDurable });
+    const result = (read.kind === "met" && isCurrent() ? await screen?.(read.connection) : undefined) ?? read;
+    if (!isCurrent()) return;
+    if (result.kind === "met") {
+      onEstablished(result.connection);
+      return;
+    }
+    onDeferred(result.cause);
+    const redial = (): void => client.disconnect(true);
+    pause = (
+      result.redials === true ? setTimeout(redial, REDIAL_PAUSE_MS) : setTimeout(repeat, PAUSE_MS)
+    ).unref();
+  };
+  const repeat = (): void => {
+    clearTimeout(pause);
+    if (client.status === "ready") running = handshake();
+  };
+  client.on("ready", repeat).on("close", () => {
+    latest = undefined;
+    clearTimeout(pause);
+  });
+  return { repeat, settled: () => running };
+}
+
+/** Doubles after each poll, because some servers never grant the permissions. */
+const FIRST_PAUSE_MS = 1000;
+const LONGEST_PAUSE_MS = 60_000;
+
+interface PermissionPollerOptions {
+  /** If false, nothing is polled. */
+  readonly wantsScripts: boolean;
+  readonly encoder: { readonly areScriptsDenied: boolean };
+  readonly client: Redis;
+  readonly isDeclaredDurable: boolean;
+  readonly nowMs: () => number;
+}
+
+/** Whether the server-side guard is unavailable on this connection. */
+export function lacksPermissions({ runId, whyNoGuardKeys }: ServerConnection): boolean {
+  return runId === undefined || whyNoGuardKeys !== undefined;
+}
+
+/** Polls for denied ACL permissions, which can be granted while a connection stays open. */
+export class PermissionPoller {
+  readonly #options: PermissionPollerOptions;
+  #askedOn: ServerConnection | undefined;
+  #pauseMs = FIRST_PAUSE_MS;
+  #nextAtMs = 0;
+
+  constructor(options: PermissionPollerOptions) {
+    this.#options = options;
+  }
+
+  /** Whether to poll now. A true result starts the next pause. */
+  areDue(connection: ServerConnection): boolean {
+    const { wantsScripts, encoder } = this.#options;
+    return (
+      wantsScripts &&
+      (encoder.areScriptsDenied || lacksPermissions(connection)) &&
+      this.#isPauseOver(connection)
+    );
+  }
+
+  /** Returns the connection state to use if permissions were granted. Never rejects. */
+  async ask(connection: ServerConnection): Promise<ServerConnection | undefined> {
+    const { client, isDeclaredDurable, encoder } = this.#options;
+    const { areScriptsDenied } = encoder;
+    const [result, areScriptsRun] = await Promise.all([
+      readServerConnection(client, { isDeclaredDurable }),
+      // ElastiCache Serverless rejects a script without keys.
+      client.call("eval", "return 1", "1", GUARD_KEY).then(() => true, isKeyDenied),
+    ]);
+    if (result.kind !== "met") return undefined;
+    const { connection: latest } = result;
+    if (lacksPermissions(connection) && !lacksPermissions(latest)) return latest;
+    // Keep the identity: without a run_id, a new one would start a quarantine.
+    if (!areScriptsDenied || !areScriptsRun) return undefined;
+    this.#askedOn = undefined;
+    return connection;
+  }
+
+  #isPauseOver(connection: ServerConnection): boolean {
+    const nowMs = this.#options.nowMs();
+    const isFirst = this.#askedOn !== connection;
+    if (!isFirst && nowMs < this.#nextAtMs) return false;
+    this.#askedOn = connection;
+    this.#pauseMs = isFirst ? FIRST_PAUSE_MS : Math.min(2 * this.#pauseMs, LONGEST_PAUSE_MS);
+    this.#nextAtMs = nowMs + this.#pauseMs;
+    return !isFirst;
+  }
+}
+
+/** Every write must be synced before its reply, even during an AOF rewrite. */
+const DURABLE_SETTINGS: Readonly<Record<string, string>> = {
+  appendonly: "yes",
+  appendfsync: "always",
+  "no-appendfsync-on-rewrite": "no",
+};
+
+/** Reads the answers to `CONFIG GET *append*`, a list of names and values, and to `INFO`. */
+export function whyNotFrom(config: readonly string[], info: string): string | undefined {
+  for (const [name, required] of Object.entries(DURABLE_SETTINGS)) {
+    const value = config[config.indexOf(name) + 1];
+    if (!config.includes(name) || value !== required)
+      return `${name} is ${value ?? "unreported"}, not ${required}`;
+  }
+  const fields = infoFieldsFrom(info);
+  if (modeIn(fields) !== "standalone") return "it is not a standalone server";
+  if (fields.get("role") !== "master") return "it is not a master";
+  if (fields.get("connected_slaves") !== "0") return "it has replicas, one of which may take its place";
+  return undefined;
+}
+
+/** The number of values tracked; the oldest is dropped. */
+const VALUES_MAX = 20_000;
+/** Per value. Re-seeds can send one value on many connections. */
+const CONNECTIONS_MAX = 16;
+/** Marks an overflow, so that killing some connections is not mistaken for killing all. */
+const TOO_MANY: readonly ServerConnection[] = [];
+
+/** Kills a broken connection from its successor. */
+export type EndOnServer = (of: {
+  readonly broken: ServerConnection;
+  readonly successor: ServerConnection;
+}) => Promise<NodeReply>;
+
+/** Tracks and kills connections that broke with an acquire in flight, by owner value. */
+export class BrokenConnections {
+  readonly #ofValue = new Map<string, { connections: readonly ServerConnection[]; neededUntilMs: number }>();
+  readonly #endOnServer: EndOnServer;
+  /** Callers share one kill per connection. A failed kill is retried. */
+  readonly #ends = new Map<ServerConnection, Promise<NodeReply>>();
+  #successor: ServerConnection | undefined;
+
+  constructor(endOnServer: EndOnServer) {
+    this.#endOnServer = endOnServer;
+  }
+
+  note(value: string, connection: ServerConnection): void {
+    const { connections: known = [], neededUntilMs = Infinity } = this.#ofValue.get(value) ?? {};
+    if (known === TOO_MANY || known.includes(connection)) return;
+    const connections = known.length < CONNECTIONS_MAX ? [...known, connection] : TOO_MANY;
+    this.#ofValue.set(value, { connections, neededUntilMs });
+    if (this.#ofValue.size <= VALUES_MAX) return;
+    for (const oldest of this.#ofValue.keys()) {
+      this.#ofValue.delete(oldest);
+      return;
+    }
+  }
+
+  /** The caller of a delete gives up at `untilMs`, and often needs no kill before that. */
+  noteDelete(command: SentCommand, untilMs: number): void {
+    if (this.#ofValue.size === 0 || command.kind !== "delete") return;
+    const known = this.#ofValue.get(command.value);
+    if (known !== undefined) known.neededUntilMs = untilMs;
+  }
+
+  /** Forgets the values whose deletes have ended. */
+  sweep(nowMs: number): void {
+    for (const [value, { neededUntilMs }] of this.#ofValue) {
+      if (neededUntilMs <= nowMs) this.#ofValue.delete(value);
+    }
+  }
+
+  /** Returns `granted` if no command with this value can still run. Never rejects. */
+  async end(value: string, successor: ServerConnection): Promise<NodeReply> {
+    const connections = this.#ofValue.get(value)?.connections ?? [];
+    if (connections.length === 0) return cannotEnd("its id is unknown");
+    const replies = await Promise.all(connections.map((broken) => this.#endOne(broken, successor)));
+    const failure = replies.find(({ kind }) => kind !== "granted");
+    if (failure !== undefined) return failure;
+    this.#ofValue.delete(value);
+    return GRANTED;
+  }
+
+  async #endOne(broken: ServerConnection, successor: ServerConnection): Promise<NodeReply> {
+    if (this.#successor !== successor) this.#ends.clear();
+    this.#successor = successor;
+    const end = this.#ends.get(broken) ?? this.#endOnServer({ broken, successor });
+    this.#ends.set(broken, end);
+    const reply = await end;
+    if (reply.kind !== "granted" && this.#ends.get(broken) === end) this.#ends.delete(broken);
+    return reply;
+  }
+}

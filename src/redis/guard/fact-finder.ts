@@ -1,0 +1,281 @@
+/** Gathers what the gate asks for before a reply counts: the replication state, and polls of the Sentinels. */
+import type { Redis } from "ioredis";
+import {
+  type Ballot,
+  type Facts,
+  isReply,
+  type Request,
+  type Ruling,
+  termsOf,
+} from "../../core/gate/ballot.ts";
+import type { Reading } from "../../core/gate/promotions.ts";
+import type { ReadingTimes } from "../../core/gate/replica-proof.ts";
+import type { SentinelView } from "../../core/gate/sentinel-view.ts";
+import type { Replication, Server } from "../../core/gate/server.ts";
+import type { VoteGate } from "../../core/gate/vote-gate.ts";
+import { QUARANTINE_KEY, REPLICATION_KEY } from "../../core/guard/guard-record.ts";
+import { GRANTED, type GuardTerms, type NodeReply } from "../../ports/command.ts";
+import { ManagedClient } from "../connection/client.ts";
+import type { ConfirmReply } from "../commands/exchange.ts";
+import { RECORD_PROMOTION_SCRIPT } from "../commands/scripts.ts";
+import type { SentinelWatch } from "../sentinel/sentinel-watch.ts";
+import { failureText, isServerError, isTransientError, unknownReply } from "../server-errors.ts";
+import { replicationFrom } from "../server-info.ts";
+import { type WireCommand, withText } from "../commands/wire.ts";
+import { atEndOfTick, type CommandWriter } from "../commands/writer.ts";
+
+const CLOSED = "the connection was closed";
+const MILLIS_PER_SECOND = 1000;
+/** The default of `repl-backlog-ttl`. */
+const BACKLOG_TTL_S = 3600;
+
+const READ_STATE = [withText({ name: "INFO", args: ["replication"] })];
+/** The quarantine is read last: it is written together with the ID, possibly between the two reads. */
+const READ_STATE_AND_KEYS = [
+  ...READ_STATE,
+  ...[REPLICATION_KEY, QUARANTINE_KEY].map((key) => withText({ name: "GET", args: [key] })),
+];
+
+interface FactFinderOptions {
+  readonly client: Redis;
+  readonly gate: VoteGate;
+  readonly writer: Pick<CommandWriter, "write" | "writeLast">;
+  readonly nowMs: () => number;
+  /** Reports each message once. */
+  readonly warn: (message: string) => void;
+}
+
+/** The facts for one ruling, and the reading behind its command if it has one. */
+interface Inquiry {
+  readonly facts: Facts;
+  readonly reading?: Promise<Reading | Error> | undefined;
+}
+
+/** The readings of one node. */
+export class FactFinder {
+  readonly #options: FactFinderOptions;
+  readonly #sentinels: SentinelWatch | undefined;
+  /** Shared by the commands of the next write. */
+  #nextReading: Promise<Reading | Error> | undefined;
+  #nextReplicas: Promise<Replication> | undefined;
+  /** The connection that is in use. */
+  #server: Server | undefined;
+
+  constructor(options: FactFinderOptions) {
+    this.#options = options;
+    options.client.on("close", () => (this.#server = undefined));
+    if (options.client instanceof ManagedClient)
+      this.#sentinels = options.client.watchSentinels({
+        warn: options.warn,
+        onUnconfirmed: this.#watchReplicas,
+      });
+  }
+
+  /** What the Sentinels have said for the current connection, if the node has any. */
+  get sentinels(): SentinelView | undefined {
+    return this.#sentinels?.view;
+  }
+
+  /** Call for each connection that comes into use. */
+  noteOpen(server: Server): void {
+    this.#server = server;
+    this.#watchRole(server, server.replication);
+  }
+
+  /** What is wrong with the node's Sentinels, if it has any. Never rejects. */
+  async checkSentinels(limitMs: number): Promise<readonly string[]> {
+    return (await this.#sentinels?.check(limitMs)) ?? [];
+  }
+
+  /** @returns why the connection's server may not start a quarantine now; `undefined` on proof that it is the only master. */
+  async proveMaster(server: Server): Promise<NodeReply | undefined> {
+    const facts = { sentinels: this.sentinels, pollCount: 0 };
+    const { gate, nowMs } = this.#options;
+    const askedAtMs = nowMs();
+    const reply = await this.#rule(
+      { facts },
+      () => gate.judgeQuarantine(facts, server, askedAtMs) ?? GRANTED,
+    );
+    return reply.kind === "unknown" ? unknownReply(reply.cause, { mayHaveRun: false }) : undefined;
+  }
+
+  /**
+   * For a guarded vote, reads the replication state in the same write as its command, and behind it.
+   * @returns the step that leads the ballot's reply through the gate.
+   */
+  inquire(ballot: Ballot): ConfirmReply {
+    const terms = termsOf(ballot.command);
+    const { connection: server } = ballot;
+    const reading =
+      terms === undefined || server.runId === undefined ? undefined : this.#readBehind(server, terms);
+    ballot.facts = { sentinels: this.sentinels, pollCount: 0 };
+    const inquiry = { facts: ballot.facts, reading };
+    const { gate, nowMs } = this.#options;
+    return (reply) => this.#rule(inquiry, () => gate.judge(ballot, reply, nowMs()));
+  }
+
+  #readBehind(server: Server, terms: GuardTerms): Promise<Reading | Error> {
+    this.#nextReading ??= new Promise((resolve) => {
+      this.#options.writer.writeLast(() => {
+        this.#nextReading = undefined;
+        this.#read(server, terms).then(resolve, (failure: unknown) => resolve(errorFrom(failure)));
+      });
+    });
+    return this.#nextReading;
+  }
+
+  /** The gate makes each request at most twice, which bounds the loop. */
+  async #rule(inquiry: Inquiry, judge: () => Ruling): Promise<NodeReply> {
+    try {
+      for (;;) {
+        const ruling = judge();
+        if (isReply(ruling)) return ruling;
+        // A further command would reach the server of the next connection.
+        if (inquiry.facts.sentinels !== this.sentinels) throw new Error(CLOSED);
+        if (ruling.kind === "read-replication") inquiry.facts.replication = readingOf(await inquiry.reading);
+        else await this.#answer(ruling, inquiry.facts);
+      }
+    } catch (failure) {
+      return unknownReply(failureText(errorFrom(failure).message), { mayHaveRun: true });
+    }
+  }
+
+  async #answer(request: Request, facts: Facts): Promise<void> {
+    if (request.kind === "record-promotion") facts.recorded = await this.#record(request);
+    else if (request.kind === "read-replicas") facts.replicas = await this.#readReplicas();
+    else {
+      await this.#sentinels?.poll();
+      facts.pollCount += 1;
+    }
+  }
+
+  /** Reconnects if the master has become a replica. A READONLY reply causes that too, but only a write gets one. */
+  #noteRole(server: Server, replication: Replication, times: ReadingTimes): void {
+    const { client, gate } = this.#options;
+    const change = gate.noteRole(server, replication, times);
+    if (change === "demoted" && client instanceof ManagedClient) client.leaveReplica();
+    this.#watchRole(server, replication);
+  }
+
+  /** On a server that replicates, the heartbeat reads the role. Behind Sentinel, the polls show a demotion instead. */
+  #watchRole({ runId }: Server, { hasReplicas, isReplica }: Replication): void {
+    const { client } = this.#options;
+    if (!(client instanceof ManagedClient) || this.#sentinels !== undefined || runId === undefined) return;
+    if (hasReplicas || isReplica) client.askRole ??= () => this.#readRole();
+  }
+
+  /** While the Sentinels do not confirm the master, even an idle client must see whether its replicas stay. */
+  readonly #watchReplicas = (): void => {
+    // A reading that fails leaves a gap, which the gate notices.
+    if (this.#server?.runId !== undefined) this.#readRole().catch(() => undefined);
+  };
+
+  /** The replies of one tick share it. */
+  #readReplicas(): Promise<Replication> {
+    this.#nextReplicas ??= new Promise<void>(atEndOfTick).then(() => {
+      this.#nextReplicas = undefined;
+      return this.#readRole();
+    });
+    return this.#nextReplicas;
+  }
+
+  async #readRole(): Promise<Replication> {
+    const { client, nowMs } = this.#options;
+    const server = this.#server;
+    if (server === undefined) throw new Error(CLOSED);
+    const askedAtMs = nowMs();
+    const replication = replicationFrom(await client.call("INFO", "replication"));
+    this.#noteRole(server, replication, { askedAtMs, nowMs: nowMs() });
+    return replication;
+  }
+
+  async #read(server: Server, terms: GuardTerms): Promise<Reading> {
+    const { runId = "" } = server;
+    const { gate, nowMs, warn } = this.#options;
+    const askedAtMs = nowMs();
+    const commands = gate.promotions.needsKeys(runId) ? READ_STATE_AND_KEYS : READ_STATE;
+    const [info, recordedId, quarantine] = await this.#askAll(commands);
+    const replication = replicationFrom(info);
+    const times = { askedAtMs, nowMs: nowMs() };
+    this.#noteRole(server, replication, times);
+    const ttlS = gate.promotions.needsBacklogTtl(runId, replication) ? await this.#readBacklogTtlS() : 0;
+    const answers = {
+      runId,
+      replication,
+      askedAtMs,
+      recordedId,
+      quarantine,
+      backlogTtlMs: ttlS * MILLIS_PER_SECOND,
+    };
+    const reading = gate.promotions.note(answers, terms, ttlS === 0 ? times.nowMs : nowMs());
+    if (ttlS > 0 && reading.epoch.mayHidePromotion) {
+      warn(
+        `has a new replication ID, and its repl-backlog-ttl of ${String(ttlS)} s is too short to rule out a failback, ` +
+          "so it is quarantined: set that above the maximum TTL",
+      );
+    }
+    return reading;
+  }
+
+  /** The answer to a command that the server refuses for good is `undefined`. */
+  #askAll(commands: readonly WireCommand[]): Promise<readonly (string | null | undefined)[]> {
+    return new Promise((resolve, reject) => {
+      const answers: (string | null | undefined)[] = [];
+      const onAnswer = (answer: unknown): void => {
+        answers.push(typeof answer === "string" || answer === null ? answer : undefined);
+        if (answers.length === commands.length) resolve(answers);
+      };
+      const onFailure = (failure: Error): void =>
+        isRefusal(failure) ? onAnswer(undefined) : reject(failure);
+      for (const command of commands) this.#options.writer.write(command, { onAnswer, onFailure });
+    });
+  }
+
+  async #readBacklogTtlS(): Promise<number> {
+    const config = await this.#options.client.call("CONFIG", "GET", "repl-backlog-ttl").catch(ignoreRefusal);
+    return Number((Array.isArray(config) ? config[1] : undefined) ?? BACKLOG_TTL_S);
+  }
+
+  async #record({
+    replicationId,
+    quarantineMs,
+  }: Extract<Request, { kind: "record-promotion" }>): Promise<number | "denied"> {
+    const { client, warn } = this.#options;
+    if (quarantineMs === 0) {
+      await client.set(REPLICATION_KEY, replicationId).catch(ignoreRefusal);
+      return 0;
+    }
+    try {
+      const keys = [REPLICATION_KEY, QUARANTINE_KEY];
+      return Number(
+        await client.eval(RECORD_PROMOTION_SCRIPT, keys.length, ...keys, replicationId, quarantineMs),
+      );
+    } catch (failure) {
+      if (!isServerError(failure) || !failure.message.startsWith("NOPERM")) throw failure;
+      warn(
+        `was promoted, and this user may not record that in ${REPLICATION_KEY}: every new client leaves the node out ` +
+          "for one maximum TTL. Add the key to the user's ACL",
+      );
+      return "denied";
+    }
+  }
+}
+
+function readingOf(read: Reading | Error | undefined): Reading {
+  if (read === undefined || read instanceof Error) throw read ?? new Error(CLOSED);
+  return read;
+}
+
+/** Whether the failure is a lasting refusal, such as a missing ACL permission. */
+function isRefusal(failure: unknown): boolean {
+  return isServerError(failure) && !isTransientError(failure.message);
+}
+
+function ignoreRefusal(failure: unknown): undefined {
+  if (!isRefusal(failure)) throw failure;
+  return undefined;
+}
+
+function errorFrom(failure: unknown): Error {
+  return failure instanceof Error ? failure : new Error(String(failure));
+}

@@ -1,0 +1,186 @@
+/** Reads and writes one node's guard outside the lock commands: admissions, raises and resets. */
+import type { Redis } from "ioredis";
+import { guardToWrite } from "../../core/gate/server.ts";
+import type { Admission } from "../../core/guard/guard-admission.ts";
+import {
+  GUARD_KEY,
+  QUARANTINE_KEY,
+  quarantineMsOf,
+  RAISE_KEY,
+  termsText,
+  WAIT_KEY,
+} from "../../core/guard/guard-record.ts";
+import type { GuardTerms } from "../../ports/command.ts";
+import type { GuardReport, GuardReset, GuardState } from "../../ports/node.ts";
+import type { ServerConnection } from "../connection/handshake.ts";
+import { askWithin, whyNoAnswerText } from "../queries.ts";
+import {
+  ADMIT_SCRIPT,
+  END_DURABILITY_SCRIPT,
+  RAISE_SCRIPT,
+  RECONFIGURED,
+  RESET_GUARD_SCRIPT,
+} from "../commands/scripts.ts";
+import { failureText, isServerError, isTransientError } from "../server-errors.ts";
+
+interface GuardWriterOptions {
+  readonly client: Redis;
+  /** Reports each message once. */
+  readonly warn: (message: string) => void;
+}
+
+const CLOSED = "the connection was closed";
+
+/** The writer of one node's guard. */
+export class GuardWriter {
+  readonly #options: GuardWriterOptions;
+  /** The raises that were sent since the guard last changed. */
+  readonly #raises = new Set<string>();
+
+  constructor(options: GuardWriterOptions) {
+    this.#options = options;
+  }
+
+  /**
+   * Replaces the guard that was found.
+   * @returns the rest of the quarantine, or `undefined` if another client has written another guard.
+   * @throws the server's or the connection's error.
+   */
+  async admit(
+    admission: Extract<Admission, { kind: "adopt" | "quarantine" }>,
+    { guard, terms }: { readonly guard: string; readonly terms: GuardTerms },
+    connection: ServerConnection,
+  ): Promise<number | undefined> {
+    const record = guardToWrite(
+      { ...terms, longestLifetimeMs: admission.longestLifetimeMs },
+      connection,
+      guard,
+    );
+    const isAdopted = admission.kind === "adopt";
+    const lengthMs = isAdopted ? quarantineMsOf(terms) : admission.quarantineMs;
+    const when = isAdopted ? "never" : admission.isForced ? "always" : "if-found";
+    const writing = this.#options.client.eval(
+      ADMIT_SCRIPT,
+      2,
+      GUARD_KEY,
+      QUARANTINE_KEY,
+      record,
+      lengthMs,
+      guard,
+      when,
+    );
+    this.repeatRaises();
+    this.prepareRaise(terms);
+    const answer = await writing;
+    return typeof answer === "number" ? answer : undefined;
+  }
+
+  /** Call before a guarded command. Deployment 1 records its target, and deployment 2 raises the guard to it. */
+  prepareRaise(terms: GuardTerms): void {
+    const { longestLifetimeMs: ownMs, otherLifetimeMs: otherMs } = terms;
+    if (otherMs === undefined || this.#raises.has(keyOf(terms))) return;
+    this.#raises.add(keyOf(terms));
+    const from = termsText({ ...terms, longestLifetimeMs: Math.min(ownMs, otherMs) });
+    const step = ownMs > otherMs ? "raise" : "record";
+    const { client, warn } = this.#options;
+    client.eval(RAISE_SCRIPT, 2, GUARD_KEY, RAISE_KEY, from, quarantineMsOf(terms), step).then(
+      (answer) => {
+        const targets = String(answer).split(" ");
+        if (targets.length === 1) return;
+        warn(
+          `has several targets for raising the maximum TTL, ${targets.join(" and ")} ms: give every client the same restartGuard.raisingToMs`,
+        );
+      },
+      (failure: unknown) => {
+        if (isServerError(failure) && failure.message.startsWith("NOPERM")) {
+          warn(
+            `cannot take part in raising the maximum TTL (${failureText(failure.message)}): allow ${RAISE_KEY} in the user's ACL, and restart the client`,
+          );
+        } else this.repeatRaises();
+      },
+    );
+  }
+
+  /** Call when the guard may have been replaced. */
+  repeatRaises(): void {
+    this.#raises.clear();
+  }
+
+  /** @param server resolves with the facts of the connection once it is admitted, and rejects if it is not. */
+  read(
+    limitMs: number,
+    server: () => Promise<Pick<GuardState, "runId" | "isDurable" | "isDeclaredDurable">>,
+  ): Promise<GuardReport> {
+    const { client } = this.#options;
+    return askWithin<GuardReport>({
+      client,
+      limitMs,
+      ask: async () => {
+        const [guard, reason, leftMs, targets, waitMs, facts] = await Promise.all([
+          client.get(GUARD_KEY),
+          client.get(QUARANTINE_KEY),
+          client.pttl(QUARANTINE_KEY),
+          // The ACL may list only the older keys.
+          client.get(RAISE_KEY).catch(() => null),
+          client.pttl(WAIT_KEY).catch(() => 0),
+          server(),
+        ]);
+        return {
+          kind: "read",
+          guard,
+          quarantineMs: leftMs === NO_EXPIRY ? Infinity : Math.max(0, leftMs),
+          isReconfigured: reason === RECONFIGURED,
+          targetsMs: targets?.split(" ").map(Number) ?? [],
+          waitMs: Math.max(0, waitMs),
+          ...facts,
+        };
+      },
+      giveUp: (why) => {
+        const isDenied =
+          why.kind === "failed" && isServerError(why.failure) && !isTransientError(why.failure.message);
+        return { kind: "unknown", cause: whyNoAnswerText(why, CLOSED), isDenied };
+      },
+    });
+  }
+
+  /**
+   * Runs one step of `redlock.reconfigure()`.
+   * @param findObjection resolves with a reason not to write, if there is one.
+   * @returns why it failed, or `undefined`.
+   */
+  reset(
+    reset: GuardReset,
+    connection: ServerConnection,
+    findObjection?: () => Promise<string | undefined>,
+  ): Promise<string | undefined> {
+    const { client, warn } = this.#options;
+    const { terms, quarantineMs, limitMs, isExact = false, isRoutine = false, isWaitOnly = false } = reset;
+    const keys = [GUARD_KEY, isWaitOnly ? WAIT_KEY : QUARANTINE_KEY];
+    const record = terms === undefined ? "" : guardToWrite(terms, connection);
+    const args = [record, quarantineMs, String(isExact), isRoutine ? "repaired" : RECONFIGURED];
+    const script = reset.endsDurability === true ? END_DURABILITY_SCRIPT : RESET_GUARD_SCRIPT;
+    const forgive = (failure: unknown): undefined => {
+      if (!isWaitOnly || !isServerError(failure) || !failure.message.startsWith("NOPERM")) throw failure;
+      warn(
+        `may not record the wait of reconfigure() in ${WAIT_KEY}: add the key to the user's ACL, or wait the old ` +
+          "maximum TTL yourself if this process is interrupted and a node restarts",
+      );
+      return undefined;
+    };
+    const write = (): Promise<undefined> =>
+      client.eval(script, 2, ...keys, ...args).then(() => undefined, forgive);
+    return askWithin<string | undefined>({
+      client,
+      limitMs,
+      ask: () => findObjection?.().then((objection) => objection ?? write()) ?? write(),
+      giveUp: (why) => whyNoAnswerText(why, CLOSED),
+    });
+  }
+}
+
+const NO_EXPIRY = -1;
+
+/** Identifies a configuration, including its part in a raise. */
+export function keyOf(terms: GuardTerms): string {
+  return `${termsText(terms)} ${String(terms.otherLifetimeMs)}`;
+}

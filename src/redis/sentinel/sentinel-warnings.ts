@@ -1,0 +1,70 @@
+/** Says how the configured list of Sentinels differs from the group that answers. Each text follows the node's name. */
+import type { SentinelGroup } from "../../core/gate/sentinel-group.ts";
+import { REMEDY } from "../../core/gate/sentinel-view.ts";
+import { hostAndPortText, type SentinelPlace } from "../address/endpoint.ts";
+
+const RISK = "During a failover or a partition, two clients can then hold a lock";
+
+/** Why the client locks although it does not hear half of the group; `undefined` if it does not do so. */
+export function riskOf(
+  group: SentinelGroup,
+  { dialsPeers }: SentinelPlace,
+  nowMs: number,
+): string | undefined {
+  const recent = group.recentAnswers(nowMs);
+  if (group.confirmedAtMs(recent) === -Infinity) return undefined;
+  if (!group.isHalf(recent) && !dialsPeers) {
+    return (
+      "has updateSentinels: false, so this client asks only the listed Sentinels, which are fewer than half of the group. They may be out of date. " +
+      `${RISK}. List each Sentinel, or remove that option from the ioredis client`
+    );
+  }
+  if (!group.isHalf(recent)) {
+    const hidden = group.unheardPeers(nowMs).filter((peer) => group.isHidden(peer));
+    return (
+      `has Sentinels that this client cannot reach (${addressesText(hidden)}), so the client relies on what the listed ones last heard from them. ` +
+      `${RISK}. List a reachable address for each Sentinel, or set natMap`
+    );
+  }
+  const knownCount = 1 + Math.min(...recent.map(({ peerCount = 0 }) => peerCount));
+  const isListShort = knownCount > group.size && recent.every(({ peers }) => peers === undefined);
+  if (!isListShort) return undefined;
+  return (
+    `has ${knownCount} Sentinels, but this client lists ${group.size} and cannot ask for the other addresses. So it may follow a Sentinel that is out of date. ` +
+    `${RISK}. List each Sentinel, or allow +sentinel|sentinels and +sentinel|myid on them (Redis 6.2 or newer)`
+  );
+}
+
+/** The risk, and the addresses that do not answer. A Sentinel may only be restarting, so only `probe()` reports those. */
+export function problemsOf(group: SentinelGroup, place: SentinelPlace, nowMs: number): readonly string[] {
+  const listed = place.sentinels.map(hostAndPortText);
+  const recent = group.recentAnswers(nowMs);
+  const answering = recent.map(({ address }) => address);
+  const dead = listed.filter((address) => !answering.includes(address));
+  const unheard = group
+    .unheardPeers(nowMs)
+    .filter((peer) => !listed.includes(peer.address) && (place.dialsPeers || !group.isHidden(peer)));
+  const risk = riskOf(group, place, nowMs);
+  const problems = risk === undefined ? [] : [risk];
+  if (recent.length > 0 && group.confirmedAtMs(recent) === -Infinity) {
+    problems.push(
+      `has ${group.size} Sentinels for all that this client knows, and fewer than half of them answer. The node stops voting once a replica is missing. ${REMEDY}`,
+    );
+  }
+  if (dead.length > 0) {
+    problems.push(
+      `lists Sentinels that do not name its master (${dead.join(", ")}). A new client can start only while a listed Sentinel does. Check that they run, and check their addresses, their password and the master's name`,
+    );
+  }
+  if (risk === undefined && unheard.length > 0) {
+    problems.push(
+      `has Sentinels that remember peers which do not answer this client (${addressesText(unheard)}). ` +
+        "Those peers still count when a majority is needed. If they were removed, run SENTINEL RESET on each remaining Sentinel, 30 s apart",
+    );
+  }
+  return problems;
+}
+
+function addressesText(peers: readonly { readonly address: string }[]): string {
+  return [...new Set(peers.map(({ address }) => address))].sort().join(", ");
+}

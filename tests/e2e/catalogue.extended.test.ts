@@ -1,0 +1,77 @@
+/** Runs every supported variant of the catalogue on real servers. */
+import { existsSync, readdirSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { whyNotOnLocal } from "../../harness/execution/backends/capabilities.ts";
+import { parseHistory } from "../../harness/model/history/jsonl.ts";
+import { resolvePlan } from "../../harness/model/plan/resolve-plan.ts";
+import { onRealServers } from "../../harness/runner/run-list.ts";
+import { SCENARIOS } from "../../scenarios/index.ts";
+import { type LabProcess, startLab } from "../cli/redlock-lab.fixture.ts";
+
+const LIMIT_MS = 900_000;
+
+let lab: LabProcess;
+let exitCode = -1;
+
+beforeAll(async () => {
+  lab = startLab(["run", "--backend", "local"]);
+  exitCode = await lab.ended;
+}, LIMIT_MS);
+
+afterAll(() => lab.remove());
+
+const variants = SCENARIOS.flatMap((scenario) =>
+  scenario.variants.map((variant) => ({
+    folder: `${scenario.id}-${variant.name}-1`,
+    whyNot: whyNotOnLocal(
+      resolvePlan({
+        scenario,
+        variant: onRealServers(variant),
+        usual: { ...scenario.realSettings },
+        overrides: {},
+        seed: "1",
+      }),
+    ),
+  })),
+);
+const supported = variants.filter(({ whyNot }) => whyNot === undefined).map(({ folder }) => folder);
+const skipped = variants.filter(({ whyNot }) => whyNot !== undefined).map(({ folder }) => folder);
+
+function resultOf(folder: string): { reason: string } {
+  return JSON.parse(readFileSync(join(lab.out, folder, "result.json"), "utf8")) as { reason: string };
+}
+
+describe("redlock-lab run", () => {
+  test("every variant of every scenario meets its expectations", () => {
+    expect(exitCode, lab.text()).toBe(0);
+    expect(readdirSync(lab.out).toSorted()).toEqual(
+      [
+        ...variants.map(({ folder }) => folder),
+        "index.html",
+        "junit.xml",
+        "result.json",
+        "summary.md",
+      ].toSorted(),
+    );
+  });
+
+  test("only 26 variants need the simulator", () => {
+    expect(skipped).toHaveLength(26);
+  });
+
+  test.each(supported)("%s leaves a result, a schedule and a whole history", (folder) => {
+    const result = resultOf(folder);
+    expect(result, result.reason).toMatchObject({ outcome: "matched", backend: "local" });
+    expect(existsSync(join(lab.out, folder, "schedule.json"))).toBe(true);
+    const parsed = parseHistory(readFileSync(join(lab.out, folder, "history.jsonl"), "utf8"));
+    expect(JSON.stringify(parsed).length).toBeGreaterThan(1000);
+  });
+
+  test.each(skipped)("%s is skipped with a reason", (folder) => {
+    expect(resultOf(folder)).toMatchObject({
+      outcome: "skipped",
+      reason: expect.stringContaining("it needs"),
+    });
+  });
+});

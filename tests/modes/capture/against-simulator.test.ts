@@ -1,0 +1,26 @@
+/** Audits captures of simulated runs, and compares each audit with what really happened. */
+import fc from "fast-check";
+import { expect, test } from "vitest";
+import { auditAll } from "../../../harness/modes/capture/capture.fixture.ts";
+import { cases, isHealthy, useRecorder } from "./simulated-capture.fixture.ts";
+import { harmsOf, mistakeOf } from "./truth.fixture.ts";
+
+const numRuns = Number(process.env["CAPTURE_CASES"] ?? 60);
+const seed = Number(process.env["CAPTURE_SEED"] ?? 1);
+const record = useRecorder();
+
+test("an audit invents no harm, passes no captured harm, and passes healthy runs", {
+  timeout: 3000 * numRuns,
+}, () => {
+  const seen = new Set<string>();
+  const property = fc.property(cases, (given) => {
+    const recording = record(given);
+    const audits = auditAll(recording.files.map(({ text }) => text));
+    if (isHealthy(given)) seen.add("healthy");
+    for (const { kind, isCaptured } of harmsOf(recording)) if (isCaptured) seen.add(kind);
+    expect(mistakeOf(given, recording, audits)).toBeUndefined();
+  });
+
+  fc.assert(property, { numRuns, seed });
+  expect([...seen].sort()).toEqual(["foreign-delete", "healthy", "overlap"]);
+});

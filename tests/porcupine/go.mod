@@ -1,5 +1,0 @@
-module redlock-lab/tests/porcupine
-
-go 1.23
-
-require github.com/anishathalye/porcupine v1.3.1
