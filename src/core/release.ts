@@ -42,6 +42,7 @@ export function* deleteAndConfirm(
   rules: Rules,
 ): Procedure<ReleaseOutcome> {
   const deletes = yield* sendDeletes(endedOf(held), rules);
+  if (wasOver) deletes.wasOver = true;
   if (afterDeletes !== undefined) yield* afterDeletes();
   const { round } = deletes;
   const untilMs = round.startedAtMs + replyTimeoutMs(rules, held.longestTtlMs);

@@ -39,6 +39,8 @@ export interface Deletes {
   readonly giveUpAtMs: number;
   /** The nodes on which only a repeated delete was answered. */
   confirmedLater?: readonly number[];
+  /** The lease was over before the release, so its keys block nobody. */
+  wasOver?: boolean;
 }
 
 const REPEATS_MAX = 1000;
@@ -87,7 +89,7 @@ export function* followDeletes(deletes: Deletes, rules: Rules): Procedure<Detach
 
 /** Lets `close` wait for deletes that block other clients. @returns a function that ends this. */
 function track(deletes: Deletes, { quorum, blockingDeletes }: Rules): (() => void) | undefined {
-  if (deletes.round.grantedCount >= quorum) return undefined;
+  if (deletes.round.grantedCount >= quorum || deletes.wasOver === true) return undefined;
   const isBlocking = (): boolean => blocksOthers(deletes, quorum);
   blockingDeletes?.add(isBlocking);
   return () => blockingDeletes?.delete(isBlocking);

@@ -222,6 +222,17 @@ describe("close after a release that met an outage", () => {
     expect(redlock.orphanCount).toBe(1);
   });
 
+  test("does not wait for a key that has expired", async () => {
+    const route = await proxyTo(server);
+    const redlock = new Redlock([route.url], { restartGuard: "off" });
+    const lock = await redlock.acquire("orders", 300, WAIT);
+    route.refuse();
+    await expect.poll(() => lock.signal.aborted).toBe(true);
+    await lock.release();
+
+    expect(await awakeMsOf(() => redlock.close())).toBeLessThan(1500);
+  });
+
   test("does not wait for a minority, whose keys block nobody", async () => {
     const { redlock } = await releaseWithout(2, 5);
 

@@ -124,9 +124,9 @@ describe("an acquire on one node", () => {
     );
   });
 
-  test("/drop-in says how to name the master, if its client leads to a Sentinel", async () => {
+  test.each([{}, { restartGuard: {} }])("/drop-in says how to name the master behind a Sentinel (%j)", async (guard) => {
     const sentinel = await room.startSentinel("locks", await room.start());
-    const redlock = new DropIn([new Redis(sentinel.url)], { retryCount: 0, nodeTimeoutMs: 5000 });
+    const redlock = new DropIn([new Redis(sentinel.url)], { retryCount: 0, nodeTimeoutMs: 5000, ...guard });
     onTestFinished(() => redlock.quit());
 
     await expect(redlock.acquire(["orders"], 10_000)).rejects.toMatchObject({

@@ -18,7 +18,7 @@ import {
   type NodeReply,
   type SentCommand,
 } from "../../ports/command.ts";
-import type { GuardReport, LockNode, Seats } from "../../ports/node.ts";
+import type { GuardReport, LockNode, NodeReport, Seats } from "../../ports/node.ts";
 import { endpointsFrom } from "../../redis/address/node-list.ts";
 import { isServerError } from "../../redis/server-errors.ts";
 import { clearRealTimeout, nextRealTick, setRealTimeout } from "../../runtime/real-timers.ts";
@@ -57,7 +57,7 @@ const SPARE_LIFETIME_MS = 2000;
 const CLOSED = "Connection is closed.";
 const NO_EVAL = /^ERR unknown command ['`]eval/i;
 const SENTINEL_HINT =
-  "(if this address is a Redis Sentinel, name the master that it watches: new Redis({sentinels: [address], name}))";
+  "if this address is a Redis Sentinel, name the master that it watches: new Redis({sentinels: [address], name})";
 const DELETE_SCRIPT = "return redis.call('DEL', KEYS[1])";
 const SCRIPT_OF = { acquire: "acquireScript", extend: "extendScript", delete: "releaseScript" } as const;
 
@@ -86,6 +86,7 @@ export class ClientLink {
   /** Resolves when its code has been loaded: without the restart guard, an application loads only its own ioredis. */
   #dedicated: Promise<LockNode | undefined> | undefined;
   #whyNoDedicated = CLOSED;
+  #facts: Promise<NodeReport> | undefined;
   #closedPoll: NodeJS.Timeout | undefined;
 
   constructor(client: Client) {
@@ -96,8 +97,6 @@ export class ClientLink {
   /** The error that best explains a vote against. */
   explain(error: Error): Error {
     const { message } = error;
-    if (isServerError(error) && NO_EVAL.test(message))
-      return new Error(`${message.trim()} ${SENTINEL_HINT}`, { cause: error });
     if (error instanceof ResourceLockedError || isServerError(error)) return error;
     if (isIoredisClient(this.client)) return this.#watch.error ?? error;
     return new Error(`A client that is not an ioredis client failed: ${message}`, { cause: error });
@@ -135,7 +134,12 @@ export class ClientLink {
     const node = await this.#dedicated;
     if (node === undefined) return notSent(this.#whyNoDedicated);
     node.join?.(seats);
-    return await new Promise((resolve) => node.send(command, untilMs, resolve, isAwaited));
+    const reply = await new Promise<NodeReply>((resolve) => node.send(command, untilMs, resolve, isAwaited));
+    // A Sentinel cannot keep a guard, and so looks like a server whose quarantine the client must keep by itself.
+    if (reply.kind === "refused" && "guardedBy" in reply) this.#facts ??= node.askFacts?.(SPARE_LIFETIME_MS);
+    const report = reply.kind === "granted" ? undefined : await this.#facts;
+    const isSentinel = report?.kind === "told" && report.facts.mode === "sentinel";
+    return isSentinel ? notSent(`The server cannot run lock commands: ${SENTINEL_HINT}`) : reply;
   }
 
   /** Reads the guard keys on the dedicated connection. Never rejects. */
@@ -311,6 +315,7 @@ export class ClientLink {
       return { error: refusalError(count, keys.length), ...refusalOf(kind, scripts) };
     } catch (failure) {
       const error = failure instanceof Error ? failure : new Error(String(failure));
+      if (isServerError(error) && NO_EVAL.test(error.message)) error.message += `(${SENTINEL_HINT})`;
       // The rollback is always sent. It is repeated only if the connection broke under the command.
       const mayHaveRun = wasConnected && !isServerError(failure);
       return { kind: "unknown", cause: error.message, mayHaveRun, error };

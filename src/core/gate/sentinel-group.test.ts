@@ -65,6 +65,18 @@ test.each<[string, ...Reachable[]]>([
   ["one of three, and a new one beside it", THREE, { name: "aBCx", x: "xa" }],
   ["one of three and a new one, to a new client", { name: "xa", a: "aBCx" }],
   ["two of five, after a scale-up from three", THREE, FIVE, { name: "abCDE", b: "baCDE" }],
+  [
+    "two of five, after one was replaced while another was down",
+    FIVE,
+    { name: "abcDEx", b: "bacDEx", c: "cabDEx", x: "xabc" },
+    { name: "abCDEX", b: "baCDEX" },
+  ],
+  [
+    "two of five, after a scale-up by two that the client cannot reach",
+    THREE,
+    { name: "abcde", b: "bacde", c: "cabde" },
+    { name: "abCDE", b: "baCDE" },
+  ],
   ["two of five, one of them reset", FIVE, { name: "ab", b: "baCDE" }],
   ["two of five, one of them reset, to a new client", { name: "ab", b: "baCDE" }],
   ["one of three, and a stranger at a dead peer's address", THREE, { name: "aBC", b: "xyz" }],

@@ -5,8 +5,10 @@
  * two confirmations. Later S4 replaces S3. S1 and S2 now know four Sentinels, because they never forget one, but S4 knows
  * three. So the group's size follows two rules, and silence never lowers it:
  *
- * - it rises to the number of members that answer one poll;
- * - it falls to the number of Sentinels that a member knows. Below three, the length of the list counts instead.
+ * - it rises to the number of Sentinels that one poll shows to be alive;
+ * - it falls to the number that a member knows. If more have answered before, it falls only when the client needs that.
+ *
+ * Until a member knows three, the length of the list counts instead.
  *
  * A running client therefore never needs more answers than a new client would, as long as three Sentinels remain. The
  * price is that two of five and a new one pass for a group of three, because a scale-down looks just the same.
@@ -93,8 +95,11 @@ export class SentinelGroup {
     const recent = this.recentAnswers(askedAtMs);
     const unheard = this.unheardPeers(askedAtMs);
     const members = this.#members(recent);
+    const aliveCount = countOf([...members, ...unheard.filter((peer) => this.isHidden(peer))]);
+    this.#fewestKnown = Math.max(this.#fewestKnown, aliveCount);
     const fewestKnownNow = Math.min(...members.map(groupSizeIn));
-    this.#mostHeard = Math.min(this.#mostHeard, Math.max(countOf(members), fewestKnownNow));
+    if (!this.isMajority(members))
+      this.#mostHeard = Math.min(this.#mostHeard, Math.max(countOf(members), fewestKnownNow));
     if (recent.every(({ peers }) => peers !== undefined) && this.isHalf(recent))
       this.#forget(recent, unheard);
     const liveliestFirst = [...recent, ...unheard.toSorted((a, b) => a.silentMs - b.silentMs)];

@@ -15,7 +15,7 @@ export function riskOf(
   if (group.confirmedAtMs(recent) === -Infinity) return undefined;
   if (!group.isHalf(recent) && !dialsPeers) {
     return (
-      "has updateSentinels: false, so this client asks only the listed Sentinels, which are fewer than half of the group. They may be out of date. " +
+      "has updateSentinels: false, so this client asks only the listed Sentinels, which are fewer than half of the group. Those Sentinels may miss a failover. " +
       `${RISK}. List each Sentinel, or remove that option from the ioredis client`
     );
   }

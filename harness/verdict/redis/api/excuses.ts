@@ -13,7 +13,7 @@ import type { History } from "../../../model/history/history.ts";
 import type { Call } from "../../../evidence/leases/calls.ts";
 import { quarantinesOf } from "../../../evidence/keys/guard-silences.ts";
 import type { SpanMs } from "../../../evidence/moment.ts";
-import { RECONNECT_ALLOWANCE_MS, touches } from "../../../evidence/reachability.ts";
+import { RECONNECT_ALLOWANCE_MS } from "../../../evidence/reachability.ts";
 import { type RunPlan, usesFallback } from "../../../model/plan/run-plan.ts";
 import { isOverlap, sentinelCountOf } from "../../../model/plan/server-groups.ts";
 import type { WorkerPlan } from "../../../model/workload/worker-plan.ts";
@@ -145,23 +145,22 @@ function sentinelOutages(faults: readonly Applied[], { plan, worker }: Client): 
     const { fromMs } = trouble;
     const present = troubles.filter((one) => one.fromMs <= fromMs && fromMs <= one.toMs + one.allowanceMs);
     const troubled = new Set(present.flatMap(({ sentinels }) => sentinels));
-    const isMost = 2 * troubled.size + deadPeerCount(faults, fromMs) > sentinelCountOf(plan);
+    const isMost = 2 * troubled.size + deadPeerCount(faults, fromMs, troubled) > sentinelCountOf(plan);
     const mayKnowNoOther = plan.deployment?.sentinelList !== undefined && worker.client?.startUp === "late";
     return isMost || mayKnowNoOther ? [{ ...trouble, mayLose: false }] : [];
   });
 }
 
 /**
- * After a rollout that overlaps, all Sentinels remember the old ones, so a client may need more answers. That ends when
- * it has heard a later Sentinel, which knows only the living.
+ * After a rollout that overlaps, all Sentinels remember the old ones, so even a new client may need more answers. That
+ * ends with a later Sentinel, which knows only the living, for as long as it answers.
  */
-function deadPeerCount(faults: readonly Applied[], atMs: number): number {
-  const isHeard = (one: Applied): boolean => {
-    const span = { fromMs: one.fromMs, toMs: one.toMs + SENTINEL_RETURN_MS };
-    return span.toMs < atMs && !faults.some((other) => other !== one && touches(other, span));
-  };
-  const heard = faults.findLast((one) => "areReplaced" in one.fault && !isOverlap(one.fault) && isHeard(one));
+function deadPeerCount(faults: readonly Applied[], atMs: number, troubled: ReadonlySet<number>): number {
+  const later = faults.findLast(
+    ({ fault, toMs }) =>
+      "areReplaced" in fault && !isOverlap(fault) && toMs < atMs && fault.sentinels.some((one) => !troubled.has(one)),
+  );
   return faults
-    .filter(({ fault, fromMs }) => isOverlap(fault) && (heard?.toMs ?? -1) < fromMs && fromMs <= atMs)
+    .filter(({ fault, fromMs, toMs }) => isOverlap(fault) && (later?.fromMs ?? -1) <= toMs && fromMs <= atMs)
     .flatMap(({ fault }) => sentinelsOf(fault) ?? []).length;
 }
