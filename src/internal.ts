@@ -67,7 +67,8 @@ export {
 } from "./redis/commands/scripts.ts";
 export { factsFromAnswers } from "./redis/server-info.ts";
 export { replyFromWire } from "./redis/commands/wire.ts";
-export { Driver, type World } from "./runtime/driver.ts";
+export { Driver } from "./runtime/driver.ts";
+export type { World } from "./runtime/run.ts";
 export { ValiditySignal } from "./validity-signal.ts";
 
 interface Runtime {

@@ -2,7 +2,8 @@
  * Lets a call wait for a node's address to lead to a master. A proxy such as HAProxy also leads to the replica until its
  * first health check, so a replica at start-up does not prove a wrong address.
  */
-import type { Abort, Driver, World } from "../runtime/driver.ts";
+import type { Abort, Driver } from "../runtime/driver.ts";
+import type { World } from "../runtime/run.ts";
 import type { StartUpProbe } from "./start-up-probe.ts";
 
 /** The pause between two probes of a replica. */

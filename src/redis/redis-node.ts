@@ -20,6 +20,8 @@ import type {
   Seats,
 } from "../ports/node.ts";
 import { AddressWatch } from "./connection/address-watch.ts";
+import { BrokenConnections, endOnServer } from "./connection/broken-connections.ts";
+import { PermissionPoller } from "./connection/permission-poller.ts";
 import { NodeAdmission } from "./guard/admission.ts";
 import { endClient, isUsable, ManagedClient, restWhenIdle, twemproxyOf } from "./connection/client.ts";
 import { isLoginFailure } from "./connection/connector.ts";
@@ -38,14 +40,7 @@ import {
 import { FactFinder } from "./guard/fact-finder.ts";
 import { GuardWarnings } from "./guard/guard-warnings.ts";
 import { GuardWriter } from "./guard/guard-writer.ts";
-import {
-  BrokenConnections,
-  endOnServer,
-  handshakeOnConnect,
-  type Handshakes,
-  PermissionPoller,
-  type ServerConnection,
-} from "./connection/handshake.ts";
+import { handshakeOnConnect, type Handshakes, type ServerConnection } from "./connection/handshake.ts";
 import { Link } from "./connection/link.ts";
 import { UNMERGED } from "./commands/merged-extensions.ts";
 import { PlainAcquires } from "./commands/plain-acquires.ts";

@@ -4,7 +4,7 @@ import { quorumTimeoutMs, type Rules } from "../core/rules.ts";
 import { resourcesOf, type Target } from "../ports/command.ts";
 import type { Waiter } from "../ports/effect.ts";
 import type { LockNode } from "../ports/node.ts";
-import type { World } from "./driver.ts";
+import type { World } from "./run.ts";
 
 /** Just under a pause. */
 const INTERVAL_MIN_MS = 27;

@@ -6,9 +6,9 @@ import { uptime } from "node:os";
 import { SuspendWatch } from "../core/suspend-watch.ts";
 import type { Entropy, MonotonicClock, Timers } from "../ports/effect.ts";
 import type { LockNode } from "../ports/node.ts";
-import type { World } from "./driver.ts";
 import { IntrusiveSet, type SetMember } from "./intrusive-set.ts";
 import { clearRealTimeout, setRealTimeout, TIMER_MAX_MS } from "./real-timers.ts";
+import type { World } from "./run.ts";
 
 const NANOS_PER_MILLI = 1e6;
 const MILLIS_PER_SECOND = 1e3;

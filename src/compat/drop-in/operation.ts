@@ -337,7 +337,9 @@ function errorOf(reply: ClientReply, keyCount: number): Error | undefined {
   if (reply.kind === "unknown") return new Error(reply.cause);
   switch (reply.reason) {
     case "quarantined":
-      return new Error(`The server is new or may have lost keys. It can vote again in ${Math.ceil(reply.leftMs)} ms.`);
+      return new Error(
+        `The server is new or may have lost keys. It can vote again in ${Math.ceil(reply.leftMs)} ms.`,
+      );
     case "mismatched":
       return new Error(
         `The server is guarded for ${reply.found}. Use the same nodes, names and restartGuard in every client.`,

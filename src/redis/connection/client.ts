@@ -19,14 +19,13 @@ import {
   currentAccess,
   dial,
   isLoginFailure,
-  type Locate,
-  locatorOf,
   loginPauseMs,
   type SocketAddress,
 } from "./connector.ts";
 import type { Endpoint } from "../address/endpoint.ts";
 import { SentinelWatch, type WatchListener } from "../sentinel/sentinel-watch.ts";
 import { failureText, isCommandDenied, isServerError, isServerFull } from "../server-errors.ts";
+import { type Locate, locatorOf } from "./master-lookup.ts";
 import { Twemproxy } from "./twemproxy.ts";
 
 // Keeps an idle connection open and replaces a silent one. It samples the socket's byte counter on a timer, so commands

@@ -5,7 +5,6 @@
 import type { Redis } from "ioredis";
 import { isDurableGuard, type Server } from "../../core/gate/server.ts";
 import { GUARD_KEY } from "../../core/guard/guard-record.ts";
-import { GRANTED, type NodeReply, type SentCommand } from "../../ports/command.ts";
 import { failureText, isCommandDenied, isServerError, isTransientError } from "../server-errors.ts";
 import { infoFieldsFrom, modeIn, replicationFrom, runIdIn, uptimeMsIn } from "../server-info.ts";
 
@@ -76,27 +75,6 @@ export async function readServerConnection(
   return { kind: "met", connection };
 }
 
-/** Kills a broken connection on the server, which discards its pending commands. Never rejects. */
-export async function endOnServer(
-  client: Redis,
-  { broken, successor }: { readonly broken: ServerConnection; readonly successor: ServerConnection },
-): Promise<NodeReply> {
-  const { clientId, runId } = broken;
-  if (clientId === undefined || runId === undefined) return cannotEnd("the server did not report its id");
-  if (successor.runId !== runId) return cannotEnd("the server was restarted or replaced");
-  try {
-    await client.call("CLIENT", "KILL", "ID", clientId);
-    return GRANTED;
-  } catch (failure) {
-    return cannotEnd(isServerError(failure) ? failure.message : "the next connection was closed too");
-  }
-}
-
-/** The reply for a connection that could not be killed. */
-export function cannotEnd(cause: string): NodeReply {
-  return { kind: "unknown", cause: `the old connection was not ended: ${cause}`, mayHaveRun: false };
-}
-
 async function answerOrFailure(answer: Promise<unknown>): Promise<unknown> {
   try {
     return await answer;
@@ -115,7 +93,7 @@ function isLoading(answer: unknown): answer is Error {
 }
 
 /** Whether the ACL denied the key, as opposed to the command. */
-function isKeyDenied(answer: unknown): answer is Error {
+export function isKeyDenied(answer: unknown): answer is Error {
   return answer instanceof Error && answer.message.startsWith("NOPERM") && !isCommandDenied(answer.message);
 }
 
@@ -182,74 +160,6 @@ export function handshakeOnConnect(client: Redis, hooks: HandshakeHooks): Handsh
   return { repeat, settled: () => running };
 }
 
-/** Doubles after each poll, because some servers never grant the permissions. */
-const FIRST_PAUSE_MS = 1000;
-const LONGEST_PAUSE_MS = 60_000;
-
-interface PermissionPollerOptions {
-  /** If false, nothing is polled. */
-  readonly wantsScripts: boolean;
-  readonly encoder: { readonly areScriptsDenied: boolean };
-  readonly client: Redis;
-  readonly isDeclaredDurable: boolean;
-  readonly nowMs: () => number;
-}
-
-/** Whether the server-side guard is unavailable on this connection. */
-export function lacksPermissions({ runId, whyNoGuardKeys }: ServerConnection): boolean {
-  return runId === undefined || whyNoGuardKeys !== undefined;
-}
-
-/** Polls for denied ACL permissions, which can be granted while a connection stays open. */
-export class PermissionPoller {
-  readonly #options: PermissionPollerOptions;
-  #askedOn: ServerConnection | undefined;
-  #pauseMs = FIRST_PAUSE_MS;
-  #nextAtMs = 0;
-
-  constructor(options: PermissionPollerOptions) {
-    this.#options = options;
-  }
-
-  /** Whether to poll now. A true result starts the next pause. */
-  areDue(connection: ServerConnection): boolean {
-    const { wantsScripts, encoder } = this.#options;
-    return (
-      wantsScripts &&
-      (encoder.areScriptsDenied || lacksPermissions(connection)) &&
-      this.#isPauseOver(connection)
-    );
-  }
-
-  /** Returns the connection state to use if permissions were granted. Never rejects. */
-  async ask(connection: ServerConnection): Promise<ServerConnection | undefined> {
-    const { client, isDeclaredDurable, encoder } = this.#options;
-    const { areScriptsDenied } = encoder;
-    const [result, areScriptsRun] = await Promise.all([
-      readServerConnection(client, { isDeclaredDurable }),
-      // ElastiCache Serverless rejects a script without keys.
-      client.call("eval", "return 1", "1", GUARD_KEY).then(() => true, isKeyDenied),
-    ]);
-    if (result.kind !== "met") return undefined;
-    const { connection: latest } = result;
-    if (lacksPermissions(connection) && !lacksPermissions(latest)) return latest;
-    // Keep the identity: without a run_id, a new one would start a quarantine.
-    if (!areScriptsDenied || !areScriptsRun) return undefined;
-    this.#askedOn = undefined;
-    return connection;
-  }
-
-  #isPauseOver(connection: ServerConnection): boolean {
-    const nowMs = this.#options.nowMs();
-    const isFirst = this.#askedOn !== connection;
-    if (!isFirst && nowMs < this.#nextAtMs) return false;
-    this.#askedOn = connection;
-    this.#pauseMs = isFirst ? FIRST_PAUSE_MS : Math.min(2 * this.#pauseMs, LONGEST_PAUSE_MS);
-    this.#nextAtMs = nowMs + this.#pauseMs;
-    return !isFirst;
-  }
-}
-
 /** Every write must be synced before its reply, even during an AOF rewrite. */
 const DURABLE_SETTINGS: Readonly<Record<string, string>> = {
   appendonly: "yes",
@@ -269,77 +179,4 @@ export function whyNotFrom(config: readonly string[], info: string): string | un
   if (fields.get("role") !== "master") return "it is not a master";
   if (fields.get("connected_slaves") !== "0") return "it has replicas, one of which may take its place";
   return undefined;
-}
-
-/** The number of values tracked; the oldest is dropped. */
-const VALUES_MAX = 20_000;
-/** Per value. Re-seeds can send one value on many connections. */
-const CONNECTIONS_MAX = 16;
-/** Marks an overflow, so that killing some connections is not mistaken for killing all. */
-const TOO_MANY: readonly ServerConnection[] = [];
-
-/** Kills a broken connection from its successor. */
-export type EndOnServer = (of: {
-  readonly broken: ServerConnection;
-  readonly successor: ServerConnection;
-}) => Promise<NodeReply>;
-
-/** Tracks and kills connections that broke with an acquire in flight, by owner value. */
-export class BrokenConnections {
-  readonly #ofValue = new Map<string, { connections: readonly ServerConnection[]; neededUntilMs: number }>();
-  readonly #endOnServer: EndOnServer;
-  /** Callers share one kill per connection. A failed kill is retried. */
-  readonly #ends = new Map<ServerConnection, Promise<NodeReply>>();
-  #successor: ServerConnection | undefined;
-
-  constructor(endOnServer: EndOnServer) {
-    this.#endOnServer = endOnServer;
-  }
-
-  note(value: string, connection: ServerConnection): void {
-    const { connections: known = [], neededUntilMs = Infinity } = this.#ofValue.get(value) ?? {};
-    if (known === TOO_MANY || known.includes(connection)) return;
-    const connections = known.length < CONNECTIONS_MAX ? [...known, connection] : TOO_MANY;
-    this.#ofValue.set(value, { connections, neededUntilMs });
-    if (this.#ofValue.size <= VALUES_MAX) return;
-    for (const oldest of this.#ofValue.keys()) {
-      this.#ofValue.delete(oldest);
-      return;
-    }
-  }
-
-  /** The caller of a delete gives up at `untilMs`, and often needs no kill before that. */
-  noteDelete(command: SentCommand, untilMs: number): void {
-    if (this.#ofValue.size === 0 || command.kind !== "delete") return;
-    const known = this.#ofValue.get(command.value);
-    if (known !== undefined) known.neededUntilMs = untilMs;
-  }
-
-  /** Forgets the values whose deletes have ended. */
-  sweep(nowMs: number): void {
-    for (const [value, { neededUntilMs }] of this.#ofValue) {
-      if (neededUntilMs <= nowMs) this.#ofValue.delete(value);
-    }
-  }
-
-  /** Returns `granted` if no command with this value can still run. Never rejects. */
-  async end(value: string, successor: ServerConnection): Promise<NodeReply> {
-    const connections = this.#ofValue.get(value)?.connections ?? [];
-    if (connections.length === 0) return cannotEnd("its id is unknown");
-    const replies = await Promise.all(connections.map((broken) => this.#endOne(broken, successor)));
-    const failure = replies.find(({ kind }) => kind !== "granted");
-    if (failure !== undefined) return failure;
-    this.#ofValue.delete(value);
-    return GRANTED;
-  }
-
-  async #endOne(broken: ServerConnection, successor: ServerConnection): Promise<NodeReply> {
-    if (this.#successor !== successor) this.#ends.clear();
-    this.#successor = successor;
-    const end = this.#ends.get(broken) ?? this.#endOnServer({ broken, successor });
-    this.#ends.set(broken, end);
-    const reply = await end;
-    if (reply.kind !== "granted" && this.#ends.get(broken) === end) this.#ends.delete(broken);
-    return reply;
-  }
 }

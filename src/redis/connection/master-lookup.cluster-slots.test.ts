@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { masterOfSlot, serversOfSlots } from "./connector.ts";
+import { masterOfSlot, serversOfSlots } from "./master-lookup.ts";
 
 const ASKED = { host: "10.0.0.9", port: 7009 };
 const SLOTS = [

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { ArrivalClock } from "./driver.ts";
+import { ArrivalClock } from "./run.ts";
 
 test("replies read together share one arrival time, and later replies do not", async () => {
   let nowMs = 0;

@@ -3,7 +3,7 @@ import { describe, expect, test } from "vitest";
 import { caught } from "../caught.fixture.ts";
 import { createMemoryNodes } from "../memory-nodes.ts";
 import { Redlock } from "../redlock.ts";
-import { WakeQueue } from "./driver.ts";
+import { WakeQueue } from "./run.ts";
 
 describe("WakeQueue", () => {
   test("wakes at once, and runs nested wake-ups afterwards", () => {

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { AskingOrder } from "./connector.ts";
 import type { HostAndPort } from "../address/endpoint.ts";
+import { AskingOrder } from "./master-lookup.ts";
 
 const server = (port: number): HostAndPort => ({ host: "10.0.0.1", port });
 

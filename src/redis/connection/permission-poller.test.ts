@@ -1,6 +1,7 @@
 import type { Redis } from "ioredis";
 import { describe, expect, test } from "vitest";
-import { lacksPermissions, PermissionPoller, type ServerConnection } from "./handshake.ts";
+import { type ServerConnection } from "./handshake.ts";
+import { lacksPermissions, PermissionPoller } from "./permission-poller.ts";
 
 const SHORT = { runId: undefined } as ServerConnection;
 const FULL = { runId: "0f72c41d9be3a865" } as ServerConnection;
