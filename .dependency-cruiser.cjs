@@ -1,10 +1,26 @@
 // The import rules of ARCHITECTURE.md. tests/repository/architecture.extended.test.ts checks that each of them fires.
 
 const TEST_FILE = "[.](test|fixture)[.]ts$";
-const WORLD_FOLDERS =
-  "^(src/(runtime|redis|fencing|compat)|harness/(backends/(real|local|docker|external)|simulation/whole-stack|infra|clients|systems|chaos|host|cli))/";
-const PURE_FOLDERS =
-  "^harness/(model|evidence|verdict|report|simulation/(engine|redis)|clients/(strategies|mutants))/";
+/** These do no I/O: what they decide depends only on their input. */
+const PURE_FOLDERS = [
+  "^harness/(model|evidence|verdict)/",
+  "^harness/report/(?!results/)",
+  "^harness/execution/(simulation/(engine|redis)|clients/(strategies|mutants))/",
+  "^harness/modes/capture/(replay|audit)/",
+];
+const BROWSER_FOLDERS = [
+  "^harness/modes/playground/(?!serve[.]ts$)",
+  "^harness/modes/explore/(schedules/|patterns/|shrinking/(?!save-)|check-schedule|explore-range)",
+  "^harness/modes/evaluate/(answer|pricing)/",
+];
+/** Only these may use the modules of Node.js. */
+const WORLD_FOLDERS = [
+  "^src/(runtime|redis|fencing|compat)/",
+  "^harness/(execution|modes|cli|report/results)/",
+  "^harness/runner/conformance[.]ts$",
+];
+/** Only these may connect to servers. */
+const CONNECTING_FOLDERS = "^(src/(runtime|redis|fencing|compat)|harness/(execution|modes/chaos))/";
 
 /** The folders and top-level modules of src/, lowest first. A layer may import only itself and earlier ones. */
 const SRC_LAYERS = [
@@ -14,32 +30,17 @@ const SRC_LAYERS = [
   "errors|arguments|failures|options|transfer-text|validity-signal",
   "diagnostics",
   "redis|memory-nodes",
+  "operations",
   "fencing",
   "lock|using|redlock",
   "compat",
 ];
 
 /** The folders of harness/, lowest first. Each may import only earlier ones. */
-const LAYERS = [
-  "model",
-  "evidence",
-  "infra",
-  "clients",
-  "verdict",
-  "systems",
-  "backends",
-  "simulation",
-  "report",
-  "runner",
-  "explore",
-  "evaluate",
-  "playground",
-  "chaos",
-  "host",
-  "testkit",
-  "cli",
-];
-/** The same for harness/execution/backends/; the other backends import no sibling but `real`. */
+const LAYERS = ["model", "evidence", "verdict", "execution", "runner", "report", "modes", "testkit", "cli"];
+/** The same for harness/execution/. */
+const EXECUTION_LAYERS = ["infra", "clients", "systems", "backends", "simulation"];
+/** A backend imports no sibling but `real`. */
 const OTHER_BACKEND = {
   path: "^harness/execution/backends/[^/]+/",
   pathNot: "^harness/execution/backends/($1|real)/",
@@ -103,14 +104,14 @@ module.exports = {
     ),
     forbid(
       "only-the-edge-uses-node",
-      "Only src/runtime, src/redis, src/fencing, src/compat, and the folders of the lab that drive real servers do I/O.",
-      { path: "^(src|harness)/", pathNot: [TEST_FILE, WORLD_FOLDERS] },
+      "Only the edge of the coordinator, and the parts of the lab that drive servers or handle files, do I/O.",
+      { path: "^(src|harness)/", pathNot: [TEST_FILE, ...WORLD_FOLDERS] },
       { dependencyTypes: ["core"] },
     ),
     forbid(
       "only-the-edge-uses-clients",
       "Connections to servers and proxies are made at the edge.",
-      { path: "^(src|harness|scenarios)/", pathNot: [TEST_FILE, WORLD_FOLDERS] },
+      { path: "^(src|harness|scenarios)/", pathNot: [TEST_FILE, CONNECTING_FOLDERS] },
       { path: "node_modules/(ioredis|toxiproxy-node-client|testcontainers)/" },
     ),
     ...SRC_LAYERS.map((layer, index) =>
@@ -129,6 +130,17 @@ module.exports = {
         { path: "^harness/", pathNot: `^harness/(${LAYERS.slice(0, index + 1).join("|")})(/|[.]ts$)` },
       ),
     ),
+    ...EXECUTION_LAYERS.map((layer, index) =>
+      forbid(
+        "imports-point-down",
+        "A folder of harness/execution imports only the layers below it.",
+        { path: `^harness/execution/${layer}/` },
+        {
+          path: "^harness/execution/",
+          pathNot: `^harness/execution/(${EXECUTION_LAYERS.slice(0, index + 1).join("|")})/`,
+        },
+      ),
+    ),
     forbid(
       "backends-are-independent",
       "Backends share code through backends/real only.",
@@ -141,7 +153,7 @@ module.exports = {
       { path: "^harness/execution/backends/(real|local|docker)/" },
       {
         path: [
-          "^harness/(systems/[^/]+|clients/(coordinator|strategies|mutants))/",
+          "^harness/execution/(systems/[^/]+|clients/(coordinator|strategies|mutants))/",
           "^src/",
           "node_modules/ioredis/",
         ],
@@ -162,7 +174,7 @@ module.exports = {
     forbid(
       "checkers-are-independent",
       "A checker must not take its arithmetic from the code that it checks.",
-      { path: "^harness/verdict/" },
+      { path: "^harness/(verdict|modes/capture/(replay|audit))/" },
       { path: "^src/", dependencyTypesNot: ["type-only"] },
     ),
     forbid(
@@ -171,7 +183,7 @@ module.exports = {
       { path: PURE_FOLDERS },
       {
         path: [
-          "^harness/(infra|backends/real|simulation/whole-stack|clients/coordinator|systems/[^/]+/(server|client|observer))/",
+          "^harness/execution/(infra|backends/real|simulation/whole-stack|clients/coordinator|systems/[^/]+/(server|client|observer))/",
           "^src/index[.]ts$",
           "node_modules/ioredis/",
         ],
@@ -188,13 +200,19 @@ module.exports = {
       "runner-knows-backends-by-interface",
       "The runner knows backends by their interface only.",
       { path: "^harness/runner/" },
-      { path: "^harness/(backends/[^/]+|simulation|cli)/" },
+      { path: "^harness/execution/(backends/[^/]+|simulation)/" },
     ),
     forbid(
-      "backends-only-play",
-      "Systems, backends and the simulator run plans; they neither choose nor check them.",
-      { path: "^harness/(systems|backends|simulation)/" },
+      "execution-only-plays",
+      "It runs plans, and neither chooses nor judges them. The order of the layers forbids the other direction.",
+      { path: "^harness/execution/" },
       { path: "^(harness/verdict|scenarios)/" },
+    ),
+    forbid(
+      "pages-need-no-node",
+      "The playground and the reports run this code in a browser.",
+      { path: BROWSER_FOLDERS },
+      { dependencyTypes: ["core"] },
     ),
     forbid(
       "shipped-code-needs-no-dev-dependency",

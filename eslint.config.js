@@ -11,7 +11,13 @@ const CONFIGURATION = ["vitest.config.ts"];
 const DETERMINISTIC = [
   "src/core/**/*.ts",
   "src/ports/**/*.ts",
-  "harness/{model,evidence,verdict,explore,report}/**/*.ts",
+  "harness/{model,evidence,verdict}/**/*.ts",
+  "harness/report/*.ts",
+  "harness/report/{ci,export,html,terminal,timeline}/**/*.ts",
+  "harness/modes/capture/{replay,audit}/**/*.ts",
+  "harness/modes/logs/**/!(time-zones).ts",
+  "harness/modes/explore/{check-schedule,explore-range,explore-on-servers}.ts",
+  "harness/modes/explore/{schedules,patterns,shrinking,exhaustive}/!(save-counterexample|search-exhaustively).ts",
   "harness/execution/simulation/{engine,redis}/**/*.ts",
   "scenarios/**/*.ts",
 ];
@@ -64,9 +70,9 @@ function forbidGlobals(names) {
 /** Everything but the edge: src/runtime, src/redis, src/fencing, the real backends and the CLI touch the world. */
 const AWAY_FROM_THE_WORLD = [
   "src/*.ts",
-  "src/diagnostics/**/*.ts",
+  "src/{diagnostics,operations}/**/*.ts",
   "harness/*.ts",
-  "harness/runner/**/*.ts",
+  "harness/runner/!(conformance).ts",
   ...DETERMINISTIC,
 ];
 

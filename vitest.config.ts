@@ -29,7 +29,7 @@ const EXCLUDED = [
 const reportFile =
   process.env["REDLOCK_LAB_TEST_REPORT"] ?? "node_modules/.cache/redlock-lab/test-report.json";
 
-/** These also run on Valkey. CI runs the whole core suite on Redis 8.8. */
+/** These also run on Valkey. CI runs them on Redis 8.8 too. */
 const SERVER_COMPATIBILITY_TESTS = [
   "tests/coordinator/{coordinator,undo}.test.ts",
   "tests/execution/contract/{redis-node,resp-front,simulated-node}.test.ts",
@@ -39,15 +39,17 @@ const SERVER_COMPATIBILITY_TESTS = [
 const ISOLATED_UNIT_TESTS = ["src/runtime/system.test.ts"];
 
 const TESTS_WITHOUT_SERVERS = [
-  "tests/{capture,determinism,frozen,mutants,porcupine,repository,sweeps,whole-stack}/**/*.test.ts",
-  "tests/cli/{check,evaluate,explore,playground,released,replay,report}.test.ts",
+  "tests/{frozen,report,repository,verdict}/**/*.test.ts",
+  "tests/{execution/determinism,execution/whole-stack,modes/capture,modes/explore}/**/*.test.ts",
+  "tests/cli/{check,evaluate,released,replay}.test.ts",
+  "tests/cli/{explore,playground,report}.extended.test.ts",
 ];
 
 /** These install packages or load users' modules, which differs between versions of Node.js. */
 const LOADING_TESTS = ["tests/package/**/*.test.ts", "tests/cli/loading-locks.extended.test.ts"];
 
 /** Those of them that install the lab's tarball. */
-const PACKED_LAB_TESTS = ["tests/package/{laboratory,resilience-suite,tutorial.extended}.test.ts"];
+const PACKED_LAB_TESTS = ["tests/package/{laboratory,resilience-suite,tutorial}.extended.test.ts"];
 
 /**
  * These run last, one at a time. The catalogue needs a verdict from each of its runs, and on a saturated machine some
@@ -74,7 +76,7 @@ const OLDEST_IOREDIS = {
   resolve: { alias: { ioredis: "ioredis-5" } },
   test: {
     name: "ioredis-5",
-    include: ["tests/coordinator/{acl,connections,merged-deletes}.test.ts"],
+    include: ["tests/coordinator/{acl.extended,connections,merged-deletes}.test.ts"],
     ...PARALLEL,
   },
 };

@@ -1,14 +1,16 @@
 /** `npm run bench:bugs`: searches for each planted bug of a file. The method is in docs/internals/simulation.md. */
 import { packageFile } from "../../harness/execution/infra/paths.ts";
 import { textTable } from "../../harness/report/table.ts";
+import { storeSchedules } from "./exposing-schedules.ts";
 import { MutantRunner } from "./mutant-runner.ts";
 import { type Mutant, plantBugs } from "./mutants.ts";
 import { benchCommand, print, scheduleAt, share } from "./options.ts";
 
 const options = benchCommand("bench:bugs")
   .option("--bugs <file>", "the planted bugs", packageFile("bench/reach/maintainer-bugs.json"))
+  .option("--store", "store the schedule that exposes each bug, for the tests")
   .parse()
-  .opts<{ seed: string; schedules: number; bugs: string }>();
+  .opts<{ seed: string; schedules: number; bugs: string; store?: true }>();
 const planted = plantBugs(options.bugs);
 const runner = new MutantRunner(planted);
 /** The number of schedules up to a bug's first finding, and up to its first safety finding. */
@@ -40,6 +42,13 @@ for (let index = 0; index < options.schedules; index++) {
   if (due.length > 0) testSchedule(index, due);
 }
 runner.close();
+if (options.store) {
+  const exposing = planted.mutants.flatMap((bug) => {
+    const count = (bug.isSafety === true ? unsafe : found).get(bug);
+    return count === undefined ? [] : [[bug.id, scheduleAt(count - 1, options.seed)] as const];
+  });
+  storeSchedules(options.bugs, exposing);
+}
 
 const safetyBugs = planted.mutants.filter(({ isSafety }) => isSafety === true);
 const rows = planted.mutants.map((bug) => [

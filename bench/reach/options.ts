@@ -1,6 +1,6 @@
 /** The options that both commands share, and the schedules that they select. */
 import { Command, InvalidArgumentError } from "commander";
-import { FAULTS_MAX_DEFAULT } from "../../harness/cli/commands/explore.ts";
+import { FAULTS_MAX_DEFAULT } from "../../harness/modes/explore/options.ts";
 import { generateSchedule } from "../../harness/modes/explore/schedules/generate-schedule.ts";
 import type { RunPlan } from "../../harness/model/plan/run-plan.ts";
 

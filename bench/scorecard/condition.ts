@@ -1,8 +1,8 @@
 /** States the circumstances of a run in terms of its TTL, so that a reader can compare them with a deployment. */
+import { faultText } from "../../harness/model/faults/fault-catalogue.ts";
 import type { Fault } from "../../harness/model/faults/fault.ts";
 import { eventsOf } from "../../harness/model/history/events-of.ts";
 import type { RunPlan } from "../../harness/model/plan/run-plan.ts";
-import { faultText } from "../../harness/report/timeline/fault-text.ts";
 import type { RunResult } from "../../harness/verdict/run-result.ts";
 
 /** Work that leaves less of the lease than this share is part of the condition. */

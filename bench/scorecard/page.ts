@@ -22,7 +22,7 @@ const NOT_SCORED = "unbounded-wait";
 const isUnclaimed = ({ code, command }: Finding): boolean =>
   code === "unnoticed-expiry" && command.includes("rlock-watchdog");
 
-const findingsOf = (score: Score | undefined): readonly Finding[] =>
+const violationsOf = (score: Score | undefined): readonly Finding[] =>
   (score?.findings ?? [])
     .filter(({ code }) => code !== NOT_SCORED)
     .map((finding) =>
@@ -34,7 +34,7 @@ const isSame = (left: Lines, right: Lines): boolean => listOf(left.toSorted()) =
 
 /** The causes that the lab calls bugs, with or without harm. */
 export function bugsOf(score: Score | undefined): Lines {
-  return codesOf(findingsOf(score).filter(({ severity }) => severity === "bug"));
+  return codesOf(violationsOf(score).filter(({ severity }) => severity === "bug"));
 }
 
 function isDistinguished({ label }: Pair, [broken, fixed]: readonly (Score | undefined)[]): boolean {
@@ -127,7 +127,7 @@ function resultTable(rows: readonly Row[], scores: Scores): Lines {
       .filter(({ name }) => scores[name] !== undefined)
       .map(({ name, tested }) => {
         const codes = (isWanted: (finding: Finding) => boolean): Lines =>
-          codesOf(findingsOf(scores[name]).filter(isWanted));
+          codesOf(violationsOf(scores[name]).filter(isWanted));
         return [
           tested,
           listOf(codes(({ harm }) => harm !== undefined).map((code) => `**${code}**`)),
@@ -143,7 +143,7 @@ function evidenceTable(scores: Scores): Lines {
   return markdownTable(
     ["Library", "Cause", "Condition", "Harm", "Command"],
     [...CORPUS, ...ON_SERVERS].flatMap(({ name }) =>
-      findingsOf(scores[name])
+      violationsOf(scores[name])
         .filter(({ severity }) => severity === "bug")
         .map(({ code, cause, condition = "not recorded", harm = "none shown", command }) => [
           name,

@@ -65,7 +65,7 @@ export function readScore(folder: string, command: string): Score {
     command.replace(/^run \S+ --variant \S+/, `run ${scenario} --variant ${variant}`);
   return {
     findings: runs.flatMap((run) =>
-      findingsOf(run).map((finding) => ({ ...finding, condition: run.condition, command: commandOf(run) })),
+      violationsOf(run).map((finding) => ({ ...finding, condition: run.condition, command: commandOf(run) })),
     ),
     gaps: runs
       .filter(
@@ -81,7 +81,7 @@ function conditionIn(folder: string): string | undefined {
   return run?.plan && conditionOf(run.plan, run);
 }
 
-function findingsOf({ diagnoses, checkers }: Run): readonly Omit<Finding, "command">[] {
+function violationsOf({ diagnoses, checkers }: Run): readonly Omit<Finding, "command">[] {
   const evidence = checkers.flatMap(({ verdict }) => verdict.evidence);
   const bugs = evidence.filter(({ severity }) => severity === "bug");
   // An expired grant has an empty lease, so its second holder shows only in the critical sections.

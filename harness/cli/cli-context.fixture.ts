@@ -5,7 +5,7 @@ import type { Scenario } from "../model/plan/scenario.ts";
 import { runResult } from "../verdict/run-result.fixture.ts";
 import type { RunResult } from "../verdict/run-result.ts";
 import type { LabRequest } from "../runner/lab-request.ts";
-import type { CliContext, LabServices } from "../modes/context.ts";
+import type { CommandContext, LabServices } from "../modes/context.ts";
 
 export const SCENARIO: Scenario = {
   id: "S16",
@@ -27,7 +27,7 @@ export const BACKEND: Backend = {
   play: () => Promise.reject(new Error("not used in these tests")),
 };
 
-export interface FakeContext extends CliContext {
+export interface FakeContext extends CommandContext {
   readonly printed: { out: string; err: string };
   readonly requests: LabRequest[];
   readonly backendOptions: BackendOptions[];

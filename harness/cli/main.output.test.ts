@@ -6,7 +6,7 @@ import { afterAll, expect, test } from "vitest";
 import { SCENARIOS } from "../../scenarios/index.ts";
 import { KLEPPMANN_CASES } from "../../scenarios/kleppmann.ts";
 import { createBackend } from "../execution/create-backend.ts";
-import type { Headline } from "../report/headline.ts";
+import type { Headline } from "../verdict/headline.ts";
 import { s01Result } from "../verdict/run-result.fixture.ts";
 import type { RunResult } from "../verdict/run-result.ts";
 import { runLab } from "../runner/run-lab.ts";

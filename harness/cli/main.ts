@@ -1,7 +1,7 @@
 /** The CLI entry point. */
 import { CommanderError } from "commander";
 import { EXIT_CODES, exitText } from "../report/exit-code.ts";
-import type { CliContext } from "../modes/context.ts";
+import type { CommandContext } from "../modes/context.ts";
 import { failureFrom } from "../report/failure.ts";
 import { processContext } from "./process-context.ts";
 import { createProgram } from "./program.ts";
@@ -12,7 +12,10 @@ import { createProgram } from "./program.ts";
  * @param argv without the program and the script.
  * @returns the exit code.
  */
-export async function main(argv: readonly string[], context: CliContext = processContext()): Promise<number> {
+export async function main(
+  argv: readonly string[],
+  context: CommandContext = processContext(),
+): Promise<number> {
   let exitCode: number = EXIT_CODES.ok;
   const onExit = (code: number): void => {
     exitCode = code;
@@ -26,7 +29,7 @@ export async function main(argv: readonly string[], context: CliContext = proces
   }
 }
 
-function explainFailure(cause: unknown, { err, env }: CliContext): number {
+function explainFailure(cause: unknown, { err, env }: CommandContext): number {
   // Commander has already printed its message. It also throws for --help and --version.
   if (cause instanceof CommanderError) return cause.exitCode === 0 ? EXIT_CODES.ok : EXIT_CODES.usage;
   const { message, exitCode } = failureFrom(cause);
@@ -36,6 +39,6 @@ function explainFailure(cause: unknown, { err, env }: CliContext): number {
   return exitCode;
 }
 
-function wantsStack(env: CliContext["env"]): boolean {
+function wantsStack(env: CommandContext["env"]): boolean {
   return (env["DEBUG"] ?? "").split(",").includes("redlock-lab");
 }

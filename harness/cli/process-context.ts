@@ -4,11 +4,12 @@ import { createBackend } from "../execution/create-backend.ts";
 import { reasonOf } from "../report/results/file-errors.ts";
 import { packageVersion } from "../execution/infra/paths.ts";
 import { EXIT_CODES, mostSevere } from "../report/exit-code.ts";
-import type { CliContext, Output } from "../modes/context.ts";
+import type { CommandContext } from "../modes/context.ts";
+import type { Output } from "../report/terminal/output.ts";
 
 const SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
 
-export function processContext(): CliContext {
+export function processContext(): CommandContext {
   return {
     version: packageVersion(),
     out: standardOutput(),
@@ -21,7 +22,7 @@ export function processContext(): CliContext {
       loadScenarios: async () => (await import("../../scenarios/index.ts")).SCENARIOS,
       runLab: async (request) => (await import("../runner/run-lab.ts")).runLab(request),
       createBackend,
-      runDoctor: async (options) => (await import("./doctor.ts")).runDoctor(options),
+      runDoctor: async (options) => (await import("../modes/doctor/doctor.ts")).runDoctor(options),
     },
   };
 }

@@ -5,17 +5,10 @@ import { loadUserModule } from "../execution/infra/user-module.ts";
 import { UsageError } from "../model/errors.ts";
 import { defineScenario } from "../model/plan/define-scenario.ts";
 import type { Scenario } from "../model/plan/scenario.ts";
+import type { Selection } from "../modes/run/run.ts";
 import { didYouMean, missingFlagHint } from "./options/missing-flag.ts";
 import { commaList } from "./options/option-values.ts";
 import { refuseOtherFile } from "../report/results/read-file.ts";
-
-export interface Selection {
-  readonly scenarios: readonly Scenario[];
-  /** Maps a scenario id to its file. */
-  readonly files: ReadonlyMap<string, string>;
-  /** Set if the only name was `kleppmann`. */
-  readonly cases?: readonly ArticleCase[];
-}
 
 const KLEPPMANN = "kleppmann";
 /** The flags of `run` whose values users mistake for scenarios. */

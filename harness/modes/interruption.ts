@@ -1,7 +1,8 @@
 /** The first Ctrl-C stops the runs. The second exits at once and leaves cleanup to the supervisor. */
 import { InterruptedError } from "../model/errors.ts";
 import { EXIT_CODES } from "../report/exit-code.ts";
-import { type CliContext, liveLine } from "./context.ts";
+import { liveLine } from "../report/terminal/output.ts";
+import { type CommandContext } from "./context.ts";
 
 export interface Interruption {
   readonly signal: AbortSignal;
@@ -14,7 +15,7 @@ export function listenForInterruption({
   err,
   onInterrupt,
   exitNow,
-}: Pick<CliContext, "err" | "onInterrupt" | "exitNow">): Interruption {
+}: Pick<CommandContext, "err" | "onInterrupt" | "exitNow">): Interruption {
   const controller = new AbortController();
   const stopListening = onInterrupt(() => {
     if (controller.signal.aborted) {

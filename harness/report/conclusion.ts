@@ -4,12 +4,15 @@
  */
 import { isForeignLock } from "../model/locks/libraries.ts";
 import { listText } from "../model/list-text.ts";
-import type { LabReport, RunResult, ThresholdResult } from "../verdict/run-result.ts";
-import { failingCauses } from "../verdict/findings.ts";
+import { countText } from "../model/number-text.ts";
+import { bareReason } from "../verdict/check-run.ts";
+import { hasTwoHolders, headlineOf, isDemonstration, resultOf } from "../verdict/headline.ts";
+import type { LabReport, RunOutcome, RunResult, ThresholdResult } from "../verdict/run-result.ts";
+import { findingsOf } from "../verdict/findings.ts";
+import { type Block, blocksMarkdown, textBlock } from "./blocks.ts";
 import { CODE_OF_OUTCOME, CODE_OF_THRESHOLD, EXIT_CODES, exitText, outcomeWord } from "./exit-code.ts";
-import { harmOf, hasTwoHolders, headlineOf, isDemonstration } from "./headline.ts";
 import { isServiceRun } from "./terminal/service-report.ts";
-import { countText, markdownText, plainText } from "./text.ts";
+import { plainText } from "./text.ts";
 
 export interface Conclusion {
   readonly exitCode: number;
@@ -28,34 +31,64 @@ export function conclusionLine({ exitCode, reason }: Conclusion): string {
   return plainText(`${exitText(exitCode)}: ${OVERRULED[exitCode] ?? ""}${reason}`);
 }
 
-export function concludedMarkdown(conclusion: Conclusion, body: string): string {
-  const line = `**${markdownText(conclusionLine(conclusion))}**`;
-  return `${line}\n\n${body.trimEnd()}\n\n${line}\n`;
+export function concludedMarkdown(conclusion: Conclusion, body: readonly Block[]): string {
+  const line = textBlock(conclusionLine(conclusion), "good");
+  return `${blocksMarkdown([...line, ...body, ...line])}\n`;
 }
 
-type Results = Pick<LabReport, "runs" | "thresholds" | "exitCode">;
+/** What a conclusion needs to know of a run, a capture or anything else that got an outcome. */
+export interface Concluded {
+  readonly name: string;
+  readonly outcome: RunOutcome;
+  /** In whole sentences. Only the one that decides the exit code is asked. */
+  readonly whatHappened: () => string;
+  /** Set if it had harm. */
+  readonly harm?: { readonly whyTolerated: string; readonly hasTwoHolders: boolean } | undefined;
+}
+
+export function concludedRun(run: RunResult): Concluded {
+  const isBroken = headlineOf(run).status === "broken";
+  return {
+    name: `${run.scenario} ${run.variant}`,
+    outcome: run.outcome,
+    whatHappened: () => whatHappened(run),
+    harm: isBroken ? { whyTolerated: whyTolerated(run), hasTwoHolders: hasTwoHolders(run) } : undefined,
+  };
+}
+
+export function concludeRuns({
+  runs,
+  ...rest
+}: Pick<LabReport, "runs" | "thresholds" | "exitCode">): Conclusion {
+  return conclude(runs.map(concludedRun), rest, "run");
+}
 
 /**
  * Names the run or the limit that decided the exit code, and counts the runs.
  * @param noun `check` counts checks, because it runs nothing.
  */
-export function concludeRuns({ runs, thresholds, exitCode }: Results, noun = "run"): Conclusion {
-  const decisive = runs.find(({ outcome }) => outcome !== "skipped" && CODE_OF_OUTCOME[outcome] === exitCode);
-  if (decisive !== undefined && runs.length === 1) return { exitCode, reason: whatHappened(decisive) };
-  const counts = countsText(runs, noun);
-  if (exitCode === EXIT_CODES.ok) return { exitCode, reason: `${counts} ${toleratedText(runs, noun)}` };
-  if (decisive !== undefined) {
-    const { scenario, variant } = decisive;
+export function conclude(
+  all: readonly Concluded[],
+  { thresholds, exitCode }: Pick<LabReport, "thresholds" | "exitCode">,
+  noun: string,
+): Conclusion {
+  const decisive = all.find(({ outcome }) => outcome !== "skipped" && CODE_OF_OUTCOME[outcome] === exitCode);
+  if (decisive !== undefined && all.length === 1) return { exitCode, reason: decisive.whatHappened() };
+  const counts = countsText(all, noun);
+  if (exitCode === EXIT_CODES.ok) return { exitCode, reason: `${counts} ${toleratedText(all, noun)}` };
+  if (decisive !== undefined)
     return {
       exitCode,
-      reason: `${whatHappened(decisive).replace(/\.$/, "")} (${scenario} ${variant}). ${counts}`,
+      reason: `${decisive.whatHappened().replace(/\.$/, "")} (${decisive.name}). ${counts}`,
     };
-  }
   const limit = thresholds.find(({ outcome }) => CODE_OF_THRESHOLD[outcome] === exitCode);
-  return {
-    exitCode,
-    reason: limit === undefined ? counts : `${limitText(limit)} ${counts}`,
-  };
+  return { exitCode, reason: limit === undefined ? counts : `${limitText(limit)} ${counts}` };
+}
+
+/** The report gives the rest, which is advice. */
+export function firstSentence(reason: string): string {
+  const [first = ""] = reason.split(/(?<=\.) (?=[A-Z])/);
+  return first.replace(/\.?$/, ".");
 }
 
 function limitText({ name, limitMs, worst }: ThresholdResult): string {
@@ -68,22 +101,16 @@ const capitalised = (text: string): string =>
   text.replace(/^[a-z](?=[a-z]* )/, (letter) => letter.toUpperCase());
 
 function whatHappened(run: RunResult): string {
-  const { outcome, reason, checkers, scenario } = run;
+  const { outcome, reason } = run;
   if (outcome === "inconclusive" || outcome === "infrastructure") {
-    // The report gives the rest: the name of the checker before it, and the advice after it.
-    const checker = checkers.find((one) => reason.startsWith(`${one.checker}: `))?.checker;
-    const [first = ""] = reason
-      .slice(checker === undefined ? 0 : checker.length + 2)
-      .split(/(?<=\.) (?=[A-Z])/);
-    return (checker === undefined ? first : capitalised(first)).replace(/\.?$/, ".");
+    const bare = bareReason(run);
+    return firstSentence(bare === reason ? reason : capitalised(bare));
   }
-  if (scenario === "capture" && run.header === undefined) return reason;
   // The report of a user's lock or service is headed by the harm of its worst cause.
   const isOwn = isServiceRun(run) || (run.plan !== undefined && isForeignLock(run.plan.strategy));
-  const [cause] = isOwn && (outcome === "violated" || outcome === "late") ? failingCauses(run) : [];
-  if (cause !== undefined) return `${harmOf(run, cause)}.`;
-  const { status, text } = headlineOf(run);
-  const result = capitalised(text.replace(/^Passed(, but|; allowed:) /, ""));
+  const [worst] = isOwn && (outcome === "violated" || outcome === "late") ? findingsOf(run) : [];
+  if (worst?.fails === true) return `${worst.harm}.`;
+  const { status, text: result } = resultOf(run);
   if (outcome !== "matched" || status !== "broken") return `${result}.`;
   return `${result}. ${capitalised(whyTolerated(run))} that.`;
 }
@@ -95,16 +122,16 @@ function whyTolerated(run: RunResult): string {
 }
 
 /** Many scenarios are meant to break the lock, and "passed" alone would read as if the lock had held. */
-function toleratedText(runs: readonly RunResult[], noun: string): string {
-  const broken = runs.filter((run) => headlineOf(run).status === "broken");
-  const [why, ...others] = new Set(broken.map(whyTolerated));
+function toleratedText(all: readonly Concluded[], noun: string): string {
+  const broken = all.flatMap(({ harm }) => harm ?? []);
+  const [why, ...others] = new Set(broken.map((harm) => harm.whyTolerated));
   if (why === undefined) return "No harm was found.";
-  const example = broken.some(hasTwoHolders) ? ", such as two holders of the lock" : "";
+  const example = broken.some((harm) => harm.hasTwoHolders) ? ", such as two holders of the lock" : "";
   return `${countText(broken.length, noun)} had harm that ${others.length === 0 ? why : "is intended or allowed"}${example}.`;
 }
 
 /** `2 runs failed, 97 passed and 62 were skipped.` */
-function countsText(runs: readonly RunResult[], noun: string): string {
+function countsText(runs: readonly Concluded[], noun: string): string {
   if (runs.length === 0) return `No ${noun} finished.`;
   const parts = ["failed", "could not run", "inconclusive", "passed", "skipped"]
     .map((word) => ({ word, count: runs.filter((run) => outcomeWord(run) === word).length }))

@@ -1,7 +1,8 @@
 /** Counts how much of its scenario a run exercised. */
+import { FAULT_CATALOGUE } from "../model/faults/fault-catalogue.ts";
 import { possibleOverlapCount } from "../verdict/exclusion/possible-overlaps.ts";
 import { relevantFaults } from "../verdict/relevant-faults.ts";
-import { faultDurationMs, INSTANT_FAULTS } from "../model/faults/fault.ts";
+import { faultDurationMs } from "../model/faults/fault.ts";
 import { roundsToWinner } from "../verdict/redis/split-votes.ts";
 import type { RunResult } from "../verdict/run-result.ts";
 
@@ -50,7 +51,7 @@ export function coverageOf({
 /** Faults that last until the end of the run. */
 function lastingFaults(plan: RunResult["plan"]): ReadonlySet<string> {
   const lasting = (plan?.faults ?? []).filter(
-    ({ fault }) => !INSTANT_FAULTS.has(fault.kind) && faultDurationMs(fault) === undefined,
+    ({ fault }) => FAULT_CATALOGUE[fault.kind].isInstant !== true && faultDurationMs(fault) === undefined,
   );
   return new Set(lasting.map(({ id }) => id));
 }

@@ -9,14 +9,19 @@ import { votersOf } from "../evidence/keys/key-lives.ts";
 import { hasCalls } from "../model/history/history.ts";
 import { allCauses, type CheckedRun } from "../verdict/findings.ts";
 import { causeAndFix } from "./finding-text.ts";
-import { type Finding, findingsOf, harmlessTokenFinding, staleWriteSeqs } from "../verdict/violations.ts";
+import {
+  type Violation,
+  violationsOf,
+  harmlessTokenViolation,
+  staleWriteSeqs,
+} from "../verdict/violations.ts";
 import type { RunResult } from "../verdict/run-result.ts";
 import { keyBefore, type RunSpans, runSpansOf } from "./timeline/run-spans.ts";
 import { msText } from "./text.ts";
 
 /** Explains the main violation, or the rejected write that prevented one. Otherwise returns `undefined`. */
 export function explainRun(run: RunResult): string | undefined {
-  const finding = findingsOf(run)[0];
+  const finding = violationsOf(run)[0];
   if (run.header === undefined || !hasCalls(run.header)) return finding?.evidence[0].sentence;
   const spans = runSpansOf({ header: run.header, events: run.events });
   if (finding === undefined) return refusalSentence(spans);
@@ -25,7 +30,7 @@ export function explainRun(run: RunResult): string | undefined {
 
 export const diagnosisLines = (run: CheckedRun): readonly string[] => allCauses(run).flatMap(causeAndFix);
 
-function sentenceFor(finding: Finding, run: RunResult, spans: RunSpans): string | undefined {
+function sentenceFor(finding: Violation, run: RunResult, spans: RunSpans): string | undefined {
   switch (finding.checker) {
     case "declared":
       return declaredSentence(finding, spans);
@@ -39,7 +44,7 @@ function sentenceFor(finding: Finding, run: RunResult, spans: RunSpans): string 
 }
 
 /** The two holds that the evidence is about, the older one first. */
-function rivalsIn({ evidence }: Finding, spans: RunSpans): readonly [Hold, Hold] | undefined {
+function rivalsIn({ evidence }: Violation, spans: RunSpans): readonly [Hold, Hold] | undefined {
   const [{ seqs, fromMs }] = evidence;
   const named = spans.holds.filter(({ granted }) => seqs.includes(granted.seq));
   const alive = spans.holds.filter(({ declared, actual }) =>
@@ -49,7 +54,7 @@ function rivalsIn({ evidence }: Finding, spans: RunSpans): readonly [Hold, Hold]
   return older === undefined || younger === undefined ? undefined : [older, younger];
 }
 
-function declaredSentence(finding: Finding, spans: RunSpans): string | undefined {
+function declaredSentence(finding: Violation, spans: RunSpans): string | undefined {
   const [{ fromMs, toMs, seqs }] = finding.evidence;
   const rivals = rivalsIn(finding, spans);
   // Evidence with a single event is an invalid grant, not an overlap.
@@ -66,7 +71,7 @@ function staleSentence(run: RunResult, spans: RunSpans): string | undefined {
   const write = writes.find(({ seq }) => stale.has(seq));
   const hold = spans.holds.find(({ id }) => id === write?.hold);
   if (write === undefined || hold === undefined) return undefined;
-  const tokens = harmlessTokenFinding(run);
+  const tokens = harmlessTokenViolation(run);
   if (tokens !== undefined) {
     return `No update was lost, but ${write.worker}'s write ${write.write} counts as stale because tokens did not increase: ${tokens.evidence[0].sentence}`;
   }
@@ -79,7 +84,7 @@ function staleSentence(run: RunResult, spans: RunSpans): string | undefined {
   return `${write.resource} accepted ${write.worker}'s stale write ${write.write} at ${msText(write.atMs)}${after}: ${whyLate(hold, write, spans)}`;
 }
 
-function actualSentence(finding: Finding, spans: RunSpans): string | undefined {
+function actualSentence(finding: Violation, spans: RunSpans): string | undefined {
   const rivals = rivalsIn(finding, spans);
   const late = rivals?.find(({ believedUntil }) => believedUntil.atMs <= finding.evidence[0].fromMs);
   const other = rivals?.find((hold) => hold !== late);

@@ -16,6 +16,11 @@ export interface Palette {
   readonly workers: readonly [Paint, ...Paint[]];
 }
 
+export interface Layout {
+  readonly width: number;
+  readonly palette: Palette;
+}
+
 const asIs: Paint = (text) => text;
 
 export const PLAIN_PALETTE: Palette = {
@@ -29,15 +34,6 @@ export const PLAIN_PALETTE: Palette = {
 
 export function msText(atMs: number): string {
   return Number.isFinite(atMs) ? `${Math.round(atMs)} ms` : "the end of the run";
-}
-
-/** Always includes the sign. */
-export function signedText(value: number): string {
-  return value < 0 ? String(value) : `+${value}`;
-}
-
-export function countText(count: number, noun: string): string {
-  return `${count} ${noun}${count === 1 ? "" : "s"}`;
 }
 
 export function jsonText(value: unknown): string {

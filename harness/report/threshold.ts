@@ -1,4 +1,5 @@
 /** Measures runs against `--max-p99-ms` and `--max-recovery-ms`. */
+import { countText } from "../model/number-text.ts";
 import { quantile } from "../model/quantile.ts";
 import { recoveryTimesMs } from "../verdict/redis/recovery.ts";
 import { callsOf } from "../evidence/leases/calls.ts";
@@ -10,7 +11,6 @@ import type {
   ThresholdName,
   ThresholdResult,
 } from "../verdict/run-result.ts";
-import { countText } from "./text.ts";
 
 interface Measure {
   readonly what: string;

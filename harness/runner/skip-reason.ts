@@ -5,6 +5,7 @@ import { patternsOf } from "../model/faults/trigger.ts";
 import type { RunPlan } from "../model/plan/run-plan.ts";
 import { holdsByValue } from "../evidence/leases/holds.ts";
 import { keyLives } from "../evidence/keys/key-lives.ts";
+import { missingEvents } from "../verdict/vacuity.ts";
 import { unexplainedError } from "./attempts.ts";
 import { type Execution, PRECONDITIONS_MET } from "./run-one.ts";
 
@@ -35,7 +36,8 @@ export function skipReasonOf(
   const hasDeadline = events.some(
     (event) => event.kind === "acquire-granted" && typeof event.deadlineMs === "number",
   );
-  if (!hasDeadline && execution.reason.endsWith("did not include acquire-failed W1"))
+  const [missing, ...others] = missingEvents({ header, events }, plan.demands);
+  if (!hasDeadline && missing?.kind === "acquire-failed" && missing.worker === "W1" && others.length === 0)
     return "It needs a lock that has a deadline.";
   const lacksTimeLimit = evidence.some(({ code }) => code === "late-call" || code === "late-grant");
   return lacksTimeLimit ? "It needs a lock that gives up on slow nodes." : undefined;

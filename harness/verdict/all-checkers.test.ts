@@ -29,6 +29,7 @@ describe("ALL_CHECKERS", () => {
     expect(ALL_CHECKERS[name](broken, NOTHING)).toEqual({
       kind: "unknown",
       reason: mentioning("the history is broken", "event 0", "seq", 1, 0),
+      isCrash: true,
     });
   });
 
@@ -40,6 +41,7 @@ describe("ALL_CHECKERS", () => {
     expect(failing(HEALTHY, NOTHING)).toEqual({
       kind: "unknown",
       reason: "the checker failed: Error: division by worker",
+      isCrash: true,
     });
   });
 });

@@ -1,5 +1,5 @@
 /** Selects the checkers for a history by its system. */
-import { type Checker, type Checkers, notApplicable, unknown } from "./checker.ts";
+import { type Checker, type Checkers, crashed, notApplicable, unknown } from "./checker.ts";
 import { checkActualOverlap, checkDeclaredOverlap } from "./exclusion/mutual-exclusion.ts";
 import { checkSettling } from "./liveness/settling.ts";
 import { checkReportedWrites } from "./resource/reported-writes.ts";
@@ -97,9 +97,9 @@ export function guarded(check: Checker): Checker {
     try {
       const malformation = findMalformation(history);
       if (malformation === undefined) return check(history, ...context);
-      return unknown(`the history is broken at event ${malformation.index}: ${malformation.problem}`);
+      return crashed(`the history is broken at event ${malformation.index}: ${malformation.problem}`);
     } catch (error) {
-      return unknown(`the checker failed: ${String(error)}`);
+      return crashed(`the checker failed: ${String(error)}`);
     }
   };
 }

@@ -43,9 +43,9 @@
  */
 import {
   type Checkers,
+  crashed,
   type Evidence,
   EVIDENCE_MAX,
-  isCrash,
   unknown,
   VALID,
   type Verdict,
@@ -60,7 +60,7 @@ import {
 } from "../model/checker-name.ts";
 import { groupBy } from "../model/group-by.ts";
 import { eventsOf } from "../model/history/events-of.ts";
-import type { History } from "../model/history/history.ts";
+import { hasCalmPeriod, type History } from "../model/history/history.ts";
 import { majorityOf } from "../model/plan/lab-settings.ts";
 import type { RunPlan, CoverageRequirements } from "../model/plan/run-plan.ts";
 import type { Expectation, Expectations } from "../model/plan/scenario.ts";
@@ -133,7 +133,7 @@ function doubtAbout(
   history: History,
 ): OpenDoubt | { reason: string } | undefined {
   const decisive = excused.filter(({ matters }) => matters);
-  if (history.header.calmFromMs === undefined) {
+  if (!hasCalmPeriod(history)) {
     const reason = whyTooLittleRemains(decisive, history);
     return reason === undefined ? undefined : { reason };
   }
@@ -164,7 +164,7 @@ function runChecker(checker: CheckerId, run: RunToCheck): Verdict {
     const check = isCheckerName(checker) ? checkers[checker] : checkerOf(checker);
     return withOwnQuorums((history) => check(history, demands, plan), run);
   } catch (cause) {
-    return unknown(`the checker failed: ${cause instanceof Error ? cause.message : String(cause)}`);
+    return crashed(`the checker failed: ${cause instanceof Error ? cause.message : String(cause)}`);
   }
 }
 
@@ -199,7 +199,7 @@ interface Judged {
 function resultOf(checker: CheckerId, verdict: Verdict, run: RunToCheck): Judged {
   const { expected, ifUnknown, ifCrashed, fails } = standardFor(checker, run);
   if (verdict.kind === "unknown")
-    return { result: compare({ checker, verdict }, isCrash(verdict) ? ifCrashed : ifUnknown) };
+    return { result: compare({ checker, verdict }, verdict.isCrash === true ? ifCrashed : ifUnknown) };
   if (verdict.kind !== "invalid") return { result: compare({ checker, verdict }, expected) };
   const known = { history: run.history, plan: run.plan };
   const all = verdict.evidence.map((found) => {
@@ -216,10 +216,9 @@ function resultOf(checker: CheckerId, verdict: Verdict, run: RunToCheck): Judged
     excuse === undefined ? [] : { ...excuse, checker, evidence, matters: isFailing || isMissing },
   );
   if (standing.length === 0) {
-    const doubt =
-      run.history.header.calmFromMs === undefined
-        ? whyTooLittleRemains(excused, run.history)
-        : doubtAbout(excused, run.history)?.reason;
+    const doubt = hasCalmPeriod(run.history)
+      ? doubtAbout(excused, run.history)?.reason
+      : whyTooLittleRemains(excused, run.history);
     const reached = { checker, verdict: doubt === undefined ? VALID : unknown(doubt) };
     return { excused, result: compare(reached, excused.some(({ matters }) => matters) ? expected : "any") };
   }
@@ -274,23 +273,25 @@ function compare({ checker, verdict }: Reached, expected: Expectation): CheckerR
   return { checker, expected, verdict, met };
 }
 
-export interface Violation {
+/** The piece of evidence that keeps a run from passing. */
+export interface Failure {
+  /** `unchecked`: a checker threw or could not decide whether leases overlapped, or a lead is still open. */
+  readonly kind: "unsafe" | "late" | "unchecked";
   readonly checker: CheckerId;
-  readonly property: ReturnType<typeof propertyOf>;
   readonly evidence: Evidence;
 }
 
 /** The unexpected violation that decides the outcome: the first of safety, or else of liveness. */
-export function decisiveViolation(results: readonly CheckerResult[]): Violation | undefined {
-  const violations = results.flatMap(({ checker, verdict, met }) => {
+export function decisiveViolation(results: readonly CheckerResult[]): Failure | undefined {
+  const failures = results.flatMap(({ checker, verdict, met }): readonly Failure[] => {
     if (met || verdict.kind !== "invalid") return [];
     const [evidence] = verdict.evidence;
-    return { checker, evidence, property: evidence.property ?? propertyOf(checker) };
+    const property = evidence.property ?? propertyOf(checker);
+    return property === "coverage"
+      ? []
+      : [{ kind: property === "safety" ? "unsafe" : "late", checker, evidence }];
   });
-  return (
-    violations.find(({ property }) => property === "safety") ??
-    violations.find(({ property }) => property === "liveness")
-  );
+  return failures.find(({ kind }) => kind === "unsafe") ?? failures[0];
 }
 
 /**
@@ -305,9 +306,9 @@ function conclude(
 ): Pick<Evaluation, "outcome" | "reason"> {
   const violation = decisiveViolation(results);
   if (violation !== undefined) {
-    const { checker, property, evidence } = violation;
+    const { checker, kind, evidence } = violation;
     return {
-      outcome: property === "safety" ? "violated" : "late",
+      outcome: kind === "unsafe" ? "violated" : "late",
       reason: `${checker}: ${evidence.sentence}`,
     };
   }
@@ -331,6 +332,12 @@ function nothingApplies(results: readonly CheckerResult[]): CheckerResult | unde
   const violations = asked.filter(({ expected }) => expected === "invalid");
   const decisive = violations.length > 0 ? violations : asked;
   return decisive.every(({ verdict }) => verdict.kind === "not-applicable") ? decisive[0] : undefined;
+}
+
+/** The reason of a result, without the name of the checker that `describeVerdict` has put before it. */
+export function bareReason({ reason, checkers }: Pick<RunResult, "reason" | "checkers">): string {
+  const checker = checkers.find((one) => reason.startsWith(`${one.checker}: `))?.checker;
+  return checker === undefined ? reason : reason.slice(checker.length + 2);
 }
 
 function describeVerdict({ checker, verdict }: CheckerResult): string {

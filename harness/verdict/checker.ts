@@ -54,7 +54,8 @@ export interface PossibleWait {
 export type Verdict =
   | { readonly kind: "valid" }
   | { readonly kind: "invalid"; readonly evidence: readonly [Evidence, ...Evidence[]] }
-  | { readonly kind: "unknown"; readonly reason: string }
+  /** `isCrash`: the checker threw, or the history is malformed. */
+  | { readonly kind: "unknown"; readonly reason: string; readonly isCrash?: true }
   /** The checker has no meaning for this system. Neither a pass nor inconclusive. */
   | { readonly kind: "not-applicable"; readonly reason: string };
 
@@ -62,9 +63,7 @@ export const VALID: Verdict = { kind: "valid" };
 
 export const unknown = (reason: string): Verdict => ({ kind: "unknown", reason });
 
-/** Whether the verdict is `unknown` because the checker threw or the history is malformed. */
-export const isCrash = ({ reason }: { readonly reason: string }): boolean =>
-  /^the (checker failed|history is broken)/.test(reason);
+export const crashed = (reason: string): Verdict => ({ kind: "unknown", reason, isCrash: true });
 
 export const notApplicable = (reason: string): Verdict => ({ kind: "not-applicable", reason });
 

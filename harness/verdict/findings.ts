@@ -1,22 +1,31 @@
-/** Reduces the evidence and the diagnoses of a run to its distinct causes. */
-import { hasCalls, type History } from "../model/history/history.ts";
-import { isAtLeast, type Severity } from "../model/severity.ts";
+/**
+ * Builds the *findings* of a run: one for each distinct cause. Reports only print them. Here is one, as it is printed:
+ *
+ *     Two clients held the lock (unchecked-delete, a bug)      harm, code and severity
+ *     Cause: W1's release deleted W2's key.                    cause
+ *       412.0 ms  W1  in release, DEL answered 1               commands
+ *     Fix: Compare and delete in one script.                   fix
+ *
+ * Nothing here runs until a report asks, so a search that passes pays for no diagnosis.
+ */
+import { hasCalls } from "../model/history/history.ts";
+import { isAtLeast, SEVERITIES, type Severity } from "../model/severity.ts";
 import { SYMPTOMS } from "./causes/cause-table.ts";
-import { worstFirst } from "./causes/cause.ts";
+import { leadsTo, worstFirst } from "./causes/cause.ts";
 import { type KnownRun, takesAdvice } from "./causes/claims.ts";
 import { diagnose, type Diagnosis } from "./causes/diagnosis.ts";
-import { cite } from "./causes/facts.ts";
+import { areRelated } from "./causes/facts.ts";
+import { harmOf, isFailed } from "./headline.ts";
 import { explainWrite } from "./service/section-causes.ts";
 import { storyOf } from "./causes/story/story.ts";
 import { differencesOf } from "./causes/story/differences.ts";
 import type { Evidence } from "./checker.ts";
 import type { RunResult } from "./run-result.ts";
-import { OBSERVED } from "../report/finding-text.ts";
-import { findingsOf, unexpectedFindings } from "./violations.ts";
+import { violationsOf, unexpectedViolations } from "./violations.ts";
 
 export type CheckedRun = Pick<RunResult, "header" | "events" | "checkers"> & Partial<Pick<RunResult, "plan">>;
 
-export interface RunCause {
+export interface Finding {
   /** The code of a cause or, if the cause is unknown, of the evidence. */
   readonly code: string;
   readonly severity: Severity;
@@ -31,13 +40,56 @@ export interface RunCause {
   readonly commands: readonly string[];
 }
 
+/** A finding, and what it means for its run. */
+export interface RunFinding extends Finding {
+  /** Such as `Two clients held the lock`. */
+  readonly harm: string;
+  readonly fails: boolean;
+  /** The run violated only liveness. */
+  readonly isLate: boolean;
+}
+
+/** Begins a line after the story that compares a call with a healthy one. */
+export const OBSERVED = "Observed: ";
+
+/** The findings that failed the run, and then the others. Each group has the worst first. */
+export function findingsOf(run: RunResult): readonly RunFinding[] {
+  const failing = isFailed(run) ? failingCauses(run) : [];
+  const others = allCauses(run).filter(({ code }) => failing.every((one) => one.code !== code));
+  return [...failing, ...others].map((finding) => ({
+    ...finding,
+    harm: harmOf(run, finding),
+    fails: failing.includes(finding),
+    isLate: run.outcome === "late",
+  }));
+}
+
+type Ranked = Pick<RunFinding, "code" | "severity" | "isProven" | "fix" | "isLate">;
+
+/** Lower is worse: bugs come first, and among them safety before liveness. */
+export function rankOf({ severity, isLate }: Pick<Ranked, "severity" | "isLate">): number {
+  return 2 * SEVERITIES.indexOf(severity) + Number(isLate);
+}
+
+/** Whether a finding probably only follows from another one that is at least as bad. The terminal then leaves it out. */
+export function onlyFollows(finding: Ranked, all: readonly Ranked[]): boolean {
+  const isBare = !finding.isProven && finding.fix === "";
+  return all.some(
+    (other) =>
+      other.isProven &&
+      other.code !== finding.code &&
+      rankOf(other) <= rankOf(finding) &&
+      (isBare || leadsTo(other.code, finding.code)),
+  );
+}
+
 /** Every report asks for the same run, and a diagnosis runs checkers again. */
 const DIAGNOSED = new WeakMap<CheckedRun, readonly Diagnosis[]>();
 
 /** The proven causes of the run's violations; empty if it has none. */
 export function diagnoseRun(run: CheckedRun): readonly Diagnosis[] {
   const { header, events } = run;
-  if (header === undefined || findingsOf(run).length === 0) return [];
+  if (header === undefined || violationsOf(run).length === 0) return [];
   const diagnoses = DIAGNOSED.get(run) ?? diagnose({ header, events }, run.plan);
   DIAGNOSED.set(run, diagnoses);
   return diagnoses;
@@ -46,7 +98,7 @@ export function diagnoseRun(run: CheckedRun): readonly Diagnosis[] {
 /** A lost update or a stale write that is a service's own bug, and does not follow from a bug in its lock. */
 export function diagnoseWrites(
   run: CheckedRun,
-): readonly (Omit<RunCause, "isProven"> & Pick<Diagnosis, "kind">)[] {
+): readonly (Omit<Finding, "isProven"> & Pick<Diagnosis, "kind">)[] {
   if (hasCalls(run.header)) return [];
   return failingCauses(run).flatMap(({ isProven, ...cause }) => {
     const isOfWrite = cause.code === "lost-update" || cause.code === "stale-write";
@@ -55,8 +107,8 @@ export function diagnoseWrites(
 }
 
 /** The causes that made the run fail, worst first. */
-export function failingCauses(run: CheckedRun): readonly RunCause[] {
-  const failing = unexpectedFindings(run).map(({ evidence: [first] }) => first);
+export function failingCauses(run: CheckedRun): readonly Finding[] {
+  const failing = unexpectedViolations(run).map(({ evidence: [first] }) => first);
   if (run.header === undefined || failing.length === 0) return [];
   const history = { header: run.header, events: run.events };
   // A bug is a cause even if other evidence is ranked first.
@@ -77,7 +129,7 @@ export function failingCauses(run: CheckedRun): readonly RunCause[] {
 }
 
 /** The proven causes, and a failure that none of them explains, if it has a story. */
-export const allCauses = (run: CheckedRun): readonly RunCause[] =>
+export const allCauses = (run: CheckedRun): readonly Finding[] =>
   worstFirst([
     ...diagnoseRun(run).map(fromDiagnosis),
     ...failingCauses(run).filter(
@@ -85,11 +137,11 @@ export const allCauses = (run: CheckedRun): readonly RunCause[] =>
     ),
   ]);
 
-function fromDiagnosis({ code, severity, cause, fix, seqs, commands }: Diagnosis): RunCause {
+function fromDiagnosis({ code, severity, cause, fix, seqs, commands }: Diagnosis): Finding {
   return { code, severity, cause, fix, isProven: true, seqs, commands };
 }
 
-export function fromEvidence(evidence: Evidence, run: KnownRun): RunCause {
+export function fromEvidence(evidence: Evidence, run: KnownRun): Finding {
   const { code = "", severity = "bug", sentence, seqs } = evidence;
   const write = hasCalls(run.history.header) ? undefined : explainWrite(evidence, run.history);
   if (write !== undefined)
@@ -108,12 +160,4 @@ export function fromEvidence(evidence: Evidence, run: KnownRun): RunCause {
   const commands = [...storyOf(run, seqs), ...differences.map((text) => `${OBSERVED}${text}.`)];
   const cause = sentence.replace(/\.$/, "");
   return { code, severity, cause, fix, isProven: false, seqs, commands };
-}
-
-/** Whether two lists of events share an event or a hold. */
-export function areRelated(left: readonly number[], right: readonly number[], history: History): boolean {
-  const { holds } = cite(history, right);
-  return (
-    left.some((seq) => right.includes(seq)) || cite(history, left).holds.some((hold) => holds.includes(hold))
-  );
 }

@@ -19,7 +19,7 @@ import { endOfRun, type SpanMs } from "../evidence/moment.ts";
 import { workerPauses } from "../evidence/outages.ts";
 import { stallsOf } from "../evidence/stalls.ts";
 import { eventsOf, hasEvent } from "../model/history/events-of.ts";
-import { hasCalls, type History } from "../model/history/history.ts";
+import { hasCalls, hasCalmPeriod, type History } from "../model/history/history.ts";
 import { listText } from "../model/list-text.ts";
 import type { KnownRun } from "./causes/claims.ts";
 import { cite } from "./causes/facts.ts";
@@ -57,7 +57,7 @@ export function excuseAmong(lateness: readonly Lateness[] = [], history: History
 }
 
 const mayHaveExcuses = (history: History): boolean =>
-  hasEvent(history, "process-stalled") || history.header.calmFromMs !== undefined;
+  hasEvent(history, "process-stalled") || hasCalmPeriod(history);
 
 const waitedMs = ({ waits = [] }: Lateness): number => waits.reduce((ms, { forMs }) => ms + forMs, 0);
 

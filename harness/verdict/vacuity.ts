@@ -12,11 +12,15 @@ import type { CoverageRequirements } from "../model/plan/run-plan.ts";
 import { unknown, VALID, type Verdict } from "./checker.ts";
 
 export function checkVacuity(history: History, demands: CoverageRequirements): Verdict {
-  const missing = demands.events
-    .filter((pattern) => !eventsOf(history, pattern.kind).some((event) => matchesPattern(event, pattern)))
-    .map(describePattern);
+  const missing = missingEvents(history, demands).map(describePattern);
   if (demands.contention && !hasContention(history)) missing.push("two workers in contention");
   return missing.length === 0 ? VALID : unknown(`the run did not include ${listText(missing)}`);
+}
+
+export function missingEvents(history: History, { events }: CoverageRequirements): readonly EventPattern[] {
+  return events.filter(
+    (pattern) => !eventsOf(history, pattern.kind).some((event) => matchesPattern(event, pattern)),
+  );
 }
 
 function describePattern({ kind, worker, node, fault }: EventPattern): string {

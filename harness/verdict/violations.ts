@@ -1,10 +1,10 @@
-/** Extracts and ranks the violations of a run. */
+/** Extracts and ranks the violations of a run. A *violation* is all the evidence of one checker. */
 import type { Evidence } from "./checker.ts";
 import { CHECKER_NAMES, type CheckerId, propertyOf } from "../model/checker-name.ts";
 import { SEVERITIES, SEVERITY_NOUNS } from "../model/severity.ts";
 import type { RunResult } from "./run-result.ts";
 
-export interface Finding {
+export interface Violation {
   readonly checker: CheckerId;
   /** False if the violation was expected or allowed. */
   readonly unexpected: boolean;
@@ -15,30 +15,30 @@ export interface Finding {
 const ORDER_OF_INTEREST: readonly CheckerId[] = ["declared", "stale", "actual", ...CHECKER_NAMES];
 
 /** All violations, the unexpected ones first. */
-export function findingsOf(run: Pick<RunResult, "checkers">): readonly Finding[] {
-  const findings = run.checkers.flatMap(({ checker, verdict, met }) =>
+export function violationsOf(run: Pick<RunResult, "checkers">): readonly Violation[] {
+  const violations = run.checkers.flatMap(({ checker, verdict, met }) =>
     verdict.kind === "invalid" ? [{ checker, unexpected: !met, evidence: verdict.evidence }] : [],
   );
-  return findings.toSorted((left, right) => interestOf(left) - interestOf(right));
+  return violations.toSorted((left, right) => interestOf(left) - interestOf(right));
 }
 
 /** The unexpected safety and liveness violations. */
-export function unexpectedFindings(run: Pick<RunResult, "checkers">): readonly Finding[] {
-  return findingsOf(run).filter(
+export function unexpectedViolations(run: Pick<RunResult, "checkers">): readonly Violation[] {
+  return violationsOf(run).filter(
     ({ checker, unexpected }) => unexpected && propertyOf(checker) !== "coverage",
   );
 }
 
 /** Each distinct code of the run's evidence with its kind, worst first: `lease-overlap (a bug)`. */
 export function evidenceKinds(run: Pick<RunResult, "checkers">): readonly string[] {
-  const evidence = findingsOf(run).flatMap((finding) => finding.evidence);
+  const evidence = violationsOf(run).flatMap((violation) => violation.evidence);
   return SEVERITIES.flatMap((severity) => {
     const codes = evidence.flatMap((one) => (one.severity === severity ? (one.code ?? []) : []));
     return [...new Set(codes)].map((code) => `${code} (${SEVERITY_NOUNS[severity]})`);
   });
 }
 
-function interestOf({ checker, unexpected }: Finding): number {
+function interestOf({ checker, unexpected }: Violation): number {
   return [...ORDER_OF_INTEREST, checker].indexOf(checker) + (unexpected ? 0 : ORDER_OF_INTEREST.length + 1);
 }
 
@@ -68,6 +68,6 @@ export function keptEveryUpdate({ events }: Pick<RunResult, "events">): boolean 
 }
 
 /** The `stale` checker also flags a write for its token alone. Returns the token violation, if it did no damage. */
-export function harmlessTokenFinding(run: Pick<RunResult, "checkers" | "events">): Finding | undefined {
-  return keptEveryUpdate(run) ? findingsOf(run).find(({ checker }) => checker === "tokens") : undefined;
+export function harmlessTokenViolation(run: Pick<RunResult, "checkers" | "events">): Violation | undefined {
+  return keptEveryUpdate(run) ? violationsOf(run).find(({ checker }) => checker === "tokens") : undefined;
 }

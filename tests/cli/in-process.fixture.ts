@@ -4,10 +4,10 @@
  * would cache it) and concurrent tests (they would share the working folder).
  */
 import { createRequire } from "node:module";
-import type { Output } from "../../harness/modes/context.ts";
 import type * as Main from "../../harness/cli/main.ts";
 import type * as ProcessContext from "../../harness/cli/process-context.ts";
 import { bundledFile } from "../../harness/execution/infra/paths.ts";
+import type { Output } from "../../harness/report/terminal/output.ts";
 import type { Ended } from "./redlock-lab.fixture.ts";
 
 /** Unlike `import`, this goes past Vitest, which would compile each module again. */

@@ -3,7 +3,7 @@ import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
-import type { ExploreReport } from "../../harness/cli/explore/explore-report.ts";
+import type { ExploreReport } from "../../harness/modes/explore/output/explore-report.ts";
 import type { LabReport, RunResult } from "../../harness/verdict/run-result.ts";
 import { inProcess } from "./in-process.fixture.ts";
 

@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { A, B, hold, LATE, QUIET_START } from "../../harness/modes/capture/capture.fixture.ts";
-import type { RunCause } from "../../harness/verdict/findings.ts";
+import type { Finding } from "../../harness/verdict/findings.ts";
 import { inProcess } from "./in-process.fixture.ts";
 
 const cwd = mkdtempSync(join(tmpdir(), "redlock-lab-verdict-"));
@@ -66,7 +66,7 @@ test.each([
 
 test("only a run without fencing is advised to add it", async () => {
   const { out } = await inProcess("run S07 --variant plain,fenced --json".split(" "), { cwd });
-  const { runs } = JSON.parse(out) as { runs: { diagnoses: RunCause[] }[] };
+  const { runs } = JSON.parse(out) as { runs: { diagnoses: Finding[] }[] };
 
   expect(runs.map(({ diagnoses }) => diagnoses[0]?.fix)).toEqual([
     expect.stringMatching(/^Slew .*fencing/),

@@ -109,7 +109,7 @@ const WRONG: readonly { rule: string; file: string; imports: string; others?: re
   {
     rule: "scenarios-stay-data",
     file: "scenarios/s01.ts",
-    imports: "../harness/backends/backend.ts",
+    imports: "../harness/execution/backends/backend.ts",
     others: ["harness/execution/backends/backend.ts"],
   },
   {
@@ -124,7 +124,7 @@ const WRONG: readonly { rule: string; file: string; imports: string; others?: re
   { rule: "only-the-edge-uses-node", file: "harness/runner/save.ts", imports: "fs" },
   { rule: "only-the-edge-uses-clients", file: "src/open.ts", imports: "ioredis" },
   { rule: "only-the-edge-uses-clients", file: "harness/runner/proxy.ts", imports: "toxiproxy-node-client" },
-  ...["model", "evidence", "verdict", "simulation", "report"].map((folder) => ({
+  ...["model", "evidence", "verdict", "execution"].map((folder) => ({
     rule: "imports-point-down",
     file: `harness/${folder}/decide.ts`,
     imports: "../runner/run-one.ts",
@@ -132,26 +132,34 @@ const WRONG: readonly { rule: string; file: string; imports: string; others?: re
   })),
   ...(
     [
-      ["imports-point-down", "harness/testkit/up.ts", "harness/modes/context.ts"],
+      ["imports-point-down", "harness/modes/up.ts", "harness/cli/program.ts"],
+      ["imports-point-down", "harness/report/up.ts", "harness/modes/context.ts"],
+      ["imports-point-down", "harness/verdict/up.ts", "harness/execution/adapter.ts"],
+      ["imports-point-down", "harness/execution/infra/up.ts", "harness/execution/clients/worker-lock.ts"],
+      ["checkers-are-independent", "harness/modes/capture/audit/borrow.ts", "src/internal.ts"],
       [
         "backends-are-independent",
-        "harness/backends/real/up.ts",
+        "harness/execution/backends/real/up.ts",
         "harness/execution/backends/local/local-backend.ts",
       ],
       [
         "real-runs-know-systems-by-interface",
-        "harness/backends/real/run.ts",
+        "harness/execution/backends/real/run.ts",
         "harness/execution/systems/redis/cluster.ts",
       ],
       [
         "systems-do-not-import-the-registry",
-        "harness/systems/redis/up.ts",
+        "harness/execution/systems/redis/up.ts",
         "harness/execution/systems/registry.ts",
       ],
       ["src-imports-point-down", "src/runtime/up.ts", "src/lock.ts"],
       ["src-has-two-entries", "harness/model/deep.ts", "src/lock.ts"],
       ["checkers-are-independent", "harness/verdict/borrow.ts", "src/internal.ts"],
-      ["deciders-do-not-perform", "harness/simulation/engine/io.ts", "harness/execution/infra/paths.ts"],
+      [
+        "deciders-do-not-perform",
+        "harness/execution/simulation/engine/io.ts",
+        "harness/execution/infra/paths.ts",
+      ],
     ] as const
   ).map(([rule, file, target]) => ({
     rule,
@@ -159,19 +167,20 @@ const WRONG: readonly { rule: string; file: string; imports: string; others?: re
     imports: relative(dirname(file), target),
     others: [target],
   })),
-  { rule: "deciders-do-not-perform", file: "harness/clients/mutants/io.ts", imports: "node:fs" },
+  { rule: "deciders-do-not-perform", file: "harness/execution/clients/mutants/io.ts", imports: "node:fs" },
   {
     rule: "runner-knows-backends-by-interface",
     file: "harness/runner/choose.ts",
-    imports: "../backends/local/local-backend.ts",
+    imports: "../execution/backends/local/local-backend.ts",
     others: ["harness/execution/backends/local/local-backend.ts"],
   },
   {
-    rule: "backends-only-play",
-    file: "harness/backends/local/judge.ts",
-    imports: "../../verdict/danger.ts",
+    rule: "execution-only-plays",
+    file: "harness/execution/backends/local/judge.ts",
+    imports: "../../../verdict/danger.ts",
     others: ["harness/verdict/danger.ts"],
   },
+  { rule: "pages-need-no-node", file: "harness/modes/playground/save.ts", imports: "node:fs" },
   { rule: "shipped-code-needs-no-dev-dependency", file: "harness/cli/draw.ts", imports: "fast-check" },
   {
     rule: "shipped-code-imports-no-tests",
@@ -198,8 +207,8 @@ const ALLOWED = {
   "harness/model/faults/fault.ts": importing("../../../src/internal.ts"),
   "src/internal.ts": TARGET,
   "harness/execution/backends/backend.ts": TARGET,
-  "harness/backends/local/proxies.ts": importing("toxiproxy-node-client"),
-  "harness/runner/run-one.ts": importing("../backends/backend.ts"),
+  "harness/execution/backends/local/proxies.ts": importing("toxiproxy-node-client"),
+  "harness/runner/run-one.ts": importing("../execution/backends/backend.ts"),
   "harness/cli/main.ts": importing("node:fs"),
   "harness/testkit/vitest/use-lab.ts": importing("vitest"),
   "scenarios/s01.ts": importing("../harness/model/faults/fault.ts"),

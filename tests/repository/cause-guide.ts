@@ -1,43 +1,7 @@
 /** Renders docs/reference/causes.md from the table of causes. */
+import { CAPTURE_CODES } from "../../harness/modes/capture/audit/codes.ts";
 import { markdownTable } from "../../harness/report/table.ts";
 import { type CauseRow, CAUSES } from "../../harness/verdict/causes/cause-table.ts";
-
-/** The findings of a capture that are not in the table of causes: the code, its meaning and the exit code. */
-const CAPTURE_FINDINGS = [
-  ["capture-damage", "A command is cut off or cannot be read.", "2"],
-  ["capture-filtered", "The `lua` lines are missing. Pass the whole file.", "2"],
-  ["capture-mixed", "One file has lines of several servers.", "2"],
-  ["capture-no-caller", "The line that started a script is missing.", "2"],
-  ["capture-no-majority", "Too few files of a Redlock cover a part of the time.", "2"],
-  ["capture-restart", "One file has two captures, or the server's clock went back.", "0"],
-  ["handed-over", "A client without a hold removed the key.", "0"],
-  ["late-without-rival", "A holder outlasted its lock, but nobody else took it.", "0"],
-  ["minority-hold", "Most files of a Redlock have no trace of a key that was held.", "0"],
-  ["near-expiry", "A holder used over 80% of its TTL.", "0"],
-  ["not-exclusive", "The keys have several holders at once, as a semaphore does.", "0"],
-  ["possible-late-holder", "A command may be a late holder's, but has another explanation.", "2"],
-  ["renamed-key", "A RENAME may have removed or replaced a held key.", "2"],
-  ["stray-deletes", "Most deletes belong to no hold.", "2"],
-  [
-    "stuck-key",
-    "A key refused at least 10 attempts for 10 s, and nobody released it or gave it an expiry. If `TTL` answers -1 and the holder is gone, delete the key.",
-    "2",
-  ],
-  [
-    "too-many-keys",
-    "One lock has over 50,000 open keys, or a Redlock has over 2 million attempts. Check a shorter capture.",
-    "2",
-  ],
-  [
-    "two-majorities",
-    "Servers of a Redlock lost a key, and a second client got a majority.",
-    "1, or 2 if a file ends too early",
-  ],
-  ["unknown-command", "The lab does not know a command on the lock's key.", "2"],
-  ["unknown-state", "A held key was lost or changed, as by an eviction or a flush.", "0"],
-  ["unmatched-release", "A release or a renewal found no key, and its acquire is not in the capture.", "0"],
-  ["unreleased", "A key expired without a release.", "0"],
-] as const;
 
 export function causeGuide(): string {
   const rows = Object.entries(CAUSES)
@@ -71,7 +35,9 @@ export function causeGuide(): string {
     "",
     ...markdownTable(
       ["code", "what the capture shows", "exit code"],
-      CAPTURE_FINDINGS.map(([code, ...rest]) => [`\`${code}\``, ...rest]),
+      Object.entries(CAPTURE_CODES).flatMap(([code, row]) =>
+        "guide" in row ? [[`\`${code}\``, row.guide.meaning, row.guide.exitCode]] : [],
+      ),
     ),
     "",
     "## When the severity differs",

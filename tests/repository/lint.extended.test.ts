@@ -57,6 +57,10 @@ const DETERMINISTIC_FOLDERS = [
   "harness/model/faults",
   "harness/model/workload",
   "harness/report",
+  "harness/report/ci",
+  "harness/modes/capture/audit",
+  "harness/modes/logs/times",
+  "harness/modes/explore/schedules",
   "harness/model/plan",
   "scenarios",
 ];

@@ -1,8 +1,9 @@
 /** The diagnosis over the whole catalogue, where the true cause of each run is known. */
 import { beforeAll, expect, test } from "vitest";
 import { createSimulatedBackend } from "../../harness/execution/simulation/engine/simulated-run.ts";
-import { foundFrom, foundLines } from "../../harness/modes/explore/output/explore-report.ts";
+import { foundFrom } from "../../harness/modes/explore/output/explore-report.ts";
 import { checkSchedule } from "../../harness/modes/explore/check-schedule.ts";
+import { foundLines } from "../../harness/modes/explore/output/explore-text.ts";
 import { counterexampleFrom, describeFailure } from "../../harness/modes/explore/shrinking/counterexample.ts";
 import type { HistoryEvent } from "../../harness/model/history/event.ts";
 import { diagnoseRun } from "../../harness/verdict/findings.ts";

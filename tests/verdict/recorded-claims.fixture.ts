@@ -8,7 +8,7 @@ import { failingSchedule } from "../../harness/modes/explore/schedules/search-sc
 import type { Answered, HistoryEvent } from "../../harness/model/history/event.ts";
 import type { History } from "../../harness/model/history/history.ts";
 
-interface Finding {
+interface Failure {
   readonly code: string;
   readonly cause: string;
   readonly fix: string;
@@ -23,7 +23,7 @@ type CallWord = keyof typeof CALLS;
 /** The commands, replies and calls that the findings name, but that the history lacks. */
 export function unrecordedClaims(
   history: Pick<History, "events">,
-  findings: readonly Finding[],
+  findings: readonly Failure[],
 ): readonly string[] {
   return findings.flatMap((finding) => {
     const text = finding.cause.replaceAll(/"[^"]*"/g, "");
@@ -114,7 +114,7 @@ const kindsOf = (events: readonly HistoryEvent[], calls: readonly string[] = [])
   );
 
 /** Advice on how to take a key, although the last cited write is known to come from another call than an acquire. */
-function misplacedAdvice(events: readonly HistoryEvent[], { fix, seqs }: Finding): readonly string[] {
+function misplacedAdvice(events: readonly HistoryEvent[], { fix, seqs }: Failure): readonly string[] {
   const advice = /SET key value NX|SET NX|In an acquire|in every acquire/.exec(fix)?.[0];
   const write = seqs.map((seq) => events[seq]).findLast((event) => event !== undefined && "by" in event);
   if (advice === undefined || write === undefined || !("by" in write)) return [];

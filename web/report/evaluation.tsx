@@ -1,6 +1,7 @@
 /** The answers, the candidate-by-fault matrices and the view of one cell. */
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
+import { countText } from "../../harness/model/number-text.ts";
 import {
   causesFailover,
   FAULT_TEXTS,
@@ -12,7 +13,6 @@ import { capital, duration, outageText, safetyText } from "../../harness/modes/e
 import type { Safety } from "../../harness/modes/evaluate/pricing/cell.ts";
 import { faultName } from "../../harness/model/faults/fault-names.ts";
 import type { RunView } from "../../harness/report/html/run-view.ts";
-import { countText } from "../../harness/report/text.ts";
 import { Command } from "../shared/run.tsx";
 import { Answers } from "./evaluation-answers.tsx";
 import { AvailabilityChart, LatencyChart } from "./charts.tsx";

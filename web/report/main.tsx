@@ -1,6 +1,7 @@
 /** Starts a report from the data embedded in its page. The URL fragment selects the view. */
 import { render, type VNode } from "preact";
 import { useLayoutEffect, useState } from "preact/hooks";
+import type { CapturePage } from "../../harness/modes/capture/capture-report.ts";
 import "../shared/base.css";
 import type { EvaluationPage } from "../../harness/modes/evaluate/output/page.ts";
 import type { Page } from "../../harness/report/html/page.ts";
@@ -29,7 +30,7 @@ function useFragment(): string {
   return fragment;
 }
 
-function Report({ page }: { readonly page: Page | EvaluationPage }): VNode {
+function Report({ page }: { readonly page: CapturePage | EvaluationPage }): VNode {
   const fragment = useFragment();
   const isEvaluation = "candidates" in page;
   const detail = isEvaluation ? cellDetail(page, fragment) : runDetail(page, fragment);

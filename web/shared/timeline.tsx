@@ -1,8 +1,8 @@
 /** The timeline of a run, shared by reports and the playground. */
 import type { VNode } from "preact";
 import { useId, useMemo, useRef } from "preact/hooks";
+import { countText } from "../../harness/model/number-text.ts";
 import type { Lane, TimelineData, Violation } from "../../harness/report/html/timeline-data.ts";
-import { countText } from "../../harness/report/text.ts";
 import type { Item } from "../../harness/report/timeline/timeline-items.ts";
 import type { SpanMs } from "../../harness/evidence/moment.ts";
 import { type Scale, TimeAxis, millisecondsText, useWidth } from "./axis.tsx";

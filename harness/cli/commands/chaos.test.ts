@@ -1,6 +1,7 @@
 import { Command } from "commander";
 import { expect, test } from "vitest";
-import { addChaosOptions, type ChaosOptions, repeatCommand } from "./chaos.ts";
+import type { ChaosOptions } from "../../modes/chaos/chaos-result.ts";
+import { CHAOS, repeatCommand } from "./chaos.ts";
 
 test.each([
   [[], "--seed 1 --faults 'pause,restart,partition'"],
@@ -24,7 +25,9 @@ test.each([
     "--seed 1 --faults 'pause,restart,partition' --topology cluster --tls --password",
   ],
 ])("a run with %j is repeated by %s", (args, words) => {
-  const options = addChaosOptions(new Command()).parse(args, { from: "user" }).opts<ChaosOptions>();
+  const command = new Command();
+  for (const option of Object.values(CHAOS.options).flat()) command.addOption(option);
+  const options = command.parse(args, { from: "user" }).opts<ChaosOptions>();
   expect(repeatCommand(options, ["node", "my app.js"])).toBe(
     `npx --no-install redlock-lab chaos ${words} -- node 'my app.js'`,
   );

@@ -1,34 +1,31 @@
-/** Options of `chaos`. */
-import { Command, InvalidArgumentError } from "commander";
+import { InvalidArgumentError, Option } from "commander";
 import { TOPOLOGIES } from "../../execution/backends/real/live/setup.ts";
-import { CHAOS_FAULTS, type ChaosFault, type ChaosSettings } from "../../modes/chaos/options.ts";
+import type { ChaosOptions } from "../../modes/chaos/chaos-result.ts";
+import { CHAOS_FAULTS, type ChaosFault } from "../../modes/chaos/options.ts";
 import { faultName, findFault } from "../../model/faults/fault-names.ts";
 import { NODE_COUNT_MAX, SETTINGS_SCHEMA } from "../../model/plan/settings-schema.ts";
+import { repeatedVariable } from "../../modes/chaos/service-variables.ts";
 import { labCommand, shellWord } from "../../runner/replay-command.ts";
+import { backendOption, dockerOptions } from "../options/backend-options.ts";
 import {
-  OUTPUT_OPTIONS,
+  COMMON,
+  EXIT_CODE_HELP,
   failOnOption,
   lockKeyOption,
-  seedText,
-  type OutputOptions,
+  OTHER,
+  OUTPUT,
+  portBaseOption,
+  runOutputOptions,
+  seedOption,
 } from "../options/shared-options.ts";
 import { choiceOption, commaList, durationOption, numberOption } from "../options/option-values.ts";
-import { repeatedVariable } from "../options/service-variables.ts";
-
-export type ChaosOptions = Omit<ChaosSettings, "nodes"> &
-  OutputOptions & {
-    /** The default depends on the topology. */
-    readonly nodes?: number;
-    readonly image?: string;
-    /** Each is `NAME` or `NAME=VALUE`. */
-    readonly env?: readonly string[];
-  };
+import type { Subcommand } from "../subcommand.ts";
 
 const FAULT_CHOICES = CHAOS_FAULTS.map(faultName).join(", ");
 const MINUTE_MS = 60_000;
 const TIME = { min: 1000, max: 30 * MINUTE_MS };
 
-export const CHAOS_HELP = `
+const CHAOS_HELP = `
 Each instance gets these variables:
   always               REDIS_URL, REDIS_URLS (comma-separated), PORT,
                        CHAOS_REDIS_HOST, CHAOS_REDIS_PORT, CHAOS_INSTANCE
@@ -47,86 +44,82 @@ Examples:
   redlock-lab chaos --image shop:ci --env DATABASE_URL --fail-on bug
   redlock-lab chaos --nodes 1 --verify ./check.sh -- java -jar app.jar`;
 
-export function addChaosOptions(command: Command): Command {
-  addServiceOptions(command)
-    .addOption(numberOption("--instances <n>", "copies of the service", { min: 2, max: 9 }).default(3))
-    .option("--faults <list>", `any of ${FAULT_CHOICES}`, faultList, ["pause", "restart", "partition"])
-    .addOption(
+export const CHAOS: Subcommand<ChaosOptions> = {
+  description: "inject faults under your own service",
+  usage: "[options] -- <command...>",
+  argument: ["[command...]", "starts one instance of the service; optional with --image"],
+  options: {
+    [COMMON]: [
+      new Option("--faults <list>", `any of ${FAULT_CHOICES}`)
+        .argParser(faultList)
+        .default(["pause", "restart", "partition"]),
+      failOnOption(),
       durationOption("--duration <time>", "how long to start faults, from the first lock", TIME).default(
         MINUTE_MS,
         "60s",
       ),
-    )
-    .addOption(
-      durationOption(
-        "--fault-duration <time>",
-        "length of each fault (default: from the observed TTL; 80s for the outage of restart)",
-        {
-          ...TIME,
-          min: 1,
-        },
+      new Option("--verify <command>", "shell command that checks your invariant at the end").argParser(
+        shellCommand,
       ),
-    )
-    .option(
-      "--expire-early",
-      "expire the keys of a paused or cut-off holder at once, instead of waiting for a long TTL (automatic above 300s)",
-    )
-    .addOption(lockKeyOption())
-    .option("--verify <command>", "shell command that checks your invariant at the end", shellCommand)
-    .addOption(
+      numberOption("--nodes <n>", "Redis masters (default: 5; other topologies have 1)", {
+        min: 1,
+        max: NODE_COUNT_MAX,
+      }),
+    ],
+    "Your service:": [
+      new Option(
+        "--image <name>",
+        "run each instance as a container; a command replaces the image's CMD",
+      ).argParser(imageName),
+      new Option(
+        "--env <name[=value]>",
+        "pass a variable to the instances, without storing its value; repeatable",
+      ).argParser(addVariable),
+      numberOption("--instances <n>", "copies of the service", { min: 2, max: 9 }).default(3),
+      lockKeyOption(),
       durationOption("--timeout <time>", "longest wait for a lock, and for --verify", TIME).default(
         MINUTE_MS,
         "60s",
       ),
-    )
-    .option("--seed <text>", "random seed", seedText, "1");
-  addServerOptions(command);
-  for (const option of [failOnOption(), ...OUTPUT_OPTIONS]) command.addOption(option);
-  return command;
-}
-
-function addServerOptions(command: Command): Command {
-  return command
-    .addOption(
+    ],
+    "Faults:": [
+      durationOption(
+        "--fault-duration <time>",
+        "length of each fault (default: from the observed TTL; 80s for the outage of restart)",
+        { ...TIME, min: 1 },
+      ),
+      new Option(
+        "--expire-early",
+        "expire the keys of a paused or cut-off holder at once, instead of waiting for a long TTL (automatic above 300s)",
+      ),
+      seedOption(),
+    ],
+    "Redis servers:": [
       choiceOption(
         "--topology <kind>",
         "independent masters, or one primary with a replica",
         TOPOLOGIES,
       ).default("masters"),
-    )
-    .option("--tls", "make the servers require TLS")
-    .option("--password", "make the servers require a password, which the lab creates")
-    .addOption(
-      numberOption("--nodes <n>", "Redis masters (default: 5; other topologies have 1)", {
-        min: 1,
-        max: NODE_COUNT_MAX,
-      }),
-    )
-    .addOption(
+      new Option("--tls", "make the servers require TLS"),
+      new Option("--password", "make the servers require a password, which the lab creates"),
       choiceOption(
         "--persistence <mode>",
         "what a restarted node keeps",
         SETTINGS_SCHEMA.shape.persistence.options,
       ).default("none"),
-    )
-    .addOption(
-      choiceOption("--backend <name>", "where the servers run", ["local", "docker"]).default("local"),
-    );
-}
-
-function addServiceOptions(command: Command): Command {
-  return command
-    .option(
-      "--image <name>",
-      "run each instance as a container; a command replaces the image's CMD",
-      imageName,
-    )
-    .option(
-      "--env <name[=value]>",
-      "pass a variable to the instances, without storing its value; repeatable",
-      addVariable,
-    );
-}
+      backendOption("where the servers run", ["local", "docker"]).default("local"),
+    ],
+    [OUTPUT]: runOutputOptions(),
+    ...dockerOptions(),
+    [OTHER]: [portBaseOption()],
+  },
+  help: [CHAOS_HELP, EXIT_CODE_HELP],
+  run: async (invocation, context) => {
+    const { chaosResult } = await import("../../modes/chaos/chaos-result.ts");
+    const { args: words, options } = invocation;
+    return await chaosResult({ words, replay: repeatCommand(options, words) }, invocation, context);
+  },
+};
 
 /** Names the seed and the faults even if they are the defaults, and leaves out the options for output. */
 export function repeatCommand(options: ChaosOptions, service: readonly string[]): string {
@@ -150,7 +143,7 @@ export function repeatCommand(options: ChaosOptions, service: readonly string[])
     redisImage,
     toxiproxyImage,
   });
-  const declared = addChaosOptions(new Command()).options;
+  const declared = Object.values(CHAOS.options).flat();
   const changed = others.flatMap(([name, value]) => {
     const option = declared.find((one) => one.attributeName() === name);
     if (option?.long === undefined || value === undefined || value === option.defaultValue) return [];

@@ -1,33 +1,37 @@
-/** `redlock-lab list`: lists scenarios or strategies. */
+import { Option } from "commander";
 import { UsageError } from "../../model/errors.ts";
-import {
-  scenarioDetailText,
-  scenarioListJson,
-  scenarioListText,
-  strategyListJson,
-  strategyListText,
-} from "../../report/terminal/lists.ts";
-import { CLIENTS } from "../../execution/systems/registry.ts";
-import { type CliContext, layoutFor } from "../../modes/context.ts";
-import { selectScenarios } from "../select-scenarios.ts";
+import { EXIT_CODES } from "../../report/exit-code.ts";
+import { layoutFor } from "../../report/terminal/output.ts";
+import { jsonOption } from "../options/shared-options.ts";
+import type { Subcommand } from "../subcommand.ts";
 
-export interface ListOptions {
-  readonly json?: boolean;
-  readonly strategies?: boolean;
+interface ListOptions {
+  readonly json?: true;
+  readonly strategies?: true;
 }
 
-export async function listCommand(
-  names: readonly string[],
-  { json = false, strategies = false }: ListOptions,
-  context: CliContext,
-): Promise<void> {
-  const layout = layoutFor(context);
-  if (strategies) {
-    if (names.length > 0) throw new UsageError("--strategies takes no scenario names.");
-    context.out.write(json ? strategyListJson(CLIENTS) : strategyListText(CLIENTS, layout));
-    return;
-  }
-  const { scenarios } = await selectScenarios(names, await context.lab.loadScenarios());
-  const render = names.length === 0 ? scenarioListText : scenarioDetailText;
-  context.out.write(json ? scenarioListJson(scenarios) : render(scenarios, layout));
-}
+export const LIST: Subcommand<ListOptions> = {
+  description: "list scenarios, or describe the named ones",
+  argument: ["[scenario...]", "ids, aliases or scenario files"],
+  options: {
+    "Options:": [
+      new Option("--strategies", "list the lock implementations that --strategy accepts"),
+      jsonOption(),
+    ],
+  },
+  run: async ({ args: names, options: { json, strategies } }, context) => {
+    const lists = await import("../../report/terminal/lists.ts");
+    const layout = layoutFor(context);
+    if (strategies) {
+      if (names.length > 0) throw new UsageError("--strategies takes no scenario names.");
+      const { CLIENTS } = await import("../../execution/systems/registry.ts");
+      context.out.write(json ? lists.strategyListJson(CLIENTS) : lists.strategyListText(CLIENTS, layout));
+      return EXIT_CODES.ok;
+    }
+    const { selectScenarios } = await import("../select-scenarios.ts");
+    const { scenarios } = await selectScenarios(names, await context.lab.loadScenarios());
+    const render = names.length === 0 ? lists.scenarioListText : lists.scenarioDetailText;
+    context.out.write(json ? lists.scenarioListJson(scenarios) : render(scenarios, layout));
+    return EXIT_CODES.ok;
+  },
+};

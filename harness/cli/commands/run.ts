@@ -1,49 +1,104 @@
-/** `redlock-lab run`: selects scenarios and runs them. */
-import { assertLockIsThere } from "../../execution/clients/module/load-lock.ts";
-import { probeAdapter } from "../../execution/adapter.ts";
-import type { RunResult } from "../../verdict/run-result.ts";
-import { labCommand } from "../../runner/replay-command.ts";
-import { checkExec } from "../options/backend-options.ts";
-import { overridesFrom, type RunOptions, thresholdsFrom } from "../options/shared-options.ts";
-import type { CliContext, Invocation } from "../../modes/context.ts";
-import { runAndReport } from "../../modes/run/run.ts";
-import { selectScenarios } from "../select-scenarios.ts";
+import { Option } from "commander";
+import { NODE_COUNT_MAX } from "../../model/plan/settings-schema.ts";
+import type { RunOptions } from "../../modes/run/run.ts";
+import {
+  backendOption,
+  dockerOptions,
+  execOption,
+  externalOptions,
+  nodesOption,
+} from "../options/backend-options.ts";
+import { decimalNumber, durationOption, numberOption } from "../options/option-values.ts";
+import {
+  COMMON,
+  EXIT_CODE_HELP,
+  failOnOption,
+  OTHER,
+  OUTPUT,
+  portBaseOption,
+  REPEATING,
+  repeatOptions,
+  runOutputOptions,
+  seedOption,
+  shardOption,
+} from "../options/shared-options.ts";
+import type { Subcommand } from "../subcommand.ts";
 
-export async function runCommand(
-  names: readonly string[],
-  { options, command }: Invocation<RunOptions>,
-  context: CliContext,
-): Promise<number> {
-  const { scenarios, files, cases = [] } = await selectScenarios(names, await context.lab.loadScenarios());
-  const { variant: variants, repeat, concurrency, seed, strategy, shard, failOn } = options;
-  if (strategy !== undefined) assertLockIsThere(strategy);
-  checkExec(options);
-  const adapter = await probeAdapter(options.exec);
-  const request = {
-    scenarios,
-    variants,
-    repeat,
-    concurrency,
-    seed,
-    shard,
-    failOn,
-    strategy: adapter?.strategy ?? strategy,
-    lacksRestartGuard: adapter?.hello.restartGuard === false,
-    named: names.length > 0 && cases.length === 0,
-    overrides: overridesFrom(options),
-  };
-  const finish = (run: RunResult): RunResult => replayFromFile(run, files);
-  return await runAndReport(
-    { request, options, thresholds: thresholdsFrom(options), command, finish, cases, adapter },
-    context,
-  );
-}
+const EXAMPLES = `
+Examples:
+  redlock-lab run                     every scenario, simulated
+  redlock-lab run kleppmann           the seven cases of Kleppmann's article
+  redlock-lab run S01                 one scenario, with timelines
+  redlock-lab run --backend local     on real Redis servers
+  redlock-lab run kleppmann-pause --variant fenced
+  redlock-lab run S07,S14 --repeat 5 --junit junit.xml
+  redlock-lab run S14 --nodes 7 --ttl-ms 2s
+  redlock-lab run --strategy mutant:plain-del
+  redlock-lab run --strategy ./my-lock.ts --backend local
+  redlock-lab run --exec "python3 adapter.py" --backend local
+  redlock-lab run ./my-scenario.ts --json > result.json`;
 
-/** The replay command of a user's scenario must name its file instead of its id. */
-function replayFromFile(run: RunResult, files: ReadonlyMap<string, string>): RunResult {
-  const file = files.get(run.scenario);
-  if (file === undefined) return run;
-  const byId = `${labCommand("run", run.scenario)} `;
-  if (!run.replay.startsWith(byId)) return run;
-  return { ...run, replay: `${labCommand("run", file)} ${run.replay.slice(byId.length)}` };
+const TEN_MINUTES_MS = 600_000;
+const LIMIT_MS = { min: 0, max: TEN_MINUTES_MS };
+const QUORUM = { min: 1, max: NODE_COUNT_MAX };
+
+export const RUN: Subcommand<RunOptions> = {
+  description: "run the named scenarios, or all of them",
+  argument: ["[scenario...]", "ids (S01), aliases, scenario files, or kleppmann"],
+  options: {
+    [COMMON]: [
+      new Option(
+        "--strategy <name>",
+        "the lock under test: a name from `list --strategies`, or your own module (default: each scenario's own)",
+      ),
+      execOption(),
+      backendOption().default("simulated"),
+      new Option("--variant <name>", "run only these variants (comma-separated or repeated)")
+        .argParser(collect)
+        .default([], "all"),
+      failOnOption(),
+    ],
+    "Lock settings:": [
+      nodesOption(),
+      durationOption("--ttl-ms <time>", "lock TTL, such as 500 or 2s", { min: 10, max: TEN_MINUTES_MS }),
+      numberOption("--quorum <n>", "votes required, at least a majority", QUORUM),
+      durationOption("--node-timeout-ms <time>", "timeout for each node's reply", {
+        min: 1,
+        max: TEN_MINUTES_MS,
+      }),
+      new Option("--drift-factor <x>", "fraction of the TTL reserved for clock drift (0 to 0.5)").argParser(
+        decimalNumber({ min: 0, max: 0.5 }),
+      ),
+    ],
+    "Performance limits:": [
+      durationOption("--max-p99-ms <time>", "exit 4 if p99 acquire latency exceeds this", LIMIT_MS),
+      durationOption(
+        "--max-recovery-ms <time>",
+        "exit 4 if the first grant after a fault takes longer",
+        LIMIT_MS,
+      ),
+    ],
+    [OUTPUT]: runOutputOptions(),
+    [REPEATING]: [seedOption(), ...repeatOptions(), shardOption()],
+    ...dockerOptions(),
+    ...externalOptions(),
+    [OTHER]: [portBaseOption()],
+  },
+  help: [EXAMPLES, EXIT_CODE_HELP],
+  run: async (invocation, context) => {
+    const { selectScenarios } = await import("../select-scenarios.ts");
+    const { runSelection } = await import("../../modes/run/run.ts");
+    const selection = await selectScenarios(invocation.args, await context.lab.loadScenarios());
+    return await runSelection({ ...selection, isNamed: invocation.args.length > 0 }, invocation, context);
+  },
+};
+
+function collect(value: string, before: readonly string[]): readonly string[] {
+  return [
+    ...before,
+    ...value
+      .toLowerCase()
+      .split(",")
+      .map((name) => name.trim()),
+  ];
 }

@@ -1,10 +1,11 @@
 /** What `npm start` says about its runs. Every result and number comes from a run's record. */
 import type { HistoryEvent } from "../../model/history/event.ts";
 import { TOUR } from "../../modes/playground/tour.ts";
-import { hasTwoHolders, headlineOf } from "../../report/headline.ts";
 import { textTable } from "../../report/table.ts";
 import { plainText, WIDTH_DEFAULT, wrapLines } from "../../report/text.ts";
+import { hasTwoHolders, headlineOf } from "../../verdict/headline.ts";
 import type { RunResult } from "../../verdict/run-result.ts";
+import { violationsOf } from "../../verdict/violations.ts";
 
 type Lines = readonly string[];
 type EventOf<Kind> = Extract<HistoryEvent, { readonly kind: Kind }>;
@@ -78,7 +79,9 @@ function resultText(run: RunResult | undefined): string {
   if (status === "held") return "1 holder";
   if (status === "contained") return hasTwoHolders(run) ? "2 holders, data safe" : "data safe";
   if (hasTwoHolders(run)) return "2 holders";
-  return text.startsWith("Stale write accepted") ? "data overwritten" : text.toLowerCase();
+  return violationsOf(run).some(({ checker }) => checker === "stale")
+    ? "data overwritten"
+    : text.toLowerCase();
 }
 
 function problemLines(run: RunResult): Lines {

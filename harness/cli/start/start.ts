@@ -12,10 +12,11 @@ import { resultsOf } from "../../modes/evaluate/pricing/results.ts";
 import { packageFile } from "../../execution/infra/paths.ts";
 import { concludeRuns, conclusionLine } from "../../report/conclusion.ts";
 import { EXIT_CODES, mostSevere } from "../../report/exit-code.ts";
+import { layoutFor, liveLine } from "../../report/terminal/output.ts";
 import { plainText, WIDTH_DEFAULT, wrapLines } from "../../report/text.ts";
 import type { LabRequest } from "../../runner/lab-request.ts";
 import { RUN_FILES, type RunResult } from "../../verdict/run-result.ts";
-import { type CliContext, type LabServices, layoutFor, liveLine } from "../../modes/context.ts";
+import { type CommandContext, type LabServices } from "../../modes/context.ts";
 import { readEvaluation } from "../../modes/evaluate/output/evaluation-files.ts";
 import { SHIPPED_RUN } from "../../modes/evaluate/stored-prices.ts";
 import { main } from "../main.ts";
@@ -36,11 +37,11 @@ interface Ran {
  */
 export async function start(
   setUp: () => string | undefined,
-  context: CliContext = processContext(),
+  context: CommandContext = processContext(),
 ): Promise<number> {
   const { strong } = layoutFor(context).palette;
   const print = (...lines: readonly string[]): void => context.out.write(`${lines.join("\n")}\n`);
-  const folder = defaultResultsPath(new Date(context.nowMs()).toISOString());
+  const folder = defaultResultsPath(context.nowMs());
 
   print(strong("A lock holder is paused, and its lock expires (simulated)"));
   const paused = await run(["S01", "--variant", "plain,fenced"], join(folder, "paused-holder"), context);
@@ -69,7 +70,7 @@ export async function start(
 }
 
 /** Runs `redlock-lab run` without its report. Its errors still reach standard error. */
-async function run(args: readonly string[], folder: string, context: CliContext): Promise<Ran> {
+async function run(args: readonly string[], folder: string, context: CommandContext): Promise<Ran> {
   const out = { write: () => undefined, isTerminal: false, columns: undefined };
   const lab = { ...context.lab, runLab: (request: LabRequest) => runOrSimulate(request, context.lab) };
   const exitCode = await main(["run", ...args, "--out", folder], { ...context, out, lab });
@@ -99,7 +100,7 @@ async function runOrSimulate(request: LabRequest, lab: LabServices): Promise<rea
 /** A terminal shows the note until the work is done. */
 async function waitingFor<Value>(
   note: string,
-  { out }: CliContext,
+  { out }: CommandContext,
   work: () => Value | Promise<Value>,
 ): Promise<Value> {
   liveLine(out, `${note} ...`);

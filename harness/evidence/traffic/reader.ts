@@ -10,7 +10,7 @@
  *     EVAL … k a1, which calls EXISTS, DEL   in-script    nothing, because EXISTS does not show the owner
  *
  * change.ts turns that into a check. `explore` and `chaos` use the reader through change-log.ts, and a capture through
- * capture/steps.ts.
+ * modes/capture/replay/steps.ts.
  */
 import { isId } from "../keys/key-owner.ts";
 import type { Sender } from "../../model/history/event.ts";

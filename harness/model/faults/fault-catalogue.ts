@@ -1,8 +1,16 @@
-/** Every fault and its support on real backends. The simulator supports all of them. */
-import type { FaultKind } from "./fault.ts";
+/** One row for each fault: its wording, and its support on real backends. The simulator supports all of them. */
+import { signedText } from "../number-text.ts";
+import { type FaultKind, type FaultOf, type LinkFault, sentinelLinksOf } from "./fault.ts";
 
-export interface FaultEntry {
+export interface FaultEntry<Own = never> {
+  /** For the manual. */
   readonly summary: string;
+  /** What the lab does, as a line of a story. `WORKERS` and `NODES` stand for the fault's targets. */
+  readonly story: string;
+  /** A few words for the timeline. */
+  readonly label: (fault: Own) => string;
+  /** It has no duration. A `fail-over` has one only if it is planned. */
+  readonly isInstant?: true;
   /** Why the local backend does not support it, as a clause that follows "but". */
   readonly whyNotLocal?: string;
   /** Why the external backend does not support it although the local one does. */
@@ -19,92 +27,215 @@ const NOT_TO_END = "the lab does not stop or start external servers";
 const NO_SHIM = "external servers run without the clock shim";
 const NOT_ALONE = "external servers may hold other users' data";
 
-export const FAULT_CATALOGUE: Readonly<Record<FaultKind, FaultEntry>> = {
-  "pause-worker": { summary: "pauses a worker process, then resumes it" },
+const WAYS = { request: "to", reply: "from" } as const;
+
+export const FAULT_CATALOGUE: { readonly [Kind in FaultKind]: FaultEntry<FaultOf<Kind>> } = {
+  "pause-worker": {
+    summary: "pauses a worker process, then resumes it",
+    story: "pauses WORKERS",
+    label: ({ worker, resumeWith, forMs }) =>
+      `${worker} ${resumeWith === "caller" ? "blocked" : "paused"} ${forMs} ms`,
+  },
   "suspend-worker": {
     summary: "suspends a worker's machine, including its monotonic clock",
+    story: "suspends the machine of WORKERS",
+    label: ({ worker, forMs }) => `${worker}'s machine suspended ${forMs} ms`,
     whyNotLocal: SHARED_CLOCK,
   },
-  "crash-worker": { summary: "kills a worker process" },
+  "crash-worker": {
+    summary: "kills a worker process",
+    story: "kills WORKERS",
+    label: ({ worker }) => `${worker} killed`,
+    isInstant: true,
+  },
   "jump-worker-clock": {
     summary: "steps a worker's wall clock",
+    story: "steps the wall clock of WORKERS",
+    label: ({ worker, byMs }) => `${worker} wall clock ${signedText(byMs)} ms`,
+    isInstant: true,
     needsShim: true,
     whyNotExternal: LOCAL_SHIM_ONLY,
   },
   "skew-worker-clock": {
     summary: "makes a worker's clocks run fast or slow",
+    story: "changes the clock rate of WORKERS",
+    label: ({ worker, rate }) => `${worker} clocks x${rate}`,
     whyNotLocal: SHARED_CLOCK,
   },
-  "cut-link": { summary: "refuses connections, or drops traffic in one or both directions" },
-  "slow-link": { summary: "adds latency in one direction, with optional jitter" },
+  "cut-link": {
+    summary: "refuses connections, or drops traffic in one or both directions",
+    story: "cuts WORKERS off from NODES",
+    label: (fault) => `${linkText(fault, "cut off from")}${waysText(fault)}`,
+  },
+  "slow-link": {
+    summary: "adds latency in one direction, with optional jitter",
+    story: "delays the MESSAGES between WORKERS and NODES",
+    label: (fault) => `${linkText(fault, WAYS[fault.direction])} +${fault.latencyMs} ms`,
+  },
   "lossy-link": {
     summary: "drops a fraction of the messages in one direction",
+    story: "drops packets between WORKERS and NODES",
+    label: (fault) => `${linkText(fault, WAYS[fault.direction])} loses ${Math.round(fault.share * 100)} %`,
     whyNotLocal: "TCP retransmits, so a proxy can only drop all traffic in a direction or none",
   },
-  "reset-link": { summary: "resets open connections once; clients can reconnect immediately" },
-  "slow-resource": { summary: "delays a worker's requests to the protected resource" },
+  "reset-link": {
+    summary: "resets open connections once; clients can reconnect immediately",
+    story: "resets the connections of WORKERS to NODES",
+    label: (fault) => `${linkText(fault, "to")} reset`,
+  },
+  "slow-resource": {
+    summary: "delays a worker's requests to the protected resource",
+    story: "delays the writes of WORKERS",
+    label: ({ worker, latencyMs }) => `${worker} to the resource +${latencyMs} ms`,
+  },
   "crash-node": {
     summary: "kills a node and optionally restarts it",
+    story: "takes NODES down",
+    label: (fault) => `${fault.node} killed${restartText(fault)}`,
     whyNotExternal: NOT_TO_END,
   },
   "lose-power": {
     summary: "kills a node and discards its unsynced writes",
+    story: "cuts the power of NODES",
+    label: (fault) => `${fault.node} loses power${restartText(fault)}`,
     needsShim: true,
     whyNotExternal: NOT_TO_END,
   },
-  "stall-node": { summary: "stalls a node, then resumes it" },
+  "stall-node": {
+    summary: "stalls a node, then resumes it",
+    story: "stalls NODES",
+    label: ({ node, forMs }) => `${node} stalled ${forMs} ms`,
+  },
   errors: {
     summary: "makes a node answer with an error",
+    story: "makes NODES answer with errors",
+    label: ({ node, reply }) => `${node} answers ${reply}`,
     whyNotExternal: "the lab does not reconfigure external servers",
   },
   "hold-sync": {
     summary: "makes a node's background fsyncs succeed without persisting anything",
+    story: "blocks fsync on NODES",
+    label: ({ node }) => `${node} fsync blocked`,
     needsShim: true,
     whyNotExternal: NO_SHIM,
   },
-  "jump-clock": { summary: "steps a node's wall clock", needsShim: true, whyNotExternal: NO_SHIM },
+  "jump-clock": {
+    summary: "steps a node's wall clock",
+    story: "steps the clock of NODES",
+    label: ({ node, byMs }) => `${node} clock ${signedText(byMs)} ms`,
+    isInstant: true,
+    needsShim: true,
+    whyNotExternal: NO_SHIM,
+  },
   "skew-clock": {
     summary: "makes a node's wall clock run fast or slow",
+    story: "changes the clock rate of NODES",
+    label: ({ node, rate }) => `${node} clock x${rate}`,
     needsShim: true,
     whyNotExternal: NO_SHIM,
   },
-  "flush-node": { summary: "empties a node (`FLUSHALL`)", whyNotExternal: NOT_ALONE },
+  "flush-node": {
+    summary: "empties a node (`FLUSHALL`)",
+    story: "flushes NODES",
+    label: ({ node }) => `${node} flushed`,
+    isInstant: true,
+    whyNotExternal: NOT_ALONE,
+  },
   "flush-scripts": {
     summary: "empties a node's script cache (`SCRIPT FLUSH`)",
+    story: "flushes the script cache of NODES",
+    label: ({ node }) => `${node} script cache flushed`,
+    isInstant: true,
     whyNotExternal: NOT_ALONE,
   },
   "evict-key": {
     summary: "evicts the lock key, as under `maxmemory`",
+    story: "makes NODES evict the key",
+    label: ({ node, resource }) => `${node} evicts ${resource}`,
+    isInstant: true,
     whyNotExternal: NOT_ALONE,
   },
-  "delete-key": { summary: "deletes the lock key (`DEL`)" },
+  "delete-key": {
+    summary: "deletes the lock key (`DEL`)",
+    story: "deletes the key on NODES",
+    label: ({ node, resource }) => `${node}: ${resource} deleted by hand`,
+    isInstant: true,
+  },
   "exchange-node": {
     summary: "points a node's address at another, empty server",
+    story: "replaces NODES with an empty server",
+    label: ({ node }) => `${node} replaced by an empty server`,
+    isInstant: true,
     whyNotExternal: NOT_TO_END,
   },
   "fail-over": {
     summary: "kills a node's master and promotes a replica",
+    story: "fails NODES over to a replica",
+    label: ({ node, forMs, replica }) =>
+      forMs === undefined
+        ? `${node} fails over${replica === undefined ? "" : ` to replica ${replica}`}`
+        : `${node} has two primaries`,
+    isInstant: true,
     whyNotExternal: MASTERS_ONLY,
   },
   "fail-back": {
     summary: "fails a node over and back: the same process continues with its replica's data",
+    story: "fails NODES over to a replica and back",
+    label: ({ node, replica = 1 }) => `${node} fails over to replica ${replica} and back`,
+    isInstant: true,
     whyNotExternal: MASTERS_ONLY,
   },
   "back-up-node": {
     summary: "backs a node up through replication, which changes its replication ID twice and loses nothing",
+    story: "backs up NODES",
+    label: ({ node }) => `${node} backed up`,
+    isInstant: true,
     whyNotLocal: "the lab attaches replicas to real servers only before a run",
   },
   "hold-replication": {
     summary: "stops replication to one replica",
+    story: "stops the replication of NODES",
+    label: ({ node, replica }) => `${node} stops replicating to ${replica}`,
     whyNotExternal: MASTERS_ONLY,
   },
   "hold-sentinels": {
     summary: "keeps some Sentinels from learning of a failover",
+    story: "keeps Sentinels of NODES out of date",
+    label: ({ node, sentinels, areReplaced }) =>
+      `Sentinel ${sentinels.join(",")} of ${node} ${areReplaced === true ? "replaced" : "out of date"}`,
     whyNotLocal: SIMULATED_GROUPS,
   },
   "redirect-address": {
     summary: "makes a proxy lead to the replica or to another master, and then back",
+    story: "redirects the address of NODES",
+    label: ({ node, to }) => `${node} leads to ${to === "replica" ? "its replica" : "another master"}`,
     whyNotLocal: SIMULATED_GROUPS,
   },
-  "rewind-counter": { summary: "makes the fencing counter lose its latest increments" },
+  "rewind-counter": {
+    summary: "makes the fencing counter lose its latest increments",
+    story: "rewinds the token counter",
+    label: ({ lostCount }) => `counter loses ${lostCount}`,
+    isInstant: true,
+  },
 };
+
+export function faultText<Kind extends FaultKind>(fault: FaultOf<Kind> & { readonly kind: Kind }): string {
+  return FAULT_CATALOGUE[fault.kind].label(fault);
+}
+
+function linkText(fault: LinkFault, relation: string): string {
+  const sentinels = sentinelLinksOf(fault);
+  const owner = sentinels === undefined ? "" : `Sentinel ${sentinels.join(",")} of `;
+  return `${fault.workers.join(",")} ${relation} ${owner}${fault.nodes.join(",")}`;
+}
+
+function restartText({ snapshotAgeMs, persistence }: FaultOf<"crash-node" | "lose-power">): string {
+  const snapshot = snapshotAgeMs === undefined ? "" : `, loads data ${snapshotAgeMs} ms old`;
+  return persistence === undefined ? snapshot : `${snapshot}, persistence now ${persistence}`;
+}
+
+function waysText({ how, direction = "both" }: FaultOf<"cut-link">): string {
+  return how === "lose" && direction !== "both"
+    ? ` (${direction === "request" ? "requests" : "replies"})`
+    : "";
+}

@@ -21,105 +21,34 @@ export function faultTargets(
   readonly nodes: readonly NodeName[];
   readonly workers: readonly WorkerId[];
 } {
-  switch (fault.kind) {
-    case "pause-worker":
-    case "crash-worker":
-    case "suspend-worker":
-    case "jump-worker-clock":
-    case "skew-worker-clock":
-    case "slow-resource":
-      return { nodes: [], workers: [fault.worker] };
-    case "cut-link":
-    case "slow-link":
-    case "lossy-link":
-    case "reset-link":
-      return { nodes: fault.nodes, workers: fault.workers };
-    case "errors":
-    case "redirect-address":
-      return { nodes: [fault.node], workers: everyone };
-    case "fail-over":
-      return { nodes: [fault.node], workers: fault.forMs === undefined ? [] : everyone };
-    case "crash-node":
-    case "lose-power":
-    case "stall-node":
-    case "hold-sync":
-    case "jump-clock":
-    case "skew-clock":
-    case "flush-node":
-    case "flush-scripts":
-    case "evict-key":
-    case "delete-key":
-    case "exchange-node":
-    case "fail-back":
-    case "back-up-node":
-    case "hold-replication":
-    case "hold-sentinels":
-      return { nodes: [fault.node], workers: [] };
-    case "rewind-counter":
-      return { nodes: [], workers: [] };
-  }
+  if ("worker" in fault) return { nodes: [], workers: [fault.worker] };
+  if ("nodes" in fault) return { nodes: fault.nodes, workers: fault.workers };
+  if (!("node" in fault)) return { nodes: [], workers: [] };
+  const isPlannedFailover = fault.kind === "fail-over" && fault.forMs !== undefined;
+  const hitsEveryone = isPlannedFailover || fault.kind === "errors" || fault.kind === "redirect-address";
+  return { nodes: [fault.node], workers: hitsEveryone ? everyone : [] };
 }
 
 /** How long a fault lasts; `undefined` if it does not heal by itself (or has nothing to heal). */
 export function faultDurationMs(fault: Fault): number | undefined {
-  switch (fault.kind) {
-    case "crash-worker":
-    case "jump-clock":
-    case "jump-worker-clock":
-    case "flush-node":
-    case "flush-scripts":
-    case "evict-key":
-    case "delete-key":
-    case "exchange-node":
-    case "fail-back":
-    case "back-up-node":
-    case "rewind-counter":
-      return undefined;
-    case "reset-link":
-      // New connections are made at once: the links are not out of reach.
-      return 0;
-    case "crash-node":
-    case "lose-power":
-      return fault.downForMs;
-    case "pause-worker":
-    case "suspend-worker":
-    case "skew-worker-clock":
-    case "cut-link":
-    case "slow-link":
-    case "lossy-link":
-    case "slow-resource":
-    case "hold-replication":
-    case "stall-node":
-    case "errors":
-    case "hold-sync":
-    case "skew-clock":
-    case "fail-over":
-    case "hold-sentinels":
-    case "redirect-address":
-      return fault.forMs;
-  }
+  // New connections are made at once: the links are not out of reach.
+  if (fault.kind === "reset-link") return 0;
+  if ("downForMs" in fault) return fault.downForMs;
+  return "forMs" in fault ? fault.forMs : undefined;
 }
 
 // Faults by what they befall: a worker and its machine, links between workers and nodes, or a node.
 
 export type FaultOf<Kind extends FaultKind> = Extract<Fault, { readonly kind: Kind }>;
 
-const WORKER_KINDS = [
-  "pause-worker",
-  "suspend-worker",
-  "crash-worker",
-  "jump-worker-clock",
-  "skew-worker-clock",
-  "slow-resource",
-] as const satisfies FaultKind[];
 const LINK_KINDS = ["cut-link", "slow-link", "lossy-link", "reset-link"] as const satisfies FaultKind[];
 
-export type WorkerFault = FaultOf<(typeof WORKER_KINDS)[number]>;
+export type WorkerFault = Extract<Fault, { readonly worker: WorkerId }>;
 export type LinkFault = FaultOf<(typeof LINK_KINDS)[number]>;
-export type NodeFault = Exclude<Fault, WorkerFault | LinkFault | FaultOf<"rewind-counter">>;
+export type NodeFault = Extract<Fault, { readonly node: NodeName }>;
 
 export function isWorkerFault(fault: Fault): fault is WorkerFault {
-  return WORKER_KINDS.some((kind) => kind === fault.kind);
+  return "worker" in fault;
 }
 
 export function isLinkFault(fault: Fault): fault is LinkFault {
@@ -152,22 +81,6 @@ export function withLeader(fault: Fault, leader: NodeName): Fault {
   if ("nodes" in fault) return { ...fault, nodes: [...new Set(fault.nodes.map(resolve))] };
   return "node" in fault ? { ...fault, node: resolve(fault.node) } : fault;
 }
-
-/** Faults without a duration. A `fail-over` has one only if it is planned. */
-export const INSTANT_FAULTS: ReadonlySet<FaultKind> = new Set([
-  "crash-worker",
-  "jump-clock",
-  "jump-worker-clock",
-  "flush-node",
-  "flush-scripts",
-  "evict-key",
-  "delete-key",
-  "exchange-node",
-  "fail-over",
-  "fail-back",
-  "back-up-node",
-  "rewind-counter",
-]);
 
 /** The event that records the start or the end of a fault. */
 export function faultEvent(

@@ -1,22 +1,18 @@
-/** Shows the audit of a capture: in the terminal, as Markdown, on a page, and as a run for JUnit and annotations. */
+/** Shows the audit of a capture: as blocks for the terminal and Markdown, on a page, and as a test case. */
+import { groupBy } from "../../model/group-by.ts";
 import { listText } from "../../model/list-text.ts";
+import { countText } from "../../model/number-text.ts";
 import { durationText } from "../../model/time-text.ts";
+import { type Block, textBlock } from "../../report/blocks.ts";
+import { judgedCase } from "../../report/ci/run-cases.ts";
+import type { TestCase } from "../../report/ci/test-case.ts";
+import type { Page } from "../../report/html/page.ts";
+import type { Headline } from "../../verdict/headline.ts";
 import type { Audit } from "./audit/audit.ts";
+import { rowOfCode } from "./audit/codes.ts";
 import type { LockFigures } from "./audit/figures.ts";
 import { type CaptureFinding, type StoryLine } from "./audit/finding.ts";
-import { type Evidence, verdictFromEvidence } from "../../verdict/checker.ts";
-import type { RunResult } from "../../verdict/run-result.ts";
-import type { Headline } from "../../report/headline.ts";
-import { markdownTable, textTable } from "../../report/table.ts";
-import {
-  countText,
-  markdownCode,
-  markdownText,
-  type Palette,
-  paragraphs,
-  plainText,
-  wrapLines,
-} from "../../report/text.ts";
+import { plainText } from "../../report/text.ts";
 
 export interface AuditReport extends Audit {
   /** The time of the first command. */
@@ -58,7 +54,6 @@ const FINDINGS_MAX = 20;
 const DAY_MS = 86_400_000;
 const STATUSES = { matched: "held", violated: "broken", inconclusive: "unknown" } as const;
 const LEVEL_WORDS = { harm: "Failed", undecided: "Undecided", bug: "Bug", warning: "Warning" } as const;
-const OVERLAPS = new Set(["late-holder", "two-majorities"]);
 const LIMITS =
   "A capture cannot show work that ran outside the lock, or the effect of faults that did not occur. It may also miss a late holder that took its lock before the capture, or that does not release within it.";
 const ONE_SERVER = "If you use Redlock, pass one file for each of its servers.";
@@ -181,112 +176,64 @@ function timeOfDayText(atMs: number): string {
   return `${part(ms / 3_600_000)}:${part((ms / 60_000) % 60)}:${part((ms / 1000) % 60)}.${part(ms % 1000, 3)}`;
 }
 
-/** The limits and the next step are the same for all servers, so they are printed once. */
-export function captureText(
-  audits: readonly AuditReport[],
-  { width, palette }: { readonly width: number; readonly palette: Palette },
-): string {
+const TONES = { harm: "bad", undecided: "notable", bug: "notable", warning: "notable" } as const;
+
+/** The limits and the next step are the same for all servers, so they are shown once. */
+export function captureBlocks(audits: readonly AuditReport[]): readonly Block[] {
   const views = audits.map(captureView);
-  const wrap = (text: string): readonly string[] => wrapLines(text, width);
-  const paints = {
-    harm: palette.bad,
-    undecided: palette.notable,
-    bug: palette.notable,
-    warning: palette.notable,
-  };
   const { next } = views.find((view) => view.next !== undefined) ?? {};
-  return paragraphs([
-    ...views.flatMap(({ heading, head, rows, notes, findings, verdict, moreServers }) => [
-      wrap(heading).map(palette.strong),
-      rows.length === 0
-        ? []
-        : textTable([head, ...rows], { right: [1, 2, 3, 4, 5, 6], paints: [palette.faint] }),
-      notes.flatMap(wrap).map(palette.faint),
-      ...findings.map(({ level, title, cause, story, fix }) => [
-        ...wrap(title).map(paints[level]),
-        ...wrap(cause),
-        ...textTable(story, { width, indent: 2 }),
-        ...wrap(fix),
-      ]),
+  const nextStep: readonly Block[] = next
+    ? [...textBlock(next.text), { kind: "command", text: next.command }]
+    : [];
+  return [
+    ...views.flatMap(({ heading, head, rows, notes, findings, verdict, moreServers }): readonly Block[] => [
+      { kind: "heading", level: 1, text: heading, tone: "strong" },
+      { kind: "table", head, rows, numberCount: head.length - 1 },
+      { kind: "group", blocks: notes.flatMap((note) => textBlock(note, "faint")) },
+      ...findings.map(findingBlock),
       // The reason for a failure is the title of the first finding.
-      verdict.status === "broken"
+      ...(verdict.status === "broken"
         ? []
-        : wrap(verdict.text).map(verdict.status === "held" ? palette.good : palette.bad),
-      moreServers === null ? [] : wrap(moreServers),
+        : textBlock(verdict.text, verdict.status === "held" ? "good" : "bad")),
+      ...textBlock(moreServers),
     ]),
-    wrap(views[0]?.limits ?? LIMITS),
-    next === undefined ? [] : [...wrap(next.text), `  ${palette.strong(next.command)}`],
-  ]);
+    ...textBlock(views[0]?.limits),
+    { kind: "group", blocks: nextStep },
+  ];
 }
 
-export function captureMarkdown(audit: AuditReport): string {
-  const { heading, verdict, head, rows, notes, findings, moreServers, limits, next } = captureView(audit);
-  return `${paragraphs([
-    [`# ${markdownText(heading)}`],
-    [`**${markdownText(verdict.text)}**`],
-    rows.length === 0
-      ? []
-      : markdownTable(
-          head,
-          rows.map((row) => row.map(markdownText)),
-        ),
-    ...notes.map((note) => [markdownText(note)]),
-    ...findings.flatMap(({ title, cause, story, fix }) => [
-      [`## ${markdownText(title)}`],
-      [markdownText(cause)],
-      textTable(story, { indent: 4 }),
-      fix === "" ? [] : [markdownText(fix)],
-    ]),
-    moreServers === null ? [] : [moreServers],
-    [limits],
-    next === undefined ? [] : [`${markdownText(next.text)} ${markdownCode(next.command)}`],
-  ])}\n`;
-}
-
-export function auditAsRun(audit: AuditReport, command: string): RunResult {
-  const { file, outcome, reason, findings } = audit;
-  const hasHarm = findings.some(({ level }) => level === "harm");
-  const failing = findings.filter(
-    ({ level }) => outcome === "violated" && level === (hasHarm ? "harm" : "bug"),
-  );
-  const evidenceOf = ({ code, cause, fix, story }: CaptureFinding): Evidence => ({
-    code,
-    severity: "bug",
-    sentence: plainText(`${cause}. Fix: ${fix}.`),
-    fromMs: 0,
-    toMs: 0,
-    seqs: [],
-    records: story.flatMap(({ file: own = file, line, text, atMs }) =>
-      line === null ? [] : { file: own, line, kind: text, time: timeOfDayText(atMs) },
-    ),
-  });
-  const checkers = (["actual", "hygiene"] as const).map((checker) => {
-    const own = failing.filter(({ code }) => OVERLAPS.has(code) === (checker === "actual"));
-    return {
-      checker,
-      expected: "valid",
-      verdict: verdictFromEvidence(own.map(evidenceOf)),
-      met: own.length === 0,
-    } as const;
-  });
+function findingBlock({ level, title, cause, story, fix }: FindingView): Block {
+  const heading: Block = { kind: "heading", level: 2, text: title, tone: TONES[level] };
   return {
-    version: 1,
+    kind: "group",
+    blocks: [heading, ...textBlock(cause), { kind: "columns", rows: story }, ...textBlock(fix)],
+  };
+}
+
+/** CI systems know the failures of a capture under the names of two checkers. */
+export function captureCase({ file, outcome, reason, findings }: AuditReport, command: string): TestCase {
+  const worst = findings.some(({ level }) => level === "harm") ? "harm" : "bug";
+  const failing = findings.filter(({ level }) => outcome === "violated" && level === worst);
+  const byChecker = groupBy(failing, ({ code }) => (rowOfCode(code).isOverlap ? "actual" : "hygiene"));
+  const violations = (["actual", "hygiene"] as const).flatMap((checker) => {
+    const evidence = byChecker.get(checker)?.map(({ cause, fix, story }) => ({
+      sentence: plainText(`${cause}. Fix: ${fix}.`),
+      records: story.flatMap(({ file: own = file, line, text, atMs }) =>
+        line === null ? [] : { file: own, line, kind: text, time: timeOfDayText(atMs) },
+      ),
+    }));
+    return evidence === undefined ? [] : [{ checker, evidence }];
+  });
+  const names = {
     scenario: "capture",
     title: "Capture of MONITOR",
     variant: file,
-    summary: reason,
-    backend: "unknown",
-    seed: "",
     repetition: 1,
-    outcome,
-    reason,
-    checkers: checkers.filter(({ met }) => !met),
-    stagings: [],
-    durationMs: 0,
-    replay: command,
-    events: [],
-    plan: undefined,
-    digest: undefined,
-    header: undefined,
+    backend: "unknown",
   };
+  return judgedCase({ ...names, outcome, reason, replay: command, violations, causes: [] });
+}
+
+export interface CapturePage extends Page {
+  readonly captures?: readonly CaptureView[];
 }

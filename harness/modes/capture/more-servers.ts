@@ -1,15 +1,15 @@
 /** Answers the question of a team that considers Redlock: would more servers have prevented what a capture shows? */
 import type { Audit } from "./audit/audit.ts";
-
-const LATE = new Set(["late-holder", "late-without-rival"]);
-const LOST = new Set(["two-majorities", "unknown-state"]);
+import { rowOfCode } from "./audit/codes.ts";
 
 /** Returns `null` if the capture does not decide it. */
 export function moreServersText({ findings, outcome }: Audit): string | null {
   const proven = findings.filter(({ level }) => level !== "undecided");
-  const isLate = proven.some(({ code }) => LATE.has(code));
-  const isLost = proven.some(({ code }) => LOST.has(code));
-  const isWrong = proven.some(({ code, level }) => level !== "warning" && !LATE.has(code) && !LOST.has(code));
+  const isLate = proven.some(({ code }) => rowOfCode(code).shows === "late-holder");
+  const isLost = proven.some(({ code }) => rowOfCode(code).shows === "lost-key");
+  const isWrong = proven.some(
+    ({ code, level }) => level !== "warning" && rowOfCode(code).shows === undefined,
+  );
   const sentences: string[] = [];
   if (isLate || isWrong)
     sentences.push(

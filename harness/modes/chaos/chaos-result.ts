@@ -3,6 +3,9 @@ import { readdirSync, renameSync, rmSync } from "node:fs";
 import { basename, join } from "node:path";
 import type { ServiceImage } from "../../execution/backends/real/live/service-container.ts";
 import { nodeCountOf, variableNames } from "../../execution/backends/real/live/setup.ts";
+import type { CommandResult } from "../../report/results/publish.ts";
+import type { OutputOptions } from "../flags.ts";
+import { runJob, type RunJob } from "../run-job.ts";
 import { type ChaosOutcome, type ChaosRequest, runChaos } from "./chaos-run.ts";
 import { attempt, makeFolder } from "../../report/results/run-files.ts";
 import { connectToEngine } from "../../execution/infra/docker/engine.ts";
@@ -11,10 +14,18 @@ import { InfrastructureError, InterruptedError, UsageError } from "../../model/e
 import { repeatNotes, withAttempts } from "../../runner/attempts.ts";
 import { runFolder, type RunResult } from "../../verdict/run-result.ts";
 import { plainText } from "../../report/text.ts";
-import type { CliContext, Invocation } from "../context.ts";
-import { runAndReport, type RunJob } from "../run/run.ts";
-import { type ChaosOptions, repeatCommand } from "../../cli/commands/chaos.ts";
-import { serviceVariables } from "../../cli/options/service-variables.ts";
+import type { CommandContext, Invocation } from "../context.ts";
+import type { ChaosSettings } from "./options.ts";
+import { serviceVariables } from "./service-variables.ts";
+
+export type ChaosOptions = Omit<ChaosSettings, "nodes"> &
+  OutputOptions & {
+    /** The default depends on the topology. */
+    readonly nodes?: number;
+    readonly image?: string;
+    /** Each is `NAME` or `NAME=VALUE`. */
+    readonly env?: readonly string[];
+  };
 
 const LABELS = {
   version: 1,
@@ -29,22 +40,23 @@ const LABELS = {
 const DOCKER_RUN_NOTE =
   "A pause or a kill reaches only the docker client, not the container that it starts. Use --image NAME instead of docker run.";
 
-export async function chaosCommand(
-  service: readonly string[],
+/** @param service `replay` is the command that repeats this run. */
+export async function chaosResult(
+  { words: service, replay }: { readonly words: readonly string[]; readonly replay: string },
   { options, command }: Invocation<ChaosOptions>,
-  context: CliContext,
-): Promise<number> {
+  context: CommandContext,
+): Promise<CommandResult> {
   const { seed } = options;
   const settings = { ...options, nodes: nodeCountOf(options, options.nodes, "--nodes") };
   const { image, env } = await serviceOf(service, options, context);
   const notes = image === undefined && isDockerRun(service) ? [DOCKER_RUN_NOTE] : [];
-  const execute: RunJob["execute"] = async ({ backend, signal, onPlanned, onProgress }, { folder, say }) => {
+  const execute: RunJob["execute"] = async ({ backend, signal, onPlanned, onProgress, folder, say }) => {
     const logFolder = join(folder, runFolder(LABELS), "logs");
     attempt(logFolder, () => {
       rmSync(logFolder, { recursive: true, force: true });
       makeFolder(logFolder);
     });
-    onPlanned?.(1);
+    onPlanned(1);
     for (const note of notes) say(note);
     const outcome = await repeatedOutcomeOf({
       backend,
@@ -61,29 +73,20 @@ export async function chaosCommand(
       ...LABELS,
       backend: backend.name,
       seed,
-      replay: repeatCommand(options, service),
+      replay,
       ...outcome,
       notes: [...notes, ...(outcome.notes ?? [])],
     };
     onProgress({ kind: "run-finished", result });
     return [result];
   };
-  const request = {
-    scenarios: [],
-    named: true,
-    variants: [],
-    overrides: {},
-    repeat: 1,
-    concurrency: 1,
-    seed,
-  };
-  return await runAndReport({ request, options, command, execute, finish: (run) => run }, context);
+  return await runJob({ options, command, execute }, context);
 }
 
 async function serviceOf(
   command: readonly string[],
   { image, env = [], ...setup }: ChaosOptions,
-  context: CliContext,
+  context: CommandContext,
 ): Promise<Pick<ChaosRequest, "image" | "env">> {
   if (command.length === 0 && image === undefined)
     throw new UsageError("Name the service: give its command after --, or its image with --image.");

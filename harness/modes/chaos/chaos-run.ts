@@ -46,6 +46,7 @@
  */
 import { join } from "node:path";
 import { listText } from "../../model/list-text.ts";
+import { countText } from "../../model/number-text.ts";
 import { timeText } from "../../model/time-text.ts";
 import { median } from "../../model/quantile.ts";
 import type { Backend } from "../../execution/backends/backend.ts";
@@ -59,7 +60,6 @@ import { FAULTS_MAX } from "../../model/plan/plan-schema.ts";
 import type { RunPlan } from "../../model/plan/run-plan.ts";
 import { SETTINGS_SCHEMA } from "../../model/plan/settings-schema.ts";
 import type { RunResult } from "../../verdict/run-result.ts";
-import { countText } from "../../report/text.ts";
 import type { ClientCommand } from "../../execution/systems/system.ts";
 import type { AimParts } from "./faults/aim.ts";
 import { keepCalm } from "./faults/calm.ts";

@@ -1,45 +1,64 @@
-/** `redlock-lab check`: checks captures, the logs of a user's service, and stored histories from any backend. */
+/**
+ * `check` judges files that were recorded elsewhere. It looks at what each file contains, and passes it on: a capture of
+ * MONITOR goes to ../capture, and a log or a stored history goes to ../logs. One command can have both kinds.
+ */
 import { existsSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
-import { writePage } from "../../report/results/html-report.ts";
+import type { CheckerName } from "../../model/checker-name.ts";
+import type { Severity } from "../../model/severity.ts";
+import { blocksText } from "../../report/blocks.ts";
+import { judgedCase, runCases } from "../../report/ci/run-cases.ts";
+import { summaryBlocks } from "../../report/ci/summary-markdown.ts";
 import { UsageError } from "../../model/errors.ts";
+import type { CommandResult } from "../../report/results/publish.ts";
+import { NamedFiles } from "../../report/results/results-folder.ts";
+import { runsText } from "../../report/results/runs-result.ts";
+import { Captures } from "../capture/captures.ts";
+import type { ResultFlags } from "../flags.ts";
 import type { LogFile } from "../logs/reading/log-file.ts";
 import { type Log, noteUnmerged, readLog } from "../logs/history/read-log.ts";
 import {
-  auditAsRun,
   type AuditReport,
-  captureMarkdown,
-  captureText,
+  captureBlocks,
+  captureCase,
+  type CapturePage,
   captureView,
   distinctAudits,
 } from "../capture/capture-report.ts";
-import { concludedMarkdown, concludeRuns, type Conclusion } from "../../report/conclusion.ts";
-import { EXIT_CODES, exitCodeFor, exitText } from "../../report/exit-code.ts";
-import { githubAnnotations } from "../../report/ci/github.ts";
-import { conclusionHeadline, type Page, runsPage } from "../../report/html/page.ts";
+import {
+  conclude,
+  type Concluded,
+  concludedRun,
+  type Conclusion,
+  firstSentence,
+} from "../../report/conclusion.ts";
+import { exitCodeFor, exitText } from "../../report/exit-code.ts";
+import { conclusionHeadline, runsPage } from "../../report/html/page.ts";
 import { checkJson } from "../../report/results/json.ts";
-import { junitXml } from "../../report/ci/junit.ts";
-import { type LabReport, RUN_FILES, type RunResult } from "../../verdict/run-result.ts";
-import { runsMarkdown } from "../../report/ci/summary-markdown.ts";
-import { paragraphs, plainText } from "../../report/text.ts";
+import { type LabReport, RUN_FILES, type RunOutcome, type RunResult } from "../../verdict/run-result.ts";
+import { plainText } from "../../report/text.ts";
 import { checkLog, isChaosHistory } from "../logs/check-log.ts";
 import { shellWord } from "../../runner/replay-command.ts";
-import { readAll } from "../capture/audit-captures.ts";
-import type { CheckOptions } from "../../cli/options/shared-options.ts";
-import { type CliContext, type Invocation, layoutFor } from "../context.ts";
-import { findInputs, isMissing } from "./log-input.ts";
-import { printReport, runsText } from "../../report/results/publish.ts";
+import { type CommandContext, type Invocation } from "../context.ts";
+import { findInputs, type Input, isMissing, type LogFlags, readInputs } from "./log-input.ts";
 import { isSamePlace } from "../../report/results/read-file.ts";
 import { readRecordedRun, type RecordedRun } from "../../report/results/recorded-run.ts";
-import { writeJunit } from "../../report/results/results-folder.ts";
-import { orProblem, readStoredResult } from "../../report/results/stored-results.ts";
+import { readStoredResult } from "../../report/results/stored-results.ts";
 
-/** Returns the exit code. Reads every file before printing anything. */
-export async function checkCommand(
+export interface CheckOptions extends LogFlags, ResultFlags {
+  readonly merge?: true;
+  readonly lockKey?: readonly string[];
+  readonly clockUncertainty?: number;
+  readonly only: readonly CheckerName[];
+  readonly failOn?: Severity;
+}
+
+/** Reads every file before it prints anything. */
+export async function check(
   paths: readonly string[],
   { options, command }: Invocation<CheckOptions>,
-  context: CliContext,
-): Promise<number> {
+  context: CommandContext,
+): Promise<CommandResult> {
   const startedMs = context.nowMs();
   const inputs = findInputs(paths);
   const missing = inputs
@@ -73,8 +92,11 @@ export async function checkCommand(
     runs,
     thresholds: [],
   };
-  const json = options.json && checkJson(report, files, audits);
-  return publish({ report, audits: distinctAudits(audits), missing, json }, options, context);
+  return {
+    ...resultOf({ report, audits: distinctAudits(audits), missing }, options),
+    destination: new NamedFiles(options.out, [junit]),
+    json: { file: RUN_FILES.result, text: (exitCode) => checkJson({ ...report, exitCode }, files, audits) },
+  };
 }
 
 interface Results {
@@ -82,59 +104,63 @@ interface Results {
   readonly audits: readonly AuditReport[];
   /** A sentence for each run of a results folder that has no history. */
   readonly missing: readonly string[];
-  readonly json: string | undefined;
 }
 
-/** Returns the exit code. The files are written first, because a write error changes the conclusion. */
-function publish(results: Results, options: CheckOptions, context: CliContext): number {
-  const { report, audits, missing, json } = results;
-  const { command } = report;
-  const ofLogs = { ...report, runs: [...report.runs, ...lostRuns(missing, command)] };
-  const whole = { ...report, runs: [...ofLogs.runs, ...audits.map((audit) => auditAsRun(audit, command))] };
-  const written = orProblem(() => writeFiles(results, whole, options));
-  const isUnwritten = typeof written === "string";
-  if (isUnwritten) context.err.write(`redlock-lab: ${plainText(written)}\n`);
-  const exitCode = isUnwritten ? EXIT_CODES.usage : report.exitCode;
-  const conclusion = concludeRuns({ ...whole, exitCode }, "check");
-  const summaries = [
-    ...(ofLogs.runs.length > 0 ? [runsMarkdown(ofLogs)] : []),
-    ...audits.map(captureMarkdown),
+function resultOf(results: Results, options: CheckOptions): Omit<CommandResult, "destination" | "json"> {
+  const { report, audits, missing } = results;
+  const { runs, command, exitCode, startedAt } = report;
+  const unrun = (name: string, outcome: RunOutcome, reason: string): Concluded => ({
+    name,
+    outcome,
+    whatHappened: () => (outcome === "inconclusive" ? firstSentence(reason) : reason),
+  });
+  const concluded = [
+    ...runs.map(concludedRun),
+    ...missing.map((reason) => unrun("missing history", "inconclusive", reason)),
+    ...audits.map(({ file, outcome, reason }) => unrun(`capture ${file}`, outcome, reason)),
   ];
-  const text =
-    json ??
-    paragraphs([
-      report.runs.length > 0 ? [runsText(report, options, context)] : [],
-      audits.length > 0 ? [captureText(audits, layoutFor(context))] : [],
-    ]);
-  printReport(
-    {
-      conclusion,
-      text,
-      isJson: json !== undefined,
-      footer: isUnwritten ? "" : written.pageLine,
-      annotations: githubAnnotations(whole),
-      summary: concludedMarkdown(conclusion, summaries.join("\n")),
+  const conclusion = conclude(concluded, report, "check");
+  const cases = [
+    ...runCases(report),
+    ...missing.map((reason, index) =>
+      judgedCase({ ...LOST, repetition: index + 1, reason, replay: command }),
+    ),
+    ...audits.map((audit) => captureCase(audit, command)),
+  ];
+  const ofCaptures = captureBlocks(audits);
+  return {
+    exitCode,
+    text: (layout) =>
+      [runs.length > 0 ? runsText(report, { ...layout, ...options }) : "", blocksText(ofCaptures, layout)]
+        .filter((text) => text !== "")
+        .join("\n\n"),
+    page: () => pageOf(results, conclusion),
+    verdict: {
+      ...conclusion,
+      startedAt,
+      summary: [
+        ...(runs.length > 0 ? summaryBlocks(report) : []),
+        { kind: "list", items: missing },
+        ...ofCaptures,
+      ],
+      // A log may span days, which is not the time that its check took.
+      cases: cases.map((one) => ({ ...one, durationMs: report.durationMs / cases.length })),
     },
-    context,
-  );
-  return exitCode;
+  };
 }
 
-/** @param whole has a run for each log, lost history and audit. */
-function writeFiles(
-  results: Results,
-  whole: LabReport,
-  { junit, out }: CheckOptions,
-): { readonly pageLine: string } {
-  // A log may span days, which is not the time that its check took.
-  const runs = whole.runs.map((run) => ({ ...run, durationMs: whole.durationMs / whole.runs.length }));
-  if (junit !== undefined) writeJunit(junit, junitXml({ ...whole, runs }, {}));
-  if (out === undefined) return { pageLine: "" };
-  const file = writePage(out, pageOf(results, concludeRuns(whole, "check")));
-  return { pageLine: `Report: ${plainText(file)}\n` };
-}
+/** How CI systems know a run whose history is missing. */
+const LOST = {
+  scenario: "missing",
+  title: "Stored history",
+  variant: "history",
+  backend: "unknown",
+  outcome: "inconclusive",
+  violations: [],
+  causes: [],
+} as const;
 
-function pageOf({ report, audits, missing }: Results, conclusion: Conclusion): Page {
+function pageOf({ report, audits, missing }: Results, conclusion: Conclusion): CapturePage {
   const page = runsPage(report);
   const verdicts = [
     conclusionHeadline(conclusion),
@@ -146,30 +172,6 @@ function pageOf({ report, audits, missing }: Results, conclusion: Conclusion): P
   // Each capture opens with its own verdict.
   const facts = [exitText(report.exitCode)];
   return { ...page, title: "Audit of your locks", verdicts: [], facts, captures };
-}
-
-/** A lost history appears as an inconclusive run. */
-function lostRuns(missing: readonly string[], command: string): readonly RunResult[] {
-  return missing.map((reason, index) => ({
-    version: 1,
-    scenario: "missing",
-    title: "Stored history",
-    variant: "history",
-    summary: reason,
-    backend: "unknown",
-    seed: "",
-    repetition: index + 1,
-    outcome: "inconclusive",
-    reason,
-    checkers: [],
-    stagings: [],
-    durationMs: 0,
-    replay: command,
-    events: [],
-    plan: undefined,
-    digest: undefined,
-    header: undefined,
-  }));
 }
 
 /** Each history is a run. Enter and leave lines name no run, so all their files form one. */
@@ -216,4 +218,36 @@ function recordedRunBeside(historyFile: string): RecordedRun | undefined {
   if (basename(historyFile) !== RUN_FILES.history) return undefined;
   const schedule = join(dirname(historyFile), RUN_FILES.schedule);
   return existsSync(schedule) ? readRecordedRun(schedule) : undefined;
+}
+
+/** Reads the files. Each capture is one server, and has one audit. */
+async function readAll(
+  inputs: readonly Input[],
+  options: CheckOptions,
+): Promise<{
+  readonly parts: readonly LogFile[];
+  readonly audits: readonly AuditReport[];
+  readonly skipped: readonly string[];
+}> {
+  const { lockKey: lockKeys = [], failOn } = options;
+  const captures = new Captures(inputs.length, { lockKeys, failOn });
+  const logs = await readInputs(inputs, options, (file) => captures.open(file));
+  const audits = captures.audit();
+  // A folder of captures may also have notes or scripts.
+  const parts = audits.length === 0 ? logs : logs.filter((log) => log.hasRecords || log.isSuspect);
+  if (audits.length === 0 && lockKeys.length > 0)
+    throw new UsageError("--lock-key names keys in a capture of MONITOR, but no input is one; leave it out.");
+  if (parts.length === 0) refuseLogFlags(options);
+  const skipped = logs.filter((log) => !parts.includes(log)).map(({ file }) => file);
+  return { parts, audits, skipped };
+}
+
+function refuseLogFlags(options: CheckOptions): void {
+  if (options.merge)
+    throw new UsageError(
+      "--merge joins logs, so leave it out. Each capture is one server, and the servers of a Redlock are joined without it.",
+    );
+  const [flag] = options.only.length > 0 ? ["--only"] : readingFlags(options);
+  if (flag !== undefined)
+    throw new UsageError(`${flag} is for logs, and has no meaning for a capture; leave it out.`);
 }

@@ -8,21 +8,26 @@ import { readLog } from "../logs/history/read-log.ts";
 import { ednHistory } from "../../report/export/edn.ts";
 import { porcupineText } from "../../report/export/porcupine.ts";
 import { plainText } from "../../report/text.ts";
-import type { ExportFormat, ExportOptions } from "../../cli/options/shared-options.ts";
-import type { CliContext } from "../context.ts";
-import { findInputs, readInputs } from "./log-input.ts";
+import type { CommandContext } from "../context.ts";
+import { findInputs, type LogFlags, readInputs } from "./log-input.ts";
 import { isSamePlace } from "../../report/results/read-file.ts";
 
 const FORMATS = {
   edn: ednHistory,
   porcupine: porcupineText,
-} as const satisfies Readonly<Record<ExportFormat, (history: History) => string>>;
+} as const;
+
+export interface ExportOptions extends LogFlags {
+  readonly merge?: true;
+  readonly format: keyof typeof FORMATS;
+  readonly out?: string;
+}
 
 /** Notes go to standard error, so that the export stays readable by its checker. */
-export async function exportCommand(
+export async function exportHistory(
   paths: readonly string[],
   { format, out, merge, ...flags }: ExportOptions,
-  context: CliContext,
+  context: CommandContext,
 ): Promise<void> {
   const inputs = findInputs(paths);
   if (inputs.length > 1 && merge !== true) {

@@ -10,10 +10,16 @@ import { UsageError } from "../../model/errors.ts";
 import type { Capture } from "../capture/replay/capture.ts";
 import { LogFile } from "../logs/reading/log-file.ts";
 import { RUN_FILES } from "../../verdict/run-result.ts";
-import type { LogFlags } from "../../cli/options/shared-options.ts";
 import { InputSink } from "./input-sink.ts";
 import { fileKind, reading, readJson, refuseOtherFile, statsOf } from "../../report/results/read-file.ts";
 import { isNamed, zoneConverter } from "../logs/times/time-zones.ts";
+
+/** How to read a log whose format is not known. */
+export interface LogFlags {
+  readonly timeField?: readonly string[];
+  readonly hostField?: readonly string[];
+  readonly timezone?: readonly string[];
+}
 
 export interface Input {
   /** The argument, or the run folder or file found in it. */

@@ -1,8 +1,23 @@
-/** `redlock-lab evaluate`: compares Redlock with its alternatives under the same faults. */
+/**
+ * Start here to read `modes/evaluate`, which compares Redlock with its alternatives. It works in three steps:
+ *
+ * 1. trials/ runs each *candidate* under each fault. A *trial* is one such run, and evaluation.ts stores its measurements.
+ * 2. pricing/ sums the trials up in *cells*, and prices them with the rates and costs of the team's *profile*.
+ * 3. answer/ chooses a candidate for each kind of resource, and words the reasons. output/ prints them.
+ *
+ * For example, one Redis stops for as long as its server is down. The trial shows that, and the profile says that the
+ * server fails twice a year, takes 60 minutes to repair, and costs 50 USD a minute. So its outages cost 6,000 USD a year,
+ * and a replica for 600 USD is worth it. With `--from`, step 1 is skipped, and stored trials are priced.
+ */
+import { countText } from "../../model/number-text.ts";
 import { timeText } from "../../model/time-text.ts";
 import type { Backend } from "../../execution/backends/backend.ts";
 import { isLockPath, lockLibraryOf } from "../../model/locks/libraries.ts";
 import { assertLockIsThere } from "../../execution/clients/module/load-lock.ts";
+import type { CommandResult } from "../../report/results/publish.ts";
+import { ResultsFolder } from "../../report/results/results-folder.ts";
+import { liveLine } from "../../report/terminal/output.ts";
+import { checkExec } from "../flags.ts";
 import { CANDIDATES } from "./candidates.ts";
 import {
   assertSameParameters,
@@ -12,25 +27,17 @@ import {
   type Parameters,
   parametersFrom,
 } from "./evaluation.ts";
+import { DEFAULT_CONCURRENCY, DEFAULT_TRIALS, DEFAULTS, type EvaluateOptions } from "./options.ts";
 import { type FinishedTrial, repeatsOf, runTrials } from "./trials/run-trials.ts";
 import { listTrials, trialId, type TrialSpec } from "./trials/trial-plans.ts";
 import { type Adapter, probeAdapter, withAdapter } from "../../execution/adapter.ts";
 import { UsageError } from "../../model/errors.ts";
 import type { RunPlan } from "../../model/plan/run-plan.ts";
 import { isRedis } from "../../model/system-name.ts";
-import { countText } from "../../report/text.ts";
 import { shardOf, WHOLE } from "../../runner/lab-request.ts";
-import { checkExec } from "../../cli/options/backend-options.ts";
-import { type CliContext, type Invocation, liveLine } from "../context.ts";
+import { type CommandContext, type Invocation } from "../context.ts";
 import { listenForInterruption, unlessInterrupted } from "../interruption.ts";
-import { openSearchFolder } from "../../report/results/results-folder.ts";
-import {
-  DEFAULT_CONCURRENCY,
-  DEFAULT_TRIALS,
-  DEFAULTS,
-  type EvaluateOptions,
-} from "../../cli/commands/evaluate.ts";
-import { readEvaluation, reportEvaluation, trialStore, writeCheckpoint } from "./output/evaluation-files.ts";
+import { evaluationResult, readEvaluation, trialStore, writeCheckpoint } from "./output/evaluation-files.ts";
 import { findGaps, hardware, idleGate } from "./trials/machine.ts";
 import { withOwnLock } from "./trials/own-lock.ts";
 import { searchOwnLock } from "./trials/own-search.ts";
@@ -44,6 +51,7 @@ const WORKER_PROCESSES_MAX = 64;
 
 interface Prepared {
   readonly backend: Backend;
+  readonly adapter: Adapter | undefined;
   readonly parameters: Parameters;
   /** Whether the user chose the candidates. */
   readonly isNamed: boolean;
@@ -51,10 +59,10 @@ interface Prepared {
   readonly signal: AbortSignal;
 }
 
-export async function evaluateCommand(
+export async function evaluate(
   { options, command }: Invocation<EvaluateOptions>,
-  context: CliContext,
-): Promise<number> {
+  context: CommandContext,
+): Promise<CommandResult> {
   if (options.from !== undefined) return priceStoredTrials(options, context);
   const { parameters, isNamed } = resolveParameters(options, context.version);
   checkOwnLock(options);
@@ -74,9 +82,9 @@ export async function evaluateCommand(
       strategy === undefined
         ? parameters
         : await withOwnLock({ strategy, nodes }, { backend, parameters, signal, notify });
-    return await evaluate(
+    return await measure(
       { options, command },
-      { backend, parameters: fitted, isNamed, whyNot, signal },
+      { backend, adapter, parameters: fitted, isNamed, whyNot, signal },
       context,
     );
   } finally {
@@ -108,11 +116,11 @@ function withAdapterFor(plain: Backend, adapter: Adapter): Backend {
   };
 }
 
-async function evaluate(
+async function measure(
   { options, command }: Invocation<EvaluateOptions>,
-  { backend, whyNot, signal, ...prepared }: Prepared,
-  context: CliContext,
-): Promise<number> {
+  { backend, adapter, whyNot, signal, ...prepared }: Prepared,
+  context: CommandContext,
+): Promise<CommandResult> {
   const { shard = WHOLE } = options;
   const { parameters, trials, executions } = resumed(options, prepared);
   const isSimulated = parameters.backend === "simulated";
@@ -125,8 +133,16 @@ async function evaluate(
     startedAt: new Date(startMs).toISOString(),
     concurrency,
   };
-  const folder = openSearchFolder(options.out, context);
-  const ownSearch = await searchOwnLock(parameters, { options, folder, context });
+  const folder = new ResultsFolder(options, context);
+  const ownSearch = await searchOwnLock(parameters, {
+    options,
+    command,
+    folder,
+    context,
+    backend,
+    adapter,
+    signal,
+  });
   const snapshot = (interrupted: boolean): Evaluation => ({
     schema: EVALUATION_FORMAT,
     parameters,
@@ -156,7 +172,7 @@ async function evaluate(
   if (repeats.length > 0)
     await run(repeats, `Running ${countText(repeats.length, "repeat")} of the cells that decide an answer.`);
   liveLine(context.err, "");
-  return reportEvaluation(snapshot(signal.aborted), { ...options, folder }, context);
+  return evaluationResult(snapshot(signal.aborted), folder, options);
 }
 
 function concurrencyOf({ concurrency }: EvaluateOptions, { workers }: Parameters): number {
@@ -211,7 +227,7 @@ function resumed(
 
 function progress(
   total: number,
-  { err, nowMs }: CliContext,
+  { err, nowMs }: CommandContext,
   checkpoint: () => void,
 ): (finished: FinishedTrial) => void {
   let savedMs = nowMs();

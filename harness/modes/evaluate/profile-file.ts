@@ -1,20 +1,16 @@
 /** Reads a profile as people write it: with comments, trailing commas, units and any letter case. */
 import { existsSync } from "node:fs";
 import stripJsonComments from "strip-json-comments";
+import { MILLISECONDS, numberFromText } from "../../model/parse-number.ts";
 import { PROFILE_FIELDS, profileFromJson } from "./evaluation.ts";
 import { FAULT_NAMES } from "./fault-list.ts";
 import { packageFile } from "../../execution/infra/paths.ts";
 import { UsageError } from "../../model/errors.ts";
 import { findFault } from "../../model/faults/fault-names.ts";
-import { MILLISECONDS, wholeNumber } from "../../cli/options/option-values.ts";
 import { readJson, statsOf } from "../../report/results/read-file.ts";
 import { orProblem } from "../../report/results/stored-results.ts";
 
-const toMs = wholeNumber(
-  { min: 0, max: Infinity },
-  { ...MILLISECONDS, factors: { ...MILLISECONDS.factors, min: 60_000, h: 3_600_000 } },
-);
-
+const DURATIONS = { factors: { ...MILLISECONDS.factors, h: 3_600_000 } };
 const EXAMPLE = "examples/profile.json";
 
 /** @throws UsageError naming every invalid field. */
@@ -57,13 +53,9 @@ function nameOrValue(value: unknown): unknown {
   return /^\d+(\.\d+)?$/.test(value) ? Number(value) : storedName(value);
 }
 
+/** Returns other text as it is, so that the schema reports it together with the other mistakes. */
 function milliseconds(text: string): unknown {
-  try {
-    return toMs(text.trim().replace(/ (?=[a-z])/i, ""));
-  } catch {
-    // The schema reports this value together with the other mistakes.
-    return text;
-  }
+  return numberFromText(text.trim().replace(/ (?=[a-z])/i, ""), DURATIONS) ?? text;
 }
 
 function mapObject(

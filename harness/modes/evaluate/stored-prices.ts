@@ -1,14 +1,15 @@
 /** `redlock-lab evaluate --from`: prices stored trials with the user's numbers, without running any. */
 import { dirname } from "node:path";
+import type { CommandResult } from "../../report/results/publish.ts";
+import { ResultsFolder } from "../../report/results/results-folder.ts";
 import { type Parameters, parametersFrom, SET_UP_FIELDS, settingText } from "./evaluation.ts";
 import { packageFile } from "../../execution/infra/paths.ts";
 import { UsageError } from "../../model/errors.ts";
 import { shellWord } from "../../runner/replay-command.ts";
-import type { CliContext } from "../context.ts";
+import type { CommandContext } from "../context.ts";
 import { isSamePlace } from "../../report/results/read-file.ts";
-import { openSearchFolder } from "../../report/results/results-folder.ts";
-import type { EvaluateOptions } from "../../cli/commands/evaluate.ts";
-import { copyRuns, readEvaluation, reportEvaluation } from "./output/evaluation-files.ts";
+import type { EvaluateOptions } from "./options.ts";
+import { copyRuns, evaluationResult, readEvaluation } from "./output/evaluation-files.ts";
 import { isProfile, readProfile } from "./profile-file.ts";
 import { shippedRunFiles } from "./output/shipped-runs.ts";
 
@@ -18,7 +19,7 @@ export const SHIPPED_RUN = "reports/evaluation.json";
 /** The parts of the set-up that may differ from the stored trials. */
 const APPLIED: readonly string[] = ["candidates", "ttlMs", "holdMs"];
 
-export function priceStoredTrials(options: EvaluateOptions, context: CliContext): number {
+export function priceStoredTrials(options: EvaluateOptions, context: CommandContext): CommandResult {
   const { from } = options;
   if (typeof from === "string" && isProfile(from))
     throw new UsageError(
@@ -31,14 +32,14 @@ export function priceStoredTrials(options: EvaluateOptions, context: CliContext)
   const absent = parameters.candidates.find((name) => !stored.parameters.candidates.includes(name));
   if (absent !== undefined)
     throw new UsageError(`${source} has no trials of ${absent}. Evaluate it without --from.`);
-  const folder = openSearchFolder(options.out, context);
+  const folder = new ResultsFolder(options, context);
   if ([shipped, dirname(shipped)].some((place) => isSamePlace(source, place)))
     for (const [path, text] of Object.entries(shippedRunFiles())) folder.write(path, text);
   else copyRuns({ source, trials: stored.trials }, folder, context);
-  return reportEvaluation({ ...stored, parameters }, { ...options, folder }, context);
+  return evaluationResult({ ...stored, parameters }, folder, options);
 }
 
-function repriced(stored: Parameters, options: EvaluateOptions, { err }: CliContext): Parameters {
+function repriced(stored: Parameters, options: EvaluateOptions, { err }: CommandContext): Parameters {
   const { from, backend, seed, profile, ...given } = options;
   const wanted: Record<string, unknown> = {
     ...(profile === undefined ? {} : readProfile(profile)),

@@ -4,7 +4,7 @@ import { listText } from "../../model/list-text.ts";
 import { withRivals } from "../../runner/rivals.ts";
 import { leadsOf } from "../../verdict/leads.ts";
 import { simulateAny } from "../../execution/simulation/whole-stack/whole-stack.ts";
-import { type Evidence, isCrash } from "../../verdict/checker.ts";
+import { type Evidence } from "../../verdict/checker.ts";
 import { relevantFaults } from "../../verdict/relevant-faults.ts";
 import { isForeignLock } from "../../model/locks/libraries.ts";
 import { withPromises } from "../../model/locks/lock-promises.ts";
@@ -14,25 +14,18 @@ import { eventsOf, hasEvent } from "../../model/history/events-of.ts";
 import type { History } from "../../model/history/history.ts";
 import type { RunPlan } from "../../model/plan/run-plan.ts";
 import type { Severity } from "../../model/severity.ts";
-import { failingCauses, fromEvidence, type RunCause } from "../../verdict/findings.ts";
+import { failingCauses, fromEvidence, type Finding } from "../../verdict/findings.ts";
 import { evidenceKinds } from "../../verdict/violations.ts";
 import type { CheckerResult } from "../../verdict/run-result.ts";
-import { checkRun, decisiveViolation, type Evaluation } from "../../verdict/check-run.ts";
-
-export interface Finding {
-  /** `unchecked`: a checker threw or could not decide whether leases overlapped, or a lead is still open. */
-  readonly kind: "unsafe" | "late" | "unchecked";
-  readonly checker: CheckerId;
-  readonly evidence: Evidence;
-}
+import { checkRun, decisiveViolation, type Evaluation, type Failure } from "../../verdict/check-run.ts";
 
 export interface CheckedSchedule {
   /** The schedule that ran, with the rivals that were sent. */
   readonly plan: RunPlan;
   readonly history: History;
-  readonly finding: Finding | undefined;
+  readonly finding: Failure | undefined;
   /** The distinct causes of a foreign lock's finding, worst first. */
-  readonly causes: readonly RunCause[];
+  readonly causes: readonly Finding[];
   /** Whether the run tested nothing: it had no contention, or a stall spoiled it. */
   readonly isVacuous: boolean;
   readonly evaluation: Evaluation;
@@ -98,10 +91,9 @@ export function findIn(
     const causes = [{ ...fromEvidence(evidence, { history, plan }), fix }];
     return { finding: { kind: "unchecked", checker, evidence }, causes, isVacuous, allowed, evaluation };
   }
-  const { property, checker, evidence } = violation;
   const causes = isForeignLock(plan.strategy) ? failingCauses({ ...history, checkers, plan }) : [];
   return {
-    finding: { kind: property === "safety" ? "unsafe" : "late", checker, evidence },
+    finding: violation,
     causes: causes.map((cause) => (cause.isProven ? cause : withTtls(cause, history))),
     isVacuous,
     evaluation,
@@ -109,7 +101,7 @@ export function findIn(
 }
 
 /** A story shows the faults, but not that callers asked for different TTLs. If no cause is proven, that is a hint. */
-function withTtls(cause: RunCause, history: History): RunCause {
+function withTtls(cause: Finding, history: History): Finding {
   const ttls = new Set(eventsOf(history, "acquire-invoked").map(({ ttlMs }) => `${ttlMs} ms`));
   if (ttls.size < 2) return cause;
   return { ...cause, cause: `${cause.cause}. The callers asked for different TTLs: ${listText([...ttls])}` };
@@ -124,8 +116,9 @@ const NO_VERDICT_FIX = "Give the wrapper a validUntilMs function, which tells th
 function undecided(results: readonly CheckerResult[], history: History): readonly Doubt[] {
   return results.flatMap(({ checker, verdict }) => {
     if (verdict.kind !== "unknown") return [];
-    const fix = isCrash(verdict) ? "Report this schedule as a bug of redlock-lab" : NO_VERDICT_FIX;
-    if (!isCrash(verdict) && (checker !== "declared" || !hasEvent(history, "acquire-granted"))) return [];
+    const { isCrash = false } = verdict;
+    const fix = isCrash ? "Report this schedule as a bug of redlock-lab" : NO_VERDICT_FIX;
+    if (!isCrash && (checker !== "declared" || !hasEvent(history, "acquire-granted"))) return [];
     return { checker, code: "no-verdict", sentence: verdict.reason, fromMs: 0, toMs: 0, seqs: [], fix };
   });
 }

@@ -1,56 +1,48 @@
-/** `redlock-lab explore`: searches fault schedules for violations and shrinks what it finds. */
-import { checkSchedule } from "./check-schedule.ts";
-import { counterexampleFrom } from "./shrinking/counterexample.ts";
-import { blocksOf, findsEveryCause, hasSettled, type Tally } from "./explore-range.ts";
-import { failingSchedule } from "./schedules/search-schedule.ts";
-import { explorePool } from "./threads/thread-pool.ts";
-import { countText } from "../../report/text.ts";
+/**
+ * Start here to read `modes/explore`, which searches for faults that break a lock. A *schedule* is a generated plan: some
+ * workers, and some faults with their times. It depends only on the seed and its index. A search has four steps:
+ *
+ * 1. Measure the lock, if it is the user's, so that the schedules fit its TTL and its servers (measured-lock.ts).
+ * 2. Run the schedules (schedules/), and judge each of them (check-schedule.ts).
+ * 3. *Shrink* a failing schedule: remove faults and workers for as long as it still fails in the same way (shrinking/).
+ * 4. Return a report (output/).
+ *
+ * For example, schedule 12 has five faults and three workers, and one of them deletes another's key. Shrinking leaves a
+ * pause and two workers. That *counterexample* is stored, with the command that replays it.
+ *
+ * Steps 2 and 3 differ between the simulator and real servers: see search-simulated.ts and search-servers.ts.
+ */
 import { WHOLE } from "../../runner/lab-request.ts";
-import { createSimulatedBackend } from "../../execution/simulation/whole-stack/whole-stack.ts";
-import { type CliContext, type Invocation } from "../context.ts";
-import { listenForInterruption } from "../interruption.ts";
-import { openSearchFolder } from "../../report/results/results-folder.ts";
-import { type Searched, showEveryCause } from "./shrinking/every-cause.ts";
-import { type ExploreOptions, parametersOf, threadCountOf } from "../../cli/commands/explore.ts";
-import {
-  EXPLORE_SCHEMA,
-  exploreExitCode,
-  type ExploreParameters,
-  exploreReason,
-  type ExploreReport,
-  exploreText,
-  findingsIn,
-} from "./output/explore-report.ts";
 import { withMeasuredLock } from "./measured-lock.ts";
-import { showFound, reportSearch, type SearchPlace } from "./shrinking/save-counterexample.ts";
+import { type ExploreOptions, parametersOf } from "./options.ts";
+import { EXPLORE_SCHEMA, exploreExitCode, type ExploreReport } from "./output/explore-report.ts";
 import { SearchClock } from "./search-clock.ts";
+import { searchServers } from "./search-servers.ts";
+import { searchSimulated } from "./search-simulated.ts";
+import type { SearchPlace } from "./searcher.ts";
+import { showFindings } from "./shrinking/every-cause.ts";
 
-export const EXPLORE_FILE = "explore.json";
-
-export async function exploreCommand(
-  { options, command }: Invocation<ExploreOptions>,
-  context: CliContext,
-): Promise<number> {
+export async function search(options: ExploreOptions, place: SearchPlace): Promise<ExploreReport> {
+  const { backend, signal, context, command, folder } = place;
   const startedMs = context.nowMs();
-  const clock = new SearchClock(options, context);
-  const folder = openSearchFolder(options.out, context, options.junit);
-  const question = await withMeasuredLock(parametersOf(options, context), {
-    backend: createSimulatedBackend(),
-    signal: new AbortController().signal,
-    options,
-    context,
-  });
-  const { tally, ...ending } = await search(question, { options, context, clock });
+  const clock = new SearchClock(options.seconds, context.nowMs);
+  const question = await withMeasuredLock(parametersOf(options, context), place);
+  const searchOn = backend.isDeterministic ? searchSimulated : searchServers;
+  const { result: searched, isCut } = await clock.limit(signal, (stop) =>
+    searchOn(question, { ...place, options, stop, isOverdue: clock.isOverdue }),
+  );
+  place.listener.onSearched();
   const durationMs = Math.round(context.nowMs() - startedMs);
-  const show = { options: { ...options, isOverdue: clock.isOverdue }, folder };
+  const { tally, plannedCount, isSettled, targeted } = searched;
+  const isShort = !signal.aborted && tally.scheduleCount < plannedCount;
+  const ending = {
+    interrupted: signal.aborted,
+    ...(isShort && isCut && { timedOut: true as const }),
+    ...(isShort && !isCut && isSettled && { stoppedEarly: true as const }),
+  };
   const probes = !ending.interrupted && ending.timedOut !== true && (options.shard?.number ?? 1) === 1;
-  const { failedIndex: index } = tally;
-  const shown = findsEveryCause(question)
-    ? await showEveryCause(simulated(question, tally, { probes, clock }), show)
-    : {
-        found: index === undefined ? null : showFound(failingSchedule(index, question), { ...show, index }),
-      };
-  const report: ExploreReport = {
+  const shown = await showFindings({ ...searched, question, probes }, { options, folder });
+  return {
     schema: EXPLORE_SCHEMA,
     command,
     question,
@@ -58,83 +50,8 @@ export async function exploreCommand(
     ...ending,
     tally,
     ...shown,
+    ...(targeted && { targeted }),
     shards: [options.shard ?? WHOLE],
     exitCode: exploreExitCode({ tally, ...shown, ...ending }),
   };
-  return reportExploration(report, { folder, options, context });
-}
-
-/** There may be many causes, so each gets fewer attempts than a single finding. */
-const TRIES_MAX = 200;
-
-function simulated(
-  question: ExploreParameters,
-  tally: Tally,
-  { probes, clock: { isOverdue } }: { readonly probes: boolean; readonly clock: SearchClock },
-): Searched {
-  return {
-    question,
-    tally,
-    planOf: (index, code) => failingSchedule(index, question, code),
-    shrink: (plan, _index, code) =>
-      Promise.resolve(counterexampleFrom(plan, { ...question, code, isOverdue }, TRIES_MAX)),
-    probe: (plan) => Promise.resolve(probes ? checkSchedule(plan, "safeguard") : undefined),
-  };
-}
-
-async function search(
-  question: ExploreParameters,
-  {
-    options,
-    context,
-    clock,
-  }: { readonly options: ExploreOptions; readonly context: CliContext; readonly clock: SearchClock },
-): Promise<Pick<ExploreReport, "tally" | "interrupted" | "timedOut" | "stoppedEarly">> {
-  const interruption = listenForInterruption(context);
-  const blocks = blocksOf(question.schedules, options.shard ?? WHOLE);
-  const planned = blocks.reduce((sum, { fromIndex, toIndex }) => sum + toIndex - fromIndex, 0);
-  const stopsWhenSettled = options.schedules === undefined && findsEveryCause(question);
-  try {
-    const { result: tally, isCut } = await clock.limit(interruption.signal, (signal) =>
-      explorePool({
-        options: question,
-        blocks,
-        threadCount: threadCountOf(options, planned),
-        stopsWhenSettled,
-        signal,
-        onProgress: (count) => clock.showProgress(count, planned),
-      }),
-    );
-    const ending = { tally, interrupted: interruption.signal.aborted };
-    if (ending.interrupted || tally.scheduleCount === planned) return ending;
-    if (isCut) return { ...ending, timedOut: true };
-    return stopsWhenSettled && hasSettled(tally, question.schedules)
-      ? { ...ending, stoppedEarly: true }
-      : ending;
-  } finally {
-    interruption.stopListening();
-  }
-}
-
-/** Writes and prints the report. Returns the exit code. */
-export function reportExploration(report: ExploreReport, place: Omit<SearchPlace, "fileName">): number {
-  const { command, durationMs, exitCode, found, question, tally } = report;
-  const startedAt = new Date(place.context.nowMs() - durationMs).toISOString();
-  const name = `${countText(tally.scheduleCount, "schedule")} of ${question.strategy}, seed ${question.seed}`;
-  return reportSearch(
-    {
-      name,
-      command,
-      reason: exploreReason(report),
-      text: exploreText(report, true),
-      brief: exploreText(report, false),
-      startedAt,
-      durationMs,
-      exitCode,
-      found,
-      findings: findingsIn(report),
-    },
-    report,
-    { ...place, fileName: EXPLORE_FILE },
-  );
 }

@@ -2,8 +2,9 @@
 import { expect, test } from "vitest";
 import { LogFile } from "./reading/log-file.ts";
 import { readLog } from "./history/read-log.ts";
-import { findingsOf } from "../../verdict/violations.ts";
+import { violationsOf } from "../../verdict/violations.ts";
 import { githubAnnotations } from "../../report/ci/github.ts";
+import { runCases } from "../../report/ci/run-cases.ts";
 import { checkLog } from "./check-log.ts";
 import { EPOCH_MS, HEADER, holdLines, jsonLines, markLines } from "./log.fixture.ts";
 
@@ -14,7 +15,7 @@ function check(texts: Readonly<Record<string, string>>) {
     return file;
   });
   const run = checkLog(readLog(files));
-  return { run, records: findingsOf(run)[0]?.evidence[0].records ?? [] };
+  return { run, records: violationsOf(run)[0]?.evidence[0].records ?? [] };
 }
 
 const ROTATED = {
@@ -35,14 +36,16 @@ test("names the file, line and time of both ends of both sections", () => {
 });
 
 test("an annotation points to the first record and lists the others", () => {
-  const [annotation] = githubAnnotations({ runs: [check(ROTATED).run], thresholds: [] });
+  const [annotation] = githubAnnotations(runCases({ runs: [check(ROTATED).run], thresholds: [] }));
   expect(annotation).toMatch(/^::error file=a%2C1\.log\.1,line=2,title=/);
   expect(annotation).toContain(`%0Ab.log:1: enter at ${EPOCH_MS + 301}%0A`);
 });
 
 test("an annotation does not take standard input for a file", () => {
   const { run } = check({ "-": markLines("a+1 b+301 b-601 a-901") });
-  expect(githubAnnotations({ runs: [run], thresholds: [] })[0]).toMatch(/^::error title=.*%0A-:1: enter/);
+  expect(githubAnnotations(runCases({ runs: [run], thresholds: [] }))[0]).toMatch(
+    /^::error title=.*%0A-:1: enter/,
+  );
 });
 
 test.each([

@@ -1,5 +1,18 @@
-/** Checks a log or a stored history. Missing evidence makes it inconclusive unless it shows a violation. */
-import { type Evidence, formatMs, isCrash, notApplicable, unknown } from "../../verdict/checker.ts";
+/**
+ * Start here to read `modes/logs`, which checks the logs of a service, or a stored history. A service prints one line
+ * when it enters its critical section, and one when it leaves. For example:
+ *
+ *     a.log   10:00:00.000 lock=enter resource=orders
+ *     b.log   10:00:00.300 lock=enter resource=orders      two holders, from here
+ *     b.log   10:00:00.600 lock=leave resource=orders      to here
+ *     a.log   10:00:00.900 lock=leave resource=orders
+ *
+ * 1. reading/ finds these records in each file, whatever wraps them.
+ * 2. times/ puts their times on one axis, and notes each doubt, such as a missing time zone.
+ * 3. history/ pairs them into sections, and merges the files into one history.
+ * 4. This file has the history judged. Missing evidence makes it inconclusive, unless it shows a violation.
+ */
+import { type Evidence, formatMs, notApplicable, unknown } from "../../verdict/checker.ts";
 import { findApparentOverlap } from "../../verdict/exclusion/mutual-exclusion.ts";
 import type { CheckerId, CheckerName } from "../../model/checker-name.ts";
 import { eventsOf, hasEvent } from "../../model/history/events-of.ts";
@@ -8,7 +21,7 @@ import type { LogNote } from "../../evidence/logs/notes.ts";
 import { recordText } from "../../evidence/logs/places.ts";
 import { filesText, type Log } from "./history/read-log.ts";
 import type { Severity } from "../../model/severity.ts";
-import { unexpectedFindings } from "../../verdict/violations.ts";
+import { unexpectedViolations } from "../../verdict/violations.ts";
 import type { CheckerResult, RunResult } from "../../verdict/run-result.ts";
 import { checkRun, type Evaluation, type RunToCheck } from "../../verdict/check-run.ts";
 import { labCommand } from "../../runner/replay-command.ts";
@@ -69,7 +82,7 @@ export function checkLog(log: Log, options: LogCheck = {}): RunResult {
     checkers,
     stagings: [],
     notes: [
-      ...(unexpectedFindings({ checkers })[0]?.evidence[0].records ?? []).map(recordText),
+      ...(unexpectedViolations({ checkers })[0]?.evidence[0].records ?? []).map(recordText),
       ...(isChaos ? [CHAOS_NOTE] : []),
       ...(evaluation.notes ?? []),
       ...uncertainOverlaps(history, evaluation.checkers),
@@ -132,7 +145,7 @@ function checkPartial(
   const verdicts = checkRun(run).checkers.map(({ checker, verdict }) => {
     if (clockDoubt !== undefined && verdict.kind === "invalid")
       return [checker, unknown(clockDoubt)] as const;
-    const isExcused = verdict.kind === "unknown" && !isCrash(verdict) && !only.includes(checker);
+    const isExcused = verdict.kind === "unknown" && verdict.isCrash !== true && !only.includes(checker);
     return [
       checker,
       isExcused && cannotAnswer(checker, run.history) ? notApplicable(verdict.reason) : verdict,

@@ -1,4 +1,10 @@
-/** The work of the playground's Web Worker: simulating a plan, or checking dropped files. */
+/**
+ * Start here to read `modes/playground`, which runs the lab in a browser. serve.ts delivers one page, and all later work
+ * happens in its Web Worker. A *job* is one piece of that work: to simulate a plan, or to check files that were dropped.
+ *
+ * For example, a visitor makes the pause longer than the TTL. route.ts keeps that setting in the URL, and controls.ts
+ * turns it into a plan. A job simulates and judges the plan, and the page draws the two holders on its timeline.
+ */
 import { simulate } from "../../execution/simulation/engine/simulated-run.ts";
 import { UsageError } from "../../model/errors.ts";
 import { historyDigest } from "../../model/history/digest.ts";

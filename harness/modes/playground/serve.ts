@@ -8,7 +8,7 @@ import { reasonOf } from "../../report/results/file-errors.ts";
 import { attempt, makeFolder } from "../../report/results/run-files.ts";
 import { InfrastructureError, UsageError } from "../../model/errors.ts";
 import { htmlDocument } from "../../report/html/document.ts";
-import type { CliContext } from "../context.ts";
+import type { CommandContext } from "../context.ts";
 
 export interface PlaygroundOptions {
   readonly out?: string;
@@ -18,9 +18,9 @@ export interface PlaygroundOptions {
 const HOST = "127.0.0.1";
 const DEFAULT_PORTS = Array.from({ length: 20 }, (_, index) => 8379 + index);
 
-export async function playgroundCommand(
+export async function servePlayground(
   { out, port }: PlaygroundOptions,
-  context: CliContext,
+  context: CommandContext,
 ): Promise<void> {
   // The worker's source is part of the page, because a page opened from disk cannot load a worker by URL.
   const page = htmlDocument({

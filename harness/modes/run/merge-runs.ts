@@ -1,16 +1,16 @@
 /** `redlock-lab merge` for the shards of `run`. */
 import { cpSync, existsSync } from "node:fs";
 import { join } from "node:path";
+import type { CommandResult } from "../../report/results/publish.ts";
+import { ResultsFolder } from "../../report/results/results-folder.ts";
 import { attempt } from "../../report/results/run-files.ts";
 import { UsageError } from "../../model/errors.ts";
 import { exitCodeFor } from "../../report/exit-code.ts";
+import { runsResult } from "../../report/results/runs-result.ts";
 import type { LabReport, RunResult } from "../../verdict/run-result.ts";
-import { plainText } from "../../report/text.ts";
 import { checkThresholds } from "../../report/threshold.ts";
 import { assertAllShards, type Shard, shardFrom, WHOLE } from "../../runner/lab-request.ts";
-import type { CliContext, Invocation } from "../context.ts";
-import { printRuns } from "../../report/results/publish.ts";
-import { openSearchFolder } from "../../report/results/results-folder.ts";
+import type { CommandContext, Invocation } from "../context.ts";
 import { readStoredIndex } from "../../report/results/stored-results.ts";
 
 interface RunShard {
@@ -28,8 +28,8 @@ const MACHINE_OPTIONS =
 export function mergeRuns(
   folders: readonly string[],
   { options, command }: Invocation<{ readonly out?: string; readonly json?: true }>,
-  context: CliContext,
-): number {
+  context: CommandContext,
+): CommandResult {
   const shards = folders.map(readShard).sort((left, right) => left.shard.number - right.shard.number);
   const other = shards.find(({ selection }) => selection !== shards[0]?.selection);
   if (other !== undefined) {
@@ -39,18 +39,14 @@ export function mergeRuns(
   }
   assertAllShards(shards);
   const merged = mergedReport(shards, command);
-  const folder = openSearchFolder(options.out, context);
+  const folder = new ResultsFolder(options, context);
   for (const { source, index } of shards) {
     for (const { folder: name } of index.runs) {
       const [from, to] = [join(source, name), join(folder.path, name)];
       if (existsSync(from)) attempt(to, () => cpSync(from, to, { recursive: true }));
     }
   }
-  folder.writeReport(merged);
-  const report = { ...merged, exitCode: folder.settle(merged.exitCode, context.err) };
-  const footer = `Results: ${plainText(folder.path)}\n${folder.pageLine()}`;
-  printRuns(report, { ...options, quiet: true, footer }, context);
-  return report.exitCode;
+  return { ...runsResult(merged, folder, { quiet: true }), footer: [`Results: ${folder.path}`] };
 }
 
 function readShard(source: string): RunShard {

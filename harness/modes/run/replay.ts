@@ -7,23 +7,29 @@ import { type Adapter, probeAdapter } from "../../execution/adapter.ts";
 import { UsageError } from "../../model/errors.ts";
 import type { Scenario } from "../../model/plan/scenario.ts";
 import { systemField } from "../../model/system-name.ts";
+import type { CommandResult } from "../../report/results/publish.ts";
 import { runFolder, type RunResult } from "../../verdict/run-result.ts";
 import { replayOf } from "../../runner/replay-command.ts";
 import { isSimulated } from "../../execution/systems/registry.ts";
-import { checkExec, type ExecFlag, replayArguments } from "../../cli/options/backend-options.ts";
-import type { ReplayOptions } from "../../cli/options/shared-options.ts";
-import type { CliContext, Invocation } from "../context.ts";
+import type { CommandContext, Invocation } from "../context.ts";
 import { isSamePlace } from "../../report/results/read-file.ts";
 import { readRecordedRun, type RecordedRun } from "../../report/results/recorded-run.ts";
+import { checkExec, type ExecFlag, replayArguments } from "../flags.ts";
+import { runJob } from "../run-job.ts";
 import { searchNearby } from "./replay-nearby.ts";
-import { runAndReport } from "./run.ts";
+import { type RepeatOptions, scenarioRunner } from "./run.ts";
 import { searchAgainLine } from "./search-again.ts";
 
-export async function replayCommand(
+/** Without a backend, the schedule decides. */
+export interface ReplayOptions extends Omit<RepeatOptions, "backend"> {
+  readonly backend?: BackendName;
+}
+
+export async function replay(
   file: string,
   { options: given, command }: Invocation<ReplayOptions>,
-  context: CliContext,
-): Promise<number> {
+  context: CommandContext,
+): Promise<CommandResult> {
   const recorded = readRecordedRun(file);
   if (recorded.plan.strategy === "service") {
     throw new UsageError(
@@ -59,7 +65,8 @@ export async function replayCommand(
     replay: replayOf(file, [run.backend, ...replayArguments(options)]),
   });
   const adviseAfterPass = (): string | undefined => searchAgainLine(recorded, options);
-  return await runAndReport({ request, options, command, finish, adapter, adviseAfterPass }, context);
+  const execute = scenarioRunner(request, { options, context, finish });
+  return await runJob({ options, command, adapter, execute, adviseAfterPass }, context);
 }
 
 async function adapterFor(

@@ -1,130 +1,137 @@
-/** Shared by `run` and `replay`: executes the runs, prints the report and writes the results. */
+/**
+ * Start here to read `modes/run`, which runs scenarios. A *scenario* is a story of faults with a few *variants*, and each
+ * variant says which checkers it must violate. For example, `run S01` pauses a holder until its lock has expired:
+ *
+ *     variant   expected                            outcome
+ *     plain     the resource takes a stale write    matched
+ *     fenced    the token rejects that write        matched
+ *
+ * Both pass, because each did what it was meant to show. ../../runner turns the variants into plans and judges them.
+ * replay.ts wraps a stored schedule as a scenario with one variant, and so takes the same way.
+ */
 import type { ArticleCase } from "../../../scenarios/kleppmann.ts";
-import { type Adapter, withAdapter } from "../../execution/adapter.ts";
-import { EXIT_CODES, exitCodeFor } from "../../report/exit-code.ts";
-import type { LabReport, RunResult, Threshold } from "../../verdict/run-result.ts";
-import { countText, plainText } from "../../report/text.ts";
-import { checkThresholds } from "../../report/threshold.ts";
-import type { LabRequest } from "../../runner/lab-request.ts";
-import { replayArguments, externalOptionsFrom } from "../../cli/options/backend-options.ts";
-import type { OutputOptions } from "../../cli/options/shared-options.ts";
-import { type CliContext, paletteFor } from "../context.ts";
-import { listenForInterruption, unlessInterrupted } from "../interruption.ts";
-import { printRuns } from "../../report/results/publish.ts";
-import { ProgressLines } from "./progress-lines.ts";
-import {
-  defaultResultsPath,
-  openResultsFolder,
-  type ResultsFolder,
-} from "../../report/results/results-folder.ts";
+import { probeAdapter } from "../../execution/adapter.ts";
+import { assertLockIsThere } from "../../execution/clients/module/load-lock.ts";
+import type { LabSettings } from "../../model/plan/lab-settings.ts";
+import type { Scenario } from "../../model/plan/scenario.ts";
+import type { Severity } from "../../model/severity.ts";
+import type { CommandResult } from "../../report/results/publish.ts";
+import type { LabRequest, Progress, Shard } from "../../runner/lab-request.ts";
+import { labCommand } from "../../runner/replay-command.ts";
+import type { RunResult, Threshold } from "../../verdict/run-result.ts";
+import type { CommandContext, Invocation } from "../context.ts";
+import { checkExec, type OutputOptions, replayArguments } from "../flags.ts";
+import { runJob, type RunJob } from "../run-job.ts";
 
-export interface JobOutput {
-  readonly folder: string;
-  readonly say: (sentence: string) => void;
+export interface RepeatOptions extends OutputOptions {
+  readonly repeat: number;
+  readonly concurrency: number;
 }
 
-export interface RunJob {
-  readonly request: Omit<LabRequest, "backend" | "backendWords" | "signal" | "onProgress">;
-  readonly options: OutputOptions;
-  readonly adapter?: Adapter | undefined;
+export interface RunOptions extends RepeatOptions {
+  readonly variant: readonly string[];
+  readonly seed: string;
+  readonly strategy?: string;
+  readonly failOn?: Severity;
+  readonly ttlMs?: number;
+  readonly quorum?: number;
+  readonly nodeTimeoutMs?: number;
+  readonly driftFactor?: number;
+  readonly maxP99Ms?: number;
+  readonly maxRecoveryMs?: number;
+  readonly shard?: Shard;
+}
+
+/** The scenarios that the user has asked for. */
+export interface Selection {
+  readonly scenarios: readonly Scenario[];
+  /** The file of each scenario that the user wrote, by id. */
+  readonly files: ReadonlyMap<string, string>;
+  /** Set if the only name was `kleppmann`. */
   readonly cases?: readonly ArticleCase[];
-  readonly thresholds?: readonly Threshold[];
-  /** The command line as it was typed, for the report. */
-  readonly command: string;
-  /** Replaces the scenario runner. It may print progress and write further files into the results folder. */
-  readonly execute?: (request: LabRequest, output: JobOutput) => Promise<readonly RunResult[]>;
-  /** Completes a result before it is shown and written. */
-  readonly finish: (run: RunResult) => RunResult;
-  readonly adviseAfterPass?: () => string | undefined;
 }
 
-/** Returns the exit code. */
-export async function runAndReport(job: RunJob, context: CliContext): Promise<number> {
-  const { options, command } = job;
-  const startedMs = context.nowMs();
-  const startedAt = new Date(startedMs).toISOString();
-  const folder = openResultsFolder(options.out ?? defaultResultsPath(startedAt), {
-    junitFile: options.junit,
-    labVersion: context.version,
-  });
-
-  const { runs, interrupted } = await execute(job, folder, context);
-  const thresholds = checkThresholds(job.thresholds ?? [], runs);
-  const finished: LabReport = {
-    version: 1,
-    command,
-    startedAt,
-    durationMs: Math.round(context.nowMs() - startedMs),
-    exitCode: exitCodeFor(runs, { interrupted, thresholds }),
-    interrupted,
-    runs,
-    thresholds,
+/** @param selection.isNamed whether a skipped run is an error. */
+export async function runSelection(
+  { scenarios, files, cases = [], isNamed }: Selection & { readonly isNamed: boolean },
+  { options, command }: Invocation<RunOptions>,
+  context: CommandContext,
+): Promise<CommandResult> {
+  const { variant: variants, repeat, concurrency, seed, strategy, shard, failOn } = options;
+  if (strategy !== undefined) assertLockIsThere(strategy);
+  checkExec(options);
+  const adapter = await probeAdapter(options.exec);
+  const request = {
+    scenarios,
+    variants,
+    repeat,
+    concurrency,
+    seed,
+    shard,
+    failOn,
+    strategy: adapter?.strategy ?? strategy,
+    lacksRestartGuard: adapter?.hello.restartGuard === false,
+    named: isNamed && cases.length === 0,
+    overrides: overridesFrom(options),
   };
-  folder.writeReport(finished);
-  const report = { ...finished, exitCode: folder.settle(finished.exitCode, context.err) };
-  const advice = report.exitCode === EXIT_CODES.ok ? job.adviseAfterPass?.() : undefined;
-  const footer = [
-    advice === undefined ? "" : `${plainText(advice)}\n`,
-    `Results: ${plainText(folder.path)}${besideOlder(folder.olderRunCount())}\n`,
-    folder.pageLine(),
-  ].join("");
-  // A blank line ends the progress lines.
-  if (!options.json) context.out.write("\n");
-  printRuns(report, { ...options, cases: job.cases ?? [], footer }, context);
-  return report.exitCode;
+  const execute = scenarioRunner(request, { options, context, finish: (run) => replayFromFile(run, files) });
+  return await runJob(
+    { options, command, cases, adapter, execute, thresholds: thresholdsFrom(options) },
+    context,
+  );
 }
 
-async function execute(
-  { request, options, finish, adapter, execute: custom }: RunJob,
-  folder: ResultsFolder,
-  context: CliContext,
-): Promise<{ readonly runs: readonly RunResult[]; readonly interrupted: boolean }> {
-  const output = options.json ? context.err : context.out;
-  const progress = new ProgressLines(output, paletteFor(output, context.env), options.verbose === true);
-  const interruption = listenForInterruption(context);
-  const { signal } = interruption;
-  const say = (sentence: string): void => progress.say(sentence);
-  const run = (lab: LabRequest): Promise<readonly RunResult[]> =>
-    custom?.(lab, { folder: folder.path, say }) ?? context.lab.runLab(lab);
-  try {
-    const { backend, portBase, redisImage, toxiproxyImage } = options;
-    const results = await run({
+/** @param how.finish completes a result before it is shown and written. */
+export function scenarioRunner(
+  request: Omit<LabRequest, "backend" | "backendWords" | "signal" | "onProgress">,
+  how: {
+    readonly options: OutputOptions;
+    readonly context: CommandContext;
+    readonly finish: (run: RunResult) => RunResult;
+  },
+): RunJob["execute"] {
+  const { options, context, finish } = how;
+  const finished = (event: Progress): Progress =>
+    event.kind === "run-finished" ? { ...event, result: finish(event.result) } : event;
+  return async ({ backend, signal, onPlanned, onProgress }) => {
+    const results = await context.lab.runLab({
       ...request,
       // Concurrent runs would need the same ports.
-      concurrency: portBase === undefined ? request.concurrency : 1,
+      concurrency: options.portBase === undefined ? request.concurrency : 1,
       backendWords: replayArguments(options),
-      backend: await unlessInterrupted(
-        signal,
-        context.lab
-          .createBackend(backend, {
-            portBase,
-            redisImage,
-            toxiproxyImage,
-            external: externalOptionsFrom(backend, options),
-            notify: say,
-          })
-          .then((created) => withAdapter(created, adapter)),
-      ),
+      backend,
       signal,
-      onPlanned: (total) => progress.start(total, backend),
-      onProgress: (event) => {
-        if (event.kind === "run-finished") {
-          const result = finish(event.result);
-          folder.writeRun(result);
-          progress.show({ kind: "run-finished", result });
-        } else progress.show(event);
-      },
+      onPlanned,
+      onProgress: (event) => onProgress(finished(event)),
     });
-    return { runs: results.map(finish), interrupted: signal.aborted };
-  } catch (cause) {
-    folder.abandon();
-    throw cause;
-  } finally {
-    interruption.stopListening();
-    progress.finish();
-  }
+    return results.map(finish);
+  };
 }
 
-function besideOlder(count: number): string {
-  return count === 0 ? "" : ` (also contains ${countText(count, "earlier run")})`;
+/** Only what was given: scenarios and variants decide the rest. */
+function overridesFrom(options: RunOptions): Partial<LabSettings> {
+  const { nodes, quorum, ttlMs, nodeTimeoutMs, driftFactor } = options;
+  return {
+    ...(nodes === undefined ? {} : { nodeCount: typeof nodes === "number" ? nodes : nodes.length }),
+    ...(quorum === undefined ? {} : { quorum }),
+    ...(ttlMs === undefined ? {} : { ttlMs }),
+    ...(nodeTimeoutMs === undefined ? {} : { nodeTimeoutMs }),
+    ...(driftFactor === undefined ? {} : { driftFactor }),
+  };
+}
+
+function thresholdsFrom({ maxP99Ms, maxRecoveryMs }: RunOptions): readonly Threshold[] {
+  return [
+    ...(maxP99Ms === undefined ? [] : [{ name: "max-p99-ms", limitMs: maxP99Ms } as const]),
+    ...(maxRecoveryMs === undefined ? [] : [{ name: "max-recovery-ms", limitMs: maxRecoveryMs } as const]),
+  ];
+}
+
+/** The replay command of a user's scenario must name its file instead of its id. */
+function replayFromFile(run: RunResult, files: ReadonlyMap<string, string>): RunResult {
+  const file = files.get(run.scenario);
+  if (file === undefined) return run;
+  const byId = `${labCommand("run", run.scenario)} `;
+  if (!run.replay.startsWith(byId)) return run;
+  return { ...run, replay: `${labCommand("run", file)} ${run.replay.slice(byId.length)}` };
 }

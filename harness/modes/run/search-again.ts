@@ -5,9 +5,9 @@ import { z } from "zod";
 import { isForeignLock } from "../../model/locks/libraries.ts";
 import { isRedis } from "../../model/system-name.ts";
 import { labCommand } from "../../runner/replay-command.ts";
-import { type ExecFlag, replayArguments } from "../../cli/options/backend-options.ts";
 import { readJson } from "../../report/results/read-file.ts";
 import type { RecordedRun } from "../../report/results/recorded-run.ts";
+import { type ExecFlag, replayArguments } from "../flags.ts";
 
 /** The options of the search that found the schedule, without which a new search may miss the bug. */
 const SEARCH_SCHEMA = z.object({

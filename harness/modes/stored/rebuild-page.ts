@@ -7,23 +7,25 @@ import { listText } from "../../model/list-text.ts";
 import { type Page, runsPage } from "../../report/html/page.ts";
 import { RUN_FILES } from "../../verdict/run-result.ts";
 import { plainText } from "../../report/text.ts";
-import type { CliContext } from "../context.ts";
+import type { CommandContext } from "../context.ts";
 import {
   EVALUATION_FILE,
   readEvaluation,
   storedEvaluationPage,
 } from "../evaluate/output/evaluation-files.ts";
+import { EXHAUSTIVE_REPORT, reportFromJson } from "../explore/output/explore-report.ts";
 import { searchPage } from "../explore/output/search-page.ts";
 import { reading, readJson } from "../../report/results/read-file.ts";
-import { orProblem, readRunsPage, readStoredRun } from "../../report/results/stored-results.ts";
+import { orProblem, parseResult, readRunsPage, readStoredRun } from "../../report/results/stored-results.ts";
+import { EXHAUSTIVE_FILE, EXPLORE_FILE } from "../explore/output/search-result.ts";
 
-const MAIN_FILES = [RUN_FILES.result, EVALUATION_FILE, "explore.json", "exhaustive.json"];
+const MAIN_FILES = [RUN_FILES.result, EVALUATION_FILE, EXPLORE_FILE, EXHAUSTIVE_FILE];
 const REMEDY = "give the results folder of a command, or the folder of one run";
 
-export function reportCommand(
+export function rebuildPage(
   folder: string,
   { out = folder }: { readonly out?: string },
-  context: CliContext,
+  context: CommandContext,
 ): void {
   if (!existsSync(folder) || !statSync(folder).isDirectory())
     throw new UsageError(`${folder} is not a folder; ${REMEDY}.`);
@@ -48,7 +50,12 @@ function pageOf(folder: string): Page | undefined {
   if (name === undefined) return undefined;
   if (name === RUN_FILES.result) return readRunsPage(folder);
   if (name === EVALUATION_FILE) return storedEvaluationPage(readEvaluation(folder), folder);
-  return searchPage(readJson(join(folder, name)), join(folder, name));
+  const file = join(folder, name);
+  const json = readJson(file);
+  return searchPage(
+    name === EXPLORE_FILE ? reportFromJson(json, file) : parseResult(EXHAUSTIVE_REPORT, json, file),
+    folder,
+  );
 }
 
 /** Run folders without an index, as Vitest or a killed command leaves them. */

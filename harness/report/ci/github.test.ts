@@ -1,6 +1,7 @@
 import { fc, test } from "@fast-check/vitest";
 import { describe, expect } from "vitest";
-import { annotationLine, githubAnnotations } from "./github.ts";
+import { githubAnnotations } from "./github.ts";
+import { runCases } from "./run-cases.ts";
 import { checkerResults, invalid, runResult } from "../../verdict/run-result.fixture.ts";
 import type { RunResult } from "../../verdict/run-result.ts";
 import { plainText } from "../text.ts";
@@ -11,7 +12,13 @@ const violated = (differences: Partial<RunResult> = {}) =>
     checkers: checkerResults({ declared: invalid("W1 and W2 both believed") }),
     ...differences,
   });
-const annotationsOf = (...runs: readonly RunResult[]) => githubAnnotations({ runs, thresholds: [] });
+const annotationsOf = (...runs: readonly RunResult[]) =>
+  githubAnnotations(runCases({ runs, thresholds: [] }));
+
+function annotationLine(title: string, message: string): string {
+  const annotations = [{ level: "error", title, lines: message.split("\n") }] as const;
+  return githubAnnotations([{ suite: "", className: "", name: "", properties: [], annotations }])[0]!;
+}
 
 /** As GitHub's runner does: the percent sign last. */
 const readBack = (text: string) =>
@@ -54,7 +61,7 @@ describe("githubAnnotations", () => {
   });
 
   test("a breached limit is an error, an unmeasured one a warning", () => {
-    const lines = githubAnnotations({
+    const cases = runCases({
       runs: [],
       thresholds: [
         { name: "max-p99-ms", limitMs: 30, worst: null, outcome: "unmeasured" },
@@ -72,29 +79,27 @@ describe("githubAnnotations", () => {
         },
       ],
     });
-    expect(lines.map((line) => line.split("::")[1])).toEqual([
+    expect(githubAnnotations(cases).map((line) => line.split("::")[1])).toEqual([
       "error title=redlock-lab%3A --max-recovery-ms breached",
       "warning title=redlock-lab%3A --max-p99-ms unmeasured",
     ]);
   });
 });
 
-describe("annotationLine", () => {
+describe("an annotation", () => {
   test("removes terminal and bidirectional controls", () => {
     const text = "a\u001b[2Jb\u0007c\u202ed";
-    expect(annotationLine({ level: "error", title: text, message: text })).toBe(
-      "::error title=a [2Jb c d::a [2Jb c d",
-    );
+    expect(annotationLine(text, text)).toBe("::error title=redlock-lab%3A a [2Jb c d::a [2Jb c d");
   });
 
   test.prop([fc.string({ unit: "binary" }), fc.string({ unit: "binary" })])(
     "is one line that no text can end or add a property to",
     (title, message) => {
-      const line = annotationLine({ level: "error", title, message });
+      const line = annotationLine(title, message);
       expect(line).not.toMatch(/[\p{Cc}\p{Bidi_Control}]/u);
       const property = line.slice("::error title=".length, line.indexOf("::", 2));
       expect(property).not.toMatch(/[:,]/);
-      expect(readBack(property)).toBe(plainText(title));
+      expect(readBack(property)).toBe(plainText(`redlock-lab: ${title}`));
       expect(readBack(line.slice(line.indexOf("::", 2) + 2))).toBe(
         message.split("\n").map(plainText).join("\n"),
       );

@@ -1,103 +1,33 @@
-/** GitHub Actions output: one annotation per violated checker, and a size-limited summary. */
-import type { Evidence } from "../../verdict/checker.ts";
-import { type RecordPlace, recordText } from "../../evidence/logs/places.ts";
-import { unexpectedFindings } from "../../verdict/violations.ts";
-import type { RunOutcome, RunResult, ThresholdResult, LabReport } from "../../verdict/run-result.ts";
+/** GitHub Actions output: annotations, and a summary of limited size. */
+import { groupBy } from "../../model/group-by.ts";
 import { plainText } from "../text.ts";
-import { thresholdSentence } from "../threshold.ts";
-
-type Level = "error" | "warning";
-
-interface Annotation {
-  readonly level: Level;
-  readonly title: string;
-  readonly message: string;
-  readonly place?: RecordPlace | undefined;
-}
+import type { Annotation, TestCase } from "./test-case.ts";
 
 /** GitHub shows no more than ten of a kind for a step. */
 const EACH_LEVEL_MAX = 10;
 
-const OTHER_OUTCOMES: readonly (readonly [RunOutcome, Level, string])[] = [
-  ["infrastructure", "error", "server, port or program unavailable"],
-  ["non-deterministic", "error", "non-deterministic replay"],
-  ["not-reproduced", "warning", "an expected violation did not occur"],
-  ["inconclusive", "warning", "inconclusive"],
-];
-
-/** Returns workflow commands, each to be printed on its own line. */
-export function githubAnnotations({
-  runs,
-  thresholds,
-}: Pick<LabReport, "runs" | "thresholds">): readonly string[] {
-  const all = [...findingAnnotations(runs), ...outcomeAnnotations(runs), ...thresholdAnnotations(thresholds)];
+/** Returns workflow commands, each to be printed on its own line. Those of failures come first. */
+export function githubAnnotations(cases: readonly TestCase[]): readonly string[] {
+  const isFailure = ({ problem }: TestCase): number => Number(problem?.kind === "failure");
+  const all = cases
+    .toSorted((left, right) => isFailure(right) - isFailure(left))
+    .flatMap((one) => one.annotations);
+  const groups = [...groupBy(all, (one) => one.group ?? one).values()];
   return (["error", "warning"] as const).flatMap((level) =>
-    all
-      .filter((annotation) => annotation.level === level)
-      .slice(0, EACH_LEVEL_MAX)
-      .map(annotationLine),
+    groups
+      .flatMap(([first, ...others]) => (first?.level === level ? [annotationLine(first, others.length)] : []))
+      .slice(0, EACH_LEVEL_MAX),
   );
 }
 
-/** One line of a workflow's log that GitHub turns into an annotation. */
-export function annotationLine({ level, title, message, place }: Annotation): string {
+function annotationLine(
+  { level, title, lines: [first = "", ...lines], place }: Annotation,
+  otherCount: number,
+): string {
   const where = place === undefined ? "" : `file=${escapeProperty(place.file)},line=${place.line},`;
-  return `::${level} ${where}title=${escapeProperty(title)}::${escapeMessage(message)}`;
-}
-
-function findingAnnotations(runs: readonly RunResult[]): readonly Annotation[] {
-  const firsts = new Map<string, { readonly run: RunResult; readonly evidence: Evidence; count: number }>();
-  for (const run of runs) {
-    if (run.outcome !== "violated" && run.outcome !== "late") continue;
-    for (const { checker, evidence } of unexpectedFindings(run)) {
-      const first = firsts.get(checker);
-      if (first === undefined) firsts.set(checker, { run, evidence: evidence[0], count: 1 });
-      else first.count++;
-    }
-  }
-  return [...firsts].map(
-    ([
-      checker,
-      {
-        run,
-        evidence: { sentence, records = [] },
-        count,
-      },
-    ]) => ({
-      level: "error",
-      title: `redlock-lab: ${checker} broken in ${nameOf(run)}`,
-      message: [sentence + andMore(count), ...records.map(recordText), run.replay].map(plainText).join("\n"),
-      place: records.find(({ file }) => file !== "-"),
-    }),
-  );
-}
-
-function outcomeAnnotations(runs: readonly RunResult[]): readonly Annotation[] {
-  return OTHER_OUTCOMES.flatMap(([outcome, level, what]) => {
-    const concerned = runs.filter((run) => run.outcome === outcome);
-    const [first] = concerned;
-    if (first === undefined) return [];
-    const message = `${nameOf(first)}: ${plainText(first.reason)}${andMore(concerned.length)}\n${plainText(first.replay)}`;
-    return [{ level, title: `redlock-lab: ${what}`, message }];
-  });
-}
-
-function thresholdAnnotations(thresholds: readonly ThresholdResult[]): readonly Annotation[] {
-  return thresholds
-    .filter(({ outcome }) => outcome !== "kept")
-    .map((result) => ({
-      level: result.outcome === "breached" ? "error" : "warning",
-      title: `redlock-lab: --${result.name} ${result.outcome}`,
-      message: thresholdSentence(result),
-    }));
-}
-
-function nameOf({ scenario, variant }: RunResult): string {
-  return `${scenario} ${variant}`;
-}
-
-function andMore(count: number): string {
-  return count === 1 ? "" : ` (and in ${count - 1} more runs)`;
+  const more = otherCount === 0 ? "" : ` (and in ${otherCount} more runs)`;
+  const message = [first + more, ...lines].map(plainText).join("\n");
+  return `::${level} ${where}title=${escapeProperty(`redlock-lab: ${title}`)}::${escapeMessage(message)}`;
 }
 
 function escapeMessage(text: string): string {

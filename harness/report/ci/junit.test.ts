@@ -1,11 +1,12 @@
 import { fc, test } from "@fast-check/vitest";
 import { describe, expect } from "vitest";
 import { junitXml } from "./junit.ts";
+import { runCases } from "./run-cases.ts";
 import { checkerResults, eventsOf, invalid, runResult } from "../../verdict/run-result.fixture.ts";
 import type { RunResult } from "../../verdict/run-result.ts";
 
 const xmlOf = (...runs: RunResult[]) =>
-  junitXml({ startedAt: "2026-01-01T00:00:00.000Z", runs, thresholds: [] }, { resultsFolder: "out" });
+  junitXml(runCases({ runs, thresholds: [] }, "out"), "2026-01-01T00:00:00.000Z");
 
 /** Finds what no XML parser would accept: forbidden characters, unescaped text, tags that do not match. */
 function flawsOf(xml: string): readonly string[] {
@@ -50,16 +51,15 @@ describe("junitXml", () => {
   test("each threshold is a test case: a failure if breached, an error if unmeasured", () => {
     const worst = { measuredMs: 41, where: "S20 plain", sampleCount: 2 };
     const xml = junitXml(
-      {
-        startedAt: "2026-01-01T00:00:00.000Z",
+      runCases({
         runs: [],
         thresholds: [
           { name: "max-p99-ms", limitMs: 40, worst, outcome: "breached" },
           { name: "max-recovery-ms", limitMs: 40, worst: null, outcome: "unmeasured" },
           { name: "max-p99-ms", limitMs: 50, worst, outcome: "kept" },
         ],
-      },
-      { resultsFolder: "out" },
+      }),
+      "2026-01-01T00:00:00.000Z",
     );
 
     expect(flawsOf(xml)).toEqual([]);
@@ -77,7 +77,7 @@ describe("junitXml", () => {
   test.each(["not-reproduced", "inconclusive", "infrastructure"] as const)("%s is an error", (outcome) => {
     const xml = xmlOf(runResult({ outcome, reason: "port 7001 is taken" }));
 
-    expect(xml).toContain(`<error message="port 7001 is taken" type="${outcome}"/>`.replace("/>", ">"));
+    expect(xml).toContain(`<error message="port 7001 is taken" type="${outcome}"`);
     expect(xml).toContain('failures="0" errors="1"');
   });
 

@@ -1,7 +1,10 @@
 import { describe, expect, test } from "vitest";
 import { checkerResults, invalid, runResult } from "../../verdict/run-result.fixture.ts";
 import type { LabReport, RunResult } from "../../verdict/run-result.ts";
-import { summaryMarkdown } from "./summary-markdown.ts";
+import { concludedMarkdown, concludeRuns } from "../conclusion.ts";
+import { summaryBlocks } from "./summary-markdown.ts";
+
+const summaryMarkdown = (report: LabReport) => concludedMarkdown(concludeRuns(report), summaryBlocks(report));
 
 const reportOf = (...runs: RunResult[]): LabReport => ({
   version: 1,

@@ -1,20 +1,12 @@
-/** `summary.md`: the conclusion, a table of variants, the skipped runs, and collapsible details of the runs. */
-import { concludedMarkdown, concludeRuns } from "../conclusion.ts";
+/** The body of `summary.md` for runs: a table of variants, the skipped runs, and collapsible details of the runs. */
+import { countText } from "../../model/number-text.ts";
+import { checkerGlossary, headlineOf, isFailed } from "../../verdict/headline.ts";
+import { type Block, textBlock } from "../blocks.ts";
 import { diagnosisLines, explainRun } from "../explain.ts";
-import { unexpectedFindings } from "../../verdict/violations.ts";
-import {
-  checkerGlossary,
-  headlineOf,
-  isFailed,
-  notableVerdicts,
-  summariseVariants,
-  VARIANT_HEADINGS,
-  variantRow,
-} from "../headline.ts";
+import { unexpectedViolations } from "../../verdict/violations.ts";
 import type { LabReport, RunResult, ThresholdResult } from "../../verdict/run-result.ts";
-import { markdownTable } from "../table.ts";
-import { countText, markdownCode, markdownText, paragraphs, plainText } from "../text.ts";
 import { thresholdSentence } from "../threshold.ts";
+import { notableVerdicts, summariseVariants, VARIANT_HEADINGS, variantRow } from "../variants.ts";
 
 /** CI systems cut summaries at 1 MiB; the table has to survive. */
 const DETAILS_MAX = 200;
@@ -27,63 +19,56 @@ const SIGNS: Readonly<Record<ThresholdResult["outcome"], string>> = {
   unmeasured: "❔",
 };
 
-export function summaryMarkdown(report: LabReport): string {
-  return concludedMarkdown(concludeRuns(report), runsMarkdown(report));
-}
-
-export function runsMarkdown(report: LabReport): string {
-  const { command, startedAt, durationMs } = report;
+export function summaryBlocks(report: LabReport): readonly Block[] {
+  const { command, startedAt, durationMs, thresholds } = report;
   const runs = report.runs.filter(({ outcome }) => outcome !== "skipped");
-  const rows = summariseVariants(runs).map((variant) =>
-    variantRow(variant).map((cell) =>
-      isFailed(variant.run) ? `**${markdownText(cell)}**` : markdownText(cell),
-    ),
-  );
+  const variants = summariseVariants(runs);
   const passed = runs.length > FEW_RUNS ? [] : runs.filter((run) => !isFailed(run));
   const detailed = [...runs.filter(isFailed), ...passed].slice(0, DETAILS_MAX);
   const omitted = runs.length - detailed.length;
   const glossary = checkerGlossary(detailed.flatMap(notableVerdicts).map(([checker]) => checker));
-  return `${paragraphs([
-    [`${markdownCode(command)}, started ${startedAt}, took ${(durationMs / 1000).toFixed(1)} s.`],
-    report.thresholds.map(
-      (result) => `- ${SIGNS[result.outcome]} ${markdownText(thresholdSentence(result))}`,
-    ),
-    rows.length === 0 ? [] : markdownTable(VARIANT_HEADINGS, rows),
+  return [
+    { kind: "command", text: command },
+    ...textBlock(`Started ${startedAt}, took ${(durationMs / 1000).toFixed(1)} s.`),
+    { kind: "list", items: thresholds.map((one) => `${SIGNS[one.outcome]} ${thresholdSentence(one)}`) },
+    {
+      kind: "table",
+      head: VARIANT_HEADINGS,
+      rows: variants.map(variantRow),
+      boldRows: variants.map(({ run }) => isFailed(run)),
+    },
     ...skippedDetail(report.runs.filter(({ outcome }) => outcome === "skipped")),
-    glossary.length === 0 ? [] : markdownTable(["checker", "requires that"], glossary),
-    ...detailed.flatMap(detailOf),
-    omitted > 0
-      ? [`The details of ${countText(omitted, "run")} are only in index.html and result.json.`]
-      : [],
-  ])}\n`;
+    { kind: "table", head: ["checker", "requires that"], rows: glossary },
+    ...detailed.map(detailOf),
+    ...(omitted > 0
+      ? textBlock(`The details of ${countText(omitted, "run")} are only in index.html and result.json.`)
+      : []),
+  ];
 }
 
-function skippedDetail(runs: readonly RunResult[]): readonly (readonly string[])[] {
+function skippedDetail(runs: readonly RunResult[]): readonly Block[] {
   if (runs.length === 0) return [];
-  const rows = summariseVariants(runs).map(({ run }) =>
-    [run.scenario, run.variant, run.reason].map(markdownText),
-  );
+  const rows = summariseVariants(runs).map(({ run }) => [run.scenario, run.variant, run.reason]);
+  const table: Block = { kind: "table", head: ["scenario", "variant", "why it was skipped"], rows };
   return [
-    ["<details>", `<summary>${countText(runs.length, "skipped run")}</summary>`],
-    markdownTable(["scenario", "variant", "why it was skipped"], rows),
-    ["</details>"],
+    { kind: "group", fold: { text: countText(runs.length, "skipped run"), isOpen: false }, blocks: [table] },
   ];
 }
 
-function detailOf(run: RunResult): readonly (readonly string[])[] {
-  const explanation = explainRun(run);
-  const name = `${run.scenario} ${run.variant} #${run.repetition}: ${headlineOf(run).text} (${run.title})`;
-  return [
-    [isFailed(run) ? "<details open>" : "<details>", `<summary>${markdownText(name)}</summary>`],
-    [`    ${plainText(run.replay)}`],
-    [markdownText(run.reason)],
-    explanation === undefined ? [] : [markdownText(explanation)],
-    ...diagnosisLines(run).map((line) => [markdownText(line)]),
-    [
-      ...notableVerdicts(run).map((words) => words.join(" ")),
-      ...unexpectedFindings(run).map(({ checker, evidence }) => `${checker}: ${evidence[0].sentence}`),
-      ...(run.notes ?? []),
-    ].map((text) => `- ${markdownText(text)}`),
-    ["</details>"],
+function detailOf(run: RunResult): Block {
+  const text = `${run.scenario} ${run.variant} #${run.repetition}: ${headlineOf(run).text} (${run.title})`;
+  const items = [
+    ...notableVerdicts(run).map((words) => words.join(" ")),
+    ...unexpectedViolations(run).map(({ checker, evidence }) => `${checker}: ${evidence[0].sentence}`),
+    ...(run.notes ?? []),
   ];
+  return {
+    kind: "group",
+    fold: { text, isOpen: isFailed(run) },
+    blocks: [
+      { kind: "lines", lines: [run.replay] },
+      ...[run.reason, explainRun(run), ...diagnosisLines(run)].flatMap((line) => textBlock(line)),
+      { kind: "list", items },
+    ],
+  };
 }

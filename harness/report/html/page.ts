@@ -1,11 +1,10 @@
 /** The data of a report page, and the page for a list of runs. */
 import { KLEPPMANN_CASES } from "../../../scenarios/kleppmann.ts";
-import type { CaptureView } from "../../modes/capture/capture-report.ts";
+import { countText } from "../../model/number-text.ts";
+import { type Headline, isFailed } from "../../verdict/headline.ts";
 import { concludeRuns, type Conclusion, conclusionLine } from "../conclusion.ts";
 import { resultWord } from "../exit-code.ts";
-import { type Headline, isFailed } from "../headline.ts";
 import type { LabReport, RunResult } from "../../verdict/run-result.ts";
-import { countText } from "../text.ts";
 import { thresholdSentence } from "../threshold.ts";
 import { type RunView, runViewOf } from "./run-view.ts";
 import { EVENTS_MAX } from "./timeline-data.ts";
@@ -25,7 +24,6 @@ export interface Page {
   readonly commands: readonly string[];
   readonly tables: readonly TableView[];
   readonly runs: readonly RunView[];
-  readonly captures?: readonly CaptureView[];
 }
 
 /** `notice` says which file of a stored run is unusable. */

@@ -1,14 +1,15 @@
 /** Everything that a page shows about one run, as plain JSON. */
 import { hasCalls } from "../../model/history/history.ts";
+import { countText } from "../../model/number-text.ts";
 import { EVIDENCE_MAX } from "../../verdict/checker.ts";
 import { SEVERITY_NOUNS } from "../../model/severity.ts";
-import { allCauses, type RunCause } from "../../verdict/findings.ts";
+import { allCauses, type Finding } from "../../verdict/findings.ts";
+import { checkerGlossary, type Headline, headlineOf, isFailed } from "../../verdict/headline.ts";
 import { outcomeWord } from "../exit-code.ts";
 import { explainRun } from "../explain.ts";
-import { findingsOf } from "../../verdict/violations.ts";
-import { checkerGlossary, type Headline, headlineOf, isFailed, verdictText } from "../headline.ts";
+import { violationsOf } from "../../verdict/violations.ts";
 import { type CheckerResult, runFolder, type RunResult } from "../../verdict/run-result.ts";
-import { countText } from "../text.ts";
+import { verdictText } from "../variants.ts";
 import { type TimelineData, timelineOf } from "./timeline-data.ts";
 
 export type Status = Headline["status"];
@@ -33,7 +34,7 @@ export interface RunView
   readonly label: string;
   readonly headline: Headline;
   readonly cause: string;
-  readonly diagnoses: readonly (RunCause & { readonly kind: string })[];
+  readonly diagnoses: readonly (Finding & { readonly kind: string })[];
   readonly notes: readonly string[];
   readonly facts: readonly string[];
   readonly checks: readonly CheckView[];
@@ -51,7 +52,7 @@ export function runViewOf(run: RunResult, { withTimeline = true } = {}): RunView
     outcome === "matched" &&
     run.failOn === undefined &&
     run.checkers.some(({ expected }) => expected === "invalid");
-  const isCapped = findingsOf(run).some(({ evidence }) => evidence.length >= EVIDENCE_MAX);
+  const isCapped = violationsOf(run).some(({ evidence }) => evidence.length >= EVIDENCE_MAX);
   return {
     scenario,
     variant,

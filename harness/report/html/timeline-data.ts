@@ -5,13 +5,13 @@ import { callsOf } from "../../evidence/leases/calls.ts";
 import type { EventOf, HistoryEvent } from "../../model/history/event.ts";
 import { eventsOf } from "../../model/history/events-of.ts";
 import { type History, hasCalls } from "../../model/history/history.ts";
+import { signedText } from "../../model/number-text.ts";
 import { commandsBehind } from "../../verdict/causes/commands.ts";
 import { allCauses } from "../../verdict/findings.ts";
-import { findingsOf, staleWriteSeqs } from "../../verdict/violations.ts";
-import { violationText } from "../headline.ts";
+import { violationText } from "../../verdict/headline.ts";
+import { violationsOf, staleWriteSeqs } from "../../verdict/violations.ts";
 import type { RunResult } from "../../verdict/run-result.ts";
 import { type RunSpans, runSpansOf } from "../timeline/run-spans.ts";
-import { signedText } from "../text.ts";
 import { addNodes, addWorkers, at, type Item, type ItemKind, tokenText } from "../timeline/timeline-items.ts";
 import { faultLane } from "../timeline/timeline-lanes.ts";
 import type { SpanMs } from "../../evidence/moment.ts";
@@ -49,7 +49,7 @@ type Add = (group: Lane["group"], name: string, item: Item) => void;
 export function timelineOf(run: RunResult, history: History): TimelineData {
   const spans = runSpansOf(history);
   const { header, events } = history;
-  const violations = violationsOf(run, spans);
+  const violations = violationMarks(run, spans);
   const omitted = omittedParts(history, violations);
   const opening = openingOf(spans, violations[0], omitted);
   const hidden = hiddenResources(run, spans);
@@ -98,7 +98,7 @@ function hiddenResources(run: RunResult, { holds, history }: RunSpans): Readonly
   const all = [...new Set(resources.values())];
   if (all.length <= ROWS_MAX) return new Set();
   const cited = new Set(
-    findingsOf(run)
+    violationsOf(run)
       .flatMap(({ evidence }) => evidence.flatMap(({ seqs }) => seqs))
       .flatMap((seq) => history.events[seq] ?? [])
       .flatMap((event) => {
@@ -125,7 +125,7 @@ function openingOf(
   return { fromMs, toMs: Math.max(toMs, late?.atMs ?? 0) };
 }
 
-function violationsOf(run: RunResult, { holds, endMs, history }: RunSpans): readonly Violation[] {
+function violationMarks(run: RunResult, { holds, endMs, history }: RunSpans): readonly Violation[] {
   const invoked = new Map(callsOf(history).map((call) => [call.id, call.invoked.atMs]));
   const acquires = new Map(holds.map(({ id, call }) => [id, invoked.get(call)]));
   const originOf = (seq: number): number => {
@@ -133,7 +133,7 @@ function violationsOf(run: RunResult, { holds, endMs, history }: RunSpans): read
     if (event === undefined) return endMs;
     return ("hold" in event ? acquires.get(event.hold) : undefined) ?? event.atMs;
   };
-  return findingsOf(run).flatMap((finding) => {
+  return violationsOf(run).flatMap((finding) => {
     const label = violationText(finding, run);
     return finding.evidence.map(({ sentence, seqs, ...span }): Violation => {
       const [fromMs, toMs] = [Math.min(span.fromMs, endMs), Math.min(span.toMs, endMs)];
@@ -241,7 +241,7 @@ function addEvent(event: HistoryEvent, stale: ReadonlySet<number>, add: Add): vo
 /** For a resource that records nothing itself. */
 function addWriteReplies(run: RunResult, { history, holds }: RunSpans, add: Add): void {
   const resources = new Map(holds.map(({ id, resource }) => [id, resource]));
-  const stale = findingsOf(run).find(({ checker }) => checker === "stale");
+  const stale = violationsOf(run).find(({ checker }) => checker === "stale");
   const staleSeqs = new Set(stale?.evidence.map(({ seqs }) => seqs.at(-1)));
   for (const { worker, hold, write, accepted, atMs, seq } of eventsOf(history, "write-returned")) {
     const outcome = accepted ? "accepted" : "rejected";

@@ -1,4 +1,5 @@
 /** JSON results. A schema version changes when a field is removed or changes meaning, not when one is added. */
+import { headlineOf } from "../../verdict/headline.ts";
 import { waitsByWorker } from "../../verdict/liveness/waits.ts";
 import { digestOf } from "../../model/history/digest.ts";
 import { isRedis } from "../../model/system-name.ts";
@@ -6,7 +7,6 @@ import { thinSupportOf } from "../../verdict/redis/danger.ts";
 import { coverageOf } from "../coverage.ts";
 import { diagnoseRun, diagnoseWrites } from "../../verdict/findings.ts";
 import { explainRun } from "../explain.ts";
-import { headlineOf } from "../headline.ts";
 import {
   attemptFile,
   type LabReport,

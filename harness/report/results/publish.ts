@@ -1,95 +1,96 @@
-/** Prints the final report, and the annotations and step summary for GitHub Actions. */
+/**
+ * The one way in which a command ends. A mode returns a `CommandResult`, and `publish` writes its files, settles the
+ * exit code and prints it.
+ */
 import { appendFileSync, statSync } from "node:fs";
-import { concludeRuns, type Conclusion, conclusionLine } from "../conclusion.ts";
-import { EXIT_CODES } from "../exit-code.ts";
+import type { Block } from "../blocks.ts";
 import { cutMarkdown, githubAnnotations } from "../ci/github.ts";
-import { indexJson } from "./json.ts";
-import { summaryMarkdown } from "../ci/summary-markdown.ts";
-import type { LabReport } from "../../verdict/run-result.ts";
-import { terminalReport, type ReportLayout } from "../terminal/terminal-report.ts";
-import { wrapLines } from "../text.ts";
-import { thresholdSentence } from "../threshold.ts";
-import { type CliContext, type Output, layoutFor } from "../../modes/context.ts";
+import { junitXml } from "../ci/junit.ts";
+import type { TestCase } from "../ci/test-case.ts";
+import { concludedMarkdown, type Conclusion, conclusionLine } from "../conclusion.ts";
+import { EXIT_CODES, mostSevere } from "../exit-code.ts";
+import type { Page } from "../html/page.ts";
+import { layoutFor, type Output, outputForPeople, type Terminal } from "../terminal/output.ts";
+import { type Layout, plainText } from "../text.ts";
+import type { Destination } from "./results-folder.ts";
 
-export interface FinalReport {
-  readonly conclusion: Conclusion;
-  /** With `--json`, the JSON. Otherwise the text between the two lines of the conclusion. */
-  readonly text: string;
-  readonly isJson: boolean;
-  /** The lines that give the next step and name the written files, each with its line break. */
-  readonly footer: string;
-  readonly annotations: readonly string[];
-  readonly summary: string;
+export interface CommandResult {
+  readonly exitCode: number;
+  readonly destination: Destination;
+  /** `text` gets the exit code, because a write error changes it. */
+  readonly json: { readonly file: string; readonly text: (exitCode: number) => string };
+  /** Further files, by name. */
+  readonly documents?: Readonly<Record<string, string>>;
+  /** The report for the terminal. It is not built under `--json`. */
+  readonly text: (layout: Layout) => string;
+  readonly page: () => Page;
+  /** Absent for `evaluate`, which compares and neither passes nor fails. */
+  readonly verdict?: CiReport;
+  /** Lines after the report, such as the next step. */
+  readonly footer?: readonly string[];
+  /** A last line for standard error. */
+  readonly warning?: string | undefined;
 }
 
-/** Every command that has a verdict ends here. A report can fill many screens, so the conclusion is at both ends. */
-export function printReport(report: FinalReport, context: CliContext): void {
-  const { conclusion, text, isJson, footer } = report;
-  const { good, bad } = layoutFor(context).palette;
-  const line = (conclusion.exitCode === EXIT_CODES.ok ? good : bad)(conclusionLine(conclusion));
-  const body = text === "" ? "" : `\n${text}\n\n`;
-  const output = isJson ? context.err : context.out;
-  context.out.write(isJson ? text : `${line}\n${body}`);
-  reportToGithub(report, { context, output });
-  output.write(isJson ? footer : `${footer}${line}\n`);
+/** What a CI system gets: the conclusion, `summary.md`, JUnit and annotations. */
+interface CiReport {
+  readonly reason: string;
+  readonly startedAt: string;
+  readonly summary: readonly Block[];
+  readonly cases: readonly TestCase[];
 }
 
-/** `printReport` for runs that have a results folder. */
-export function printRuns(
-  report: LabReport,
-  { footer, json, ...layout }: Partial<ReportLayout> & { readonly footer: string; readonly json?: true },
-  context: CliContext,
-): void {
-  printReport(
-    {
-      conclusion: concludeRuns(report),
-      text: json ? indexJson(report) : runsText(report, layout, context),
-      isJson: json === true,
-      footer,
-      annotations: githubAnnotations(report),
-      summary: summaryMarkdown(report),
-    },
-    context,
-  );
+/** Returns the exit code. A report can fill many screens, so the conclusion is at both ends. */
+export function publish(
+  result: CommandResult,
+  flags: { readonly json?: true | undefined },
+  terminal: Terminal,
+): number {
+  const { destination, verdict, footer = [], warning } = result;
+  const page = writeFiles(result);
+  const { problem } = destination;
+  if (problem !== undefined) terminal.err.write(`redlock-lab: ${plainText(problem)}\n`);
+  const exitCode = problem === undefined ? result.exitCode : mostSevere([result.exitCode, EXIT_CODES.usage]);
+  const layout = layoutFor(terminal);
+  const paint = exitCode === EXIT_CODES.ok ? layout.palette.good : layout.palette.bad;
+  const line =
+    verdict === undefined || flags.json ? "" : `${paint(conclusionLine({ ...verdict, exitCode }))}\n`;
+  if (flags.json) terminal.out.write(result.json.text(exitCode));
+  else {
+    const text = result.text(layout);
+    terminal.out.write(line === "" ? `${text}\n` : `${line}${text === "" ? "" : `\n${text}\n\n`}`);
+  }
+  const output = outputForPeople(terminal, flags);
+  if (verdict !== undefined) reportToGithub({ ...verdict, exitCode }, terminal, output);
+  for (const text of [...footer, ...(page === undefined ? [] : [`Report: ${page}`])])
+    output.write(`${plainText(text)}\n`);
+  output.write(line);
+  if (warning !== undefined) terminal.err.write(`${warning}\n`);
+  return exitCode;
 }
 
-export function runsText(
-  { runs, thresholds }: LabReport,
-  options: Partial<ReportLayout>,
-  context: CliContext,
-): string {
-  const { width, palette } = layoutFor(context);
-  const text = terminalReport(runs, { width, palette, ascii: false, ...options });
-  return [
-    ...(text === "" ? [] : [text]),
-    ...holdLegend(text).flatMap((sentence) => wrapLines(sentence, width)),
-    ...thresholds.flatMap((result) =>
-      wrapLines(`Limit ${result.outcome}: ${thresholdSentence(result)}`, width).map(
-        result.outcome === "kept" ? palette.good : palette.bad,
-      ),
-    ),
-  ].join("\n");
-}
-
-/** Evidence names a hold as in "W3 (W3/4)". Explains the first such name, if the report shows one. */
-function holdLegend(report: string): readonly string[] {
-  const [, worker, number] = /\(([^\s()]+)\/(\d+)\)(?<=\1\s+\(\1\/\2\))/.exec(report) ?? [];
-  if (worker === undefined || number === undefined) return [];
-  return [`${worker}/${number} means hold number ${number} of ${worker}. A hold is one use of the lock.`];
+/** Returns the path of the page, if one was written. `destination.problem` has the first write error. */
+export function writeFiles(result: CommandResult): string | undefined {
+  const { exitCode, destination, json, documents = {}, page, verdict } = result;
+  destination.write(json.file, json.text(exitCode));
+  for (const [name, text] of Object.entries(documents)) destination.write(name, text);
+  if (verdict !== undefined) {
+    destination.write("summary.md", concludedMarkdown({ ...verdict, exitCode }, verdict.summary));
+    destination.writeJunit(() => junitXml(verdict.cases, verdict.startedAt));
+  }
+  return destination.writePage(page);
 }
 
 /** GitHub drops a larger step summary entirely. */
 const SUMMARY_BYTES_MAX = 1024 * 1024;
 
 /** Does nothing outside GitHub Actions. An unwritable summary only produces a warning. */
-function reportToGithub(
-  { annotations, summary }: { readonly annotations: readonly string[]; readonly summary: string },
-  { context: { env, err }, output }: { readonly context: CliContext; readonly output: Output },
-): void {
+function reportToGithub(verdict: CiReport & Conclusion, { env, err }: Terminal, output: Output): void {
   if (env["GITHUB_ACTIONS"] !== "true") return;
-  for (const line of annotations) output.write(`${line}\n`);
+  for (const line of githubAnnotations(verdict.cases)) output.write(`${line}\n`);
   const file = env["GITHUB_STEP_SUMMARY"];
   if (file === undefined || file === "") return;
+  const summary = concludedMarkdown(verdict, verdict.summary);
   try {
     const before = statSync(file, { throwIfNoEntry: false })?.size ?? 0;
     // Without a blank line, this summary would continue the last paragraph of an earlier command.

@@ -7,118 +7,110 @@ import { dirname, join, resolve } from "node:path";
 import { writePage } from "./html-report.ts";
 import { attempt, makeFolder, writeAttempts, writeRunFiles } from "./run-files.ts";
 import { UsageError } from "../../model/errors.ts";
-import { EXIT_CODES, mostSevere } from "../exit-code.ts";
-import { type Page, runsPage } from "../html/page.ts";
-import { indexJson } from "./json.ts";
-import { junitXml } from "../ci/junit.ts";
-import {
-  type EarlierAttempt,
-  type LabReport,
-  RUN_FILES,
-  runFolder,
-  type RunResult,
-} from "../../verdict/run-result.ts";
-import { summaryMarkdown } from "../ci/summary-markdown.ts";
-import { plainText } from "../text.ts";
-import type { Output, CliContext } from "../../modes/context.ts";
+import { type Page } from "../html/page.ts";
+import { type EarlierAttempt, RUN_FILES, runFolder, type RunResult } from "../../verdict/run-result.ts";
 
-export interface ResultsFolder {
-  readonly path: string;
-  /** Writes the files of one run, as soon as it is over. */
-  readonly writeRun: (run: RunResult) => void;
-  /** Writes the attempts that were repeated into a subfolder, for a run that has no result to keep. */
-  readonly writeAttempts: (subfolder: string, earlier: readonly EarlierAttempt[]) => void;
-  readonly writeReport: (report: LabReport) => void;
-  /** Writes junit.xml, and the file that --junit names. */
-  readonly writeJunit: (xml: string) => void;
-  readonly writePage: (build: () => Page) => void;
-  /** The line that names the HTML report; empty if none was written. */
-  readonly pageLine: () => string;
-  /** Writes another file into it. */
+/** Where the files of a result go. A file for which it has no place is left out. */
+export interface Destination {
   readonly write: (name: string, text: string) => void;
-  /** Reports the first write error, if any, and returns the final exit code. */
-  readonly settle: (exitCode: number, err: Output) => number;
-  /** Counts the runs left by earlier commands. */
-  readonly olderRunCount: () => number;
-  /** Removes the folders that were created, if they are still empty. */
-  readonly abandon: () => void;
+  readonly writeJunit: (build: () => string) => void;
+  /** Returns the path of the page, if one was written. */
+  readonly writePage: (build: () => Page) => string | undefined;
+  /** The first write error. */
+  readonly problem: string | undefined;
 }
 
-/** Creates the folder and checks that it and the JUnit file are writable, before any run starts. */
-export function openResultsFolder(
-  path: string,
-  { junitFile, labVersion }: { readonly junitFile?: string | undefined; readonly labVersion: string },
-): ResultsFolder {
-  if (junitFile !== undefined) tryFile(junitFile);
-  const firstMade = attempt(path, () => makeFolder(path));
-  tryFolder(path);
-  const older = new Set(runsIn(path));
-  let unwritten: UsageError | undefined;
-  const keep = (write: () => void): void => {
+/** The options of `check`, which has no results folder, and writes only the files that they name. */
+export class NamedFiles implements Destination {
+  problem: string | undefined;
+  readonly #pageFolder: string | undefined;
+  readonly #junitFiles: readonly string[];
+
+  constructor(pageFolder: string | undefined, junitFiles: readonly (string | undefined)[]) {
+    this.#pageFolder = pageFolder;
+    this.#junitFiles = junitFiles.filter((file) => file !== undefined);
+  }
+
+  write(_name: string, _text: string): void {
+    // There is no folder.
+  }
+
+  writeJunit(build: () => string): void {
+    const xml = this.#junitFiles.length > 0 ? build() : "";
+    for (const file of this.#junitFiles) this.keep(() => attempt(file, () => writeInFolder(file, xml)));
+  }
+
+  writePage(build: () => Page): string | undefined {
+    const folder = this.#pageFolder;
+    return folder === undefined ? undefined : this.keep(() => writePage(folder, build()));
+  }
+
+  protected keep<Result>(write: () => Result): Result | undefined {
     try {
-      write();
+      return write();
     } catch (cause) {
       if (!(cause instanceof UsageError)) throw cause;
-      unwritten ??= cause;
+      this.problem ??= cause.message;
+      return undefined;
     }
-  };
-  let pageLine = "";
-  const keepPage = (build: () => Page): void =>
-    keep(() => (pageLine = `Report: ${plainText(writePage(path, build()))}\n`));
-  const keepJunit = (xml: string): void => {
-    for (const file of [join(path, "junit.xml"), junitFile ?? []].flat()) keep(() => writeJunit(file, xml));
-  };
-  return {
-    path,
-    writeJunit: keepJunit,
-    writePage: keepPage,
-    pageLine: () => pageLine,
-    writeRun: (run) => {
-      older.delete(runFolder(run));
-      keep(() => writeRunFiles(join(path, runFolder(run)), run, labVersion));
-    },
-    writeAttempts: (subfolder, earlier) => keep(() => writeAttempts(join(path, subfolder), earlier)),
-    olderRunCount: () => older.size,
-    writeReport: (report) => {
-      keep(() => writeReport(path, report));
-      keepJunit(junitXml(report, { resultsFolder: path }));
-      keepPage(() => runsPage(report));
-    },
-    write: (name, text) => keep(() => attempt(path, () => writeInFolder(join(path, name), text))),
-    settle: (exitCode, err) => {
-      if (unwritten === undefined) return exitCode;
-      err.write(`redlock-lab: ${plainText(unwritten.message)}\n`);
-      return mostSevere([exitCode, EXIT_CODES.usage]);
-    },
-    abandon: () => {
-      if (firstMade !== undefined) removeIfEmpty(path, firstMade);
-    },
-  };
+  }
+}
+
+/** Each command gets a folder whose name sorts by time. */
+export function defaultResultsPath(nowMs: number): string {
+  return join("redlock-lab-results", new Date(nowMs).toISOString().replaceAll(/[:.]/g, "-"));
+}
+
+export class ResultsFolder extends NamedFiles {
+  readonly path: string;
+  readonly #labVersion: string;
+  readonly #firstMade: string | undefined;
+  readonly #older: Set<string>;
+
+  /** Creates the folder and checks that it and the JUnit file are writable, before any run starts. */
+  constructor(
+    { out, junit }: { readonly out?: string | undefined; readonly junit?: string | undefined },
+    { version, nowMs }: { readonly version: string; readonly nowMs: () => number },
+  ) {
+    const path = out ?? defaultResultsPath(nowMs());
+    super(path, [join(path, "junit.xml"), junit]);
+    if (junit !== undefined) tryFile(junit);
+    this.path = path;
+    this.#labVersion = version;
+    this.#firstMade = attempt(path, () => makeFolder(path));
+    tryFolder(path);
+    this.#older = new Set(readdirSync(path).filter((name) => existsSync(join(path, name, RUN_FILES.result))));
+  }
+
+  /** Counts the runs left by earlier commands. */
+  get olderRunCount(): number {
+    return this.#older.size;
+  }
+
+  override write(name: string, text: string): void {
+    this.keep(() => attempt(this.path, () => writeInFolder(join(this.path, name), text)));
+  }
+
+  /** Writes the files of one run, as soon as it is over. */
+  writeRun(run: RunResult): void {
+    this.#older.delete(runFolder(run));
+    this.keep(() => writeRunFiles(join(this.path, runFolder(run)), run, this.#labVersion));
+  }
+
+  /** Writes the attempts that were repeated into a subfolder, for a run that has no result to keep. */
+  writeAttempts(subfolder: string, earlier: readonly EarlierAttempt[]): void {
+    this.keep(() => writeAttempts(join(this.path, subfolder), earlier));
+  }
+
+  /** Removes the folders that were created, if they are still empty. */
+  abandon(): void {
+    if (this.#firstMade !== undefined) removeIfEmpty(this.path, this.#firstMade);
+  }
 }
 
 function writeInFolder(file: string, text: string): void {
   makeFolder(dirname(file));
   writeFileSync(file, text);
-}
-
-function runsIn(path: string): readonly string[] {
-  return readdirSync(path).filter((name) => existsSync(join(path, name, RUN_FILES.result)));
-}
-
-export function openSearchFolder(
-  out: string | undefined,
-  { nowMs, version }: CliContext,
-  junitFile?: string,
-): ResultsFolder {
-  return openResultsFolder(out ?? defaultResultsPath(new Date(nowMs()).toISOString()), {
-    labVersion: version,
-    junitFile,
-  });
-}
-
-/** The default: a folder for each command, whose name sorts by time. */
-export function defaultResultsPath(startedAt: string): string {
-  return join("redlock-lab-results", startedAt.replaceAll(/[:.]/g, "-"));
 }
 
 function tryFolder(path: string): void {
@@ -137,20 +129,6 @@ function tryFile(file: string): void {
     closeSync(openSync(file, "a"));
     if (isNew) rmSync(file);
     if (firstMade !== undefined) removeIfEmpty(dirname(file), firstMade);
-  });
-}
-
-export function writeJunit(file: string, xml: string): void {
-  attempt(file, () => {
-    makeFolder(dirname(file));
-    writeFileSync(file, xml);
-  });
-}
-
-function writeReport(path: string, report: LabReport): void {
-  attempt(path, () => {
-    writeFileSync(join(path, "result.json"), indexJson(report));
-    writeFileSync(join(path, "summary.md"), summaryMarkdown(report));
   });
 }
 

@@ -8,9 +8,9 @@ import { CHECKER_ID_SCHEMA } from "../../model/plan/define-scenario.ts";
 import { planFromJson } from "../../model/plan/plan-from-json.ts";
 import { parseInput } from "../../model/schema-errors.ts";
 import { SEVERITIES } from "../../model/severity.ts";
-import { SEVERITY } from "../headline.ts";
 import { type Page, type ReportedRun, runsPage } from "../html/page.ts";
 import { RUN_FILES } from "../../verdict/run-result.ts";
+import { SEVERITY } from "../variants.ts";
 import { reading, readJson } from "./read-file.ts";
 
 const text = z.string();

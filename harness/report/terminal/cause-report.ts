@@ -1,45 +1,34 @@
 /** Groups the runs of a user's lock by cause, so that one bug that fails ten scenarios is shown once. */
 import { groupBy } from "../../model/group-by.ts";
-import { isAtLeast, SEVERITY_NOUNS } from "../../model/severity.ts";
+import { countText } from "../../model/number-text.ts";
+import { SEVERITY_NOUNS } from "../../model/severity.ts";
 import { worstFirst } from "../../verdict/causes/cause.ts";
-import { allCauses, failingCauses, type RunCause } from "../../verdict/findings.ts";
-import { findingLines, followersText, harmText, onlyFollows } from "../finding-text.ts";
-import { harmOf, isFailed } from "../headline.ts";
+import { findingsOf, onlyFollows, type RunFinding } from "../../verdict/findings.ts";
+import { isFailed } from "../../verdict/headline.ts";
+import { findingLines, followersText, harmText } from "../finding-text.ts";
 import type { RunResult } from "../../verdict/run-result.ts";
-import { countText, type Palette, truncate, wrapLines } from "../text.ts";
+import { type Layout, truncate, wrapLines } from "../text.ts";
 
-interface Seen extends RunCause {
+interface Seen extends RunFinding {
   readonly run: RunResult;
-  readonly fails: boolean;
-}
-
-interface Layout {
-  readonly width: number;
-  readonly palette: Palette;
 }
 
 const UNDECIDED_SHOWN_MAX = 3;
 
 /** Paragraphs: the causes that failed runs, the runs without a verdict, and the causes that were allowed. */
 export function causeReport(runs: readonly RunResult[], layout: Layout): readonly (readonly string[])[] {
-  const groups = [...groupBy(worstFirst(runs.flatMap(causesOf)), ({ code }) => code).values()];
+  const seen = runs.flatMap((run) => findingsOf(run).map((finding) => ({ ...finding, run })));
+  const shown = worstFirst(seen.filter(({ fails, isProven }) => fails || isProven));
+  const groups = [...groupBy(shown, ({ code }) => code).values()];
   const failing = groups
     .map((group) => group.filter(({ fails }) => fails))
     .filter(({ length }) => length > 0);
   const allowed = groups.flatMap(([first, ...others]) =>
     first === undefined || first.fails || others.some(({ fails }) => fails) ? [] : first,
   );
-  const undecided = runs.filter((run) => isFailed(run) && failingCauses(run).length === 0);
+  const undecided = runs.filter((run) => isFailed(run) && !seen.some((one) => one.run === run && one.fails));
   const firsts = failing.flatMap((group) => group.slice(0, 1));
-  const isAsSevere = (other: Seen, one: Seen): boolean =>
-    isAtLeast(other.severity, one.severity) &&
-    (other.run.outcome === "violated" || one.run.outcome !== "violated");
-  const followers = firsts.filter((one) =>
-    onlyFollows(
-      one,
-      firsts.filter((other) => isAsSevere(other, one)),
-    ),
-  );
+  const followers = firsts.filter((one) => onlyFollows(one, firsts));
   return [
     ...failing
       .filter((group) => !group.some((one) => followers.includes(one)))
@@ -47,17 +36,6 @@ export function causeReport(runs: readonly RunResult[], layout: Layout): readonl
     followers.length === 0 ? [] : wrapLines(followersText(followers.map(({ code }) => code)), layout.width),
     undecidedLines(undecided, layout),
     allowedLines(allowed, layout),
-  ];
-}
-
-function causesOf(run: RunResult): readonly Seen[] {
-  const failing = isFailed(run) ? failingCauses(run) : [];
-  const others = allCauses(run).filter(
-    ({ code, isProven }) => isProven && failing.every((cause) => cause.code !== code),
-  );
-  return [
-    ...failing.map((cause) => ({ ...cause, run, fails: true })),
-    ...others.map((cause) => ({ ...cause, run, fails: false })),
   ];
 }
 
@@ -70,11 +48,10 @@ function failureLines(group: readonly Seen[], layout: Layout): readonly string[]
   const [first] = group;
   if (first === undefined) return [];
   const { run } = first;
-  const scenarios = [...new Set(group.map((seen) => seen.run.scenario))].join(" ");
+  const scenarios = [...new Set(group.map((one) => one.run.scenario))].join(" ");
   const where = group.length === 1 ? nameOf(run) : `${countText(group.length, "run")} of ${scenarios}`;
-  const harm = harmText(harmOf(run, first), first);
   const repeat = [truncate(`Seen in ${where}`, layout.width), `Replay: ${run.replay}`];
-  return findingLines({ harm, causes: [first], repeat }, layout);
+  return findingLines({ heading: harmText(first), findings: [first], repeat }, layout);
 }
 
 function undecidedLines(runs: readonly RunResult[], { width, palette }: Layout): readonly string[] {

@@ -1,7 +1,7 @@
 /** The lists of scenarios and strategies. */
 import type { Client } from "../../model/locks/client.ts";
 import type { Scenario, Variant } from "../../model/plan/scenario.ts";
-import { checkerGlossary } from "../headline.ts";
+import { checkerGlossary } from "../../verdict/headline.ts";
 import { textTable } from "../table.ts";
 import { jsonText, paragraphs, truncate, wrapLines } from "../text.ts";
 

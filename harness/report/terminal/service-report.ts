@@ -1,15 +1,14 @@
 /** The terminal report of a chaos run: each finding in its short form, or why the run passed or has no verdict. */
 import { SEVERITY_NOUNS } from "../../model/severity.ts";
+import { bareReason } from "../../verdict/check-run.ts";
+import { headlineOf, isFailed, lostUpdateCount, resultOf } from "../../verdict/headline.ts";
 import type { RunResult } from "../../verdict/run-result.ts";
-import { allCauses, failingCauses } from "../../verdict/findings.ts";
-import { findingLines, followersText, harmText, onlyFollows } from "../finding-text.ts";
-import { findingsOf } from "../../verdict/violations.ts";
-import { harmOf, headlineOf, isFailed, lostUpdateCount } from "../headline.ts";
-import { type Palette, plainText, wrapLines } from "../text.ts";
+import { findingsOf, onlyFollows } from "../../verdict/findings.ts";
+import { findingLines, followersText, harmText } from "../finding-text.ts";
+import { violationsOf } from "../../verdict/violations.ts";
+import { type Layout, plainText, wrapLines } from "../text.ts";
 
-interface Layout {
-  readonly width: number;
-  readonly palette: Palette;
+interface ServiceLayout extends Layout {
   /** The conclusion of the command already says why this run passed. */
   readonly omitsPass: boolean;
 }
@@ -20,17 +19,16 @@ export const isServiceRun = ({ scenario, plan, outcome }: RunResult): boolean =>
   scenario === "chaos" && (plan?.strategy === "service" || outcome === "infrastructure");
 
 /** Paragraphs. */
-export function serviceReport(run: RunResult, layout: Layout): readonly (readonly string[])[] {
+export function serviceReport(run: RunResult, layout: ServiceLayout): readonly (readonly string[])[] {
   const { width, palette } = layout;
-  const failing = isFailed(run) ? failingCauses(run) : [];
-  const followers = failing.filter((one, at) => onlyFollows(one, failing.slice(0, at)));
-  const allowed = allCauses(run).filter(({ code }) => failing.every((one) => one.code !== code));
+  const findings = findingsOf(run);
+  const failing = findings.filter(({ fails }) => fails);
+  const followers = failing.filter((one) => onlyFollows(one, failing));
+  const allowed = findings.filter(({ fails }) => !fails);
   return [
     ...failing
-      .filter((cause) => !followers.includes(cause))
-      .map((cause) =>
-        findingLines({ harm: harmText(harmOf(run, cause), cause), causes: [cause], repeat: [] }, layout),
-      ),
+      .filter((one) => !followers.includes(one))
+      .map((one) => findingLines({ heading: harmText(one), findings: [one], repeat: [] }, layout)),
     [
       ...(failing.length > 0 || (layout.omitsPass && !isFailed(run))
         ? []
@@ -51,13 +49,13 @@ export function serviceReport(run: RunResult, layout: Layout): readonly (readonl
 
 function verdictText(run: RunResult): string {
   const { text } = headlineOf(run);
-  if (isFailed(run)) return `${text}. ${run.reason.replace(/^vacuity: /, "")}`;
-  return text.startsWith("Passed") ? `${text}.` : `Passed. ${text}.`;
+  if (isFailed(run)) return `${text}. ${bareReason(run)}`;
+  return resultOf(run).passedAs === undefined ? `Passed. ${text}.` : `${text}.`;
 }
 
 /** A pass lists its first lost updates. A failure has shown one already, and only counts them. */
 function lostUpdates(run: RunResult): readonly string[] {
-  const evidence = findingsOf(run).find(({ checker }) => checker === "stale")?.evidence;
+  const evidence = violationsOf(run).find(({ checker }) => checker === "stale")?.evidence;
   if (evidence === undefined) return [];
   const count = lostUpdateCount(run);
   if (isFailed(run)) return count > 1 ? [`In all, ${count} updates were lost.`] : [];

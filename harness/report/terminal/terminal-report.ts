@@ -1,28 +1,27 @@
 /** The terminal report: timelines for a few scenarios, a table for several, an overview for many. */
 import type { ArticleCase } from "../../../scenarios/kleppmann.ts";
 import { isForeignLock } from "../../model/locks/libraries.ts";
+import { countText } from "../../model/number-text.ts";
 import { DEFAULT_STRATEGY } from "../../model/plan/resolve-plan.ts";
 import { type ShopTotals, shopTotals } from "../../model/workload/shop.ts";
-import { causeReport } from "./cause-report.ts";
-import { diagnosisLines, explainRun } from "../explain.ts";
-import { wrapProse } from "../finding-text.ts";
-import { evidenceKinds } from "../../verdict/violations.ts";
+import { allCauses } from "../../verdict/findings.ts";
+import { checkerGlossary, headlineOf, isDemonstration, isFailed } from "../../verdict/headline.ts";
 import {
-  checkerGlossary,
-  headlineOf,
-  isDemonstration,
-  isFailed,
   notableVerdicts,
   summariseVariants,
   VARIANT_HEADINGS,
   variantRow,
   type VariantSummary,
-} from "../headline.ts";
+} from "../variants.ts";
+import { causeReport } from "./cause-report.ts";
+import { diagnosisLines, explainRun } from "../explain.ts";
+import { wrapProse } from "../finding-text.ts";
+import { evidenceKinds } from "../../verdict/violations.ts";
 import type { RunResult } from "../../verdict/run-result.ts";
 import { NOT_CHECKED } from "../../verdict/stall-notes.ts";
 import { isServiceRun, serviceReport } from "./service-report.ts";
 import { textTable } from "../table.ts";
-import { countText, type Paint, type Palette, paragraphs, plainText, truncate, wrapLines } from "../text.ts";
+import { type Paint, type Palette, paragraphs, plainText, truncate, wrapLines } from "../text.ts";
 import { type TimelineOptions, timelineText } from "../timeline/timeline.ts";
 
 export interface ReportLayout extends Required<TimelineOptions> {
@@ -151,7 +150,9 @@ function runDetail(run: RunResult, layout: ReportLayout): Lines {
   const explanation = explainRun(run);
   const timeline = explanation !== undefined || isFailed(run) ? timelineText(run, layout) : "";
   const causes = layout.omitsCauses === true ? [] : diagnosisLines(run);
-  const isNews = explanation !== undefined && !causes.some((line) => line.endsWith(`: ${explanation}.`));
+  const isNews =
+    explanation !== undefined &&
+    (causes.length === 0 || allCauses(run).every(({ cause }) => cause !== explanation));
   const verdicts = notableVerdicts(run).map((words) => words.join(" "));
   const kinds = evidenceKinds(run);
   return [

@@ -1,10 +1,10 @@
 /** The lanes of a timeline: workers, nodes, faults and writes. */
+import { FAULT_CATALOGUE, faultText } from "../../model/faults/fault-catalogue.ts";
 import { hasCalls } from "../../model/history/history.ts";
-import { type Fault, INSTANT_FAULTS } from "../../model/faults/fault.ts";
+import { type Fault } from "../../model/faults/fault.ts";
 import type { EventOf, NodeName, WorkerId } from "../../model/history/event.ts";
 import { eventsOf } from "../../model/history/events-of.ts";
-import { faultText } from "./fault-text.ts";
-import { type Finding, staleWriteSeqs } from "../../verdict/violations.ts";
+import { type Violation, staleWriteSeqs } from "../../verdict/violations.ts";
 import type { RunResult } from "../../verdict/run-result.ts";
 import type { SpanMs } from "../../evidence/moment.ts";
 import type { RunSpans } from "./run-spans.ts";
@@ -117,7 +117,7 @@ function faultNote(
     (event) => event.kind === "fault-healed" && event.fault === id && event.seq > seq,
   );
   if (healed !== undefined) return { ...note, lasts: { untilMs: healed.atMs, healed: true } };
-  return fault === undefined || INSTANT_FAULTS.has(fault.kind)
+  return fault === undefined || FAULT_CATALOGUE[fault.kind].isInstant === true
     ? note
     : { ...note, lasts: { untilMs: endMs, healed: false } };
 }
@@ -147,7 +147,7 @@ export function resourceLanes(
 const CONFLICT_LABELS = { declared: "two leases", actual: "two working", danger: "quorum free" } as const;
 
 /** One lane for each violation that spans an interval. */
-export function conflictLanes(findings: readonly Finding[]): readonly Lane[] {
+export function conflictLanes(findings: readonly Violation[]): readonly Lane[] {
   return findings.flatMap(({ checker, evidence }): readonly Lane[] => {
     if (checker !== "declared" && checker !== "actual" && checker !== "danger") return [];
     const bars = evidence

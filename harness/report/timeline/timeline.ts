@@ -1,7 +1,7 @@
 /** Renders a run as a text timeline with lanes for faults, workers, nodes, resources and violations. */
 import { hasCalls } from "../../model/history/history.ts";
 import type { HistoryEvent } from "../../model/history/event.ts";
-import { type Finding, findingsOf } from "../../verdict/violations.ts";
+import { type Violation, violationsOf } from "../../verdict/violations.ts";
 import type { RunResult } from "../../verdict/run-result.ts";
 import type { SpanMs } from "../../evidence/moment.ts";
 import { type RunSpans, runSpansOf } from "./run-spans.ts";
@@ -35,7 +35,7 @@ const LABEL_COLUMNS_MAX = 28;
 export function timelineText(run: RunResult, options: TimelineOptions = {}): string {
   const { width = WIDTH_DEFAULT, ascii = false, palette = PLAIN_PALETTE } = options;
   if (run.header === undefined || run.events.length === 0) return "";
-  const findings = findingsOf(run);
+  const findings = violationsOf(run);
   const spans = runSpansOf({ header: run.header, events: run.events });
   const widthUsed = Math.max(WIDTH_MIN, Math.floor(width));
   const window = decisiveWindow(findings[0], spans);
@@ -90,7 +90,7 @@ const MARGIN_SHARE = 0.15;
 const MARGIN_MIN_MS = 50;
 
 /** The interval of the evidence with a margin, or the whole scenario if there is no finding. */
-function decisiveWindow(finding: Finding | undefined, spans: RunSpans): SpanMs {
+function decisiveWindow(finding: Violation | undefined, spans: RunSpans): SpanMs {
   if (finding === undefined) return { fromMs: 0, toMs: scenarioEndMs(spans) };
   const { fromMs, toMs, seqs } = finding.evidence[0];
   const proofs = spans.history.events.filter(({ seq }) => seqs.includes(seq));

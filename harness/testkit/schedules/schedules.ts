@@ -1,5 +1,9 @@
-/** fast-check arbitraries that use the generator and shrinker of `redlock-lab explore`. */
+/**
+ * fast-check arbitraries that use the generator and shrinker of `redlock-lab explore`. fast-check's own shrinker would
+ * generate the schedule anew at each step, and lose the failure.
+ */
 import fc, { type Arbitrary, type Random, type Stream, type Value } from "fast-check";
+import { faultText } from "../../model/faults/fault-catalogue.ts";
 import { isForeignLock } from "../../model/locks/libraries.ts";
 import type { FaultSpelling } from "../../model/faults/fault-names.ts";
 import { listText } from "../../model/list-text.ts";
@@ -19,7 +23,6 @@ import { DEFAULT_SETTINGS, nodeNames, type Persistence } from "../../model/plan/
 import type { RunPlan } from "../../model/plan/run-plan.ts";
 import { NODE_COUNT_MAX } from "../../model/plan/settings-schema.ts";
 import { WORKER_DEFAULTS } from "../../model/workload/worker-plan.ts";
-import { faultText } from "../../report/timeline/fault-text.ts";
 import { assertSimulated } from "../../execution/systems/registry.ts";
 
 export interface ScheduleOptions {

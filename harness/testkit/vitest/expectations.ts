@@ -4,7 +4,7 @@ import { explainCauses } from "../../modes/explore/shrinking/counterexample.ts";
 import type { CheckerName } from "../../model/checker-name.ts";
 import type { Expectation, Expectations } from "../../model/plan/scenario.ts";
 import { diagnosisLines, explainRun } from "../../report/explain.ts";
-import { unexpectedFindings } from "../../verdict/violations.ts";
+import { unexpectedViolations } from "../../verdict/violations.ts";
 import type { CheckerResult, RunResult, Threshold } from "../../verdict/run-result.ts";
 import { msText } from "../../report/text.ts";
 import { checkThresholds } from "../../report/threshold.ts";
@@ -111,7 +111,7 @@ export function failureText(goal: string, { run, reason }: Evaluation, replay: s
 /** Lists grants and key losses, which explain only lease violations. */
 function causesText(run: RunResult): string {
   const { header, events } = run;
-  const finding = unexpectedFindings(run).find(({ checker }) =>
+  const finding = unexpectedViolations(run).find(({ checker }) =>
     LEASE_CHECKERS.some((name) => name === checker),
   );
   if (header === undefined || finding === undefined) return "";

@@ -1,4 +1,10 @@
-/** The matchers that `redlock-lab/vitest` adds to `expect`, for the result of `lab.verdict()` or `judge`. */
+/**
+ * The matchers that `redlock-lab/vitest` adds to `expect`, for the result of `lab.verdict()` or `judge`. Each is a set of
+ * expected verdicts. An inconclusive run proves nothing, so it fails both a matcher and that matcher's `.not`.
+ *
+ * A matcher that fails saves its run at once. If it waited, and tests ran concurrently, Vitest could not tell which test
+ * the run belonged to.
+ */
 import { writePage } from "../../report/results/html-report.ts";
 import { runsPage } from "../../report/html/page.ts";
 import { writeRunFiles } from "../../report/results/run-files.ts";

@@ -828,6 +828,6 @@ export const SYMPTOMS: Readonly<Partial<Record<string, SymptomRow>>> = {
   "hung-call": { severity: () => "bug", fix: seen.lateCallFix },
   "aborted-run": {
     severity: () => "bug",
-    fix: seen.abortFix,
+    fix: (_evidence, { history }) => seen.abortFix(history),
   },
 };

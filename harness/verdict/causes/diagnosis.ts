@@ -1,6 +1,8 @@
 /**
  * Collects the facts behind a history's violations and names the causes that they prove. It starts from a checker's
  * evidence or from a counted quorum, so a fault that did no harm is not blamed.
+ *
+ * It runs six checkers a second time, because a stored result or a search keeps only part of their evidence.
  */
 import { changeOf, isKeyEvent } from "../../evidence/keys/key-change.ts";
 import { keysOf } from "../../evidence/keys/key-lives.ts";

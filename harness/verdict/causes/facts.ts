@@ -367,3 +367,11 @@ export function isBlockedByLateKeys(history: History, { toMs, events: [call] }: 
   );
   return late.length > history.header.nodes.length - history.header.quorum;
 }
+
+/** Whether two lists of events share an event or a hold. */
+export function areRelated(left: readonly number[], right: readonly number[], history: History): boolean {
+  const { holds } = cite(history, right);
+  return (
+    left.some((seq) => right.includes(seq)) || cite(history, left).holds.some((hold) => holds.includes(hold))
+  );
+}

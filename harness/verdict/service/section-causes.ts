@@ -15,7 +15,7 @@ import { type WriteConflict, writeConflicts } from "../../evidence/logs/fencing.
 import { firstIndex } from "../../model/binary-search.ts";
 import { groupBy } from "../../model/group-by.ts";
 import { eventsAmong, eventsOf, hasEvent } from "../../model/history/events-of.ts";
-import { type History, oncePerHistory } from "../../model/history/history.ts";
+import { hasCalmPeriod, type History, oncePerHistory } from "../../model/history/history.ts";
 import { type Hold, holdsById, holdsOf, holdsWithValue } from "../../evidence/leases/holds.ts";
 import type { KeyLife } from "../../evidence/keys/key-life.ts";
 import { keyLives } from "../../evidence/keys/key-lives.ts";
@@ -220,7 +220,7 @@ const conflictsOf = oncePerHistory(
 function causesOfWrite(history: History, { earlier, later }: Conflict): readonly Severity[] {
   const writers = touches(earlier, later) ? [earlier.hold, later.hold] : [later.hold];
   // A stored history of 0.5.0 or earlier was judged by any overlap, and keeps its verdict.
-  const isAnyEnough = touches(earlier, later) || history.header.calmFromMs === undefined;
+  const isAnyEnough = touches(earlier, later) || !hasCalmPeriod(history);
   const mayHaveSetBack = ({ id }: Hold): boolean => (versionsOf(history).get(id) ?? -1n) < later.wrote;
   return overlapsOf(history)
     .filter(({ holds }) => holds.some(({ id }) => writers.includes(id)))
@@ -665,8 +665,7 @@ function noticeOf(history: History, hold: Hold, key: KeyLife): Overstay["notice"
   const refused = refusal && { ...since(refusal.atMs), isRefusal: true, seqs: [refusal.seq] };
   const woken = pause && { ...since(pause.toMs), isRefusal: false, seqs: key.seqs };
   // A stored history of 0.5.0 or earlier was judged from the refusal, and keeps its verdict.
-  const goesByRefusal =
-    history.header.calmFromMs === undefined || (refused?.workedMs ?? 0) >= ttlOf(history, hold);
+  const goesByRefusal = !hasCalmPeriod(history) || (refused?.workedMs ?? 0) >= ttlOf(history, hold);
   return goesByRefusal ? (refused ?? woken) : (woken ?? refused);
 }
 

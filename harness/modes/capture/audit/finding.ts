@@ -1,5 +1,6 @@
 /** A finding in a capture, and the phrases that findings share. None of them contains a stored value. */
 import { hostOf } from "../replay/kind-record.ts";
+import type { CaptureCode } from "./codes.ts";
 
 /**
  * - `harm`: the lock has failed. It fails the check.
@@ -10,7 +11,7 @@ import { hostOf } from "../replay/kind-record.ts";
 export const LEVELS = ["harm", "undecided", "bug", "warning"] as const;
 
 export interface CaptureFinding {
-  readonly code: string;
+  readonly code: CaptureCode;
   readonly level: (typeof LEVELS)[number];
   /** The kind of lock, or `null` if it concerns the whole capture. */
   readonly lock: string | null;

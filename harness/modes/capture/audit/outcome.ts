@@ -1,5 +1,6 @@
 /** Decides whether an audit passes, and says which locks that covers. If it covers none, says what would help. */
 import type { Severity } from "../../../model/severity.ts";
+import { rowOfCode } from "./codes.ts";
 import type { CaptureFinding } from "./finding.ts";
 import type { KindAudit } from "./kind-audit.ts";
 
@@ -20,16 +21,6 @@ interface Results {
   readonly commandCount: number;
 }
 
-/** The warnings about holds whose beginning or end the capture does not show. */
-const UNJUDGED = new Set([
-  "unreleased",
-  "unmatched-release",
-  "handed-over",
-  "unknown-state",
-  "not-exclusive",
-  "capture-restart",
-  "minority-hold",
-]);
 const NAMES_MAX = 5;
 const USE_LOGS =
   "Log when the work starts and ends, and check those logs instead (docs/guides/testing-your-service.md).";
@@ -50,7 +41,7 @@ export function outcomeOf(results: Results, { lockKeys, failOn }: AuditOptions):
   const unjudged = [...kinds.filter(({ isJudged }) => !isJudged).map(({ name }) => name), ...otherKinds];
   const sentences = [`The capture shows no harm to ${namesText(judged)}.`];
   if (unjudged.length > 0) sentences.push(`Not judged: ${namesText(unjudged)}.`);
-  if (findings.some(({ code }) => UNJUDGED.has(code)))
+  if (findings.some(({ code }) => rowOfCode(code).hidesHolds))
     sentences.push("The warnings name holds that it cannot judge, and a late holder may be among them.");
   if (first("bug") !== undefined) sentences.push("The bugs fail the check only with --fail-on bug.");
   return { outcome: "matched", reason: sentences.join(" ") };

@@ -3,6 +3,7 @@ import { durationText } from "../../../model/time-text.ts";
 import { type KindRecord, TIGHT_SHARE } from "../replay/kind-record.ts";
 import type { Gap } from "../replay/steps.ts";
 import { CAUSES } from "../../../verdict/causes/cause-table.ts";
+import type { CaptureCode } from "./codes.ts";
 import { type Draft, type Place, told, who } from "./finding.ts";
 import type { LateHolder } from "./late-holders.ts";
 
@@ -10,7 +11,7 @@ import type { LateHolder } from "./late-holders.ts";
 const STRAYS_MAX = 10;
 
 export function notice(
-  code: string,
+  code: CaptureCode,
   title: string,
   rest: Pick<Draft, "count" | "cause"> & Partial<Draft>,
 ): Draft {

@@ -265,7 +265,19 @@ function followMiss(
   for (const id of ids.filter(isId).slice(0, 1)) votes?.addMiss({ value: id, at, act, begun, expiresMs });
 }
 
-/** A script read the key and then changed it. So the key was as the script required. */
+/**
+ * A script read the key and then changed it. So the key was as the script required, whatever the replay believed.
+ * The first case that applies decides:
+ *
+ *     the script …                                   so …
+ *     names the current holder                       the holder changed its own key
+ *     writes, and is no release                      it is an acquire
+ *     names an earlier hold with the holder's value  that earlier holder intruded on the current one
+ *     names another earlier hold                     that holder was late, or its key had not expired after all
+ *     names an attempt that the replay refused       that attempt had been granted
+ *     names nobody, and the holder is certain        the holder changed its own key
+ *     names nobody                                   the replay has missed a hold, which begins here
+ */
 function followScript(state: KeyState, use: Use, script: Script): void {
   const words = wordsOf(use);
   const [named] = namedBy(words, [...state.holds(), ...state.refused]);

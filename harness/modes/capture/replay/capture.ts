@@ -12,7 +12,7 @@
  *
  * - steps.ts passes the lines to the reader of traffic, which says what a step asks of each key.
  * - apply-use.ts decides what that means for the key, and key-state.ts keeps its holds.
- * - kind-record.ts adds up the results, and verdict/capture/ judges them.
+ * - kind-record.ts adds up the results, and ../audit judges them.
  * - If there are several files, vote-log.ts keeps each hold, and redlocks.ts finds the files that belong together.
  *
  * This file decides which keys are followed. Most keys of a server are no locks, and must not fill the memory.

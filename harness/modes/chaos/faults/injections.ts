@@ -4,7 +4,8 @@
  */
 import type { LiveCluster } from "../../../execution/backends/real/live/live-cluster.ts";
 import { allEnded } from "../../../execution/infra/async.ts";
-import { type Fault, faultTargets, INSTANT_FAULTS, type PlannedFault } from "../../../model/faults/fault.ts";
+import { FAULT_CATALOGUE } from "../../../model/faults/fault-catalogue.ts";
+import { type Fault, faultTargets, type PlannedFault } from "../../../model/faults/fault.ts";
 import type { Target } from "./aim.ts";
 import type { FaultPeriod } from "../watching/fault-period.ts";
 import type { Instances } from "../watching/instances.ts";
@@ -100,7 +101,7 @@ export class Injections {
         this.faults.push("forMs" in one.fault ? { ...one, fault: { ...one.fault, forMs } } : one);
       await allEnded(
         applied
-          .filter(({ fault }) => "forMs" in fault || !INSTANT_FAULTS.has(fault.kind))
+          .filter(({ fault }) => "forMs" in fault || FAULT_CATALOGUE[fault.kind].isInstant !== true)
           .map((one) => cluster.heal(one)),
       );
       for (const period of periods) period.toMs = nowMs();

@@ -8,6 +8,7 @@
  * If `restart` is among the faults, a long outage of the nodes comes last. Clients back off after it, which would
  * disturb any fault that followed.
  */
+import { countText } from "../../../model/number-text.ts";
 import { timeText } from "../../../model/time-text.ts";
 import type { LiveCluster } from "../../../execution/backends/real/live/live-cluster.ts";
 import { hasWritten } from "../../../evidence/logs/fencing.ts";
@@ -17,7 +18,6 @@ import { faultName } from "../../../model/faults/fault-names.ts";
 import type { NodeName } from "../../../model/history/event.ts";
 import { majorityOf } from "../../../model/plan/lab-settings.ts";
 import { RandomStream } from "../../../model/random-stream.ts";
-import { countText } from "../../../report/text.ts";
 import { aim, type AimParts, type Target } from "./aim.ts";
 import { cutOffBystander } from "./bystander.ts";
 import { blockedText, keysText } from "../judging/coverage.ts";

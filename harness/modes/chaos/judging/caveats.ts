@@ -1,7 +1,7 @@
 /** Says why a chaos run that did not pass may still not show a bug, and how to find that out. */
 import { timeText } from "../../../model/time-text.ts";
 import { median } from "../../../model/quantile.ts";
-import { findingsOf } from "../../../verdict/violations.ts";
+import { violationsOf } from "../../../verdict/violations.ts";
 import type { Evaluation } from "../../../verdict/check-run.ts";
 import { unknown, type Verdict } from "../../../verdict/checker.ts";
 import { isGranted, ttlOf } from "../watching/leases.ts";
@@ -45,7 +45,7 @@ function slowLab({ stalls = [], endMs }: ChaosRecord): readonly string[] {
 export function mayLimitExplainVerify(record: ChaosRecord, evaluation: Evaluation): boolean {
   const { verified, sections } = record;
   if (verified?.kind !== "invalid" || sections.some(({ token }) => token !== undefined)) return false;
-  const others = findingsOf(evaluation)
+  const others = violationsOf(evaluation)
     .filter(({ checker }) => checker !== "service:verify")
     .flatMap(({ evidence }) => evidence);
   return (

@@ -1,7 +1,7 @@
 /** Decides whether a chaos run that found no bug has shown enough to pass, and says what it lacked. */
 import { groupBy } from "../../../model/group-by.ts";
 import { listText } from "../../../model/list-text.ts";
-import { countText } from "../../../report/text.ts";
+import { countText } from "../../../model/number-text.ts";
 import type { Pair } from "./guards.ts";
 import { isGranted, type ServiceLease, type Leases } from "../watching/leases.ts";
 import { kindOfKey, templateOf } from "../../../evidence/traffic/names.ts";

@@ -1,7 +1,7 @@
 /** The verdict of `--fail-on bug` on a service's commands and log lines. */
 import { describe, expect, test } from "vitest";
 import { diagnoseRun } from "../../../verdict/findings.ts";
-import { headlineOf } from "../../../report/headline.ts";
+import { headlineOf } from "../../../verdict/headline.ts";
 import { thinSupportOf } from "../../../verdict/redis/danger.ts";
 import { type LineKind, Service } from "../observations.fixture.ts";
 import type { LineTime } from "../watching/service-log.ts";

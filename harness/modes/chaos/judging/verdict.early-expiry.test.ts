@@ -1,6 +1,6 @@
 /** The verdicts after the lab has expired a key early, and what a result says that it did not check. */
 import { expect, test } from "vitest";
-import { findingsOf } from "../../../verdict/violations.ts";
+import { violationsOf } from "../../../verdict/violations.ts";
 import { diagnose } from "../../../verdict/causes/diagnosis.ts";
 import { verdictFromEvidence } from "../../../verdict/checker.ts";
 import { Service } from "../observations.fixture.ts";
@@ -18,7 +18,7 @@ function expired(leftMs: number, [late, rival]: readonly Partial<ReportedSection
 
 function resultOf(service: Service): string {
   const run = evaluateChaos(service.record("field"));
-  const writes = findingsOf(run).flatMap(({ checker, evidence }) => (checker === "stale" ? evidence : []));
+  const writes = violationsOf(run).flatMap(({ checker, evidence }) => (checker === "stale" ? evidence : []));
   return [
     run.outcome,
     ...[...diagnose(run), ...writes].map(({ code, severity }) => `${code}:${severity}`),

@@ -1,6 +1,6 @@
 /** The severities of the versions that a service writes again after a late write has set its store back. */
 import { expect, test } from "vitest";
-import { findingsOf } from "../../../verdict/violations.ts";
+import { violationsOf } from "../../../verdict/violations.ts";
 import { EVIDENCE_MAX } from "../../../verdict/checker.ts";
 import { Service } from "../observations.fixture.ts";
 import type { ReportedSection } from "../watching/service-log.ts";
@@ -45,7 +45,7 @@ function setBack(story: Story): Service {
 /** The outcome under `--fail-on bug`, and the version and severity of each lost update. */
 function resultOf(service: Service): string {
   const run = evaluateChaos(service.record("field"));
-  const lost = findingsOf(run)
+  const lost = violationsOf(run)
     .flatMap(({ evidence }) => evidence)
     .filter(({ code }) => code === "lost-update")
     .toSorted((left, right) => left.toMs - right.toMs)

@@ -2,7 +2,7 @@
 import { describe, expect, test } from "vitest";
 import { stalled } from "../../../model/history/history.fixture.ts";
 import { diagnoseRun } from "../../../verdict/findings.ts";
-import { findingsOf } from "../../../verdict/violations.ts";
+import { violationsOf } from "../../../verdict/violations.ts";
 import { checkRun } from "../../../verdict/check-run.ts";
 import { verdictFromEvidence } from "../../../verdict/checker.ts";
 import { Service } from "../observations.fixture.ts";
@@ -217,7 +217,9 @@ describe("what a stall only triggers", () => {
     ["without tokens is a missing safeguard", {}, "safeguard"],
     ["despite tokens is a bug", { token: 1n }, "bug"],
   ])("a lost update %s", (_, more, severity) => {
-    const stale = findingsOf(evaluate(overwritten(more), [STALL])).find(({ checker }) => checker === "stale");
+    const stale = violationsOf(evaluate(overwritten(more), [STALL])).find(
+      ({ checker }) => checker === "stale",
+    );
 
     expect(stale?.evidence.map((one) => one.severity)).toContain(severity);
   });

@@ -1,4 +1,5 @@
 /** Turns the observations of a chaos run into a history, and has it checked. */
+import { countText } from "../../../model/number-text.ts";
 import { timeText } from "../../../model/time-text.ts";
 import { notApplicable, unknown } from "../../../verdict/checker.ts";
 import type { History } from "../../../model/history/history.ts";
@@ -7,8 +8,7 @@ import { LIST_DOUBT } from "../../../evidence/logs/notes.ts";
 import { doubtfulLists, splitLists } from "../../../evidence/logs/resource-names.ts";
 import { sectionHistory } from "../../../evidence/logs/section-history.ts";
 import { touches } from "../../../evidence/reachability.ts";
-import { findingsOf } from "../../../verdict/violations.ts";
-import { countText } from "../../../report/text.ts";
+import { violationsOf } from "../../../verdict/violations.ts";
 import { checkRun, type Evaluation } from "../../../verdict/check-run.ts";
 import { caveatsOf, mayLimitExplainVerify } from "./caveats.ts";
 import { keysText, missingCoverage, missingLocks } from "./coverage.ts";
@@ -127,7 +127,9 @@ function calmNote({ calmFromMs, endMs }: ChaosRecord): readonly string[] {
 
 function hintsFor({ checkers, outcome, failOn }: Evaluation): readonly string[] {
   if (outcome !== "violated") return [];
-  const kinds = findingsOf({ checkers }).flatMap(({ evidence }) => evidence.map(({ severity }) => severity));
+  const kinds = violationsOf({ checkers }).flatMap(({ evidence }) =>
+    evidence.map(({ severity }) => severity),
+  );
   if (kinds.includes("bug")) return [NO_FLAKE_HINT];
   return failOn === undefined ? [FENCING_HINT, FAIL_ON_HINT] : [FENCING_HINT];
 }

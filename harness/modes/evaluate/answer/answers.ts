@@ -1,6 +1,6 @@
 /** Answers "what should we use?" for each kind of resource, from the results alone. The HTML report bundles this file. */
 import { listText } from "../../../model/list-text.ts";
-import { countText } from "../../../report/text.ts";
+import { countText } from "../../../model/number-text.ts";
 import { type BreakEven, breakEvensOf } from "../pricing/break-evens.ts";
 import { unsafeFaults } from "../pricing/cell.ts";
 import { isPriced, unpricedFaults } from "../pricing/costs.ts";

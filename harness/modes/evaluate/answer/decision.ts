@@ -6,7 +6,7 @@
  * of the database. A table that compares the two adds that database to the lock.
  */
 import { listText } from "../../../model/list-text.ts";
-import { countText } from "../../../report/text.ts";
+import { countText } from "../../../model/number-text.ts";
 import { type Answer, answerOf, FIRST_CHOICE, GUARD_ADVICE, requestedCases } from "./answers.ts";
 import { leftOut, missingPricesText, numbersText } from "./assumptions.ts";
 import { OWN_LOCK } from "../candidates.ts";

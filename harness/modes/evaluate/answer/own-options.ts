@@ -1,5 +1,5 @@
 /** Answers the questions about the team's own lock and TTL. The HTML report bundles this file. */
-import { countText } from "../../../report/text.ts";
+import { countText } from "../../../model/number-text.ts";
 import { answerOf, requestedCases } from "./answers.ts";
 import { extraServersOf, OWN_LOCK } from "../candidates.ts";
 import { cellOf, unsafeFaults } from "../pricing/cell.ts";

@@ -5,7 +5,7 @@
  * The costs count every server, even one that the team already runs, because that is the price of the set-up.
  */
 import { listText } from "../../../model/list-text.ts";
-import { countText } from "../../../report/text.ts";
+import { countText } from "../../../model/number-text.ts";
 import { cellOf, unsafeFaults } from "../pricing/cell.ts";
 import { costDifference, type Estimate, estimate, isPriced, withAllServers } from "../pricing/costs.ts";
 import type { Parameters } from "../evaluation.ts";

@@ -1,7 +1,10 @@
 /** Stores, reads and merges evaluations. */
 import { cpSync, existsSync } from "node:fs";
 import { dirname, join } from "node:path";
+import type { CommandResult } from "../../../report/results/publish.ts";
+import type { ResultFlags } from "../../flags.ts";
 import { assertSameParameters, type Evaluation, evaluationFromJson, type Trial } from "../evaluation.ts";
+import type { EvaluateOptions } from "../options.ts";
 import { type EvaluationPage, evaluationPage } from "./page.ts";
 import { evaluationMarkdown } from "./markdown.ts";
 import { evaluationJson, evaluationText } from "./render.ts";
@@ -20,12 +23,11 @@ import { jsonText } from "../../../report/text.ts";
 import { resultFromHistory } from "../../../verdict/check-run.ts";
 import { assertAllShards, WHOLE } from "../../../runner/lab-request.ts";
 import { replayOf } from "../../../runner/replay-command.ts";
-import type { CliContext } from "../../context.ts";
+import type { CommandContext } from "../../context.ts";
 import { oneLine } from "../../../report/failure.ts";
 import { fileAt, isSamePlace, readJson, refuseOtherFile } from "../../../report/results/read-file.ts";
-import { openSearchFolder, type ResultsFolder } from "../../../report/results/results-folder.ts";
+import { ResultsFolder } from "../../../report/results/results-folder.ts";
 import { readStoredRun } from "../../../report/results/stored-results.ts";
-import type { EvaluateOptions } from "../../../cli/commands/evaluate.ts";
 
 export const EVALUATION_FILE = "evaluation.json";
 /** The results of `explore` for the user's lock. */
@@ -91,11 +93,6 @@ export function writeCheckpoint(evaluation: Evaluation, folder: ResultsFolder): 
   folder.write(EVALUATION_FILE, `${JSON.stringify(evaluation)}\n`);
 }
 
-function writeEvaluation(evaluation: Evaluation, folder: ResultsFolder): void {
-  folder.write(EVALUATION_FILE, evaluationJson(evaluation));
-  folder.write(MARKDOWN_FILE, evaluationMarkdown(evaluation));
-}
-
 /** The replay commands name the runs' present folder, which a merge may have changed. */
 export function storedEvaluationPage(evaluation: Evaluation, path: string): EvaluationPage {
   return evaluationPage(inPlannedOrder(evaluation), (folder) => {
@@ -104,40 +101,33 @@ export function storedEvaluationPage(evaluation: Evaluation, path: string): Eval
   });
 }
 
-/** Writes and prints the reports, and returns the exit code. */
-export function reportEvaluation(
+export function evaluationResult(
   unordered: Evaluation,
-  {
-    folder,
-    json,
-    quiet,
-    verbose,
-  }: { readonly folder: ResultsFolder; readonly json?: true | undefined } & Pick<
-    EvaluateOptions,
-    "quiet" | "verbose"
-  >,
-  { out, err }: CliContext,
-): number {
+  folder: ResultsFolder,
+  { json, quiet, verbose }: Pick<EvaluateOptions, "json" | "quiet" | "verbose">,
+): CommandResult {
   const evaluation = inPlannedOrder(unordered);
-  writeEvaluation(evaluation, folder);
-  folder.writePage(() => storedEvaluationPage(evaluation, folder.path));
-  if (json) out.write(evaluationJson(evaluation));
-  else out.write(`${evaluationText(evaluation, quiet ? "quiet" : verbose ? "verbose" : "normal")}\n`);
-  if (verbose && !json) out.write(`All trials: ${join(folder.path, EVALUATION_FILE)}\n`);
-  if (!(quiet && json)) (json ? err : out).write(folder.pageLine());
   const gaps = gapsOf(evaluation);
-  if (gaps[0] !== undefined) {
-    err.write(
-      `Some cells lack evidence; --resume tries them again. ${gaps[0].candidate} under ${faultName(gaps[0].fault)}: ${oneLine(gaps[0].reason ?? "")}\n`,
-    );
-  }
   const codes = gaps.map(({ status }) =>
     status === "failed" ? EXIT_CODES.infrastructure : EXIT_CODES.inconclusive,
   );
   const isEmpty =
     evaluation.shard.count === 1 && evaluation.trials.every(({ measurement }) => measurement === undefined);
   if (isEmpty) codes.push(EXIT_CODES.inconclusive);
-  return folder.settle(evaluation.interrupted ? EXIT_CODES.interrupted : mostSevere(codes), err);
+  const [gap] = gaps;
+  const text = evaluationJson(evaluation);
+  return {
+    exitCode: evaluation.interrupted ? EXIT_CODES.interrupted : mostSevere(codes),
+    destination: folder,
+    json: { file: EVALUATION_FILE, text: () => text },
+    documents: { [MARKDOWN_FILE]: evaluationMarkdown(evaluation) },
+    text: () => evaluationText(evaluation, quiet ? "quiet" : verbose ? "verbose" : "normal"),
+    page: () => storedEvaluationPage(evaluation, folder.path),
+    footer: verbose && !json ? [`All trials: ${join(folder.path, EVALUATION_FILE)}`] : [],
+    warning:
+      gap &&
+      `Some cells lack evidence; --resume tries them again. ${gap.candidate} under ${faultName(gap.fault)}: ${oneLine(gap.reason ?? "")}`,
+  };
 }
 
 /** The attempted trials for which no other trial of the same candidate, fault and timing counted. */
@@ -162,14 +152,14 @@ export function readEvaluation(path: string): Evaluation {
 /** Combines all shards of an evaluation. Given one whole evaluation, it renders the reports again. */
 export function mergeEvaluations(
   paths: readonly [string, ...string[]],
-  { out, json }: { readonly out?: string; readonly json?: true },
-  context: CliContext,
-): number {
+  options: ResultFlags,
+  context: CommandContext,
+): CommandResult {
   const first = readEvaluation(paths[0]);
   const parts = paths.map((source) => ({ source, ...readEvaluation(source) }));
   for (const { source, parameters } of parts) assertSameParameters(first.parameters, parameters, source);
   assertAllShards(parts);
-  const folder = openSearchFolder(out, context);
+  const folder = new ResultsFolder(options, context);
   for (const part of parts) copyRuns(part, folder, context);
   const merged: Evaluation = {
     ...first,
@@ -178,13 +168,13 @@ export function mergeEvaluations(
     executions: parts.flatMap(({ executions }) => executions),
     trials: parts.flatMap(({ trials }) => trials),
   };
-  return reportEvaluation(merged, { folder, json }, context);
+  return evaluationResult(merged, folder, options);
 }
 
 export function copyRuns(
   { source, trials }: { readonly source: string; readonly trials: readonly Trial[] },
   folder: ResultsFolder,
-  { err }: CliContext,
+  { err }: CommandContext,
 ): void {
   const home = dirname(evaluationFile(source));
   if (isSamePlace(home, folder.path)) return;

@@ -1,6 +1,7 @@
 /** Renders an evaluation as evaluation.md: the answer and the matrix. The page and the JSON have the rest. */
+import { countText } from "../../../model/number-text.ts";
 import { markdownTable } from "../../../report/table.ts";
-import { countText, markdownCode, markdownText, paragraphs, plainText } from "../../../report/text.ts";
+import { markdownCode, markdownText, paragraphs, plainText } from "../../../report/text.ts";
 import { type Decision, decisionOf, type DecisionRow } from "../answer/decision.ts";
 import type { Evaluation } from "../evaluation.ts";
 import { faultLabel } from "../fault-list.ts";

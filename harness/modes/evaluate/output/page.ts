@@ -1,8 +1,8 @@
 /** The data of an evaluation's HTML report. */
 import { faultName } from "../../../model/faults/fault-names.ts";
+import { countText } from "../../../model/number-text.ts";
 import { type Page, type ReportedRun, runViewsOf } from "../../../report/html/page.ts";
 import type { RunView } from "../../../report/html/run-view.ts";
-import { countText } from "../../../report/text.ts";
 import { labCommand } from "../../../runner/replay-command.ts";
 import { OWN_LOCK } from "../candidates.ts";
 import type { Cell } from "../pricing/cell.ts";

@@ -1,14 +1,8 @@
 /** Renders an evaluation for the terminal and as JSON. */
 import { listText } from "../../../model/list-text.ts";
+import { countText } from "../../../model/number-text.ts";
 import { textTable } from "../../../report/table.ts";
-import {
-  countText,
-  paragraphs,
-  plainText,
-  truncate,
-  WIDTH_DEFAULT,
-  wrapLines,
-} from "../../../report/text.ts";
+import { paragraphs, plainText, truncate, WIDTH_DEFAULT, wrapLines } from "../../../report/text.ts";
 import { type Answer, answersOf, requestedCases } from "../answer/answers.ts";
 import { hasFollowers } from "../candidates.ts";
 import { isPriced } from "../pricing/costs.ts";

@@ -1,6 +1,7 @@
 /** What this machine can run, and how many real trials it can run without delaying them. */
 import { availableParallelism, cpus, totalmem } from "node:os";
 import { setTimeout as delay } from "node:timers/promises";
+import { countText } from "../../../model/number-text.ts";
 import { type Candidate, candidatesOf, needsDiskImage } from "../candidates.ts";
 import type { Parameters } from "../evaluation.ts";
 import { sum } from "../pricing/statistics.ts";
@@ -14,7 +15,6 @@ import {
   requireProgram,
 } from "../../../execution/infra/programs.ts";
 import { InfrastructureError } from "../../../model/errors.ts";
-import { countText } from "../../../report/text.ts";
 import { whyNoDiskImages } from "../../../execution/systems/disk-image.ts";
 
 const SAMPLE_MS = 400;

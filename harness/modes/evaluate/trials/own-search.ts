@@ -3,59 +3,65 @@
  * with two votes of five passes most of them, and even looks more available than a correct one.
  */
 import { join } from "node:path";
-import { Command } from "commander";
+import { writeFiles } from "../../../report/results/publish.ts";
+import type { ExploreOptions } from "../../explore/options.ts";
+import { exploreResult } from "../../explore/output/search-result.ts";
+import { search } from "../../explore/search.ts";
+import type { SearchListener, SearchPlace } from "../../explore/searcher.ts";
 import type { OwnSearch, Parameters } from "../evaluation.ts";
 import { NODES_MAX } from "../../explore/schedules/generate-schedule.ts";
 import { InfrastructureError, UnsupportedError, UsageError } from "../../../model/errors.ts";
 import { EXIT_CODES } from "../../../report/exit-code.ts";
-import type { CliContext } from "../../context.ts";
-import { EXPLORE_FILE, exploreCommand } from "../../explore/search.ts";
-import { addExploreOptions, type ExploreOptions } from "../../../cli/commands/explore.ts";
-import { EXPLORE_REPORT, findingsIn } from "../../explore/output/explore-report.ts";
-import { exploreServersCommand } from "../../explore/search-servers.ts";
+import type { CommandContext } from "../../context.ts";
+import { type ExploreReport, findingsIn } from "../../explore/output/explore-report.ts";
 import { oneLine } from "../../../report/failure.ts";
-import { readJson } from "../../../report/results/read-file.ts";
-import type { ResultsFolder } from "../../../report/results/results-folder.ts";
-import type { EvaluateOptions } from "../../../cli/commands/evaluate.ts";
+import { ResultsFolder } from "../../../report/results/results-folder.ts";
+import type { EvaluateOptions } from "../options.ts";
 import { SEARCH_FOLDER } from "../output/evaluation-files.ts";
 
 /** A fifth of the default of `explore`, which takes seconds. An adapter gets the default for real servers. */
 const SIMULATED_SCHEDULES = 200;
 
-interface Place {
+interface Place extends Pick<SearchPlace, "command" | "backend" | "adapter" | "signal"> {
   readonly options: EvaluateOptions;
   readonly folder: ResultsFolder;
-  readonly context: CliContext;
+  readonly context: CommandContext;
 }
 
+const SILENT: SearchListener = {
+  say: () => undefined,
+  note: () => undefined,
+  onProgress: () => undefined,
+  onSearched: () => undefined,
+};
+
 /** Undefined without a lock of the user's. A search that cannot run does not end the evaluation. */
-export async function searchOwnLock(
-  { own, seed }: Parameters,
-  { options, folder, context }: Place,
-): Promise<OwnSearch | undefined> {
+export async function searchOwnLock({ own, seed }: Parameters, place: Place): Promise<OwnSearch | undefined> {
   if (own === undefined) return undefined;
-  const { exec, backend, redisImage, toxiproxyImage } = options;
-  const out = join(folder.path, SEARCH_FOLDER);
-  const args = [
-    ...(exec === undefined
-      ? ["--strategy", own.strategy, "--schedules", String(SIMULATED_SCHEDULES)]
-      : ["--backend", backend, "--exec", exec]),
-    ...(own.servers <= NODES_MAX ? ["--nodes", String(own.servers)] : []),
-    ...["--fail-on", "bug", "--seed", seed, "--out", out],
-  ];
-  const parsed = addExploreOptions(new Command()).parse(args, { from: "user" }).opts<ExploreOptions>();
-  const explore = exec === undefined ? exploreCommand : exploreServersCommand;
-  const silent = { write: () => undefined, isTerminal: false, columns: undefined };
+  const {
+    adapter,
+    context,
+    options: { exec, backend },
+  } = place;
+  const options: ExploreOptions = {
+    ...(exec === undefined ? { backend: "simulated", schedules: SIMULATED_SCHEDULES } : { backend, exec }),
+    ...(own.servers <= NODES_MAX && { nodes: own.servers }),
+    strategy: own.strategy,
+    allow: [],
+    failOn: "bug",
+    seed,
+  };
   context.err.write("Searching your lock for bugs.\n");
   try {
-    await explore(
-      {
-        options: { ...parsed, redisImage, toxiproxyImage },
-        command: `redlock-lab explore ${args.join(" ")}`,
-      },
-      { ...context, out: silent, err: silent },
-    );
-    return searchIn(join(out, EXPLORE_FILE));
+    const folder = new ResultsFolder({ out: join(place.folder.path, SEARCH_FOLDER) }, context);
+    const report = await search(options, {
+      ...place,
+      backend: adapter === undefined ? await context.lab.createBackend("simulated", {}) : place.backend,
+      folder,
+      listener: SILENT,
+    });
+    writeFiles(exploreResult(report, { folder, options, nowMs: context.nowMs() }));
+    return summaryOf(report);
   } catch (cause) {
     if (
       !(
@@ -69,8 +75,7 @@ export async function searchOwnLock(
   }
 }
 
-function searchIn(file: string): OwnSearch {
-  const report = EXPLORE_REPORT.parse(readJson(file));
+function summaryOf(report: ExploreReport): OwnSearch {
   const bugs = findingsIn(report)
     .filter(({ kind }) => kind !== "unchecked")
     .map(({ cause, checker, headline, replay }) => ({

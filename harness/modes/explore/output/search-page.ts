@@ -1,55 +1,22 @@
-/** The HTML report of a random or exhaustive search, built from its JSON report. */
-import { dirname, join } from "node:path";
-import { z } from "zod";
+/** The HTML report of a random or exhaustive search. */
+import { join } from "node:path";
 import { listText } from "../../../model/list-text.ts";
-import { SEVERITIES } from "../../../model/severity.ts";
+import { countText } from "../../../model/number-text.ts";
 import { conclusionHeadline, type Page, runViewsOf, type TableView } from "../../../report/html/page.ts";
-import { countText } from "../../../report/text.ts";
-import { parseResult, readStoredRun } from "../../../report/results/stored-results.ts";
-import {
-  exhaustiveReason,
-  EXPLORE_REPORT,
-  exploreReason,
-  findingsIn,
-  FOUND,
-  type Found,
-} from "./explore-report.ts";
-
-const [text, count] = [z.string(), z.number()];
-const SUBJECT = z.object({ strategy: text, allow: z.array(text), failOn: z.enum(SEVERITIES).optional() });
-const SEARCH = z.object({
-  command: text,
-  exitCode: count,
-  found: FOUND.nullable(),
-  findings: z.array(FOUND).exactOptional(),
-  safeguards: z.array(FOUND).default([]),
-});
-const EXHAUSTIVE = SUBJECT.extend({
-  bounds: z.array(
-    z.object({
-      nodeCount: count,
-      faultsMax: count,
-      unpromptMax: count,
-      everyOrder: z.boolean(),
-      scheduleCount: count,
-      startsCovered: count,
-      startsInAll: count,
-    }),
-  ),
-});
+import { readStoredRun } from "../../../report/results/stored-results.ts";
+import { type ExhaustiveReport, type ExploreReport, findingsIn, type Found } from "./explore-report.ts";
+import { exhaustiveReason, exploreReason } from "./explore-text.ts";
 
 type Coverage = Pick<Page, "title" | "facts" | "tables">;
 
-/** @param file the path of the JSON report; the counterexample is next to it. */
-export function searchPage(json: unknown, file: string): Page {
-  const { command, exitCode, safeguards, ...search } = parseResult(SEARCH, json, file);
-  const report = file.endsWith("exhaustive.json")
-    ? parseResult(EXHAUSTIVE, json, file)
-    : parseResult(EXPLORE_REPORT, json, file);
-  const coverage = "bounds" in report ? exhaustiveCoverage(report) : randomCoverage(report);
-  const reason =
-    "bounds" in report ? exhaustiveReason({ ...report, ...search, exitCode }) : exploreReason(report);
-  const findings = findingsIn(search).map((found) => viewsOf(found, dirname(file)));
+/** @param folder has the counterexamples. */
+export function searchPage(report: ExploreReport | ExhaustiveReport, folder: string): Page {
+  const { command, exitCode } = report;
+  const [coverage, reason, safeguards = []] =
+    "bounds" in report
+      ? [exhaustiveCoverage(report), exhaustiveReason(report)]
+      : [randomCoverage(report), exploreReason(report), report.safeguards];
+  const findings = findingsIn(report).map((found) => viewsOf(found, folder));
   const missing: TableView = {
     title: "Missing safeguards",
     note: "These fail the search only with --fail-on safeguard.",
@@ -92,11 +59,11 @@ function viewsOf(found: Found, folder: string): Pick<Page, "runs"> & { readonly 
   };
 }
 
-function assumptions({ allow }: z.infer<typeof SUBJECT>): string {
+function assumptions({ allow }: Pick<ExhaustiveReport, "allow">): string {
   return allow.length === 0 ? "within the lock's assumptions" : `${listText(allow)} allowed`;
 }
 
-function randomCoverage({ question, shards, tally }: z.infer<typeof EXPLORE_REPORT>): Coverage {
+function randomCoverage({ question, shards, tally }: ExploreReport): Coverage {
   return {
     title: `Random search of ${question.strategy}`,
     facts: [
@@ -119,7 +86,7 @@ function randomCoverage({ question, shards, tally }: z.infer<typeof EXPLORE_REPO
   };
 }
 
-function exhaustiveCoverage(report: z.infer<typeof EXHAUSTIVE>): Coverage {
+function exhaustiveCoverage(report: ExhaustiveReport): Coverage {
   return {
     title: `Exhaustive search of ${report.strategy}`,
     facts: ["2 workers", assumptions(report)],

@@ -1,25 +1,54 @@
-import { describe, expect, test } from "vitest";
-import { type SearchReport, searchAnnotations, searchJunit, searchSummary } from "./search-result.ts";
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterAll, describe, expect, test } from "vitest";
+import { githubAnnotations } from "../../../report/ci/github.ts";
+import { junitXml } from "../../../report/ci/junit.ts";
+import { concludedMarkdown } from "../../../report/conclusion.ts";
+import { ResultsFolder } from "../../../report/results/results-folder.ts";
+import { EXPLORE_SCHEMA, type ExploreReport } from "./explore-report.ts";
+import { exploreResult } from "./search-result.ts";
 
-const CLEAN: SearchReport = {
-  name: "100 schedules of redlock, seed 1",
+const CLEAN: ExploreReport = {
+  schema: EXPLORE_SCHEMA,
   command: "redlock-lab explore --schedules 100",
-  text: "100 schedules.",
-  reason: "No violation found.",
-  startedAt: "2026-01-01T00:00:00.000Z",
+  question: { labVersion: "1", seed: "1", schedules: 100, allow: [], strategy: "redlock", faultsMax: 3 },
+  shards: [{ number: 1, count: 1 }],
   durationMs: 1500,
-  exitCode: 0,
+  interrupted: false,
+  tally: { scheduleCount: 100, vacuousCount: 0, faults: {}, failedIndex: undefined },
   found: null,
+  exitCode: 0,
 };
-const FOUND: SearchReport = {
+const FOUND: ExploreReport = {
   ...CLEAN,
   exitCode: 1,
   found: {
+    index: 7,
+    kind: "unsafe",
     checker: "declared",
+    digest: "0",
+    isDeterministic: true,
+    faults: { before: 3, after: 1 },
+    triesCount: 9,
     story: ["C forgot the key at 100 because its clock jumped", "W2 took C, D, E at 115"],
+    folder: "found-1",
     replay: "redlock-lab replay out/found-1 --backend simulated",
   },
 };
+
+const out = mkdtempSync(join(tmpdir(), "redlock-lab-search-"));
+afterAll(() => rmSync(out, { recursive: true }));
+
+function verdictOf(report: ExploreReport) {
+  const folder = new ResultsFolder({ out }, { version: "1", nowMs: () => 0 });
+  return exploreResult(report, { folder, options: {}, nowMs: 1500 }).verdict!;
+}
+
+const searchJunit = (report: ExploreReport) => junitXml(verdictOf(report).cases, verdictOf(report).startedAt);
+const searchAnnotations = (report: ExploreReport) => githubAnnotations(verdictOf(report).cases);
+const searchSummary = (report: ExploreReport) =>
+  concludedMarkdown({ ...verdictOf(report), exitCode: report.exitCode }, verdictOf(report).summary);
 
 describe("a search that found nothing", () => {
   test("is a passed JUnit test case, without an annotation", () => {

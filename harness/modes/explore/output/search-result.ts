@@ -1,89 +1,115 @@
-/** CI output for a finished search: a summary, and a JUnit case and an annotation for each finding. */
-import type { TestCase } from "junit-report-builder";
-import { concludedMarkdown, type Conclusion, conclusionLine } from "../../../report/conclusion.ts";
+/** The result of a search as a command: its text, its page, and a test case for each finding. */
+import { join } from "node:path";
+import { countText } from "../../../model/number-text.ts";
+import type { TestCase } from "../../../report/ci/test-case.ts";
+import { conclusionLine } from "../../../report/conclusion.ts";
 import { EXIT_CODES } from "../../../report/exit-code.ts";
-import { causeAndFix, type StoredDiagnosis } from "../../../report/finding-text.ts";
-import { annotationLine } from "../../../report/ci/github.ts";
-import { newBuilder } from "../../../report/ci/junit.ts";
-import { xmlBlock, xmlLine, markdownCode } from "../../../report/text.ts";
+import { causeAndFix } from "../../../report/finding-text.ts";
+import type { CommandResult } from "../../../report/results/publish.ts";
+import { ResultsFolder } from "../../../report/results/results-folder.ts";
+import { readStoredRun } from "../../../report/results/stored-results.ts";
+import { terminalReport } from "../../../report/terminal/terminal-report.ts";
+import { jsonText, type Layout } from "../../../report/text.ts";
+import type { ResultFlags } from "../../flags.ts";
+import { type ExhaustiveReport, type ExploreReport, findingFrom, findingsIn } from "./explore-report.ts";
+import { exhaustiveReason, exhaustiveText, exploreReason, exploreText } from "./explore-text.ts";
+import { searchPage } from "./search-page.ts";
 
-export interface SearchReport extends Conclusion {
+export const EXPLORE_FILE = "explore.json";
+export const EXHAUSTIVE_FILE = "exhaustive.json";
+
+interface Ending {
+  readonly folder: ResultsFolder;
+  readonly options: ResultFlags;
+  readonly nowMs: number;
+}
+
+/** The parts in which the two kinds of search differ. */
+interface Wording {
+  readonly file: string;
   /** `10000 schedules of redlock, seed 1`. */
   readonly name: string;
-  readonly command: string;
-  /** The terminal output with --verbose, apart from the conclusion and timelines. */
-  readonly text: string;
-  readonly startedAt: string;
-  readonly durationMs: number;
-  readonly found: SearchFinding | null;
-  /** All findings, if there can be several. */
-  readonly findings?: readonly SearchFinding[];
+  readonly reason: string;
+  readonly text: (isVerbose: boolean) => string;
 }
 
-interface SearchFinding {
-  readonly checker: string;
-  readonly story: readonly string[];
-  readonly cause?: StoredDiagnosis & { readonly code: string };
-  readonly diagnoses?: readonly StoredDiagnosis[];
-  readonly replay: string;
+export function exploreResult(report: ExploreReport, ending: Ending): CommandResult {
+  const { question, tally } = report;
+  const name = `${countText(tally.scheduleCount, "schedule")} of ${question.strategy}, seed ${question.seed}`;
+  const text = (isVerbose: boolean): string => exploreText(report, isVerbose);
+  return resultOf(report, { file: EXPLORE_FILE, name, reason: exploreReason(report), text }, ending);
 }
 
-const MS_PER_SECOND = 1000;
-
-export function searchSummary(report: SearchReport): string {
-  const text = report.text.split("\n").map((line) => `    ${line}`);
-  return concludedMarkdown(report, [markdownCode(report.command), "", ...text].join("\n"));
+export function exhaustiveResult(report: ExhaustiveReport, ending: Ending): CommandResult {
+  const name = `exhaustive search of ${report.strategy}`;
+  const text = (isVerbose: boolean): string => exhaustiveText(report, isVerbose);
+  return resultOf(report, { file: EXHAUSTIVE_FILE, name, reason: exhaustiveReason(report), text }, ending);
 }
 
-export function searchJunit(report: SearchReport): string {
-  const builder = newBuilder().name("redlock-lab");
-  const suite = builder.testSuite().name("explore").timestamp(report.startedAt);
-  const seconds = Math.round(report.durationMs) / MS_PER_SECOND;
-  const testCase = suite.testCase().className("redlock-lab.explore").name(xmlLine(report.name)).time(seconds);
-  testCase.property("command", xmlLine(report.command));
-  addOutcome(testCase, report);
-  testCase.standardOutput(xmlBlock(`${conclusionLine(report)}\n\n${report.text}`));
-  for (const found of report.findings?.slice(1) ?? []) {
-    const name = xmlLine(`${report.name}: ${found.cause?.code ?? found.checker}`);
-    addOutcome(suite.testCase().className("redlock-lab.explore").name(name), { ...report, found });
-  }
-  return builder.build();
-}
-
-export function searchAnnotations({
-  name,
-  exitCode,
-  reason,
-  found,
-  findings,
-}: SearchReport): readonly string[] {
-  if (found !== null) {
-    return (findings ?? [found]).map((one) => {
-      const title = `redlock-lab: ${one.checker} broken by a schedule`;
-      return annotationLine({ level: "error", title, message: causesOf(one) });
+function resultOf(
+  report: ExploreReport | ExhaustiveReport,
+  wording: Wording,
+  { folder, options, nowMs }: Ending,
+): CommandResult {
+  const { exitCode, command, durationMs } = report;
+  const { file, reason, text } = wording;
+  const timelines = (layout: Layout): readonly string[] =>
+    findingsIn(report).flatMap((found) => {
+      const run = readStoredRun(join(folder.path, found.folder));
+      const detail = { ...layout, ascii: options.ascii === true, omitsCauses: true, verbose: true };
+      return run === undefined ? [] : terminalReport([{ ...run, replay: found.replay }], detail);
     });
-  }
-  if (exitCode === EXIT_CODES.ok) return [];
-  return [
-    annotationLine({
-      level: "warning",
-      title: `redlock-lab: ${name}`,
-      message: conclusionLine({ exitCode, reason }),
-    }),
-  ];
+  return {
+    exitCode,
+    destination: folder,
+    json: { file, text: (settled) => jsonText({ ...report, exitCode: settled }) },
+    text: (layout) => (options.verbose ? [text(true), ...timelines(layout)].join("\n\n") : text(false)),
+    page: () => searchPage(report, folder.path),
+    footer: [`Results: ${folder.path}`],
+    verdict: {
+      reason,
+      startedAt: new Date(nowMs - durationMs).toISOString(),
+      summary: [
+        { kind: "command", text: command },
+        { kind: "lines", lines: text(true).split("\n") },
+      ],
+      cases: casesOf(report, wording),
+    },
+  };
 }
 
-function addOutcome(testCase: TestCase, { exitCode, reason, found }: SearchReport): void {
-  if (found !== null) {
-    testCase.failure(
-      xmlLine(found.cause?.cause ?? found.story[0] ?? conclusionLine({ exitCode, reason })),
-      found.checker,
-    );
-    testCase.stacktrace(xmlBlock(causesOf(found)));
-  } else if (exitCode !== EXIT_CODES.ok)
-    testCase.error(xmlLine(conclusionLine({ exitCode, reason })), "inconclusive");
-}
-
-function causesOf({ story, cause, diagnoses = [], replay }: SearchFinding): string {
-  return [...(cause === undefined ? diagnoses : [cause]).flatMap(causeAndFix), ...story, replay].join("\n");
+/** The first case stands for the whole search, and has its worst finding. */
+function casesOf(
+  report: ExploreReport | ExhaustiveReport,
+  { name, reason, text }: Wording,
+): readonly TestCase[] {
+  const { exitCode, command, durationMs } = report;
+  const line = conclusionLine({ exitCode, reason });
+  const names = { suite: "explore", className: "redlock-lab.explore", properties: [] };
+  const [first, ...others] = findingsIn(report).map((found): TestCase => {
+    const { checker, story, cause, diagnoses = [], replay } = found;
+    const lines = [
+      ...(cause === undefined ? diagnoses : [cause]).map(findingFrom).flatMap(causeAndFix),
+      ...story,
+      replay,
+    ];
+    return {
+      ...names,
+      name: `${name}: ${cause?.code ?? checker}`,
+      problem: {
+        kind: "failure",
+        type: checker,
+        message: cause?.cause ?? story[0] ?? line,
+        detail: lines.join("\n"),
+      },
+      annotations: [{ level: "error", title: `${checker} broken by a schedule`, lines }],
+    };
+  });
+  const undecided = {
+    problem: { kind: "error", type: "inconclusive", message: line },
+    annotations: [{ level: "warning", title: name, lines: [line] }],
+  } as const;
+  const outcome = first ?? (exitCode === EXIT_CODES.ok ? { annotations: [] } : undecided);
+  const output = `${line}\n\n${text(true)}`;
+  return [{ ...names, ...outcome, name, durationMs, properties: [["command", command]], output }, ...others];
 }

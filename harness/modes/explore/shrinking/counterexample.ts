@@ -9,23 +9,23 @@ import { keysOf, votersOf } from "../../../evidence/keys/key-lives.ts";
 import { PROBE } from "../../../model/plan/promises.ts";
 import type { RunPlan } from "../../../model/plan/run-plan.ts";
 import { isAtLeast, type Severity } from "../../../model/severity.ts";
-import type { RunCause } from "../../../verdict/findings.ts";
+import type { Finding } from "../../../verdict/findings.ts";
 import type { RunResult } from "../../../verdict/run-result.ts";
 import { CAUSES } from "../../../verdict/causes/cause-table.ts";
 import { explains } from "../../../verdict/causes/cause.ts";
-import { resultFromHistory } from "../../../verdict/check-run.ts";
+import { type Failure, resultFromHistory } from "../../../verdict/check-run.ts";
 import { lossText } from "../../../verdict/redis/lost-support.ts";
 import type { Allowance } from "../../../model/plan/allowance.ts";
-import { type Finding, type CheckedSchedule, checkSchedule } from "../check-schedule.ts";
+import { type CheckedSchedule, checkSchedule } from "../check-schedule.ts";
 import { isValidPlan, shrinkSchedule } from "./shrink-schedule.ts";
 import { withWiderRaces } from "./widen-races.ts";
 
 export interface Counterexample {
   readonly plan: RunPlan;
   readonly checked: CheckedSchedule;
-  readonly finding: Finding;
+  readonly finding: Failure;
   /** The cause that it was shrunk to, if the search looked for every cause. */
-  readonly cause: RunCause | undefined;
+  readonly cause: Finding | undefined;
   readonly failOn: Severity | undefined;
   /** Number of faults before shrinking. */
   readonly faultCountBefore: number;
@@ -77,7 +77,7 @@ export function counterexampleFrom(
 /** A counterexample that was not replayed. */
 export function describeFailure(
   { plan, checked, triesCount }: Pick<Counterexample, "plan" | "checked" | "triesCount">,
-  finding: Finding,
+  finding: Failure,
   { failOn, code }: SearchRules,
 ): Counterexample {
   return {
@@ -133,7 +133,7 @@ export function failsAlike(
 }
 
 /** A smaller schedule may prove the cause of what was only a symptom in the larger one. */
-function causeFor({ causes }: CheckedSchedule, code: string | undefined): RunCause | undefined {
+function causeFor({ causes }: CheckedSchedule, code: string | undefined): Finding | undefined {
   if (code === undefined) return undefined;
   const isSymptom = !(code in CAUSES);
   return (
@@ -147,7 +147,7 @@ interface Cause {
 }
 
 /** Grants and key losses in time order, followed by the violation. */
-export function explainCauses(history: History, { evidence }: Pick<Finding, "evidence">): readonly string[] {
+export function explainCauses(history: History, { evidence }: Pick<Failure, "evidence">): readonly string[] {
   const concerned = holdsOf(history).filter(
     (hold) =>
       evidence.seqs.includes(hold.granted.seq) ||

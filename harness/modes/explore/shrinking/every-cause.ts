@@ -1,11 +1,10 @@
-/** Turns the search of a user's lock into one counterexample for each cause, and probes for missing safeguards. */
-import type { CheckedSchedule } from "../check-schedule.ts";
+/** Turns a search into counterexamples. A user's lock gets one for each cause, and is probed for missing safeguards. */
+import type { Searched } from "../searcher.ts";
 import { type Counterexample, describeFailure } from "./counterexample.ts";
-import type { Tally } from "../explore-range.ts";
+import { findsEveryCause } from "../explore-range.ts";
 import { safeguardProbes } from "../schedules/safeguard-probes.ts";
 import { allEnded } from "../../../execution/infra/async.ts";
 import { historyDigest } from "../../../model/history/digest.ts";
-import type { RunPlan } from "../../../model/plan/run-plan.ts";
 import { isAtLeast } from "../../../model/severity.ts";
 import { withoutSymptoms, worstFirst } from "../../../verdict/causes/cause.ts";
 import {
@@ -14,27 +13,31 @@ import {
   type Found,
   rankFindings,
 } from "../output/explore-report.ts";
-import { type ShowContext, showCounterexample } from "./save-counterexample.ts";
+import { type SavePlace, saveCounterexample } from "./save-counterexample.ts";
 
-/** The steps that differ between the simulator and real servers. */
-export interface Searched {
+interface Finished extends Searched {
   readonly question: ExploreParameters;
-  readonly tally: Tally;
-  readonly planOf: (index: number, code: string) => RunPlan | undefined;
-  readonly shrink: (plan: RunPlan, index: number, code: string) => Promise<Counterexample | undefined>;
-  /** Runs a probe with `failOn: "safeguard"`. Resolves to `undefined` if it is skipped. */
-  readonly probe: (plan: RunPlan) => Promise<CheckedSchedule | undefined>;
+  /** Whether to probe for missing safeguards. */
+  readonly probes: boolean;
 }
 
-type Show = Omit<ShowContext, "index">;
+type Show = Omit<SavePlace, "index">;
 
-export async function showEveryCause(
-  searched: Searched,
+export async function showFindings(
+  searched: Finished,
   show: Show,
 ): Promise<Pick<ExploreReport, "found" | "findings" | "safeguards">> {
-  const { failOn } = searched.question;
+  const {
+    question,
+    tally: { failedIndex: index },
+  } = searched;
+  if (!findsEveryCause(question)) {
+    if (index === undefined) return { found: null };
+    return { found: saveCounterexample(await shrunk(searched, { index }), { ...show, index }) };
+  }
+  const { failOn } = question;
   const found = await shrinkEach(searched, show);
-  const probed = (await probeSafeguards(searched, show)).filter(({ cause }) =>
+  const probed = (searched.probes ? await probeSafeguards(searched, show) : []).filter(({ cause }) =>
     found.every((other) => other.cause?.code !== cause?.code),
   );
   const fails = ({ cause }: Found): boolean =>
@@ -44,22 +47,38 @@ export async function showEveryCause(
 }
 
 /** Each cause after the first gets a folder with its code as the variant. */
-async function shrinkEach({ tally, planOf, shrink }: Searched, show: Show): Promise<readonly Found[]> {
-  const sightings = Object.entries(tally.causes ?? {}).map(([code, sighting]) => ({ code, ...sighting }));
+async function shrinkEach(searched: Searched, show: Show): Promise<readonly Found[]> {
+  const sightings = Object.entries(searched.tally.causes ?? {}).map(([code, sighting]) => ({
+    code,
+    ...sighting,
+  }));
   const found: Found[] = [];
   for (const { code, index } of worstFirst(
     withoutSymptoms(sightings.sort((left, right) => left.index - right.index)),
   )) {
-    const plan = planOf(index, code);
-    const isFirst = found.length === 0;
-    const shrunk = plan && (await shrink(isFirst ? plan : { ...plan, variant: code }, index, code));
-    if (shrunk === undefined) throw new Error(`schedule ${index} failed once but passed when repeated`);
-    found.push(showCounterexample(shrunk, { ...show, index, hasOwnVariant: !isFirst }));
+    const hasOwnVariant = found.length > 0;
+    const counterexample = await shrunk(searched, { index, code, hasOwnVariant });
+    found.push(saveCounterexample(counterexample, { ...show, index, hasOwnVariant }));
   }
   return found;
 }
 
-async function probeSafeguards({ question, probe }: Searched, show: Show): Promise<readonly Found[]> {
+async function shrunk(
+  { planOf, shrink }: Searched,
+  {
+    index,
+    code,
+    hasOwnVariant,
+  }: { readonly index: number; readonly code?: string; readonly hasOwnVariant?: boolean },
+): Promise<Counterexample> {
+  const plan = planOf(index, code);
+  const counterexample =
+    plan && (await shrink(hasOwnVariant && code ? { ...plan, variant: code } : plan, index, code));
+  if (counterexample === undefined) throw new Error(`schedule ${index} failed once but passed when repeated`);
+  return counterexample;
+}
+
+async function probeSafeguards({ question, probe }: Finished, show: Show): Promise<readonly Found[]> {
   const found: Found[] = [];
   const probes = await allEnded(
     safeguardProbes(question).map(async (one) => ({ ...one, checked: await probe(one.plan) })),
@@ -77,7 +96,7 @@ async function probeSafeguards({ question, probe }: Searched, show: Show): Promi
       const again = question.backend === undefined ? await probe(plan) : undefined;
       const isDeterministic = again === undefined ? null : historyDigest(again.history) === shown.digest;
       found.push(
-        showCounterexample(
+        saveCounterexample(
           { ...shown, isDeterministic },
           { ...show, index: question.schedules + place, hasOwnVariant: true },
         ),

@@ -10,6 +10,7 @@ import { type Hold, holdsWithValue } from "../../../evidence/leases/holds.ts";
 import { delaysFor } from "../../../evidence/outages.ts";
 import { refusersOf, roundOf, roundsIn, roundsOf, sentAtMs } from "../../../evidence/rounds.ts";
 import type { Answered } from "../../../model/history/event.ts";
+import { eventsOf } from "../../../model/history/events-of.ts";
 import type { History } from "../../../model/history/history.ts";
 import type { KnownRun } from "../claims.ts";
 import * as facts from "../facts.ts";
@@ -145,10 +146,11 @@ export function lateCallFix(
 }
 
 /** The fix for a process that crashed or did not close. The simulator recorded how. */
-export function abortFix({ sentence }: Pick<Facts["evidence"], "sentence">): string {
-  if (sentence.includes("unhandled rejection"))
+export function abortFix(history: History): string {
+  const error = eventsOf(history, "run-ended")[0]?.error ?? "";
+  if (error.includes("unhandled rejection"))
     return "Catch this rejection: every promise that nobody awaits, as in a timer, needs a catch";
-  if (sentence.includes("uncaught exception"))
+  if (error.includes("uncaught exception"))
     return "Catch this error; if a Redis client emitted it, add a listener for its error event";
-  return sentence.includes(" leaked ") ? "Stop all timers and connections in close" : NO_FIX;
+  return error.includes(" leaked ") ? "Stop all timers and connections in close" : NO_FIX;
 }

@@ -1,5 +1,6 @@
 /** What the lab did to apply a fault, as a line of a story: `pauses W1 for 1500 ms`. */
-import { type Fault, type FaultKind, sentinelLinksOf } from "../../../model/faults/fault.ts";
+import { FAULT_CATALOGUE } from "../../../model/faults/fault-catalogue.ts";
+import { type Fault, sentinelLinksOf } from "../../../model/faults/fault.ts";
 import type { EventOf } from "../../../model/history/event.ts";
 import { listText } from "../../../model/list-text.ts";
 import { isRedis } from "../../../model/system-name.ts";
@@ -15,41 +16,12 @@ const plannedFault = ({ fault }: Applied, { plan }: KnownRun): Fault | undefined
 export const kindOfFault = (applied: Applied, run: KnownRun): string | undefined =>
   applied.faultKind ?? plannedFault(applied, run)?.kind;
 
-/** `WORKERS` and `NODES` stand for the fault's targets. */
-const SENTENCES: Readonly<Partial<Record<string, string>>> = {
-  "pause-worker": "pauses WORKERS",
-  "suspend-worker": "suspends the machine of WORKERS",
-  "crash-worker": "kills WORKERS",
-  "jump-worker-clock": "steps the wall clock of WORKERS",
-  "skew-worker-clock": "changes the clock rate of WORKERS",
-  "slow-resource": "delays the writes of WORKERS",
-  "cut-link": "cuts WORKERS off from NODES",
-  "slow-link": "delays the MESSAGES between WORKERS and NODES",
-  "lossy-link": "drops packets between WORKERS and NODES",
-  "reset-link": "resets the connections of WORKERS to NODES",
-  "crash-node": "takes NODES down",
-  "lose-power": "cuts the power of NODES",
-  "stall-node": "stalls NODES",
-  errors: "makes NODES answer with errors",
-  "hold-sync": "blocks fsync on NODES",
-  "jump-clock": "steps the clock of NODES",
-  "skew-clock": "changes the clock rate of NODES",
-  "flush-node": "flushes NODES",
-  "flush-scripts": "flushes the script cache of NODES",
-  "evict-key": "makes NODES evict the key",
-  "delete-key": "deletes the key on NODES",
-  "exchange-node": "replaces NODES with an empty server",
-  "fail-over": "fails NODES over to a replica",
-  "fail-back": "fails NODES over to a replica and back",
-  "back-up-node": "backs up NODES",
-  "hold-replication": "stops the replication of NODES",
-  "hold-sentinels": "keeps Sentinels of NODES out of date",
-  "redirect-address": "redirects the address of NODES",
-  "rewind-counter": "rewinds the token counter",
+const STORIES = new Map<string, string>([
+  ...Object.entries(FAULT_CATALOGUE).map(([kind, { story }]) => [kind, story] as const),
   // Only `chaos` injects these, so no plan has them.
-  "expire-early": "expires a key early on NODES",
-  "delay-replies": "looks for a release to pause at, and so delays all replies",
-} satisfies Record<FaultKind | "expire-early" | "delay-replies", string>;
+  ["expire-early", "expires a key early on NODES"],
+  ["delay-replies", "looks for a release to pause at, and so delays all replies"],
+]);
 
 const PLANNED_FAILOVER = "promotes the replica of NODES, and lets the old primary accept writes";
 
@@ -59,7 +31,7 @@ export function faultSentence(applied: Applied, run: KnownRun): string {
   const { nodes, workers, forMs } = applied;
   const fault = plannedFault(applied, run);
   const kind = kindOfFault(applied, run) ?? "";
-  const sentence = kind === "fail-over" && forMs !== undefined ? PLANNED_FAILOVER : SENTENCES[kind];
+  const sentence = kind === "fail-over" && forMs !== undefined ? PLANNED_FAILOVER : STORIES.get(kind);
   if (sentence === undefined)
     return `applies the fault ${applied.fault} to ${listText([...workers, ...nodes])}`;
   const named = sentence

@@ -158,7 +158,10 @@ function sentinelOutages(faults: readonly Applied[], { plan, worker }: Client): 
 function deadPeerCount(faults: readonly Applied[], atMs: number, troubled: ReadonlySet<number>): number {
   const later = faults.findLast(
     ({ fault, toMs }) =>
-      "areReplaced" in fault && !isOverlap(fault) && toMs < atMs && fault.sentinels.some((one) => !troubled.has(one)),
+      "areReplaced" in fault &&
+      !isOverlap(fault) &&
+      toMs < atMs &&
+      fault.sentinels.some((one) => !troubled.has(one)),
   );
   return faults
     .filter(({ fault, fromMs, toMs }) => isOverlap(fault) && (later?.fromMs ?? -1) <= toMs && fromMs <= atMs)

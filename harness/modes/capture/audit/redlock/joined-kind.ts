@@ -2,6 +2,7 @@
 import { Histogram } from "../../replay/histogram.ts";
 import { type Tally, TIGHT_SHARE } from "../../replay/kind-record.ts";
 import { covers, type Redlock, type RedlockServer, SPREAD_MS } from "../../replay/redlocks.ts";
+import { rowOfCode } from "../codes.ts";
 import { Measures } from "../figures.ts";
 import { type Draft, merged, rankOf, told } from "../finding.ts";
 import type { KindAudit } from "../kind-audit.ts";
@@ -24,13 +25,6 @@ export interface ServerAudit extends KindAudit {
 }
 
 /** One server gives these for any key that stays too long, even if its attempt had no majority. */
-const NEED_MAJORITY = new Set([
-  "late-holder",
-  "possible-late-holder",
-  "late-without-rival",
-  "near-expiry",
-  "unreleased",
-]);
 const EXPOSED_MAX = 2_000;
 
 export class JoinedKind {
@@ -143,7 +137,7 @@ export class JoinedKind {
   #serverFindings(): readonly Draft[] {
     const all = this.#parts
       .flatMap(({ findings, server }) => findings.map((finding) => onServer(finding, server)))
-      .filter(({ code }) => !NEED_MAJORITY.has(code))
+      .filter(({ code }) => rowOfCode(code).needsMajority !== true)
       .sort((left, right) => rankOf([left]) - rankOf([right]) || right.count - left.count);
     return all.filter((finding) => {
       const same = all.filter(({ code }) => code === finding.code);

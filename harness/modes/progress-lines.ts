@@ -1,10 +1,11 @@
 /** Progress output: a live line on a terminal, a few counts when piped, and a line per run if verbose. */
-import { headlineOf, isFailed } from "../../report/headline.ts";
-import type { RunOutcome, RunResult } from "../../verdict/run-result.ts";
-import { type Palette, countText, plainText, truncate, WIDTH_DEFAULT } from "../../report/text.ts";
-import type { Progress } from "../../runner/lab-request.ts";
-import type { Output } from "../context.ts";
-import { oneLine } from "../../report/failure.ts";
+import { countText } from "../model/number-text.ts";
+import type { Output } from "../report/terminal/output.ts";
+import { headlineOf, isFailed } from "../verdict/headline.ts";
+import type { RunOutcome, RunResult } from "../verdict/run-result.ts";
+import { type Palette, plainText, truncate, WIDTH_DEFAULT } from "../report/text.ts";
+import type { Progress } from "../runner/lab-request.ts";
+import { oneLine } from "../report/failure.ts";
 
 const CLEAR_LINE = "\r\u001b[2K";
 /** Piped output gets at most this many progress lines, at least `STEP_RUNS_MIN` runs apart. */

@@ -1,6 +1,7 @@
 import { expect, test } from "vitest";
-import { headlineOf, notableVerdicts, summariseVariants } from "./headline.ts";
-import { checkerResults, invalid, runResult, s01Result } from "../verdict/run-result.fixture.ts";
+import { notableVerdicts, summariseVariants } from "../report/variants.ts";
+import { headlineOf } from "./headline.ts";
+import { checkerResults, invalid, runResult, s01Result } from "./run-result.fixture.ts";
 
 const fenced = s01Result({ fenced: true });
 const unknown = { kind: "unknown", reason: "no events" } as const;

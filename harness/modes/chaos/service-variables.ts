@@ -1,6 +1,6 @@
 /** The variables of `--env`. Their values are often secrets, so no message and no result may contain one. */
 import { type Setup, variableNames } from "../../execution/backends/real/live/setup.ts";
-import type { ServiceOptions } from "../../modes/chaos/watching/instances.ts";
+import type { ServiceOptions } from "./watching/instances.ts";
 import { UsageError } from "../../model/errors.ts";
 import { listText } from "../../model/list-text.ts";
 import { shellWord } from "../../runner/replay-command.ts";

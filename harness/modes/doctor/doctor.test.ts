@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
-import type { Program, ProgramName } from "../execution/infra/programs.ts";
-import { FAULT_CATALOGUE } from "../model/faults/fault-catalogue.ts";
+import type { Program, ProgramName } from "../../execution/infra/programs.ts";
+import { FAULT_CATALOGUE } from "../../model/faults/fault-catalogue.ts";
 import { doctorJson, doctorText, type Examination, impossibleFaults, missingPrograms } from "./doctor.ts";
 
 const found = (name: ProgramName, version: string): Program => ({

@@ -1,9 +1,9 @@
 /** `redlock-lab doctor`: reports which programs and faults are available. */
-import type { BackendName } from "../execution/backends/backend.ts";
-import { type DockerExamination, examineDocker } from "../execution/backends/docker/examine-docker.ts";
-import type { ExternalOptions } from "../execution/backends/external/external-cluster.ts";
-import { createBackend, imageNames } from "../execution/create-backend.ts";
-import { loopbackCommands } from "../execution/infra/loopback.ts";
+import type { BackendName } from "../../execution/backends/backend.ts";
+import { type DockerExamination, examineDocker } from "../../execution/backends/docker/examine-docker.ts";
+import type { ExternalOptions } from "../../execution/backends/external/external-cluster.ts";
+import { createBackend, imageNames } from "../../execution/create-backend.ts";
+import { loopbackCommands } from "../../execution/infra/loopback.ts";
 import {
   findCompiler,
   findRedisServer,
@@ -13,16 +13,16 @@ import {
   OPTIONAL_SERVERS,
   type Program,
   type ProgramName,
-} from "../execution/infra/programs.ts";
-import { FAULT_CATALOGUE, type FaultEntry } from "../model/faults/fault-catalogue.ts";
-import { faultName } from "../model/faults/fault-names.ts";
-import { isLinkKind } from "../model/faults/fault.ts";
-import { DEFAULT_SETTINGS } from "../model/plan/lab-settings.ts";
-import { textTable } from "../report/table.ts";
-import { jsonText, paragraphs, WIDTH_DEFAULT, wrapLines } from "../report/text.ts";
-import { externalOptionsFrom } from "./options/backend-options.ts";
-import type { DoctorOptions } from "../modes/context.ts";
-import { withoutPasswords } from "../report/failure.ts";
+} from "../../execution/infra/programs.ts";
+import { FAULT_CATALOGUE, type FaultEntry } from "../../model/faults/fault-catalogue.ts";
+import { faultName } from "../../model/faults/fault-names.ts";
+import { isLinkKind } from "../../model/faults/fault.ts";
+import { DEFAULT_SETTINGS } from "../../model/plan/lab-settings.ts";
+import { textTable } from "../../report/table.ts";
+import { jsonText, paragraphs, WIDTH_DEFAULT, wrapLines } from "../../report/text.ts";
+import type { DoctorOptions } from "../context.ts";
+import { withoutPasswords } from "../../report/failure.ts";
+import { externalOptionsFrom } from "../flags.ts";
 
 const ALL_FOUND = 0;
 const SOMETHING_MISSING = 70;

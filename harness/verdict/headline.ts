@@ -1,14 +1,13 @@
-/** Summarises runs and verdicts as data and short phrases, for use in any report format. */
+/** Names the harm of a run in a few words, for use in any report format. */
 import { hasCalls } from "../model/history/history.ts";
 import { isForeignLock } from "../model/locks/libraries.ts";
 import { writeConflicts } from "../evidence/logs/fencing.ts";
-import { reportedWrites } from "../verdict/resource/reported-writes.ts";
-import { outcomeWord } from "./exit-code.ts";
-import { countText } from "./text.ts";
-import { ownHarmOf } from "../verdict/causes/cause.ts";
-import { areRelated, type RunCause } from "../verdict/findings.ts";
-import { type Finding, findingsOf, harmlessTokenFinding, keptEveryUpdate } from "../verdict/violations.ts";
-import type { CheckerResult, RunOutcome, RunResult } from "../verdict/run-result.ts";
+import { countText } from "../model/number-text.ts";
+import { areRelated } from "./causes/facts.ts";
+import { reportedWrites } from "./resource/reported-writes.ts";
+import { ownHarmOf } from "./causes/cause.ts";
+import { type Violation, violationsOf, harmlessTokenViolation, keptEveryUpdate } from "./violations.ts";
+import type { RunOutcome, RunResult } from "./run-result.ts";
 
 /** For each checker: the property it checks, and the headline of a violation. */
 const CHECKERS = new Map<string, readonly [property: string, violation: string]>([
@@ -58,23 +57,38 @@ const WITHOUT_VERDICT: Partial<Record<RunOutcome, string>> = {
   "non-deterministic": "Replay differed from the recording",
 };
 
-/** States what happened to the lock and the resource. An unexpected violation takes priority. */
+/** What happened to the lock and the resource, before it is worded as a pass. */
+export interface Result extends Headline {
+  /** Set if the run passed in spite of this harm. `unfenced`: fencing tokens would have prevented it. */
+  readonly passedAs?: "allowed" | "unfenced";
+}
+
+export const lowerFirst = (text: string): string => text.replace(/^./, (letter) => letter.toLowerCase());
+
 export function headlineOf(run: RunResult): Headline {
-  const { status, text } = resultOf(run);
-  const isUnfenced = findingsOf(run).some(
+  const { status, text, passedAs } = resultOf(run);
+  if (passedAs === undefined) return { status, text };
+  return {
+    status,
+    text: passedAs === "unfenced" ? `Passed, but ${text}` : `Passed; allowed: ${lowerFirst(text)}`,
+  };
+}
+
+/** An unexpected violation takes priority. */
+export function resultOf(run: RunResult): Result {
+  const { status, text } = harmIn(run);
+  const isUnfenced = violationsOf(run).some(
     ({ checker, evidence }) => checker === "stale" && evidence[0].severity !== "bug",
   );
   const lostCount = run.outcome === "matched" && isUnfenced ? lostUpdateCount(run) : 0;
-  if (lostCount > 0)
-    return {
-      status,
-      text: `Passed, but ${countText(lostCount, "update")} ${lostCount === 1 ? "was" : "were"} lost for lack of fencing`,
-    };
+  if (lostCount > 0) {
+    const lost = `${countText(lostCount, "update")} ${lostCount === 1 ? "was" : "were"} lost`;
+    return { status, text: `${lost} for lack of fencing`, passedAs: "unfenced" };
+  }
   const isJudged = run.failOn !== undefined || (run.plan !== undefined && isForeignLock(run.plan.strategy));
   // A demonstration is meant to break, and is headed by what it shows.
-  if (status !== "broken" || run.outcome !== "matched" || !isJudged || !hasCalls(run.header))
-    return { status, text };
-  return { status, text: `Passed; allowed: ${text.replace(/^./, (letter) => letter.toLowerCase())}` };
+  const isAllowed = status === "broken" && run.outcome === "matched" && isJudged && hasCalls(run.header);
+  return isAllowed ? { status, text, passedAs: "allowed" } : { status, text };
 }
 
 /** Counted from a service's writes, because a verdict keeps only its first pieces of evidence. */
@@ -84,10 +98,10 @@ export function lostUpdateCount({ header, events }: RunResult): number {
     .length;
 }
 
-function resultOf(run: RunResult): Headline {
+function harmIn(run: RunResult): Headline {
   const text = WITHOUT_VERDICT[run.outcome];
   if (text !== undefined) return { status: "unknown", text };
-  const all = findingsOf(run);
+  const all = violationsOf(run);
   const failures = all.filter(({ unexpected }) => unexpected);
   const findings = failures.length > 0 ? failures : all;
   const declared = findings.find(({ checker }) => checker === "declared");
@@ -117,32 +131,15 @@ function resultOf(run: RunResult): Headline {
     : { status: "unknown", text: "Mutual exclusion not checked" };
 }
 
-export function violationText({ checker, evidence: [{ code, seqs }] }: Finding, run: RunResult): string {
+export function violationText({ checker, evidence: [{ code, seqs }] }: Violation, run: RunResult): string {
   const isUnlocked = checker === "declared" || code === "ignored-loss" || code === "early-release";
   if (isUnlocked && !hasCalls(run.header)) return "Work was done without the lock";
   if (code === "lost-update" && !hasCalls(run.header)) return "Update lost";
   if (checker === "declared" && seqs.length === 1) return "Invalid lease granted";
-  if (checker === "stale" && harmlessTokenFinding(run) !== undefined) return "Token repeated or went back";
+  if (checker === "stale" && harmlessTokenViolation(run) !== undefined) return "Token repeated or went back";
   const citesRead = run.events.some(({ kind, seq }) => kind === "read-judged" && seqs.includes(seq));
   if (checker === "stale" && citesRead && !keptEveryUpdate(run)) return "Update lost";
   return HARMS[code ?? ""] ?? CHECKERS.get(checker)?.[1] ?? `Violated ${checker}`;
-}
-
-/** Rows of checker name and verdict, leaving out the checkers that passed as expected. */
-export function notableVerdicts({ checkers, header }: RunResult): readonly (readonly [string, string])[] {
-  return (
-    checkers
-      // Most checkers never apply to enter and leave lines.
-      .filter(({ verdict }) => hasCalls(header) || verdict.kind !== "not-applicable")
-      .filter(({ verdict, met }) => !met || verdict.kind !== "valid")
-      .map((result) => [result.checker, verdictText(result)])
-  );
-}
-
-export function verdictText({ expected, verdict }: CheckerResult): string {
-  if (verdict.kind === "valid") return "held, but a violation was expected";
-  if (verdict.kind !== "invalid") return verdict.kind.replace("-", " ");
-  return { valid: "violated", invalid: "violated (expected)", any: "violated (allowed)" }[expected];
 }
 
 export function isFailed({ outcome }: RunResult): boolean {
@@ -152,7 +149,7 @@ export function isFailed({ outcome }: RunResult): boolean {
 export function hasTwoHolders(run: RunResult): boolean {
   return (
     hasCalls(run.header) &&
-    findingsOf(run).some(
+    violationsOf(run).some(
       ({ checker, evidence }) => checker === "declared" && evidence.some(({ seqs }) => seqs.length > 1),
     )
   );
@@ -168,62 +165,13 @@ export function isDemonstration(run: RunResult): boolean {
   );
 }
 
-export interface VariantSummary {
-  /** The first repetition with the most severe result. */
-  readonly run: RunResult;
-  readonly headline: Headline;
-  readonly matched: number;
-  readonly total: number;
-}
-
-/** Most severe first. */
-export const SEVERITY: readonly RunOutcome[] = [
-  "violated",
-  "infrastructure",
-  "non-deterministic",
-  "late",
-  "not-reproduced",
-  "inconclusive",
-  "matched",
-  "skipped",
-];
-const STATUS_SEVERITY: readonly Headline["status"][] = ["broken", "unknown", "contained", "held"];
-
-/** Combines the repetitions of each variant, in order of first appearance. */
-export function summariseVariants(runs: readonly RunResult[]): readonly VariantSummary[] {
-  const rank = ({ run, headline }: Pick<VariantSummary, "run" | "headline">): number =>
-    SEVERITY.indexOf(run.outcome) * STATUS_SEVERITY.length + STATUS_SEVERITY.indexOf(headline.status);
-  const summaries = new Map<string, VariantSummary>();
-  for (const run of runs) {
-    const key = `${run.scenario} ${run.variant}`;
-    const own = { run, headline: headlineOf(run) };
-    const before = summaries.get(key) ?? { ...own, matched: 0, total: 0 };
-    summaries.set(key, {
-      ...(rank(own) < rank(before) ? own : before),
-      matched: before.matched + Number(run.outcome === "matched"),
-      total: before.total + 1,
-    });
-  }
-  return [...summaries.values()];
-}
-
-export const VARIANT_HEADINGS: readonly string[] = ["scenario", "variant", "passed", "result", "outcome"];
-
-export function variantRow({ run, headline, matched, total }: VariantSummary): readonly string[] {
-  const share = run.outcome === "skipped" ? "-" : `${matched} of ${total}`;
-  return [
-    run.scenario,
-    run.variant,
-    share,
-    headline.text.replace(/^Passed; allowed/, "Allowed"),
-    outcomeWord(run),
-  ];
-}
-
 /** The harm that one cause did. A run with several causes has only the worst harm as its headline. */
-export function harmOf(run: RunResult, { code, seqs }: Pick<RunCause, "code" | "seqs">): string {
+export function harmOf(
+  run: RunResult,
+  { code, seqs }: { readonly code: string; readonly seqs: readonly number[] },
+): string {
   const { header, events } = run;
-  const [finding] = findingsOf(run).flatMap((one): readonly Finding[] => {
+  const [finding] = violationsOf(run).flatMap((one): readonly Violation[] => {
     const related =
       header && one.evidence.find((evidence) => areRelated(seqs, evidence.seqs, { header, events }));
     return related === undefined ? [] : [{ ...one, evidence: [related] }];

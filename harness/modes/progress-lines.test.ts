@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
-import { runResult } from "../../verdict/run-result.fixture.ts";
-import { PLAIN_PALETTE } from "../../report/text.ts";
+import { runResult } from "../verdict/run-result.fixture.ts";
+import { PLAIN_PALETTE } from "../report/text.ts";
 import { ProgressLines } from "./progress-lines.ts";
 
 function recorded(isTerminal: boolean) {

@@ -1,0 +1,91 @@
+/** `explore` in a terminal: opens the backend, shows the progress of a search, and returns its result. */
+import { probeAdapter, withAdapter } from "../../execution/adapter.ts";
+import type { Backend } from "../../execution/backends/backend.ts";
+import { UsageError } from "../../model/errors.ts";
+import { timeText } from "../../model/time-text.ts";
+import type { CommandResult } from "../../report/results/publish.ts";
+import { ResultsFolder } from "../../report/results/results-folder.ts";
+import { liveLine, type Output, outputForPeople } from "../../report/terminal/output.ts";
+import { plainText } from "../../report/text.ts";
+import type { CommandContext, Invocation } from "../context.ts";
+import { externalOptionsFrom } from "../flags.ts";
+import { listenForInterruption } from "../interruption.ts";
+import type { ExploreOptions } from "./options.ts";
+import { exploreResult } from "./output/search-result.ts";
+import { search } from "./search.ts";
+import type { SearchListener } from "./searcher.ts";
+
+/** The first schedules load the lock and are slow, so an estimate needs this much time. */
+const ESTIMATE_AFTER_MS = 3_000;
+const LONG_SEARCH_MS = 60_000;
+
+export async function explore(
+  { options, command }: Invocation<ExploreOptions>,
+  context: CommandContext,
+): Promise<CommandResult> {
+  const isSimulated = options.backend === "simulated";
+  if (options.shard !== undefined && !isSimulated)
+    throw new UsageError("--shard requires --backend simulated.");
+  const adapter = await probeAdapter(options.exec);
+  const backend = withAdapter(await openBackend(options, context), adapter);
+  const folder = new ResultsFolder(options, context);
+  const { signal, stopListening } = listenForInterruption(context);
+  const progress = showProgress(options, context);
+  const onSearched = (): void => {
+    progress.onSearched();
+    // Shrinking in simulation blocks this thread, so Ctrl-C must end the process.
+    if (isSimulated) stopListening();
+  };
+  try {
+    const place = {
+      command,
+      backend,
+      adapter,
+      signal,
+      folder,
+      context,
+      listener: { ...progress, onSearched },
+    };
+    const report = await search({ ...options, strategy: adapter?.strategy ?? options.strategy }, place);
+    return exploreResult(report, { folder, options, nowMs: context.nowMs() });
+  } finally {
+    stopListening();
+  }
+}
+
+function openBackend(options: ExploreOptions, context: CommandContext): Promise<Backend> {
+  return context.lab.createBackend(options.backend, {
+    redisImage: options.redisImage,
+    toxiproxyImage: options.toxiproxyImage,
+    external: externalOptionsFrom(options.backend, options),
+    notify: (sentence) => context.err.write(`${sentence}\n`),
+  });
+}
+
+function showProgress(options: ExploreOptions, context: CommandContext): SearchListener {
+  const output = outputForPeople(context, options);
+  const print = (to: Output, sentence: string): void => {
+    liveLine(output, "");
+    to.write(`${plainText(sentence)}\n`);
+  };
+  let first: { readonly atMs: number; readonly count: number } | undefined;
+  let mayWarn = options.seconds === undefined;
+  return {
+    say: (sentence) => print(output, sentence),
+    note: (sentence) => print(context.err, sentence),
+    onSearched: () => liveLine(output, ""),
+    onProgress: (count, plannedCount) => {
+      const nowMs = context.nowMs();
+      first ??= { atMs: nowMs, count };
+      const leftMs = ((nowMs - first.atMs) / Math.max(1, count - first.count)) * (plannedCount - count);
+      if (mayWarn && nowMs - first.atMs >= ESTIMATE_AFTER_MS && leftMs > LONG_SEARCH_MS) {
+        mayWarn = false;
+        print(
+          output,
+          `At this pace, the search needs about ${timeText(leftMs)} more. Ctrl-C stops it and reports what it has found; --seconds sets a limit.`,
+        );
+      }
+      liveLine(output, `${count} of ${plannedCount} schedules`);
+    },
+  };
+}

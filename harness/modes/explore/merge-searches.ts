@@ -1,0 +1,141 @@
+/** `merge` for the shards of `explore`. */
+import { cpSync, existsSync, statSync } from "node:fs";
+import { dirname, join } from "node:path";
+import type { CommandResult } from "../../report/results/publish.ts";
+import { ResultsFolder } from "../../report/results/results-folder.ts";
+import type { ResultFlags } from "../flags.ts";
+import { addTallies, EMPTY_TALLY } from "./explore-range.ts";
+import { attempt } from "../../report/results/run-files.ts";
+import { UsageError } from "../../model/errors.ts";
+import { assertAllShards } from "../../runner/lab-request.ts";
+import { replayOf } from "../../runner/replay-command.ts";
+import type { CommandContext, Invocation } from "../context.ts";
+import {
+  EXPLORE_SCHEMA,
+  exploreExitCode,
+  type ExploreReport,
+  findingsIn,
+  type Found,
+  rankFindings,
+  reportFromJson,
+} from "./output/explore-report.ts";
+import { fileAt, readJson, refuseOtherFile } from "../../report/results/read-file.ts";
+import { EXPLORE_FILE, exploreResult } from "./output/search-result.ts";
+
+export function mergeSearches(
+  paths: readonly string[],
+  { options, command }: Invocation<ResultFlags>,
+  context: CommandContext,
+): CommandResult {
+  const shards = paths.map(readShard);
+  const report = mergeReports(shards, command);
+  const folder = new ResultsFolder(options, context);
+  const copy = (one: Found, place: number): Found =>
+    copyCounterexample(one, shards, { folder: folder.path, place });
+  const findings = findingsIn(report).map(copy);
+  const listed = report.findings && {
+    findings,
+    safeguards: (report.safeguards ?? []).map((one) => copy(one, 0)),
+  };
+  const merged = { ...report, found: findings[0] ?? null, ...listed };
+  return exploreResult(merged, { folder, options, nowMs: context.nowMs() });
+}
+
+/** Copies a counterexample, so that the merged report is self-contained. The shards may use one name for different ones. */
+function copyCounterexample(
+  found: Found,
+  shards: readonly ShardReport[],
+  { folder, place }: { readonly folder: string; readonly place: number },
+): Found {
+  const shard = shards.find(({ report }) =>
+    [...findingsIn(report), ...(report.safeguards ?? [])].includes(found),
+  );
+  if (shard === undefined) return found;
+  const renamed = (name: string): string => (place === 0 ? name : `${name}-${place + 1}`);
+  const from = join(
+    statSync(shard.source).isDirectory() ? shard.source : dirname(shard.source),
+    found.folder,
+  );
+  if (!existsSync(from))
+    throw new UsageError(
+      `${from} is missing: copy the whole folder of shard ${shard.source}, including its counterexample.`,
+    );
+  const to = join(folder, renamed(found.folder));
+  attempt(to, () => cpSync(from, to, { recursive: true }));
+  const { folderForServers = found.folder } = found;
+  const real = join(folder, renamed(folderForServers));
+  if (real !== to)
+    attempt(real, () => cpSync(join(dirname(from), folderForServers), real, { recursive: true }));
+  const onServers = found.replayOnServers === undefined ? {} : { replayOnServers: replayOf(real, ["local"]) };
+  const folders = {
+    folder: renamed(found.folder),
+    ...(real !== to && { folderForServers: renamed(folderForServers) }),
+  };
+  return {
+    ...found,
+    ...folders,
+    ...onServers,
+    replay: replayOf(to, [shard.report.question.backend ?? "simulated"]),
+  };
+}
+
+/** A folder of results, or the file in it. */
+function readShard(path: string): ShardReport {
+  const hint =
+    "merge reads the output of `explore --shard i/n --out <folder>`, or of `run` or `evaluate` likewise";
+  const file = fileAt(path, EXPLORE_FILE, hint);
+  refuseOtherFile(file, "explore");
+  return { source: path, report: reportFromJson(readJson(file), path) };
+}
+
+interface ShardReport {
+  /** The path, for error messages. */
+  readonly source: string;
+  readonly report: ExploreReport;
+}
+
+/** Sums the counts and keeps the first failure, safety before liveness. Rejects foreign, missing and duplicate shards. */
+function mergeReports(reports: readonly ShardReport[], command: string): ExploreReport {
+  const [first] = reports;
+  if (first === undefined) throw new UsageError("Name the folders of all shards.");
+  for (const other of reports) checkSameParameters(first, other);
+  assertAllShards(reports.flatMap(({ source, report }) => report.shards.map((shard) => ({ source, shard }))));
+  const all = reports.map(({ report }) => report);
+  const findings = rankFindings(all.flatMap(findingsIn));
+  const [found = null] = findings;
+  const others = first.report.findings && {
+    findings,
+    safeguards: all.flatMap(({ safeguards = [] }) => safeguards),
+  };
+  const sum = all.reduce((total, report) => addTallies(total, report.tally), EMPTY_TALLY);
+  const tally = { ...sum, failedIndex: found?.index ?? sum.failedIndex };
+  const ending = {
+    interrupted: all.some(({ interrupted }) => interrupted),
+    ...(all.some(({ timedOut }) => timedOut) && { timedOut: true as const }),
+    ...(all.some(({ stoppedEarly }) => stoppedEarly) && { stoppedEarly: true as const }),
+  };
+  return {
+    schema: EXPLORE_SCHEMA,
+    command,
+    question: first.report.question,
+    shards: [{ number: 1, count: 1 }],
+    // Shards run in parallel.
+    durationMs: Math.max(...all.map(({ durationMs }) => durationMs)),
+    ...ending,
+    tally,
+    found,
+    ...others,
+    exitCode: exploreExitCode({ tally, found, ...others, ...ending }),
+  };
+}
+
+function checkSameParameters(first: ShardReport, other: ShardReport): void {
+  for (const name of Object.keys({ ...first.report.question, ...other.report.question })) {
+    const value: unknown = Reflect.get(first.report.question, name);
+    const its: unknown = Reflect.get(other.report.question, name);
+    if (JSON.stringify(its) === JSON.stringify(value)) continue;
+    throw new UsageError(
+      `${other.source} is from a different exploration than ${first.source}: its ${name} is ${JSON.stringify(its)}, not ${JSON.stringify(value)}.`,
+    );
+  }
+}

@@ -1,0 +1,92 @@
+/** The options of `explore`, their defaults, and the question that they ask. */
+import { availableParallelism } from "node:os";
+import type { BackendName } from "../../execution/backends/backend.ts";
+import type { ImageOptions } from "../../execution/create-backend.ts";
+import { isForeignLock, isWholeStack } from "../../model/locks/libraries.ts";
+import type { Allowance } from "../../model/plan/allowance.ts";
+import type { Severity } from "../../model/severity.ts";
+import type { Shard } from "../../runner/lab-request.ts";
+import type { ExecFlag, ExternalFlags, ResultFlags } from "../flags.ts";
+import type { ExploreParameters } from "./output/explore-report.ts";
+
+export interface ExploreOptions extends ResultFlags, ImageOptions, ExternalFlags, ExecFlag {
+  readonly backend: BackendName;
+  /** Real backends only. Default: see `concurrencyOf`. */
+  readonly concurrency?: number;
+  /** Default: `SCHEDULES_DEFAULT`. */
+  readonly schedules?: number;
+  readonly seed: string;
+  readonly allow: readonly Allowance[];
+  readonly failOn?: Severity;
+  readonly strategy: string;
+  readonly first?: true;
+  /** Default: `FAULTS_MAX_DEFAULT`. */
+  readonly faultsMax?: number;
+  /** Default: see `threadCountOf`. */
+  readonly threads?: number;
+  readonly exhaustive?: true;
+  /** The next two only with `exhaustive`; defaults: `EXHAUSTIVE_DEFAULTS`. */
+  readonly faults?: number;
+  readonly messages?: number;
+  /** Default: none, or that of `EXHAUSTIVE_DEFAULTS`. */
+  readonly seconds?: number;
+  readonly shard?: Shard;
+}
+
+/** A schedule takes seconds on real servers and microseconds in simulation. */
+export const SCHEDULES_DEFAULT: Readonly<Record<BackendName, number>> = {
+  simulated: 10_000,
+  local: 20,
+  docker: 20,
+  external: 20,
+};
+
+export const WHOLE_STACK_SCHEDULES = 1_000;
+
+export const FAULTS_MAX_DEFAULT = 6;
+
+/** The default bounds take about a minute on two cores. The time limit allows for slower machines. */
+export const EXHAUSTIVE_DEFAULTS = { faults: 1, messages: 2, seconds: 300 } as const;
+
+/** A schedule mostly waits, so one core can serve several. */
+export function concurrencyOf({ concurrency, backend }: ExploreOptions): number {
+  return concurrency ?? (backend === "local" ? Math.min(3 * availableParallelism(), 8) : 2);
+}
+
+/** A new thread loads a user's lock and warms up its code, which costs as much as several hundred schedules. */
+const SCHEDULES_PER_THREAD = 1_000;
+
+/** The number of threads to start for a search in simulation. */
+export function threadCountOf({ threads, strategy, seconds }: ExploreOptions, scheduleCount: number): number {
+  const cores = availableParallelism();
+  if (!isForeignLock(strategy)) return threads ?? cores;
+  // While a thread warms up, V8's compiler keeps a second core busy. So only a long search gains from using every core.
+  const worthwhile = Math.max(Math.floor(cores / 2), Math.ceil(scheduleCount / SCHEDULES_PER_THREAD));
+  const count = threads ?? Math.min(cores, worthwhile);
+  // The main thread has loaded the lock to measure it, so it searches by itself. But a time limit could not stop it in
+  // the middle of a slow schedule.
+  return count === 1 && seconds === undefined ? 0 : count;
+}
+
+/** The search parameters, with defaults applied. */
+export function parametersOf(
+  options: ExploreOptions,
+  { version }: { readonly version: string },
+): ExploreParameters {
+  const { backend, seed, allow, strategy } = options;
+  const usualCount =
+    backend === "simulated" && isWholeStack(strategy) ? WHOLE_STACK_SCHEDULES : SCHEDULES_DEFAULT[backend];
+  const { schedules = usualCount, faultsMax = FAULTS_MAX_DEFAULT } = options;
+  const question = {
+    labVersion: version,
+    seed,
+    schedules,
+    allow: allow.toSorted(),
+    strategy,
+    faultsMax,
+    ...(options.failOn !== undefined && { failOn: options.failOn }),
+    ...(options.first === true && { first: options.first }),
+    ...(typeof options.nodes === "number" && { nodeCount: options.nodes }),
+  };
+  return backend === "simulated" ? question : { ...question, backend };
+}

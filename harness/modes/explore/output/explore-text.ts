@@ -1,0 +1,285 @@
+/** The result of a random or exhaustive search in words. */
+import { listText } from "../../../model/list-text.ts";
+import { countText } from "../../../model/number-text.ts";
+import { type Finding, onlyFollows } from "../../../verdict/findings.ts";
+import type { Tally } from "../explore-range.ts";
+import { isAtLeast, type Severity, SEVERITY_NOUNS } from "../../../model/severity.ts";
+import { EXIT_CODES } from "../../../report/exit-code.ts";
+import { findingLines, followersText, harmText } from "../../../report/finding-text.ts";
+import { textTable } from "../../../report/table.ts";
+import { paragraphs, plainText, WIDTH_DEFAULT, wrapLines } from "../../../report/text.ts";
+import {
+  CODE_OF_KIND,
+  type ExhaustiveReport,
+  type ExploreReport,
+  findingFrom,
+  findingsIn,
+  type Found,
+} from "./explore-report.ts";
+
+/** Unless `isVerbose`, a pass takes a few lines, and a failure shows its findings alone. */
+export function exploreText(report: ExploreReport, isVerbose: boolean): string {
+  const { tally, safeguards = [] } = report;
+  const all = findingsIn(report);
+  const followers = isVerbose ? [] : all.filter((one) => isFollower(one, all));
+  const findings = all.filter((one) => !followers.includes(one));
+  const codesOf = (some: readonly Found[]): readonly string[] =>
+    some.flatMap(({ cause }) => cause?.code ?? []);
+  const brief = [
+    ...(followers.length > 0 ? [followersText(codesOf(followers))] : []),
+    ...(safeguards.length > 0
+      ? [`Missing safeguards, which do not fail the search: ${codesOf(safeguards).join(", ")}.`]
+      : []),
+    `For ${safeguards.length > 0 ? "their fixes, " : ""}${all.length > 0 ? "timelines " : "details "}and fault counts, add --verbose or open the report.`,
+  ];
+  return paragraphs([
+    ...findings.map((one, at) =>
+      foundLines(one, {
+        subject: subjectOf(one, report),
+        isVerbose,
+        ...(findings.length > 1 && { number: at + 1 }),
+      }),
+    ),
+    [searchedText(report), ...stoppedText(report), ...(isVerbose ? [] : brief)].flatMap(wrap),
+    ...(isVerbose ? [coverageLines(tally), allowedLines(tally), safeguardLines(safeguards)] : []),
+  ]);
+}
+
+function isFollower(found: Found, all: readonly Found[]): boolean {
+  const ranked = ({ cause, kind }: Found) =>
+    cause ? [{ ...findingFrom(cause), isLate: kind === "late" }] : [];
+  // A doubt ranks below every proven finding.
+  const own = ranked(found).map((one) =>
+    found.kind === "unchecked" ? { ...one, severity: "limit" as const, isLate: true } : one,
+  );
+  return own.some((one) => onlyFollows(one, all.flatMap(ranked)));
+}
+
+function stoppedText({
+  interrupted,
+  timedOut,
+  stoppedEarly,
+  question,
+  shards,
+}: ExploreReport): readonly string[] {
+  if (stoppedEarly === true)
+    return [
+      `The search stopped when it found no further cause. To search on, add --schedules ${THOROUGH_SCHEDULES}.`,
+    ];
+  if (!interrupted && timedOut !== true) return [];
+  const whole = shards.some(({ count }) => count > 1) ? "all shards together have" : "the whole search has";
+  return [
+    `${interrupted ? "Ctrl-C" : "The time limit"} stopped it early; ${whole} ${countText(question.schedules, "schedule")}.`,
+  ];
+}
+
+function searchedText({ tally, question, durationMs }: ExploreReport): string {
+  const { allow, backend, strategy, seed } = question;
+  const perSecond = (tally.scheduleCount / Math.max(1, durationMs)) * 1000;
+  const lifted = allow.length === 0 ? "within its assumptions" : `with ${allow.join(", ")} allowed`;
+  const where = backend === undefined ? "" : ` on ${backend}`;
+  return `${countText(tally.scheduleCount, "schedule")} of ${strategy} ${lifted}${where}, seed ${seed}: ${rateText(perSecond)} per second; ${tally.vacuousCount} had no contention.`;
+}
+
+const wrap = (text: string): readonly string[] => wrapLines(text, WIDTH_DEFAULT);
+
+function subjectOf({ index, triesCount }: Found, { question, targeted }: ExploreReport): string {
+  if (index >= question.schedules && triesCount === 0) return "A probe";
+  const scenario = targeted?.scenarios[index];
+  return scenario === undefined ? `Schedule ${index}` : `Scenario ${scenario}`;
+}
+
+function safeguardLines(safeguards: readonly Found[]): readonly string[] {
+  if (safeguards.length === 0) return [];
+  const item = ({ cause, replay }: Found): readonly string[] => [
+    ...textTable(
+      cause === undefined
+        ? []
+        : [
+            ["-", `${cause.code}: ${cause.cause}.`],
+            ...(cause.fix === "" ? [] : [["", `Fix: ${cause.fix}.`]]),
+          ],
+      { width: WIDTH_DEFAULT },
+    ),
+    `   ${plainText(replay)}`,
+  ];
+  return [
+    "Missing safeguards, which fail the search only with --fail-on safeguard:",
+    ...safeguards.flatMap(item),
+  ];
+}
+
+type Counted = Omit<ExploreReport, "tally"> & {
+  readonly tally: Pick<Tally, "scheduleCount" | "vacuousCount">;
+};
+
+/** Why a random search has its exit code. */
+export function exploreReason(report: Counted): string {
+  const { tally, interrupted, question, safeguards = [] } = report;
+  const failure = findingsReason(findingsIn(report), report.exitCode);
+  if (failure !== undefined) return failure;
+  if (interrupted) return "No violation found so far.";
+  if (report.timedOut === true)
+    return "The time limit ended the search, and it had found nothing. Raise --seconds, or lower --schedules.";
+  if (tally.vacuousCount === tally.scheduleCount) return "No schedule had contention.";
+  const usual = safeguards.length > 0 ? "No bug found." : "No violation found.";
+  return withLimits(question.failOn === undefined ? usual : nothingFound(question.failOn), report);
+}
+
+/** Why an exhaustive search has its exit code. */
+export function exhaustiveReason(
+  report: Pick<Counted, "found" | "exitCode"> & { readonly failOn?: Severity | undefined },
+): string {
+  const { exitCode, failOn } = report;
+  const failure = findingsReason(findingsIn(report), exitCode);
+  if (failure !== undefined) return failure;
+  if (exitCode === EXIT_CODES.interrupted) return "No violation found so far.";
+  if (exitCode !== EXIT_CODES.ok)
+    return "The time limit ended the search, and it had found nothing. Raise --seconds.";
+  if (failOn !== undefined) return nothingFound(failOn);
+  return "No schedule had overlapping leases, a free quorum during a lease, or a delete of another client's key.";
+}
+
+/** Names the finding that decided the exit code. `undefined` if there is no finding. */
+function findingsReason(findings: readonly Found[], exitCode: number): string | undefined {
+  const own = findings.filter((one) => !isFollower(one, findings));
+  const decisive = [...own, ...findings].find(({ kind }) => CODE_OF_KIND[kind] === exitCode) ?? findings[0];
+  if (decisive === undefined) return undefined;
+  if (exitCode === EXIT_CODES.nonDeterministic) return "Two replays of a failing schedule differed.";
+  const { kind, cause, checker } = decisive;
+  if (kind === "unchecked") return `The lab could not check this lock (${cause?.code ?? checker}).`;
+  return `${titleOf(decisive)}.${own.length > 1 ? ` The search has ${countText(own.length - 1, "more finding")}.` : ""}`;
+}
+
+function titleOf({ kind, cause, checker, headline = `"${checker}" was violated` }: Found): string {
+  if (kind === "unchecked") return `Not decided (${cause?.code ?? checker})`;
+  return cause === undefined ? headline : harmText({ ...cause, harm: headline });
+}
+
+/** Qualifies the verdict of a search on real servers, which covers far less than one in simulation. */
+function withLimits(verdict: string, { question, targeted, tally }: Counted): string {
+  const { scheduleCount } = tally;
+  if (question.backend === undefined || scheduleCount >= THOROUGH_SCHEDULES) return verdict;
+  const { scenarios = [], untried = [] } = targeted ?? {};
+  const generated = countText(Math.max(0, scheduleCount - scenarios.length), "generated schedule");
+  const known = `${scenarios.length - untried.length} of ${scenarios.length} scenarios for known bugs and `;
+  return [
+    verdict.replace(".", ` in a short search: ${scenarios.length > 0 ? known : ""}${generated}.`),
+    ...(untried.length > 0 ? [`Not tested: ${listText(untried)}.`] : []),
+    `Rarer bugs can take ${THOROUGH_SCHEDULES} schedules or more to find; raise --schedules.`,
+  ].join(" ");
+}
+
+/** The default in simulation. */
+const THOROUGH_SCHEDULES = 1000;
+
+function nothingFound(failOn: Severity): string {
+  const sentences = {
+    bug: "No bug found. Missing safeguards and limits were allowed.",
+    safeguard: "No bug or missing safeguard found. Limits were allowed.",
+    limit: "No violation found.",
+  };
+  return sentences[failOn];
+}
+
+function allowedLines({ allowed }: Tally): readonly string[] {
+  if (allowed === undefined) return [];
+  const rows = Object.entries(allowed).map(([kind, schedules]) => [kind, String(schedules)]);
+  return textTable([["allowed evidence", "schedules"], ...rows.toSorted()], { right: [1] });
+}
+
+function coverageLines({ faults }: Tally): readonly string[] {
+  const rows = Object.entries(faults).toSorted(([left], [right]) => (left < right ? -1 : 1));
+  if (rows.length === 0) return ["No fault was applied."];
+  const cells = rows.map(([kind, { applied, relevant }]) => [kind, String(applied), String(relevant)]);
+  return textTable([["fault", "applied", "affected a lock"], ...cells], { right: [1, 2] });
+}
+
+export function foundLines(
+  found: Found,
+  {
+    subject,
+    isVerbose,
+    number,
+  }: { readonly subject: string; readonly isVerbose: boolean; readonly number?: number },
+): readonly string[] {
+  const { story } = found;
+  const harm = titleOf(found);
+  const showsDetails = isVerbose || found.isDeterministic === false;
+  const repeat = [
+    ...(showsDetails ? wrap(`${subject}${details(found)}`) : []),
+    ...textTable(isVerbose ? story.map((step) => ["-", step]) : [], { width: WIDTH_DEFAULT }),
+    ...(subject.startsWith("Scenario") && !showsDetails ? [`${subject} shows it.`] : []),
+    `Replay: ${found.replay}`,
+    ...(found.replayOnServers === undefined ? [] : [`On real servers: ${found.replayOnServers}`]),
+    ...(found.whyNotOnServers === undefined
+      ? []
+      : wrap(`Real servers cannot replay it: ${found.whyNotOnServers}`)),
+  ];
+  const numbered = number === undefined ? harm : `${number}. ${harm}`;
+  return findingLines(
+    { heading: numbered, findings: causesToShow(found, isVerbose), repeat },
+    { width: WIDTH_DEFAULT },
+  );
+}
+
+/** A milder cause in the same run does not explain the finding. Without a cause, the evidence speaks for itself. */
+function causesToShow(found: Found, isVerbose: boolean): readonly Finding[] {
+  const { cause, diagnoses = [], severity = "bug", code = "", story, steps = story.slice(0, -1) } = found;
+  if (cause !== undefined) return [findingFrom(cause)];
+  const causes = diagnoses.map(findingFrom).filter((one) => isVerbose || isAtLeast(one.severity, severity));
+  const sentence = (story.at(-1) ?? "").replace(/\.$/, "");
+  return causes.length > 0
+    ? causes
+    : [{ code, severity, cause: sentence, fix: "", isProven: false, seqs: [], commands: steps }];
+}
+
+function details(found: Found): string {
+  const { kind, checker, code = "", severity, faults, triesCount } = found;
+  const result = kind === "unchecked" ? "got no verdict from" : "failed";
+  const evidence =
+    kind === "unchecked" || severity === undefined ? "" : ` (${code}: ${SEVERITY_NOUNS[severity]})`;
+  const shrunk = `Shrunk from ${countText(faults.before, "fault")} to ${faults.after} in ${countText(triesCount, "attempt")}`;
+  return ` ${result} the "${checker}" checker${evidence}. ${shrunk}; ${reproducibility(found)}.`;
+}
+
+function reproducibility({ isDeterministic, digest }: Found): string {
+  if (isDeterministic === null) return "it was seen on real servers";
+  return isDeterministic ? `two replays gave digest ${digest}` : "two replays DIFFERED";
+}
+
+/** Real servers run less than one schedule per second. */
+function rateText(perSecond: number): string {
+  return perSecond < 10 ? perSecond.toPrecision(2) : String(Math.round(perSecond));
+}
+
+type CoveredBound = ExhaustiveReport["bounds"][number];
+
+export const isComplete = ({ startsCovered, startsInAll }: CoveredBound): boolean =>
+  startsCovered === startsInAll;
+
+export function exhaustiveText(
+  { bounds, found, strategy, allow, durationMs }: ExhaustiveReport,
+  isVerbose: boolean,
+): string {
+  const lifted = allow.length === 0 ? "within its assumptions" : `with ${allow.join(", ")} allowed`;
+  const seconds = (durationMs / 1000).toFixed(1);
+  return [
+    ...(found === null ? [] : [...foundLines(found, { subject: "A schedule", isVerbose }), ""]),
+    ...wrapLines(`Exhaustive search of ${strategy} ${lifted}, two workers (${seconds} s):`, WIDTH_DEFAULT),
+    ...textTable(
+      bounds.map((bound) => ["-", boundLine(bound)]),
+      { width: WIDTH_DEFAULT },
+    ),
+  ].join("\n");
+}
+
+function boundLine(bound: CoveredBound): string {
+  const { nodeCount, faultsMax, unpromptMax, everyOrder, startsCovered, startsInAll, scheduleCount } = bound;
+  const messages = unpromptMax === 0 ? "no message delays" : `up to ${unpromptMax} messages late or lost`;
+  const order = everyOrder ? "in every order" : "in send order";
+  const covered = isComplete(bound)
+    ? "complete"
+    : `INCOMPLETE: ${startsCovered} of ${startsInAll} start times of the second worker`;
+  return `${nodeCount} nodes, up to ${faultsMax} faults, ${messages}, ${order}: ${scheduleCount} schedules, ${covered}.`;
+}

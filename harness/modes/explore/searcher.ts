@@ -1,0 +1,51 @@
+/** What a search needs from its caller, and what the simulator and real servers each supply to it. */
+import type { Adapter } from "../../execution/adapter.ts";
+import type { Backend } from "../../execution/backends/backend.ts";
+import type { RunPlan } from "../../model/plan/run-plan.ts";
+import { ResultsFolder } from "../../report/results/results-folder.ts";
+import type { CommandContext } from "../context.ts";
+import type { CheckedSchedule } from "./check-schedule.ts";
+import type { ExploreOptions } from "./options.ts";
+import type { ExploreReport } from "./output/explore-report.ts";
+import type { Counterexample } from "./shrinking/counterexample.ts";
+
+export interface SearchPlace {
+  /** The command line, for the report. */
+  readonly command: string;
+  readonly backend: Backend;
+  readonly adapter: Adapter | undefined;
+  readonly signal: AbortSignal;
+  /** Gets the counterexamples. */
+  readonly folder: ResultsFolder;
+  readonly context: Pick<CommandContext, "version" | "nowMs" | "lab">;
+  readonly listener: SearchListener;
+}
+
+export interface SearchListener {
+  /** What was learned about the lock. */
+  readonly say: (sentence: string) => void;
+  /** What happened on the way, such as a schedule that had to be repeated. */
+  readonly note: (sentence: string) => void;
+  readonly onProgress: (count: number, plannedCount: number) => void;
+  /** The schedules have run, and the shrinking begins. */
+  readonly onSearched: () => void;
+}
+
+export interface Searching extends SearchPlace {
+  readonly options: ExploreOptions;
+  /** Also aborts at the time limit. */
+  readonly stop: AbortSignal;
+  /** Whether the time for shrinking is used up. */
+  readonly isOverdue: () => boolean;
+}
+
+export interface Searched extends Pick<ExploreReport, "tally" | "targeted"> {
+  readonly plannedCount: number;
+  /** The search may end early, and has long found no further cause. */
+  readonly isSettled: boolean;
+  /** With a code, these two keep that cause. Without one, they keep the main failure. */
+  readonly planOf: (index: number, code?: string) => RunPlan | undefined;
+  readonly shrink: (plan: RunPlan, index: number, code?: string) => Promise<Counterexample | undefined>;
+  /** Runs a probe with `failOn: "safeguard"`. Resolves to `undefined` if it is skipped. */
+  readonly probe: (plan: RunPlan) => Promise<CheckedSchedule | undefined>;
+}

@@ -1,0 +1,100 @@
+/** Shared by `run`, `replay` and `chaos`: opens the backend, shows progress, and stores each run as it ends. */
+import type { ArticleCase } from "../../scenarios/kleppmann.ts";
+import { type Adapter, withAdapter } from "../execution/adapter.ts";
+import { countText } from "../model/number-text.ts";
+import { EXIT_CODES, exitCodeFor } from "../report/exit-code.ts";
+import type { CommandResult } from "../report/results/publish.ts";
+import { ResultsFolder } from "../report/results/results-folder.ts";
+import { runsResult } from "../report/results/runs-result.ts";
+import { outputForPeople, paletteFor } from "../report/terminal/output.ts";
+import { checkThresholds } from "../report/threshold.ts";
+import type { LabRequest, Progress } from "../runner/lab-request.ts";
+import type { LabReport, RunResult, Threshold } from "../verdict/run-result.ts";
+import type { CommandContext, Invocation } from "./context.ts";
+import { externalOptionsFrom, type OutputOptions } from "./flags.ts";
+import { listenForInterruption, unlessInterrupted } from "./interruption.ts";
+import { ProgressLines } from "./progress-lines.ts";
+
+/** What a job gets to do its runs. */
+export interface JobPlace extends Pick<LabRequest, "backend" | "signal"> {
+  readonly folder: string;
+  readonly say: (sentence: string) => void;
+  readonly onPlanned: (total: number) => void;
+  readonly onProgress: (event: Progress) => void;
+}
+
+export interface RunJob extends Invocation<OutputOptions> {
+  readonly adapter?: Adapter | undefined;
+  readonly cases?: readonly ArticleCase[];
+  readonly thresholds?: readonly Threshold[];
+  readonly execute: (place: JobPlace) => Promise<readonly RunResult[]>;
+  readonly adviseAfterPass?: () => string | undefined;
+}
+
+export async function runJob(job: RunJob, context: CommandContext): Promise<CommandResult> {
+  const { options, command } = job;
+  const startedMs = context.nowMs();
+  const folder = new ResultsFolder(options, context);
+  const { runs, interrupted } = await execute(job, folder, context);
+  const thresholds = checkThresholds(job.thresholds ?? [], runs);
+  const report: LabReport = {
+    version: 1,
+    command,
+    startedAt: new Date(startedMs).toISOString(),
+    durationMs: Math.round(context.nowMs() - startedMs),
+    exitCode: exitCodeFor(runs, { interrupted, thresholds }),
+    interrupted,
+    runs,
+    thresholds,
+  };
+  const advice = report.exitCode === EXIT_CODES.ok ? job.adviseAfterPass?.() : undefined;
+  const { olderRunCount } = folder;
+  const older = olderRunCount === 0 ? "" : ` (also contains ${countText(olderRunCount, "earlier run")})`;
+  // A blank line ends the progress lines.
+  if (!options.json) context.out.write("\n");
+  return {
+    ...runsResult(report, folder, { ...options, cases: job.cases ?? [] }),
+    footer: [...(advice === undefined ? [] : [advice]), `Results: ${folder.path}${older}`],
+  };
+}
+
+async function execute(
+  job: RunJob,
+  folder: ResultsFolder,
+  context: CommandContext,
+): Promise<{ readonly runs: readonly RunResult[]; readonly interrupted: boolean }> {
+  const { options } = job;
+  const output = outputForPeople(context, options);
+  const progress = new ProgressLines(output, paletteFor(output, context.env), options.verbose === true);
+  const { signal, stopListening } = listenForInterruption(context);
+  const say = (sentence: string): void => progress.say(sentence);
+  try {
+    const { backend: name, portBase, redisImage, toxiproxyImage } = options;
+    const external = externalOptionsFrom(name, options);
+    const creating = context.lab.createBackend(name, {
+      portBase,
+      redisImage,
+      toxiproxyImage,
+      external,
+      notify: say,
+    });
+    const runs = await job.execute({
+      backend: withAdapter(await unlessInterrupted(signal, creating), job.adapter),
+      signal,
+      say,
+      folder: folder.path,
+      onPlanned: (total) => progress.start(total, name),
+      onProgress: (event) => {
+        if (event.kind === "run-finished") folder.writeRun(event.result);
+        progress.show(event);
+      },
+    });
+    return { runs, interrupted: signal.aborted };
+  } catch (cause) {
+    folder.abandon();
+    throw cause;
+  } finally {
+    stopListening();
+    progress.finish();
+  }
+}

@@ -1,0 +1,54 @@
+/** The result of a command whose report is a list of runs: `run`, `replay`, `chaos`, and `merge` for their shards. */
+import { type LabReport, RUN_FILES } from "../../verdict/run-result.ts";
+import { runCases } from "../ci/run-cases.ts";
+import { summaryBlocks } from "../ci/summary-markdown.ts";
+import { concludeRuns } from "../conclusion.ts";
+import { runsPage } from "../html/page.ts";
+import { type ReportLayout, terminalReport } from "../terminal/terminal-report.ts";
+import { type Layout, wrapLines } from "../text.ts";
+import { thresholdSentence } from "../threshold.ts";
+import { indexJson } from "./json.ts";
+import type { CommandResult } from "./publish.ts";
+import { ResultsFolder } from "./results-folder.ts";
+
+export function runsResult(
+  report: LabReport,
+  folder: ResultsFolder,
+  options: Partial<ReportLayout>,
+): CommandResult {
+  const { exitCode, startedAt } = report;
+  return {
+    exitCode,
+    destination: folder,
+    json: { file: RUN_FILES.result, text: (settled) => indexJson({ ...report, exitCode: settled }) },
+    text: (layout) => runsText(report, { ...layout, ...options }),
+    page: () => runsPage(report),
+    verdict: {
+      ...concludeRuns(report),
+      startedAt,
+      summary: summaryBlocks(report),
+      cases: runCases(report, folder.path),
+    },
+  };
+}
+
+export function runsText({ runs, thresholds }: LabReport, layout: Layout & Partial<ReportLayout>): string {
+  const { width, palette } = layout;
+  const text = terminalReport(runs, { ascii: false, ...layout });
+  return [
+    ...(text === "" ? [] : [text]),
+    ...holdLegend(text).flatMap((sentence) => wrapLines(sentence, width)),
+    ...thresholds.flatMap((result) =>
+      wrapLines(`Limit ${result.outcome}: ${thresholdSentence(result)}`, width).map(
+        result.outcome === "kept" ? palette.good : palette.bad,
+      ),
+    ),
+  ].join("\n");
+}
+
+/** Evidence names a hold as in "W3 (W3/4)". Explains the first such name, if the report shows one. */
+function holdLegend(report: string): readonly string[] {
+  const [, worker, number] = /\(([^\s()]+)\/(\d+)\)(?<=\1\s+\(\1\/\2\))/.exec(report) ?? [];
+  if (worker === undefined || number === undefined) return [];
+  return [`${worker}/${number} means hold number ${number} of ${worker}. A hold is one use of the lock.`];
+}

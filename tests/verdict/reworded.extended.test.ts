@@ -1,0 +1,96 @@
+/** No decision depends on a sentence: with the words of every checker replaced, each run ends as it did before. */
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { afterEach, expect, test, vi } from "vitest";
+import { createSimulatedBackend } from "../../harness/execution/simulation/whole-stack/whole-stack.ts";
+import { runLab } from "../../harness/runner/run-lab.ts";
+import type * as AllCheckers from "../../harness/verdict/all-checkers.ts";
+import type { Checker, Verdict } from "../../harness/verdict/checker.ts";
+import { findingsOf } from "../../harness/verdict/findings.ts";
+import { SCENARIOS } from "../../scenarios/index.ts";
+import { useFaultyModules } from "./faulty-modules.fixture.ts";
+
+const wording = vi.hoisted(() => ({ isReplaced: false }));
+afterEach(() => void (wording.isReplaced = false));
+
+vi.mock("../../harness/verdict/all-checkers.ts", async (load) => {
+  const real = await load<typeof AllCheckers>();
+  const reword = (verdict: Verdict): Verdict => {
+    if (verdict.kind === "valid" || !wording.isReplaced) return verdict;
+    if (verdict.kind !== "invalid") return { ...verdict, reason: "other words" };
+    const [first, ...others] = verdict.evidence.map((one) => ({ ...one, sentence: "Other words." }));
+    return { kind: "invalid", evidence: [first!, ...others] };
+  };
+  const wrap =
+    (check: Checker): Checker =>
+    (...args) =>
+      reword(check(...args));
+  return {
+    ...real,
+    ALL_CHECKERS: Object.fromEntries(
+      Object.entries(real.ALL_CHECKERS).map(([name, one]) => [name, wrap(one)]),
+    ),
+    checkerOf: (name: Parameters<typeof real.checkerOf>[0]) => wrap(real.checkerOf(name)),
+  };
+});
+
+const moduleWith = useFaultyModules();
+
+function lockWithoutDeadline(): string {
+  const file = join(moduleWith("none"), "../no-deadline.mts");
+  writeFileSync(
+    file,
+    `import { create as inner } from "./no-validity-check.mts";
+export async function create(worker) {
+  const { validUntilMs, ...lock } = await inner(worker);
+  return lock;
+}`,
+  );
+  moduleWith("no-validity-check");
+  return file;
+}
+
+async function endings(ids: readonly string[] | undefined, strategy?: string) {
+  const runs = await runLab({
+    scenarios: SCENARIOS.filter(({ id }) => ids?.includes(id) ?? true),
+    named: ids !== undefined,
+    variants: [],
+    backend: createSimulatedBackend(),
+    overrides: {},
+    strategy,
+    repeat: 1,
+    concurrency: 1,
+    seed: "1",
+    signal: new AbortController().signal,
+    onProgress: () => undefined,
+  });
+  return {
+    reasons: runs.map(({ reason }) => reason),
+    outcomes: runs.map((run) => [
+      run.scenario,
+      run.variant,
+      run.outcome,
+      findingsOf(run).map(({ code }) => code),
+    ]),
+  };
+}
+
+test.each([
+  ["the catalogue", () => endings(undefined)],
+  ["the catalogue with a lock that never undoes", () => endings(undefined, moduleWith("no-undo"))],
+])("%s has the same outcomes and causes", async (_, run) => {
+  const before = await run();
+  wording.isReplaced = true;
+  const after = await run();
+
+  expect(after.reasons).not.toEqual(before.reasons);
+  expect(after.outcomes).toEqual(before.outcomes);
+});
+
+test("S54 is still skipped for a lock without a deadline", async () => {
+  wording.isReplaced = true;
+
+  expect((await endings(["S54"], lockWithoutDeadline())).reasons).toContainEqual(
+    expect.stringContaining("It needs a lock that has a deadline."),
+  );
+});
