@@ -34,7 +34,8 @@ let installed: Promise<unknown> | undefined;
 
 function wrapped(name: string, wrapper: string, commands: readonly LabCommand[]): Library {
   const select = async (): Promise<readonly string[]> => {
-    const options = { cwd: packageFile(CORPUS), timeout: INSTALL_LIMIT_MS };
+    // npm ignores SIGTERM while a download hangs.
+    const options = { cwd: packageFile(CORPUS), timeout: INSTALL_LIMIT_MS, killSignal: "SIGKILL" } as const;
     await (installed ??= promisify(execFile)("npm", ["ci", "--prefer-offline", "--no-audit"], options));
     return ["--strategy", `${CORPUS}/${wrapper}.mjs`];
   };

@@ -2,7 +2,7 @@
 import { InterruptedError } from "../model/errors.ts";
 import { EXIT_CODES } from "../report/exit-code.ts";
 import { liveLine } from "../report/terminal/output.ts";
-import { type CommandContext } from "./context.ts";
+import type { CommandContext } from "./context.ts";
 
 export interface Interruption {
   readonly signal: AbortSignal;

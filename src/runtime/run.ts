@@ -14,7 +14,7 @@ import type {
 } from "../ports/effect.ts";
 import type { LockNode } from "../ports/node.ts";
 import { nextCheckMs, noteCheck } from "./grace.ts";
-import { type SetMember } from "./intrusive-set.ts";
+import type { SetMember } from "./intrusive-set.ts";
 
 /** The dependencies of a driver. */
 export interface World {

@@ -2,6 +2,7 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
+import { reportFromJson } from "../../harness/modes/explore/output/explore-report.ts";
 import { searchPage } from "../../harness/modes/explore/output/search-page.ts";
 import { useLockFolder } from "../execution/whole-stack/locks.fixture.ts";
 import { redlockLab } from "./redlock-lab.fixture.ts";
@@ -27,9 +28,12 @@ describe.concurrent("a user's lock", () => {
     expect(out.split("\n").length, out).toBeLessThanOrEqual(35);
     expect(readFileSync(join(folder, "ci/explore.xml"), "utf8")).toMatch(/<failure[^]*DEL/);
     const file = join(folder, "brief/explore.json");
-    expect(searchPage(JSON.parse(readFileSync(file, "utf8")), file).tables.map(({ title }) => title)).toEqual(
-      ["The failing schedule: unchecked-delete", "Missing safeguards", "Coverage"],
-    );
+    expect(
+      searchPage(
+        reportFromJson(JSON.parse(readFileSync(file, "utf8")), file),
+        join(folder, "brief"),
+      ).tables.map(({ title }) => title),
+    ).toEqual(["The failing schedule: unchecked-delete", "Missing safeguards", "Coverage"]);
   });
 
   test("gets its timeline and the fault counts with --verbose", async () => {

@@ -124,15 +124,18 @@ describe("an acquire on one node", () => {
     );
   });
 
-  test.each([{}, { restartGuard: {} }])("/drop-in says how to name the master behind a Sentinel (%j)", async (guard) => {
-    const sentinel = await room.startSentinel("locks", await room.start());
-    const redlock = new DropIn([new Redis(sentinel.url)], { retryCount: 0, nodeTimeoutMs: 5000, ...guard });
-    onTestFinished(() => redlock.quit());
+  test.each([{}, { restartGuard: {} }])(
+    "/drop-in says how to name the master behind a Sentinel (%j)",
+    async (guard) => {
+      const sentinel = await room.startSentinel("locks", await room.start());
+      const redlock = new DropIn([new Redis(sentinel.url)], { retryCount: 0, nodeTimeoutMs: 5000, ...guard });
+      onTestFinished(() => redlock.quit());
 
-    await expect(redlock.acquire(["orders"], 10_000)).rejects.toMatchObject({
-      cause: { message: expect.stringContaining("{sentinels: [address], name}") as unknown },
-    });
-  });
+      await expect(redlock.acquire(["orders"], 10_000)).rejects.toMatchObject({
+        cause: { message: expect.stringContaining("{sentinels: [address], name}") as unknown },
+      });
+    },
+  );
 
   test("a Sentinel is not a lock server", async () => {
     const sentinel = await room.startSentinel("locks", await room.start());

@@ -1,4 +1,4 @@
-/** Runs every supported variant of the catalogue on real servers. */
+/** Runs enough scenarios on real servers to use each fault and each system. `npm run lab` runs them all. */
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
@@ -15,26 +15,33 @@ let lab: LabProcess;
 let exitCode = -1;
 
 beforeAll(async () => {
-  lab = startLab(["run", "--backend", "local"]);
+  lab = startLab(["run", ...chosen, "--backend", "local"]);
   exitCode = await lab.ended;
 }, LIMIT_MS);
 
 afterAll(() => lab.remove());
 
-const variants = SCENARIOS.flatMap((scenario) =>
-  scenario.variants.map((variant) => ({
-    folder: `${scenario.id}-${variant.name}-1`,
-    whyNot: whyNotOnLocal(
-      resolvePlan({
-        scenario,
-        variant: onRealServers(variant),
-        usual: { ...scenario.realSettings },
-        overrides: {},
-        seed: "1",
-      }),
-    ),
-  })),
+const all = SCENARIOS.flatMap((scenario) =>
+  scenario.variants.map((variant) => {
+    const plan = resolvePlan({
+      scenario,
+      variant: onRealServers(variant),
+      usual: { ...scenario.realSettings },
+      overrides: {},
+      seed: "1",
+    });
+    return {
+      id: scenario.id,
+      folder: `${scenario.id}-${variant.name}-1`,
+      whyNot: whyNotOnLocal(plan),
+      uses: [plan.system ?? "redis", ...plan.faults.map(({ fault }) => fault.kind)],
+    };
+  }),
 );
+const runnable = all.filter(({ whyNot }) => whyNot === undefined);
+const firstWith = (use: string) => runnable.find(({ uses }) => uses.includes(use))!.id;
+const chosen = [...new Set(runnable.flatMap(({ uses }) => uses).map(firstWith))];
+const variants = all.filter(({ id }) => chosen.includes(id));
 const supported = variants.filter(({ whyNot }) => whyNot === undefined).map(({ folder }) => folder);
 const skipped = variants.filter(({ whyNot }) => whyNot !== undefined).map(({ folder }) => folder);
 
@@ -43,7 +50,7 @@ function resultOf(folder: string): { reason: string } {
 }
 
 describe("redlock-lab run", () => {
-  test("every variant of every scenario meets its expectations", () => {
+  test("every variant of those scenarios meets its expectations", () => {
     expect(exitCode, lab.text()).toBe(0);
     expect(readdirSync(lab.out).toSorted()).toEqual(
       [
@@ -57,7 +64,7 @@ describe("redlock-lab run", () => {
   });
 
   test("only 26 variants need the simulator", () => {
-    expect(skipped).toHaveLength(26);
+    expect(all.length - runnable.length).toBe(26);
   });
 
   test.each(supported)("%s leaves a result, a schedule and a whole history", (folder) => {

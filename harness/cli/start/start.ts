@@ -16,7 +16,7 @@ import { layoutFor, liveLine } from "../../report/terminal/output.ts";
 import { plainText, WIDTH_DEFAULT, wrapLines } from "../../report/text.ts";
 import type { LabRequest } from "../../runner/lab-request.ts";
 import { RUN_FILES, type RunResult } from "../../verdict/run-result.ts";
-import { type CommandContext, type LabServices } from "../../modes/context.ts";
+import type { CommandContext, LabServices } from "../../modes/context.ts";
 import { readEvaluation } from "../../modes/evaluate/output/evaluation-files.ts";
 import { SHIPPED_RUN } from "../../modes/evaluate/stored-prices.ts";
 import { main } from "../main.ts";

@@ -11,7 +11,7 @@ import type { Headline } from "../../verdict/headline.ts";
 import type { Audit } from "./audit/audit.ts";
 import { rowOfCode } from "./audit/codes.ts";
 import type { LockFigures } from "./audit/figures.ts";
-import { type CaptureFinding, type StoryLine } from "./audit/finding.ts";
+import type { CaptureFinding, StoryLine } from "./audit/finding.ts";
 import { plainText } from "../../report/text.ts";
 
 export interface AuditReport extends Audit {

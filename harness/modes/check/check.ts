@@ -39,7 +39,7 @@ import { type LabReport, RUN_FILES, type RunOutcome, type RunResult } from "../.
 import { plainText } from "../../report/text.ts";
 import { checkLog, isChaosHistory } from "../logs/check-log.ts";
 import { shellWord } from "../../runner/replay-command.ts";
-import { type CommandContext, type Invocation } from "../context.ts";
+import type { CommandContext, Invocation } from "../context.ts";
 import { findInputs, type Input, isMissing, type LogFlags, readInputs } from "./log-input.ts";
 import { isSamePlace } from "../../report/results/read-file.ts";
 import { readRecordedRun, type RecordedRun } from "../../report/results/recorded-run.ts";

@@ -35,7 +35,7 @@ import { UsageError } from "../../model/errors.ts";
 import type { RunPlan } from "../../model/plan/run-plan.ts";
 import { isRedis } from "../../model/system-name.ts";
 import { shardOf, WHOLE } from "../../runner/lab-request.ts";
-import { type CommandContext, type Invocation } from "../context.ts";
+import type { CommandContext, Invocation } from "../context.ts";
 import { listenForInterruption, unlessInterrupted } from "../interruption.ts";
 import { evaluationResult, readEvaluation, trialStore, writeCheckpoint } from "./output/evaluation-files.ts";
 import { findGaps, hardware, idleGate } from "./trials/machine.ts";
@@ -134,15 +134,8 @@ async function measure(
     concurrency,
   };
   const folder = new ResultsFolder(options, context);
-  const ownSearch = await searchOwnLock(parameters, {
-    options,
-    command,
-    folder,
-    context,
-    backend,
-    adapter,
-    signal,
-  });
+  const place = { options, command, folder, context, backend, adapter, signal };
+  const ownSearch = await searchOwnLock(parameters, place);
   const snapshot = (interrupted: boolean): Evaluation => ({
     schema: EVALUATION_FORMAT,
     parameters,
@@ -154,25 +147,31 @@ async function measure(
   });
   const store = trialStore(folder);
   const admit = isSimulated ? undefined : idleGate(signal);
-  const run = (specs: readonly TrialSpec[], announcement: string): Promise<void> => {
+  const run = async (specs: readonly TrialSpec[], announcement: string): Promise<void> => {
     context.err.write(`${announcement}\n`);
     const advance = progress(specs.length, context, () => writeCheckpoint(snapshot(true), folder));
     const onFinished = (finished: FinishedTrial): void => {
       trials.push(store(finished));
       advance(finished);
     };
-    return runTrials(specs, { backend, concurrency, signal, whyNot, admit, onFinished });
+    await runTrials(specs, { backend, concurrency, signal, whyNot, admit, onFinished });
+    liveLine(context.err, "");
   };
   const planned = shardOf(listTrials(parameters), shard);
-  const done = new Set(trials.map(trialId));
-  const specs = planned.filter((spec) => !done.has(trialId(spec)));
+  const specs = withoutFinished(planned, trials);
   await run(specs, `Starting ${countText(specs.length, "trial")} on the ${backend.name} backend.`);
-  liveLine(context.err, "");
   const repeats = isSimulated || signal.aborted ? [] : repeatsOf(planned, trials);
   if (repeats.length > 0)
     await run(repeats, `Running ${countText(repeats.length, "repeat")} of the cells that decide an answer.`);
-  liveLine(context.err, "");
   return evaluationResult(snapshot(signal.aborted), folder, options);
+}
+
+function withoutFinished(
+  planned: readonly TrialSpec[],
+  finished: Evaluation["trials"],
+): readonly TrialSpec[] {
+  const done = new Set(finished.map(trialId));
+  return planned.filter((spec) => !done.has(trialId(spec)));
 }
 
 function concurrencyOf({ concurrency }: EvaluateOptions, { workers }: Parameters): number {

@@ -4,7 +4,7 @@ import { listText } from "../../model/list-text.ts";
 import { withRivals } from "../../runner/rivals.ts";
 import { leadsOf } from "../../verdict/leads.ts";
 import { simulateAny } from "../../execution/simulation/whole-stack/whole-stack.ts";
-import { type Evidence } from "../../verdict/checker.ts";
+import type { Evidence } from "../../verdict/checker.ts";
 import { relevantFaults } from "../../verdict/relevant-faults.ts";
 import { isForeignLock } from "../../model/locks/libraries.ts";
 import { withPromises } from "../../model/locks/lock-promises.ts";

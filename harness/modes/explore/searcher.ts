@@ -2,7 +2,7 @@
 import type { Adapter } from "../../execution/adapter.ts";
 import type { Backend } from "../../execution/backends/backend.ts";
 import type { RunPlan } from "../../model/plan/run-plan.ts";
-import { ResultsFolder } from "../../report/results/results-folder.ts";
+import type { ResultsFolder } from "../../report/results/results-folder.ts";
 import type { CommandContext } from "../context.ts";
 import type { CheckedSchedule } from "./check-schedule.ts";
 import type { ExploreOptions } from "./options.ts";

@@ -110,7 +110,7 @@ function annotationsOf({
   const undecided = WITHOUT_VERDICT[outcome];
   if (undecided !== undefined)
     return [{ ...undecided, group: outcome, lines: [`${name}: ${reason}`, replay] }];
-  return violations.map(({ checker, evidence: [{ sentence = "", records = [] } = {}] }) => ({
+  return violations.map(({ checker, evidence: [{ sentence, records = [] } = { sentence: "" }] }) => ({
     level: "error",
     title: `${checker} broken in ${name}`,
     group: checker,

@@ -7,7 +7,7 @@ import { dirname, join, resolve } from "node:path";
 import { writePage } from "./html-report.ts";
 import { attempt, makeFolder, writeAttempts, writeRunFiles } from "./run-files.ts";
 import { UsageError } from "../../model/errors.ts";
-import { type Page } from "../html/page.ts";
+import type { Page } from "../html/page.ts";
 import { type EarlierAttempt, RUN_FILES, runFolder, type RunResult } from "../../verdict/run-result.ts";
 
 /** Where the files of a result go. A file for which it has no place is left out. */
@@ -31,9 +31,8 @@ export class NamedFiles implements Destination {
     this.#junitFiles = junitFiles.filter((file) => file !== undefined);
   }
 
-  write(_name: string, _text: string): void {
-    // There is no folder.
-  }
+  /** There is no folder. */
+  readonly write: Destination["write"] = () => undefined;
 
   writeJunit(build: () => string): void {
     const xml = this.#junitFiles.length > 0 ? build() : "";
@@ -87,9 +86,9 @@ export class ResultsFolder extends NamedFiles {
     return this.#older.size;
   }
 
-  override write(name: string, text: string): void {
+  override readonly write = (name: string, text: string): void => {
     this.keep(() => attempt(this.path, () => writeInFolder(join(this.path, name), text)));
-  }
+  };
 
   /** Writes the files of one run, as soon as it is over. */
   writeRun(run: RunResult): void {

@@ -9,7 +9,7 @@ import { type Layout, wrapLines } from "../text.ts";
 import { thresholdSentence } from "../threshold.ts";
 import { indexJson } from "./json.ts";
 import type { CommandResult } from "./publish.ts";
-import { ResultsFolder } from "./results-folder.ts";
+import type { ResultsFolder } from "./results-folder.ts";
 
 export function runsResult(
   report: LabReport,

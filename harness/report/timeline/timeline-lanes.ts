@@ -1,7 +1,7 @@
 /** The lanes of a timeline: workers, nodes, faults and writes. */
 import { FAULT_CATALOGUE, faultText } from "../../model/faults/fault-catalogue.ts";
 import { hasCalls } from "../../model/history/history.ts";
-import { type Fault } from "../../model/faults/fault.ts";
+import type { Fault } from "../../model/faults/fault.ts";
 import type { EventOf, NodeName, WorkerId } from "../../model/history/event.ts";
 import { eventsOf } from "../../model/history/events-of.ts";
 import { type Violation, staleWriteSeqs } from "../../verdict/violations.ts";

@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
 import { GRANTED, type NodeReply } from "../../ports/command.ts";
 import { BrokenConnections, cannotEnd } from "./broken-connections.ts";
-import { type ServerConnection } from "./handshake.ts";
+import type { ServerConnection } from "./handshake.ts";
 
 const DENIED = cannotEnd("NOPERM");
 

@@ -3,7 +3,7 @@ import { createConnection, isIP, Socket } from "node:net";
 import { connect as connectTls, type ConnectionOptions as TlsOptions } from "node:tls";
 import { AbstractConnector } from "ioredis";
 import { CONNECTION_OPTIONS } from "./connection-policy.ts";
-import { type Access, type Endpoint, type HostAndPort } from "../address/endpoint.ts";
+import type { Access, Endpoint, HostAndPort } from "../address/endpoint.ts";
 
 /** A TCP address or a Unix socket. */
 export type SocketAddress = HostAndPort | { readonly path: string };

@@ -1,6 +1,6 @@
 import type { Redis } from "ioredis";
 import { describe, expect, test } from "vitest";
-import { type ServerConnection } from "./handshake.ts";
+import type { ServerConnection } from "./handshake.ts";
 import { lacksPermissions, PermissionPoller } from "./permission-poller.ts";
 
 const SHORT = { runId: undefined } as ServerConnection;

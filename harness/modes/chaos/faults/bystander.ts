@@ -10,7 +10,7 @@ import type { FaultOf } from "../../../model/faults/fault.ts";
 import type { AimParts } from "./aim.ts";
 import type { Injections } from "./injections.ts";
 import { MARGIN_MS } from "./pace.ts";
-import { type Progress } from "../progress.ts";
+import type { Progress } from "../progress.ts";
 
 interface BystanderParts extends AimParts {
   readonly ids: readonly string[];

@@ -28,7 +28,7 @@ import { IncompleteRunError } from "../watching/instances.ts";
 import { endOf, type ServiceLease, type TimedEvent, ttlOf } from "../watching/leases.ts";
 import type { ChaosFault, ChaosSettings } from "../options.ts";
 import { MARGIN_MS, type Pace } from "./pace.ts";
-import { type Progress } from "../progress.ts";
+import type { Progress } from "../progress.ts";
 import type { ChaosRecord } from "../watching/record.ts";
 import { failOverAsPlanned } from "./planned-failover.ts";
 import type { ReleasePauses } from "./release-pause.ts";

@@ -8,7 +8,7 @@ import type { LiveCluster } from "../../../execution/backends/real/live/live-clu
 import type { AimParts, Target } from "./aim.ts";
 import type { Injections } from "./injections.ts";
 import type { ChaosSettings } from "../options.ts";
-import { type Progress } from "../progress.ts";
+import type { Progress } from "../progress.ts";
 
 interface FailoverParts extends Pick<AimParts, "instances"> {
   readonly cluster: Pick<LiveCluster, "plan" | "instances">;

@@ -8,7 +8,7 @@ import { median } from "../../../model/quantile.ts";
 import type { AimParts } from "./aim.ts";
 import { IncompleteRunError } from "../watching/instances.ts";
 import { ttlOf } from "../watching/leases.ts";
-import { type Progress } from "../progress.ts";
+import type { Progress } from "../progress.ts";
 
 interface RecoveryParts extends AimParts {
   readonly ids: readonly string[];

@@ -7,7 +7,7 @@ import type { AimParts, Target } from "./aim.ts";
 import type { Injections } from "./injections.ts";
 import { IncompleteRunError } from "../watching/instances.ts";
 import type { ServiceLease, TimedEvent } from "../watching/leases.ts";
-import { type Progress } from "../progress.ts";
+import type { Progress } from "../progress.ts";
 
 interface TakeoverParts extends AimParts {
   readonly injections: Injections;

@@ -10,7 +10,7 @@ import { counterexampleFrom } from "../shrinking/counterexample.ts";
 import { saveCounterexample } from "../shrinking/save-counterexample.ts";
 import { type Bound, boundsOf } from "./bound.ts";
 import { walkBound, type WalkedBound } from "../threads/thread-pool.ts";
-import { type CommandContext, type Invocation } from "../../context.ts";
+import type { CommandContext, Invocation } from "../../context.ts";
 import { listenForInterruption } from "../../interruption.ts";
 import { type ExhaustiveReport, searchExitCode } from "../output/explore-report.ts";
 

@@ -6,7 +6,7 @@ import { conclusionLine } from "../../../report/conclusion.ts";
 import { EXIT_CODES } from "../../../report/exit-code.ts";
 import { causeAndFix } from "../../../report/finding-text.ts";
 import type { CommandResult } from "../../../report/results/publish.ts";
-import { ResultsFolder } from "../../../report/results/results-folder.ts";
+import type { ResultsFolder } from "../../../report/results/results-folder.ts";
 import { readStoredRun } from "../../../report/results/stored-results.ts";
 import { terminalReport } from "../../../report/terminal/terminal-report.ts";
 import { jsonText, type Layout } from "../../../report/text.ts";

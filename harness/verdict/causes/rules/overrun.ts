@@ -18,7 +18,7 @@ import { roundOf, sentAtMs } from "../../../evidence/rounds.ts";
 import { eventsAmong, eventsOf } from "../../../model/history/events-of.ts";
 import type { History } from "../../../model/history/history.ts";
 import { formatMs } from "../../checker.ts";
-import { type Grant } from "../../redis/observed-grants.ts";
+import type { Grant } from "../../redis/observed-grants.ts";
 import type { KnownRun } from "../claims.ts";
 import { expiryFix } from "./expiries.ts";
 import { expiredText, type Loss, mayHaveClockFault, outlivedText } from "../facts.ts";
