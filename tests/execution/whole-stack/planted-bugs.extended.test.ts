@@ -2,7 +2,7 @@
  * The checkers catch each bug that is planted in the coordinator, on a schedule that the search once found for it. If a
  * change makes a schedule miss its bug, search again: `npm run bench:bugs -- --bugs FILE --schedules 5000 --store`.
  */
-import { afterAll, describe, expect, test } from "vitest";
+import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { storedSchedules } from "../../../bench/reach/exposing-schedules.ts";
 import { MutantRunner } from "../../../bench/reach/mutant-runner.ts";
 import { plantBugs } from "../../../bench/reach/mutants.ts";
@@ -20,7 +20,9 @@ describe.each(["known-bugs", "service-bugs", "transfer-bugs"])("%s", (name) => {
   const file = packageFile(`bench/reach/${name}.json`);
   const planted = plantBugs(file);
   const schedules = storedSchedules(file);
-  const runner = new MutantRunner(planted);
+  // Only one runner can be open at a time.
+  let runner: MutantRunner;
+  beforeAll(() => void (runner = new MutantRunner(planted)));
   afterAll(() => runner.close());
 
   test.each(planted.mutants)("$id is caught, and its schedule passes without the bug", (bug) => {

@@ -236,9 +236,12 @@ const silentSentinel: Incident = (service) => {
 };
 
 /** A pod with a replica and a Sentinel stops answering. */
-const lostPod: Incident = (service) => {
+const lostPod = (
+  service: Service,
+  node = aNode(service),
+  forMs = lasting(service),
+): readonly TimedFault[] => {
   const { random, workers } = service;
-  const [node, forMs] = [aNode(service), lasting(service)];
   const sentinels = oneOf(random, allSentinels(service));
   const how = pick(random, "lose", "lose", "refuse");
   return [
@@ -282,14 +285,22 @@ const overlappingRollout: Incident = (service) => {
     forMs: between(random, 600, 2_000),
     areReplaced: true,
   });
-  const overlap = (): Fault => ({ ...replace(someSentinels(service)), overlaps: true });
+  // The client counts the most Sentinels if all overlap, and for long enough to greet each other.
+  const overlap = (): Fault => ({
+    ...replace(random.boolean() ? allSentinels(service) : someSentinels(service)),
+    forMs: between(random, 1_500, 2_900),
+    overlaps: true,
+  });
+  // A short loss is over before the client's last answers are too old.
+  const longLoss: Incident = () => lostPod(service, "A", service.maxTtlMs + between(random, 3_000, 5_000));
   const last: Incident = pick(
     random,
     () => [{ atMs: 0, fault: FAULTS.replication(service) }],
     () => [{ atMs: 0, fault: FAULTS.failover(service) }],
     partition,
-    lostPod,
-    lostPod,
+    longLoss,
+    longLoss,
+    longLoss,
   );
   return [
     { atMs: 0, fault: overlap() },
