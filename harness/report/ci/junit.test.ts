@@ -77,7 +77,7 @@ describe("junitXml", () => {
   test.each(["not-reproduced", "inconclusive", "infrastructure"] as const)("%s is an error", (outcome) => {
     const xml = xmlOf(runResult({ outcome, reason: "port 7001 is taken" }));
 
-    expect(xml).toContain(`<error message="port 7001 is taken" type="${outcome}"`);
+    expect(xml).toContain(`<error message="port 7001 is taken" type="${outcome}">`);
     expect(xml).toContain('failures="0" errors="1"');
   });
 

@@ -30,9 +30,10 @@ function addCase(
   xml.standardOutput(xmlBlock([output, ...marks].join("\n").trim()));
   if (problem === undefined) return;
   const message = xmlLine(problem.message);
+  const detail = xmlBlock(problem.detail ?? "");
   if (problem.kind === "skipped") addSkipReason(xml.skipped(), message);
-  else xml[problem.kind](message, problem.type);
-  if (problem.detail !== undefined) xml.stacktrace(xmlBlock(problem.detail));
+  else if (problem.kind === "error") xml.error(message, problem.type, detail);
+  else xml.failure(message, problem.type).stacktrace(detail);
 }
 
 /** The package's types describe its ES module, Node loads the other one: both shapes are understood. */
