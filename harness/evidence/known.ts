@@ -46,7 +46,7 @@
  * - commands/: what each Redis command does to a key. traffic/ reads a stream of such commands.
  * - rounds.ts: the commands that a worker sent, grouped across the nodes.
  * - outages.ts and reachability.ts: when a worker could not reach a node.
- * - logs/: reads a service's log files into a history. Start at ../modes/logs/history/read-log.ts.
+ * - logs/: what a line of a service's log shows. ../modes/logs reads the files.
  *
  * This file records which facts a history has, whether they were reported or inferred. A checker asks `knownOf` for
  * that, and so never needs to know which kind of lock it is checking.

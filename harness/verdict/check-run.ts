@@ -28,10 +28,10 @@
  *
  * On a real machine, W1 may also be late because it got no CPU. The history records such *stalls*. Between steps 2 and
  * 3, evidence that a stall explains is *set aside* (lateness.ts). A scenario is then inconclusive. A service passes
- * only if the lateness does not recur when it goes on without faults (calm-period.ts).
+ * only if the lateness does not recur when it goes on without faults (service/calm-period.ts).
  *
- * Here is a lead. Suppose that W1 is not paused, and replaces its value at 100 ms with one that the lab cannot relate
- * to it. The lab cannot tell whether that key protects W1's lease from 100 to 988 ms. A rival that asks for the lock in
+ * Here is a lead. Suppose that W1 is not paused, and overwrites its key at 100 ms with a value whose owner the lab
+ * cannot tell. It is then open whether that key protects W1's lease from 100 to 988 ms. A rival that asks for the lock in
  * that span decides the question. If the rival is refused, the lead is closed. If it gets in, `declared` reports two
  * overlapping leases. ../runner/rivals.ts adds such a rival to the plan.
  *

@@ -1,13 +1,13 @@
 /**
- * Start here to read `harness/modes/chaos`. This folder tests a whole service, and needs no access to its code. It starts
- * several copies of the service, called *instances*, and injects faults while they take their locks.
+ * Start here to read `harness/modes/chaos`. This folder tests a whole service, and needs no access to its code. It
+ * starts several copies of the service, called *instances*, and injects faults while they take their locks.
  *
  * The lab cannot see the service's calls to its lock library. It has two other sources:
- * - The commands that each instance sends to Redis. From these it derives *leases* (modes/chaos/watching/leases.ts). A
+ * - The commands that each instance sends to Redis. From these it derives *leases* (watching/leases.ts). A
  *   lease here is one instance's value under one key. It lasts from the write that reached a majority of the nodes
  *   until the release or the expiry.
  * - The enter and leave lines that each instance prints. Each pair is a *section*, short for critical section: the time
- *   in which the instance did the protected work (service-log.ts).
+ *   in which the instance did the protected work (watching/service-log.ts).
  *
  * For example, with one node:
  *
@@ -25,22 +25,23 @@
  *     W2         1200 to 1250   1201 to 1249
  *
  * Nobody tells the lab that `lock:orders` is a lock, or that it guards `orders`. The lab learns the first from how the
- * key is used (key-kind.ts), and the second from which leases accompany the sections (guards.ts). It then matches each
- * section to its lease (grants.ts). A section with its lease is a *hold*, the unit that the checkers work on.
+ * key is used (evidence/traffic/key-kind.ts), and the second from which leases accompany the sections
+ * (judging/guards.ts). It then matches each section to its lease (judging/grants.ts). A section with its lease is a
+ * *hold*, the unit that the checkers work on.
  *
  * Here W2's section lies inside W1's, so the `actual` checker reports an overlap. W1's lease expired during the pause,
  * so the cause is `holder-paused`. That is a limit of every lease, and not a bug of the service.
  *
  * A run has five steps:
  *
- * 1. Start the servers and the instances, and wait for the first lock (instances.ts).
- * 2. Inject one fault at a time (nemesis.ts). A fault tests little while nobody holds the lock, so each is aimed at a
- *    lease (aim.ts).
- * 3. Check that every instance locks again after the faults (recovery.ts). If an instance was late, and may only have
- *    been held up, go on without faults to see whether that recurs (calm.ts).
+ * 1. Start the servers and the instances, and wait for the first lock (watching/instances.ts).
+ * 2. Inject one fault at a time (faults/nemesis.ts). A fault tests little while nobody holds the lock, so each is aimed
+ *    at a lease (faults/aim.ts).
+ * 3. Check that every instance locks again after the faults (faults/recovery.ts). If an instance was late, and may only
+ *    have been held up, go on without faults to see whether that recurs (faults/calm.ts).
  * 4. Stop the instances, and run the user's `--verify` command.
- * 5. Turn the record into a history, and have `harness/verdict` check it (verdict.ts). A run that has tested too little
- *    has a *gap*, and is inconclusive (coverage.ts).
+ * 5. Turn the record into a history, and have `harness/verdict` check it (judging/verdict.ts). A run that has tested
+ *    too little has a *gap*, and is inconclusive (judging/coverage.ts).
  *
  * This file drives those steps, and cleans up afterwards.
  */

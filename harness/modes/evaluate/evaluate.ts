@@ -2,10 +2,10 @@
  * Start here to read `modes/evaluate`, which compares Redlock with its alternatives. It works in three steps:
  *
  * 1. trials/ runs each *candidate* under each fault. A *trial* is one such run, and evaluation.ts stores its measurements.
- * 2. pricing/ sums the trials up in *cells*, and prices them with the rates and costs of the team's *profile*.
+ * 2. pricing/ sums up the trials of each candidate and fault in a *cell*, and prices it with the team's *profile*.
  * 3. answer/ chooses a candidate for each kind of resource, and words the reasons. output/ prints them.
  *
- * For example, one Redis stops for as long as its server is down. The trial shows that, and the profile says that the
+ * For example, with a single Redis, work stops while that server is down. The trial shows that, and the profile says that the
  * server fails twice a year, takes 60 minutes to repair, and costs 50 USD a minute. So its outages cost 6,000 USD a year,
  * and a replica for 600 USD is worth it. With `--from`, step 1 is skipped, and stored trials are priced.
  */

@@ -10,7 +10,7 @@
  * 1. reading/ finds these records in each file, whatever wraps them.
  * 2. times/ puts their times on one axis, and notes each doubt, such as a missing time zone.
  * 3. history/ pairs them into sections, and merges the files into one history.
- * 4. This file has the history judged. Missing evidence makes it inconclusive, unless it shows a violation.
+ * 4. This file has the history judged. If lines are missing, the result is inconclusive, unless the others show a violation.
  */
 import { type Evidence, formatMs, notApplicable, unknown } from "../../verdict/checker.ts";
 import { findApparentOverlap } from "../../verdict/exclusion/mutual-exclusion.ts";

@@ -2,11 +2,12 @@
  * Start here to read `modes/run`, which runs scenarios. A *scenario* is a story of faults with a few *variants*, and each
  * variant says which checkers it must violate. For example, `run S01` pauses a holder until its lock has expired:
  *
- *     variant   expected                            outcome
- *     plain     the resource takes a stale write    matched
- *     fenced    the token rejects that write        matched
+ *     variant   expected                                   outcome
+ *     plain     the resource takes a stale write           matched
+ *     checked   the holder sees that it is late, and stops matched
+ *     fenced    the token rejects that write               matched
  *
- * Both pass, because each did what it was meant to show. ../../runner turns the variants into plans and judges them.
+ * All three pass, because each did what it was meant to show. ../../runner turns the variants into plans and judges them.
  * replay.ts wraps a stored schedule as a scenario with one variant, and so takes the same way.
  */
 import type { ArticleCase } from "../../../scenarios/kleppmann.ts";
