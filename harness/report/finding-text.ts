@@ -2,6 +2,7 @@
  * The short form of a finding, which `explore`, `run` and `chaos` share: the harm, the cause, the story, the fix, and
  * how to repeat it.
  */
+import { countText } from "../model/number-text.ts";
 import { SEVERITY_NOUNS } from "../model/severity.ts";
 import { type Finding, OBSERVED, type RunFinding } from "../verdict/findings.ts";
 import { type Palette, PLAIN_PALETTE, plainText, storyColumnsOf, wrapLines } from "./text.ts";
@@ -55,5 +56,5 @@ export function wrapProse(line: string, width: number): readonly string[] {
   );
 }
 
-export const followersText = (codes: readonly string[]): string =>
-  `Not shown, because a finding above may cause it: ${codes.join(", ")}.`;
+export const followersText = (count: number): string =>
+  `Not shown: ${countText(count, "further finding")} that may only follow from the above.`;

@@ -2,7 +2,7 @@
  * Measures a user's lock before it is tested, with a few runs on healthy nodes: how many nodes it uses, how long a
  * dead holder blocks a rival, and whether a live one renews.
  */
-import pLimit from "p-limit";
+import type { RunPlan } from "../model/plan/run-plan.ts";
 import { durationText } from "../model/time-text.ts";
 import type { Backend, CompletedRun } from "../execution/backends/backend.ts";
 import { adapterClientOf, isLockPath } from "../model/locks/libraries.ts";
@@ -17,6 +17,7 @@ import { DEFAULT_SETTINGS, majorityOf, nodeNames } from "../model/plan/lab-setti
 import { TTL_MAX_MS } from "../model/plan/settings-schema.ts";
 import { WORKER_DEFAULTS, type WorkerPlan } from "../model/workload/worker-plan.ts";
 import { unexplainedError } from "./attempts.ts";
+import { conduct, type Experiment, type ExperimentPlace, played } from "./experiment.ts";
 
 interface MeasuredLock {
   /** Set for a single-server lock. */
@@ -36,9 +37,6 @@ export interface LockToMeasure {
   readonly strategy: string;
   /** The number of nodes, if the user chose one. */
   readonly nodeCount: number | undefined;
-  readonly signal: AbortSignal;
-  /** Default: 1, because runs with `--port-base` need the same ports. */
-  readonly concurrency?: number;
 }
 
 const RENEWS = "A live holder renews it";
@@ -61,26 +59,30 @@ export function needsMeasuring(strategy: string): boolean {
 }
 
 /** @throws UsageError if the lock cannot be used. */
-export async function measureLock(lock: LockToMeasure): Promise<MeasuredLock> {
+export function measureLock(lock: LockToMeasure & ExperimentPlace): Promise<MeasuredLock> {
+  return conduct(measuring(lock), lock);
+}
+
+export function* measuring(lock: LockToMeasure): Experiment<MeasuredLock> {
   const nodeCount = lock.nodeCount ?? adapterClientOf(lock.strategy)?.nodeCount;
   try {
-    return await measureOn({ ...lock, nodeCount });
+    return yield* measureOn({ ...lock, nodeCount });
   } catch (cause) {
     // External servers may be too few for a quorum.
     const needsOne = isSingleServerError(cause) || cause instanceof UnsupportedError;
     if (!needsOne || nodeCount !== undefined) throw cause;
-    return await measureOn({ ...lock, nodeCount: 1 });
+    return yield* measureOn({ ...lock, nodeCount: 1 });
   }
 }
 
-async function measureOn(lock: LockToMeasure): Promise<MeasuredLock> {
-  const survey = await outlast(lock, TTLS_MS[0]);
+function* measureOn(lock: LockToMeasure): Experiment<MeasuredLock> {
+  const survey = yield* outlast(lock, TTLS_MS[0]);
   const nodes = lock.nodeCount === 1 ? { nodeCount: 1 as const } : {};
   if (!hasEvent(survey, "release-invoked")) {
     const nothing = "Measured: nothing, because no lease on healthy nodes came to its end.";
     return { ...nodes, sentence: [nothing, unexplainedError(survey) ?? []].flat().join(" ") };
   }
-  const [shortMs = Infinity, longMs = Infinity] = await leaseLengths(lock, survey);
+  const [shortMs = Infinity, longMs = Infinity] = yield* leaseLengths(lock, survey);
   const isFixed =
     shortMs < Infinity &&
     Math.abs(longMs - shortMs) <= EQUAL_SHARE * shortMs + (lock.backend.isDeterministic ? 0 : RETRY_MS);
@@ -93,7 +95,7 @@ async function measureOn(lock: LockToMeasure): Promise<MeasuredLock> {
   const leaseMs = Math.min(shortMs, longMs);
   const keyOutlivesLease =
     shortMs >= LEASE_MIN_MS && (expirySetBy(survey, "W1") ?? 0) > 2 * shortMs + MARGIN_MS;
-  const renewal = await renewalText(lock, survey, shortMs);
+  const renewal = yield* renewalText(lock, survey, shortMs);
   const facts = [
     keysText(survey),
     isFixed
@@ -112,27 +114,32 @@ async function measureOn(lock: LockToMeasure): Promise<MeasuredLock> {
 }
 
 /** W1 works for longer than this lease, and W2 asks when it is over. */
-function outlast(lock: LockToMeasure, leaseMs: number): Promise<CompletedRun> {
+function outlast(lock: LockToMeasure, leaseMs: number): Experiment<CompletedRun> {
   const overMs = Math.ceil(1.05 * leaseMs) + 50;
-  return play(lock, [
+  const plan = planOf(lock, [
     { ttlMs: TTLS_MS[0], workMs: overMs + RETRY_MS },
     { ttlMs: TTLS_MS[1], startWhen: after(granted("W1"), overMs), waitMs: MARGIN_MS },
   ]);
+  return played(plan);
 }
 
 /** The time for which a dead holder blocks a rival, at each TTL. `Infinity` if the rival never got in. */
-function leaseLengths(lock: LockToMeasure, survey: CompletedRun): Promise<readonly number[]> {
-  const expiries = ["W1", "W2"].map((worker) => expirySetBy(survey, worker));
-  const [shortMs = null, longMs = null] = expiries;
+function* leaseLengths(lock: LockToMeasure, survey: CompletedRun): Experiment<readonly number[]> {
+  if (lock.backend.isDeterministic)
+    return [yield* bisectLease(lock, TTLS_MS[0]), yield* bisectLease(lock, TTLS_MS[1])].map(rounded);
+  const [shortMs = Infinity, longMs = Infinity] = ["W1", "W2"].map(
+    (id) => expirySetBy(survey, id) ?? Infinity,
+  );
   // Real time is spent only if the keys do not already follow the TTL.
-  if (!lock.backend.isDeterministic && shortMs !== null && longMs !== null && longMs > 3 * shortMs)
-    return Promise.resolve([shortMs, longMs].map(rounded));
-  return pLimit(lock.concurrency ?? 1).map(TTLS_MS, async (ttlMs, index) => {
-    if (lock.backend.isDeterministic) return rounded(await bisectLease(lock, ttlMs));
-    const expiryMs = expiries[index] ?? Infinity;
+  if (longMs < Infinity && longMs > 3 * shortMs) return [shortMs, longMs].map(rounded);
+  const trials = TTLS_MS.map((ttlMs, index) => ({ ttlMs, expiryMs: index === 0 ? shortMs : longMs }));
+  const runs = yield trials.map(({ ttlMs, expiryMs }) => {
     const isEndless = expiryMs === Infinity && survey.header.opaqueKeys !== true;
     const waitMs = Math.min(REAL_WAIT_MAX_MS, (isEndless ? ttlMs : expiryMs) + MARGIN_MS);
-    const { blockedMs } = await succeedDeadHolder(lock, ttlMs, { delayMs: 0, waitMs });
+    return deadHolderPlan(lock, ttlMs, { delayMs: 0, waitMs });
+  });
+  return trials.map(({ ttlMs, expiryMs }, index) => {
+    const { blockedMs } = successionIn(runs[index] ?? survey);
     if (blockedMs > expiryMs - RETRY_MS) return rounded(expiryMs);
     return Math.abs(blockedMs - ttlMs) < RETRY_MS ? ttlMs : rounded(Math.max(0, blockedMs - RETRY_MS));
   });
@@ -148,14 +155,18 @@ function expirySetBy(run: CompletedRun, worker: string): number | null {
 }
 
 /** Finds the first moment at which a rival gets in at once, so that the lock's own retry pauses do not count. */
-async function bisectLease(lock: LockToMeasure, ttlMs: number): Promise<number> {
+function* bisectLease(lock: LockToMeasure, ttlMs: number): Experiment<number> {
   let [lowMs, highMs] = [1, TTL_MAX_MS + RETRY_MS];
-  const { tookMs } = await succeedDeadHolder(lock, ttlMs, { delayMs: highMs, waitMs: MARGIN_MS });
+  const { tookMs } = successionIn(
+    yield* played(deadHolderPlan(lock, ttlMs, { delayMs: highMs, waitMs: MARGIN_MS })),
+  );
   if (tookMs === Infinity) return Infinity;
   let leaseMs = highMs;
   for (let step = 0; step < BISECTIONS; step++) {
     const delayMs = Math.sqrt(lowMs * highMs);
-    const rival = await succeedDeadHolder(lock, ttlMs, { delayMs, waitMs: Math.ceil(2 * tookMs) });
+    const rival = successionIn(
+      yield* played(deadHolderPlan(lock, ttlMs, { delayMs, waitMs: Math.ceil(2 * tookMs) })),
+    );
     if (rival.tookMs > tookMs + TAKEOVER_MS) lowMs = delayMs;
     else {
       highMs = delayMs;
@@ -166,13 +177,13 @@ async function bisectLease(lock: LockToMeasure, ttlMs: number): Promise<number> 
   return Math.min(leaseMs, TTL_MAX_MS);
 }
 
-/** W1 is killed at its grant, and W2 asks `delayMs` later. Both times are `Infinity` if W2 did not get in. */
-async function succeedDeadHolder(
+/** W1 is killed at its grant, and W2 asks `delayMs` later. */
+function deadHolderPlan(
   lock: LockToMeasure,
   ttlMs: number,
   { delayMs, waitMs }: { readonly delayMs: number; readonly waitMs: number },
-): Promise<{ readonly blockedMs: number; readonly tookMs: number }> {
-  const run = await play(
+): RunPlan {
+  return planOf(
     lock,
     [
       { ttlMs, workMs: ttlMs },
@@ -180,17 +191,22 @@ async function succeedDeadHolder(
     ],
     [{ id: "kill", when: after(granted("W1")), fault: { kind: "crash-worker", worker: "W1" } }],
   );
+}
+
+/** Both times are `Infinity` if W2 did not get in. */
+function successionIn(run: CompletedRun): { readonly blockedMs: number; readonly tookMs: number } {
   const [holder, rival] = eventsOf(run, "acquire-granted");
   if (holder === undefined || rival === undefined) return { blockedMs: Infinity, tookMs: Infinity };
   const invokedMs = acquiresOf(run).find(({ id }) => id === rival.call)?.invoked.atMs ?? 0;
   return { blockedMs: rival.atMs - holder.atMs, tookMs: rival.atMs - invokedMs };
 }
 
-function play(
-  { backend, strategy, nodeCount: chosen, signal }: LockToMeasure,
+/** @throws UnsupportedError if the backend cannot run it. */
+function planOf(
+  { backend, strategy, nodeCount: chosen }: LockToMeasure,
   workers: readonly Partial<WorkerPlan>[],
   faults: readonly PlannedFault[] = [],
-): Promise<CompletedRun> {
+): RunPlan {
   const nodeCount = chosen ?? 3;
   const usual = { ...DEFAULT_SETTINGS, nodeTimeoutMs: 500, ...backend.settings };
   const settings = { ...usual, nodeCount, quorum: majorityOf(nodeCount) };
@@ -215,14 +231,15 @@ function play(
     limitMs: lengthsMs.reduce((sum, ms) => sum + ms, MARGIN_MS),
   });
   const reason = backend.whyNot(plan);
-  return reason === undefined ? backend.play(plan, { signal }) : Promise.reject(new UnsupportedError(reason));
+  if (reason !== undefined) throw new UnsupportedError(reason);
+  return plan;
 }
 
 /** Says nothing if the lease is endless, or too long to wait for on real servers. */
-async function renewalText(lock: LockToMeasure, survey: CompletedRun, leaseMs: number): Promise<string[]> {
+function* renewalText(lock: LockToMeasure, survey: CompletedRun, leaseMs: number): Experiment<string[]> {
   const isSurveyed = leaseMs <= 1.05 * TTLS_MS[0];
   if (!isSurveyed && (leaseMs === Infinity || !lock.backend.isDeterministic)) return [];
-  const run = isSurveyed ? survey : await outlast(lock, leaseMs);
+  const run = isSurveyed ? survey : yield* outlast(lock, leaseMs);
   const [, rival] = eventsOf(run, "acquire-granted");
   const release = eventsOf(run, "release-invoked").find(({ worker }) => worker === "W1");
   if (release === undefined) return [];

@@ -7,11 +7,12 @@ import type { History } from "../model/history/history.ts";
 import { at, granted, planWorker } from "../model/plan/builders.ts";
 import { PROBE, RIVAL } from "../model/plan/promises.ts";
 import type { RunPlan } from "../model/plan/run-plan.ts";
-import { isOfSurvivorProbe } from "../model/workload/callers.ts";
-import { leadsOf } from "../verdict/leads.ts";
+import { isOfSurvivorProbe, probeWaitMs } from "../model/workload/callers.ts";
+import { type Lead, leadsOf } from "../verdict/leads.ts";
 
 interface Doubt extends SpanMs {
   readonly resource: string;
+  readonly code?: Lead["code"];
 }
 
 /** A rival changes the run, which can then raise new leads. */
@@ -24,24 +25,30 @@ export function withRivals(plan: RunPlan, history: History): RunPlan | undefined
   const sent = plan.workers.filter(({ id }) => id.startsWith(RIVAL));
   const leads = leadsOf(history).filter(({ needsRival }) => needsRival);
   const doubts = [...(sent.length === 0 ? uncheckedLeases(history) : []), ...leads];
+  // Some locks judge a holder's age by the asking caller's TTL.
+  const ttlMs = Math.max(...plan.workers.map((worker) => worker.ttlMs));
+  let { limitMs } = plan;
   const rivals = doubts
     .slice(0, Math.max(0, RIVALS_MAX - sent.length))
-    .map(({ resource, fromMs, toMs }, index) => {
+    .map(({ resource, fromMs, toMs, code }: Doubt, index) => {
+      // This rival comes after the run's end, and a lock may need several attempts to take an old key over.
+      const waitMs = code === "untested-key" ? probeWaitMs(ttlMs) : 0;
+      if (waitMs > 0) limitMs = Math.max(limitMs, Math.ceil(toMs) + 2 * waitMs);
       const idleMs = Math.ceil(
         Math.max(plan.settings.ttlMs / ATTEMPTS_PER_TTL, (toMs - fromMs) / ATTEMPTS_MAX),
       );
       return planWorker(freeId(plan, index), plan.settings, {
         startWhen: triggerAt(history, fromMs),
         resource,
-        // Some locks judge a holder's age by the asking caller's TTL.
-        ttlMs: Math.max(...plan.workers.map(({ ttlMs }) => ttlMs)),
+        ttlMs,
+        ...(waitMs > 0 && { waitMs }),
         acquireCount: Math.max(1, Math.ceil((toMs - fromMs) / idleMs)),
         idleMs,
         grantsMax: 0,
         workMs: 1,
       });
     });
-  return rivals.length === 0 ? undefined : { ...plan, workers: [...plan.workers, ...rivals] };
+  return rivals.length === 0 ? undefined : { ...plan, workers: [...plan.workers, ...rivals], limitMs };
 }
 
 /** If the keys say nothing, each resource is in doubt from its first lease to the end of its last. */

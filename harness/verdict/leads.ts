@@ -1,11 +1,13 @@
 /**
  * Finds leads: suspicions that the history neither proves nor rules out. check-run.ts has an example. A lead is never
- * reported as a bug, but a run with an open lead does not pass. There are three kinds:
+ * reported as a bug, but a run with an open lead does not pass. There are four kinds:
  * - `unread-key`: the holder's key has a value or a write that the lab cannot read, so the lease may be unprotected.
+ * - `untested-key`: a key without a TTL remained, and nobody asked late enough to show whether it blocks the lock.
  * - `missing-signal`: the lock set its expired key again, and the lab has no way to hear whether it reported the loss.
  * - `separate-check`: the holder read its key and extended it with a separate command, which did no harm in this run.
  */
 import { changeOf } from "../evidence/keys/key-change.ts";
+import { ownersOf } from "../evidence/keys/key-owners.ts";
 import { knownOf } from "../evidence/known.ts";
 import { acquiresOf } from "../evidence/leases/calls.ts";
 import type { Hold } from "../evidence/leases/holds.ts";
@@ -18,17 +20,18 @@ import { findMalformation } from "../model/history/malformation.ts";
 import { CAUSES } from "./causes/cause-table.ts";
 import { formatMs } from "./checker.ts";
 import { findDoubtfulSpans } from "./redis/danger.ts";
-import { isLuckyExtension } from "./redis/hygiene.ts";
+import { isLuckyExtension, remainingLocks } from "./redis/hygiene.ts";
 import { findUnheardLosses } from "./redis/observed-grants.ts";
+import { isUntested, overdueFromMs } from "./redis/unexpiring-keys.ts";
 
 export interface Lead extends SpanMs, Pick<Hold, "worker" | "resource"> {
-  readonly code: "unread-key" | "missing-signal" | "separate-check";
+  readonly code: "unread-key" | "untested-key" | "missing-signal" | "separate-check";
   readonly sentence: string;
   readonly fix: string;
   readonly seqs: readonly number[];
   /**
-   * Set if a rival can decide the lead by asking for the lock within the span. If the rival gets in, `declared` reports
-   * the overlap.
+   * Set if a rival can decide the lead by asking for the lock within the span. If the rival gets in during a lease,
+   * `declared` reports the overlap.
    */
   readonly needsRival: boolean;
 }
@@ -66,7 +69,31 @@ export function leadsOf(history: History): readonly Lead[] {
       }),
     ),
     ...separateChecks(history),
+    ...untestedKeys(history),
   ];
+}
+
+/** One rival asks on all nodes, so each resource needs only one lead: that of the key which is overdue last. */
+function untestedKeys(history: History): readonly Lead[] {
+  const leads = remainingLocks(history)
+    .filter((key) => isUntested(history, key))
+    .map((key): Lead => {
+      const { resource, node, value, seq } = key;
+      const fromMs = overdueFromMs(history, key) + history.header.nodeTimeoutMs;
+      return {
+        code: "untested-key",
+        sentence: `${resource} remained on ${node} without a TTL, and nobody asked for the lock long after its lease`,
+        fix: "Unless the lock takes an old key over, give every key an expiry",
+        seqs: [seq],
+        worker: ownersOf(history, value)[0] ?? "",
+        resource,
+        fromMs,
+        toMs: fromMs,
+        needsRival: true,
+      };
+    })
+    .sort((left, right) => right.fromMs - left.fromMs);
+  return leads.filter((lead) => lead === leads.find(({ resource }) => resource === lead.resource));
 }
 
 /**

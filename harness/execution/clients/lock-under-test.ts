@@ -54,3 +54,19 @@ export interface LockUnderTest<Held = unknown> {
   /** Called at the end of the run if the worker is alive. It has 300 ms. */
   close?(): unknown;
 }
+
+/**
+ * The other shape that `create` can return: one function that takes the lock, runs `work`, and releases the lock.
+ * `Held` is the first argument that it passes to `work`, if any. The optional members receive that value.
+ * @example
+ * export const create = (): WithLockUnderTest => ({ withLock });
+ */
+export interface WithLockUnderTest<Held = unknown> extends Omit<LockUnderTest<Held>, "acquire" | "release"> {
+  /**
+   * The lock counts as refused if this returns without calling `work`.
+   * @param ttlMs is passed only if the function has a third parameter without a default value.
+   */
+  withLock(resource: string, work: (held?: Held) => Promise<void>, ttlMs: number): unknown;
+  /** Whether `withLock` threw this error because another client holds the lock. */
+  isBusy?(error: unknown): boolean;
+}

@@ -84,8 +84,11 @@ export function withDefaults(loaded: unknown): readonly object[] {
   return found;
 }
 
-function reasonOf(cause: unknown): string {
-  const reason = cause instanceof Error ? cause.message : String(cause);
+/** The error of a user's module, with the remedy if it lacks a package or needs Bun. */
+export function reasonOf(cause: unknown): string {
+  const reason = messageOf(cause);
+  if (needsBun(reason))
+    return "Bun's Redis client is not supported, because the lab runs on Node.js. To test the lock, give it a client of ioredis or node-redis.";
   const name = missingPackage(reason);
   if (name === undefined) return reason;
   const remedy =
@@ -94,6 +97,15 @@ function reasonOf(cause: unknown): string {
       : ".";
   return `it imports ${name}, which is not installed there${remedy}`;
 }
+
+/** Whether no backend could load the module, so that it is no use to try another. */
+export const lacksImport = (cause: unknown): boolean =>
+  needsBun(messageOf(cause)) || missingPackage(messageOf(cause)) !== undefined;
+
+const messageOf = (cause: unknown): string => (cause instanceof Error ? cause.message : String(cause));
+
+const needsBun = (reason: string): boolean =>
+  missingPackage(reason) === "bun" || reason.includes("Bun is not defined");
 
 /** The missing package named in an error of Node.js or esbuild, unless it is a path. */
 function missingPackage(reason: string): string | undefined {

@@ -295,6 +295,8 @@ const sent = {
   /** As in the `by` of the key events that it caused. Absent if the node rejected the command. */
   step: count.exactOptional(),
   sentAtMs: duration.exactOptional(),
+  /** For a command outside any call: when the node had given the last reply that the worker had read by then. */
+  heardUntilMs: ms.exactOptional(),
   /** The call that sent it, or each that may have. Empty if the code that sent it had outlived its call. */
   calls: names.exactOptional(),
 };
@@ -347,7 +349,11 @@ export const EVENT_SCHEMA = z.discriminatedUnion("kind", [
   }),
   event("servers-measured", { processes: count, memoryBytes: count }),
   event("story-ended", { cause: z.enum(["done", "limit"]) }),
-  event("run-ended", { error: z.string().exactOptional() }),
+  event("run-ended", {
+    error: z.string().exactOptional(),
+    /** The package in whose timer an unhandled rejection began. */
+    timerOf: z.string().exactOptional(),
+  }),
 ]);
 
 /** Every kind that a file may hold. */

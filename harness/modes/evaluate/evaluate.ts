@@ -134,7 +134,7 @@ async function measure(
     concurrency,
   };
   const folder = new ResultsFolder(options, context);
-  const place = { options, command, folder, context, backend, adapter, signal };
+  const place = { options, folder, context, backend, adapter, signal };
   const ownSearch = await searchOwnLock(parameters, place);
   const snapshot = (interrupted: boolean): Evaluation => ({
     schema: EVALUATION_FORMAT,

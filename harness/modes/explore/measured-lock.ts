@@ -1,31 +1,34 @@
 /** Measures a user's lock before a search, and says what was learned. */
+import type { Backend } from "../../execution/backends/backend.ts";
+import type { Experiment } from "../../runner/experiment.ts";
 import { acceptedNodeCounts, servesSeveralResources } from "./schedules/accepted-workloads.ts";
-import { NODES_MAX } from "./schedules/generate-schedule.ts";
-import { measureLock, needsMeasuring } from "../../runner/measure-lock.ts";
+import { type GeneratorOptions, NODES_MAX } from "./schedules/generate-schedule.ts";
+import { measuring, needsMeasuring } from "../../runner/measure-lock.ts";
 import type { ExploreParameters } from "./output/explore-report.ts";
-import type { SearchPlace } from "./searcher.ts";
 
-/** Adds the numbers of nodes and resources, and the lease length, that the schedules must have. */
-export async function withMeasuredLock(
-  question: ExploreParameters,
-  { backend, signal, listener: { say } }: SearchPlace,
-): Promise<ExploreParameters> {
-  const { strategy, nodeCount } = question;
-  if (!needsMeasuring(strategy)) return question;
-  const {
-    sentence,
-    isFixed: _,
-    ...measured
-  } = await measureLock({ backend, strategy, nodeCount, signal, concurrency: 2 });
+/** What the schedules of a lock must respect. */
+export type Measured = Pick<
+  ExploreParameters,
+  "nodeCount" | "nodeCounts" | "leaseMs" | "keyOutlivesLease" | "severalResources"
+>;
+
+/** Finds the numbers of nodes and resources, and the lease length, that the schedules must have. */
+export function* measuringForSearch(
+  options: GeneratorOptions,
+  backend: Backend,
+  say: (sentence: string) => void,
+): Experiment<Measured> {
+  const { strategy, nodeCount } = options;
+  if (!needsMeasuring(strategy)) return {};
+  const { sentence, isFixed: _, ...measured } = yield* measuring({ backend, strategy, nodeCount });
   say(sentence);
   const hasSeveral =
-    backend.isDeterministic &&
-    (await servesSeveralResources({ ...question, ...measured }, { backend, signal }));
+    backend.isDeterministic && (yield* servesSeveralResources({ ...options, ...measured }, backend));
   if (backend.isDeterministic && !hasSeveral)
     say("One process could not lock two names separately, so the schedules use one name.");
-  const known = { ...question, ...measured, ...(hasSeveral && { severalResources: true as const }) };
-  if (known.nodeCount !== undefined) return known;
-  const nodeCounts = await acceptedNodeCounts(known, { backend, signal });
+  const known = { ...measured, ...(hasSeveral && { severalResources: true as const }) };
+  if ((known.nodeCount ?? nodeCount) !== undefined) return known;
+  const nodeCounts = yield* acceptedNodeCounts({ ...options, ...known }, backend);
   if (nodeCounts.length < NODES_MAX)
     say(`Numbers of nodes in the schedules: ${nodeCounts.join(", ")}. Choose another with --nodes.`);
   return { ...known, nodeCounts };

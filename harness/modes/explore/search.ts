@@ -12,8 +12,9 @@
  *
  * Steps 2 and 3 differ between the simulator and real servers: see search-simulated.ts and search-servers.ts.
  */
+import { conduct } from "../../runner/experiment.ts";
 import { WHOLE } from "../../runner/lab-request.ts";
-import { withMeasuredLock } from "./measured-lock.ts";
+import { measuringForSearch } from "./measured-lock.ts";
 import { type ExploreOptions, parametersOf } from "./options.ts";
 import { EXPLORE_SCHEMA, exploreExitCode, type ExploreReport } from "./output/explore-report.ts";
 import { SearchClock } from "./search-clock.ts";
@@ -26,27 +27,30 @@ export async function search(options: ExploreOptions, place: SearchPlace): Promi
   const { backend, signal, context, command, folder } = place;
   const startedMs = context.nowMs();
   const clock = new SearchClock(options.seconds, context.nowMs);
-  const question = await withMeasuredLock(parametersOf(options, context), place);
+  const asked = parametersOf(options, context);
+  const measuring = measuringForSearch(asked, backend, place.listener.say);
+  const question = { ...asked, ...(await conduct(measuring, { backend, signal, concurrency: 2 })) };
   const searchOn = backend.isDeterministic ? searchSimulated : searchServers;
   const { result: searched, isCut } = await clock.limit(signal, (stop) =>
     searchOn(question, { ...place, options, stop, isOverdue: clock.isOverdue }),
   );
   place.listener.onSearched();
-  const durationMs = Math.round(context.nowMs() - startedMs);
+  const searchedMs = context.nowMs();
   const { tally, plannedCount, isSettled, targeted } = searched;
   const isShort = !signal.aborted && tally.scheduleCount < plannedCount;
+  const probes = !signal.aborted && !(isShort && isCut) && (options.shard?.number ?? 1) === 1;
+  const shown = await showFindings({ ...searched, question, probes }, { options, folder });
   const ending = {
     interrupted: signal.aborted,
     ...(isShort && isCut && { timedOut: true as const }),
     ...(isShort && !isCut && isSettled && { stoppedEarly: true as const }),
   };
-  const probes = !ending.interrupted && ending.timedOut !== true && (options.shard?.number ?? 1) === 1;
-  const shown = await showFindings({ ...searched, question, probes }, { options, folder });
   return {
     schema: EXPLORE_SCHEMA,
     command,
     question,
-    durationMs,
+    // In simulation, the report gives the schedules per second, so the shrinking does not count.
+    durationMs: Math.round((backend.isDeterministic ? searchedMs : context.nowMs()) - startedMs),
     ...ending,
     tally,
     ...shown,

@@ -33,7 +33,7 @@ export function causeReport(runs: readonly RunResult[], layout: Layout): readonl
     ...failing
       .filter((group) => !group.some((one) => followers.includes(one)))
       .map((group) => failureLines(group, layout)),
-    followers.length === 0 ? [] : wrapLines(followersText(followers.map(({ code }) => code)), layout.width),
+    followers.length === 0 ? [] : wrapLines(followersText(followers.length), layout.width),
     undecidedLines(undecided, layout),
     allowedLines(allowed, layout),
   ];

@@ -35,7 +35,7 @@ export function serviceReport(run: RunResult, layout: ServiceLayout): readonly (
         : wrapLines(verdictText(run), width).map(isFailed(run) ? palette.bad : palette.good)),
       ...(isFailed(run) ? [palette.strong(plainText(`Repeat: ${run.replay}`))] : []),
       ...[
-        ...(followers.length === 0 ? [] : [followersText(followers.map(({ code }) => code))]),
+        ...(followers.length === 0 ? [] : [followersText(followers.length)]),
         ...allowed.map(
           ({ code, severity, cause }) =>
             `${isFailed(run) ? "Also seen" : "Allowed"} (${code}, ${SEVERITY_NOUNS[severity]}): ${cause}.`,

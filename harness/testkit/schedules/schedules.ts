@@ -3,11 +3,14 @@
  * generate the schedule anew at each step, and lose the failure.
  */
 import fc, { type Arbitrary, type Random, type Stream, type Value } from "fast-check";
+import { createSimulatedBackend } from "../../execution/simulation/engine/simulated-run.ts";
+import { simulateAny } from "../../execution/simulation/whole-stack/whole-stack.ts";
 import { faultText } from "../../model/faults/fault-catalogue.ts";
 import { isForeignLock } from "../../model/locks/libraries.ts";
 import type { FaultSpelling } from "../../model/faults/fault-names.ts";
 import { listText } from "../../model/list-text.ts";
 import { type Allowance, allowanceOf, mayBeGuarded } from "../../model/plan/allowance.ts";
+import { type Measured, measuringForSearch } from "../../modes/explore/measured-lock.ts";
 import {
   faultArbitrary,
   GUARDED_SWARM_KINDS,
@@ -15,6 +18,11 @@ import {
   SWARM_KINDS,
 } from "../../modes/explore/schedules/generate-faults.ts";
 import { draftOf, planFrom } from "../../modes/explore/schedules/generate-schedule.ts";
+import {
+  generatedSchedule,
+  systematicDraftsFor,
+  systematicSchedule,
+} from "../../modes/explore/schedules/search-schedule.ts";
 import { smallerSchedules } from "../../modes/explore/shrinking/shrink-schedule.ts";
 import { UsageError } from "../../model/errors.ts";
 import type { Fault } from "../../model/faults/fault.ts";
@@ -24,6 +32,8 @@ import type { RunPlan } from "../../model/plan/run-plan.ts";
 import { NODE_COUNT_MAX } from "../../model/plan/settings-schema.ts";
 import { WORKER_DEFAULTS } from "../../model/workload/worker-plan.ts";
 import { assertSimulated } from "../../execution/systems/registry.ts";
+import { conductNow } from "../../runner/experiment.ts";
+import { needsSafeguard } from "./check.ts";
 
 export interface ScheduleOptions {
   /**
@@ -35,7 +45,7 @@ export interface ScheduleOptions {
   readonly faultsMax?: number | undefined;
   /** The lock under test. Default: `redlock`. */
   readonly strategy?: string | undefined;
-  /** The number of nodes, such as 1 for a single-server lock. Default: 1 to 7. */
+  /** The number of nodes. Default: 1 to 7, as far as the lock was measured to accept them. */
   readonly nodes?: number | undefined;
 }
 
@@ -62,31 +72,24 @@ export function schedules(options: ScheduleOptions = {}): AnyArbitrary<RunPlan> 
   }
   if (nodes !== undefined && !(Number.isInteger(nodes) && nodes >= 1 && nodes <= NODE_COUNT_MAX))
     throw new UsageError(`nodes must be an integer from 1 to ${NODE_COUNT_MAX}, not ${nodes}.`);
-  return new Schedules({
-    allow,
-    faultsMax,
-    strategy,
-    ...(nodes !== undefined && { nodeCount: nodes }),
-  });
+  const generation = { allow, faultsMax, strategy, ...(nodes !== undefined && { nodeCount: nodes }) };
+  return isForeignLock(strategy) ? new ForeignSchedules(generation) : new Schedules(generation);
 }
 
 /** fast-check's own shrinker would regenerate most of the schedule at each step. */
 class Schedules extends fc.Arbitrary<RunPlan> {
-  readonly #generation: Generation;
+  protected readonly generation: Generation;
 
   constructor(generation: Generation) {
     super();
-    this.#generation = generation;
+    this.generation = generation;
   }
 
   override generate(random: Random): Value<RunPlan> {
-    const isGuarded =
-      mayBeGuarded(this.#generation.allow) &&
-      !isForeignLock(this.#generation.strategy) &&
-      random.nextInt(0, 1) === 1;
+    const isGuarded = mayBeGuarded(this.generation.allow) && random.nextInt(0, 1) === 1;
     // Without a bias: small values are no likelier to break a lock.
-    const draft = draftOf(this.#generation, isGuarded).generate(random, undefined).value;
-    const plan = planFrom(draft, String(random.nextInt(0, SEEDS_MAX)), this.#generation);
+    const draft = draftOf(this.generation, isGuarded).generate(random, undefined).value;
+    const plan = planFrom(draft, String(random.nextInt(0, SEEDS_MAX)), this.generation);
     return valueOf(plan);
   }
 
@@ -95,7 +98,40 @@ class Schedules extends fc.Arbitrary<RunPlan> {
   }
 
   override shrink(plan: RunPlan): Stream<Value<RunPlan>> {
-    return fc.stream(smallerSchedules(plan, this.#generation.allow)).map(valueOf);
+    return fc.stream(smallerSchedules(plan, this.generation.allow)).map(valueOf);
+  }
+}
+
+/** A lock whose every schedule needs a safeguard gets one of them all the same. */
+const DRAWS_MAX = 20;
+
+/**
+ * The schedules of a user's lock or a library, as `explore` has them: fitted to what was measured, and half of them
+ * systematic. Such a lock may lack safeguards, so a schedule that needs one is left out, unless `allow` asks for more.
+ */
+class ForeignSchedules extends Schedules {
+  #measured: Measured | undefined;
+
+  override generate(random: Random): Value<RunPlan> {
+    let plan = this.#draw(random);
+    for (let count = 1; count < DRAWS_MAX && !this.#isFair(plan); count++) plan = this.#draw(random);
+    return valueOf(plan);
+  }
+
+  override shrink(plan: RunPlan): Stream<Value<RunPlan>> {
+    return super.shrink(plan).filter(({ value }) => this.#isFair(value));
+  }
+
+  #isFair(plan: RunPlan): boolean {
+    return this.generation.allow.length > 0 || !needsSafeguard(plan);
+  }
+
+  #draw(random: Random): RunPlan {
+    const asked = { ...this.generation, seed: String(random.nextInt(0, SEEDS_MAX)) };
+    const measuring = measuringForSearch(asked, createSimulatedBackend(), () => undefined);
+    const options = { ...asked, ...(this.#measured ??= conductNow(measuring, simulateAny)) };
+    const index = random.nextInt(0, 2 * systematicDraftsFor(options).length);
+    return systematicSchedule(index, options) ?? generatedSchedule(index, options);
   }
 }
 

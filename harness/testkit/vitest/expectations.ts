@@ -1,4 +1,5 @@
 /** Evaluates a run against a matcher's requirement and explains a failure. */
+import { isFailed } from "../../verdict/headline.ts";
 import { findAbort } from "../../verdict/liveness/settling.ts";
 import { explainCauses } from "../../modes/explore/shrinking/counterexample.ts";
 import type { CheckerName } from "../../model/checker-name.ts";
@@ -59,6 +60,17 @@ export function evaluate(requirement: Requirement, run: RunResult, isNot: boolea
   const measuredMs = result?.worst?.measuredMs;
   const measurement = measuredMs === undefined ? limit.unmeasured : `${limit.measured} ${msText(measuredMs)}`;
   return { isMet, run: checked, reason: isMatched || isNot ? measurement : reasonOf(checked) };
+}
+
+/** `judge` has held a generated schedule to the standard of `explore`. A lab's run is checked again, for bugs alone. */
+export function evaluateBugs(given: RunResult, isNot: boolean): Evaluation {
+  const { plan, header, events } = given;
+  const isJudged = header === undefined || plan?.promises !== undefined;
+  const run = isJudged
+    ? given
+    : { ...given, ...checkRun({ history: { header, events }, plan, failOn: "bug" }) };
+  const isMet = isNot ? isFailed(run) : run.outcome === "matched";
+  return { isMet, run, reason: run.outcome === "matched" ? "no bug was found" : reasonOf(run) };
 }
 
 /** Rechecks coverage, because the plan of a single-worker lab does not require contention. */

@@ -14,7 +14,7 @@ import { UsageError } from "../../model/errors.ts";
 import { digestOf, historyDigest } from "../../model/history/digest.ts";
 import type { RunResult } from "../../verdict/run-result.ts";
 import { labCommand } from "../../runner/replay-command.ts";
-import { evaluate, type Requirement, failureText } from "./expectations.ts";
+import { evaluate, evaluateBugs, type Evaluation, type Requirement, failureText } from "./expectations.ts";
 
 /** The checkers that can report a violation (docs/reference/checkers.md). */
 export type Violable = Exclude<CheckerName, "vacuity">;
@@ -40,6 +40,11 @@ export interface LabMatchers {
    * work after the deadline, which no lock can prevent, use `toViolate("actual")` or `toViolate("stale")`.
    */
   toHoldMutualExclusion: () => void;
+  /**
+   * Asserts what `explore` asks of a lock. Any bug fails it, also one that only blocks the lock or crashes the process.
+   * A missing safeguard does not.
+   */
+  toHaveNoBug: () => void;
   /** Asserts that a checker found a violation. For example, `stale` means that a stale write was accepted. */
   toViolate: (checker: Violable) => void;
   /** Asserts that a worker acquired promptly, and within `withinMs`, after an outage or a holder's crash. */
@@ -69,6 +74,9 @@ export const LAB_MATCHERS = {
       requiredIfNegated: { declared: "invalid" },
       needsContention: true,
     });
+  },
+  toHaveNoBug(this: Assertion, received: unknown): Outcome {
+    return outcomeFrom(this, "be free of bugs", evaluateBugs(runFrom(received), this.isNot === true));
   },
   toViolate(this: Assertion, received: unknown, checker: Violable): Outcome {
     if (!Object.hasOwn(VIOLATIONS, checker)) {
@@ -118,9 +126,12 @@ function requireLimit(limitMs: unknown, example: string): void {
 }
 
 function outcomeOf(test: Assertion, received: unknown, requirement: Requirement): Outcome {
+  return outcomeFrom(test, requirement.goal, evaluate(requirement, runFrom(received), test.isNot === true));
+}
+
+function outcomeFrom(test: Assertion, what: string, evaluation: Evaluation): Outcome {
   const { isNot = false, testPath: file = "", currentTestName: name = "" } = test;
-  const evaluation = evaluate(requirement, runFrom(received), isNot);
-  const goal = `${isNot ? "not " : ""}to ${requirement.goal}`;
+  const goal = `${isNot ? "not " : ""}to ${what}`;
   return {
     // Vitest inverts this for `.not`.
     pass: evaluation.isMet !== isNot,

@@ -31,7 +31,7 @@ import {
 import type { KnownRun } from "./claims.ts";
 import { breachesOf, cite, isInherited, type Loss, lossOf, minorityOf, rivalOf } from "./facts.ts";
 import { diagnoseSections } from "../service/section-causes.ts";
-import { comparesNoValue, lostCounter, sharedValue } from "./rules/shared-values.ts";
+import { comparesNoValue, lostCounter, sharedValue, withRandomValue } from "./rules/shared-values.ts";
 import { storyOf } from "./story/story.ts";
 
 export interface Diagnosis extends RatedCause {
@@ -89,7 +89,7 @@ function keyCauses(run: KnownRun): readonly Found[] {
     );
     // If the lock never compares values, unique values would not have helped. The other causes are then the real ones.
     const isMoot = repeated === undefined && comparesNoValue(history);
-    return isMoot ? others : [shared, ...others];
+    return isMoot ? others.map(withRandomValue) : [shared, ...others];
   }
   const unsafe = [
     ...grantsOf(history).map((grant) => causeOf("minority", minorityOf(history, grant), run)),

@@ -26,6 +26,7 @@ import { isRedis } from "../../model/system-name.ts";
 import { type Evidence, formatMs } from "../checker.ts";
 import { type Grant, grantsByHold, lapseOf, possibleVoters } from "../redis/observed-grants.ts";
 import { assumptionOf, type Cited, type KnownRun } from "./claims.ts";
+import { onNodes } from "./places.ts";
 import { kindOfFault } from "./story/fault-sentence.ts";
 import type { SectionFacts } from "../service/section-facts.ts";
 
@@ -68,7 +69,7 @@ export function changeText(history: History, change: KeyChange): string {
   const { event, did } = change;
   const sender = senderName(history, event);
   const command = sender === undefined ? commandText(event) : `${sender}'s ${event.by?.command ?? "command"}`;
-  return `${command} ${did} ${keyText(history, change)} on ${event.node} at ${formatMs(event.atMs)} ms`;
+  return `${command} ${did} ${keyText(history, change)}${onNodes(history, [{ node: event.node }])} at ${formatMs(event.atMs)} ms`;
 }
 
 /**

@@ -41,15 +41,18 @@ export function writerText(history: History, write: KeyEvent): string {
 
 /**
  * The last separate read of the key before this write. If the history records the write's call, the read is of that call.
- * A write outside any call may follow any read: a release can send its GET, return, and send the DEL later.
+ * A write outside any call may follow any read whose reply had arrived: a release can send its GET, return, and send
+ * the DEL later.
  */
 export function readBefore(history: History, write: KeyEvent): CommandRun | undefined {
-  const calls = roundOf(history, write)?.commands.find(({ node }) => node === write.node)?.calls;
+  const { calls, heardUntilMs = Infinity } =
+    roundOf(history, write)?.commands.find(({ node }) => node === write.node) ?? {};
   const isOfSameCall = ({ calls: own }: CommandRun): boolean =>
     calls === undefined || own === undefined || calls.length === 0 || own.some((id) => calls.includes(id));
   return eventsOf(history, "command-run").findLast(
     (read) =>
       read.seq < write.seq &&
+      read.atMs <= heardUntilMs &&
       read.isRead === true &&
       read.worker === write.by?.worker &&
       read.node === write.node &&

@@ -28,6 +28,7 @@ import { findDangers } from "./danger.ts";
 import { transfersOf } from "../../evidence/leases/transfers.ts";
 import { ownersOf, wasCutOff } from "../../evidence/keys/key-owners.ts";
 import { findWrongUnits, lapseOf } from "./observed-grants.ts";
+import { isUntested } from "./unexpiring-keys.ts";
 
 export function checkHygiene(history: History): Verdict {
   const evidence = [
@@ -150,7 +151,7 @@ function ownerOf(history: History, value: string): string {
 }
 
 // Leaks. A key that remains after its lease or attempt ended is a leak, unless its owner died or the delete may
-// have been lost. A key without expiry is always a leak.
+// have been lost. A key without expiry is a leak once it has blocked a caller (unexpiring-keys.ts).
 
 /**
  * Whether releases returned, but no key was ever deleted in a run without faults. A key that stays after a fault shows
@@ -180,10 +181,16 @@ function findIdleRelease(history: History): readonly Evidence[] {
 
 type Found = EventOf<"key-found">;
 
+/** The locks that remained at the end. A holder may also replace its lock with a note, such as its result. */
+export const remainingLocks = (history: History): readonly Found[] =>
+  eventsOf(history, "key-found").filter(
+    ({ resource, value }) =>
+      !isGuardKey(resource) && !livesOf(history, value).some((life) => isRewrite(history, life)),
+  );
+
 function findLeaks(history: History): readonly Evidence[] {
-  return eventsOf(history, "key-found").flatMap((key) => {
-    const isNote = livesOf(history, key.value).some((life) => isRewrite(history, life));
-    const why = isNote || isGuardKey(key.resource) ? undefined : whyLeaked(key, history);
+  return remainingLocks(history).flatMap((key) => {
+    const why = isUntested(history, key) ? undefined : whyLeaked(key, history);
     return why === undefined ? [] : [leakEvidence(key, why)];
   });
 }

@@ -9,6 +9,7 @@ import { exploreBlock } from "../../../harness/modes/explore/explore-range.ts";
 import { generateSchedule } from "../../../harness/modes/explore/schedules/generate-schedule.ts";
 import { checkIndex } from "../../../harness/modes/explore/schedules/search-schedule.ts";
 import { createSimulatedBackend } from "../../../harness/execution/simulation/whole-stack/whole-stack.ts";
+import { conduct } from "../../../harness/runner/experiment.ts";
 import { useFaultyModules } from "../../verdict/faulty-modules.fixture.ts";
 import { scheduleOf, useLockFolder } from "./locks.fixture.ts";
 
@@ -121,7 +122,9 @@ describe("servesSeveralResources", () => {
     const place = { backend: createSimulatedBackend(), signal: new AbortController().signal };
     const strategy = lockWith({ asking, granted: "state.held = held", releasing: "state.held = null" });
 
-    expect(await servesSeveralResources({ ...SEARCH, strategy }, place)).toBe(expected);
+    expect(await conduct(servesSeveralResources({ ...SEARCH, strategy }, place.backend), place)).toBe(
+      expected,
+    );
   });
 });
 

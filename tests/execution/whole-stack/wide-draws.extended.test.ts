@@ -10,6 +10,7 @@ import { safeguardProbes } from "../../../harness/modes/explore/schedules/safegu
 import { withPromises } from "../../../harness/model/locks/lock-promises.ts";
 import { at, planWorker } from "../../../harness/model/plan/builders.ts";
 import { createSimulatedBackend } from "../../../harness/execution/simulation/whole-stack/whole-stack.ts";
+import { conduct } from "../../../harness/runner/experiment.ts";
 import { useLockFolder } from "./locks.fixture.ts";
 
 vi.setConfig({ testTimeout: 300_000 });
@@ -85,7 +86,7 @@ test("a lock gets only the numbers of nodes that it accepts", async () => {
     connect: '{ if (urls.length % 2 === 0) throw new Error("odd only"); return new Redis(url); }',
   });
   const place = { backend: createSimulatedBackend(), signal: new AbortController().signal };
-  const nodeCounts = await acceptedNodeCounts(optionsOf(odd), place);
+  const nodeCounts = await conduct(acceptedNodeCounts(optionsOf(odd), place.backend), place);
   const plans = Array.from({ length: 100 }, (_, index) =>
     generateSchedule(index, { ...optionsOf(odd), nodeCounts }),
   );

@@ -1,6 +1,8 @@
 /** How a user's lock finds the lab's servers, and what the lab advises if the lock does not find them. */
 import { UsageError } from "../../../model/errors.ts";
+import { addressOfNode, loginCommand, openSocket } from "../../infra/resp/server-address.ts";
 import type { WorkerInit } from "../worker-protocol.ts";
+import { UPSTASH_VARIABLES, UpstashFetch } from "./upstash.ts";
 
 /** Many applications create their client when a module loads, which is before `create` can pass it a URL. */
 export function serverVariables({ nodes }: WorkerInit): Readonly<Record<string, string>> {
@@ -13,8 +15,9 @@ export const CONNECT_ADVICE =
   "other variables, set them in create(), and then load the lock with await import().";
 
 export const HTTP_ADVICE =
-  "The lab's servers do not speak HTTP, on any backend. To test the lock's logic, replace its HTTP client with an " +
-  'object that has the same methods and calls ioredis. See "HTTP clients" in docs/reference/lock-modules.md.';
+  "The lab answers only the global fetch, for the address in process.env.UPSTASH_REDIS_REST_URL or KV_REST_API_URL. " +
+  "Give your client that address. If your application reads another variable, copy the address to it in create(), " +
+  "and then load the lock with await import().";
 
 /** Upstash's client names itself in the headers of each request. */
 export const isRedisOverHttp = (request: string): boolean => /upstash/i.test(request);
@@ -29,16 +32,34 @@ export function notConnectedError(name: string, advice: string): UsageError {
 /**
  * Sets the variables in a real worker. One that the user has set stays as it is, because the lock may keep its fencing
  * tokens on that server.
- * @returns a sentence for each variable that stays, which starts the advice if the lock is not connected.
+ * @returns a sentence for each address that stays, which starts the advice if the lock is not connected.
  */
-export function offerServers(init: WorkerInit): readonly string[] {
+export function offerServers(variables: Readonly<Record<string, string>>): readonly string[] {
   const hints: string[] = [];
-  for (const [name, value] of Object.entries(serverVariables(init))) {
+  for (const [name, value] of Object.entries(variables)) {
     if ((process.env[name] ?? "") === "") process.env[name] = value;
-    else
+    else if (name.includes("URL"))
       hints.push(
         `${name} is already set in your environment: unset it, and the lab sets it to its own servers.`,
       );
   }
   return hints;
+}
+
+/** `offerServers` for Upstash's client, whose requests this worker then answers. */
+export function offerUpstash({ nodes: [node] }: WorkerInit): readonly string[] {
+  if (node?.url.startsWith("redis") !== true) return [];
+  const address = addressOfNode(node);
+  const upstash = new UpstashFetch({
+    connect: () => openSocket(address).setNoDelay(),
+    login: loginCommand(address),
+    exported: Object.keys(UPSTASH_VARIABLES).map((name) => process.env[name]),
+    refuse: (reason) => {
+      throw new UsageError(`The lab cannot run this lock: ${reason}.`);
+    },
+  });
+  const { fetch } = globalThis;
+  const answer = (...given: Parameters<typeof fetch>): unknown => upstash.answer(...given) ?? fetch(...given);
+  Reflect.set(globalThis, "fetch", answer);
+  return offerServers(UPSTASH_VARIABLES);
 }

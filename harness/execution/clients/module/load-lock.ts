@@ -44,7 +44,7 @@ export function exportedCreate(exported: readonly object[], strategy: string): C
     .find(isCreate);
   if (found !== undefined) return found;
   throw new UsageError(
-    `${strategy} exports no lock: it needs a function called create (CreateLock). To wrap a function such as withLock, see docs/guides/testing-your-lock.md.`,
+    `${strategy} exports no lock: it needs a function called create (CreateLock). For a function such as withLock(name, fn), add: export const create = () => ({ withLock });`,
   );
 }
 

@@ -245,14 +245,14 @@ export async function outcomeOf(call: () => Promise<unknown>): Promise<Attempt> 
     );
   }
   // Redis refuses with 0, which a wrapper may pass on.
-  return isFalsy(held) ? { kind: "failed", code: "contended" } : { kind: "held", held };
+  return isRefusal(held) ? { kind: "failed", code: "contended" } : { kind: "held", held };
 }
 
-const isFalsy = (answer: unknown): boolean => [null, false, 0, 0n, ""].some((no) => no === answer);
+export const isRefusal = (answer: unknown): boolean => [null, false, 0, 0n, ""].some((no) => no === answer);
 
 /** An extension may answer with a mere yes or no, and the handle then stays. */
 export const handleAfter = (held: unknown, answer: unknown): unknown =>
-  isFalsy(answer) || [undefined, true, 1, "OK"].some((yes) => yes === answer) ? held : answer;
+  isRefusal(answer) || [undefined, true, 1, "OK"].some((yes) => yes === answer) ? held : answer;
 
 const ERROR_CHARS_MAX = 200;
 

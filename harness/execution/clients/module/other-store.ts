@@ -54,7 +54,8 @@ export async function explainOtherStore(
       strategy,
       ["It sent its commands to another Redis server.", ...hints, CONNECT_ADVICE].join(" "),
     );
-  if (elsewhere.some(({ bytes }) => isRedisOverHttp(bytes))) throw notConnectedError(strategy, HTTP_ADVICE);
+  if (elsewhere.some(({ bytes }) => isRedisOverHttp(bytes)))
+    throw notConnectedError(strategy, [...hints, HTTP_ADVICE].join(" "));
   return prepared;
 }
 

@@ -4,13 +4,15 @@ import { UnsupportedError, UsageError } from "../../../model/errors.ts";
 import { messageFromIssues, PLAIN_ERRORS } from "../../../model/schema-errors.ts";
 import { hasRivalCallers } from "../../../model/workload/callers.ts";
 import { isLockPath } from "../../../model/locks/libraries.ts";
-import type { CreateLock, LockUnderTest, WorkerUnderTest } from "../lock-under-test.ts";
+import type { CreateLock, LockUnderTest, WithLockUnderTest, WorkerUnderTest } from "../lock-under-test.ts";
 import type { PreparedLock } from "../worker-lock.ts";
 import type { WorkerInit } from "../worker-protocol.ts";
 import type { ReadKeys } from "./key-layout.ts";
 import { loadLock } from "./load-lock.ts";
 import { type ForeignLock, ModuleLock, within } from "./module-lock.ts";
+import { reasonOf } from "../../infra/user-module.ts";
 import { callLimitMs, warmUp } from "./warm-up.ts";
+import { fromWithLock, isWithLock } from "./with-lock.ts";
 
 /**
  * @param builtIn a system's own client. Default: the module or library that the plan names.
@@ -90,15 +92,9 @@ async function explained<Value>(name: string, what: string, call: () => Promise<
   }
 }
 
-function reasonOf(cause: unknown): string {
-  return cause instanceof Error ? cause.message : String(cause);
-}
-
 const method = z.custom<unknown>((found) => typeof found === "function", { error: "expected a function" });
 
-const LOCK_SCHEMA = z.object({
-  acquire: method,
-  release: method,
+const OPTIONAL_MEMBERS = {
   extend: method.optional(),
   validUntilMs: method.optional(),
   clock: z.enum(["wall", "monotonic"]).optional(),
@@ -108,16 +104,23 @@ const LOCK_SCHEMA = z.object({
   fencingToken: method.optional(),
   reentrant: z.boolean().optional(),
   close: method.optional(),
-} satisfies Record<keyof LockUnderTest, z.ZodType>);
+};
+const LOCK_MEMBERS = { acquire: method, release: method, ...OPTIONAL_MEMBERS };
+const WITH_LOCK_MEMBERS = { withLock: method, isBusy: method.optional(), ...OPTIONAL_MEMBERS };
+const LOCK_SCHEMA = z.object(LOCK_MEMBERS satisfies Record<keyof LockUnderTest, z.ZodType>);
+const WITH_LOCK_SCHEMA = z.object(WITH_LOCK_MEMBERS satisfies Record<keyof WithLockUnderTest, z.ZodType>);
 
 /** @throws UsageError naming the first invalid member. */
 export function checkedLock(made: unknown, name: string): LockUnderTest {
-  if (isLock(made)) return made;
-  const { error } = LOCK_SCHEMA.safeParse(made, PLAIN_ERRORS);
+  if (fits<LockUnderTest>(LOCK_SCHEMA, made)) return made;
+  const schema = isWithLock(made) ? WITH_LOCK_SCHEMA : LOCK_SCHEMA;
+  if (fits<WithLockUnderTest>(schema, made)) return fromWithLock(made);
+  const { error } = schema.safeParse(made, PLAIN_ERRORS);
   throw new UsageError(messageFromIssues(`${name}: create did not return a valid lock`, error?.issues ?? []));
 }
 
 /** Keeps the original object: the copy from `safeParse` would lose its class methods. */
-function isLock(made: unknown): made is LockUnderTest {
-  return LOCK_SCHEMA.safeParse(made).success;
+// eslint-disable-next-line @typescript-eslint/no-unnecessary-type-parameters -- The schema's members are untyped.
+function fits<Lock>(schema: z.ZodType, made: unknown): made is Lock {
+  return schema.safeParse(made).success;
 }

@@ -29,6 +29,24 @@ export function urlOf(address: ServerAddress): string {
   return `${tlsHost === undefined ? "redis" : "rediss"}://${login}${addressText(address)}`;
 }
 
+/** The reverse of `urlOf`. */
+export function addressOfNode({
+  url,
+  tlsHost,
+}: {
+  readonly url: string;
+  readonly tlsHost?: string | undefined;
+}): ServerAddress {
+  const { hostname, port, username, password } = new URL(url);
+  return {
+    host: hostname.replace(/^\[|\]$/g, ""),
+    port: Number(port),
+    ...(username === "" ? {} : { username: decodeURIComponent(username) }),
+    ...(password === "" ? {} : { password: decodeURIComponent(password) }),
+    ...(tlsHost === undefined ? {} : { tlsHost }),
+  };
+}
+
 /** Not connected yet: what is written goes out when it is. */
 export function openSocket({ host, port, tlsHost }: ServerAddress): Socket {
   return tlsHost === undefined

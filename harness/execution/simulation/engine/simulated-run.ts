@@ -46,7 +46,10 @@ export interface SimulationResult extends CompletedRun {
 }
 
 /** A simulated process crashed or leaked. This is a finding about the lock, in any plan. */
-export class ProcessFailure extends Error {}
+export class ProcessFailure extends Error {
+  /** The package in whose timer an unhandled rejection began. */
+  timerOf: string | undefined;
+}
 
 export type Simulate = (plan: RunPlan) => SimulationResult;
 
@@ -114,7 +117,9 @@ class SimulatedRun {
     } catch (error) {
       if (!isFinding(error, this.#plan)) throw error;
       if (!this.#isOver) this.#endTimeline("limit");
-      record({ kind: "run-ended", error: error instanceof Error ? error.message : String(error) });
+      const timerOf = error instanceof ProcessFailure ? error.timerOf : undefined;
+      const message = error instanceof Error ? error.message : String(error);
+      record({ kind: "run-ended", error: message, ...(timerOf !== undefined && { timerOf }) });
     }
     const header = headerOf(this.#plan, this.#environment);
     return {

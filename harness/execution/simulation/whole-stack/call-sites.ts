@@ -37,6 +37,19 @@ export function noteBundle(name: string, source: string): void {
   noteSource(source);
 }
 
+/** The file of each frame of the present stack, innermost first. */
+export function callerFiles(): readonly string[] {
+  const { stackTraceLimit } = Error;
+  const format: unknown = Reflect.get(Error, "prepareStackTrace");
+  let files: readonly string[] = [];
+  Error.stackTraceLimit = FRAMES_MAX;
+  Error.prepareStackTrace = (_, sites) => (files = sites.map((site) => inOwnFile(site).getFileName() ?? ""));
+  // V8 formats the stack when it is first read.
+  Reflect.get(new Error(), "stack");
+  Object.assign(Error, { stackTraceLimit, prepareStackTrace: format });
+  return files;
+}
+
 /** A library saves `Error.prepareStackTrace`, sets its own, and restores the saved one. Each gets corrected frames. */
 function interceptFormatter(): void {
   const wrappers = new WeakSet<object>();

@@ -9,6 +9,8 @@ import type { CallId, WorkerEvent } from "../../../model/history/event.ts";
 export class CallTracker {
   readonly storage = new AsyncLocalStorage<CallId | undefined>();
   #open: readonly CallId[] = [];
+  /** For `withLock`: the release that continues each acquire. */
+  readonly #releases = new Map<CallId | undefined, CallId | undefined>();
 
   /** Must see each event of the worker. */
   note(event: WorkerEvent): void {
@@ -17,13 +19,23 @@ export class CallTracker {
     this.#open = event.kind.endsWith("-invoked") ? [...others, event.call] : others;
   }
 
-  /** A worker notes a call just before it makes it, so the last open call is the one that begins. */
-  track(lock: WorkerLock): WorkerLock {
+  /**
+   * A worker notes a call just before it makes it, so the last open call is the one that begins.
+   * @param isOneCall for `withLock`, which goes on in the context of its acquire when its function has returned.
+   */
+  track(lock: WorkerLock, isOneCall: boolean): WorkerLock {
     const inCall = <Result>(begin: () => Result): Result => this.storage.run(this.#open.at(-1), begin);
+    let acquire: CallId | undefined;
     return {
-      acquire: (request) => inCall(() => lock.acquire(request)),
+      acquire: (request) => {
+        acquire = this.#open.at(-1);
+        return inCall(() => lock.acquire(request));
+      },
       extend: (ttlMs) => inCall(() => lock.extend(ttlMs)),
-      release: () => inCall(() => lock.release()),
+      release: () => {
+        if (isOneCall) this.#releases.set(acquire, this.#open.at(-1));
+        return inCall(() => lock.release());
+      },
       renew: (request) => lock.renew(request),
       remainingMs: () => lock.remainingMs(),
     };
@@ -34,7 +46,8 @@ export class CallTracker {
    * no call's context, and any open call may have queued them.
    */
   get sending(): { readonly calls: readonly CallId[]; readonly openCalls: readonly CallId[] } {
-    const origin = this.storage.getStore();
+    const context = this.storage.getStore();
+    const origin = this.#releases.get(context) ?? context;
     const openCalls = this.#open;
     return {
       calls: origin === undefined ? openCalls : openCalls.filter((call) => call === origin),

@@ -11,7 +11,7 @@ import type { WorkerInit } from "../../clients/worker-protocol.ts";
 import type { ExecutedCommand } from "../../../evidence/traffic/change-log.ts";
 import { bundleModule, type Instrument } from "../../infra/bundle.ts";
 import { compiledFile } from "../../infra/paths.ts";
-import { loadFailure, userFile, withDefaults } from "../../infra/user-module.ts";
+import { lacksImport, loadFailure, userFile, withDefaults } from "../../infra/user-module.ts";
 import type { Lua } from "../redis/resp/lua.ts";
 import { noteBundle } from "./call-sites.ts";
 import { type ModuleLoader, type Modules, SHARED_IMPORTS } from "./module-loader.ts";
@@ -101,7 +101,7 @@ async function loadForeign(
 ): Promise<() => Promise<CreateLock>> {
   const fail = (cause: unknown): never => {
     const failure = loadFailure(strategy, cause);
-    if (!failure.message.includes("is not installed")) failure.message += LOAD_ADVICE;
+    if (!lacksImport(cause)) failure.message += LOAD_ADVICE;
     throw failure;
   };
   const library = lockLibraryOf(strategy);

@@ -9,6 +9,7 @@ import timers from "node:timers";
 import timerPromises from "node:timers/promises";
 import { inspect, promisify } from "node:util";
 import { HTTP_ADVICE, isRedisOverHttp } from "../../clients/module/connecting.ts";
+import { UpstashFetch } from "../../clients/module/upstash.ts";
 import { currentProcess, escape, runningProcess, type TimerKind, VirtualTimer } from "./node-process.ts";
 
 type AnyFunction = (...given: never[]) => unknown;
@@ -21,7 +22,7 @@ export function installVirtualApi(builtinModule: (name: string) => unknown): voi
   installRandomness();
   installProcess(builtinModule);
   refuse(globalThis, "", ["WebSocket", "MessageChannel", "BroadcastChannel"]);
-  redirect(globalThis, { fetch: refuseFetch });
+  redirect(globalThis, { fetch: answerFetch });
   refuse(Atomics, "the real timer Atomics.", ["wait", "waitAsync"]);
   refuse(WebAssembly, "WebAssembly.", ["compile", "instantiate"]);
   const subtle = Object.keys(Reflect.getPrototypeOf(crypto.subtle) ?? {});
@@ -65,11 +66,13 @@ export function unsupported(name: string, advice?: string): () => never {
   };
 }
 
-function refuseFetch(...given: unknown[]): never {
+function answerFetch(...given: Parameters<UpstashFetch["answer"]>): Promise<object> {
+  const answer = currentProcess().upstash?.answer(...given);
+  if (answer !== undefined) return answer;
   const request = inspect(given);
   const port = Number(/127\.0\.0\.1:(\d+)/.exec(request)?.[1]);
   if (isRedisOverHttp(request) || currentProcess().parts.linkTo(port) !== undefined)
-    escape("it reaches Redis over HTTP, with fetch", HTTP_ADVICE);
+    escape("it reaches Redis over HTTP, at an address that the lab does not know", HTTP_ADVICE);
   return unsupported("fetch")();
 }
 
@@ -245,20 +248,24 @@ function installProcess(builtinModule: (name: string) => unknown): void {
   const enqueue = queueMicrotask;
   const runTick = (callback: Listener, given: unknown[]): void =>
     currentProcess().attempt(() => callback(...given));
-  process.on("unhandledRejection", (reason) => {
+  process.on("unhandledRejection", (reason, promise) => {
     if (runningProcess() === undefined) throw reason;
-    currentProcess().crash("an unhandled rejection", reason);
+    currentProcess().reject(reason, promise);
   });
   redirect(globalThis, { queueMicrotask: (callback: Listener) => enqueue(() => runTick(callback, [])) });
   const ignore = (): unknown => process;
+  const listen = (event: unknown, listener: Listener): unknown => {
+    if (event === "unhandledRejection") currentProcess().rejectionListeners.push(listener);
+    return process;
+  };
   redirect(process, {
     nextTick: (callback: Listener, ...given: unknown[]) => nextTick(runTick, callback, given),
     getBuiltinModule: (name: string) => (isBuiltin(name) ? builtinModule(name) : undefined),
-    // Listeners would outlive the run, and no signal is ever delivered.
-    on: ignore,
+    // Real listeners would outlive the run, and no signal is ever delivered.
+    on: listen,
+    addListener: listen,
+    prependListener: listen,
     once: ignore,
-    addListener: ignore,
-    prependListener: ignore,
     prependOnceListener: ignore,
     removeAllListeners: ignore,
     emitWarning: ignore,

@@ -6,10 +6,12 @@ import { AsyncResource } from "node:async_hooks";
 import { CONNECT_ADVICE } from "../../clients/module/connecting.ts";
 import { UsageError } from "../../../model/errors.ts";
 import type { RandomStream } from "../../../model/random-stream.ts";
+import { UpstashFetch } from "../../clients/module/upstash.ts";
 import type { Callback, EventQueue } from "../engine/event-queue.ts";
 import type { FaultyLink } from "../engine/network/link.ts";
 import type { Sleeper, VirtualProcess } from "../engine/process/virtual-process.ts";
 import { ProcessFailure } from "../engine/simulated-run.ts";
+import { packageOfRejection, traced } from "./timer-origins.ts";
 import { withRef } from "./with-ref.ts";
 
 /** The lock did something that the simulation cannot follow, so the run proves nothing. */
@@ -92,8 +94,11 @@ export class NodeProcess {
   readonly handles = new Set<Handle>();
   /** The instances of AsyncLocalStorage in use. Node.js retains them until they are disabled. */
   readonly storages = new Set<{ disable(): void }>();
+  readonly rejectionListeners: ((...given: unknown[]) => void)[] = [];
   readonly timeOriginMs: number;
   beforeTurn: Callback | undefined;
+  /** Answers the `fetch` of a user's lock. */
+  upstash: UpstashFetch | undefined;
   socketCount = 0;
   /** Connections that the network or a node broke, and that the process has not replaced. */
   lostConnectionCount = 0;
@@ -144,9 +149,18 @@ export class NodeProcess {
   }
 
   /** Reports an error that would end a real process. */
-  crash(kind: string, error: unknown): void {
+  crash(kind: string, error: unknown, timerOf?: string): void {
     const reason = error instanceof Error ? `${error.name}: ${error.message}` : String(error);
-    this.fail(new ProcessFailure(`${this.parts.process.id} crashed with ${kind} (${reason})`));
+    const place = timerOf === undefined ? "" : ` from a timer inside ${timerOf}`;
+    const failure = new ProcessFailure(`${this.parts.process.id} crashed with ${kind}${place} (${reason})`);
+    this.fail(Object.assign(failure, { timerOf }));
+  }
+
+  /** As in Node.js, a listener for `unhandledRejection` keeps the process alive. */
+  reject(reason: unknown, promise: unknown): void {
+    if (this.rejectionListeners.length === 0)
+      this.crash("an unhandled rejection", reason, packageOfRejection());
+    for (const listener of this.rejectionListeners) this.attempt(() => listener(reason, promise));
   }
 
   /** Ends the run after this turn. The first failure counts. */
@@ -184,8 +198,8 @@ export class VirtualTimer extends withRef(Object) implements Handle, Sleeper {
     this.#kind = kind;
     this.#delayMs = delayMs >= 1 && delayMs <= TIMER_MAX_MS ? Math.trunc(delayMs) : 1;
     const context = this.#owner.storages.size === 0 ? undefined : new AsyncResource(kind);
-    this.#callback = () =>
-      context === undefined ? callback.call(this) : context.runInAsyncScope(callback, this);
+    const run = traced(() => callback.call(this));
+    this.#callback = context === undefined ? run : () => context.runInAsyncScope(run);
     this.refresh();
   }
 

@@ -12,7 +12,7 @@ interface ClientEnd {
   /** @param stream `undefined` if the connection was refused. */
   onDialed(stream: Stream | undefined): void;
   /** @param bytes `null` at the end of the stream. */
-  onBytes(bytes: string | null): void;
+  onBytes(bytes: string | null, onRead?: Callback): void;
 }
 
 /** A process that accepts connections: a Redis server or a Sentinel. */
@@ -24,7 +24,7 @@ export interface Listener {
 interface StreamLinkParts extends Omit<LinkParts, "place"> {
   /** The process that a new connection to this port reaches. */
   readonly listenerAt: (port: number) => Listener;
-  readonly sendingNow: () => Sending | undefined;
+  readonly sendingNow: (heardUntilMs: number) => Sending | undefined;
   /** Performs a write of the worker, now or at the end of its turn. */
   readonly write: (send: Callback) => void;
 }
@@ -35,6 +35,8 @@ export class StreamLink extends FaultyLink {
   readonly streams = new Set<Stream>();
   /** The fault that makes this address lead to another node. */
   misroutedBy: string | undefined;
+  /** When the node gave the last reply that the worker has read, on the queue's clock. */
+  heardUntilMs = 0;
 
   constructor(parts: StreamLinkParts) {
     super(parts);
@@ -114,7 +116,7 @@ export class Stream implements NodeEnd {
 
   send(bytes: string): void {
     if (!this.#isClientOpen) return;
-    const sending = this.#link.parts.sendingNow();
+    const sending = this.#link.parts.sendingNow(this.#link.heardUntilMs);
     const arrive = (): void => {
       if (this.#isServerOpen) this.#server.receive(bytes, sending);
     };
@@ -173,7 +175,7 @@ export class Stream implements NodeEnd {
     const write = { atMs: parts.queue.nowMs, bytes };
     this.#lastWrite = write;
     const arrive = (): void => {
-      if (!this.#isReset) this.#socket.onBytes(write.bytes);
+      if (!this.#isReset) this.#socket.onBytes(write.bytes, () => (this.#link.heardUntilMs = write.atMs));
     };
     this.#replies.sendReliably(new Segment(this.#replies, arrive));
   }

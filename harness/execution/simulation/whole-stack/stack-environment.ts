@@ -208,9 +208,14 @@ export class StackEnvironment implements Environment {
     if (this.#phase !== "tear-down") this.#parts.record(body);
   };
 
-  #sendingNow(worker: string, calls: CallTracker): Sending | undefined {
+  #sendingNow(worker: string, { sending }: CallTracker, heardMs: number): Sending | undefined {
     if (this.#phase === "set-up") return this.#healthy.sendingOf(worker);
-    return this.#resources && { sentAtMs: this.#parts.queue.nowMs - this.#originMs, ...calls.sending };
+    if (this.#resources === undefined) return undefined;
+    const sentAtMs = this.#parts.queue.nowMs - this.#originMs;
+    // A timer can send several reads before the first is answered. A call waits for each reply.
+    return sending.calls.length > 0
+      ? { sentAtMs, ...sending }
+      : { sentAtMs, heardUntilMs: heardMs - this.#originMs, ...sending };
   }
 
   readonly #recordCommand = (command: ServedCommand, keys: readonly string[]): void => {
@@ -305,7 +310,7 @@ export class StackEnvironment implements Environment {
       queue,
       process,
       write: outbox.write,
-      sendingNow: () => this.#sendingNow(process.id, calls),
+      sendingNow: (heardMs: number) => this.#sendingNow(process.id, calls, heardMs),
     };
     const links = new Map<number, StreamLink>();
     for (const { node, ports, listenerAt } of this.#endpoints) {

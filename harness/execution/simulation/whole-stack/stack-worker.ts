@@ -1,6 +1,8 @@
 /** A simulated worker that runs the code of a real one: the same driver, lock adapter and Redis client. */
 import { isForeignLock } from "../../../model/locks/libraries.ts";
 import { serverVariables } from "../../clients/module/connecting.ts";
+import { UPSTASH_VARIABLES, UpstashFetch } from "../../clients/module/upstash.ts";
+import { isWithLock } from "../../clients/module/with-lock.ts";
 import type { LockContext } from "../../clients/worker-lock.ts";
 import type { WorkerInit } from "../../clients/worker-protocol.ts";
 import { RunClock } from "../../infra/run-clock.ts";
@@ -16,7 +18,8 @@ import { ServiceChannel } from "../engine/network/service-channel.ts";
 import type { ProcessClock, VirtualProcess } from "../engine/process/virtual-process.ts";
 import type { CallTracker } from "./call-tracker.ts";
 import type { PrepareClient, PreparedClient } from "./load-client.ts";
-import { type NodeProcess, VirtualTimer } from "./node-process.ts";
+import { connect } from "./virtual-socket.ts";
+import { escape, type NodeProcess, VirtualTimer } from "./node-process.ts";
 import type { Outbox } from "./outbox.ts";
 import type { StreamLink } from "./sockets.ts";
 
@@ -66,7 +69,11 @@ export class StackWorker implements SimulatedWorker {
       isGenerated && isForeignLock(init.strategy) ? { ...init, plan: plainWorker(init.plan) } : init;
     const members = this.links.filter(({ nodeName }) => init.nodes.some(({ name }) => name === nodeName));
     // This thread has its own copy of the environment, and can reach no server but the simulated ones.
-    Object.assign(process.env, serverVariables(init));
+    Object.assign(process.env, serverVariables(init), UPSTASH_VARIABLES);
+    this.node.upstash = new UpstashFetch({
+      connect: () => connect(Number(new URL(init.nodes[0]?.url ?? "").port)),
+      refuse: (reason) => escape(reason, "The lab answers single commands, pipelines and transactions."),
+    });
     this.node.turn(() => {
       prepareClient(required, () =>
         Promise.resolve(members.map(({ parts }) => parts.node.server.findKeys())),
@@ -104,7 +111,7 @@ export class StackWorker implements SimulatedWorker {
       },
       startLocking: (context: LockContext) => {
         const lock = client.startLocking({ ...context, transfers });
-        return foreign === undefined ? lock : calls.track(lock);
+        return foreign === undefined ? lock : calls.track(lock, isWithLock(foreign));
       },
       askResource: this.#askResource,
       fencing: counterUrl !== undefined,

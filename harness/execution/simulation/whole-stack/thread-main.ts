@@ -9,6 +9,7 @@ import type { ModuleLoader } from "./module-loader.ts";
 import { installVirtualApi } from "./node-api.ts";
 import { EscapeError } from "./node-process.ts";
 import { type Stack, StackEnvironment } from "./stack-environment.ts";
+import { withTimerOrigins } from "./timer-origins.ts";
 import { ANSWERED, type Answer, type Request, type ThreadData, TURNS } from "./whole-stack.ts";
 
 // eslint-disable-next-line @typescript-eslint/no-unsafe-type-assertion -- Only WholeStack starts this thread.
@@ -122,7 +123,7 @@ function serve(request: Request): void {
   const before = process.getActiveResourcesInfo();
   let answer: Answer;
   try {
-    answer = { result: runWarm(request, stack) };
+    answer = { result: withTimerOrigins(() => runWarm(request, stack)) };
   } catch (error) {
     answer = failure(error);
   }

@@ -145,9 +145,10 @@ export class VirtualSocket extends withRef(Duplex) implements Handle {
   }
 
   /** @param bytes `null` at the end of the stream. */
-  onBytes(bytes: string | null): void {
+  onBytes(bytes: string | null, onRead?: () => void): void {
     this.#owner.receive(() => {
       if (this.destroyed) return;
+      onRead?.();
       this.bytesRead += bytes?.length ?? 0;
       this.#idleTimer?.refresh();
       if (bytes === null) {

@@ -4,13 +4,19 @@
  */
 import { join } from "node:path";
 import { writeFiles } from "../../../report/results/publish.ts";
+import { shellWord } from "../../../runner/replay-command.ts";
 import type { ExploreOptions } from "../../explore/options.ts";
 import { exploreResult } from "../../explore/output/search-result.ts";
 import { search } from "../../explore/search.ts";
 import type { SearchListener, SearchPlace } from "../../explore/searcher.ts";
 import type { OwnSearch, Parameters } from "../evaluation.ts";
 import { NODES_MAX } from "../../explore/schedules/generate-schedule.ts";
-import { InfrastructureError, UnsupportedError, UsageError } from "../../../model/errors.ts";
+import {
+  InfrastructureError,
+  InterruptedError,
+  UnsupportedError,
+  UsageError,
+} from "../../../model/errors.ts";
 import { EXIT_CODES } from "../../../report/exit-code.ts";
 import type { CommandContext } from "../../context.ts";
 import { type ExploreReport, findingsIn } from "../../explore/output/explore-report.ts";
@@ -22,7 +28,9 @@ import { SEARCH_FOLDER } from "../output/evaluation-files.ts";
 /** A fifth of the default of `explore`, which takes seconds. An adapter gets the default for real servers. */
 const SIMULATED_SCHEDULES = 200;
 
-interface Place extends Pick<SearchPlace, "command" | "backend" | "adapter" | "signal"> {
+const EXPECTED_ERRORS = [UsageError, UnsupportedError, InfrastructureError, InterruptedError];
+
+interface Place extends Pick<SearchPlace, "backend" | "adapter" | "signal"> {
   readonly options: EvaluateOptions;
   readonly folder: ResultsFolder;
   readonly context: CommandContext;
@@ -56,6 +64,7 @@ export async function searchOwnLock({ own, seed }: Parameters, place: Place): Pr
     const folder = new ResultsFolder({ out: join(place.folder.path, SEARCH_FOLDER) }, context);
     const report = await search(options, {
       ...place,
+      command: commandOf(options, folder.path),
       backend: adapter === undefined ? await context.lab.createBackend("simulated", {}) : place.backend,
       folder,
       listener: SILENT,
@@ -63,16 +72,21 @@ export async function searchOwnLock({ own, seed }: Parameters, place: Place): Pr
     writeFiles(exploreResult(report, { folder, options, nowMs: context.nowMs() }));
     return summaryOf(report);
   } catch (cause) {
-    if (
-      !(
-        cause instanceof UsageError ||
-        cause instanceof UnsupportedError ||
-        cause instanceof InfrastructureError
-      )
-    )
-      throw cause;
+    if (!(cause instanceof Error && EXPECTED_ERRORS.some((kind) => cause instanceof kind))) throw cause;
     return { schedules: 0, bugs: [], whyUndecided: `The search failed: ${oneLine(cause.message)}` };
   }
+}
+
+/** The command that repeats the search. */
+function commandOf({ exec, backend, strategy, nodes, seed }: ExploreOptions, out: string): string {
+  const words = [
+    ...(exec === undefined
+      ? ["--strategy", strategy, "--schedules", String(SIMULATED_SCHEDULES)]
+      : ["--backend", backend, "--exec", exec]),
+    ...(nodes === undefined ? [] : ["--nodes", String(nodes)]),
+    ...["--fail-on", "bug", "--seed", seed, "--out", out],
+  ];
+  return `redlock-lab explore ${words.map(shellWord).join(" ")}`;
 }
 
 function summaryOf(report: ExploreReport): OwnSearch {

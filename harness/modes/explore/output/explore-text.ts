@@ -17,18 +17,27 @@ import {
   type Found,
 } from "./explore-report.ts";
 
+/** What each safeguard of schedules/safeguard-probes.ts protects against. */
+const DANGERS: Readonly<Partial<Record<string, string>>> = {
+  "restarted-empty": "a server that restarts empty",
+  "volatile-counter": "a lost token counter",
+  "holder-paused": "a holder that pauses past its TTL",
+  "expired-grant": "a reply that comes after the TTL",
+  "client-clock": "a client's clock that jumps",
+  "unbounded-wait": "a server that hangs",
+};
+
 /** Unless `isVerbose`, a pass takes a few lines, and a failure shows its findings alone. */
 export function exploreText(report: ExploreReport, isVerbose: boolean): string {
   const { tally, safeguards = [] } = report;
   const all = findingsIn(report);
   const followers = isVerbose ? [] : all.filter((one) => isFollower(one, all));
   const findings = all.filter((one) => !followers.includes(one));
-  const codesOf = (some: readonly Found[]): readonly string[] =>
-    some.flatMap(({ cause }) => cause?.code ?? []);
+  const dangers = safeguards.flatMap(({ cause }) => (cause ? (DANGERS[cause.code] ?? cause.code) : []));
   const brief = [
-    ...(followers.length > 0 ? [followersText(codesOf(followers))] : []),
+    ...(followers.length > 0 ? [followersText(followers.length)] : []),
     ...(safeguards.length > 0
-      ? [`Missing safeguards, which do not fail the search: ${codesOf(safeguards).join(", ")}.`]
+      ? [`The lock has no safeguard against ${listText(dangers)}. That does not fail the search.`]
       : []),
     `For ${safeguards.length > 0 ? "their fixes, " : ""}${all.length > 0 ? "timelines " : "details "}and fault counts, add --verbose or open the report.`,
   ];

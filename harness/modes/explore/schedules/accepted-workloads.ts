@@ -9,6 +9,7 @@ import { eventsOf, hasEvent } from "../../../model/history/events-of.ts";
 import type { History } from "../../../model/history/history.ts";
 import { after, at, granted, planWorker } from "../../../model/plan/builders.ts";
 import type { WorkerPlan } from "../../../model/workload/worker-plan.ts";
+import { type Experiment, played } from "../../../runner/experiment.ts";
 import { SECOND_RESOURCE } from "../patterns/foreign-patterns.ts";
 import { generateSchedule, type GeneratorOptions, NODES_MAX } from "./generate-schedule.ts";
 
@@ -20,25 +21,20 @@ const TTL_MS = 1_000;
 /** Lets one acquire end before the next begins. */
 const GAP_MS = 20;
 
-interface Place {
-  readonly backend: Backend;
-  readonly signal: AbortSignal;
-}
-
 /** The numbers of healthy nodes on which the lock starts and grants. */
-export async function acceptedNodeCounts(
+export function* acceptedNodeCounts(
   options: GeneratorOptions,
-  place: Place,
-): Promise<readonly number[]> {
-  const grantsOn = async (nodeCount: number): Promise<boolean> => {
-    const run = await playHealthy([{}], { ...options, nodeCount }, place);
-    return run !== undefined && hasEvent(run, "acquire-granted");
-  };
-  const all = place.backend.isDeterministic
+  backend: Backend,
+): Experiment<readonly number[]> {
+  const all = backend.isDeterministic
     ? Array.from({ length: NODES_MAX }, (_, index) => index + 1)
     : ON_SERVERS;
   const accepted: number[] = [];
-  for (const count of all) if (count === MEASURED_NODE_COUNT || (await grantsOn(count))) accepted.push(count);
+  for (const nodeCount of all) {
+    const isKnown = nodeCount === MEASURED_NODE_COUNT;
+    const run = isKnown ? undefined : yield* playHealthy([{}], { ...options, nodeCount }, backend);
+    if (isKnown || (run !== undefined && hasEvent(run, "acquire-granted"))) accepted.push(nodeCount);
+  }
   return accepted;
 }
 
@@ -46,10 +42,10 @@ export async function acceptedNodeCounts(
  * Whether one process can hold two resources. A leader election cannot. It may have one key for all names. Or a process
  * that leads may refuse a second name, or answer "I lead already" without locking that name.
  */
-export async function servesSeveralResources(options: GeneratorOptions, place: Place): Promise<boolean> {
+export function* servesSeveralResources(options: GeneratorOptions, backend: Backend): Experiment<boolean> {
   const holder = { workMs: Math.ceil((options.leaseMs ?? TTL_MS) / 2) };
   const other = { resource: SECOND_RESOURCE, startWhen: after(granted("W1")) };
-  const [first, second] = grantsBeforeRelease(await playHealthy([holder, other], options, place));
+  const [first, second] = grantsBeforeRelease(yield* playHealthy([holder, other], options, backend));
   if (first === undefined || second === undefined) return false;
   // Now W1 takes both resources, one after the other. W2 asks last, and must not get the second one.
   const delayMs = Math.ceil(first.atMs) + GAP_MS;
@@ -57,7 +53,7 @@ export async function servesSeveralResources(options: GeneratorOptions, place: P
     { ...holder, client: { callers: [{ delayMs, resources: [SECOND_RESOURCE] }] } },
     { ...other, startWhen: at(2 * delayMs) },
   ];
-  const grants = grantsBeforeRelease(await playHealthy(workers, options, place));
+  const grants = grantsBeforeRelease(yield* playHealthy(workers, options, backend));
   return grants.length === 2 && grants.every(({ worker }) => worker === "W1");
 }
 
@@ -68,11 +64,11 @@ function grantsBeforeRelease(run: History | undefined): readonly EventOf<"acquir
 }
 
 /** @returns `undefined` if the backend or the lock refuses the run. */
-async function playHealthy(
+function* playHealthy(
   outlines: readonly Partial<WorkerPlan>[],
   options: GeneratorOptions,
-  { backend, signal }: Place,
-): Promise<History | undefined> {
+  backend: Backend,
+): Experiment<History | undefined> {
   const { nodeCount = MEASURED_NODE_COUNT, leaseMs = TTL_MS } = options;
   const plan = generateSchedule(0, { ...options, seed: "1", allow: [], faultsMax: 0, nodeCount });
   const settings = { ...plan.settings, ...backend.settings, ttlMs: leaseMs };
@@ -82,7 +78,7 @@ async function playHealthy(
   const healthy = { ...plan, settings, workers };
   if (backend.whyNot(healthy) !== undefined) return undefined;
   try {
-    return await backend.play(healthy, { signal });
+    return yield* played(healthy);
   } catch (error) {
     if (error instanceof UsageError) return undefined;
     throw error;

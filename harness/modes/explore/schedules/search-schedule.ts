@@ -8,6 +8,7 @@ import type { RunPlan } from "../../../model/plan/run-plan.ts";
 import { RandomStream } from "../../../model/random-stream.ts";
 import type { Severity } from "../../../model/severity.ts";
 import { worstFirst } from "../../../verdict/causes/cause.ts";
+import type { Draft } from "../patterns/pattern.ts";
 import { MEASURED_NODE_COUNT } from "./accepted-workloads.ts";
 import { type CheckedSchedule, checkSchedule } from "../check-schedule.ts";
 import { withSecondResource } from "../patterns/foreign-patterns.ts";
@@ -17,8 +18,6 @@ import { withSurvivorProbes } from "./survivor-probes.ts";
 import { systematicDrafts } from "./systematic-drafts.ts";
 
 export interface ScheduleOptions extends GeneratorOptions {
-  /** The length of the search. Without it, no systematic schedule runs. */
-  readonly schedules?: number;
   /** Set if the lock was measured to keep two resources apart. */
   readonly severalResources?: true;
   readonly failOn?: Severity | undefined;
@@ -58,15 +57,21 @@ export function failingSchedule(index: number, options: ScheduleOptions, code?: 
 const rankOf = ({ finding }: CheckedSchedule): number =>
   ["unsafe", "late", "unchecked", undefined].indexOf(finding?.kind);
 
-function systematicSchedule(index: number, options: ScheduleOptions): RunPlan | undefined {
-  const { strategy, schedules, seed, faultsMax, nodeCount = MEASURED_NODE_COUNT } = options;
-  if (!isForeignLock(strategy) || schedules === undefined) return undefined;
+/** The first indices of a search have one of these each. */
+export function systematicDraftsFor(options: Omit<ScheduleOptions, "seed">): readonly Draft[] {
+  const { strategy, faultsMax, nodeCount = MEASURED_NODE_COUNT } = options;
+  if (!isForeignLock(strategy)) return [];
   const drafts = systematicDrafts(nodeCount, options.severalResources === true);
-  const draft = drafts.filter(({ faults }) => faults.length <= faultsMax)[index];
-  return draft && withSurvivorProbes(fittedToLock(planFrom(draft, `${seed}/${index}`, options), options));
+  return drafts.filter(({ faults }) => faults.length <= faultsMax);
 }
 
-function generatedSchedule(index: number, options: ScheduleOptions): RunPlan {
+export function systematicSchedule(index: number, options: ScheduleOptions): RunPlan | undefined {
+  const draft = systematicDraftsFor(options)[index];
+  const seed = `${options.seed}/${index}`;
+  return draft && withSurvivorProbes(fittedToLock(planFrom(draft, seed, options), options));
+}
+
+export function generatedSchedule(index: number, options: ScheduleOptions): RunPlan {
   const generated = generateSchedule(index, options);
   if (!isForeignLock(options.strategy)) return generated;
   const random = RandomStream.fromSeed(generated.seed).fork("additions");

@@ -147,7 +147,9 @@ export function lateCallFix(
 
 /** The fix for a process that crashed or did not close. The simulator recorded how. */
 export function abortFix(history: History): string {
-  const error = eventsOf(history, "run-ended")[0]?.error ?? "";
+  const { error = "", timerOf } = eventsOf(history, "run-ended")[0] ?? {};
+  if (timerOf !== undefined)
+    return `Your code cannot catch this, because the timer belongs to ${timerOf}. Report it to that package's authors. Until it is fixed, keep the process alive with process.on("unhandledRejection", console.error)`;
   if (error.includes("unhandled rejection"))
     return "Catch this rejection: every promise that nobody awaits, as in a timer, needs a catch";
   if (error.includes("uncaught exception"))

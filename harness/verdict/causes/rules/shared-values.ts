@@ -9,6 +9,7 @@ import { eventsAmong, eventsOf } from "../../../model/history/events-of.ts";
 import { hasCalls, type History } from "../../../model/history/history.ts";
 import { findDangers } from "../../redis/danger.ts";
 import { ownKeysOf } from "../../redis/observed-grants.ts";
+import { type CauseCode, CAUSES } from "../cause-table.ts";
 import { type Cause, causeOf } from "../cause.ts";
 import { type KnownRun, losesCounter } from "../claims.ts";
 import { lossOf, type Sharing } from "../facts.ts";
@@ -93,4 +94,15 @@ function keyTakenBy(history: History, first: Hold, second: Hold): KeyLife | unde
     ({ end, toMs }) =>
       end.kind === "deleted" && toMs >= Math.max(release.atMs, atMs) && toMs < second.believedUntil.atMs,
   );
+}
+
+const COMPARING: readonly CauseCode[] = ["unchecked-delete", "unchecked-extension"];
+
+/** A comparison of the owner values would not help while they are equal, so its fix must first make them differ. */
+export function withRandomValue(cause: Cause | undefined): Cause | undefined {
+  if (cause === undefined || !COMPARING.includes(cause.code)) return cause;
+  const { fix = CAUSES[cause.code].fix } = cause;
+  const first =
+    "Store a new random value in each acquire, such as crypto.randomUUID(), because the holders now store the same one";
+  return { ...cause, fix: `${first}. ${fix}` };
 }

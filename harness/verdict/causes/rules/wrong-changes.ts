@@ -20,6 +20,10 @@ import { lastAttempt } from "../replies.ts";
 const LEAVE_TO_EXPIRY =
   "Never take a key from another caller in an acquire. Let the key's expiry end a lease";
 
+const COMPARE_AND_DELETE = "return redis.call('get', KEYS[1]) == ARGV[1] and redis.call('del', KEYS[1]) or 0";
+/** The commands whose keys that script can read. */
+const STRING_WRITES = /^(M?SET(NX)?|P?SETEX|GETSET)$/;
+
 /** `GET`, or as much as is known of the separate read before the change. */
 const readName = (history: History, { event }: KeyChange): string =>
   readBefore(history, event)?.command ?? ("afterGet" in event ? "GET" : "a read");
@@ -93,7 +97,9 @@ export function uncheckedDelete(change: KeyChange, { history }: KnownRun): Obser
   const cause = `${text}, ${lookText(history, change) ?? "without checking whose key it was"}`;
   const fix = `${LEAVE_TO_EXPIRY}. To undo an attempt, delete the key only if it has this attempt's value`;
   if (purpose === "acquire" && event.by?.read !== undefined) return { cause, seqs, fix };
-  return { cause, seqs, fix: checkFix(change, "Delete") };
+  const isString = change.key && STRING_WRITES.test(writesOf(history, change.key)[0]?.by?.command ?? "");
+  const script = isString && event.by?.within !== "script" ? `: \`${COMPARE_AND_DELETE}\`` : "";
+  return { cause, seqs, fix: checkFix(change, "Delete") + script };
 }
 
 /**
@@ -145,10 +151,19 @@ function ownDeleteFix(history: History, change: KeyChange): string | undefined {
   if (actOf(change.event.by?.command) === "expire") return NO_FIX;
   if (purpose === "extend")
     return "Do not delete the key when an extension fails, because the old lease may still be running";
+  if (isReleasedByAcquire(history, change))
+    return "Release only after the work has ended. In a function such as withLock, await the work inside the try: `return await fn()`";
   if (!isByRival(change) || !hasBorrowedValue(history, change)) return undefined;
   return purpose === "acquire"
     ? "Take over a key only after its holder's lease has ended"
     : "Release with the value that acquire stored, and not with one that was read from the key";
+}
+
+/** Whether the acquire that set the key then sent its delete, and still succeeded. */
+function isReleasedByAcquire(history: History, { event, hold, key }: KeyChange): boolean {
+  const round = roundOf(history, event);
+  if (hold === undefined || key === undefined || round?.commands[0].calls === undefined) return false;
+  return round.call?.id === hold.call && sentAtMs(round.commands[0]) > key.fromMs;
 }
 
 // Overwrites.

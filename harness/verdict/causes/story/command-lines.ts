@@ -12,6 +12,7 @@ import type { History } from "../../../model/history/history.ts";
 import { listText } from "../../../model/list-text.ts";
 import { formatMs } from "../../checker.ts";
 import { effectOf } from "../commands.ts";
+import { onNodes } from "../places.ts";
 import { replyText } from "../replies.ts";
 import { type Sent, sentMsOf } from "./call-record.ts";
 import type { Line, Weight } from "./line.ts";
@@ -61,11 +62,11 @@ export const nodesText = (some: readonly { readonly node: string }[]): string =>
 
 function outcomeText(history: History, commands: SentRound["commands"]): string {
   const [{ kind, reply, command }] = commands;
-  if (reply === undefined && kind === "side-command-run") return ` blocks on ${nodesText(commands)}`;
+  if (reply === undefined && kind === "side-command-run") return ` blocks${onNodes(history, commands)}`;
   if (reply === undefined || (command.endsWith("SUBSCRIBE") && reply !== "error"))
-    return ` ran on ${nodesText(commands)}`;
+    return ` ran${onNodes(history, commands)}`;
   const groups = groupBy(commands, (one) => answerText(history, one, one));
-  return ` answered ${[...groups].map(([answer, some]) => `${answer} on ${nodesText(some)}`).join(", and ")}`;
+  return ` answered ${[...groups].map(([answer, some]) => `${answer}${onNodes(history, some)}`).join(", and ")}`;
 }
 
 /** `inside: GET -> W2's value, DEL -> 1`. */

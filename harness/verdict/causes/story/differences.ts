@@ -15,6 +15,7 @@ import type { Answered } from "../../../model/history/event.ts";
 import { eventsOf } from "../../../model/history/events-of.ts";
 import type { History } from "../../../model/history/history.ts";
 import { formatMs } from "../../checker.ts";
+import { onNodes } from "../places.ts";
 import { replyText } from "../replies.ts";
 import { allCommands, commandsIn, killOf, type Sent, sentMsOf, unrecoveredErrors } from "./call-record.ts";
 import { keyText, nodesText } from "./command-lines.ts";
@@ -113,7 +114,7 @@ function observe(history: History, call: Call): string | undefined {
   const [one] = largest;
   const step = one?.replies?.actual ?? one?.fork?.actual ?? one?.fork?.after;
   if (one === undefined || step === undefined) return undefined;
-  const where = history.header.nodes.length > 1 ? ` on ${nodesText(largest)}` : "";
+  const where = onNodes(history, largest);
   const text = differenceText(call, one, `${where} at ${formatMs(step.outer.atMs)} ms`);
   const sequel = one.fork === undefined ? sequelText(history, call, step) : "";
   return text + sequel + repetitionText(history, call, step);

@@ -34,9 +34,14 @@ export function faultSentence(applied: Applied, run: KnownRun): string {
   const sentence = kind === "fail-over" && forMs !== undefined ? PLANNED_FAILOVER : STORIES.get(kind);
   if (sentence === undefined)
     return `applies the fault ${applied.fault} to ${listText([...workers, ...nodes])}`;
+  const isOnly = run.history.header.nodes.length === 1 && nodes.join() === run.history.header.nodes.join();
   const named = sentence
     .replace("WORKERS", () => listText(workers) || "the other servers")
-    .replace("NODES", () => (fault && sentinelLinksOf(fault) ? "Sentinels of " : "") + listText(nodes))
+    .replace(
+      "NODES",
+      () =>
+        (fault && sentinelLinksOf(fault) ? "Sentinels of " : "") + (isOnly ? "the server" : listText(nodes)),
+    )
     .replace("MESSAGES", MESSAGES[fault?.kind === "slow-link" ? fault.direction : "both"]);
   if ((kind === "crash-node" || kind === "lose-power") && forMs !== undefined)
     return `${named}, and restarts it ${formatMs(forMs)} ms later${dataText(fault, run)}`;

@@ -5,9 +5,9 @@ import type { Hold } from "../../../evidence/leases/holds.ts";
 import { roundsOf, type CommandRun } from "../../../evidence/rounds.ts";
 import { groupBy } from "../../../model/group-by.ts";
 import { hasCalls, type History } from "../../../model/history/history.ts";
-import { listText } from "../../../model/list-text.ts";
 import { ownKeysOf } from "../../redis/observed-grants.ts";
 import { rivalOf } from "../facts.ts";
+import { onNodes } from "../places.ts";
 import { callLines } from "./call-lines.ts";
 import { roundLine } from "./command-lines.ts";
 import type { Focus } from "./focus.ts";
@@ -80,7 +80,7 @@ export function endLines(
     atMs: Math.min(...keys.map(({ toMs }) => toMs)),
     seq: Infinity,
     actor: "",
-    text: `${owner}'s key ${KEY_ENDS[keys[0]?.end.kind ?? "expired"] ?? ""} on ${listText(keys.map(({ node, server }) => server ?? node).sort())}`,
+    text: `${owner}'s key ${KEY_ENDS[keys[0]?.end.kind ?? "expired"] ?? ""}${onNodes(history, keys)}`,
     weight: WEIGHTS.needed,
   }));
   // Without a deadline in the story, nothing else would show that the lease still ran when the rival got in.

@@ -10,16 +10,18 @@
  * the faults, the call that gave each holder its lease, the last change to the key before the harm, and the first error
  * of a caller that never recovered. focus.ts chooses the calls, and the other files there put them into words.
  */
+import { changeOf, isKeyEvent } from "../../../evidence/keys/key-change.ts";
 import { writesOf } from "../../../evidence/keys/natural-expiry.ts";
 import { callerOf } from "../../../evidence/leases/calls.ts";
-import { type KeyWrite, roundOf } from "../../../evidence/rounds.ts";
+import { type KeyWrite, roundOf, roundsOf } from "../../../evidence/rounds.ts";
 import type { HistoryEvent } from "../../../model/history/event.ts";
 import { eventsAmong, eventsOf } from "../../../model/history/events-of.ts";
 import { hasCalls, type History } from "../../../model/history/history.ts";
-import { listText } from "../../../model/list-text.ts";
 import { formatMs } from "../../checker.ts";
 import type { KnownRun } from "../claims.ts";
 import type { Command } from "../commands.ts";
+import { onNodes } from "../places.ts";
+import { readBefore } from "../purpose.ts";
 import { faultSentence } from "./fault-sentence.ts";
 import { callLines, errorLines, roundLines } from "./call-lines.ts";
 import { roundLine, sideRound } from "./command-lines.ts";
@@ -33,7 +35,8 @@ const FAULTS_MAX = 4;
 
 /** One line for each step, in order of time, with aligned columns. */
 export function storyOf(run: KnownRun, seqs: readonly number[]): readonly string[] {
-  const steps = stepsOf(run.history, focusOf(run.history, seqs));
+  const focus = focusOf(run.history, seqs);
+  const steps = withReliedReads(run.history, focus, stepsOf(run.history, focus));
   return layOut([...steps, ...faultLines(run, steps)]);
 }
 
@@ -69,6 +72,23 @@ function stepsOf(history: History, focus: Focus): readonly Line[] {
   ];
 }
 
+/**
+ * Adds the separate read on which each cited write relied. The sender's later reads are left out: their replies had not
+ * arrived, and a reader would take the write for their consequence.
+ */
+function withReliedReads(history: History, { events }: Focus, steps: readonly Line[]): readonly Line[] {
+  return events.filter(isKeyEvent).reduce((lines, write) => {
+    const read = changeOf(history, write).check === "get" ? readBefore(history, write) : undefined;
+    const round = read && roundsOf(history).find(({ commands }) => commands.includes(read));
+    if (read === undefined || round === undefined) return lines;
+    const isUnheard = ({ seq }: Line): boolean => {
+      const later = read.seq < seq && seq < write.seq ? history.events[seq] : undefined;
+      return later?.kind === "command-run" && later.isRead === true && later.worker === read.worker;
+    };
+    return [...lines.filter((line) => !isUnheard(line)), roundLine(history, round, WEIGHTS.cited)];
+  }, steps);
+}
+
 /** The last change to the key before the harm. If an acquire made it and was granted, also the change before that. */
 function lastChanges(history: History, { events, holds, harmMs }: Focus): readonly (KeyWrite | undefined)[] {
   if (!hasCalls(history.header)) return [];
@@ -93,7 +113,7 @@ function writeLines(history: History, command: Command, weight: Weight): readonl
   const { sender, name, effect, events } = command;
   const rounds = new Set(events.flatMap((event) => roundOf(history, event) ?? []));
   if (rounds.size > 0) return [...rounds].flatMap((round) => roundLines(history, round, weight));
-  const text = `${name} on ${listText(events.map(({ node, server }) => server ?? node).sort())}: ${effect}`;
+  const text = `${name}${onNodes(history, events)}: ${effect}`;
   return [{ atMs: events[0].atMs, seq: events[0].seq, actor: sender, text, weight }];
 }
 
@@ -111,7 +131,7 @@ function eventLines(history: History, event: HistoryEvent): readonly Line[] {
     return line(event.worker, "its renewal changes no key on a majority of the nodes");
   if (event.kind !== "key-found") return [];
   const left = event.expiresInMs === null ? "has no expiry" : `has ${formatMs(event.expiresInMs)} ms left`;
-  return line("", `the run ends; the key on ${event.node} ${left}`);
+  return line("", `the run ends; the key${onNodes(history, [event])} ${left}`);
 }
 
 /**

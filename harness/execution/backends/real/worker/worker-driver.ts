@@ -1,7 +1,7 @@
 /** Performs the effects of a worker's procedure in a real process: with a lock, the protected resource and timers. */
 import { setTimeout as delay } from "node:timers/promises";
 import { adapterClientOf, isForeignLock } from "../../../../model/locks/libraries.ts";
-import { offerServers } from "../../../clients/module/connecting.ts";
+import { offerServers, offerUpstash, serverVariables } from "../../../clients/module/connecting.ts";
 import { explainOtherStore } from "../../../clients/module/other-store.ts";
 import type { LockContext, PreparedLock, WorkerLock } from "../../../clients/worker-lock.ts";
 import type { WorkerInit } from "../../../clients/worker-protocol.ts";
@@ -144,7 +144,7 @@ async function visit(
  */
 export async function prepareLock(init: WorkerInit): Promise<PreparedLock> {
   const keyReader = isRedis(init) ? systemOf(init).keyReader?.(init) : undefined;
-  const hints = isForeignLock(init.strategy) ? offerServers(init) : [];
+  const hints = isForeignLock(init.strategy) ? offerServers(serverVariables(init)) : [];
   if (adapterClientOf(init.strategy) !== undefined) {
     const { prepareAdapter } = await import("../../../clients/subprocess/adapter-lock.ts");
     return await prepareAdapter(init, keyReader, hints);
@@ -153,7 +153,8 @@ export async function prepareLock(init: WorkerInit): Promise<PreparedLock> {
     // Loaded only here: it takes as long as the rest of the worker, and every run starts several.
     const { prepareModule } = await import("../../../clients/module/prepare-module.ts");
     const prepare = (): Promise<PreparedLock> => prepareModule(init, undefined, keyReader);
-    return await (isRedis(init) ? explainOtherStore(init, hints, prepare) : prepare());
+    const allHints = [...hints, ...offerUpstash(init)];
+    return await (isRedis(init) ? explainOtherStore(init, allHints, prepare) : prepare());
   }
   return await systemOf(init).prepareClient(init);
 }

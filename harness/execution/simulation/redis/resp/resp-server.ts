@@ -38,6 +38,7 @@ import { SIDE_WRITES } from "./side-writes.ts";
 /** When a worker sent some bytes, and for which call. */
 export interface Sending {
   readonly sentAtMs: number;
+  readonly heardUntilMs?: number;
   readonly calls: readonly string[];
   /** One write can carry the commands of several calls. Each of these may then have sent each command. */
   readonly openCalls: readonly string[];
@@ -194,11 +195,12 @@ export class RespServer {
           const commands = [...reader.read(bytes)];
           for (const command of commands) {
             if (sending !== undefined) {
-              const { sentAtMs, calls, openCalls } = sending;
+              const { sentAtMs, heardUntilMs, calls, openCalls } = sending;
               const isMixed = commands.length > 1 && openCalls.some((call) => !calls.includes(call));
               this.#sendings.set(command, {
                 sentAtMs,
                 calls: isMixed && calls.length > 0 ? openCalls : calls,
+                ...(heardUntilMs !== undefined && { heardUntilMs }),
               });
             }
             enqueue(() => this.#serve(command, session, peer));

@@ -1,7 +1,7 @@
 /** Reads the keys of real nodes through a worker's own links. */
 import type { ReadKeys } from "../../../clients/module/key-layout.ts";
 import type { WorkerInit } from "../../../clients/worker-protocol.ts";
-import type { ServerAddress } from "../../../infra/resp/server-address.ts";
+import { addressOfNode } from "../../../infra/resp/server-address.ts";
 import { PATIENCE_MS } from "../../../../model/patience.ts";
 import { scanKeys } from "./key-scan.ts";
 
@@ -12,20 +12,9 @@ export async function readNodeKeys(
 ): ReturnType<ReadKeys> {
   const read = (keys: readonly string[]): ReturnType<ReadKeys> =>
     Promise.all(
-      nodes.map(async (node) => (await scanKeys(addressOf(node), { keys, limitMs: PATIENCE_MS })).keys),
+      nodes.map(async (node) => (await scanKeys(addressOfNode(node), { keys, limitMs: PATIENCE_MS })).keys),
     );
   if (keyPrefix === "") return await read([]);
   const likely = await read([likelyKey]);
   return likely.flat().length > 0 ? likely : await read([]).catch(() => likely);
-}
-
-function addressOf({ url, tlsHost }: WorkerInit["nodes"][number]): ServerAddress {
-  const { hostname, port, username, password } = new URL(url);
-  return {
-    host: hostname.replace(/^\[|\]$/g, ""),
-    port: Number(port),
-    ...(username === "" ? {} : { username: decodeURIComponent(username) }),
-    ...(password === "" ? {} : { password: decodeURIComponent(password) }),
-    ...(tlsHost === undefined ? {} : { tlsHost }),
-  };
 }

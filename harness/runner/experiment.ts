@@ -1,0 +1,58 @@
+/**
+ * An *experiment* is a generator that yields plans and gets their runs back, such as the measuring of a lock. It does not
+ * wait for anything itself. So a command can run it on any backend, and the fast-check kit can run it synchronously.
+ */
+import pLimit from "p-limit";
+import type { Backend, CompletedRun } from "../execution/backends/backend.ts";
+import { InterruptedError } from "../model/errors.ts";
+import type { RunPlan } from "../model/plan/run-plan.ts";
+
+/** The plans of one step may run side by side. If one of them fails, its error is thrown into the generator. */
+export type Experiment<Result> = Generator<readonly RunPlan[], Result, readonly CompletedRun[]>;
+
+export function* played(plan: RunPlan): Experiment<CompletedRun> {
+  const [run] = yield [plan];
+  if (run === undefined) throw new Error("a plan got no run");
+  return run;
+}
+
+export interface ExperimentPlace {
+  readonly backend: Backend;
+  readonly signal: AbortSignal;
+  /** Default: 1, because runs with `--port-base` need the same ports. */
+  readonly concurrency?: number;
+}
+
+/** @throws InterruptedError if the signal aborts. */
+export async function conduct<Result>(
+  experiment: Experiment<Result>,
+  { backend, signal, concurrency = 1 }: ExperimentPlace,
+): Promise<Result> {
+  let step = experiment.next();
+  while (step.done !== true) {
+    const [runs] = await Promise.allSettled([
+      pLimit(concurrency).map(step.value, (plan) => backend.play(plan, { signal })),
+    ]);
+    if (signal.aborted) throw new InterruptedError("Interrupted while the lock was being measured.");
+    step = runs.status === "fulfilled" ? experiment.next(runs.value) : experiment.throw(runs.reason);
+  }
+  return step.value;
+}
+
+export function conductNow<Result>(
+  experiment: Experiment<Result>,
+  play: (plan: RunPlan) => CompletedRun,
+): Result {
+  let step = experiment.next();
+  while (step.done !== true) {
+    let runs: readonly CompletedRun[];
+    try {
+      runs = step.value.map((plan) => play(plan));
+    } catch (cause) {
+      step = experiment.throw(cause);
+      continue;
+    }
+    step = experiment.next(runs);
+  }
+  return step.value;
+}
