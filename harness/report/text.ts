@@ -80,9 +80,11 @@ export function paragraphs(groups: readonly (readonly string[])[]): string {
 /** Breaks a text at blanks into lines of at most `width`; a longer word gets a line of its own. */
 export function wrapLines(text: string, width: number): readonly string[] {
   const lines: string[] = [];
-  for (const word of plainText(text)
-    .split(/\s+/)
-    .filter((part) => part !== "")) {
+  // Code in backticks may be pasted, so it stays on one line if it fits.
+  const words = (plainText(text).match(/`[^`\n]*`\S*|\S+/g) ?? []).flatMap((word) =>
+    word.length > width ? word.split(/\s+/) : word,
+  );
+  for (const word of words) {
     const last = lines.at(-1);
     if (last !== undefined && last.length + 1 + word.length <= width) {
       lines[lines.length - 1] = `${last} ${word}`;

@@ -12,6 +12,7 @@ import { decisiveViolation } from "../verdict/check-run.ts";
 import type { LabRequest } from "./lab-request.ts";
 import { measureLock, needsMeasuring } from "./measure-lock.ts";
 import { changedOptions, replayCommand } from "./replay-command.ts";
+import { leadsOf } from "../verdict/leads.ts";
 import { withRivals } from "./rivals.ts";
 import { type ListedRun, listRuns } from "./run-list.ts";
 import { type Execution, runOne, type RunRequest } from "./run-one.ts";
@@ -152,9 +153,13 @@ async function runOrExplain(
 async function runWithRivals(request: RunRequest): Promise<Execution> {
   const { plan, expect, backend } = request;
   const execution = await runOne(request);
-  const { header, events, outcome, leads = [] } = execution;
-  const isOpen = leads.length > 0 || (outcome === "matched" && header?.opaqueKeys === true);
-  const next = isOpen && header !== undefined ? withRivals(plan, { header, events }) : undefined;
+  const { header, events, outcome } = execution;
+  if (header === undefined) return execution;
+  const history = { header, events };
+  // A key without a TTL is worth a rival even if the run has gone wrong in another way, because it may be the cause.
+  const leads = execution.leads ?? leadsOf(history).filter(({ code }) => code === "untested-key");
+  const isOpen = leads.length > 0 || (outcome === "matched" && header.opaqueKeys === true);
+  const next = isOpen ? withRivals(plan, history) : undefined;
   if (next === undefined || backend.whyNot(next) !== undefined) return execution;
   // A rival gets in wherever the scenario allows an unprotected or an overrun lease.
   const allowed = {
@@ -163,6 +168,7 @@ async function runWithRivals(request: RunRequest): Promise<Execution> {
     ...((expect.danger ?? "valid") !== "valid" && { declared: "any" as const }),
   } as const;
   const again = await runWithRivals({ ...request, plan: next, expect: { ...expect, ...allowed } });
+  if (outcome === "violated" && again.outcome !== "violated") return execution;
   const isDecisive = leads.length > 0 || decisiveViolation(again.checkers)?.checker === "declared";
   return isDecisive ? { plan: next, ...again } : execution;
 }

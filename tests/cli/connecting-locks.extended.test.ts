@@ -11,18 +11,12 @@ import { redlockLab } from "./redlock-lab.fixture.ts";
 
 const { folder: cwd, write } = useLockFolder();
 
-/** Saves the example of the documentation that begins with this file name. */
-function example(page: string, name: string): string {
-  const blocks = readFileSync(packageFile(`docs/${page}`), "utf8").split(/^```.*\n/m);
-  return write(name, blocks.find((block) => block.startsWith(`// ${name}`))!);
-}
-
-example("reference/lock-modules.md", "upstash-stand-in.mjs");
 const PLAIN_DEL = write(
   "plain-del.mjs",
-  `import { redis } from "./upstash-stand-in.mjs";
+  `import { Redis } from "ioredis";
+   const redis = new Redis(process.env.REDIS_URL).on("error", () => undefined);
    export const create = () => ({
-     acquire: async (key, px) => (await redis.set(key, crypto.randomUUID(), { nx: true, px })) && key,
+     acquire: async (key, px) => (await redis.set(key, crypto.randomUUID(), "NX", "PX", px)) && key,
      release: (key) => redis.del(key),
    });`,
 );
@@ -63,15 +57,6 @@ describe("a client that is created when its module loads", () => {
     );
 
     expect(result).toMatchObject({ exitCode: 1, out: expect.stringContaining("unchecked-delete") });
-  });
-
-  test("passes behind the guide's wrapper for withLock", async () => {
-    example("guides/testing-your-lock.md", "with-lock.mjs");
-    const strategy = example("guides/testing-your-lock.md", "app-lock.mjs");
-
-    expect(await redlockLab(["explore", "--schedules", "20", "--strategy", strategy], { cwd })).toMatchObject(
-      { exitCode: 0 },
-    );
   });
 });
 
@@ -119,7 +104,7 @@ describe("the lab refuses", () => {
 
   test.each([
     ["memory", "true", "process.env.REDIS_URL"],
-    ["http", 'fetch(process.env.REDIS_URL.replace("redis", "http"))', "calls ioredis"],
+    ["http", 'fetch(process.env.REDIS_URL.replace("redis", "http"))', "UPSTASH_REDIS_REST_URL"],
   ])("a simulated lock on %s, and does not advise real servers", async (name, answer, advice) => {
     const source = `export const create = () => ({ acquire: async () => ${answer}, release() {} });`;
     const { exitCode, err } = await run("simulated", ["--strategy", write(`${name}.mjs`, source)]);

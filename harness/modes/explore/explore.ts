@@ -12,11 +12,10 @@ import { externalOptionsFrom } from "../flags.ts";
 import { listenForInterruption } from "../interruption.ts";
 import type { ExploreOptions } from "./options.ts";
 import { exploreResult } from "./output/search-result.ts";
+import { SearchPace } from "./search-pace.ts";
 import { search } from "./search.ts";
 import type { SearchListener } from "./searcher.ts";
 
-/** The first schedules load the lock and are slow, so an estimate needs this much time. */
-const ESTIMATE_AFTER_MS = 3_000;
 const LONG_SEARCH_MS = 60_000;
 
 export async function explore(
@@ -68,17 +67,15 @@ function showProgress(options: ExploreOptions, context: CommandContext): SearchL
     liveLine(output, "");
     to.write(`${plainText(sentence)}\n`);
   };
-  let first: { readonly atMs: number; readonly count: number } | undefined;
+  const pace = new SearchPace();
   let mayWarn = options.seconds === undefined;
   return {
     say: (sentence) => print(output, sentence),
     note: (sentence) => print(context.err, sentence),
     onSearched: () => liveLine(output, ""),
-    onProgress: (count, plannedCount) => {
-      const nowMs = context.nowMs();
-      first ??= { atMs: nowMs, count };
-      const leftMs = ((nowMs - first.atMs) / Math.max(1, count - first.count)) * (plannedCount - count);
-      if (mayWarn && nowMs - first.atMs >= ESTIMATE_AFTER_MS && leftMs > LONG_SEARCH_MS) {
+    onProgress: (count, plannedCount, isEnding = false) => {
+      const leftMs = pace.leftMs(count, plannedCount, context.nowMs()) ?? 0;
+      if (mayWarn && !isEnding && leftMs > LONG_SEARCH_MS) {
         mayWarn = false;
         print(
           output,

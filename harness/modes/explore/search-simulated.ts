@@ -25,7 +25,7 @@ export async function searchSimulated(
     threadCount: threadCountOf(options, plannedCount),
     stopsWhenSettled,
     signal: stop,
-    onProgress: (count) => listener.onProgress(count, plannedCount),
+    onProgress: (count, hasFailed) => listener.onProgress(count, plannedCount, stopsWhenSettled && hasFailed),
   });
   return {
     tally,

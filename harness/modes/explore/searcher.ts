@@ -26,7 +26,8 @@ export interface SearchListener {
   readonly say: (sentence: string) => void;
   /** What happened on the way, such as a schedule that had to be repeated. */
   readonly note: (sentence: string) => void;
-  readonly onProgress: (count: number, plannedCount: number) => void;
+  /** @param isEnding the search will stop as soon as it finds no new causes. */
+  readonly onProgress: (count: number, plannedCount: number, isEnding?: boolean) => void;
   /** The schedules have run, and the shrinking begins. */
   readonly onSearched: () => void;
 }

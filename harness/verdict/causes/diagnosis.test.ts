@@ -27,9 +27,9 @@ test.each([
 
 test("a cause lists its commands with time and sender", () => {
   expect(causesOf([...HELD, del(100, "W2 DEL", { value: "one" })])[0]!.commands).toEqual([
-    "  2.0 ms  W1  SET on A: set orders for 1000 ms",
+    "  2.0 ms  W1  SET: set orders for 1000 ms",
     "  4.0 ms  W1  acquire succeeded, valid until 988 ms",
-    "100.0 ms  W2  DEL on A: removed W1's key",
+    "100.0 ms  W2  DEL: removed W1's key",
   ]);
 });
 
@@ -82,7 +82,7 @@ test("a slow release is not shown with the commands of its acquire", () => {
   expect(storyOf({ history, plan: undefined }, [seq])).toEqual([
     "   4.0 ms  W1  acquire succeeded, valid until 988 ms",
     " 300.0 ms  W1  calls release",
-    " 900.0 ms  W1  DEL in a script on A: removed the key that it had set",
+    " 900.0 ms  W1  DEL in a script: removed the key that it had set",
     "3200.0 ms  W1  release has still not returned",
   ]);
 });

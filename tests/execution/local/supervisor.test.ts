@@ -22,9 +22,9 @@ const LAB = `
 import { spawn } from "node:child_process";
 const [dist, program, port] = process.argv.slice(1);
 const load = (path) => import(dist + "/harness/" + path);
-const { Supervisor } = await load("infra/supervisor/supervisor.js");
-const { RedisProcess } = await load("systems/redis/server/redis-process.js");
-const { createRunFolder } = await load("infra/run-folder.js");
+const { Supervisor } = await load("execution/infra/supervisor/supervisor.js");
+const { RedisProcess } = await load("execution/systems/redis/server/redis-process.js");
+const { createRunFolder } = await load("execution/infra/run-folder.js");
 const runLabel = "label-" + process.pid;
 const supervisor = await Supervisor.start();
 supervisor.watchRun(runLabel);

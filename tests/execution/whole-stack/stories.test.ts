@@ -116,7 +116,7 @@ describe("a lock that stays blocked", { timeout: 120_000 }, () => {
       planOf(strategy, PROBE, [[at(0), { kind: "crash-node", node: "A", downForMs: 100 }]]),
     );
 
-    expect(text).toContain("takes A down, and restarts it 100 ms later");
+    expect(text).toContain("takes the server down, and restarts it 100 ms later");
     expect(text).toMatch(
       /the script answers OK\. .* the error NOSCRIPT\. .* EVALSHA \d+ times .* no other command/,
     );
@@ -165,7 +165,7 @@ describe("a lock that stays blocked", { timeout: 120_000 }, () => {
     const workers = { W1: { workMs: 200 }, W2: { startWhen: at(20), waitMs: 1000 } };
     const text = findingOf(planOf(strategy, workers, [[at(50), { kind: "crash-worker", worker: "W1" }]]));
 
-    expect(text).toContain("in acquire, SUBSCRIBE ran on A");
+    expect(text).toContain("in acquire, SUBSCRIBE ran");
     expect(text).toMatch(/no node got a command from W2, although the key was free from 30\d/);
   });
 
@@ -193,7 +193,7 @@ describe("two holders", { timeout: 120_000 }, () => {
     const text = findingOf(revived);
 
     expect(text).toMatch(/W2 +in acquire, .*removed W1's entry and added its entry/);
-    expect(text).toMatch(/W1 +in extend, ZADD answered 1 on A: added its entry again/);
+    expect(text).toMatch(/W1 +in extend, ZADD answered 1: added its entry again/);
     expect(text).toMatch(
       /In a healthy extend, ZADD answers 0\. In W1's extend at [\d.]+ ms, it answered 1\./,
     );
@@ -208,7 +208,7 @@ describe("two holders", { timeout: 120_000 }, () => {
     const parsed = parseHistory(older.join("\n"));
     const text = parsed.kind === "parsed" ? findingOf(revived, parsed.history) : parsed.problem;
 
-    expect(text).toContain("in extend, ZADD ran on A: added its entry again");
+    expect(text).toContain("in extend, ZADD ran: added its entry again");
     expect(text).not.toMatch(/answer|blocked/);
   });
 
@@ -239,7 +239,7 @@ describe("two holders", { timeout: 120_000 }, () => {
       W3: { startWhen: at(150), workMs: 200 },
     };
 
-    expect(findingOf(planOf(strategy, workers))).toContain("PTTL answered -2 on A");
+    expect(findingOf(planOf(strategy, workers))).toContain("PTTL answered -2\n");
   });
 });
 

@@ -62,8 +62,9 @@ export class ModuleLock implements WorkerLock {
   async acquire(request: AcquireRequest): Promise<Granted | Failed> {
     const { keyPrefix, nodeTimeoutMs } = this.#settings;
     const resource = keyPrefix + request.resource;
-    // A schedule that is scaled to a long lease would take thousands of attempts. The checkers allow for one timeout.
-    const pauseMs = Math.min(request.waitMs / ATTEMPTS_PER_LONG_WAIT, nodeTimeoutMs);
+    // Under a long lease, nearly all commands would be retries. The checkers allow for a pause of one timeout.
+    const { waitMs, ttlMs } = request;
+    const pauseMs = Math.min(Math.max(waitMs / PAUSES_PER_WAIT, ttlMs / PAUSES_PER_TTL), nodeTimeoutMs);
     let retriedAtMs: number | undefined;
     const onError = this.#errorNoter("acquire", request.hold);
     const acquiring = acquireInTime(this.#lock, { ...request, resource, pauseMs, onError }, () => {
@@ -71,7 +72,7 @@ export class ModuleLock implements WorkerLock {
     });
     // The acquire is queued now, so the release hands the lock to it.
     if (request.isHandOver) this.#letGo();
-    const { value: outcome, lastBeatMs } = await this.#watched(acquiring, request.ttlMs);
+    const { value: outcome, lastBeatMs } = await this.#watched(acquiring, ttlMs);
     if (outcome.kind === "failed") return { kind: "failed", code: outcome.code, ...errorOf(outcome) };
     const { held: lock } = outcome;
     this.#held = { lock, hold: request.hold };
@@ -200,7 +201,8 @@ interface Failure {
 type Attempt = { readonly kind: "held"; readonly held: unknown } | (Failed & Failure);
 
 const ERRORS_PER_CALL_MAX = 3;
-const ATTEMPTS_PER_LONG_WAIT = 100;
+const PAUSES_PER_WAIT = 100;
+const PAUSES_PER_TTL = 20;
 
 interface Retrying extends Pick<AcquireRequest, "resource" | "ttlMs" | "waitMs"> {
   /** The longest pause between attempts, if it is above the usual one. */

@@ -57,11 +57,17 @@ export function failingSchedule(index: number, options: ScheduleOptions, code?: 
 const rankOf = ({ finding }: CheckedSchedule): number =>
   ["unsafe", "late", "unchecked", undefined].indexOf(finding?.kind);
 
+/** Every index asks for them, and they depend on little. */
+const DRAFTS = new Map<string, readonly Draft[]>();
+
 /** The first indices of a search have one of these each. */
 export function systematicDraftsFor(options: Omit<ScheduleOptions, "seed">): readonly Draft[] {
   const { strategy, faultsMax, nodeCount = MEASURED_NODE_COUNT } = options;
   if (!isForeignLock(strategy)) return [];
-  const drafts = systematicDrafts(nodeCount, options.severalResources === true);
+  const hasSeveral = options.severalResources === true;
+  const key = `${nodeCount} ${hasSeveral}`;
+  const drafts = DRAFTS.get(key) ?? systematicDrafts(nodeCount, hasSeveral);
+  DRAFTS.set(key, drafts);
   return drafts.filter(({ faults }) => faults.length <= faultsMax);
 }
 

@@ -78,7 +78,8 @@ export interface PoolRequest {
   /** Ends a search for every cause at the first block after which it `hasSettled`. */
   readonly stopsWhenSettled: boolean;
   readonly signal: AbortSignal;
-  readonly onProgress: (scheduleCount: number) => void;
+  /** @param hasFailed a schedule has failed, so the search may end early. */
+  readonly onProgress: (scheduleCount: number, hasFailed: boolean) => void;
 }
 
 interface Answer {
@@ -125,6 +126,7 @@ class PoolProgress {
   #nextPlace = 0;
   #lastBlock = Infinity;
   #scheduleCount = 0;
+  #hasFailed = false;
 
   constructor(request: PoolRequest) {
     this.#request = request;
@@ -143,7 +145,8 @@ class PoolProgress {
     this.#scheduleCount += tally.scheduleCount - (this.#tallies.get(block.number)?.scheduleCount ?? 0);
     this.#tallies.set(block.number, tally);
     if (tally.failedIndex !== undefined) this.#lastBlock = Math.min(this.#lastBlock, block.number);
-    this.#request.onProgress(this.#scheduleCount);
+    this.#hasFailed ||= hasSettled(tally, Infinity);
+    this.#request.onProgress(this.#scheduleCount, this.#hasFailed);
     if (isDone && this.#request.stopsWhenSettled) this.#stopIfSettled(block);
     return isDone;
   }

@@ -20,7 +20,7 @@ import { lastAttempt } from "../replies.ts";
 const LEAVE_TO_EXPIRY =
   "Never take a key from another caller in an acquire. Let the key's expiry end a lease";
 
-const COMPARE_AND_DELETE = "return redis.call('get', KEYS[1]) == ARGV[1] and redis.call('del', KEYS[1]) or 0";
+const COMPARE_AND_DELETE = "return redis.call('get', KEYS[1]) == ARGV[1] and redis.call('del', KEYS[1])";
 /** The commands whose keys that script can read. */
 const STRING_WRITES = /^(M?SET(NX)?|P?SETEX|GETSET)$/;
 

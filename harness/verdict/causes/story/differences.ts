@@ -18,6 +18,7 @@ import { formatMs } from "../../checker.ts";
 import { onNodes } from "../places.ts";
 import { replyText } from "../replies.ts";
 import { allCommands, commandsIn, killOf, type Sent, sentMsOf, unrecoveredErrors } from "./call-record.ts";
+import { onNodes } from "../places.ts";
 import { keyText, nodesText } from "./command-lines.ts";
 import { type Difference, firstDifference, isInScript, type Step } from "./first-difference.ts";
 import { endOf, type Focus, focusOf, hasSucceeded } from "./focus.ts";
@@ -258,5 +259,6 @@ function repetitionText(history: History, call: Call, { outer }: Step<Sent>): st
   const isAlike = ({ command, error }: Sent): boolean => command === outer.command && error === outer.error;
   const isAll = [...sentDuring(history, call), ...commandsIn(history, call)].filter(isHere).every(isAlike);
   if (outer.error === undefined || length < 2 || !isAll) return "";
-  return `. For that call, ${outer.node} got ${outer.command} ${length} times with this result, and no other command`;
+  const server = onNodes(history, [outer]) === "" ? "the server" : outer.node;
+  return `. For that call, ${server} got ${outer.command} ${length} times with this result, and no other command`;
 }
