@@ -2,6 +2,7 @@
 import { mkdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
+import { after, at, crashWorker, granted, useLab } from "../../harness/testkit/vitest.ts";
 import { useLockFolder } from "../execution/whole-stack/locks.fixture.ts";
 import { redlockLab } from "./redlock-lab.fixture.ts";
 
@@ -51,6 +52,13 @@ describe("withLock", () => {
 
     expect(exitCode, text).toBe(0);
     expect(history.includes("lock-threw")).toBe(isError);
+  });
+
+  test("a third parameter in seconds is refused with a remedy, and not accused", async () => {
+    expect(await lab(S25, lock({}).replace('"PX"', '"EX"'))).toMatchObject({
+      exitCode: 64,
+      text: expect.stringContaining("withLock(name, work, 30)"),
+    });
   });
 
   test("a missing await gets its own fix", async () => {
@@ -123,6 +131,43 @@ describe("a key without a TTL", () => {
     expect(exitCode, text).toBe(0);
   });
 
+  test("gets its rival in a Vitest test too", async () => {
+    const testLab = await useLab({ strategy: write("in-hash.mjs", inHash), nodes: 1 });
+    testLab.inject(...["W1", "W2", "W3"].map((id) => crashWorker(id, { when: after(granted(id)) })));
+
+    expect(await testLab.verdict()).toHaveNoBug();
+  });
+
+  test("is not tested by a caller whose takeover a fault has cut short", async () => {
+    const source = inHash
+      .replace("REDIS_URL)", "REDIS_URL, { commandTimeout: 500 })")
+      .replace("(await redis.eval(TAKE", '(await redis.exists("locks"), await redis.eval(TAKE');
+    const workers = {
+      W1: { acquireCount: 1 },
+      W3: { acquireCount: 1, waitMs: 0 },
+      W2: { startWhen: at(8000), acquireCount: 1, waitMs: 0 },
+    };
+    const testLab = await useLab({
+      strategy: write("two-steps.mjs", source),
+      nodes: 1,
+      workers,
+      limitMs: 12_000,
+    });
+    testLab.inject(crashWorker("W1", { when: after(granted("W1")) }), crashWorker("W3", { when: at(50) }), {
+      when: at(7950),
+      fault: {
+        kind: "slow-link",
+        workers: ["W2"],
+        nodes: ["A"],
+        direction: "reply",
+        latencyMs: 700,
+        forMs: 800,
+      },
+    });
+
+    expect(await testLab.verdict()).not.toViolate("hygiene");
+  });
+
   test.each(["explore --schedules 10", "run S53 --fail-on bug"])(
     "that blocks a rival fails %s",
     async (command) => {
@@ -161,6 +206,33 @@ test("a rejection in a package's timer names the package", async () => {
     });`;
 
   expect((await lab("explore --schedules 5", source)).text).toContain("the timer belongs to heartbeat");
+});
+
+describe("a rejection that the lock's own code does not await", () => {
+  const LISTEN = 'const listener = () => {}; process.on("unhandledRejection", listener);';
+  const lock = (top: string) => `import { Redis } from "ioredis";
+    const redis = new Redis(process.env.REDIS_URL, { commandTimeout: 200 }).on("error", () => {});
+    ${top}
+    export const create = () => ({
+      async withLock(name, work, ttlMs) {
+        const owner = crypto.randomUUID();
+        if (!(await redis.set(name, owner, "PX", ttlMs, "NX"))) return;
+        await work();
+        redis.eval("${COMPARE}", 1, name, owner);
+      },
+    });`;
+
+  test.each([
+    ["no listener", "", true],
+    ["a listener", LISTEN, false],
+    ["a removed listener", `${LISTEN} process.off("unhandledRejection", listener);`, true],
+    ["a listener that exits", 'process.on("unhandledRejection", () => process.exit(1));', true],
+  ])("with %s is not blamed on the client's timer", async (_name, top, crashes) => {
+    const { text } = await lab(`${S25} --nodes 1`, lock(top));
+
+    expect(text.includes("crashed with an unhandled rejection"), text).toBe(crashes);
+    expect(text).not.toContain("timer belongs");
+  });
 });
 
 test("Bun's client is refused as unsupported", async () => {

@@ -7,6 +7,8 @@ import type { RunPlan } from "../../model/plan/run-plan.ts";
 import type { Expectations } from "../../model/plan/scenario.ts";
 import type { RunResult } from "../../verdict/run-result.ts";
 import { repeatNotes, withAttempts } from "../../runner/attempts.ts";
+import { withRivals } from "../../runner/rivals.ts";
+import { leadsOf } from "../../verdict/leads.ts";
 import { decisiveViolation, resultFromHistory } from "../../verdict/check-run.ts";
 import { isSimulated } from "../../execution/systems/registry.ts";
 import { checkInjection, type Injection, planInjections } from "./fault-functions.ts";
@@ -61,7 +63,7 @@ export class TestLab implements Lab {
     this.#faults = planned;
   };
 
-  readonly verdict = (): Promise<RunResult> => (this.#verdict ??= this.#run());
+  readonly verdict = (): Promise<RunResult> => (this.#verdict ??= this.#run(this.#plan));
 
   /** True if faults were injected but `verdict()` was never called. */
   get hasUnrunFaults(): boolean {
@@ -86,8 +88,7 @@ export class TestLab implements Lab {
     throw new UsageError(`The ${backend.name} backend cannot run this: ${reason}`);
   }
 
-  async #run(): Promise<RunResult> {
-    const plan = this.#plan;
+  async #run(plan: RunPlan): Promise<RunResult> {
     const summary = "Defined by the test.";
     const description = { title: this.#parts.title, summary, replay: "", digest: undefined };
     const { last, earlier } = await withAttempts(async () => {
@@ -97,6 +98,10 @@ export class TestLab implements Lab {
       const [late] = decisiveViolation(result.checkers) === undefined ? (result.setAside ?? []) : [];
       return { result, history, whyRepeat: late && `${late.worker} was late because ${late.because}.` };
     }, this.#parts.backend);
+    const isUntested = leadsOf(last.history).some(({ code }) => code === "untested-key");
+    const next =
+      isUntested && last.result.outcome !== "violated" ? withRivals(plan, last.history) : undefined;
+    if (next !== undefined) return await this.#run(next);
     if (earlier.length === 0) return last.result;
     const notes = [...repeatNotes("this run", earlier), ...(last.result.notes ?? [])];
     return { ...last.result, earlierAttempts: earlier, notes };

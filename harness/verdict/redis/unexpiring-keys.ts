@@ -10,7 +10,11 @@
  */
 import { longestTtlOf } from "../../evidence/keys/key-owners.ts";
 import { knownOf } from "../../evidence/known.ts";
-import { roundsOf } from "../../evidence/rounds.ts";
+import type { Call } from "../../evidence/leases/calls.ts";
+import { endOfRun } from "../../evidence/moment.ts";
+import { delaysFor, workerDeaths } from "../../evidence/outages.ts";
+import { touches } from "../../evidence/reachability.ts";
+import { roundsOf, sentAtMs } from "../../evidence/rounds.ts";
 import type { EventOf } from "../../model/history/event.ts";
 import { eventsAmong, eventsOf, hasEvent } from "../../model/history/events-of.ts";
 import type { History } from "../../model/history/history.ts";
@@ -32,12 +36,21 @@ export function isUntested(history: History, found: Found): boolean {
   if (found.expiresInMs !== null || knownOf(history).hasVotes || !hasEvent(history, "command-run"))
     return false;
   const fromMs = overdueFromMs(history, found);
-  return !roundsOf(history).some(
-    ({ calls = [], commands }) =>
-      calls.some(({ kind }) => kind === "acquire") &&
-      commands.some(
-        ({ node, resource, atMs, reply }) =>
-          node === found.node && resource === found.resource && atMs >= fromMs && reply !== "error",
-      ),
+  return !roundsOf(history).some(({ calls = [], commands }) =>
+    commands.some(
+      (command) =>
+        command.node === found.node &&
+        command.resource === found.resource &&
+        command.atMs >= fromMs &&
+        command.reply !== "error" &&
+        calls.some((call) => call.kind === "acquire" && isUndisturbed(history, call, sentAtMs(command))),
+    ),
   );
+}
+
+/** A takeover may need several commands, so no fault may hit the caller between the first one and the call's end. */
+function isUndisturbed(history: History, { worker, returned }: Call, fromMs: number): boolean {
+  const span = { fromMs, toMs: (returned?.moment ?? endOfRun(history.events)).atMs };
+  const death = { fromMs: workerDeaths(history).get(worker) ?? Infinity, toMs: Infinity };
+  return ![...delaysFor(history, worker), death].some((fault) => touches(fault, span));
 }

@@ -72,7 +72,7 @@ test("a correct lock is not accused", () => {
 test("redlock 5 is caught granting an expired lock", async () => {
   const cwd = await openRedlock5Folder(AbortSignal.timeout(120_000));
   onTestFinished(() => rmSync(cwd, { recursive: true }));
-  const words = `explore --strategy redlock@5 --seed 1 --schedules ${SEARCH_MAX} --threads 1 --json`;
+  const words = `explore --strategy redlock@5 --seed 1 --threads 1 --json`;
 
   const { exitCode, out } = await redlockLab(words.split(" "), { cwd, limitMs: 300_000 });
 

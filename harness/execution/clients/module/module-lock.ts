@@ -24,6 +24,8 @@ export interface ForeignLock<Lease = unknown> extends Omit<LockUnderTest<Lease>,
   holdsUntilLost?(held: Lease): boolean;
   /** Whether its calls are decided in another process. */
   readonly isRemote?: boolean;
+  /** Set for a `withLock`. It may be the application's own function, whose third parameter has any unit. */
+  readonly isWithLock?: true;
 }
 
 /** A failed call that certainly had no effect. Any other rejection may have had one. */

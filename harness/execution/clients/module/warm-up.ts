@@ -10,6 +10,7 @@ import {
   NO_KEY,
   type ReadKeys,
   showsLock,
+  type Snapshot,
   usesKeyOf,
   type WatchedLease,
 } from "./key-layout.ts";
@@ -156,6 +157,7 @@ async function watchOneLease(
   const hint = (lock.keyPrefix ?? "") + resource;
   const value = lock.value?.(lease);
   const held = (await readKeys?.(hint)) ?? [];
+  if (lock.isWithLock === true) assertMilliseconds(held);
   if (lock.extend !== undefined) init.onWarmUpCall?.("extend");
   const extended = await within(callLimitMs(init), Promise.resolve(lock.extend?.(lease, WARM_UP_TTL_MS)));
   init.onWarmUpCall?.("returned");
@@ -207,6 +209,16 @@ async function acquireFree(
     const { cause = `acquire returned null, false or 0${remedy}` } = outcome;
     throw cause instanceof Error ? cause : new Error(String(cause));
   }
+}
+
+/** The lab cannot tell a parameter in seconds from a lock that uses the wrong unit, so it accuses neither. */
+function assertMilliseconds(held: Snapshot): void {
+  const seconds = held.flat().map(({ expiresInMs }) => (expiresInMs ?? 0) / 1000);
+  if (!seconds.some((left) => left <= WARM_UP_TTL_MS && left > 0.99 * WARM_UP_TTL_MS)) return;
+  throw new WrapperError(
+    `the lab passed withLock a TTL of ${WARM_UP_TTL_MS} milliseconds as its third argument, and it set an expiry of ${WARM_UP_TTL_MS} seconds. ` +
+      "If that parameter is in seconds, pass your own TTL: `withLock: (name, work) => withLock(name, work, 30)`. If it is in milliseconds, the lock uses the wrong unit.",
+  );
 }
 
 /** Detects a deadline that is a duration, in seconds, or on the other clock. */

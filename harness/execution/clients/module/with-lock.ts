@@ -21,12 +21,15 @@ export function isWithLock(made: unknown): boolean {
   return "withLock" in made && !("acquire" in made && "release" in made);
 }
 
-export function fromWithLock(lock: WithLockUnderTest): LockUnderTest<Section> {
+export function fromWithLock(
+  lock: WithLockUnderTest,
+): LockUnderTest<Section> & { readonly isWithLock: true } {
   const { clock, keyPrefix, reentrant } = lock;
   const [validUntilMs, signal] = [lock.validUntilMs?.bind(lock), lock.signal?.bind(lock)];
   const [value, fencingToken] = [lock.value?.bind(lock), lock.fencingToken?.bind(lock)];
   const extend = lock.extend?.bind(lock);
   return {
+    isWithLock: true,
     acquire: (resource, ttlMs) => enter(lock, resource, ttlMs),
     release: ({ leave }) => leave(),
     ...(extend && {

@@ -243,6 +243,34 @@ export function orCallback(compute: AnyFunction): AnyFunction {
   };
 }
 
+/** Real listeners would outlive the run, and no signal is ever delivered. Only those for rejections have an effect. */
+function installListeners(): void {
+  const forRejections =
+    (change: (listeners: Set<Listener>, listener: Listener) => unknown) =>
+    (event: unknown, listener: Listener): unknown => {
+      if ((event ?? "unhandledRejection") === "unhandledRejection")
+        change(currentProcess().rejectionListeners, listener);
+      return process;
+    };
+  const add = forRejections((listeners, listener) => listeners.add(listener));
+  const remove = forRejections((listeners, listener) => listeners.delete(listener));
+  const refuseExit = unsupported(
+    "process.exit",
+    "Make the lock throw an error instead. If it exits because a setting is missing, set that.",
+  );
+  redirect(process, {
+    on: add,
+    addListener: add,
+    prependListener: add,
+    once: () => process,
+    prependOnceListener: () => process,
+    off: remove,
+    removeListener: remove,
+    removeAllListeners: forRejections((listeners) => listeners.clear()),
+    exit: () => (currentProcess().crashOfRejection ?? refuseExit)(),
+  });
+}
+
 function installProcess(builtinModule: (name: string) => unknown): void {
   const nextTick = process.nextTick.bind(process);
   const enqueue = queueMicrotask;
@@ -253,30 +281,13 @@ function installProcess(builtinModule: (name: string) => unknown): void {
     currentProcess().reject(reason, promise);
   });
   redirect(globalThis, { queueMicrotask: (callback: Listener) => enqueue(() => runTick(callback, [])) });
-  const ignore = (): unknown => process;
-  const listen = (event: unknown, listener: Listener): unknown => {
-    if (event === "unhandledRejection") currentProcess().rejectionListeners.push(listener);
-    return process;
-  };
+  installListeners();
   redirect(process, {
     nextTick: (callback: Listener, ...given: unknown[]) => nextTick(runTick, callback, given),
     getBuiltinModule: (name: string) => (isBuiltin(name) ? builtinModule(name) : undefined),
-    // Real listeners would outlive the run, and no signal is ever delivered.
-    on: listen,
-    addListener: listen,
-    prependListener: listen,
-    once: ignore,
-    prependOnceListener: ignore,
-    removeAllListeners: ignore,
-    emitWarning: ignore,
+    emitWarning: () => undefined,
   });
   refuse(process, "process.", ["kill", "dlopen"]);
-  redirect(process, {
-    exit: unsupported(
-      "process.exit",
-      "Make the lock throw an error instead. If it exits because a setting is missing, set that.",
-    ),
-  });
   const discard = (...given: unknown[]): boolean => {
     const callback = given.at(-1);
     if (typeof callback === "function") process.nextTick(callback);

@@ -94,7 +94,9 @@ export class NodeProcess {
   readonly handles = new Set<Handle>();
   /** The instances of AsyncLocalStorage in use. Node.js retains them until they are disabled. */
   readonly storages = new Set<{ disable(): void }>();
-  readonly rejectionListeners: ((...given: unknown[]) => void)[] = [];
+  readonly rejectionListeners = new Set<(...given: unknown[]) => void>();
+  /** Set once a rejection was unhandled. If a listener then exits, that rejection has ended the process. */
+  crashOfRejection: (() => void) | undefined;
   readonly timeOriginMs: number;
   beforeTurn: Callback | undefined;
   /** Answers the `fetch` of a user's lock. */
@@ -157,9 +159,9 @@ export class NodeProcess {
   }
 
   /** As in Node.js, a listener for `unhandledRejection` keeps the process alive. */
-  reject(reason: unknown, promise: unknown): void {
-    if (this.rejectionListeners.length === 0)
-      this.crash("an unhandled rejection", reason, packageOfRejection());
+  reject(reason: unknown, promise: object): void {
+    this.crashOfRejection = () => this.crash("an unhandled rejection", reason, packageOfRejection(promise));
+    if (this.rejectionListeners.size === 0) this.crashOfRejection();
     for (const listener of this.rejectionListeners) this.attempt(() => listener(reason, promise));
   }
 

@@ -1,13 +1,15 @@
 /**
- * Finds the package in whose timer an unhandled rejection began. A user cannot catch such a rejection, and needs other
+ * Finds the package that created a rejected promise in its own timer. A user cannot catch such a rejection, and needs other
  * advice. A stack trace for every timer would be slow, so only a run that has ended in this way is repeated with them.
  */
 import { AsyncLocalStorage } from "node:async_hooks";
+import { promiseHooks } from "node:v8";
 import { callerFiles } from "./call-sites.ts";
 
 const origin = new AsyncLocalStorage<string | undefined>();
 /** The simulator's own frames stand between a timer and the code that has asked for it. */
 const OWN_FOLDER = new URL(".", import.meta.url).href;
+const creators = new WeakMap<object, string>();
 let isTracing = false;
 let hasRejected = false;
 
@@ -17,10 +19,15 @@ export function withTimerOrigins<Result>(run: () => Result): Result {
   // eslint-disable-next-line @typescript-eslint/no-unnecessary-condition -- The run sets it.
   if (!hasRejected) return result;
   isTracing = true;
+  const stopHook = promiseHooks.onInit((promise) => {
+    const name = origin.getStore();
+    if (name !== undefined && callingPackage() === name) creators.set(promise, name);
+  });
   try {
     return run();
   } finally {
     isTracing = false;
+    Reflect.apply(stopHook, undefined, []);
     origin.disable();
   }
 }
@@ -28,13 +35,20 @@ export function withTimerOrigins<Result>(run: () => Result): Result {
 /** Call when a timer starts. */
 export function traced(callback: () => void): () => void {
   if (!isTracing) return callback;
-  const file = callerFiles().find((one) => !one.startsWith(OWN_FOLDER) && !one.startsWith("node:")) ?? "";
-  const name = /.*node_modules\/((?:@[^/]+\/)?[^/]+)/.exec(file.replaceAll("\\", "/"))?.[1];
-  return () => origin.run(name === "redlock-lab" ? undefined : name, callback);
+  const name = callingPackage();
+  return () => origin.run(name, callback);
 }
 
-/** Call while an unhandled rejection is reported. */
-export function packageOfRejection(): string | undefined {
+function callingPackage(): string | undefined {
+  const file = callerFiles().find(
+    (one) => one !== "" && !one.startsWith(OWN_FOLDER) && !one.startsWith("node:"),
+  );
+  const name = /.*node_modules\/((?:@[^/]+\/)?[^/]+)/.exec(file?.replaceAll("\\", "/") ?? "")?.[1];
+  return name === "redlock-lab" ? undefined : name;
+}
+
+/** Call when an unhandled rejection ends a process. */
+export function packageOfRejection(promise: object): string | undefined {
   hasRejected = true;
-  return origin.getStore();
+  return creators.get(promise);
 }

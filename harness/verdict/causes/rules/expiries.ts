@@ -14,6 +14,7 @@ import { findLongExpiries } from "../../redis/observed-grants.ts";
 import type { KnownRun } from "../claims.ts";
 import { blockersOf, changeText, type Facts, mayHaveClockFault } from "../facts.ts";
 import type { Observed } from "./observations.ts";
+import { onNodes } from "../places.ts";
 import { purposeOf, purposeText, writerText } from "../purpose.ts";
 
 type Write = EventOf<"key-set" | "key-raised">;
@@ -70,7 +71,7 @@ function longExpiry(history: History, write: Write): Observed {
   const longestMs = longestTtlOf(history);
   const id = roundOf(history, write)?.call?.id;
   const request = eventsAmong(history, ["acquire-invoked", "extend-invoked"]).find(({ call }) => call === id);
-  const set = `${writerText(history, write)} set an expiry of ${formatMs(write.expiresInMs ?? 0)} ms on ${write.node}`;
+  const set = `${writerText(history, write)} set an expiry of ${formatMs(write.expiresInMs ?? 0)} ms${onNodes(history, [write])}`;
   return {
     cause: `${purposeText(history, write)}${set}, although no call asked for more than ${formatMs(longestMs)} ms`,
     seqs: [write.seq],

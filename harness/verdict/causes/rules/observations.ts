@@ -15,6 +15,7 @@ import type { History } from "../../../model/history/history.ts";
 import type { KnownRun } from "../claims.ts";
 import * as facts from "../facts.ts";
 import type { Facts } from "../facts.ts";
+import { onNodes } from "../places.ts";
 import { purposeOf } from "../purpose.ts";
 
 export interface Observed {
@@ -61,7 +62,9 @@ export function leftoverAttempt(
   const life = livesOf(history, key.value).findLast(({ node }) => node === key.node);
   const [set] = life === undefined ? [] : writesOf(history, life);
   const purpose = set && purposeOf(history, set);
-  return purpose !== "extend" && purpose !== "release" && `a failed attempt left its key on ${key.node}`;
+  return (
+    purpose !== "extend" && purpose !== "release" && `a failed attempt left its key${onNodes(history, [key])}`
+  );
 }
 
 /** The fix for a release that left its key behind. `undefined` if the commands were not recorded. */

@@ -9,6 +9,7 @@ import type { History } from "../../../model/history/history.ts";
 import { formatMs } from "../../checker.ts";
 import type { KnownRun } from "../claims.ts";
 import { blockersOf, type Facts, renewalAfterRelease } from "../facts.ts";
+import { onNodes } from "../places.ts";
 import type { Observed } from "./observations.ts";
 
 /** A key that kept a waiter out, because its holder went on renewing it after the release. */
@@ -46,5 +47,5 @@ function surplusText(
   const lowered = countsIn(callsOf(history).find(({ id }) => id === release.call)).at(-1);
   const left = lowered?.reply === "1" ? 1 : (lowered?.number ?? 0);
   if (acquire === undefined || last?.number !== raises.length || left < 1) return undefined;
-  return `One acquire by ${callerOf(acquire.id)} ran ${last.command} ${raises.length} times on ${key.node}, and the release lowered that count only to ${left}`;
+  return `One acquire by ${callerOf(acquire.id)} ran ${last.command} ${raises.length} times${onNodes(history, [key])}, and the release lowered that count only to ${left}`;
 }

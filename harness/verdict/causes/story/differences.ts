@@ -18,7 +18,6 @@ import { formatMs } from "../../checker.ts";
 import { onNodes } from "../places.ts";
 import { replyText } from "../replies.ts";
 import { allCommands, commandsIn, killOf, type Sent, sentMsOf, unrecoveredErrors } from "./call-record.ts";
-import { onNodes } from "../places.ts";
 import { keyText, nodesText } from "./command-lines.ts";
 import { type Difference, firstDifference, isInScript, type Step } from "./first-difference.ts";
 import { endOf, type Focus, focusOf, hasSucceeded } from "./focus.ts";
