@@ -57,4 +57,4 @@ export function wrapProse(line: string, width: number): readonly string[] {
 }
 
 export const followersText = (count: number): string =>
-  `Not shown: ${countText(count, "further finding")} that may only follow from the above.`;
+  `Not shown: ${countText(count, "further finding")} that the above may have caused.`;

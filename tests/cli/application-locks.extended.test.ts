@@ -61,6 +61,13 @@ describe("withLock", () => {
     });
   });
 
+  test("a command that Redis refuses is named", async () => {
+    expect(await lab(S25, lock({}).replace('"PX", ttlMs, "NX"', "{ PX: ttlMs, NX: true }"))).toMatchObject({
+      exitCode: 64,
+      text: expect.stringContaining("answer to the lock's SET"),
+    });
+  });
+
   test("a missing await gets its own fix", async () => {
     expect(await lab(`${S25} --nodes 1`, lock({ work: "work()" }))).toMatchObject({
       exitCode: 1,

@@ -207,8 +207,17 @@ async function acquireFree(
       continue;
     const remedy = forMs > 0 ? ". If its commands time out on a busy machine, raise --node-timeout-ms." : "";
     const { cause = `acquire returned null, false or 0${remedy}` } = outcome;
-    throw cause instanceof Error ? cause : new Error(String(cause));
+    throw withCommand(cause instanceof Error ? cause : new Error(String(cause)));
   }
+}
+
+/** ioredis says which command a server has refused. Its arguments may be secret. */
+function withCommand(error: Error): Error {
+  const command: unknown = Reflect.get(error, "command");
+  if (error.name !== "ReplyError" || typeof command !== "object" || command === null) return error;
+  const name = String(Reflect.get(command, "name")).toUpperCase();
+  const advice = `A healthy Redis gave this answer to the lock's ${name}, so check how the lock passes that command's arguments to its client.`;
+  return new Error(`${error.message.replace(/\.$/, "")}. ${advice}`, { cause: error });
 }
 
 /** The lab cannot tell a parameter in seconds from a lock that uses the wrong unit, so it accuses neither. */

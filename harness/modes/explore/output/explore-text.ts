@@ -87,7 +87,8 @@ function searchedText({ tally, question, durationMs }: ExploreReport): string {
   const perSecond = (tally.scheduleCount / Math.max(1, durationMs)) * 1000;
   const lifted = allow.length === 0 ? "within its assumptions" : `with ${allow.join(", ")} allowed`;
   const where = backend === undefined ? "" : ` on ${backend}`;
-  return `${countText(tally.scheduleCount, "schedule")} of ${strategy} ${lifted}${where}, seed ${seed}: ${rateText(perSecond)} per second; ${tally.vacuousCount} had no contention.`;
+  const vacuous = tally.vacuousCount === 0 ? "" : `; ${tally.vacuousCount} had no contention`;
+  return `${countText(tally.scheduleCount, "schedule")} of ${strategy} ${lifted}${where}, seed ${seed}: ${rateText(perSecond)} per second${vacuous}.`;
 }
 
 const wrap = (text: string): readonly string[] => wrapLines(text, WIDTH_DEFAULT);
