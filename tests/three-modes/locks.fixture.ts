@@ -32,6 +32,7 @@ const renewIf = (test: string): Step => script(`return ${test} and PEXPIRE(k, tt
 const setNx: Step = (redis, { key, id, ttlMs }) => redis.set(key, id, "PX", ttlMs, "NX");
 const del: Step = (redis, { key }) => redis.del(key);
 const expire: Step = (redis, { key, ttlMs }) => redis.pexpire(key, ttlMs);
+const setXx: Step = (redis, { key, id, ttlMs }) => redis.set(key, id, "PX", ttlMs, "XX");
 const exists: Step = (redis, { key }) => redis.exists(key);
 const isOwn: Step = async (redis, { key, id }) => (await redis.get(key)) === id;
 const both =
@@ -55,6 +56,7 @@ const watched =
 
 export const LOCKS: Readonly<Record<string, Lock>> = {
   token: { renew: renewIf("GET(k) == id"), causes: [] },
+  "script-set": { renew: script("return GET(k) == id and SET(k, id, 'PX', ttl)"), causes: [] },
   "setnx-psetex": { take: script("return SETNX(k, id) == 1 and PSETEX(k, ttl, id)"), causes: [] },
   "exists-set": { take: script("return EXISTS(k) == 0 and SET(k, id, 'PX', ttl)"), causes: [] },
   hsetnx: { take: takeHash, free: deleteIf("HGET(k, 'owner') == id"), causes: [] },
@@ -88,6 +90,9 @@ export const LOCKS: Readonly<Record<string, Lock>> = {
   },
   "get-then-del": { free: both(isOwn, del), causes: ["get-then-del"] },
   "plain-pexpire": { renew: expire, causes: ["unchecked-extension"] },
+  "get-then-pexpire": { renew: both(isOwn, expire), causes: ["unchecked-extension"] },
+  "set-xx": { renew: setXx, causes: ["overwrite"] },
+  "get-then-set-xx": { renew: both(isOwn, setXx), causes: ["overwrite"] },
   "exists-pexpire": { renew: renewIf("EXISTS(k) == 1"), causes: ["unchecked-extension"] },
   "setnx-then-pexpire": {
     take: both((redis, { key, id }) => redis.setnx(key, id), expire),

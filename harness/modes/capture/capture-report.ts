@@ -6,12 +6,14 @@ import { durationText } from "../../model/time-text.ts";
 import { type Block, textBlock } from "../../report/blocks.ts";
 import { judgedCase } from "../../report/ci/run-cases.ts";
 import type { TestCase } from "../../report/ci/test-case.ts";
+import type { Conclusion } from "../../report/conclusion.ts";
 import type { Page } from "../../report/html/page.ts";
 import type { Headline } from "../../verdict/headline.ts";
 import type { Audit } from "./audit/audit.ts";
 import { rowOfCode } from "./audit/codes.ts";
 import type { LockFigures } from "./audit/figures.ts";
 import type { CaptureFinding, StoryLine } from "./audit/finding.ts";
+import { limitsOfPass } from "./audit/outcome.ts";
 import { plainText } from "../../report/text.ts";
 
 export interface AuditReport extends Audit {
@@ -88,7 +90,7 @@ export function captureView(audit: AuditReport): CaptureView {
     locks: shown,
     findings: findings.slice(0, FINDINGS_MAX).map(findingView),
     moreServers,
-    limits: redlock === undefined ? `${LIMITS} ${ONE_SERVER}` : LIMITS,
+    limits: redlock === undefined && findings.every(({ code }) => code !== "capture-not-joined") ? `${LIMITS} ${ONE_SERVER}` : LIMITS,
     next:
       next === null || audit.outcome === "inconclusive" ? undefined : { text: NEXT, command: next.command },
   };
@@ -113,7 +115,7 @@ function boundNote({ name, longestHoldMs, longestHoldAtLeastMs }: LockFigures): 
   return [
     longestHoldAtLeastMs === longestHoldMs
       ? `The longest hold of ${name} is a lower bound: the capture does not show the whole of a hold that may be longer.`
-      : `Callers of ${name} share an address, so a release does not show whose it is. Longest assumes that the late holder released last. The lower bound is ${durationText(longestHoldAtLeastMs)}, and the lateness is a lower bound too.`,
+      : `A release of ${name} does not show whose it is, because it names no owner and its address does not tell. Longest assumes that the late holder released last. The lower bound is ${durationText(longestHoldAtLeastMs)}, and the lateness is a lower bound too.`,
   ];
 }
 
@@ -236,4 +238,14 @@ export function captureCase({ file, outcome, reason, findings }: AuditReport, co
 
 export interface CapturePage extends Page {
   readonly captures?: readonly CaptureView[];
+}
+
+/** The conclusion of several checks only counts them. If they passed, this adds what the captures left open. */
+export function withLimits({ exitCode, reason }: Conclusion, audits: readonly AuditReport[]): Conclusion {
+  const limits = limitsOfPass({
+    findings: audits.flatMap(({ findings }) => findings),
+    unjudged: audits.flatMap(({ otherKinds }) => otherKinds),
+  });
+  const isCounted = exitCode === 0 && audits.every((audit) => audit.reason !== reason);
+  return { exitCode, reason: [reason, ...(isCounted ? limits : [])].join(" ") };
 }

@@ -46,15 +46,15 @@ export function audit(
 }
 
 /** Audits one file for each text: `a.txt`, `b.txt` and so on. */
-export function auditAll(texts: readonly string[]): readonly Audit[] {
+export function auditAll(texts: readonly string[], lockKeys: readonly string[] = []): readonly Audit[] {
   const votes = new VoteLog(texts.length);
   const captures = texts.map((text, index) => {
-    const capture = new Capture(`${"abcdefghi"[index]}.txt`, { lockKeys: [], sha1, votes });
+    const capture = new Capture(`${"abcdefghi"[index]}.txt`, { lockKeys, sha1, votes });
     capture.write(text);
     capture.end();
     return capture;
   });
-  return auditCaptures(captures, votes, { lockKeys: [], failOn: undefined });
+  return auditCaptures(captures, votes, { lockKeys, failOn: undefined });
 }
 
 /** The outcome, and then the level and code of each finding. */

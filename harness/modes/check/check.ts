@@ -24,7 +24,7 @@ import {
   type CapturePage,
   captureView,
   distinctAudits,
-} from "../capture/capture-report.ts";
+withLimits } from "../capture/capture-report.ts";
 import {
   conclude,
   type Concluded,
@@ -119,7 +119,7 @@ function resultOf(results: Results, options: CheckOptions): Omit<CommandResult, 
     ...missing.map((reason) => unrun("missing history", "inconclusive", reason)),
     ...audits.map(({ file, outcome, reason }) => unrun(`capture ${file}`, outcome, reason)),
   ];
-  const conclusion = conclude(concluded, report, "check");
+  const conclusion = withLimits(conclude(concluded, report, "check"), audits);
   const cases = [
     ...runCases(report),
     ...missing.map((reason, index) =>

@@ -2,7 +2,8 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { auditAll } from "../../../harness/modes/capture/capture.fixture.ts";
-import { cases, isHealthy, useRecorder } from "./simulated-capture.fixture.ts";
+import { SHAPES } from "./library-shapes.fixture.ts";
+import { cases, casesOf, isHealthy, useRecorder } from "./simulated-capture.fixture.ts";
 import { harmsOf, mistakeOf } from "./truth.fixture.ts";
 
 const numRuns = Number(process.env["CAPTURE_CASES"] ?? 60);
@@ -23,4 +24,18 @@ test("an audit invents no harm, passes no captured harm, and passes healthy runs
 
   fc.assert(property, { numRuns, seed });
   expect([...seen].sort()).toEqual(["foreign-delete", "healthy", "overlap"]);
+});
+
+test.for(SHAPES)("so does the audit of a lock with the shape %s", { timeout: 3000 * numRuns }, (shape) => {
+  const outcomes = new Set<string>();
+  const property = fc.property(casesOf(shape), (given) => {
+    const recording = record(given);
+    const texts = recording.files.map(({ text }) => text);
+    const audits = auditAll(texts, shape === "passed-on" ? ["orders"] : []);
+    for (const { outcome } of audits) outcomes.add(outcome);
+    expect(mistakeOf(given, recording, audits)).toBeUndefined();
+  });
+
+  fc.assert(property, { numRuns: numRuns / 3, seed, endOnFailure: true });
+  expect([...outcomes]).toEqual(expect.arrayContaining(["matched", "violated"]));
 });

@@ -1,4 +1,5 @@
 /** Runs a lock in the simulator, and writes each node's commands as `redis-cli monitor` would. */
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import fc from "fast-check";
 import { afterAll } from "vitest";
@@ -9,7 +10,9 @@ import type { RunPlan } from "../../../harness/model/plan/run-plan.ts";
 import type { MonitoredCommand } from "../../../harness/execution/simulation/whole-stack/load-client.ts";
 import { WholeStack } from "../../../harness/execution/simulation/whole-stack/whole-stack.ts";
 import { START_MS } from "../../../harness/modes/capture/capture.fixture.ts";
+import { useLockFolder } from "../../execution/whole-stack/locks.fixture.ts";
 import { useFaultyModules, useSmallLocks } from "../../verdict/faulty-modules.fixture.ts";
+import { type Shape, SHAPES } from "./library-shapes.fixture.ts";
 
 export const TTL_MS = 1000;
 const CORRECT = ["coordinator", "none", "patient-quorum"] as const;
@@ -53,15 +56,33 @@ export const cases = fc.record({
   sharing: fc.constantFrom("nothing", "host", "connection"),
   hasCache: fc.boolean(),
 });
-export type Case = typeof cases extends fc.Arbitrary<infer Value> ? Value : never;
+type OwnCase = typeof cases extends fc.Arbitrary<infer Value> ? Value : never;
+export type Case = Omit<OwnCase, "lock"> & { readonly lock: OwnCase["lock"] | Shape };
 
-export const isCorrect = ({ lock }: Case): boolean => CORRECT.some((name) => name === lock);
+/** The same runs with a library's lock. Files without a common owner value cannot be aligned, so their clocks agree. */
+export const casesOf = (lock: Shape): fc.Arbitrary<Case> =>
+  cases.map((given) => ({
+    ...given,
+    lock,
+    nodeCount: lock === "id-per-server" ? 3 : 1,
+    workers: given.workers.map((worker) => ({ ...worker, extendMs: 0 })),
+    faults: given.faults.map((fault) =>
+      lock === "id-per-server" && fault.kind !== "late"
+        ? { ...fault, kind: "stall", forMs: TTL_MS + fault.forMs }
+        : fault,
+    ),
+    windows: given.windows.map((window) => ({ ...window, offsetMs: window.offsetMs % 20 })),
+  }));
+
+export const isCorrect = ({ lock }: Case): boolean => [...CORRECT, "held-check", "id-per-server"].includes(lock);
 
 /** A Redlock is also healthy while one of its servers is paused. */
 export function isHealthy(given: Case): boolean {
   const { faults, nodeCount } = given;
-  const isTolerated = nodeCount > 1 && faults.length === 1 && faults[0]?.kind === "stall";
-  return isCorrect(given) && (faults.length === 0 || isTolerated);
+  // A client that asks one server after another waits for the paused one.
+  const isParallel = nodeCount > 1 && given.lock !== "id-per-server";
+  const isTolerated = isParallel && faults.length === 1 && faults[0]?.kind === "stall";
+  return (isCorrect(given) || given.lock === "passed-on") && (faults.length === 0 || isTolerated);
 }
 
 export interface Recording {
@@ -71,12 +92,18 @@ export interface Recording {
   readonly files: readonly { node: string; fromMs: number; toMs: number; text: string }[];
 }
 
+const isShape = (lock: string): lock is Shape => SHAPES.some((shape) => shape === lock);
+
 export function useRecorder(): (given: Case) => Recording {
   const [faulty, small] = [useFaultyModules(), useSmallLocks()];
+  const { write } = useLockFolder();
+  const shapes = readFileSync(join(import.meta.dirname, "library-shapes.fixture.ts"), "utf8");
   const stack = new WholeStack({ hooks: join(import.meta.dirname, "monitor-hooks.fixture.mjs") });
   afterAll(() => stack.close());
   const strategyOf = ({ lock }: Case): string => {
     if (lock === "coordinator") return lock;
+    if (isShape(lock))
+      return write(`${lock}.ts`, `${shapes}\nexport const create = ({ urls }) => openShape("${lock}", urls);`);
     return lock === "patient-quorum" || lock === "bare-del" ? small(lock) : faulty(lock);
   };
   return (given) => {
@@ -164,12 +191,13 @@ function cacheTraffic({ hasCache, seed }: Case, endMs: number): readonly Monitor
 
 function lineOf(
   { atMs, client, sender, args }: MonitoredCommand,
-  { sharing }: Case,
+  { sharing, lock }: Case,
   offsetMs: number,
 ): string {
   const host = sharing === "nothing" ? sender.worker?.slice(1) : 1;
   const port = 4000 + (sharing === "connection" ? 0 : Number(client));
-  const source = client === undefined ? "lua" : `10.0.0.${host}:${port}`;
+  const network = lock === "passed-on" && /^del$/i.test(args[0] ?? "") ? 1 : 0;
+  const source = client === undefined ? "lua" : `10.0.${network}.${host}:${port}`;
   const time = ((START_MS + offsetMs + atMs) / 1000).toFixed(6);
   return `${time} [0 ${source}] ${args.map((word) => JSON.stringify(word)).join(" ")}\n`;
 }

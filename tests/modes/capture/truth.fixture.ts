@@ -22,6 +22,7 @@ const CLAIMS: Readonly<Record<string, Harm["kind"]>> = {
   "two-majorities": "overlap",
   "unchecked-delete": "foreign-delete",
   "get-then-del": "foreign-delete",
+  "forced-unlock": "foreign-delete",
 };
 /** A command arrives within this time, unless a fault holds it back. */
 const DELIVERY_MS = 5;

@@ -10,6 +10,7 @@ import { type CaptureFinding, type Draft, rankOf } from "./finding.ts";
 import { auditKind, auditKinds, type KindAudit } from "./kind-audit.ts";
 import { type AuditOptions, type Outcome, outcomeOf } from "./outcome.ts";
 import { auditRedlock, type RedlockFacts } from "./redlock/audit-redlock.ts";
+import { auditUnjoined } from "./redlock/unjoined.ts";
 import { gapFinding } from "./warnings.ts";
 
 /** The part of an audit that the files of a Redlock have in common. */
@@ -41,11 +42,13 @@ export function auditCaptures(
   options: AuditOptions,
 ): readonly Audit[] {
   const joined = votes && judgeRedlocks(captures, votes, options);
+  const single = captures.filter((capture) => joined?.has(capture) !== true);
+  const unjoined = votes && auditUnjoined(single, votes);
   return captures.map((capture) => {
     const { file, commandCount, durationMs } = capture;
     const gaps = [...capture.gaps].map((gap) => gapFinding(gap));
     const { outcome, reason, ...details } =
-      joined?.get(capture) ?? judge([capture], { kinds: auditKinds(capture), gaps }, options);
+      joined?.get(capture) ?? judge([capture], { kinds: unjoined?.get(capture) ?? auditKinds(capture), gaps }, options);
     return { file, outcome, reason, commandCount, durationMs: Math.round(durationMs), ...details };
   });
 }

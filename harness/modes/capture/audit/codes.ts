@@ -25,9 +25,18 @@ export const CAPTURE_CODES = {
   "capture-no-majority": {
     guide: { meaning: "Too few files of a Redlock cover a part of the time.", exitCode: "2" },
   },
+  "capture-not-joined": {
+    guide: { meaning: "Files lock the same keys at the same time, but share no owner value.", exitCode: "0" },
+  },
   "capture-restart": {
     guide: { meaning: "One file has two captures, or the server's clock went back.", exitCode: "0" },
     hidesHolds: true,
+  },
+  "forced-unlock": {
+    guide: {
+      meaning: "A delete without the owner value removed a key, and its holder was still working.",
+      exitCode: "1, or 2 if the holder may have sent that delete itself",
+    },
   },
   "handed-over": {
     guide: { meaning: "A client without a hold removed the key.", exitCode: "0" },

@@ -1,7 +1,8 @@
 /** Judges the commands of a lock: those that changed another holder's key, and those that could. */
 import { mistakeIn } from "../../../verdict/causes/mistake.ts";
+import { durationText } from "../../../model/time-text.ts";
 import { isId } from "../../../evidence/keys/key-owner.ts";
-import type { Intrusion, KindRecord, CapturedLine, Tally } from "../replay/kind-record.ts";
+import type { ForcedUnlock, Intrusion, KindRecord, CapturedLine, Tally } from "../replay/kind-record.ts";
 import type { Check } from "../../../evidence/traffic/change.ts";
 import { CAUSES, type CauseCode } from "../../../verdict/causes/cause-table.ts";
 import { type Draft, merged, told, who } from "./finding.ts";
@@ -38,9 +39,46 @@ export function commandFindings(record: KindRecord): readonly Draft[] {
     ...[...record.ownChanges.values()].flatMap(({ count, first }) =>
       riskFinding(mistakeIn(first), { count, first: first.at }, record),
     ),
+    ...passedOnRisk(record),
     ...constantValue(record),
   ];
-  return [...merged(harms), ...merged(intrusions.filter(isHarmless)), ...merged(risks.filter(isHarmless))];
+  const forced = [...record.forcedUnlocks.values()].map((tally) => forcedFinding(tally, record));
+  return [...merged(forced), ...merged(harms), ...merged(intrusions.filter(isHarmless)), ...merged(risks.filter(isHarmless))];
+}
+
+const FORCED_DOUBTS = {
+  grant: "The capture has no replies, and does not show whether that holder's attempt was granted",
+  sender: "The delete came from the holder's address, so the holder may have sent it",
+};
+
+function forcedFinding({ count, first }: Tally<ForcedUnlock>, { kindName }: KindRecord): Draft {
+  const { begun, removal, rival, at, doubt } = first;
+  const holder = who(begun) === who(removal) ? "a caller on the same host" : who(begun);
+  const sentences = [
+    `${who(removal)} removed ${kindName} with ${removal.command}, while ${holder} held it`,
+    `That holder presented its owner value ${durationText(at.atMs - removal.atMs)} later${doubt ? "" : ", so it was still working"}`,
+    ...(rival === undefined ? [] : [`In that time, ${who(rival)} took the lock`]),
+    ...(doubt === undefined ? [] : [FORCED_DOUBTS[doubt]]),
+  ];
+  return {
+    code: "forced-unlock",
+    level: doubt === undefined ? "harm" : "undecided",
+    count,
+    title: `A forced unlock ${doubt === undefined ? "" : "may have "}removed a working holder's key`,
+    cause: sentences.join(". "),
+    fix: "Do not force a lock open while its holder may be alive. Let the TTL end the hold of a dead one",
+    story: [
+      told(begun, "takes the lock"),
+      told(removal, `${removal.command}: removes the key without its owner value`),
+      ...(rival === undefined ? [] : [told(rival, "a rival takes the lock")]),
+      told(at, `${at.command}: the first holder finds that its key is gone`),
+    ],
+  };
+}
+
+function passedOnRisk(record: KindRecord): readonly Draft[] {
+  const { isPassedOn, firstPassedOn: first, passedOnDurations: { count } } = record;
+  return isPassedOn && first !== undefined ? riskFinding("unchecked-delete", { count, first }, record) : [];
 }
 
 /** A mistake in the commands that has done no harm yet. */

@@ -63,13 +63,14 @@ export function measuresOf(record: KindRecord, late: readonly LateHolder[]): Mea
   const { holds, lateHolds, ttls } = measures;
   holds.addAll(record.durations);
   if (releasesByShortening) holds.addAll(record.shortenedDurations);
+  if (record.isPassedOn) holds.addAll(record.passedOnDurations);
   ttls.addAll(record.ttls);
   ttls.addAll(releasesByShortening ? shortenedTtls.before : shortenedTtls.after);
   measures.provenLongestMs = holds.longestMs;
   measures.leastLeftMs = record.closest?.leftMs ?? Infinity;
   for (const { hold, lateCommand, act, doubt } of late) {
-    const { at, lastMs } = lateCommand;
-    const lengthMs = lastMs - hold.begun.atMs;
+    const { at, last } = lateCommand;
+    const lengthMs = last.atMs - hold.begun.atMs;
     ttls.add(hold.ttlMs);
     if (doubt === undefined && act === "release" && !hold.isPartial)
       measures.addHold(lengthMs, at.atMs - hold.begun.atMs);

@@ -58,6 +58,28 @@ export function merged(findings: readonly Draft[]): readonly Draft[] {
   return [...byCode.values()];
 }
 
+/** The finding as a doubt, if it claims a harm that one server of several cannot prove. */
+export function unproven(finding: Draft, why: string): Draft {
+  if (finding.level !== "harm") return finding;
+  const isLate = finding.code === "late-holder";
+  return {
+    ...finding,
+    ...(isLate && POSSIBLE_LATE_HOLDER),
+    level: "undecided",
+    cause: `${finding.cause.replace(`. ${WHY_LATE}`, "")}. ${why}`,
+    fix: "",
+  };
+}
+
+export const WHY_LATE =
+  "The work took longer than the TTL, or the process was paused or cut off; a capture cannot tell which";
+
+export const POSSIBLE_LATE_HOLDER = {
+  code: "possible-late-holder",
+  level: "undecided",
+  title: "A holder may have outlasted its lock",
+} as const;
+
 export const told = ({ file, line, atMs, client }: Place, text: string): StoryLine => ({
   ...(file !== undefined && { file }),
   line,

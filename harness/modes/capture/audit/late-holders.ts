@@ -2,12 +2,12 @@
 import { durationText } from "../../../model/time-text.ts";
 import { CAUSES } from "../../../verdict/causes/cause-table.ts";
 import type { Basis, CapturedHold, KindRecord, LateCommand } from "../replay/kind-record.ts";
-import { type Draft, type Place, told, who } from "./finding.ts";
+import { type Draft, type Place, POSSIBLE_LATE_HOLDER, told, who, WHY_LATE } from "./finding.ts";
 
 export interface LateHolder {
   readonly hold: CapturedHold;
   readonly lateCommand: LateCommand;
-  readonly act: "release" | "renewal" | "read" | "unknown";
+  readonly act: "release" | "renewal" | "check" | "read" | "unknown";
   /** Why the capture does not prove that it worked beside a rival. */
   readonly doubt: string | undefined;
   /** The part of that doubt that other servers cannot remove: whose the command was, and what it was for. */
@@ -24,6 +24,8 @@ export interface Overrun
   readonly at: Place & { readonly command?: string };
   readonly isLowerBound: boolean;
   readonly rival: Place | undefined;
+  /** If other hosts release the lock: the delete that found no key, and so showed that this holder had sent one. */
+  readonly surplus?: Place | undefined;
 }
 
 /** One command in so many may come from an operator. More strays show that other clients release this lock. */
@@ -35,14 +37,10 @@ export const ROLLBACKS_PER_HOLD = 3;
 /** Two commands that run within this time may have been sent in the other order. */
 const CROSSING_MS = 20;
 
-const POSSIBLE = {
-  code: "possible-late-holder",
-  level: "undecided",
-  title: "A holder may have outlasted its lock",
-} as const;
 const VERBS = {
   release: "released",
   renewal: "tried to renew",
+  check: "checked whether it still held",
   read: "read",
   unknown: "sent a script for",
 } as const;
@@ -55,7 +53,8 @@ export function lateHoldersOf(record: KindRecord): readonly LateHolder[] {
     hold.lateCommands
       .flatMap((lateCommand) => {
         const act = actOf(lateCommand.act, record);
-        if (act === undefined) return [];
+        // A thread may use one id for all its attempts. Once it has asked again, a check is about that attempt.
+        if (act === undefined || (act === "check" && hold.askedAgainMs <= lateCommand.at.atMs)) return [];
         const commandDoubt = commandDoubtOf({ lateCommand, act }, record);
         return {
           hold,
@@ -85,7 +84,9 @@ function actOf(
     return isUsual && isOnlyUse ? "release" : "read";
   }
   const role = typeof act === "string" ? act : act.role;
-  return role === "acquire" || role === "query" ? undefined : role;
+  // A client that leaves its key to expire may only be watching it.
+  if (role === "query") return typeof act === "object" && act.precedesRelease ? "check" : undefined;
+  return role === "acquire" ? undefined : role;
 }
 
 function commandDoubtOf(
@@ -106,6 +107,7 @@ function reconnectDoubtOf(
   { hold, lateCommand, act }: Pick<LateHolder, "hold" | "lateCommand" | "act">,
   { releases }: KindRecord,
 ): string | undefined {
+  if (lateCommand.basis === "surplus") return undefined;
   const keepsConnection = releases.otherConnection === 0 && releases.sameConnection >= SAME_CONNECTION_MIN;
   return act === "release" && keepsConnection && lateCommand.at.client !== hold.begun.client
     ? "Only this release came on another connection, so the holder may have stopped in time and then waited to reconnect"
@@ -121,9 +123,14 @@ function rivalDoubtOf(hold: CapturedHold, lateCommand: LateCommand, record: Kind
 }
 
 /** Why the address of a command without an owner value may not show whose it is. */
-export function senderDoubt(basis: Basis, { releases, strayCount }: KindRecord): string | undefined {
+export function senderDoubt(basis: Basis, record: KindRecord): string | undefined {
+  const { releases, strayCount, isPassedOn, unexplained } = record;
   const { sameConnection, otherConnection } = releases;
   if (basis === "value") return undefined;
+  if (basis === "surplus")
+    return isPassedOn && !unexplained.has("surplus")
+      ? undefined
+      : "That delete names no owner and came from another host, so it may not be for the expired hold";
   if (basis === "connection" && (otherConnection > 0 || sameConnection < SAME_CONNECTION_MIN))
     return "Both holders share an address and may use several connections, so the command may be the other holder's";
   const straysMax = basis === "count" ? 0 : (sameConnection + otherConnection) / RELEASES_PER_STRAY;
@@ -136,9 +143,11 @@ export function overrunsOf(all: readonly LateHolder[], { kindName: key }: KindRe
   // A holder whose key another client removed was not late. That removal has a finding of its own.
   return all
     .filter(({ hold }) => hold.removedMs === Infinity)
-    .map(({ hold, lateCommand: { at, basis, rivalCount }, act, doubt }) => {
+    .map(({ hold, lateCommand: { at, last, basis, rivalCount }, act, doubt }) => {
       const rival = rivalCount > 0 ? hold.rivals[0]?.begun : undefined;
-      return { ...hold, key, at, act, doubt, rival, isLowerBound: basis === "count" };
+      const surplus = basis === "surplus" && last !== at ? last : undefined;
+      const isLowerBound = basis === "count" || surplus !== undefined;
+      return { ...hold, key, at, act, doubt, rival, isLowerBound, surplus };
     });
 }
 
@@ -157,7 +166,7 @@ export function lateFindings(late: readonly Overrun[]): readonly Draft[] {
     },
     {
       holders: withRival.filter(({ doubt }) => doubt !== undefined),
-      head: POSSIBLE,
+      head: POSSIBLE_LATE_HOLDER,
     },
     {
       holders: late.filter(({ rival }) => rival === undefined),
@@ -183,31 +192,32 @@ export function overdueFindings(record: KindRecord): readonly Draft[] {
   if (tally === undefined) return [];
   const { count, first } = tally;
   const cause = `${who(first)} presented its value for ${record.kindName} more than one TTL after its attempt. The capture has no replies, and does not show whether that attempt was granted`;
-  return [{ ...POSSIBLE, count, cause, fix: "", story: [told(first, `${first.command} changes nothing`)] }];
+  return [{ ...POSSIBLE_LATE_HOLDER, count, cause, fix: "", story: [told(first, `${first.command} changes nothing`)] }];
 }
 
 const latenessOf = ({ at, expiresMs }: Overrun): number => at.atMs - expiresMs;
 
 function described(late: Overrun): Pick<Draft, "cause" | "fix" | "story" | "lateMs"> {
-  const { key, begun, expiresMs, ttlMs, isPartial, at, act, doubt, rival, isLowerBound } = late;
+  const { key, begun, expiresMs, ttlMs, isPartial, at, act, doubt, rival, isLowerBound, surplus } = late;
   const lateMs = Math.round(latenessOf(late));
   const command = at.command === undefined ? "" : `${at.command}: `;
   const sentences = [
-    `${who(at)} ${VERBS[act]} ${key} ${isLowerBound ? "at least " : ""}${durationText(latenessOf(late))} after its key had expired`,
+    `${surplus === undefined ? who(at) : "A holder"} ${VERBS[act]} ${key} ${isLowerBound ? "at least " : ""}${durationText(latenessOf(late))} after its key had expired`,
     rival === undefined
       ? "No other client took the lock in that time"
       : `In that time, ${who(rival) === who(at) ? "another caller on the same host" : who(rival)} had the lock`,
-    doubt ??
-      "The work took longer than the TTL, or the process was paused or cut off; a capture cannot tell which",
+    doubt ?? WHY_LATE,
   ];
   const story = [
     told(begun, isPartial ? "renews a hold from before the capture" : "takes the lock"),
     { line: null, atMs: expiresMs, client: "", text: `the key expires (TTL ${durationText(ttlMs)})` },
     ...(rival === undefined ? [] : [told(rival, "a rival takes the lock")]),
-    told(
-      at,
-      `${command}${act === "unknown" ? "presents the expired value" : `the first holder's late ${act}`}`,
-    ),
+    ...(surplus === undefined
+      ? [told(at, `${command}${act === "unknown" ? "presents the expired value" : `the first holder's late ${act}`}`)]
+      : [
+          told(at, `${command}the first delete after the expiry`),
+          told(surplus, "a delete finds no key, so one of the deletes since the expiry was the first holder's"),
+        ]),
   ];
   return {
     cause: sentences.join(". "),

@@ -40,11 +40,23 @@ export function outcomeOf(results: Results, { lockKeys, failOn }: AuditOptions):
   const judged = kinds.filter(({ isJudged }) => isJudged).map(({ name }) => name);
   const unjudged = [...kinds.filter(({ isJudged }) => !isJudged).map(({ name }) => name), ...otherKinds];
   const sentences = [`The capture shows no harm to ${namesText(judged)}.`];
-  if (unjudged.length > 0) sentences.push(`Not judged: ${namesText(unjudged)}.`);
+  sentences.push(...limitsOfPass({ findings, unjudged }));
   if (findings.some(({ code }) => rowOfCode(code).hidesHolds))
     sentences.push("The warnings name holds that it cannot judge, and a late holder may be among them.");
   if (first("bug") !== undefined) sentences.push("The bugs fail the check only with --fail-on bug.");
   return { outcome: "matched", reason: sentences.join(" ") };
+}
+
+/** What a pass leaves open. The last line of the command says it too, however many files there are. */
+export function limitsOfPass({
+  findings,
+  unjudged,
+}: Pick<Results, "findings"> & { readonly unjudged: readonly string[] }): readonly string[] {
+  const isApart = findings.some(({ code }) => code === "capture-not-joined");
+  return [
+    ...(unjudged.length > 0 ? [`Not judged: ${namesText([...new Set(unjudged)])}.`] : []),
+    ...(isApart ? ["The files could not be joined, so each was judged as one server."] : []),
+  ];
 }
 
 function namesText(names: readonly string[]): string {
@@ -70,6 +82,6 @@ function whyNoLock({ commandCount, otherKinds }: Results, lockKeys: readonly str
   if (lockKeys.length > 0)
     return `No key that --lock-key names is set in the capture. Check the pattern. ${advice}`;
   if (otherKinds.length > 0)
-    return "No lock was found. If one of the keys that were not judged is a lock, name it with --lock-key. If that lock is left to expire, no capture can show when its work ends, so check your logs instead.";
+    return `No lock was found, and these keys were not judged: ${namesText(otherKinds)}. If one of them is a lock, name it with --lock-key. If that lock is left to expire, no capture can show when its work ends, so check your logs instead.`;
   return `No lock was found. ${advice} If your lock's keys are in the file, name them with --lock-key, such as --lock-key 'lock:*'.`;
 }

@@ -19,7 +19,7 @@ export function notice(
 }
 
 export function warnings(record: KindRecord, late: readonly LateHolder[]): readonly Draft[] {
-  const { unexplained, unmatchedRuns, skipped } = record;
+  const { unexplained, unmatchedRuns, skipped, isPassedOn, forcedUnlocks } = record;
   const shortened = record.releasesByShortening ? undefined : unexplained.get("shortened");
   // A holder that only read its key, or only asked for it again, has not shown that it was still working.
   const judged = new Set(late.map(({ hold }) => hold));
@@ -40,7 +40,7 @@ export function warnings(record: KindRecord, late: readonly LateHolder[]): reado
   const tallies = {
     unreleased: expired,
     "unmatched-release": [...unmatched, strays?.get("surplus")],
-    "handed-over": [strays?.get("handed-over")],
+    "handed-over": [isPassedOn || forcedUnlocks.size > 0 ? undefined : strays?.get("handed-over")],
     "unknown-state": [unexplained.get("contradiction"), unexplained.get("lost")],
   };
   return [

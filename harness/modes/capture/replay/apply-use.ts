@@ -7,9 +7,9 @@
 import { isCount, isId } from "../../../evidence/keys/key-owner.ts";
 import { type Actor, actorAmong, actorWith, hasOtherExplanation } from "./actors.ts";
 import { type Attempt, attemptOf, capturedChangeOf, type KeyState, STAMP_LAG_MS } from "./key-state.ts";
-import { isRewrite, kept, namedBy, operandOf, replay, type Use, wordsOf, writes } from "./key-use.ts";
+import { fieldOf, isRewrite, kept, namedBy, operandOf, replay, type Use, wordsOf, writes } from "./key-use.ts";
 import { count, hostOf, type CapturedLine, type LateCommand } from "./kind-record.ts";
-import { isToken } from "./lock-signs.ts";
+import { isToken, showsLock } from "./lock-signs.ts";
 import { detached } from "../../../evidence/traffic/monitor-line.ts";
 import type { Script } from "./scripts.ts";
 
@@ -164,7 +164,21 @@ function followLook(state: KeyState, use: Use): void {
       idleRuns.set(script, (idleRuns.get(script) ?? 0) + 1);
     if (script.role === "acquire" || !acts.has("read")) noteScriptedRefusal(state, use);
     else followPresented(state, use, script);
-  } else if (acts.has("read")) followRead(state, use);
+  } else if (acts.has("read")) {
+    const id = state.record.hasOwnerFields ? fieldOf(use) : undefined;
+    if (id === undefined) followRead(state, use);
+    else followCheck(state, use, id);
+  }
+}
+
+/** A read such as `HEXISTS lock ID` presents an owner value. That says whose it is, whatever its address. */
+function followCheck(state: KeyState, use: Use, id: string): void {
+  const hold = state.holds().findLast(({ value }) => value === id);
+  if (hold === undefined) state.forcedUnlocks.confirm([id], use.at);
+  else if (hold === state.held?.hold) {
+    hold.reader = use.at.client;
+    state.record.readCount += 1;
+  } else state.noteLateCommand({ hold, basis: "value" }, use, "check");
 }
 
 function noteScriptedRefusal(state: KeyState, use: Use): void {
@@ -213,13 +227,16 @@ function idsOf({ request: { script } }: Use): readonly string[] {
 
 /** A command presented a value, and left the key as it was. */
 function followPresented(state: KeyState, use: Use, act: LateCommand["act"]): void {
-  const [named] = namedBy(wordsOf(use), [...state.holds(), ...state.refused, ...state.released]);
+  const words = wordsOf(use);
+  if (state.forcedUnlocks.confirm(words, use.at)) return;
+  const [named] = namedBy(words, [...state.holds(), ...state.refused, ...state.released]);
   const actor = actorWith(state, named?.value, use);
   const attempt = state.refused.findLast(({ value }) => value === named?.value);
   // A release or a renewal would have changed its holder's key, and has no reason to follow a release.
   const isHeld = actor !== undefined && actor.hold === state.held?.hold && actor.hold.isCertain;
   const isOver = actor === undefined && attempt === undefined && named !== undefined;
   if (isHeld || isOver) use.script?.effects.add("nothing");
+  if (isHeld) actor.hold.query = use.script;
   if (actor === undefined) followMiss(state, use, { act, value: named?.value });
   else if (actor.hold !== state.held?.hold) state.noteLateCommand(actor, use, act);
   else if (isReleasing(act)) {
@@ -418,14 +435,22 @@ function followBlindAcquire(state: KeyState, use: Use): void {
 /** A client without a hold changed the key. It may be an operator, or a worker to which the lock was handed over. */
 function followStray(state: KeyState, use: Use, { isExplained }: { readonly isExplained: boolean }): void {
   const held = state.held;
-  if (!isExplained && state.isKnown(use.at)) state.record.strayCount += 1;
+  const { record, lapsed } = state;
+  const isRelease = use.acts.has("delete") && !isExplained && !record.isOwnerCompared;
+  const mayBePassedOn = record.isNamed || (record.passedOnDurations.count > 0 && showsLock(record));
+  // Each hold has one delete. So if a delete finds no key, the holder of an expired key has sent one.
+  const late = held === undefined && isRelease && mayBePassedOn ? lapsed.at(-1) : undefined;
+  if (late !== undefined) return state.noteLateCommand({ hold: late, basis: "surplus" }, use, "release");
+  if (!isExplained && state.isKnown(use.at)) record.strayCount += 1;
   if (held === undefined && use.acts.has("delete") && state.isKnown(use.at)) noteDeleteOfFreeKey(state, use);
   if (held === undefined) return;
   const after = replay(use, held.stored);
-  if (after !== undefined) state.prolong(use, after);
-  else if (!held.hold.isCertain) state.discard(use);
+  if (after !== undefined) return state.prolong(use, after);
+  state.forcedUnlocks.noteRemoval(held.hold, use.at);
+  if (!held.hold.isCertain && !(isRelease && record.isNamed)) state.discard(use);
   else {
-    count(state.record.unexplained, "handed-over", use.at);
+    if (isRelease) state.notePassedOn(held.hold, use.at);
+    count(record.unexplained, "handed-over", use.at);
     state.votes?.addHold(held.hold, "removed", use.at.atMs);
     state.clear();
   }

@@ -109,7 +109,7 @@ export class Capture {
     this.#steps.end(isCut);
     this.#closeAll();
     const names = new Map([...this.#databases.values()].flatMap(({ kinds }) => [...kinds.shownNames()]));
-    for (const [kind, record] of this.#records) record.kindName = names.get(kind) ?? kind.name;
+    for (const [kind, record] of this.#records) record.kindName = record.addressPrefix.restore(names.get(kind) ?? kind.name);
   }
 
   #take(step: Step): void {
@@ -171,14 +171,16 @@ export class Capture {
   /** Begins to follow a key, if the step may belong to a lock and there is room. */
   #follow(use: Use, id: string, similar: KindRecord | undefined): void {
     const { keys } = this.#databaseOf(use.database);
+    const name = readableName(id);
     const record =
-      this.#recordFor(use, readableName(id)) ?? (similar && showsLock(similar) ? similar : undefined);
+      this.#recordFor(use, name) ?? (similar && showsLock(similar) ? similar : undefined);
     if (record === undefined || isFull(record, use.at)) return;
     const seenFromMs = Math.max(this.#seenFromMs ?? 0, record.skipped.untilMs);
     const votes = this.#votes && new KeyVotes(this.#votes, record, id);
     const key = new KeyState({ record, votes, seenFromMs, refusedIds: this.#refusedIds });
     keys.set(id, key);
     record.keyCount += 1;
+    record.addressPrefix.note(name);
     applyUse(key, use);
   }
 

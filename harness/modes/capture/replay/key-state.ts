@@ -14,7 +14,9 @@ import {
   wordsOf,
   writes,
 } from "./key-use.ts";
+import { ForcedUnlocks } from "./forced-unlocks.ts";
 import type { KeyVotes } from "./key-votes.ts";
+import { isNewToken } from "./lock-signs.ts";
 import { StrayDeletes } from "./stray-deletes.ts";
 import {
   type Attempts,
@@ -60,6 +62,7 @@ export class KeyState {
   readonly record: KindRecord;
   readonly votes: KeyVotes | undefined;
   readonly strayDeletes: StrayDeletes;
+  readonly forcedUnlocks: ForcedUnlocks;
   /** The attempts since the latest change of the key. */
   waiting: Attempts | undefined;
   /** When an acquire script last refused each id. All keys share it, because a script may take several keys. */
@@ -82,6 +85,7 @@ export class KeyState {
     this.refusedIds = options.refusedIds;
     this.votes = options.votes;
     this.strayDeletes = new StrayDeletes(options.record);
+    this.forcedUnlocks = new ForcedUnlocks(options.record);
     this.record = options.record;
     this.seenFromMs = options.seenFromMs;
   }
@@ -93,7 +97,8 @@ export class KeyState {
 
   /** Whether a holder that has lost the key may still send a command. */
   awaitsHolder(atMs: number): boolean {
-    return this.lapsed.length > 0 || this.unjudged.length > 0 || this.strayDeletes.isWaitingAt(atMs);
+    if (this.lapsed.length > 0 || this.unjudged.length > 0) return true;
+    return this.forcedUnlocks.isWaiting || this.strayDeletes.isWaitingAt(atMs);
   }
 
   expire(atMs: number): void {
@@ -145,6 +150,7 @@ export class KeyState {
 
   /** An attempt has offered this value. So an earlier attempt with the same value has probably failed. */
   noteAsking(value: string, { atMs }: CapturedLine): void {
+    this.forcedUnlocks.noteAsking(value);
     for (const hold of this.holds())
       if (hold.value === value) hold.askedAgainMs = Math.min(hold.askedAgainMs, atMs);
   }
@@ -184,6 +190,7 @@ export class KeyState {
       ttlMs: stored.expiresAtMs - at.atMs,
       shortened: undefined,
       reader: undefined,
+      query: undefined,
       removedMs: Infinity,
       rivals: [],
       suspect: undefined,
@@ -201,7 +208,9 @@ export class KeyState {
       const isSelf = mayReenter && isOwnId && old.value === value && hostOf(old.begun) === hostOf(at);
       if (!isSelf && old.rivals.length < RIVALS_MAX) old.rivals.push(hold);
     }
+    this.forcedUnlocks.noteGrant(at);
     this.held = { hold, stored: withoutLargeContent(stored, value) };
+    this.record.hasOwnerFields ||= stored.fields?.has(value) === true;
     this.record.begunCount += 1;
     if (hold.isPartial) this.record.partialCount += 1;
     if (how.guard !== "none") this.record.conditionalCount += 1;
@@ -217,6 +226,8 @@ export class KeyState {
     // A sorted set may keep other members, but the holder's checked delete ends the hold all the same.
     const isRemoved = use.acts.has("delete") && isCompared && stored.fields === undefined;
     const after = isRemoved ? undefined : replay(use, stored);
+    const successor = change.check === "value" && writes(use) ? successorOf(hold, after) : undefined;
+    if (successor !== undefined) return this.#handOver(use, hold, successor);
     if (after?.expiresAtMs !== stored.expiresAtMs) this.#countChange(use, hold, change);
     this.#countHabits(hold, { change, isRelease: after === undefined });
     // A client sets the first expiry only if its SETNX has succeeded.
@@ -227,8 +238,31 @@ export class KeyState {
     }
     if (isCompared) use.script?.effects.add(after === undefined ? "release" : "renewal");
     hold.seen = use.at;
-    if (after === undefined) this.release(use);
-    else this.prolong(use, after);
+    if (after !== undefined) return this.prolong(use, after);
+    if (change.check !== "value") this.forcedUnlocks.noteRemoval(hold, use.at);
+    this.release(use);
+  }
+
+  /** The holder gives the key to the next caller in its process. That ends one hold, and begins another. */
+  #handOver(use: Use, hold: CapturedHold, stored: StoredKey): void {
+    const { at } = use;
+    this.#countChange(use, hold, { at, did: "removed", whose: "own", check: "value" });
+    use.script?.effects.add("renewal");
+    hold.isCertain = true;
+    this.release(use);
+    const attempt = { at, value: kept(stored.value), stored, isInTransaction: false };
+    this.begin(attempt, { isCertain: true, guard: "script" });
+  }
+
+  /** A host that has not asked for the lock deletes the key. The holder may have passed the lock to it. */
+  notePassedOn(hold: CapturedHold, at: CapturedLine): void {
+    const { record } = this;
+    record.passedOnDurations.add(at.atMs - hold.begun.atMs);
+    record.firstPassedOn ??= at;
+    for (const lapsed of this.lapsed) lapsed.suspect ??= at;
+    if (!record.isNamed) return;
+    if (hold.hasTtl) record.ttls.add(hold.ttlMs);
+    this.#noteMargin(hold, at);
   }
 
   #countChange({ at, request }: Use, hold: CapturedHold, change: CapturedChange): void {
@@ -273,7 +307,7 @@ export class KeyState {
     if (this.held === undefined || after === undefined) return;
     const { hold, stored } = this.held;
     const ttlMs = after.expiresAtMs - at.atMs;
-    // Some locks write a new value with each renewal, or pass the lock on under a new one.
+    // Some locks write a new value with each renewal.
     if (
       writes(use) &&
       after.fields === undefined &&
@@ -307,6 +341,7 @@ export class KeyState {
     const { durations, ttls, releases, withoutTtl } = this.record;
     const isSameConnection = at.client === begun.client;
     hold.releasedMs = at.atMs;
+    if (hold.query !== undefined) hold.query.precedesRelease = true;
     hold.seen = at;
     this.votes?.addHold(hold, "released", at.atMs);
     if (!isPartial) durations.add(at.atMs - begun.atMs);
@@ -327,7 +362,7 @@ export class KeyState {
   /** A holder was seen after the end of its hold. */
   noteLateCommand(actor: Actor & { readonly isDoubtful?: boolean }, use: Use, act: LateCommand["act"]): void {
     const { hold, basis } = actor;
-    const at = basis === "count" ? (hold.suspect ?? use.at) : use.at;
+    const at = basis === "count" || basis === "surplus" ? (hold.suspect ?? use.at) : use.at;
     const rivalCount = hold.rivals.length;
     const known = hold.lateCommands.find(
       (one) => one.act === act && hadRival(one) === hadRival({ rivalCount }),
@@ -338,7 +373,7 @@ export class KeyState {
     const isDoubtful = actor.isDoubtful === true || isOtherCaller || hasOtherExplanation(this, actor, use);
     if (known !== undefined) known.repeated = at;
     else if (hold.lateCommands.length < LATE_COMMANDS_MAX)
-      hold.lateCommands.push({ at, lastMs: use.at.atMs, act, basis, rivalCount, isDoubtful });
+      hold.lateCommands.push({ at, last: use.at, act, basis, rivalCount, isDoubtful });
     if (act !== "release" && (typeof act !== "object" || act.role !== "release")) return;
     this.released.push({ value: hold.value });
     this.#drop(hold);
@@ -358,7 +393,7 @@ export class KeyState {
       removedMs === Infinity ? "expired" : "removed",
       Math.min(removedMs, hold.expiresMs),
     );
-    if (lateCommands.some(({ act }) => typeof act !== "object" || !/acquire|query/.test(act.role))) {
+    if (lateCommands.some(({ act }) => typeof act !== "object" || act.role !== "acquire")) {
       const list = lateCommands.some(hadRival) ? late.withRival : late.alone;
       if (list.length < LATE_HOLDS_MAX) list.push(hold);
       else late.unlistedCount += 1;
@@ -433,6 +468,12 @@ export function capturedChangeOf(use: Use, hold: CapturedHold, whose: Change["wh
   const mayCompare = claims.length > 0 || operandOf(use) !== undefined;
   const presentsValue = mayCompare && namedBy(wordsOf(use), [hold]).length > 0;
   return { at, did, whose, check: checkOf(did, priorRead, presentsValue ? "value" : undefined) };
+}
+
+/** The key after a write, if it has a new owner. A renewal may change the value too, but keeps the token in it. */
+function successorOf({ value }: CapturedHold, after: StoredKey | undefined): StoredKey | undefined {
+  const isString = after !== undefined && (after.fields ?? after.collection ?? after.label) === undefined;
+  return isString && isNewToken(value, after.value) ? after : undefined;
 }
 
 const lacksTtl = ({ hasTtl, unknownSender }: CapturedHold): boolean => !hasTtl && unknownSender === undefined;

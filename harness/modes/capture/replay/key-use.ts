@@ -3,7 +3,7 @@ import { replayWrite } from "../../../evidence/commands/command-table.ts";
 import type { Args } from "../../../evidence/commands/command.ts";
 import { Database, type KeyLog } from "../../../evidence/commands/database.ts";
 import type { StoredKey } from "../../../evidence/commands/key-space.ts";
-import { hashOwner, isId } from "../../../evidence/keys/key-owner.ts";
+import { hashOwner, isId, isOwnerField } from "../../../evidence/keys/key-owner.ts";
 import type { CapturedLine } from "./kind-record.ts";
 import { detached } from "../../../evidence/traffic/monitor-line.ts";
 import type { Script } from "./scripts.ts";
@@ -29,6 +29,12 @@ export const isRewrite = ({ calls }: KeyUse): boolean =>
 /** The owner value that a command of the step itself requires. */
 export const operandOf = ({ calls }: KeyUse): string | undefined =>
   calls.find(({ presents }) => presents !== undefined)?.presents;
+
+/** The field that a plain read of a hash names, if it may be an owner value. */
+export function fieldOf({ calls: [call] }: KeyUse): string | undefined {
+  const field = call?.name.startsWith("h") === true ? call.args[1] : undefined;
+  return field !== undefined && isId(field) && isOwnerField(field) ? field : undefined;
+}
 
 /** The arguments that may be the sender's owner value. */
 export function wordsOf(use: Use): Args {

@@ -1,6 +1,7 @@
 /** What a capture shows about one kind of key, such as `order:*:lock`. It keeps counts, and an example of each. */
 import type { Change } from "../../../evidence/traffic/change.ts";
 import { Histogram } from "./histogram.ts";
+import { AddressPrefix } from "./masked-name.ts";
 import type { Script } from "./scripts.ts";
 
 /** One line of the capture. */
@@ -42,11 +43,13 @@ export interface CapturedHold {
   shortened: { readonly atMs: number; readonly ttlMs: number } | undefined;
   /** The connection that has just read the key. */
   reader: string | undefined;
+  /** The latest script with which its holder asked whether it held the lock. */
+  query: Script | undefined;
   /** Set if another client's command ended it. */
   removedMs: number;
   /** The first holds that began after its end. */
   readonly rivals: Pick<CapturedHold, "begun" | "releasedMs">[];
-  /** The first command after its end that was taken for a later holder's, but came from the same host. */
+  /** The first command after its end that was taken for a later holder's, but may have been its own. */
   suspect: CapturedLine | undefined;
   /** Its holder's commands after its end. */
   readonly lateCommands: LateCommand[];
@@ -58,16 +61,18 @@ export interface CapturedHold {
  * - `host`: it came from the holder's host, which had no other hold.
  * - `connection`: its host had two holds, and it came on the connection of this one.
  * - `count`: its host had two holds, and sent two releases. So one release was for this hold.
+ * - `surplus`: other hosts release this lock, and they sent one delete more than there were keys.
  */
-export type Basis = "value" | "host" | "connection" | "count";
+export type Basis = "value" | "host" | "connection" | "count" | "surplus";
 
 export interface LateCommand {
   readonly at: CapturedLine;
-  /** If two releases may be this hold's, `at` is the first, and this is the time of the second. Otherwise that of `at`. */
-  readonly lastMs: number;
+  /** If several releases may be this hold's, `at` is the first, and this is the last. Otherwise it is `at`. */
+  readonly last: CapturedLine;
   /** The latest command of the same kind, if it was sent again. */
   repeated?: CapturedLine;
-  readonly act: "release" | "renewal" | "read" | Script;
+  /** A `check` is a read that presents the owner value. */
+  readonly act: "release" | "renewal" | "read" | "check" | Script;
   readonly basis: Basis;
   /** The number of the hold's rivals at that time. */
   readonly rivalCount: number;
@@ -87,6 +92,17 @@ export interface Intrusion extends CapturedChange {
   /** `refusal`: the sender's attempt had just been refused. `second-delete`: see stray-deletes.ts. */
   readonly basis: Basis | "refusal" | "second-delete";
   readonly isDoubtful: boolean;
+}
+
+/** A delete without the owner value ended a hold, and the holder presented that value afterwards. */
+export interface ForcedUnlock {
+  readonly begun: CapturedLine;
+  readonly removal: CapturedLine;
+  readonly rival: CapturedLine | undefined;
+  /** The holder's command. */
+  readonly at: CapturedLine;
+  /** Why that proves no harm: the server may have refused the hold, or its holder may have sent the delete. */
+  readonly doubt: "grant" | "sender" | undefined;
 }
 
 export interface Tally<Example> {
@@ -126,6 +142,7 @@ export class KindRecord {
   readonly file: string;
   /** The name of its keys, with their ids masked. It is final once the capture has ended. */
   kindName = "";
+  readonly addressPrefix = new AddressPrefix();
   /** `--lock-key` names it. */
   readonly isNamed: boolean;
   readonly database: number;
@@ -166,6 +183,10 @@ export class KindRecord {
   stuck: Attempts | undefined;
   /** Commands without an owner value from hosts that had no hold. */
   strayCount = 0;
+  /** Holds with an id as their value that a delete ended without presenting it. */
+  blindRemovalCount = 0;
+  /** The first delete among those that `passedOnDurations` counts. */
+  firstPassedOn: CapturedLine | undefined;
   /** How holders released. `afterShortening` counts the holds that went on after their expiry was shortened. */
   readonly releases = { sameConnection: 0, otherConnection: 0, afterRead: 0, afterShortening: 0 };
   /** The times from acquire to release. */
@@ -175,6 +196,8 @@ export class KindRecord {
   readonly ttls = new Histogram();
   /** The TTLs of those holds, before and after the shortening. */
   readonly shortenedTtls = { before: new Histogram(), after: new Histogram() };
+  /** The times from acquire to a delete from a host that had neither a hold nor a refused attempt. */
+  readonly passedOnDurations = new Histogram();
   /** The times from a refused attempt to its undo, which a Redlock client sends to every server. */
   readonly rollbacks = new Histogram();
   /** The timely release or renewal that had used the largest share of its TTL. */
@@ -196,11 +219,14 @@ export class KindRecord {
   };
   /** A release or a renewal has presented the stored value. */
   isOwnerCompared = false;
+  /** Its keys are hashes, and the owner value is the name of a field. */
+  hasOwnerFields = false;
   /** The acquires whose key got its TTL from a separate command, or never. */
   readonly withoutTtl = new Map<"at-first" | "for-ever", Tally<CapturedLine>>();
   /** What holders did to their own keys, and to those of others. */
   readonly ownChanges = new Map<string, Tally<CapturedChange>>();
   readonly intrusions = new Map<string, Tally<Intrusion>>();
+  readonly forcedUnlocks = new Map<ForcedUnlock["doubt"], Tally<ForcedUnlock>>();
   readonly unexplained = new Map<Unexplained, Tally<CapturedLine>>();
   /** The runs of each script that changed nothing. If the script acquires, these were refused attempts. */
   readonly idleRuns = new Map<Script, number>();
@@ -234,6 +260,15 @@ export class KindRecord {
     return typeof this.onlyValue === "object" && this.onlyValue.isShared;
   }
 
+  /**
+   * One host takes the lock and another releases it, as when a producer locks a job for a worker. Anyone may clear a
+   * cache entry in the same way, so only `--lock-key` makes such a key a lock.
+   */
+  get isPassedOn(): boolean {
+    const { count } = this.passedOnDurations;
+    return this.isNamed && count > 1 && count >= PASSED_ON_SHARE * this.begunCount;
+  }
+
   /** Some locks release by shortening the expiry. Others shorten it right after the acquire, and then go on. */
   get releasesByShortening(): boolean {
     return this.shortenedDurations.count > this.releases.afterShortening;
@@ -241,6 +276,8 @@ export class KindRecord {
 }
 
 export const TIGHT_SHARE = 0.8;
+/** An operator ends fewer holds than this share. */
+const PASSED_ON_SHARE = 0.25;
 
 /** The address without its port. */
 export const hostOf = ({ client }: { readonly client: string }): string => client.replace(/:\d+$/, "");

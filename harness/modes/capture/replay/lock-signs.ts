@@ -71,3 +71,9 @@ function isMarker({ onlyValue, begunCount, ttls, durations, late, intrusions }: 
 /** Whether a value looks like a UUID or random bytes, perhaps with a host's name, and not like data or a time. */
 export const isToken = (value: string): boolean =>
   value.length <= 120 && !/[{[\s]/.test(value) && /(?=[\w+/-]*\d)(?=[\w+/-]*[a-z])[\w+/-]{16}/i.test(value);
+
+/** Whether both values are tokens, and the second lacks a random part of the first. A deadline is no such part. */
+export function isNewToken(old: string, next: string): boolean {
+  if (old === next || !isToken(old) || !isToken(next)) return false;
+  return (old.match(/[a-z\d]{8,}/gi) ?? []).some((part) => /[a-z]/i.test(part) && !next.includes(part));
+}

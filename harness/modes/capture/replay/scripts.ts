@@ -31,6 +31,8 @@ export class Script {
   ignoresOwner = false;
   /** It follows a successful SETNX with another write. So a run without that write was refused. */
   completesKey = false;
+  /** A holder has run it without effect, and has released afterwards. So holders run it while they work. */
+  precedesRelease = false;
 
   get role(): Role {
     const { effects } = this;

@@ -16,6 +16,8 @@ import type { LateHolder } from "../late-holders.ts";
 /** A vote whose `seen` includes the commands that its owner sent after the end of the key. */
 export interface JudgedVote extends Vote {
   readonly isRelease: boolean;
+  /** What `seen` was for, if it came after the end of the key. */
+  readonly lateAct?: LateHolder["act"];
   /** Why `seen` may not be a command of its owner. */
   readonly doubt: string | undefined;
 }
@@ -84,7 +86,7 @@ function judgedVote(vote: Vote, late: LateHolder | undefined): JudgedVote | unde
     const { at: first, repeated = first } = late.lateCommand;
     const at = late.act === "release" ? first : repeated;
     const seen: Position = { ...at, atMs: at.atMs + vote.seen.atMs - late.hold.seen.atMs };
-    return { ...vote, seen, isRelease: late.act === "release", doubt: late.commandDoubt };
+    return { ...vote, seen, isRelease: late.act === "release", lateAct: late.act, doubt: late.commandDoubt };
   }
   const role = typeof vote.act === "string" ? vote.act : vote.act.role;
   if (role !== "release" && role !== "renewal") return undefined;

@@ -4,7 +4,7 @@ import { type Tally, TIGHT_SHARE } from "../../replay/kind-record.ts";
 import { covers, type Redlock, type RedlockServer, SPREAD_MS } from "../../replay/redlocks.ts";
 import { rowOfCode } from "../codes.ts";
 import { Measures } from "../figures.ts";
-import { type Draft, merged, rankOf, told } from "../finding.ts";
+import { type Draft, merged, rankOf, told, unproven } from "../finding.ts";
 import type { KindAudit } from "../kind-audit.ts";
 import { lateFindings, ROLLBACKS_PER_HOLD } from "../late-holders.ts";
 import { nearExpiry, notice, tooMany, UNRELEASED } from "../warnings.ts";
@@ -139,11 +139,14 @@ export class JoinedKind {
       .flatMap(({ findings, server }) => findings.map((finding) => onServer(finding, server)))
       .filter(({ code }) => rowOfCode(code).needsMajority !== true)
       .sort((left, right) => rankOf([left]) - rankOf([right]) || right.count - left.count);
-    return all.filter((finding) => {
+    const { majority } = this.#redlock;
+    return all.flatMap((finding) => {
       const same = all.filter(({ code }) => code === finding.code);
       // A holder also releases on the servers that have refused it.
-      const countMin = finding.code === "unmatched-release" ? this.#redlock.majority : 1;
-      return same[0] === finding && same.length >= countMin;
+      const countMin = finding.code === "unmatched-release" ? majority : 1;
+      if (same[0] !== finding || same.length < countMin) return [];
+      const isOnMinority = finding.code === "forced-unlock" && same.length < majority;
+      return isOnMinority ? unproven(finding, "Only a minority of the servers shows that") : finding;
     });
   }
 

@@ -65,7 +65,7 @@ export function overrunOf({ hold, rival }: Overlap): Overrun {
     expiresMs,
     ttlMs: deciding.ttlMs,
     at: placeOf(last, "seen"),
-    act: last.isRelease ? "release" : "renewal",
+    act: last.lateAct ?? (last.isRelease ? "release" : "renewal"),
     isLowerBound: last.late?.suspect !== undefined,
     rival: rival && placeOf(rival.deciding, "begun"),
     doubt: last.doubt ?? (isProven ? undefined : NO_MAJORITY),
