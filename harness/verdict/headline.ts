@@ -124,11 +124,19 @@ function harmIn(run: RunResult): Headline {
   if (worst !== undefined && failures.length === 0 && run.failOn !== undefined && !hasCalls(run.header))
     return { status: "broken", text: "Work overlapped, but no bug was found" };
   if (worst !== undefined) return { status: "broken", text: violationText(worst, run) };
-  if (findings.length > 0) return { status: "contained", text: "No stale write, although work overlapped" };
+  if (findings.length > 0) return { status: "contained", text: containedText(run) };
   const except = run.setAside === undefined ? "" : ", except where a holder was held up";
   return isValid(hasCalls(run.header) ? "declared" : "actual")
     ? { status: "held", text: `Mutual exclusion held${except}` }
     : { status: "unknown", text: "Mutual exclusion not checked" };
+}
+
+/** Without fencing tokens, nothing in a service would have stopped a late write. It only did not happen to lose one. */
+function containedText({ header, events }: RunResult): string {
+  const hasTokens = events.some((event) => "fencingToken" in event && event.fencingToken !== undefined);
+  return hasCalls(header) || hasTokens
+    ? "No stale write, although work overlapped"
+    : "Work overlapped, but no update was lost in this run";
 }
 
 export function violationText({ checker, evidence: [{ code, seqs }] }: Violation, run: RunResult): string {

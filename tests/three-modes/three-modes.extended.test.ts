@@ -17,7 +17,7 @@ import {
   summary,
   take,
 } from "../../harness/modes/capture/capture.fixture.ts";
-import { withoutSymptoms } from "../../harness/verdict/causes/cause.ts";
+import { leadsTo, withoutSymptoms } from "../../harness/verdict/causes/cause.ts";
 import { useRig } from "../execution/local/lab-rig.fixture.ts";
 import { useLockFolder } from "../execution/whole-stack/locks.fixture.ts";
 import { LOCKS } from "./locks.fixture.ts";
@@ -40,11 +40,12 @@ const SLOW_REPLIES: PlannedFault = {
   },
 };
 const SUCCESSOR = { startWhen: at(600), workMs: 300 };
-/** W1 is late, and its successor is another process or a caller in its own. In the last, W1's release is slow. */
+/** W1 is late, and its successor is another process or a caller in its own. In the last two, W1's release or renewal is slow. */
 const SCHEDULES: readonly (readonly [readonly Partial<WorkerPlan>[], ...PlannedFault[]])[] = [
   [[{ workMs: 700, extendMs: 500 }, SUCCESSOR]],
   [[{ workMs: 700, client: { callers: [{ delayMs: 600, resources: ["orders"] }] } }]],
   [[{ workMs: 400 }, SUCCESSOR], SLOW_REPLIES],
+  [[{ workMs: 400, extendMs: 500 }, SUCCESSOR], SLOW_REPLIES],
 ];
 
 const codesOf = (found: readonly { readonly code: string }[]) => [...new Set(found.map(({ code }) => code))];
@@ -67,7 +68,7 @@ function explore(name: string) {
     if (checked.causes.length === 0) expect(checked.finding).toBeUndefined();
     return checked.causes;
   });
-  return codesOf(withoutSymptoms(causes));
+  return codesOf(withoutSymptoms(causes).filter(({ code }) => !causes.some((one) => leadsTo(one.code, code))));
 }
 
 describe.each(Object.entries(LOCKS))("%s", (name, { causes }) => {

@@ -87,7 +87,7 @@ import type { ChaosRecord } from "./watching/record.ts";
 import { ReleasePauses } from "./faults/release-pause.ts";
 import { awaitRecovery } from "./faults/recovery.ts";
 import { Targets, worthHitting } from "./faults/targets.ts";
-import { evaluateChaos } from "./judging/verdict.ts";
+import { evaluateChaos, provesBug } from "./judging/verdict.ts";
 
 export interface ChaosRequest extends ServiceOptions {
   readonly backend: Backend;
@@ -109,7 +109,6 @@ const CLOCK_STEP_MS = 1.5;
 const EXIT_DELAY_MS = 5000;
 /** The shell's exit codes from here on mean "not executable", "not found" or "killed". */
 const SHELL_FAILURE = 126;
-const FORECAST_EVERY_MS = 2000;
 /** An instance that has sent nothing this long after the first lock misses faults, which the user should know. */
 const START_LAG_MS = 3000;
 
@@ -169,7 +168,7 @@ class ChaosRun {
     this.#request = request;
     this.#cluster = cluster;
     this.#commands = new Commands(request.settings.lockKey);
-    this.#progress = new Progress(request.say);
+    this.#progress = new Progress(request.say, () => this.#nemesis.forecast.rest());
     this.#instances = new Instances(cluster, {
       ...request,
       progress: this.#progress,
@@ -213,6 +212,7 @@ class ChaosRun {
       progress: this.#progress,
       record: (event) => this.record(event),
       isFull: () => this.#commands.keyEvents.length > KEY_EVENTS_MAX,
+      provesBug: async () => provesBug(await this.#recordSoFar()),
     });
   }
 
@@ -308,8 +308,6 @@ class ChaosRun {
   }
 
   async #injectAndRecover(): Promise<void> {
-    const { forecast } = this.#nemesis;
-    const timer = setInterval(() => forecast.correct(), FORECAST_EVERY_MS);
     const startTimer = setTimeout(() => {
       const starting = this.mismatches.stillStarting(this.#cluster.instances);
       if (starting !== undefined) this.#progress.say(starting);
@@ -317,7 +315,6 @@ class ChaosRun {
     try {
       await this.#nemesis.run();
     } finally {
-      clearInterval(timer);
       clearTimeout(startTimer);
     }
     await this.#awaitRecovery();
@@ -338,14 +335,18 @@ class ChaosRun {
 
   async #keepCalm(): Promise<void> {
     if (!this.#instances.hasLines()) return;
-    const { stalls, clock } = this.#cluster;
     const { settings, say } = this.#request;
-    // `--verify` has not run yet. If it fails later, the run fails whatever the calm period shows.
-    const verified = settings.verify === undefined ? undefined : VALID;
     const judge = async (calmFromMs: number): Promise<Evaluation> =>
-      evaluateChaos({ ...this.#recordOf(verified, await stalls.soFar(clock, this.#events)), calmFromMs });
+      evaluateChaos({ ...(await this.#recordSoFar()), calmFromMs });
     const isFull = (): boolean => this.#commands.keyEvents.length > 2 * KEY_EVENTS_MAX;
     this.#calmFromMs = await keepCalm({ ...this.#aimParts, settings, say, judge, isFull });
+  }
+
+  async #recordSoFar(): Promise<ChaosRecord> {
+    const { stalls, clock } = this.#cluster;
+    // `--verify` has not run yet. If it fails later, the run fails whatever this record shows.
+    const verified = this.#request.settings.verify === undefined ? undefined : VALID;
+    return this.#recordOf(verified, await stalls.soFar(clock, this.#events));
   }
 
   /**
@@ -392,7 +393,7 @@ class ChaosRun {
   }
 
   #evaluate(verified: Verdict | undefined, stalls: MeasuredStalls): ChaosOutcome {
-    const record = this.#recordOf(verified, stalls);
+    const record = { ...this.#recordOf(verified, stalls), hasSkippedOutage: this.#nemesis.hasSkippedOutage };
     const { lockKeys, calmShare: _calmShare, notes, ...result } = evaluateChaos(record);
     const summary = this.#countsText(record) + (lockKeys === "" ? "" : ` Lock keys: ${lockKeys}.`);
     return {

@@ -1,5 +1,5 @@
 /**
- * Tells the user how long a chaos run will still take, and corrects that figure as the run goes.
+ * Tells the user how long a chaos run will still take.
  *
  * The first figure rests on a few seconds of observation. The service may later turn out to lock less often, or a fault
  * may need several tries to hit. So the lab computes the figure again from the steps that remain, and adds what the
@@ -25,14 +25,10 @@ interface ForecastParts {
   readonly pace: Pick<Pace, "ms" | "outageMs" | "firstLengthMs">;
   readonly outlook: () => Outlook;
   readonly nowMs: () => number;
-  readonly say: (sentence: string) => void;
 }
 
 /** The gap before a fault, and the time to aim it. */
 const AIM_MS = 1000;
-/** A correction is printed only if the end has moved by this much, and by `CHANGE_SHARE` of the time that is left. */
-const CHANGE_MS = 20_000;
-const CHANGE_SHARE = 0.25;
 /** A TTL or a period from this length on is what makes a run long. */
 const SLOW_MS = 10_000;
 
@@ -42,7 +38,6 @@ export class Forecast {
   /** How much longer than its estimate each finished fault took. */
   readonly #overrunsMs: number[] = [];
   #current: { readonly step: Step; readonly fromMs: number } | undefined;
-  #toldEndMs: number | undefined;
 
   constructor(parts: ForecastParts) {
     const { faults } = parts.settings;
@@ -51,11 +46,10 @@ export class Forecast {
     if (faults.includes("restart")) this.#pending.add("outage");
   }
 
-  /** The first forecast, for the caller to print. Corrections begin after it. */
+  /** The first forecast, for the caller to print. */
   first({ mayExpireEarly }: { readonly mayExpireEarly: boolean }): string {
-    const { pace, settings, outlook, nowMs } = this.#parts;
+    const { pace, settings, outlook } = this.#parts;
     const leftMs = this.#leftMs();
-    this.#toldEndMs = nowMs() + leftMs;
     return [
       `Instances use a lock every ${timeText(pace.ms)} or more often. The run will take about ${timeText(leftMs)} more.`,
       ...(outlook().ttlMs >= SLOW_MS && settings.faultDuration === undefined
@@ -73,23 +67,15 @@ export class Forecast {
       this.#overrunsMs.push(nowMs - ended.fromMs - this.#lengthMs(ended.step));
     this.#pending.delete(step);
     this.#current = { step, fromMs: nowMs };
-    this.correct();
   }
 
-  /** Prints a new figure if the last one has become wrong. Call it every few seconds. */
-  correct(): void {
-    const { nowMs, say } = this.#parts;
-    if (this.#toldEndMs === undefined || this.#isOverdue()) return;
-    const leftMs = this.#leftMs();
-    const movedMs = nowMs() + leftMs - this.#toldEndMs;
-    if (Math.abs(movedMs) < Math.max(CHANGE_MS, CHANGE_SHARE * leftMs)) return;
-    this.#toldEndMs += movedMs;
-    say(
-      `The run is ${movedMs > 0 ? "slower" : "faster"} than expected. It will take about ${timeText(leftMs)} more.`,
-    );
+  /** The present figure, for the progress line. There is none before the first step, or while a step is overdue. */
+  rest(): string | undefined {
+    if (this.#current === undefined || this.#isOverdue()) return undefined;
+    return `The run will take about ${timeText(this.#leftMs())} more.`;
   }
 
-  /** Nobody knows when an overdue step will end. Its wait names its own limit, and the next step gets a new figure. */
+  /** Nobody knows when an overdue step will end. */
   #isOverdue(): boolean {
     if (this.#current === undefined) return false;
     const { outlook, nowMs } = this.#parts;

@@ -1,8 +1,7 @@
 /** Tells the user what a chaos run is doing, so that a long wait does not look like a hang. */
-import { timeText } from "../../model/time-text.ts";
 
 export interface Wait {
-  /** Completes "Waiting up to 60 s for". */
+  /** Completes "Still waiting for". */
   readonly what: string;
   readonly limitMs: number;
 }
@@ -12,25 +11,30 @@ interface OpenWait extends Wait {
   isTold: boolean;
 }
 
-const SILENCE_MS = 4000;
+const SILENCE_MS = 30_000;
 const CHECK_MS = 1000;
 
 export class Progress {
   readonly #print: (sentence: string) => void;
+  readonly #forecast: () => string | undefined;
   /** The innermost is last. */
   readonly #waits: OpenWait[] = [];
+  #saidMs = performance.now();
 
-  constructor(print: (sentence: string) => void) {
+  /** @param forecast says how long the run will still take, if that is known. */
+  constructor(print: (sentence: string) => void, forecast: () => string | undefined) {
     this.#print = print;
+    this.#forecast = forecast;
   }
 
   /** Prints a sentence. The open waits then count as explained, and get no message of their own. */
   say(sentence: string): void {
     for (const wait of this.#waits) wait.isTold = true;
+    this.#saidMs = performance.now();
     this.#print(sentence);
   }
 
-  /** Runs `body`, and names the wait if it lasts more than a few seconds. Of nested waits, the innermost is named. */
+  /** Runs `body`, and names the wait if the run has been silent for long. Of nested waits, the innermost is named. */
   async during<Value>(wait: Wait, body: () => Promise<Value>): Promise<Value> {
     this.#waits.push({ ...wait, fromMs: performance.now(), isTold: false });
     const timer = setInterval(() => this.#check(), CHECK_MS);
@@ -43,10 +47,10 @@ export class Progress {
   }
 
   #check(): void {
-    const ageOf = ({ fromMs }: OpenWait): number => performance.now() - fromMs;
-    const wait = this.#waits.findLast((one) => ageOf(one) >= CHECK_MS);
-    if (wait === undefined || wait.isTold || ageOf(wait) < SILENCE_MS) return;
-    const leftMs = wait.limitMs - ageOf(wait);
-    if (leftMs >= CHECK_MS) this.say(`Waiting up to ${timeText(leftMs)} more for ${wait.what}.`);
+    const nowMs = performance.now();
+    const wait = this.#waits.findLast(({ fromMs }) => nowMs - fromMs >= CHECK_MS);
+    if (wait === undefined || wait.isTold || nowMs - this.#saidMs < SILENCE_MS) return;
+    if (wait.fromMs + wait.limitMs - nowMs >= CHECK_MS)
+      this.say(`Still waiting for ${wait.what}. ${this.#forecast() ?? ""}`.trim());
   }
 }

@@ -48,6 +48,7 @@ import { excuseAmong } from "../lateness.ts";
 import { touches } from "../../evidence/reachability.ts";
 import type { SpanMs } from "../../evidence/moment.ts";
 import { lateHolders } from "./late-holders.ts";
+import { isRenewingSet } from "./rewrites.ts";
 import { ungrantedSections } from "./ungranted-sections.ts";
 import { stuckKeys, wasTakenOver } from "./unexpiring-keys.ts";
 import { setbacksBehind } from "./setbacks.ts";
@@ -163,13 +164,26 @@ export function isOverrun(history: History, hold: Hold): boolean {
 export const isLongerThanTtl = (history: History, hold: Hold): boolean =>
   hold.believedUntil.atMs - hold.granted.atMs > (ttlOf(history, hold) || Infinity);
 
-/** The two writes behind a lost update or a stale write of a service, and what would have prevented it. */
+/** The events behind a lost update or a stale write of a service, and what would have prevented it. */
 export function explainWrite(
   { seqs }: Evidence,
   history: History,
 ): { seqs: readonly number[]; fix: string } | undefined {
   const conflict = hasLeases(history) ? conflictsOf(history).get(seqs[0] ?? -1) : undefined;
-  return conflict && { seqs: [conflict.earlier.seq, conflict.later.seq], fix: fixFor(history, conflict) };
+  if (conflict === undefined) return undefined;
+  const handover = isOutsideLock(history, conflict) ? handoverOf(history, conflict) : [];
+  return { seqs: [conflict.earlier.seq, conflict.later.seq, ...handover], fix: fixFor(history, conflict) };
+}
+
+/** The first writer's release and the second writer's acquire. The fix names both, so the story must show them. */
+function handoverOf(history: History, { earlier, later }: Conflict): readonly number[] {
+  const [released, taken] = [earlier, later].map(({ hold: id }) => {
+    const hold = holdsById(history).get(id);
+    return hold && leaseKeysOf(history, hold)[0];
+  });
+  return [released?.end.kind === "deleted" ? released.seqs.at(-1) : undefined, taken?.seqs[0]].filter(
+    (seq) => seq !== undefined,
+  );
 }
 
 function fixFor(history: History, conflict: Conflict): string {
@@ -416,8 +430,18 @@ const uncheckedCommands = oncePerHistory((history): readonly Cause[] => {
     return [];
   });
   const late = lateHolders(history);
-  return [...late, ...habits.filter(({ code }) => code !== late[0]?.code)];
+  return [...late, ...[...habits, ...uncheckedRewrite(history)].filter(({ code }) => code !== late[0]?.code)];
 });
+
+function uncheckedRewrite(history: History): readonly Cause[] {
+  const locks = new Set(holdsOf(history).flatMap((hold) => leaseKeysOf(history, hold)[0]?.resource ?? []));
+  for (const event of eventsOf(history, "key-set")) {
+    const isRenewal = locks.has(event.resource) && isRenewingSet(history, event);
+    const cause = isRenewal ? unchecked(history, event) : undefined;
+    if (cause !== undefined) return [cause];
+  }
+  return [];
+}
 
 /**
  * Finds work that went on without the lock: after a refused renewal, or after an early release. That is a bug even if

@@ -6,7 +6,7 @@
  * aimed again if the lease ended first.
  *
  * If `restart` is among the faults, a long outage of the nodes comes last. Clients back off after it, which would
- * disturb any fault that followed.
+ * disturb any fault that followed. It is skipped if the run has already proved a bug.
  */
 import { countText } from "../../../model/number-text.ts";
 import { timeText } from "../../../model/time-text.ts";
@@ -46,6 +46,8 @@ interface NemesisParts extends AimParts {
   readonly record: (event: TimedEvent) => void;
   /** True if the run has recorded as much as it can check. */
   readonly isFull: () => boolean;
+  /** Resolves to whether the record so far has a bug that fails the run. */
+  readonly provesBug: () => Promise<boolean>;
 }
 
 interface Turn {
@@ -107,6 +109,7 @@ export class Nemesis {
   hitCount = 0;
   /** The faults that were aimed at a holder, including those that missed or were cut short. */
   attemptCount = 0;
+  hasSkippedOutage = false;
   readonly pauses: ChaosRecord["pauses"][number][] = [];
   /** Sentences for the report. */
   readonly notes: string[] = [];
@@ -125,7 +128,6 @@ export class Nemesis {
     this.forecast = new Forecast({
       ...parts,
       outlook: () => ({ ttlMs: this.#ttlMs, endMs: this.#endMs }),
-      say: (sentence) => parts.progress.say(sentence),
     });
   }
 
@@ -149,6 +151,8 @@ export class Nemesis {
     this.forecast.begin("repeats");
     if (!settings.faults.includes("restart")) return;
     this.forecast.begin("outage");
+    this.hasSkippedOutage = await this.#parts.provesBug();
+    if (this.hasSkippedOutage) return;
     const turn = { kind: "restart", random: seeded.fork("outage"), isFirst: true } as const;
     await this.#leaveGap(turn.random);
     await this.#untilHit(turn, (target) => this.#takeDown(target, turn));

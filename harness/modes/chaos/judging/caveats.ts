@@ -2,7 +2,7 @@
 import { timeText } from "../../../model/time-text.ts";
 import { median } from "../../../model/quantile.ts";
 import { violationsOf } from "../../../verdict/violations.ts";
-import type { Evaluation } from "../../../verdict/check-run.ts";
+import { bareReason, type Evaluation } from "../../../verdict/check-run.ts";
 import { unknown, type Verdict } from "../../../verdict/checker.ts";
 import { isGranted, ttlOf } from "../watching/leases.ts";
 import type { ChaosRecord } from "../watching/record.ts";
@@ -20,22 +20,19 @@ export function afterEarlyExpiry(verified: Verdict): Verdict {
   );
 }
 
-export function caveatsOf(record: ChaosRecord, evaluation: Evaluation): readonly string[] {
-  return [
-    ...(evaluation.outcome === "inconclusive" ? slowLab(record) : []),
-    ...(mayLimitExplainVerify(record, evaluation) ? [verifyText(record)] : []),
-  ];
-}
+export const caveatsOf = (record: ChaosRecord, evaluation: Evaluation): readonly string[] =>
+  mayLimitExplainVerify(record, evaluation) ? [verifyText(record)] : [];
 
-/** The lab aims each fault at a lease that it has seen. If it gets little CPU, that lease may be over by then. */
-function slowLab({ stalls = [], endMs }: ChaosRecord): readonly string[] {
+/**
+ * The lab aims each fault at a lease that it has seen. If it gets little CPU, that lease may be over by then. The other
+ * advice of an inconclusive run would blame the service for that, so this reason comes first.
+ */
+export function reasonOf({ stalls = [], endMs }: ChaosRecord, evaluation: Evaluation): string {
   const own = stalls.filter(({ role }) => role === "lab");
   const share = own.reduce((ms, { lostMs }) => ms + lostMs, 0) / endMs;
-  if (share < SLOW_LAB_SHARE) return [];
+  if (evaluation.outcome !== "inconclusive" || share < SLOW_LAB_SHARE) return evaluation.reason;
   const longestMs = own.reduce((ms, stall) => Math.max(ms, stall.longestMs), 0);
-  return [
-    `The lab itself was held up for ${Math.round(100 * share)}% of the run, and for up to ${timeText(longestMs)} at a time. So its faults may have come too late for a short lease. Use a less busy machine, or fewer --instances.`,
-  ];
+  return `The lab itself was held up for ${Math.round(100 * share)}% of the run, and for up to ${timeText(longestMs)} at a time. So its faults may have come too late for a short lease. Use a less busy machine, or fewer --instances. ${bareReason(evaluation)}`;
 }
 
 /**

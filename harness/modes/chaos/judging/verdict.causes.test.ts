@@ -116,7 +116,7 @@ const CASES: readonly (readonly [string, () => Service, string])[] = [
         .work("W1", [101, 2400])
         .pause("W1", 1500, 2390)
         .turn("W2", 1910),
-    "matched holder-paused:limit",
+    "violated overwrite:bug holder-paused:limit",
   ],
   [
     "a paused holder whose rival is quick",

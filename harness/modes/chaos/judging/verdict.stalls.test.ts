@@ -165,7 +165,7 @@ test("a run whose faults missed says that the lab itself was held up", () => {
     gaps: ["It missed."],
   });
 
-  expect(run.notes).toContainEqual(expect.stringContaining("held up for 60% of the run"));
+  expect(run.reason).toMatch(/^The lab itself was held up for 60% of the run.* It missed\./);
 });
 
 describe("a holder that renews", () => {

@@ -8,9 +8,9 @@ import { LIST_DOUBT } from "../../../evidence/logs/notes.ts";
 import { doubtfulLists, splitLists } from "../../../evidence/logs/resource-names.ts";
 import { sectionHistory } from "../../../evidence/logs/section-history.ts";
 import { touches } from "../../../evidence/reachability.ts";
-import { violationsOf } from "../../../verdict/violations.ts";
+import { unexpectedViolations, violationsOf } from "../../../verdict/violations.ts";
 import { checkRun, type Evaluation } from "../../../verdict/check-run.ts";
-import { caveatsOf, mayLimitExplainVerify } from "./caveats.ts";
+import { caveatsOf, mayLimitExplainVerify, reasonOf } from "./caveats.ts";
 import { keysText, missingCoverage, missingLocks } from "./coverage.ts";
 import type { ServiceLease, TimedEvent } from "../watching/leases.ts";
 import type { ChaosRecord } from "../watching/record.ts";
@@ -20,9 +20,11 @@ import { uncheckedNotes } from "./unchecked.ts";
 
 const FENCING_HINT =
   'No lock can stop a holder that outlives its lease. If your store rejects such a holder, print its fencing "token", and either print "wrote" or pass --verify: see docs/guides/testing-your-service.md.';
-const NO_FLAKE_HINT =
-  "Some bugs need a race that not every run has. The recorded events prove this one, even if the next run passes.";
 const FAIL_ON_HINT = "None of this evidence shows a bug. To fail only on bugs, add --fail-on bug.";
+const SKIPPED =
+  "The closing outage was skipped, because the run had already proved a bug. So run again after your fix.";
+const WRONGLY_SKIPPED =
+  "The lab skipped the closing outage because of a bug that the rest of the run did not confirm. Run again.";
 const WITHHELD = "(not an owner value)";
 
 interface Evaluated extends Evaluation, History {
@@ -32,7 +34,24 @@ interface Evaluated extends Evaluation, History {
 }
 
 /** The result has a `stallDoubt` only if the run should be repeated. */
-export function evaluateChaos(logged: ChaosRecord): Evaluated {
+export function evaluateChaos(record: ChaosRecord): Evaluated {
+  const evaluated = evaluateSections(record);
+  if (evaluated.outcome === "matched" && record.hasSkippedOutage === true)
+    return evaluateChaos({ ...record, hasSkippedOutage: false, gaps: [...record.gaps, WRONGLY_SKIPPED] });
+  const notes = [...(record.hasSkippedOutage === true ? [SKIPPED] : []), ...evaluated.notes];
+  return { ...evaluated, reason: reasonOf(record, evaluated), notes };
+}
+
+/** Whether the record so far has a bug that fails the run. No further fault can then change the exit code. */
+export function provesBug(record: ChaosRecord): boolean {
+  const evaluated = evaluateSections(record);
+  return (
+    evaluated.outcome === "violated" &&
+    unexpectedViolations(evaluated).some(({ evidence }) => evidence.some(({ severity }) => severity === "bug"))
+  );
+}
+
+function evaluateSections(logged: ChaosRecord): Evaluated {
   const reported = { ...logged, sections: splitLists([...logged.sections]) };
   const proof = prove(reported);
   const ended = endedAtRelease(reported, proof);
@@ -130,7 +149,7 @@ function hintsFor({ checkers, outcome, failOn }: Evaluation): readonly string[] 
   const kinds = violationsOf({ checkers }).flatMap(({ evidence }) =>
     evidence.map(({ severity }) => severity),
   );
-  if (kinds.includes("bug")) return [NO_FLAKE_HINT];
+  if (kinds.includes("bug")) return [];
   return failOn === undefined ? [FENCING_HINT, FAIL_ON_HINT] : [FENCING_HINT];
 }
 

@@ -22,4 +22,6 @@ export interface ChaosRecord extends Observations, KeyObservations {
   readonly verified: Verdict | undefined;
   readonly endMs: number;
   readonly failOn?: Severity | undefined;
+  /** The closing outage was left out, because the record had proved a bug by then. */
+  readonly hasSkippedOutage?: boolean;
 }

@@ -5,12 +5,12 @@
 import { callsOf } from "../../../evidence/leases/calls.ts";
 import { type Mistake, mistakeIn } from "../mistake.ts";
 import { actOf } from "../../../evidence/commands/command-table.ts";
-import { isByRival, type KeyChange, ownerName, senderName } from "../../../evidence/keys/key-change.ts";
+import { isByOwner, isByRival, type KeyChange, ownerName, senderName } from "../../../evidence/keys/key-change.ts";
 import { livesOf } from "../../../evidence/keys/key-lives.ts";
 import { sendersOf, writesOf } from "../../../evidence/keys/natural-expiry.ts";
 import { holdsWithValue } from "../../../evidence/leases/holds.ts";
 import { isRead, roundOf, roundsIn, sentAtMs } from "../../../evidence/rounds.ts";
-import type { History } from "../../../model/history/history.ts";
+import { hasCalls, type History } from "../../../model/history/history.ts";
 import type { KnownRun } from "../claims.ts";
 import { changeText, type Minority } from "../facts.ts";
 import { NO_FIX, type Observed } from "./observations.ts";
@@ -172,6 +172,11 @@ export function overwrite(change: KeyChange, { history }: KnownRun): Observed | 
   if (change.did !== "replaced") return false;
   const { event, check } = change;
   const cause = `${purposeText(history, event, "acquire")}${changeText(history, change)}`;
+  if (isByOwner(change) && !hasCalls(history.header) && mistakeIn(change) !== undefined) {
+    const how = lookText(history, change) ?? "without comparing the owner value";
+    const risk = "If a holder is late, that command replaces the key of the next holder";
+    return { cause: `${cause}, ${how}. ${risk}`, seqs: change.seqs, fix: checkFix(change, "Renew") };
+  }
   const seen = { cause, seqs: change.key?.seqs ?? change.seqs };
   const round = roundOf(history, event);
   const purpose = purposeOf(history, event);

@@ -18,9 +18,8 @@ export const kindOfFault = (applied: Applied, run: KnownRun): string | undefined
 
 const STORIES = new Map<string, string>([
   ...Object.entries(FAULT_CATALOGUE).map(([kind, { story }]) => [kind, story] as const),
-  // Only `chaos` injects these, so no plan has them.
+  // Only `chaos` injects this, so no plan has it.
   ["expire-early", "expires a key early on NODES"],
-  ["delay-replies", "looks for a release to pause at, and so delays all replies"],
 ]);
 
 const PLANNED_FAILOVER = "promotes the replica of NODES, and lets the old primary accept writes";

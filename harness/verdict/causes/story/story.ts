@@ -140,13 +140,17 @@ function eventLines(history: History, event: HistoryEvent): readonly Line[] {
  */
 function faultLines(run: KnownRun, steps: readonly Line[]): readonly Line[] {
   const { history, plan } = run;
-  const fromMs = Math.min(...steps.map(({ atMs }) => atMs)) - history.header.ttlMs;
+  const firstMs = Math.min(...steps.map(({ atMs }) => atMs));
   const toMs = steps.length === 0 ? Infinity : Math.max(...steps.map(({ atMs }) => atMs));
   const healedMs = new Map(eventsOf(history, "fault-healed").map(({ fault, atMs }) => [fault, atMs]));
   const all = eventsOf(history, "fault-applied").filter(({ atMs }) => atMs <= toMs);
-  const recent = all.filter(
-    ({ fault, atMs }) => (healedMs.get(fault) ?? (hasCalls(history.header) ? Infinity : atMs)) >= fromMs,
-  );
+  const recent = all.filter(({ fault, faultKind, atMs }) => {
+    // The delay only helps `chaos` to aim a pause. A pause that was over before the story was aimed at another hold.
+    if (faultKind === "delay-replies") return false;
+    const isAimed = faultKind === "pause-worker" && !hasCalls(history.header);
+    const endMs = healedMs.get(fault) ?? (hasCalls(history.header) ? Infinity : atMs);
+    return endMs >= firstMs - (isAimed ? 0 : history.header.ttlMs);
+  });
   const showsAll = hasCalls(history.header) && (plan?.promises !== undefined || all.length <= FAULTS_MAX);
   return (showsAll ? all : recent.slice(-FAULTS_MAX)).map((applied) => ({
     atMs: applied.atMs,

@@ -1,0 +1,62 @@
+/** What a merge gate needs from a verdict: a bug that shows without its race, and a short, true report. */
+import { describe, expect, test } from "vitest";
+import { failingCauses } from "../../../verdict/findings.ts";
+import { Service } from "../observations.fixture.ts";
+import { evaluateChaos, provesBug } from "./verdict.ts";
+
+const codesOf = (service: Service) =>
+  failingCauses(evaluateChaos(service.record("field"))).map(({ code }) => code);
+const holding = (): Service => new Service().set("one", 100).work("W1", [101, 500]);
+
+describe("a holder that writes its key again with a plain SET", () => {
+  test.each([
+    ["the same value", "one"],
+    ["a new deadline in the value", "one-later"],
+  ])("has a bug if it renews with %s", (_name, value) => {
+    expect(codesOf(holding().set(value, 300, ["XX"]).release(value, 501))).toEqual(["overwrite"]);
+  });
+
+  test.each([
+    ["a result", "done"],
+    ["the same id, to remember it", "one"],
+  ])("has none if it stores %s", (_name, value) => {
+    const service = new Service().on("request:1", "request:1").set("one", 100).work("W1", [101, 299]);
+    service.ttlMs = 86_400_000;
+    service.set(value, 300, ["XX"]).ttlMs = 1000;
+    expect(codesOf(service)).toEqual([]);
+  });
+});
+
+describe("the closing outage", () => {
+  const buggy = holding().del("one", 501).record("field");
+  const paused = new Service().set("one", 100).work("W1", [101, 1550]).pause("W1", 120, 1500).turn("W2", 1200);
+  const limited = paused.record("field");
+
+  test("is skipped for a bug, and not for a limit that fails the run", () => {
+    const strict = { ...limited, failOn: undefined };
+    expect(evaluateChaos(strict).outcome).toBe("violated");
+    expect([buggy, limited, strict].map(provesBug)).toEqual([true, false, false]);
+  });
+
+  test("is named if it was skipped, and the run then cannot pass", () => {
+    expect(evaluateChaos({ ...buggy, hasSkippedOutage: true }).notes[0]).toContain("outage was skipped");
+    expect(evaluateChaos(limited).outcome).toBe("matched");
+    expect(evaluateChaos({ ...limited, hasSkippedOutage: true }).outcome).toBe("inconclusive");
+  });
+});
+
+test("the story of a late commit has the release and the next acquire, and only the pause between them", () => {
+  const service = new Service().set("one", 900).work("W1", [901, 950], { wrote: 1n }).release("one", 951);
+  service.by("W2").set("two", 960).work("W2", [961, 990], { wrote: 1n }).release("two", 991);
+  for (const [worker, atMs] of [["W2", 300], ["W3", 500], ["W3", 700], ["W1", 955]] as const)
+    service.pause(worker, atMs, atMs + 100);
+  const record = service.record("field");
+  const events = record.events.map((event) =>
+    event.kind === "fault-applied" && event.fault.startsWith("pause") ? { ...event, faultKind: "pause-worker" as const } : event,
+  );
+  const delay = { fault: "delay-9", faultKind: "delay-replies", workers: [], nodes: [], atMs: 920 } as const;
+  const [cause] = failingCauses(evaluateChaos({ ...record, events: [...events, { kind: "fault-applied", ...delay }] }));
+
+  expect(cause?.commands.join("\n")).toMatch(/W1 +DEL[^]*lab +pauses W1[^]*W2 +SET NX/);
+  expect(cause?.commands.filter((line) => line.includes(" lab "))).toHaveLength(1);
+});
