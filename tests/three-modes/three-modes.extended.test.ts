@@ -68,7 +68,9 @@ function explore(name: string) {
     if (checked.causes.length === 0) expect(checked.finding).toBeUndefined();
     return checked.causes;
   });
-  return codesOf(withoutSymptoms(causes).filter(({ code }) => !causes.some((one) => leadsTo(one.code, code))));
+  return codesOf(
+    withoutSymptoms(causes).filter(({ code }) => !causes.some((one) => leadsTo(one.code, code))),
+  );
 }
 
 describe.each(Object.entries(LOCKS))("%s", (name, { causes }) => {

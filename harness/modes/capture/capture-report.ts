@@ -90,7 +90,10 @@ export function captureView(audit: AuditReport): CaptureView {
     locks: shown,
     findings: findings.slice(0, FINDINGS_MAX).map(findingView),
     moreServers,
-    limits: redlock === undefined && findings.every(({ code }) => code !== "capture-not-joined") ? `${LIMITS} ${ONE_SERVER}` : LIMITS,
+    limits:
+      redlock === undefined && findings.every(({ code }) => code !== "capture-not-joined")
+        ? `${LIMITS} ${ONE_SERVER}`
+        : LIMITS,
     next:
       next === null || audit.outcome === "inconclusive" ? undefined : { text: NEXT, command: next.command },
   };

@@ -7,7 +7,15 @@ async function linesOf(run: (progress: Progress) => Promise<unknown>): Promise<r
   vi.useFakeTimers();
   onTestFinished(() => void vi.useRealTimers());
   const lines: string[] = [];
-  await Promise.all([run(new Progress((line) => lines.push(line), () => "Soon.")), vi.advanceTimersByTimeAsync(60_000)]);
+  await Promise.all([
+    run(
+      new Progress(
+        (line) => lines.push(line),
+        () => "Soon.",
+      ),
+    ),
+    vi.advanceTimersByTimeAsync(60_000),
+  ]);
   return lines;
 }
 

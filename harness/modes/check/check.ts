@@ -24,7 +24,8 @@ import {
   type CapturePage,
   captureView,
   distinctAudits,
-withLimits } from "../capture/capture-report.ts";
+  withLimits,
+} from "../capture/capture-report.ts";
 import {
   conclude,
   type Concluded,

@@ -62,9 +62,7 @@ function idPerServer(servers: readonly Redis[]): Lock {
       const untilMs = Date.now() + 0.98 * ttlMs;
       let count = 0;
       for (const [index, redis] of servers.entries())
-        count += Number(
-          await setNx(redis, { ...held, id: `${index}-${held.id}` }, ttlMs).catch(() => false),
-        );
+        count += Number(await setNx(redis, { ...held, id: `${index}-${held.id}` }, ttlMs).catch(() => false));
       const isTaken = 2 * count > servers.length && Date.now() < untilMs;
       if (!isTaken) await free(held);
       return isTaken;

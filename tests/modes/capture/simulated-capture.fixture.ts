@@ -74,7 +74,8 @@ export const casesOf = (lock: Shape): fc.Arbitrary<Case> =>
     windows: given.windows.map((window) => ({ ...window, offsetMs: window.offsetMs % 20 })),
   }));
 
-export const isCorrect = ({ lock }: Case): boolean => [...CORRECT, "held-check", "id-per-server"].includes(lock);
+export const isCorrect = ({ lock }: Case): boolean =>
+  [...CORRECT, "held-check", "id-per-server"].includes(lock);
 
 /** A Redlock is also healthy while one of its servers is paused. */
 export function isHealthy(given: Case): boolean {
@@ -103,7 +104,10 @@ export function useRecorder(): (given: Case) => Recording {
   const strategyOf = ({ lock }: Case): string => {
     if (lock === "coordinator") return lock;
     if (isShape(lock))
-      return write(`${lock}.ts`, `${shapes}\nexport const create = ({ urls }) => openShape("${lock}", urls);`);
+      return write(
+        `${lock}.ts`,
+        `${shapes}\nexport const create = ({ urls }) => openShape("${lock}", urls);`,
+      );
     return lock === "patient-quorum" || lock === "bare-del" ? small(lock) : faulty(lock);
   };
   return (given) => {

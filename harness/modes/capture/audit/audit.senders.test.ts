@@ -21,12 +21,21 @@ import {
 import { withLimits } from "../capture-report.ts";
 
 const obtain = (atMs: number, client: string, id: string): string =>
-  sent(atMs, client, `EVALSHA a 1 lock 1000 secret:${id}`, "exists lock", `hincrby lock secret:${id} 1`, "pexpire lock 1000");
+  sent(
+    atMs,
+    client,
+    `EVALSHA a 1 lock 1000 secret:${id}`,
+    "exists lock",
+    `hincrby lock secret:${id} 1`,
+    "pexpire lock 1000",
+  );
 const refused = (atMs: number, client: string, id: string): string =>
   sent(atMs, client, `EVALSHA a 1 lock 1000 secret:${id}`, "exists lock", `hexists lock secret:${id}`);
-const isHeld = (atMs: number, client: string, id: string): string => sent(atMs, client, `HEXISTS lock secret:${id}`);
+const isHeld = (atMs: number, client: string, id: string): string =>
+  sent(atMs, client, `HEXISTS lock secret:${id}`);
 const unlock = (atMs: number, client: string, id: string): string =>
-  isHeld(atMs, client, id) + sent(atMs + 1, client, `EVALSHA d 1 lock secret:${id}`, `hexists lock secret:${id}`, "del lock");
+  isHeld(atMs, client, id) +
+  sent(atMs + 1, client, `EVALSHA d 1 lock secret:${id}`, `hexists lock secret:${id}`, "del lock");
 
 describe("a forced unlock", () => {
   const forced = (client: string): string =>
@@ -43,21 +52,40 @@ describe("a forced unlock", () => {
 
   test("in a script, as in Redisson, shows when the holder asks whether it holds the lock", () => {
     const start = obtain(0, A, "a1") + sent(200, B, "EVALSHA f 1 lock 0", "del lock") + obtain(300, B, "b1");
-    expect(judged(start, unlock(400, B, "b1"), isHeld(500, A, "a1"))).toEqual(["violated", "harm forced-unlock"]);
-    expect(judged(start, refused(350, A, "a1"), isHeld(351, A, "a1"), unlock(400, B, "b1"))[0]).toBe("matched");
+    expect(judged(start, unlock(400, B, "b1"), isHeld(500, A, "a1"))).toEqual([
+      "violated",
+      "harm forced-unlock",
+    ]);
+    expect(judged(start, refused(350, A, "a1"), isHeld(351, A, "a1"), unlock(400, B, "b1"))[0]).toBe(
+      "matched",
+    );
   });
 
   test("is not a plain release that a renewal follows", () => {
     const renewal = (atMs: number, ...calls: string[]): string =>
       sent(atMs, A, "EVALSHA e 1 lock secret-a1 1000", "get lock", ...calls);
     const holder = take(0, A, "a1") + renewal(100, "pexpire lock 1000") + del(200, A2);
-    expect(judged(holder, take(201, B, "b1"), renewal(202), del(300, B))).toEqual(["matched", "bug unchecked-delete"]);
+    expect(judged(holder, take(201, B, "b1"), renewal(202), del(300, B))).toEqual([
+      "matched",
+      "bug unchecked-delete",
+    ]);
+  });
+
+  test("is not a script that compares an id which the capture has not shown", () => {
+    const start = hold(-100, C, "c0") + take(0, A, "a1") + release(10, B, "unseen") + hold(300, B, "b1");
+    expect(judged(start, refusedRelease(500, A, "a1"))).toEqual(["matched"]);
   });
 
   test("on a minority of a Redlock's servers is no harm", () => {
-    const [hit, spared] = [forced(B) + refusedRelease(500, A, "a1"), hold(-100, C, "c0") + take(0, A, "a1") + release(500, A, "a1")];
+    const [hit, spared] = [
+      forced(B) + refusedRelease(500, A, "a1"),
+      hold(-100, C, "c0") + take(0, A, "a1") + release(500, A, "a1"),
+    ];
     const outcomeOf = (...files: string[]) => auditAll(files.map((text) => QUIET_START + text))[0]?.outcome;
-    expect([outcomeOf(hit, hit, spared), outcomeOf(hit, spared, spared)]).toEqual(["violated", "inconclusive"]);
+    expect([outcomeOf(hit, hit, spared), outcomeOf(hit, spared, spared)]).toEqual([
+      "violated",
+      "inconclusive",
+    ]);
   });
 });
 
@@ -73,7 +101,9 @@ describe("a read that presents an owner value", () => {
 
   test("belongs to the thread's next attempt once it has asked again", () => {
     const again = refused(1120, A, "a1") + isHeld(1150, A, "a1");
-    expect(judged(obtain(0, A, "a1"), obtain(1100, B, "b1"), again, unlock(1200, B, "b1"))[0]).toBe("matched");
+    expect(judged(obtain(0, A, "a1"), obtain(1100, B, "b1"), again, unlock(1200, B, "b1"))[0]).toBe(
+      "matched",
+    );
   });
 
   test("may be a script that holders run before they release", () => {
@@ -90,27 +120,40 @@ describe("a lock that one host takes and another deletes, as in celery-once", ()
   const start = task(-600) + task(-300);
 
   test("is judged with --lock-key, also within the first TTL of the capture", () => {
-    expect(named(start)).toMatchObject({ outcome: "matched", locks: [{ holdCount: 2, refusedCount: 0, ttlMs: 1000 }] });
+    expect(named(start)).toMatchObject({
+      outcome: "matched",
+      locks: [{ holdCount: 2, refusedCount: 0, ttlMs: 1000 }],
+    });
   });
 
   test("has a late holder if one delete too many follows an expiry", () => {
     const expired = start + take(0, C, "slow") + task(1100);
-    expect(summary(named(expired, del(1500, B)))).toEqual(["violated", "harm late-holder", "bug unchecked-delete"]);
+    expect(summary(named(expired, del(1500, B)))).toEqual([
+      "violated",
+      "harm late-holder",
+      "bug unchecked-delete",
+    ]);
     expect(named(expired).outcome).toBe("matched");
-    expect(named(QUIET_START, start, del(-100, B), take(0, C, "slow"), task(1100), del(1500, B)).outcome).toBe("inconclusive");
+    expect(
+      named(QUIET_START, start, del(-100, B), take(0, C, "slow"), task(1100), del(1500, B)).outcome,
+    ).toBe("inconclusive");
   });
 
   test("is named in the verdict line without that option, however many files there are", () => {
     expect(audit([QUIET_START, start]).reason).toMatch(/^[^.]*not judged: lock\./);
     const audits = auditAll([QUIET_START + start + hold(0, A, "a1", "mutex"), hold(0, B, "b1", "other")]);
     const reports = audits.map((one) => ({ ...one, startedAt: null, moreServers: null, next: null }));
-    expect(withLimits({ exitCode: 0, reason: "2 checks passed." }, reports).reason).toContain("Not judged: lock.");
+    expect(withLimits({ exitCode: 0, reason: "2 checks passed." }, reports).reason).toContain(
+      "Not judged: lock.",
+    );
   });
 });
 
 describe("files that lock one key under other owner values, as Redisson's Redlock does", () => {
   const outcomes = (...files: string[]) =>
-    auditAll(files.map((text, index) => QUIET_START + text.replaceAll("secret", `server${index}`))).map(summary);
+    auditAll(files.map((text, index) => QUIET_START + text.replaceAll("secret", `server${index}`))).map(
+      summary,
+    );
   const frozen = take(1499, A, "a1") + release(1501, A, "a1");
   const start = hold(-2000, C, "c0");
 

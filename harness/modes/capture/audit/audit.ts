@@ -48,7 +48,8 @@ export function auditCaptures(
     const { file, commandCount, durationMs } = capture;
     const gaps = [...capture.gaps].map((gap) => gapFinding(gap));
     const { outcome, reason, ...details } =
-      joined?.get(capture) ?? judge([capture], { kinds: unjoined?.get(capture) ?? auditKinds(capture), gaps }, options);
+      joined?.get(capture) ??
+      judge([capture], { kinds: unjoined?.get(capture) ?? auditKinds(capture), gaps }, options);
     return { file, outcome, reason, commandCount, durationMs: Math.round(durationMs), ...details };
   });
 }

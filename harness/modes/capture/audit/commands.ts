@@ -43,7 +43,12 @@ export function commandFindings(record: KindRecord): readonly Draft[] {
     ...constantValue(record),
   ];
   const forced = [...record.forcedUnlocks.values()].map((tally) => forcedFinding(tally, record));
-  return [...merged(forced), ...merged(harms), ...merged(intrusions.filter(isHarmless)), ...merged(risks.filter(isHarmless))];
+  return [
+    ...merged(forced),
+    ...merged(harms),
+    ...merged(intrusions.filter(isHarmless)),
+    ...merged(risks.filter(isHarmless)),
+  ];
 }
 
 const FORCED_DOUBTS = {
@@ -77,7 +82,11 @@ function forcedFinding({ count, first }: Tally<ForcedUnlock>, { kindName }: Kind
 }
 
 function passedOnRisk(record: KindRecord): readonly Draft[] {
-  const { isPassedOn, firstPassedOn: first, passedOnDurations: { count } } = record;
+  const {
+    isPassedOn,
+    firstPassedOn: first,
+    passedOnDurations: { count },
+  } = record;
   return isPassedOn && first !== undefined ? riskFinding("unchecked-delete", { count, first }, record) : [];
 }
 

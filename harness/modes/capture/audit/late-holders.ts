@@ -192,7 +192,15 @@ export function overdueFindings(record: KindRecord): readonly Draft[] {
   if (tally === undefined) return [];
   const { count, first } = tally;
   const cause = `${who(first)} presented its value for ${record.kindName} more than one TTL after its attempt. The capture has no replies, and does not show whether that attempt was granted`;
-  return [{ ...POSSIBLE_LATE_HOLDER, count, cause, fix: "", story: [told(first, `${first.command} changes nothing`)] }];
+  return [
+    {
+      ...POSSIBLE_LATE_HOLDER,
+      count,
+      cause,
+      fix: "",
+      story: [told(first, `${first.command} changes nothing`)],
+    },
+  ];
 }
 
 const latenessOf = ({ at, expiresMs }: Overrun): number => at.atMs - expiresMs;
@@ -213,10 +221,18 @@ function described(late: Overrun): Pick<Draft, "cause" | "fix" | "story" | "late
     { line: null, atMs: expiresMs, client: "", text: `the key expires (TTL ${durationText(ttlMs)})` },
     ...(rival === undefined ? [] : [told(rival, "a rival takes the lock")]),
     ...(surplus === undefined
-      ? [told(at, `${command}${act === "unknown" ? "presents the expired value" : `the first holder's late ${act}`}`)]
+      ? [
+          told(
+            at,
+            `${command}${act === "unknown" ? "presents the expired value" : `the first holder's late ${act}`}`,
+          ),
+        ]
       : [
           told(at, `${command}the first delete after the expiry`),
-          told(surplus, "a delete finds no key, so one of the deletes since the expiry was the first holder's"),
+          told(
+            surplus,
+            "a delete finds no key, so one of the deletes since the expiry was the first holder's",
+          ),
         ]),
   ];
   return {

@@ -7,7 +7,17 @@
 import { isCount, isId } from "../../../evidence/keys/key-owner.ts";
 import { type Actor, actorAmong, actorWith, hasOtherExplanation } from "./actors.ts";
 import { type Attempt, attemptOf, capturedChangeOf, type KeyState, STAMP_LAG_MS } from "./key-state.ts";
-import { fieldOf, isRewrite, kept, namedBy, operandOf, replay, type Use, wordsOf, writes } from "./key-use.ts";
+import {
+  fieldOf,
+  isRewrite,
+  kept,
+  namedBy,
+  operandOf,
+  replay,
+  type Use,
+  wordsOf,
+  writes,
+} from "./key-use.ts";
 import { count, hostOf, type CapturedLine, type LateCommand } from "./kind-record.ts";
 import { isToken, showsLock } from "./lock-signs.ts";
 import { detached } from "../../../evidence/traffic/monitor-line.ts";

@@ -109,7 +109,8 @@ export class Capture {
     this.#steps.end(isCut);
     this.#closeAll();
     const names = new Map([...this.#databases.values()].flatMap(({ kinds }) => [...kinds.shownNames()]));
-    for (const [kind, record] of this.#records) record.kindName = record.addressPrefix.restore(names.get(kind) ?? kind.name);
+    for (const [kind, record] of this.#records)
+      record.kindName = record.addressPrefix.restore(names.get(kind) ?? kind.name);
   }
 
   #take(step: Step): void {
@@ -172,8 +173,7 @@ export class Capture {
   #follow(use: Use, id: string, similar: KindRecord | undefined): void {
     const { keys } = this.#databaseOf(use.database);
     const name = readableName(id);
-    const record =
-      this.#recordFor(use, name) ?? (similar && showsLock(similar) ? similar : undefined);
+    const record = this.#recordFor(use, name) ?? (similar && showsLock(similar) ? similar : undefined);
     if (record === undefined || isFull(record, use.at)) return;
     const seenFromMs = Math.max(this.#seenFromMs ?? 0, record.skipped.untilMs);
     const votes = this.#votes && new KeyVotes(this.#votes, record, id);

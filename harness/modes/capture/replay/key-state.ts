@@ -239,7 +239,9 @@ export class KeyState {
     if (isCompared) use.script?.effects.add(after === undefined ? "release" : "renewal");
     hold.seen = use.at;
     if (after !== undefined) return this.prolong(use, after);
-    if (change.check !== "value") this.forcedUnlocks.noteRemoval(hold, use.at);
+    // A script that compared another id has only shown that the replay had the wrong holder.
+    const hasId = change.check === "value" || (isCompared && use.claims.some(isId));
+    if (!hasId) this.forcedUnlocks.noteRemoval(hold, use.at);
     this.release(use);
   }
 

@@ -60,7 +60,8 @@ export class AddressPrefix {
 
   /** @param masked the name of the kind, in which the whole address is one `*`. */
   restore(masked: string): string {
-    const [, head = "", words] = /^(.*[\s:/|{}])?([^\s:/|{}]*[_-])[^\s:/|{}]*$/.exec(this.#common ?? "") ?? [];
+    const [, head = "", words] =
+      /^(.*[\s:/|{}])?([^\s:/|{}]*[_-])[^\s:/|{}]*$/.exec(this.#common ?? "") ?? [];
     const lost = `${maskedName(head)}*`;
     if (words === undefined || this.#locals.size < ADDRESSES_MIN || !masked.startsWith(lost)) return masked;
     return `${maskedName(head + words)}*${masked.slice(lost.length)}`;

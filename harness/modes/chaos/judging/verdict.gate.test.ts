@@ -29,7 +29,11 @@ describe("a holder that writes its key again with a plain SET", () => {
 
 describe("the closing outage", () => {
   const buggy = holding().del("one", 501).record("field");
-  const paused = new Service().set("one", 100).work("W1", [101, 1550]).pause("W1", 120, 1500).turn("W2", 1200);
+  const paused = new Service()
+    .set("one", 100)
+    .work("W1", [101, 1550])
+    .pause("W1", 120, 1500)
+    .turn("W2", 1200);
   const limited = paused.record("field");
 
   test("is skipped for a bug, and not for a limit that fails the run", () => {
@@ -48,14 +52,23 @@ describe("the closing outage", () => {
 test("the story of a late commit has the release and the next acquire, and only the pause between them", () => {
   const service = new Service().set("one", 900).work("W1", [901, 950], { wrote: 1n }).release("one", 951);
   service.by("W2").set("two", 960).work("W2", [961, 990], { wrote: 1n }).release("two", 991);
-  for (const [worker, atMs] of [["W2", 300], ["W3", 500], ["W3", 700], ["W1", 955]] as const)
+  for (const [worker, atMs] of [
+    ["W2", 300],
+    ["W3", 500],
+    ["W3", 700],
+    ["W1", 955],
+  ] as const)
     service.pause(worker, atMs, atMs + 100);
   const record = service.record("field");
   const events = record.events.map((event) =>
-    event.kind === "fault-applied" && event.fault.startsWith("pause") ? { ...event, faultKind: "pause-worker" as const } : event,
+    event.kind === "fault-applied" && event.fault.startsWith("pause")
+      ? { ...event, faultKind: "pause-worker" as const }
+      : event,
   );
   const delay = { fault: "delay-9", faultKind: "delay-replies", workers: [], nodes: [], atMs: 920 } as const;
-  const [cause] = failingCauses(evaluateChaos({ ...record, events: [...events, { kind: "fault-applied", ...delay }] }));
+  const [cause] = failingCauses(
+    evaluateChaos({ ...record, events: [...events, { kind: "fault-applied", ...delay }] }),
+  );
 
   expect(cause?.commands.join("\n")).toMatch(/W1 +DEL[^]*lab +pauses W1[^]*W2 +SET NX/);
   expect(cause?.commands.filter((line) => line.includes(" lab "))).toHaveLength(1);

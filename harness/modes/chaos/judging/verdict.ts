@@ -47,7 +47,9 @@ export function provesBug(record: ChaosRecord): boolean {
   const evaluated = evaluateSections(record);
   return (
     evaluated.outcome === "violated" &&
-    unexpectedViolations(evaluated).some(({ evidence }) => evidence.some(({ severity }) => severity === "bug"))
+    unexpectedViolations(evaluated).some(({ evidence }) =>
+      evidence.some(({ severity }) => severity === "bug"),
+    )
   );
 }
 

@@ -5,7 +5,13 @@
 import { callsOf } from "../../../evidence/leases/calls.ts";
 import { type Mistake, mistakeIn } from "../mistake.ts";
 import { actOf } from "../../../evidence/commands/command-table.ts";
-import { isByOwner, isByRival, type KeyChange, ownerName, senderName } from "../../../evidence/keys/key-change.ts";
+import {
+  isByOwner,
+  isByRival,
+  type KeyChange,
+  ownerName,
+  senderName,
+} from "../../../evidence/keys/key-change.ts";
 import { livesOf } from "../../../evidence/keys/key-lives.ts";
 import { sendersOf, writesOf } from "../../../evidence/keys/natural-expiry.ts";
 import { holdsWithValue } from "../../../evidence/leases/holds.ts";

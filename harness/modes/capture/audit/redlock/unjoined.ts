@@ -47,12 +47,18 @@ export function auditUnjoined(
     return { ...kind, findings: [...merged(findings), notJoined(files)] };
   };
   return new Map(
-    related.map((capture) => [capture, (kinds.get(capture.file) ?? []).map((kind) => judge(capture.file, kind))]),
+    related.map((capture) => [
+      capture,
+      (kinds.get(capture.file) ?? []).map((kind) => judge(capture.file, kind)),
+    ]),
   );
 }
 
 function isSameEvent(one: Draft, other: Draft): boolean {
-  const spanOf = ({ story }: Draft): SpanMs => ({ fromMs: story[0]?.atMs ?? 0, toMs: story.at(-1)?.atMs ?? 0 });
+  const spanOf = ({ story }: Draft): SpanMs => ({
+    fromMs: story[0]?.atMs ?? 0,
+    toMs: story.at(-1)?.atMs ?? 0,
+  });
   return one.code === other.code && other.level === "harm" && coincide(spanOf(one), spanOf(other));
 }
 
