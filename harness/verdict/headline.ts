@@ -133,7 +133,7 @@ function harmIn(run: RunResult): Headline {
 
 /** Without fencing tokens, nothing in a service would have stopped a late write. It only did not happen to lose one. */
 function containedText({ header, events }: RunResult): string {
-  const hasTokens = events.some((event) => "fencingToken" in event && event.fencingToken !== undefined);
+  const hasTokens = events.some((event) => "fencingToken" in event);
   return hasCalls(header) || hasTokens
     ? "No stale write, although work overlapped"
     : "Work overlapped, but no update was lost in this run";

@@ -153,7 +153,10 @@ class ChaosRun {
   readonly #expiry: EarlyExpiry;
   readonly #nemesis: Nemesis;
   readonly #releasePauses: ReleasePauses;
-  readonly #progress: Progress;
+  readonly #progress = new Progress(
+    (sentence) => this.#request.say(sentence),
+    (): string | undefined => this.#nemesis.forecast.rest(),
+  );
   readonly #aimParts: AimParts;
   readonly #commands: Commands;
   /** The time at which each node that is down now was killed. */
@@ -168,7 +171,6 @@ class ChaosRun {
     this.#request = request;
     this.#cluster = cluster;
     this.#commands = new Commands(request.settings.lockKey);
-    this.#progress = new Progress(request.say, () => this.#nemesis.forecast.rest());
     this.#instances = new Instances(cluster, {
       ...request,
       progress: this.#progress,

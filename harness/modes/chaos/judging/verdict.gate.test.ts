@@ -1,6 +1,8 @@
 /** What a merge gate needs from a verdict: a bug that shows without its race, and a short, true report. */
 import { describe, expect, test } from "vitest";
 import { failingCauses } from "../../../verdict/findings.ts";
+import { headlineOf } from "../../../verdict/headline.ts";
+import { runResult } from "../../../verdict/run-result.fixture.ts";
 import { Service } from "../observations.fixture.ts";
 import { evaluateChaos, provesBug } from "./verdict.ts";
 
@@ -72,4 +74,19 @@ test("the story of a late commit has the release and the next acquire, and only 
 
   expect(cause?.commands.join("\n")).toMatch(/W1 +DEL[^]*lab +pauses W1[^]*W2 +SET NX/);
   expect(cause?.commands.filter((line) => line.includes(" lab "))).toHaveLength(1);
+});
+
+test.each([
+  [undefined, undefined, "Work overlapped, but no update was lost in this run"],
+  [1n, 2n, "No stale write, although work overlapped"],
+])("a harmless overlap with the tokens %s and %s is headed: %s", (first, second, text) => {
+  const service = new Service().set("one", 100).pause("W1", 120, 1500);
+  service.work("W1", [101, 1550], { token: first, wrote: null });
+  service
+    .by("W2")
+    .set("two", 1200)
+    .work("W2", [1201, 1249], { token: second, wrote: 1n })
+    .release("two", 1250);
+
+  expect(headlineOf({ ...runResult(), ...evaluateChaos(service.record("field")) }).text).toBe(text);
 });

@@ -72,15 +72,18 @@ const notJoined = (files: readonly string[]): Draft =>
 function siblingsAmong(captures: readonly Capture[], log: VoteLog): Siblings {
   const siblings: Siblings = new Map();
   for (const usages of captures.length > 1 ? usagesOfKeys(captures, log) : [])
-    for (const [file, own] of usages)
-      for (const [otherFile, other] of usages) {
-        const sharesHost = [...own.hosts].some((host) => other.hosts.has(host));
-        if (file === otherFile || !sharesHost || !coincide(own, other)) continue;
-        const byName = siblings.get(file) ?? new Map<string, Set<string>>();
-        siblings.set(file, byName.set(own.name, (byName.get(own.name) ?? new Set()).add(otherFile)));
-      }
+    for (const [file, own] of usages) {
+      const others = [...usages].filter(([, other]) => other !== own && isAlike(own, other));
+      if (others.length === 0) continue;
+      const byName = siblings.get(file) ?? new Map<string, Set<string>>();
+      const files = [...(byName.get(own.name) ?? []), ...others.map(([name]) => name)];
+      siblings.set(file, byName.set(own.name, new Set(files)));
+    }
   return siblings;
 }
+
+const isAlike = (one: KeyUsage, other: KeyUsage): boolean =>
+  coincide(one, other) && [...one.hosts].some((host) => other.hosts.has(host));
 
 /** For each key of a lock that is in several files, its usage in each of them. */
 function* usagesOfKeys(captures: readonly Capture[], log: VoteLog): Generator<ReadonlyMap<string, KeyUsage>> {
