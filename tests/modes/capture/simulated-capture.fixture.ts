@@ -12,7 +12,7 @@ import { WholeStack } from "../../../harness/execution/simulation/whole-stack/wh
 import { START_MS } from "../../../harness/modes/capture/capture.fixture.ts";
 import { useLockFolder } from "../../execution/whole-stack/locks.fixture.ts";
 import { useFaultyModules, useSmallLocks } from "../../verdict/faulty-modules.fixture.ts";
-import { type Shape, SHAPES } from "./library-shapes.fixture.ts";
+import { openShape, type Shape, SHAPES } from "./library-shapes.fixture.ts";
 
 export const TTL_MS = 1000;
 const CORRECT = ["coordinator", "none", "patient-quorum"] as const;
@@ -106,7 +106,7 @@ export function useRecorder(): (given: Case) => Recording {
     if (isShape(lock))
       return write(
         `${lock}.ts`,
-        `${shapes}\nexport const create = ({ urls }) => openShape("${lock}", urls);`,
+        `${shapes}\nexport const create = ({ urls }) => ${openShape.name}("${lock}", urls);`,
       );
     return lock === "patient-quorum" || lock === "bare-del" ? small(lock) : faulty(lock);
   };
