@@ -25,6 +25,21 @@ test.each([
   expect(headlineOf(run).status).toBe(status);
 });
 
+test("the rejected write of the latest holder is stale only if its token says so", () => {
+  const grant = fenced.events.findLast((event) => event.kind === "acquire-granted")!;
+  const textWith = (hasToken: boolean) => {
+    const events = fenced.events.map((event) => {
+      if (event.kind !== "write-judged") return event;
+      const { fencingToken: _token, ...stamped } = event;
+      return { ...(hasToken ? event : stamped), accepted: event.hold !== grant.hold };
+    });
+    return headlineOf({ ...fenced, events }).text;
+  };
+
+  expect(textWith(true)).toMatch(/^Stale write rejected/);
+  expect(textWith(false)).toMatch(/^Latest holder's write rejected/);
+});
+
 test("expected, allowed and unexpected violations read differently", () => {
   const texts = (["valid", "invalid", "any"] as const).map((declared) =>
     notableVerdicts(runResult({ checkers: checkerResults({ declared: invalid("x") }, { declared }) })).join(),

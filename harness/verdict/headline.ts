@@ -117,9 +117,8 @@ function harmIn(run: RunResult): Headline {
       : { status: "contained", text: "Your invariant held, although work overlapped" };
   }
   const isProtected = failures.length === 0 && isValid("stale");
-  if (isProtected && run.events.some((event) => event.kind === "write-judged" && !event.accepted)) {
-    return { status: "contained", text: `Stale write rejected by token${also}` };
-  }
+  const rejection = isProtected ? rejectionText(run) : undefined;
+  if (rejection !== undefined) return { status: "contained", text: rejection + also };
   const worst = findings.find(({ checker }) => !(isProtected && checker === "actual"));
   if (worst !== undefined && failures.length === 0 && run.failOn !== undefined && !hasCalls(run.header))
     return { status: "broken", text: "Work overlapped, but no bug was found" };
@@ -129,6 +128,17 @@ function harmIn(run: RunResult): Headline {
   return isValid(hasCalls(run.header) ? "declared" : "actual")
     ? { status: "held", text: `Mutual exclusion held${except}` }
     : { status: "unknown", text: "Mutual exclusion not checked" };
+}
+
+/** Without ordered tokens, a store accepts the last stamp. It can then reject the holder that was granted last. */
+function rejectionText({ events }: RunResult): string | undefined {
+  const grants = events.filter((event) => event.kind === "acquire-granted");
+  const rejected = events.flatMap((event) => (event.kind === "write-judged" && !event.accepted ? event : []));
+  if (rejected.length === 0) return undefined;
+  const isOfLatestGrant = ({ hold, resource, seq, fencingToken }: (typeof rejected)[number]): boolean =>
+    fencingToken === undefined &&
+    grants.findLast((grant) => grant.resource === resource && grant.seq < seq)?.hold === hold;
+  return rejected.every(isOfLatestGrant) ? "Latest holder's write rejected" : "Stale write rejected by token";
 }
 
 export function violationText({ checker, evidence: [{ code, seqs }] }: Violation, run: RunResult): string {
