@@ -1,5 +1,5 @@
 /** The HTML reports, opened from disk in Chromium. */
-import { mkdtempSync, rmSync } from "node:fs";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
@@ -160,6 +160,23 @@ test("the decision on the shipped run prints on one sheet, with its chart and as
 
   for (const format of ["A4", "Letter"])
     expect((await page.pdf({ format })).toString("latin1").match(/\/Type \/Page\b/g)).toHaveLength(1);
+});
+
+test("the shipped page asks for a missing TTL, and no cell of a matrix overflows", async () => {
+  const prices = { repairMs: "15m", failoverMs: "35s", faultsPerServerPerYear: 3, costPerMinuteDown: 200 };
+  writeFileSync(join(cwd, "no-ttl.json"), JSON.stringify({ ...prices, costPerServerPerYear: 1400 }));
+  await redlockLab(["evaluate", "--from", "--profile", "no-ttl.json", "--out", "no-ttl"], { cwd });
+  const page = await open("no-ttl");
+  const decision = () => page.locator("#decision").textContent();
+  const overflowing = await page
+    .locator(".matrix .cell")
+    .evaluateAll((cells) => cells.filter((cell) => cell.scrollWidth > cell.clientWidth).length);
+
+  expect(overflowing).toBe(0);
+  expect(await decision()).toContain("Without ttlMs");
+  await page.getByLabel("TTL").fill("90");
+  await expect.poll(decision).toContain("Redlock stops for 90 s");
+  expect(await decision()).not.toContain("Without ttlMs");
 });
 
 test.each(["results", "list", "evaluation"])("%s fits into 400 px", async (folder) => {

@@ -86,9 +86,9 @@ test("the example profile prices stored trials without running them again", asyn
   const slice = "evaluate --candidates single,redlock-3 --faults restart --trials 1 --out priced";
   expect((await lab(slice)).out).toMatch(/reads and writes:\s+One Redis/);
   cpSync(EXAMPLE, join(cwd, "example.json"));
-  const { out, err } = await lab(`${slice} --resume --resource fenceable --profile example.json`);
+  const { out, err } = await lab(`${slice} --resume --resource fenceable --profile example.json --ttl-ms 2s`);
   expect(err).toContain("Starting 0 trials");
-  expect(out).toMatch(/token: use guarded Redlock on three servers.*costs\sunder\s10\sUSD\./s);
+  expect(out).toMatch(/token: use Redlock on three servers.*costs\sunder\s10\sUSD\./s);
 });
 
 test("--from prices the shipped real run with a profile, and runs nothing", async () => {
@@ -100,7 +100,9 @@ test("--from prices the shipped real run with a profile, and runs nothing", asyn
   expect(exitCode).toBe(0);
   expect(out).toMatch(/^Is Redlock worth five servers\? Yes/);
   expect(err).toMatch(/^The stored trials have workers 2\. [^\n]*\n$/);
-  expect(out.replaceAll("\n", " ")).toContain("calculated for your TTL of 9.0 s");
+  expect(readFileSync(join(cwd, "shipped/evaluation.md"), "utf8")).toContain(
+    "calculated for your TTL of 9.0 s",
+  );
   expect(stored("shipped").parameters).toMatchObject({
     ttlMs: 2000,
     pricedFor: { ttlMs: 9000, holdMs: 100 },
@@ -166,6 +168,7 @@ test.each([
   [{ faults: ["typo"] }, "none, restart,"],
   [{ ttl: 1, faultsPerYear: { typo: 1 } }, "locksPerDay"],
   [{ holdMs: 5000, rttMs: 200 }, "rttMs"],
+  [{ holdMs: "3m" }, "--from has no such limit"],
   [{ candidates: ["etcd"] }, "etcd"],
 ])("the profile %j is a usage error that names the cause", async (profile, cause) => {
   writeFileSync(join(cwd, "bad.json"), JSON.stringify(profile));

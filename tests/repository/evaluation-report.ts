@@ -1,8 +1,8 @@
 /** Derives everything that the repository says about the shipped run from that run and the example profile. */
 import { readFileSync } from "node:fs";
-import { readProfile } from "../../harness/modes/evaluate/profile-file.ts";
+import { repriced } from "../../harness/modes/evaluate/stored-prices.ts";
 import { type Decision, decisionOf } from "../../harness/modes/evaluate/answer/decision.ts";
-import { type Evaluation, parametersFrom, SET_UP_FIELDS } from "../../harness/modes/evaluate/evaluation.ts";
+import type { Evaluation } from "../../harness/modes/evaluate/evaluation.ts";
 import { evaluationMarkdown, sideBySideMarkdown } from "../../harness/modes/evaluate/output/markdown.ts";
 import { QUESTION } from "../../harness/modes/evaluate/answer/masters.ts";
 import { shownRun } from "../../harness/modes/evaluate/output/page.ts";
@@ -16,9 +16,11 @@ const GUIDE = "docs/guides/choosing-a-lock.md";
 const GUIDE_PART = /^Is Redlock worth[^]*?(?=\nReport: )/m;
 
 export function pricedWithExample(stored: Evaluation): Evaluation {
-  const setUp = Object.fromEntries(SET_UP_FIELDS.map((name) => [name, stored.parameters[name]]));
-  const profile = readProfile(packageFile("examples/profile.json"));
-  return { ...stored, parameters: parametersFrom({ purpose: "correctness", ...profile, ...setUp }) };
+  const options = { profile: packageFile("examples/profile.json"), purpose: "correctness" } as const;
+  const refuse = (line: string): never => {
+    throw new Error(line);
+  };
+  return { ...stored, parameters: repriced(stored.parameters, options, refuse) };
 }
 
 /** The text of each file, by its path in the repository. */

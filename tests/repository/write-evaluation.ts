@@ -1,12 +1,13 @@
 /**
  * Ships the results folders of `evaluate --backend local`: see reports/README.md. Without a folder, it renders the shipped
- * run again, as is needed after a change of the wording or of the example profile.
+ * run again, as is needed after a change of the wording or of the example profile. A later folder may add trials to
+ * an earlier one, which can be `reports` itself.
  */
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { brotliCompressSync } from "node:zlib";
 import { inPlannedOrder, readEvaluation } from "../../harness/modes/evaluate/output/evaluation-files.ts";
-import { SHIPPED_RUNS } from "../../harness/modes/evaluate/output/shipped-runs.ts";
+import { SHIPPED_RUNS, shippedRunFiles } from "../../harness/modes/evaluate/output/shipped-runs.ts";
 import { assertSameParameters, parametersFrom } from "../../harness/modes/evaluate/evaluation.ts";
 import { unfinished } from "../../harness/modes/evaluate/output/render.ts";
 import { RUN_FILES } from "../../harness/verdict/run-result.ts";
@@ -34,17 +35,23 @@ const evaluation = pricedWithExample(
   inPlannedOrder({
     ...first,
     parameters,
-    executions: parts.flatMap(({ executions }) => executions),
+    executions: [
+      ...new Map(parts.flatMap(({ executions }) => executions).map((own) => [own.startedAt, own])).values(),
+    ],
     trials: parts.flatMap(({ trials }) => trials),
   }),
 );
 
 if (folders.length > 0) {
+  const shipped = shippedRunFiles();
   const files = namedRuns(evaluation).flatMap((run) => {
-    const { path } = parts.findLast(({ trials }) => trials.some(({ folder }) => folder === run))!;
-    return [RUN_FILES.schedule, RUN_FILES.history, RUN_FILES.result].map(
-      (file) => [`${run}/${file}`, readFileSync(join(path, run, file), "utf8")] as const,
-    );
+    const { path } = parts.find(({ trials }) => trials.some(({ folder }) => folder === run))!;
+    return [RUN_FILES.schedule, RUN_FILES.history, RUN_FILES.result]
+      .map((file) => `${run}/${file}`)
+      .map(
+        (file) =>
+          [file, path === "reports" ? shipped[file]! : readFileSync(join(path, file), "utf8")] as const,
+      );
   });
   writeFileSync(SHIPPED_RUNS, brotliCompressSync(JSON.stringify(Object.fromEntries(files))));
 }

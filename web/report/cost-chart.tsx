@@ -249,7 +249,9 @@ function Key(props: { readonly plot: Plot; readonly ranksByRisk: boolean }): VNo
         )}
       </ul>
       <small>
-        {ranksByRisk ? "In this case the fewest risks decide before the cost does." : "The lowest line wins."}{" "}
+        {ranksByRisk
+          ? "In this case the fewest unpriced risks decide before the cost does."
+          : "The lowest line wins."}{" "}
         A dashed line is a break-even, where the choice changes. Both axes are logarithmic.
       </small>
     </figcaption>

@@ -77,7 +77,9 @@ function Sheet({
         ))}
       </div>
       <Numbers initial={page.parameters} onChange={onChange} />
-      <CostChart comparison={charted} isOneOfMany={requestedCases(parameters).length > 1} />
+      {charted.best !== undefined && (
+        <CostChart comparison={charted} isOneOfMany={requestedCases(parameters).length > 1} />
+      )}
       <Assumptions decision={decision} facts={page.facts} />
     </section>
   );
@@ -104,12 +106,12 @@ function Assumptions(props: { readonly decision: Decision; readonly facts: reado
 
 function SetUps({ sideBySide, guard }: Decision): VNode | null {
   if (sideBySide === undefined) return null;
-  const { setUps, figures, risks, summary } = sideBySide;
-  const row = ([label, ...cells]: readonly string[]): VNode => (
+  const { setUps, figures, risks, summary, caveat } = sideBySide;
+  const row = (label: string, cells: readonly { text: string; breaks?: boolean }[]): VNode => (
     <tr>
       <th scope="row">{label}</th>
-      {cells.map((text) => (
-        <td class={text === "yes" ? "breaks" : ""}>{text}</td>
+      {cells.map(({ text, breaks = false }) => (
+        <td class={breaks ? "breaks" : ""}>{text}</td>
       ))}
     </tr>
   );
@@ -124,7 +126,14 @@ function SetUps({ sideBySide, guard }: Decision): VNode | null {
             ))}
           </tr>
         </thead>
-        <tbody>{figures.map(row)}</tbody>
+        <tbody>
+          {figures.map(([label, ...cells]) =>
+            row(
+              label,
+              cells.map((text) => ({ text })),
+            ),
+          )}
+        </tbody>
         {risks.length > 0 && (
           <tbody class="risks">
             <tr>
@@ -132,13 +141,15 @@ function SetUps({ sideBySide, guard }: Decision): VNode | null {
                 {RISKS_HEADING}
               </th>
             </tr>
-            {risks.map(row)}
+            {risks.map(([label, ...cells]) => row(label, cells))}
           </tbody>
         )}
       </table>
       <div>
         {summary !== "" && <p>{summary}</p>}
-        <p class="muted">{guard}</p>
+        <p class="muted">
+          {guard} {caveat}
+        </p>
       </div>
     </div>
   );

@@ -4,6 +4,7 @@ import { useRef, useState } from "preact/hooks";
 import { CANDIDATES } from "../../harness/modes/evaluate/candidates.ts";
 import type { Parameters } from "../../harness/modes/evaluate/evaluation.ts";
 import { capital, faultsText } from "../../harness/modes/evaluate/answer/phrases.ts";
+import { teamLease, withLease } from "../../harness/modes/evaluate/pricing/team-lease.ts";
 
 interface Props {
   readonly initial: Parameters;
@@ -13,7 +14,7 @@ interface Props {
 const FIELDS = [
   { name: "faultsPerServerPerYear", label: "Faults per server and year", unit: 1 },
   { name: "repairMs", label: "Minutes to repair a server", unit: 60_000 },
-  { name: "failoverMs", label: "Seconds for a Redis failover", unit: 1000 },
+  { name: "failoverMs", label: "Seconds for a failover", unit: 1000 },
   { name: "costPerServerPerYear", label: "Cost of a server per year", unit: 1 },
   { name: "costPerMinuteDown", label: "Cost of a minute down", unit: 1 },
   { name: "costPerIncident", label: "Cost of a second holder", unit: 1 },
@@ -37,6 +38,7 @@ export function Numbers({ initial, onChange }: Props): VNode {
         <CaseChoice initial={initial} onChange={onChange} />
       </div>
       <div class="numbers">
+        <TtlInput initial={initial} onChange={onChange} />
         {FIELDS.map(({ name, label, unit }) => (
           <NumberInput
             label={label}
@@ -48,7 +50,7 @@ export function Numbers({ initial, onChange }: Props): VNode {
       </div>
       <small>
         The answer follows as you type. Give all costs in {initial.currency ?? "one currency"}. The lab has no
-        defaults for these numbers.
+        default rates or prices.
       </small>
       <AlreadyRuns initial={initial} onChange={onChange} />
       <details>
@@ -73,6 +75,16 @@ export function Numbers({ initial, onChange }: Props): VNode {
       </details>
     </div>
   );
+}
+
+/** An empty field stands for the TTL of the trials, and the answer says if that decides. */
+function TtlInput({ initial, onChange }: Props): VNode {
+  const change = (ttlMs = 0): void => {
+    const { pricedFor, defaulted = [] } = withLease(initial, { ttlMs: ttlMs || initial.ttlMs });
+    onChange({ pricedFor, defaulted: ttlMs > 0 ? defaulted : ["ttlMs", ...defaulted] });
+  };
+  const given = initial.defaulted?.includes("ttlMs") === true ? undefined : teamLease(initial).ttlMs;
+  return <NumberInput label="Seconds of the lock's TTL" unit={1000} initial={given} onInput={change} />;
 }
 
 function AlreadyRuns({ initial, onChange }: Props): VNode {

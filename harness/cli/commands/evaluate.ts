@@ -27,12 +27,15 @@ import {
 } from "../options/shared-options.ts";
 import type { Subcommand } from "../subcommand.ts";
 
+/** Only new trials limit these times, and `evaluate` checks that. */
+const ANY_TIME = { min: 1, max: Number.MAX_SAFE_INTEGER };
+
 const EXAMPLES = `
 Examples:
   redlock-lab evaluate                   the Redis candidates, simulated
   redlock-lab evaluate --backend local   all candidates, on real servers
   redlock-lab evaluate --backend local --candidates single,etcd --trials 1
-  redlock-lab evaluate --resource fenceable --profile examples/profile.json
+  redlock-lab evaluate --from --resource fenceable --profile profile.json
   redlock-lab evaluate --purpose efficiency --ttl-ms 10s --hold-ms 1m
   redlock-lab evaluate --strategy ./my-lock.ts       add your own lock
   redlock-lab evaluate --from --profile profile.json  price the shipped real run
@@ -75,11 +78,11 @@ export const EVALUATE: Subcommand<EvaluateOptions> = {
         `random trials per candidate and fault (default: ${DEFAULT_TRIALS.simulated} simulated, otherwise ${DEFAULT_TRIALS.real})`,
         RANGES.trials,
       ),
-      durationOption("--ttl-ms <time>", `lock TTL (default: ${DEFAULTS.ttlMs})`, RANGES.ttlMs),
+      durationOption("--ttl-ms <time>", `lock TTL (default: ${DEFAULTS.ttlMs})`, ANY_TIME),
       durationOption(
         "--hold-ms <time>",
         `work under the lock; workers renew if it nears the TTL (default: ${DEFAULTS.holdMs})`,
-        RANGES.holdMs,
+        ANY_TIME,
       ),
       numberOption(
         "--workers <n>",

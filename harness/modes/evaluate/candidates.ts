@@ -58,8 +58,8 @@ const LOST_PRIMARY: readonly FaultName[] = [
   ...QUICK_RESTARTS,
 ];
 
-/** The algorithm as the Redis documentation gives it. The lab adds tokens from counters on the masters. */
-function textbook(servers: number): Deployment {
+/** The algorithm without restart protection. The lab adds tokens from counters on the masters. */
+function unprotected(servers: number): Deployment {
   return {
     system: "redis",
     strategy: servers === 1 ? "single" : "redlock",
@@ -72,9 +72,9 @@ function textbook(servers: number): Deployment {
   };
 }
 
-/** The safer procedure of the Redis documentation. */
+/** With the restart protection that the Redis documentation prescribes. */
 function durable(servers: number): Deployment {
-  const plain = textbook(servers);
+  const plain = unprotected(servers);
   return {
     ...plain,
     settings: { ...plain.settings, persistence: "aof-always" },
@@ -86,7 +86,7 @@ function durable(servers: number): Deployment {
 /** This project's public class. It takes its tokens from a separate source. */
 function coordinator(servers: number): Deployment {
   return {
-    ...textbook(servers),
+    ...unprotected(servers),
     strategy: "coordinator",
     settings: { restartGuard: true, tokenSource: "counter" },
     hasTokens: false,
@@ -143,7 +143,7 @@ export const CANDIDATES: readonly Candidate[] = [
     title: "one Redis",
     summary: "One Redis without persistence: SET NX PX, compare-and-delete",
     operations: "No eviction, no clock steps; keep a crashed server down for one TTL.",
-    ...textbook(1),
+    ...unprotected(1),
   },
   {
     name: "single-guarded",
@@ -166,7 +166,7 @@ export const CANDIDATES: readonly Candidate[] = [
     title: "one Redis that clients skip when it is down",
     summary: "One Redis, and clients that carry on without the lock while it is down",
     operations: "Use only if a duplicate is harmless, or if the resource checks its own tokens on reads too.",
-    ...textbook(1),
+    ...unprotected(1),
     failsOpen: true,
     hasTokens: false,
     outsideAssumptions: [...LOST_PRIMARY, ...WALL_CLOCK_LEASE],
@@ -176,7 +176,7 @@ export const CANDIDATES: readonly Candidate[] = [
     title: "Redis with a replica",
     summary: "A primary and an asynchronous replica behind one address, as managed Redis offers",
     operations: "No eviction, no clock steps; expect a failover to lose the newest locks.",
-    ...textbook(1),
+    ...unprotected(1),
     strategy: "replicated",
     design: "primary-replica",
     servers: 2,
@@ -204,29 +204,29 @@ export const CANDIDATES: readonly Candidate[] = [
   },
   {
     name: "redlock-3",
-    title: "guarded Redlock on three servers",
+    title: "Redlock on three servers",
     summary: "The coordinator on three masters, with its restart guard",
     operations: `${MASTERS}; ${GUARD}.`,
     ...coordinator(3),
   },
   {
     name: "redlock-5",
-    title: "guarded Redlock on five servers",
+    title: "Redlock on five servers",
     summary: "The coordinator on five masters, with its restart guard",
     operations: `${MASTERS}; ${GUARD}.`,
     ...coordinator(5),
   },
   {
     name: "redlock-5-unguarded",
-    title: "textbook Redlock on five servers",
-    summary: "Textbook Redlock without persistence or a restart delay",
+    title: "Redlock without restart protection",
+    summary: "Redlock on five masters, without persistence or a restart delay",
     operations: `${MASTERS}; keep a crashed server down for one TTL.`,
-    ...textbook(5),
+    ...unprotected(5),
   },
   {
     name: "redlock-5-fsync",
-    title: "textbook Redlock with fsync",
-    summary: "Textbook Redlock with appendfsync always and a delayed empty restart",
+    title: "Redlock with fsync",
+    summary: "Redlock on five masters, with appendfsync always and a delayed empty restart",
     operations: `${MASTERS}; disks that honour fsync; delay an empty replacement by one TTL.`,
     ...durable(5),
   },
@@ -339,7 +339,7 @@ function ownCandidate({ strategy, servers }: OwnLock): Candidate {
     title: "your lock",
     summary: `Your lock (${strategy}), on Redis without persistence`,
     operations: "Run a full `explore` on its code: an evaluation searches only briefly for bugs.",
-    ...textbook(servers),
+    ...unprotected(servers),
     strategy,
     settings: {},
     hasTokens: false,
@@ -357,6 +357,21 @@ export function runningServers(candidate: Candidate, alreadyRuns: readonly strin
     (own) => alreadyRuns.includes(own.name) && productOf(own) === productOf(candidate),
   );
   return Math.max(0, ...running.map(({ servers }) => servers));
+}
+
+/** The team's Redis with replicas, if the candidate counts on its servers and so would end its replication. */
+export function dismantledBy(
+  candidate: Candidate,
+  alreadyRuns: readonly string[] = [],
+): Candidate | undefined {
+  const others = CANDIDATES.filter(
+    ({ name, design, system }) =>
+      alreadyRuns.includes(name) &&
+      design === "primary-replica" &&
+      (design !== candidate.design || system !== candidate.system),
+  );
+  const rest = alreadyRuns.filter((name) => !others.some((own) => own.name === name));
+  return extraServersOf(candidate, rest) > extraServersOf(candidate, alreadyRuns) ? others.at(-1) : undefined;
 }
 
 /** Sentinel is Redis too. */
@@ -399,5 +414,5 @@ export function needsDiskImage({ system }: Candidate): boolean {
 export function controlOf(candidate: Candidate, fault: FaultName): Candidate {
   return fault === "power-loss" && needsDiskImage(candidate)
     ? { ...candidate, ...postgres("postgres-row-unsynced"), name: "postgres-row" }
-    : { name: "single", title: "", summary: "", operations: "", ...textbook(1) };
+    : { name: "single", title: "", summary: "", operations: "", ...unprotected(1) };
 }

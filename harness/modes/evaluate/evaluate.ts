@@ -23,6 +23,7 @@ import {
   assertSameParameters,
   type Evaluation,
   EVALUATION_FORMAT,
+  LEASE_FIELDS,
   METHOD,
   type Parameters,
   parametersFrom,
@@ -191,7 +192,8 @@ function resolveParameters(
   const trials = DEFAULT_TRIALS[isSimulated ? "simulated" : "real"];
   const contenders = options.workers ?? profile.workers;
   const defaults = { ...DEFAULTS, candidates, trials, contenders, labVersion, method: METHOD };
-  const parameters = parametersFrom({ ...defaults, ...profile, ...options });
+  const defaulted = LEASE_FIELDS.filter((name) => (options[name] ?? profile[name]) === undefined);
+  const parameters = parametersFrom({ ...defaults, ...profile, ...options, defaulted });
   const real = parameters.candidates.find((name) => !candidates.includes(name));
   if (real !== undefined) throw new UsageError(`${real} runs only on real servers: add --backend local.`);
   return { parameters, isNamed: (options.candidates ?? profile.candidates) !== undefined };

@@ -180,7 +180,7 @@ describe("the answer", () => {
     const priced = { ...PARAMETERS, ...NUMBERS };
     // Two more servers cost 1200, and save four repairs of 30 minutes.
     expect(payOffPrice(candidatesOf(), 3, priced)!.value).toBeCloseTo(10, 1);
-    expect(mastersAnswer(candidatesOf(), priced).join(" ")).toMatch(/three .* over 11\..*five .* 15,000/);
+    expect(mastersAnswer(candidatesOf(), priced).join(" ")).toMatch(/three .* over 11\..*five .* 14,000/);
     expect(mastersAnswer(candidatesOf(), PARAMETERS).at(-1)).toMatch(/give repairMs, faultsPerServerPerYear/);
     expect(resultOf("single").perYear).toEqual({});
   });

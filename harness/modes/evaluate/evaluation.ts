@@ -12,6 +12,7 @@ export const EVALUATION_FORMAT = "redlock-lab/evaluation/1";
 export const EVALUATION_BACKENDS = ["simulated", "local", "docker"] as const;
 export const PURPOSES = ["correctness", "efficiency"] as const;
 export const RESOURCES = ["transactional", "fenceable", "neither"] as const;
+export const LEASE_FIELDS = ["ttlMs", "holdMs"] as const;
 /** The first method had no controls and a fixed repair time. The second crashed only leaders, and repeated no trial. */
 export const METHOD = 3;
 
@@ -26,7 +27,10 @@ export const RANGES = {
 /** A real trial lasts several TTLs. */
 const REAL_TTL_MAX_MS = 60_000;
 
-const within = ({ min, max }: { min: number; max: number }): z.ZodInt => z.int().min(min).max(max);
+function within({ min, max }: { min: number; max: number }): z.ZodInt {
+  const error = `new trials need a whole number from ${min} to ${max}; --from has no such limit`;
+  return z.int({ error }).min(min, { error }).max(max, { error });
+}
 const amount = z.number().min(0);
 const count = z.int().min(0);
 const candidate = z.enum(CANDIDATE_NAMES);
@@ -57,7 +61,7 @@ const CHOICES = {
   workers: within(RANGES.workers),
   rttMs: within(RANGES.rttMs),
   /** Random trials per candidate and fault. */
-  trials: within(RANGES.trials),
+  trials: z.int().min(RANGES.trials.min).max(RANGES.trials.max),
 };
 
 /** These change the answer, but not the trials. */
@@ -70,7 +74,7 @@ const ASSUMPTIONS = {
   costPerMinuteDown: amount.optional(),
   /** The cost of one second holder: a duplicate, or a write that the resource rejects. */
   costPerIncident: amount.optional(),
-  /** The time that a provider takes to promote the replica of `replicated`. */
+  /** The time from a primary's crash until its replica takes over. */
   failoverMs: amount.optional(),
   /** The longest acceptable interruption when one server is killed. */
   maxRecoveryMs: amount.optional(),
@@ -98,7 +102,10 @@ const ASSUMPTIONS = {
     .optional(),
 };
 
-const PROFILE_SCHEMA = knownFields({ ...CHOICES, ...ASSUMPTIONS }).partial();
+/** `RANGES` limit only new trials. Stored ones can be priced for any workload. */
+const WORKLOAD = { ttlMs: z.number().positive(), holdMs: z.number().positive(), workers: count.min(1) };
+
+const PROFILE_SCHEMA = knownFields({ ...CHOICES, ...WORKLOAD, rttMs: amount, ...ASSUMPTIONS }).partial();
 
 export const PROFILE_FIELDS: readonly string[] = PROFILE_SCHEMA.keyof().options;
 
@@ -115,8 +122,10 @@ const SET_UP_SCHEMA = z.object({
 
 const PARAMETERS_SCHEMA = SET_UP_SCHEMA.extend({
   ...ASSUMPTIONS,
-  /** The team's TTL and hold time, if `--from` prices trials that ran with others. */
-  pricedFor: z.object({ ttlMs: CHOICES.ttlMs, holdMs: CHOICES.holdMs }).optional(),
+  /** The team's workload, if `--from` prices trials that ran with another. */
+  pricedFor: z.object(WORKLOAD).partial({ workers: true }).optional(),
+  /** The numbers that the team did not give, so that the lab's own are in their place. */
+  defaulted: z.array(z.enum(LEASE_FIELDS)).optional(),
 });
 
 /** The work of a client that fails open, from its first section without the lock to its last. */

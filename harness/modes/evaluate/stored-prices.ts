@@ -2,13 +2,13 @@
 import { dirname } from "node:path";
 import type { CommandResult } from "../../report/results/publish.ts";
 import { ResultsFolder } from "../../report/results/results-folder.ts";
-import { type Parameters, parametersFrom, SET_UP_FIELDS, settingText } from "./evaluation.ts";
+import { LEASE_FIELDS, type Parameters, parametersFrom, SET_UP_FIELDS, settingText } from "./evaluation.ts";
 import { packageFile } from "../../execution/infra/paths.ts";
 import { UsageError } from "../../model/errors.ts";
 import { shellWord } from "../../runner/replay-command.ts";
 import type { CommandContext } from "../context.ts";
 import { isSamePlace } from "../../report/results/read-file.ts";
-import type { EvaluateOptions } from "./options.ts";
+import { DEFAULTS, type EvaluateOptions } from "./options.ts";
 import { copyRuns, evaluationResult, readEvaluation } from "./output/evaluation-files.ts";
 import { isProfile, readProfile } from "./profile-file.ts";
 import { shippedRunFiles } from "./output/shipped-runs.ts";
@@ -28,7 +28,7 @@ export function priceStoredTrials(options: EvaluateOptions, context: CommandCont
   const shipped = packageFile(SHIPPED_RUN);
   const source = typeof from === "string" ? from : shipped;
   const stored = readEvaluation(source);
-  const parameters = repriced(stored.parameters, options, context);
+  const parameters = repriced(stored.parameters, options, (line) => context.err.write(`${line}\n`));
   const absent = parameters.candidates.find((name) => !stored.parameters.candidates.includes(name));
   if (absent !== undefined)
     throw new UsageError(`${source} has no trials of ${absent}. Evaluate it without --from.`);
@@ -39,7 +39,12 @@ export function priceStoredTrials(options: EvaluateOptions, context: CommandCont
   return evaluationResult({ ...stored, parameters }, folder, options);
 }
 
-function repriced(stored: Parameters, options: EvaluateOptions, { err }: CommandContext): Parameters {
+/** The set-up of the stored trials, with the user's numbers. */
+export function repriced(
+  stored: Parameters,
+  options: Partial<EvaluateOptions>,
+  warn: (line: string) => void,
+): Parameters {
   const { from, backend, seed, profile, ...given } = options;
   const wanted: Record<string, unknown> = {
     ...(profile === undefined ? {} : readProfile(profile)),
@@ -49,13 +54,21 @@ function repriced(stored: Parameters, options: EvaluateOptions, { err }: Command
   for (const [name, value] of Object.entries(setUp)) {
     const [own, found] = [settingText(wanted[name] ?? value), settingText(value)];
     if (!APPLIED.includes(name) && own !== found)
-      err.write(`The stored trials have ${name} ${found}. To measure ${own}, leave out --from.\n`);
+      warn(`The stored trials have ${name} ${found}. To measure ${own}, leave out --from.`);
   }
   // A profile replaces the stored prices, so that two sets of numbers never mix. The shipped ones are only an example.
   const keepsPrices = profile === undefined && typeof from === "string";
   const prices = keepsPrices ? { ...stored, ...stored.pricedFor } : { purpose: stored.purpose };
-  const team = { ...setUp, ...prices, ...wanted };
-  const { ttlMs, holdMs, candidates }: Record<string, unknown> = team;
-  const pricedFor = ttlMs === stored.ttlMs && holdMs === stored.holdMs ? undefined : { ttlMs, holdMs };
-  return parametersFrom({ ...team, ...setUp, candidates, pricedFor });
+  const team: Record<string, unknown> = { ...setUp, ...prices, ...wanted };
+  const { ttlMs, holdMs, workers, candidates } = team;
+  const workload = { ttlMs, holdMs, ...(workers !== stored.workers && { workers }) };
+  const pricedFor = Object.entries(workload).some(([name, own]) => own !== setUp[name])
+    ? workload
+    : undefined;
+  const defaulted = LEASE_FIELDS.filter(
+    (name) =>
+      wanted[name] === undefined &&
+      ((keepsPrices ? stored.defaulted?.includes(name) : undefined) ?? team[name] === DEFAULTS[name]),
+  );
+  return parametersFrom({ ...team, ...setUp, candidates, pricedFor, defaulted });
 }

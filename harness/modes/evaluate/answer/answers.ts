@@ -18,6 +18,7 @@ import {
   fieldOf,
   isWasteful,
   needsRepair,
+  pricesIncidents,
   shortlist,
   wastedShare,
 } from "../pricing/ranking.ts";
@@ -52,7 +53,11 @@ export const FIRST_CHOICE = "No lease is safe, so use an idempotency key.";
 
 /** The guarded candidates are our coordinator. Another client gets their results only with this procedure. */
 export const GUARD_ADVICE =
-  "The guard in our Node.js client keeps a restarted server out beyond the longest TTL. With another client, keep it down that long.";
+  "Without restart protection, lost data breaks Redlock too. Our coordinator has it by default. With another client, delay each restart by the longest TTL.";
+
+/** A team with all effects in one database has that database, so this choice has no cost. */
+const TRANSACTION =
+  "Use a transaction, with no extra server. A failover must lose no commit, so replicate synchronously.";
 
 const CONDITIONS: Readonly<Record<Case, string>> = {
   transactional: "If all effects are in one database",
@@ -96,7 +101,8 @@ export function answerOf(all: readonly CandidateResult[], forCase: Case, paramet
     const opening = forCase === "neither" ? `${FIRST_CHOICE} Among the locks: ` : "";
     return { ...head, headline: opening + headline, reasons, details: [], breakEvens: [], unpriced: [] };
   }
-  const { headline, reasons, details } = EXPLANATIONS[forCase](best, field);
+  const isDatabase = best.design === "database";
+  const { headline, reasons, details } = EXPLANATIONS[isDatabase ? "transactional" : forCase](best, field);
   const breakEvens = breakEvensOf(best, field);
   const open = unlockedRival(best, field);
   const tiedWith = tiedRival(best, field);
@@ -106,32 +112,26 @@ export function answerOf(all: readonly CandidateResult[], forCase: Case, paramet
     ...(open && { contenders: [open.name, best.name] }),
     tiedWith,
     headline,
-    reasons: [
-      ...reasons,
-      ...yearlyCost(best, field),
-      ...operatingText(best),
-      ...alternativesOf(best, field, breakEvens).map(
-        ({ condition, choice }) => `Use ${choice.title} instead if ${condition}.`,
-      ),
-      ...limitMissedBy(smaller, parameters),
-      ...judgementsAbout(best, field),
-      ...doubtsAbout(best, field, tiedWith),
-    ],
+    reasons: isDatabase
+      ? reasons
+      : [
+          ...reasons,
+          ...yearlyCost(best, field),
+          ...(needsRepair(best) === true
+            ? [sentence(`${best.title} stops until a failed server is repaired`)]
+            : []),
+          ...(best.settings.restartGuard === true ? [GUARD_ADVICE] : []),
+          ...alternativesOf(best, field, breakEvens).map(
+            ({ condition, choice }) => `Use ${choice.title} instead if ${condition}.`,
+          ),
+          ...limitMissedBy(smaller, parameters),
+          ...judgementsAbout(best, field),
+          ...doubtsAbout(best, field, tiedWith),
+        ],
     details: [...unlockedText(field), ...details],
     breakEvens,
     unpriced: unpricedFaults(best, parameters),
   };
-}
-
-function operatingText(best: Assessed): readonly string[] {
-  const waitsFor = best.servers > 1 ? "standby is replaced" : "server is repaired";
-  return [
-    ...(needsRepair(best) === true ? [`${capital(best.title)} stops until a failed ${waitsFor}.`] : []),
-    ...(best.settings.restartGuard === true ? [GUARD_ADVICE] : []),
-    ...(best.needsManager === true
-      ? [`The failover of ${best.title} needs a manager, such as Patroni, which the lab stood in for.`]
-      : []),
-  ];
 }
 
 function withoutChoice(field: Field): Pick<Answer, "headline" | "reasons"> {
@@ -156,6 +156,13 @@ function withoutChoice(field: Field): Pick<Answer, "headline" | "reasons"> {
       : { headline: "Undecided.", reasons: [rest] };
   }
   if (pool.length === 0) return { headline: "Undecided.", reasons: ["No separate lock was measured."] };
+  const intact = pool.filter(({ design, cells }) => design === "database" && !cells.some(isDamage));
+  const slow = limitMissedBy(intact, parameters);
+  if (slow.length > 0)
+    return {
+      headline: TRANSACTION,
+      reasons: [...slow, "No lock can shorten that database's stop after a crash."],
+    };
   const failed = grouped(
     pool.filter(({ status }) => status === "fails"),
     ({ faults }) => faultsText(faults) || "a bug",
@@ -184,13 +191,20 @@ function throughput(result: CandidateResult): string {
 }
 
 function explainTransactional(best: Assessed, { pool, locks, parameters }: Field): Explanation {
-  const lossy = pool.filter(({ cells }) => cells.some(isDamage));
+  const lossy = pool.filter(({ design, cells }) => design === "database" && cells.some(isDamage));
   return {
-    headline: `Use ${best.title}.`,
+    headline: TRANSACTION,
     reasons: [
-      `It needs no separate lock, and its rows stayed right under ${faultCount(best)}.`,
+      `The best set-up that we measured is ${best.title}: its rows stayed right under ${faultCount(best)}.`,
+      ...(needsRepair(best) === true
+        ? [`It stops until a failed ${best.servers > 1 ? "standby is replaced" : "server is repaired"}.`]
+        : []),
+      ...(best.needsManager === true
+        ? ["Its failover needs a manager, such as Patroni, which the lab stood in for."]
+        : []),
       ...lossy.map((own) => sentence(`${own.title} lost acknowledged writes`)),
       ...wasteText(pool, parameters),
+      ...undecidedRivals({ forCase: "transactional", pool, locks, parameters }, "may be as good or better"),
     ],
     details: [
       ...lossy.map((own) => sentence(`${own.title} lost writes under ${faultsText(unsafeFaults(own))}`)),
@@ -248,16 +262,14 @@ function withGaps(result: Assessed): string {
   return result.title + gapsText(result);
 }
 
-function explainNeither(best: Assessed, { pool }: Field): Explanation {
+function explainNeither(best: Assessed, { pool, parameters }: Field): Explanation {
   const unsafe = unsafeFaults(best);
   const outside = unsafe.every((fault) => best.outsideAssumptions.includes(fault)) ? "outside" : "despite";
   const ranked = pool.toSorted((left, right) => left.risks - right.risks);
-  const isAlone = pool.every((own) => own === best || own.risks > best.risks);
   return {
     headline: `${FIRST_CHOICE} If you cannot, use ${best.title}.`,
     reasons: [
-      // Not "the cheapest": costs within 1% count as equal, so the table can show a rival that costs a little less.
-      `${capital(best.title)} is ${isAlone ? "the lock" : "the best of the locks"} that the fewest faults break.`,
+      `Among the locks that the fewest ${pricesIncidents(parameters) ? "unpriced " : ""}faults break, ${best.title} ranks first.`,
       unsafe.length === 0
         ? `It had one holder under the ${faultCount(best)} tested; add a paused holder before you rely on it.`
         : `It had two holders under ${faultsText(unsafe)}, ${outside} its stated assumptions.`,
@@ -295,7 +307,7 @@ function explainEfficiency(best: Assessed, { pool, parameters }: Field): Explana
   };
 }
 
-function nextCommand({ forCase, parameters }: Field): string {
+function nextCommand({ parameters }: Field): string {
   const { backend, own } = parameters;
   if (own !== undefined && backend === "simulated")
     return `npx --no-install redlock-lab explore --strategy ${own.strategy}`;
@@ -305,12 +317,11 @@ function nextCommand({ forCase, parameters }: Field): string {
       ? "npx --no-install redlock-lab chaos --help"
       : "npx --no-install redlock-lab evaluate --from DIR --profile FILE";
   }
-  const needsServers = hasPrices || forCase === "transactional" || forCase === "neither";
   const words = [
-    ...(needsServers ? ["--from"] : []),
+    "--from",
     ...(parameters.resource === undefined ? [] : [`--resource ${parameters.resource}`]),
     ...(parameters.purpose === "efficiency" ? ["--purpose efficiency"] : []),
-    ...(hasPrices ? ["--profile FILE"] : needsServers ? [] : ["--profile examples/profile.json"]),
+    `--profile ${hasPrices ? "FILE" : "examples/profile.json"}`,
   ];
   return `npx --no-install redlock-lab evaluate ${words.join(" ")}`;
 }

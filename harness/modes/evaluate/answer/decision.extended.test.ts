@@ -9,13 +9,13 @@ import { answerOf } from "./answers.ts";
 import { withIncidentRate } from "../pricing/break-evens.ts";
 import { riskyFaults } from "../pricing/cell.ts";
 import { estimate, unpricedFaults } from "../pricing/costs.ts";
-import { comparisonOf, decisionOf } from "./decision.ts";
+import { decisionOf } from "./decision.ts";
 import type { OwnSearch } from "../evaluation.ts";
 import { FAULT_NAMES } from "../fault-list.ts";
 import { payOffPrice } from "./masters.ts";
 import { amountText, priceText, roughly } from "./phrases.ts";
 import { anyCase, anyProfile, magnitude } from "../profiles.fixture.ts";
-import { bestOf, CASES, fieldOf, isWasteful, meets } from "../pricing/ranking.ts";
+import { type Assessed, bestOf, CASES, fieldOf, isWasteful, meets } from "../pricing/ranking.ts";
 import { evaluationText } from "../output/render.ts";
 import { asked, candidates, choiceOf, EXAMPLE, resultOf, SET_UP, SHIPPED } from "../shipped-run.fixture.ts";
 import { proportion } from "../pricing/statistics.ts";
@@ -27,8 +27,10 @@ describe("for any profile", () => {
       const options = fieldOf(candidates, forCase, parameters)
         .pool.filter((own) => meets(own) && !isWasteful(own))
         .filter(({ failsOpen }) => failsOpen !== true || parameters.costPerIncident !== undefined);
-      const fewestRisks = Math.min(...options.map(({ risks }) => risks));
-      const eligible = options.filter(({ risks }) => forCase !== "neither" || risks === fewestRisks);
+      const risksOf = (own: Assessed) =>
+        parameters.costPerIncident === undefined ? own.risks : unpricedFaults(own, parameters).length;
+      const fewestRisks = Math.min(...options.map(risksOf));
+      const eligible = options.filter((own) => forCase !== "neither" || risksOf(own) === fewestRisks);
       const lowest = Math.min(...eligible.map(({ perYear }) => perYear.totalCost ?? Infinity));
 
       expect(choiceOf(forCase, parameters)!.perYear.totalCost ?? Infinity).toBeLessThanOrEqual(
@@ -65,7 +67,9 @@ describe("for any profile", () => {
         expect(at(value * step)).toBe(choice);
         expect(at(value / step)).not.toBe(choice);
         expect(at(rounded * step)).toBe(choice);
-        if (of !== "incidentsPerYear") expect(change).toContain(`costs ${side} ${priceText(rounded)}`);
+        // The team has its database already, so that answer prints no price.
+        if (of !== "incidentsPerYear" && forCase !== "transactional")
+          expect(change).toContain(`costs ${side} ${priceText(rounded)}`);
       }
     },
   );
@@ -169,23 +173,8 @@ test("the break-even of three servers is against the replica, not against one Re
   expect(payOffPrice(three, 3, EXAMPLE)!.value).toBeGreaterThan(250);
 });
 
-test("a table that compares a lock with a row lock counts the database for both", () => {
-  const { best, shown } = comparisonOf(candidates, "transactional", EXAMPLE);
-  const redlock = shown.find(({ name }) => name === "redlock-5")!;
-
-  expect(redlock.servers).toBe(5 + best!.servers);
-  expect(redlock.perYear.downtimeSeconds).toBeGreaterThanOrEqual(best!.perYear.downtimeSeconds!);
+test("a team with one database needs no lock for efficiency either", () => {
   expect(choiceOf("efficiency", { ...EXAMPLE, resource: "transactional" })!.design).toBe("database");
-});
-
-test("a new standby has the same price in the table of all cases as in its own", () => {
-  const parameters = { ...EXAMPLE, alreadyRuns: ["postgres-row-sync"] };
-  const [all, own] = [parameters, asked("transactional", parameters)].map(
-    (one) => decisionOf(candidates, one).rows[0]!.cells,
-  );
-
-  expect(all).toEqual(own);
-  expect(all![1]).toBe("1");
 });
 
 test.each([
@@ -204,14 +193,14 @@ test.each([
 test("a choice of Redlock names its guard, and what another client must do", () => {
   const { choices, guard } = decisionOf(["single", "redlock-3"].map(resultOf), EXAMPLE);
 
-  expect(choices[1]).toContain("guarded Redlock on three servers");
-  expect(guard).toMatch(/Node.js client.*another client, keep it down/);
+  expect(choices[1]).toContain("Redlock on three servers");
+  expect(guard).toMatch(/coordinator has it by default.*another client, delay each restart/);
 });
 
-test("a choice that an expected fault breaks says so, while second holders have no price", () => {
-  const { doubts } = decisionOf(candidates, { ...EXAMPLE, faultsPerYear: { "power-loss": 2 } });
+test("the first screen says which price of a second holder would change the choice, if it has none", () => {
+  const { payOff } = decisionOf(candidates, { ...EXAMPLE, faultsPerYear: { "power-loss": 2 } });
 
-  expect(doubts.join(" ")).toContain("can have two holders after a power loss");
+  expect(payOff).toContain("if a second holder costs over");
 });
 
 test("the headline names a winner that the opening table lacks", () => {
@@ -271,7 +260,7 @@ describe("the user's lock", () => {
     const bug = { code: "minority-grant", cause: "W1 had 2 votes", fix: "Count", replay: "replay it" };
 
     expect(textWith({ schedules: 200, bugs: [bug] })).toMatch(
-      /^Your lock has a bug.*W1 had 2 votes.*use guarded Redlock/,
+      /^Your lock has a bug.*W1 had 2 votes.*use Redlock/,
     );
   });
 

@@ -2,33 +2,38 @@
  * The part of an evaluation that a team forwards: the answer, what five servers buy, the choice in each case, and what it
  * rests on. The terminal, the Markdown report, the README and the page all show this. The HTML report bundles this file.
  *
- * A lock's figures leave out the resource that it protects. A row lock runs on that resource, so its figures are those
- * of the database. A table that compares the two adds that database to the lock.
+ * The figures leave out the resource that the lock protects. A transaction needs only that resource, so it has none.
  */
 import { listText } from "../../../model/list-text.ts";
 import { countText } from "../../../model/number-text.ts";
 import { type Answer, answerOf, FIRST_CHOICE, GUARD_ADVICE, requestedCases } from "./answers.ts";
-import { leftOut, missingPricesText, numbersText } from "./assumptions.ts";
+import { decidingGaps, leftOut, missingPricesText, numbersText } from "./assumptions.ts";
 import { OWN_LOCK } from "../candidates.ts";
 import { cellOf, riskyFaults, unsafeFaults } from "../pricing/cell.ts";
-import { type Estimate, isPriced, totalCost } from "../pricing/costs.ts";
+import { isPriced } from "../pricing/costs.ts";
 import { doubtsAbout, judgementsAbout } from "./doubts.ts";
 import type { Parameters } from "../evaluation.ts";
-import { FAULT_NAMES, faultLabel, type FaultName, withoutArticle } from "../fault-list.ts";
+import { FAULT_NAMES, faultLabel, type FaultName } from "../fault-list.ts";
 import { lockCaseOf, payOffPrice, QUESTION, verdictOf } from "./masters.ts";
 import { searchText, switchingAnswer } from "./own-options.ts";
 import { capital, faultsText, grouped, money, priceText, stopText } from "./phrases.ts";
 import { type Assessed, type Case, type Field, fieldOf, ranked } from "../pricing/ranking.ts";
 import type { CandidateResult } from "../pricing/results.ts";
-import { PLANNED_FAILOVER, type SideBySide, sideBySideOf } from "./side-by-side.ts";
-import { sum } from "../pricing/statistics.ts";
+import { type SideBySide, sideBySideOf } from "./side-by-side.ts";
 import {
   failsOverAfterLease,
   restartsWithinLease,
   teamStopMs,
   untriedLeaseText,
 } from "../pricing/team-lease.ts";
-import { type Alternative, alternativesOf, costText, downtimeText, unpricedText } from "./trade-offs.ts";
+import {
+  type Alternative,
+  alternativesOf,
+  costText,
+  dismantledName,
+  downtimeText,
+  unpricedText,
+} from "./trade-offs.ts";
 
 export interface Decision {
   /** What the search found in the user's lock. A bug comes before the answer. */
@@ -45,7 +50,7 @@ export interface Decision {
   readonly rows: readonly DecisionRow[];
   /** Empty if nothing would change the answer. */
   readonly change: string;
-  /** The part of `change` that says when more servers pay off. */
+  /** The part of `change` that fits on one screen with the table. */
   readonly payOff: string;
   /** What the run left out, and other gaps that may have decided. */
   readonly doubts: readonly string[];
@@ -68,9 +73,10 @@ export interface DecisionRow {
 export interface Comparison {
   readonly field: Field;
   readonly answer: Answer;
+  /** Undefined if the answer is no separate lock, or none. */
   readonly best: Assessed | undefined;
   readonly alternatives: readonly Alternative[];
-  /** The best few options, Redlock and the user's lock. */
+  /** The best few options, Redlock, and what the team runs. */
   readonly shown: readonly Assessed[];
 }
 
@@ -116,18 +122,20 @@ export function decisionOf(candidates: Candidates, parameters: Parameters): Deci
       only?.shown.map((result) => ({ isChoice: result === only.best, cells: cellsOf(result, parameters) })) ??
       cases.map(caseRow),
     change: [...changeTexts(cases), ...fivePayOff].join(" "),
-    payOff: [...changeTexts(only === undefined ? cases.map(withMoreServers) : cases), ...fivePayOff].join(
-      " ",
-    ),
+    payOff: [...changeTexts(cases.map(onFirstScreen)), ...fivePayOff].join(" "),
     doubts: [
       ...ownLock,
       ...leftOut(candidates, parameters),
-      ...untriedLeaseText(parameters),
-      ...byCase(cases, doubtsAbout),
+      ...byCase(cases, (...choice) => [...decidingGaps(...choice), ...doubtsAbout(...choice)]),
       ...missingPricesText(parameters),
     ],
     numbers: numbersText(parameters),
-    notes: [...unpricedText(listed, parameters), ...resourceText(cases), ...byCase(cases, judgementsAbout)],
+    notes: [
+      ...untriedLeaseText(parameters),
+      ...unpricedText(listed, parameters),
+      ...(listed.length === 0 ? [] : ["The figures leave out the protected resource."]),
+      ...byCase(cases, judgementsAbout),
+    ],
   };
 }
 
@@ -136,55 +144,25 @@ export function comparisonOf(candidates: Candidates, forCase: Case, parameters: 
   const answer = answerOf(candidates, forCase, parameters);
   const order = ranked(field);
   const [best] = order;
-  if (best === undefined) return { field, answer, best, alternatives: [], shown: [] };
+  if (best === undefined || best.design === "database")
+    return { field, answer, best: undefined, alternatives: [], shown: [] };
   const alternatives = alternativesOf(best, field, answer.breakEvens);
-  const isDatabase = best.design === "database";
   const few = new Set([best, ...alternatives.map(({ choice }) => choice), ...order].map(({ name }) => name));
-  const names = [...[...few].slice(0, Math.max(BEST_SHOWN, 1 + alternatives.length)), ...ALWAYS_SHOWN];
-  const shown = [...new Set([...order, ...field.pool, ...field.locks])]
-    .filter(({ name }) => names.includes(name) && !(isDatabase && name === "redlock-3"))
-    .map((own) => (isDatabase && own.design !== "database" ? onTopOf(best, own, parameters) : own));
+  const names = [
+    ...[...few].slice(0, Math.max(BEST_SHOWN, 1 + alternatives.length)),
+    ...ALWAYS_SHOWN,
+    ...(parameters.alreadyRuns ?? []),
+  ];
+  const shown = [...new Set([...order, ...field.pool])].filter(({ name }) => names.includes(name));
   return { field, answer, best, alternatives, shown };
-}
-
-/** A separate lock together with the database that it protects. Work stops when either is down. */
-function onTopOf(database: Assessed, lock: Assessed, parameters: Parameters): Assessed {
-  const both = (name: "cost" | "downtimeSeconds"): number | undefined => {
-    const total = (database.perYear[name] ?? NaN) + (lock.perYear[name] ?? NaN);
-    return Number.isNaN(total) ? undefined : total;
-  };
-  const [one, other] = [database.perYear.downtimeRange, lock.perYear.downtimeRange];
-  // An advisory lock and its database are one system, which the team learns once.
-  const systems = lock.system === database.system ? [database] : [database, lock];
-  const newSystemCost = sum(systems.map(({ perYear }) => perYear.newSystemCost ?? 0));
-  const amounts: Estimate = {
-    ...lock.perYear,
-    cost: both("cost"),
-    newSystemCost,
-    downtimeSeconds: both("downtimeSeconds"),
-    downtimeRange: one && other && { low: one.low + other.low, high: one.high + other.high },
-  };
-  const crash = database.cells.filter(({ fault }) => fault === "server-killed");
-  const cells = lock.cells.map((cell) => {
-    const { availability, followerAvailability } = crash.find(({ fault }) => fault === cell.fault) ?? cell;
-    return { ...cell, availability, followerAvailability };
-  });
-  return {
-    ...lock,
-    title: `${lock.title} and that database`,
-    servers: lock.servers + database.servers,
-    extraServers: lock.extraServers + database.extraServers,
-    perYear: { ...amounts, totalCost: totalCost(amounts, parameters) },
-    cells,
-  };
 }
 
 function caseHeadline({ condition, headline }: Answer): string {
   return `${condition}: ${headline.replace(/^(Use|No|You|Undecided)\b/, (word) => word.toLowerCase())}`;
 }
 
-function caseLead({ answer, best }: Comparison): readonly string[] {
-  if (best === undefined) return answer.reasons;
+function caseLead({ answer }: Comparison): readonly string[] {
+  if (answer.choice === undefined) return answer.reasons;
   return answer.case === "fenceable" ? ["If reads check the token too, a second holder does no damage."] : [];
 }
 
@@ -206,18 +184,25 @@ function payOffText(
   ];
 }
 
-/** Keeps the alternatives that buy a separate lock more servers. */
-function withMoreServers(comparison: Comparison): Comparison {
-  const { alternatives, best } = comparison;
-  const isLarger = ({ choice }: Alternative): boolean =>
-    choice.design !== "database" && choice.servers > (best?.servers ?? 0);
-  return { ...comparison, alternatives: alternatives.filter(isLarger) };
+/** Keeps the alternatives that a missing number decides, the safer lock, and more servers for dearer downtime. */
+function onFirstScreen(comparison: Comparison): Comparison {
+  const { alternatives, best, field } = comparison;
+  const isKept = ({ choice, breakEven }: Alternative): boolean => {
+    if (breakEven === undefined || breakEven.of === "incidentsPerYear")
+      return breakEven === undefined && choice.failsOpen !== true;
+    if (breakEven.of === "costPerMinuteDown" && choice.servers > (best?.servers ?? 0)) return true;
+    return breakEven.side === "over" && field.parameters[breakEven.of] === undefined;
+  };
+  return { ...comparison, alternatives: alternatives.filter(isKept) };
 }
 
 function choiceTexts(cases: readonly Comparison[]): readonly string[] {
   const options = cases.map(({ best, field }) => best && optionText(best, field.parameters));
-  if (cases.length === 1)
-    return options.flatMap((option) => (option === undefined ? [] : `The choice is ${option}.`));
+  const [only, other] = cases;
+  if (only !== undefined && other === undefined) {
+    if (options[0] !== undefined) return [`The choice is ${options[0]}.`];
+    return only.answer.choice === undefined ? [] : only.answer.reasons.slice(0, 1);
+  }
   return cases.map((comparison, index) => {
     const condition = conditionOf(comparison.answer, index);
     const option = options[index];
@@ -232,11 +217,10 @@ function choiceTexts(cases: readonly Comparison[]): readonly string[] {
 
 function optionText(best: Assessed, parameters: Parameters): string {
   const { servers, extraServers } = best;
-  const serverKind = best.design === "database" ? "database server" : "server";
+  const count = countText(extraServers, extraServers < servers ? "extra server" : "server");
+  const dismantled = dismantledName(best, parameters);
   const facts = [
-    extraServers === 0
-      ? "on servers that you keep anyway"
-      : countText(extraServers, extraServers < servers ? "extra server" : serverKind),
+    (extraServers === 0 ? "no extra server" : count) + (dismantled && ` if you dismantle ${dismantled}`),
     ...(isPriced(parameters) ? [`${costText(best, parameters)} a year${includedText(best)}`] : []),
     ...untriedText(best),
   ];
@@ -265,8 +249,8 @@ function conditionOf(answer: Answer, index: number): string {
 
 function caseRow({ answer, best, field }: Comparison, index: number): DecisionRow {
   const condition = conditionOf(answer, index);
-  if (best === undefined)
-    return { condition, isChoice: false, cells: [[answer.headline, ...answer.reasons.slice(-1)].join(" ")] };
+  const why = answer.choice === undefined ? answer.reasons.slice(-1) : [];
+  if (best === undefined) return { condition, isChoice: false, cells: [[answer.headline, ...why].join(" ")] };
   const cells = cellsOf(best, field.parameters);
   if (answer.case === "neither")
     return { condition, advice: `${FIRST_CHOICE} If you cannot, use:`, isChoice: true, cells };
@@ -276,12 +260,16 @@ function caseRow({ answer, best, field }: Comparison, index: number): DecisionRo
       isChoice: true,
       cells: cells.with(-1, `${cells.at(-1) ?? ""}; the tokens stop the damage`),
     };
-  const scope = best.design === "database" ? " (the figures include that database)" : "";
-  return { condition: condition + scope, isChoice: true, cells };
+  return { condition, isChoice: true, cells };
+}
+
+function optionName(result: Assessed, parameters: Parameters): string {
+  const dismantled = dismantledName(result, parameters);
+  return result.title + (dismantled && ` (after dismantling ${dismantled})`);
 }
 
 function cellsOf(result: Assessed, parameters: Parameters): readonly string[] {
-  const name = capital(result.title);
+  const name = capital(optionName(result, parameters));
   if (result.search?.bugs[0] !== undefined)
     return [
       name,
@@ -316,24 +304,21 @@ function crashStopText(result: Assessed, parameters: Parameters): string {
 function riskLabels(result: Assessed, parameters: Parameters): readonly string[] {
   const labelOf = (fault: FaultName): string => {
     const isPlanned = fault === "server-killed" && failsOverAfterLease(result, parameters);
-    const label = isPlanned ? withoutArticle(PLANNED_FAILOVER) : faultLabel(fault);
+    const label = isPlanned ? "planned failover" : faultLabel(fault);
     return unsafeFaults(result).includes(fault) ? label : `${label} (not measured)`;
   };
   const quickRestart = restartsWithinLease(result, parameters) ? [faultLabel("server-killed")] : [];
   return [...new Set([...quickRestart, ...riskyFaults(result).map(labelOf)])];
 }
 
-/**
- * With all cases, those that change alike share a sentence. The prices of a second holder and the number of the database's
- * standbys are then left to the answers.
- */
+/** With all cases, those that change alike share a sentence. */
 function changeTexts(cases: readonly Comparison[]): readonly string[] {
-  const clauses = cases.flatMap(({ alternatives, best }, index) => {
-    const isMinor = ({ breakEven }: Alternative): boolean =>
-      breakEven !== undefined && (breakEven.of === "costPerIncident" || best?.design === "database");
-    const listed = alternatives.filter((own) => cases.length === 1 || !isMinor(own));
-    return grouped(listed, ({ choice }) => choice.title).map(([title, some]) => ({
-      clause: `${title} if ${some.map(({ condition }) => condition).join(", or if ")}`,
+  const clauses = cases.flatMap(({ alternatives, best, field: { parameters } }, index) => {
+    // The choice has said so already, if it needs the same.
+    const nameOf = ({ choice }: Alternative): string =>
+      best && dismantledName(best, parameters) === "" ? optionName(choice, parameters) : choice.title;
+    return grouped(alternatives, nameOf).map(([name, some]) => ({
+      clause: `${name} if ${some.map(({ condition }) => condition).join(", or if ")}`,
       number: String(index + 1),
     }));
   });
@@ -351,25 +336,16 @@ function casesText(cases: readonly { readonly number: string }[]): string {
   return `case${cases.length > 1 ? "s" : ""} ${listText(cases.map(({ number }) => number))}`;
 }
 
-/** With all cases, a doubt names its cases, unless it concerns every case that has a choice. */
+/** With all cases, the doubts about the same cases stand together, after the numbers of those cases. */
 function byCase(cases: readonly Comparison[], textsOf: typeof doubtsAbout): readonly string[] {
   const doubts = cases.flatMap(({ best, field, answer }, index) =>
     best === undefined
       ? []
       : textsOf(best, field, answer.tiedWith).map((text) => ({ text, number: String(index + 1) })),
   );
-  const answered = cases.filter(({ best }) => best !== undefined).length;
-  return grouped(doubts, ({ text }) => text).map(([text, some]) =>
-    some.length === answered ? text : `${capital(casesText(some))}: ${text}`,
+  const texts = grouped(doubts, ({ text }) => text).map(([text, some]) => ({ text, where: casesText(some) }));
+  return grouped(texts, ({ where }) => where).map(
+    ([where, some]) =>
+      (cases.length > 1 ? `${capital(where)}: ` : "") + some.map(({ text }) => text).join(" "),
   );
-}
-
-function resourceText(cases: readonly Comparison[]): readonly string[] {
-  if (cases.every(({ best }) => best === undefined)) return [];
-  if (!cases.some(({ best }) => best?.design === "database"))
-    return ["The figures leave out the protected resource."];
-  if (cases.length === 1) return ["Every option includes the database's own servers and outages."];
-  return [
-    "The figures of case 1 are those of the database itself. The other cases leave out the protected resource.",
-  ];
 }

@@ -1,33 +1,29 @@
 /** Says what the ranking could not know, and where that may have decided the choice. The HTML report bundles this file. */
-import { faultName } from "../../../model/faults/fault-names.ts";
+import { dismantledBy } from "../candidates.ts";
 import { isSameSetUp } from "../pricing/break-evens.ts";
-import { cellOf, unsafeFaults } from "../pricing/cell.ts";
-import { isPriced } from "../pricing/costs.ts";
-import { faultsText, grouped, namesText, sentence } from "./phrases.ts";
-import { type Assessed, bestOf, type Field, fieldOf, meets, pricesIncidents } from "../pricing/ranking.ts";
+import { cellOf } from "../pricing/cell.ts";
+import { costDifference, isPriced } from "../pricing/costs.ts";
+import { duration, faultsText, grouped, namesText, sentence } from "./phrases.ts";
+import { type Assessed, bestOf, type Field, fieldOf, meets, unpricedRisks } from "../pricing/ranking.ts";
 import { atEnd } from "../pricing/spread.ts";
-import { failsOverAfterLease } from "../pricing/team-lease.ts";
+import { hasTunedFailover } from "../pricing/team-lease.ts";
+import { costText } from "./trade-offs.ts";
 
-/** The gaps in the evidence and in the profile that may have decided the choice. */
+/** The gaps in the evidence and in the profile that may have decided the choice of a lock. */
 export function doubtsAbout(best: Assessed, field: Field, tiedWith: string | undefined): readonly string[] {
-  const pool = field.pool.filter((own) => !hasOneCopy(own));
   return [
+    ...stayingText(best, field),
+    ...tunedFailoverText(best, field),
     ...tieText(best, field, tiedWith),
     ...unknownCosts(best, field),
-    ...plannedFailoverText(best, field),
-    ...freeRiskText(best, field),
   ]
     .map(sentence)
-    .concat(undecidedRivals({ ...field, pool }, "may be as good or better"));
+    .concat(undecidedRivals(field, "may be as good or better"));
 }
 
 /** What the lab judged by the design. Neither more trials nor more numbers would change it. */
 export function judgementsAbout(best: Assessed, field: Field): readonly string[] {
-  const pool = field.pool.filter((own) => meets(own) || hasOneCopy(own));
-  return [
-    ...unmeasuredText(best, field).map(sentence),
-    ...undecidedRivals({ ...field, pool }, "may be as good or better"),
-  ];
+  return unmeasuredText(best, field).map(sentence);
 }
 
 /** A database without a standby skips the empty restart. */
@@ -37,23 +33,18 @@ function hasOneCopy(own: Assessed): boolean {
   );
 }
 
-/** Without a price for second holders, a lock can win by carrying on unsafely through a fault that the team expects. */
-function freeRiskText(best: Assessed, { parameters }: Field): readonly string[] {
-  const expected = unsafeFaults(best).filter((fault) => (parameters.faultsPerYear?.[fault] ?? 0) > 0);
-  if (expected.length === 0 || !isPriced(parameters) || pricesIncidents(parameters)) return [];
-  return [
-    `${best.title} can have two holders after ${faultsText(expected)}. Set costPerIncident to count that`,
-  ];
+/** What the team gains by dismantling its set-up for the choice. */
+function stayingText(best: Assessed, { pool, parameters }: Field): readonly string[] {
+  const running = pool.find(({ name }) => name === dismantledBy(best, parameters.alreadyRuns)?.name);
+  if (running === undefined || !(costDifference(running.perYear, best.perYear) > 0)) return [];
+  return [`${running.title} would cost ${costText(running, parameters)} a year`];
 }
 
-/** A replica whose crashes are harmless may have won only because its planned failovers have no rate. */
-function plannedFailoverText(best: Assessed, { parameters }: Field): readonly string[] {
-  const isUnrated = pricesIncidents(parameters) && parameters.faultsPerYear?.["empty-restart"] === undefined;
-  return isUnrated && failsOverAfterLease(best, parameters)
-    ? [
-        `a crash is safe, because your failover outlasts the TTL. Maintenance is not: give its rate as ${faultName("empty-restart")} in faultsPerYear`,
-      ]
-    : [];
+function tunedFailoverText(best: Assessed, { parameters }: Field): readonly string[] {
+  const stop = cellOf(best, "server-killed")?.availability;
+  const counts = isPriced(parameters) || parameters.maxRecoveryMs !== undefined;
+  if (stop === undefined || !counts || !hasTunedFailover(best, parameters)) return [];
+  return [`the failover time of ${best.title} is ours, tuned to ${duration(stop.stoppedMs)}`];
 }
 
 /** The faults that the lab cannot inject into the choice. */
@@ -104,7 +95,10 @@ export function undecidedRivals(field: Field, claim: string): readonly string[] 
 function unknownCosts(best: Assessed, { pool, forCase, parameters }: Field): readonly string[] {
   const { totalCost: bestCost } = best.perYear;
   const rivals = pool.filter(
-    (own) => own !== best && meets(own) && (forCase !== "neither" || own.risks <= best.risks),
+    (own) =>
+      own !== best &&
+      meets(own) &&
+      (forCase !== "neither" || unpricedRisks(own, parameters) <= unpricedRisks(best, parameters)),
   );
   const gapOf = ({ perYear, isManaged }: Assessed): string => {
     const { cost = Infinity, newSystemCost = 0, totalCost: total, assumed } = perYear;

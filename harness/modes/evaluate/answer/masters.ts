@@ -59,7 +59,7 @@ export function verdictOf(
   if (fault !== undefined) return `Not measured under ${faultsText([fault])}.`;
   // The opening table may show five servers as its cheapest column, so a winner that it lacks is named.
   const winner = candidates.find(({ name }) => name === locked[0]?.choice);
-  if (winner === undefined || ["single", "replicated"].includes(winner.name))
+  if (winner === undefined || answers.length === 1 || ["single", "replicated"].includes(winner.name))
     return threeOnly ?? "No, not with these numbers.";
   return threeOnly ?? `No, not with these numbers: ${winner.title} is the better lock.`;
 }
@@ -167,7 +167,7 @@ function guardGain(
     ...gains.map((fault) =>
       teamStopMs(
         guarded,
-        { fault, stoppedMs: cellOf(guarded, fault)?.availability?.stoppedMs ?? 0 },
+        { stoppedMs: 0, needsRepair: false, ...cellOf(guarded, fault)?.availability, fault },
         parameters,
       ),
     ),

@@ -1,95 +1,103 @@
 /**
- * What five servers cost and buy, beside one Redis and a replica. Every answer opens with this. The HTML report bundles
+ * What Redlock costs and buys, beside one Redis and a replica. Every answer opens with this. The HTML report bundles
  * this file.
  *
- * The costs count every server, even one that the team already runs, because that is the price of the set-up.
+ * Redlock has restart protection here, because the Redis documentation prescribes it. The costs count every server,
+ * even one that the team already runs, because that is the price of the set-up.
  */
 import { listText } from "../../../model/list-text.ts";
-import { countText } from "../../../model/number-text.ts";
-import { cellOf, unsafeFaults } from "../pricing/cell.ts";
+import { type Cell, unsafeFaults } from "../pricing/cell.ts";
 import { costDifference, type Estimate, estimate, isPriced, withAllServers } from "../pricing/costs.ts";
 import type { Parameters } from "../evaluation.ts";
-import { FAULT_TEXTS, type FaultName, withoutArticle } from "../fault-list.ts";
-import { amountText, grouped, money, secondsText, stopText } from "./phrases.ts";
+import { causesFailover, FAULT_TEXTS, type FaultName } from "../fault-list.ts";
+import { amountText, capital, duration, money, secondsText, stopText } from "./phrases.ts";
 import { needsRepair } from "../pricing/ranking.ts";
 import type { CandidateResult } from "../pricing/results.ts";
-import { failsOverAfterLease, restartsWithinLease } from "../pricing/team-lease.ts";
+import { guardWaitMs, teamLease } from "../pricing/team-lease.ts";
 
 /** A label, and one cell for each set-up. */
-type Row = readonly [label: string, ...cells: string[]];
+type Row<Value = string> = readonly [label: string, ...cells: Value[]];
+
+/** Whether a mechanism gave a set-up two holders. `short` is for the terminal. */
+interface Risk {
+  readonly breaks: boolean;
+  readonly text: string;
+  readonly short: string;
+}
 
 export interface SideBySide {
   readonly setUps: readonly string[];
   readonly figures: readonly Row[];
-  /** The faults that give two holders. Faults with equal results share a row. */
-  readonly risks: readonly Row[];
+  /** One row for each mechanism that gives two holders. */
+  readonly risks: readonly Row<Risk>[];
   /** Five servers against a replica. Empty unless both were measured. */
   readonly summary: string;
+  /** What Redlock's downtime leaves out. */
+  readonly caveat: string;
 }
 
-type Result = "yes" | "no" | "?";
-
-interface Risk {
-  readonly phrase: string;
-  readonly resultOf: (setUp: CandidateResult) => Result;
-}
-
-export const RISKS_HEADING = "Two holders after:";
-export const PLANNED_FAILOVER = "a planned failover";
+export const RISKS_HEADING = "Two holders after";
 
 /** A smaller part of a cost gets no row. */
 const NOTABLE_SHARE = 0.005;
 
-const HEADINGS = new Map([
-  ["single", "One Redis"],
-  ["replicated", "Redis and replica"],
-  ["redlock-5-unguarded", "Textbook Redlock"],
-  ["redlock-5", "Guarded Redlock"],
-]);
+const SET_UPS = ["single", "replicated", "redlock-3", "redlock-5"];
+
+const LOST_DATA = "a server loses its data";
+const FAILOVER = "a failover";
+const LOSES_DATA: readonly FaultName[] = ["empty-restart", "power-loss", "majority-lost"];
+const JOINT_CRASHES: readonly FaultName[] = ["two-servers-lost", "power-loss", "majority-lost"];
 
 /** Undefined unless the run measured five servers and another of the four set-ups. */
 export function sideBySideOf(
   candidates: readonly CandidateResult[],
   parameters: Parameters,
 ): SideBySide | undefined {
-  const setUps = [...HEADINGS.keys()]
-    .flatMap((name) => candidates.filter((own) => own.name === name && own.notMeasured === undefined))
+  const setUps = candidates
+    .filter(({ name, notMeasured }) => SET_UPS.includes(name) && notMeasured === undefined)
     .map((own) => withAllServers({ ...own, perYear: estimate(own, parameters) }, parameters));
-  const five = setUps.findLast(({ servers }) => servers === 5);
+  const five = setUps.find(({ servers }) => servers === 5);
   if (five === undefined || setUps.length < 2 || parameters.method === 1) return undefined;
   const replica = setUps.find(({ isManaged }) => isManaged === true);
-  const risks = parameters.faults
-    .flatMap((fault) => risksOf(fault, parameters))
-    .filter(({ resultOf }) => setUps.some((own) => resultOf(own) !== "no"));
+  const mechanisms = setUps.flatMap((own) => own.cells.map(({ fault }) => mechanismOf(own, fault)));
+  const shown = [...new Set([LOST_DATA, FAILOVER, ...mechanisms])].filter((mechanism) =>
+    setUps.some((own) => riskOf(own, mechanism).text !== "no"),
+  );
   return {
-    setUps: setUps.map(({ name }) => HEADINGS.get(name) ?? name),
+    setUps: setUps.map(({ title }) => capital(title)),
     figures: figuresOf(setUps, parameters),
-    risks: grouped(risks, ({ resultOf }) => setUps.map(resultOf).join()).map(([results, some]) => [
-      some.map(({ phrase }) => withoutArticle(phrase)).join(", "),
-      ...results.split(","),
-    ]),
-    summary: replica === undefined ? "" : summaryOf({ replica, five }, risks, parameters),
+    risks: shown.map((mechanism) => [mechanism, ...setUps.map((own) => riskOf(own, mechanism))]),
+    summary: replica === undefined ? "" : summaryOf({ replica, five }, shown, parameters),
+    caveat: caveatOf(five, parameters),
   };
 }
 
-/** The lab's crash of a primary shows two things: a crash with a quick failover, and a planned failover. */
-function risksOf(fault: FaultName, parameters: Parameters): readonly Risk[] {
-  const [phrase] = FAULT_TEXTS[fault];
-  const measured = (own: CandidateResult): Result => {
-    if (unsafeFaults(own).includes(fault)) return "yes";
-    return cellOf(own, fault)?.safety === "held" ? "no" : "?";
-  };
-  if (fault !== "server-killed" && fault !== "two-servers-lost") return [{ phrase, resultOf: measured }];
-  const isSlow = (own: CandidateResult): boolean =>
-    fault === "server-killed" && failsOverAfterLease(own, parameters);
-  const afterCrash = (own: CandidateResult): Result => {
-    if (restartsWithinLease(own, parameters)) return "yes";
-    return isSlow(own) ? "no" : measured(own);
-  };
-  return [
-    { phrase, resultOf: afterCrash },
-    { phrase: PLANNED_FAILOVER, resultOf: (own) => (isSlow(own) ? measured(own) : "no") },
-  ];
+/** Several faults break a lock in the same way. Any other fault stands for itself. */
+function mechanismOf({ isManaged }: CandidateResult, fault: FaultName): string {
+  if (isManaged === true && causesFailover(fault)) return FAILOVER;
+  return LOSES_DATA.includes(fault) ? LOST_DATA : FAULT_TEXTS[fault][0];
+}
+
+/** Of several faults, the one that broke the most random trials counts. */
+function riskOf(setUp: CandidateResult, mechanism: string): Risk {
+  const cells = setUp.cells.filter(({ fault }) => mechanismOf(setUp, fault) === mechanism);
+  const [worst] = cells
+    .filter(({ fault }) => unsafeFaults(setUp).includes(fault))
+    .toSorted((left, right) => seenShare(right) - seenShare(left));
+  if (worst === undefined) {
+    const text = cells.every(({ safety }) => safety === "held") ? "no" : "?";
+    return { breaks: false, text, short: text };
+  }
+  const { count, of } = worst.doubleHolders;
+  if (count > 0)
+    return { breaks: true, text: `in ${count} of ${of} random trials`, short: `${count} of ${of}` };
+  return of > 0 && worst.damaged.count === 0
+    ? { breaks: true, text: "only when timed on purpose", short: "timed" }
+    : { breaks: true, text: "yes", short: "yes" };
+}
+
+function seenShare({ doubleHolders: { count, of } }: Cell): number {
+  return of === 0 ? 0 : count / of;
 }
 
 function figuresOf(setUps: readonly CandidateResult[], parameters: Parameters): readonly Row[] {
@@ -97,14 +105,12 @@ function figuresOf(setUps: readonly CandidateResult[], parameters: Parameters): 
     label,
     ...setUps.map(textOf),
   ];
-  const servers = row("Servers", (own) => String(own.servers));
-  if (!isPriced(parameters)) return [servers, row("After a server crash, work waits for", waitText)];
+  if (!isPriced(parameters)) return [row("After a crash, work waits for", waitText)];
   const { currency, costPerIncident = 0 } = parameters;
   const damage = ({ perYear }: CandidateResult): number => costPerIncident * (perYear.incidents?.high ?? 0);
   const yearly = (label: string, textOf: (perYear: Estimate) => string): Row =>
     row(label, ({ perYear }) => ((perYear.assumed?.seconds ?? 0) >= 1 ? "up to " : "") + textOf(perYear));
   return [
-    servers,
     yearly("Yearly downtime", ({ downtimeSeconds }) => secondsText(downtimeSeconds)),
     yearly(`Yearly cost with downtime${currency === undefined ? "" : ` (${currency})`}`, ({ totalCost }) =>
       amountText(totalCost),
@@ -125,35 +131,33 @@ interface Rivals {
   readonly five: CandidateResult;
 }
 
-function summaryOf(rivals: Rivals, risks: readonly Risk[], parameters: Parameters): string {
+function summaryOf(rivals: Rivals, mechanisms: readonly string[], parameters: Parameters): string {
   const { replica, five } = rivals;
-  const stopped = risks.filter(({ resultOf }) => resultOf(replica) === "yes" && resultOf(five) === "no");
-  const left = risks.filter(({ resultOf }) => resultOf(five) === "yes");
-  const anyOf = (some: readonly Risk[]): string =>
-    listText(some.map(({ phrase }, index) => (index === 0 ? phrase : withoutArticle(phrase)))).replace(
-      " and ",
-      " or ",
-    );
-  const guard = five.settings.restartGuard === true ? "guarded " : "";
-  const gain =
-    stopped.length === 0 ? " were no safer in these trials" : ` stop two holders after ${anyOf(stopped)}`;
-  const limit = left.length === 0 ? "" : `; they do not stop ${anyOf(left)}`;
-  return `Against a replica, five ${guard}servers ${differences(rivals, parameters).join(", ")} and${gain}${limit}.`;
+  const stopped = mechanisms.filter((own) => riskOf(replica, own).breaks && riskOf(five, own).text === "no");
+  const left = mechanisms.filter((own) => riskOf(five, own).breaks);
+  const anyOf = (some: readonly string[]): string =>
+    listText(some).replace(LOST_DATA, "lost data").replace(" and ", " or ");
+  return [
+    `Against a replica, five servers ${differenceText(rivals, parameters)}.`,
+    stopped.length === 0
+      ? "They were no safer in these trials."
+      : `They prevent two holders after ${anyOf(stopped)}.`,
+    ...(left.length === 0 ? [] : [`${capital(anyOf(left))} can still break them.`]),
+  ].join(" ");
 }
 
-function differences({ replica, five }: Rivals, parameters: Parameters): readonly string[] {
+function differenceText({ replica, five }: Rivals, parameters: Parameters): string {
   const more = costDifference(five.perYear, replica.perYear);
   const savedSeconds = (replica.perYear.downtimeSeconds ?? NaN) - (five.perYear.downtimeSeconds ?? NaN);
-  if (Number.isNaN(more + savedSeconds) || (five.perYear.assumed?.seconds ?? 0) >= 1) {
-    const keepsWorking =
-      cellOf(five, "server-killed")?.availability?.stoppedMs === 0 && needsRepair(five) === false;
-    return [
-      `cost ${countText(five.servers - replica.servers, "more machine")}`,
-      ...(keepsWorking ? ["save each failover's downtime"] : []),
-    ];
-  }
-  return [
-    `cost ${money(amountText(Math.abs(more)), parameters)} ${more < 0 ? "less" : "more"} a year in all`,
-    `${savedSeconds < 0 ? "add" : "save"} ${secondsText(Math.abs(savedSeconds))} of downtime`,
-  ];
+  if (Number.isNaN(more + savedSeconds) || (five.perYear.assumed?.seconds ?? 0) >= 1)
+    return `need three more machines${waitText(five) === "nothing" ? ", and save each failover's downtime" : ""}`;
+  const cost = `${money(amountText(Math.abs(more)), parameters)} a year ${more < 0 ? "less" : "more"}`;
+  return `cost ${cost}, and ${savedSeconds < 0 ? "add" : "save"} ${secondsText(Math.abs(savedSeconds))} of downtime`;
+}
+
+function caveatOf(five: CandidateResult, parameters: Parameters): string {
+  const isRated = JOINT_CRASHES.some((fault) => (parameters.faultsPerYear?.[fault] ?? 0) > 0);
+  const wait = duration(guardWaitMs(five, teamLease(parameters).ttlMs));
+  const assumption = `The downtime assumes independent crashes${isRated ? ", apart from your rates" : ""}. `;
+  return `${isPriced(parameters) ? assumption : ""}If most servers restart together, Redlock stops for ${wait}.`;
 }

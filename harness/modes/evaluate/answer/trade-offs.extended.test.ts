@@ -214,7 +214,7 @@ test("a missing cell is not measured in every sentence that needs it", () => {
 
   expect(text).toMatch(/Is Redlock worth five servers\? Not measured under two crashes\./);
   expect(text).toMatch(
-    /three servers is the best option .* over 11\. .*break-even of guarded Redlock on five servers is not measured/,
+    /three servers is the best option .* over 11\. .*break-even of Redlock on five servers is not measured/,
   );
   expect(text).not.toMatch(/\bnever\b|Five servers pay off|five servers if/);
 });
@@ -312,7 +312,7 @@ test("the user's lock is told what switching would gain", () => {
 
   expect(say({})).toBe("Switching to one Redis would gain nothing that was measured.");
   expect(say(PRICES)).toMatch(
-    /^Switching to guarded Redlock on three servers would gain work during a server crash; a saving of 4,\d{3} a year/,
+    /^Switching to Redlock on three servers would gain work during a server crash; a saving of 4,\d{3} a year/,
   );
 });
 

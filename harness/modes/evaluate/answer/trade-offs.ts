@@ -1,8 +1,9 @@
 /** Says what a choice costs, and what would change it. The HTML report bundles this file. */
 import { listText } from "../../../model/list-text.ts";
 import type { BreakEven } from "../pricing/break-evens.ts";
-import { cellOf } from "../pricing/cell.ts";
-import { isPriced, totalCost, unpricedFaults } from "../pricing/costs.ts";
+import { dismantledBy } from "../candidates.ts";
+import { cellOf, riskyFaults } from "../pricing/cell.ts";
+import { costDifference, isPriced, totalCost, unpricedFaults } from "../pricing/costs.ts";
 import type { Parameters } from "../evaluation.ts";
 import {
   amountText,
@@ -62,10 +63,34 @@ export function alternativesOf(
   const unpriced = [
     { choice: withoutRepairs(best, field), condition: "you cannot wait for a server's repair" },
     { choice: unlockedRival(best, field), condition: "duplicates cost nothing" },
-    { choice: withSteadyClocks(field), condition: "your clocks never jump" },
-  ].flatMap(({ choice, condition }) => (choice === undefined ? [] : { choice, condition }));
+    withSteadyClocks(best, field),
+  ].flatMap(({ choice, condition = "" }) => (choice === undefined ? [] : { choice, condition }));
   const named = [best, ...priced.map(({ choice }) => choice)].map(({ name }) => name);
-  return [...priced, ...unpriced.filter(({ choice }) => !named.includes(choice.name))];
+  const others = unpriced.filter(({ choice }) => !named.includes(choice.name));
+  return [...saferChoice(best, field), ...priced, ...others];
+}
+
+/** The lock that the fewest faults break, if it lost only because the team has priced those faults. */
+function saferChoice(best: Assessed, field: Field): readonly Alternative[] {
+  if (field.forCase !== "neither") return [];
+  const fewest = Math.min(...field.pool.filter(meets).map(({ risks }) => risks));
+  const [choice] = bestOf(field, (own) => meets(own) && own.risks === fewest && fewest < best.risks);
+  if (choice === undefined) return [];
+  const faults = riskyFaults(best).filter((fault) => !riskyFaults(choice).includes(fault));
+  const ground = faults.some((fault) => cellOf(choice, fault)?.isSafeByDesign)
+    ? " (by design, not measured)"
+    : "";
+  const more = money(amountText(costDifference(choice.perYear, best.perYear) || undefined), field.parameters);
+  return [
+    { choice, condition: `its safety under ${faultsText(faults)}${ground} is worth ${more} a year more` },
+  ];
+}
+
+/** What the team must dismantle to give the choice its servers. Empty if nothing. */
+export function dismantledName(choice: Assessed, { alreadyRuns }: Parameters): string {
+  const running = dismantledBy(choice, alreadyRuns);
+  if (running === undefined) return "";
+  return running.isManaged === true ? "your replica" : "Sentinel";
 }
 
 /** Without this reason, it is odd that cheaper downtime favours a candidate with no fewer servers. */
@@ -107,10 +132,16 @@ export function unlockedRival(best: Assessed, field: Field): Assessed | undefine
   return shortlist([best, open], field)[0] === open ? open : undefined;
 }
 
-function withSteadyClocks({ forCase, parameters, pool }: Field): Assessed | undefined {
-  if (forCase !== "neither") return undefined;
+function withSteadyClocks(best: Assessed, { forCase, parameters, pool }: Field): Partial<Alternative> {
+  if (forCase !== "neither" || parameters.faultsPerYear?.["clock-jump"] !== undefined) return {};
   const faultsPerYear = { ...parameters.faultsPerYear, "clock-jump": 0 };
-  return bestOf(fieldOf(pool, forCase, { ...parameters, faultsPerYear }))[0];
+  const [choice] = bestOf(fieldOf(pool, forCase, { ...parameters, faultsPerYear }));
+  const saved = costDifference(best.perYear, (choice ?? best).perYear);
+  const saving =
+    saved > (NOTABLE.cost - 1) * (best.perYear.totalCost ?? 0)
+      ? `, which saves ${money(amountText(saved), parameters)} a year`
+      : "";
+  return { ...(choice && { choice }), condition: `your clocks never jump${saving}` };
 }
 
 /** What failing open did in the trials. Empty if the case does not offer it. */

@@ -49,9 +49,17 @@ function decisionMarkdown(decision: Decision): readonly Lines[] {
 
 export function sideBySideMarkdown({ sideBySide, guard }: Decision): readonly Lines[] {
   if (sideBySide === undefined) return guard === "" ? [] : [[guard]];
-  const { setUps, figures, risks, summary } = sideBySide;
-  const riskRows = risks.map(([label, ...cells]) => [`${RISKS_HEADING} ${label}`, ...cells]);
-  return [markdownTable(["", ...setUps], [...figures, ...riskRows]), [`${summary} ${guard}`.trim()]];
+  const { setUps, figures, risks, summary, caveat } = sideBySide;
+  const riskRows = risks.map(([label, ...cells]) => [
+    `${RISKS_HEADING} ${label}`,
+    ...cells.map(({ text }) => text),
+  ]);
+  return [
+    markdownTable(["", ...setUps], [...figures, ...riskRows]),
+    summary === "" ? [] : [summary],
+    [guard],
+    [caveat],
+  ];
 }
 
 /** The first cell of a row. A Markdown table has no other place for the advice that comes before it. */

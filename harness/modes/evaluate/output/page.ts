@@ -177,6 +177,7 @@ function cellFigures(
   return Object.entries({
     "Safety promised": cell.isWithinAssumptions ? "yes" : "no",
     Outage: stopText(result, cell.fault),
+    ...(design !== "database" && { "Random trials with two holders": rate(cell.doubleHolders) }),
     "Random trials damaged": rate(cell.damaged),
     Damage: damageText(trials, "unfenced"),
     ...(design !== "database" && { "With the database's tokens": damageText(trials, "databaseFenced") }),

@@ -26,8 +26,9 @@ const NAME_WIDTH = 24;
 const FIGURES_WIDTH = 16;
 /** A cost keeps its currency on the same line. */
 const COST_WIDTH = 10;
-/** The heading of a set-up wraps at this width. */
-const SET_UP_WIDTH = 9;
+/** The column of a set-up, with the gap before it. */
+const SET_UP_WIDTH = 12;
+const RISKS_KEY = "(timed: only on purpose; a count: in random trials)";
 
 const wrap = (text: string): readonly string[] => wrapLines(text, WIDTH_DEFAULT);
 
@@ -75,10 +76,8 @@ export function evaluationText(evaluation: Evaluation, detail: Detail = "normal"
     wrap(`${headline} ${lead}`),
     decisionLines(decision, detail),
     [
-      ...wrap(
-        [change, ...unfinished(evaluation), ...doubts, ...(isVerbose ? [] : [omissionText(evaluation)])].join(
-          " ",
-        ),
+      ...[change, ...unfinished(evaluation), ...doubts, isVerbose ? "" : omissionText(evaluation)].flatMap(
+        wrap,
       ),
       ...(isVerbose ? wrap([numbers, ...notes].join(" ")) : []),
     ],
@@ -88,8 +87,9 @@ export function evaluationText(evaluation: Evaluation, detail: Detail = "normal"
 
 function omissionText({ parameters }: Evaluation): string {
   if (!isPriced(parameters)) return "";
-  const omitted = parameters.costPerIncident === undefined ? "damage from two holders" : "unrated faults";
-  return `The costs omit ${omitted}: see --verbose.`;
+  return parameters.costPerIncident === undefined
+    ? "The costs omit damage from two holders."
+    : "The costs omit faults without a rate, and assume the most second holders.";
 }
 
 /** Two tables would not fit on one screen, so the cases are sentences if the set-ups stand above them. */
@@ -103,7 +103,7 @@ export function decisionLines(decision: Decision, detail: Detail = "normal"): re
   return [
     ...sideBySideTable(sideBySide),
     "",
-    ...wrap(`${sideBySide.summary} ${guard}`),
+    ...wrap(`${sideBySide.summary} ${guard} ${sideBySide.caveat}`),
     "",
     ...(detail === "verbose"
       ? decisionTable(decision)
@@ -111,28 +111,21 @@ export function decisionLines(decision: Decision, detail: Detail = "normal"): re
   ];
 }
 
-/** A list of faults is long and its cells are short, so each label may use all the room left of its first cell. */
 function sideBySideTable({ setUps, figures, risks }: SideBySide): readonly string[] {
-  const headings = setUps.map((text) => wrapLines(text, SET_UP_WIDTH));
-  const rows = [
-    ...[-2, -1].map((line) => ["", ...headings.map((lines) => lines.at(line) ?? "")]),
-    ...figures,
-    ...(risks.length === 0 ? [] : [[RISKS_HEADING]]),
-    ...risks,
-  ];
-  const widths = setUps.map((_, column) => Math.max(...rows.map((row) => row[column + 1]?.length ?? 0)));
-  return rows.flatMap(([label = "", ...cells], index) => {
-    const indent = index < rows.length - risks.length ? "" : "  ";
+  const headings = setUps.map((text) => wrapLines(text.replace(/ servers$/, ""), SET_UP_WIDTH - 2));
+  const lineOf = ([label = "", ...cells]: readonly string[]): string => {
     const right = cells
-      .map((text, column) => text.padStart(widths[column] ?? 0))
-      .join("  ")
+      .map((text) => ` ${text}`.padStart(SET_UP_WIDTH))
+      .join("")
       .trimStart();
-    const room = WIDTH_DEFAULT - right.length;
-    const [first = "", ...rest] = wrapLines(label, Math.max(SET_UP_WIDTH, room - 4)).map(
-      (line) => indent + line,
-    );
-    return [(first.padEnd(room) + right).trimEnd(), ...rest];
-  });
+    return (label.padEnd(WIDTH_DEFAULT - right.length) + right).trimEnd();
+  };
+  return [
+    ...[-2, -1].map((line) => lineOf(["", ...headings.map((lines) => lines.at(line) ?? "")])),
+    ...figures.map(lineOf),
+    ...(risks.length === 0 ? [] : [`${RISKS_HEADING} ${RISKS_KEY}:`]),
+    ...risks.map(([label, ...cells]) => lineOf([`  ${label}`, ...cells.map(({ short }) => short)])),
+  ];
 }
 
 /** `textTable` wraps only one column, and here both the first and the last can be long. */

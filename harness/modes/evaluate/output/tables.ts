@@ -16,6 +16,7 @@ import {
 } from "../answer/phrases.ts";
 import { wastedShare } from "../pricing/ranking.ts";
 import type { CandidateResult } from "../pricing/results.ts";
+import { hasTunedFailover } from "../pricing/team-lease.ts";
 import { costText, downtimeText } from "../answer/trade-offs.ts";
 
 type Candidates = readonly CandidateResult[];
@@ -76,9 +77,10 @@ function estimateTable(candidates: Candidates, parameters: Parameters): Pick<Tab
   ];
   const rows = candidates.map((result) => {
     const perYear = estimate(result, parameters);
+    const isOurs = perYear.downtimeSeconds !== undefined && hasTunedFailover(result, parameters);
     return [
       capital(result.title),
-      downtimeText({ perYear }),
+      downtimeText({ perYear }) + (isOurs ? " (our failover time)" : ""),
       money(amountText(perYear.cost), parameters),
       costText({ perYear }, parameters),
       ...[perYear.incidents, perYear.incidentsFenced].map((own, index) => {

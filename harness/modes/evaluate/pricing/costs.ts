@@ -8,10 +8,16 @@
 import { type Candidate, extraServersOf, hasFollowers, runningServers } from "../candidates.ts";
 import { type Availability, type Cell, cellOf, riskyFaults, type Tried } from "./cell.ts";
 import type { Parameters } from "../evaluation.ts";
-import { causesFailover, type FaultName, hitsHolder, REPAIRED } from "../fault-list.ts";
+import { type FaultName, hitsHolder, REPAIRED } from "../fault-list.ts";
 import { atEnd, type End, RATE_TRIALS_MIN } from "./spread.ts";
 import { type Proportion, type Range, sum } from "./statistics.ts";
-import { failsOverAfterLease, restartsWithinLease, teamLease, teamStopMs } from "./team-lease.ts";
+import {
+  failsOverAfterLease,
+  guardWaitMs,
+  restartsWithinLease,
+  teamLease,
+  teamStopMs,
+} from "./team-lease.ts";
 
 type Measured = Candidate & Tried;
 
@@ -190,6 +196,8 @@ function serverCrashes(
   const { faultsPerServerPerYear: rate, repairMs } = pricing;
   const crashes: Occurrence[] = [];
   if (rate === undefined || repairMs === undefined) return { crashes };
+  const outMs = repairMs + guardWaitMs(result, teamLease(pricing).ttlMs);
+  const downShare = Math.min(1, (rate * outMs) / YEAR_MS);
   let perYear = result.servers * rate;
   for (const [index, fault] of OVERLAPS.entries()) {
     const down = index + 1;
@@ -200,7 +208,6 @@ function serverCrashes(
     const own = byRole({ cell, perYear, repairMs: repairMs / down }, result, pricing);
     crashes.push(...own);
     const survived = own.filter(({ availability }) => availability?.needsRepair === false);
-    const downShare = Math.min(1, (rate * repairMs) / YEAR_MS);
     perYear = (sum(survived.map((one) => one.perYear)) * (result.servers - down) * downShare) / down;
   }
   return { crashes };
@@ -210,12 +217,10 @@ function serverCrashes(
 function downtimeMs(occurrence: Occurrence, result: Measured, pricing: Pricing): number {
   const { cell, availability, isFollower = false, repairMs } = occurrence;
   if (availability === undefined || availability.recoveryMs === null) return NaN;
-  const stoppedMs = teamStopMs(result, { fault: cell.fault, stoppedMs: availability.stoppedMs }, pricing);
+  const stoppedMs = teamStopMs(result, { ...availability, fault: cell.fault, isFollower }, pricing);
   if (availability.needsRepair)
     return (repairMs ?? availability.downtimeMs - availability.stoppedMs) + stoppedMs;
-  const failsOver = result.isManaged === true && !isFollower && causesFailover(cell.fault);
-  const failoverMs = failsOver ? (pricing.failoverMs ?? NaN) : 0;
-  return stoppedMs + failoverMs + unlockedLosses(occurrence, pricing).lostMs;
+  return stoppedMs + unlockedLosses(occurrence, pricing).lostMs;
 }
 
 /** Trials keep the lock busy. In production a server fault can do damage only while the lock is held. */
@@ -235,8 +240,9 @@ function unlockedLosses(
   const { lostShare, duplicatesPerSecond } = pricing.isFenced === true ? unlocked.fenced : unlocked.unfenced;
   const forMs = REPAIRED.includes(cell.fault) ? (repairMs ?? unlocked.forMs) : unlocked.forMs;
   const busyMs = forMs * exposure(cell, pricing);
-  // Fewer long jobs fit into the same outage.
-  const jobsRatio = pricing.holdMs / teamLease(pricing).holdMs;
+  // Fewer long jobs fit into the same outage, and each further worker repeats them.
+  const { holdMs, workers = pricing.workers } = pricing.pricedFor ?? pricing;
+  const jobsRatio = ((pricing.holdMs / holdMs) * (workers - 1)) / (pricing.workers - 1);
   return { lostMs: lostShare * busyMs, duplicates: (jobsRatio * duplicatesPerSecond * busyMs) / 1000 };
 }
 
@@ -272,7 +278,10 @@ function share({ cell, isFollower = false }: Occurrence, seen: Proportion | fals
   if (seen === false || isFollower) return { low: 0, high: 0 };
   if (cell.verdict === "not-measured" && !cell.isUnsupported) return { low: NaN, high: NaN };
   // `trials` is what every candidate had. Further trials of one candidate would lower only its bound, and so favour it.
-  const { low, high } = Math.min(seen.of, pricing.trials) < RATE_TRIALS_MIN ? { low: 0, high: 1 } : seen;
+  const isFew = Math.min(seen.of, pricing.trials) < RATE_TRIALS_MIN;
+  // A pause beyond the lease needs no luck to let a waiting rival in.
+  const isCertain = cell.fault === "holder-paused" && seen.count > 0 && seen.count === seen.of;
+  const { low, high } = isFew || isCertain ? { low: Number(isCertain), high: 1 } : seen;
   return { low: exposure(cell, pricing) * low, high: exposure(cell, pricing) * high };
 }
 

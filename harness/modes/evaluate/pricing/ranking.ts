@@ -1,7 +1,7 @@
 /** Decides which candidates qualify for a case, and which of them is best. The HTML report bundles this file. */
 import { extraServersOf } from "../candidates.ts";
 import { type Cell, cellOf, riskyFaults } from "./cell.ts";
-import { estimate, isPriced, totalCost } from "./costs.ts";
+import { estimate, isPriced, totalCost, unpricedFaults } from "./costs.ts";
 import type { Parameters } from "../evaluation.ts";
 import type { FaultName } from "../fault-list.ts";
 import type { CandidateResult } from "./results.ts";
@@ -21,6 +21,8 @@ export interface Assessment {
 export interface Assessed extends CandidateResult, Assessment {
   /** The number of faults that can break it, without those that the team rates as never happening. */
   readonly risks: number;
+  /** The number of those that have no rate, and so cannot have a price. */
+  readonly unratedRisks: number;
   /** The servers that the team does not run yet. */
   readonly extraServers: number;
 }
@@ -50,6 +52,7 @@ export function fieldOf(all: readonly CandidateResult[], forCase: Case, paramete
       ...assess(own, forCase, parameters),
       perYear: estimate(own, pricing),
       risks: riskCount(own, parameters),
+      unratedRisks: unpricedFaults(own, parameters).length,
       extraServers: extraServersOf(own, parameters.alreadyRuns),
     }));
   const takesAll = forCase === "efficiency" && parameters.resource === "transactional";
@@ -114,13 +117,14 @@ export function needsRepair(
 
 /** A repair or a failover of unknown length exceeds any limit. */
 export function missesRecoveryLimit(result: CandidateResult, parameters: Parameters): boolean {
-  const { maxRecoveryMs, repairMs = Infinity, failoverMs = Infinity } = parameters;
-  const cell = cellOf(result, "server-killed");
-  return [cell?.availability, cell?.followerAvailability].some((availability) => {
+  const { maxRecoveryMs, repairMs = Infinity } = parameters;
+  const fault = "server-killed";
+  const cell = cellOf(result, fault);
+  return [cell?.availability, cell?.followerAvailability].some((availability, role) => {
     if (maxRecoveryMs === undefined || availability === undefined) return false;
-    const waitMs = availability.needsRepair ? repairMs : result.isManaged === true ? failoverMs : 0;
-    const stoppedMs = teamStopMs(result, { ...availability, fault: "server-killed" }, parameters);
-    return availability.recoveryMs === null || waitMs + stoppedMs > maxRecoveryMs;
+    const stoppedMs = teamStopMs(result, { ...availability, fault, isFollower: role > 0 }, parameters);
+    const waitMs = availability.needsRepair ? repairMs : 0;
+    return availability.recoveryMs === null || !(waitMs + stoppedMs <= maxRecoveryMs);
   });
 }
 
@@ -157,7 +161,7 @@ export function shortlist(
   { forCase, parameters }: Pick<Field, "forCase" | "parameters">,
 ): readonly Assessed[] {
   const suitable = bestBy(pool, [
-    [(own) => (forCase === "neither" ? own.risks : 0)],
+    [(own) => (forCase === "neither" ? unpricedRisks(own, parameters) : 0)],
     [(own) => Number(own.contention === undefined || isWasteful(own))],
     [({ workloads }) => -workloads.length],
     // A separate lock needs the database too, so it can only add servers and downtime.
@@ -171,6 +175,11 @@ export function shortlist(
     [(own) => Number(needsRepair(own) ?? true)],
     [(own) => cellOf(own, "server-killed")?.availability?.stoppedMs ?? UNKNOWN, 1000],
   ]);
+}
+
+/** A risk that the team has priced is part of the cost, so it does not count a second time. */
+export function unpricedRisks({ risks, unratedRisks }: Assessed, parameters: Parameters): number {
+  return pricesIncidents(parameters) ? unratedRisks : risks;
 }
 
 function bestBy(pool: readonly Assessed[], criteria: readonly Criterion[]): readonly Assessed[] {

@@ -1,33 +1,70 @@
 /**
- * Applies the team's TTL and hold time to the trials. The HTML report bundles this file.
+ * Applies the team's TTL, hold time and failover time to the trials. The HTML report bundles this file.
  *
  * For example, the shipped trials have a TTL of 2 s, and a killed holder blocks the others for 2 s. A team with a TTL of
  * 60 s would wait 58 s longer. This file has the effects that follow from the design in that way. All other figures
  * stay as they were measured, and the answer says so.
  */
-import { type Candidate, restartedCount } from "../candidates.ts";
+import { type Candidate, CANDIDATES, hasFollowers, restartedCount } from "../candidates.ts";
 import { riskyFaults, type Stop, type Tried } from "./cell.ts";
 import type { Parameters } from "../evaluation.ts";
-import { type FaultName, hitsHolder } from "../fault-list.ts";
+import { causesFailover, type FaultName, hitsHolder } from "../fault-list.ts";
 import { duration } from "../answer/phrases.ts";
+
+type Lease = Pick<Parameters, "ttlMs" | "holdMs">;
+
+interface Stopped extends Pick<Stop, "stoppedMs" | "needsRepair"> {
+  readonly fault: FaultName;
+  readonly isFollower?: boolean;
+}
 
 /** The restart guard waits for the coordinator's default maximum TTL, unless the team's TTL is longer. */
 const GUARD_WAIT_MIN_MS = 30_000;
 
-export function teamLease(parameters: Parameters): Pick<Parameters, "ttlMs" | "holdMs"> {
+export function teamLease(parameters: Parameters): Lease {
   return parameters.pricedFor ?? parameters;
 }
 
-/** The stop that the team would see, without any wait for a repair. */
-export function teamStopMs(
-  candidate: Candidate,
-  { fault, stoppedMs }: Pick<Stop, "stoppedMs"> & { readonly fault: FaultName },
-  parameters: Parameters,
-): number {
-  if (stoppedMs === 0 || parameters.pricedFor === undefined) return stoppedMs;
+/** The same trials, priced for another TTL or hold time. */
+export function withLease(parameters: Parameters, changes: Partial<Lease>): Parameters {
+  const { ttlMs, holdMs, pricedFor, defaulted } = parameters;
+  return {
+    ...parameters,
+    pricedFor: { ttlMs, holdMs, ...pricedFor, ...changes },
+    defaulted: defaulted?.filter((name) => !(name in changes)),
+  };
+}
+
+/** The stop that the team would see, without any wait for a repair. NaN if it needs the team's failover time. */
+export function teamStopMs(candidate: Candidate, stop: Stopped, parameters: Parameters): number {
+  const { fault, stoppedMs, needsRepair, isFollower = false } = stop;
+  if (causesFailover(fault) && !needsRepair && !isFollower && failsOverAsTeam(candidate, parameters))
+    return parameters.failoverMs ?? NaN;
+  if (stoppedMs === 0) return 0;
   const addedMs =
-    waitMs(candidate, fault, parameters.pricedFor.ttlMs) - waitMs(candidate, fault, parameters.ttlMs);
+    waitMs(candidate, fault, teamLease(parameters).ttlMs) - waitMs(candidate, fault, parameters.ttlMs);
   return Math.max(0, stoppedMs + addedMs);
+}
+
+/**
+ * Whether `failoverMs` replaces the measured failover. It is the time of every Redis with replicas. It is that of
+ * PostgreSQL only if the team runs a standby and no such Redis. A managed replica has no measured time.
+ */
+function failsOverAsTeam(candidate: Candidate, { failoverMs, alreadyRuns = [] }: Parameters): boolean {
+  if (failoverMs === undefined) return candidate.isManaged === true;
+  if (candidate.needsManager !== true) return candidate.design === "primary-replica";
+  const running = CANDIDATES.filter(({ name }) => alreadyRuns.includes(name));
+  return running.some((own) => own.needsManager) && running.every((own) => own.design !== "primary-replica");
+}
+
+/** Whether its downtime rests on the failover of our trials, which is faster than the system's default. */
+export function hasTunedFailover(candidate: Candidate, parameters: Parameters): boolean {
+  return hasFollowers(candidate) && !failsOverAsTeam(candidate, parameters);
+}
+
+/** How long the restart guard keeps a restarted server out. */
+export function guardWaitMs({ settings }: Candidate, ttlMs: number): number {
+  return settings.restartGuard === true ? Math.max(GUARD_WAIT_MIN_MS, ttlMs) : 0;
 }
 
 /** The part of a stop that the TTL decides. */
@@ -36,20 +73,17 @@ function waitMs(candidate: Candidate, fault: FaultName, ttlMs: number): number {
   if (hitsHolder(fault) || fault === "minority-partition") return ttlMs;
   const needsRestartedServer = restartedCount(candidate, fault) > candidate.servers - candidate.copies;
   if (!needsRestartedServer) return 0;
-  if (candidate.settings.restartGuard === true) return Math.max(GUARD_WAIT_MIN_MS, ttlMs);
-  return fault === "empty-restart" && candidate.delaysEmptyRestart === true ? ttlMs : 0;
+  const isDelayed = fault === "empty-restart" && candidate.delaysEmptyRestart === true;
+  return isDelayed ? ttlMs : guardWaitMs(candidate, ttlMs);
 }
 
 /**
- * The lab promotes a replica at once, while the holder's lease is still valid. If neither the replica nor the crashed
+ * The lab promotes a replica quickly, while the holder's lease is still valid. If neither the replica nor the crashed
  * primary serves clients before that lease has ended, the lost key harms nobody. A planned failover has no such gap.
  */
-export function failsOverAfterLease(
-  { isManaged }: Pick<Candidate, "isManaged">,
-  parameters: Parameters,
-): boolean {
+export function failsOverAfterLease({ design }: Pick<Candidate, "design">, parameters: Parameters): boolean {
   const { failoverMs = 0, repairMs = 0 } = parameters;
-  return isManaged === true && Math.min(failoverMs, repairMs) > teamLease(parameters).ttlMs;
+  return design === "primary-replica" && Math.min(failoverMs, repairMs) > teamLease(parameters).ttlMs;
 }
 
 /** The lab keeps a crashed server down until the lease has ended. If the team's returns sooner, it restarts empty. */
