@@ -1,0 +1,45 @@
+/**
+ * `npm run track-record`: runs the scripts that confirm the entries of docs/track-record.md.
+ * The lab only starts the servers. Each script judges its own run, and fails if the defect does not show.
+ */
+import { execFile, spawn } from "node:child_process";
+import { once } from "node:events";
+import { promisify } from "node:util";
+import { packageFile } from "../../harness/execution/infra/paths.ts";
+import { EXIT_CODES } from "../../harness/report/exit-code.ts";
+import { openRig } from "../rig/rig.ts";
+
+const SCRIPTS = ["redlock", "redis-semaphore", "redis-lock"];
+const SERVER_COUNT = 3;
+/** npm ignores SIGTERM while a download hangs. */
+const IN_LIBRARIES = {
+  cwd: packageFile("bench/track-record/libraries"),
+  timeout: 180_000,
+  killSignal: "SIGKILL",
+} as const;
+
+async function main(names: readonly string[]): Promise<number> {
+  if (!names.every((name) => SCRIPTS.includes(name))) {
+    console.error(`Usage: npm run track-record -- [${SCRIPTS.join(" | ")}]`);
+    return EXIT_CODES.usage;
+  }
+  await promisify(execFile)("npm", ["ci", "--prefer-offline", "--no-audit"], IN_LIBRARIES);
+  const { nodes, close } = await openRig();
+  try {
+    const urls = nodes.slice(0, SERVER_COUNT).map(({ url }) => url);
+    for (const name of names) {
+      const script = spawn(process.execPath, [`${name}.mjs`, ...urls], { ...IN_LIBRARIES, stdio: "inherit" });
+      await once(script, "close");
+      if (script.exitCode !== 0) {
+        console.error(`Not confirmed: ${name}.mjs did not show the defect.`);
+        return 1;
+      }
+    }
+    return EXIT_CODES.ok;
+  } finally {
+    await close();
+  }
+}
+
+const chosen = process.argv.slice(2);
+process.exitCode = await main(chosen.length > 0 ? chosen : SCRIPTS);
