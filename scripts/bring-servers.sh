@@ -113,7 +113,8 @@ install_from_conda() {
 # installing them, starts no service.
 unpack_debian() {
   local root=$staged.debian file
-  local apt=(apt-get -o Debug::NoLocking=1 -o APT::Sandbox::User=root -o "Dir::Cache=$work/apt" -o "Dir::State::Lists=$work/apt/lists")
+  local apt=(apt-get -o Debug::NoLocking=1 -o APT::Sandbox::User=root -o "Dir::Cache=$work/apt" -o "Dir::State::Lists=$work/apt/lists"
+    -o Acquire::Languages=none -o Acquire::IndexTargets::deb::DEP-11::DefaultEnabled=false)
   has apt-get && mkdir -p "$root/partial" "$work/apt/lists/partial" || return 1
   say "unpacking from Debian: $*"
   # The machine's own package lists may be stale or missing, and only root can update them. One broken source is no obstacle.

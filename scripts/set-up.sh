@@ -18,7 +18,8 @@ has() { command -v "$1" >/dev/null; }
 usage() {
   echo "Usage: set-up.sh [--other-servers | NAME...]
 
-Installs redis-server, toxiproxy-server and a C compiler if they are missing. On Debian and Ubuntu this needs no root.
+Installs redis-server, toxiproxy-server and a C compiler if they are missing.
+On Debian 12, Ubuntu 24.04 and their successors, this needs no root. Elsewhere, it may ask for Redis 7 or micromamba.
 Set REDIS_SERVER or TOXIPROXY_SERVER to use your own programs.
 
   NAME             also install this into $cache/servers/NAME:
@@ -38,6 +39,7 @@ cache=${XDG_CACHE_HOME:-${HOME:-}/.cache}/redlock-lab
 [[ $cache == /* ]] || cache=$PWD/$cache
 work=$cache/building.$$
 child=
+builder=
 is_apt_updated=no
 
 # Under sudo with the caller's HOME, as in CI, the cache must stay writable for the caller.
@@ -48,11 +50,12 @@ hand_over() {
 }
 
 clean_up() {
-  if [ -n "$child" ]; then
-    kill "$child" 2>/dev/null || true
-    wait "$child" 2>/dev/null || true
-  fi
-  # If the child's own children are still writing, the next run removes their files.
+  local pid
+  for pid in $child $builder; do
+    kill "$pid" 2>/dev/null || true
+    wait "$pid" 2>/dev/null || true
+  done
+  # If their own children are still writing, the next run removes their files.
   rm -rf "$work" 2>/dev/null || true
   hand_over || say "$cache is still owned by root: remove it if the lab cannot write there."
 }
@@ -160,17 +163,33 @@ find_certificates() {
   export SSL_CERT_FILE=$work/certificates.pem
 }
 
-build_toxiproxy() {
+# The build is the longest step, so it runs in the background while the other programs are downloaded.
+start_toxiproxy_build() {
+  local package flags=(-tags nethttpomithttp2 '-gcflags=all=-dwarf=false -N -l')
+  # Most of the code serves only Toxiproxy's API and metrics. To save time, Go optimises only what carries the traffic.
+  for package in runtime/... internal/... sync/... syscall os net io time github.com/Shopify/...; do
+    flags+=("-gcflags=$package=-dwarf=false")
+  done
   find_certificates
   bring_server go || fail "building toxiproxy-server needs Go. To use an existing build instead, set TOXIPROXY_SERVER."
   say "toxiproxy-server $TOXIPROXY_VERSION: building it into $cache (about a minute)"
-  # GOGC and -dwarf=false only save the compiler some work.
-  quietly env -u GOROOT -u GOOS -u GOARCH -u GOFLAGS GOTOOLCHAIN=local CGO_ENABLED=0 GOGC=400 \
+  open_work_folder
+  env -u GOROOT -u GOOS -u GOARCH -u GOFLAGS GOTOOLCHAIN=local CGO_ENABLED=0 GOGC=400 \
     GOPATH="$work/path" GOMODCACHE="$work/modules" GOCACHE="$work/objects" GOBIN="$work/bin" \
-    "$cache/servers/go/bin/go" install -modcacherw -gcflags=all=-dwarf=false \
+    "$cache/servers/go/bin/go" install -modcacherw "${flags[@]}" \
     -ldflags "-s -w -X github.com/Shopify/toxiproxy/v2.Version=$TOXIPROXY_VERSION" \
-    "github.com/Shopify/toxiproxy/v2/cmd/server@v$TOXIPROXY_VERSION" ||
+    "github.com/Shopify/toxiproxy/v2/cmd/server@v$TOXIPROXY_VERSION" </dev/null >"$work/build-log" 2>&1 &
+  builder=$!
+}
+
+finish_toxiproxy_build() {
+  local code=0
+  wait "$builder" || code=$?
+  builder=
+  if [ "$code" != 0 ]; then
+    tail -n 15 "$work/build-log" >&2
     fail "toxiproxy-server could not be built: see above, or set TOXIPROXY_SERVER to a program of your own."
+  fi
   [ "$(toxiproxy_version "$work/bin/server")" = "$TOXIPROXY_VERSION" ] || fail "the toxiproxy-server that was built does not run."
   mv -f "$work/bin/server" "$cache/toxiproxy-server"
 }
@@ -224,6 +243,7 @@ if [ "$(uname -s)" = Darwin ]; then
   if [ -z "$redis" ] || [ -z "$toxiproxy" ]; then fail_with_homebrew_command; fi
   say "no C compiler is needed: clock and power-loss faults are Linux only"
 else
+  [ -n "$toxiproxy" ] || start_toxiproxy_build
   if [ -z "$redis" ]; then
     bring_server redis || fail "to use a server that is not on the PATH, set REDIS_SERVER."
     redis=$(find_redis)
@@ -233,7 +253,7 @@ else
 fi
 
 if [ -z "$toxiproxy" ]; then
-  build_toxiproxy
+  finish_toxiproxy_build
   toxiproxy=$cache/toxiproxy-server
 fi
 

@@ -239,6 +239,34 @@ describe("scripts/set-up.sh", () => {
     },
   );
 
+  test(
+    "a failed build of Toxiproxy shows Go's error, and keeps the Redis that came meanwhile",
+    LINUX_SOURCES,
+    () => {
+      fakeInstallers();
+      fakeProgram("go", "if [ $1 = env ]; then echo go1.23.0; else echo 'no such host'; exit 1; fi");
+
+      expect(setUp()).toMatchObject({ status: 70, stderr: expect.stringMatching(/no such host\n.*not be built/) });
+      expect(readdirSync(inCache())).toEqual(["servers"]);
+      expect(existsSync(inCache("servers/redis/bin/redis-server"))).toBe(true);
+    },
+  );
+
+  test("stops the build of Toxiproxy if Redis cannot be installed", LINUX_SOURCES, () => {
+    fakeInstallers();
+    const pidFile = join(folder, "builder");
+    const hang = `echo $$ >${pidFile}; PATH=/bin:/usr/bin exec sleep 600`;
+    fakeProgram("go", `if [ $1 = env ]; then echo go1.23.0; else ${hang}; fi`);
+    // This apt-get fails only once the build has started.
+    fakeProgram(
+      "apt-get",
+      `PATH=/bin:/usr/bin; for try in $(seq 600); do [ -s ${pidFile} ] && break; sleep 0.1; done; exit 1`,
+    );
+
+    expect(setUp()).toMatchObject({ status: 70, stderr: expect.stringContaining("REDIS_SERVER") });
+    expect(() => process.kill(Number(readFileSync(pidFile, "utf8")), 0)).toThrow("ESRCH");
+  });
+
   test.each(["--all", "../etcd", "node-", "etcd zookeeper", ""])("rejects %j and lists the names", (name) => {
     expect(setUp({}, [name])).toMatchObject({
       status: 70,
