@@ -1,13 +1,15 @@
 /** The checks that every tarball must pass. */
 import { existsSync } from "node:fs";
-import { readFile } from "node:fs/promises";
+import { cp, mkdtemp, readFile, rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { publint } from "publint";
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test } from "vitest";
 import type { PackedProject } from "./packed-project.fixture.ts";
 
 const MODULES = join(import.meta.dirname, "..", "..", "node_modules");
-const ATTW = join(MODULES, ".bin", "attw");
+/** attw brings dozens of packages and its own TypeScript. It is pinned there, so that `npm ci` does not download it. */
+const ATTW = join(import.meta.dirname, "attw");
 
 type Manifest = Readonly<Record<"exports" | "peerDependencies", Readonly<Record<string, object>>>>;
 
@@ -52,7 +54,14 @@ export function testPackaging(name: string, project: () => PackedProject): void 
   });
 
   test("has types that resolve for every entry point (attw)", async () => {
-    const { code, stdout, stderr } = await project().run(ATTW, "--profile", "esm-only", project().tarball);
+    const folder = await mkdtemp(join(tmpdir(), "redlock-lab-attw-"));
+    onTestFinished(() => rm(folder, { recursive: true }));
+    await cp(ATTW, folder, { recursive: true });
+    const flags = ["--prefix", folder, "--prefer-offline", "--ignore-scripts", "--no-audit", "--no-fund"];
+    expect(await project().run("npm", "ci", ...flags)).toMatchObject({ code: 0 });
+
+    const attw = join(folder, "node_modules", ".bin", "attw");
+    const { code, stdout, stderr } = await project().run(attw, "--profile", "esm-only", project().tarball);
 
     expect(code, stdout + stderr).toBe(0);
   });
