@@ -20,7 +20,7 @@ const IN_LIBRARIES = {
 
 async function main(names: readonly string[]): Promise<number> {
   if (!names.every((name) => SCRIPTS.includes(name))) {
-    console.error(`Usage: npm run track-record -- [${SCRIPTS.join(" | ")}]`);
+    process.stderr.write(`Usage: npm run track-record -- [${SCRIPTS.join(" | ")}]\n`);
     return EXIT_CODES.usage;
   }
   await promisify(execFile)("npm", ["ci", "--prefer-offline", "--no-audit"], IN_LIBRARIES);
@@ -31,7 +31,7 @@ async function main(names: readonly string[]): Promise<number> {
       const script = spawn(process.execPath, [`${name}.mjs`, ...urls], { ...IN_LIBRARIES, stdio: "inherit" });
       await once(script, "close");
       if (script.exitCode !== 0) {
-        console.error(`Not confirmed: ${name}.mjs did not show the defect.`);
+        process.stderr.write(`Not confirmed: ${name}.mjs did not show the defect.\n`);
         return 1;
       }
     }

@@ -246,7 +246,10 @@ describe("scripts/set-up.sh", () => {
       fakeInstallers();
       fakeProgram("go", "if [ $1 = env ]; then echo go1.23.0; else echo 'no such host'; exit 1; fi");
 
-      expect(setUp()).toMatchObject({ status: 70, stderr: expect.stringMatching(/no such host\n.*not be built/) });
+      expect(setUp()).toMatchObject({
+        status: 70,
+        stderr: expect.stringMatching(/no such host\n.*not be built/),
+      });
       expect(readdirSync(inCache())).toEqual(["servers"]);
       expect(existsSync(inCache("servers/redis/bin/redis-server"))).toBe(true);
     },
