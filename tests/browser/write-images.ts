@@ -12,7 +12,6 @@ if (evaluation === undefined) throw new Error("Name the results folder of `evalu
 
 const IMAGES = [
   { name: "timeline", command: ["run", "S07", "--variant", "plain,fenced"], selector: ".comparison" },
-  { name: "matrix", command: ["report", evaluation], selector: "#matrix" },
   { name: "break-even", command: ["report", evaluation], selector: "#costs" },
 ];
 const STYLE = ".toolbar, .hint, .run > footer { display: none } .card { margin: 0 } #costs { width: 930px }";

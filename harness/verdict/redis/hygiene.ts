@@ -24,17 +24,18 @@ import {
   type KeyEvent,
   unknownCommandText,
 } from "../../evidence/keys/key-change.ts";
+import type { RunPlan } from "../../model/plan/run-plan.ts";
 import { findDangers } from "./danger.ts";
 import { transfersOf } from "../../evidence/leases/transfers.ts";
 import { ownersOf, wasCutOff } from "../../evidence/keys/key-owners.ts";
 import { findWrongUnits, lapseOf } from "./observed-grants.ts";
 import { isUntested } from "./unexpiring-keys.ts";
 
-export function checkHygiene(history: History): Verdict {
+export function checkHygiene(history: History, _demands?: unknown, plan?: RunPlan): Verdict {
   const evidence = [
     ...findWrongUnits(history),
     ...findWrongChanges(history),
-    ...findLeaks(history),
+    ...findLeaks(history, plan),
     ...findIdleRelease(history),
   ];
   if (evidence.length > 0) return verdictFromEvidence(evidence);
@@ -188,9 +189,20 @@ export const remainingLocks = (history: History): readonly Found[] =>
       !isGuardKey(resource) && !livesOf(history, value).some((life) => isRewrite(history, life)),
   );
 
-function findLeaks(history: History): readonly Evidence[] {
+/** `close()` releases no held lock, and a closed coordinator can send nothing. Only the plan says when it was closed. */
+function wasHeldAtClose(history: History, { value }: Found, plan: RunPlan | undefined): boolean {
+  const hold = holdsByValue(history).get(value);
+  const closeAfterMs = plan?.workers.find(({ id }) => id === hold?.worker)?.client?.closeAfterMs;
+  const started = eventsOf(history, "worker-started").find(({ worker }) => worker === hold?.worker);
+  if (hold === undefined || closeAfterMs === undefined || started === undefined) return false;
+  return hold.believedUntil.atMs > started.atMs + closeAfterMs;
+}
+
+function findLeaks(history: History, plan: RunPlan | undefined): readonly Evidence[] {
   return remainingLocks(history).flatMap((key) => {
-    const why = isUntested(history, key) ? undefined : whyLeaked(key, history);
+    const isExcused =
+      key.expiresInMs === null ? isUntested(history, key) : wasHeldAtClose(history, key, plan);
+    const why = isExcused ? undefined : whyLeaked(key, history);
     return why === undefined ? [] : [leakEvidence(key, why)];
   });
 }
