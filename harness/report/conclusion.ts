@@ -6,7 +6,7 @@ import { isForeignLock } from "../model/locks/libraries.ts";
 import { listText } from "../model/list-text.ts";
 import { countText } from "../model/number-text.ts";
 import { bareReason } from "../verdict/check-run.ts";
-import { hasTwoHolders, headlineOf, isDemonstration, lowerFirst, resultOf } from "../verdict/headline.ts";
+import { hasTwoHolders, headlineOf, isDemonstration, resultOf } from "../verdict/headline.ts";
 import type { LabReport, RunOutcome, RunResult, ThresholdResult } from "../verdict/run-result.ts";
 import { findingsOf } from "../verdict/findings.ts";
 import { type Block, blocksMarkdown, textBlock } from "./blocks.ts";
@@ -112,7 +112,7 @@ function whatHappened(run: RunResult): string {
   if (worst?.fails === true) return `${worst.harm}.`;
   const { status, text: result } = resultOf(run);
   if (outcome !== "matched" || status !== "broken") return `${result}.`;
-  return `${capitalised(whyTolerated(run))} this harm: ${lowerFirst(result)}.`;
+  return `${capitalised(whyTolerated(run))} this harm: ${result}.`;
 }
 
 function whyTolerated(run: RunResult): string {

@@ -33,7 +33,7 @@ test.each([
   ["run S14 --fail-on safeguard", 1, /^Failed .*two clients held the lock \(S14 plain\)\. 1 run failed/],
   ["run S25 --max-p99-ms 0", 4, /^Failed .*exceeds --max-p99-ms 0/],
   ["run S25 --max-recovery-ms 0", 2, /^Inconclusive .*no measurement for --max-recovery-ms/],
-  ["replay stored/S01-plain-1", 0, /^Passed .*The scenario is meant to show this harm: stale write accepted/],
+  ["replay stored/S01-plain-1", 0, /^Passed .*The scenario is meant to show this harm: Stale write accepted/],
   ["merge stored", 0, /^Passed .*3 runs passed/],
   ["explore --schedules 10 --threads 1", 0, /^Passed .*No violation found/],
   ["explore --allow clock-jump --threads 1", 1, /^Failed .*two clients held the lock/i],

@@ -80,8 +80,9 @@ export class ForcedUnlocks {
    */
   #mayBeRelease({ begun, removal, rival }: Removal): boolean {
     const { isPassedOn, ownChanges } = this.#record;
-    if (hostOf(removal) !== hostOf(begun)) return isPassedOn;
-    return rival === undefined || !ownChanges.has("removed value");
+    const hasOwnRelease = ownChanges.has("removed value");
+    if (hostOf(removal) !== hostOf(begun)) return isPassedOn && !hasOwnRelease;
+    return rival === undefined || !hasOwnRelease;
   }
 }
 

@@ -247,7 +247,7 @@ describe("an update that a paused holder loses", () => {
     };
 
     expect(concludeRuns({ runs: [run], thresholds: [], exitCode: 0 }).reason).toMatch(
-      /^1 update was lost for lack of fencing/,
+      /allows this harm: 1 update was lost for lack of fencing/,
     );
     expect(terminalReport([run], { width: 200, palette: PLAIN_PALETTE, ascii: true })).toMatch(
       /\nNot checked:\n- .*once per tick/,
