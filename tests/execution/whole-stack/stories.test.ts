@@ -376,7 +376,7 @@ describe("a finding agrees with its record", { timeout: 120_000 }, () => {
     const stall = { kind: "stall-node", node: "A", forMs: 90 } as const;
     const text = findingOf(planOf(strategy, { W1: { startWhen: at(10) }, ...PROBE }, [[at(0), stall]]));
 
-    expect(text).toContain("ran HINCRBY 2 times on A, and the release lowered that count only to 1");
+    expect(text).toContain("ran HINCRBY 2 times, and the release lowered that count only to 1");
     expect(text).toContain("Fix: Do not send an acquire again");
   });
 

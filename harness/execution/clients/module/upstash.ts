@@ -8,7 +8,6 @@
  * So every fault reaches the lock. As with HTTP, a connection carries one request at a time, and a broken connection makes
  * `fetch` reject. The client's own code decides whether to send the request again.
  */
-import type { Duplex } from "node:stream";
 import { respCommand, RespReader, type RespValue } from "../../infra/resp/resp-reader.ts";
 
 /** The domain `.invalid` leads nowhere, so a request that bypasses `fetch` cannot reach anybody's server. */
@@ -36,9 +35,19 @@ interface Request {
   readonly signal?: AbortSignal | null;
 }
 
+/** What a real and a simulated socket have in common. */
+interface Socket {
+  readonly destroyed: boolean;
+  on(event: string, listener: (value: Buffer) => void): unknown;
+  write(text: string): unknown;
+  destroy(): unknown;
+  ref(): unknown;
+  unref(): unknown;
+}
+
 interface Worker {
   /** Opens a connection to the node. */
-  readonly connect: () => Duplex & { ref(): unknown; unref(): unknown };
+  readonly connect: () => Socket;
   /** AUTH, if the node needs it. */
   readonly login?: Command | undefined;
   /** Addresses that the user has exported. Requests to them are not answered. */
@@ -97,11 +106,11 @@ export class UpstashFetch {
 }
 
 class Connection {
-  readonly #socket: ReturnType<Worker["connect"]>;
+  readonly #socket: Socket;
   #onReplies: (replies: readonly RespValue[]) => void = () => undefined;
   #onClose: (cause?: unknown) => void = () => undefined;
 
-  constructor(socket: ReturnType<Worker["connect"]>) {
+  constructor(socket: Socket) {
     const reader = new RespReader();
     this.#socket = socket;
     socket.on("data", (chunk: Buffer) => this.#onReplies(reader.read(chunk)));
