@@ -117,8 +117,7 @@ function shippedAnswer(strong: (text: string) => string): readonly string[] {
     ...wrapLines(decision.headline, WIDTH_DEFAULT).map(strong),
     // The choice for each kind of resource would not fit on the screen.
     ...decisionLines({ ...decision, choices: [] }),
-    "This table is a stored run on real servers, with example prices.",
-    "To see which lock to choose, put your own prices in this file and run:",
+    "This is a stored run on real servers. Put your own prices in this file, and run:",
     "  npx --no-install redlock-lab evaluate --from --profile examples/profile.json",
   ];
 }
