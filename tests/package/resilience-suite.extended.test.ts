@@ -27,10 +27,12 @@ afterAll(() => project.dispose());
 const runTests = (...files: readonly string[]) =>
   project.run("npx", "--no-install", "vitest", "run", "--no-color", ...files);
 
-/** The TypeScript blocks of a guide. */
-async function codeIn(guide: string): Promise<readonly string[]> {
+/** The blocks of a guide in one language. */
+async function codeIn(guide: string, language = "ts"): Promise<readonly string[]> {
   const text = await readFile(join(repository, "docs", guide), "utf8");
-  return [...text.matchAll(/^```ts\n([^]*?)^```$/gm)].map(([, code = ""]) => code);
+  return [...text.matchAll(/^```(\w+)\n([^]*?)^```$/gm)].flatMap(([, name, code = ""]) =>
+    name === language ? code : [],
+  );
 }
 
 describe("the example project", () => {
@@ -52,7 +54,10 @@ describe("docs/guides/testing-your-lock.md", () => {
   test("shows tests that pass", async () => {
     const [lock = "", ...examples] = await codeIn("guides/testing-your-lock.md");
     const blocks = examples.filter((code) => code.includes('from "vitest"'));
+    const [withLock = "", appLock = ""] = await codeIn("guides/testing-your-lock.md", "js");
     await project.write("my-lock.ts", lock);
+    await project.write("with-lock.mjs", withLock);
+    await project.write("app-lock.mjs", appLock);
     for (const [index, code] of blocks.entries()) await project.write(`tests/guide-${index}.test.ts`, code);
 
     const { code, stdout, stderr } = await runTests("tests/guide-");
