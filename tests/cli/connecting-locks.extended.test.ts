@@ -1,4 +1,5 @@
 /** A lock finds the lab's servers through the environment. One that does not use them never passes. */
+import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { createServer } from "node:net";
@@ -114,7 +115,13 @@ describe("the lab refuses", () => {
   });
 });
 
-test("an adapter that keeps its lock in files still runs", async () => {
+test("an adapter that keeps its lock in files still runs, although a neighbour keeps connecting to a Redis server", async () => {
+  const port = Number(new URL(await ownServer()).port);
+  const neighbour = spawn(process.execPath, [
+    "-e",
+    `const dial = () => net.connect(${port}, "127.0.0.1").on("error", () => {}).on("close", () => setTimeout(dial, 2)).end().resume(); dial();`,
+  ]);
+  onTestFinished(() => void neighbour.kill());
   const source = `import fs from "node:fs";
       import { createInterface } from "node:readline";
       const send = (message) => console.log(JSON.stringify(message));

@@ -3,12 +3,12 @@
  * traffic, so it sends a PING to each server that the adapter uses.
  */
 import { connect, type Socket } from "node:net";
+import { setTimeout as sleep } from "node:timers/promises";
 import { connect as connectTls } from "node:tls";
 import { connectedPeers, peersDialledDuring } from "../../infra/tcp-peers.ts";
 import { addressesOf } from "../module/other-store.ts";
 import type { WorkerInit } from "../worker-protocol.ts";
 
-/** A closed connection names no process. Its server counts as the adapter's only if it is dialled in every round. */
 const ROUNDS = 8;
 const REPLY_LIMIT_MS = 3_000;
 
@@ -20,17 +20,28 @@ export async function findOtherRedis(
   nodes: WorkerInit["nodes"],
   useLock: (round: number) => Promise<void>,
 ): Promise<string | undefined> {
-  let dialled = await peersDialledDuring(() => useLock(0));
-  for (let round = 1; round < ROUNDS && dialled.length > 0; round++) {
-    const again = await peersDialledDuring(() => useLock(round));
-    dialled = dialled.filter((peer) => again.includes(peer));
-  }
+  const dialled = await peersDialledBy(useLock);
   const ours = await addressesOf(nodes);
   const peers = [...new Set([...connectedPeers(), ...dialled])].filter(
     (peer) => !ours.includes(peer.replace(/[[\]]/g, "")),
   );
   const answers = await Promise.all(peers.map(isRedis));
   return peers[answers.indexOf(true)];
+}
+
+/**
+ * A closed connection names no process, and other programs on this machine connect to servers too. So a server is the
+ * adapter's only if it is dialled each time that the lock is used, and never during an equally long rest.
+ */
+async function peersDialledBy(useLock: (round: number) => Promise<void>): Promise<readonly string[]> {
+  let peers: readonly string[] | undefined;
+  for (let round = 0; round < ROUNDS && peers?.length !== 0; round++) {
+    const startMs = performance.now();
+    const inUse = await peersDialledDuring(() => useLock(round));
+    const atRest = await peersDialledDuring(() => sleep(performance.now() - startMs));
+    peers = (peers ?? inUse).filter((peer) => inUse.includes(peer) && !atRest.includes(peer));
+  }
+  return peers ?? [];
 }
 
 async function isRedis(peer: string): Promise<boolean> {
