@@ -211,6 +211,21 @@ describe("the advice", () => {
     expect(textOf(numbers)).toContain(`Redlock on three servers (${text}`);
   });
 
+  test.each([
+    [["sentinel", "etcd"], /If you dismantle nothing, use etcd, for /],
+    [["replicated"], /If you dismantle nothing, use new servers, for 4,[5-9]\d\d/],
+  ])("prices the best choice that leaves %j as it is", (alreadyRuns, text) => {
+    const numbers = { ...TEAM, costPerMinuteDown: 2000, alreadyRuns, resource: "fenceable" };
+
+    expect(textOf(numbers)).toMatch(text);
+  });
+
+  test("names a fault that the cost omits for lack of a rate", () => {
+    expect(textOf({ ...TEAM, costPerIncident: 5000, resource: "neither" })).toContain(
+      "omit faults without a rate, such as a paused holder",
+    );
+  });
+
   test.each([SAAS, PAYOUTS, TEAM])("fits on one screen (%#)", (numbers) => {
     expect(screenOf(numbers).split("\n").length).toBeLessThanOrEqual(40);
   });

@@ -2,7 +2,7 @@
 import { dismantledBy } from "../candidates.ts";
 import { isSameSetUp } from "../pricing/break-evens.ts";
 import { cellOf } from "../pricing/cell.ts";
-import { costDifference, isPriced } from "../pricing/costs.ts";
+import { costDifference, isPriced, withAllServers } from "../pricing/costs.ts";
 import { duration, faultsText, grouped, namesText, sentence } from "./phrases.ts";
 import { type Assessed, bestOf, type Field, fieldOf, meets, unpricedRisks } from "../pricing/ranking.ts";
 import { atEnd } from "../pricing/spread.ts";
@@ -33,11 +33,18 @@ function hasOneCopy(own: Assessed): boolean {
   );
 }
 
-/** What the team gains by dismantling its set-up for the choice. */
-function stayingText(best: Assessed, { pool, parameters }: Field): readonly string[] {
-  const running = pool.find(({ name }) => name === dismantledBy(best, parameters.alreadyRuns)?.name);
-  if (running === undefined || !(costDifference(running.perYear, best.perYear) > 0)) return [];
-  return [`${running.title} would cost ${costText(running, parameters)} a year`];
+/** Dismantling a set-up is work that has no price here, so the team must see what it gains by that. */
+function stayingText(best: Assessed, field: Field): readonly string[] {
+  const { parameters } = field;
+  const dismantles = (own: Assessed): boolean => dismantledBy(own, parameters.alreadyRuns) !== undefined;
+  if (!dismantles(best)) return [];
+  const pool = field.pool.map((own) =>
+    dismantles(own) ? { ...withAllServers(own, parameters), extraServers: own.servers } : own,
+  );
+  const [other] = bestOf({ ...field, pool });
+  if (other === undefined || !(costDifference(other.perYear, best.perYear) > 0)) return [];
+  const choice = other.name === best.name ? "new servers" : other.title;
+  return [`if you dismantle nothing, use ${choice}, for ${costText(other, parameters)} a year`];
 }
 
 function tunedFailoverText(best: Assessed, { parameters }: Field): readonly string[] {

@@ -157,7 +157,9 @@ function differenceText({ replica, five }: Rivals, parameters: Parameters): stri
 
 function caveatOf(five: CandidateResult, parameters: Parameters): string {
   const isRated = JOINT_CRASHES.some((fault) => (parameters.faultsPerYear?.[fault] ?? 0) > 0);
-  const wait = duration(guardWaitMs(five, teamLease(parameters).ttlMs));
+  const { ttlMs } = teamLease(parameters);
+  const waitMs = guardWaitMs(five, ttlMs);
+  const wait = duration(waitMs) + (waitMs > ttlMs ? " (our default)" : "");
   const assumption = `The downtime assumes independent crashes${isRated ? ", apart from your rates" : ""}. `;
   return `${isPriced(parameters) ? assumption : ""}If most servers restart together, Redlock stops for ${wait}.`;
 }

@@ -3,7 +3,7 @@ import { listText } from "../../../model/list-text.ts";
 import { countText } from "../../../model/number-text.ts";
 import { textTable } from "../../../report/table.ts";
 import { paragraphs, plainText, truncate, WIDTH_DEFAULT, wrapLines } from "../../../report/text.ts";
-import { type Answer, answersOf, requestedCases } from "../answer/answers.ts";
+import { type Answer, answerOf, answersOf, requestedCases } from "../answer/answers.ts";
 import { hasFollowers } from "../candidates.ts";
 import { isPriced } from "../pricing/costs.ts";
 import { type Decision, decisionOf } from "../answer/decision.ts";
@@ -76,20 +76,24 @@ export function evaluationText(evaluation: Evaluation, detail: Detail = "normal"
     wrap(`${headline} ${lead}`),
     decisionLines(decision, detail),
     [
-      ...[change, ...unfinished(evaluation), ...doubts, isVerbose ? "" : omissionText(evaluation)].flatMap(
-        wrap,
-      ),
+      ...[
+        change,
+        ...unfinished(evaluation),
+        ...doubts,
+        isVerbose ? "" : omissionText(evaluation, candidates),
+      ].flatMap(wrap),
       ...(isVerbose ? wrap([numbers, ...notes].join(" ")) : []),
     ],
     ...(isVerbose ? reasonLines(evaluation, candidates) : []),
   ]);
 }
 
-function omissionText({ parameters }: Evaluation): string {
+function omissionText({ parameters }: Evaluation, candidates: readonly CandidateResult[]): string {
   if (!isPriced(parameters)) return "";
-  return parameters.costPerIncident === undefined
-    ? "The costs omit damage from two holders."
-    : "The costs omit faults without a rate, and assume the most second holders.";
+  if (parameters.costPerIncident === undefined) return "The costs omit damage from two holders.";
+  const faults = requestedCases(parameters).flatMap((own) => answerOf(candidates, own, parameters).unpriced);
+  const example = faults.length === 0 ? "" : `, such as ${faultsText(faults.slice(-1))}`;
+  return `The costs omit faults without a rate${example}. For the others, they count the most second holders that the trials allow.`;
 }
 
 /** Two tables would not fit on one screen, so the cases are sentences if the set-ups stand above them. */
