@@ -5,8 +5,8 @@
  *     SET lock a1 XX PX 1000       SET order:7 {"total":5} XX EX 86400
  *     EVAL … lock a1
  *
- * The second write on the right is a result. It is the last command on its key, and changes the value or lengthens the
- * TTL. A renewal keeps the value. If it changes the value, as with a deadline in it, the holder later presents the new one.
+ * The second write on the right is a result, because it is the last command on its key. A renewal is followed by another
+ * one or by a release. If it changes the value, as with a deadline in it, the holder later presents the new one.
  */
 import { changeOf, endingOf, isByOwner, type KeyEvent } from "../../evidence/keys/key-change.ts";
 import { livesOf } from "../../evidence/keys/key-lives.ts";
@@ -21,13 +21,8 @@ export function isRenewingSet(history: History, event: EventOf<"key-set">): bool
   const { key, value } = change;
   if (key === undefined || !isByOwner(change)) return false;
   if (value !== event.value) return isReleasedByValue(history, event);
-  const writes = writesOf(history, key);
-  const isLonger = (event.expiresInMs ?? Infinity) > (writes[0]?.expiresInMs ?? Infinity) + TTL_ERROR_MS;
-  return !isLonger || writes.at(-1) !== event || key.end.kind === "deleted";
+  return writesOf(history, key).at(-1) !== event || key.end.kind === "deleted";
 }
-
-/** Covers the rounding of a TTL that is given as a time of day. */
-const TTL_ERROR_MS = 1000;
 
 function isReleasedByValue(history: History, { value, seq }: KeyEvent): boolean {
   const key = livesOf(history, value).find(({ seqs }) => seqs[0] === seq);

@@ -71,6 +71,11 @@ describe("a forced unlock", () => {
     ]);
   });
 
+  test("is not a holder's own delete before its release, if no rival came between", () => {
+    const start = hold(-100, C, "c0") + take(0, A, "a1") + del(200, A2);
+    expect(judged(start, refusedRelease(201, A, "a1"))).toEqual(["matched", "bug unchecked-delete"]);
+  });
+
   test("is not a script that compares an id which the capture has not shown", () => {
     const start = hold(-100, C, "c0") + take(0, A, "a1") + release(10, B, "unseen") + hold(300, B, "b1");
     expect(judged(start, refusedRelease(500, A, "a1"))).toEqual(["matched"]);
@@ -137,6 +142,14 @@ describe("a lock that one host takes and another deletes, as in celery-once", ()
     expect(
       named(QUIET_START, start, del(-100, B), take(0, C, "slow"), task(1100), del(1500, B)).outcome,
     ).toBe("inconclusive");
+  });
+
+  test("may have none if a task crashed, and a later one sent its delete twice", () => {
+    const crashed = start + take(0, C, "crashed") + task(1100);
+    expect(summary(named(crashed, del(1201, A))).slice(0, 2)).toEqual([
+      "inconclusive",
+      "undecided possible-late-holder",
+    ]);
   });
 
   test("is named in the verdict line without that option, however many files there are", () => {

@@ -450,7 +450,11 @@ function followStray(state: KeyState, use: Use, { isExplained }: { readonly isEx
   const mayBePassedOn = record.isNamed || (record.passedOnDurations.count > 0 && showsLock(record));
   // Each hold has one delete. So if a delete finds no key, the holder of an expired key has sent one.
   const late = held === undefined && isRelease && mayBePassedOn ? lapsed.at(-1) : undefined;
-  if (late !== undefined) return state.noteLateCommand({ hold: late, basis: "surplus" }, use, "release");
+  if (late !== undefined) {
+    // That holder may also have crashed, while the last one has sent its delete twice.
+    const isDoubtful = state.lastReleaser === use.at.client;
+    return state.noteLateCommand({ hold: late, basis: "surplus", isDoubtful }, use, "release");
+  }
   if (!isExplained && state.isKnown(use.at)) record.strayCount += 1;
   if (held === undefined && use.acts.has("delete") && state.isKnown(use.at)) noteDeleteOfFreeKey(state, use);
   if (held === undefined) return;

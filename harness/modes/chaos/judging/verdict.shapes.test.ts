@@ -163,6 +163,18 @@ describe.each<LineKind>(["field", "prefix"])("with %s lines", (lines) => {
       () => transfers().by("W3").set("token-last", 4000).cut("W1", 4005, 9000).work("W1", [4010, 4050]),
       "matched",
     ],
+    [
+      "a marker for each order, which is written again when the work is done",
+      () =>
+        turns(30, (service, { worker, atMs, id }) =>
+          service
+            .on(`seen:${id}`, `order:${id}`)
+            .set(`v${atMs}`, atMs)
+            .work(worker, [atMs + 1, atMs + 49])
+            .set(`v${atMs}`, atMs + 50, ["XX"]),
+        ),
+      "matched",
+    ],
     ["a lock in database 1", () => Object.assign(new Service(), { database: 1 }), "matched"],
     [
       "a database for each instance",
