@@ -1,19 +1,16 @@
 /** Derives everything that the repository says about the shipped run from that run and the example profile. */
-import { readFileSync } from "node:fs";
 import { repriced } from "../../harness/modes/evaluate/stored-prices.ts";
 import { type Decision, decisionOf } from "../../harness/modes/evaluate/answer/decision.ts";
 import type { Evaluation } from "../../harness/modes/evaluate/evaluation.ts";
 import { evaluationMarkdown, sideBySideMarkdown } from "../../harness/modes/evaluate/output/markdown.ts";
 import { QUESTION } from "../../harness/modes/evaluate/answer/masters.ts";
 import { shownRun } from "../../harness/modes/evaluate/output/page.ts";
-import { evaluationJson, evaluationText } from "../../harness/modes/evaluate/output/render.ts";
+import { evaluationJson } from "../../harness/modes/evaluate/output/render.ts";
 import { resultsOf } from "../../harness/modes/evaluate/pricing/results.ts";
 import { packageFile } from "../../harness/execution/infra/paths.ts";
 import { paragraphs } from "../../harness/report/text.ts";
 
 const README_PART = /(?<=<!-- generated: see reports\/README.md -->\n)[^]*(?=<!-- end -->)/;
-const GUIDE = "docs/guides/choosing-a-lock.md";
-const GUIDE_PART = /^Is Redlock worth[^]*?(?=\nReport: )/m;
 
 export function pricedWithExample(stored: Evaluation): Evaluation {
   const options = { profile: packageFile("examples/profile.json"), purpose: "correctness" } as const;
@@ -30,7 +27,6 @@ export function shippedFiles(evaluation: Evaluation, readme: string): Readonly<R
   return {
     "reports/evaluation.json": evaluationJson(evaluation),
     "reports/evaluation.md": evaluationMarkdown(evaluation),
-    [GUIDE]: readFileSync(packageFile(GUIDE), "utf8").replace(GUIDE_PART, () => evaluationText(evaluation)),
     "README.md": readme.replace(README_PART, () => `\n${readmeAnswer(decision)}\n\n`),
   };
 }

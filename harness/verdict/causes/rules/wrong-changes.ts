@@ -51,6 +51,12 @@ function checkFix({ event }: KeyChange, verb: "Delete" | "Extend" | "Renew" | "R
     : `${verb} in a Lua script, and only if the key still has this caller's value`;
 }
 
+/** The script to paste, if the lock has none and its key is a string. */
+function scriptText(history: History, { event, key }: KeyChange): string {
+  const isString = key && STRING_WRITES.test(writesOf(history, key)[0]?.by?.command ?? "");
+  return isString && event.by?.within !== "script" ? `: \`${COMPARE_AND_DELETE}\`` : "";
+}
+
 /**
  * Whether the key changed between the sender's separate read and its write. If it did not, a script would have read the
  * same key and made the same mistake, so the gap between the two commands is not the cause.
@@ -92,7 +98,7 @@ export function racingDelete(change: KeyChange, { history }: KnownRun): Observed
     const fix = `Run the ${name} and the ${remove} in one Lua script, so that no other caller can take the key between them`;
     return { cause, seqs, fix };
   }
-  return { cause, seqs };
+  return { cause, seqs, fix: `Compare and delete in one Lua script${scriptText(history, change)}` };
 }
 
 export function uncheckedDelete(change: KeyChange, { history }: KnownRun): Observed | false {
@@ -103,9 +109,7 @@ export function uncheckedDelete(change: KeyChange, { history }: KnownRun): Obser
   const cause = `${text}, ${lookText(history, change) ?? "without checking whose key it was"}`;
   const fix = `${LEAVE_TO_EXPIRY}. To undo an attempt, delete the key only if it has this attempt's value`;
   if (purpose === "acquire" && event.by?.read !== undefined) return { cause, seqs, fix };
-  const isString = change.key && STRING_WRITES.test(writesOf(history, change.key)[0]?.by?.command ?? "");
-  const script = isString && event.by?.within !== "script" ? `: \`${COMPARE_AND_DELETE}\`` : "";
-  return { cause, seqs, fix: checkFix(change, "Delete") + script };
+  return { cause, seqs, fix: checkFix(change, "Delete") + scriptText(history, change) };
 }
 
 /**
