@@ -6,7 +6,7 @@ import { OTHER_SERVERS } from "./tests/servers/other-servers.ts";
 import { progressReporter } from "./tests/progress-reporter.ts";
 import { skipReporter } from "./tests/skip-reporter.ts";
 import { SlowFirst } from "./tests/slow-first.ts";
-import { selectedSuite, suiteOf } from "./tests/suites.ts";
+import { isInSuite, selectedSuite } from "./tests/suites.ts";
 
 const suite = selectedSuite();
 
@@ -22,7 +22,7 @@ const EXCLUDED = [
         join(folder, file),
       ),
     )
-    .filter((file) => suite !== undefined && file.endsWith(".test.ts") && suiteOf(file) !== suite),
+    .filter((file) => suite !== undefined && file.endsWith(".test.ts") && !isInSuite(file, suite)),
 ];
 
 /** Where .ci/run reads the numbers of a run. */
@@ -159,7 +159,7 @@ export default defineConfig({
           ...QUIET,
         },
       },
-      ...(suite === "extended" ? [OLDEST_IOREDIS] : []),
+      ...(suite === "extended" || suite === "release" ? [OLDEST_IOREDIS] : []),
       ...OTHER_SERVERS.filter(({ name }) => suite !== "core" && name.startsWith("valkey")).map(
         ({ name, path }) => ({
           test: { name, include: SERVER_COMPATIBILITY_TESTS, env: { REDIS_SERVER: path }, ...PARALLEL },

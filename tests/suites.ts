@@ -1,16 +1,20 @@
 /**
  * The name of a test file decides its suite. `npm test` runs the core suite, which is quick and needs only Redis,
  * Toxiproxy and a C compiler. `npm run test:extended` runs the files named `*.extended.test.ts`.
+ * `npm run test:release` runs those with all their cases (see sample.ts), and the files named `*.release.test.ts`.
  */
-export type Suite = "core" | "extended";
+const SUITES = ["core", "extended", "release"] as const;
+export type Suite = (typeof SUITES)[number];
 
-export function suiteOf(file: string): Suite {
-  return file.endsWith(".extended.test.ts") ? "extended" : "core";
+export function isInSuite(file: string, suite: Suite): boolean {
+  const own = /\.(extended|release)\.test\.ts$/.exec(file)?.[1] ?? "core";
+  return own === suite || (own === "extended" && suite === "release");
 }
 
 /** The suite that the npm script selected. A plain `vitest` selects none and can run any file. */
 export function selectedSuite(): Suite | undefined {
-  const suite = process.env["REDLOCK_LAB_SUITE"];
-  if (suite === undefined || suite === "core" || suite === "extended") return suite;
-  throw new Error(`REDLOCK_LAB_SUITE is "${suite}": set it to core or extended, or unset it.`);
+  const name = process.env["REDLOCK_LAB_SUITE"];
+  const suite = SUITES.find((one) => one === name);
+  if (suite !== undefined || name === undefined) return suite;
+  throw new Error(`REDLOCK_LAB_SUITE is "${name}": set it to core, extended or release, or unset it.`);
 }

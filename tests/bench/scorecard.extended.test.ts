@@ -10,6 +10,7 @@ import { distinct, readScore, type Score, type Scores } from "../../bench/scorec
 import { LIBRARIES, type Library, runLibrary, versionsOf } from "../../bench/scorecard/run-library.ts";
 import { LOCK_LIBRARIES } from "../../harness/model/locks/libraries.ts";
 import { packageFile } from "../../harness/execution/infra/paths.ts";
+import { IS_SAMPLED, releaseTest } from "../sample.ts";
 
 const LIMIT_MS = 400_000;
 
@@ -93,7 +94,7 @@ function runBriefly(library: Library, signal: AbortSignal): Promise<Score> {
 }
 
 describe("the lab on the corpus", { timeout: LIMIT_MS }, () => {
-  test.for(PAIRS.filter(({ miss }) => miss === undefined))(
+  test.for(PAIRS.filter(({ miss, broken }) => miss === undefined && (!IS_SAMPLED || broken === "redlock-5")))(
     "distinguishes $broken from $fixed",
     async (pair, { signal }) => {
       const [broken, fixed] = versionsOf(pair);
@@ -115,7 +116,7 @@ describe("the lab on the corpus", { timeout: LIMIT_MS }, () => {
     );
   });
 
-  test("finds no bug in a correct library", async ({ signal }) => {
+  releaseTest("finds no bug in a correct library", async ({ signal }) => {
     const score = await runBriefly(LIBRARIES.find(({ name }) => name === "node-redis-warlock")!, signal);
     expect({ bugs: bugsOf(score), gaps: score.gaps }).toEqual({ bugs: [], gaps: [] });
   });

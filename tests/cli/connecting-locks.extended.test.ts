@@ -9,6 +9,7 @@ import { packageFile } from "../../harness/execution/infra/paths.ts";
 import { reservePorts } from "../../harness/execution/infra/port-reservation.ts";
 import { useLockFolder } from "../execution/whole-stack/locks.fixture.ts";
 import { redlockLab } from "./redlock-lab.fixture.ts";
+import { releaseTest, sample } from "../sample.ts";
 
 const { folder: cwd, write } = useLockFolder();
 
@@ -50,7 +51,7 @@ async function ownServer(): Promise<string> {
 }
 
 describe("a client that is created when its module loads", () => {
-  test.each(["simulated", "local"])("is tested on %s", async (backend) => {
+  test.each(sample(1, ["simulated", "local"]))("is tested on %s", async (backend) => {
     const result = await run(
       backend,
       ["--strategy", PLAIN_DEL],
@@ -151,14 +152,17 @@ test("an adapter that keeps its lock in files still runs, although a neighbour k
   expect(out + err).toMatch(/no\s+fault\s+of\s+a\s+node/);
 });
 
-test("a failed search stops early at the same schedule on any number of threads, unless --schedules is given", async () => {
-  const search = async (...options: string[]): Promise<ExploreReport> =>
-    JSON.parse(
-      (await redlockLab(["explore", "--json", "--strategy", PLAIN_DEL, ...options], { cwd })).out,
-    ) as ExploreReport;
-  const alone = await search();
+releaseTest(
+  "a failed search stops early at the same schedule on any number of threads, unless --schedules is given",
+  async () => {
+    const search = async (...options: string[]): Promise<ExploreReport> =>
+      JSON.parse(
+        (await redlockLab(["explore", "--json", "--strategy", PLAIN_DEL, ...options], { cwd })).out,
+      ) as ExploreReport;
+    const alone = await search();
 
-  expect(alone).toMatchObject({ exitCode: 1, stoppedEarly: true, tally: { scheduleCount: 100 } });
-  expect((await search("--threads", "2")).tally).toEqual(alone.tally);
-  expect((await search("--schedules", "101")).tally.scheduleCount).toBe(101);
-});
+    expect(alone).toMatchObject({ exitCode: 1, stoppedEarly: true, tally: { scheduleCount: 100 } });
+    expect((await search("--threads", "2")).tally).toEqual(alone.tally);
+    expect((await search("--schedules", "101")).tally.scheduleCount).toBe(101);
+  },
+);

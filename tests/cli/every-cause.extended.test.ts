@@ -7,6 +7,7 @@ import type { ExploreReport } from "../../harness/modes/explore/output/explore-r
 import { useSmallLocks } from "../verdict/faulty-modules.fixture.ts";
 import type { SmallLock } from "../verdict/small-locks.fixture.ts";
 import { redlockLab } from "./redlock-lab.fixture.ts";
+import { releaseTest, sample } from "../sample.ts";
 
 const cwd = mkdtempSync(join(tmpdir(), "redlock-lab-causes-"));
 afterAll(() => rmSync(cwd, { recursive: true, force: true }));
@@ -40,7 +41,7 @@ test("explore detects one server, and reports two bugs with a schedule for each"
   }
 });
 
-test("--first stops at the first finding", async () => {
+releaseTest("--first stops at the first finding", async () => {
   const { exitCode, report } = await explore("two-bugs", "--nodes", "1", "--first");
 
   expect({ exitCode, count: report.tally.scheduleCount }).toEqual({
@@ -65,7 +66,7 @@ test("missing safeguards fail the search only with --fail-on safeguard", async (
   });
 });
 
-test("merge keeps one finding for each cause of all shards", async () => {
+releaseTest("merge keeps one finding for each cause of all shards", async () => {
   for (const number of [1, 2])
     await explore(
       "two-bugs",
@@ -87,12 +88,14 @@ test("merge keeps one finding for each cause of all shards", async () => {
   expect(new Set(report.findings?.map(({ folder }) => folder)).size).toBe(2);
 });
 
-test.each<[SmallLock, number]>([
-  ["plain", 0],
-  ["quorum", 0],
-  ["watchdog", 0],
-  ["shared-owner", 1],
-])("run --fail-on bug of %s exits %i and fits on one screen", async (name, code) => {
+test.each<[SmallLock, number]>(
+  sample(1, [
+    ["plain", 0],
+    ["quorum", 0],
+    ["watchdog", 0],
+    ["shared-owner", 1],
+  ]),
+)("run --fail-on bug of %s exits %i and fits on one screen", async (name, code) => {
   const { exitCode, out } = await redlockLab(
     ["run", "--strategy", moduleOf(name), "--fail-on", "bug", "--quiet"],
     { cwd },

@@ -6,6 +6,7 @@ import { reportFromJson } from "../../harness/modes/explore/output/explore-repor
 import { searchPage } from "../../harness/modes/explore/output/search-page.ts";
 import { useLockFolder } from "../execution/whole-stack/locks.fixture.ts";
 import { redlockLab } from "./redlock-lab.fixture.ts";
+import { releaseTest } from "../sample.ts";
 
 const { folder, lock } = useLockFolder();
 const correct = lock();
@@ -64,7 +65,7 @@ describe("a user's lock on real servers", () => {
     expect(out).toMatch(/^ {2}.* DEL [^]*^Scenario S25/m);
   });
 
-  test("that passes a short search is told what was left out", async () => {
+  releaseTest("that passes a short search is told what was left out", async () => {
     const { exitCode, out, err } = await lab(SEARCH, lock({ connect }));
 
     expect(exitCode, out + err).toBe(0);

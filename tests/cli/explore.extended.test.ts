@@ -4,6 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { redlockLab } from "./redlock-lab.fixture.ts";
+import { releaseTest } from "../sample.ts";
 
 let cwd = "";
 
@@ -58,7 +59,7 @@ describe("redlock-lab explore", () => {
     expect(again.out).toContain(digest);
   });
 
-  test("merged shards equal the exploration of one machine", async () => {
+  releaseTest("merged shards equal the exploration of one machine", async () => {
     const argv = ["--schedules", "750", "--seed", "shards"];
     const whole = await explore("whole", ...argv);
     await explore("part-1", ...argv, "--shard", "1/2");
@@ -70,7 +71,7 @@ describe("redlock-lab explore", () => {
     expect(answerOf(report as Record<string, unknown>)).toEqual(answerOf(whole.report));
   });
 
-  test("a merged report includes the counterexample", async () => {
+  releaseTest("a merged report includes the counterexample", async () => {
     const argv = ["--allow", "flush", "--schedules", "400"];
     await explore("flush-1", ...argv, "--shard", "1/2");
     await explore("flush-2", ...argv, "--shard", "2/2");

@@ -5,6 +5,7 @@ import { describe, expect, test } from "vitest";
 import type { ExploreReport } from "../../harness/modes/explore/output/explore-report.ts";
 import { useLockFolder } from "../execution/whole-stack/locks.fixture.ts";
 import { redlockLab } from "./redlock-lab.fixture.ts";
+import { releaseTest } from "../sample.ts";
 
 const { folder, write, lock } = useLockFolder();
 const lab = (args: string) => redlockLab(args.split(" "), { cwd: folder, limitMs: 290_000 });
@@ -46,7 +47,7 @@ describe("a finding", { timeout: 300_000 }, () => {
     expect(causes.map(({ code }) => code)).not.toContain("validity-from-replies");
   });
 
-  test("does not call nil a no if the script answers it when it has set the key", async () => {
+  releaseTest("does not call nil a no if the script answers it when it has set the key", async () => {
     const script = "if redis.call('set', KEYS[1], ARGV[1], 'NX', 'PX', ARGV[2]) then return nil end return 7";
     const send = `words[0] === "SET" ? node.eval("${script}", 1, words[1], words[2], words[5]).then((no) => no ?? "OK") : node.call(...words)`;
     const { causes } = await search(lock({ send, isQuorum: "yesCount >= 1" }), "--schedules 12 --nodes 3");
@@ -55,17 +56,20 @@ describe("a finding", { timeout: 300_000 }, () => {
     expect(causes[0]?.fix).not.toMatch(/reply nil/);
   });
 
-  test("gives one cause, and no advice on extensions, if a refused acquire shortens the holder's key", async () => {
-    const acquire = `async acquire(key, ttlMs) {
+  releaseTest(
+    "gives one cause, and no advice on extensions, if a refused acquire shortens the holder's key",
+    async () => {
+      const acquire = `async acquire(key, ttlMs) {
       const held = await take(key, ttlMs);
       if (!held && (await redis.pttl(key)) < ttlMs / 2) await redis.pexpire(key, 1);
       return held;
     }`;
-    const { causes } = await search(single("shortens.mjs", acquire), "--schedules 40");
+      const { causes } = await search(single("shortens.mjs", acquire), "--schedules 40");
 
-    const advice = causes.filter(({ code }) => ["unchecked-extension", "shortened-expiry"].includes(code));
-    expect(advice).toMatchObject([{ fix: expect.stringContaining("In an acquire") }]);
-  });
+      const advice = causes.filter(({ code }) => ["unchecked-extension", "shortened-expiry"].includes(code));
+      expect(advice).toMatchObject([{ fix: expect.stringContaining("In an acquire") }]);
+    },
+  );
 
   test("shows that a script answered 0 to an extension that succeeded", async () => {
     const extend =
@@ -77,7 +81,7 @@ describe("a finding", { timeout: 300_000 }, () => {
     ]);
   });
 
-  test("advises SET NX PX if a refused acquire resets the expiry", async () => {
+  releaseTest("advises SET NX PX if a refused acquire resets the expiry", async () => {
     const acquire = `async acquire(key, ttlMs, _, id = crypto.randomUUID()) {
       const [[, won]] = await redis.multi().setnx(key, id).pexpire(key, ttlMs).exec();
       return won ? { key, id } : null;
@@ -87,7 +91,7 @@ describe("a finding", { timeout: 300_000 }, () => {
     expect(causes).toMatchObject([{ code: "unchecked-extension", fix: expect.stringContaining("NX PX") }]);
   });
 
-  test("names a renewal that outlives the acquire that gave up", async () => {
+  releaseTest("names a renewal that outlives the acquire that gave up", async () => {
     const acquire = `acquire: (key, ttlMs, { waitMs }) => Promise.race([sleep(Math.max(waitMs, 250)), (async () => {
         let held;
         while (!(held = await take(key, ttlMs))) await sleep(100);
@@ -112,7 +116,7 @@ describe("a finding", { timeout: 300_000 }, () => {
     expect(out).not.toContain("get-then-del");
   });
 
-  test("of the coordinator has no fix", async () => {
+  releaseTest("of the coordinator has no fix", async () => {
     const { exitCode, report } = await search("coordinator", "--schedules 300 --allow clock-jump");
 
     expect(exitCode).toBe(1);
@@ -159,17 +163,20 @@ test.each([
   expect(result.exitCode, result.out).toBe(exitCode);
 });
 
-test("a search that reaches --seconds reports what it covered and exits 2, also after merge", async () => {
-  const shard = (number: number) =>
-    lab(`explore --schedules 10000k --seconds 5 --threads 1 --shard ${number}/2 --out part-${number}`);
-  const exitCodes = [(await shard(1)).exitCode, (await shard(2)).exitCode];
-  const merged = await lab("merge part-1 part-2 --out merged");
-  const report = JSON.parse(readFileSync(join(folder, "merged/explore.json"), "utf8")) as ExploreReport;
+releaseTest(
+  "a search that reaches --seconds reports what it covered and exits 2, also after merge",
+  async () => {
+    const shard = (number: number) =>
+      lab(`explore --schedules 10000k --seconds 5 --threads 1 --shard ${number}/2 --out part-${number}`);
+    const exitCodes = [(await shard(1)).exitCode, (await shard(2)).exitCode];
+    const merged = await lab("merge part-1 part-2 --out merged");
+    const report = JSON.parse(readFileSync(join(folder, "merged/explore.json"), "utf8")) as ExploreReport;
 
-  expect([...exitCodes, merged.exitCode]).toEqual([2, 2, 2]);
-  expect(report.timedOut).toBe(true);
-  expect(report.tally.scheduleCount).toBeGreaterThan(0);
-});
+    expect([...exitCodes, merged.exitCode]).toEqual([2, 2, 2]);
+    expect(report.timedOut).toBe(true);
+    expect(report.tally.scheduleCount).toBeGreaterThan(0);
+  },
+);
 
 test("replay finds a stored failure again after its timings have moved", async () => {
   const stored = join(import.meta.dirname, "released/3ac8e8d/explore-clock-jump-1");
@@ -180,7 +187,7 @@ test("replay finds a stored failure again after its timings have moved", async (
   expect((await lab("replay nearby/explore-clock-jump-1")).exitCode).toBe(1);
 });
 
-test("a replay that passes after a fix gives the command that searches again", async () => {
+releaseTest("a replay that passes after a fix gives the command that searches again", async () => {
   const strategy = single("fixed.mjs", "release: ({ key }) => redis.del(key)");
   const { report } = await search(strategy, "--schedules 12 --seed 7 --first --out before");
   const replay = `replay before/${report.found?.folder} --out after`;

@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { afterAll, describe, expect, test } from "vitest";
 import { packageFile, packageRoot } from "../../harness/execution/infra/paths.ts";
 import { redlockLab, spawnNode } from "./redlock-lab.fixture.ts";
+import { sample } from "../sample.ts";
 
 const guide = readFileSync(packageFile("docs/guides/testing-your-lock.md"), "utf8");
 const blocks = [...guide.matchAll(/^```\w+\n([^]*?)^```$/gm)].map(([, code = ""]) => code);
@@ -35,10 +36,12 @@ function project(hasBug: boolean): string {
   return cwd;
 }
 
-describe.each([
-  { servers: "one server with a fixed TTL", strategy: "./app-lock.mjs", nodes: 1, ttlMs: 10_000 },
-  { servers: "five servers", strategy: "./my-lock.ts", nodes: 5, ttlMs: 1000 },
-])("on $servers", ({ servers: _servers, ...lock }) => {
+describe.each(
+  sample(1, [
+    { servers: "one server with a fixed TTL", strategy: "./app-lock.mjs", nodes: 1, ttlMs: 10_000 },
+    { servers: "five servers", strategy: "./my-lock.ts", nodes: 5, ttlMs: 1000 },
+  ]),
+)("on $servers", ({ servers: _servers, ...lock }) => {
   describe.each([
     { name: "a correct lock", hasBug: false },
     { name: "a plain DEL", hasBug: true },

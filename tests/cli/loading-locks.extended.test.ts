@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { describe, expect, test } from "vitest";
 import { useLockFolder } from "../execution/whole-stack/locks.fixture.ts";
 import { redlockLab } from "./redlock-lab.fixture.ts";
+import { sample } from "../sample.ts";
 
 const { folder, lock, write } = useLockFolder();
 mkdirSync(join(folder, "app"));
@@ -30,7 +31,7 @@ const POSTGRES = onClient(
   'await new pg.Client({ host, port, user: "lab" }).connect()',
 );
 
-describe.concurrent.each(["simulated", "local"])("on %s", (backend) => {
+describe.concurrent.each(sample(1, ["simulated", "local"]))("on %s", (backend) => {
   test.each([
     ["late.mjs", 'export const create = async (worker) => (await import("./app/index.ts")).create(worker);'],
     [

@@ -6,6 +6,7 @@ import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { WARM_UP_TTL_MS } from "../../harness/execution/clients/module/warm-up.ts";
 import { openRedlock5Folder } from "../peers/library-folder.fixture.ts";
 import { redlockLab } from "./redlock-lab.fixture.ts";
+import { releaseTest } from "../sample.ts";
 
 const repository = join(import.meta.dirname, "..", "..");
 const guide = readFileSync(join(repository, "docs", "guides", "testing-your-lock.md"), "utf8");
@@ -36,7 +37,7 @@ describe("a user's lock", () => {
     expect(out).toMatch(/^S25 plain: Mutual exclusion held/m);
   });
 
-  test("passes with an undeclared key prefix and suffix", async () => {
+  releaseTest("passes with an undeclared key prefix and suffix", async () => {
     const [, plain = ""] = /^```ts\n([^]*?)^```$/m.exec(guide) ?? [];
     const module = plain.replace("const held =", 'resource = "lock:{" + resource + "}:owner"; const held =');
     const { exitCode, out } = await runWithLock("tagged.ts", module);
@@ -66,14 +67,14 @@ describe("a user's lock", () => {
     });
   });
 
-  test("is not blamed for a key that a real failover lost", async () => {
+  releaseTest("is not blamed for a key that a real failover lost", async () => {
     const argv = ["run", "S37", "--variant", "plain", "--backend", "local", "--strategy", "./my-lock.ts"];
     const { exitCode, out } = await redlockLab([...argv, "--fail-on", "bug"], { cwd });
 
     expect(exitCode, out.slice(-3000)).toBe(0);
   });
 
-  test("replays on real servers by default", async () => {
+  releaseTest("replays on real servers by default", async () => {
     const { exitCode, out, err } = await redlockLab(["replay", join("recorded", "S25-plain-1")], { cwd });
 
     expect({ exitCode, err }, out.slice(-3000)).toEqual({ exitCode: 0, err: "" });
@@ -146,7 +147,7 @@ describe("an unusable lock exits 64", () => {
   });
 });
 
-test("docs/reference/cli.md: redlock 5 violates mutual exclusion", async () => {
+releaseTest("docs/reference/cli.md: redlock 5 violates mutual exclusion", async () => {
   const [line = ""] = /^npx --no-install redlock-lab run .*--strategy redlock@5.*$/m.exec(reference) ?? [];
   const argv = line.replace(/#.*/, "").trim().split(/ +/).slice(3);
   const folder = await openRedlock5Folder(AbortSignal.timeout(60_000));

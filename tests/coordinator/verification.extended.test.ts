@@ -11,6 +11,7 @@ import { verdictFrom } from "../../src/core/guard/guard-survey.ts";
 import { GRANTED, type GuardTerms, type GuardVerdict } from "../../src/ports/command.ts";
 import type { GuardState } from "../../src/ports/node.ts";
 import { optionalProgram } from "../servers/other-servers.ts";
+import { releaseTest } from "../sample.ts";
 
 async function verify(option: string): Promise<string> {
   optionalProgram("spin");
@@ -19,12 +20,16 @@ async function verify(option: string): Promise<string> {
   return stdout;
 }
 
-test("Spin verifies every scenario with one fault, and catches every missing rule and planted error", async () => {
-  const output = await verify("--small");
+releaseTest(
+  "Spin verifies every scenario with one fault, and catches every missing rule and planted error",
+  async () => {
+    const output = await verify("--small");
 
-  expect(output.match(/^ok .*verified, \d+ states$/gm)).toHaveLength(9);
-  expect(output.match(/^ok .*with the error.*: a counterexample/gm)).toHaveLength(7);
-}, 480_000);
+    expect(output.match(/^ok .*verified, \d+ states$/gm)).toHaveLength(9);
+    expect(output.match(/^ok .*with the error.*: a counterexample/gm)).toHaveLength(7);
+  },
+  480_000,
+);
 
 /** A line that decisions.pml prints. Times are in ticks. */
 type Row = Readonly<Record<RowNumber, number>> & {

@@ -8,6 +8,7 @@ import { resolvePlan } from "../../harness/model/plan/resolve-plan.ts";
 import { onRealServers } from "../../harness/runner/run-list.ts";
 import { SCENARIOS } from "../../scenarios/index.ts";
 import { type LabProcess, startLab } from "../cli/redlock-lab.fixture.ts";
+import { IS_SAMPLED } from "../sample.ts";
 
 const LIMIT_MS = 900_000;
 
@@ -15,7 +16,13 @@ let lab: LabProcess;
 let exitCode = -1;
 
 beforeAll(async () => {
-  lab = startLab(["run", ...chosen, "--backend", "local"]);
+  lab = startLab([
+    "run",
+    ...chosen,
+    ...(names ?? []).flatMap((name) => ["--variant", name]),
+    "--backend",
+    "local",
+  ]);
   exitCode = await lab.ended;
 }, LIMIT_MS);
 
@@ -32,6 +39,7 @@ const all = SCENARIOS.flatMap((scenario) =>
     });
     return {
       id: scenario.id,
+      name: variant.name,
       folder: `${scenario.id}-${variant.name}-1`,
       whyNot: whyNotOnLocal(plan),
       uses: [plan.system ?? "redis", ...plan.faults.map(({ fault }) => fault.kind)],
@@ -39,9 +47,12 @@ const all = SCENARIOS.flatMap((scenario) =>
   }),
 );
 const runnable = all.filter(({ whyNot }) => whyNot === undefined);
-const firstWith = (use: string) => runnable.find(({ uses }) => uses.includes(use))!.id;
-const chosen = [...new Set(runnable.flatMap(({ uses }) => uses).map(firstWith))];
-const variants = all.filter(({ id }) => chosen.includes(id));
+const firsts = runnable
+  .flatMap(({ uses }) => uses)
+  .map((use) => runnable.find(({ uses }) => uses.includes(use))!);
+const chosen = [...new Set(firsts.map(({ id }) => id))];
+const names = IS_SAMPLED ? [...new Set(firsts.map(({ name }) => name))] : undefined;
+const variants = all.filter(({ id, name }) => chosen.includes(id) && (names?.includes(name) ?? true));
 const supported = variants.filter(({ whyNot }) => whyNot === undefined).map(({ folder }) => folder);
 const skipped = variants.filter(({ whyNot }) => whyNot !== undefined).map(({ folder }) => folder);
 

@@ -7,6 +7,7 @@ import { dirname, join } from "node:path";
 import { afterEach, describe, expect, test } from "vitest";
 import { eventually, type LabProcess, startLab } from "../cli/redlock-lab.fixture.ts";
 import { needsLinux } from "../platform.ts";
+import { releaseTest } from "../sample.ts";
 
 let lab: LabProcess | undefined;
 
@@ -113,7 +114,7 @@ describe("nothing is left", needsLinux("/proc"), () => {
     await expectNothingLeft(running, []);
   });
 
-  test("after a scenario whose expectation fails: exit 1, and it says which", async () => {
+  releaseTest("after a scenario whose expectation fails: exit 1, and it says which", async () => {
     const running = start(["run", "--backend", "local", "./my-story.ts"]);
     // The lab compiles the scenario after it has started itself; the file is there by then.
     writeFileSync(join(running.folder, "my-story.ts"), SCENARIO);

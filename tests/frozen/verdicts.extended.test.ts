@@ -14,6 +14,7 @@ import { STRATEGIES } from "../../harness/execution/clients/strategies/all-strat
 import { SCENARIOS } from "../../scenarios/index.ts";
 import { redlockLab } from "../cli/redlock-lab.fixture.ts";
 import { unrecordedClaims } from "../verdict/recorded-claims.fixture.ts";
+import { releaseTest } from "../sample.ts";
 
 interface Run extends Pick<RunResult, "scenario" | "variant" | "outcome" | "checkers"> {
   readonly diagnoses: readonly { readonly code: string; readonly severity: string }[];
@@ -72,7 +73,7 @@ test("the catalogue keeps its verdicts and JSON fields", async () => {
   await pin(fieldsOf(runs), "fields");
 });
 
-test("the mutants keep their verdicts wherever they differ from the coordinator's", async () => {
+releaseTest("the mutants keep their verdicts wherever they differ from the coordinator's", async () => {
   const usual = new Set(linesOf(await catalogue("redlock")));
   const lines = [];
   for (const mutant of MUTANTS) {

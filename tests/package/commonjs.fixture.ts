@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { startRedisServers } from "../servers/redis-servers.fixture.ts";
 import type { PackedProject } from "./packed-project.fixture.ts";
+import { sample } from "../sample.ts";
 
 /** Older than the repository's own, as in an existing application. */
 const TOOLS = [
@@ -105,10 +106,12 @@ export function describeCommonJs(name: string, project: () => PackedProject): vo
       expect(JSON.parse(ran.stdout)).toMatchObject({ numPassedTests: 4 });
     });
 
-    test.each([
-      { moduleResolution: "node10", module: "commonjs", files: ["use.ts"] },
-      { moduleResolution: "node16", module: "node16", files: ["use.ts", "mixed.mts"] },
-    ])("type-checks with $moduleResolution", async ({ files, ...modules }) => {
+    test.each(
+      sample(1, [
+        { moduleResolution: "node10", module: "commonjs", files: ["use.ts"] },
+        { moduleResolution: "node16", module: "node16", files: ["use.ts", "mixed.mts"] },
+      ]),
+    )("type-checks with $moduleResolution", async ({ files, ...modules }) => {
       await project().write(
         "app/use.ts",
         `import Redis, { Cluster } from "ioredis";

@@ -6,6 +6,7 @@ import { mentioning } from "../../src/message-facts.fixture.ts";
 import { describeCommonJs } from "./commonjs.fixture.ts";
 import { testPackaging } from "./packaging.fixture.ts";
 import { installLab, type PackedProject } from "./packed-project.fixture.ts";
+import { IS_SAMPLED } from "../sample.ts";
 
 const repository = join(import.meta.dirname, "..", "..");
 
@@ -119,5 +120,5 @@ describe("the packed lab", () => {
   testPackaging("redlock-lab", () => project);
 
   // Last, because it installs more packages.
-  describeCommonJs("redlock-lab/coordinator", () => project);
+  if (!IS_SAMPLED) describeCommonJs("redlock-lab/coordinator", () => project);
 });

@@ -9,16 +9,16 @@ function outputLines(program: string, args: readonly string[], variables: NodeJS
   return execFileSync(program, args, { cwd: packageRoot(), env, encoding: "utf8" }).trim().split("\n");
 }
 
-test("every test file runs in exactly one suite, apart from the repeats on other servers and clients", () => {
+test("every test file runs in either the core or the release suite, apart from the repeats on other servers and clients", () => {
   const list = ["node_modules/vitest/vitest.mjs", "list", "--filesOnly"];
   const core = outputLines(process.execPath, list, { REDLOCK_LAB_SUITE: "core" });
-  const extended = outputLines(process.execPath, list, { REDLOCK_LAB_SUITE: "extended" }).filter(
+  const release = outputLines(process.execPath, list, { REDLOCK_LAB_SUITE: "release" }).filter(
     (line) => ![...OTHER_SERVERS, { name: "ioredis-5" }].some(({ name }) => line.startsWith(`[${name}]`)),
   );
   // The examples are projects of their own, which tests/package runs.
   const all = outputLines("git", ["ls-files", "-co", "--exclude-standard", "*.test.ts", ":!examples"]);
 
-  expect([...core, ...extended].map((line) => line.replace(/^\[.*?\] /, "")).toSorted()).toEqual(
+  expect([...core, ...release].map((line) => line.replace(/^\[.*?\] /, "")).toSorted()).toEqual(
     all.toSorted(),
   );
 });

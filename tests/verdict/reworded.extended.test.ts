@@ -9,6 +9,7 @@ import type { Checker, Verdict } from "../../harness/verdict/checker.ts";
 import { findingsOf } from "../../harness/verdict/findings.ts";
 import { SCENARIOS } from "../../scenarios/index.ts";
 import { useFaultyModules } from "./faulty-modules.fixture.ts";
+import { sample } from "../sample.ts";
 
 const wording = vi.hoisted(() => ({ isReplaced: false }));
 afterEach(() => void (wording.isReplaced = false));
@@ -75,10 +76,12 @@ async function endings(ids: readonly string[] | undefined, strategy?: string) {
   };
 }
 
-test.each([
-  ["the catalogue", () => endings(undefined)],
-  ["the catalogue with a lock that never undoes", () => endings(undefined, moduleWith("no-undo"))],
-])("%s has the same outcomes and causes", async (_, run) => {
+test.each(
+  sample(1, [
+    ["the catalogue", () => endings(undefined)],
+    ["the catalogue with a lock that never undoes", () => endings(undefined, moduleWith("no-undo"))],
+  ]),
+)("%s has the same outcomes and causes", async (_, run) => {
   const before = await run();
   wording.isReplaced = true;
   const after = await run();

@@ -17,6 +17,7 @@ import { SCENARIOS } from "../../scenarios/index.ts";
 import { useSmallLocks } from "./faulty-modules.fixture.ts";
 import { unrecordedInSearch } from "./recorded-claims.fixture.ts";
 import type { SmallLock } from "./small-locks.fixture.ts";
+import { sample } from "../sample.ts";
 
 const SCHEDULE_COUNT = 60;
 const moduleOf = useSmallLocks();
@@ -64,56 +65,60 @@ function causesOf(name: SmallLock) {
     .toSorted();
 }
 
-test.each<SmallLock>([
-  "plain",
-  "quorum",
-  "watchdog",
-  "silent-renewal",
-  "hashed-key",
-  "hash-owner",
-  "json-owner",
-  "dated-owner",
-  "rotating-owner",
-  "endless-retry",
-  "slow-extension",
-  "reentrant",
-  "atomic-token",
-  "unnamed-key",
-  "release-note",
-  "server-deadline",
-  "sorted-set",
-])("the correct lock %s has no finding", (name) => {
+test.each<SmallLock>(
+  sample(5, [
+    "plain",
+    "quorum",
+    "watchdog",
+    "silent-renewal",
+    "hashed-key",
+    "hash-owner",
+    "json-owner",
+    "dated-owner",
+    "rotating-owner",
+    "endless-retry",
+    "slow-extension",
+    "reentrant",
+    "atomic-token",
+    "unnamed-key",
+    "release-note",
+    "server-deadline",
+    "sorted-set",
+  ]),
+)("the correct lock %s has no finding", (name) => {
   expect(causesOf(name)).toEqual([]);
 });
 
-test.each<[SmallLock, string[]]>([
-  ["shared-owner", ["shared-owner"]],
-  ["process-owner", ["shared-owner"]],
-  ["late-token", ["unordered-tokens"]],
-  ["bare-del", ["unchecked-delete"]],
-  ["two-bugs", ["unchecked-delete", "wrong-expiry"]],
-  ["get-then-del", ["get-then-del"]],
-  ["no-expiry", ["no-expiry"]],
-  ["short-expiry", ["wrong-expiry"]],
-  ["constant-value", ["constant-value"]],
-  ["exists-then-set", ["overwrite"]],
-  ["seconds-as-ms", ["wrong-expiry"]],
-  ["rounded-down", ["wrong-expiry"]],
-  ["no-release", ["missing-release"]],
-  ["bare-hdel", ["unchecked-delete"]],
-  ["long-expiry", ["wrong-expiry"]],
-  ["numbered-overwrite", ["overwrite"]],
-  ["retaking-extension", ["retaken-key"]],
-  ["retaking-renewal", ["retaken-key"]],
-  ["ignored-extension", ["minority-extension"]],
-  ["fails-open", ["minority-grant"]],
-  ["random-token", ["unordered-tokens"]],
-  ["unchecked-quorum", ["expired-grant"]],
-  ["incr-then-expire", ["set-then-expire", "unchecked-delete"]],
-  ["lingering-watchdog", ["renewal-after-release"]],
-  ["racing-sorted-set", ["lease-overlap"]],
-  ["unheard-leader", ["missing-signal"]],
-])("%s is blamed for %j and nothing else", (name, causes) => {
+test.each<[SmallLock, string[]]>(
+  sample(9, [
+    ["shared-owner", ["shared-owner"]],
+    ["process-owner", ["shared-owner"]],
+    ["late-token", ["unordered-tokens"]],
+    ["bare-del", ["unchecked-delete"]],
+    ["two-bugs", ["unchecked-delete", "wrong-expiry"]],
+    ["get-then-del", ["get-then-del"]],
+    ["no-expiry", ["no-expiry"]],
+    ["short-expiry", ["wrong-expiry"]],
+    ["constant-value", ["constant-value"]],
+    ["exists-then-set", ["overwrite"]],
+    ["seconds-as-ms", ["wrong-expiry"]],
+    ["rounded-down", ["wrong-expiry"]],
+    ["no-release", ["missing-release"]],
+    ["bare-hdel", ["unchecked-delete"]],
+    ["long-expiry", ["wrong-expiry"]],
+    ["numbered-overwrite", ["overwrite"]],
+    ["retaking-extension", ["retaken-key"]],
+    ["retaking-renewal", ["retaken-key"]],
+    ["ignored-extension", ["minority-extension"]],
+    ["fails-open", ["minority-grant"]],
+    ["random-token", ["unordered-tokens"]],
+    ["unchecked-quorum", ["expired-grant"]],
+    ["incr-then-expire", ["set-then-expire", "unchecked-delete"]],
+    ["lingering-watchdog", ["renewal-after-release"]],
+    ["racing-sorted-set", ["lease-overlap"]],
+    ["unheard-leader", ["missing-signal"]],
+  ]),
+)("%s is blamed for %j and nothing else", (name, causes) => {
   expect(causesOf(name)).toEqual(causes);
 });
 
@@ -195,7 +200,7 @@ test.each([
   ).toContainEqual(expect.objectContaining({ checker: "recovery", met }));
 });
 
-describe.each<SmallLock>(["quorum", "endless-retry", "bare-del"])(
+describe.each<SmallLock>(sample(1, ["quorum", "endless-retry", "bare-del"]))(
   "without the senders of %s's commands",
   (name) => {
     /** As real servers record it. */

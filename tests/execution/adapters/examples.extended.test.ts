@@ -4,13 +4,14 @@ import { ADAPTERS, buildAdapter, inAdaptersFolder } from "../../../bench/scoreca
 import { packageFile } from "../../../harness/execution/infra/paths.ts";
 import { eventsOf } from "../../../harness/model/history/events-of.ts";
 import { lab, LIMIT_MS, record, SCENARIO } from "./run-adapter.fixture.ts";
+import { releaseTest, sample } from "../../sample.ts";
 
 vi.setConfig({ testTimeout: LIMIT_MS });
 beforeAll(async () => {
   await Promise.all(ADAPTERS.map(({ name }) => buildAdapter(name)));
 }, 600_000);
 
-describe.each(ADAPTERS)("$name", ({ name, language, version, isSingle }) => {
+describe.each(sample(3, ADAPTERS))("$name", ({ name, language, version, isSingle }) => {
   test("is pinned, and conforms", async () => {
     const manifest = { python: `${name}/requirements.txt`, go: "redsync/go.mod", java: "java/pom.xml" }[
       language
@@ -47,7 +48,7 @@ describe.each(ADAPTERS)("$name", ({ name, language, version, isSingle }) => {
 });
 
 describe("Redisson", () => {
-  test("the watchdog renews the key, and its loss is reported", async () => {
+  releaseTest("the watchdog renews the key, and its loss is reported", async () => {
     const { history } = await record(
       await buildAdapter("rlock-watchdog"),
       "run",
@@ -61,10 +62,12 @@ describe("Redisson", () => {
     expect(eventsOf(history, "belief-ended")).toMatchObject([{ reason: "lost" }]);
   });
 
-  test.each([
-    { skipsCheck: false, holders: ["W2"], exitCode: 0 },
-    { skipsCheck: true, holders: ["W1", "W2"], exitCode: 1 },
-  ])(
+  test.each(
+    sample(1, [
+      { skipsCheck: false, holders: ["W2"], exitCode: 0 },
+      { skipsCheck: true, holders: ["W1", "W2"], exitCode: 1 },
+    ]),
+  )(
     "a Sentinel failover with skipReplicaCheck=$skipsCheck grants $holders",
     async ({ skipsCheck, holders, exitCode }) => {
       const command = (await buildAdapter("rlock")).replace(

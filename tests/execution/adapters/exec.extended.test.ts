@@ -7,6 +7,7 @@ import { eventsOf } from "../../../harness/model/history/events-of.ts";
 import { shellWord } from "../../../harness/runner/replay-command.ts";
 import { processesWith, startLab } from "../../cli/redlock-lab.fixture.ts";
 import { lab, LIMIT_MS, record, SCENARIO, temporaryFolder } from "./run-adapter.fixture.ts";
+import { releaseTest } from "../../sample.ts";
 
 vi.setConfig({ testTimeout: LIMIT_MS });
 
@@ -68,13 +69,13 @@ describe("--exec", () => {
     expect(ended).toMatchObject({ exitCode: 64, err: expect.stringMatching(/code 3.*out of memory/s) });
   });
 
-  test("a hang during a run shows the adapter's standard error", async () => {
+  releaseTest("a hang during a run shows the adapter's standard error", async () => {
     const { exitCode, out } = await record(`${ADAPTER} hang`, "run", SCENARIO, "--variant", "brief");
     expect(exitCode).not.toBe(0);
     expect(out).toMatch(/pool\s+exhausted/);
   });
 
-  test("explore runs generated schedules through the adapter", async () => {
+  releaseTest("explore runs generated schedules through the adapter", async () => {
     const search = ["--backend", "local", "--schedules", "1", "--faults-max", "0", "--json"];
     const { out } = await lab("explore", ...search, "--exec", ADAPTER, "--out", temporaryFolder());
     expect(JSON.parse(out)).toMatchObject({

@@ -4,9 +4,12 @@ import { createSimulatedBackend } from "../../../harness/execution/simulation/en
 import type { RunResult } from "../../../harness/verdict/run-result.ts";
 import { runLab } from "../../../harness/runner/run-lab.ts";
 import { SCENARIOS } from "../../../scenarios/index.ts";
+import { IS_SAMPLED, sample } from "../../sample.ts";
 
-const FIXED_SEEDS = ["1", "2", "3", "4", "5", "6", "7", "8"];
-const FRESH_SEEDS = Array.from({ length: 4 }, () => String(Math.floor(Math.random() * 2 ** 32)));
+const FIXED_SEEDS = sample(2, ["1", "2", "3", "4", "5", "6", "7", "8"]);
+const FRESH_SEEDS = Array.from({ length: IS_SAMPLED ? 1 : 4 }, () =>
+  String(Math.floor(Math.random() * 2 ** 32)),
+);
 const SEEDS = [...FIXED_SEEDS, ...FRESH_SEEDS];
 
 function runAll(seed: string): Promise<readonly RunResult[]> {

@@ -11,6 +11,7 @@ import { planWithFault } from "../local/consensus.fixture.ts";
 import { faultBetweenSales } from "../local/postgres.fixture.ts";
 import { ISOLATE_LEADER, runFailover, tokensOf } from "../local/sentinel.fixture.ts";
 import { startEngine, type TestEngine } from "./docker-engine.fixture.ts";
+import { releaseTest, sample } from "../../sample.ts";
 
 const ENGINE_LIMIT_MS = 120_000;
 const SCENARIOS_LIMIT_MS = 180_000;
@@ -59,7 +60,7 @@ async function dockerBackend(): ReturnType<typeof createDockerBackend> {
 }
 
 describe("the docker backend", () => {
-  test(
+  releaseTest(
     "catches the stock service overselling",
     async () => {
       const service = [process.execPath, packageFile("examples/stock-service/service.mjs")];
@@ -72,7 +73,7 @@ describe("the docker backend", () => {
     SCENARIOS_LIMIT_MS,
   );
 
-  test.each(["etcd", "zookeeper"])(
+  test.each(sample(1, ["etcd", "zookeeper"]))(
     "replaces the leader of %s with an empty container",
     async (system) => {
       const backend = await dockerBackend();
@@ -90,7 +91,7 @@ describe("the docker backend", () => {
     SCENARIOS_LIMIT_MS,
   );
 
-  test(
+  releaseTest(
     "replication: Sentinels replace an isolated primary",
     async () => {
       const events = await runFailover(await dockerBackend(), "sentinel-wait", ISOLATE_LEADER);
@@ -100,7 +101,7 @@ describe("the docker backend", () => {
     SCENARIOS_LIMIT_MS,
   );
 
-  test(
+  releaseTest(
     "replication: a promoted replica takes over its master's address",
     async () => {
       const running = start("S35", "--variant", "replicated", "--ttl-ms", "3000");
@@ -109,7 +110,7 @@ describe("the docker backend", () => {
     SCENARIOS_LIMIT_MS,
   );
 
-  test(
+  releaseTest(
     "runs PostgreSQL as a lock server and as the workload's database",
     async () => {
       const backend = await dockerBackend();
@@ -185,7 +186,7 @@ describe("an image in which the clock shim cannot be compiled", () => {
   });
 });
 
-test("PostgreSQL never gets the clock shim of the Redis image", async () => {
+releaseTest("PostgreSQL never gets the clock shim of the Redis image", async () => {
   const image = "redlock-lab/postgres:without-shim";
   const container = engine.docker("create", engine.environment["POSTGRES_IMAGE"]!, "sh").trim();
   engine.docker("commit", "--change", "LABEL redlock-lab.clock-shim=none", container, image);
@@ -225,7 +226,7 @@ describe("an unavailable image", () => {
 });
 
 describe("nothing is left", () => {
-  test("after SIGKILL while the clock shim is being compiled", async () => {
+  releaseTest("after SIGKILL while the clock shim is being compiled", async () => {
     const image = "redlock-lab/redis:to-compile-in";
     const container = engine.docker("create", engine.environment["REDIS_IMAGE"] ?? "").trim();
     engine.docker("commit", "--change", "LABEL redlock-lab.clock-shim=none", container, image);
@@ -247,7 +248,7 @@ describe("nothing is left", () => {
     rmSync(cache, { recursive: true });
   });
 
-  test("after Ctrl-C during a scenario, and finished results are written", async () => {
+  releaseTest("after Ctrl-C during a scenario, and finished results are written", async () => {
     const running = start("S01", "--variant", "plain");
     await untilAllRun(running);
     running.child.kill("SIGINT");
@@ -264,7 +265,7 @@ describe("nothing is left", () => {
     await expectNothingLeft(running);
   });
 
-  test("after SIGKILL while containers are being started", async () => {
+  releaseTest("after SIGKILL while containers are being started", async () => {
     const running = start("S14", "S19", "--concurrency", "2");
     expect(await eventually(() => engine.leftovers().length >= 2), running.text()).toBe(true);
     running.child.kill("SIGKILL");
@@ -283,7 +284,7 @@ describe("nothing is left", () => {
   });
 });
 
-test.for(["sentinel", "cluster"])(
+test.for(sample(1, ["sentinel", "cluster"]))(
   "chaos fails a %s topology over, with TLS and a password",
   { timeout: SCENARIOS_LIMIT_MS },
   async (topology) => {

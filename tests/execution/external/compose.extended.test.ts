@@ -10,6 +10,7 @@ import { redlockLab } from "../../cli/redlock-lab.fixture.ts";
 import { startEngine, type TestEngine } from "../docker/docker-engine.fixture.ts";
 import { optionalProgram } from "../../servers/other-servers.ts";
 import { PATIENCE_MS } from "../../../harness/model/patience.ts";
+import { sample } from "../../sample.ts";
 
 const FILE = join(packageRoot(), "docker-compose.redlock.yml");
 const MASTERS = [6381, 6382, 6383, 6384, 6385];
@@ -37,7 +38,7 @@ const setting = async (port: number, name: string): Promise<unknown> => {
   return answer.kind === "list" ? answer.items[1] : answer;
 };
 
-describe.each(COMPOSE)("Compose %s", (_version, program) => {
+describe.each(sample(1, COMPOSE.toReversed()))("Compose %s", (_version, program) => {
   const compose = (...args: readonly string[]): string =>
     execFileSync(program, ["-p", "redlock-lab-test", "-f", FILE, ...args], {
       encoding: "utf8",

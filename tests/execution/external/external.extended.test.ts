@@ -7,6 +7,7 @@ import { createExternalBackend } from "../../../harness/index.ts";
 import { cutLink, pause, useLab } from "../../../harness/testkit/vitest.ts";
 import { redlockLab, eventually, type LabProcess, startLab } from "../../cli/redlock-lab.fixture.ts";
 import { type ExternalCluster, startExternalCluster } from "./external-cluster.fixture.ts";
+import { releaseTest } from "../../sample.ts";
 
 let external: ExternalCluster;
 let cwd = "";
@@ -83,7 +84,7 @@ describe("external servers", () => {
     expect(await external.leftovers()).toEqual([]);
   });
 
-  test("replay a recorded schedule, and run searches", async () => {
+  releaseTest("replay a recorded schedule, and run searches", async () => {
     const again = await redlockLab(["replay", "links/S19-refused-1", ...external.where, "--out", "again"], {
       cwd,
     });
@@ -153,7 +154,7 @@ describe("nothing is left on external servers", () => {
     expect(await eventually(() => running.processes().length === 0)).toBe(true);
   });
 
-  test("after Ctrl-C", async () => {
+  releaseTest("after Ctrl-C", async () => {
     const running = await startAndWait();
     running.child.kill("SIGINT");
     expect(await running.ended, running.text()).toBe(130);

@@ -13,6 +13,7 @@ import { runTrials } from "../../../harness/modes/evaluate/trials/run-trials.ts"
 import { listTrials } from "../../../harness/modes/evaluate/trials/trial-plans.ts";
 import { whyNoDiskImages } from "../../../harness/execution/systems/disk-image.ts";
 import { eventually, startLab } from "../../cli/redlock-lab.fixture.ts";
+import { releaseTest } from "../../sample.ts";
 
 /** Runs one kind of trial for each candidate, and returns its finding or the reason why it has none. */
 async function findings(fault: string, candidates: string[], timings: Trial["timing"][] = ["worst"]) {
@@ -46,13 +47,17 @@ async function findings(fault: string, candidates: string[], timings: Trial["tim
   return found;
 }
 
-test("a paused holder damages unfenced rows under the lock of every system, but not under a row lock", async () => {
-  const locks = ["redlock-3", "sentinel", "postgres-advisory", "etcd", "zookeeper"];
-  expect(await findings("holder-paused", [...locks, "postgres-row"])).toEqual({
-    ...Object.fromEntries(locks.map((name) => [name, "needs-fencing"])),
-    "postgres-row": "no-damage",
-  });
-}, 240_000);
+releaseTest(
+  "a paused holder damages unfenced rows under the lock of every system, but not under a row lock",
+  async () => {
+    const locks = ["redlock-3", "sentinel", "postgres-advisory", "etcd", "zookeeper"];
+    expect(await findings("holder-paused", [...locks, "postgres-row"])).toEqual({
+      ...Object.fromEntries(locks.map((name) => [name, "needs-fencing"])),
+      "postgres-row": "no-damage",
+    });
+  },
+  240_000,
+);
 
 test("a failover loses an acknowledged write with an asynchronous standby, but not with a synchronous one", async () => {
   const candidates = ["postgres-row-async", "postgres-row-sync", "postgres-row-quorum"];
@@ -63,15 +68,19 @@ test("a failover loses an acknowledged write with an asynchronous standby, but n
   });
 }, 240_000);
 
-test("a power loss discards only the writes that were not synced", async ({ skip }) => {
-  const reason = await whyNoDiskImages();
-  skip(reason !== undefined, reason);
-  expect(await findings("power-loss", ["postgres-row", "etcd"], ["control", "worst"])).toEqual({
-    control: "damage-despite-fencing",
-    "postgres-row": "no-damage",
-    etcd: "no-damage",
-  });
-}, 240_000);
+releaseTest(
+  "a power loss discards only the writes that were not synced",
+  async ({ skip }) => {
+    const reason = await whyNoDiskImages();
+    skip(reason !== undefined, reason);
+    expect(await findings("power-loss", ["postgres-row", "etcd"], ["control", "worst"])).toEqual({
+      control: "damage-despite-fencing",
+      "postgres-row": "no-damage",
+      etcd: "no-damage",
+    });
+  },
+  240_000,
+);
 
 test("an interrupted evaluation keeps its finished trials and leaves nothing behind", async () => {
   const lab = startLab(["evaluate", "--backend", "local", "--candidates", "single", "--concurrency", "1"]);

@@ -17,6 +17,7 @@ import type { RunPlan } from "../../../harness/model/plan/run-plan.ts";
 import { shopTotals } from "../../../harness/model/workload/shop.ts";
 import { startLab } from "../../cli/redlock-lab.fixture.ts";
 import { faultBetweenSales, shopPlan } from "./postgres.fixture.ts";
+import { sample } from "../../sample.ts";
 
 vi.setConfig({ maxConcurrency: 3 });
 
@@ -78,7 +79,7 @@ test.concurrent.each(["postgres-optimistic", "postgres-unique"])(
   },
 );
 
-test.concurrent.each(["redlock", "postgres-advisory"])(
+test.concurrent.each(sample(1, ["redlock", "postgres-advisory"]))(
   "only fencing stops a late writer under %s",
   async (client) => {
     expect(await run(lateWriter(client, "read-judged"))).toMatchObject({

@@ -9,6 +9,7 @@ import { UsageError } from "../../../harness/model/errors.ts";
 import { historyDigest } from "../../../harness/model/history/digest.ts";
 import type { RunPlan } from "../../../harness/model/plan/run-plan.ts";
 import { type LockParts, scheduleOf, useLockFolder } from "./locks.fixture.ts";
+import { releaseTest } from "../../sample.ts";
 
 const { lock, write } = useLockFolder();
 const stack = new WholeStack();
@@ -27,7 +28,7 @@ function anotherStack(options: WholeStackOptions): WholeStack {
 }
 
 describe("histories do not depend on the order of schedules", () => {
-  test("for the coordinator, nor on whether processes share its code", () => {
+  releaseTest("for the coordinator, nor on whether processes share its code", () => {
     const plans = schedulesOf("coordinator", 20);
     const isolated = anotherStack({ hooks: write("hooks.mjs", "export const isolates = true;") });
 

@@ -8,6 +8,7 @@ import { packageFile, packageRoot } from "../../../harness/execution/infra/paths
 import type { LabReport } from "../../../harness/verdict/run-result.ts";
 import { eventually, type LabProcess, redlockLab, startLab } from "../../cli/redlock-lab.fixture.ts";
 import { needsLinux } from "../../platform.ts";
+import { releaseTest, sample } from "../../sample.ts";
 
 const COUNTER = [process.execPath, packageFile("tests/modes/chaos/counter-service.fixture.mjs")];
 /** The shell stays, so the service is a child process. */
@@ -63,29 +64,33 @@ test("the stock service fails under a pause, and leaves the usual results", asyn
   expect(await redlockLab(["replay", "chaos-service-1"], { cwd: lab.out })).toMatchObject({ exitCode: 64 });
 });
 
-test("with fencing it passes every kind of fault", {
-  ...needsLinux("the clock shim"),
-  timeout: 120_000,
-}, async () => {
-  const folder = copyExample();
-  const lab = chaos(
-    [
-      "--nodes",
-      "3",
-      "--faults",
-      "pause,restart,partition,kill,latency,clock-jump",
-      "--fault-duration",
-      "1500ms",
-      "--verify",
-      `node ${folder}/verify.mjs`,
-    ],
-    ["node", `${folder}/service.mjs`, "--fencing"],
-  );
+releaseTest(
+  "with fencing it passes every kind of fault",
+  {
+    ...needsLinux("the clock shim"),
+    timeout: 120_000,
+  },
+  async () => {
+    const folder = copyExample();
+    const lab = chaos(
+      [
+        "--nodes",
+        "3",
+        "--faults",
+        "pause,restart,partition,kill,latency,clock-jump",
+        "--fault-duration",
+        "1500ms",
+        "--verify",
+        `node ${folder}/verify.mjs`,
+      ],
+      ["node", `${folder}/service.mjs`, "--fencing"],
+    );
 
-  expect(await verdictsOf(lab, 0)).toMatchObject({ stale: "valid", "service:verify": "valid" });
-  const history = readFileSync(join(lab.out, "chaos-service-1/history.jsonl"), "utf8");
-  expect(new Set(history.match(/"fault":"(?!delay)[a-z]+/g)).size).toBe(6);
-});
+    expect(await verdictsOf(lab, 0)).toMatchObject({ stale: "valid", "service:verify": "valid" });
+    const history = readFileSync(join(lab.out, "chaos-service-1/history.jsonl"), "utf8");
+    expect(new Set(history.match(/"fault":"(?!delay)[a-z]+/g)).size).toBe(6);
+  },
+);
 
 test("plain lines of a child process prove an overlap", async () => {
   expect(await verdictsOf(chaos(["--duration", "2s"], [...WRAPPED, "lines", "600"]), 1)).toMatchObject({
@@ -99,19 +104,21 @@ test("--fail-on bug lists a paused holder as a limit, and passes", async () => {
   expect(lab.text()).toContain("Allowed (holder-paused, a limit of the algorithm)");
 });
 
-test.each([
-  ["stops", "lines", 2],
-  ["stops", "silent", 2],
-  ["loses", "lines", 0],
-  ["loses", "silent", 0],
-])("if an instance %s and its output is %s, the exit code is %d", async (second, mode, exitCode) => {
+test.each(
+  sample(2, [
+    ["stops", "lines", 2],
+    ["stops", "silent", 2],
+    ["loses", "lines", 0],
+    ["loses", "silent", 0],
+  ]),
+)("if an instance %s and its output is %s, the exit code is %d", async (second, mode, exitCode) => {
   const options = ["--faults", "latency", ...SHORT_PAUSES, "--timeout", "5s", "--verify", "true"];
   const lab = chaos(options, [...COUNTER, mode, "600", second]);
   expect(await lab.ended, lab.text()).toBe(exitCode);
   expect(lab.text().includes("W2 took no lock")).toBe(exitCode === 2);
 });
 
-test("the first partition lasts ten seconds", async () => {
+releaseTest("the first partition lasts ten seconds", async () => {
   const lab = chaos(["--faults", "partition"], [...COUNTER, "lines", "600"]);
   await lab.untilOut("for 10 s");
   expect(lab.text()).toContain("for 10 s");
@@ -122,7 +129,7 @@ test("--verify catches a service that prints nothing", async () => {
   expect(await verdictsOf(lab, 1)).toMatchObject({ "service:verify": "invalid" });
 });
 
-test("a correct service passes although the lab itself is paused", async () => {
+releaseTest("a correct service passes although the lab itself is paused", async () => {
   const lab = chaos([...SHORT_PAUSES, ...NO_DUPLICATES, "--duration", "3s"], [...COUNTER, "lines", "60000"]);
   await lab.untilOut("lock:orders");
   lab.child.kill("SIGSTOP");

@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { test, type TestContext } from "vitest";
 import { packageFile } from "../../../harness/execution/infra/paths.ts";
 import { type LabProcess, startLab } from "../../cli/redlock-lab.fixture.ts";
+import { sample } from "../../sample.ts";
 
 const FILE = packageFile("tests/modes/chaos/topology-service.fixture.mjs");
 
@@ -27,13 +28,15 @@ function chaos(
 const FAULTS = "--faults pause,partition,failover";
 const ADDRESS = "--env ADDRESS=${CHAOS_REDIS_HOST}:${CHAOS_REDIS_PORT}";
 
-test.concurrent.for([
-  [`--topology sentinel --tls --password ${FAULTS}`, "sentinel tls", 0, /The failover of A lost/],
-  [`--topology cluster --tls --password ${FAULTS}`, "cluster tls", 0, /The failover of A lost/],
-  ["--topology sentinel --faults pause,failover --json", "sentinel bare-del", 1, /unchecked-delete/],
-  ["--topology cluster --faults pause,failover --json", "cluster bare-del", 1, /unchecked-delete/],
-  [`--nodes 1 --faults pause ${ADDRESS}`, "host probe", 0, /Paused W/],
-] as const)("%s with %s exits %d", async ([options, service, exitCode, text], context) => {
+test.concurrent.for(
+  sample(2, [
+    [`--topology sentinel --tls --password ${FAULTS}`, "sentinel tls", 0, /The failover of A lost/],
+    [`--topology cluster --tls --password ${FAULTS}`, "cluster tls", 0, /The failover of A lost/],
+    ["--topology sentinel --faults pause,failover --json", "sentinel bare-del", 1, /unchecked-delete/],
+    ["--topology cluster --faults pause,failover --json", "cluster bare-del", 1, /unchecked-delete/],
+    [`--nodes 1 --faults pause ${ADDRESS}`, "host probe", 0, /Paused W/],
+  ]),
+)("%s with %s exits %d", async ([options, service, exitCode, text], context) => {
   const lab = chaos(options, service, context);
 
   context.expect(await lab.ended, lab.text()).toBe(exitCode);
@@ -56,13 +59,15 @@ test.concurrent("the results of a run open, and hold neither the password nor th
   context.expect(await check.ended, check.text()).toBe(0);
 });
 
-test.concurrent.for([
-  ["", "sentinel", "Add --topology sentinel."],
-  ["", "cluster", "Add --topology cluster."],
-  ["", "host tls", "Add --tls."],
-  ["--tls", "host", "remove --tls."],
-  ["--password", "host", "Give it CHAOS_REDIS_PASSWORD"],
-] as const)("%s with %s says early: %s", async ([options, service, advice], context) => {
+test.concurrent.for(
+  sample(2, [
+    ["", "sentinel", "Add --topology sentinel."],
+    ["", "cluster", "Add --topology cluster."],
+    ["", "host tls", "Add --tls."],
+    ["--tls", "host", "remove --tls."],
+    ["--password", "host", "Give it CHAOS_REDIS_PASSWORD"],
+  ]),
+)("%s with %s says early: %s", async ([options, service, advice], context) => {
   const lab = chaos(`--nodes 1 --timeout 30m ${options}`.trim(), service, context);
   await lab.untilOut("No lock yet.");
 

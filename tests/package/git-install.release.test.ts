@@ -1,6 +1,6 @@
 /** The README's line that installs the lab from a git URL. It installs the last commit, not the working tree. */
 import { execFile } from "node:child_process";
-import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { cpSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
@@ -20,6 +20,11 @@ test("a project that installs the lab from git gets its command, its pages, its 
   await run(`${install} 'git+${pathToFileURL(packageRoot()).href}'`);
 
   expect(await run("npx --no-install redlock-lab run S01 --out results")).toContain("results/index.html");
+  cpSync(packageFile("examples/first-lock/lock.mjs"), join(cwd, "lock.mjs"));
+  await expect(run("npx --no-install redlock-lab explore --strategy ./lock.mjs")).rejects.toMatchObject({
+    code: 1,
+    stdout: expect.stringContaining("unchecked-delete"),
+  });
   expect(await run(`node -p 'typeof require("redlock-lab/coordinator").Redlock'`)).toContain("function");
   expect(await run("node_modules/redlock-lab/scripts/set-up.sh --help")).toContain("Usage");
   const declared = readFileSync(packageFile("package.json"), "utf8").match(/dist\/[\w/-]+\.d\.c?ts/g)!;
