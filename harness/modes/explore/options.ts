@@ -8,6 +8,7 @@ import type { Severity } from "../../model/severity.ts";
 import type { Shard } from "../../runner/lab-request.ts";
 import type { ExecFlag, ExternalFlags, ResultFlags } from "../flags.ts";
 import type { ExploreParameters } from "./output/explore-report.ts";
+import type { Threads } from "./threads/thread-pool.ts";
 
 export interface ExploreOptions extends ResultFlags, ImageOptions, ExternalFlags, ExecFlag {
   readonly backend: BackendName;
@@ -22,7 +23,7 @@ export interface ExploreOptions extends ResultFlags, ImageOptions, ExternalFlags
   readonly first?: true;
   /** Default: `FAULTS_MAX_DEFAULT`. */
   readonly faultsMax?: number;
-  /** Default: see `threadCountOf`. */
+  /** Default: see `threadsOf`. */
   readonly threads?: number;
   readonly exhaustive?: true;
   /** The next two only with `exhaustive`; defaults: `EXHAUSTIVE_DEFAULTS`. */
@@ -53,19 +54,19 @@ export function concurrencyOf({ concurrency, backend }: ExploreOptions): number 
   return concurrency ?? (backend === "local" ? Math.min(3 * availableParallelism(), 8) : 2);
 }
 
-/** A new thread loads a user's lock and warms up its code, which costs as much as several hundred schedules. */
-const SCHEDULES_PER_THREAD = 1_000;
+/** A new thread loads a user's lock and warms up its code, which costs as much as about a hundred schedules. */
+const SCHEDULES_PER_THREAD = 250;
 
-/** The number of threads to start for a search in simulation. */
-export function threadCountOf({ threads, strategy, seconds }: ExploreOptions, scheduleCount: number): number {
+/** The threads of a search in simulation. */
+export function threadsOf({ threads, strategy, seconds }: ExploreOptions, scheduleCount: number): Threads {
   const cores = availableParallelism();
-  if (!isForeignLock(strategy)) return threads ?? cores;
-  // While a thread warms up, V8's compiler keeps a second core busy. So only a long search gains from using every core.
+  if (!isForeignLock(strategy)) return { newCount: threads ?? cores, includesCaller: false };
   const worthwhile = Math.max(Math.floor(cores / 2), Math.ceil(scheduleCount / SCHEDULES_PER_THREAD));
   const count = threads ?? Math.min(cores, worthwhile);
-  // The main thread has loaded the lock to measure it, so it searches by itself. But a time limit could not stop it in
-  // the middle of a slow schedule.
-  return count === 1 && seconds === undefined ? 0 : count;
+  // The main thread has loaded the lock to measure it, so it searches too. But a time limit could not stop it in the
+  // middle of a slow schedule.
+  const includesCaller = seconds === undefined;
+  return { newCount: count - Number(includesCaller), includesCaller };
 }
 
 /** The search parameters, with defaults applied. */

@@ -2,7 +2,7 @@
 import { WHOLE } from "../../runner/lab-request.ts";
 import { checkSchedule } from "./check-schedule.ts";
 import { blocksOf, findsEveryCause, hasSettled } from "./explore-range.ts";
-import { threadCountOf } from "./options.ts";
+import { threadsOf } from "./options.ts";
 import type { ExploreParameters } from "./output/explore-report.ts";
 import { failingSchedule } from "./schedules/search-schedule.ts";
 import type { Searched, Searching } from "./searcher.ts";
@@ -22,7 +22,7 @@ export async function searchSimulated(
   const tally = await explorePool({
     options: question,
     blocks,
-    threadCount: threadCountOf(options, plannedCount),
+    threads: threadsOf(options, plannedCount),
     stopsWhenSettled,
     signal: stop,
     onProgress: (count, hasFailed) => listener.onProgress(count, plannedCount, stopsWhenSettled && hasFailed),

@@ -70,11 +70,16 @@ function feed<Task, Answer>(thread: Worker, { next, take }: ThreadWork<Task, Ans
 // Explores with several threads. Which thread takes which block changes nothing: what counts are the blocks up to
 // the lowest that ends the search, each explored from its first index on.
 
+export interface Threads {
+  readonly newCount: number;
+  /** Whether the calling thread explores too. It notices the signal only between two schedules. */
+  readonly includesCaller: boolean;
+}
+
 export interface PoolRequest {
   readonly options: SearchOptions;
   readonly blocks: readonly Block[];
-  /** With 0, the calling thread explores. It then notices the signal only between two schedules. */
-  readonly threadCount: number;
+  readonly threads: Threads;
   /** Ends a search for every cause at the first block after which it `hasSettled`. */
   readonly stopsWhenSettled: boolean;
   readonly signal: AbortSignal;
@@ -91,28 +96,47 @@ interface Answer {
 
 /** @throws what a thread threw: a fault of ours. */
 export async function explorePool(request: PoolRequest): Promise<Tally> {
-  const { options, threadCount, blocks, signal } = request;
+  const { options, threads, signal } = request;
   const progress = new PoolProgress(request);
-  if (threadCount === 0) await exploreHere(request, progress);
-  else
-    await runThreads<Block, Answer>({
+  const failed = new AbortController();
+  const stop = AbortSignal.any([signal, progress.settled.signal, failed.signal]);
+  const exploreHere = (blocksMax: number): Promise<void> =>
+    threads.includesCaller ? exploreBlocks(blocksMax, { options, progress, stop }) : Promise.resolve();
+  // Most failing searches end with their first block, and V8's compiler keeps a second core busy during it.
+  await exploreHere(1);
+  const parts = [
+    exploreHere(Infinity),
+    runThreads<Block, Answer>({
       file: "harness/modes/explore/threads/explore-thread.ts",
       data: options,
-      threadCount: Math.min(threadCount, Math.max(1, blocks.length)),
-      stop: AbortSignal.any([signal, progress.settled.signal]),
+      threadCount: Math.min(threads.newCount, progress.remainingCount),
+      stop,
       next: () => progress.next(),
       take: (answer) => progress.take(answer),
-    });
+    }),
+  ];
+  try {
+    await Promise.all(parts);
+  } catch (error) {
+    failed.abort();
+    await Promise.allSettled(parts);
+    throw error;
+  }
   return finalTally(progress.tally());
 }
 
-async function exploreHere({ options, signal }: PoolRequest, progress: PoolProgress): Promise<void> {
-  for (let block = progress.next(); block !== undefined; block = progress.next()) {
+async function exploreBlocks(
+  blocksMax: number,
+  { options, progress, stop }: { options: SearchOptions; progress: PoolProgress; stop: AbortSignal },
+): Promise<void> {
+  for (let count = 0; count < blocksMax; count++) {
+    const block = progress.next();
+    if (block === undefined) return;
     let tally = EMPTY_TALLY;
     for ({ tally } of exploreSteps(block, options)) {
       progress.take({ block, tally, isDone: false });
       await setImmediate();
-      if (signal.aborted) return;
+      if (stop.aborted) return;
     }
     progress.take({ block, tally, isDone: true });
   }
@@ -132,13 +156,20 @@ class PoolProgress {
     this.#request = request;
   }
 
-  /** The next block that can still matter; `undefined` if there is none. */
+  /** The number of blocks that nobody has taken, and that can still matter. */
+  get remainingCount(): number {
+    return this.#hasNext() ? this.#request.blocks.length - this.#nextPlace : 0;
+  }
+
+  /** The next of those blocks; `undefined` if there is none. */
   next(): Block | undefined {
+    return this.#hasNext() ? this.#request.blocks[this.#nextPlace++] : undefined;
+  }
+
+  #hasNext(): boolean {
     const { blocks, signal } = this.#request;
     const block = blocks[this.#nextPlace];
-    if (signal.aborted || block === undefined || block.number > this.#lastBlock) return undefined;
-    this.#nextPlace += 1;
-    return block;
+    return !signal.aborted && block !== undefined && block.number <= this.#lastBlock;
   }
 
   take({ block, tally, isDone }: Answer): boolean {
