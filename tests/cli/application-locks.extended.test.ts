@@ -5,7 +5,7 @@ import { describe, expect, test } from "vitest";
 import { after, at, crashWorker, granted, useLab } from "../../harness/testkit/vitest.ts";
 import { useLockFolder } from "../execution/whole-stack/locks.fixture.ts";
 import { redlockLab } from "./redlock-lab.fixture.ts";
-import { releaseTest, sample } from "../sample.ts";
+import { sample } from "../sample.ts";
 
 const { folder: cwd, write } = useLockFolder();
 const COMPARE = "return redis.call('get', KEYS[1]) == ARGV[1] and redis.call('del', KEYS[1])";
@@ -84,7 +84,7 @@ describe("withLock", () => {
   });
 });
 
-describe.each(sample(1, ["simulated", "local"]))("Upstash's client on %s", (backend) => {
+describe.each(["simulated", "local"])("Upstash's client on %s", (backend) => {
   const lock = (release: string, check = "") => `import assert from "node:assert";
     import { Redis } from "@upstash/redis";
     const redis = Redis.fromEnv();
@@ -133,7 +133,7 @@ describe("a key without a TTL", () => {
       release: ({ name, owner }) => redis.eval(DROP, 1, "locks", name, owner),
     });`;
 
-  releaseTest("is no bug if its value has a deadline, even when a fault hits the last caller", async () => {
+  test("is no bug if its value has a deadline, even when a fault hits the last caller", async () => {
     const { exitCode, text } = await lab("explore --schedules 200", inHash);
 
     expect(exitCode, text).toBe(0);

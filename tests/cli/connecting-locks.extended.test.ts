@@ -50,6 +50,15 @@ async function ownServer(): Promise<string> {
   return `redis://127.0.0.1:${port}`;
 }
 
+/** Starts another program, which keeps connecting to the server. @returns the server's port. */
+function withNeighbour(url: string, everyMs: number): string {
+  const { port } = new URL(url);
+  const dial = `net.connect(${port}, "127.0.0.1").on("error", () => {}).end().resume()`;
+  const neighbour = spawn(process.execPath, ["-e", `setInterval(() => ${dial}, ${everyMs})`]);
+  onTestFinished(() => void neighbour.kill());
+  return port;
+}
+
 describe("a client that is created when its module loads", () => {
   test.each(sample(1, ["simulated", "local"]))("is tested on %s", async (backend) => {
     const result = await run(
@@ -89,13 +98,13 @@ describe("the lab refuses", () => {
     expect(result).toMatchObject({ exitCode: 64, err: expect.stringContaining("another Redis server") });
   });
 
-  test("an adapter that connects to another Redis server for each command", async () => {
+  test("an adapter that connects to another Redis server for each command, beside a neighbour", async () => {
     const source = `import { once } from "node:events";
       import { connect } from "node:net";
       import { createInterface } from "node:readline";
       console.log(JSON.stringify({ type: "hello", protocol: 1, topology: "single" }));
       for await (const line of createInterface({ input: process.stdin })) {
-        const socket = connect(${new URL(await ownServer()).port}, "127.0.0.1");
+        const socket = connect(${withNeighbour(await ownServer(), 50)}, "127.0.0.1");
         await once(socket.end(${JSON.stringify("*1\r\n$4\r\nPING\r\n")}).resume(), "close");
         console.log(JSON.stringify({ id: JSON.parse(line).id, type: "ok" }));
       }`;
@@ -117,12 +126,7 @@ describe("the lab refuses", () => {
 });
 
 test("an adapter that keeps its lock in files still runs, although a neighbour keeps connecting to a Redis server", async () => {
-  const port = Number(new URL(await ownServer()).port);
-  const neighbour = spawn(process.execPath, [
-    "-e",
-    `const dial = () => net.connect(${port}, "127.0.0.1").on("error", () => {}).on("close", () => setTimeout(dial, 2)).end().resume(); dial();`,
-  ]);
-  onTestFinished(() => void neighbour.kill());
+  withNeighbour(await ownServer(), 2);
   const source = `import fs from "node:fs";
       import { createInterface } from "node:readline";
       const send = (message) => console.log(JSON.stringify(message));
@@ -153,7 +157,7 @@ test("an adapter that keeps its lock in files still runs, although a neighbour k
 });
 
 releaseTest(
-  "a failed search stops early at the same schedule on any number of threads, unless --schedules is given",
+  "a failed search stops early unless --schedules is given, and counts the same on any number of threads",
   async () => {
     const search = async (...options: string[]): Promise<ExploreReport> =>
       JSON.parse(
@@ -162,7 +166,8 @@ releaseTest(
     const alone = await search();
 
     expect(alone).toMatchObject({ exitCode: 1, stoppedEarly: true, tally: { scheduleCount: 100 } });
-    expect((await search("--threads", "2")).tally).toEqual(alone.tally);
-    expect((await search("--schedules", "101")).tally.scheduleCount).toBe(101);
+    const { tally } = await search("--schedules", "250", "--threads", "2");
+    expect(tally.scheduleCount).toBe(250);
+    expect((await search("--schedules", "250", "--threads", "1")).tally).toEqual(tally);
   },
 );

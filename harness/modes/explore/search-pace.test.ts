@@ -12,7 +12,7 @@ function firstEstimate(plannedCount: number, costMs: (count: number) => number) 
 }
 
 test("the slow first schedules do not enter the estimate", () => {
-  expect(firstEstimate(1000, (count) => (count < 50 ? 2000 : 50))).toEqual({ count: 200, leftMs: 40_000 });
+  expect(firstEstimate(1000, (count) => (count < 50 ? 2000 : 50))).toEqual({ count: 300, leftMs: 35_000 });
 });
 
 test("a short search on real servers gets an estimate too", () => {

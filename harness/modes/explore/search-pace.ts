@@ -1,7 +1,7 @@
 /** Estimates how long a search still needs, once that is likely to be right. */
 
-/** The first schedules load the lock and warm up its code. Some also have a systematic schedule beside them. */
-const WARM_UP_SCHEDULES = 100;
+/** The first schedules load the lock and warm up its code. Further threads start after a hundred, and do the same. */
+const WARM_UP_SCHEDULES = 300;
 /** The cost of a schedule varies tenfold, so the pace needs many of them, and some time. */
 const SAMPLE_SCHEDULES = 100;
 const SAMPLE_MS = 3_000;

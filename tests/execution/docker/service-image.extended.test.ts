@@ -94,8 +94,8 @@ const SERVICE = `--image ${IMAGE} --fail-on bug --env HOLD_MS`;
 test.concurrent.for(
   sample(3, [
     ["a correct service", `${SERVICE} --faults pause,kill,restart --fault-duration 2s`, 0, "Killed W"],
-    ["a bug", `${SERVICE} --json -- node /shapes.mjs bug-bare-del`, 1, "unchecked-delete"],
     ["an exit after a fault", `${SERVICE} -- node /shapes.mjs exiting-leader`, 0, "were started again"],
+    ["a bug", `${SERVICE} --json -- node /shapes.mjs bug-bare-del`, 1, "unchecked-delete"],
     ["lines without a time", `--image ${IMAGE} --json -- node /counter.mjs lines 1000`, 1, "section-overlap"],
     [
       "Sentinel with TLS",

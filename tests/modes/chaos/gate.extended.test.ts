@@ -16,6 +16,12 @@ test.concurrent.for(
       ["were not tested: short-ttl", "Not checked: The data."],
     ],
     ["first-timeout", "--faults pause --timeout 40s", 0, ["its first command had timed out"]],
+    [
+      "read-first",
+      `${SHORT} --env WROTE=1`,
+      1,
+      ["lost-update", "did not overlap", "before it took", "after it released"],
+    ],
     ["fail-open", "--faults partition", 1, ["unlocked-section"]],
     ["ignores-timeout", "--faults pause", 1, ["unlocked-section"]],
     [
@@ -30,12 +36,6 @@ test.concurrent.for(
       "--faults pause --verify false --env TTL=2000",
       1,
       ["can explain the failure", "--fault-duration 200ms"],
-    ],
-    [
-      "read-first",
-      `${SHORT} --env WROTE=1`,
-      1,
-      ["lost-update", "did not overlap", "before it took", "after it released"],
     ],
   ]),
 )(

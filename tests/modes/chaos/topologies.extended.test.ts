@@ -32,8 +32,8 @@ test.concurrent.for(
   sample(2, [
     [`--topology sentinel --tls --password ${FAULTS}`, "sentinel tls", 0, /The failover of A lost/],
     [`--topology cluster --tls --password ${FAULTS}`, "cluster tls", 0, /The failover of A lost/],
-    ["--topology sentinel --faults pause,failover --json", "sentinel bare-del", 1, /unchecked-delete/],
     ["--topology cluster --faults pause,failover --json", "cluster bare-del", 1, /unchecked-delete/],
+    ["--topology sentinel --faults pause,failover --json", "sentinel bare-del", 1, /unchecked-delete/],
     [`--nodes 1 --faults pause ${ADDRESS}`, "host probe", 0, /Paused W/],
   ]),
 )("%s with %s exits %d", async ([options, service, exitCode, text], context) => {

@@ -10,6 +10,8 @@ import { addressesOf } from "../module/other-store.ts";
 import type { WorkerInit } from "../worker-protocol.ts";
 
 const ROUNDS = 8;
+/** A round takes and releases several locks, so an adapter that connects for each of them opens more than this. */
+const EXTRA_MIN = 2;
 const REPLY_LIMIT_MS = 3_000;
 
 /**
@@ -31,7 +33,7 @@ export async function findOtherRedis(
 
 /**
  * A closed connection names no process, and other programs on this machine connect to servers too. So a server is the
- * adapter's only if it is dialled each time that the lock is used, and never during an equally long rest.
+ * adapter's only if, in every round, it gets more connections while the lock is used than during an equally long rest.
  */
 async function peersDialledBy(useLock: (round: number) => Promise<void>): Promise<readonly string[]> {
   let peers: readonly string[] | undefined;
@@ -39,7 +41,9 @@ async function peersDialledBy(useLock: (round: number) => Promise<void>): Promis
     const startMs = performance.now();
     const inUse = await peersDialledDuring(() => useLock(round));
     const atRest = await peersDialledDuring(() => sleep(performance.now() - startMs));
-    peers = (peers ?? inUse).filter((peer) => inUse.includes(peer) && !atRest.includes(peer));
+    const countIn = (dialled: readonly string[], peer: string): number =>
+      dialled.filter((one) => one === peer).length;
+    peers = (peers ?? inUse).filter((peer) => countIn(inUse, peer) - countIn(atRest, peer) >= EXTRA_MIN);
   }
   return peers ?? [];
 }

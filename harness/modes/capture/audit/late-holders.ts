@@ -97,6 +97,8 @@ function commandDoubtOf(
     return "The capture does not show what that script is for, so it may only ask whether the lock is held";
   if (act === "read")
     return "Holders of this lock send GET before they release, but the capture does not show that this GET began a release";
+  if (lateCommand.isDoubtful && lateCommand.basis === "surplus")
+    return "That delete names no owner, so it may repeat an earlier one, and the first holder may have crashed";
   if (lateCommand.isDoubtful)
     return "The capture has no replies, and that command may belong to another attempt";
   return senderDoubt(lateCommand.basis, record);

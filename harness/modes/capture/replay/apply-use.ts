@@ -452,7 +452,8 @@ function followStray(state: KeyState, use: Use, { isExplained }: { readonly isEx
   const late = held === undefined && isRelease && mayBePassedOn ? lapsed.at(-1) : undefined;
   if (late !== undefined) {
     // That holder may also have crashed, while the last one has sent its delete twice.
-    const isDoubtful = state.lastReleaser === use.at.client;
+    const last = state.lastPassedOn;
+    const isDoubtful = last?.client === use.at.client && last.line > late.begun.line;
     return state.noteLateCommand({ hold: late, basis: "surplus", isDoubtful }, use, "release");
   }
   if (!isExplained && state.isKnown(use.at)) record.strayCount += 1;

@@ -70,8 +70,8 @@ export class KeyState {
   held: { readonly hold: CapturedHold; stored: StoredKey } | undefined;
   /** The holds that ended without their holder's release, oldest first. */
   lapsed: CapturedHold[] = [];
-  /** The connection that last released a hold of another host. */
-  lastReleaser: string | undefined;
+  /** The latest delete that released a hold of another host. */
+  lastPassedOn: CapturedLine | undefined;
   /** The latest holds that the replay gave up, after a RENAME or an unknown command. Their holders may still release. */
   unjudged: CapturedHold[] = [];
   /** The latest attempts that the replay refused. */
@@ -263,7 +263,7 @@ export class KeyState {
     const { record } = this;
     record.passedOnDurations.add(at.atMs - hold.begun.atMs);
     record.firstPassedOn ??= at;
-    this.lastReleaser = at.client;
+    this.lastPassedOn = at;
     for (const lapsed of this.lapsed) lapsed.suspect ??= at;
     if (!record.isNamed) return;
     if (hold.hasTtl) record.ttls.add(hold.ttlMs);

@@ -43,7 +43,8 @@ function stayingText(best: Assessed, field: Field): readonly string[] {
   );
   const [other] = bestOf({ ...field, pool });
   if (other === undefined || !(costDifference(other.perYear, best.perYear) > 0)) return [];
-  const choice = other.name === best.name ? "new servers" : other.title;
+  const where = dismantles(other) ? " on new servers" : "";
+  const choice = other.name === best.name ? "new servers" : other.title + where;
   return [`if you dismantle nothing, use ${choice}, for ${costText(other, parameters)} a year`];
 }
 

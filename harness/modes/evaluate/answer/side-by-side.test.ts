@@ -62,6 +62,6 @@ test("without a random trial, a cell does not say that only timing breaks it", (
 });
 
 test("the stop after a joint restart follows the team's TTL", () => {
-  expect(shown().caveat).toMatch(/independent crashes\. .* 30 s\.$/);
+  expect(shown().caveat).toMatch(/independent crashes\. .* 30 s \(our default\)\.$/);
   expect(shown({ pricedFor: { ttlMs: 600_000, holdMs: 100 } }).caveat).toMatch(/10 min\.$/);
 });

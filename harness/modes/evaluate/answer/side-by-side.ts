@@ -116,7 +116,7 @@ function figuresOf(setUps: readonly CandidateResult[], parameters: Parameters): 
       amountText(totalCost),
     ),
     ...(setUps.some((own) => damage(own) > NOTABLE_SHARE * (own.perYear.totalCost ?? 0))
-      ? [row("Of that, second holders (at most)", (own) => amountText(damage(own)))]
+      ? [row("Of that, damage (at most)", (own) => amountText(damage(own)))]
       : []),
   ];
 }
@@ -139,6 +139,9 @@ function summaryOf(rivals: Rivals, mechanisms: readonly string[], parameters: Pa
     listText(some).replace(LOST_DATA, "lost data").replace(" and ", " or ");
   return [
     `Against a replica, five servers ${differenceText(rivals, parameters)}.`,
+    ...(isPriced(parameters) && parameters.failoverMs === undefined
+      ? ["For the replica's figures, give failoverMs."]
+      : []),
     stopped.length === 0
       ? "They were no safer in these trials."
       : `They prevent two holders after ${anyOf(stopped)}.`,
@@ -160,6 +163,6 @@ function caveatOf(five: CandidateResult, parameters: Parameters): string {
   const { ttlMs } = teamLease(parameters);
   const waitMs = guardWaitMs(five, ttlMs);
   const wait = duration(waitMs) + (waitMs > ttlMs ? " (our default)" : "");
-  const assumption = `The downtime assumes independent crashes${isRated ? ", apart from your rates" : ""}. `;
+  const assumption = `The downtime assumes independent crashes${isRated ? ", apart from the joint ones in your profile" : ""}. `;
   return `${isPriced(parameters) ? assumption : ""}If most servers restart together, Redlock stops for ${wait}.`;
 }
