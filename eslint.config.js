@@ -77,7 +77,7 @@ const AWAY_FROM_THE_WORLD = [
 ];
 
 export default defineConfig(
-  // The example is a project of its own: tests/package/resilience-suite.extended.test.ts checks its types where it is installed.
+  // The example is a project of its own: tests/package/resilience-suite.release.test.ts checks its types where it is installed.
   globalIgnores([
     "**/dist/",
     "node_modules/",

@@ -32,7 +32,7 @@ const reportFile =
 /** These also run on Valkey. CI runs them on Redis 8.8 too. */
 const SERVER_COMPATIBILITY_TESTS = [
   "tests/coordinator/{coordinator,undo}.test.ts",
-  "tests/execution/contract/{redis-node,resp-front,simulated-node}.test.ts",
+  `tests/execution/contract/${suite === "extended" ? "redis-node" : "{redis-node,resp-front,simulated-node}"}.test.ts`,
 ];
 
 /** These replace the machine's clock, which the module reads once when it loads. */
@@ -49,7 +49,7 @@ const TESTS_WITHOUT_SERVERS = [
 const LOADING_TESTS = ["tests/package/**/*.test.ts", "tests/cli/loading-locks.extended.test.ts"];
 
 /** Those of them that install the lab's tarball. */
-const PACKED_LAB_TESTS = ["tests/package/{laboratory,resilience-suite,tutorial}.extended.test.ts"];
+const PACKED_LAB_TESTS = ["tests/package/{laboratory,resilience-suite,tutorial}.*.test.ts"];
 
 /**
  * These run last, one at a time. The catalogue needs a verdict from each of its runs, and on a saturated machine some

@@ -59,7 +59,7 @@ describe("redlock-lab explore", () => {
     expect(again.out).toContain(digest);
   });
 
-  releaseTest("merged shards equal the exploration of one machine", async () => {
+  test("merged shards equal the exploration of one machine", async () => {
     const argv = ["--schedules", "750", "--seed", "shards"];
     const whole = await explore("whole", ...argv);
     await explore("part-1", ...argv, "--shard", "1/2");

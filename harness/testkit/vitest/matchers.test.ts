@@ -1,4 +1,4 @@
-/** The matchers' results and messages. tests/package/resilience-suite.extended.test.ts shows that they fail a real test. */
+/** The matchers' results and messages. tests/package/resilience-suite.release.test.ts shows that they fail a real test. */
 import { beforeAll, describe, expect, test } from "vitest";
 import { facts } from "../../../src/message-facts.fixture.ts";
 import { createSimulatedBackend } from "../../execution/simulation/engine/simulated-run.ts";

@@ -3,7 +3,7 @@
  * temporary folder, started from the programs that `scripts/set-up.sh docker` installs. It changes no firewall.
  */
 import { execFile, execFileSync, spawn, spawnSync } from "node:child_process";
-import { mkdtempSync, rmSync } from "node:fs";
+import { closeSync, mkdtempSync, openSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
@@ -23,6 +23,7 @@ const PROGRAMS = join(cacheFolder(), "servers", "docker");
 const PATH = [process.env["PATH"] ?? "", PROGRAMS].join(delimiter);
 const START_POLLS_MAX = 400;
 const POLL_MS = 50;
+const ANSWER_LIMIT_MS = 60_000;
 
 /** @param hasServerImages whether to build the stand-in images, which takes a while. */
 export async function startEngine({ hasServerImages = true } = {}): Promise<TestEngine> {
@@ -51,7 +52,11 @@ export async function startEngine({ hasServerImages = true } = {}): Promise<Test
 
 function isAnswering(environment: Readonly<Record<string, string>>): boolean {
   try {
-    execFileSync("docker", ["info"], { stdio: "ignore", env: { ...process.env, PATH, ...environment } });
+    execFileSync("docker", ["info"], {
+      stdio: "ignore",
+      env: { ...process.env, PATH, ...environment },
+      timeout: ANSWER_LIMIT_MS,
+    });
     return true;
   } catch {
     return false;
@@ -62,6 +67,9 @@ async function startOwn() {
   const folder = mkdtempSync(join(tmpdir(), "redlock-lab-docker-"));
   const environment = { DOCKER_HOST: `unix://${join(folder, "docker.sock")}` };
   const places = ["data-root", "exec-root", "pidfile"].map((name) => `--${name}=${join(folder, name)}`);
+  // A pipe would fill while `isAnswering` blocks this process, and the engine would then never answer.
+  const logFile = join(folder, "dockerd.log");
+  const log = openSync(logFile, "w");
   // Ends with the test runner, however that ends.
   const child = spawn(
     "setpriv",
@@ -69,12 +77,10 @@ async function startOwn() {
       ...["--pdeathsig", "TERM", "dockerd", ...places, `--host=${environment.DOCKER_HOST}`],
       ...["--bridge=none", "--iptables=false", "--ip6tables=false", "--ip-forward=false", "--ip-masq=false"],
     ],
-    { env: { ...process.env, PATH }, stdio: ["ignore", "ignore", "pipe"] },
+    { env: { ...process.env, PATH }, stdio: ["ignore", "ignore", log] },
   );
+  closeSync(log);
   let said = "";
-  child.stderr.setEncoding("utf8").on("data", (text: string) => {
-    said = (said + text).slice(-2000);
-  });
   const ended = new Promise<void>((resolve) => {
     child.once("error", (error) => {
       said += error.message;
@@ -93,6 +99,7 @@ async function startOwn() {
     if (isAnswering(environment)) return { environment, stop };
     await delay(POLL_MS);
   }
+  said += readFileSync(logFile, "utf8").slice(-2000);
   await stop();
   throw new Error(`dockerd did not start; install it with \`scripts/set-up.sh docker\`: ${said}`);
 }

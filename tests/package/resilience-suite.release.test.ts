@@ -9,7 +9,6 @@ import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { facts } from "../../src/message-facts.fixture.ts";
 import { eventually } from "../cli/redlock-lab.fixture.ts";
 import { installLab, type PackedProject } from "./packed-project.fixture.ts";
-import { releaseTest } from "../sample.ts";
 
 const repository = join(import.meta.dirname, "..", "..");
 const example = join(repository, "examples", "resilience-suite");
@@ -172,17 +171,18 @@ describe("a user's lock", () => {
   });
 });
 
-releaseTest(
-  `Vitest ${OLDEST_VITEST} and fast-check ${OLDEST_FAST_CHECK} give the same results and types`,
-  async () => {
+describe(`with Vitest ${OLDEST_VITEST} and fast-check ${OLDEST_FAST_CHECK}`, () => {
+  beforeAll(async () => {
     const flags = ["--prefer-offline", "--ignore-scripts", "--no-audit", "--no-fund"];
     const oldest = [`vitest@${OLDEST_VITEST}`, `fast-check@${OLDEST_FAST_CHECK}`];
     const installed = await project.run("npm", "install", ...flags, ...oldest);
     expect(installed.code, installed.stderr).toBe(0);
+  }, 180_000);
 
+  test("tests and types give the same results", async () => {
     expect((await runTests("tests/lock.test.ts", "tests/resource.test.ts")).stdout).toMatch(
       new RegExp(`v${OLDEST_VITEST}[^]*5 passed`),
     );
     expect(await project.run("npx", "--no-install", "tsc")).toMatchObject({ code: 0, stdout: "" });
-  },
-);
+  });
+});

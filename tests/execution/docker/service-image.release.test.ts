@@ -16,7 +16,6 @@ import { afterAll, beforeAll, expect, test, type TestContext } from "vitest";
 import { packageFile } from "../../../harness/execution/infra/paths.ts";
 import { eventually, type LabProcess, startLab } from "../../cli/redlock-lab.fixture.ts";
 import { startEngine, type TestEngine } from "./docker-engine.fixture.ts";
-import { sample } from "../../sample.ts";
 
 const IMAGE = "redlock-lab-test/shop:ci";
 const SECRET = "hunter2-of-the-test";
@@ -91,23 +90,21 @@ const containers = (): readonly string[] =>
 
 const SERVICE = `--image ${IMAGE} --fail-on bug --env HOLD_MS`;
 
-test.concurrent.for(
-  sample(3, [
-    ["a correct service", `${SERVICE} --faults pause,kill,restart --fault-duration 2s`, 0, "Killed W"],
-    ["an exit after a fault", `${SERVICE} -- node /shapes.mjs exiting-leader`, 0, "were started again"],
-    ["a bug", `${SERVICE} --json -- node /shapes.mjs bug-bare-del`, 1, "unchecked-delete"],
-    ["lines without a time", `--image ${IMAGE} --json -- node /counter.mjs lines 1000`, 1, "section-overlap"],
-    [
-      "Sentinel with TLS",
-      `${SERVICE} --topology sentinel --tls --password --faults failover -- node /topology.mjs sentinel tls`,
-      0,
-      "planned failover",
-    ],
-    ["a command that the image lacks", `${SERVICE} -- java`, 70, "Docker did not start"],
-    ["a missing image", "--image shop:missing", 70, "docker build -t shop:missing"],
-    ["docker run", `-- docker run --rm --network host ${IMAGE} node --version`, 70, "Use --image"],
-  ]),
-)("%s", async ([, args, exitCode, text], context) => {
+test.concurrent.for([
+  ["a correct service", `${SERVICE} --faults pause,kill,restart --fault-duration 2s`, 0, "Killed W"],
+  ["a bug", `${SERVICE} --json -- node /shapes.mjs bug-bare-del`, 1, "unchecked-delete"],
+  ["an exit after a fault", `${SERVICE} -- node /shapes.mjs exiting-leader`, 0, "were started again"],
+  ["lines without a time", `--image ${IMAGE} --json -- node /counter.mjs lines 1000`, 1, "section-overlap"],
+  [
+    "Sentinel with TLS",
+    `${SERVICE} --topology sentinel --tls --password --faults failover -- node /topology.mjs sentinel tls`,
+    0,
+    "planned failover",
+  ],
+  ["a command that the image lacks", `${SERVICE} -- java`, 70, "Docker did not start"],
+  ["a missing image", "--image shop:missing", 70, "docker build -t shop:missing"],
+  ["docker run", `-- docker run --rm --network host ${IMAGE} node --version`, 70, "Use --image"],
+] as const)("%s", async ([, args, exitCode, text], context) => {
   const lab = chaos(args, context);
 
   context.expect(await lab.ended, lab.text()).toBe(exitCode);

@@ -5,7 +5,6 @@ import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
 import type { Evaluation } from "../../harness/modes/evaluate/evaluation.ts";
 import { type Ended, redlockLab } from "./redlock-lab.fixture.ts";
-import { releaseTest } from "../sample.ts";
 
 const cwd = mkdtempSync(join(tmpdir(), "redlock-lab-evaluate-"));
 symlinkSync(join(import.meta.dirname, "../../node_modules"), join(cwd, "node_modules"));
@@ -40,12 +39,10 @@ test("--strategy adds a lock on one server that has neither tokens nor extend", 
   expect(out.replaceAll("\n", " ")).toMatch(/found no bug.*would gain safety under an empty restart/);
 });
 
-releaseTest(
-  "a lock that wins with two votes of five leads the answer with its bug, and gets no praise",
-  async () => {
-    writeFileSync(
-      join(cwd, "minority.mjs"),
-      `import Redis from "ioredis";
+test("a lock that wins with two votes of five leads the answer with its bug, and gets no praise", async () => {
+  writeFileSync(
+    join(cwd, "minority.mjs"),
+    `import Redis from "ioredis";
     const DROP = "if redis.call('get', KEYS[1]) == ARGV[1] then return redis.call('del', KEYS[1]) end";
     export function create({ urls, nodeTimeoutMs }) {
       const nodes = urls.map((url) => new Redis(url, { commandTimeout: nodeTimeoutMs }).on("error", () => {}));
@@ -60,18 +57,17 @@ releaseTest(
       }
       return { acquire, release };
     }`,
-    );
-    const slice = "--candidates single --faults majority-lost --trials 1 --purpose efficiency";
-    const { exitCode, out } = await lab(`evaluate --strategy ./minority.mjs ${slice} --verbose --out bug`);
+  );
+  const slice = "--candidates single --faults majority-lost --trials 1 --purpose efficiency";
+  const { exitCode, out } = await lab(`evaluate --strategy ./minority.mjs ${slice} --verbose --out bug`);
 
-    expect([exitCode, stored("bug").ownSearch!.bugs[0]!.code]).toEqual([0, "minority-grant"]);
-    expect(out).toMatch(/^Your lock has .*bug/);
-    expect(out).not.toContain("give up");
-    expect((await lab("evaluate --from bug --out bug-again")).out).toMatch(/^Your lock has .*bug/);
-  },
-);
+  expect([exitCode, stored("bug").ownSearch!.bugs[0]!.code]).toEqual([0, "minority-grant"]);
+  expect(out).toMatch(/^Your lock has .*bug/);
+  expect(out).not.toContain("give up");
+  expect((await lab("evaluate --from bug --out bug-again")).out).toMatch(/^Your lock has .*bug/);
+});
 
-releaseTest("all candidates get the lease of a lock that ignores the TTL", async () => {
+test("all candidates get the lease of a lock that ignores the TTL", async () => {
   const fixture = JSON.stringify(join(import.meta.dirname, "../verdict/unusual-locks.fixture.ts"));
   writeFileSync(
     join(cwd, "fixed.mjs"),

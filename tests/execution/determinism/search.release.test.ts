@@ -15,11 +15,10 @@ import {
   generateSchedule,
 } from "../../../harness/modes/explore/schedules/generate-schedule.ts";
 import type { FaultKind } from "../../../harness/model/faults/fault.ts";
-import { sample } from "../../sample.ts";
 
 const SCHEDULES_MAX = 10_000;
 const ENVELOPE_SCHEDULES = 1_000;
-const SEEDS = sample(1, ["1", "2", "kleppmann"]);
+const SEEDS = ["1", "2", "kleppmann"] as const;
 const GENERATOR: GeneratorOptions = { seed: "1", allow: [], faultsMax: 6, strategy: "redlock" };
 
 /** One of these faults must remain after shrinking. */

@@ -6,7 +6,6 @@ import { expect, onTestFinished, test } from "vitest";
 import { packageFile } from "../../../harness/execution/infra/paths.ts";
 import { redlockLab } from "../../cli/redlock-lab.fixture.ts";
 import { needsLinux } from "../../platform.ts";
-import { releaseTest } from "../../sample.ts";
 
 const fixture = (name: string): string => packageFile(`tests/modes/chaos/${name}.fixture.mjs`);
 
@@ -46,27 +45,23 @@ test("a correct service passes, and its stored run says the same", needsLinux("/
   expect(await redlockLab(["check", "out"], { cwd })).toMatchObject({ exitCode: 0 });
 });
 
-releaseTest("a service whose own work is too slow fails all the same", needsLinux("/proc"), async () => {
+test("a service whose own work is too slow fails all the same", needsLinux("/proc"), async () => {
   const { exitCode, text } = await chaos("slow");
 
   expect(exitCode, text).toBe(1);
   expect(text).toContain("short-ttl");
 });
 
-releaseTest(
-  "a scenario is repeated, and keeps the attempt that did not count",
-  needsLinux("/proc"),
-  async () => {
-    const { exitCode, text, cwd } = await turns("stopped");
+test("a scenario is repeated, and keeps the attempt that did not count", needsLinux("/proc"), async () => {
+  const { exitCode, text, cwd } = await turns("stopped");
 
-    expect(exitCode, text).toBe(0);
-    expect(text).toMatch(/Attempt 1 of turns plain did not count.* W1 was stalled for/);
-    expect(await redlockLab(["check", "out/turns-plain-1/attempt-1.jsonl"], { cwd })).toMatchObject({
-      exitCode: 2,
-    });
-    expect(await redlockLab(["check", "out"], { cwd })).toMatchObject({ exitCode: 0 });
-  },
-);
+  expect(exitCode, text).toBe(0);
+  expect(text).toMatch(/Attempt 1 of turns plain did not count.* W1 was stalled for/);
+  expect(await redlockLab(["check", "out/turns-plain-1/attempt-1.jsonl"], { cwd })).toMatchObject({
+    exitCode: 2,
+  });
+  expect(await redlockLab(["check", "out"], { cwd })).toMatchObject({ exitCode: 0 });
+});
 
 test("an error that no stall explains is named, and no repeat hides it", async () => {
   const { exitCode, text } = await turns("throws");

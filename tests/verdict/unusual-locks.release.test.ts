@@ -20,7 +20,6 @@ import { redlockLab } from "../cli/redlock-lab.fixture.ts";
 import { useLockFolder } from "../execution/whole-stack/locks.fixture.ts";
 import { unrecordedInSearch } from "./recorded-claims.fixture.ts";
 import type { UnusualLock } from "./unusual-locks.fixture.ts";
-import { releaseTest, sample } from "../sample.ts";
 
 const { folder: cwd, write, lock } = useLockFolder();
 const SEARCH = { seed: "1", allow: [], faultsMax: 6 };
@@ -67,40 +66,36 @@ describe("in simulation", () => {
     expect(measured.sentence).toMatch(facts);
   });
 
-  test.each<UnusualLock>(
-    sample(4, [
-      "database-3",
-      "one-key",
-      "encoded-key",
-      "own-keys",
-      "second-key",
-      "semaphore",
-      "fixed-semaphore",
-      "fixed-ttl",
-      "short-fixed-ttl",
-      "minimum-ttl",
-      "ttl-margin",
-      "fixed-renewing",
-      "server-time",
-      "release-note",
-    ]),
-  )("the correct lock %s has no finding", async (name) => {
+  test.each<UnusualLock>([
+    "database-3",
+    "one-key",
+    "encoded-key",
+    "own-keys",
+    "second-key",
+    "semaphore",
+    "fixed-semaphore",
+    "fixed-ttl",
+    "short-fixed-ttl",
+    "minimum-ttl",
+    "ttl-margin",
+    "fixed-renewing",
+    "server-time",
+    "release-note",
+  ])("the correct lock %s has no finding", async (name) => {
     expect(await causesOf(name)).toEqual([]);
   });
 
-  test.each<[UnusualLock, string]>(
-    sample(3, [
-      ["bug-database-3", "unchecked-delete"],
-      ["bug-one-key", "unchecked-delete"],
-      ["bug-encoded-key", "unchecked-delete"],
-      ["bug-fixed-ttl", "unchecked-delete"],
-      ["bug-own-keys", "lease-overlap"],
-      ["bug-semaphore-count", "lease-overlap"],
-      ["bug-semaphore-release", "lease-overlap"],
-      ["bug-endless-set", "no-expiry"],
-      ["bug-claims-ttl", "lease-outlives-keys"],
-    ]),
-  )("%s is blamed for %s", async (name, cause) => {
+  test.each<[UnusualLock, string]>([
+    ["bug-database-3", "unchecked-delete"],
+    ["bug-one-key", "unchecked-delete"],
+    ["bug-encoded-key", "unchecked-delete"],
+    ["bug-fixed-ttl", "unchecked-delete"],
+    ["bug-own-keys", "lease-overlap"],
+    ["bug-semaphore-count", "lease-overlap"],
+    ["bug-semaphore-release", "lease-overlap"],
+    ["bug-endless-set", "no-expiry"],
+    ["bug-claims-ttl", "lease-outlives-keys"],
+  ])("%s is blamed for %s", async (name, cause) => {
     expect(await causesOf(name)).toContain(cause);
   });
 
@@ -108,11 +103,11 @@ describe("in simulation", () => {
     expect(await causesOf("one-hour", 4)).toEqual([]);
   });
 
-  releaseTest("a re-entry that keeps the old expiry is not blamed for its clock", async () => {
+  test("a re-entry that keeps the old expiry is not blamed for its clock", async () => {
     expect(await causesOf("bug-reentry", 200)).toEqual(["unrenewed-expiry"]);
   });
 
-  releaseTest("the time as owner value is not blamed on the holder's own delete", () => {
+  test("the time as owner value is not blamed on the holder's own delete", () => {
     const strategy = lock({ top: "const crypto = { randomUUID: () => String(Date.now()) };" });
     const { causes = {} } = exploreBlock({ fromIndex: 0, toIndex: 100 }, { ...SEARCH, strategy });
     const seen = Object.entries(causes).map(([code, { severity }]) => ({ code, severity }));
@@ -192,7 +187,7 @@ describe("the command line", () => {
   const lab = (name: UnusualLock, ...words: string[]) =>
     redlockLab([...words, "--strategy", moduleOf(name), "--json"], { cwd });
 
-  releaseTest("saves the rival with its counterexample, which then replays", async () => {
+  test("saves the rival with its counterexample, which then replays", async () => {
     const { exitCode, out, err } = await lab(
       "bug-semaphore-release",
       "explore",
@@ -208,19 +203,14 @@ describe("the command line", () => {
     expect([exitCode, replayed.exitCode]).toEqual([1, 1]);
   });
 
-  test.each<UnusualLock>(sample(1, ["fixed-ttl", "semaphore"]))(
-    "passes %s in every scenario",
-    async (name) => {
-      expect(await lab(name, "run", "--fail-on", "bug")).toMatchObject({ exitCode: 0 });
-    },
-  );
+  test.each<UnusualLock>(["fixed-ttl", "semaphore"])("passes %s in every scenario", async (name) => {
+    expect(await lab(name, "run", "--fail-on", "bug")).toMatchObject({ exitCode: 0 });
+  });
 
-  test.each<[UnusualLock, number, string]>(
-    sample(1, [
-      ["bug-database-3", 1, "unchecked-delete"],
-      ["bug-semaphore-release", 1, "lease-overlap"],
-    ]),
-  )("gives %s the exit code %i on real servers", async (name, exitCode, text) => {
+  test.each<[UnusualLock, number, string]>([
+    ["bug-database-3", 1, "unchecked-delete"],
+    ["bug-semaphore-release", 1, "lease-overlap"],
+  ])("gives %s the exit code %i on real servers", async (name, exitCode, text) => {
     const result = await lab(
       name,
       "run",

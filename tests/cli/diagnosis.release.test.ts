@@ -6,7 +6,6 @@ import { CAUSES } from "../../harness/verdict/causes/cause-table.ts";
 import type { Bug } from "../verdict/faulty-lock.fixture.ts";
 import { useFaultyModules } from "../verdict/faulty-modules.fixture.ts";
 import { redlockLab } from "./redlock-lab.fixture.ts";
-import { releaseTest, sample } from "../sample.ts";
 
 const moduleWith = useFaultyModules();
 
@@ -18,12 +17,10 @@ async function run(scenarios: string, bug: Bug) {
   return { ...(await redlockLab(argv, { cwd })), read };
 }
 
-test.each(
-  sample(1, [
-    ["S26", "get-then-del", "get-then-del"],
-    ["S29", "start-after-quorum", "validity-from-replies"],
-  ]),
-)("%s catches %s, and every report names the cause", async (scenario, bug, code) => {
+test.each([
+  ["S26", "get-then-del", "get-then-del"],
+  ["S29", "start-after-quorum", "validity-from-replies"],
+] as const)("%s catches %s, and every report names the cause", async (scenario, bug, code) => {
   const { exitCode, out, err, read } = await run(scenario, bug);
 
   expect(exitCode, out + err).toBe(1);
@@ -35,7 +32,7 @@ test.each(
   }
 });
 
-releaseTest("both pass the correct lock", async () => {
+test("both pass the correct lock", async () => {
   const { exitCode, out, err } = await run("S26,S29", "none");
 
   expect(exitCode, out + err).toBe(0);

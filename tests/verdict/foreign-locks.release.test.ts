@@ -8,7 +8,6 @@ import { SCENARIOS } from "../../scenarios/index.ts";
 import type { Bug } from "./faulty-lock.fixture.ts";
 import { useFaultyModules } from "./faulty-modules.fixture.ts";
 import { unrecordedClaims } from "./recorded-claims.fixture.ts";
-import { sample } from "../sample.ts";
 
 /** The last column lists every bug that the diagnosis names. */
 const CAUGHT: readonly (readonly [
@@ -78,7 +77,7 @@ async function verdict(id: string, variant: string, bug: Bug) {
   return { reason: result.reason, outcome: result.outcome, causes };
 }
 
-describe.each(sample(8, CAUGHT))("%s %s", (id, variant, bug, causes) => {
+describe.each(CAUGHT)("%s %s", (id, variant, bug, causes) => {
   test(`catches ${bug}`, async () => {
     const { reason, ...found } = await verdict(id, variant, bug);
 
