@@ -184,3 +184,13 @@ test.each([
   ledger.notice("set", "k");
   expect(ledger.line(line(`${SCRIPT} "SET" "k" "${value}" "PX" "2000"`))).toMatchObject(events);
 });
+
+test.each([
+  ["1", "key-raised"],
+  ["500", "key-changed"],
+])("a PEXPIRE of %s ms that the node reports as a delete ends with %s", (ttl, kind) => {
+  const { ledger } = ledgerWithKey();
+  ledger.notice("del", "k");
+
+  expect(ledger.line(line(`${CLIENT} "PEXPIRE" "k" "${ttl}"`)).at(-1)).toMatchObject({ kind });
+});

@@ -150,7 +150,7 @@ export class KeyLedger {
    * Makes each key unknown whose change the replay did not reproduce, or that is too large to follow.
    * @returns the events of the changes that this line did not cause, such as a pop by a blocked client.
    */
-  #reconcile({ args }: MonitorLine): readonly KeyEvent[] {
+  #reconcile({ args, shownNs }: MonitorLine): readonly KeyEvent[] {
     const strays: KeyEvent[] = [];
     for (const name of new Set([...this.#reported.keys(), ...this.#replayed])) {
       const key = this.#keys.stored(name);
@@ -158,6 +158,9 @@ export class KeyLedger {
       if (this.#replayed.has(name) && isGone === (key === undefined) && sizeOf(key) <= MEMBERS_MAX) continue;
       if (isGone) this.#keys.remove(name);
       else this.#keys.set(name, { value: key?.value ?? "", expiresAtMs: Infinity, isUnknown: true });
+      // If a very short TTL runs out while its PEXPIRE runs, the node reports a delete. That is the replayed expiry.
+      const isDue = key !== undefined && key.expiresAtMs <= Number(shownNs) / NS_PER_MS + STAMP_LAG_MS;
+      if (isGone && isDue && this.#replayed.has(name) && actOf(args[0]) === "expire") continue;
       const place = placeOf(name);
       const isCause = args.includes(place.resource) && !isReading(actOf(args[0]));
       if (isCause) this.#log.record(this.#unknown(name));
