@@ -451,7 +451,7 @@ function followStray(state: KeyState, use: Use, { isExplained }: { readonly isEx
   // Each hold has one delete. So if a delete finds no key, the holder of an expired key has sent one.
   const late = held === undefined && isRelease && mayBePassedOn ? lapsed.at(-1) : undefined;
   if (late !== undefined) {
-    // That holder may also have crashed, while the last one has sent its delete twice.
+    // There is another explanation: that holder crashed, and a later holder sent its own delete twice.
     const last = state.lastPassedOn;
     const isDoubtful = last?.client === use.at.client && last.line > late.begun.line;
     return state.noteLateCommand({ hold: late, basis: "surplus", isDoubtful }, use, "release");
