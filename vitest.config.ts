@@ -35,8 +35,11 @@ const SERVER_COMPATIBILITY_TESTS = [
   `tests/execution/contract/${suite === "extended" ? "redis-node" : "{redis-node,resp-front,simulated-node}"}.test.ts`,
 ];
 
-/** These replace the machine's clock, which the module reads once when it loads. */
-const ISOLATED_UNIT_TESTS = ["src/runtime/system.test.ts"];
+/** These mock modules, so they cannot share loaded modules with other files. */
+const ISOLATED_UNIT_TESTS = [
+  "src/runtime/system.test.ts",
+  "harness/modes/explore/threads/thread-pool.test.ts",
+];
 
 const TESTS_WITHOUT_SERVERS = [
   "tests/{frozen,report,repository,verdict}/**/*.test.ts",

@@ -25,6 +25,8 @@ export interface ThreadWork<Task, Answer> {
   readonly next: () => Task | undefined;
   /** @returns whether the thread has done with its task. */
   readonly take: (answer: Answer) => boolean;
+  /** Takes the error that ended a thread during a task. Without it, an error ends all threads. */
+  readonly fail?: (task: Task, error: unknown) => void;
   /** Ends all threads at once, whatever they are doing. */
   readonly stop?: AbortSignal;
 }
@@ -47,21 +49,24 @@ async function runThreads<Task, Answer>(work: ThreadWork<Task, Answer>): Promise
 }
 
 /** Resolves when nothing is left for the thread, or when it has been ended. */
-function feed<Task, Answer>(thread: Worker, { next, take }: ThreadWork<Task, Answer>): Promise<void> {
+function feed<Task, Answer>(thread: Worker, { next, take, fail }: ThreadWork<Task, Answer>): Promise<void> {
   return new Promise((resolve, reject) => {
+    let task: Task | undefined;
     const giveNext = (): void => {
-      const task = next();
+      task = next();
       if (task === undefined) resolve();
       else thread.postMessage(task);
     };
     thread.on("message", (answer: Answer) => {
       if (take(answer)) giveNext();
     });
-    thread.once("error", (error) =>
-      reject(
-        error.name === "UsageError" || error.name === "InfrastructureError" ? revivedError(error) : error,
-      ),
-    );
+    thread.once("error", (thrown) => {
+      const isKnown = thrown.name === "UsageError" || thrown.name === "InfrastructureError";
+      const error = isKnown ? revivedError(thrown) : thrown;
+      if (fail === undefined || task === undefined) return reject(error);
+      fail(task, error);
+      resolve();
+    });
     thread.once("exit", () => resolve());
     giveNext();
   });
@@ -94,17 +99,16 @@ interface Answer {
   readonly isDone: boolean;
 }
 
-/** @throws what a thread threw: a fault of ours. */
+/** @throws the error of the lowest block, unless the search ended before that block. */
 export async function explorePool(request: PoolRequest): Promise<Tally> {
   const { options, threads, signal } = request;
   const progress = new PoolProgress(request);
-  const failed = new AbortController();
-  const stop = AbortSignal.any([signal, progress.settled.signal, failed.signal]);
+  const stop = AbortSignal.any([signal, progress.settled.signal]);
   const exploreHere = (blocksMax: number): Promise<void> =>
     threads.includesCaller ? exploreBlocks(blocksMax, { options, progress, stop }) : Promise.resolve();
   // Most failing searches end with their first block, and V8's compiler keeps a second core busy during it.
   await exploreHere(1);
-  const parts = [
+  await Promise.all([
     exploreHere(Infinity),
     runThreads<Block, Answer>({
       file: "harness/modes/explore/threads/explore-thread.ts",
@@ -113,15 +117,9 @@ export async function explorePool(request: PoolRequest): Promise<Tally> {
       stop,
       next: () => progress.next(),
       take: (answer) => progress.take(answer),
+      fail: (block, error) => progress.fail(block, error),
     }),
-  ];
-  try {
-    await Promise.all(parts);
-  } catch (error) {
-    failed.abort();
-    await Promise.allSettled(parts);
-    throw error;
-  }
+  ]).finally(() => progress.settled.abort());
   return finalTally(progress.tally());
 }
 
@@ -133,10 +131,14 @@ async function exploreBlocks(
     const block = progress.next();
     if (block === undefined) return;
     let tally = EMPTY_TALLY;
-    for ({ tally } of exploreSteps(block, options)) {
-      progress.take({ block, tally, isDone: false });
-      await setImmediate();
-      if (stop.aborted) return;
+    try {
+      for ({ tally } of exploreSteps(block, options)) {
+        progress.take({ block, tally, isDone: false });
+        await setImmediate();
+        if (stop.aborted) return;
+      }
+    } catch (error) {
+      return progress.fail(block, error);
     }
     progress.take({ block, tally, isDone: true });
   }
@@ -147,6 +149,7 @@ class PoolProgress {
   readonly #request: PoolRequest;
   readonly #tallies = new Map<number, Tally>();
   readonly #done = new Set<number>();
+  readonly #errors = new Map<number, unknown>();
   #nextPlace = 0;
   #lastBlock = Infinity;
   #scheduleCount = 0;
@@ -182,6 +185,12 @@ class PoolProgress {
     return isDone;
   }
 
+  /** An earlier block may still end the search, and then the error does not count. */
+  fail({ number }: Block, error: unknown): void {
+    this.#errors.set(number, error);
+    this.#lastBlock = Math.min(this.#lastBlock, number);
+  }
+
   /** Goes through the blocks in their own order, so the order in which the threads finish them changes nothing. */
   #stopIfSettled(finished: Block): void {
     this.#done.add(finished.number);
@@ -198,6 +207,7 @@ class PoolProgress {
 
   /** Blocks above the last one may or may not have been explored: they do not count. */
   tally(): Tally {
+    if (this.#errors.has(this.#lastBlock)) throw this.#errors.get(this.#lastBlock);
     const counted = [...this.#tallies]
       .filter(([number]) => number <= this.#lastBlock)
       .toSorted(([left], [right]) => left - right);
