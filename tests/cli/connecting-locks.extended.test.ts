@@ -51,10 +51,10 @@ async function ownServer(): Promise<string> {
 }
 
 /** Starts another program, which keeps connecting to the server. @returns the server's port. */
-function withNeighbour(url: string, everyMs: number): string {
+function withNeighbour(url: string): string {
   const { port } = new URL(url);
   const dial = `net.connect(${port}, "127.0.0.1").on("error", () => {}).end().resume()`;
-  const neighbour = spawn(process.execPath, ["-e", `setInterval(() => ${dial}, ${everyMs})`]);
+  const neighbour = spawn(process.execPath, ["-e", `setInterval(() => ${dial}, 2)`]);
   onTestFinished(() => void neighbour.kill());
   return port;
 }
@@ -104,7 +104,7 @@ describe("the lab refuses", () => {
       import { createInterface } from "node:readline";
       console.log(JSON.stringify({ type: "hello", protocol: 1, topology: "single" }));
       for await (const line of createInterface({ input: process.stdin })) {
-        const socket = connect(${withNeighbour(await ownServer(), 50)}, "127.0.0.1");
+        const socket = connect(${withNeighbour(await ownServer())}, "127.0.0.1");
         await once(socket.end(${JSON.stringify("*1\r\n$4\r\nPING\r\n")}).resume(), "close");
         console.log(JSON.stringify({ id: JSON.parse(line).id, type: "ok" }));
       }`;
@@ -126,7 +126,7 @@ describe("the lab refuses", () => {
 });
 
 test("an adapter that keeps its lock in files still runs, although a neighbour keeps connecting to a Redis server", async () => {
-  withNeighbour(await ownServer(), 2);
+  withNeighbour(await ownServer());
   const source = `import fs from "node:fs";
       import { createInterface } from "node:readline";
       const send = (message) => console.log(JSON.stringify(message));

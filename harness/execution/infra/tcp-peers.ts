@@ -1,40 +1,71 @@
 /** Finds the TCP servers that this process's children use. An address has the form `host:port`, as in a URL. */
 import { spawnSync } from "node:child_process";
 import { readdirSync, readlinkSync } from "node:fs";
+import { setImmediate } from "node:timers/promises";
 import { PATIENCE_MS } from "../../model/patience.ts";
 import { descendantsOf, procFile } from "./proc-files.ts";
+import { signalProcess } from "./supervisor/supervised.ts";
 
-interface Connection {
-  readonly local: string;
-  readonly peer: string;
-  readonly inode: string | undefined;
-}
-
-/** The peers of open connections. This process must lead its process group. */
-export function connectedPeers(): readonly string[] {
-  if (process.platform !== "linux") return peersByLsof();
-  const files = new Set(descendantsOf(process.pid).flatMap(openFilesOf));
-  return machineConnections().flatMap(({ inode, peer }) => (files.has(`socket:[${inode}]`) ? [peer] : []));
-}
+const ROUNDS_MAX = 60;
+const SEARCH_LIMIT_MS = 5_000;
+/** After this many rounds that showed a new connection, more rounds would show the same servers. */
+const SIGHTINGS_MAX = 4;
+const NAP_MS = 0.02;
 
 /**
- * The peers that got a new connection during `action`, from any process. Linux lists a closed connection for another
- * minute, so this also finds a client that connects for each command. Other systems give no result.
+ * Yields the peers of connections that the children hold while they do `work`. This process must lead its group.
+ *
+ * A closed connection names no process, so a client that connects for each command must be seen during a command.
+ * On Linux, the work is therefore repeated for as long as the machine opens connections during it.
  */
-export async function peersDialledDuring(action: () => Promise<void>): Promise<readonly string[]> {
-  const before = new Set(machineConnections().map(({ local, peer }) => `${local} ${peer}`));
-  await action();
-  return machineConnections().flatMap(({ local, peer }) => (before.has(`${local} ${peer}`) ? [] : [peer]));
+export async function* peersUsedFor(work: (round: number) => Promise<void>): AsyncGenerator<string> {
+  if (process.platform !== "linux") return yield* peersByLsof();
+  const untilMs = performance.now() + SEARCH_LIMIT_MS;
+  const seen = new Set<string>();
+  for (let round = 0, sightings = 0; round < ROUNDS_MAX; round++) {
+    const countBefore = connectionCount();
+    const peers = await watch(work(round), seen);
+    const isQuiet = connectionCount() === countBefore;
+    yield* peers;
+    if (peers.length > 0) sightings += 1;
+    if (isQuiet || sightings === SIGHTINGS_MAX || performance.now() > untilMs) return;
+  }
 }
 
-function machineConnections(): readonly Connection[] {
-  const rows = ["tcp", "tcp6"].flatMap((table) => procFile(process.pid, `net/${table}`).split("\n").slice(1));
+/** Looks for sockets that are not in `seen` until the work has ended, and adds them. */
+async function watch(work: Promise<void>, seen: Set<string>): Promise<readonly string[]> {
+  const ended = work.then(() => true);
+  const cell = new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT));
+  const peers: string[] = [];
+  do {
+    for (const pid of descendantsOf(process.pid)) {
+      if (socketsOf(pid).some((socket) => !seen.has(socket))) peers.push(...newPeersOf(pid, seen));
+    }
+    // A busy machine lets a process that sleeps look far more often than one that spins. A timer would be too coarse.
+    Atomics.wait(cell, 0, 0, NAP_MS);
+  } while (!(await Promise.race([ended, setImmediate(false)])));
+  return peers;
+}
+
+/** The kernel's table takes milliseconds to read, so the process is paused before it can close a connection. */
+function newPeersOf(pid: number, seen: Set<string>): readonly string[] {
+  signalProcess(pid, "SIGSTOP");
+  const sockets = socketsOf(pid).filter((socket) => !seen.has(socket));
+  const tables = sockets.length === 0 ? [] : ["tcp", "tcp6"].map((table) => procFile(pid, `net/${table}`));
+  signalProcess(pid, "SIGCONT");
+  for (const socket of sockets) seen.add(socket);
+  const rows = tables.flatMap((table) => table.split("\n").slice(1));
   return rows.flatMap((row) => {
     const fields = row.trim().split(/\s+/);
-    const [, local, peer] = fields;
-    if (local === undefined || peer === undefined || peer.endsWith(":0000")) return [];
-    return [{ local, peer: addressFromHex(peer), inode: fields[9] }];
+    const [peer = ":0000", inode] = [fields[2], fields[9]];
+    return sockets.includes(`socket:[${inode}]`) && !peer.endsWith(":0000") ? [addressFromHex(peer)] : [];
   });
+}
+
+/** The number of TCP connections that all processes have opened. */
+function connectionCount(): string | undefined {
+  const [names, values] = procFile(process.pid, "net/snmp").match(/^Tcp: .*/gm) ?? [];
+  return values?.split(" ")[names?.split(" ").indexOf("ActiveOpens") ?? -1];
 }
 
 /** For example, `0100007F:18EB` is `127.0.0.1:6379`. An IPv4 address inside an IPv6 address is unwrapped. */
@@ -46,10 +77,11 @@ export function addressFromHex(field: string): string {
   return `${host}:${Number.parseInt(port, 16)}`;
 }
 
-function openFilesOf(pid: number): readonly string[] {
+function socketsOf(pid: number): readonly string[] {
   const folder = `/proc/${pid}/fd`;
   const names = unlessGone(() => readdirSync(folder));
-  return names.flatMap((name) => unlessGone(() => [readlinkSync(`${folder}/${name}`)]));
+  const files = names.flatMap((name) => unlessGone(() => [readlinkSync(`${folder}/${name}`)]));
+  return files.filter((file) => file.startsWith("socket:"));
 }
 
 function unlessGone(read: () => readonly string[]): readonly string[] {

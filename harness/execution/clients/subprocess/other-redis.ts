@@ -3,15 +3,11 @@
  * traffic, so it sends a PING to each server that the adapter uses.
  */
 import { connect, type Socket } from "node:net";
-import { setTimeout as sleep } from "node:timers/promises";
 import { connect as connectTls } from "node:tls";
-import { connectedPeers, peersDialledDuring } from "../../infra/tcp-peers.ts";
+import { peersUsedFor } from "../../infra/tcp-peers.ts";
 import { addressesOf } from "../module/other-store.ts";
 import type { WorkerInit } from "../worker-protocol.ts";
 
-const ROUNDS = 8;
-/** A round takes and releases several locks, so an adapter that connects for each of them opens more than this. */
-const EXTRA_MIN = 2;
 const REPLY_LIMIT_MS = 3_000;
 
 /**
@@ -22,30 +18,14 @@ export async function findOtherRedis(
   nodes: WorkerInit["nodes"],
   useLock: (round: number) => Promise<void>,
 ): Promise<string | undefined> {
-  const dialled = await peersDialledBy(useLock);
-  const ours = await addressesOf(nodes);
-  const peers = [...new Set([...connectedPeers(), ...dialled])].filter(
-    (peer) => !ours.includes(peer.replace(/[[\]]/g, "")),
-  );
-  const answers = await Promise.all(peers.map(isRedis));
-  return peers[answers.indexOf(true)];
-}
-
-/**
- * A closed connection names no process, and other programs on this machine connect to servers too. So a server is the
- * adapter's only if, in every round, it gets more connections while the lock is used than during an equally long rest.
- */
-async function peersDialledBy(useLock: (round: number) => Promise<void>): Promise<readonly string[]> {
-  let peers: readonly string[] | undefined;
-  for (let round = 0; round < ROUNDS && peers?.length !== 0; round++) {
-    const startMs = performance.now();
-    const inUse = await peersDialledDuring(() => useLock(round));
-    const atRest = await peersDialledDuring(() => sleep(performance.now() - startMs));
-    const countIn = (dialled: readonly string[], peer: string): number =>
-      dialled.filter((one) => one === peer).length;
-    peers = (peers ?? inUse).filter((peer) => countIn(inUse, peer) - countIn(atRest, peer) >= EXTRA_MIN);
+  const examined = [...(await addressesOf(nodes))];
+  for await (const peer of peersUsedFor(useLock)) {
+    const address = peer.replace(/[[\]]/g, "");
+    if (examined.includes(address)) continue;
+    if (await isRedis(peer)) return peer;
+    examined.push(address);
   }
-  return peers ?? [];
+  return undefined;
 }
 
 async function isRedis(peer: string): Promise<boolean> {

@@ -147,8 +147,13 @@ export interface ProcessLedger {
 
 /** Signals the process group that `pid` leads. Returns false if there is none. */
 export function signalGroup(pid: number, signal: NodeJS.Signals): boolean {
+  return signalProcess(-pid, signal);
+}
+
+/** Returns false if the process has ended. */
+export function signalProcess(pid: number, signal: NodeJS.Signals): boolean {
   try {
-    return process.kill(-pid, signal);
+    return process.kill(pid, signal);
   } catch {
     return false;
   }

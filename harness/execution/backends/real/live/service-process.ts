@@ -4,7 +4,12 @@ import { randomUUID } from "node:crypto";
 import { closeSync, openSync } from "node:fs";
 import { setTimeout as delay } from "node:timers/promises";
 import { endProcesses, labelledWith } from "../../../infra/supervisor/cleanup.ts";
-import { NOTHING_SUPERVISED, RUN_LABEL, signalGroup } from "../../../infra/supervisor/supervised.ts";
+import {
+  NOTHING_SUPERVISED,
+  RUN_LABEL,
+  signalGroup,
+  signalProcess,
+} from "../../../infra/supervisor/supervised.ts";
 import type { Supervisor } from "../../../infra/supervisor/supervisor.ts";
 import { UsageError } from "../../../../model/errors.ts";
 import { descendantsOf } from "../../../infra/proc-files.ts";
@@ -116,13 +121,5 @@ export class ServiceProcess implements Service {
 
   #signal(signal: NodeJS.Signals): boolean {
     return this.#killed === undefined && signalGroup(this.pid, signal);
-  }
-}
-
-function signalProcess(pid: number, signal: NodeJS.Signals): void {
-  try {
-    process.kill(pid, signal);
-  } catch {
-    // It has just ended.
   }
 }
