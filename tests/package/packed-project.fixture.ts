@@ -97,7 +97,8 @@ function tarballName({ stdout, stderr }: Ran): string {
 }
 
 async function runIt(cwd: string, command: string, args: readonly string[]): Promise<Ran> {
-  const env = { ...CLEAN_ENVIRONMENT, [PROJECT]: cwd };
+  // npx warns about the machine's npm settings on the standard error of the command that it runs.
+  const env = { ...CLEAN_ENVIRONMENT, npm_config_loglevel: "error", [PROJECT]: cwd };
   try {
     const { stdout, stderr } = await run(command, args, { cwd, env, timeout: 120_000 });
     return { code: 0, stdout, stderr };
