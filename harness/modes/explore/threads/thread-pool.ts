@@ -123,25 +123,29 @@ export async function explorePool(request: PoolRequest): Promise<Tally> {
   return finalTally(progress.tally());
 }
 
-async function exploreBlocks(
-  blocksMax: number,
-  { options, progress, stop }: { options: SearchOptions; progress: PoolProgress; stop: AbortSignal },
-): Promise<void> {
-  for (let count = 0; count < blocksMax; count++) {
+interface Exploring {
+  readonly options: SearchOptions;
+  readonly progress: PoolProgress;
+  readonly stop: AbortSignal;
+}
+
+async function exploreBlocks(blocksMax: number, exploring: Exploring): Promise<void> {
+  const { progress, stop } = exploring;
+  for (let count = 0; count < blocksMax && !stop.aborted; count++) {
     const block = progress.next();
     if (block === undefined) return;
-    let tally = EMPTY_TALLY;
-    try {
-      for ({ tally } of exploreSteps(block, options)) {
-        progress.take({ block, tally, isDone: false });
-        await setImmediate();
-        if (stop.aborted) return;
-      }
-    } catch (error) {
-      return progress.fail(block, error);
-    }
-    progress.take({ block, tally, isDone: true });
+    await exploreInSteps(block, exploring).catch((error: unknown) => progress.fail(block, error));
   }
+}
+
+async function exploreInSteps(block: Block, { options, progress, stop }: Exploring): Promise<void> {
+  let tally = EMPTY_TALLY;
+  for ({ tally } of exploreSteps(block, options)) {
+    progress.take({ block, tally, isDone: false });
+    await setImmediate();
+    if (stop.aborted) return;
+  }
+  progress.take({ block, tally, isDone: true });
 }
 
 class PoolProgress {
