@@ -15,8 +15,9 @@ const NAP_MS = 0.02;
 /**
  * Yields the peers of connections that the children hold while they do `work`. This process must lead its group.
  *
- * A closed connection names no process, so a client that connects for each command must be seen during a command.
- * On Linux, the work is therefore repeated for as long as the machine opens connections during it.
+ * Linux does not say which process owned a closed connection. So a client that connects for each command must be seen
+ * during a command, and that can take several rounds of work. If no process opened a connection in a round, nothing was
+ * missed, and the search ends.
  */
 export async function* peersUsedFor(work: (round: number) => Promise<void>): AsyncGenerator<string> {
   if (process.platform !== "linux") return yield* peersByLsof();
@@ -41,7 +42,7 @@ async function watch(work: Promise<void>, seen: Set<string>): Promise<readonly s
     for (const pid of descendantsOf(process.pid)) {
       if (socketsOf(pid).some((socket) => !seen.has(socket))) peers.push(...newPeersOf(pid, seen));
     }
-    // A busy machine lets a process that sleeps look far more often than one that spins. A timer would be too coarse.
+    // On a busy machine, the scheduler runs a process more promptly if it sleeps often. A timer would sleep too long.
     Atomics.wait(cell, 0, 0, NAP_MS);
   } while (!(await Promise.race([ended, setImmediate(false)])));
   return peers;
