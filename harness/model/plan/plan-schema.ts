@@ -501,6 +501,8 @@ export const WORKER_SCHEMA = strictObject({
   checkBeforeWrite: z.boolean(),
   /** Time in the critical section after the write. */
   lingerMs: wholeMs,
+  /** Shorten `workMs` and `lingerMs`, so that this much is left of the lease that the lock reports. */
+  spareMs: wholeMs.optional(),
   /** Extend to this TTL before the write; 0 means no extension. */
   extendMs: wholeMs,
   /** Extend at this interval during the work instead, and give the job up after two failures in a row. */

@@ -286,3 +286,13 @@ describe("worker", () => {
     },
   );
 });
+
+test.each([
+  [Infinity, [800]],
+  [500.5, [300]],
+  [100, []],
+])("a worker that spares 200 of its remaining %d ms works for %j ms", (remainingMs, sleepsMs) => {
+  const { effects } = runWorker({ ...PLAN, workMs: 800, spareMs: 200 }, { acquires: [GRANTED], remainingMs });
+
+  expect(effects.flatMap((effect) => (effect.kind === "sleep" ? effect.forMs : []))).toEqual(sleepsMs);
+});

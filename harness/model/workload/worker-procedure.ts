@@ -92,13 +92,14 @@ function* useResource({ plan, calls, hold }: InHold): WorkerProcedure {
   const mayWrite = isDone && basis !== "refused" && (yield* checksLock(plan));
   if (mayWrite) yield* writeOnce(plan, hold, basis);
   else yield note({ kind: "write-skipped", worker, hold: hold.id });
-  if (plan.lingerMs > 0) yield sleep(plan.lingerMs);
+  if (plan.lingerMs > 0) yield sleep(yield* withinLease(plan.lingerMs, plan, hold));
   yield note({ kind: "section-left", worker, hold: hold.id });
 }
 
 /** Returns false if the worker gave up its job. A second failed renewal in a row leaves too little of the lease. */
 function* work({ plan, calls, hold }: InHold): WorkerProcedure<boolean> {
-  const { workMs, extendsEveryMs } = plan;
+  const { extendsEveryMs } = plan;
+  const workMs = yield* withinLease(plan.workMs, plan, hold);
   if (extendsEveryMs === undefined || hold.isUnlocked) {
     if (workMs > 0) yield sleep(workMs);
     if (plan.extendMs > 0 && !hold.isUnlocked) yield* keep({ plan, calls, hold });
@@ -114,6 +115,12 @@ function* work({ plan, calls, hold }: InHold): WorkerProcedure<boolean> {
     if (leftMs > extendsEveryMs) failures = (yield* keep({ plan, calls, hold })) ? 0 : failures + 1;
   }
   return failures < 2 || plan.failsOpen === true;
+}
+
+function* withinLease(wantedMs: number, { spareMs }: WorkerPlan, hold: WorkerHold): WorkerProcedure<number> {
+  if (spareMs === undefined || hold.isUnlocked) return wantedMs;
+  const usableMs = Math.floor((yield* remainingMs()) - spareMs);
+  return Math.max(0, Math.min(wantedMs, usableMs));
 }
 
 /** The basis of a write: nothing, an earlier read, or a stamp. */
