@@ -327,6 +327,8 @@ export const EVENT_SCHEMA = z.discriminatedUnion("kind", [
     /** The `kind` of the planned fault, and its duration if it has one. Both are absent in older histories. */
     faultKind: name.exactOptional(),
     forMs: duration.exactOptional(),
+    /** How long real servers needed to apply the fault. Its first effects can precede this event by that much. */
+    tookMs: duration.exactOptional(),
   }),
   event("fault-healed", fault),
   event("worker-paused", { worker: name }),

@@ -33,6 +33,16 @@ test("a cause lists its commands with time and sender", () => {
   ]);
 });
 
+test("a fault that took a while to apply comes before its effect", () => {
+  const crash = { kind: "fault-applied", fault: "crash", faultKind: "crash-node", tookMs: 49 } as const;
+  const applied: At = [90, { ...crash, nodes: ["A"], workers: [] }];
+  const rival = [...acquire(300, "W2", "two"), set(302, "W2 SET", "two")];
+
+  const [cause] = causesOf([...HELD, down(42, "A"), applied, up(200, "A"), ...rival]);
+
+  expect(cause!.commands.join("\n")).toMatch(/41\.0 ms +lab +takes the server down\n +42\.0 ms .*was lost/);
+});
+
 test("a rival's script that read the key proves a bug, but no cause", () => {
   const [cause, ...others] = causesOf([...HELD, del(100, "W2 DEL", { value: "one", ...IN_SCRIPT })]);
 

@@ -59,8 +59,9 @@ export class FaultInjector {
         const planned = targetsLeader(action.fault.fault)
           ? await this.#resolveLeader(action.fault)
           : action.fault;
+        const beganMs = this.#targets.clock.nowMs();
         await this.#apply(planned);
-        this.#announce("fault-applied", planned);
+        this.#announce("fault-applied", planned, beganMs);
         return;
       }
       case "heal-fault": {
@@ -80,8 +81,10 @@ export class FaultInjector {
     return resolved;
   }
 
-  #announce(kind: "fault-applied" | "fault-healed", planned: PlannedFault): void {
-    this.#targets.record(faultEvent(kind, planned, [...this.#targets.workers.keys()]));
+  #announce(kind: "fault-applied" | "fault-healed", planned: PlannedFault, beganMs?: number): void {
+    const event = faultEvent(kind, planned, [...this.#targets.workers.keys()]);
+    const atMs = this.#targets.clock.nowMs();
+    this.#targets.record({ ...event, ...(beganMs !== undefined && { tookMs: atMs - beganMs }) }, atMs);
   }
 
   async #apply(planned: PlannedFault): Promise<void> {

@@ -14,7 +14,7 @@ import { changeOf, isKeyEvent } from "../../../evidence/keys/key-change.ts";
 import { writesOf } from "../../../evidence/keys/natural-expiry.ts";
 import { callerOf } from "../../../evidence/leases/calls.ts";
 import { type KeyWrite, roundOf, roundsOf } from "../../../evidence/rounds.ts";
-import type { HistoryEvent } from "../../../model/history/event.ts";
+import type { EventOf, HistoryEvent } from "../../../model/history/event.ts";
 import { eventsAmong, eventsOf } from "../../../model/history/events-of.ts";
 import { hasCalls, type History } from "../../../model/history/history.ts";
 import { formatMs } from "../../checker.ts";
@@ -143,7 +143,7 @@ function faultLines(run: KnownRun, steps: readonly Line[]): readonly Line[] {
   const firstMs = Math.min(...steps.map(({ atMs }) => atMs));
   const toMs = steps.length === 0 ? Infinity : Math.max(...steps.map(({ atMs }) => atMs));
   const healedMs = new Map(eventsOf(history, "fault-healed").map(({ fault, atMs }) => [fault, atMs]));
-  const all = eventsOf(history, "fault-applied").filter(({ atMs }) => atMs <= toMs);
+  const all = eventsOf(history, "fault-applied").filter((applied) => beganMs(applied) <= toMs);
   const recent = all.filter(({ fault, faultKind, atMs }) => {
     // The delay only helps `chaos` to aim a pause. A pause that was over before the story was aimed at another hold.
     if (faultKind === "delay-replies") return false;
@@ -151,12 +151,22 @@ function faultLines(run: KnownRun, steps: readonly Line[]): readonly Line[] {
     const endMs = healedMs.get(fault) ?? (hasCalls(history.header) ? Infinity : atMs);
     return endMs >= firstMs - (isAimed ? 0 : history.header.ttlMs);
   });
-  const showsAll = hasCalls(history.header) && (plan?.promises !== undefined || all.length <= FAULTS_MAX);
+  // A test may give each node the same fault.
+  const isFew = all.length <= Math.max(FAULTS_MAX, history.header.nodes.length);
+  const showsAll = hasCalls(history.header) && (plan?.promises !== undefined || isFew);
   return (showsAll ? all : recent.slice(-FAULTS_MAX)).map((applied) => ({
-    atMs: applied.atMs,
+    atMs: beganMs(applied),
     seq: applied.seq,
     actor: "lab",
     text: faultSentence(applied, run),
     weight: WEIGHTS.fault,
   }));
+}
+
+/**
+ * A real server loses its keys when it is killed, but the fault is recorded only when the process has gone. So a story
+ * shows when the lab began. A pause is different: it has no effect until the worker has stopped.
+ */
+function beganMs({ atMs, faultKind, tookMs = 0 }: EventOf<"fault-applied">): number {
+  return faultKind === "pause-worker" ? atMs : atMs - tookMs;
 }
