@@ -13,10 +13,18 @@ import {
   targetsLeader,
   targetsPeers,
 } from "../../model/faults/fault.ts";
-import { majorityOf } from "../../model/plan/lab-settings.ts";
+import { DEFAULT_SETTINGS, majorityOf } from "../../model/plan/lab-settings.ts";
 import { deniedCommandsOf, type RunPlan } from "../../model/plan/run-plan.ts";
 import { isRedis } from "../../model/system-name.ts";
 import { systemOf } from "../systems/registry.ts";
+
+/** The settings of the backends for which the defaults are too tight. */
+export const USUAL_SETTINGS = {
+  // A restart must fit into one TTL, and five containers take up to 1.4 s to restart on two busy cores.
+  docker: { ttlMs: 3000 },
+  // External servers have more latency.
+  external: { ttlMs: 2 * DEFAULT_SETTINGS.ttlMs, nodeTimeoutMs: 2 * DEFAULT_SETTINGS.nodeTimeoutMs },
+} as const;
 
 export interface LocalLimit {
   /** The feature. Completes "it needs ...". */

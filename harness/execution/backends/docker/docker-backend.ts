@@ -9,7 +9,7 @@ import { createStartLimit } from "../../infra/start-limit.ts";
 import { UnsupportedError } from "../../../model/errors.ts";
 import { FAULT_CATALOGUE } from "../../../model/faults/fault-catalogue.ts";
 import type { RunPlan } from "../../../model/plan/run-plan.ts";
-import { whyNotOnDocker } from "../capabilities.ts";
+import { USUAL_SETTINGS, whyNotOnDocker } from "../capabilities.ts";
 import { runOnServers, type ServerBackend, type ServerHost } from "../real/real-run.ts";
 import { openDockerServers } from "./open-servers.ts";
 
@@ -26,9 +26,6 @@ const STARTS_MAX = 8;
 /** Starting containers takes CPU from concurrent runs, which then miss their preconditions. */
 const CORES_PER_RUN = 2;
 const POSTGRES = "postgres";
-
-/** A restart must fit into one TTL, and five containers take up to 1.4 s to restart on two busy cores. */
-const SETTINGS = { ttlMs: 3000 };
 
 /**
  * Connects to the engine and pulls the images.
@@ -68,7 +65,7 @@ export async function createDockerBackend({
   return {
     name: "docker",
     isDeterministic: false,
-    settings: SETTINGS,
+    settings: USUAL_SETTINGS.docker,
     whyNot: (plan) => {
       const lacksShim = redisShim.kind === "missing" && plan.system !== POSTGRES && needsShim(plan);
       return whyNotOnDocker(plan) ?? (lacksShim ? redisShim.sentence : undefined);

@@ -2,11 +2,10 @@
 import { ToxiproxyClient } from "../../infra/proxy/toxiproxy-client.ts";
 import { Supervisor } from "../../infra/supervisor/supervisor.ts";
 import { createStartLimit } from "../../infra/start-limit.ts";
-import { DEFAULT_SETTINGS } from "../../../model/plan/lab-settings.ts";
 import type { RunPlan } from "../../../model/plan/run-plan.ts";
 import { openRedisCluster } from "../../systems/redis/cluster.ts";
 import type { Backend } from "../backend.ts";
-import { whyNotOnExternal } from "../capabilities.ts";
+import { USUAL_SETTINGS, whyNotOnExternal } from "../capabilities.ts";
 import { watchStalls } from "../../infra/stalls/stall-watch.ts";
 import { runOnServers } from "../real/real-run.ts";
 import { type ExternalOptions, type ExternalCluster, parseExternalCluster } from "./external-cluster.ts";
@@ -23,9 +22,6 @@ export interface ExternalBackendOptions extends ExternalOptions {
 
 /** Worker processes that start at once, over all runs: more would make each other late. */
 const STARTS_MAX = 4;
-
-/** Twice the default times, because external servers have more latency. */
-const SETTINGS = { ttlMs: 2 * DEFAULT_SETTINGS.ttlMs, nodeTimeoutMs: 2 * DEFAULT_SETTINGS.nodeTimeoutMs };
 
 /**
  * Checks the servers and Toxiproxy, so that problems are reported before the first run.
@@ -49,7 +45,7 @@ export async function createExternalBackend(options: ExternalBackendOptions): Pr
   return {
     name: "external",
     isDeterministic: false,
-    settings: SETTINGS,
+    settings: USUAL_SETTINGS.external,
     whyNot: (plan) => whyNotOnExternal(plan) ?? whyTooFew(plan, { cluster, linkPorts }),
     play: (plan, { signal, adapterCommand }) =>
       runOnServers({

@@ -125,7 +125,7 @@ const GUARDED = {
 } as const satisfies Readonly<Record<string, FaultGenerator>>;
 
 /** Faults enabled by each lifted assumption. */
-const BEYOND: Readonly<Record<Allowance, FaultGenerator>> = {
+export const BEYOND: Readonly<Record<Allowance, FaultGenerator>> = {
   "clock-jump": (on) => faultOf("jump-clock", { ...aNode(on), byMs: ms(100, 5_000) }),
   drift: (on) =>
     faultOf("skew-clock", { ...aNode(on), rate: rate(1_050, 2_000), forMs: ms(200, LINK_MAX_MS) }),
