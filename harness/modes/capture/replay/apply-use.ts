@@ -6,8 +6,11 @@
  */
 import { isCount, isId } from "../../../evidence/keys/key-owner.ts";
 import { type Actor, actorAmong, actorWith, hasOtherExplanation } from "./actors.ts";
-import { type Attempt, attemptOf, capturedChangeOf, type KeyState, STAMP_LAG_MS } from "./key-state.ts";
+import { type KeyState, STAMP_LAG_MS } from "./key-state.ts";
 import {
+  type Attempt,
+  attemptOf,
+  capturedChangeOf,
   fieldOf,
   isRewrite,
   kept,
@@ -18,7 +21,7 @@ import {
   wordsOf,
   writes,
 } from "./key-use.ts";
-import { count, hostOf, type CapturedLine, type LateCommand } from "./kind-record.ts";
+import { count, hostOf, isRelease, type CapturedLine, type LateCommand } from "./kind-record.ts";
 import { isToken, showsLock } from "./lock-signs.ts";
 import { detached } from "../../../evidence/traffic/monitor-line.ts";
 import type { Script } from "./scripts.ts";
@@ -89,7 +92,7 @@ function followAttempt(state: KeyState, use: Use): void {
   if (!isCompleted) noteAttempt(state, use, attempt);
   if (use.script?.completesKey === true && !isCompleted && stored.expiresAtMs === Infinity)
     return state.refuse(attempt);
-  const isCertain = state.isKnownAt(attempt);
+  const isCertain = state.weighAttempt(attempt);
   const held = state.held;
   const isSame = held?.hold.value === value;
   // A caller that asks again was refused before.
@@ -249,7 +252,7 @@ function followPresented(state: KeyState, use: Use, act: LateCommand["act"]): vo
   if (isHeld) actor.hold.query = use.script;
   if (actor === undefined) followMiss(state, use, { act, value: named?.value });
   else if (actor.hold !== state.held?.hold) state.noteLateCommand(actor, use, act);
-  else if (isReleasing(act)) {
+  else if (isRelease(act)) {
     // The release did not find its key. That is no surprise if the key was about to expire.
     if (state.held.stored.expiresAtMs - use.at.atMs < STAMP_LAG_MS) state.release(use);
     else {
@@ -259,9 +262,6 @@ function followPresented(state: KeyState, use: Use, act: LateCommand["act"]): vo
     state.seenFromMs = use.at.atMs;
   }
 }
-
-const isReleasing = (act: LateCommand["act"]): boolean =>
-  (typeof act === "object" ? act.role : act) === "release";
 
 /**
  * A command presented a value that has no hold here. Usually it undoes a refused attempt.
@@ -282,12 +282,12 @@ function followMiss(
     ids.flatMap((id) => refusedIds.get(id) ?? []).find(({ atMs }) => at.atMs - atMs < ROLLBACK_WITHIN_MS);
   const isOverdue = attempt?.isInDoubt === true && at.atMs > attempt.stored.expiresAtMs;
   if (isOverdue) count(record.overdueRuns, act, at);
-  else if (begun !== undefined && isReleasing(act)) record.rollbacks.add(at.atMs - begun.atMs);
+  else if (begun !== undefined && isRelease(act)) record.rollbacks.add(at.atMs - begun.atMs);
   const isUnmatched =
     value === undefined && begun === undefined && namedBy(wordsOf(use), unjudged).length === 0;
   if (isUnmatched && typeof act === "object" && record.unmatchedRuns.size < SCRIPTS_MAX)
     count(record.unmatchedRuns, act, at);
-  if (attempt !== undefined && isReleasing(act)) attempt.isUndone = true;
+  if (attempt !== undefined && isRelease(act)) attempt.isUndone = true;
   const expiresMs = isOverdue ? attempt.stored.expiresAtMs : undefined;
   for (const id of ids.filter(isId).slice(0, 1)) votes?.addMiss({ value: id, at, act, begun, expiresMs });
 }
@@ -338,7 +338,7 @@ function followScript(state: KeyState, use: Use, script: Script): void {
 function followScriptedAcquire(state: KeyState, use: Use, earlier: Actor | undefined): void {
   const attempt = attemptOf(use);
   if (attempt === undefined || use.script === undefined) return;
-  const isKnown = state.isKnownAt(attempt);
+  const isKnown = state.weighAttempt(attempt);
   // A renewal may set the key again after it has expired. The script's other runs tell whether this was one.
   if (earlier !== undefined) state.noteLateCommand(earlier, use, use.script);
   use.script.effects.add(isKnown && earlier === undefined ? "acquire" : "doubtful-acquire");
@@ -446,10 +446,10 @@ function followBlindAcquire(state: KeyState, use: Use): void {
 function followStray(state: KeyState, use: Use, { isExplained }: { readonly isExplained: boolean }): void {
   const held = state.held;
   const { record, lapsed } = state;
-  const isRelease = use.acts.has("delete") && !isExplained && !record.isOwnerCompared;
+  const mayBeRelease = use.acts.has("delete") && !isExplained && !record.isOwnerCompared;
   const mayBePassedOn = record.isNamed || (record.passedOnDurations.count > 0 && showsLock(record));
   // Each hold has one delete. So if a delete finds no key, the holder of an expired key has sent one.
-  const late = held === undefined && isRelease && mayBePassedOn ? lapsed.at(-1) : undefined;
+  const late = held === undefined && mayBeRelease && mayBePassedOn ? lapsed.at(-1) : undefined;
   if (late !== undefined) {
     // There is another explanation: that holder crashed, and a later holder sent its own delete twice.
     const last = state.lastPassedOn;
@@ -462,9 +462,9 @@ function followStray(state: KeyState, use: Use, { isExplained }: { readonly isEx
   const after = replay(use, held.stored);
   if (after !== undefined) return state.prolong(use, after);
   state.forcedUnlocks.noteRemoval(held.hold, use.at);
-  if (!held.hold.isCertain && !(isRelease && record.isNamed)) state.discard(use);
+  if (!held.hold.isCertain && !(mayBeRelease && record.isNamed)) state.discard(use);
   else {
-    if (isRelease) state.notePassedOn(held.hold, use.at);
+    if (mayBeRelease) state.notePassedOn(held.hold, use.at);
     count(record.unexplained, "handed-over", use.at);
     state.votes?.addHold(held.hold, "removed", use.at.atMs);
     state.clear();

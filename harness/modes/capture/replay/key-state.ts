@@ -1,47 +1,58 @@
-/** The state of one key in the replay, and the life of its holds. apply-use.ts decides what a command means for it. */
-import { isId, isCount } from "../../../evidence/keys/key-owner.ts";
+/**
+ * The state of one key in the replay. apply-use.ts decides what a command means, and calls one of these transitions:
+ *
+ *     the capture shows            transition        held   lapsed
+ *     W1's SET NX                  begin             W1
+ *     W1's renewal                 changeByHolder    W1
+ *     a line after W1's expiry     expire                   W1
+ *     W2's SET NX                  begin             W2     W1, with the rival W2
+ *     W1's release                 noteLateCommand   W2
+ *     W2's release                 changeByHolder
+ *
+ * A capture has no replies, so the replay can be wrong. For example, a key from before the capture may have refused W1.
+ * Such a hold is not `isCertain` until a later command confirms it. If a later command contradicts it, it is discarded.
+ *
+ * `CapturedHold` lists the states of a hold. hold-counts.ts keeps the statistics that the audit reads.
+ */
 import type { StoredKey } from "../../../evidence/commands/key-space.ts";
-import { type Change, checkOf, isAtomic } from "../../../evidence/traffic/change.ts";
+import { isId } from "../../../evidence/keys/key-owner.ts";
+import { isAtomic } from "../../../evidence/traffic/change.ts";
+import type { Recent } from "../../../evidence/traffic/recent.ts";
 import { type Actor, hasOtherExplanation } from "./actors.ts";
+import { ForcedUnlocks } from "./forced-unlocks.ts";
 import {
+  countLapsed,
+  countOwnChange,
+  countPriorSteps,
+  countRelease,
+  countReleaseByOtherHost,
+  countUnfinished,
+} from "./hold-counts.ts";
+import {
+  type Attempt,
+  capturedChangeOf,
   isRewrite,
   kept,
-  namedBy,
-  operandOf,
-  ownerOf,
   replay,
   type Use,
-  wordsOf,
+  withoutLargeContent,
   writes,
 } from "./key-use.ts";
-import { ForcedUnlocks } from "./forced-unlocks.ts";
 import type { KeyVotes } from "./key-votes.ts";
-import { isNewToken } from "./lock-signs.ts";
-import { StrayDeletes } from "./stray-deletes.ts";
 import {
   type Attempts,
-  count,
-  type CapturedHold,
-  hostOf,
-  type KindRecord,
-  type CapturedLine,
-  type LateCommand,
-  TIGHT_SHARE,
   type CapturedChange,
+  type CapturedHold,
+  type CapturedLine,
+  count,
+  hadRival,
+  hostOf,
+  isRelease,
+  type KindRecord,
+  type LateCommand,
 } from "./kind-record.ts";
-import type { Recent } from "../../../evidence/traffic/recent.ts";
-
-export interface Attempt {
-  readonly at: CapturedLine;
-  readonly value: string;
-  /** The key that it creates if it is granted. */
-  readonly stored: StoredKey;
-  readonly isInTransaction: boolean;
-  /** The replay has refused it, but the server may have granted it. */
-  isInDoubt?: boolean;
-  /** Its caller has sent a release for it. */
-  isUndone?: boolean;
-}
+import { isNewToken } from "./lock-signs.ts";
+import { StrayDeletes } from "./stray-deletes.ts";
 
 /** What made sure that the key was free: the server, with NX or WATCH, or a script that read it. */
 type Guard = "server" | "script" | "none";
@@ -52,11 +63,7 @@ const REFUSED_MAX = 64;
 const LAPSED_MAX = 100;
 const RIVALS_MAX = 16;
 const LATE_COMMANDS_MAX = 8;
-const LATE_HOLDS_MAX = 1_000;
-/** A key without a TTL is stuck if it has refused this many attempts for this long. */
-const STUCK_ATTEMPTS_MIN = 10;
-const STUCK_MIN_MS = 10_000;
-const MEMBERS_MAX = 16;
+const RELEASED_MAX = 16;
 
 export class KeyState {
   readonly record: KindRecord;
@@ -92,19 +99,200 @@ export class KeyState {
     this.seenFromMs = options.seenFromMs;
   }
 
-  /** Whether nobody holds the key, and no attempt is in doubt. */
-  isIdle(atMs: number): boolean {
-    return this.held === undefined && (atMs > this.doubtUntilMs || this.doubtUntilMs === Infinity);
+  /** The replay grants the attempt. */
+  begin(attempt: Attempt, how: { isCertain: boolean; guard: Guard; isPartial?: boolean }): void {
+    const { at, value, stored } = attempt;
+    const hold = newHold(attempt, how);
+    if (!hold.isPartial) this.noteAsking(value, at);
+    this.#addRival(hold, how.guard);
+    this.forcedUnlocks.noteGrant(at);
+    this.held = { hold, stored: withoutLargeContent(stored, value) };
+    this.record.hasOwnerFields ||= stored.fields?.has(value) === true;
+    this.record.begunCount += 1;
+    if (hold.isPartial) this.record.partialCount += 1;
+    if (how.guard !== "none") this.record.conditionalCount += 1;
+    if (how.isCertain) this.setKnown();
   }
 
-  /** Whether a holder that has lost the key may still send a command. */
-  awaitsHolder(atMs: number): boolean {
-    if (this.lapsed.length > 0 || this.unjudged.length > 0) return true;
-    return this.forcedUnlocks.isWaiting || this.strayDeletes.isWaitingAt(atMs);
+  /**
+   * A new hold is a rival of each lapsed hold, unless one thread has taken a reentrant lock again under its own id.
+   * NX is not reentrant, so there an equal value may be a constant, or the name of a host with many callers.
+   */
+  #addRival(hold: CapturedHold, guard: Guard): void {
+    const mayReenter = guard !== "server";
+    const namesCaller = isId(hold.value) && (mayReenter || this.record.onlyValue === false);
+    for (const old of this.lapsed) {
+      const hasSameId = namesCaller && old.value === hold.value;
+      const isReentry = mayReenter && hasSameId && hostOf(old.begun) === hostOf(hold.begun);
+      // A caller that acquires again on its connection has finished its earlier hold.
+      if (hasSameId && old.begun.client === hold.begun.client) this.#settle(old);
+      else if (!isReentry && old.rivals.length < RIVALS_MAX) old.rivals.push(hold);
+    }
+  }
+
+  refuse(attempt: Attempt): void {
+    this.record.refusedCount += 1;
+    if (this.refused.push(attempt) > REFUSED_MAX) this.refused.shift();
+  }
+
+  /** An attempt has offered this value. So an earlier attempt with the same value has probably failed. */
+  noteAsking(value: string, { atMs }: CapturedLine): void {
+    this.forcedUnlocks.noteAsking(value);
+    for (const hold of this.holds())
+      if (hold.value === value) hold.askedAgainMs = Math.min(hold.askedAgainMs, atMs);
+  }
+
+  /** The holder renews or releases in time. */
+  changeByHolder(use: Use): void {
+    if (this.held === undefined) return;
+    const { hold, stored } = this.held;
+    const change = capturedChangeOf(use, hold, "own");
+    const isCompared = isAtomic(change.check);
+    // A sorted set may keep other members, but the holder's checked delete ends the hold all the same.
+    const isRemoved = use.acts.has("delete") && isCompared && stored.fields === undefined;
+    const after = isRemoved ? undefined : replay(use, stored);
+    const successor = change.check === "value" && writes(use) ? successorOf(hold, after) : undefined;
+    if (successor !== undefined) return this.#handOver(use, hold, successor);
+
+    const endsHold = after === undefined;
+    if (after?.expiresAtMs !== stored.expiresAtMs) this.#countChange(use, hold, change);
+    countPriorSteps(this.record, hold, { change, endsHold });
+    hold.reader = undefined;
+    hold.seen = use.at;
+    if (isCompared) use.script?.effects.add(endsHold ? "release" : "renewal");
+
+    // Two things prove that the server granted the hold: a comparison that matched, and the EXPIRE that follows a SETNX.
+    const completesAcquire = !hold.hasTtl && !endsHold && use.at.client === hold.begun.client;
+    if (isCompared || completesAcquire) {
+      hold.isCertain = true;
+      this.setKnown();
+    }
+    if (!endsHold) return this.prolong(use, after);
+
+    // A delete that presents no id may be an operator's. One that compared another id is still a holder's release.
+    const hasId = change.check === "value" || (isCompared && use.claims.some(isId));
+    if (!hasId) this.forcedUnlocks.noteRemoval(hold, use.at);
+    this.release(use);
+  }
+
+  /** The holder gives the key to the next caller in its process. That ends one hold, and begins another. */
+  #handOver(use: Use, hold: CapturedHold, stored: StoredKey): void {
+    const { at } = use;
+    this.#countChange(use, hold, { at, did: "removed", whose: "own", check: "value" });
+    use.script?.effects.add("renewal");
+    hold.isCertain = true;
+    this.release(use);
+    const attempt = { at, value: kept(stored.value), stored, isInTransaction: false };
+    this.begin(attempt, { isCertain: true, guard: "script" });
+  }
+
+  #countChange({ at, request }: Use, hold: CapturedHold, change: CapturedChange): void {
+    countOwnChange(this.record, hold, { change, isInTransaction: request.isInTransaction });
+    hold.leftMs = Math.min(hold.leftMs, Math.max(0, hold.expiresMs - at.atMs));
+  }
+
+  /** The hold goes on, and `after` is its key with the new value or expiry. */
+  prolong(use: Use, after: StoredKey | undefined): void {
+    const { at, acts } = use;
+    if (this.held === undefined || after === undefined) return;
+    const { hold, stored } = this.held;
+    const ttlMs = after.expiresAtMs - at.atMs;
+    // Some locks write a new value with each renewal.
+    if (writes(use) && isString(after)) this.#changeValue(hold, kept(after.value), at);
+    this.held.stored = withoutLargeContent(after, hold.value);
+    if (after.expiresAtMs === stored.expiresAtMs) return;
+    const isShorter = hold.hasTtl && after.expiresAtMs < stored.expiresAtMs - STAMP_LAG_MS;
+    // A plain SET stores the result of an idempotent request, and releases nothing.
+    const isResult = writes(use) && !acts.has("read") && !isRewrite(use);
+    hold.shortened = isShorter && !isResult ? { atMs: at.atMs, ttlMs: hold.ttlMs } : undefined;
+    hold.ttlMs = ttlMs;
+    hold.expiresMs = after.expiresAtMs;
+    hold.hasTtl = true;
+  }
+
+  /** Other servers know the new value as an attempt of its own, so it is a new vote. */
+  #changeValue(hold: CapturedHold, value: string, at: CapturedLine): void {
+    if (value === hold.value) return;
+    this.votes?.addHold(hold, "released", at.atMs);
+    hold.value = value;
+    hold.passedOn = at;
+  }
+
+  release({ at }: Use): void {
+    if (this.held === undefined) return;
+    const { hold } = this.held;
+    hold.releasedMs = at.atMs;
+    if (hold.query !== undefined) hold.query.precedesRelease = true;
+    hold.seen = at;
+    this.votes?.addHold(hold, "released", at.atMs);
+    countRelease(this.record, hold, at);
+    if (this.released.push({ value: hold.value }) > RELEASED_MAX) this.released.shift();
+    this.clear();
+  }
+
+  /** A host that has not asked for the lock deletes the key. The holder may have passed the lock to it. */
+  notePassedOn(hold: CapturedHold, at: CapturedLine): void {
+    countReleaseByOtherHost(this.record, hold, at);
+    this.lastPassedOn = at;
+    for (const lapsed of this.lapsed) lapsed.suspect ??= at;
   }
 
   expire(atMs: number): void {
     if (this.held !== undefined && atMs > this.held.stored.expiresAtMs) this.lapse(this.held.hold);
+  }
+
+  /** The key is gone, and its holder has not released it. */
+  lapse(hold: CapturedHold): void {
+    this.clear();
+    // An unknown command may have renewed or released the key, so its holder cannot be called late.
+    if (hold.unknownSender !== undefined) return this.#giveUp(hold);
+    if (this.lapsed.push(hold) > LAPSED_MAX) this.#settle(this.lapsed[0] ?? hold);
+  }
+
+  /** A holder was seen after the end of its hold. */
+  noteLateCommand(actor: Actor & { readonly isDoubtful?: boolean }, use: Use, act: LateCommand["act"]): void {
+    const { hold, basis } = actor;
+    // If only the number of releases shows that one was late, take the earliest release that may be this hold's.
+    const at = basis === "count" || basis === "surplus" ? (hold.suspect ?? use.at) : use.at;
+    const rivalCount = hold.rivals.length;
+    const earlier = hold.lateCommands.find(
+      (one) => one.act === act && hadRival(one) === hadRival({ rivalCount }),
+    );
+    // This lock has always released on the connection that acquired, so another connection suggests another caller.
+    const isOtherCaller =
+      basis === "count" && this.record.releases.otherConnection === 0 && use.at.client !== hold.begun.client;
+    const isDoubtful = actor.isDoubtful === true || isOtherCaller || hasOtherExplanation(this, actor, use);
+    if (earlier !== undefined) earlier.repeated = at;
+    else if (hold.lateCommands.length < LATE_COMMANDS_MAX)
+      hold.lateCommands.push({ at, last: use.at, act, basis, rivalCount, isDoubtful });
+    if (!isRelease(act)) return;
+    this.released.push({ value: hold.value });
+    this.#settle(hold);
+  }
+
+  /** Stops waiting for the holder of a lapsed hold. */
+  #settle(hold: CapturedHold): void {
+    this.lapsed = this.lapsed.filter((one) => one !== hold);
+    const ending = hold.removedMs === Infinity ? "expired" : "removed";
+    this.votes?.addHold(hold, ending, Math.min(hold.removedMs, hold.expiresMs));
+    countLapsed(this.record, hold);
+  }
+
+  /** The key that the replay has is not on the server. Its acquire was refused, or the server has lost it. */
+  discard({ at }: Use): void {
+    if (this.held === undefined) return;
+    const { hold, stored } = this.held;
+    const { record } = this;
+    if (!hold.isCertain) {
+      record.begunCount -= 1;
+      this.refuse({ at: hold.begun, value: hold.value, stored, isInTransaction: false, isInDoubt: true });
+    } else if (stored.expiresAtMs - at.atMs < STAMP_LAG_MS) return this.lapse(hold);
+    else {
+      count(record.unexplained, "contradiction", at);
+      // The key had gone before this command.
+      this.votes?.addHold(hold, "lost", Math.max(hold.seen.atMs, at.atMs - STAMP_LAG_MS));
+    }
+    this.clear();
   }
 
   /** The server has flushed the key. */
@@ -131,37 +319,38 @@ export class KeyState {
   close(atMs: number, ending: "lost" | "unseen" = "unseen"): void {
     this.expire(atMs);
     const hold = this.held?.hold;
-    // The EXPIRE after a SETNX may only be missing because the capture has ended.
-    if (hold?.isCertain === true && lacksTtl(hold) && atMs - hold.begun.atMs > 1_000)
-      count(this.record.withoutTtl, "for-ever", hold.begun);
     if (hold !== undefined) {
-      if (lacksTtl(hold)) this.#noteIfStuck();
-      if (hold.leftMs !== Infinity) this.record.ttls.add(hold.ttlMs);
+      countUnfinished(this.record, hold, { atMs, waiting: this.waiting });
       this.votes?.addHold(hold, ending, atMs);
     }
     this.clear();
     for (const lapsed of this.lapsed.splice(0)) this.#settle(lapsed);
   }
 
-  #noteIfStuck(): void {
-    const { waiting, record } = this;
-    if (waiting === undefined || waiting.count < STUCK_ATTEMPTS_MIN) return;
-    const waitedMs = waiting.lastMs - waiting.first.atMs;
-    if (waitedMs >= Math.max(STUCK_MIN_MS, 2 * record.durations.longestMs)) record.stuck ??= waiting;
+  clear(): void {
+    this.held = undefined;
   }
 
-  /** An attempt has offered this value. So an earlier attempt with the same value has probably failed. */
-  noteAsking(value: string, { atMs }: CapturedLine): void {
-    this.forcedUnlocks.noteAsking(value);
-    for (const hold of this.holds())
-      if (hold.value === value) hold.askedAgainMs = Math.min(hold.askedAgainMs, atMs);
+  holds(): readonly CapturedHold[] {
+    return this.held === undefined ? this.lapsed : [...this.lapsed, this.held.hold];
+  }
+
+  /** Whether nobody holds the key, and no attempt is in doubt. */
+  isIdle(atMs: number): boolean {
+    return this.held === undefined && (atMs > this.doubtUntilMs || this.doubtUntilMs === Infinity);
+  }
+
+  /** Whether a holder that has lost the key may still send a command. */
+  awaitsHolder(atMs: number): boolean {
+    if (this.lapsed.length > 0 || this.unjudged.length > 0) return true;
+    return this.forcedUnlocks.isWaiting || this.strayDeletes.isWaitingAt(atMs);
   }
 
   /**
-   * Whether the replay's answer to this attempt is certain. A key from before the capture may last for one TTL. An
-   * attempt in that time may have got the opposite answer, so the doubt then lasts for its TTL too.
+   * Returns whether the replay's answer to this attempt is certain. A key from before the capture may last for one TTL.
+   * An attempt in that time may have got the opposite answer, so it extends the doubt by its own TTL.
    */
-  isKnownAt({ at, stored }: Attempt): boolean {
+  weighAttempt({ at, stored }: Attempt): boolean {
     if (this.seenFromMs !== undefined) this.doubtUntilMs = this.seenFromMs + stored.expiresAtMs - at.atMs;
     this.seenFromMs = undefined;
     if (at.atMs > this.doubtUntilMs) return true;
@@ -169,276 +358,7 @@ export class KeyState {
     return false;
   }
 
-  holds(): readonly CapturedHold[] {
-    return this.held === undefined ? this.lapsed : [...this.lapsed, this.held.hold];
-  }
-
-  begin(attempt: Attempt, how: { isCertain: boolean; guard: Guard; isPartial?: boolean }): void {
-    const { at, value, stored, isInTransaction } = attempt;
-    const hold: CapturedHold = {
-      begun: at,
-      isPartial: how.isPartial === true,
-      isInTransaction,
-      value,
-      isCertain: how.isCertain,
-      unknownSender: undefined,
-      expiresMs: stored.expiresAtMs,
-      releasedMs: Infinity,
-      seen: at,
-      passedOn: undefined,
-      leftMs: Infinity,
-      askedAgainMs: Infinity,
-      hasTtl: stored.expiresAtMs !== Infinity,
-      ttlMs: stored.expiresAtMs - at.atMs,
-      shortened: undefined,
-      reader: undefined,
-      query: undefined,
-      removedMs: Infinity,
-      rivals: [],
-      suspect: undefined,
-      lateCommands: [],
-    };
-    // A thread that takes a reentrant lock again under its own id is no rival of its earlier hold. NX is not reentrant,
-    // so there an equal value may be a constant, or the name of a host with many callers.
-    const mayReenter = how.guard !== "server";
-    const isOwnId = isId(value) && (mayReenter || this.record.onlyValue === false);
-    const isAgain = (old: CapturedHold): boolean =>
-      isOwnId && old.value === value && old.begun.client === at.client;
-    if (!hold.isPartial) this.noteAsking(value, at);
-    for (const old of this.lapsed.filter(isAgain)) this.#drop(old);
-    for (const old of this.lapsed) {
-      const isSelf = mayReenter && isOwnId && old.value === value && hostOf(old.begun) === hostOf(at);
-      if (!isSelf && old.rivals.length < RIVALS_MAX) old.rivals.push(hold);
-    }
-    this.forcedUnlocks.noteGrant(at);
-    this.held = { hold, stored: withoutLargeContent(stored, value) };
-    this.record.hasOwnerFields ||= stored.fields?.has(value) === true;
-    this.record.begunCount += 1;
-    if (hold.isPartial) this.record.partialCount += 1;
-    if (how.guard !== "none") this.record.conditionalCount += 1;
-    if (how.isCertain) this.setKnown();
-  }
-
-  /** The holder renews or releases in time. */
-  changeByHolder(use: Use): void {
-    if (this.held === undefined) return;
-    const { hold, stored } = this.held;
-    const change = capturedChangeOf(use, hold, "own");
-    const isCompared = isAtomic(change.check);
-    // A sorted set may keep other members, but the holder's checked delete ends the hold all the same.
-    const isRemoved = use.acts.has("delete") && isCompared && stored.fields === undefined;
-    const after = isRemoved ? undefined : replay(use, stored);
-    const successor = change.check === "value" && writes(use) ? successorOf(hold, after) : undefined;
-    if (successor !== undefined) return this.#handOver(use, hold, successor);
-    if (after?.expiresAtMs !== stored.expiresAtMs) this.#countChange(use, hold, change);
-    this.#countHabits(hold, { change, isRelease: after === undefined });
-    // A client sets the first expiry only if its SETNX has succeeded.
-    const completesAcquire = !hold.hasTtl && after !== undefined && use.at.client === hold.begun.client;
-    if (isCompared || completesAcquire) {
-      hold.isCertain = true;
-      this.setKnown();
-    }
-    if (isCompared) use.script?.effects.add(after === undefined ? "release" : "renewal");
-    hold.seen = use.at;
-    if (after !== undefined) return this.prolong(use, after);
-    // A script that compared another id has only shown that the replay had the wrong holder.
-    const hasId = change.check === "value" || (isCompared && use.claims.some(isId));
-    if (!hasId) this.forcedUnlocks.noteRemoval(hold, use.at);
-    this.release(use);
-  }
-
-  /** The holder gives the key to the next caller in its process. That ends one hold, and begins another. */
-  #handOver(use: Use, hold: CapturedHold, stored: StoredKey): void {
-    const { at } = use;
-    this.#countChange(use, hold, { at, did: "removed", whose: "own", check: "value" });
-    use.script?.effects.add("renewal");
-    hold.isCertain = true;
-    this.release(use);
-    const attempt = { at, value: kept(stored.value), stored, isInTransaction: false };
-    this.begin(attempt, { isCertain: true, guard: "script" });
-  }
-
-  /** A host that has not asked for the lock deletes the key. The holder may have passed the lock to it. */
-  notePassedOn(hold: CapturedHold, at: CapturedLine): void {
-    const { record } = this;
-    record.passedOnDurations.add(at.atMs - hold.begun.atMs);
-    record.firstPassedOn ??= at;
-    this.lastPassedOn = at;
-    for (const lapsed of this.lapsed) lapsed.suspect ??= at;
-    if (!record.isNamed) return;
-    if (hold.hasTtl) record.ttls.add(hold.ttlMs);
-    this.#noteMargin(hold, at);
-  }
-
-  #countChange({ at, request }: Use, hold: CapturedHold, change: CapturedChange): void {
-    const { record } = this;
-    const { did, check } = change;
-    if (hold.hasTtl || did === "removed") count(record.ownChanges, `${did} ${check}`, change);
-    else if (lacksTtl(hold) && !(hold.isInTransaction && request.isInTransaction))
-      count(record.withoutTtl, "at-first", hold.begun);
-    // The value of a partial hold is only a guess, and the count of a rate limit may equal an argument by chance.
-    const isOwnerValue = !hold.isPartial && (did === "removed" || !isCount(hold.value));
-    if (check === "value" && isOwnerValue) record.isOwnerCompared = true;
-    if (check === "value" && did !== "removed" && isId(hold.value)) record.renewalCount += 1;
-    hold.leftMs = Math.min(hold.leftMs, Math.max(0, hold.expiresMs - at.atMs));
-    this.#noteMargin(hold, at);
-  }
-
-  /** Counts what the holder did just before its change: whether it read the key, or shortened its expiry. */
-  #countHabits(
-    hold: CapturedHold,
-    { change, isRelease }: { change: CapturedChange; isRelease: boolean },
-  ): void {
-    const { releases } = this.record;
-    if (hold.reader !== undefined) this.record.readCount -= 1;
-    // A release that compares the owner needs no GET. So a GET on another connection was probably a waiter's.
-    const isOwnRead = change.check === "get" || hold.reader === change.at.client;
-    if (isOwnRead && isRelease) releases.afterRead += 1;
-    if (hold.shortened !== undefined) releases.afterShortening += 1;
-    hold.reader = undefined;
-  }
-
-  #noteMargin({ hasTtl, expiresMs, begun, ttlMs }: CapturedHold, at: CapturedLine): void {
-    if (!hasTtl) return;
-    const { record } = this;
-    const leftMs = Math.max(0, expiresMs - at.atMs);
-    if (leftMs < (1 - TIGHT_SHARE) * ttlMs) record.tightCount += 1;
-    if (record.closest === undefined || leftMs / ttlMs < record.closest.leftMs / record.closest.ttlMs)
-      record.closest = { at, begun, ttlMs, leftMs };
-  }
-
-  prolong(use: Use, after: StoredKey | undefined): void {
-    const { at, acts } = use;
-    if (this.held === undefined || after === undefined) return;
-    const { hold, stored } = this.held;
-    const ttlMs = after.expiresAtMs - at.atMs;
-    // Some locks write a new value with each renewal.
-    if (
-      writes(use) &&
-      after.fields === undefined &&
-      after.collection === undefined &&
-      after.label === undefined
-    )
-      this.#passOn(hold, kept(after.value), at);
-    this.held.stored = withoutLargeContent(after, hold.value);
-    if (after.expiresAtMs === stored.expiresAtMs) return;
-    const isShorter = hold.hasTtl && after.expiresAtMs < stored.expiresAtMs - STAMP_LAG_MS;
-    // A plain SET stores the result of an idempotent request, and releases nothing.
-    const isResult = writes(use) && !acts.has("read") && !isRewrite(use);
-    hold.shortened = isShorter && !isResult ? { atMs: at.atMs, ttlMs: hold.ttlMs } : undefined;
-    hold.ttlMs = ttlMs;
-    hold.expiresMs = after.expiresAtMs;
-    hold.hasTtl = true;
-  }
-
-  /** Other servers know the new value as an attempt of its own, so it is a new vote. */
-  #passOn(hold: CapturedHold, value: string, at: CapturedLine): void {
-    if (value === hold.value) return;
-    this.votes?.addHold(hold, "released", at.atMs);
-    hold.value = value;
-    hold.passedOn = at;
-  }
-
-  release({ at }: Use): void {
-    if (this.held === undefined) return;
-    const { hold } = this.held;
-    const { begun, isCertain, isPartial } = hold;
-    const { durations, ttls, releases, withoutTtl } = this.record;
-    const isSameConnection = at.client === begun.client;
-    hold.releasedMs = at.atMs;
-    if (hold.query !== undefined) hold.query.precedesRelease = true;
-    hold.seen = at;
-    this.votes?.addHold(hold, "released", at.atMs);
-    if (!isPartial) durations.add(at.atMs - begun.atMs);
-    if (hold.hasTtl) ttls.add(hold.ttlMs);
-    if (lacksTtl(hold) && (isCertain || isSameConnection)) count(withoutTtl, "for-ever", begun);
-    if (isCertain || isSameConnection) releases[isSameConnection ? "sameConnection" : "otherConnection"] += 1;
-    if (this.released.push({ value: hold.value }) > RIVALS_MAX) this.released.shift();
-    this.clear();
-  }
-
-  lapse(hold: CapturedHold): void {
-    this.clear();
-    // An unknown command may have renewed or released the key, so its holder cannot be called late.
-    if (hold.unknownSender !== undefined) return this.#giveUp(hold);
-    if (this.lapsed.push(hold) > LAPSED_MAX) this.#drop(this.lapsed[0] ?? hold);
-  }
-
-  /** A holder was seen after the end of its hold. */
-  noteLateCommand(actor: Actor & { readonly isDoubtful?: boolean }, use: Use, act: LateCommand["act"]): void {
-    const { hold, basis } = actor;
-    const at = basis === "count" || basis === "surplus" ? (hold.suspect ?? use.at) : use.at;
-    const rivalCount = hold.rivals.length;
-    const known = hold.lateCommands.find(
-      (one) => one.act === act && hadRival(one) === hadRival({ rivalCount }),
-    );
-    // A lock that keeps its connection would have sent both releases on that of the late holder.
-    const isOtherCaller =
-      basis === "count" && this.record.releases.otherConnection === 0 && use.at.client !== hold.begun.client;
-    const isDoubtful = actor.isDoubtful === true || isOtherCaller || hasOtherExplanation(this, actor, use);
-    if (known !== undefined) known.repeated = at;
-    else if (hold.lateCommands.length < LATE_COMMANDS_MAX)
-      hold.lateCommands.push({ at, last: use.at, act, basis, rivalCount, isDoubtful });
-    if (act !== "release" && (typeof act !== "object" || act.role !== "release")) return;
-    this.released.push({ value: hold.value });
-    this.#drop(hold);
-  }
-
-  #drop(hold: CapturedHold): void {
-    this.lapsed = this.lapsed.filter((one) => one !== hold);
-    this.#settle(hold);
-  }
-
-  /** Counts a hold that has lapsed, once its holder can send nothing more. */
-  #settle(hold: CapturedHold): void {
-    const { late, ttls, unexplained, shortenedDurations, shortenedTtls } = this.record;
-    const { begun, shortened, lateCommands, isCertain, removedMs } = hold;
-    this.votes?.addHold(
-      hold,
-      removedMs === Infinity ? "expired" : "removed",
-      Math.min(removedMs, hold.expiresMs),
-    );
-    if (lateCommands.some(({ act }) => typeof act !== "object" || act.role !== "acquire")) {
-      const list = lateCommands.some(hadRival) ? late.withRival : late.alone;
-      if (list.length < LATE_HOLDS_MAX) list.push(hold);
-      else late.unlistedCount += 1;
-    } else if (shortened !== undefined) {
-      count(unexplained, "shortened", begun);
-      shortenedDurations.add(shortened.atMs - begun.atMs);
-      shortenedTtls.before.add(shortened.ttlMs);
-      shortenedTtls.after.add(hold.ttlMs);
-    } else if (isCertain && removedMs === Infinity) {
-      count(unexplained, "expired", begun);
-      ttls.add(hold.ttlMs);
-    } else if (!isCertain) this.record.begunCount -= 1;
-  }
-
-  /** The key that the replay has is not on the server. Its acquire was refused, or the server has lost it. */
-  discard({ at }: Use): void {
-    if (this.held === undefined) return;
-    const { hold, stored } = this.held;
-    const { record } = this;
-    if (!hold.isCertain) {
-      record.begunCount -= 1;
-      this.refuse({ at: hold.begun, value: hold.value, stored, isInTransaction: false, isInDoubt: true });
-    } else if (stored.expiresAtMs - at.atMs < STAMP_LAG_MS) return this.lapse(hold);
-    else {
-      count(record.unexplained, "contradiction", at);
-      // The key had gone before this command.
-      this.votes?.addHold(hold, "lost", Math.max(hold.seen.atMs, at.atMs - STAMP_LAG_MS));
-    }
-    this.clear();
-  }
-
-  refuse(attempt: Attempt): void {
-    this.record.refusedCount += 1;
-    if (this.refused.push(attempt) > REFUSED_MAX) this.refused.shift();
-  }
-
-  clear(): void {
-    this.held = undefined;
-  }
-
+  /** Whether the replay knows the state of the key at this line. */
   isKnown({ atMs }: CapturedLine): boolean {
     return this.seenFromMs === undefined && atMs > this.doubtUntilMs;
   }
@@ -449,52 +369,39 @@ export class KeyState {
   }
 }
 
-/** What the step would store if the key were free. */
-export function attemptOf(use: Use): Attempt | undefined {
-  const stored = replay(use, undefined);
-  if (stored === undefined) return undefined;
-  const value = ownerOf(stored, use);
+function newHold(
+  { at, value, stored, isInTransaction }: Attempt,
+  how: { isCertain: boolean; isPartial?: boolean },
+): CapturedHold {
   return {
-    at: use.at,
+    begun: at,
+    isPartial: how.isPartial === true,
+    isInTransaction,
     value,
-    stored: withoutLargeContent(stored, value),
-    isInTransaction: use.request.isInTransaction,
+    isCertain: how.isCertain,
+    unknownSender: undefined,
+    expiresMs: stored.expiresAtMs,
+    releasedMs: Infinity,
+    seen: at,
+    passedOn: undefined,
+    leftMs: Infinity,
+    askedAgainMs: Infinity,
+    hasTtl: stored.expiresAtMs !== Infinity,
+    ttlMs: stored.expiresAtMs - at.atMs,
+    shortened: undefined,
+    reader: undefined,
+    query: undefined,
+    removedMs: Infinity,
+    rivals: [],
+    suspect: undefined,
+    lateCommands: [],
   };
-}
-
-/** What the step does to the key of this hold, and after which check. */
-export function capturedChangeOf(use: Use, hold: CapturedHold, whose: Change["whose"]): CapturedChange {
-  const { at, acts, claims, script } = use;
-  const did = acts.has("delete") ? "removed" : writes(use) ? "replaced" : "extended";
-  if (hold.unknownSender === hostOf(at)) return { at, did, whose, check: "unknown" };
-  if (script?.ignoresOwner === true) return { at, did, whose, check: "none" };
-  // A capture names no process, so the reader of traffic cannot know whose a separate read was.
-  const priorRead = { ...(hold.reader !== undefined && { read: "separately" as const }), ...use.priorRead };
-  const mayCompare = claims.length > 0 || operandOf(use) !== undefined;
-  const presentsValue = mayCompare && namedBy(wordsOf(use), [hold]).length > 0;
-  return { at, did, whose, check: checkOf(did, priorRead, presentsValue ? "value" : undefined) };
 }
 
 /** The key after a write, if it has a new owner. A renewal may change the value too, but keeps the token in it. */
 function successorOf({ value }: CapturedHold, after: StoredKey | undefined): StoredKey | undefined {
-  const isString = after !== undefined && (after.fields ?? after.collection ?? after.label) === undefined;
-  return isString && isNewToken(value, after.value) ? after : undefined;
+  return after !== undefined && isString(after) && isNewToken(value, after.value) ? after : undefined;
 }
 
-const lacksTtl = ({ hasTtl, unknownSender }: CapturedHold): boolean => !hasTtl && unknownSender === undefined;
-
-const hadRival = ({ rivalCount }: Pick<LateCommand, "rivalCount">): boolean => rivalCount > 0;
-
-/** The key without a long value or many members, which no lock has. */
-function withoutLargeContent(stored: StoredKey, value: string): StoredKey {
-  const { expiresAtMs, fields, collection, label } = stored;
-  const size = fields?.size ?? collection?.items.length ?? 0;
-  if (size === 0 || size > MEMBERS_MAX) return label === undefined ? { value, expiresAtMs } : stored;
-  if (collection !== undefined)
-    return { value, expiresAtMs, collection: { ...collection, items: collection.items.map(kept) } };
-  return {
-    value,
-    expiresAtMs,
-    fields: new Map([...(fields ?? [])].map(([name, text]) => [kept(name), kept(text)])),
-  };
-}
+const isString = ({ fields, collection, label }: StoredKey): boolean =>
+  (fields ?? collection ?? label) === undefined;

@@ -4,7 +4,8 @@ import type { Args } from "../../../evidence/commands/command.ts";
 import { Database, type KeyLog } from "../../../evidence/commands/database.ts";
 import type { StoredKey } from "../../../evidence/commands/key-space.ts";
 import { hashOwner, isId, isOwnerField } from "../../../evidence/keys/key-owner.ts";
-import type { CapturedLine } from "./kind-record.ts";
+import { type Change, checkOf } from "../../../evidence/traffic/change.ts";
+import { type CapturedChange, type CapturedHold, type CapturedLine, hostOf } from "./kind-record.ts";
 import { detached } from "../../../evidence/traffic/monitor-line.ts";
 import type { Script } from "./scripts.ts";
 import type { KeyUse, Request } from "../../../evidence/traffic/reader.ts";
@@ -16,8 +17,21 @@ export interface Use extends KeyUse {
   readonly script: Script | undefined;
 }
 
+export interface Attempt {
+  readonly at: CapturedLine;
+  readonly value: string;
+  /** The key that it creates if it is granted. */
+  readonly stored: StoredKey;
+  readonly isInTransaction: boolean;
+  /** The replay has refused it, but the server may have granted it. */
+  isInDoubt?: boolean;
+  /** Its caller has sent a release for it. */
+  isUndone?: boolean;
+}
+
 /** A longer value is kept only in part, because a cache entry may be large. */
 const VALUE_LENGTH_MAX = 400;
+const MEMBERS_MAX = 16;
 
 /** Whether the step stores something without a condition of NX. */
 export const writes = ({ acts }: KeyUse): boolean => acts.has("write") || acts.has("count");
@@ -91,11 +105,51 @@ export function replay(use: Use, before: StoredKey | undefined): StoredKey | und
 }
 
 /** The value that stands for the key's owner. In a sorted set, that is the member that the caller passed in. */
-export function ownerOf({ value, fields, collection }: StoredKey, use: Use): string {
+function ownerOf({ value, fields, collection }: StoredKey, use: Use): string {
   if (fields !== undefined) return kept(hashOwner(fields));
   return kept(
     collection === undefined ? value : (collection.items.find((one) => wordsOf(use).includes(one)) ?? ""),
   );
+}
+
+/** What the step would store if the key were free. */
+export function attemptOf(use: Use): Attempt | undefined {
+  const stored = replay(use, undefined);
+  if (stored === undefined) return undefined;
+  const value = ownerOf(stored, use);
+  return {
+    at: use.at,
+    value,
+    stored: withoutLargeContent(stored, value),
+    isInTransaction: use.request.isInTransaction,
+  };
+}
+
+/** What the step does to the key of this hold, and after which check. */
+export function capturedChangeOf(use: Use, hold: CapturedHold, whose: Change["whose"]): CapturedChange {
+  const { at, acts, claims, script } = use;
+  const did = acts.has("delete") ? "removed" : writes(use) ? "replaced" : "extended";
+  if (hold.unknownSender === hostOf(at)) return { at, did, whose, check: "unknown" };
+  if (script?.ignoresOwner === true) return { at, did, whose, check: "none" };
+  // A capture names no process, so the reader of traffic cannot know whose a separate read was.
+  const priorRead = { ...(hold.reader !== undefined && { read: "separately" as const }), ...use.priorRead };
+  const mayCompare = claims.length > 0 || operandOf(use) !== undefined;
+  const presentsValue = mayCompare && namedBy(wordsOf(use), [hold]).length > 0;
+  return { at, did, whose, check: checkOf(did, priorRead, presentsValue ? "value" : undefined) };
+}
+
+/** The key without a long value or many members, which no lock has. */
+export function withoutLargeContent(stored: StoredKey, value: string): StoredKey {
+  const { expiresAtMs, fields, collection, label } = stored;
+  const size = fields?.size ?? collection?.items.length ?? 0;
+  if (size === 0 || size > MEMBERS_MAX) return label === undefined ? { value, expiresAtMs } : stored;
+  if (collection !== undefined)
+    return { value, expiresAtMs, collection: { ...collection, items: collection.items.map(kept) } };
+  return {
+    value,
+    expiresAtMs,
+    fields: new Map([...(fields ?? [])].map(([name, text]) => [kept(name), kept(text)])),
+  };
 }
 
 const shortened = (text: string): string =>

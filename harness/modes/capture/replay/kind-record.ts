@@ -13,8 +13,23 @@ export interface CapturedLine {
   readonly command: string;
 }
 
-/** One acquire that the replay has granted, with what followed from it. */
-export interface CapturedHold {
+/**
+ * One acquire that the replay has granted, with what followed from it. A hold begins as *held*, and key-state.ts moves it:
+ *
+ *     from    when                                             to
+ *     held    its holder renews                                held
+ *     held    its holder releases                              released
+ *     held    its key expires, or another holder removes it    lapsed
+ *     held    the server turns out not to have its key         discarded
+ *     held    a RENAME or an unknown command hides its end     unjudged
+ *     lapsed  its holder releases late, or the capture ends    settled
+ *
+ * Only a lapsed hold can be late: its key is gone, but its holder may still be at work.
+ */
+export interface CapturedHold extends Grant, WhileHeld, AfterEnd {}
+
+/** How a hold began. */
+interface Grant {
   /** Its acquire. If the hold `isPartial`, this is the first renewal that the capture shows. */
   readonly begun: CapturedLine;
   readonly isPartial: boolean;
@@ -23,29 +38,37 @@ export interface CapturedHold {
   value: string;
   /** False if the server may have refused the acquire, because of a key that the capture does not show. */
   isCertain: boolean;
-  /** The host that has used its key with a command that the lab does not know, which may have done anything. */
-  unknownSender: string | undefined;
-  /** When its key expires, and when its holder released it. Each is infinite until it is known. */
+  /** When its value first asked for the lock again. Infinite if it did not. */
+  askedAgainMs: number;
+}
+
+/** What the commands on a held key change. */
+interface WhileHeld {
+  /** Its key has had a TTL. */
+  hasTtl: boolean;
+  /** The TTL of its latest write. */
+  ttlMs: number;
+  /** When its key expires. Infinite without a TTL. */
   expiresMs: number;
-  releasedMs: number;
+  /** Set if its latest write shortened the expiry. Some locks release in that way. */
+  shortened: { readonly atMs: number; readonly ttlMs: number } | undefined;
   /** Its holder's latest timely command, and the least time that the key had left at such a command. */
   seen: CapturedLine;
   leftMs: number;
   /** The latest command that gave its key a new value. */
   passedOn: CapturedLine | undefined;
-  /** When its value first asked for the lock again. Infinite if it did not. */
-  askedAgainMs: number;
-  /** Its key has had a TTL. */
-  hasTtl: boolean;
-  /** The TTL of its latest write. */
-  ttlMs: number;
-  /** Set if its latest write shortened the expiry. Some locks release in that way. */
-  shortened: { readonly atMs: number; readonly ttlMs: number } | undefined;
   /** The connection that has just read the key. */
   reader: string | undefined;
   /** The latest script with which its holder asked whether it held the lock. */
   query: Script | undefined;
-  /** Set if another client's command ended it. */
+  /** The host that has used its key with a command that the lab does not know, which may have done anything. */
+  unknownSender: string | undefined;
+}
+
+/** How a hold ended, and what happened while it was lapsed. */
+interface AfterEnd {
+  /** When its holder released it, or another client removed its key. Each is infinite if that did not happen. */
+  releasedMs: number;
   removedMs: number;
   /** The first holds that began after its end. */
   readonly rivals: Pick<CapturedHold, "begun" | "releasedMs">[];
@@ -79,6 +102,11 @@ export interface LateCommand {
   /** Another attempt explains the command as well, or the script found a key that the replay had let expire. */
   readonly isDoubtful: boolean;
 }
+
+export const isRelease = (act: LateCommand["act"]): boolean =>
+  (typeof act === "object" ? act.role : act) === "release";
+
+export const hadRival = ({ rivalCount }: Pick<LateCommand, "rivalCount">): boolean => rivalCount > 0;
 
 export interface CapturedChange extends Change {
   readonly at: CapturedLine;
