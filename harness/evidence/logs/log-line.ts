@@ -1,17 +1,26 @@
-/** Decodes one frame of a log and finds its lock records, inside the prefixes and envelopes that loggers add. */
+/**
+ * Finds the lock records in one line of a log, inside the prefixes and envelopes that loggers add. For example:
+ *
+ *     web-1 | {"time":"12:00:01","msg":"lock=enter resource=orders"}
+ *
+ * Text can hold objects, and objects can hold text, so two searches call each other. `searchText` finds the object after
+ * `web-1 |`. `searchFields` sees that this object is no record, and searches each of its values. In `msg`, `searchText`
+ * finds the pairs, which are a record. The object and the prefix become its *context*, which gives its time and host.
+ *
+ * If text looks like a record but gives none, the line is *damaged*. Ignoring it could hide a second holder.
+ */
 import { EVENT_KINDS } from "../../model/history/event-schema.ts";
-import { type Fencing, fencingIn } from "./fencing.ts";
 import { objectAt, pairsIn, parseJson } from "./key-values.ts";
-import { resourceNames } from "./resource-names.ts";
-
-export type Fields = Readonly<Record<string, unknown>>;
-
-export interface LogRecord {
-  readonly kind: "marker" | "event" | "header";
-  readonly fields: Fields;
-  /** The objects and text prefixes around the record, innermost first. They may hold its time and host. */
-  readonly context: readonly (Fields | string)[];
-}
+import {
+  actionOf,
+  type Context,
+  type Fields,
+  isFields,
+  joinedFields,
+  type LogRecord,
+  markersOf,
+  resourcesOf,
+} from "./log-record.ts";
 
 export interface ParsedLine {
   readonly records: LogRecord[];
@@ -21,29 +30,31 @@ export interface ParsedLine {
   unknownWord?: string;
 }
 
-export interface Marker extends Fencing {
-  readonly lock: "enter" | "leave";
-  readonly resource: string;
-  readonly holder: string | undefined;
-}
-
-type Context = LogRecord["context"];
-
 export const JSON_START = /^\s*(?:\{\s*"|\[\s*[[{"])/;
 
 const DEPTH_MAX = 24;
 /** Bounds the quadratic search in a line of unbalanced braces. */
 const FAILURES_MAX = 32;
+const NEIGHBOURS_MAX = 3;
+/** A quick test that lets the search skip most lines of a log. */
 const MAY_HOLD_RECORD = /lock|kind|atMs|seq|version|"MESSAGE" ?: ?\[/i;
-const RECORD_FRAGMENT =
-  /(?<![?&/])\block[\\"']*\s*(?:=>?\s*[\\"']*|:\s*[\\"']+)(?:enter|leave)\b|"lock\\*"\s*(?::\s*[\\"]*\w*)?$|"atMs\\*"|^\{"seq"|"version":\s*1,\s*"scenario"|"kind\\*":\s*\\*"(?:acquire|extend|release|section|belief|write|key)-/i;
+const RECORD_FRAGMENTS = [
+  // `lock=enter`, `"lock":"enter"` or `lock => 'leave'`, but not in a URL.
+  /(?<![?&/])\block[\\"']*\s*(?:=>?\s*[\\"']*|:\s*[\\"']+)(?:enter|leave)\b/i,
+  // A line that was cut off in that field, such as `{"lock":"ent`.
+  /"lock\\*"\s*(?::\s*[\\"]*\w*)?$/i,
+  // An event or the header of a history.
+  /"atMs\\*"|^\{"seq"|"version":\s*1,\s*"scenario"/i,
+  /"kind\\*":\s*\\*"(?:acquire|extend|release|section|belief|write|key)-/i,
+];
 /** Matches `lock: enter`. Ordinary prose can contain that too, so it counts only in a line that also has "resource". */
 const COLON_PAIR = /\block[\\"']*:\s*(?:enter|leave)\b/i;
 const COLOUR = /\p{Cc}\[[\d;]*m/gu;
 /** `Lock`, `_lock` or `labels.lock`, as collectors rename and flatten fields. */
 const RENAMED_LOCK = /^(.*[._])?lock$/i;
+/** The same without names such as `file_lock`, whose values say nothing about our markers. */
 const LOCK_FIELD = /^(?:.*\.|_)?lock$/i;
-const OTHER_PAIRS = /^(?=.*\block[=:])(?=.*\bresources?[=:])/is;
+const LOCK_AND_RESOURCE_PAIRS = /^(?=.*\block[=:])(?=.*\bresources?[=:])/is;
 const MARKER_FIELDS = ["lock", "resource", "holder", "token", "wrote"];
 
 /** Takes a line, a whole document or the cells of a row. */
@@ -53,71 +64,118 @@ export function parseLogLine(line: string | Fields): ParsedLine {
   return found;
 }
 
-/** Returns one marker for each resource that an enter or leave line names. */
-export function markersOf({ fields, context }: LogRecord): readonly Marker[] {
-  const lock = actionOf(fields["lock"]);
-  const layers = [fields, ...context];
-  if (lock === undefined) return [];
-  const { token, wrote } = fencingIn(fields);
-  const holder = nameIn(layers, ["holder"]);
-  return resourcesOf(layers).map((resource) => ({ lock, resource, holder, token, wrote }));
-}
-
-/**
- * The resources that a record names. A logger may put the fields of a request, such as Java's MDC, in a nested object
- * beside the message. So nested objects are searched if no layer names a resource itself.
- */
-function resourcesOf(layers: Context): readonly string[] {
-  return resourcesIn(layers) ?? resourcesIn(layers.flatMap(childrenOf)) ?? [];
-}
-
-function resourcesIn(layers: Context): readonly string[] | undefined {
-  for (const layer of layers) {
-    const names = typeof layer === "string" ? [] : resourceNames(layer);
-    if (names.length > 0) return names;
-  }
-  return undefined;
-}
-
-/** The first of these fields that holds a name. */
-export function nameIn(layers: Context, keys: readonly string[]): string | undefined {
-  for (const layer of layers) {
-    if (typeof layer === "string") continue;
-    for (const key of keys) {
-      const field = layer[key];
-      const name = nameOf(isFields(field) ? field["name"] : field);
-      if (name !== undefined) return name;
-    }
-  }
-  return undefined;
-}
-
-export function nameOf(value: unknown): string | undefined {
-  return typeof value === "number" || (typeof value === "string" && value !== "") ? String(value) : undefined;
-}
-
-/** Reads a nested object in any rendering. */
-export function fieldsOf(value: unknown): Fields | undefined {
-  const inner = typeof value === "string" && value.startsWith("{") ? objectAt(value, 0)?.value : value;
-  if (Array.isArray(inner)) return joinedFields(inner);
-  return isFields(inner) ? inner : undefined;
-}
-
 export function withoutColour(text: string): string {
   return text.includes("\u001b") ? text.replaceAll(COLOUR, "") : text;
 }
 
-export function isFields(value: unknown): value is Fields {
-  return typeof value === "object" && value !== null;
+function searchValue(value: unknown, context: Context, found: ParsedLine): void {
+  if (context.length >= DEPTH_MAX) return;
+  if (typeof value === "string") searchText(value, context, found);
+  else if (Array.isArray(value)) searchArray(value, context, found);
+  else if (isFields(value)) searchFields(value, context, found);
 }
 
-function childrenOf(layer: Fields | string): readonly Fields[] {
-  return typeof layer === "string" ? [] : Object.values(layer).map((value) => fieldsOf(value) ?? {});
+function searchArray(items: readonly unknown[], context: Context, found: ParsedLine): void {
+  const joined = joinedFields(items);
+  if (joined !== undefined) return searchFields(joined, context, found);
+  // The empty prefix makes the array count towards the depth.
+  for (const item of items) searchValue(item, ["", ...context], found);
 }
 
-function actionOf(lock: unknown): Marker["lock"] | undefined {
-  const action = typeof lock === "string" ? lock.trim().toLowerCase() : undefined;
-  return action === "enter" || action === "leave" ? action : undefined;
+function searchText(raw: string, context: Context, found: ParsedLine): void {
+  if (!MAY_HOLD_RECORD.test(raw)) return;
+  const whole = JSON_START.test(raw) ? parseJson(raw) : undefined;
+  if (whole !== undefined) return searchValue(whole, context, found);
+
+  const text = withoutColour(raw);
+  const before = found.records.length;
+  const outside = text.includes("{") ? searchObjects(text, context, found) : text;
+  const inObjects = found.records.slice(before);
+  if (looksLikeRecord(outside)) {
+    if (inObjects.length === 0) searchPairs(text, context, found);
+    else if (!repeatsRecord(outside, inObjects)) found.isDamaged = true;
+  } else if (LOCK_AND_RESOURCE_PAIRS.test(outside)) noteUnknownWord(pairsIn(outside).fields, context, found);
+}
+
+function looksLikeRecord(text: string): boolean {
+  if (RECORD_FRAGMENTS.some((fragment) => fragment.test(text))) return true;
+  return COLON_PAIR.test(text) && text.includes("resource");
+}
+
+/** A line may have the record as text, followed by the same record as an object. */
+function repeatsRecord(text: string, records: readonly LogRecord[]): boolean {
+  const { fields, lockCount } = pairsIn(text);
+  return lockCount === 1 && records.length === 1 && records[0]?.fields["lock"] === fields["lock"];
+}
+
+/** Reads `lock=enter resource=orders`. Two `lock` pairs mean that two lines have run together. */
+function searchPairs(text: string, context: Context, found: ParsedLine): void {
+  const { fields, prefix, lockCount } = pairsIn(text);
+  const before = found.records.length;
+  if (lockCount < 2) searchFields(fields, [prefix, ...context], found);
+  if (found.records.length === before) found.isDamaged = true;
+}
+
+/** Searches every complete object in the text, and returns the text outside them. */
+function searchObjects(text: string, context: Context, found: ParsedLine): string {
+  const { objects, outside } = splitObjects(text);
+  // Pairs and earlier objects on the same line may name the time or the host.
+  const neighbours = outside.includes("=") ? [pairsIn(outside).fields] : [];
+  const lineStart = objects[0]?.prefix ?? "";
+  for (const { value, prefix } of objects) {
+    const before = found.records.length;
+    const prefixes = prefix === lineStart ? [lineStart] : [prefix, lineStart];
+    searchValue(value, [...prefixes, ...neighbours, ...context], found);
+    const hasRecord = found.records.length > before;
+    if (!hasRecord && isFields(value) && neighbours.length < NEIGHBOURS_MAX) neighbours.push(value);
+  }
+  return outside;
+}
+
+/** An object's `prefix` is the text between it and the object before it. */
+function splitObjects(text: string): { objects: { value: unknown; prefix: string }[]; outside: string } {
+  const objects = [];
+  let done = 0;
+  let start = text.indexOf("{");
+  for (let failures = 0; start >= 0 && failures < FAILURES_MAX; ) {
+    const object = objectAt(text, start);
+    if (object === undefined) failures += 1;
+    else {
+      objects.push({ value: object.value, prefix: text.slice(done, start) });
+      done = object.end;
+    }
+    start = text.indexOf("{", Math.max(done, start + 1));
+  }
+  return { objects, outside: objects.map(({ prefix }) => prefix).join("") + text.slice(done) };
+}
+
+function searchFields(fields: Fields, context: Context, found: ParsedLine): void {
+  const record = recordOf(fields, context);
+  if (record !== undefined) {
+    found.records.push(record);
+    return;
+  }
+  noteUnknownWord(fields, context, found);
+  const layers = [fields, ...context];
+  const before = found.records.length;
+  let isBatch = false;
+  for (const [key, value] of Object.entries(fields)) {
+    const count = found.records.length;
+    // journald stores a message that has colours as an array of bytes.
+    const isBytes = key === "MESSAGE" && Array.isArray(value) && typeof value[0] === "number";
+    searchValue(isBytes ? new TextDecoder().decode(Uint8Array.from(value)) : value, layers, found);
+    isBatch ||= found.records.length - count > 1;
+  }
+  // Several records in one field are a batch. One record in each of several fields may be the same record.
+  if (!isBatch && found.records.length - before > 1)
+    found.records.push(...withoutRepetition(found.records.splice(before)));
+}
+
+function recordOf(fields: Fields, context: Context): LogRecord | undefined {
+  const kind = kindOf(fields);
+  if (kind !== undefined) return { kind, fields, context };
+  const renamed = renamedMarker(fields);
+  return renamed && { kind: "marker", fields: { ...fields, ...renamed }, context };
 }
 
 /**
@@ -135,69 +193,7 @@ function kindOf(fields: Fields): LogRecord["kind"] | undefined {
   return isHeader && ["backend", "nodes", "workers"].some((key) => key in fields) ? "header" : undefined;
 }
 
-function searchValue(value: unknown, context: Context, found: ParsedLine): void {
-  if (typeof value === "string") searchText(value, context, found);
-  else if (!isFields(value) || context.length >= DEPTH_MAX) return;
-  else if (!Array.isArray(value)) searchFields(value, context, found);
-  else {
-    const joined = joinedFields(value);
-    if (joined !== undefined) searchFields(joined, context, found);
-    else for (const inner of value) searchValue(inner, ["", ...context], found);
-  }
-}
-
-function searchFields(fields: Fields, context: Context, found: ParsedLine): void {
-  const kind = kindOf(fields);
-  if (kind !== undefined) {
-    found.records.push({ kind, fields, context });
-    return;
-  }
-  const layers = [fields, ...context];
-  const renamed = renamedMarker(fields);
-  if (renamed !== undefined) {
-    found.records.push({ kind: "marker", fields: { ...fields, ...renamed }, context });
-    return;
-  }
-  noteUnknownWord(fields, context, found);
-  const before = found.records.length;
-  let fruitfulCount = 0;
-  for (const [key, value] of Object.entries(fields)) {
-    const count = found.records.length;
-    // journald stores a message that has colours as an array of bytes.
-    const isBytes = key === "MESSAGE" && Array.isArray(value) && typeof value[0] === "number";
-    searchValue(isBytes ? new TextDecoder().decode(Uint8Array.from(value)) : value, layers, found);
-    if (found.records.length > count) fruitfulCount += 1;
-  }
-  if (fruitfulCount > 1 && found.records.length - before === fruitfulCount)
-    found.records.push(...withoutRepetition(found.records.splice(before)));
-}
-
-function noteUnknownWord(fields: Fields, context: Context, found: ParsedLine): void {
-  const key = Object.keys(fields).find((name) => LOCK_FIELD.test(name));
-  const word = key === undefined ? undefined : fields[key];
-  if (key === undefined || typeof word !== "string") return;
-  const resource = fields[`${key.slice(0, -"lock".length)}resource`];
-  if (resource !== undefined || resourcesOf([fields, ...context]).length > 0) found.unknownWord = word;
-}
-
-/**
- * A logger may write one record twice in a line: as text in the message, and as structured data. This keeps one of
- * them, and prefers the one that is nested in the most objects.
- */
-function withoutRepetition(records: readonly LogRecord[]): readonly LogRecord[] {
-  if (records.some(({ kind }) => kind !== "marker")) return records;
-  const markers = records.map((record) =>
-    markersOf(record)
-      .map(({ lock, resource }) => `${lock} ${resource}`)
-      .join(),
-  );
-  const distinct = new Set(markers.filter((text) => text !== ""));
-  if (distinct.size !== 1) return records;
-  const depth = ({ context }: LogRecord): number => context.filter(isFields).length - context.length / 100;
-  const usable = records.filter((_, index) => markers[index] !== "");
-  return usable.sort((left, right) => depth(right) - depth(left)).slice(0, 1);
-}
-
+/** Turns `labels.lock` and `labels.resource` back into `lock` and `resource`. */
 function renamedMarker(fields: Fields): Fields | undefined {
   const keys = Object.keys(fields);
   const lockKey = keys.find((key) => RENAMED_LOCK.test(key) && actionOf(fields[key]) !== undefined);
@@ -211,70 +207,32 @@ function renamedMarker(fields: Fields): Fields | undefined {
   return "resource" in marker || "resource" in fields ? marker : undefined;
 }
 
-/** An array may be one record: `[time, line]`, `[{"lock":"enter"}, ...]` or `[{"key":"lock","value":"enter"}, ...]`. */
-function joinedFields(items: readonly unknown[]): Fields | undefined {
-  const [first, line, labels] = items;
-  if (items.length <= 3 && !isFields(first) && Number(first) >= 1e9)
-    return { timestamp: first, line, labels };
-  const joined: Record<string, unknown> = {};
-  for (const item of items) {
-    if (!isFields(item) || Array.isArray(item)) return undefined;
-    const entries = Object.entries(item);
-    const name =
-      entries.length === 2 && "value" in item ? nameIn([item], ["key", "field", "name"]) : undefined;
-    const [key, value] =
-      name === undefined ? (entries.length === 1 && entries[0]) || [] : [name, item["value"]];
-    if (key === undefined || Object.hasOwn(joined, key)) return undefined;
-    // OpenTelemetry wraps each value in its type.
-    joined[key] = isFields(value) ? (value["stringValue"] ?? value["intValue"] ?? value) : value;
-  }
-  return joined;
+function noteUnknownWord(fields: Fields, context: Context, found: ParsedLine): void {
+  const key = Object.keys(fields).find((name) => LOCK_FIELD.test(name));
+  const word = key === undefined ? undefined : fields[key];
+  if (key === undefined || typeof word !== "string") return;
+  const resource = fields[`${key.slice(0, -"lock".length)}resource`];
+  if (resource !== undefined || resourcesOf([fields, ...context]).length > 0) found.unknownWord = word;
 }
 
-function searchText(raw: string, context: Context, found: ParsedLine): void {
-  if (!MAY_HOLD_RECORD.test(raw) || context.length >= DEPTH_MAX) return;
-  const whole = JSON_START.test(raw) ? parseJson(raw) : undefined;
-  if (whole !== undefined) {
-    searchValue(whole, context, found);
-    return;
-  }
-  const text = withoutColour(raw);
-  const before = found.records.length;
-  const rest = text.includes("{") ? searchObjects(text, context, found) : text;
-  if (!RECORD_FRAGMENT.test(rest) && !(COLON_PAIR.test(rest) && rest.includes("resource"))) {
-    if (OTHER_PAIRS.test(rest)) noteUnknownWord(pairsIn(rest).fields, context, found);
-    return;
-  }
-  const inObjects = found.records.slice(before);
-  const { fields, prefix, lockCount } = pairsIn(inObjects.length > 0 ? rest : text);
-  // A line may have the record as text, followed by the same record as an object. The object has already been read.
-  if (lockCount === 1 && inObjects.length === 1 && inObjects[0]?.fields["lock"] === fields["lock"]) return;
-  if (inObjects.length === 0 && lockCount < 2) searchFields(fields, [prefix, ...context], found);
-  found.isDamaged ||= inObjects.length > 0 || found.records.length === before;
-}
-
-/** Searches every complete object in the text, and returns the text outside them. */
-function searchObjects(text: string, context: Context, found: ParsedLine): string {
-  const objects: { readonly value: unknown; readonly prefix: string }[] = [];
-  let done = 0;
-  let start = text.indexOf("{");
-  for (let failures = 0; start >= 0 && failures < FAILURES_MAX; ) {
-    const object = objectAt(text, start);
-    if (object === undefined) failures += 1;
-    else {
-      objects.push({ value: object.value, prefix: text.slice(done, start) });
-      done = object.end;
-    }
-    start = text.indexOf("{", Math.max(done, start + 1));
-  }
-  const rest = objects.map(({ prefix }) => prefix).join("") + text.slice(done);
-  // Pairs and labels on the same line may name the time or the host.
-  const beside = rest.includes("=") ? [pairsIn(rest).fields] : [];
-  const lead = objects[0]?.prefix ?? "";
-  for (const { value, prefix } of objects) {
-    const before = found.records.length;
-    searchValue(value, [...(prefix === lead ? [lead] : [prefix, lead]), ...beside, ...context], found);
-    if (found.records.length === before && isFields(value) && beside.length < 3) beside.push(value);
-  }
-  return rest;
+/**
+ * A logger may write one record twice in a line: as text in the message, and as structured data. This keeps one of
+ * them, and prefers the one that is nested in the most objects, and then in the least text.
+ */
+function withoutRepetition(records: readonly LogRecord[]): readonly LogRecord[] {
+  if (records.some(({ kind }) => kind !== "marker")) return records;
+  const markers = records.map((record) =>
+    markersOf(record)
+      .map(({ lock, resource }) => `${lock} ${resource}`)
+      .join(),
+  );
+  const distinct = new Set(markers.filter((text) => text !== ""));
+  if (distinct.size !== 1) return records;
+  const objectCount = ({ context }: LogRecord): number => context.filter(isFields).length;
+  return records
+    .filter((_, index) => markers[index] !== "")
+    .sort(
+      (left, right) => objectCount(right) - objectCount(left) || left.context.length - right.context.length,
+    )
+    .slice(0, 1);
 }

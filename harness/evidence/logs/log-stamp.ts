@@ -3,7 +3,7 @@
  * logger's object, a collector's envelope, or a text prefix. A line often has several times, and this file chooses one.
  */
 import { fieldName, type Role } from "./field-names.ts";
-import { type Fields, fieldsOf, type LogRecord, nameOf } from "./log-line.ts";
+import { type Fields, fieldsOf, type LogRecord, nameOf } from "./log-record.ts";
 import { isEpochMs, type LogTime, parseTime, timeIn, timeOfDayIn } from "./log-time.ts";
 
 /** The user's choice of fields, as names or dotted paths. The first that a record has wins. */

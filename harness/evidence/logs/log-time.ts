@@ -1,6 +1,6 @@
 /* eslint-disable no-restricted-globals -- Date only converts here: it reads neither the clock nor the local zone. */
 /** Reads the time formats of loggers and collectors. */
-import { isFields } from "./log-line.ts";
+import { isFields } from "./log-record.ts";
 
 export interface LogTime {
   /** Since 1970, unless `form` is `relative`. */

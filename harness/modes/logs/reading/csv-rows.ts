@@ -1,7 +1,8 @@
 /** Reads the rows that follow a CSV or TSV header. Lines that are not rows stay ordinary lines. */
 import Papa from "papaparse";
 import { isKnownField } from "../../../evidence/logs/field-names.ts";
-import { type Fields, JSON_START } from "../../../evidence/logs/log-line.ts";
+import { JSON_START } from "../../../evidence/logs/log-line.ts";
+import type { Fields } from "../../../evidence/logs/log-record.ts";
 
 type Emit = (frame: { content: string | Fields; line: number; flaw?: "misfit" }) => void;
 

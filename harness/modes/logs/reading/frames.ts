@@ -1,7 +1,8 @@
 /** Cuts a stream of text into frames that can be decoded alone: lines, indented documents and CSV rows. */
 import { CsvRows } from "./csv-rows.ts";
 import { FieldLines } from "../../../evidence/logs/field-lines.ts";
-import { type Fields, JSON_START, withoutColour } from "../../../evidence/logs/log-line.ts";
+import { JSON_START, withoutColour } from "../../../evidence/logs/log-line.ts";
+import type { Fields } from "../../../evidence/logs/log-record.ts";
 import { OpenDocument } from "./open-document.ts";
 import { SplitLines } from "./split-lines.ts";
 

@@ -6,7 +6,8 @@ import type { HistoryHeader } from "../../../model/history/history.ts";
 import { eventFrom, headerFrom } from "../../../model/history/jsonl.ts";
 import { type Frame, Frames } from "./frames.ts";
 import { Headings } from "./headings.ts";
-import { type Fields, type LogRecord, markersOf, parseLogLine } from "../../../evidence/logs/log-line.ts";
+import { parseLogLine } from "../../../evidence/logs/log-line.ts";
+import { type Fields, type LogRecord, markersOf } from "../../../evidence/logs/log-record.ts";
 import {
   type FieldChoice,
   possibleTimeField,

@@ -37,10 +37,10 @@ export function measureClocks(sources: readonly Clocked[]): void {
   // A clock is shown to be fine by two different times within one second. A process with long sections may never log
   // twice in a second. So the times of all such processes are also examined together.
   const together = withinSeconds(clocks.filter(({ hasSteps }) => !hasSteps).flatMap((one) => one.readings));
+  const areCoarseTogether = !together.hasSteps && together.tieCount > 0;
   for (const { own, readings, hasSteps, tieCount } of clocks) {
-    const standsWithRivals = !together.hasSteps && together.tieCount > 0 && !isInTenths(readings);
-    const stands = !hasSteps && (tieCount >= OWN_TIES_MIN || standsWithRivals);
-    const tickMs = stands ? SECOND_MS : roundTickMs(readings);
+    const repeatsTimes = tieCount >= OWN_TIES_MIN || (areCoarseTogether && !isInTenths(readings));
+    const tickMs = !hasSteps && repeatsTimes ? SECOND_MS : roundTickMs(readings);
     for (const source of own) source.tickMs = tickMs;
   }
 }
