@@ -9,7 +9,7 @@ export interface Bound extends SearchRules {
   /** Maximum number of faults; each is tried at every event boundary. */
   readonly faultsMax: number;
   /** Maximum number of late or lost messages. */
-  readonly unpromptMax: number;
+  readonly lateOrLostMax: number;
   /** Tries both arrival orders of concurrent messages to one node. */
   readonly everyOrder: boolean;
   readonly strategy: string;
@@ -38,18 +38,18 @@ export function boundsOf({
   const inEveryOrder = { everyOrder: true, ...same };
   const singleMax = Math.min(1, messagesMax);
   return [
-    { nodeCount: 3, faultsMax: 0, unpromptMax: singleMax, ...inEveryOrder },
+    { nodeCount: 3, faultsMax: 0, lateOrLostMax: singleMax, ...inEveryOrder },
     ...(messagesMax > singleMax
-      ? [{ nodeCount: 3, faultsMax: 0, unpromptMax: messagesMax, ...asSent } as const]
+      ? [{ nodeCount: 3, faultsMax: 0, lateOrLostMax: messagesMax, ...asSent } as const]
       : []),
     ...(faultsMax === 0
       ? []
       : ([
-          { nodeCount: 5, faultsMax, unpromptMax: 0, ...asSent },
-          { nodeCount: 3, faultsMax, unpromptMax: 0, ...inEveryOrder },
+          { nodeCount: 5, faultsMax, lateOrLostMax: 0, ...asSent },
+          { nodeCount: 3, faultsMax, lateOrLostMax: 0, ...inEveryOrder },
         ] as const)),
     ...(faultsMax === 0 || singleMax === 0
       ? []
-      : [{ nodeCount: 3, faultsMax, unpromptMax: singleMax, ...asSent } as const]),
+      : [{ nodeCount: 3, faultsMax, lateOrLostMax: singleMax, ...asSent } as const]),
   ];
 }

@@ -91,7 +91,7 @@ function coveredBy({
   startsInAll,
   simulatedCount,
 }: WalkedBound): ExhaustiveReport["bounds"][number] {
-  const { nodeCount, faultsMax, unpromptMax, everyOrder } = bound;
+  const { nodeCount, faultsMax, lateOrLostMax, everyOrder } = bound;
   const faults: Record<string, number> = {};
   let vacuousCount = 0;
   for (const tally of tallies) {
@@ -102,7 +102,7 @@ function coveredBy({
   return {
     nodeCount,
     faultsMax,
-    unpromptMax,
+    unpromptMax: lateOrLostMax,
     everyOrder,
     startsCovered,
     startsInAll,

@@ -20,10 +20,13 @@ export interface Choice {
   /** When the second worker starts. */
   readonly start: Trigger;
   readonly faults: readonly PlannedFault[];
-  readonly unprompt: MessagePlan["unprompt"];
+  readonly messageFaults: MessagePlan["unprompt"];
 }
 
-export function planOf({ start, faults, unprompt }: Choice, { nodeCount, strategy, allow }: Bound): RunPlan {
+export function planOf(
+  { start, faults, messageFaults }: Choice,
+  { nodeCount, strategy, allow }: Bound,
+): RunPlan {
   return {
     version: 1,
     scenario: "exhaustive",
@@ -52,7 +55,7 @@ export function planOf({ start, faults, unprompt }: Choice, { nodeCount, strateg
     limitMs: LIMIT_MS,
     // Liveness bounds do not account for scripted message loss.
     promises: ["cleanup"],
-    messages: { promptMs: PROMPT_MS, lateMs: LATE_MS, unprompt },
+    messages: { promptMs: PROMPT_MS, lateMs: LATE_MS, unprompt: messageFaults },
   };
 }
 

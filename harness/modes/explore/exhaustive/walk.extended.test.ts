@@ -6,18 +6,18 @@ import type { Bound } from "./bound.ts";
 import { planOf } from "./small-world.ts";
 import { boundariesOf, startsOf, walkFrom } from "./walk.ts";
 
-const NOTHING = { faults: [], unprompt: [] };
+const NOTHING = { faults: [], messageFaults: [] };
 const BOUND: Bound = {
   nodeCount: 3,
   faultsMax: 0,
-  unpromptMax: 0,
+  lateOrLostMax: 0,
   everyOrder: false,
   allow: [],
   strategy: "redlock",
 };
 
 /** Every set of at most two messages that are late or lost, whether the messages are ever sent or not. */
-function naiveFates(messageCount: number, unpromptMax: number): readonly string[] {
+function naiveFates(messageCount: number, lateOrLostMax: number): readonly string[] {
   const fates = ["late", "lost"] as const;
   const singles = Array.from({ length: messageCount }, (_, message) =>
     fates.map((fate) => ({ message, fate })),
@@ -25,26 +25,26 @@ function naiveFates(messageCount: number, unpromptMax: number): readonly string[
   const pairs = singles.flatMap((one) =>
     singles.filter(({ message }) => message > one.message).map((two) => [one, two]),
   );
-  const sets = [[], ...singles.map((one) => [one]), ...(unpromptMax > 1 ? pairs : [])];
+  const sets = [[], ...singles.map((one) => [one]), ...(lateOrLostMax > 1 ? pairs : [])];
   return sets.map((set) => JSON.stringify(set));
 }
 
 describe("walkFrom", () => {
   test.each([1, 2])(
     "with %d delayed messages visits each schedule of a naive enumeration once",
-    (unpromptMax) => {
-      const bound = { ...BOUND, unpromptMax };
+    (lateOrLostMax) => {
+      const bound = { ...BOUND, lateOrLostMax };
       const [start] = startsOf(bound);
       const walked = [...walkFrom(start!, bound)].map(({ plan }) => JSON.stringify(plan.messages?.unprompt));
       const counts = new Map<string, number>();
-      const sent = (unprompt: string): number => {
-        const plan = planOf({ start: start!, faults: [], unprompt: JSON.parse(unprompt) }, bound);
-        const count = counts.get(unprompt) ?? simulate(plan).messageCount;
-        counts.set(unprompt, count);
+      const sent = (messageFaults: string): number => {
+        const plan = planOf({ start: start!, faults: [], messageFaults: JSON.parse(messageFaults) }, bound);
+        const count = counts.get(messageFaults) ?? simulate(plan).messageCount;
+        counts.set(messageFaults, count);
         return count;
       };
-      const possible = naiveFates(60, unpromptMax).filter((unprompt) => {
-        const named: readonly { message: number }[] = JSON.parse(unprompt);
+      const possible = naiveFates(60, lateOrLostMax).filter((messageFaults) => {
+        const named: readonly { message: number }[] = JSON.parse(messageFaults);
         return named.every(({ message }, place) => message < sent(JSON.stringify(named.slice(0, place))));
       });
 
@@ -98,13 +98,13 @@ describe("startsOf", () => {
 describe("boundariesOf", () => {
   test("every boundary is reached when the plan is rerun with a fault there", () => {
     const [start] = startsOf(BOUND);
-    const { events } = simulate(planOf({ start: start!, faults: [], unprompt: [] }, BOUND));
+    const { events } = simulate(planOf({ start: start!, faults: [], messageFaults: [] }, BOUND));
     const boundaries = boundariesOf(events);
 
     expect(boundaries.length).toBeGreaterThan(20);
     for (const { when, after } of boundaries) {
       const faults = [{ id: "f1", when, fault: { kind: "flush-scripts", node: "A" } as const }];
-      const again = simulate(planOf({ start: start!, faults, unprompt: [] }, BOUND)).events;
+      const again = simulate(planOf({ start: start!, faults, messageFaults: [] }, BOUND)).events;
       const applied = again.findIndex(({ kind }) => kind === "fault-applied");
       expect(again[applied - 1]?.seq, JSON.stringify(when)).toBe(after.seq);
     }

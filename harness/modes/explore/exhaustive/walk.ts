@@ -20,7 +20,7 @@ export interface Visit {
 }
 
 const AT_START = { kind: "at", atMs: 0 } as const;
-const NOTHING: Pick<Choice, "faults" | "unprompt"> = { faults: [], unprompt: [] };
+const NOTHING: Pick<Choice, "faults" | "messageFaults"> = { faults: [], messageFaults: [] };
 
 /**
  * Start times for the second worker: zero, and each event boundary of the first worker's solo run. Starts with
@@ -53,11 +53,11 @@ export function* walkFrom(start: Choice["start"], bound: Bound): Generator<Visit
   yield* walk.addFaults({ start, ...NOTHING }, -1);
 }
 
-type Unprompt = MessagePlan["unprompt"][number];
+type MessageFault = MessagePlan["unprompt"][number];
 
 const ORDERS = ["overtaken"] as const;
-const OUT = ["late", "lost"] as const;
-const isOut = ({ fate }: Unprompt): boolean => fate !== "overtaken";
+const LATE_OR_LOST = ["late", "lost"] as const;
+const isLateOrLost = ({ fate }: MessageFault): boolean => fate !== "overtaken";
 
 class Walk {
   readonly #bound: Bound;
@@ -87,13 +87,13 @@ class Walk {
     const plan = planOf(choice, this.#bound);
     const run = simulate(plan);
     yield { plan, history: run };
-    const isFull = choice.unprompt.filter(isOut).length >= this.#bound.unpromptMax;
+    const isFull = choice.messageFaults.filter(isLateOrLost).length >= this.#bound.lateOrLostMax;
     const overtakable = new Set(this.#bound.everyOrder ? run.overtakable : []);
     for (let message = fromMessage; message < run.messageCount; message += 1) {
-      const fates = [...(overtakable.has(message) ? ORDERS : []), ...(isFull ? [] : OUT)];
+      const fates = [...(overtakable.has(message) ? ORDERS : []), ...(isFull ? [] : LATE_OR_LOST)];
       for (const fate of fates) {
-        const unprompt = [...choice.unprompt, { message, fate }];
-        yield* this.#addMessages({ ...choice, unprompt }, message + 1);
+        const messageFaults = [...choice.messageFaults, { message, fate }];
+        yield* this.#addMessages({ ...choice, messageFaults }, message + 1);
       }
     }
     return run.events;

@@ -11,7 +11,7 @@ type Copy = Omit<PlannedFault, "id">;
 export function withSpreadFault(draft: Draft, seed: number, faultsMax: number): Draft {
   const { faults, workers, deployment } = draft;
   const random = RandomStream.fromSeed(String(seed));
-  const chosen = faults[random.below(2 * faults.length || 1)];
+  const chosen = pickHalfOfTheTime(faults, random);
   const isStaged =
     deployment !== undefined || workers.some(({ membership, client }) => membership ?? client?.restartGuard);
   // A node's replica takes over only once.
@@ -20,6 +20,12 @@ export function withSpreadFault(draft: Draft, seed: number, faultsMax: number): 
     (random.boolean() && onFurtherNodes(chosen, draft, random)) || repeated(chosen, draft, random);
   const added = copies.map((copy, index) => ({ id: `f${faults.length + index + 1}`, ...copy }));
   return { ...draft, faults: [...faults, ...added].slice(0, faultsMax) };
+}
+
+/** One draw decides both whether to pick a fault and which one. A second draw would change the schedules of every seed. */
+function pickHalfOfTheTime(faults: readonly PlannedFault[], random: RandomStream): PlannedFault | undefined {
+  const index = random.below(Math.max(1, 2 * faults.length));
+  return index < faults.length ? faults[index] : undefined;
 }
 
 /** In all, it hits the most nodes that leave a quorum, one more, a quorum or every node. */

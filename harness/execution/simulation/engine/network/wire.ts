@@ -128,7 +128,7 @@ export class MessageScript {
   readonly promptMs: number;
   readonly #lateMs: number;
   readonly #queue: EventQueue;
-  readonly #unprompt: ReadonlyMap<number, MessageFate>;
+  readonly #fates: ReadonlyMap<number, MessageFate>;
   readonly #requests: SentRequest[] = [];
   #count = 0;
 
@@ -136,7 +136,7 @@ export class MessageScript {
     this.promptMs = promptMs;
     this.#lateMs = lateMs;
     this.#queue = queue;
-    this.#unprompt = new Map(unprompt.map(({ message, fate }) => [message, fate]));
+    this.#fates = new Map(unprompt.map(({ message, fate }) => [message, fate]));
   }
 
   get count(): number {
@@ -152,7 +152,7 @@ export class MessageScript {
     const message = this.#count;
     this.#count += 1;
     if (route !== undefined) this.#requests.push({ message, route, atMs: this.#queue.nowMs });
-    const fate = this.#unprompt.get(message);
+    const fate = this.#fates.get(message);
     if (fate === undefined) return this.promptMs;
     if (fate === "overtaken") return OVERTAKEN_FACTOR * this.promptMs;
     return fate === "late" ? this.#lateMs : undefined;
