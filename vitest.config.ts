@@ -1,3 +1,4 @@
+import { spawnSync } from "node:child_process";
 import { readdirSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { join } from "node:path";
@@ -12,6 +13,9 @@ const suite = selectedSuite();
 
 // The core suite uses no registry, and each Node.js process would spend a fifth of a second reading these certificates.
 if (suite === "core") delete process.env["NODE_EXTRA_CA_CERTS"];
+
+// On GitHub, the lab would add its annotations to the output that the tests compare, and its findings to the job's summary.
+delete process.env["GITHUB_ACTIONS"];
 
 /** Build output, and the files of the suite that is not selected. Projects only decide how a file is scheduled. */
 const EXCLUDED = [
@@ -54,11 +58,22 @@ const LOADING_TESTS = ["tests/package/**/*.test.ts", "tests/cli/loading-locks.ex
 /** Those of them that install the lab's tarball. */
 const PACKED_LAB_TESTS = ["tests/package/{laboratory,resilience-suite,tutorial}.*.test.ts"];
 
+/** These check that no container is left. Each starts its own engine, but if one is running, they must take turns on it. */
+const DOCKER_TESTS = [
+  "tests/execution/docker/*.{extended,release}.test.ts",
+  "tests/execution/external/compose.extended.test.ts",
+];
+const sharesEngine = suite !== "core" && spawnSync("docker", ["info"], { timeout: 60_000 }).status === 0;
+
 /**
  * These run last, one at a time. The catalogue needs a verdict from each of its runs, and on a saturated machine some
  * would be inconclusive. The test of stalls saturates the machine on purpose.
  */
-const SERIAL_TESTS = ["tests/e2e/catalogue.extended.test.ts", "tests/execution/local/stalls.test.ts"];
+const SERIAL_TESTS = [
+  "tests/e2e/catalogue.extended.test.ts",
+  "tests/execution/local/stalls.test.ts",
+  ...(sharesEngine ? DOCKER_TESTS : []),
+];
 
 /** Generous limits: they only delay a failure, and a busy machine must not cause one. */
 const LIMITS = { expect: { poll: { timeout: 60_000 } }, testTimeout: 240_000, hookTimeout: 120_000 };

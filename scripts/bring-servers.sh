@@ -35,7 +35,7 @@ works() {
     etcd) ETCD_UNSUPPORTED_ARCH=arm64 "$2/bin/etcd" --version ;;
     zookeeper) java -cp "$2/lib/*" org.apache.zookeeper.version.VersionInfoMain ;;
     docker) "$2/dockerd" --version ;;
-    compose) "$2/bin/docker-compose" version && has docker-compose ;;
+    compose) "$2/bin/docker-compose" version && has_compose ;;
     chromium) "$2/bin/chromium" --version ;;
     go) is_supported_go "$2/bin/go" ;;
     python) [ -d "$2" ] && has_python ;;
@@ -67,7 +67,7 @@ remedy_for() {
     etcd) echo "etcd (Debian: etcd-server, Homebrew: etcd) or $micromamba" ;;
     zookeeper) echo "Java and Maven (Debian and Homebrew: maven)" ;;
     docker) echo "Docker and start its engine (Debian: docker.io)" ;;
-    compose) echo "both docker-compose (Debian: docker-compose) and $micromamba" ;;
+    compose) echo "Docker Compose (the docker compose plugin, or Debian's docker-compose) and $micromamba" ;;
     chromium) echo "Chromium, with chromium on the PATH (Debian: chromium)" ;;
     spin) echo "Spin, with spin on the PATH (Debian and Homebrew: spin)" ;;
     go) echo "Go 1.$GO_MINOR_MIN or newer or $micromamba" ;;
@@ -227,10 +227,12 @@ install_docker() {
   done
 }
 
-# The current Compose, and the old Python implementation that Debian 12 still ships.
+has_compose() { has docker-compose || docker compose version >/dev/null 2>&1; }
+
+# The tests use the current Compose, and the machine's own. On Debian 12, that is the old Python implementation.
 install_compose() {
   install_from_conda docker-compose=5.5.1 || return 1
-  has docker-compose || install_debian_packages docker-compose
+  has_compose || install_debian_packages docker-compose
 }
 
 # The example adapters are built with the system's toolchains.

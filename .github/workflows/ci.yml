@@ -25,7 +25,7 @@ jobs:
       - uses: actions/setup-node@v7
         with:
           # The oldest supported version. .ci/run installs Node 24 itself, with micromamba.
-          node-version: 20
+          node-version: ^20.19
           cache: npm
       - uses: mamba-org/setup-micromamba@v2
         with:

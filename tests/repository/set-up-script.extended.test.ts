@@ -97,6 +97,21 @@ function fakeInstallers(): void {
 }
 
 describe("scripts/set-up.sh", () => {
+  test.each([
+    ["accepts the docker compose plugin", '[ "$1" = compose ]', 0],
+    ["asks for Compose if Docker lacks the plugin", "exit 1", 70],
+  ])("without root, it %s", (_, docker, status) => {
+    machine("Linux", 1000);
+    fakeServers();
+    fakeProgram("docker", docker);
+    fakeProgram(
+      "micromamba",
+      `while [ $1 != --prefix ]; do shift; done; mkdir -p $2/bin; cp ${fakeProgram("built", "")} $2/bin/docker-compose`,
+    );
+
+    expect(setUp({}, ["compose"]).status).toBe(status);
+  });
+
   test("says what is there and installs nothing", () => {
     machine("Linux", 1000);
     const { redis, toxiproxy, compiler } = fakeServers();

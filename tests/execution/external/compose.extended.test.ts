@@ -1,5 +1,5 @@
-/** docker-compose.redlock.yml, used directly and by `--backend external`, with Compose 1.29 and with version 5. */
-import { execFileSync } from "node:child_process";
+/** docker-compose.redlock.yml, used directly and by `--backend external`, with Compose 5 and with the machine's own. */
+import { execFileSync, spawnSync } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -15,10 +15,11 @@ import { sample } from "../../sample.ts";
 const FILE = join(packageRoot(), "docker-compose.redlock.yml");
 const MASTERS = [6381, 6382, 6383, 6384, 6385];
 const LIMIT_MS = 180_000;
-/** `scripts/set-up.sh compose` installs both. */
+const HAS_PROGRAM = spawnSync("docker-compose", ["version"]).status === 0;
+/** `scripts/set-up.sh compose` makes sure of both. */
 const COMPOSE = [
-  ["1.29", "docker-compose"],
-  ["5", optionalProgram("compose")],
+  ["5", [optionalProgram("compose")]],
+  ["of this machine", HAS_PROGRAM ? ["docker-compose"] : ["docker", "compose"]],
 ] as const;
 
 let engine: TestEngine;
@@ -38,9 +39,9 @@ const setting = async (port: number, name: string): Promise<unknown> => {
   return answer.kind === "list" ? answer.items[1] : answer;
 };
 
-describe.each(sample(1, COMPOSE.toReversed()))("Compose %s", (_version, program) => {
+describe.each(sample(1, COMPOSE))("Compose %s", (_version, [program, ...words]) => {
   const compose = (...args: readonly string[]): string =>
-    execFileSync(program, ["-p", "redlock-lab-test", "-f", FILE, ...args], {
+    execFileSync(program, [...words, "-p", "redlock-lab-test", "-f", FILE, ...args], {
       encoding: "utf8",
       env: { ...process.env, ...engine.environment, APPENDFSYNC: "always" },
       stdio: ["ignore", "pipe", "pipe"],
