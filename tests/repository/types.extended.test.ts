@@ -3,8 +3,9 @@ import ts from "typescript";
 import { expect, test } from "vitest";
 import { packageFile, packageRoot } from "../../harness/execution/infra/paths.ts";
 
-/** A matcher for types, or a mapped type that demands one example of each kind. */
-const TYPE_ASSERTION = /expectTypeOf[<(]|\[\w+ in \w+\]:/;
+/** A matcher for types, or a mapped type or a Record that demands one example of each kind. */
+const TYPE_ASSERTION =
+  /expectTypeOf[<(]|\[\w+ in \w+\]:|(?:const \w+: (?:Readonly<)?|satisfies )Record<[A-Z]/;
 
 test("the type assertions in the tests hold", () => {
   const { config } = ts.readConfigFile(packageFile("tsconfig.json"), ts.sys.readFile);
