@@ -17,6 +17,11 @@ import {
 } from "../options/shared-options.ts";
 import type { Subcommand } from "../subcommand.ts";
 
+const EXAMPLES = `
+Examples:
+  redlock-lab check capture.txt          audit the output of redis-cli monitor
+  redlock-lab check web-1.log web-2.log  look for two holders in your logs`;
+
 export const CHECK: Subcommand<CheckOptions> = {
   description: "check a MONITOR capture, logs or histories",
   argument: [
@@ -48,7 +53,7 @@ export const CHECK: Subcommand<CheckOptions> = {
     ],
     [OTHER]: [],
   },
-  help: [EXIT_CODE_HELP],
+  help: [EXAMPLES, EXIT_CODE_HELP],
   run: async (invocation, context) =>
     (await import("../../modes/check/check.ts")).check(invocation.args, invocation, context),
 };
