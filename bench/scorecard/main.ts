@@ -1,4 +1,4 @@
-/** `npm run scorecard`: runs the lab against every library and writes a report. See docs/internals/scorecard.md. */
+/** `npm run scorecard`: runs the lab against every library and writes a report. See docs/track-record.md#the-scorecard. */
 import { execFileSync } from "node:child_process";
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { availableParallelism } from "node:os";

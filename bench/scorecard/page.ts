@@ -210,7 +210,7 @@ function method(): readonly Lines[] {
       `- The npm libraries also run S64, and \`explore\` with ${SCHEDULES} schedules.`,
       `- On real servers, the TTL is ${TTL_MS} ms. The node timeout is ${NODE_TIMEOUT_MS} ms, unless the scenario delays replies.`,
       "",
-      "[The method](../docs/internals/scorecard.md) has the other rules, and the limits of these results.",
+      "[The method](../docs/track-record.md#the-scorecard) has the other rules, and the limits of these results.",
     ],
   ];
 }

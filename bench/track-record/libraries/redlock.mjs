@@ -22,6 +22,11 @@ async function confirm(Redlock) {
 
   const replies = links.map((link) => link.delayReplies());
   const asking = w1.acquire(["orders"], SHORT_TTL_MS);
+  const calledAtMs = performance.now();
+  const entered = new Promise((resolve) => {
+    // The lock has expired by then, so the release of `using` fails.
+    w1.using([randomUUID()], SHORT_TTL_MS, () => resolve(performance.now() - calledAtMs)).catch(() => {});
+  });
   await Promise.all(replies);
   console.log("  Three servers grant W1 a lock of 1 s. Their replies are delayed.");
 
@@ -37,6 +42,8 @@ async function confirm(Redlock) {
 
   assert.ok(first.expiration <= Date.now());
   console.log("  The remedy works: W1's lock.expiration is in the past.");
+  assert.ok((await entered) > SHORT_TTL_MS / 2);
+  console.log("  using() calls its callback too, and the time since the call shows that it is too late.");
   await Promise.all((await second.release()).attempts);
 }
 
