@@ -2,45 +2,12 @@ import { describe, expect, test } from "vitest";
 import { mentioning } from "../../src/message-facts.fixture.ts";
 import { explainRun } from "./explain.ts";
 import { checkerResults, invalid, runResult, s01Result, s14Result } from "../verdict/run-result.fixture.ts";
-import type { RunResult } from "../verdict/run-result.ts";
-
-/** S14 with another way in which C lost W1's key between 50 and 120 ms. */
-function withLoss(
-  replace: (event: RunResult["events"][number]) => Partial<RunResult["events"][number]>,
-): RunResult {
-  const run = s14Result();
-  const events = run.events.map((event) => ({ ...event, ...replace(event) })) as RunResult["events"];
-  return { ...run, events };
-}
-
-const LOSS = { node: "C", resource: "orders", value: "v1" };
 
 describe("explainRun", () => {
   test("overlapping leases: names the clients, the interval and the node", () => {
     expect(explainRun(s14Result())).toEqual(
-      mentioning("W2", "W1", "orders", "135 ms", "988 ms", "C", "W1", "50 ms", "crashed", "empty"),
+      mentioning("W2", "W1", "orders", "135 ms", "988 ms", "C restarted", "W1"),
     );
-  });
-
-  test.each([
-    ["a power loss", { cause: "power-loss" }, "the node lost power before persisting it"],
-    ["a clock jump", { kind: "clock-jumped", node: "C", byMs: 2000 }, "the node's clock jumped by 2000 ms"],
-    ["a flush", { ...LOSS, kind: "key-deleted", cause: "flushed" }, "the node was flushed"],
-    ["an eviction", { ...LOSS, kind: "key-deleted", cause: "evicted" }, "the node evicted it"],
-    [
-      "a delete by the rival",
-      { ...LOSS, kind: "key-deleted", cause: "command", claimedValue: "v2" },
-      "W2 deleted it",
-    ],
-    [
-      "a delete by an unknown client",
-      { ...LOSS, kind: "key-deleted", cause: "command" },
-      "another client deleted it",
-    ],
-  ])("%s is named as the cause", (_name, loss, reason) => {
-    const run = withLoss((event) => (event.kind === "node-down" ? (loss as object) : {}));
-
-    expect(explainRun(run)).toContain(`C lost W1's key at 50 ms because ${reason}`);
   });
 
   test("a stale write: names the writer, the newer holder and the cause of the delay", () => {

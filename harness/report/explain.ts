@@ -1,13 +1,12 @@
-/** Explains a run's main finding in one sentence: the clients, the time and the cause. */
-import { listText } from "../model/list-text.ts";
-import { endReason } from "../verdict/redis/lost-support.ts";
-import { groupBy } from "../model/group-by.ts";
+/**
+ * Explains a run in one sentence: the clients, the time and the cause. It serves where a whole finding has no room, as
+ * in JSON, and where there is no finding. A report that prints the findings leaves it out.
+ */
 import type { EventOf } from "../model/history/event.ts";
 import type { Hold } from "../evidence/leases/holds.ts";
-import type { KeyLife } from "../evidence/keys/key-life.ts";
-import { votersOf } from "../evidence/keys/key-lives.ts";
+import { areRelated } from "../verdict/causes/facts.ts";
 import { hasCalls } from "../model/history/history.ts";
-import { allCauses, type CheckedRun } from "../verdict/findings.ts";
+import { allCauses, type CheckedRun, diagnoseRun } from "../verdict/findings.ts";
 import { causeAndFix } from "./finding-text.ts";
 import {
   type Violation,
@@ -16,32 +15,32 @@ import {
   staleWriteSeqs,
 } from "../verdict/violations.ts";
 import type { RunResult } from "../verdict/run-result.ts";
-import { keyBefore, type RunSpans, runSpansOf } from "./timeline/run-spans.ts";
+import { type RunSpans, runSpansOf } from "./timeline/run-spans.ts";
 import { msText } from "./text.ts";
 
 /** Explains the main violation, or the rejected write that prevented one. Otherwise returns `undefined`. */
 export function explainRun(run: RunResult): string | undefined {
-  const finding = violationsOf(run)[0];
-  if (run.header === undefined || !hasCalls(run.header)) return finding?.evidence[0].sentence;
+  const [violation] = violationsOf(run);
+  if (run.header === undefined || !hasCalls(run.header)) return violation?.evidence[0].sentence;
   const spans = runSpansOf({ header: run.header, events: run.events });
-  if (finding === undefined) return refusalSentence(spans);
-  return sentenceFor(finding, run, spans) ?? finding.evidence[0].sentence;
+  if (violation === undefined) return refusalSentence(spans);
+  const [{ seqs, sentence }] = violation.evidence;
+  const cause = diagnoseRun(run).find((finding) => areRelated(finding.seqs, seqs, spans.history))?.cause;
+  switch (violation.checker) {
+    case "declared":
+      return declaredSentence(violation, spans, cause) ?? sentence;
+    case "stale":
+      return staleSentence(run, spans) ?? sentence;
+    case "actual":
+      return actualSentence(violation, spans) ?? sentence;
+    case "danger":
+      return cause ?? sentence;
+    default:
+      return sentence;
+  }
 }
 
 export const diagnosisLines = (run: CheckedRun): readonly string[] => allCauses(run).flatMap(causeAndFix);
-
-function sentenceFor(finding: Violation, run: RunResult, spans: RunSpans): string | undefined {
-  switch (finding.checker) {
-    case "declared":
-      return declaredSentence(finding, spans);
-    case "stale":
-      return staleSentence(run, spans);
-    case "actual":
-      return actualSentence(finding, spans);
-    default:
-      return undefined;
-  }
-}
 
 /** The two holds that the evidence is about, the older one first. */
 function rivalsIn({ evidence }: Violation, spans: RunSpans): readonly [Hold, Hold] | undefined {
@@ -54,15 +53,18 @@ function rivalsIn({ evidence }: Violation, spans: RunSpans): readonly [Hold, Hol
   return older === undefined || younger === undefined ? undefined : [older, younger];
 }
 
-function declaredSentence(finding: Violation, spans: RunSpans): string | undefined {
+function declaredSentence(
+  finding: Violation,
+  spans: RunSpans,
+  cause: string | undefined,
+): string | undefined {
   const [{ fromMs, toMs, seqs }] = finding.evidence;
   const rivals = rivalsIn(finding, spans);
   // Evidence with a single event is an invalid grant, not an overlap.
   if (rivals === undefined || seqs.length < 2) return undefined;
   const [older, younger] = rivals;
   const both = `${younger.worker} and ${older.worker} both believed they held ${older.resource} from ${msText(fromMs)} to ${msText(toMs)}`;
-  const loss = lossClause(older, younger, spans);
-  return loss === undefined ? both : `${both}: ${loss}`;
+  return cause === undefined ? both : `${both}: ${cause}`;
 }
 
 function staleSentence(run: RunResult, spans: RunSpans): string | undefined {
@@ -146,23 +148,4 @@ function refusalOf(refused: EventOf<"write-judged">, spans: RunSpans): string {
 
 function writesOf({ history }: RunSpans): readonly EventOf<"write-judged">[] {
   return history.events.filter((event) => event.kind === "write-judged");
-}
-
-/** Explains how the nodes that voted for both holds lost the older key, if the history shows it. */
-function lossClause(older: Hold, younger: Hold, spans: RunSpans): string | undefined {
-  const rivals = votersOf(spans.history, younger);
-  const shared = votersOf(spans.history, older).filter((node) => rivals.includes(node));
-  const lost = shared.flatMap((node) => {
-    const key = keyBefore(spans, { node, value: older.value, atMs: younger.granted.atMs });
-    return key === undefined || key.toMs > younger.granted.atMs ? [] : [key];
-  });
-  const reasons = groupBy(lost, (key) => endReason(key, spans.history));
-  const clauses = [...reasons].map(([reason, keys]) => clauseFor(reason, keys, older));
-  return clauses.length === 0 ? undefined : clauses.join("; ");
-}
-
-function clauseFor(reason: string, keys: readonly KeyLife[], older: Hold): string {
-  const when = [...new Set(keys.map(({ toMs }) => msText(toMs)))];
-  const nodes = listText(keys.map(({ node }) => node));
-  return `${nodes} lost ${older.worker}'s key at ${listText(when)} because ${reason}`;
 }

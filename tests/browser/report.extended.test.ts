@@ -209,6 +209,18 @@ test("a long history opens on its violation and says that it is partial", async 
   expect(await page.locator(".timeline .note").textContent()).toContain(String(run.events.length));
 });
 
+test("a finding stands once, above its timeline, with its code set as code", async () => {
+  const lock = join(import.meta.dirname, "../../examples/first-lock/lock.mjs");
+  await redlockLab(["run", "S01", "--variant", "plain", "--strategy", lock, "--out", "finding"], { cwd });
+  const page = await open("finding");
+  const text = await page.locator("main").innerText();
+  const fix = await page.locator(".outcome code", { hasText: "redis.call" }).boundingBox();
+
+  expect(text.match(/without checking whose key/g)).toHaveLength(1);
+  expect(text).not.toMatch(/`|W2\/1/);
+  expect(fix!.y).toBeLessThan((await page.locator(".timeline").boundingBox())!.y);
+});
+
 test("a long step of a story wraps within its own column", async () => {
   const page = await open("results#S07-plain-1");
   const rows = await page

@@ -62,7 +62,7 @@ describe("redlock-lab check", () => {
     );
 
     expect(exitCode).toBe(0);
-    expect(out).toContain("both believed they held orders");
+    expect(out).toContain("C restarted and lost W1's key");
     expect(out).toMatch(/S14 +quorum-4 +1 of 1/);
   });
 

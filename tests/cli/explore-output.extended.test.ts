@@ -34,7 +34,7 @@ describe.concurrent("a user's lock", () => {
         reportFromJson(JSON.parse(readFileSync(file, "utf8")), file),
         join(folder, "brief"),
       ).tables.map(({ title }) => title),
-    ).toEqual(["The failing schedule: unchecked-delete", "Missing safeguards", "Coverage"]);
+    ).toEqual(["Missing safeguards", "Coverage"]);
   });
 
   test("gets its timeline and the fault counts with --verbose", async () => {

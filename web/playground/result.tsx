@@ -2,7 +2,7 @@
 import type { JSX } from "preact";
 import { useLayoutEffect, useMemo, useState } from "preact/hooks";
 import type { Job, JobResult, Recording } from "../../harness/modes/playground/jobs.ts";
-import { Checks, Command, Diagnoses, Outcome } from "../shared/run.tsx";
+import { Checks, Command, Outcome } from "../shared/run.tsx";
 import { Timeline } from "../shared/timeline.tsx";
 import { useJob } from "./use-job.ts";
 
@@ -48,14 +48,13 @@ function Content({ result }: { readonly result: JobResult }): JSX.Element {
       <div class="pg-status" role="status" data-status={view.headline.status}>
         {view.headline.text}
       </div>
-      <Outcome run={view} />
+      <Outcome run={view} isBrief={recording !== undefined} />
       {recording?.isUnaffected && (
         <p class="note">
           Your changes were applied, but the clients and nodes did exactly the same as before.
         </p>
       )}
       <Timeline data={view.timeline} />
-      {recording === undefined && <Diagnoses run={view} />}
       {view.notes.map((text) => (
         <p key={text} class="note">
           {text}

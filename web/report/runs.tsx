@@ -5,7 +5,7 @@ import type { Page } from "../../harness/report/html/page.ts";
 import type { RunView } from "../../harness/report/html/run-view.ts";
 import { TOUR, type TourStep } from "../../harness/modes/playground/tour.ts";
 import { ARTICLE_URL, type ArticleCase, KLEPPMANN_CASES, REPLY_URL } from "../../scenarios/kleppmann.ts";
-import { Checks, Command, Diagnoses, Marked, Outcome } from "../shared/run.tsx";
+import { Checks, Command, Marked, Outcome, withCode } from "../shared/run.tsx";
 import { Timeline } from "../shared/timeline.tsx";
 
 type Runs = readonly RunView[];
@@ -46,7 +46,7 @@ export function RunsOverview({ page: { verdicts, runs } }: { readonly page: Page
     <>
       {verdicts.map(({ status, text }) => (
         <p class={`verdict ${status}`}>
-          <Marked status={status}>{text}</Marked>
+          <Marked status={status}>{withCode(text)}</Marked>
         </p>
       ))}
       {lead && isOneScenario && <Comparison run={lead} runs={runs} />}
@@ -309,9 +309,8 @@ export function RunCard({
         <Timeline data={run.timeline} />
       </div>
       <footer>
-        <Diagnoses run={run} />
         {run.notes.map((text) => (
-          <p class="muted">{text}</p>
+          <p class="muted">{withCode(text)}</p>
         ))}
         <Checks run={run} />
         {run.replay !== "" && (

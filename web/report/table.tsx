@@ -1,6 +1,7 @@
 /** A titled table that scrolls sideways on narrow screens. */
 import type { VNode } from "preact";
 import type { TableView } from "../../harness/report/html/page.ts";
+import { withCode } from "../shared/run.tsx";
 
 export function Table({ title, note, head, rows }: TableView): VNode {
   const isProse = rows.some((row) => row.some(({ length }) => length > 40));
@@ -22,7 +23,7 @@ export function Table({ title, note, head, rows }: TableView): VNode {
               <tr>
                 <th scope="row">{name}</th>
                 {cells.map((text, index) => (
-                  <td data-label={head[index + 1]}>{text}</td>
+                  <td data-label={head[index + 1]}>{withCode(text)}</td>
                 ))}
               </tr>
             ))}

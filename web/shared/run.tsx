@@ -25,27 +25,45 @@ export function Marked({
   );
 }
 
-export function Outcome({ run: { headline, cause } }: { readonly run: RunView }): VNode {
+/** The harm and its findings. `isBrief` puts one sentence in their place, for a page that tells the story itself. */
+export function Outcome({
+  run,
+  isBrief = false,
+}: {
+  readonly run: RunView;
+  readonly isBrief?: boolean;
+}): VNode {
+  const { headline, cause, diagnoses } = run;
+  const sentence =
+    isBrief && diagnoses[0] && headline.status !== "unknown" ? `${diagnoses[0].cause}.` : cause;
+  const hasFindings = !isBrief && diagnoses.length > 0;
   return (
     <div class="outcome" data-status={headline.status}>
       <h3>
         <Marked status={headline.status}>{headline.text}</Marked>
       </h3>
-      <p>{cause}</p>
+      {/* A finding does not say why a run has no verdict. */}
+      {(!hasFindings || headline.status === "unknown") && <p>{withCode(sentence)}</p>}
+      {hasFindings && <Diagnoses run={run} />}
     </div>
   );
 }
 
-export function Diagnoses({ run: { diagnoses } }: { readonly run: RunView }): VNode {
+/** Sets the parts between backticks as code. */
+export function withCode(text: string): ComponentChildren {
+  return text.split(/`([^`]+)`/).map((part, at) => (at % 2 === 0 ? part : <code>{part}</code>));
+}
+
+function Diagnoses({ run: { diagnoses } }: { readonly run: RunView }): VNode {
   return (
     <>
       {diagnoses.map(({ kind, cause, fix, isProven, commands }) => (
         <div class="note">
-          <strong>{isProven ? "Cause:" : "Seen:"}</strong> {cause}. This is {kind}.
+          <strong>{isProven ? "Cause:" : "Seen:"}</strong> {withCode(cause)}. This is {kind}.
           {commands.length > 0 ? <Story lines={commands} /> : <br />}
           {fix !== "" && (
             <>
-              <strong>{isProven ? "Fix:" : "Try:"}</strong> {fix}.
+              <strong>{isProven ? "Fix:" : "Try:"}</strong> {withCode(fix)}.
             </>
           )}
         </div>

@@ -62,12 +62,13 @@ function detailOf(run: RunResult): Block {
     ...unexpectedViolations(run).map(({ checker, evidence }) => `${checker}: ${evidence[0].sentence}`),
     ...(run.notes ?? []),
   ];
+  const causes = diagnosisLines(run);
   return {
     kind: "group",
     fold: { text, isOpen: isFailed(run) },
     blocks: [
       { kind: "lines", lines: [run.replay] },
-      ...[run.reason, explainRun(run), ...diagnosisLines(run)].flatMap((line) => textBlock(line)),
+      ...[run.reason, ...(causes.length > 0 ? causes : [explainRun(run)])].flatMap((line) => textBlock(line)),
       { kind: "list", items },
     ],
   };

@@ -39,13 +39,3 @@ export function runSpansOf(history: History): RunSpans {
     owners: new Map([...holdsByValue(history)].map(([value, { worker }]) => [value, worker])),
   };
 }
-
-/** The last key of a value on a node that was there before an instant. */
-export function keyBefore(
-  { keys }: RunSpans,
-  wanted: { readonly node: NodeName; readonly value: string | undefined; readonly atMs: number },
-): KeyLife | undefined {
-  return keys.findLast(
-    ({ node, value, fromMs }) => node === wanted.node && value === wanted.value && fromMs <= wanted.atMs,
-  );
-}

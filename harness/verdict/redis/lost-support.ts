@@ -31,7 +31,7 @@ export const lossText = (key: KeyLife, history: History): string =>
   `${key.node} lost the key at ${formatMs(key.toMs)} ms because ${endReason(key, history)}`;
 
 /** Why a key's life ended, as a clause. */
-export function endReason(key: KeyLife, history: History): string {
+function endReason(key: KeyLife, history: History): string {
   const { end } = key;
   // A history without senders shows only the value that a command presented.
   const senderOf = (value = ""): string => {

@@ -30,13 +30,17 @@ export function searchPage(report: ExploreReport | ExhaustiveReport, folder: str
     verdicts: [conclusionHeadline({ exitCode, reason })],
     commands: [command],
     tables: [
-      ...findings.map(({ steps }) => steps),
+      // A finding with a story has told these steps already.
+      ...findings.flatMap(({ steps, runs }) => (runs.some(hasStory) ? [] : steps)),
       ...(missing.rows.length > 0 ? [missing] : []),
       ...coverage.tables,
     ],
     runs: findings.flatMap(({ runs }) => runs),
   };
 }
+
+const hasStory = ({ diagnoses }: Page["runs"][number]): boolean =>
+  diagnoses.some(({ commands }) => commands.length > 0);
 
 function viewsOf(found: Found, folder: string): Pick<Page, "runs"> & { readonly steps: TableView } {
   const run = readStoredRun(join(folder, found.folder));
