@@ -136,7 +136,11 @@ export const GUARDED: Variant = {
   settings: { restartGuard: true },
   expect: {},
   // The checkers cannot see a foreign lock's quarantine. The longer TTL lets a lock without one reconnect and overlap.
-  foreign: { settings: { ttlMs: 2000 }, expect: UNSEEN_QUARANTINE },
+  foreign: {
+    summary: "This tests whether the lock has a restart guard of its own.",
+    settings: { ttlMs: 2000 },
+    expect: UNSEEN_QUARANTINE,
+  },
 };
 
 export function withPreconditions(base: Timeline, more: readonly Precondition[]): Timeline {

@@ -6,17 +6,26 @@ export const REPLY_URL = "http://antirez.com/news/101";
 export interface ArticleCase {
   /** The failure that the article describes, paraphrased. */
   readonly claim: string;
+  readonly name: string;
+  /** What is at fault if the case does harm: every lease, Redis's expiry, the servers' set-up, or the lock's own code. */
+  readonly weakness: "lease" | "redis" | "servers" | "lock";
+  readonly remedy: "fencing" | "restart-delay" | "time-check";
   readonly scenario: string;
   /** The variant that reproduces the failure. */
   readonly failingVariant: string;
   /** The variant that applies the mitigation. */
   readonly mitigatedVariant: string;
   readonly mitigation: string;
+  /** A variant that is no fix. `run kleppmann` includes it, because programs read its result from JSON and JUnit. */
+  readonly extraVariant?: string;
 }
 
 export const KLEPPMANN_CASES: readonly ArticleCase[] = [
   {
     claim: "The holder pauses beyond its lease, then writes.",
+    name: "Paused holder",
+    weakness: "lease",
+    remedy: "fencing",
     scenario: "S01",
     failingVariant: "plain",
     mitigatedVariant: "fenced",
@@ -24,6 +33,9 @@ export const KLEPPMANN_CASES: readonly ArticleCase[] = [
   },
   {
     claim: "The network delays the holder's write beyond the lease.",
+    name: "Late write",
+    weakness: "lease",
+    remedy: "fencing",
     scenario: "S05",
     failingVariant: "plain",
     mitigatedVariant: "fenced",
@@ -31,6 +43,9 @@ export const KLEPPMANN_CASES: readonly ArticleCase[] = [
   },
   {
     claim: "A node's clock jumps forward, so a second client wins a quorum.",
+    name: "Clock jump",
+    weakness: "redis",
+    remedy: "fencing",
     scenario: "S07",
     failingVariant: "plain",
     mitigatedVariant: "fenced",
@@ -39,21 +54,31 @@ export const KLEPPMANN_CASES: readonly ArticleCase[] = [
   },
   {
     claim: "A node crashes before persisting the key and restarts immediately.",
+    name: "Node restart",
+    weakness: "servers",
+    remedy: "restart-delay",
     scenario: "S14",
     failingVariant: "plain",
     mitigatedVariant: "guarded",
-    mitigation: "The restart guard, on by default, keeps a restarted node from voting for the maximum TTL.",
+    mitigation:
+      "Keep a restarted node from voting for the maximum TTL, as our coordinator's restart guard does.",
   },
   {
     claim: "A clock jump cuts short the restart delay that should prevent case 4.",
+    name: "Restart + jump",
+    weakness: "redis",
+    remedy: "fencing",
     scenario: "S17",
     failingVariant: "wall-clock-delay",
-    mitigatedVariant: "guarded",
-    mitigation:
-      "The restart guard starts counting after the node is back. A jump during that quarantine would still shorten it, as in case 3.",
+    mitigatedVariant: "fenced",
+    mitigation: "A jump can shorten our restart guard's wait too. Fencing still rejects the stale write.",
+    extraVariant: "guarded",
   },
   {
     claim: "A client pauses while acquiring and reads its grants after they expired.",
+    name: "Paused acquire",
+    weakness: "lock",
+    remedy: "time-check",
     scenario: "S02",
     failingVariant: "no-validity-check",
     mitigatedVariant: "replies-first",
@@ -62,6 +87,9 @@ export const KLEPPMANN_CASES: readonly ArticleCase[] = [
   },
   {
     claim: "The network delays the grants until after they expired.",
+    name: "Late votes",
+    weakness: "lock",
+    remedy: "time-check",
     scenario: "S06",
     failingVariant: "no-validity-check",
     mitigatedVariant: "patient",

@@ -31,6 +31,7 @@ import {
   nodeEvent,
   OVERLAP,
   OVERLAP_AND_STALE,
+  OVERLAP_FENCED,
   partitionPreconditions,
   timeline,
   unlessBareMajority,
@@ -345,7 +346,7 @@ const delayTooShort = defineScenario({
         ),
       expect: {},
     },
-    { ...GUARDED, summary: "The restart guard's quarantine starts at first contact, after the jump." },
+    { ...GUARDED, summary: "The guard holds only because the jump comes before its quarantine starts." },
     {
       ...GUARDED,
       name: "guarded-longer-ttl",
@@ -358,6 +359,7 @@ const delayTooShort = defineScenario({
       summary: "The restart guard's quarantine covers extensions too.",
       story: (settings) => longExtensionTimeline(settings, usualDelayMs(settings)),
     },
+    OVERLAP_FENCED,
   ],
 });
 

@@ -4,9 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
 import { SCENARIOS } from "../../scenarios/index.ts";
-import { KLEPPMANN_CASES } from "../../scenarios/kleppmann.ts";
 import { createBackend } from "../execution/create-backend.ts";
-import type { Headline } from "../verdict/headline.ts";
 import { s01Result } from "../verdict/run-result.fixture.ts";
 import type { RunResult } from "../verdict/run-result.ts";
 import { runLab } from "../runner/run-lab.ts";
@@ -30,7 +28,7 @@ async function linesOf(command: string): Promise<readonly string[]> {
 
 function lastRuns() {
   const text = readFileSync(join(out, "result.json"), "utf8");
-  return (JSON.parse(text) as { runs: (RunResult & { headline: Headline })[] }).runs;
+  return (JSON.parse(text) as { runs: RunResult[] }).runs;
 }
 
 test.each([
@@ -55,17 +53,22 @@ test("--verbose prints the details of every run", async () => {
 
 test("kleppmann shows seven failures in order, each followed by a working mitigation", async () => {
   const lines = await linesOf("run kleppmann");
-  const names = KLEPPMANN_CASES.flatMap(({ scenario, failingVariant, mitigatedVariant }) =>
-    [failingVariant, mitigatedVariant].map((variant) => `${scenario} ${variant}`),
-  );
+  const rows = lines.filter((line) => /^\d .* data damaged /.test(line));
 
-  expect(lines.flatMap((line) => /^ +(S\d+ \S+):/.exec(line)?.[1] ?? [])).toEqual(names);
-  expect(lastRuns().map(({ headline }) => headline.status)).toEqual(
-    ["contained", "contained", "contained", "held", "held", "held", "held"].flatMap((status) => [
-      "broken",
-      status,
-    ]),
-  );
+  expect(rows.map((row) => row.split("  ").at(-1))).toEqual([
+    "data safe",
+    "data safe",
+    "2 holders, data safe",
+    "1 holder",
+    "2 holders, data safe",
+    "1 holder",
+    "1 holder",
+  ]);
+  expect(lastRuns().flatMap(({ scenario, variant }) => (scenario === "S17" ? variant : []))).toEqual([
+    "wall-clock-delay",
+    "guarded",
+    "fenced",
+  ]);
 });
 
 test("accepts units, any case and host:port", async () => {

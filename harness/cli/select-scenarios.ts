@@ -46,7 +46,7 @@ export async function selectScenarios(
   return {
     scenarios: [...scenarios.values()],
     files,
-    ...(split.every(isArticle) ? { cases: KLEPPMANN_CASES } : {}),
+    isArticle: split.every(isArticle),
   };
 }
 
@@ -57,15 +57,15 @@ function splitNames(text: string): readonly string[] {
 }
 
 function scenarioOfCase(
-  { scenario: id, failingVariant, mitigatedVariant }: ArticleCase,
+  { scenario: id, failingVariant, mitigatedVariant, extraVariant }: ArticleCase,
   known: readonly Scenario[],
 ): Scenario {
   const scenario = findScenario(id, known);
-  const [failing, mitigated] = [failingVariant, mitigatedVariant].map((wanted) =>
-    scenario.variants.find(({ name }) => name === wanted),
+  const [first, ...others] = [failingVariant, extraVariant, mitigatedVariant].flatMap((wanted) =>
+    scenario.variants.filter(({ name }) => name === wanted),
   );
-  if (failing === undefined || mitigated === undefined) throw new Error(`${id} lacks a variant of its case`);
-  return { ...scenario, variants: [failing, mitigated] };
+  if (first === undefined) throw new Error(`${id} lacks the variants of its case`);
+  return { ...scenario, variants: [first, ...others] };
 }
 
 function findScenario(name: string, known: readonly Scenario[]): Scenario {

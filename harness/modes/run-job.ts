@@ -1,5 +1,4 @@
 /** Shared by `run`, `replay` and `chaos`: opens the backend, shows progress, and stores each run as it ends. */
-import type { ArticleCase } from "../../scenarios/kleppmann.ts";
 import { type Adapter, withAdapter } from "../execution/adapter.ts";
 import { countText } from "../model/number-text.ts";
 import { EXIT_CODES, exitCodeFor } from "../report/exit-code.ts";
@@ -7,6 +6,7 @@ import type { CommandResult } from "../report/results/publish.ts";
 import { ResultsFolder } from "../report/results/results-folder.ts";
 import { runsResult } from "../report/results/runs-result.ts";
 import { outputForPeople, paletteFor } from "../report/terminal/output.ts";
+import type { ReportLayout } from "../report/terminal/terminal-report.ts";
 import { checkThresholds } from "../report/threshold.ts";
 import type { LabRequest, Progress } from "../runner/lab-request.ts";
 import type { LabReport, RunResult, Threshold } from "../verdict/run-result.ts";
@@ -25,7 +25,7 @@ export interface JobPlace extends Pick<LabRequest, "backend" | "signal"> {
 
 export interface RunJob extends Invocation<OutputOptions> {
   readonly adapter?: Adapter | undefined;
-  readonly cases?: readonly ArticleCase[];
+  readonly article?: ReportLayout["article"];
   readonly thresholds?: readonly Threshold[];
   readonly execute: (place: JobPlace) => Promise<readonly RunResult[]>;
   readonly adviseAfterPass?: () => string | undefined;
@@ -53,7 +53,7 @@ export async function runJob(job: RunJob, context: CommandContext): Promise<Comm
   // A blank line ends the progress lines.
   if (!options.json) context.out.write("\n");
   return {
-    ...runsResult(report, folder, { ...options, cases: job.cases ?? [] }),
+    ...runsResult(report, folder, { ...options, article: job.article }),
     footer: [...(advice === undefined ? [] : [advice]), `Results: ${folder.path}${older}`],
   };
 }

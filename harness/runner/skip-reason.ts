@@ -32,7 +32,7 @@ export function skipReasonOf(
   if (stagings.at(-1) === PRECONDITIONS_MET && !isVacuous) return undefined;
   if (header.opaqueKeys === true && watchesKeys(plan))
     return "It needs a lock with one key that names its owner.";
-  if (isDemonstration) return "This lock does not get into the situation that the scenario demonstrates.";
+  if (isDemonstration) return whyNotShown({ header, events });
   const hasDeadline = events.some(
     (event) => event.kind === "acquire-granted" && typeof event.deadlineMs === "number",
   );
@@ -41,6 +41,14 @@ export function skipReasonOf(
     return "It needs a lock that has a deadline.";
   const lacksTimeLimit = evidence.some(({ code }) => code === "late-call" || code === "late-grant");
   return lacksTimeLimit ? "It needs a lock that gives up on slow nodes." : undefined;
+}
+
+function whyNotShown(history: History): string {
+  const isAlone = eventsOf(history, "acquire-granted").length === 1;
+  if (!isAlone) return "This lock does not get into the situation that the scenario demonstrates.";
+  return eventsOf(history, "key-raised").length > 0
+    ? "The holder renewed its lock, and no rival got in."
+    : "No rival got the lock in time.";
 }
 
 function watchesKeys({ faults, workers, staging, demands }: RunPlan): boolean {

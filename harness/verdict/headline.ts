@@ -109,6 +109,13 @@ function harmIn(run: RunResult): Headline {
   const stale = findings.find(({ checker }) => checker === "stale");
   if (stale !== undefined) return { status: "broken", text: violationText(stale, run) + also };
 
+  // The scenario may allow a stale write and fail only for a slow call. The data still matters more.
+  const allowedStale = all.find(({ checker }) => checker === "stale");
+  if (run.outcome === "late" && allowedStale !== undefined && failures[0] !== undefined) {
+    const slowness = lowerFirst(violationText(failures[0], run));
+    return { status: "broken", text: `${violationText(allowedStale, run)}; ${slowness}` };
+  }
+
   const isValid = (name: string): boolean =>
     run.checkers.some(({ checker, verdict }) => checker === name && verdict.kind === "valid");
   if (failures.length === 0 && isValid("service:verify")) {
@@ -151,7 +158,8 @@ function rejectionText({ events }: RunResult): string | undefined {
 
 export function violationText({ checker, evidence: [{ code, seqs }] }: Violation, run: RunResult): string {
   const isUnlocked = checker === "declared" || code === "ignored-loss" || code === "early-release";
-  if (isUnlocked && !hasCalls(run.header)) return "Work was done without the lock";
+  if (hasCalls(run.header) ? code === "unlocked-section" : isUnlocked)
+    return "Work was done without the lock";
   if (code === "lost-update" && !hasCalls(run.header)) return "Update lost";
   if (checker === "declared" && seqs.length === 1) return "Invalid lease granted";
   if (checker === "stale" && harmlessTokenViolation(run) !== undefined) return "Token repeated or went back";

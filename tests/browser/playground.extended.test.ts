@@ -53,8 +53,12 @@ describe("the playground in Chromium", () => {
     const url = /http:\S+/.exec(server.stdout())![0];
     const opened = await open(url, { width: 400, dark: true });
     const { page } = opened;
-    for (const fixed of ["contained", "contained", "contained", "held", "held", "held", "held"]) {
+    for (const fixed of ["contained", "contained", "contained", "held", "contained", "held", "held"]) {
       await untilStatus(page, "broken");
+      const top = await page
+        .locator(".timeline")
+        .evaluate((one) => one.getBoundingClientRect().top + scrollY);
+      expect(top).toBeLessThan(page.viewportSize()!.height);
       await page.getByRole("switch").press("Space");
       await untilStatus(page, fixed);
       expect(await page.evaluate(() => document.documentElement.scrollWidth)).toBe(400);

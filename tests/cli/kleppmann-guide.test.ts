@@ -11,7 +11,7 @@ test.each([1, 2, 3, 4, 5, 6, 7])("case %i shows the output of its command", asyn
   const cwd = mkdtempSync(join(tmpdir(), "redlock-lab-kleppmann-"));
   onTestFinished(() => rmSync(cwd, { recursive: true }));
   const section = guide.split("\n## ")[number] ?? "";
-  const [, command = ""] = /^npx --no-install redlock-lab (.*)/m.exec(section) ?? [];
+  const [, command = ""] = /^`(run .*)` shows:/m.exec(section) ?? [];
   const rows = [...section.matchAll(/^```text\n(.*?)\n```$/gms)].flatMap(([, text = ""]) => text.split("\n"));
 
   const { exitCode, out } = await redlockLab(command.split(" "), { cwd });

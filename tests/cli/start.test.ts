@@ -15,7 +15,7 @@ test("without servers, it simulates the cases and says how to get the servers", 
 
   expect(exitCode, out).toBe(0);
   expect(out).toMatch(/W1 wakes up.*rejects W1's token 1,.*cases, in simulation.*Is Redlock worth/s);
-  expect(out).toMatch(/Clock jump +2 holders +Check fencing tokens +2 holders, data safe/);
+  expect(out).toMatch(/Clock jump +2 holders, data damaged +Fencing tokens +2 holders, data safe/);
   expect(out).toMatch(/only simulated.*\n.*REDIS_SERVER names/);
   expect(out).not.toContain("five real");
   expect(existsSync(fileURLToPath(/file:\S+/.exec(out)![0]))).toBe(true);
@@ -44,9 +44,9 @@ test("a case that the real servers cannot run is simulated, and marked", async (
 
   expect(await (load("start/start") as typeof Start).start(() => undefined, context)).toBe(0);
   const { out } = context.printed;
-  expect(out).toMatch(/Clock jump\* +2 holders +Check fencing tokens +2 holders, data safe/);
+  expect(out).toMatch(/Clock jump\* +2 holders, data damaged +Fencing tokens +2 holders, data safe/);
   expect(out.match(/\w\* /g)).toHaveLength(2);
-  expect(out).toMatch(/Paused holder +data overwritten/);
+  expect(out).toMatch(/Paused holder +data damaged/);
   expect(out).toMatch(/\* Simulated\. .*clock faults need Linux/);
   expect(out).not.toContain("skipped");
   expect(out.split("\n").filter((line) => line.length > 80 && !/file:|npx/.test(line))).toEqual([]);

@@ -5,7 +5,7 @@ import { ANSWERS } from "../../harness/modes/playground/tour.ts";
 export function Arguments({ isOpen }: { readonly isOpen: boolean }): JSX.Element {
   return (
     <details class="pg-debate" open={isOpen}>
-      <summary>The two arguments</summary>
+      <summary>The two arguments, in our words</summary>
       <div class="pg-sides">
         <div>
           <h3>Kleppmann's argument</h3>
@@ -38,9 +38,9 @@ export function Conclusion(): JSX.Element {
     <section id="conclusion" class="pg-debate">
       <h2>So which lock should you use?</h2>
       <p>
-        Redlock handles cases 6 and 7. The restart guard handles 4 and 5, unless a clock jumps during its
-        wait. Cases 1 to 3 need a check at the resource. The lab's evaluation puts Redis, PostgreSQL, etcd and
-        ZooKeeper under the same faults, and its answer depends on what you protect:
+        Redlock handles cases 6 and 7. The restart guard handles case 4. Cases 1, 2, 3 and 5 need a fencing
+        token that the resource checks. The lab's evaluation puts Redis, PostgreSQL, etcd and ZooKeeper under
+        the same faults, and its answer depends on what you protect:
       </p>
       <div class="pg-sides">
         {ANSWERS.map(({ situation, advice }) => (

@@ -15,18 +15,19 @@ interface TourProps {
 
 const stepLink = (step: number): string => formatRoute({ view: "tour", step, isFixed: false });
 
+/** On a narrow screen, the two arguments would push the timeline out of sight. */
+const hasRoom = (): boolean => matchMedia("(min-width: 901px)").matches;
+
 export function TourView({ route, navigate }: TourProps): JSX.Element {
   const current = TOUR[route.step - 1];
   return (
     <>
       <h1>Is Redlock safe?</h1>
       <p class="pg-lead">
-        A client holds a Redlock once a majority of Redis nodes store its key, and until the key expires. In
-        2016 <a href={ARTICLE_URL}>Martin Kleppmann argued</a> that this can fail, and Redlock's author{" "}
-        <a href={REPLY_URL}>antirez replied</a>. We paraphrase both. In each case, clients W1 and W2 take a
-        lock on nodes A to E, then write to a resource called "orders". Watch it fail, then switch on the fix.
+        In 2016 <a href={ARTICLE_URL}>Martin Kleppmann argued</a> that it can fail, and its author{" "}
+        <a href={REPLY_URL}>antirez replied</a>. Watch each case fail, then switch on the fix.
       </p>
-      <Arguments isOpen={route.step === 1} />
+      <Arguments isOpen={route.step === 1 && hasRoom()} />
       <nav class="pg-steps" aria-label="Cases">
         {TOUR.map(({ name }, index) => (
           <a key={name} href={stepLink(index + 1)} aria-current={index + 1 === route.step && "step"}>
@@ -49,6 +50,11 @@ function Case({ step, route, navigate }: TourProps & { readonly step: TourStep }
         <h2 id="claim" tabIndex={-1}>
           {step.claim}
         </h2>
+        <h3>The set-up</h3>
+        <p>
+          Clients W1 and W2 take a lock, then write to "orders". A client holds the lock once a majority of
+          the Redis nodes A to E store its key, and until the key expires.
+        </p>
         <h3>Kleppmann's claim</h3>
         <p>{step.argument}</p>
         <h3>The failure</h3>

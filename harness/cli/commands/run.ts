@@ -30,6 +30,7 @@ Examples:
   redlock-lab run kleppmann           the seven cases of Kleppmann's article
   redlock-lab run S01                 one scenario, with timelines
   redlock-lab run --backend local     on real Redis servers
+  redlock-lab run kleppmann --strategy redlock@5
   redlock-lab run kleppmann-pause --variant fenced
   redlock-lab run S07,S14 --repeat 5 --junit junit.xml
   redlock-lab run S14 --nodes 7 --ttl-ms 2s

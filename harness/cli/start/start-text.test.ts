@@ -1,6 +1,7 @@
 import { expect, test } from "vitest";
 import { runResult } from "../../verdict/run-result.fixture.ts";
-import { articleLines, pausedHolderLines } from "./start-text.ts";
+import { comparisonLines } from "../../report/article/article-report.ts";
+import { pausedHolderLines } from "./start-text.ts";
 
 const undecided = runResult({
   scenario: "S01",
@@ -11,9 +12,9 @@ const undecided = runResult({
 });
 
 test("a run without a verdict is not shown as a fix that worked", () => {
-  const text = articleLines([undecided], "local").join("\n");
+  const text = comparisonLines([undecided], 80).join("\n");
 
-  expect(text).toMatch(/Paused holder +not run +Check fencing tokens +see below/);
+  expect(text).toMatch(/Paused holder +not run +Fencing tokens +no verdict/);
   expect(text).toContain("The pause came too late.\n  redlock-lab run S01");
 });
 

@@ -5,11 +5,14 @@
 import { existsSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { pathToFileURL } from "node:url";
+import { KLEPPMANN_CASES } from "../../../scenarios/kleppmann.ts";
+import type { Scenario } from "../../model/plan/scenario.ts";
 import type { BackendName } from "../../execution/backends/backend.ts";
 import { decisionOf } from "../../modes/evaluate/answer/decision.ts";
 import { decisionLines } from "../../modes/evaluate/output/render.ts";
 import { resultsOf } from "../../modes/evaluate/pricing/results.ts";
 import { packageFile } from "../../execution/infra/paths.ts";
+import { comparisonLines } from "../../report/article/article-report.ts";
 import { concludeRuns, conclusionLine } from "../../report/conclusion.ts";
 import { EXIT_CODES, mostSevere } from "../../report/exit-code.ts";
 import { layoutFor, liveLine } from "../../report/terminal/output.ts";
@@ -23,7 +26,7 @@ import { main } from "../main.ts";
 import { processContext } from "../process-context.ts";
 import { defaultResultsPath } from "../../report/results/results-folder.ts";
 import { readStoredIndex } from "../../report/results/stored-results.ts";
-import { articleLines, pausedHolderLines } from "./start-text.ts";
+import { pausedHolderLines } from "./start-text.ts";
 
 interface Ran {
   readonly exitCode: number;
@@ -56,7 +59,7 @@ export async function start(
     run(["kleppmann", "--backend", backend], folder, context),
   );
   if (article.exitCode === EXIT_CODES.interrupted) return article.exitCode;
-  print(...articleLines(article.runs, backend), "", ...shippedAnswer(strong));
+  print(...comparisonLines(article.runs, WIDTH_DEFAULT, backend), "", ...shippedAnswer(strong));
 
   if (problem !== undefined)
     print("", "The cases were only simulated, because the servers are missing. To get them:", problem, "");
@@ -80,7 +83,7 @@ async function run(args: readonly string[], folder: string, context: CommandCont
 /** A real server's clock can be changed only on Linux. A run that real servers skip is simulated, and notes why. */
 async function runOrSimulate(request: LabRequest, lab: LabServices): Promise<readonly RunResult[]> {
   const results: RunResult[] = [];
-  for (const real of await lab.runLab(request)) {
+  for (const real of await lab.runLab({ ...request, scenarios: request.scenarios.map(withoutExtra) })) {
     if (real.outcome !== "skipped") {
       results.push(real);
       continue;
@@ -95,6 +98,13 @@ async function runOrSimulate(request: LabRequest, lab: LabServices): Promise<rea
     results.push(simulated === undefined ? real : { ...simulated, notes });
   }
   return results;
+}
+
+/** A newcomer should not wait for a run that the table does not show. */
+function withoutExtra(scenario: Scenario): Scenario {
+  const extra = KLEPPMANN_CASES.find((one) => one.scenario === scenario.id)?.extraVariant;
+  const [first, ...others] = scenario.variants;
+  return { ...scenario, variants: [first, ...others.filter(({ name }) => name !== extra)] };
 }
 
 /** A terminal shows the note until the work is done. */

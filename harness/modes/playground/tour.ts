@@ -3,7 +3,6 @@ import { type ArticleCase, KLEPPMANN_CASES } from "../../../scenarios/kleppmann.
 import type { Values } from "./controls.ts";
 
 interface Lesson {
-  readonly name: string;
   readonly argument: string;
   readonly failure: string;
   readonly answer: string;
@@ -18,7 +17,6 @@ interface Lesson {
 
 const LESSONS: Readonly<Record<string, Lesson>> = {
   S01: {
-    name: "Paused holder",
     argument:
       "A process can stop at any moment, for garbage collection or a page fault, and its lock expires meanwhile. Checking the time before the write does not help, because the pause can follow the check.",
     failure:
@@ -31,7 +29,6 @@ const LESSONS: Readonly<Record<string, Lesson>> = {
     changes: { pause: 500 },
   },
   S05: {
-    name: "Late write",
     argument:
       "The client need not pause at all. The network can hold its request until the lock has expired.",
     failure:
@@ -44,7 +41,6 @@ const LESSONS: Readonly<Record<string, Lesson>> = {
     changes: { delay: 50 },
   },
   S07: {
-    name: "Clock jump",
     argument:
       "Redis expires keys by the wall clock, which NTP or an operator can step. One bad clock in five is enough to break the lock.",
     failure:
@@ -58,7 +54,6 @@ const LESSONS: Readonly<Record<string, Lesson>> = {
     changes: { quorum: 4 },
   },
   S14: {
-    name: "Node restart",
     argument: "A node that restarts without its data forgets its vote, and can give it to a second client.",
     failure:
       "W1 locks A, B and C. C crashes and comes back empty. W2 locks C, D and E while W1 is still working.",
@@ -70,20 +65,18 @@ const LESSONS: Readonly<Record<string, Lesson>> = {
     changes: { restart: "delayed" },
   },
   S17: {
-    name: "Restart delay",
     argument: "Delaying a restart means measuring time, so that remedy depends on a clock too.",
     failure:
       "C crashes and should stay down for one TTL. Its clock jumps, so it returns early without W1's key and votes for W2.",
     answer:
       "The wait needs only a roughly correct clock, as before. It is also optional: a node that syncs every write to disk can restart at once.",
-    fix: "Use the restart guard",
+    fix: "Check fencing tokens",
     fixed:
-      "C still returns early, but the guard starts counting only then. By the time C votes for W2, W1's lease is over.",
+      "C still returns early, and both clients hold the lock. The data is safe, because the resource rejects W1's older token.",
     question: "Do seven nodes help?",
     changes: { nodes: 7 },
   },
   S02: {
-    name: "Paused acquire",
     argument: "A reply does not show its age. A client that pauses can read votes that have already expired.",
     failure:
       "The failing run removes Redlock's elapsed-time check. W1 is paused with five votes on their way. W2 takes the lock; W1 wakes up, counts the votes and enters too.",
@@ -95,7 +88,6 @@ const LESSONS: Readonly<Record<string, Lesson>> = {
     changes: { pause: 500 },
   },
   S06: {
-    name: "Late votes",
     argument:
       "A slow network can have the same effect as a pause: the votes arrive after the keys have expired.",
     failure:

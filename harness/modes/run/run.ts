@@ -10,7 +10,6 @@
  * All three pass, because each did what it was meant to show. ../../runner turns the variants into plans and judges them.
  * replay.ts wraps a stored schedule as a scenario with one variant, and so takes the same way.
  */
-import type { ArticleCase } from "../../../scenarios/kleppmann.ts";
 import { probeAdapter } from "../../execution/adapter.ts";
 import { assertLockIsThere } from "../../execution/clients/module/load-lock.ts";
 import type { LabSettings } from "../../model/plan/lab-settings.ts";
@@ -48,13 +47,13 @@ export interface Selection {
   readonly scenarios: readonly Scenario[];
   /** The file of each scenario that the user wrote, by id. */
   readonly files: ReadonlyMap<string, string>;
-  /** Set if the only name was `kleppmann`. */
-  readonly cases?: readonly ArticleCase[];
+  /** Whether the only name was `kleppmann`. */
+  readonly isArticle?: boolean;
 }
 
 /** @param selection.isNamed whether a skipped run is an error. */
 export async function runSelection(
-  { scenarios, files, cases = [], isNamed }: Selection & { readonly isNamed: boolean },
+  { scenarios, files, isArticle = false, isNamed }: Selection & { readonly isNamed: boolean },
   { options, command }: Invocation<RunOptions>,
   context: CommandContext,
 ): Promise<CommandResult> {
@@ -72,12 +71,14 @@ export async function runSelection(
     failOn,
     strategy: adapter?.strategy ?? strategy,
     lacksRestartGuard: adapter?.hello.restartGuard === false,
-    named: isNamed && cases.length === 0,
+    named: isNamed && !isArticle,
     overrides: overridesFrom(options),
   };
   const execute = scenarioRunner(request, { options, context, finish: (run) => replayFromFile(run, files) });
+  const subject = request.strategy === undefined ? "fixes" : "lock";
+  const article = isArticle ? subject : undefined;
   return await runJob(
-    { options, command, cases, adapter, execute, thresholds: thresholdsFrom(options) },
+    { options, command, article, adapter, execute, thresholds: thresholdsFrom(options) },
     context,
   );
 }

@@ -1,5 +1,6 @@
 /** The result of a command whose report is a list of runs: `run`, `replay`, `chaos`, and `merge` for their shards. */
 import { type LabReport, RUN_FILES } from "../../verdict/run-result.ts";
+import { lockConclusion } from "../article/article-report.ts";
 import { runCases } from "../ci/run-cases.ts";
 import { summaryBlocks } from "../ci/summary-markdown.ts";
 import { concludeRuns } from "../conclusion.ts";
@@ -24,7 +25,7 @@ export function runsResult(
     text: (layout) => runsText(report, { ...layout, ...options }),
     page: () => runsPage(report),
     verdict: {
-      ...concludeRuns(report),
+      reason: options.article === "lock" ? lockConclusion(report) : concludeRuns(report).reason,
       startedAt,
       summary: summaryBlocks(report),
       cases: runCases(report, folder.path),

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { checkerResults, invalid, runResult, s14Result } from "../../verdict/run-result.fixture.ts";
+import { runResult, s14Result } from "../../verdict/run-result.fixture.ts";
 import type { RunResult } from "../../verdict/run-result.ts";
 import { diagnoseRun } from "../../verdict/findings.ts";
 import { terminalReport } from "./terminal-report.ts";
@@ -15,12 +15,8 @@ test("a scenario's description is labelled, so that it does not read as a findin
   expect(report(runResult({ title: "Stored history", plan: undefined }))).toContain("\nStored history.");
 });
 
-test("an explanation is left out only if a printed cause says the same", () => {
-  const cause = diagnoseRun(s14Result())[0]?.cause ?? "no cause";
-  const run = { ...s14Result(), checkers: checkerResults({ hygiene: invalid(cause) }) };
-
-  expect(report(run)).toContain(`: ${cause}.\n`);
-  expect(report(run)).not.toContain("=> ");
-  expect(report(run, true)).toContain(`=> ${cause}.`);
-  expect(report(s14Result())).toContain("=> ");
+test("a run is explained only if no finding is printed", () => {
+  expect(report(s14Result())).toContain(`: ${diagnoseRun(s14Result())[0]?.cause}.\n`);
+  expect(report(s14Result())).not.toContain("=> ");
+  expect(report(s14Result(), true)).toContain("=> ");
 });

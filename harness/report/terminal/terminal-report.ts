@@ -1,10 +1,8 @@
 /** The terminal report: timelines for a few scenarios, a table for several, an overview for many. */
-import type { ArticleCase } from "../../../scenarios/kleppmann.ts";
 import { isForeignLock } from "../../model/locks/libraries.ts";
 import { countText } from "../../model/number-text.ts";
 import { DEFAULT_STRATEGY } from "../../model/plan/resolve-plan.ts";
 import { type ShopTotals, shopTotals } from "../../model/workload/shop.ts";
-import { allCauses } from "../../verdict/findings.ts";
 import { checkerGlossary, headlineOf, isDemonstration, isFailed } from "../../verdict/headline.ts";
 import {
   notableVerdicts,
@@ -13,6 +11,7 @@ import {
   variantRow,
   type VariantSummary,
 } from "../variants.ts";
+import { comparisonLines, lockLines } from "../article/article-report.ts";
 import { causeReport } from "./cause-report.ts";
 import { diagnosisLines, explainRun } from "../explain.ts";
 import { wrapProse } from "../finding-text.ts";
@@ -31,8 +30,8 @@ export interface ReportLayout extends Required<TimelineOptions> {
   readonly quiet?: boolean;
   /** The caller prints the likely causes and fixes. */
   readonly omitsCauses?: boolean;
-  /** Present the runs as these cases. */
-  readonly cases?: readonly ArticleCase[];
+  /** Present the runs as Kleppmann's cases: for one lock, or without and with their fixes. */
+  readonly article?: "lock" | "fixes" | undefined;
 }
 
 type Lines = readonly string[];
@@ -46,7 +45,22 @@ const OVERVIEW_ROWS_MAX = 30;
 const SAFE_COLUMN_WIDTH = 27;
 
 export function terminalReport(runs: readonly RunResult[], layout: ReportLayout): string {
-  const { verbose = false, cases = [], width, palette } = layout;
+  const { article, verbose = false, quiet = false, width, palette } = layout;
+  if (article === undefined || (quiet && !verbose)) return runsReport(runs, layout);
+  const table = article === "lock" ? lockLines(runs, layout) : comparisonLines(runs, width);
+  if (verbose) return paragraphs([[runsReport(runs, layout)], table]);
+  const hint = article === "lock" ? lockLegend(table) : "To test your own lock, add --strategy or --exec. ";
+  return [...table, ...wrapLines(`${hint}For timelines, add --verbose.`, width).map(palette.faint)].join(
+    "\n",
+  );
+}
+
+function lockLegend(lines: Lines): string {
+  return lines.some((line) => /\bW\d/.test(line)) ? "W1 and W2 are clients; A, B, ... are servers. " : "";
+}
+
+function runsReport(runs: readonly RunResult[], layout: ReportLayout): string {
+  const { verbose = false, width, palette } = layout;
   const quiet = layout.quiet === true && !verbose;
   const variants = summariseVariants(runs);
   const failed = variants.filter(({ run }) => isFailed(run));
@@ -58,8 +72,8 @@ export function terminalReport(runs: readonly RunResult[], layout: ReportLayout)
       ...runs.flatMap((run) => serviceReport(run, { ...layout, omitsPass: runs.length === 1 })),
       noteLines(runs, width),
     ]);
-  if (isOwnLock && !verbose && cases.length === 0) return groupedReport(runs, layout);
-  const hasTable = verbose || (!quiet && cases.length === 0 && scenarioCount <= TABLE_SCENARIOS_MAX);
+  if (isOwnLock && !verbose) return groupedReport(runs, layout);
+  const hasTable = verbose || (!quiet && scenarioCount <= TABLE_SCENARIOS_MAX);
   const detailed = [
     ...(isDetailed ? variants.map(({ run }) => run).filter((run) => !isFailed(run)) : []),
     ...(isDetailed ? runs.filter(isFailed) : failed.map(({ run }) => run)).slice(
@@ -71,12 +85,11 @@ export function terminalReport(runs: readonly RunResult[], layout: ReportLayout)
     detailed.filter((run) => listsCheckers(run, layout)).flatMap(checkersToExplain),
   );
   return paragraphs([
-    ...(quiet || hasTable || cases.length > 0 ? [] : overview(variants, layout)),
+    ...(quiet || hasTable ? [] : overview(variants, layout)),
     ...detailed.map((run) => runDetail(run, layout)),
     glossary.length === 0 ? [] : ["What the checkers require:", ...textTable(glossary, { width, indent: 2 })],
     noteLines(runs, width),
     variantTable(hasTable ? variants : failed, layout),
-    ...(quiet ? [] : caseStudies(variants, layout)),
     [
       ...skipLines(runs, width),
       ...(quiet || !runs.some(isCoreOnly) ? [] : [palette.faint(CORE_ONLY)]),
@@ -150,9 +163,7 @@ function runDetail(run: RunResult, layout: ReportLayout): Lines {
   const explanation = explainRun(run);
   const timeline = explanation !== undefined || isFailed(run) ? timelineText(run, layout) : "";
   const causes = layout.omitsCauses === true ? [] : diagnosisLines(run);
-  const isNews =
-    explanation !== undefined &&
-    (causes.length === 0 || allCauses(run).every(({ cause }) => cause !== explanation));
+  const isNews = explanation !== undefined && causes.length === 0;
   const verdicts = notableVerdicts(run).map((words) => words.join(" "));
   const kinds = evidenceKinds(run);
   return [
@@ -267,23 +278,6 @@ function safeVariantsText(variants: Variants): string {
       names.slice(0, at + 1).join(", ") + (at + 1 < names.length ? ` +${names.length - at - 1}` : ""),
   );
   return texts.findLast(({ length }) => length <= SAFE_COLUMN_WIDTH) ?? texts[0] ?? "(none in this run)";
-}
-
-function caseStudies(variants: Variants, { cases = [], width, palette }: ReportLayout): readonly Lines[] {
-  return cases.map(({ claim, scenario, failingVariant, mitigatedVariant, mitigation }, index) => {
-    const result = (name: string): Lines => {
-      const found = variants.find(({ run }) => run.scenario === scenario && run.variant === name);
-      const text = found?.run.outcome === "skipped" ? `Skipped. ${found.run.reason}` : found?.headline.text;
-      const paint = found === undefined ? palette.faint : paintOf(found, palette);
-      return textTable([[`${scenario} ${name}:`, text ?? "Not run"]], { width, indent: 3, paints: [paint] });
-    };
-    return [
-      ...wrapLines(`${index + 1}. ${claim}`, width).map(palette.strong),
-      ...result(failingVariant),
-      ...textTable([[mitigation]], { width, indent: 3 }),
-      ...result(mitigatedVariant),
-    ];
-  });
 }
 
 /** Enter and leave lines answer few checkers, so those are explained instead of all the others. */

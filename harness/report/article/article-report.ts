@@ -1,0 +1,152 @@
+/** The table of Kleppmann's seven cases, which `npm start` and `run kleppmann` share. It must fit on one screen. */
+import { type ArticleCase, KLEPPMANN_CASES } from "../../../scenarios/kleppmann.ts";
+import { groupBy } from "../../model/group-by.ts";
+import { listText } from "../../model/list-text.ts";
+import { lockLibraryOf } from "../../model/locks/libraries.ts";
+import { SEVERITY_NOUNS } from "../../model/severity.ts";
+import { headlineOf } from "../../verdict/headline.ts";
+import type { LabReport, RunResult } from "../../verdict/run-result.ts";
+import { conclude, concludedRun } from "../conclusion.ts";
+import { EXIT_CODES } from "../exit-code.ts";
+import { textTable } from "../table.ts";
+import { type Layout, plainText, wrapLines } from "../text.ts";
+import { summariseVariants } from "../variants.ts";
+import { type CaseResult, caseResults, otherFindings, seenIn } from "./case-results.ts";
+
+type Lines = readonly string[];
+type Runs = readonly RunResult[];
+
+const FIXES: Readonly<Record<ArticleCase["remedy"], { readonly name: string; readonly advice: string }>> = {
+  fencing: {
+    name: "Fencing tokens",
+    advice:
+      "Give each holder a rising number from your database, and make the database reject reads and writes that carry an older number.",
+  },
+  "restart-delay": {
+    name: "Delay restarts",
+    advice:
+      "A Redis that crashed may have lost the key. Keep it down for the longest TTL, or run it with appendfsync always.",
+  },
+  "time-check": {
+    name: "Check the time",
+    advice:
+      "This lock can report success after its key has expired. Time each acquire, and skip the work if the acquire used up the TTL.",
+  },
+};
+
+const WEAKNESSES: Readonly<Record<ArticleCase["weakness"], string>> = {
+  lease: "limit of every lease",
+  redis: "limit of Redis locks",
+  servers: "gap in server set-up",
+  lock: "GAP IN THIS LOCK",
+};
+
+/**
+ * Our own algorithm, without and with each fix.
+ * @param backend a case that had to run elsewhere is marked, and its first note says why.
+ */
+export function comparisonLines(runs: Runs, width: number, backend?: string): Lines {
+  const moved = runs.filter((run) => backend !== undefined && run.backend !== backend);
+  const rows = KLEPPMANN_CASES.map((one, index) => [
+    `${index + 1} ${one.name}${moved.some(({ scenario }) => scenario === one.scenario) ? "*" : ""}`,
+    seenIn(runs, one, one.failingVariant).text,
+    FIXES[one.remedy].name,
+    seenIn(runs, one, one.mitigatedVariant).text,
+  ]);
+  const notes = [
+    ...new Set(moved.map((run) => `* ${run.notes?.[0]}`)),
+    "In case 4, our restart guard keeps the restarted server from voting. Redlock already checks the time, " +
+      "so cases 6 and 7 fail only with that check removed.",
+  ];
+  return [
+    ...textTable([["Case", "Without the fix", "Fix", "With the fix"], ...rows], { width }),
+    ...notes.flatMap((note) => wrapLines(note, width)),
+    ...summariseVariants(runs).flatMap(({ run }) => problemLines(run, width)),
+  ];
+}
+
+/** Why a run did not end as expected. */
+export function problemLines(run: RunResult, width: number): Lines {
+  if (run.outcome === "matched") return [];
+  const lines = wrapLines(`${run.scenario} ${run.variant}: ${headlineOf(run).text}. ${run.reason}`, width);
+  // The command is never wrapped, so that it can be pasted.
+  return run.outcome === "skipped" ? lines : [...lines, `  ${plainText(run.replay)}`];
+}
+
+/** The user's lock as it is, and what to do about each case. */
+export function lockLines(runs: Runs, { width, palette }: Layout): Lines {
+  const results = caseResults(runs);
+  const rows = results.map((one) => [`${one.number} ${one.name}`, one.text, ...verdictAndFix(one)]);
+  const paints = [palette.faint, ...results.map((one) => (isGap(one) ? palette.bad : String))];
+  const advice = Object.values(FIXES)
+    .filter(({ name }) => rows.some((row) => row.includes(name)))
+    .map((fix) => `${fix.name}: ${fix.advice}`);
+  const reasons = [...groupBy(results, ({ why }) => why)].flatMap(([why, cases]) =>
+    why === undefined ? [] : `About ${casesText(cases)}: ${why}`,
+  );
+  return [
+    ...textTable([["Case", "What happened", "Verdict", "Fix"], ...rows], { width, paints }),
+    "",
+    ...[...advice, ...reasons, ...findingNotes(runs, results)].flatMap((note) =>
+      wrapLines(note, width - 2).map((line, at) => `${at === 0 ? "-" : " "} ${line}`),
+    ),
+  ];
+}
+
+function verdictAndFix({ standing, weakness, remedy }: CaseResult): Lines {
+  const { name } = FIXES[remedy];
+  // Without a verdict, advise only what every lock needs.
+  const precaution = weakness === "lock" ? "-" : name;
+  return {
+    defect: [WEAKNESSES.lock, "See below"],
+    harmed: [WEAKNESSES[weakness], name],
+    undecided: ["undecided", precaution],
+    untested: ["not tested", precaution],
+    fenced: ["safe with fencing", "Use its tokens"],
+    held: ["passed", "None needed"],
+  }[standing];
+}
+
+const isGap = ({ standing, weakness }: CaseResult): boolean =>
+  standing === "defect" || (standing === "harmed" && weakness === "lock");
+
+/** `case 1`, `cases 6 and 7`, `cases 1 to 5`. */
+function casesText(cases: readonly CaseResult[]): string {
+  const numbers = cases.map(({ number }) => number);
+  const [first, last] = [Math.min(...numbers), Math.max(...numbers)];
+  if (first === last) return `case ${first}`;
+  const isRange = numbers.length > 2 && last - first + 1 === numbers.length;
+  return `cases ${isRange ? `${first} to ${last}` : listText(numbers.map(String))}`;
+}
+
+function findingNotes(runs: Runs, results: readonly CaseResult[]): Lines {
+  // A call that never returns keeps its case from being tested, but a named library can be run with timeouts.
+  const bounded = lockLibraryOf(`${runs[0]?.plan?.strategy}+timeouts`);
+  const hung = results.filter(({ hasHung }) => hasHung === true);
+  return [
+    ...otherFindings(runs).map(
+      ({ severity, cause, fix }) => `Also ${SEVERITY_NOUNS[severity]}: ${cause}.${fix && ` ${fix}.`}`,
+    ),
+    ...(bounded && hung.length > 0 ? [`To test ${casesText(hung)}, use --strategy ${bounded.name}.`] : []),
+  ];
+}
+
+/** The reason for the conclusion line. It counts cases, unless something else decided the exit code. */
+export function lockConclusion(report: LabReport): string {
+  const results = caseResults(report.runs);
+  const gaps = results.filter(isGap);
+  if (report.exitCode !== (gaps.length > 0 ? EXIT_CODES.safety : EXIT_CODES.ok)) {
+    const runs = report.runs.map((run) => ({
+      ...concludedRun(run),
+      name: casesText(results.filter(({ scenario }) => scenario === run.scenario)),
+    }));
+    return conclude(runs, report, "run").reason;
+  }
+  const others = results.filter((one) => one.standing === "harmed" && !isGap(one));
+  const open = results.filter(({ standing }) => standing === "untested" || standing === "undecided");
+  return [
+    gaps.length > 0 ? `The lock itself fails ${casesText(gaps)}.` : "The lock itself showed no gap.",
+    ...(others.length > 0 ? [`The harm in ${casesText(others)} needs a fix outside the lock.`] : []),
+    ...(open.length > 0 ? [`There is no verdict on ${casesText(open)}.`] : []),
+  ].join(" ");
+}

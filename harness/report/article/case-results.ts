@@ -1,0 +1,139 @@
+/**
+ * Decides how one lock did in each of Kleppmann's cases.
+ *
+ * The outcome of a run cannot say that. A paused holder damages the data, yet its run passes, because no lock could have
+ * done better. The same run fails if the lock's release is slow. So this file asks what happened to the data and the
+ * holders, and leaves every other finding to `otherFindings`.
+ */
+import { type ArticleCase, KLEPPMANN_CASES } from "../../../scenarios/kleppmann.ts";
+import type { EventKind } from "../../model/history/event.ts";
+import { isForeignLock } from "../../model/locks/libraries.ts";
+import { matchesPattern } from "../../model/faults/trigger.ts";
+import { worstFirst } from "../../verdict/causes/cause.ts";
+import { findingsOf, type RunFinding } from "../../verdict/findings.ts";
+import { hasTwoHolders } from "../../verdict/headline.ts";
+import type { RunResult } from "../../verdict/run-result.ts";
+import { harmlessTokenViolation } from "../../verdict/violations.ts";
+import { firstSentence } from "../conclusion.ts";
+
+/**
+ * Worst first.
+ * - `defect`: the harm came from another flaw of the lock, so the case's own fix would not help.
+ * - `harmed`: the case did the harm that the article describes.
+ * - `fenced`: the resource rejected the stale write.
+ */
+const STANDINGS = ["defect", "harmed", "undecided", "untested", "fenced", "held"] as const;
+
+export interface Seen {
+  readonly standing: (typeof STANDINGS)[number];
+  /** What happened, in a few words. */
+  readonly text: string;
+  /** A sentence, if the text alone does not explain the standing. */
+  readonly why?: string;
+  readonly hasHung?: true;
+}
+
+export interface CaseResult extends ArticleCase, Seen {
+  readonly number: number;
+}
+
+export function caseResults(runs: readonly RunResult[]): readonly CaseResult[] {
+  return KLEPPMANN_CASES.map((one, index) => ({ ...one, ...resultIn(one, runs), number: index + 1 }));
+}
+
+function resultIn(articleCase: ArticleCase, all: readonly RunResult[]): Seen {
+  const { scenario, failingVariant, mitigatedVariant, remedy } = articleCase;
+  const runs = all.filter((run) => run.scenario === scenario);
+  const [bare, fixed] = [
+    seenIn(runs, articleCase, failingVariant),
+    seenIn(runs, articleCase, mitigatedVariant),
+  ];
+  if (remedy === "fencing") {
+    if (fixed.standing === "fenced" || fixed.standing === "defect") return fixed;
+    // Only fencing fixes this case at every timing, so a run without harm proves nothing.
+    return bare.standing === "held"
+      ? { ...bare, standing: "undecided", why: "No harm at this timing, but only fencing rules it out." }
+      : bare;
+  }
+  // The lab switches off the guard of its own clients in the failing variant. Any other lock is the same in both.
+  const isSameLock = runs.some(({ plan }) => plan !== undefined && isForeignLock(plan.strategy));
+  return isSameLock && (bare.standing === "harmed" || fixed.standing === "untested") && bare !== NOT_RUN
+    ? bare
+    : fixed;
+}
+
+const NOT_RUN: Seen = { standing: "untested", text: "not run" };
+
+/** The worst repetition of one variant. */
+export function seenIn(runs: readonly RunResult[], articleCase: ArticleCase, variant: string): Seen {
+  const [worst = NOT_RUN] = runs
+    .filter((run) => run.scenario === articleCase.scenario && run.variant === variant)
+    .map((run) => harmIn(run, articleCase) ?? withoutHarm(run))
+    .toSorted((left, right) => STANDINGS.indexOf(left.standing) - STANDINGS.indexOf(right.standing));
+  return worst;
+}
+
+const verdictOf = ({ checkers }: RunResult, name: string): string | undefined =>
+  checkers.find(({ checker }) => checker === name)?.verdict.kind;
+
+/** `Infinity` if it never happened. In every case, the fault hits W1, and W2 is its rival. */
+const seqOf = ({ events }: RunResult, worker: "W1" | "W2", kind: EventKind): number =>
+  events.find((event) => matchesPattern(event, { kind, worker }))?.seq ?? Infinity;
+
+function harmIn(run: RunResult, { remedy }: ArticleCase): Seen | undefined {
+  // A lease that is over when it is granted overlaps no other, but its caller still enters beside the holder.
+  const isLateGrant =
+    verdictOf(run, "actual") === "invalid" &&
+    seqOf(run, "W2", "acquire-granted") < seqOf(run, "W1", "acquire-granted");
+  const holders = isLateGrant || hasTwoHolders(run) ? ["2 holders"] : [];
+  const isDamaged = verdictOf(run, "stale") === "invalid" && harmlessTokenViolation(run) === undefined;
+  const isFenced = run.header?.fencing === true;
+  const isRejected = run.events.some((event) => event.kind === "write-judged" && !event.accepted);
+  if (isFenced && isRejected && verdictOf(run, "stale") === "valid" && run.outcome !== "inconclusive")
+    return { standing: "fenced", text: [...holders, "data safe"].join(", ") };
+  if (!isDamaged && holders.length === 0) return undefined;
+  const text = [...holders, ...(isDamaged ? ["data damaged"] : [])].join(", ");
+  if (isFenced && isDamaged)
+    return { standing: "defect", text, why: "The lock's own fencing tokens did not stop the stale write." };
+  const findings = findingsOf(run).filter(({ isProven }) => isProven);
+  const isOtherBug =
+    !(isLateGrant && remedy === "time-check") &&
+    findings.some(({ severity }) => severity === "bug") &&
+    !findings.some(({ code }) => CAUSES_OF_CASES.includes(code));
+  return { standing: isOtherBug ? "defect" : "harmed", text };
+}
+
+function withoutHarm(run: RunResult): Seen {
+  const why = firstSentence(run.reason);
+  if (run.outcome === "skipped") return { standing: "untested", text: "skipped", why };
+  if (run.header === undefined) return { standing: "untested", text: "could not run", why };
+  const endSeq = Math.min(seqOf(run, "W1", "acquire-granted"), seqOf(run, "W1", "acquire-failed"));
+  if (endSeq === Infinity && run.outcome === "late")
+    return { standing: "untested", text: "acquire never returned", hasHung: true };
+  if (verdictOf(run, "danger") === "invalid")
+    return {
+      standing: "undecided",
+      text: "1 holder, key lost",
+      why: "No rival got in. The run cannot tell a safeguard from lucky timing.",
+    };
+  const pauseSeq = seqOf(run, "W1", "worker-paused");
+  if (pauseSeq !== Infinity && seqOf(run, "W1", "acquire-failed") < pauseSeq)
+    return { standing: "untested", text: "quit before the pause" };
+  const hasHeld =
+    run.outcome !== "inconclusive" &&
+    ["declared", "actual", "vacuity"].every((name) => verdictOf(run, name) === "valid");
+  return hasHeld
+    ? { standing: "held", text: "1 holder" }
+    : { standing: "undecided", text: "no verdict", why };
+}
+
+const CAUSES_OF_CASES = ["holder-paused", "late-write", "clock-jump", "restarted-empty", "expired-grant"];
+const HARMS_OF_CASES = ["stale-write", "section-overlap", "lease-overlap"];
+
+/** What the runs found besides the seven cases, such as a release without an owner check. Each once, worst first. */
+export function otherFindings(runs: readonly RunResult[]): readonly RunFinding[] {
+  return worstFirst(runs.flatMap(findingsOf))
+    .filter(({ fails, severity }) => fails || severity === "bug")
+    .filter(({ code }) => !CAUSES_OF_CASES.includes(code) && !HARMS_OF_CASES.includes(code))
+    .filter(({ code }, at, all) => all.findIndex((other) => other.code === code) === at);
+}
