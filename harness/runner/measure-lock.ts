@@ -28,6 +28,8 @@ interface MeasuredLock {
   readonly isFixed?: true;
   /** Set if a rival gets in long before the key expires. */
   readonly keyOutlivesLease?: true;
+  /** Set if a `withLock` frees the lock as soon as its job has begun. */
+  readonly hasNoLease?: true;
   /** All that was learned. */
   readonly sentence: string;
 }
@@ -83,6 +85,11 @@ function* measureOn(lock: LockToMeasure): Experiment<MeasuredLock> {
     return { ...nodes, sentence: [nothing, unexplainedError(survey) ?? []].flat().join(" ") };
   }
   const [shortMs = Infinity, longMs = Infinity] = yield* leaseLengths(lock, survey);
+  if (shortMs < LEASE_MIN_MS && eventsOf(survey, "job").some(({ step }) => step === "abandoned")) {
+    // On real servers, the key may be gone before the lab can read it.
+    const key = survey.header.opaqueKeys === true ? "" : `${keysText(survey)}. `;
+    return { ...nodes, hasNoLease: true, sentence: `Measured: ${key}withLock ends before its job does.` };
+  }
   const isFixed =
     shortMs < Infinity &&
     Math.abs(longMs - shortMs) <= EQUAL_SHARE * shortMs + (lock.backend.isDeterministic ? 0 : RETRY_MS);

@@ -64,6 +64,7 @@ export interface LockUnderTest<Held = unknown> {
 export interface WithLockUnderTest<Held = unknown> extends Omit<LockUnderTest<Held>, "acquire" | "release"> {
   /**
    * The lock counts as refused if this returns without calling `work`.
+   * In some schedules, `work` throws. The function may then rethrow, wrap or swallow that error.
    * @param ttlMs is passed only if the function has a third parameter without a default value.
    */
   withLock(resource: string, work: (held?: Held) => Promise<void>, ttlMs: number): unknown;

@@ -14,6 +14,7 @@ const NEWER_FIELDS = {
   attemptedAtMs: undefined,
   faultKind: undefined,
   forMs: undefined,
+  failure: undefined,
 };
 
 /**

@@ -154,6 +154,12 @@ export const WORKER_EVENTS = [
     /** The start of the message. */
     error: text,
   }),
+  // What became of the function that the lab passed to a `withLock`, unless it simply ran once and returned.
+  event("job", {
+    ...inHold,
+    /** `ran-again`: a further run of it has ended. `abandoned`: `withLock` ended while the job was still running. */
+    step: z.enum(["threw", "ran-again", "abandoned"]),
+  }),
   // The holder's clock was disturbed, or it shortened its own lease.
   event("deadline-moved", { ...inHold, deadlineMs: ms }),
 ] as const;
@@ -353,6 +359,8 @@ export const EVENT_SCHEMA = z.discriminatedUnion("kind", [
   event("story-ended", { cause: z.enum(["done", "limit"]) }),
   event("run-ended", {
     error: z.string().exactOptional(),
+    /** How a simulated process failed. Absent up to 0.7.0. */
+    failure: z.enum(["rejection", "exception", "leak", "other"]).exactOptional(),
     /** The package in whose timer an unhandled rejection began. */
     timerOf: z.string().exactOptional(),
   }),

@@ -37,4 +37,14 @@ export type Answered = Pick<
 
 /** Whether the event only shows what a user's lock did inside. Such an event changes no key and no lease. */
 export const isDetail = (kind: EventKind): boolean =>
-  kind === "command-run" || kind === "side-command-run" || kind === "lock-threw";
+  kind === "command-run" || kind === "side-command-run" || kind === "lock-threw" || kind === "job";
+
+export type FailureKind = NonNullable<EventOf<"run-ended">["failure"]>;
+
+/** Histories up to 0.7.0 have only the message, in the words of those releases. */
+export function failureOf({ failure, error = "" }: EventOf<"run-ended">): FailureKind {
+  if (failure !== undefined) return failure;
+  if (error.includes("unhandled rejection")) return "rejection";
+  if (error.includes("uncaught exception")) return "exception";
+  return error.includes(" leaked ") ? "leak" : "other";
+}

@@ -56,6 +56,7 @@ export const CARRIED_NAMES: Readonly<Record<EventKind, readonly CarriedName[]>> 
   "command-run": ["worker", "node"],
   "side-command-run": ["worker", "node"],
   "lock-threw": OF_WORKER,
+  job: OF_WORKER,
   "fault-applied": OF_FAULT,
   "fault-healed": OF_FAULT,
   "worker-paused": OF_WORKER,
@@ -523,6 +524,8 @@ export const WORKER_SCHEMA = strictObject({
   checksReplica: z.boolean().optional(),
   /** For a user's lock: acquire once more, this long after the worker's start, to show that its process has recovered. */
   probesAfterMs: wholeMs.optional(),
+  /** The job that the worker passes to a `withLock` ends with an error. Other locks never see a job. */
+  jobThrows: z.boolean().optional(),
   /** The nodes that this worker is configured with, if not all. It needs a majority of them. */
   membership: names.optional(),
   client: clientUsage.optional(),

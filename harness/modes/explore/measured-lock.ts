@@ -20,11 +20,16 @@ export function* measuringForSearch(
 ): Experiment<Measured> {
   const { strategy, nodeCount } = options;
   if (!needsMeasuring(strategy)) return {};
-  const { sentence, isFixed: _, ...measured } = yield* measuring({ backend, strategy, nodeCount });
+  const {
+    sentence,
+    isFixed: _,
+    hasNoLease,
+    ...measured
+  } = yield* measuring({ backend, strategy, nodeCount });
   say(sentence);
   const hasSeveral =
     backend.isDeterministic && (yield* servesSeveralResources({ ...options, ...measured }, backend));
-  if (backend.isDeterministic && !hasSeveral)
+  if (backend.isDeterministic && !hasSeveral && hasNoLease !== true)
     say("One process could not lock two names separately, so the schedules use one name.");
   const known = { ...measured, ...(hasSeveral && { severalResources: true as const }) };
   if ((known.nodeCount ?? nodeCount) !== undefined) return known;

@@ -275,6 +275,7 @@ const ROWS = {
     meaning: "The lock deleted a key on behalf of its owner, while the lease was still running.",
     fix: "Keep each value in its own handle, delete it only after its lease has ended, and never use it for a second attempt",
     change: changes.ownDelete,
+    evidence: changes.abandonedJob,
   },
   "retaken-key": {
     meaning: "A renewal set an expired key again, and did not report the loss.",
@@ -288,7 +289,7 @@ const ROWS = {
     evidence: ({ code, sentence }) => code === "stopped-renewal" && sentence,
   },
   "renewal-after-release": {
-    meaning: "The renewal goes on after the release.",
+    meaning: "The renewal goes on after the release, or after the job of a `withLock` has thrown.",
     fix: "Stop the renewal before sending the release, whether or not the release succeeds. A renewal that is still in flight must not schedule another",
     explains: ["no-recovery", "missing-release", "hung-call"],
     evidence: lingeringRenewal,
@@ -300,11 +301,14 @@ const ROWS = {
     evidence: seen.orphanRenewal,
   },
   "missing-release": {
-    meaning: "A key remained after its lease was released.",
+    meaning: "A key remained after its lease was released, or after the job of a `withLock` had thrown.",
     fix: "Send the release to every node with the key and value of its acquire, and fall back to EVAL after NOSCRIPT",
     severity: {
-      text: "bug if no fault occurred or the lock promises to clean up, otherwise safeguard",
-      of: (cited, run) => (neverReleases(run.history) ? "bug" : bugIfPromised("cleanup")(cited, run)),
+      text: "bug if no fault was in the way or the lock promises to clean up, otherwise safeguard",
+      of: (cited, run) =>
+        neverReleases(run.history) || cited.events[0]?.kind === "job"
+          ? "bug"
+          : bugIfPromised("cleanup")(cited, run),
     },
     evidence: ({ code, sentence, seqs, events: [key], holds: [hold] }, { history }) => {
       if (code === "missing-release") return { cause: sentence, seqs, ...seen.releaseFix(history, hold?.id) };
@@ -621,11 +625,17 @@ const ROWS = {
   },
   "unlocked-section": {
     meaning:
-      "A section began without a grant. At other times, the service does lock this resource or one with a similar name.",
+      "A section began without a grant. At other times, the service does lock this resource or one with a similar name. Or a `withLock` ran its job again after the release.",
     fix: "Enter only after a successful acquire, on every path: skip the work if it was refused, timed out or got an error",
     entry: (entry) =>
       entry.voters.length === 0 &&
       `${section.enteredText(entry)} without a grant from the nodes${section.obstaclesText(entry)}`,
+    evidence: ({ code, sentence, seqs }) =>
+      code === "unlocked-section" && {
+        cause: sentence,
+        seqs,
+        fix: "Do not call the job from a catch that also receives the errors of the job or the release. To retry the job, await the retry before the release, or acquire the lock again",
+      },
   },
   "wrong-key": {
     meaning:

@@ -17,6 +17,7 @@ import type { Checker, Evidence } from "../checker.ts";
 import { findFalseGrants, findLateExtensions } from "../exclusion/false-grants.ts";
 import { excuseFor } from "../lateness.ts";
 import { findDangers } from "../redis/danger.ts";
+import { findUnlockedReruns } from "../redis/failed-jobs.ts";
 import { grantsByHold, grantsOf, possibleVoters } from "../redis/observed-grants.ts";
 import { findFailedProbe } from "../redis/recovery.ts";
 import {
@@ -29,7 +30,7 @@ import {
   worstFirst,
 } from "./cause.ts";
 import type { KnownRun } from "./claims.ts";
-import { breachesOf, cite, isInherited, type Loss, lossOf, minorityOf, rivalOf } from "./facts.ts";
+import { blockersOf, breachesOf, cite, isInherited, type Loss, lossOf, minorityOf, rivalOf } from "./facts.ts";
 import { diagnoseSections } from "../service/section-causes.ts";
 import { comparesNoValue, lostCounter, sharedValue, withRandomValue } from "./rules/shared-values.ts";
 import { storyOf } from "./story/story.ts";
@@ -94,13 +95,16 @@ function keyCauses(run: KnownRun): readonly Found[] {
   const unsafe = [
     ...grantsOf(history).map((grant) => causeOf("minority", minorityOf(history, grant), run)),
     ...causesIn([...findFalseGrants(history), ...findLateExtensions(history), ...hygiene], run),
+    ...causesIn(findUnlockedReruns(history), run),
     ...causesIn(evidenceOf(ALL_CHECKERS.danger, history), run),
     ...causesIn(evidenceOf(ALL_CHECKERS.tokens, history), run),
   ];
   // A generated schedule that shows a safety violation was shrunk to keep that violation. Its slow calls are beside the
-  // point.
-  const slow =
-    plan?.promises !== undefined && unsafe.some(Boolean) ? [] : evidenceOf(ALL_CHECKERS.settling, history);
+  // point, unless a key blocks them for ever.
+  const isUnsafe = plan?.promises !== undefined && unsafe.some(Boolean);
+  const slow = evidenceOf(ALL_CHECKERS.settling, history).filter(
+    (evidence) => !isUnsafe || blockersOf(history, evidence).length > 0,
+  );
   return [...unsafe, ...causesIn([...findFailedProbe(history), ...slow], run)];
 }
 

@@ -339,9 +339,14 @@ export function longWaitText(history: History, { code, seqs, fromMs, toMs }: Evi
 
 // Keys that kept a waiter out.
 
-/** The keys that kept a waiter out: those that were alive when it gave up. Empty for any evidence but `no-recovery`. */
-export const blockersOf = (history: History, { code, toMs }: Evidence): readonly KeyLife[] =>
-  code === "no-recovery" ? keyLives(history).filter((key) => key.fromMs < toMs && toMs <= key.toMs) : [];
+/** The keys that kept a waiter out: those that were alive when it gave up, or when the run ended during its wait. */
+export function blockersOf(history: History, { code, toMs, seqs }: Evidence): readonly KeyLife[] {
+  const call = history.events[seqs[0] ?? -1];
+  const blocks = ({ resource }: KeyLife): boolean =>
+    code === "no-recovery" ||
+    (code === "hung-call" && call?.kind === "acquire-invoked" && call.resource === resource);
+  return keyLives(history).filter((key) => blocks(key) && key.fromMs < toMs && toMs <= key.toMs);
+}
 
 /** The last renewal of the key, if its holder sent it over one TTL after calling release. */
 export function renewalAfterRelease(

@@ -12,13 +12,18 @@ import {
   type Verdict,
   verdictFromEvidence,
 } from "../checker.ts";
+import { findUnlockedReruns } from "../redis/failed-jobs.ts";
 import { findFalseGrants, findLateExtensions } from "./false-grants.ts";
 import { emptyIntervalTable, findOverlappingRows, type IntervalTable } from "./interval-overlap.ts";
 
 /** The `declared` checker: leases must not overlap, and every grant must be valid. An empty lease overlaps nothing. */
 export function checkDeclaredOverlap(history: History): Verdict {
   const overlap = checkOverlap(history, QUERIES.declared);
-  const falseGrants = [...findFalseGrants(history), ...findLateExtensions(history)];
+  const falseGrants = [
+    ...findFalseGrants(history),
+    ...findLateExtensions(history),
+    ...findUnlockedReruns(history),
+  ];
   if (falseGrants.length === 0) return overlap;
   return verdictFromEvidence([...(overlap.kind === "invalid" ? overlap.evidence : []), ...falseGrants]);
 }

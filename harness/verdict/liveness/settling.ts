@@ -9,6 +9,7 @@ import { PROBE } from "../../model/plan/promises.ts";
 import type { CoverageRequirements, RunPlan } from "../../model/plan/run-plan.ts";
 import { type Evidence, formatMs, unknown, VALID, type Verdict, verdictFromEvidence } from "../checker.ts";
 import { upperMedian } from "../../model/quantile.ts";
+import { jobStep } from "../redis/failed-jobs.ts";
 
 const NO_REQUIREMENTS: CoverageRequirements = { contention: false, events: [] };
 
@@ -34,6 +35,9 @@ export function checkSettling(
   let open: TimedCall | undefined;
   for (const call of calls) {
     if (call.returned === undefined && killed.has(call.worker)) continue;
+    // A `withLock` that retries its job takes as long as those retries do.
+    const isRetry = call.kind === "release" && jobStep(history, call.hold, "ran-again") !== undefined;
+    if (isRetry && call.returned !== undefined) continue;
     const evaluated = evaluate(call, history, turnPauseMs(call, plan));
     if (hasHung(call, history)) late.unshift(evidenceOf(evaluated, "hung-call"));
     else if (evaluated.tookMs > evaluated.boundMs) late.push(evidenceOf(evaluated, "late-call"));

@@ -30,11 +30,13 @@ import { transfersOf } from "../../evidence/leases/transfers.ts";
 import { ownersOf, wasCutOff } from "../../evidence/keys/key-owners.ts";
 import { findWrongUnits, lapseOf } from "./observed-grants.ts";
 import { isUntested } from "./unexpiring-keys.ts";
+import { findKeysOfFailedJobs } from "./failed-jobs.ts";
 
 export function checkHygiene(history: History, _demands?: unknown, plan?: RunPlan): Verdict {
   const evidence = [
     ...findWrongUnits(history),
     ...findWrongChanges(history),
+    ...findKeysOfFailedJobs(history),
     ...findLeaks(history, plan),
     ...findIdleRelease(history),
   ];

@@ -109,6 +109,9 @@ function wasCalm(
   { invoked, returned, resource }: AcquireCall,
   { history, plan }: { readonly history: History; readonly plan: RunPlan | undefined },
 ): boolean {
+  // A `withLock` may keep the lock while it waits to retry its job.
+  if (eventsOf(history, "job").some(({ step, seq }) => step === "ran-again" && seq > invoked.seq))
+    return false;
   const faultEndsMs = [
     ...eventsOf(history, "fault-healed").map(({ atMs }) => atMs),
     ...eventsOf(history, "fault-applied").flatMap(({ fault, atMs, forMs }) => {

@@ -13,6 +13,8 @@ import { InterruptedError } from "../../../model/errors.ts";
 import type { EventBody, HistoryEvent } from "../../../model/history/event.ts";
 import { completeHeader, type HistoryHeader } from "../../../model/history/history.ts";
 import { withStableOwners } from "../../../evidence/leases/inferred-owners.ts";
+import { pendingReleaseUntilMs } from "../../../evidence/keys/pending-release.ts";
+import { longestLifetimeMs } from "../../../model/plan/run-plan.ts";
 import { systemField } from "../../../model/system-name.ts";
 import { RETRY } from "../../../model/workload/worker-plan.ts";
 import { systemOf } from "../../systems/registry.ts";
@@ -141,7 +143,7 @@ class RealRun {
     this.#record({ kind: "story-ended", cause });
     this.#measureServers(environment);
     // A shop run ends by killing its workers, so no release is in flight.
-    if (this.#options.plan.workload === undefined) await settle(nodes);
+    if (this.#options.plan.workload === undefined) await this.#settle(nodes);
     await allEnded(nodes.map((node) => node.finish()));
     await this.#countRows(environment);
     this.#throwIfStopped();
@@ -161,6 +163,16 @@ class RealRun {
       : { header, events, longestStallMs };
     if (this.#options.adapterCommand === undefined) return run;
     return { ...run, adapterStderr: new Map(environment.workers.map(({ id, stderr }) => [id, stderr])) };
+  }
+
+  async #settle(nodes: readonly ClusterNode[]): Promise<void> {
+    await settle(nodes, SETTLE_LIMIT_MS);
+    if (!isForeignLock(this.#options.plan.strategy)) return;
+    const nowMs = this.#clock.nowMs();
+    const untilMs = pendingReleaseUntilMs(this.#recorder.history(), nowMs) ?? nowMs;
+    // A longer wait would let a leaked key expire unseen.
+    const limitMs = Math.min(untilMs - nowMs - SCHEDULING_GRACE_MS, longestLifetimeMs(this.#options.plan));
+    await settle(nodes, limitMs, this.#options.signal);
   }
 
   #measureServers({ cluster }: Environment): void {
@@ -230,10 +242,9 @@ class RealRun {
 }
 
 /** Waits, for a bounded time, for background undo and release to finish. */
-async function settle(nodes: readonly ClusterNode[]): Promise<void> {
-  // A longer wait would let leaked keys expire unseen.
-  const untilMs = performance.now() + SETTLE_LIMIT_MS;
-  while (performance.now() < untilMs) {
+async function settle(nodes: readonly ClusterNode[], limitMs: number, signal?: AbortSignal): Promise<void> {
+  const untilMs = performance.now() + limitMs;
+  while (performance.now() < untilMs && signal?.aborted !== true) {
     const idle = await allEnded(nodes.map((node) => node.isIdle()));
     if (idle.every(Boolean)) return;
     await delay(SETTLE_POLL_MS);

@@ -3,6 +3,7 @@ import { backoffMs } from "../../../../src/internal.ts";
 import { callerOf } from "../../../evidence/leases/calls.ts";
 import { UsageError } from "../../../model/errors.ts";
 import type { Deadline, EventOf, HoldId } from "../../../model/history/event.ts";
+import { isOfSurvivorProbe } from "../../../model/workload/callers.ts";
 import { RETRY } from "../../../model/workload/worker-plan.ts";
 import type { LockUnderTest } from "../lock-under-test.ts";
 import type {
@@ -25,8 +26,21 @@ export interface ForeignLock<Lease = unknown> extends Omit<LockUnderTest<Lease>,
   /** Whether its calls are decided in another process. */
   readonly isRemote?: boolean;
   /** Set for a `withLock`. It may be the application's own function, whose third parameter has any unit. */
-  readonly isWithLock?: true;
+  readonly jobs?: {
+    /** How the lab calls it. */
+    readonly signature: string;
+    watch(held: Lease, watch: JobWatch): void;
+    /** Tries `withLock(name, ttlMs, work)`, and says whether the work ran. */
+    takesWorkLast(resource: string, ttlMs: number): Promise<boolean>;
+  };
 }
+
+export interface JobWatch {
+  readonly throws: boolean;
+  readonly note: (step: EventOf<"job">["step"]) => void;
+}
+
+type Settings = Pick<WorkerInit, "keyPrefix" | "nodeTimeoutMs"> & Partial<Pick<WorkerInit, "plan">>;
 
 /** A failed call that certainly had no effect. Any other rejection may have had one. */
 export class DefiniteError extends Error {}
@@ -42,15 +56,11 @@ export class ModuleLock implements WorkerLock {
   readonly #context: LockContext;
   readonly #clock: DeadlineClock;
   readonly #watch: DeadlineWatch;
-  readonly #settings: Pick<WorkerInit, "keyPrefix" | "nodeTimeoutMs">;
+  readonly #settings: Settings;
   #held: Held | undefined;
   #deadlineMs = -Infinity;
 
-  constructor(
-    lock: ForeignLock,
-    settings: Pick<WorkerInit, "keyPrefix" | "nodeTimeoutMs">,
-    context: LockContext,
-  ) {
+  constructor(lock: ForeignLock, settings: Settings, context: LockContext) {
     const { clock } = context;
     this.#lock = lock;
     this.#settings = settings;
@@ -79,6 +89,7 @@ export class ModuleLock implements WorkerLock {
     const { held: lock } = outcome;
     this.#held = { lock, hold: request.hold };
     this.#noteLoss(this.#held);
+    this.#watchJob(this.#held);
     const validUntilMs = validUntilOf(this.#lock, lock);
     return {
       kind: "granted",
@@ -178,6 +189,14 @@ export class ModuleLock implements WorkerLock {
     const noteIt = (): void => note({ kind: "belief-ended", worker, hold, reason: "lost" });
     if (signal?.aborted === true) noteIt();
     else signal?.addEventListener("abort", noteIt, { once: true });
+  }
+
+  #watchJob({ lock, hold }: Held): void {
+    const { note, worker } = this.#context;
+    this.#lock.jobs?.watch(lock, {
+      throws: this.#settings.plan?.jobThrows === true && !isOfSurvivorProbe(hold),
+      note: (step) => note({ kind: "job", worker, hold, step }),
+    });
   }
 
   #forget(): void {

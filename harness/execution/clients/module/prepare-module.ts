@@ -52,7 +52,8 @@ export async function preparedLock(
   readKeys: ReadKeys | undefined,
 ): Promise<PreparedLock> {
   const name = lock.isRemote === true ? "The adapter" : init.strategy;
-  const { keyLayout, isOffNodes } = await explained(name, "it cannot lock a free resource", () =>
+  const how = lock.jobs === undefined ? "" : ` when the lab calls ${lock.jobs.signature}`;
+  const { keyLayout, isOffNodes } = await explained(name, `it cannot lock a free resource${how}`, () =>
     warmUp({ lock, init, readKeys }),
   );
   if (typeof keyLayout === "string") throw new UsageError(`${name}: ${keyLayout}`);
@@ -111,7 +112,7 @@ const LOCK_SCHEMA = z.object(LOCK_MEMBERS satisfies Record<keyof LockUnderTest, 
 const WITH_LOCK_SCHEMA = z.object(WITH_LOCK_MEMBERS satisfies Record<keyof WithLockUnderTest, z.ZodType>);
 
 /** @throws UsageError naming the first invalid member. */
-export function checkedLock(made: unknown, name: string): LockUnderTest {
+export function checkedLock(made: unknown, name: string): ForeignLock {
   if (fits<LockUnderTest>(LOCK_SCHEMA, made)) return made;
   const schema = isWithLock(made) ? WITH_LOCK_SCHEMA : LOCK_SCHEMA;
   if (fits<WithLockUnderTest>(schema, made)) return fromWithLock(made);

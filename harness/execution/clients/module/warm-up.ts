@@ -57,9 +57,22 @@ export async function warmUp(given: Omit<Trial, "watched">): Promise<WarmedUp> {
     const keyLayout = (await learnFromOwnResources(trial)) ?? (await learnFromRunResources(trial));
     return { keyLayout, isOffNodes: typeof keyLayout === "object" && isOffNodes(keyLayout, trial) };
   } catch (error) {
-    if (error instanceof WrapperError) return { keyLayout: error.message, isOffNodes: false };
-    throw error;
+    const mistake = error instanceof WrapperError ? error.message : await wrongOrder(trial);
+    if (mistake === undefined) throw error;
+    return { keyLayout: mistake, isOffNodes: false };
   }
+}
+
+/** A `withLock` that failed may only take its arguments in another order. One call in that order decides it. */
+async function wrongOrder({ lock: { jobs }, init }: Trial): Promise<string | undefined> {
+  if (jobs === undefined) return undefined;
+  const resource = `${init.keyPrefix}${LAB_KEY_PREFIX}warm-up:${init.plan.id}:order`;
+  const trying = within(WARM_UP_TTL_MS, jobs.takesWorkLast(resource, WARM_UP_TTL_MS));
+  if (!(await trying.catch(() => false))) return undefined;
+  return (
+    `the lab called ${jobs.signature}, but this withLock takes the work as its third argument. ` +
+    "If its second is a TTL in milliseconds, write: `export const create = () => ({ withLock: (name, work, ttlMs) => withLock(name, ttlMs, work) });`"
+  );
 }
 
 function isOffNodes(layout: KeyLayout, { init, watched }: Trial): boolean {
@@ -90,7 +103,8 @@ async function learnFromOwnResources(trial: Trial): Promise<Learned> {
     const [first = lease] = trial.watched;
     if (found === undefined && usesKeyOf(first.resource, lease)) return BOUND_NAME;
     if (typeof found === "object") layouts.push(found);
-    else refusal = found;
+    // A lock that releases too early shows its key only in the first round, which does not wait.
+    else refusal = found ?? refusal;
     // If the lock has one key for all resources, further rounds only keep the first worker waiting.
     if (isWarm && (layouts.length === neededCount || (found === undefined && !isFirst))) break;
   }
@@ -157,7 +171,7 @@ async function watchOneLease(
   const hint = (lock.keyPrefix ?? "") + resource;
   const value = lock.value?.(lease);
   const held = (await readKeys?.(hint)) ?? [];
-  if (lock.isWithLock === true) assertMilliseconds(held);
+  if (lock.jobs !== undefined) assertMilliseconds(held);
   if (lock.extend !== undefined) init.onWarmUpCall?.("extend");
   const extended = await within(callLimitMs(init), Promise.resolve(lock.extend?.(lease, WARM_UP_TTL_MS)));
   init.onWarmUpCall?.("returned");

@@ -2,8 +2,15 @@
 import { isForeignLock } from "../../../model/locks/libraries.ts";
 import { InfrastructureError, UnsupportedError, UsageError } from "../../../model/errors.ts";
 import { FaultScheduler } from "../../../model/faults/fault-scheduler.ts";
-import type { EventBody, EventOf, HistoryEvent, WorkerId } from "../../../model/history/event.ts";
+import type {
+  EventBody,
+  EventOf,
+  FailureKind,
+  HistoryEvent,
+  WorkerId,
+} from "../../../model/history/event.ts";
 import { isGuardKey } from "../../../evidence/keys/guard-silences.ts";
+import { pendingReleaseUntilMs } from "../../../evidence/keys/pending-release.ts";
 import type { HistoryHeader } from "../../../model/history/history.ts";
 import { withStableOwners } from "../../../evidence/leases/inferred-owners.ts";
 import { longestLifetimeMs, type RunPlan } from "../../../model/plan/run-plan.ts";
@@ -26,6 +33,8 @@ const POLLING_STEPS_PER_MS = 2;
 const ACTION_PASSES_MAX = 1_000;
 /** Time that the final key scan waits for in-flight deletes. */
 const SETTLE_LIMIT_MS = 1500;
+/** A key in the wrong unit can live for years. It is watched for only this long beyond the TTL. */
+const WATCH_LIMIT_MS = 60_000;
 const SETTLE_POLL_MS = 20;
 /** Adding the origin to a due time and subtracting it again can give slightly less, which must still be due. */
 const ROUNDING_MS = 1e-7;
@@ -47,8 +56,13 @@ export interface SimulationResult extends CompletedRun {
 
 /** A simulated process crashed or leaked. This is a finding about the lock, in any plan. */
 export class ProcessFailure extends Error {
-  /** The package in whose timer an unhandled rejection began. */
-  timerOf: string | undefined;
+  /** The fields of `run-ended` that describe it. */
+  readonly facts: Pick<EventOf<"run-ended">, "failure" | "timerOf">;
+
+  constructor(message: string, failure: FailureKind, timerOf?: string) {
+    super(message);
+    this.facts = { failure, ...(timerOf !== undefined && { timerOf }) };
+  }
 }
 
 export type Simulate = (plan: RunPlan) => SimulationResult;
@@ -109,17 +123,15 @@ class SimulatedRun {
       this.#environment.setUp?.();
       this.#recorder.startClock();
       this.#endTimeline(this.#runTimeline());
-      this.#settle();
-      this.#scanKeys();
-      this.#recorder.stopClock();
+      this.#settle(SETTLE_LIMIT_MS);
+      this.#recordLastKeys();
       this.#environment.tearDown?.();
       record({ kind: "run-ended" });
     } catch (error) {
       if (!isFinding(error, this.#plan)) throw error;
       if (!this.#isOver) this.#endTimeline("limit");
-      const timerOf = error instanceof ProcessFailure ? error.timerOf : undefined;
       const message = error instanceof Error ? error.message : String(error);
-      record({ kind: "run-ended", error: message, ...(timerOf !== undefined && { timerOf }) });
+      record({ kind: "run-ended", error: message, ...(error instanceof ProcessFailure && error.facts) });
     }
     const header = headerOf(this.#plan, this.#environment);
     return {
@@ -212,8 +224,8 @@ class SimulatedRun {
   };
 
   /** Lets rollbacks and releases finish, until no lock key remains or the limit is reached. */
-  #settle(): void {
-    const endMs = this.#queue.nowMs + SETTLE_LIMIT_MS;
+  #settle(limitMs: number): void {
+    const endMs = this.#queue.nowMs + limitMs;
     while (this.#queue.nowMs < endMs && this.#hasKeys()) {
       const pollAtMs = this.#queue.nowMs + SETTLE_POLL_MS;
       while (this.#queue.nextAtMs <= pollAtMs) {
@@ -236,12 +248,29 @@ class SimulatedRun {
     );
   }
 
-  #scanKeys(): void {
+  /** Stops the clock, and records the keys that nobody is going to release. */
+  #recordLastKeys(): void {
+    const { events, nowMs } = this.#recorder;
+    const { length } = events;
+    const found = this.#scanKeys();
+    const mayBePending = isForeignLock(this.#plan.strategy) && this.#hasKeys();
+    const untilMs = mayBePending ? pendingReleaseUntilMs(events, nowMs) : undefined;
+    if (untilMs !== undefined)
+      this.#settle(Math.min(untilMs - nowMs, WATCH_LIMIT_MS + longestLifetimeMs(this.#plan)));
+    const wasReleased = events.slice(length).some(({ kind }) => kind === "key-deleted");
+    // A watch that saw no release is left out, so that the history shows the key before it expired.
+    if (!wasReleased) events.length = length;
+    this.#recorder.stopClock(wasReleased ? this.#recorder.nowMs : nowMs);
     const record = this.#environment.recordNodeEvent ?? this.#recorder.record;
-    for (const { name, server } of this.#environment.nodes) {
-      const found = server.isUp ? server.findKeys() : [];
-      for (const key of found) record({ kind: "key-found", node: name, ...key });
-    }
+    for (const key of wasReleased ? this.#scanKeys() : found) record(key);
+  }
+
+  #scanKeys(): readonly EventBody[] {
+    return this.#environment.nodes.flatMap(({ name, server }) =>
+      (server.isUp ? server.findKeys() : []).map(
+        (key): EventBody => ({ kind: "key-found", node: name, ...key }),
+      ),
+    );
   }
 }
 
@@ -317,8 +346,8 @@ export class Recorder {
     this.#stoppedAtMs = undefined;
   }
 
-  stopClock(): void {
-    this.#stoppedAtMs = this.nowMs;
+  stopClock(atMs: number): void {
+    this.#stoppedAtMs = atMs;
   }
 
   /** Takes ownership of `body` and stamps it in place. Copying would cost a tenth of the run. */

@@ -14,6 +14,12 @@ import { ProcessFailure } from "../engine/simulated-run.ts";
 import { packageOfRejection, traced } from "./timer-origins.ts";
 import { withRef } from "./with-ref.ts";
 
+const CRASHES = {
+  exception: "an uncaught exception",
+  rejection: "an unhandled rejection",
+  other: "an error",
+};
+
 /** The lock did something that the simulation cannot follow, so the run proves nothing. */
 export class EscapeError extends UsageError {
   /** @param advice what to do instead. Give it if real servers would refuse the lock too. */
@@ -146,21 +152,21 @@ export class NodeProcess {
     try {
       callback();
     } catch (error) {
-      this.crash("an uncaught exception", error);
+      this.crash("exception", error);
     }
   }
 
   /** Reports an error that would end a real process. */
-  crash(kind: string, error: unknown, timerOf?: string): void {
+  crash(kind: keyof typeof CRASHES, error: unknown, timerOf?: string): void {
     const reason = error instanceof Error ? `${error.name}: ${error.message}` : String(error);
     const place = timerOf === undefined ? "" : ` from a timer inside ${timerOf}`;
-    const failure = new ProcessFailure(`${this.parts.process.id} crashed with ${kind}${place} (${reason})`);
-    this.fail(Object.assign(failure, { timerOf }));
+    const message = `${this.parts.process.id} crashed with ${CRASHES[kind]}${place} (${reason})`;
+    this.fail(new ProcessFailure(message, kind, timerOf));
   }
 
   /** As in Node.js, a listener for `unhandledRejection` keeps the process alive. */
   reject(reason: unknown, promise: object): void {
-    this.crashOfRejection = () => this.crash("an unhandled rejection", reason, packageOfRejection(promise));
+    this.crashOfRejection = () => this.crash("rejection", reason, packageOfRejection(promise));
     if (this.rejectionListeners.size === 0) this.crashOfRejection();
     for (const listener of this.rejectionListeners) this.attempt(() => listener(reason, promise));
   }

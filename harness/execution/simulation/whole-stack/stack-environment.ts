@@ -179,10 +179,13 @@ export class StackEnvironment implements Environment {
       const { id } = worker.process;
       const { closeError } = worker.node;
       if (closeError !== undefined)
-        throw new ProcessFailure(`${id} failed to close its lock (${closeError})`);
+        throw new ProcessFailure(`${id} failed to close its lock (${closeError})`, "other");
       const leak = worker.findLeak();
       if (leak !== undefined)
-        throw new ProcessFailure(`${id} leaked ${leak} for ${CLOSE_LIMIT_MS} ms after closing its lock`);
+        throw new ProcessFailure(
+          `${id} leaked ${leak} for ${CLOSE_LIMIT_MS} ms after closing its lock`,
+          "leak",
+        );
     }
   }
 

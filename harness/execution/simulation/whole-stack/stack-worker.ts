@@ -120,7 +120,7 @@ export class StackWorker implements SimulatedWorker {
     node.turn(() => {
       runWorker(fitting, host).then(
         () => (this.#state = "finished"),
-        (error: unknown) => (error instanceof UsageError ? node.fail(error) : node.crash("an error", error)),
+        (error: unknown) => (error instanceof UsageError ? node.fail(error) : node.crash("other", error)),
       );
     });
   }

@@ -97,6 +97,9 @@ export function systematicDrafts(nodeCount: number, hasSeveralResources: boolean
     ...disturbed([QUICK_RETURN], errors),
     ...troubledHolders(settings),
     ...(nodeCount > 1 ? doubtfulQuorums(settings) : []),
+    // A `withLock` may release in other code after an error. That release can fail too, or come after the lease.
+    ...disturbed([{ when: after("release-invoked"), forMs: SHORT_MS, holder: { jobThrows: true } }], errors),
+    { settings, workers: holderAndRival(settings, { jobThrows: true, workMs: LONG_MS }), faults: [] },
   ];
 }
 
@@ -153,7 +156,10 @@ function troubledHolders(settings: LabSettings): readonly Draft[] {
   ];
 }
 
-/** The holder acquires twice, so that its second lease meets whatever the fault has left behind. */
+/**
+ * The holder acquires twice, so that its second lease meets whatever the fault has left behind. The rival's job throws,
+ * so that even a few schedules drawn at random take a `withLock` down that path.
+ */
 function holderAndRival(settings: LabSettings, holder: Aim["holder"]): readonly WorkerPlan[] {
   const patient = { waitMs: 2 * TTL_MS, grantsMax: 0 };
   return [
@@ -165,7 +171,7 @@ function holderAndRival(settings: LabSettings, holder: Aim["holder"]): readonly 
       workMs: 100,
       ...holder,
     }),
-    planWorker(RIVAL, settings, { ...patient, startWhen: at(50), workMs: 700 }),
+    planWorker(RIVAL, settings, { ...patient, startWhen: at(50), workMs: 700, jobThrows: true }),
   ];
 }
 

@@ -51,5 +51,14 @@ export function targetedSchedules(
     .flatMap(({ plan, whyNot }) => (whyNot === undefined ? (plan ?? []) : []))
     .filter((plan) => plan.faults.length <= faultsMax && firstOutside(plan, allow) === undefined)
     .filter((plan) => longestLifetimeMs(plan) <= (leaseMs ?? Infinity))
-    .map((plan) => withPromises({ ...plan, scenario: "explore", variant: plan.scenario }));
+    .map((plan) => withPromises({ ...plan, scenario: "explore", variant: plan.scenario }))
+    .map((plan, index) => (index === 0 ? withFailingJob(plan) : plan));
+}
+
+/** The job of the last worker throws. */
+function withFailingJob({ workers, ...plan }: RunPlan): RunPlan {
+  return {
+    ...plan,
+    workers: workers.map((one) => (one === workers.at(-1) ? { ...one, jobThrows: true } : one)),
+  };
 }

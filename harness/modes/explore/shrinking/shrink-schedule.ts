@@ -246,7 +246,9 @@ const simplerWorkers: Pass = (plan) =>
 
 function simplifyWorker(worker: WorkerPlan): readonly WorkerPlan[] {
   const { renews: _renews, maxHoldMs: _maxHoldMs, ...plain } = worker;
+  const { jobThrows, ...succeeding } = worker;
   return [
+    ...(jobThrows === true ? [succeeding] : []),
     ...(worker.acquireCount > 1 ? [{ ...worker, acquireCount: 1 }] : []),
     ...(worker.renews === true ? [plain] : []),
     ...(worker.extendMs > 0 ? [{ ...worker, extendMs: 0 }] : []),

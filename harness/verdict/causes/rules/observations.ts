@@ -9,9 +9,10 @@ import { callerOf, callsOf } from "../../../evidence/leases/calls.ts";
 import { type Hold, holdsWithValue } from "../../../evidence/leases/holds.ts";
 import { delaysFor } from "../../../evidence/outages.ts";
 import { refusersOf, roundOf, roundsIn, roundsOf, sentAtMs } from "../../../evidence/rounds.ts";
-import type { Answered } from "../../../model/history/event.ts";
+import { type Answered, type FailureKind, failureOf } from "../../../model/history/event.ts";
 import { eventsOf } from "../../../model/history/events-of.ts";
 import type { History } from "../../../model/history/history.ts";
+import { jobStep } from "../../redis/failed-jobs.ts";
 import type { KnownRun } from "../claims.ts";
 import * as facts from "../facts.ts";
 import type { Facts } from "../facts.ts";
@@ -67,10 +68,22 @@ export function leftoverAttempt(
   );
 }
 
+/** Whether the job of this hold threw, and its `withLock` then ended without a command. */
+export function skipsRelease(history: History, hold: string | undefined): boolean {
+  const thrown = jobStep(history, hold, "threw");
+  const call = callsOf(history).find((one) => one.kind === "release" && one.hold === hold);
+  if (thrown === undefined || call?.returned === undefined) return false;
+  return roundsIn(history, call).every(({ commands }) => sentAtMs(commands[0]) < thrown.atMs);
+}
+
 /** The fix for a release that left its key behind. `undefined` if the commands were not recorded. */
 export function releaseFix(history: History, hold: string | undefined): Pick<Observed, "fix"> {
   const call = callsOf(history).find((one) => one.kind === "release" && one.hold === hold);
   if (call === undefined || roundsOf(history).length === 0) return {};
+  if (skipsRelease(history, hold))
+    return {
+      fix: "Release the lock in a `finally` block: `try { return await fn(); } finally { await release(); }`",
+    };
   const commands = roundsIn(history, call).flatMap((round) => round.commands);
   if (commands.length === 0) return { fix: "Send the release for the key that acquire set, and await it" };
   if (commands.at(-1)?.error === "NOSCRIPT") return { fix: "Fall back to EVAL if EVALSHA answers NOSCRIPT" };
@@ -148,14 +161,17 @@ export function lateCallFix(
   return late.length > 1 ? "Stop retrying when waitMs is used up" : NO_FIX;
 }
 
+const ABORT_FIXES: Readonly<Record<FailureKind, string>> = {
+  rejection: "Catch this rejection: every promise that nobody awaits, as in a timer, needs a catch",
+  exception: "Catch this error; if a Redis client emitted it, add a listener for its error event",
+  leak: "Stop all timers and connections in close",
+  other: NO_FIX,
+};
+
 /** The fix for a process that crashed or did not close. The simulator recorded how. */
 export function abortFix(history: History): string {
-  const { error = "", timerOf } = eventsOf(history, "run-ended")[0] ?? {};
-  if (timerOf !== undefined)
-    return `Your code cannot catch this, because the timer belongs to ${timerOf}. Report it to that package's authors. Until it is fixed, keep the process alive with process.on("unhandledRejection", console.error)`;
-  if (error.includes("unhandled rejection"))
-    return "Catch this rejection: every promise that nobody awaits, as in a timer, needs a catch";
-  if (error.includes("uncaught exception"))
-    return "Catch this error; if a Redis client emitted it, add a listener for its error event";
-  return error.includes(" leaked ") ? "Stop all timers and connections in close" : NO_FIX;
+  const [end] = eventsOf(history, "run-ended");
+  if (end?.timerOf !== undefined)
+    return `Your code cannot catch this, because the timer belongs to ${end.timerOf}. Report it to that package's authors. Until it is fixed, keep the process alive with process.on("unhandledRejection", console.error)`;
+  return end === undefined ? NO_FIX : ABORT_FIXES[failureOf(end)];
 }

@@ -8,6 +8,7 @@
  * Each such mistake is a *share*. A share is named if it covers the overrun alone. If none does, the shares are named
  * only if they cover it together.
  */
+import { isScript } from "../../../evidence/commands/command-table.ts";
 import { changeOf, isByRival } from "../../../evidence/keys/key-change.ts";
 import type { KeyLife } from "../../../evidence/keys/key-life.ts";
 import { keysOf } from "../../../evidence/keys/key-lives.ts";
@@ -115,7 +116,7 @@ function hasOldVote(history: History, { hold, grant, vote }: Loss): boolean {
   const first = roundOf(history, vote);
   const last = first?.call && lastAttempt(history, first.call).find(({ name }) => name === first.name);
   // A second script that writes nothing may have another job, such as fetching a token.
-  const isAttempt = last !== undefined && (last.name !== "the script" || last.writes.length > 0);
+  const isAttempt = last !== undefined && (!isScript(last.commands[0].command) || last.writes.length > 0);
   const askedMs = isAttempt ? sentAtMs(last.commands[0]) : reportedAttemptMs(history, hold);
   const isNew = (key: KeyLife): boolean =>
     writesOf(history, key).some(({ atMs }) => askedMs <= atMs && atMs <= grant.atMs);

@@ -1,6 +1,7 @@
 /** Explains a lock that renews itself for too long, or not at all. */
 import { actOf } from "../../../evidence/commands/command-table.ts";
 import type { KeyLife } from "../../../evidence/keys/key-life.ts";
+import { keysOf } from "../../../evidence/keys/key-lives.ts";
 import { type Call, callerOf, callsOf } from "../../../evidence/leases/calls.ts";
 import { holdsById } from "../../../evidence/leases/holds.ts";
 import { roundsIn } from "../../../evidence/rounds.ts";
@@ -10,16 +11,23 @@ import { formatMs } from "../../checker.ts";
 import type { KnownRun } from "../claims.ts";
 import { blockersOf, type Facts, renewalAfterRelease } from "../facts.ts";
 import { onNodes } from "../places.ts";
-import type { Observed } from "./observations.ts";
+import { type Observed, skipsRelease } from "./observations.ts";
 
 /** A key that kept a waiter out, because its holder went on renewing it after the release. */
 export function lingeringRenewal(evidence: Facts["evidence"], { history }: KnownRun): Observed | undefined {
-  for (const key of blockersOf(history, evidence)) {
+  const isOfJob = evidence.events[0]?.kind === "job";
+  for (const key of isOfJob ? keysOf(history, evidence.holds[0]) : blockersOf(history, evidence)) {
     const late = renewalAfterRelease(history, key);
     if (late === undefined) continue;
     const { release, renewal } = late;
     const cause = `${release.worker} called release at ${formatMs(release.atMs)} ms, but still renewed its key at ${formatMs(renewal.atMs)} ms`;
     const seqs = [release.seq, renewal.seq, ...evidence.seqs];
+    if (skipsRelease(history, release.hold))
+      return {
+        cause: `${release.worker}'s job threw at ${formatMs(release.atMs)} ms, and withLock neither released the key nor stopped its renewal. It still renewed the key at ${formatMs(renewal.atMs)} ms`,
+        seqs,
+        fix: "Stop the renewal and release the lock in a `finally` block, so that both happen when the job throws",
+      };
     const surplus = surplusText(history, key, release);
     if (surplus === undefined) return { cause, seqs };
     const fix =

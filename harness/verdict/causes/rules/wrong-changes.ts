@@ -17,14 +17,22 @@ import { sendersOf, writesOf } from "../../../evidence/keys/natural-expiry.ts";
 import { holdsWithValue } from "../../../evidence/leases/holds.ts";
 import { isRead, roundOf, roundsIn, sentAtMs } from "../../../evidence/rounds.ts";
 import { hasCalls, type History } from "../../../model/history/history.ts";
+import { eventsOf, hasEvent } from "../../../model/history/events-of.ts";
+import { formatMs } from "../../checker.ts";
+import { jobStep } from "../../redis/failed-jobs.ts";
 import type { KnownRun } from "../claims.ts";
-import { changeText, type Minority } from "../facts.ts";
+import { changeText, type Facts, type Minority } from "../facts.ts";
 import { NO_FIX, type Observed } from "./observations.ts";
 import { purposeOf, purposeText, readBefore } from "../purpose.ts";
 import { lastAttempt } from "../replies.ts";
 
 const LEAVE_TO_EXPIRY =
   "Never take a key from another caller in an acquire. Let the key's expiry end a lease";
+
+const AWAIT_WORK =
+  "Release only after the work has ended. In a function such as withLock, await the work inside the try: `return await fn()`";
+const OUTLAST_WORK =
+  "Release only after the job itself has ended. A timeout or Promise.race does not stop the job, so tell it to stop, and then await it";
 
 const COMPARE_AND_DELETE = "return redis.call('get', KEYS[1]) == ARGV[1] and redis.call('del', KEYS[1])";
 /** The commands whose keys that script can read. */
@@ -132,10 +140,49 @@ export function hasBorrowedValue(history: History, { event, value, sender = "" }
  */
 export function ownDelete(change: KeyChange, { history }: KnownRun): Observed | false {
   if (!isOwnDelete(change) || grantFromMemory(history, change) !== undefined) return false;
+  const early = releaseDuringJob(history, change);
+  if (early !== undefined) return early;
   const how = change.check === "value" ? "with the owner's value and during the lease" : "during the lease";
   const cause = `${purposeText(history, change.event)}${changeText(history, change)}, ${how}`;
   const fix = ownDeleteFix(history, change);
   return { cause, seqs: change.seqs, ...(fix !== undefined && { fix }) };
+}
+
+/** The holder's own process deleted the key, although its caller had not asked for the release. */
+function releaseDuringJob(history: History, change: KeyChange): Observed | undefined {
+  const { event, hold, seqs } = change;
+  if (hold === undefined || event.by?.worker !== hold.worker || actOf(event.by.command) === "expire")
+    return undefined;
+  const round = roundOf(history, event);
+  const afterMs = (round === undefined ? event.atMs : sentAtMs(round.commands[0])) - hold.granted.atMs;
+  const isAbandoned = jobStep(history, hold.id, "abandoned") !== undefined;
+  const cause = `${changeText(history, change)}, while the job was still running`;
+  if (afterMs <= history.header.nodeTimeoutMs)
+    return isAbandoned ? { cause, seqs, fix: AWAIT_WORK } : undefined;
+  // After a fault, the delete may be a late undo, or follow a failed renewal. After another call, it may be meant for that.
+  const isUndisturbed = eventsOf(history, "fault-applied").every(({ seq }) => seq > event.seq);
+  const calls = callsOf(history).filter(
+    ({ worker, invoked }) => worker === hold.worker && invoked.seq < event.seq,
+  );
+  if (round?.calls?.length !== 0 || !(isAbandoned || (isUndisturbed && calls.length === 1))) return undefined;
+  return {
+    cause: `${cause}. ${isUndisturbed ? "A timeout released the lock" : "withLock gave up"} ${formatMs(afterMs)} ms after the grant`,
+    seqs,
+    fix: OUTLAST_WORK,
+  };
+}
+
+/** If the lab cannot read the keys, an early release shows only as a rival that gets in after `withLock` has ended. */
+export function abandonedJob(
+  { code, holds, seqs }: Facts["evidence"],
+  { history }: KnownRun,
+): Observed | false {
+  const [first, rival] = holds;
+  const end = jobStep(history, first?.id, "abandoned");
+  if (code !== "lease-overlap" || end === undefined || rival === undefined) return false;
+  if (hasEvent(history, "fault-applied") && end.seq > rival.granted.seq) return false;
+  const cause = `${end.worker}'s withLock ended at ${formatMs(end.atMs)} ms while its job was still running, and ${rival.worker} got in`;
+  return { cause, seqs, fix: AWAIT_WORK };
 }
 
 export const isOwnDelete = (change: KeyChange): boolean =>
@@ -161,8 +208,7 @@ function ownDeleteFix(history: History, change: KeyChange): string | undefined {
   if (actOf(change.event.by?.command) === "expire") return NO_FIX;
   if (purpose === "extend")
     return "Do not delete the key when an extension fails, because the old lease may still be running";
-  if (isReleasedByAcquire(history, change))
-    return "Release only after the work has ended. In a function such as withLock, await the work inside the try: `return await fn()`";
+  if (isReleasedByAcquire(history, change)) return AWAIT_WORK;
   if (!isByRival(change) || !hasBorrowedValue(history, change)) return undefined;
   return purpose === "acquire"
     ? "Take over a key only after its holder's lease has ended"

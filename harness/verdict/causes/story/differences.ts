@@ -235,7 +235,7 @@ function nextText(step: Step | undefined): string | undefined {
 function stepText(step: Step): string {
   const { answered } = step;
   const name = nameOf(answered);
-  if (name === "the script") return name;
+  if (isScript(answered.command)) return name;
   return `${name}${isInScript(step) ? " in the script" : ""}`;
 }
 

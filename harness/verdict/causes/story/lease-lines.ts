@@ -4,6 +4,7 @@ import { callerOf, callsOf } from "../../../evidence/leases/calls.ts";
 import type { Hold } from "../../../evidence/leases/holds.ts";
 import { roundsOf, type CommandRun } from "../../../evidence/rounds.ts";
 import { groupBy } from "../../../model/group-by.ts";
+import { eventsOf } from "../../../model/history/events-of.ts";
 import { hasCalls, type History } from "../../../model/history/history.ts";
 import { ownKeysOf } from "../../redis/observed-grants.ts";
 import { rivalOf } from "../facts.ts";
@@ -41,6 +42,26 @@ export function renewalLines(history: History, hold: Hold, { harmMs }: Focus): r
   return [before.at(-1), after].flatMap((round) =>
     round?.commands.every(isTelling) ? roundLine(history, round, WEIGHTS.needed) : [],
   );
+}
+
+const JOB_STEPS = {
+  threw: "its job throws",
+  "ran-again": "its job has run again",
+  abandoned: "withLock ends, but its job is still running",
+} as const;
+
+/** What became of the jobs of these workers. A job may be retried often, so each step is told once. */
+export function jobLines(history: History, workers: readonly string[]): readonly Line[] {
+  const jobs = eventsOf(history, "job").filter(({ worker }) => workers.includes(worker));
+  return [...groupBy(jobs, ({ worker, step }) => `${worker} ${step}`).values()]
+    .flatMap((alike) => alike.slice(0, 1))
+    .map(({ atMs, seq, hold, step }) => ({
+      atMs,
+      seq,
+      actor: callerOf(hold),
+      text: JOB_STEPS[step],
+      weight: WEIGHTS.needed,
+    }));
 }
 
 const KEY_ENDS: Partial<Record<KeyLife["end"]["kind"], string>> = {

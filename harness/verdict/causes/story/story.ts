@@ -27,7 +27,7 @@ import { callLines, errorLines, roundLines } from "./call-lines.ts";
 import { roundLine, sideRound } from "./command-lines.ts";
 import { writesBehindRefusals } from "./differences.ts";
 import { type Focus, focusOf } from "./focus.ts";
-import { endLines, holdLines, renewalLines } from "./lease-lines.ts";
+import { endLines, holdLines, jobLines, renewalLines } from "./lease-lines.ts";
 import { layOut, type Line, type Weight, WEIGHTS } from "./line.ts";
 
 /** For a run that was not shrunk, and may have hundreds of faults. */
@@ -58,6 +58,10 @@ function stepsOf(history: History, focus: Focus): readonly Line[] {
       roundLine(history, sideRound(history, [one]), needed),
     ),
     ...involved.flatMap((hold) => holdLines(history, hold, focus)),
+    ...jobLines(
+      history,
+      [...involved, ...calls, ...focus.releases].map(({ worker }) => worker),
+    ),
   ];
   const ends = involved.flatMap((hold) => endLines(history, hold, { harmMs, isCited: holds.includes(hold) }));
   // What followed the harm does not explain it.

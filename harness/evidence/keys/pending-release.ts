@@ -1,0 +1,31 @@
+/**
+ * A lock may return from its release at once, and delete its key from a timer: for example, to hold it for at least two
+ * seconds. So before a run ends, the lab watches such a key for as long as it lives.
+ */
+import type { HistoryEvent } from "../../model/history/event.ts";
+
+/**
+ * The first expiry after `nowMs` of a key whose holder's release has returned without sending anything. It is `undefined`
+ * if there is no such key.
+ */
+export function pendingReleaseUntilMs(events: readonly HistoryEvent[], nowMs: number): number | undefined {
+  const lastWrites = new Map<string, HistoryEvent>();
+  for (const event of events)
+    if (event.kind === "key-set" || event.kind === "key-raised" || event.kind === "key-deleted")
+      lastWrites.set(`${event.node} ${event.resource}`, event);
+  const expiriesMs = [...lastWrites.values()].flatMap((write) => {
+    if (write.kind !== "key-set" && write.kind !== "key-raised") return [];
+    const expiryMs = write.atMs + (write.expiresInMs ?? 0);
+    const own = events.filter((event) => "worker" in event && event.worker === write.by?.worker);
+    return expiryMs > nowMs && endsInSilentRelease(own) ? expiryMs : [];
+  });
+  return expiriesMs.length === 0 ? undefined : Math.min(...expiriesMs);
+}
+
+function endsInSilentRelease(events: readonly HistoryEvent[]): boolean {
+  const from = events.findLastIndex(({ kind }) => kind === "release-invoked");
+  const to = events.findLastIndex(({ kind }) => kind === "release-returned");
+  return (
+    from < to && events.slice(from, to).every((one) => one.kind !== "command-run" || one.isRead === true)
+  );
+}

@@ -1,0 +1,84 @@
+/** What a `withLock` must do when its job throws: release the lock, and run the job again only while it holds the lock. */
+import type { KeyLife } from "../../evidence/keys/key-life.ts";
+import { keysOf } from "../../evidence/keys/key-lives.ts";
+import { EXPIRY_PRECISION_MS, writesOf } from "../../evidence/keys/natural-expiry.ts";
+import { callerOf } from "../../evidence/leases/calls.ts";
+import { holdsById } from "../../evidence/leases/holds.ts";
+import type { EventOf, HoldId } from "../../model/history/event.ts";
+import { eventsAmong, eventsOf } from "../../model/history/events-of.ts";
+import type { History } from "../../model/history/history.ts";
+import { type Evidence, formatMs } from "../checker.ts";
+
+type Job = EventOf<"job">;
+
+/** The last time that the job of this hold took this step. */
+export const jobStep = (history: History, hold: HoldId | undefined, step: Job["step"]): Job | undefined =>
+  eventsOf(history, "job").findLast((job) => job.hold === hold && job.step === step);
+
+/** Finds a key that nobody released after its job had thrown, although no fault was in the way. */
+export function findKeysOfFailedJobs(history: History): readonly Evidence[] {
+  const { nodeTimeoutMs, schedulingGraceMs, quorum } = history.header;
+  return eventsOf(history, "release-returned").flatMap((end) => {
+    const thrown = jobStep(history, end.hold, "threw");
+    const hold = thrown && holdsById(history).get(end.hold);
+    if (thrown === undefined || hold?.ending !== "released") return [];
+    const keys = keysOf(history, hold).filter(
+      (key) =>
+        key.toMs > end.atMs + nodeTimeoutMs + schedulingGraceMs &&
+        isLeftToExpire(history, key, thrown) &&
+        !wasDisturbed(history, key, thrown),
+    );
+    if (keys.length < quorum) return [];
+    return {
+      code: "missing-release",
+      sentence: `${callerOf(hold.id)}'s job threw at ${formatMs(thrown.atMs)} ms, and withLock ended without releasing its key. That key blocks other callers until it expires`,
+      fromMs: thrown.atMs,
+      toMs: Math.min(...keys.map(({ toMs }) => toMs)),
+      seqs: [thrown.seq, end.seq],
+    };
+  });
+}
+
+/** A lock may also release by shortening the key's expiry. */
+function isLeftToExpire(history: History, key: KeyLife, thrown: Job): boolean {
+  const writes = writesOf(history, key);
+  const [beforeMs = 0, lastMs = 0] = [writes.findLast(({ seq }) => seq < thrown.seq), writes.at(-1)].map(
+    (write) => write && write.atMs + (write.expiresInMs ?? Infinity),
+  );
+  const isShortened = lastMs < beforeMs - EXPIRY_PRECISION_MS;
+  return (key.end.kind === "expired" || key.end.kind === "still-there") && !isShortened;
+}
+
+/** Whether a fault hit the worker or a node during the key's life. */
+function wasDisturbed(history: History, key: KeyLife, { worker }: Job): boolean {
+  return eventsOf(history, "fault-applied").some(({ fault, workers, atMs }) => {
+    const healedMs = eventsOf(history, "fault-healed").find((one) => one.fault === fault)?.atMs ?? Infinity;
+    return atMs < key.toMs && healedMs > key.fromMs && (workers.length === 0 || workers.includes(worker));
+  });
+}
+
+/**
+ * Finds a job that ran again after its worker had deleted its keys, and had set no new ones. A key that merely expired
+ * during a retry shows no bug, because any job can outlast its lease.
+ */
+export function findUnlockedReruns(history: History): readonly Evidence[] {
+  const { nodes, quorum, nodeStampUncertaintyMs } = history.header;
+  return eventsOf(history, "job").flatMap(({ step, worker, hold: id, atMs, seq }) => {
+    const hold = step === "ran-again" ? holdsById(history).get(id) : undefined;
+    if (hold === undefined) return [];
+    const writes = eventsAmong(history, ["key-set", "key-deleted", "key-changed"])
+      .filter(({ by, resource }) => by?.worker === worker && resource === hold.resource)
+      .filter((write) => write.seq > hold.granted.seq && write.atMs < atMs - nodeStampUncertaintyMs);
+    const deletes = nodes
+      .flatMap((node) => writes.findLast((write) => write.node === node) ?? [])
+      .filter(({ kind }) => kind === "key-deleted");
+    if (deletes.length === 0 || nodes.length - deletes.length >= quorum) return [];
+    return {
+      code: "unlocked-section",
+      sentence: `${callerOf(id)}'s withLock released the lock, and ran the job a second time without it`,
+      fromMs: Math.max(...deletes.map((one) => one.atMs)),
+      toMs: atMs,
+      seqs: [...deletes.map((one) => one.seq), seq],
+    };
+  });
+}
