@@ -3,6 +3,10 @@
  * seconds. So before a run ends, the lab watches such a key for as long as it lives.
  */
 import type { HistoryEvent } from "../../model/history/event.ts";
+import type { History } from "../../model/history/history.ts";
+import type { Hold } from "../leases/holds.ts";
+import { roundsOf } from "../rounds.ts";
+import { keysOf } from "./key-lives.ts";
 
 /**
  * The first expiry after `nowMs` of a key whose holder's release has returned without sending anything. It is `undefined`
@@ -20,6 +24,16 @@ export function pendingReleaseUntilMs(events: readonly HistoryEvent[], nowMs: nu
     return expiryMs > nowMs && endsInSilentRelease(own) ? expiryMs : [];
   });
   return expiriesMs.length === 0 ? undefined : Math.min(...expiriesMs);
+}
+
+/** Whether the holder's timer sent its first command only when the key had expired, and so found nothing to delete. */
+export function wasReleasedAfterExpiry(history: History, hold: Hold): boolean {
+  const atMs =
+    roundsOf(history)
+      .filter(({ worker, calls }) => worker === hold.worker && calls?.length === 0)
+      .map(({ commands }) => commands[0].atMs)
+      .find((ranMs) => ranMs > hold.believedUntil.atMs) ?? -Infinity;
+  return keysOf(history, hold).some(({ end, toMs }) => end.kind === "expired" && toMs <= atMs);
 }
 
 function endsInSilentRelease(events: readonly HistoryEvent[]): boolean {

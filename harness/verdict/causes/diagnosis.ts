@@ -30,7 +30,16 @@ import {
   worstFirst,
 } from "./cause.ts";
 import type { KnownRun } from "./claims.ts";
-import { blockersOf, breachesOf, cite, isInherited, type Loss, lossOf, minorityOf, rivalOf } from "./facts.ts";
+import {
+  blockersOf,
+  breachesOf,
+  cite,
+  isInherited,
+  type Loss,
+  lossOf,
+  minorityOf,
+  rivalOf,
+} from "./facts.ts";
 import { diagnoseSections } from "../service/section-causes.ts";
 import { comparesNoValue, lostCounter, sharedValue, withRandomValue } from "./rules/shared-values.ts";
 import { storyOf } from "./story/story.ts";

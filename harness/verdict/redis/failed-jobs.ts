@@ -2,6 +2,7 @@
 import type { KeyLife } from "../../evidence/keys/key-life.ts";
 import { keysOf } from "../../evidence/keys/key-lives.ts";
 import { EXPIRY_PRECISION_MS, writesOf } from "../../evidence/keys/natural-expiry.ts";
+import { wasReleasedAfterExpiry } from "../../evidence/keys/pending-release.ts";
 import { callerOf } from "../../evidence/leases/calls.ts";
 import { holdsById } from "../../evidence/leases/holds.ts";
 import type { EventOf, HoldId } from "../../model/history/event.ts";
@@ -28,7 +29,7 @@ export function findKeysOfFailedJobs(history: History): readonly Evidence[] {
         isLeftToExpire(history, key, thrown) &&
         !wasDisturbed(history, key, thrown),
     );
-    if (keys.length < quorum) return [];
+    if (keys.length < quorum || wasReleasedAfterExpiry(history, hold)) return [];
     return {
       code: "missing-release",
       sentence: `${callerOf(hold.id)}'s job threw at ${formatMs(thrown.atMs)} ms, and withLock ended without releasing its key. That key blocks other callers until it expires`,

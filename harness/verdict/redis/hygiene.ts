@@ -6,9 +6,10 @@ import type { EventOf } from "../../model/history/event.ts";
 import { eventsAmong, eventsOf, hasEvent } from "../../model/history/events-of.ts";
 import { isGuardKey } from "../../evidence/keys/guard-silences.ts";
 import { hasCalls, type History } from "../../model/history/history.ts";
-import { type Hold, holdsById, holdsByValue, holdsWithValue } from "../../evidence/leases/holds.ts";
+import { type Hold, holdsById, holdsByValue, holdsOf, holdsWithValue } from "../../evidence/leases/holds.ts";
 import type { KeyLife } from "../../evidence/keys/key-life.ts";
 import { keyLives, keysOf, livesOf } from "../../evidence/keys/key-lives.ts";
+import { wasReleasedAfterExpiry } from "../../evidence/keys/pending-release.ts";
 import { isBefore } from "../../evidence/moment.ts";
 import { workerDeaths } from "../../evidence/outages.ts";
 import { knownOf } from "../../evidence/known.ts";
@@ -168,6 +169,7 @@ export const neverReleases = (history: History): boolean =>
 /** A foreign lock's release that returned, although its keys lived on unchanged. */
 function findIdleRelease(history: History): readonly Evidence[] {
   if (!neverReleases(history)) return [];
+  if (holdsOf(history).some((hold) => wasReleasedAfterExpiry(history, hold))) return [];
   return eventsOf(history, "release-returned").flatMap(({ worker, hold: id, atMs, seq }) => {
     const hold = holdsById(history).get(id);
     if (hold?.hasInferredExpiry !== true || hold.ending !== "released") return [];

@@ -91,6 +91,7 @@ test.each([
   ["swallows the error", "await fn().catch(() => {}); await release();"],
   ["retries until the job succeeds", "const run = () => fn().catch(run); await run().finally(release);"],
   ["acquires again for its retry", "await fn().finally(release).catch(() => withLock(key, fn));"],
+  ["releases from a timer, after the expiry", "await fn().finally(() => setTimeout(release, 5000));"],
   ["shortens the expiry after an error", "await fn().then(release, () => ifOwner('pexpire', 1000));"],
 ])("a withLock that %s passes", (_name, body) => {
   const { finding, history } = checkSchedule(scheduleFor(body));
