@@ -5,9 +5,9 @@ import { LAB_MATCHERS, type LabMatchers } from "./vitest/matchers.ts";
 expect.extend(LAB_MATCHERS);
 
 declare module "vitest" {
-  // Merged declarations must have identical type parameters.
-  // eslint-disable-next-line @typescript-eslint/no-unused-vars, @typescript-eslint/no-explicit-any, @typescript-eslint/no-empty-object-type
-  interface Matchers<T = any> extends LabMatchers {}
+  // Vitest's versions differ in the type parameters. All of them have defaults, so a declaration without any fits each.
+  // eslint-disable-next-line @typescript-eslint/no-empty-object-type
+  interface Matchers extends LabMatchers {}
 }
 
 export type { CheckerName } from "../model/checker-name.ts";

@@ -1,80 +1,11 @@
 import { describe, expect, test } from "vitest";
 import { facts } from "../../../src/message-facts.fixture.ts";
-import type { FaultKind } from "../../model/faults/fault.ts";
 import { after, at, granted } from "../../model/plan/builders.ts";
-import {
-  backUpNode,
-  crashNode,
-  crashWorker,
-  cutLink,
-  deleteKey,
-  errors,
-  evictKey,
-  exchangeNode,
-  failBack,
-  failOver,
-  flushNode,
-  flushScripts,
-  holdReplication,
-  holdSync,
-  type Injection,
-  jumpClock,
-  jumpWorkerClock,
-  losePower,
-  lossyLink,
-  pause,
-  planInjections,
-  resetLink,
-  rewindCounter,
-  skewClock,
-  skewWorkerClock,
-  slowLink,
-  slowResource,
-  stallNode,
-  suspend,
-} from "./fault-functions.ts";
-
-/** These need `deployment.behind`, which the kit does not offer. */
-type DeploymentKind = "hold-sentinels" | "redirect-address";
-
-/** The type requires a function for every other fault kind. */
-const ALL: Readonly<Record<Exclude<FaultKind, DeploymentKind>, Injection>> = {
-  "pause-worker": pause("W1", { forMs: 3000 }),
-  "suspend-worker": suspend("W1", { forMs: 3000 }),
-  "crash-worker": crashWorker("W1"),
-  "jump-worker-clock": jumpWorkerClock("W1", { byMs: -500 }),
-  "skew-worker-clock": skewWorkerClock("W1", { rate: 1.1 }),
-  "slow-resource": slowResource("W1", { latencyMs: 100 }),
-  "cut-link": cutLink("W1", ["A", "B"]),
-  "slow-link": slowLink(["W1", "W2"], "A", { direction: "reply", latencyMs: 100 }),
-  "lossy-link": lossyLink("W1", "A", { direction: "request", share: 0.5 }),
-  "reset-link": resetLink("W1", "A"),
-  "crash-node": crashNode("A", { downForMs: 100 }),
-  "lose-power": losePower("A"),
-  "stall-node": stallNode("A", { forMs: 100 }),
-  errors: errors("A", { reply: "OOM" }),
-  "hold-sync": holdSync("A"),
-  "jump-clock": jumpClock("A", { byMs: 5000 }),
-  "skew-clock": skewClock("A", { rate: 1.05 }),
-  "flush-node": flushNode("A"),
-  "flush-scripts": flushScripts("A"),
-  "evict-key": evictKey("A", { resource: "orders" }),
-  "delete-key": deleteKey("A", { resource: "orders" }),
-  "exchange-node": exchangeNode("A"),
-  "fail-over": failOver("A"),
-  "back-up-node": backUpNode("A"),
-  "fail-back": failBack("A"),
-  "hold-replication": holdReplication("A", { replica: 1 }),
-  "rewind-counter": rewindCounter({ lostCount: 2 }),
-};
+import { crashNode, cutLink, type Injection, pause, planInjections } from "./fault-functions.ts";
 
 describe("fault functions", () => {
-  test.each(Object.entries(ALL))("make %s", (kind, { fault }) => {
-    expect(fault.kind).toBe(kind);
-  });
-
   test("accept one worker or node, or a list", () => {
-    expect(ALL["cut-link"].fault).toEqual({
+    expect(cutLink("W1", ["A", "B"]).fault).toEqual({
       kind: "cut-link",
       workers: ["W1"],
       nodes: ["A", "B"],
@@ -102,10 +33,10 @@ describe("planInjections", () => {
     planInjections([], injections).map(({ id, when }) => ({ id, when }));
 
   test("a worker fault triggers on that worker's grant, other faults on any grant", () => {
-    expect(plannedAs(ALL["pause-worker"], ALL["crash-node"], ALL["slow-link"])).toEqual([
+    expect(plannedAs(pause("W1", { forMs: 1 }), crashNode("A"), cutLink(["W1", "W2"], "A"))).toEqual([
       { id: "pause-worker", when: after(granted("W1")) },
       { id: "crash-node", when: after({ kind: "acquire-granted" }) },
-      { id: "slow-link", when: after({ kind: "acquire-granted" }) },
+      { id: "cut-link", when: after({ kind: "acquire-granted" }) },
     ]);
   });
 

@@ -56,6 +56,7 @@ describe("TestLab", () => {
     });
 
     expect(() => lab.inject(pause("W1", { forMs: 1 }))).toThrow(/calm backend cannot.*it breaks nothing/);
+    expect(() => lab.inject({ kind: "crash-node", node: "A" })).toThrow('faults({ backend: "calm" })');
   });
 
   test("a lock that only real workers can run is not simulated", () => {

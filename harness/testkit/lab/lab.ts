@@ -5,13 +5,14 @@ import type { Fault, PlannedFault } from "../../model/faults/fault.ts";
 import type { History } from "../../model/history/history.ts";
 import type { RunPlan } from "../../model/plan/run-plan.ts";
 import type { Expectations } from "../../model/plan/scenario.ts";
-import type { RunResult } from "../../verdict/run-result.ts";
+import type { RunOutcome, RunResult } from "../../verdict/run-result.ts";
 import { repeatNotes, withAttempts } from "../../runner/attempts.ts";
 import { withRivals } from "../../runner/rivals.ts";
 import { leadsOf } from "../../verdict/leads.ts";
 import { decisiveViolation, resultFromHistory } from "../../verdict/check-run.ts";
 import { isSimulated } from "../../execution/systems/registry.ts";
 import { checkInjection, type Injection, planInjections } from "./fault-functions.ts";
+import { setsStart, withLaterStarts, withLongHolds } from "./long-holds.ts";
 import { type LabOptions, planLab } from "./plan-lab.ts";
 
 export interface Lab {
@@ -21,7 +22,8 @@ export interface Lab {
    */
   readonly inject: (...faults: readonly (Injection | Fault)[]) => void;
   /**
-   * Runs the schedule and checks its history. Later calls return the same result.
+   * Runs the schedule and checks its history. The default workload has several runs: the result is the
+   * worst one, and the matchers see all. Later calls return the same result.
    * @throws InfrastructureError if a server or port is unavailable.
    */
   readonly verdict: () => Promise<RunResult>;
@@ -36,6 +38,22 @@ export interface LabParts {
 
 /** A lock cannot stop work after its deadline or make a resource reject stale writes. */
 const GUARANTEES: Expectations = { actual: "any", stale: "any", tokens: "any" };
+
+/** A symbol survives a copy of the verdict, and stays out of its JSON. */
+const RUNS = Symbol("runs");
+
+interface LabVerdict extends RunResult {
+  readonly [RUNS]?: readonly [RunResult, ...RunResult[]];
+}
+
+/** The runs behind a verdict. If there are several, the one with short holds is first. */
+export const runsOf = (verdict: LabVerdict): readonly [RunResult, ...RunResult[]] =>
+  verdict[RUNS] ?? [verdict];
+
+const WORST_LAST: readonly RunOutcome[] = ["matched", "not-reproduced", "inconclusive", "late", "violated"];
+
+export const isWorse = (run: RunResult, other: RunResult): boolean =>
+  WORST_LAST.indexOf(run.outcome) > WORST_LAST.indexOf(other.outcome);
 
 export class TestLab implements Lab {
   readonly #parts: LabParts;
@@ -59,11 +77,14 @@ export class TestLab implements Lab {
     const injections = faults.map((fault) => ("kind" in fault ? { fault } : fault));
     for (const injection of injections) checkInjection(injection);
     const planned = planInjections(this.#faults, injections);
-    this.#plan = this.#planWith(planned);
+    this.#plan = this.#planWith(
+      planned,
+      faults.some((fault) => "kind" in fault),
+    );
     this.#faults = planned;
   };
 
-  readonly verdict = (): Promise<RunResult> => (this.#verdict ??= this.#run(this.#plan));
+  readonly verdict = (): Promise<RunResult> => (this.#verdict ??= this.#runWorkloads());
 
   /** True if faults were injected but `verdict()` was never called. */
   get hasUnrunFaults(): boolean {
@@ -77,7 +98,8 @@ export class TestLab implements Lab {
     await this.#verdict?.catch(() => undefined);
   }
 
-  #planWith(faults: readonly PlannedFault[]): RunPlan {
+  /** @param mayBeGenerated set if a fault came as plain data, as it does from `faults()`. */
+  #planWith(faults: readonly PlannedFault[], mayBeGenerated = false): RunPlan {
     const { options, backend } = this.#parts;
     const plan = planLab({ options, faults, usual: backend.settings });
     if (backend.isDeterministic && !isSimulated(plan.strategy)) {
@@ -85,7 +107,26 @@ export class TestLab implements Lab {
     }
     const reason = backend.whyNot(plan);
     if (reason === undefined) return plan;
-    throw new UsageError(`The ${backend.name} backend cannot run this: ${reason}`);
+    const refusal = `The ${backend.name} backend cannot run this: ${reason}`;
+    if (!mayBeGenerated) throw new UsageError(refusal);
+    const lock = options.strategy === undefined ? "" : `, strategy: ${JSON.stringify(options.strategy)}`;
+    throw new UsageError(
+      `${refusal} To generate only faults that it can run, use faults({ backend: "${backend.name}"${lock} }).`,
+    );
+  }
+
+  async #runWorkloads(): Promise<LabVerdict> {
+    const { options } = this.#parts;
+    const short = await this.#run(this.#plan);
+    const plan = withLongHolds(this.#plan, options, short.events);
+    if (plan === undefined) return short;
+    const long = await this.#run(plan);
+    const later: RunResult[] = [];
+    if (long.outcome !== "violated" && !setsStart(options)) {
+      for (const shifted of withLaterStarts(plan, long.events)) later.push(await this.#run(shifted));
+    }
+    const worst = [short, ...later].reduce((worse, run) => (isWorse(run, worse) ? run : worse), long);
+    return { ...worst, [RUNS]: [short, long, ...later] };
   }
 
   async #run(plan: RunPlan): Promise<RunResult> {

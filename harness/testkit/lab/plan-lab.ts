@@ -1,9 +1,10 @@
 /**
  * Turns a test's options and faults into a run plan. By default the workers compete for one resource until
- * every fault has healed and the lock has had time to recover.
+ * every fault has healed and the lock has had time to recover. Their holds are short; long-holds.ts plans a second run.
  */
 import { z } from "zod";
-import type { Backend, BackendName } from "../../execution/backends/backend.ts";
+import { type Backend, BACKEND_NAMES, type BackendName } from "../../execution/backends/backend.ts";
+import { UsageError } from "../../model/errors.ts";
 import { COORDINATOR } from "../../model/locks/libraries.ts";
 import { faultDurationMs, type PlannedFault } from "../../model/faults/fault.ts";
 import type { Trigger } from "../../model/faults/trigger.ts";
@@ -67,11 +68,9 @@ function timelineOf(
   faults: readonly PlannedFault[],
   settings: LabSettings,
 ): Timeline {
-  const own = workloadsOf(workers ?? WORKER_COUNT_DEFAULT);
-  const lastsMs = faultsOverMs(faults, settings) + settings.ttlMs;
-  const cast = [...own].map(([id, differently]) =>
-    competitor(id, { ...workload, ...differently }, { settings, lastsMs, count: own.size }),
-  );
+  const own = workloadsOf({ workers, workload });
+  const lastsMs = recoveredByMs(faults, settings);
+  const cast = [...own].map(([id, chosen]) => competitor(id, chosen, { settings, lastsMs, count: own.size }));
   return {
     workers: cast,
     faults,
@@ -81,9 +80,14 @@ function timelineOf(
   };
 }
 
-function workloadsOf(workers: NonNullable<LabOptions["workers"]>): ReadonlyMap<WorkerId, Workload> {
-  if (typeof workers !== "number") return new Map(Object.entries(workers));
-  return new Map(Array.from({ length: workers }, (_, index) => [`W${index + 1}`, {}]));
+/** What the test has chosen for each worker. */
+export function workloadsOf({
+  workers = WORKER_COUNT_DEFAULT,
+  workload,
+}: LabOptions): ReadonlyMap<WorkerId, Workload> {
+  if (typeof workers === "number")
+    return new Map(Array.from({ length: workers }, (_, index) => [`W${index + 1}`, { ...workload }]));
+  return new Map(Object.entries(workers).map(([id, own]) => [id, { ...workload, ...own }]));
 }
 
 function competitor(
@@ -99,14 +103,14 @@ function competitor(
   return planWorker(id, settings, { acquireCount, ...plan });
 }
 
-/** Estimates when the last fault heals. */
-function faultsOverMs(faults: readonly PlannedFault[], { ttlMs }: LabSettings): number {
+/** Estimates when the last fault has healed, and the keys or the quarantine that it left have expired. */
+export function recoveredByMs(faults: readonly PlannedFault[], { ttlMs }: LabSettings): number {
   const overMs = new Map<string, number>();
   // A fault can depend on any other in the list. One pass per fault resolves every chain.
   for (const { id, when, fault } of faults.flatMap(() => faults)) {
     overMs.set(id, startsMs(when, overMs, ttlMs) + (faultDurationMs(fault) ?? 0));
   }
-  return Math.max(0, ...overMs.values());
+  return Math.max(0, ...overMs.values()) + ttlMs;
 }
 
 function startsMs(when: Trigger, overMs: ReadonlyMap<string, number>, ttlMs: number): number {
@@ -125,7 +129,10 @@ export interface LabOptions extends Partial<Omit<LabSettings, "nodeCount">> {
   readonly nodes?: number | undefined;
   /** The number of workers (W1, W2, …), or workload overrides by worker name. Default: 3. */
   readonly workers?: number | Readonly<Record<WorkerId, Workload>> | undefined;
-  /** The workload of all workers. Default: compete for one resource until every fault has healed. */
+  /**
+   * The workload of all workers. By default they compete for one resource with holds of 100 ms, and then in a new run
+   * with holds of most of the TTL. With `workMs`, `lingerMs` or `waitMs`, there is one run.
+   */
   readonly workload?: Workload | undefined;
   /** The lock under test. Default: `redlock`, this package's coordinator. */
   readonly strategy?: string | undefined;
@@ -133,7 +140,7 @@ export interface LabOptions extends Partial<Omit<LabSettings, "nodeCount">> {
   readonly backend?: BackendName | Backend | undefined;
   /** The random seed. In simulation the same seed gives the same run. Default: 1. */
   readonly seed?: string | number | undefined;
-  /** The time at which the run is stopped. Default: well after the last fault has healed. */
+  /** The time at which the run is stopped; long holds get extra time. Default: well after the last fault has healed. */
   readonly limitMs?: number | undefined;
 }
 
@@ -169,4 +176,10 @@ export function checkLabOptions(options: LabOptions): void {
   const subject = "The options of the lab";
   parseInput(OPTIONS_SCHEMA, options, subject);
   if (typeof options.workers === "object") parseInput(NAMED_WORKERS_SCHEMA, options, subject);
+}
+
+/** @throws UsageError if no backend has this name. */
+export function knownBackend<Name extends BackendName>(name: Name): Name {
+  if (BACKEND_NAMES.includes(name)) return name;
+  throw new UsageError(`Unknown backend ${JSON.stringify(name)}. Use one of: ${BACKEND_NAMES.join(", ")}.`);
 }

@@ -1,8 +1,11 @@
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
+import { whyNotOnDocker, whyNotOnExternal, whyNotOnLocal } from "../../execution/backends/capabilities.ts";
 import { firstOutside } from "../../model/plan/envelope.ts";
 import { planFromJson } from "../../model/plan/plan-from-json.ts";
 import { faults, judge, schedules } from "../fast-check.ts";
+import { planInjections } from "../lab/fault-functions.ts";
+import { planLab } from "../lab/plan-lab.ts";
 import { useLab } from "../vitest.ts";
 
 describe("schedules", () => {
@@ -89,6 +92,38 @@ describe("faults", () => {
       }),
       { numRuns: 50 },
     );
+  });
+
+  test.each([
+    ["local", "redlock", whyNotOnLocal],
+    ["local", "redlock@5", whyNotOnLocal],
+    ["docker", "redlock", whyNotOnDocker],
+    ["external", "redlock", whyNotOnExternal],
+  ] as const)("for %s and %s can all run there, also together", (backend, strategy, whyNot) => {
+    const generated = fc.sample(faults({ backend, strategy }), { seed: 1, numRuns: 200 });
+    const planned = planInjections(
+      [],
+      generated.map((fault) => ({ fault })),
+    );
+
+    expect(whyNot({ ...planLab({ options: { strategy }, faults: [] }), faults: planned })).toBeUndefined();
+    expect(new Set(generated.map(({ kind }) => kind)).size).toBeGreaterThan(5);
+  });
+
+  test("keeps a node without a guard down for the backend's TTL", () => {
+    const generated = fc.sample(faults({ backend: "docker", restartGuard: false }), { seed: 1 });
+    const [shortestMs] = generated
+      .flatMap((fault) => (fault.kind === "crash-node" ? fault.downForMs! : []))
+      .sort((left, right) => left - right);
+
+    expect(shortestMs).toBeGreaterThanOrEqual(3000);
+  });
+
+  test.each([
+    [{ backend: "moon" }, /^Unknown backend "moon"/],
+    [{ backend: "local", allow: ["suspend"] }, /cannot run .*"suspend".*backend: "simulated"/],
+  ])("refuses %o", (options, sentence) => {
+    expect(() => faults(options as never)).toThrow(sentence);
   });
 
   test("also generates faults for lifted assumptions", () => {

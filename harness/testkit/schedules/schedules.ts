@@ -11,12 +11,6 @@ import type { FaultSpelling } from "../../model/faults/fault-names.ts";
 import { listText } from "../../model/list-text.ts";
 import { type Allowance, allowanceOf, mayBeGuarded } from "../../model/plan/allowance.ts";
 import { type Measured, measuringForSearch } from "../../modes/explore/measured-lock.ts";
-import {
-  faultArbitrary,
-  GUARDED_SWARM_KINDS,
-  REPLICA_KINDS,
-  SWARM_KINDS,
-} from "../../modes/explore/schedules/generate-faults.ts";
 import { draftOf, planFrom } from "../../modes/explore/schedules/generate-schedule.ts";
 import {
   generatedSchedule,
@@ -25,12 +19,9 @@ import {
 } from "../../modes/explore/schedules/search-schedule.ts";
 import { smallerSchedules } from "../../modes/explore/shrinking/shrink-schedule.ts";
 import { UsageError } from "../../model/errors.ts";
-import type { Fault } from "../../model/faults/fault.ts";
 import type { Trigger } from "../../model/faults/trigger.ts";
-import { DEFAULT_SETTINGS, nodeNames, type Persistence } from "../../model/plan/lab-settings.ts";
 import type { RunPlan } from "../../model/plan/run-plan.ts";
 import { NODE_COUNT_MAX } from "../../model/plan/settings-schema.ts";
-import { WORKER_DEFAULTS } from "../../model/workload/worker-plan.ts";
 import { assertSimulated } from "../../execution/systems/registry.ts";
 import { conductNow } from "../../runner/experiment.ts";
 import { needsSafeguard } from "./check.ts";
@@ -139,39 +130,6 @@ class ForeignSchedules extends Schedules {
 function valueOf(plan: RunPlan): Value<RunPlan> {
   Object.defineProperty(plan, fc.toStringMethod, { value: () => scheduleText(plan), configurable: true });
   return new fc.Value(plan, undefined);
-}
-
-/** Uses the names and defaults of `useLab`, so that both accept the same object. */
-export interface FaultOptions {
-  /** Assumptions to lift (docs/reference/guarantees.md). Default: none. */
-  readonly allow?: readonly FaultSpelling<Allowance>[] | undefined;
-  readonly nodes?: number | undefined;
-  readonly workers?: number | undefined;
-  readonly ttlMs?: number | undefined;
-  readonly persistence?: Persistence | undefined;
-  readonly restartGuard?: boolean | undefined;
-}
-
-const WORKER_COUNT_DEFAULT = 3;
-
-/**
- * Generates single faults for `lab.inject`.
- * @throws UsageError for an unknown assumption.
- */
-export function faults(options: FaultOptions = {}): AnyArbitrary<Fault> {
-  const { nodes = DEFAULT_SETTINGS.nodeCount, workers = WORKER_COUNT_DEFAULT } = options;
-  const allow = (options.allow ?? []).map(allowanceOf);
-  const { restartGuard: isGuarded = true } = options;
-  // Not every lab has replicas, and each replica can be promoted only once.
-  const kinds = (isGuarded ? GUARDED_SWARM_KINDS : SWARM_KINDS).filter((kind) => !REPLICA_KINDS.has(kind));
-  return faultArbitrary(kinds, allow, {
-    workers: Array.from({ length: workers }, (_, index) => `W${index + 1}`),
-    nodes: nodeNames(nodes),
-    resource: WORKER_DEFAULTS.resource,
-    ttlMs: options.ttlMs ?? DEFAULT_SETTINGS.ttlMs,
-    persistence: options.persistence ?? DEFAULT_SETTINGS.persistence,
-    isGuarded,
-  });
 }
 
 /**

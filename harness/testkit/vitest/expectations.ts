@@ -1,16 +1,18 @@
 /** Evaluates a run against a matcher's requirement and explains a failure. */
-import { isFailed } from "../../verdict/headline.ts";
 import { findAbort } from "../../verdict/liveness/settling.ts";
 import { explainCauses } from "../../modes/explore/shrinking/counterexample.ts";
 import type { CheckerName } from "../../model/checker-name.ts";
 import type { Expectation, Expectations } from "../../model/plan/scenario.ts";
-import { diagnosisLines, explainRun } from "../../report/explain.ts";
+import { explainRun } from "../../report/explain.ts";
+import { causeAndFix } from "../../report/finding-text.ts";
+import { failingCauses } from "../../verdict/findings.ts";
 import { unexpectedViolations } from "../../verdict/violations.ts";
-import type { CheckerResult, RunResult, Threshold } from "../../verdict/run-result.ts";
+import type { CheckerResult, RunResult, Threshold, ThresholdResult } from "../../verdict/run-result.ts";
 import { msText } from "../../report/text.ts";
 import { checkThresholds } from "../../report/threshold.ts";
 import { timelineText } from "../../report/timeline/timeline.ts";
-import { checkRun, evaluateVerdicts } from "../../verdict/check-run.ts";
+import { checkRun, decisiveViolation, evaluateVerdicts } from "../../verdict/check-run.ts";
+import { isWorse, runsOf } from "../lab/lab.ts";
 
 /** Required verdicts. Other checkers are ignored. */
 export type RequiredVerdicts = Readonly<Partial<Record<CheckerName, Exclude<Expectation, "any">>>>;
@@ -40,10 +42,33 @@ export interface Evaluation {
   readonly run: RunResult;
   /** The reason for a failure, as a clause that follows "but". */
   readonly reason: string;
+  readonly thresholds?: readonly ThresholdResult[];
+}
+
+export function evaluate(requirement: Requirement, verdict: RunResult, isNot: boolean): Evaluation {
+  const runs = runsOf(verdict);
+  // A long hold makes its rivals wait, so a limit is measured with short holds.
+  if (requirement.limit !== undefined) return evaluateRun(requirement, runs[0], isNot);
+  const required = isNot ? requirement.requiredIfNegated : requirement.required;
+  const evaluations = runs.map((run) => evaluateRun(requirement, run, isNot));
+  return decisive(evaluations, Object.values(required).includes("invalid"));
+}
+
+export function evaluateBugs(verdict: RunResult, isNot: boolean): Evaluation {
+  const evaluations = runsOf(verdict).map((run) => evaluateBugsOfRun(run, isNot));
+  return decisive(evaluations, isNot);
+}
+
+/** One run is enough to show a violation, but a guarantee must hold in every run. */
+function decisive(evaluations: readonly Evaluation[], seeksViolation: boolean): Evaluation {
+  const deciding = evaluations.filter(({ isMet }) => isMet === seeksViolation);
+  return (deciding.length > 0 ? deciding : evaluations).reduce((worst, next) =>
+    isWorse(next.run, worst.run) ? next : worst,
+  );
 }
 
 /** An inconclusive or aborted run meets neither a requirement nor its negation. */
-export function evaluate(requirement: Requirement, run: RunResult, isNot: boolean): Evaluation {
+function evaluateRun(requirement: Requirement, run: RunResult, isNot: boolean): Evaluation {
   const abort = run.header && findAbort({ header: run.header, events: run.events });
   if (abort !== undefined) return { isMet: false, run, reason: abort.sentence };
   const required = isNot ? requirement.requiredIfNegated : requirement.required;
@@ -55,21 +80,22 @@ export function evaluate(requirement: Requirement, run: RunResult, isNot: boolea
   if (limit === undefined) return { isMet: isMatched, run: checked, reason: reasonOf(checked) };
 
   const isShown = isMatched && Object.keys(required).length > 0;
-  const [result] = checkThresholds([limit], [run]);
+  const thresholds = checkThresholds([limit], [run]);
+  const [result] = thresholds;
   const isMet = isNot ? isShown || result?.outcome === "breached" : isMatched && result?.outcome === "kept";
   const measuredMs = result?.worst?.measuredMs;
   const measurement = measuredMs === undefined ? limit.unmeasured : `${limit.measured} ${msText(measuredMs)}`;
-  return { isMet, run: checked, reason: isMatched || isNot ? measurement : reasonOf(checked) };
+  return { isMet, run: checked, reason: isMatched || isNot ? measurement : reasonOf(checked), thresholds };
 }
 
 /** `judge` has held a generated schedule to the standard of `explore`. A lab's run is checked again, for bugs alone. */
-export function evaluateBugs(given: RunResult, isNot: boolean): Evaluation {
+function evaluateBugsOfRun(given: RunResult, isNot: boolean): Evaluation {
   const { plan, header, events } = given;
   const isJudged = header === undefined || plan?.promises !== undefined;
   const run = isJudged
     ? given
     : { ...given, ...checkRun({ history: { header, events }, plan, failOn: "bug" }) };
-  const isMet = isNot ? isFailed(run) : run.outcome === "matched";
+  const isMet = isNot ? decisiveViolation(run.checkers) !== undefined : run.outcome === "matched";
   return { isMet, run, reason: run.outcome === "matched" ? "no bug was found" : reasonOf(run) };
 }
 
@@ -101,6 +127,19 @@ function expectationsOf(required: RequiredVerdicts, { checkers }: RunResult): Ex
   return { ...Object.fromEntries(checkers.map(({ checker }) => [checker, "any"])), ...required };
 }
 
+/**
+ * Whether `replay` fails this run for the matcher's reason. It finds violations, but knows nothing of a matcher's limit.
+ * It holds a generated schedule to the lock's promises, whatever the matcher asked.
+ */
+export function failsOnReplay({ checkers, plan, header, events }: RunResult): boolean {
+  const checker = decisiveViolation(checkers)?.checker;
+  if (checker === undefined || header === undefined) return false;
+  if (plan?.promises === undefined) return true;
+  return unexpectedViolations(checkRun({ history: { header, events }, plan })).some(
+    (violation) => violation.checker === checker,
+  );
+}
+
 const CAUSES_MAX = 12;
 const LEASE_CHECKERS: readonly CheckerName[] = ["declared", "danger"];
 
@@ -113,7 +152,7 @@ export function failureText(goal: string, { run, reason }: Evaluation, replay: s
   const parts = [
     asSentence(`Expected the run ${goal}, but ${reason}`),
     causesText(run),
-    diagnosisLines(run).join("\n"),
+    failingCauses(run).flatMap(causeAndFix).join("\n"),
     timelineText(run),
     `Seed ${run.seed}, ${run.backend}. ${replay}`,
   ];

@@ -14,7 +14,14 @@ import { UsageError } from "../../model/errors.ts";
 import { digestOf, historyDigest } from "../../model/history/digest.ts";
 import type { RunResult } from "../../verdict/run-result.ts";
 import { labCommand } from "../../runner/replay-command.ts";
-import { evaluate, evaluateBugs, type Evaluation, type Requirement, failureText } from "./expectations.ts";
+import {
+  evaluate,
+  evaluateBugs,
+  type Evaluation,
+  type Requirement,
+  failsOnReplay,
+  failureText,
+} from "./expectations.ts";
 
 /** The checkers that can report a violation (docs/reference/checkers.md). */
 export type Violable = Exclude<CheckerName, "vacuity">;
@@ -136,7 +143,7 @@ function outcomeFrom(test: Assertion, what: string, evaluation: Evaluation): Out
     // Vitest inverts this for `.not`.
     pass: evaluation.isMet !== isNot,
     // Called only if the assertion fails.
-    message: () => failureText(goal, evaluation, saveRun(evaluation.run, folderName({ name, file }))),
+    message: () => failureText(goal, evaluation, saveRun(evaluation, folderName({ name, file }))),
   };
 }
 
@@ -157,9 +164,9 @@ const RESULTS = "redlock-lab-results";
 /**
  * Saves a failed run. Never throws, so that a full disk cannot hide a violation.
  * @param name the folder; an earlier run of the same test is overwritten.
- * @returns the path of the report and the replay command, or the reason why the run was not saved.
+ * @returns the path of the report and any replay command, or the reason why the run was not saved.
  */
-function saveRun(run: RunResult, name: string): string {
+function saveRun({ run, thresholds = [] }: Evaluation, name: string): string {
   const folder = `${RESULTS}/${name}`;
   const replay = labCommand("replay", folder, "--backend", run.backend);
   const { header, events } = run;
@@ -168,7 +175,9 @@ function saveRun(run: RunResult, name: string): string {
   try {
     const saved = { ...run, digest, replay };
     writeRunFiles(folder, saved, packageVersion());
-    return `Report: ${writePage(folder, runsPage({ runs: [saved] }))}\nReplay: ${replay}`;
+    const limits = thresholds.filter(({ limitMs }) => Number.isFinite(limitMs));
+    const report = `Report: ${writePage(folder, runsPage({ runs: [saved], thresholds: limits }))}`;
+    return failsOnReplay(run) ? `${report}\nReplay: ${replay}` : report;
   } catch (cause) {
     if (!(cause instanceof UsageError)) throw cause;
     return `The run could not be saved: ${cause.message}`;

@@ -1,10 +1,10 @@
 /** The Vitest fixture: a lab that lives as long as the current test. */
 import { expect, onTestFinished } from "vitest";
-import { type Backend, BACKEND_NAMES, type BackendName } from "../../execution/backends/backend.ts";
+import type { Backend, BackendName } from "../../execution/backends/backend.ts";
 import { createBackend } from "../../execution/create-backend.ts";
 import { UsageError } from "../../model/errors.ts";
 import { type Lab, TestLab } from "../lab/lab.ts";
-import { checkLabOptions, type LabOptions } from "../lab/plan-lab.ts";
+import { checkLabOptions, knownBackend, type LabOptions } from "../lab/plan-lab.ts";
 
 /** The part of Vitest's test context that the fixtures use. It is not imported, because Vitest is an optional peer. */
 export interface TestContext {
@@ -67,11 +67,7 @@ const backends = new Map<BackendName, Promise<Backend>>();
 
 export async function backendFor(asked: BackendName | Backend): Promise<Backend> {
   if (typeof asked !== "string") return asked;
-  if (!BACKEND_NAMES.includes(asked)) {
-    const names = BACKEND_NAMES.join(", ");
-    throw new UsageError(`Unknown backend ${JSON.stringify(asked)}. Use one of: ${names}.`);
-  }
-  const backend = backends.get(asked) ?? createBackend(asked, {});
+  const backend = backends.get(asked) ?? createBackend(knownBackend(asked), {});
   backends.set(asked, backend);
   return await backend;
 }

@@ -1,0 +1,31 @@
+/** The table of faults on local servers. CI runs the commonest faults, and the release suite all that can run there. */
+import { describe, expect, test } from "vitest";
+import { FAULT_CATALOGUE } from "../../harness/model/faults/fault-catalogue.ts";
+import { failingCauses } from "../../harness/verdict/findings.ts";
+import { IS_SAMPLED, releaseTest } from "../sample.ts";
+import { expectHarm, expectSurvival, faultTable, verdictOf } from "./fault-table.fixture.ts";
+
+const LAB = { backend: "local", ttlMs: 2000, nodeTimeoutMs: 200 } as const;
+const TABLE = faultTable(LAB.ttlMs);
+const IN_CI = ["slowLink", "crashNode", "crashNode with a delayed restart", "skewClock", "jumpClock"];
+
+const names = Object.keys(TABLE).filter((name) =>
+  TABLE[name]!.faults.every(({ fault }) => FAULT_CATALOGUE[fault.kind].whyNotLocal === undefined),
+);
+
+describe.each(IS_SAMPLED ? IN_CI : names)("%s", (name) => {
+  test("does its harm, and is survived with a defence or a smaller dose", async () => {
+    await Promise.all([expectHarm(TABLE[name]!, LAB), expectSurvival(TABLE[name]!, LAB)]);
+  });
+});
+
+releaseTest("a story takes each node down before that node loses its key", async () => {
+  const { options, faults } = TABLE["crashNode"]!;
+
+  const [cause] = failingCauses(await verdictOf({ ...LAB, ...options }, faults));
+
+  const story = cause!.commands.join("\n");
+  const losses = [...story.matchAll(/was lost on ([A-E])/g)];
+  expect(losses).not.toEqual([]);
+  for (const loss of losses) expect(story.slice(0, loss.index)).toContain(`takes ${loss[1]} down`);
+});
