@@ -36,7 +36,9 @@ test("--strategy adds a lock on one server that has neither tokens nor extend", 
 
   expect(exitCode).toBe(0);
   expect(stored("own").parameters.own).toEqual({ strategy: "./lock.mjs", servers: 1, canExtend: false });
-  expect(out.replaceAll("\n", " ")).toMatch(/found no bug.*would gain safety under an empty restart/);
+  expect(out.replaceAll("\n", " ")).toMatch(
+    /lost data +yes +no.*found no bug.*safest is one Redis with fsync/,
+  );
 });
 
 test("a lock that wins with two votes of five leads the answer with its bug, and gets no praise", async () => {
@@ -63,7 +65,7 @@ test("a lock that wins with two votes of five leads the answer with its bug, and
 
   expect([exitCode, stored("bug").ownSearch!.bugs[0]!.code]).toEqual([0, "minority-grant"]);
   expect(out).toMatch(/^Your lock has .*bug/);
-  expect(out).not.toContain("give up");
+  expect(out).toContain("Ruled out: your lock");
   expect((await lab("evaluate --from bug --out bug-again")).out).toMatch(/^Your lock has .*bug/);
 });
 

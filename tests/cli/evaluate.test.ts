@@ -71,8 +71,8 @@ test("a profile may have comments, trailing commas, units and any spelling of a 
   }`;
   writeFileSync(join(cwd, "loose.json"), text);
   const { out } = await lab("evaluate --profile loose.json --out loose");
-  expect(out).toMatch(/^If the resource can check a token: use one Redis/);
-  expect(out).not.toContain("If a duplicate");
+  expect(out).toMatch(/^Keep one Redis.*fencing tokens/s);
+  expect(out).not.toContain("idempotency key");
   expect(stored("loose").parameters).toMatchObject({
     faults: ["server-killed", "clock-jump"],
     repairMs: 7_200_000,
@@ -84,11 +84,11 @@ test("a profile may have comments, trailing commas, units and any spelling of a 
 
 test("the example profile prices stored trials without running them again", async () => {
   const slice = "evaluate --candidates single,redlock-3 --faults restart --trials 1 --out priced";
-  expect((await lab(slice)).out).toMatch(/reads and writes:\s+One Redis/);
+  expect((await lab(slice)).out).toMatch(/^Use one Redis/);
   cpSync(EXAMPLE, join(cwd, "example.json"));
   const { out, err } = await lab(`${slice} --resume --resource fenceable --profile example.json --ttl-ms 2s`);
   expect(err).toContain("Starting 0 trials");
-  expect(out).toMatch(/token: use Redlock on three servers.*costs\sunder\s10\sUSD\./s);
+  expect(out).toMatch(/^Use Redlock on three servers.*costs\sunder\s10\sUSD\./s);
 });
 
 test("--from prices the shipped real run with a profile, and runs nothing", async () => {
@@ -98,7 +98,7 @@ test("--from prices the shipped real run with a profile, and runs nothing", asyn
   );
 
   expect(exitCode).toBe(0);
-  expect(out).toMatch(/^Is Redlock worth five servers\? Yes/);
+  expect(out).toMatch(/^Use Redlock on five servers/);
   expect(err).toMatch(/^The stored trials have workers 2\. [^\n]*\n$/);
   expect(readFileSync(join(cwd, "shipped/evaluation.md"), "utf8")).toContain(
     "calculated for your TTL of 9.0 s",
@@ -113,7 +113,8 @@ test("--from prices the shipped real run with a profile, and runs nothing", asyn
   expect(stored("unpriced").parameters.costPerMinuteDown).toBeUndefined();
 
   const narrowed = await lab("evaluate --from --profile dear.json --candidates single,redlock-5 --out two");
-  expect(narrowed.out).toMatch(/^Is Redlock worth five servers\? Not measured against three/);
+  expect(narrowed.out).toMatch(/^Use Redlock on five servers.*for\sone\sRedis/s);
+  expect(stored("two")).toMatchObject({ verdict: expect.stringMatching(/^Not measured against three/) });
 });
 
 test("--from with a profile suggests the missing flag", async () => {
@@ -147,7 +148,7 @@ test("a released evaluation opens with all its trials, but supports no answer", 
   const before = stored("released");
   const { exitCode, out } = await lab("merge released --out opened");
   expect(exitCode).toBe(0);
-  expect(out).toMatch(/writes:\s+Undecided\. An earlier version/);
+  expect(out).toMatch(/^Undecided: an earlier version/);
   expect(stored("opened").trials).toHaveLength(20);
   expect(stored("opened")).toMatchObject({
     parameters: before.parameters,

@@ -23,10 +23,13 @@ test("every run that shows a finding ships whole, and no other does", () => {
   expect(readFileSync(packageFile(SHIPPED_RUNS)).length).toBeLessThan(2_000_000);
 });
 
-test("the report has only the answer, the matrix and the commands that measured them", () => {
+test("the report has only the answer, the measurements and what they rest on", () => {
   expect(read("reports/evaluation.md").match(/^#.*/gm)).toEqual([
     "# Lock evaluation",
     "## Can two workers hold the lock?",
+    "## All locks",
+    "## Databases without a separate lock",
+    "## Assumptions",
     "## The run",
   ]);
 });

@@ -1,9 +1,8 @@
 /** Derives everything that the repository says about the shipped run from that run and the example profile. */
 import { repriced } from "../../harness/modes/evaluate/stored-prices.ts";
-import { type Decision, decisionOf } from "../../harness/modes/evaluate/answer/decision.ts";
+import { decisionOf } from "../../harness/modes/evaluate/answer/decision.ts";
 import type { Evaluation } from "../../harness/modes/evaluate/evaluation.ts";
-import { evaluationMarkdown, sideBySideMarkdown } from "../../harness/modes/evaluate/output/markdown.ts";
-import { QUESTION } from "../../harness/modes/evaluate/answer/masters.ts";
+import { decisionMarkdown, evaluationMarkdown } from "../../harness/modes/evaluate/output/markdown.ts";
 import { shownRun } from "../../harness/modes/evaluate/output/page.ts";
 import { evaluationJson } from "../../harness/modes/evaluate/output/render.ts";
 import { resultsOf } from "../../harness/modes/evaluate/pricing/results.ts";
@@ -17,7 +16,10 @@ export function pricedWithExample(stored: Evaluation): Evaluation {
   const refuse = (line: string): never => {
     throw new Error(line);
   };
-  return { ...stored, parameters: repriced(stored.parameters, options, refuse) };
+  return {
+    ...stored,
+    parameters: repriced({ ...stored.parameters, hasNamedCandidates: false }, options, refuse),
+  };
 }
 
 /** The text of each file, by its path in the repository. */
@@ -27,19 +29,8 @@ export function shippedFiles(evaluation: Evaluation, readme: string): Readonly<R
   return {
     "reports/evaluation.json": evaluationJson(evaluation),
     "reports/evaluation.md": evaluationMarkdown(evaluation),
-    "README.md": readme.replace(README_PART, () => `\n${readmeAnswer(decision)}\n\n`),
+    "README.md": readme.replace(README_PART, () => `${paragraphs(decisionMarkdown(decision))}\n\n`),
   };
-}
-
-/** The README shows only the answer. The guide explains it. */
-function readmeAnswer(decision: Decision): string {
-  return paragraphs([
-    [`**${decision.headline.replace(`${QUESTION} `, "")}**`],
-    ...sideBySideMarkdown(decision),
-    decision.choices.map((text) =>
-      text.replace("issues tokens", "issues [fencing tokens](docs/reference/glossary.md#fencing-token)"),
-    ),
-  ]);
 }
 
 /** The runs that show the findings of the matrix. */

@@ -1,29 +1,25 @@
 /**
- * The yearly cost of each option against the cost of a minute down. Both axes are logarithmic, because the break-evens
- * lie several powers of ten apart. The options of the table have a colour, and the others are grey.
+ * The yearly cost of each column against the cost of a minute down. Both axes are logarithmic, because the break-evens
+ * lie several powers of ten apart.
  */
 import { type ScaleLogarithmic, scaleLog } from "d3-scale";
 import { line } from "d3-shape";
 import type { VNode } from "preact";
 import { useRef } from "preact/hooks";
 import {
+  exactCost,
   type Flip,
   flipsOf,
-  isMeasured,
-  isSameSetUp,
   roundedPrice,
 } from "../../harness/modes/evaluate/pricing/break-evens.ts";
-import { missingNumbers, totalCost } from "../../harness/modes/evaluate/pricing/costs.ts";
-import type { Comparison } from "../../harness/modes/evaluate/answer/decision.ts";
 import { capital, figure, money, priceText } from "../../harness/modes/evaluate/answer/phrases.ts";
-import { type Assessed, meets, pricesIncidents } from "../../harness/modes/evaluate/pricing/ranking.ts";
+import { type Column, type Comparison, qualifies } from "../../harness/modes/evaluate/pricing/comparison.ts";
 import { useWidth } from "../shared/axis.tsx";
 
 type Scale = ScaleLogarithmic<number, number>;
 
 interface Series {
-  readonly option: Assessed;
-  /** Absent for an option that only the chart shows. */
+  readonly option: Column;
   readonly colour: string | undefined;
   readonly costAt: (price: number) => number;
 }
@@ -42,34 +38,27 @@ const HEIGHT_PX = 290;
 const MARGINS_PX = { left: 46, right: 14, top: 22, bottom: 40 };
 /** A break-even beyond this cost of a minute down would only squeeze the others. */
 const PRICE_MAX = 1e7;
-/** An option that costs more times the cheapest than this stays above the chart, or it would flatten the others. */
-const SPREAD_MAX = 50;
+/** A logarithmic axis has no zero, so a column that costs nothing is drawn at this cost. */
+const COST_MIN = 0.1;
 const SAMPLES = 120;
 
-export function CostChart(props: { readonly comparison: Comparison; readonly isOneOfMany: boolean }): VNode {
-  const { comparison, isOneOfMany } = props;
-  const { answer, field } = comparison;
+export function CostChart({ comparison }: { readonly comparison: Comparison }): VNode {
   const frame = useRef<HTMLElement>(null);
   const width = Math.max(280, useWidth(frame));
   const plot = plotOf(comparison, width);
-  const isIncomplete = missingNumbers(field.parameters).some((name) => name !== "costPerMinuteDown");
   return (
     <div class={plot === undefined ? "card hint" : "card"} id="costs">
-      <h2>
-        Yearly cost{unitOf(field.parameters)}
-        {isOneOfMany && ` ${answer.condition.replace("If", "if")}`}
-      </h2>
+      <h2>Yearly cost{unitOf(comparison.parameters)}</h2>
       <figure class="cost-chart" ref={frame}>
         {plot === undefined ? (
           <p class="muted">
-            {isIncomplete
-              ? "To see the chart, enter the faults per server, the time to repair and the cost of a server."
-              : "No option has a cost in this case."}
+            To see the chart, enter the faults per server, the times for a repair and a failover, and the cost
+            of a server.
           </p>
         ) : (
           <>
             <Drawing plot={plot} width={width} />
-            <Key plot={plot} ranksByRisk={answer.case === "neither"} />
+            <Key plot={plot} />
           </>
         )}
       </figure>
@@ -81,50 +70,29 @@ function unitOf({ currency }: Partial<Pick<Plot, "currency">>): string {
   return currency === undefined ? "" : ` in ${currency}`;
 }
 
-function seriesOf({ field, shown }: Comparison, flips: readonly Flip[]): readonly Series[] {
-  const { parameters, pool } = field;
-  const winners = flips.flatMap(({ under, over }) => [under, over]);
-  // Without a price for its duplicates, failing open would look cheapest everywhere.
-  const competes = (own: Assessed): boolean =>
-    meets(own) && (own.failsOpen !== true || pricesIncidents(parameters));
-  const options = [...shown, ...winners, ...pool].filter(competes);
-  return options
-    .filter(({ name }, index) => options.findIndex((other) => other.name === name) === index)
-    .map((option, index) => ({
-      option,
-      colour:
-        shown.includes(option) || winners.includes(option) ? COLOURS[index % COLOURS.length] : undefined,
-      costAt: (price: number) =>
-        totalCost(option.perYear, { ...parameters, costPerMinuteDown: price }) ?? NaN,
-    }))
-    .filter(({ costAt }) => costAt(1) > 0);
-}
-
 function plotOf(comparison: Comparison, width: number): Plot | undefined {
-  const { field, best } = comparison;
-  const flips = flipsOf("costPerMinuteDown", field).filter(
-    (flip) => isMeasured(flip) && !isSameSetUp(flip.under, flip.over) && flip.value < PRICE_MAX,
-  );
-  const series = seriesOf(comparison, flips);
-  const named = series.filter(({ colour }) => colour !== undefined);
-  if (named.length === 0) return undefined;
-  const { costPerMinuteDown: price = 0 } = field.parameters;
-  const cost = best?.perYear.totalCost ?? 0;
-  const own = price > 0 && cost > 0 ? { price, cost } : undefined;
+  const { columns, parameters, choice } = comparison;
+  const flips = flipsOf("costPerMinuteDown", comparison).filter(({ value }) => value < PRICE_MAX);
+  const series = columns.filter(qualifies).map((option, index) => ({
+    option,
+    colour: COLOURS[index % COLOURS.length],
+    costAt: (costPerMinuteDown: number) =>
+      Math.max(COST_MIN, exactCost(option, { ...parameters, costPerMinuteDown })),
+  }));
+  if (choice === undefined || series.some(({ costAt }) => Number.isNaN(costAt(1)))) return undefined;
+  const { costPerMinuteDown: price = 0 } = parameters;
+  const cost = series.find(({ option }) => option === choice)?.costAt(price) ?? 0;
+  const own = price > 0 ? { price, cost } : undefined;
   const prices = [...flips.map(({ value }) => value), own?.price ?? 100];
   const [from, to] = [Math.min(...prices) / 5, Math.max(...prices) * 5];
-  const cheapestAt = (at: number): number => Math.min(...named.map(({ costAt }) => costAt(at)));
-  const starts = named.map(({ costAt }) => 1.5 * costAt(from));
-  const top = Math.max(
-    3 * cheapestAt(to),
-    1.5 * cost,
-    ...starts.filter((start) => start < SPREAD_MAX * cheapestAt(from)),
-  );
+  const cheapestAt = (at: number): number => Math.min(...series.map(({ costAt }) => costAt(at)));
+  const starts = series.map(({ costAt }) => 1.5 * costAt(from));
+  const top = Math.max(3 * cheapestAt(to), 1.5 * cost, ...starts);
   return {
     series,
     flips,
     own,
-    currency: field.parameters.currency,
+    currency: parameters.currency,
     x: scaleLog([from, to], [MARGINS_PX.left, width - MARGINS_PX.right]),
     y: scaleLog([cheapestAt(from) / 1.3, top], [HEIGHT_PX - MARGINS_PX.bottom, MARGINS_PX.top]),
   };
@@ -136,7 +104,7 @@ function Drawing({ plot, width }: { readonly plot: Plot; readonly width: number 
   const pixels = Array.from({ length: SAMPLES + 1 }, (_, step) => left + (step * (right - left)) / SAMPLES);
   const spoken = flips.map(
     (flip) =>
-      `Over ${money(priceText(roundedPrice(flip, "over", flips)), plot)} for a minute down, ${flip.over.title} wins.`,
+      `Over ${money(roundedPrice(flip, "over", flips), plot)} for a minute down, ${flip.over.title} wins.`,
   );
   return (
     <svg
@@ -151,8 +119,8 @@ function Drawing({ plot, width }: { readonly plot: Plot; readonly width: number 
       <g clip-path="url(#cost-area)">
         {series.toReversed().map(({ option, colour, costAt }) => (
           <path
-            class={colour === undefined ? "cost-line other" : "cost-line"}
-            style={colour && { stroke: colour }}
+            class="cost-line"
+            style={{ stroke: colour }}
             d={line()(pixels.map((px) => [px, y(costAt(x.invert(px)))])) ?? ""}
           >
             <title>{capital(option.title)}</title>
@@ -221,38 +189,20 @@ function shortFigure(value: number): string {
   return value >= 1e6 ? `${figure(value / 1e6)} m` : figure(value);
 }
 
-function Key(props: { readonly plot: Plot; readonly ranksByRisk: boolean }): VNode {
-  const {
-    plot: { series, x, y },
-    ranksByRisk,
-  } = props;
-  const [[from = 0], [, top = 0]] = [x.domain(), y.domain()];
-  const others = series.filter(({ colour }) => colour === undefined).length;
+function Key({ plot }: { readonly plot: Plot }): VNode {
   return (
     <figcaption>
       <ul class="legend">
-        {series.map(
-          ({ option, colour, costAt }) =>
-            colour && (
-              <li>
-                <span class="swatch" style={{ background: colour }} />
-                {capital(option.title)}
-                {costAt(from) > top && " (above the chart)"}
-              </li>
-            ),
-        )}
-        {others > 0 && (
+        {plot.series.map(({ option, colour }) => (
           <li>
-            <span class="swatch" />
-            Other options
+            <span class="swatch" style={{ background: colour }} />
+            {capital(option.title)}
           </li>
-        )}
+        ))}
       </ul>
       <small>
-        {ranksByRisk
-          ? "In this case the fewest unpriced risks decide before the cost does."
-          : "The lowest line wins."}{" "}
-        A dashed line is a break-even, where the choice changes. Both axes are logarithmic.
+        The lowest line wins. A dashed line is a break-even, where the choice changes. Both axes are
+        logarithmic.
       </small>
     </figcaption>
   );

@@ -22,7 +22,7 @@ const FIELDS = [
 ] as const;
 
 const CASES: readonly (readonly [label: string, Pick<Parameters, "purpose" | "resource">])[] = [
-  ["All four cases", { purpose: "correctness", resource: undefined }],
+  ["Any resource", { purpose: "correctness", resource: undefined }],
   ["All effects are in one database", { purpose: "correctness", resource: "transactional" }],
   ["The resource can check a token", { purpose: "correctness", resource: "fenceable" }],
   ["The resource cannot check a token", { purpose: "correctness", resource: "neither" }],

@@ -94,9 +94,7 @@ export const EVALUATE: Subcommand<EvaluateOptions> = {
     [OUTPUT]: [
       outOption(),
       jsonOption(),
-      verboseOption("also print the assumptions, the reasons and a table of all candidates").conflicts(
-        "quiet",
-      ),
+      verboseOption("also print all candidates, with their latency, and the assumptions").conflicts("quiet"),
       new Option("-q, --quiet", "print only the answers"),
     ],
     [REPEATING]: [

@@ -346,36 +346,30 @@ function ownCandidate({ strategy, servers }: OwnLock): Candidate {
   };
 }
 
-/** The servers that a team must add to the largest set-up of the same system that it runs. */
+export function isRedlock(name: string): boolean {
+  return name.startsWith("redlock-");
+}
+
+/** Nothing is dismantled, so a candidate pays for all its servers unless it builds on a set-up that the team runs. */
 export function extraServersOf(candidate: Candidate, alreadyRuns: readonly string[] = []): number {
-  return Math.max(0, candidate.servers - runningServers(candidate, alreadyRuns));
+  const bases = CANDIDATES.filter((own) => alreadyRuns.includes(own.name) && isBaseOf(own, candidate));
+  return Math.max(0, candidate.servers - Math.max(0, ...bases.map(({ servers }) => servers)));
 }
 
-/** The size of the team's largest set-up of the candidate's system, or 0 if that system is new to the team. */
-export function runningServers(candidate: Candidate, alreadyRuns: readonly string[] = []): number {
-  const running = CANDIDATES.filter(
-    (own) => alreadyRuns.includes(own.name) && productOf(own) === productOf(candidate),
-  );
-  return Math.max(0, ...running.map(({ servers }) => servers));
+/** Whether the candidate is the running set-up with another setting or client, or only adds servers to it. */
+function isBaseOf(running: Candidate, candidate: Candidate): boolean {
+  if (productOf(running) !== productOf(candidate)) return false;
+  // Every technique on PostgreSQL is a client of the primary, whatever standbys it has.
+  if (running.servers === 1 || running.system === "postgres") return true;
+  return running.design === candidate.design && running.servers <= candidate.servers;
 }
 
-/** The team's Redis with replicas, if the candidate counts on its servers and so would end its replication. */
-export function dismantledBy(
-  candidate: Candidate,
-  alreadyRuns: readonly string[] = [],
-): Candidate | undefined {
-  const others = CANDIDATES.filter(
-    ({ name, design, system }) =>
-      alreadyRuns.includes(name) &&
-      design === "primary-replica" &&
-      (design !== candidate.design || system !== candidate.system),
-  );
-  const rest = alreadyRuns.filter((name) => !others.some((own) => own.name === name));
-  return extraServersOf(candidate, rest) > extraServersOf(candidate, alreadyRuns) ? others.at(-1) : undefined;
+export function isNewSystem(candidate: Candidate, alreadyRuns: readonly string[] = []): boolean {
+  return !CANDIDATES.some((own) => alreadyRuns.includes(own.name) && productOf(own) === productOf(candidate));
 }
 
 /** Sentinel is Redis too. */
-export function productOf({ system }: Candidate): string {
+function productOf({ system }: Candidate): string {
   return system === "sentinel" ? "redis" : system;
 }
 

@@ -3,7 +3,7 @@
  *
  * 1. trials/ runs each *candidate* under each fault. A *trial* is one such run, and evaluation.ts stores its measurements.
  * 2. pricing/ sums up the trials of each candidate and fault in a *cell*, and prices it with the team's *profile*.
- * 3. answer/ chooses a candidate for each kind of resource, and words the reasons. output/ prints them.
+ * 3. pricing/comparison.ts chooses the cheapest column of one table. answer/ words that, and output/ prints it.
  *
  * For example, with a single Redis, work stops while that server is down. The trial shows that, and the profile says that the
  * server fails twice a year, takes 60 minutes to repair, and costs 50 USD a minute. So its outages cost 6,000 USD a year,
@@ -54,8 +54,6 @@ interface Prepared {
   readonly backend: Backend;
   readonly adapter: Adapter | undefined;
   readonly parameters: Parameters;
-  /** Whether the user chose the candidates. */
-  readonly isNamed: boolean;
   readonly whyNot: (spec: TrialSpec) => string | undefined;
   readonly signal: AbortSignal;
 }
@@ -65,9 +63,9 @@ export async function evaluate(
   context: CommandContext,
 ): Promise<CommandResult> {
   if (options.from !== undefined) return priceStoredTrials(options, context);
-  const { parameters, isNamed } = resolveParameters(options, context.version);
+  const parameters = resolveParameters(options, context.version);
   checkOwnLock(options);
-  const whyNot = await findGaps(parameters, isNamed);
+  const whyNot = await findGaps(parameters, parameters.hasNamedCandidates === true);
   const adapter = await probeAdapter(options.exec);
   const { signal, stopListening } = listenForInterruption(context);
   try {
@@ -85,7 +83,7 @@ export async function evaluate(
         : await withOwnLock({ strategy, nodes }, { backend, parameters, signal, notify });
     return await measure(
       { options, command },
-      { backend, adapter, parameters: fitted, isNamed, whyNot, signal },
+      { backend, adapter, parameters: fitted, whyNot, signal },
       context,
     );
   } finally {
@@ -119,11 +117,11 @@ function withAdapterFor(plain: Backend, adapter: Adapter): Backend {
 
 async function measure(
   { options, command }: Invocation<EvaluateOptions>,
-  { backend, adapter, whyNot, signal, ...prepared }: Prepared,
+  { backend, adapter, whyNot, signal, parameters: wanted }: Prepared,
   context: CommandContext,
 ): Promise<CommandResult> {
   const { shard = WHOLE } = options;
-  const { parameters, trials, executions } = resumed(options, prepared);
+  const { parameters, trials, executions } = resumed(options, wanted);
   const isSimulated = parameters.backend === "simulated";
   const concurrency = isSimulated ? 1 : concurrencyOf(options, parameters);
   const startMs = context.nowMs();
@@ -180,10 +178,7 @@ function concurrencyOf({ concurrency }: EvaluateOptions, { workers }: Parameters
 }
 
 /** Options override the profile, which overrides the defaults. */
-function resolveParameters(
-  options: EvaluateOptions,
-  labVersion: string,
-): { readonly parameters: Parameters; readonly isNamed: boolean } {
+function resolveParameters(options: EvaluateOptions, labVersion: string): Parameters {
   const profile = options.profile === undefined ? {} : readProfile(options.profile);
   const isSimulated = options.backend === "simulated";
   const candidates = CANDIDATES.filter((candidate) => !isSimulated || isRedis(candidate)).map(
@@ -193,28 +188,34 @@ function resolveParameters(
   const contenders = options.workers ?? profile.workers;
   const defaults = { ...DEFAULTS, candidates, trials, contenders, labVersion, method: METHOD };
   const defaulted = LEASE_FIELDS.filter((name) => (options[name] ?? profile[name]) === undefined);
-  const parameters = parametersFrom({ ...defaults, ...profile, ...options, defaulted });
+  const hasNamedCandidates = (options.candidates ?? profile.candidates) !== undefined;
+  const parameters = parametersFrom({ ...defaults, ...profile, ...options, defaulted, hasNamedCandidates });
   const real = parameters.candidates.find((name) => !candidates.includes(name));
   if (real !== undefined) throw new UsageError(`${real} runs only on real servers: add --backend local.`);
-  return { parameters, isNamed: (options.candidates ?? profile.candidates) !== undefined };
+  return parameters;
 }
 
 function resumed(
   { resume, out, shard = WHOLE }: EvaluateOptions,
-  { parameters: wanted, isNamed }: Pick<Prepared, "parameters" | "isNamed">,
+  wanted: Parameters,
 ): Pick<Evaluation, "parameters" | "trials" | "executions"> {
   const fresh = { parameters: wanted, trials: [], executions: [] };
   if (resume !== true) return fresh;
   if (out === undefined)
     throw new UsageError("--resume needs --out with the folder of the earlier evaluation.");
   const earlier = readEvaluation(out);
-  const { method, labVersion, candidates } = earlier.parameters;
+  const { method, labVersion, candidates, hasNamedCandidates } = earlier.parameters;
   // The first method's trials had no controls, so all of them run again.
   if (method === 1) return fresh;
   // Earlier versions had fewer candidates. Their evaluations are completed as they were planned.
   const isSubset = candidates.every((name) => wanted.candidates.includes(name));
-  const keepsCandidates = isSubset && (method !== METHOD || !isNamed);
-  const parameters = { ...wanted, method, labVersion, ...(keepsCandidates && { candidates }) };
+  const keepsCandidates = isSubset && (method !== METHOD || wanted.hasNamedCandidates !== true);
+  const parameters = {
+    ...wanted,
+    method,
+    labVersion,
+    ...(keepsCandidates && { candidates, hasNamedCandidates }),
+  };
   assertSameParameters(parameters, earlier.parameters, out);
   const { number, count } = earlier.shard;
   if (number !== shard.number || count !== shard.count)

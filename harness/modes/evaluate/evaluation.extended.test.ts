@@ -5,14 +5,12 @@ import { createSimulatedBackend } from "../../execution/simulation/whole-stack/w
 import type { HistoryEvent } from "../../model/history/event.ts";
 import type { RunPlan } from "../../model/plan/run-plan.ts";
 import { shopTotals } from "../../model/workload/shop.ts";
-import { answerOf, answersOf } from "./answer/answers.ts";
+import { answerOf, conclusionsOf } from "./answer/answers.ts";
 import { CANDIDATE_NAMES } from "./candidates.ts";
 import { unsafeFaults } from "./pricing/cell.ts";
 import { METHOD, type Parameters, parametersFrom, type Trial } from "./evaluation.ts";
 import { FAULT_NAMES } from "./fault-list.ts";
-import { mastersAnswer, payOffPrice } from "./answer/masters.ts";
-import type { Case } from "./pricing/ranking.ts";
-import { recommend } from "./answer/recommendation.ts";
+import type { Case } from "./pricing/assessment.ts";
 import { resultsOf } from "./pricing/results.ts";
 import { runTrials } from "./trials/run-trials.ts";
 import { proportion } from "./pricing/statistics.ts";
@@ -140,7 +138,9 @@ test("one master waits for any repair, three for two, and five for a majority", 
 describe("the answer", () => {
   const choices = (own: Trial[], parameters: Parameters) =>
     [{}, { maxRecoveryMs: 5000 }, { ...NUMBERS, costPerMinuteDown: 50 }].map((numbers) =>
-      answersOf(candidatesOf(own, parameters), { ...parameters, ...numbers }).map(({ choice }) => choice),
+      conclusionsOf(candidatesOf(own, parameters), { ...parameters, ...numbers }).answers.map(
+        ({ choice }) => choice,
+      ),
     );
 
   test.each([{ seed: "2" }, { ttlMs: 4000 }, { ttlMs: 60_000 }])(
@@ -154,7 +154,7 @@ describe("the answer", () => {
         faults: ["server-killed", "empty-restart", "clock-jump"],
       };
       const expected = [
-        [undefined, "single", "single-fsync", "single"],
+        [undefined, "single", "single", "single"],
         [undefined, "redlock-3", "redlock-3", "redlock-3"],
         [undefined, "redlock-3", "redlock-3", "redlock-3"],
       ];
@@ -165,7 +165,8 @@ describe("the answer", () => {
   );
 
   test("follows the cost of downtime and the repair time", () => {
-    const choice = (changes: Partial<Parameters>) => answer("fenceable", { ...NUMBERS, ...changes }).choice;
+    const choice = (changes: Partial<Parameters>) =>
+      answer("fenceable", { ...NUMBERS, hasNamedCandidates: false, ...changes }).choice;
     expect([1, 50, 1e5].map((costPerMinuteDown) => choice({ costPerMinuteDown }))).toEqual([
       "single",
       "redlock-3",
@@ -177,56 +178,10 @@ describe("the answer", () => {
   });
 
   test("names the break-even, which needs the team's numbers", () => {
-    const priced = { ...PARAMETERS, ...NUMBERS };
     // Two more servers cost 1200, and save four repairs of 30 minutes.
-    expect(payOffPrice(candidatesOf(), 3, priced)!.value).toBeCloseTo(10, 1);
-    expect(mastersAnswer(candidatesOf(), priced).join(" ")).toMatch(/three .* over 11\..*five .* 14,000/);
-    expect(mastersAnswer(candidatesOf(), PARAMETERS).at(-1)).toMatch(/give repairMs, faultsPerServerPerYear/);
+    expect(answer("fenceable", NUMBERS).breakEvens[0]!.value).toBeCloseTo(10, 1);
+    expect(answer("fenceable").breakEvens).toEqual([]);
     expect(resultOf("single").perYear).toEqual({});
-  });
-
-  test("does not recommend a candidate that wastes work", () => {
-    const wasteful = trials.map((trial) =>
-      trial.candidate === "single" && trial.contention
-        ? { ...trial, contention: { ...trial.contention, wasted: trial.contention.sections / 2 } }
-        : trial,
-    );
-    expect(answer("efficiency", {}, wasteful).choice).toBe("single-fsync");
-  });
-
-  test("names the faults that give two holders", () => {
-    const { headline, reasons } = answer("neither");
-    expect([headline, ...reasons].join(" ")).toMatch(/^No lease is safe.*a clock jump and a paused holder/);
-  });
-
-  const changed = (name: string, fault: string, change: (trial: Trial) => Partial<Trial>): Trial[] =>
-    trials.map((own) =>
-      own.candidate === name && own.fault === fault && own.timing !== "control"
-        ? { ...own, ...change(own) }
-        : own,
-    );
-
-  test("ranks a fault that cannot be injected by the design, and says that it was not measured", () => {
-    const unsupported = (name: string) =>
-      changed(name, "power-loss", () => ({ status: "unsupported", measurement: undefined }));
-    const alone = answer("neither", { candidates: ["single"] }, unsupported("single"));
-
-    expect(answer("neither", {}, unsupported("single-fsync"))).toMatchObject({
-      choice: answer("neither").choice,
-      reasons: expect.arrayContaining([mentioning("fsync was not measured under a power loss", "as safe")]),
-    });
-    expect(alone.reasons).toContainEqual(mentioning("not measured under a power loss", "as unsafe"));
-  });
-
-  test("ignores a fault that the profile rules out", () => {
-    const immune = changed("redlock-5", "clock-jump", ({ measurement }) => ({
-      measurement: { ...measurement!, unfenced: {}, doubleHolders: 0 },
-    }));
-    expect(answer("neither", {}, immune)).toMatchObject({
-      choice: "redlock-5",
-      reasons: expect.arrayContaining([mentioning("one Redis with fsync", "clocks never jump")]),
-    });
-    expect(answer("neither", { faultsPerYear: { "clock-jump": 0 } }, immune).choice).toBe("single-fsync");
   });
 
   test("recommends nothing for correctness without a fault", () => {
@@ -242,8 +197,8 @@ describe("the answer", () => {
       (own) => own.candidate !== "single" || own.fault !== "slow-network" || own.timing !== missing,
     );
     const { choice, reasons } = answer("fenceable", {}, partial);
-    expect(choice).toBe("single-fsync");
-    expect(reasons.at(-1)).toMatch(/^One Redis may .* a slow network undecided/);
+    expect(choice).toBe("single-guarded");
+    expect(reasons).toContainEqual(mentioning("Ruled out: one Redis.", "a slow network undecided"));
   });
 
   test("a pass does not count without its control trial", () => {
@@ -254,14 +209,14 @@ describe("the answer", () => {
 
   test("gives a verdict on Redlock only if downtime was weighed, and for correctness a consensus lock", () => {
     const verdict = (changes: Partial<Parameters>) =>
-      recommend(candidatesOf(), { ...PARAMETERS, ...changes });
+      conclusionsOf(candidatesOf(), { ...PARAMETERS, ...changes }).recommendation;
     expect(verdict({})).toMatchObject({ redlock: "undecided", cheapest: "single" });
     expect(verdict({ ...NUMBERS, costPerMinuteDown: 1 }).redlock).toBe("do-not-use");
     expect(verdict({ maxRecoveryMs: 1000 }).redlock).toBe("undecided");
     expect(verdict({ maxRecoveryMs: 1000, purpose: "efficiency" })).toMatchObject({
       redlock: "use",
       cheapestLock: "redlock-3",
-      text: expect.stringMatching(/one Redis with fsync stopped for longer than your limit/),
+      text: expect.stringMatching(/one Redis with fsync.* longer than your limit/),
     });
   });
 });

@@ -124,6 +124,8 @@ const PARAMETERS_SCHEMA = SET_UP_SCHEMA.extend({
   ...ASSUMPTIONS,
   /** The team's workload, if `--from` prices trials that ran with another. */
   pricedFor: z.object(WORKLOAD).partial({ workers: true }).optional(),
+  /** Whether the user chose the candidates, so that all of them are columns. Absent before 0.8.0. */
+  hasNamedCandidates: z.boolean().optional(),
   /** The numbers that the team did not give, so that the lab's own are in their place. */
   defaulted: z.array(z.enum(LEASE_FIELDS)).optional(),
 });

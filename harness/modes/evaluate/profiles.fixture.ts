@@ -2,7 +2,7 @@
 import { fc } from "@fast-check/vitest";
 import type { Parameters } from "./evaluation.ts";
 import { FAULT_NAMES } from "./fault-list.ts";
-import { CASES } from "./pricing/ranking.ts";
+import { CASES } from "./pricing/assessment.ts";
 import { SET_UP } from "./shipped-run.fixture.ts";
 
 /** Every power of ten in the range is equally likely. */

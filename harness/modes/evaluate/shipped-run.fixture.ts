@@ -1,7 +1,8 @@
 /** The shipped run, without prices and with those of the example. */
 import { readFileSync } from "node:fs";
 import { evaluationFromJson, type Parameters, parametersFrom, SET_UP_FIELDS } from "./evaluation.ts";
-import { bestOf, type Case, fieldOf } from "./pricing/ranking.ts";
+import type { Case } from "./pricing/assessment.ts";
+import { compare } from "./pricing/comparison.ts";
 import { resultsOf } from "./pricing/results.ts";
 
 export const SHIPPED = evaluationFromJson(
@@ -24,6 +25,6 @@ export const EXAMPLE: Parameters = {
 
 export const resultOf = (name: string) => candidates.find((own) => own.name === name)!;
 export const choiceOf = (forCase: Case, parameters: Parameters) =>
-  bestOf(fieldOf(candidates, forCase, parameters))[0];
+  compare(candidates, forCase, parameters).choice;
 export const asked = (forCase: Case, parameters: Parameters): Parameters =>
   forCase === "efficiency" ? { ...parameters, purpose: forCase } : { ...parameters, resource: forCase };

@@ -2,6 +2,7 @@
 import { dirname } from "node:path";
 import type { CommandResult } from "../../report/results/publish.ts";
 import { ResultsFolder } from "../../report/results/results-folder.ts";
+import { candidatesOf } from "./candidates.ts";
 import { LEASE_FIELDS, type Parameters, parametersFrom, SET_UP_FIELDS, settingText } from "./evaluation.ts";
 import { packageFile } from "../../execution/infra/paths.ts";
 import { UsageError } from "../../model/errors.ts";
@@ -70,5 +71,11 @@ export function repriced(
       wanted[name] === undefined &&
       ((keepsPrices ? stored.defaulted?.includes(name) : undefined) ?? team[name] === DEFAULTS[name]),
   );
-  return parametersFrom({ ...team, ...setUp, candidates, pricedFor, defaulted });
+  const hasNamedCandidates = "candidates" in wanted || stored.hasNamedCandidates;
+  const priced = parametersFrom({ ...team, ...setUp, candidates, pricedFor, defaulted, hasNamedCandidates });
+  // A lock that the team runs is a column, even if the user names others.
+  const running = candidatesOf(stored)
+    .filter(({ name, design }) => design !== "database" && priced.alreadyRuns?.includes(name) === true)
+    .map(({ name }) => name);
+  return parametersFrom({ ...priced, candidates: [...priced.candidates, ...running] });
 }

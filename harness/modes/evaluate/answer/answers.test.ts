@@ -1,59 +1,151 @@
-/** The advice for three teams, on the shipped run. The tests rest on the designs and on arithmetic, never on timings. */
-import { describe, expect, test } from "vitest";
-import { answerOf, answersOf } from "./answers.ts";
-import { unsafeFaults } from "../pricing/cell.ts";
-import { estimate } from "../pricing/costs.ts";
-import { decisionOf } from "./decision.ts";
-import { type Parameters, profileFromJson, type Trial } from "../evaluation.ts";
-import { evaluationMarkdown } from "../output/markdown.ts";
-import { CASES } from "../pricing/ranking.ts";
+/** The answer on the shipped run. The tests rest on the designs and on arithmetic, never on timings. */
+import { fc, test } from "@fast-check/vitest";
+import { describe, expect } from "vitest";
+import { type OwnSearch, type Parameters, profileFromJson, type Trial } from "../evaluation.ts";
 import { evaluationText } from "../output/render.ts";
+import { breakEvensOf } from "../pricing/break-evens.ts";
+import { unsafeFaults } from "../pricing/cell.ts";
+import { compare, totalOf } from "../pricing/comparison.ts";
 import { resultsOf } from "../pricing/results.ts";
+import { anyCase, anyProfile } from "../profiles.fixture.ts";
 import { asked, candidates, choiceOf, EXAMPLE, resultOf, SET_UP, SHIPPED } from "../shipped-run.fixture.ts";
+import { answerOf, conclusionsOf } from "./answers.ts";
+import { decisionOf, PROTECTIONS, TRANSACTION } from "./decision.ts";
 
-const BANK: Parameters = {
-  ...EXAMPLE,
-  faultsPerServerPerYear: 12,
-  repairMs: 300_000,
-  costPerServerPerYear: 6000,
-  costPerMinuteDown: 10_000,
-  costPerIncident: 250_000,
-};
-const CRON: Parameters = {
-  ...EXAMPLE,
-  faultsPerServerPerYear: 2,
-  repairMs: 600_000,
-  failoverMs: 60_000,
-  costPerServerPerYear: 180,
-  costPerMinuteDown: 0.1,
-};
+const decide = (changes: Partial<Parameters>) => decisionOf(candidates, { ...EXAMPLE, ...changes });
 
-const textOf = (parameters: Parameters) => evaluationText({ ...SHIPPED, parameters }).replaceAll(/\s+/g, " ");
+describe("for any profile", () => {
+  const running = fc.subarray(["single", "replicated", "sentinel", "redlock-3", "redlock-5", "etcd"], {
+    maxLength: 2,
+  });
+  const anyTeam = fc
+    .tuple(anyCase, anyProfile, running)
+    .map(([forCase, numbers, alreadyRuns]) =>
+      asked(forCase, { ...numbers, failoverMs: numbers.failoverMs ?? 30_000, alreadyRuns }),
+    );
 
-describe("a resource that cannot check a token", () => {
-  test.each([EXAMPLE, SET_UP, asked("neither", BANK), { ...SET_UP, faults: ["none" as const] }])(
-    "gets an idempotency key as the first choice (%#)",
-    (parameters) => {
-      const opening = /payment API\)[:| *]+no lease is safe, so use an idempotency key\./i;
+  test.prop([anyTeam], { numRuns: 40 })(
+    "the rows add up, the lowest total wins, and the JSON agrees",
+    (team) => {
+      const { figures, comparison } = decisionOf(candidates, team);
+      const rows = figures
+        .slice(2)
+        .map(([, ...cells]) => cells.map((text) => Number(text.replaceAll(",", ""))));
+      const totals = rows.pop()!;
 
-      expect(textOf(parameters)).toMatch(opening);
-      expect(evaluationMarkdown({ ...SHIPPED, parameters })).toMatch(opening);
+      for (const [index, total] of totals.entries())
+        expect(rows.reduce((sum, row) => sum + row[index]!, 0)).toBeCloseTo(total, 1);
+      expect(totals[comparison.columns.indexOf(comparison.choice!)]).toBe(Math.min(...totals));
+      for (const answer of conclusionsOf(candidates, team).answers) {
+        if (answer.case === "transactional") expect(resultOf(answer.choice!).design).toBe("database");
+        else expect(answer.choice).toBe(comparison.choice!.name);
+      }
     },
   );
 
-  test.each([{}, { "clock-jump": 5 }])(
-    "does not pay for the clock that the lab cannot move, at rates %j",
-    (faultsPerYear) => {
-      const parameters = { ...BANK, faultsPerYear };
-      const rivals = candidates.filter(({ name }) => ["etcd", "redlock-3", "zookeeper"].includes(name));
-      const { choice, reasons } = answerOf(rivals, "neither", parameters);
+  test.prop([anyTeam])("at a printed break-even its lock is cheapest, apart from rounding", (team) => {
+    for (const { rounded, choice } of breakEvensOf(
+      "costPerMinuteDown",
+      compare(candidates, "neither", team),
+    )) {
+      const changed = { ...team, costPerMinuteDown: rounded };
 
-      expect(choice).toBe("etcd");
-      expect(reasons.join(" ")).toContain("etcd was not measured under a clock jump");
-      expect(resultOf("etcd").cells.find(({ fault }) => fault === "clock-jump")!.safety).toBe("undecided");
-      expect(evaluationMarkdown({ ...SHIPPED, parameters })).toMatch(/^\| etcd \|.*\| not measured \|/m);
-    },
+      expect(totalOf(choice, changed)).toBeLessThanOrEqual(
+        1.000001 * totalOf(choiceOf("neither", changed)!, changed) + 4,
+      );
+    }
+  });
+});
+
+test.each<[Partial<Parameters>, string, boolean]>([
+  [{ costPerMinuteDown: undefined }, "single", true],
+  [{ costPerMinuteDown: undefined, alreadyRuns: ["sentinel"] }, "sentinel", true],
+  [{ costPerServerPerYear: undefined }, "single", true],
+  [{ repairMs: undefined, alreadyRuns: ["replicated"] }, "replicated", true],
+  [{ failoverMs: undefined }, "replicated", true],
+  [{ failoverMs: undefined, costPerMinuteDown: 1 }, "single", false],
+  [{ repairMs: undefined, costPerMinuteDown: 0 }, "single", false],
+])("a missing number is not zero, and is named if it could decide: %o", (changes, name, isOpen) => {
+  const { comparison, caveats } = decide(changes);
+
+  expect(comparison).toMatchObject({ choice: { name }, isOpen });
+  expect(caveats.join().includes(Object.keys(changes)[0]!)).toBe(isOpen);
+  expect(conclusionsOf(candidates, comparison.parameters).recommendation.redlock).toBe(
+    isOpen ? "undecided" : "do-not-use",
   );
+});
+
+test("at the same cost, restart protection wins over the Redlock that the team runs", () => {
+  expect(decide({ alreadyRuns: ["redlock-5-unguarded"] }).comparison.choice!.name).toBe("redlock-5");
+});
+
+test("a resource without protection or a price for damage gets the cheapest lock, and hears of the safest", () => {
+  expect(decide({ resource: "neither" })).toMatchObject({
+    comparison: { choice: { name: "replicated" } },
+    caveats: [expect.stringMatching(/cheapest.*safest is Redlock on three/)],
+    protections: PROTECTIONS.neither,
+  });
+});
+
+test.each(["correctness", "efficiency"] as const)("a transaction leads for one database (%s)", (purpose) => {
+  const { headline, comparison } = decide({ purpose, resource: "transactional" });
+
+  expect(headline).toBe(TRANSACTION);
+  expect(conclusionsOf(candidates, comparison.parameters).recommendation.cheapest).toBe(
+    "postgres-row-quorum",
+  );
+});
+
+test("the screen says so if a case has another winner than the table", () => {
+  const { comparison, caveats } = decide({
+    candidates: ["single-fail-open", "redlock-3"],
+    costPerIncident: 0,
+    costPerMinuteDown: 1,
+  });
+
+  expect(comparison.choice!.name).toBe("single-fail-open");
+  expect(caveats).toContainEqual(expect.stringMatching(/cannot check a token.*Use Redlock on three/));
+});
+
+describe("the safety rows", () => {
+  const rowsOf = (changes: Partial<Parameters>, trials = SHIPPED.trials) => {
+    const parameters = { ...SET_UP, ...changes };
+    const { risks } = decisionOf(resultsOf({ parameters, trials }).candidates, parameters);
+    return Object.fromEntries(
+      risks.map(({ mechanism, cells }) => [mechanism, cells.map(({ risk }) => risk)]),
+    );
+  };
+
+  test("do not depend on how many random trials broke", () => {
+    expect(rowsOf({})).toEqual({
+      "lost-data": ["yes", "yes", "no", "no"],
+      failover: ["no", "unreplicated", "no", "no"],
+      "clock-jump": ["yes", "yes", "bare-majority", "bare-majority"],
+      "holder-paused": ["yes", "yes", "yes", "yes"],
+    });
+    expect(
+      rowsOf(
+        {},
+        SHIPPED.trials.filter(({ timing }) => timing !== "random"),
+      ),
+    ).toEqual(rowsOf({}));
+  });
+
+  test("say no only if the same fault broke another lock", () => {
+    const unbroken = SHIPPED.trials.map((trial) =>
+      trial.timing === "control" ? { ...trial, measurement: { unfenced: {} } } : trial,
+    );
+
+    expect(rowsOf({ candidates: ["redlock-3"] })["lost-data"]).toEqual(["no"]);
+    expect(rowsOf({ candidates: ["redlock-3"] }, unbroken)["lost-data"]).toEqual(["unknown"]);
+  });
+
+  test("give no credit for a fault that was not measured, and add any fault that broke a column", () => {
+    expect(rowsOf({ candidates: ["postgres-advisory", "etcd"] })).toMatchObject({
+      "clock-jump": ["yes", "unknown"],
+      "minority-partition": ["yes", "no"],
+    });
+  });
 });
 
 describe("a fault that the lab cannot inject", () => {
@@ -78,97 +170,49 @@ describe("a fault that the lab cannot inject", () => {
   test("does not let a candidate win whose server is not installed", () => {
     const installed = without(({ candidate }) => candidate === "etcd");
 
-    expect(answerOf(installed, "neither", BANK).choice).toBe("zookeeper-guarded");
+    expect(answerOf(installed, "neither", { ...EXAMPLE, alreadyRuns: ["etcd"] }).choice).toBe("replicated");
   });
 });
 
-describe("alreadyRuns", () => {
-  const serverCosts = (alreadyRuns: string[], names: string[]) =>
-    names.map((name) => estimate(resultOf(name), { ...EXAMPLE, alreadyRuns }).cost);
-
-  test("makes those servers free, and a larger set-up of the same system pays the difference", () => {
-    expect(serverCosts(["replicated"], ["single", "replicated", "sentinel", "redlock-5", "etcd"])).toEqual([
-      0, 0, 600, 1800, 1800,
-    ]);
-    expect(serverCosts(["single", "sentinel", "etcd"], ["redlock-5", "etcd", "zookeeper"])).toEqual([
-      1200, 0, 1800,
-    ]);
-  });
-
-  test.each([CRON, SET_UP])("lets a team use its own etcd, with prices and without (%#)", (numbers) => {
-    const parameters = { ...numbers, alreadyRuns: ["etcd"] };
-
-    expect(choiceOf("fenceable", numbers)!.name).toBe("single");
-    expect(decisionOf(candidates, parameters).rows[1]!.cells.slice(0, 2)).toEqual(["etcd", "0"]);
-    expect(textOf(parameters)).toContain("Use etcd (no extra server,");
-  });
-
-  test("keeps the set-up that the team runs, if another one on the same servers costs about the same", () => {
-    const five = candidates.filter(({ name }) => name.startsWith("redlock-5"));
-
-    for (const { name } of five)
-      expect(answerOf(five, "fenceable", { ...EXAMPLE, alreadyRuns: [name] }).choice).toBe(name);
-  });
-
-  test("lists the candidates if a name is unknown", () => {
-    expect(() => profileFromJson({ alreadyRuns: ["redis"] }, "p.json")).toThrow(/alreadyRuns.*replicated/);
-  });
+test("lists the candidates if a name is unknown", () => {
+  expect(() => profileFromJson({ alreadyRuns: ["redis"] }, "p.json")).toThrow(/alreadyRuns.*replicated/);
 });
 
-test("the headline does not say no above a table that recommends three servers", () => {
-  const redis = candidates.filter(({ system }) => system === "redis");
-  const { headline, rows } = decisionOf(redis, BANK);
-
-  expect(rows[1]!.cells[0]).toBe("Redlock on three servers");
-  expect(headline).toMatch(/\? Three servers are enough\.$/);
+test.each(["", "<b>", "US dollars", 5])("a profile cannot have the currency %j", (currency) => {
+  expect(() => profileFromJson({ currency }, "p.json")).toThrow("currency");
 });
 
-test("one partition that stopped nothing does not show that none will", () => {
-  const redlock = resultOf("redlock-5");
-  const unstopped = { needsRepair: false, stoppedMs: 0, downtimeMs: 0 };
-  const cells = redlock.cells.map((cell) => ({
-    ...cell,
-    availability: { ...cell.availability!, ...unstopped, trials: [unstopped] },
-  }));
-  const rangeUnder = (fault: string) =>
-    estimate({ ...redlock, cells }, { ...SET_UP, faultsPerYear: { [fault]: 10 } }).downtimeRange;
+describe("the team's own lock", () => {
+  const textWith = (ownSearch: OwnSearch | undefined) => {
+    const own = SHIPPED.trials
+      .filter(({ candidate }) => candidate === "redlock-5")
+      .map((trial) => ({ ...trial, candidate: "your-lock" }));
+    return evaluationText({
+      ...SHIPPED,
+      parameters: {
+        ...asked("efficiency", EXAMPLE),
+        costPerMinuteDown: 1e6,
+        candidates: ["single", "redlock-5"],
+        own: { strategy: "./lock.mjs", servers: 5, canExtend: false },
+      },
+      trials: [...SHIPPED.trials, ...own],
+      ownSearch,
+    }).replaceAll(/\s+/g, " ");
+  };
 
-  expect(["minority-partition", "isolated-leader"].map(rangeUnder)).toEqual([
-    { low: 0, high: 20 },
-    { low: 0, high: 0 },
-  ]);
-});
-
-describe("a cost", () => {
-  test.each([undefined, ...CASES])("has the currency everywhere, for %s", (forCase) => {
-    const numbers = { ...BANK, currency: "EUR" };
-    const parameters = forCase === undefined ? numbers : asked(forCase, numbers);
-    const { rows, ...decision } = decisionOf(candidates, parameters);
-    const prose = JSON.stringify([decision, answersOf(candidates, parameters)]);
-    const costs = prose.match(/costs? (under |over |up to )?\d[\d,.]*( to [\d,.]+)?.{4}/g)!;
-
-    expect(
-      [...costs, ...rows.flatMap(({ cells }) => cells[3] ?? [])].filter((text) => !text.endsWith(" EUR")),
-    ).toEqual([]);
+  test("can be the choice if the search found no bug", () => {
+    expect(textWith({ schedules: 200, bugs: [] })).toMatch(/Use your lock.*found no bug/);
   });
 
-  test.each(["", "<b>", "US dollars", 5])("cannot have the currency %j", (currency) => {
-    expect(() => profileFromJson({ currency }, "p.json")).toThrow("currency");
-  });
+  test("is not the choice if it has a bug, and the bug comes first", () => {
+    const bug = { code: "minority-grant", cause: "W1 had 2 votes", fix: "Count", replay: "replay it" };
 
-  test("is one break-even only, if the choice wins at no price of a second holder", () => {
-    const { breakEvens } = answerOf(candidates, "efficiency", CRON);
-
-    expect(breakEvens.filter(({ of }) => of === "costPerIncident")).toMatchObject([
-      { side: "under", choice: "single-fail-open" },
-    ]);
-  });
-
-  test.each(CASES.slice(1))("names its candidate, for %s", (forCase) => {
-    const { reasons } = answerOf(candidates, forCase, EXAMPLE);
-
-    expect(reasons.find((text) => text.includes(" a year, with "))!.toLowerCase()).toContain(
-      `${choiceOf(forCase, EXAMPLE)!.title.toLowerCase()} costs `,
+    expect(textWith({ schedules: 200, bugs: [bug] })).toMatch(
+      /^Your lock has a bug.*W1 had 2 votes.*Use Redlock/,
     );
+  });
+
+  test("does not pass a search that an earlier version never ran", () => {
+    expect(textWith(undefined)).toContain("No search for bugs has run");
   });
 });

@@ -2,15 +2,13 @@
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { fc, test } from "@fast-check/vitest";
-import { afterAll, describe, expect } from "vitest";
+import { afterAll, describe, expect, test } from "vitest";
 import { type Parameters, PROFILE_FIELDS } from "../evaluation.ts";
 import { evaluationText } from "../output/render.ts";
 import { estimate } from "../pricing/costs.ts";
-import { missesRecoveryLimit } from "../pricing/ranking.ts";
+import { missesRecoveryLimit } from "../pricing/assessment.ts";
 import { candidates, choiceOf, resultOf, SHIPPED } from "../shipped-run.fixture.ts";
 import { repriced } from "../stored-prices.ts";
-import { answerOf } from "./answers.ts";
 import { decisionOf } from "./decision.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "redlock-lab-profiles-"));
@@ -33,24 +31,6 @@ const TEAM = {
   failoverMs: "35s",
   costPerServerPerYear: 1500,
   costPerMinuteDown: 300,
-};
-const SAAS = {
-  faultsPerServerPerYear: 3,
-  repairMs: "15m",
-  failoverMs: "35s",
-  costPerServerPerYear: 1400,
-  costPerMinuteDown: 200,
-  costPerIncident: 500,
-  locksPerDay: 20_000,
-  alreadyRuns: ["replicated", "postgres-row-sync"],
-};
-const PAYOUTS = {
-  ...TEAM,
-  faultsPerYear: { "restart-empty": 6, pause: 3, "clock-jump": 0.2, "two-servers-lost": 0.2 },
-  costPerIncident: 8000,
-  costPerNewSystemPerYear: 30_000,
-  alreadyRuns: ["replicated"],
-  resource: "neither",
 };
 
 describe("each field of a profile", () => {
@@ -105,39 +85,29 @@ describe("each field of a profile", () => {
   });
 });
 
-describe("a number that the profile lacks", () => {
-  const teams = fc.record({
-    ttlMs: fc.constantFrom("5s", "30s", "90s", "10m"),
-    holdMs: fc.constantFrom(150, "1s", "4s"),
-    locksPerDay: fc.constantFrom(100, 20_000, 1e6),
-    costPerNewSystemPerYear: fc.constantFrom(3000, 30_000),
-    faultsPerServerPerYear: fc.constantFrom(1, 4, 12),
-    repairMs: fc.constantFrom("45s", "30m"),
-    failoverMs: fc.constantFrom("10s", "35s"),
-    costPerServerPerYear: fc.constantFrom(300, 1500),
-    costPerMinuteDown: fc.constantFrom(1, 50, 5000),
-    costPerIncident: fc.constantFrom(20, 500, 8000),
-    alreadyRuns: fc.constantFrom(["single"], ["replicated"], ["sentinel"]),
-    resource: fc.constantFrom("fenceable" as const, "neither" as const),
-  });
-  const fields = fc.constantFrom("ttlMs", "holdMs", "locksPerDay", "costPerNewSystemPerYear");
+test.each<[string, object, object]>([
+  ["ttlMs", { costPerIncident: 5000, ttlMs: undefined }, { ttlMs: "10s" }],
+  ["locksPerDay", { costPerIncident: 5000, ttlMs: "60s" }, { locksPerDay: 100 }],
+  ["restart-empty", { costPerIncident: 5000 }, { costPerIncident: 5 }],
+  [
+    "failoverMs",
+    { alreadyRuns: ["sentinel"], costPerMinuteDown: 5000, failoverMs: undefined },
+    { costPerMinuteDown: 5 },
+  ],
+  ["costPerIncident", { ttlMs: "60s" }, { costPerMinuteDown: 5000 }],
+  ["costPerNewSystemPerYear", { alreadyRuns: ["postgres-advisory"] }, { alreadyRuns: ["single"] }],
+])("%s is asked for only if it could change the winner", (field, deciding, settling) => {
+  expect(textOf({ ...TEAM, ...deciding })).toContain(field);
+  expect(textOf({ ...TEAM, ...deciding, ...settling })).not.toContain(field);
+});
 
-  test.prop([teams, fields], { numRuns: 60, seed: 1 })("is named if it decides the winner", (team, field) => {
-    const without = priced({ ...team, [field]: undefined });
-    const { choice, tiedWith } = answerOf(candidates, team.resource, without);
+test("named candidates replace the four, and a lock that the team runs stays", () => {
+  const parameters = priced({ candidates: ["etcd", "postgres-row"], alreadyRuns: ["sentinel"] });
 
-    if (![choice, tiedWith].includes(choiceOf(team.resource, priced(team))!.name))
-      expect(decisionOf(candidates, without).doubts.join(" ")).toContain(field);
-  });
-
-  test("is named if it alone makes a crash safe, and not once it is given", () => {
-    expect(textOf({ ...SAAS, holdMs: 100 })).toMatch(/Without ttlMs, we assume 2\.0 s.*two holders/);
-    expect(textOf({ ...SAAS, holdMs: 100, ttlMs: "2s" })).not.toContain("ttlMs");
-  });
-
-  test("is named if it is a rate", () => {
-    expect(textOf(SAAS)).toContain("A rate for maintenance (restart-empty) can change");
-  });
+  expect(decisionOf(candidates, parameters).comparison.columns.map(({ name }) => name)).toEqual([
+    "sentinel",
+    "etcd",
+  ]);
 });
 
 describe("the team's failover time", () => {
@@ -155,13 +125,6 @@ describe("the team's failover time", () => {
       20,
     );
   });
-
-  test("is marked where it is still ours", () => {
-    const onSentinel = { ...TEAM, candidates: ["sentinel"], resource: "fenceable" };
-
-    expect(textOf({ ...onSentinel, failoverMs: undefined })).toContain("time of Redis Sentinel is ours");
-    expect(textOf(onSentinel)).not.toContain("is ours");
-  });
 });
 
 test.each([
@@ -172,61 +135,120 @@ test.each([
   expect(choiceOf("fenceable", priced({ ...TEAM, ...lease }))!.perYear.totalCost).toBeGreaterThan(0);
 });
 
-describe("the advice", () => {
-  test.each([{}, { purpose: "efficiency" }, { maxRecoveryMs: 1 }])(
-    "for one database is a transaction, and has no price (%j)",
-    (numbers) => {
-      const parameters = priced({ ...TEAM, resource: "transactional", ...numbers });
-      const { headline, lead, choices, rows, change } = decisionOf(candidates, parameters);
-
-      expect(headline).toMatch(/use a transaction, with no extra server.*synchronously/);
-      expect(JSON.stringify([lead, choices, rows, change])).not.toContain("a year");
+test.each([
+  {
+    team: "newsletter",
+    choice: "single",
+    says: "Keep one Redis",
+    numbers: {
+      ttlMs: "30m",
+      holdMs: "12m",
+      locksPerDay: 1,
+      faultsPerServerPerYear: 2,
+      repairMs: "10m",
+      failoverMs: "30s",
+      costPerServerPerYear: 360,
+      costPerMinuteDown: 0,
+      costPerIncident: 2000,
+      currency: "USD",
+      alreadyRuns: ["single"],
+      resource: "neither",
     },
-  );
-
-  test("follows the total cost if a risk has a price, and names the safer lock with its extra cost", () => {
-    const parameters = priced(PAYOUTS);
-    const costOf = (name: string) => Math.round(estimate(resultOf(name), parameters).totalCost!);
-
-    expect(choiceOf("neither", parameters)!.name).toBe("redlock-3");
-    expect(textOf(PAYOUTS).replaceAll(",", "")).toContain(
-      `etcd if its safety under a clock jump (by design not measured) is worth ${costOf("etcd") - costOf("redlock-3")} a year more`,
-    );
-  });
-
-  test.each([{ costPerIncident: undefined }, { faultsPerYear: { pause: 3 } }])(
-    "takes the safer lock if that risk has no price (%j)",
-    (numbers) => {
-      expect(choiceOf("neither", priced({ ...PAYOUTS, ...numbers }))!.design).toBe("consensus");
+  },
+  {
+    team: "transcode",
+    choice: "replicated",
+    says: "costs 5 USD",
+    numbers: {
+      ttlMs: "30s",
+      holdMs: "20m",
+      faultsPerServerPerYear: 2,
+      repairMs: "15m",
+      failoverMs: "30s",
+      costPerServerPerYear: 900,
+      costPerMinuteDown: 5,
+      currency: "USD",
+      alreadyRuns: ["replicated"],
     },
-  );
+  },
+  {
+    team: "has-redlock",
+    choice: "redlock-5",
+    says: "another use; otherwise Redis with a replica saves 4,440",
+    numbers: {
+      ttlMs: "15s",
+      holdMs: 500,
+      faultsPerServerPerYear: 3,
+      repairMs: "20m",
+      failoverMs: "30s",
+      costPerServerPerYear: 1500,
+      costPerMinuteDown: 40,
+      currency: "USD",
+      alreadyRuns: ["redlock-5"],
+    },
+  },
+  {
+    team: "checkout",
+    choice: "redlock-3",
+    says: "for Redis with a replica",
+    numbers: {
+      ttlMs: "10s",
+      holdMs: 250,
+      faultsPerServerPerYear: 3,
+      repairMs: "15m",
+      failoverMs: "30s",
+      costPerServerPerYear: 2400,
+      costPerMinuteDown: 8000,
+      currency: "USD",
+      alreadyRuns: ["replicated"],
+    },
+  },
+  {
+    team: "factory",
+    choice: "sentinel",
+    says: "Keep Redis Sentinel",
+    numbers: {
+      ttlMs: "20s",
+      holdMs: "1s",
+      locksPerDay: 20000,
+      faultsPerServerPerYear: 1,
+      repairMs: "24h",
+      failoverMs: "15s",
+      faultsPerYear: { "restart-empty": 12, "clock-jump": 1 },
+      costPerServerPerYear: 3000,
+      costPerMinuteDown: 400,
+      currency: "EUR",
+      alreadyRuns: ["sentinel"],
+      resource: "fenceable",
+    },
+  },
+  {
+    team: "token-refresh",
+    choice: "replicated",
+    says: "costs 117 USD",
+    numbers: {
+      ttlMs: "30s",
+      holdMs: 800,
+      locksPerDay: 40000,
+      faultsPerServerPerYear: 2,
+      repairMs: "10m",
+      failoverMs: "30s",
+      faultsPerYear: { "restart-empty": 2, pause: 2, "clock-jump": 0 },
+      costPerServerPerYear: 1200,
+      costPerMinuteDown: 10,
+      costPerIncident: 25,
+      costPerNewSystemPerYear: 15000,
+      currency: "USD",
+      alreadyRuns: ["replicated"],
+      resource: "neither",
+    },
+  },
+])("the $team team gets $choice, on one screen", ({ choice, says, numbers }) => {
+  const { comparison, headline } = decisionOf(candidates, priced(numbers));
+  const lines = screenOf(numbers).split("\n");
 
-  test.each([
-    [["sentinel"], "no extra server if you dismantle Sentinel"],
-    [["replicated"], "1 extra server if you dismantle your replica"],
-    [["sentinel", "redlock-3"], "no extra server,"],
-  ])("for a team that runs %j says: %s", (alreadyRuns, text) => {
-    const numbers = { ...TEAM, costPerMinuteDown: 2000, alreadyRuns, resource: "fenceable" };
-
-    expect(textOf(numbers)).toContain(`Redlock on three servers (${text}`);
-  });
-
-  test.each([
-    [["sentinel", "etcd"], /If you dismantle nothing, use etcd, for /],
-    [["replicated"], /If you dismantle nothing, use new servers, for 4,[5-9]\d\d/],
-  ])("prices the best choice that leaves %j as it is", (alreadyRuns, text) => {
-    const numbers = { ...TEAM, costPerMinuteDown: 2000, alreadyRuns, resource: "fenceable" };
-
-    expect(textOf(numbers)).toMatch(text);
-  });
-
-  test("names a fault that the cost omits for lack of a rate", () => {
-    expect(textOf({ ...TEAM, costPerIncident: 5000, resource: "neither" })).toContain(
-      "omit faults without a rate, such as a paused holder",
-    );
-  });
-
-  test.each([SAAS, PAYOUTS, TEAM])("fits on one screen (%#)", (numbers) => {
-    expect(screenOf(numbers).split("\n").length).toBeLessThanOrEqual(40);
-  });
+  expect(comparison.choice!.name).toBe(choice);
+  expect(headline).toContain(says);
+  expect(lines.length).toBeLessThanOrEqual(30);
+  expect(lines.filter(({ length }) => length > 80)).toEqual([]);
 });

@@ -1,132 +1,32 @@
-/** What an answer rests on: the team's numbers, those that it lacks, and what the run left out. The HTML report bundles this file. */
-import { listText } from "../../../model/list-text.ts";
-import { type Candidate, CANDIDATES } from "../candidates.ts";
-import { isSameSetUp } from "../pricing/break-evens.ts";
-import { isPriced, missingNumbers } from "../pricing/costs.ts";
+/** What an answer rests on: the team's numbers, and what the run left out. The HTML report bundles this file. */
+import { CANDIDATES } from "../candidates.ts";
 import type { Parameters } from "../evaluation.ts";
-import { FAULT_NAMES, FAULT_TEXTS, type FaultName } from "../fault-list.ts";
-import {
-  duration,
-  faultsText,
-  figure,
-  frequencyText,
-  grouped,
-  money,
-  namesText,
-  priceText,
-} from "./phrases.ts";
-import type { CandidateResult } from "../pricing/results.ts";
-import { type Assessed, bestOf, type Field, fieldOf } from "../pricing/ranking.ts";
-import { failsOverAfterLease, teamLease, withLease } from "../pricing/team-lease.ts";
+import { FAULT_NAMES, type FaultName } from "../fault-list.ts";
+import { failsOverAfterLease, teamLease, untriedLeaseText } from "../pricing/team-lease.ts";
+import { duration, faultsText, figure, frequencyText, money, namesText } from "./phrases.ts";
 
-/** Numbers that the profile lacks, and values that they could have. `text` names both. */
-interface Guess {
-  readonly field: string;
-  readonly text: string;
-  readonly changed: Parameters;
-}
-
-/** Longer leases and jobs than those of the trials, alone and together. */
-const LEASES = [
-  { ttlMs: 60_000 },
-  { holdMs: 2000 },
-  { ttlMs: 60_000, holdMs: 10_000 },
-  { holdMs: 60_000 },
-  { ttlMs: 600_000 },
-];
-
-/** Ranks again with other values for each number that the profile lacks, and names those that change the choice. */
-export function decidingGaps(best: Assessed, field: Field, tiedWith: string | undefined): readonly string[] {
-  const { forCase, parameters, pool } = field;
-  const rivalsAt = (changed: Parameters): readonly Assessed[] =>
-    bestOf(fieldOf(pool, forCase, changed)).filter(
-      ({ name }, place) => place === 0 && name !== best.name && name !== tiedWith,
-    );
-  const flips = guessesOf(parameters).flatMap((guess) =>
-    rivalsAt(guess.changed).map(({ title }) => ({ ...guess, text: `${guess.text}, use ${title}.` })),
-  );
-  // A crash can be safe only because our TTL is short, even if that does not change the choice.
-  if (parameters.defaulted?.includes("ttlMs") === true && failsOverAfterLease(best, parameters)) {
-    const changed = withLease(parameters, { ttlMs: parameters.failoverMs ?? 0 });
-    const text = `${leaseGuessText(parameters, changed)} or more, a crash can give two holders.`;
-    flips.push({ field: "lease", changed, text });
-  }
-  const rates = unratedFaults(field).filter((fault) => {
-    // Maintenance is monthly, and other faults are rare.
-    const faultsPerYear = { ...parameters.faultsPerYear, [fault]: fault === "empty-restart" ? 12 : 1 };
-    return rivalsAt({ ...parameters, faultsPerYear }).some((rival) => !isSameSetUp(rival, best));
-  });
-  const names = rates.map((own) =>
-    own === "empty-restart" ? "maintenance (restart-empty)" : FAULT_TEXTS[own][0],
-  );
+export function assumptionsOf(parameters: Parameters): readonly string[] {
   return [
-    ...grouped(flips, (flip) => flip.field).flatMap(([, some]) => some[0]?.text ?? []),
-    ...(names.length === 0
-      ? []
-      : [`A rate for ${listText(names).replace(" and ", " or ")} can change the choice.`]),
+    ...numbersText(parameters),
+    ...untriedLeaseText(parameters),
+    "Servers fail independently, a rival always waits for the lock, and a holder stops when it cannot renew. A fault counts only if it has a rate, and its damage only with costPerIncident.",
+    "Our coordinator has restart protection by default: if most servers restart together, it grants nothing for the maximum TTL. With another client, delay each restart by the longest TTL.",
   ];
-}
-
-/** Without a token, a clock jump has its own alternative. */
-function unratedFaults({ forCase, parameters }: Field): readonly FaultName[] {
-  const skipped = ["none", "server-killed", forCase === "neither" && "clock-jump"];
-  return parameters.faults.filter(
-    (fault) =>
-      isPriced(parameters) && !skipped.includes(fault) && parameters.faultsPerYear?.[fault] === undefined,
-  );
-}
-
-function guessesOf(parameters: Parameters): readonly Guess[] {
-  const defaulted: readonly string[] = parameters.defaulted ?? [];
-  const leases = LEASES.filter((own) => Object.keys(own).every((name) => defaulted.includes(name)));
-  const guesses = (field: keyof Parameters, assumed: string, values: readonly number[]): readonly Guess[] =>
-    (parameters[field] === undefined ? values : []).map((value) => ({
-      field,
-      changed: { ...parameters, [field]: value },
-      text: `Without ${field}, we assume ${assumed}. With ${figure(value)}`,
-    }));
-  const work = [10, 100].map((servers) => servers * (parameters.costPerServerPerYear ?? 0));
-  return [
-    ...leases
-      .map((own) => withLease(parameters, own))
-      .map((changed) => ({ field: "lease", changed, text: leaseGuessText(parameters, changed) })),
-    ...guesses("locksPerDay", "that the lock is always held", [10_000, 10]),
-    ...guesses("costPerNewSystemPerYear", "0", work),
-  ];
-}
-
-function leaseGuessText(parameters: Parameters, changed: Parameters): string {
-  const names = (parameters.defaulted ?? []).filter((name) => changed.defaulted?.includes(name) !== true);
-  const [assumed, other] = [parameters, changed].map((own) =>
-    listText(names.map((name) => duration(teamLease(own)[name]))),
-  );
-  return `Without ${listText(names)}, we assume ${assumed ?? ""}. With ${other ?? ""}`;
 }
 
 /** A partial run can name only the best of what it compared. */
-export function leftOut(candidates: readonly CandidateResult[], { faults }: Parameters): readonly string[] {
-  const gaps = [...absentCandidates(candidates), ...absentFaults(faults)];
-  if (gaps.length === 0) return [];
-  const pointer = gaps.some((gap) => gap.includes(" only ")) ? " `evaluate --from` shows a full run." : "";
-  return [`This run ${gaps.join(". It ")}.${pointer}`];
-}
-
-/** Names whichever list is shorter, as does the next. */
-function absentCandidates(candidates: readonly CandidateResult[]): readonly string[] {
-  const measured = candidates.filter(({ notMeasured }) => notMeasured === undefined);
-  const absent = CANDIDATES.filter(({ name }) => !measured.some((own) => own.name === name));
-  const isRedis = ({ system }: Candidate): boolean => system === "redis";
-  if (absent.length === 0) return [];
-  if (measured.length === 0) return ["measured no candidate"];
-  if (measured.every(isRedis) && !absent.some(isRedis))
-    return ["compared only Redis, and left out Sentinel, PostgreSQL, etcd and ZooKeeper"];
-  return [
-    absent.length > measured.length
-      ? `measured only ${namesText(measured)}`
-      : `left out ${namesText(absent)}`,
+export function leftOut({ faults, candidates, alreadyRuns = [] }: Parameters): readonly string[] {
+  const absent = CANDIDATES.filter(
+    ({ name, design }) => design !== "database" && alreadyRuns.includes(name) && !candidates.includes(name),
+  );
+  const gaps = [
+    ...(absent.length === 0 ? [] : [`left out ${namesText(absent)}, which you run`]),
+    ...absentFaults(faults),
   ];
+  return gaps.length === 0 ? [] : [`This run ${gaps.join(". It ")}. \`evaluate --from\` shows a full run.`];
 }
 
+/** Names whichever list is shorter. */
 function absentFaults(faults: readonly FaultName[]): readonly string[] {
   const tried = faults.filter((fault) => fault !== "none");
   const untried = FAULT_NAMES.filter((fault) => fault !== "none" && !faults.includes(fault));
@@ -137,7 +37,7 @@ function absentFaults(faults: readonly FaultName[]): readonly string[] {
   ];
 }
 
-export function numbersText(parameters: Parameters): string {
+function numbersText(parameters: Parameters): readonly string[] {
   const { faultsPerYear = {}, costPerServerPerYear: server } = parameters;
   const given = (value: number | undefined, text: (value: number) => string): readonly string[] =>
     value === undefined ? [] : [text(value)];
@@ -145,18 +45,12 @@ export function numbersText(parameters: Parameters): string {
     ...given(parameters.faultsPerServerPerYear, (rate) => `a server fails ${frequencyText(rate)}`),
     ...given(parameters.repairMs, (ms) => `a repair takes ${duration(ms)}`),
     ...given(parameters.failoverMs, (ms) => `a failover takes ${duration(ms)}`),
-    ...given(server, (cost) => `a server costs ${money(priceText(cost), parameters)} a year`),
-    ...given(
-      parameters.costPerMinuteDown,
-      (cost) => `a minute down costs ${money(priceText(cost), parameters)}`,
-    ),
-    ...given(
-      parameters.costPerIncident,
-      (cost) => `a second holder costs ${money(priceText(cost), parameters)}`,
-    ),
+    ...given(server, (cost) => `a server costs ${money(cost, parameters)} a year`),
+    ...given(parameters.costPerMinuteDown, (cost) => `a minute down costs ${money(cost, parameters)}`),
+    ...given(parameters.costPerIncident, (cost) => `a second holder costs ${money(cost, parameters)}`),
     ...given(
       parameters.costPerNewSystemPerYear,
-      (cost) => `a new system costs ${money(priceText(cost), parameters)} a year`,
+      (cost) => `a new system costs ${money(cost, parameters)} a year`,
     ),
     ...FAULT_NAMES.flatMap((fault) =>
       given(
@@ -178,12 +72,5 @@ export function numbersText(parameters: Parameters): string {
           `A crashed primary gives no second holder, because the TTL of ${duration(teamLease(parameters).ttlMs)} ends before the failover does.`,
         ]
       : []),
-  ].join(" ");
-}
-
-export function missingPricesText(parameters: Parameters): readonly string[] {
-  const missing = missingNumbers(parameters);
-  if (missing.length === 0) return [];
-  const wanted = numbersText(parameters) === "" ? "your numbers" : listText(missing);
-  return [`Without prices, fewer servers win. For costs, give ${wanted} in --profile.`];
+  ];
 }

@@ -1,5 +1,4 @@
 /** The figures and names of an evaluation in words. The HTML report bundles this file. */
-import { groupBy } from "../../../model/group-by.ts";
 import { listText } from "../../../model/list-text.ts";
 import type { Candidate } from "../candidates.ts";
 import type { Cell, Safety } from "../pricing/cell.ts";
@@ -36,17 +35,13 @@ export function figure(value: number | undefined): string {
 }
 
 /** Estimates from a few trials deserve two significant digits. */
-export function roughly(value: number): string {
+function roughly(value: number): string {
   return figure(Number(value.toPrecision(2)));
-}
-
-/** A yearly cost: whole from 10, and in cents below. */
-export function amountText(value: number | undefined): string {
-  return value === undefined || value >= 10 ? figure(value) : priceText(Number(value.toFixed(2)));
 }
 
 /** A price with all its digits. One duplicate can cost a fraction of a cent, so this does not round to cents. */
 export function priceText(value: number): string {
+  if (Number.isNaN(value)) return "?";
   const [whole = "", fraction = ""] = value
     .toFixed(value < 1 ? 12 : 6)
     .replace(/0+$/, "")
@@ -54,14 +49,19 @@ export function priceText(value: number): string {
   return figure(Number(whole)) + (fraction === "" ? "" : `.${fraction.padEnd(2, "0")}`);
 }
 
-export function secondsText(seconds: number | undefined): string {
+/** It is an upper bound if it assumes a stop under a fault that was not measured. */
+export function downtimeText(year: {
+  readonly downtimeSeconds: number | undefined;
+  readonly assumed?: { readonly seconds: number } | undefined;
+}): string {
+  const { downtimeSeconds: seconds, assumed } = year;
   if (seconds === undefined) return "?";
-  return seconds < 1 ? "< 1 s" : duration(1000 * seconds);
+  if (seconds < 1) return "< 1 s";
+  return `${(assumed?.seconds ?? 0) >= 1 ? "up to " : ""}${duration(1000 * seconds)}`;
 }
 
-/** Labels an amount, or a range of amounts, with the profile's currency. */
-export function money(amount: string, { currency }: { readonly currency?: string | undefined }): string {
-  return currency === undefined || amount === "?" ? amount : `${amount} ${currency}`;
+export function money(amount: number, { currency }: { readonly currency?: string | undefined }): string {
+  return currency === undefined ? priceText(amount) : `${priceText(amount)} ${currency}`;
 }
 
 export function faultsText(faults: readonly FaultName[]): string {
@@ -81,14 +81,10 @@ export function sentence(text: string): string {
   return `${capital(text)}.`;
 }
 
-export function rangeText(low: string, high: string): string {
-  return low === high ? high : `${low} to ${high}`;
-}
-
 /** Completes "it happens ...". */
 export function frequencyText(perYear: number): string {
-  if (roughly(perYear) === "1") return "once a year";
-  if (roughly(perYear) === "2") return "twice a year";
+  if (perYear === 1) return "once a year";
+  if (perYear === 2) return "twice a year";
   return perYear > 0.5 || perYear === 0
     ? `${roughly(perYear)} times a year`
     : `once in ${roughly(1 / perYear)} years`;
@@ -113,15 +109,8 @@ export function stopText(
 ): string {
   const cell = cells.find((own) => own.fault === fault);
   const isFailover = isManaged === true && causesFailover(fault) && cell?.availability?.needsRepair === false;
-  const leader = isFailover ? "its failover" : outageText(cell);
+  const leader = isFailover ? "until failover" : outageText(cell);
   const follower = cell?.followerAvailability;
   if (follower === undefined || (!follower.needsRepair && follower.recoveryMs !== null)) return leader;
-  return `${leader}; standby: ${outageText({ availability: follower }).replace("until ", "")}`;
-}
-
-export function grouped<Item>(
-  items: readonly Item[],
-  keyOf: (item: Item) => string,
-): readonly (readonly [string, readonly Item[]])[] {
-  return [...groupBy(items, keyOf)];
+  return `${leader}; standby: ${outageText({ availability: follower })}`;
 }

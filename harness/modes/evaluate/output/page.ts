@@ -7,8 +7,8 @@ import { labCommand } from "../../../runner/replay-command.ts";
 import { OWN_LOCK } from "../candidates.ts";
 import type { Cell } from "../pricing/cell.ts";
 import type { Evaluation, Parameters, Trial } from "../evaluation.ts";
-import { stopText } from "../answer/phrases.ts";
-import { recommend } from "../answer/recommendation.ts";
+import { duration, stopText } from "../answer/phrases.ts";
+import { decisionOf } from "../answer/decision.ts";
 import { limits, scope, unfinished } from "./render.ts";
 import { breaksUnfenced, type CandidateResult, resultsOf, trialsOf } from "../pricing/results.ts";
 import { RATE_TRIALS_MIN } from "../pricing/spread.ts";
@@ -56,7 +56,7 @@ export function evaluationPage(
   );
   return {
     title: `Lock evaluation: ${countText(candidates.length, "candidate")} under the same faults`,
-    verdicts: [{ status: "unknown", text: recommend(results.candidates, parameters).text }],
+    verdicts: [{ status: "unknown", text: decisionOf(results.candidates, parameters).headline }],
     facts: [[scope(evaluation), ...limits(evaluation)].join(" ")],
     commands: executions.map(({ command }) => command),
     tables: [contentionTable(candidates, parameters), candidateTable(candidates)].filter(
@@ -99,7 +99,7 @@ function candidateViewOf(result: CandidateResult, evaluation: Evaluation): Candi
       ...cell,
       folder: shownRun(result.name, cell, trials),
       command: cellCommand(result.name, cell, evaluation),
-      figures: cellFigures(cell, result, trials),
+      figures: cellFigures(cell, result, evaluation),
       reasons: [...new Set([cell.whyUndecided, ...own.map(({ reason }) => reason)])].flatMap(
         (text) => text ?? [],
       ),
@@ -170,13 +170,14 @@ const OWN_TOKENS: Readonly<Record<Cell["verdict"], string>> = {
 function cellFigures(
   cell: Cell,
   result: CandidateResult,
-  all: readonly Trial[],
+  { trials: all, parameters }: Evaluation,
 ): readonly (readonly [label: string, value: string])[] {
   const { name, design, hasTokens } = result;
   const trials = trialsOf(name, cell.fault, all);
   return Object.entries({
     "Safety promised": cell.isWithinAssumptions ? "yes" : "no",
     Outage: stopText(result, cell.fault),
+    "TTL and hold of the random trials": `${duration(parameters.ttlMs)} and ${duration(parameters.holdMs)}`,
     ...(design !== "database" && { "Random trials with two holders": rate(cell.doubleHolders) }),
     "Random trials damaged": rate(cell.damaged),
     Damage: damageText(trials, "unfenced"),

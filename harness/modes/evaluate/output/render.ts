@@ -3,48 +3,34 @@ import { listText } from "../../../model/list-text.ts";
 import { countText } from "../../../model/number-text.ts";
 import { textTable } from "../../../report/table.ts";
 import { paragraphs, plainText, truncate, WIDTH_DEFAULT, wrapLines } from "../../../report/text.ts";
-import { type Answer, answerOf, answersOf, requestedCases } from "../answer/answers.ts";
+import { groupBy } from "../../../model/group-by.ts";
+import { conclusionsOf } from "../answer/answers.ts";
+import { assumptionsOf } from "../answer/assumptions.ts";
+import { type Decision, decisionOf, PROTECTIONS_HEADING, RISKS_HEADING } from "../answer/decision.ts";
+import { faultsText, namesText } from "../answer/phrases.ts";
 import { hasFollowers } from "../candidates.ts";
-import { isPriced } from "../pricing/costs.ts";
-import { type Decision, decisionOf } from "../answer/decision.ts";
 import type { Evaluation, Trial } from "../evaluation.ts";
 import { FAULT_NAMES } from "../fault-list.ts";
-import { mastersAnswer, verdictOf } from "../answer/masters.ts";
-import { leaseText, switchingAnswer } from "../answer/own-options.ts";
-import { faultsText, grouped, namesText } from "../answer/phrases.ts";
-import { recommend } from "../answer/recommendation.ts";
 import { type CandidateResult, resultsOf } from "../pricing/results.ts";
-import { RISKS_HEADING, type SideBySide } from "../answer/side-by-side.ts";
-import { summaryTable } from "./tables.ts";
 import { listTrials } from "../trials/trial-plans.ts";
+import { designTables } from "./tables.ts";
 
-/** `quiet` leaves out what would change the answer, and `verbose` adds the assumptions and the reasons. */
+/** `quiet` leaves out the break-even and the pointer to the report. `verbose` adds all designs and the assumptions. */
 export type Detail = "quiet" | "normal" | "verbose";
 
-/** The widths at which the name wraps, and the downtime and cost together. The last column gets the rest. */
-const NAME_WIDTH = 24;
-const FIGURES_WIDTH = 16;
-/** A cost keeps its currency on the same line. */
-const COST_WIDTH = 10;
-/** The column of a set-up, with the gap before it. */
-const SET_UP_WIDTH = 12;
-const RISKS_KEY = "(timed: only on purpose; a count: in random trials)";
+const LABEL_WIDTH = 20;
+/** Further columns continue in another table below. */
+const COLUMNS_MAX = 5;
+const COLUMN_WIDTH_MAX = 24;
 
 const wrap = (text: string): readonly string[] => wrapLines(text, WIDTH_DEFAULT);
 
 export function evaluationJson(evaluation: Evaluation): string {
   const results = resultsOf(evaluation);
-  const { candidates } = results;
   const { trials, ...head } = evaluation;
-  const { parameters } = head;
-  const answers = answersOf(candidates, parameters);
   return oneItemPerLine({
     ...head,
-    verdict: verdictOf(candidates, parameters, answers.slice(0, requestedCases(parameters).length)),
-    answers,
-    recommendation: recommend(candidates, parameters),
-    fiveVersusOne: mastersAnswer(candidates, parameters),
-    switching: switchingAnswer(candidates, parameters),
+    ...conclusionsOf(results.candidates, head.parameters),
     ...results,
     trials,
   });
@@ -64,138 +50,62 @@ function oneItemPerLine(fields: Readonly<Record<string, unknown>>): string {
 export function evaluationText(evaluation: Evaluation, detail: Detail = "normal"): string {
   const { candidates } = resultsOf(evaluation);
   const decision = decisionOf(candidates, evaluation.parameters);
-  const { bug, headline, lead, doubts, numbers, notes } = decision;
-  const change = {
-    quiet: "",
-    normal: decision.sideBySide ? decision.payOff : decision.change,
-    verbose: decision.change,
-  }[detail];
-  const isVerbose = detail === "verbose";
+  const { bug, headline, lead, breakEven, caveats, guard, protections, pointer } = decision;
+  const isQuiet = detail === "quiet";
   return paragraphs([
     bug === undefined ? [] : [...wrap(bug.text), `Replay: ${plainText(bug.replay)}`],
-    wrap(`${headline} ${lead}`),
-    decisionLines(decision, detail),
+    [headline, lead].flatMap(wrap),
+    decisionLines(decision),
+    [isQuiet ? "" : breakEven, ...unfinished(evaluation), ...caveats, guard].flatMap(wrap),
     [
-      ...[
-        change,
-        ...unfinished(evaluation),
-        ...doubts,
-        isVerbose ? "" : omissionText(evaluation, candidates),
-      ].flatMap(wrap),
-      ...(isVerbose ? wrap([numbers, ...notes].join(" ")) : []),
+      ...(protections.length === 0 ? [] : [PROTECTIONS_HEADING]),
+      ...protections.map((text) => `- ${text}`),
+      ...wrap(isQuiet ? "" : pointer),
     ],
-    ...(isVerbose ? reasonLines(evaluation, candidates) : []),
+    ...(detail === "verbose" ? detailLines(evaluation, candidates) : []),
   ]);
 }
 
-function omissionText({ parameters }: Evaluation, candidates: readonly CandidateResult[]): string {
-  if (!isPriced(parameters)) return "";
-  if (parameters.costPerIncident === undefined) return "The costs omit damage from two holders.";
-  const faults = requestedCases(parameters).flatMap((own) => answerOf(candidates, own, parameters).unpriced);
-  const example = faults.length === 0 ? "" : `, such as ${faultsText(faults.slice(-1))}`;
-  return `The costs omit faults without a rate${example}. For the others, they count the most second holders that the trials allow.`;
-}
-
-/** Two tables would not fit on one screen, so the cases are sentences if the set-ups stand above them. */
-export function decisionLines(decision: Decision, detail: Detail = "normal"): readonly string[] {
-  const { sideBySide, guard, choices } = decision;
-  if (sideBySide === undefined) return [...decisionTable(decision), ...wrap(guard)];
-  const hanging = (text: string): readonly string[] => {
-    const [first = "", ...rest] = wrap(text);
-    return [first, ...wrapLines(rest.join(" "), WIDTH_DEFAULT - 3).map((line) => `   ${line}`)];
-  };
-  return [
-    ...sideBySideTable(sideBySide),
-    "",
-    ...wrap(`${sideBySide.summary} ${guard} ${sideBySide.caveat}`),
-    "",
-    ...(detail === "verbose"
-      ? decisionTable(decision)
-      : choices.flatMap(choices.length > 1 ? hanging : wrap)),
+/** The table. `textTable` wraps only one column, and here every cell may need two lines. */
+export function decisionLines({ headings, figures, risks }: Decision): readonly string[] {
+  const rows = [
+    ["", ...headings],
+    ...figures,
+    ...(risks.length === 0 ? [] : [[RISKS_HEADING]]),
+    ...risks.map(({ label, cells }) => [`  ${label}`, ...cells.map(({ text }) => text)]),
   ];
+  const parts = Math.ceil(headings.length / COLUMNS_MAX);
+  const count = Math.ceil(headings.length / parts);
+  const width = Math.min(COLUMN_WIDTH_MAX, Math.floor((WIDTH_DEFAULT - LABEL_WIDTH) / count));
+  return Array.from({ length: parts }, (_, part) => [
+    ...(part === 0 ? [] : [""]),
+    ...rows.flatMap(([label = "", ...cells]) =>
+      rowLines(label, cells.slice(part * count, (part + 1) * count), width),
+    ),
+  ]).flat();
 }
 
-function sideBySideTable({ setUps, figures, risks }: SideBySide): readonly string[] {
-  const headings = setUps.map((text) => wrapLines(text.replace(/ servers$/, ""), SET_UP_WIDTH - 2));
-  const lineOf = ([label = "", ...cells]: readonly string[]): string => {
-    const right = cells
-      .map((text) => ` ${text}`.padStart(SET_UP_WIDTH))
-      .join("")
-      .trimStart();
-    return (label.padEnd(WIDTH_DEFAULT - right.length) + right).trimEnd();
-  };
-  return [
-    ...[-2, -1].map((line) => lineOf(["", ...headings.map((lines) => lines.at(line) ?? "")])),
-    ...figures.map(lineOf),
-    ...(risks.length === 0 ? [] : [`${RISKS_HEADING} ${RISKS_KEY}:`]),
-    ...risks.map(([label, ...cells]) => lineOf([`  ${label}`, ...cells.map(({ short }) => short)])),
-  ];
-}
-
-/** `textTable` wraps only one column, and here both the first and the last can be long. */
-function decisionTable({ head, rows }: Decision): readonly string[] {
-  const full = rows.filter(({ cells }) => cells.length > 1);
-  const indent = rows[0]?.condition === undefined ? 0 : 3;
-  const last = head.length - 1;
-  const all = [head, ...full.map(({ cells }) => cells)];
-  const limits = head.map((title, column) => {
-    if (column === 0) return NAME_WIDTH - indent;
-    return title === "Extra cost a year" ? COST_WIDTH : FIGURES_WIDTH / (last - 2);
+function rowLines(label: string, cells: readonly string[], width: number): readonly string[] {
+  const wrapped = cells.map((text) => wrapLines(text, width - 2));
+  return Array.from({ length: Math.max(1, ...wrapped.map(({ length }) => length)) }, (_, line) => {
+    const right = wrapped.map((lines) => ` ${lines[line] ?? ""}`.padStart(width)).join("");
+    return ((line === 0 ? label : "").padEnd(LABEL_WIDTH) + right).trimEnd();
   });
-  const widths = limits.map((limit, column) =>
-    Math.max(...all.flatMap((cells) => wrapLines(cells[column] ?? "", limit).map(({ length }) => length))),
-  );
-  widths[last] = WIDTH_DEFAULT - widths.slice(0, last).reduce((total, width) => total + width + 2, indent);
-  const linesOf = (cells: readonly string[]): readonly string[] => {
-    const wrapped = widths.map((width, column) => wrapLines(cells[column] ?? "", width));
-    return Array.from({ length: Math.max(...wrapped.map(({ length }) => length)) }, (_, line) =>
-      widths
-        .map((width, column) =>
-          (wrapped[column]?.[line] ?? "")[column % last === 0 ? "padEnd" : "padStart"](width),
-        )
-        .join("  ")
-        .trimEnd(),
-    );
-  };
-  const indented = (lines: readonly string[]): readonly string[] =>
-    lines.map((line) => " ".repeat(indent) + line);
-  return [
-    ...(full.length === 0 ? [] : indented(linesOf(head))),
-    ...rows.flatMap(({ condition, advice = "", cells }) => [
-      ...(condition === undefined ? [] : wrap(`${condition}:`)),
-      ...indented(wrapLines(advice, WIDTH_DEFAULT - indent)),
-      ...indented(cells.length > 1 ? linesOf(cells) : wrapLines(cells.join(), WIDTH_DEFAULT - indent)),
-    ]),
-  ];
 }
 
-function reasonLines(
+function detailLines(
   evaluation: Evaluation,
   candidates: readonly CandidateResult[],
 ): readonly (readonly string[])[] {
-  const { parameters } = evaluation;
-  const answers = answersOf(candidates, parameters).slice(0, requestedCases(parameters).length);
-  const { head, rows, note } = summaryTable(
-    candidates.filter(({ notMeasured }) => notMeasured === undefined),
-  );
   return [
-    ...answers.map(answerLines),
-    wrap(mastersAnswer(candidates, parameters).join(" ")),
-    wrap(leaseText(candidates, parameters).join(" ")),
-    rows.length === 0
-      ? []
-      : [...textTable([head, ...rows], { right: [1], width: WIDTH_DEFAULT }), ...wrap(note)],
-    [
-      ...wrap([scope(evaluation), ...limits(evaluation), ...disagreements(evaluation)].join(" ")),
-      ...[...new Set(answers.map(({ next }) => next))].map((command) => `Next: ${command}`),
-    ],
+    ...designTables(candidates, evaluation.parameters).map(({ title, head, rows, note }) => [
+      `${title}:`,
+      ...textTable([head, ...rows], { right: [...head.keys()].slice(1), width: WIDTH_DEFAULT }),
+      ...wrap(note),
+    ]),
+    assumptionsOf(evaluation.parameters).flatMap(wrap),
+    wrap([scope(evaluation), ...limits(evaluation), ...disagreements(evaluation)].join(" ")),
   ];
-}
-
-function answerLines({ condition, headline, reasons, details }: Answer): readonly string[] {
-  const bullet = (text: string): readonly string[] =>
-    wrapLines(text, WIDTH_DEFAULT - 2).map((line, index) => `${index === 0 ? "-" : " "} ${line}`);
-  return [`${condition}:`, ...wrap([headline, ...reasons].join(" ")), ...details.flatMap(bullet)];
 }
 
 /** Says so if trials are missing that the evaluation planned. */
@@ -205,7 +115,7 @@ export function unfinished(evaluation: Evaluation): readonly string[] {
   const isPartial = interrupted || shard.count > 1 || trials.length < listTrials(parameters).length;
   return [
     ...(isPartial ? [scope(evaluation)] : []),
-    ...grouped(absent, ({ notMeasured = "" }) => notMeasured).map(
+    ...[...groupBy(absent, ({ notMeasured = "" }) => notMeasured)].map(
       ([reason, some]) => `Not measured: ${namesText(some)}. ${truncate(reason, 300)}`,
     ),
   ];

@@ -58,10 +58,12 @@ export interface Cell {
   readonly worstCase: Finding | undefined;
   /** The lab cannot inject this fault into the candidate. */
   readonly isUnsupported: boolean;
-  /** The lab cannot inject this fault, and the candidate's makers promise safety under it. It ranks as safe. */
+  /** The lab cannot inject this fault, and the candidate's makers promise safety under it. It is priced as safe. */
   readonly isSafeByDesign: boolean;
   /** Whether any trial had two holders or damaged the unfenced rows. */
   readonly breaksUnfenced: boolean;
+  /** Whether the same fault broke the control, and did not only stop it. */
+  readonly brokeControl: boolean;
   /** The proportions and the availability cover random trials only. */
   readonly doubleHolders: Proportion;
   readonly damaged: Proportion;

@@ -1,35 +1,21 @@
 /** The pricing of the shipped run. These tests rest on the designs and on arithmetic, never on measured timings. */
 import { fc, test } from "@fast-check/vitest";
 import { describe, expect } from "vitest";
-import { CANDIDATE_NAMES } from "../candidates.ts";
-import { estimate } from "./costs.ts";
+import { riskyFaults } from "./cell.ts";
+import { proportion } from "./statistics.ts";
+import { estimate, unpricedFaults } from "./costs.ts";
 import type { Parameters } from "../evaluation.ts";
-import type { FaultName } from "../fault-list.ts";
-import { anyCase, anyProfile, magnitude } from "../profiles.fixture.ts";
-import { missesRecoveryLimit } from "./ranking.ts";
-import { candidates, choiceOf, EXAMPLE, resultOf, SET_UP } from "../shipped-run.fixture.ts";
+import { FAULT_NAMES, type FaultName } from "../fault-list.ts";
+import { anyProfile, magnitude } from "../profiles.fixture.ts";
+import { missesRecoveryLimit } from "./assessment.ts";
+import { candidates, EXAMPLE, resultOf, SET_UP } from "../shipped-run.fixture.ts";
 import { planTrial } from "../trials/trial-plans.ts";
 
-const anyServers = fc.subarray([...CANDIDATE_NAMES], { maxLength: 2 });
 const lease = (ttlMs: number, holdMs = 100) => ({ pricedFor: { ttlMs, holdMs } });
 const incidents = (name: string, changes: Partial<Parameters>) =>
   estimate(resultOf(name), { ...EXAMPLE, ...changes }).incidents!.high;
 
 describe("for any profile", () => {
-  test.prop([anyCase, anyProfile, anyServers, fc.integer({ min: -10, max: 10 })])(
-    "scaling all prices changes no winner",
-    (forCase, numbers, alreadyRuns, power) => {
-      const parameters = { ...numbers, alreadyRuns };
-      const scaled = Object.entries(parameters)
-        .filter(([name, price]) => name.startsWith("costPer") && price !== undefined)
-        .map(([name, price]) => [name, Number(price) * 2 ** power] as const);
-
-      expect(choiceOf(forCase, { ...parameters, ...Object.fromEntries(scaled) })!.name).toBe(
-        choiceOf(forCase, parameters)!.name,
-      );
-    },
-  );
-
   test.prop([anyProfile, magnitude(200, 600_000), magnitude(1, 1e6), magnitude(1, 1000)])(
     "equal occupancy at an equal TTL gives an equal risk of a lost key",
     (parameters, ttlMs, locksPerDay, factor) => {
@@ -135,4 +121,69 @@ test.each<[string, Partial<Parameters>, number]>([
   ["isolation", { faultsPerYear: { "isolated-leader": 2 } }, 2],
 ])("the second holders of a replica: %s", (_, changes, perYear) => {
   expect(incidents("replicated", changes)).toBe(perYear);
+});
+
+test.prop([fc.constantFrom(...candidates), fc.constantFrom(...FAULT_NAMES.slice(1))], { numRuns: 300 })(
+  "a fault has second holders if it can break the candidate, and is unpriced without a rate",
+  (result, fault) => {
+    const { verdict, isUnsupported } = result.cells.find((cell) => cell.fault === fault)!;
+    fc.pre(isUnsupported || !verdict.startsWith("not-"));
+    const canBreak = riskyFaults(result).includes(fault);
+
+    expect(estimate(result, { ...SET_UP, faultsPerYear: { [fault]: 1 } }).incidents!.high > 0).toBe(canBreak);
+    expect(unpricedFaults(result, SET_UP).includes(fault)).toBe(canBreak);
+  },
+);
+
+test("a few trials give the same range, whichever of them hit, and many narrow it if all candidates had them", () => {
+  const rangeWith = (count: number, of: number, trials = of) => {
+    const seen = proportion(count, of);
+    const cells = resultOf("single").cells.map((cell) => ({ ...cell, damaged: seen, doubleHolders: seen }));
+    return estimate(
+      { ...resultOf("single"), cells },
+      { ...SET_UP, trials, faultsPerYear: { "clock-jump": 2 } },
+    ).incidents;
+  };
+
+  expect([rangeWith(0, 1), rangeWith(3, 3)]).toMatchObject([
+    { low: 0, high: 2 },
+    { low: 0, high: 2 },
+  ]);
+  expect(rangeWith(5, 10, 1)).toMatchObject({ low: 0, high: 2 });
+  expect(rangeWith(5, 10)).toMatchObject({ low: expect.closeTo(0.374), high: expect.closeTo(1.626) });
+});
+
+test("one partition that stopped nothing does not show that none will", () => {
+  const redlock = resultOf("redlock-5");
+  const unstopped = { needsRepair: false, stoppedMs: 0, downtimeMs: 0 };
+  const cells = redlock.cells.map((cell) => ({
+    ...cell,
+    availability: { ...cell.availability!, ...unstopped, trials: [unstopped] },
+  }));
+  const rangeUnder = (fault: string) =>
+    estimate({ ...redlock, cells }, { ...SET_UP, faultsPerYear: { [fault]: 10 } }).downtimeRange;
+
+  expect(["minority-partition", "isolated-leader"].map(rangeUnder)).toEqual([
+    { low: 0, high: 20 },
+    { low: 0, high: 0 },
+  ]);
+});
+
+test("trials with a short hold do not lower the damage of a team with a long one", () => {
+  const team = { trials: 10, faultsPerYear: { "empty-restart": 1 } };
+
+  expect(incidents("single", team)).toBeLessThan(0.5);
+  expect(incidents("single", { ...team, ...lease(30_000, 1_200_000) })).toBe(1);
+});
+
+test.each([
+  [["single"], { "single-guarded": 0, replicated: 1, sentinel: 2, "redlock-5": 4, etcd: 3 }],
+  [["replicated"], { single: 1, replicated: 0, "redlock-3": 3 }],
+  [["sentinel"], { replicated: 2, "sentinel-wait": 0, "redlock-3": 3 }],
+  [["redlock-3"], { single: 1, sentinel: 3, "redlock-5": 2 }],
+  [["redlock-5-unguarded"], { "redlock-3": 3, "redlock-5": 0 }],
+  [["postgres-row-sync"], { "postgres-advisory": 0, "postgres-row-quorum": 1, single: 1 }],
+])("a team that runs %j dismantles nothing, and pays for %j servers", (alreadyRuns, servers) => {
+  for (const [name, count] of Object.entries(servers))
+    expect(estimate(resultOf(name), { ...EXAMPLE, alreadyRuns }).cost, name).toBe(600 * count);
 });

@@ -5,7 +5,7 @@
  * few trials cannot show how often. Second holders are therefore a range, and the cost takes its upper end. The downtime
  * has a range too: see spread.ts.
  */
-import { type Candidate, extraServersOf, hasFollowers, runningServers } from "../candidates.ts";
+import { type Candidate, extraServersOf, hasFollowers, isNewSystem } from "../candidates.ts";
 import { type Availability, type Cell, cellOf, riskyFaults, type Tried } from "./cell.ts";
 import type { Parameters } from "../evaluation.ts";
 import { type FaultName, hitsHolder, REPAIRED } from "../fault-list.ts";
@@ -84,7 +84,7 @@ export function estimate(result: Measured, pricing: Pricing): Estimate {
 
 function estimateOf(result: Measured, pricing: Pricing): Estimate {
   const { all, assumed } = occurrences(result, pricing);
-  // The design says that such a fault gives no second holder. Its stop is unknown, and the answer says so.
+  // The design says that such a fault gives no second holder. Its stop is unknown.
   const measured = all.filter(({ cell }) => !cell.isSafeByDesign);
   const total = (effect: (one: Occurrence) => number): number =>
     all.length === 0 && assumed === undefined ? NaN : sum(measured.map((one) => one.perYear * effect(one)));
@@ -103,49 +103,17 @@ function estimateOf(result: Measured, pricing: Pricing): Estimate {
     downtimeSeconds: known(downMs / 1000),
     assumed,
     cost: known(extraServersOf(result, pricing.alreadyRuns) * (pricing.costPerServerPerYear ?? NaN)),
-    newSystemCost:
-      runningServers(result, pricing.alreadyRuns) === 0 ? pricing.costPerNewSystemPerYear : undefined,
+    newSystemCost: isNewSystem(result, pricing.alreadyRuns) ? pricing.costPerNewSystemPerYear : undefined,
   };
   return { ...amounts, totalCost: totalCost(amounts, pricing) };
 }
 
-/** The cost of a year at any price of a minute down and of a second holder. */
-export function totalCost(
-  {
-    cost = NaN,
-    newSystemCost = 0,
-    downtimeSeconds = NaN,
-    downtimeRange,
-    incidents,
-  }: Omit<Estimate, "totalCost">,
-  prices: Parameters,
-  end: End = "ranked",
-): number | undefined {
+function totalCost(amounts: Omit<Estimate, "totalCost">, prices: Parameters): number | undefined {
+  const { cost = NaN, newSystemCost = 0, downtimeSeconds = NaN, incidents } = amounts;
   const { costPerMinuteDown = NaN, costPerIncident } = prices;
   if (!isPriced(prices)) return undefined;
-  const seconds = end === "ranked" ? downtimeSeconds : (downtimeRange?.[end] ?? downtimeSeconds);
-  const count = incidents?.[end === "low" ? "low" : "high"] ?? NaN;
-  return known(
-    cost +
-      newSystemCost +
-      (costPerMinuteDown * seconds) / 60 +
-      (costPerIncident === undefined ? 0 : costPerIncident * count),
-  );
-}
-
-/** NaN if a cost is unknown. The costs are rounded first, so that a reader gets the same difference from the table. */
-export function costDifference(one: Estimate, other: Estimate): number {
-  const shown = ({ totalCost: cost = NaN }: Estimate): number => (cost < 10 ? cost : Math.round(cost));
-  return shown(one) - shown(other);
-}
-
-/** The same candidate, charged also for the servers that the team already runs. */
-export function withAllServers<Result extends Candidate & { readonly perYear: Estimate }>(
-  result: Result,
-  prices: Parameters,
-): Result {
-  const amounts = { ...result.perYear, cost: known(result.servers * (prices.costPerServerPerYear ?? NaN)) };
-  return { ...result, perYear: { ...amounts, totalCost: totalCost(amounts, prices) } };
+  const damage = costPerIncident === undefined ? 0 : costPerIncident * (incidents?.high ?? NaN);
+  return known(cost + newSystemCost + (costPerMinuteDown * downtimeSeconds) / 60 + damage);
 }
 
 /** The faults that can give it a second holder, but that the profile gives no rate. */
@@ -279,9 +247,11 @@ function share({ cell, isFollower = false }: Occurrence, seen: Proportion | fals
   if (cell.verdict === "not-measured" && !cell.isUnsupported) return { low: NaN, high: NaN };
   // `trials` is what every candidate had. Further trials of one candidate would lower only its bound, and so favour it.
   const isFew = Math.min(seen.of, pricing.trials) < RATE_TRIALS_MIN;
+  // A short hold is over before a server has restarted, so its trials say nothing about the rate for a longer one.
+  const isShort = pricing.holdMs < teamLease(pricing).holdMs;
   // A pause beyond the lease needs no luck to let a waiting rival in.
   const isCertain = cell.fault === "holder-paused" && seen.count > 0 && seen.count === seen.of;
-  const { low, high } = isFew || isCertain ? { low: Number(isCertain), high: 1 } : seen;
+  const { low, high } = isFew || isShort || isCertain ? { low: Number(isCertain), high: 1 } : seen;
   return { low: exposure(cell, pricing) * low, high: exposure(cell, pricing) * high };
 }
 

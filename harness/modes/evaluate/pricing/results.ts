@@ -143,14 +143,16 @@ function safetyOf(
   const worst = trials.find(({ timing }) => timing === "worst");
   if (worst?.status !== "counted")
     return { safety: "undecided", whyUndecided: worst?.reason ?? "The worst-case trial has not run." };
-  const { name } = controlOf(candidate, fault);
-  const control = all.find(
-    (own) => own.timing === "control" && own.candidate === name && own.fault === fault,
-  );
+  const control = controlTrial(candidate, fault, all);
   if (!needsControl(fault) || control?.status === "counted")
     return { safety: "held", whyUndecided: undefined };
   const whyUndecided = `No control shows that the fault had an effect. ${control?.reason ?? "None has run."}`;
   return { safety: "undecided", whyUndecided };
+}
+
+function controlTrial(candidate: Candidate, fault: FaultName, all: readonly Trial[]): Trial | undefined {
+  const { name } = controlOf(candidate, fault);
+  return all.find((own) => own.timing === "control" && own.candidate === name && own.fault === fault);
 }
 
 function cellOf(candidate: Candidate, fault: FaultName, all: readonly Trial[]): Cell {
@@ -168,6 +170,7 @@ function cellOf(candidate: Candidate, fault: FaultName, all: readonly Trial[]): 
   const absent = trials.some(({ status }) => status === "not-applicable") ? "not-applicable" : "not-measured";
   const isWithinAssumptions = !candidate.outsideAssumptions.includes(fault);
   const isUnsupported = trials.length > 0 && trials.every(({ status }) => status === "unsupported");
+  const control = controlTrial(candidate, fault, all)?.measurement;
   return {
     fault,
     ...safetyOf(candidate, fault, all),
@@ -178,6 +181,7 @@ function cellOf(candidate: Candidate, fault: FaultName, all: readonly Trial[]): 
     // The lab does not know the design of the user's lock.
     isSafeByDesign: isUnsupported && isWithinAssumptions && candidate.name !== OWN_LOCK,
     breaksUnfenced: counted.some(({ measurement }) => breaksUnfenced(measurement)),
+    brokeControl: control !== undefined && breaksUnfenced(control),
     doubleHolders: share(({ doubleHolders = 0 }) => doubleHolders > 0),
     damaged: share(({ unfenced }) => isDamaged(unfenced)),
     damagedFenced: share(({ unfenced, fenced = unfenced }) => isDamaged(fenced)),

@@ -3,9 +3,9 @@
  *
  * For example, the shipped trials have a TTL of 2 s, and a killed holder blocks the others for 2 s. A team with a TTL of
  * 60 s would wait 58 s longer. This file has the effects that follow from the design in that way. All other figures
- * stay as they were measured, and the answer says so.
+ * stay as they were measured.
  */
-import { type Candidate, CANDIDATES, hasFollowers, restartedCount } from "../candidates.ts";
+import { type Candidate, CANDIDATES, restartedCount } from "../candidates.ts";
 import { riskyFaults, type Stop, type Tried } from "./cell.ts";
 import type { Parameters } from "../evaluation.ts";
 import { causesFailover, type FaultName, hitsHolder } from "../fault-list.ts";
@@ -55,11 +55,6 @@ function failsOverAsTeam(candidate: Candidate, { failoverMs, alreadyRuns = [] }:
   if (candidate.needsManager !== true) return candidate.design === "primary-replica";
   const running = CANDIDATES.filter(({ name }) => alreadyRuns.includes(name));
   return running.some((own) => own.needsManager) && running.every((own) => own.design !== "primary-replica");
-}
-
-/** Whether its downtime rests on the failover of our trials, which is faster than the system's default. */
-export function hasTunedFailover(candidate: Candidate, parameters: Parameters): boolean {
-  return hasFollowers(candidate) && !failsOverAsTeam(candidate, parameters);
 }
 
 /** How long the restart guard keeps a restarted server out. */

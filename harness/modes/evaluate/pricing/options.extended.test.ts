@@ -2,16 +2,14 @@
 import { beforeAll, describe, expect, test } from "vitest";
 import { SCENARIOS } from "../../../../scenarios/index.ts";
 import { createSimulatedBackend } from "../../../execution/simulation/whole-stack/whole-stack.ts";
-import { answerOf } from "./answers.ts";
+import { answerOf, conclusionsOf } from "../answer/answers.ts";
 import { CANDIDATES } from "../candidates.ts";
-import { unsafeFaults } from "../pricing/cell.ts";
-import { estimate } from "../pricing/costs.ts";
+import { unsafeFaults } from "./cell.ts";
+import { estimate } from "./costs.ts";
 import { EVALUATION_FORMAT, METHOD, type Parameters, parametersFrom, type Trial } from "../evaluation.ts";
-import { leaseText, switchingAnswer } from "./own-options.ts";
-import type { Case } from "../pricing/ranking.ts";
-import { recommend } from "./recommendation.ts";
+import type { Case } from "./assessment.ts";
 import { evaluationText } from "../output/render.ts";
-import { resultsOf } from "../pricing/results.ts";
+import { resultsOf } from "./results.ts";
 import { repeatsOf, runTrials } from "../trials/run-trials.ts";
 import { listTrials } from "../trials/trial-plans.ts";
 
@@ -31,6 +29,7 @@ const PARAMETERS = parametersFrom({
   faults: ["server-killed"],
 });
 const PRICES = {
+  failoverMs: 1_800_000,
   repairMs: 1_800_000,
   faultsPerServerPerYear: 4,
   costPerServerPerYear: 600,
@@ -114,7 +113,7 @@ describe("failing open", () => {
         choice: "single-fail-open",
         tiedWith: "replicated",
       });
-      expect(textOf(changes, own)).toMatch(/with < 1 s to 60 min of downtime.*too few to decide between/);
+      expect(textOf(changes, own)).toMatch(/downtime uncertain, so Redis with a replica/);
     }
   });
 
@@ -135,8 +134,9 @@ describe("failing open", () => {
     expect(unlocked!.fenced.lostShare).toBeGreaterThan(unlocked!.unfenced.lostShare);
   });
 
-  test("has a break-even, but cannot win until a duplicate has a price", () => {
-    const { choice, contenders, breakEvens } = answer("efficiency", PRICES);
+  test("cannot win until a duplicate has a price", () => {
+    const { choice, contenders } = answer("efficiency", PRICES);
+    const { breakEvens } = answer("efficiency", { ...PRICES, costPerIncident: 0 });
     const price = breakEvens.find(({ of }) => of === "costPerIncident")!.value;
     const choiceAt = (costPerIncident: number) => answer("efficiency", { ...PRICES, costPerIncident }).choice;
 
@@ -146,16 +146,14 @@ describe("failing open", () => {
 
   test("needs the resource's own tokens if it is fenceable", () => {
     const prices = { ...PRICES, costPerMinuteDown: 15, costPerIncident: 0 };
-    const { choice, headline, reasons } = answer("fenceable", prices, tenTimes());
+    const { choice, reasons } = answer("fenceable", prices, tenTimes());
 
     expect([answer("fenceable", prices).choice, choice]).toEqual(["redlock-3", "single-fail-open"]);
-    expect(`${headline} ${reasons[0]!}`).toMatch(/resource's own database.*reads check the token/);
+    expect(reasons[0]).toMatch(/issue fencing tokens.*reads and writes/);
   });
 
   test("is never offered for a resource that can check nothing", () => {
-    expect(JSON.stringify(answer("neither", { ...PRICES, costPerIncident: 0 }))).not.toMatch(
-      /fail.open|clients skip/,
-    );
+    expect(answer("neither", { ...PRICES, costPerIncident: 0 }).choice).toBe("redlock-3");
   });
 });
 
@@ -170,9 +168,6 @@ describe("a managed replica", () => {
 
     expect(downtime(60_000) - downtime(30_000)).toBeCloseTo(4 * 30);
     expect(answer("fenceable", { ...PRICES, failoverMs: 30_000 }).choice).toBe("replicated");
-    expect(answer("fenceable", PRICES).reasons.join(" ")).toMatch(
-      /Redis with a replica may cost less \(give failoverMs/,
-    );
   });
 });
 
@@ -188,9 +183,7 @@ test("a standby whose crash stops all commits is priced by its repair, and the m
   const all = [...own, ...trials.filter(({ timing }) => timing === "control")];
 
   expect(results(changes, all)[0]!.perYear.downtimeSeconds! / 60).toBeCloseTo(120, 0);
-  expect(answer("transactional", changes, all).reasons.join(" ")).toMatch(
-    /standby is replaced.*needs a manager/,
-  );
+  expect(answer("transactional", changes, all).reasons.join(" ")).toMatch(/needs a manager/);
 });
 
 test.each([
@@ -209,23 +202,27 @@ test.each([
   expect(results({ candidates: ["redlock-5"] }, own)[0]!.cells[0]!.availability).toMatchObject(expected);
 });
 
-test("a missing cell is not measured in every sentence that needs it", () => {
-  const text = textOf({ ...PRICES, resource: "neither" });
-
-  expect(text).toMatch(/Is Redlock worth five servers\? Not measured under two crashes\./);
-  expect(text).toMatch(
-    /three servers is the best option .* over 11\. .*break-even of Redlock on five servers is not measured/,
+test("a missing cell gives no verdict on five servers, and no break-even for them", () => {
+  expect(conclusionsOf(results(), { ...PARAMETERS, ...PRICES }).verdict).toBe(
+    "Not measured under two crashes.",
   );
-  expect(text).not.toMatch(/\bnever\b|Five servers pay off|five servers if/);
+  expect(answer("neither", PRICES).breakEvens.map(({ choice }) => choice)).toEqual(["single"]);
+});
+
+test("a lock that did not resume is not taken for one whose downtime may be short", () => {
+  const own = trials.map((trial) =>
+    trial.candidate === "single" && trial.timing === "random" ? withOutage(trial) : trial,
+  );
+
+  expect(answer("fenceable", PRICES, own).choice).toBe("redlock-3");
 });
 
 describe("a scenario that breaks a candidate", () => {
   test("counts against it although its trials held", () => {
     const own = [...trials, ...renamed("redlock-3", "sentinel-wait")];
-    const { choice, reasons } = answer("neither", { candidates: ["sentinel-wait", "redlock-5"] }, own);
+    const { reasons } = answer("neither", { candidates: ["sentinel-wait", "redlock-5"] }, own);
 
-    expect(choice).toBe("redlock-5");
-    expect(reasons.join(" ")).toMatch(/Sentinel with WAIT .* scenario S36 breaks/);
+    expect(reasons.join(" ")).toMatch(/safest is Redlock on five/);
   });
 
   test.each(CANDIDATES.flatMap(({ brokenIn = {} }) => Object.values(brokenIn)))(
@@ -307,13 +304,11 @@ test("the user's lock is told what switching would gain", () => {
       resource: "neither",
       own: { strategy: "./lock.mjs", servers: 1, canExtend: false },
     } as const;
-    return switchingAnswer(results(all, own), { ...PARAMETERS, ...all }).at(-1);
+    return conclusionsOf(results(all, own), { ...PARAMETERS, ...all }).switching.at(-1);
   };
 
-  expect(say({})).toBe("Switching to one Redis would gain nothing that was measured.");
-  expect(say(PRICES)).toMatch(
-    /^Switching to Redlock on three servers would gain work during a server crash; a saving of 4,\d{3} a year/,
-  );
+  expect(say({})).toMatch(/^Use your lock/);
+  expect(say({ ...PRICES, alreadyRuns: ["single"] })).toMatch(/^Use Redlock on three.*6,0\d\d for your lock/);
 });
 
 test("a job of five TTLs renews its lock, and a crashed holder blocks others for one TTL", async () => {
@@ -326,9 +321,9 @@ test("a job of five TTLs renews its lock, and a crashed holder blocks others for
 
   expect(own.filter(({ status }) => status !== "counted")).toEqual([]);
   expect(results(changes, own).map(unsafeFaults)).toEqual([[], []]);
-  expect(leaseText(results(changes, own), { ...PARAMETERS, ...changes })[0]).toMatch(
-    /renewed every 0\.7 s, survives pauses of up to 1\.3 s.* for up to (1\.[3-9]|2\.[01]) s/,
-  );
+  const waitMs = Math.max(...results(changes, own).map(({ cells }) => cells[1]!.availability!.stoppedMs));
+  expect(waitMs).toBeGreaterThan(1250);
+  expect(waitMs).toBeLessThan(2150);
 });
 
 test("a long job's trial lasts until its window ends, however late the fault hits the holder", async () => {
@@ -348,15 +343,13 @@ describe("claims that the trials do not support", () => {
     const changes = { ...PRICES, purpose: "efficiency", resource: "neither", costPerIncident: 0 } as const;
 
     expect(answer("efficiency", changes).choice).toBe("redlock-3");
-    expect(JSON.stringify(recommend(results(changes), { ...PARAMETERS, ...changes }))).not.toContain(
-      "fail-open",
-    );
+    expect(
+      JSON.stringify(conclusionsOf(results(changes), { ...PARAMETERS, ...changes }).recommendation),
+    ).not.toContain("fail-open");
   });
 
   test("five masters do not win without a rival", () => {
-    expect(textOf({ ...PRICES, candidates: ["redlock-5"] })).toMatch(
-      /^Is Redlock worth five servers\? Not measured/,
-    );
+    expect(textOf({ ...PRICES, candidates: ["redlock-5"] })).toMatch(/no other lock was compared/);
   });
 
   test("two holders after the crash of a follower count", () => {

@@ -1,0 +1,176 @@
+/**
+ * Says what could make another column win. The HTML report bundles this file.
+ *
+ * For example, the damage in the table is an upper bound. This file applies the rule again with the lower bound, and
+ * says so only if the winner changes.
+ */
+import { faultName } from "../../../model/faults/fault-names.ts";
+import { groupBy } from "../../../model/group-by.ts";
+import { listText } from "../../../model/list-text.ts";
+import type { Parameters } from "../evaluation.ts";
+import { breakEvensOf } from "../pricing/break-evens.ts";
+import {
+  choose,
+  type Column,
+  compare,
+  type Comparison,
+  type Exclusion,
+  qualifies,
+  riskCount,
+} from "../pricing/comparison.ts";
+import { unpricedFaults } from "../pricing/costs.ts";
+import { withLease } from "../pricing/team-lease.ts";
+import { breakEvenText, missingText } from "./headline.ts";
+import { duration, faultsText, namesText } from "./phrases.ts";
+
+/** A value for a number that the profile lacks. The condition opens a sentence. */
+type Guess = readonly [condition: string, changed: Parameters];
+
+/** Sentinel's default. The trials use a much shorter time. */
+const USUAL_FAILOVER_MS = 30_000;
+const LONG_LEASES = [
+  { ttlMs: 60_000, holdMs: 10_000 },
+  { ttlMs: 600_000, holdMs: 60_000 },
+];
+
+export function caveatsOf(comparison: Comparison): readonly string[] {
+  const { choice, isOpen } = comparison;
+  const excluded = exclusionTexts(comparison);
+  if (choice === undefined) return excluded;
+  const doubts = isOpen
+    ? missingText(comparison)
+    : [...newSystemText(comparison), ...rangeTexts(comparison), ...guessTexts(choice, comparison)];
+  return [...excluded, ...safestText(choice, comparison), ...doubts];
+}
+
+function exclusionTexts({ columns, parameters }: Comparison): readonly string[] {
+  if (parameters.method === 1) return [];
+  const excluded = columns.flatMap((own) =>
+    own.exclusion === undefined ? [] : { ...own, reason: reasonsOf(own, parameters)[own.exclusion] },
+  );
+  return [...groupBy(excluded, ({ reason }) => reason)].map(
+    ([reason, some]) => `Ruled out: ${namesText(some)}. ${reason}.`,
+  );
+}
+
+function reasonsOf(
+  { faults, isManaged }: Column,
+  parameters: Parameters,
+): Readonly<Record<Exclusion, string>> {
+  const { maxRecoveryMs = 0 } = parameters;
+  const wait = isManaged === true ? "failoverMs" : "repairMs";
+  const verb = parameters[wait] === undefined ? `Without ${wait}, a crash may stop` : "A crash stops";
+  return {
+    bug: "It has a bug",
+    limit: `${verb} work for longer than your limit of ${duration(maxRecoveryMs)}`,
+    broken: `The trials failed under ${faultsText(faults)}`,
+    stuck: "Work did not resume after a fault",
+    undecided:
+      faults.length === 0
+        ? "Correctness cannot be judged without a fault, so add some to --faults"
+        : `The trials leave ${faultsText(faults)} undecided`,
+    unchecked: "Without the lock, nothing would protect your resource",
+    unpriced: "Its duplicates need a price: give costPerIncident and the other costs",
+  };
+}
+
+/** Under fencing a second holder does no damage, so its price is not asked for. */
+function safestText(choice: Column, comparison: Comparison): readonly string[] {
+  const { forCase, parameters, isOpen } = comparison;
+  if (parameters.costPerIncident !== undefined) return [];
+  const isUnprotected = forCase === "neither" || parameters.resource === "neither";
+  const couldDecide =
+    parameters.resource === undefined && breakEvensOf("costPerIncident", comparison).length > 0;
+  if (forCase === "transactional" || !(isUnprotected || couldDecide)) return [];
+  const rivals = comparison.columns.filter(qualifies);
+  const fewest = Math.min(...rivals.map((own) => riskCount(own, parameters)));
+  const columns = rivals.filter((own) => riskCount(own, parameters) === fewest);
+  const { choice: safest = choice } = choose({ ...comparison, columns });
+  const ground = isOpen ? "The choice leaves out damage" : "The choice is the cheapest";
+  const verdict = safest === choice ? "No column is safer" : `The safest is ${safest.title}`;
+  return [`${ground}, with no price for a second holder (costPerIncident). ${verdict}.`];
+}
+
+function newSystemText(comparison: Comparison): readonly string[] {
+  if (comparison.parameters.costPerNewSystemPerYear !== undefined) return [];
+  return breakEvensOf("costPerNewSystemPerYear", comparison).map((breakEven) =>
+    breakEvenText(breakEven, comparison),
+  );
+}
+
+function rangeTexts(comparison: Comparison): readonly string[] {
+  const lucky = rivalWith(comparison, ({ perYear }) => ({ costPerIncident: perYear.incidents?.low ?? NaN }));
+  const tied = tiedRival(comparison);
+  const ground =
+    comparison.parameters.locksPerDay === undefined
+      ? ", for a lock that is always held (give locksPerDay)"
+      : "";
+  return [
+    ...(lucky ? [`The damage is an upper bound${ground}. At its lower bound, ${lucky.title} wins.`] : []),
+    ...(tied ? [`The trials leave the downtime uncertain, so ${tied.title} may cost less.`] : []),
+  ];
+}
+
+/** The column that would win if it repeated its best trials, and the choice its worst. */
+export function tiedRival(comparison: Comparison): Column | undefined {
+  if (comparison.isOpen) return undefined;
+  return rivalWith(comparison, (own) => {
+    const { downtimeRange: { low = NaN, high = NaN } = {}, assumed } = own.perYear;
+    return { costPerMinuteDown: (own === comparison.choice ? high : low - (assumed?.seconds ?? 0)) / 60 };
+  });
+}
+
+/** The winner with other amounts, if that is another column. */
+function rivalWith(
+  comparison: Comparison,
+  amountsOf: (column: Column) => Partial<Column["amounts"]>,
+): Column | undefined {
+  const columns = comparison.columns.map((own) => ({
+    ...own,
+    amounts: { ...own.amounts, ...amountsOf(own) },
+  }));
+  const { choice } = choose({ ...comparison, columns });
+  return choice?.name === comparison.choice?.name ? undefined : choice;
+}
+
+/** Names at most one guess of each kind. */
+function guessTexts(choice: Column, { columns, forCase, parameters }: Comparison): readonly string[] {
+  const textOf = ([condition, changed]: Guess): readonly string[] => {
+    const winner = compare(columns, forCase, changed).choice ?? choice;
+    return winner.name === choice.name ? [] : [`${condition}, ${winner.title} wins.`];
+  };
+  return [leaseGuesses(parameters), failoverGuesses(parameters), rateGuesses(choice, parameters)].flatMap(
+    (guesses) => guesses.flatMap(textOf).slice(0, 1),
+  );
+}
+
+function leaseGuesses(parameters: Parameters): readonly Guess[] {
+  const { defaulted = [] } = parameters;
+  if (defaulted.length === 0) return [];
+  return LONG_LEASES.map((lease) => [
+    `Give ${listText(defaulted)}: with ${listText(defaulted.map((name) => duration(lease[name])))}`,
+    withLease(parameters, Object.fromEntries(defaulted.map((name) => [name, lease[name]]))),
+  ]);
+}
+
+function failoverGuesses(parameters: Parameters): readonly Guess[] {
+  if (parameters.failoverMs !== undefined) return [];
+  return [
+    [
+      `Give failoverMs: with ${duration(USUAL_FAILOVER_MS)}`,
+      { ...parameters, failoverMs: USUAL_FAILOVER_MS },
+    ],
+  ];
+}
+
+function rateGuesses(choice: Column, parameters: Parameters): readonly Guess[] {
+  if (parameters.costPerIncident === undefined) return [];
+  return unpricedFaults(choice, parameters).map((fault) => {
+    const event =
+      fault === "empty-restart" && choice.isManaged === true ? "a planned failover" : faultsText([fault]);
+    return [
+      `Give faultsPerYear.${faultName(fault)}: with ${event} once a year`,
+      { ...parameters, faultsPerYear: { ...parameters.faultsPerYear, [fault]: 1 } },
+    ];
+  });
+}

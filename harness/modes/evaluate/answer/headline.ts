@@ -1,0 +1,102 @@
+/** The answer in one sentence, with the two numbers that decide it. The HTML report bundles this file. */
+import { listText } from "../../../model/list-text.ts";
+import { countText } from "../../../model/number-text.ts";
+import { extraServersOf, isRedlock } from "../candidates.ts";
+import type { BreakEven } from "../pricing/break-evens.ts";
+import { choose, type Comparison, qualifies, totalOf } from "../pricing/comparison.ts";
+import { missingNumbers } from "../pricing/costs.ts";
+import { money, sentence } from "./phrases.ts";
+
+export function headlineOf(comparison: Comparison): string {
+  const { choice, columns, parameters, isOpen } = comparison;
+  if (choice === undefined) return withoutChoice(comparison);
+  const advice = `${choice.isRunning ? "Keep" : "Use"} ${choice.title}`;
+  const saving = savingWithoutRedlock(comparison);
+  if (saving !== undefined) return `${advice} if those servers have another use; otherwise ${saving}.`;
+  if (isOpen) {
+    const reason = choice.isRunning
+      ? "you already run it"
+      : "of the locks that may be cheapest, it needs the fewest extra servers";
+    return `${advice} for now: ${reason}.`;
+  }
+  const others = columns.filter((own) => own !== choice && qualifies(own));
+  // A team that is told to switch wants to know what staying costs.
+  const present = choice.isRunning ? undefined : others.find(({ isRunning }) => isRunning);
+  const next = present ?? choose({ ...comparison, columns: others }).choice;
+  if (next === undefined)
+    return `${advice}: no other lock ${columns.length > 1 ? "qualifies" : "was compared"}.`;
+  const [cost, nextCost] = [totalOf(choice, parameters), totalOf(next, parameters)];
+  if (Number.isNaN(cost + nextCost)) return `${advice}: no missing number could make another lock cheaper.`;
+  return `${advice}: it costs ${money(cost, parameters)} a year, against ${money(nextCost, parameters)} for ${next.title}.`;
+}
+
+function withoutChoice({ columns, parameters }: Comparison): string {
+  if (parameters.method === 1)
+    return "Undecided: an earlier version measured this, without controls. Run the evaluation again.";
+  if (columns.length === 0) return "Undecided: no candidate for this case was measured.";
+  return columns.some(({ exclusion }) => exclusion === "undecided")
+    ? "Undecided."
+    : "No candidate qualifies.";
+}
+
+/** The team's Redlock servers count as free, but may exist only for the lock. This is the table at their full price. */
+function atFullPrice(comparison: Comparison): Comparison {
+  const others = comparison.parameters.alreadyRuns?.filter((name) => !isRedlock(name));
+  const columns = comparison.columns.map((own) => ({
+    ...own,
+    isRunning: own.isRunning && !isRedlock(own.name),
+    amounts: { ...own.amounts, costPerServerPerYear: extraServersOf(own, others) },
+  }));
+  return choose({ ...comparison, columns });
+}
+
+/** Undefined unless the choice wins only because the team's Redlock servers are free. */
+export function savingWithoutRedlock(comparison: Comparison): string | undefined {
+  const { choice, parameters } = comparison;
+  if (parameters.alreadyRuns?.some(isRedlock) !== true) return undefined;
+  const { columns, choice: other } = atFullPrice(comparison);
+  const kept = columns.find(({ name }) => name === choice?.name);
+  if (kept === undefined || other === undefined) return undefined;
+  const servers = kept.amounts.costPerServerPerYear - other.amounts.costPerServerPerYear;
+  if (servers <= 0) return undefined;
+  const saved = totalOf(kept, parameters) - totalOf(other, parameters);
+  return Number.isNaN(saved)
+    ? `${other.title} saves ${countText(servers, "server")}, but its downtime may cost more`
+    : `${other.title} saves ${money(saved, parameters)} a year`;
+}
+
+/** For a team that runs Redlock, if the headline names no saving. */
+export function redlockServersText(comparison: Comparison): readonly string[] {
+  const { choice, columns, parameters, isOpen } = comparison;
+  const running = columns.findLast(({ name, isRunning }) => isRunning && isRedlock(name));
+  if (running === undefined || choice === undefined || isOpen) return [];
+  if (savingWithoutRedlock(comparison) !== undefined) return [];
+  if (choice.design === "independent" && choice.servers >= running.servers)
+    return ["You would save nothing by giving up your Redlock servers."];
+  const saved = running.servers * (parameters.costPerServerPerYear ?? NaN);
+  return saved > 0 ? [`Giving up your Redlock servers then saves ${money(saved, parameters)} a year.`] : [];
+}
+
+/** Names the numbers that could change the choice. */
+export function missingText({ isOpen, columns, parameters }: Comparison): readonly string[] {
+  if (!isOpen) return [];
+  const hasReplica = columns.some((own) => own.isManaged === true && qualifies(own));
+  const missing = [
+    ...missingNumbers(parameters),
+    ...(hasReplica && parameters.failoverMs === undefined ? ["failoverMs"] : []),
+  ];
+  return missing.length === 0
+    ? ["Another lock may cost less: a fault that has a rate in your profile was not measured."]
+    : [`Another lock may cost less. To decide, give ${listText(missing)} in --profile.`];
+}
+
+const PRICED: Readonly<Record<BreakEven["of"], string>> = {
+  costPerServerPerYear: "a server",
+  costPerMinuteDown: "a minute down",
+  costPerIncident: "a second holder",
+  costPerNewSystemPerYear: "a year of a new system (costPerNewSystemPerYear)",
+};
+
+export function breakEvenText({ of, side, rounded, choice }: BreakEven, { parameters }: Comparison): string {
+  return sentence(`${choice.title} wins if ${PRICED[of]} costs ${side} ${money(rounded, parameters)}`);
+}

@@ -1,0 +1,75 @@
+/**
+ * Says for each column what gives it two holders. The HTML report bundles this file.
+ *
+ * One Redis that loses its data broke in no random trial with a hold of 100 ms, because a restart takes longer than
+ * that. With a hold of seconds it does break. So a cell never says how often: it says whether any trial broke the lock,
+ * and the worst-case trial holds the lock through the fault.
+ */
+import { OWN_LOCK } from "../candidates.ts";
+import { causesFailover, FAULT_TEXTS, type FaultName } from "../fault-list.ts";
+import { unsafeFaults } from "../pricing/cell.ts";
+import type { CandidateResult } from "../pricing/results.ts";
+
+/** Several faults break a lock in the same way. Any other fault stands for itself. */
+type Mechanism = "lost-data" | "failover" | FaultName;
+
+type Risk = "no" | "yes" | "unreplicated" | "bare-majority" | "unknown";
+
+export interface SafetyRow {
+  readonly mechanism: Mechanism;
+  readonly label: string;
+  readonly cells: readonly { readonly risk: Risk; readonly text: string }[];
+}
+
+type Locks = readonly CandidateResult[];
+
+const USUAL_ROWS: readonly Mechanism[] = ["lost-data", "failover", "clock-jump", "holder-paused"];
+const LOSES_DATA: readonly FaultName[] = ["empty-restart", "power-loss", "majority-lost"];
+
+export function safetyRows(columns: Locks, all: Locks): readonly SafetyRow[] {
+  const hasReplica = columns.some(({ design }) => design === "primary-replica");
+  const mechanismOf = ({ isManaged }: CandidateResult, fault: FaultName): Mechanism => {
+    // A provider answers an empty restart with a failover.
+    if (hasReplica && causesFailover(fault) && (isManaged === true || fault !== "empty-restart"))
+      return "failover";
+    return LOSES_DATA.includes(fault) ? "lost-data" : fault;
+  };
+  const tried = columns.flatMap((own) => own.cells.map(({ fault }) => mechanismOf(own, fault)));
+  const breaking = columns.flatMap((own) => unsafeFaults(own).map((fault) => mechanismOf(own, fault)));
+  const shown = new Set([...USUAL_ROWS.filter((mechanism) => tried.includes(mechanism)), ...breaking]);
+  return [...shown].map((mechanism) => ({
+    mechanism,
+    label: labelOf(mechanism),
+    cells: columns.map((own) => {
+      const cells = own.cells.filter(({ fault }) => mechanismOf(own, fault) === mechanism);
+      const risk = riskOf({ ...own, cells }, mechanism, all);
+      return { risk, text: riskText(risk, own) };
+    }),
+  }));
+}
+
+/** The lock has only the cells of this mechanism. */
+function riskOf(lock: CandidateResult, mechanism: Mechanism, all: Locks): Risk {
+  const { cells, design, servers, name, search } = lock;
+  if (unsafeFaults(lock).length > 0) {
+    if (mechanism === "failover" && design === "primary-replica") return "unreplicated";
+    // One server's clock erases one key. That frees a majority only if the holder had no vote to spare.
+    const isRedlock = design === "independent" && servers > 1 && name !== OWN_LOCK;
+    return mechanism === "clock-jump" && isRedlock ? "bare-majority" : "yes";
+  }
+  const brokeAnother = cells.some(
+    ({ fault, brokeControl }) => brokeControl || all.some((other) => unsafeFaults(other).includes(fault)),
+  );
+  const hasHeld = cells.every(({ safety }) => safety === "held") && search?.bugs[0] === undefined;
+  return brokeAnother && hasHeld ? "no" : "unknown";
+}
+
+function labelOf(mechanism: Mechanism): string {
+  if (mechanism === "lost-data") return "lost data";
+  return mechanism === "failover" ? "a failover" : FAULT_TEXTS[mechanism][0];
+}
+
+function riskText(risk: Risk, { copies, servers }: CandidateResult): string {
+  if (risk === "unreplicated") return "if not yet replicated";
+  return risk === "bare-majority" ? `if granted by ${copies} of ${servers}` : risk;
+}
