@@ -125,12 +125,12 @@ test("an evaluation has charts, prints light, and opens a cell's timeline", asyn
 
 test("the answers of an evaluation follow the reader's numbers", async () => {
   const page = await open("evaluation");
-  const headline = () => page.locator("#answer-efficiency h2").textContent();
+  const headline = () => page.locator("h1").textContent();
   await page.getByLabel("Minutes to repair").fill("30");
   await page.getByLabel("Faults per server").fill("4");
   await page.getByLabel("Cost of a server").fill("600");
   await page.getByLabel("Cost of a minute").fill("50");
-  await expect.poll(headline).toContain("Redlock on three servers");
+  await expect.poll(headline).toMatch(/^(Use|Keep) Redlock on three servers/);
   expect(await page.locator("#change").textContent()).toContain("a minute down costs under 10");
   expect(await page.locator("#costs .cost-line").count()).toBe(2);
   expect(await page.locator("#costs .break-even").allTextContents()).toEqual(["10"]);
@@ -138,15 +138,15 @@ test("the answers of an evaluation follow the reader's numbers", async () => {
   const breakEvenX = async () => (await page.locator("#costs .break-even line").boundingBox())!.x;
   expect(await pointX()).toBeGreaterThan(await breakEvenX());
   await page.getByLabel("Cost of a minute").fill("5");
-  await expect.poll(headline).toContain("one Redis");
+  await expect.poll(headline).toMatch(/^Use one Redis/);
   expect(await pointX()).toBeLessThan(await breakEvenX());
   await page.getByText("Servers that you already run").click();
   const running = page.getByRole("checkbox", { name: "Redlock on three servers" });
   await running.check();
-  await expect.poll(headline).toContain("Redlock on three servers");
+  await expect.poll(headline).toMatch(/^(Use|Keep) Redlock on three servers/);
   await running.uncheck();
-  await page.getByLabel("Your case").selectOption("A duplicate only wastes work");
-  await expect.poll(() => page.locator("h1").textContent()).toMatch(/wastes work: use one Redis/);
+  await page.getByLabel("Your case").selectOption("All effects are in one database");
+  await expect.poll(headline).toMatch(/^Use a transaction/);
 });
 
 test("the decision on the shipped run prints on one sheet, with its chart and assumptions", async () => {
@@ -164,7 +164,10 @@ test("the decision on the shipped run prints on one sheet, with its chart and as
 
 test("the shipped page asks for a missing TTL, and no cell of a matrix overflows", async () => {
   const prices = { repairMs: "15m", failoverMs: "35s", faultsPerServerPerYear: 3, costPerMinuteDown: 200 };
-  writeFileSync(join(cwd, "no-ttl.json"), JSON.stringify({ ...prices, costPerServerPerYear: 1400 }));
+  writeFileSync(
+    join(cwd, "no-ttl.json"),
+    JSON.stringify({ ...prices, costPerServerPerYear: 1400, costPerIncident: 5000 }),
+  );
   await redlockLab(["evaluate", "--from", "--profile", "no-ttl.json", "--out", "no-ttl"], { cwd });
   const page = await open("no-ttl");
   const decision = () => page.locator("#decision").textContent();
@@ -173,10 +176,10 @@ test("the shipped page asks for a missing TTL, and no cell of a matrix overflows
     .evaluateAll((cells) => cells.filter((cell) => cell.scrollWidth > cell.clientWidth).length);
 
   expect(overflowing).toBe(0);
-  expect(await decision()).toContain("Without ttlMs");
+  expect(await decision()).toContain("Give ttlMs");
   await page.getByLabel("TTL").fill("90");
-  await expect.poll(decision).toContain("Redlock stops for 90 s");
-  expect(await decision()).not.toContain("Without ttlMs");
+  await expect.poll(decision).toContain("Use Redlock on three servers");
+  expect(await decision()).not.toContain("Give ttlMs");
 });
 
 test.each(["results", "list", "evaluation"])("%s fits into 400 px", async (folder) => {

@@ -8,7 +8,7 @@ import { pathToFileURL } from "node:url";
 import { KLEPPMANN_CASES } from "../../../scenarios/kleppmann.ts";
 import type { Scenario } from "../../model/plan/scenario.ts";
 import type { BackendName } from "../../execution/backends/backend.ts";
-import { decisionOf } from "../../modes/evaluate/answer/decision.ts";
+import { decisionOf, QUESTION } from "../../modes/evaluate/answer/decision.ts";
 import { decisionLines } from "../../modes/evaluate/output/render.ts";
 import { resultsOf } from "../../modes/evaluate/pricing/results.ts";
 import { packageFile } from "../../execution/infra/paths.ts";
@@ -124,9 +124,9 @@ function shippedAnswer(strong: (text: string) => string): readonly string[] {
   const evaluation = readEvaluation(packageFile(SHIPPED_RUN));
   const decision = decisionOf(resultsOf(evaluation).candidates, evaluation.parameters);
   return [
-    ...wrapLines(decision.headline, WIDTH_DEFAULT).map(strong),
-    // The choice for each kind of resource would not fit on the screen.
-    ...decisionLines({ ...decision, choices: [] }),
+    ...wrapLines(`${QUESTION} ${decision.headline}`, WIDTH_DEFAULT).map(strong),
+    ...decisionLines(decision),
+    ...wrapLines(decision.guard, WIDTH_DEFAULT),
     "This is a stored run on real servers. Put your own prices in this file, and run:",
     "  npx --no-install redlock-lab evaluate --from --profile examples/profile.json",
   ];

@@ -116,9 +116,9 @@ export const ANSWERS = [
   },
   {
     situation: "If the resource cannot check a token (an email, a payment API)",
-    candidates: ["etcd", "zookeeper-guarded"],
+    candidates: ["replicated"],
     advice:
-      "No lease is safe, so use an idempotency key. If you cannot, use etcd or ZooKeeper with a restart guard. In our trials, only a paused holder broke them.",
+      "No lease is safe, so use an idempotency key. Redis with a replica is the cheapest lock, and Redlock on three servers is safer. For more safety, see etcd and ZooKeeper in the report.",
   },
   {
     situation: "If a duplicate only wastes work",
