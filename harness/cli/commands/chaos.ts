@@ -40,7 +40,7 @@ these lines while it holds the lock:
   {"lock":"leave","resource":"orders"}
 
 Examples:
-  redlock-lab chaos --fail-on bug --faults pause,partition,failover,errors -- node service.mjs
+  redlock-lab chaos --fail-on bug --faults pause,partition,errors --duration 10s --expire-early -- node service.mjs
   redlock-lab chaos --image shop:ci --env DATABASE_URL --fail-on bug
   redlock-lab chaos --nodes 1 --verify ./check.sh -- java -jar app.jar`;
 

@@ -226,6 +226,7 @@ class ChaosRun {
 
   record(event: TimedEvent): void {
     this.#expiry.noteEvent(event);
+    this.#commands.pace.noteEvent(event);
     if (event.kind === "node-down") {
       this.#downMs.set(event.node, event.atMs);
       this.#injections.nodeDownMs = event.atMs;
@@ -264,11 +265,12 @@ class ChaosRun {
       await this.#expiry.during(() => this.#injectAndRecover());
     } catch (cause) {
       if (!(cause instanceof IncompleteRunError)) throw cause;
-      const hasStarted = this.#commands.leases.recent().length > 0 || this.#instances.hasLines();
+      const hasLocked = this.#commands.leases.recent().length > 0;
+      const hasStarted = hasLocked || this.#instances.hasLines();
       if (this.#instances.crash !== undefined && !hasStarted)
         throw new InfrastructureError(this.mismatches.before(cause.message));
       const starting =
-        this.#instances.crash === undefined
+        this.#instances.crash === undefined && hasLocked
           ? this.mismatches.stillStarting(this.#cluster.instances)
           : undefined;
       const why = this.#whyQuarantined() ?? this.mismatches.beforeGap(cause.message);
@@ -291,7 +293,7 @@ class ChaosRun {
   }
 
   async #start(): Promise<void> {
-    const { settings } = this.#request;
+    const { settings, command } = this.#request;
     const { instances, targets, leases } = this.#aimParts;
     for (const id of this.#cluster.instances) instances.start(id);
     this.#progress.say(
@@ -303,10 +305,14 @@ class ChaosRun {
     const lease = await instances.waitFor({ what: "a lock behind the enter lines", limitMs }, () =>
       targets.recent().at(0),
     );
-    if (lease === undefined)
-      throw new IncompleteRunError(
-        this.mismatches.before(`${whyNoLock(settings.lockKey, leases)} ${instances.logEnd()}`),
-      );
+    if (lease !== undefined) return;
+    const why = whyNoLock(leases, {
+      command,
+      lockKeys: settings.lockKey,
+      hasLines: instances.hasLines(),
+      silence: this.mismatches.stillStarting(this.#cluster.instances),
+    });
+    throw new IncompleteRunError(this.mismatches.before(`${why} ${instances.logEnd()}`));
   }
 
   async #injectAndRecover(): Promise<void> {

@@ -5,12 +5,12 @@ import { Pace } from "./faults/pace.ts";
 
 const LOCK = new KeyKind("lock", true);
 
-function started(ttlMs = 2000) {
+function started(ttlMs = 2000, keptMs = 0) {
   const run = { nowMs: 0, pace: new Pace() };
   const forecast = new Forecast({
     settings: { faults: ["pause", "restart", "partition"], instances: 3 },
     pace: run.pace,
-    outlook: () => ({ ttlMs, endMs: 60_000 }),
+    outlook: () => ({ ttlMs, keptMs, endMs: 60_000 }),
     nowMs: () => run.nowMs,
   });
   const passTo = (untilMs: number): void => {
@@ -49,8 +49,15 @@ test("a fault that was slow to hit lengthens the estimate of the others", () => 
   passTo(100_000);
   expect(forecast.rest(), "no figure counts upward while a step is overdue").toBeUndefined();
   forecast.begin("restart");
-  // 92 s of planned steps, and the 97 s by which the pause overran, for the partition that is still to come.
-  expect(secondsIn(forecast.rest())).toBe(189);
+  // 103 s of planned steps, and the 97 s by which the pause overran, for the partition that is still to come.
+  expect(secondsIn(forecast.rest())).toBe(200);
+});
+
+test("with early expiry, the forecast counts the kept key and the cuts of bystanders", () => {
+  // The pause takes 34 s, the three cuts 34 s, the restart 1 s and the outage 80 s.
+  const { forecast, passTo } = started(1000, 32_000);
+  passTo(60_000);
+  expect(secondsIn(forecast.first({ mayExpireEarly: false }))).toBe(149);
 });
 
 test("only a long TTL suggests --expire-early", () => {

@@ -16,13 +16,15 @@ export type Step = ChaosFault | "repeats" | "outage" | "recovery";
 export interface Outlook {
   /** How long a fault must wait for a lease to end. */
   readonly ttlMs: number;
+  /** With early expiry, how long the first pause leaves the key in place. Otherwise 0. */
+  readonly keptMs: number;
   /** When `--duration` is over. */
   readonly endMs: number;
 }
 
 interface ForecastParts {
   readonly settings: Pick<ChaosSettings, "faults" | "faultDuration" | "instances">;
-  readonly pace: Pick<Pace, "ms" | "outageMs" | "firstLengthMs">;
+  readonly pace: Pick<Pace, "ms" | "outageMs" | "firstLengthMs" | "bystanderMs">;
   readonly outlook: () => Outlook;
   readonly nowMs: () => number;
 }
@@ -115,7 +117,16 @@ export class Forecast {
     const isInstant = step === "restart" || step === "clock" || step === "kill";
     const ms = settings.faultDuration ?? (isInstant ? 0 : pace.firstLengthMs(step, outlook().ttlMs));
     const rivalMs = step === "pause" || step === "failover" ? pace.ms : 0;
-    return (step === "errors" ? 2 : 1) * ms + rivalMs + pace.ms + AIM_MS;
+    return (step === "errors" ? 2 : 1) * ms + this.#extraMs(step) + rivalMs + pace.ms + AIM_MS;
+  }
+
+  /** The time for which a pause keeps the key, or a partition goes on to cut off bystanders. */
+  #extraMs(fault: ChaosFault): number {
+    const { settings, pace, outlook } = this.#parts;
+    const { keptMs } = outlook();
+    if (fault === "pause" && settings.faultDuration === undefined) return keptMs;
+    if (fault !== "partition") return 0;
+    return (keptMs > 0 ? 2 : 1) * (settings.faultDuration ?? pace.bystanderMs("refuse"));
   }
 }
 

@@ -32,7 +32,7 @@ export function serviceReport(run: RunResult, layout: ServiceLayout): readonly (
     [
       ...(failing.length > 0 || (layout.omitsPass && !isFailed(run))
         ? []
-        : wrapLines(verdictText(run), width).map(isFailed(run) ? palette.bad : palette.good)),
+        : verdictLines(run, width).map(isFailed(run) ? palette.bad : palette.good)),
       ...(isFailed(run) ? [palette.strong(plainText(`Repeat: ${run.replay}`))] : []),
       ...[
         ...(followers.length === 0 ? [] : [followersText(followers.length)]),
@@ -45,6 +45,13 @@ export function serviceReport(run: RunResult, layout: ServiceLayout): readonly (
       ].flatMap((line) => wrapLines(line, width)),
     ],
   ];
+}
+
+/** A shell command in the reason gets a line of its own, however long, so that it can be pasted. */
+function verdictLines(run: RunResult, width: number): readonly string[] {
+  return verdictText(run)
+    .split(/`(sh -c [^`]*)`/)
+    .flatMap((part, at) => (at % 2 === 0 ? wrapLines(part, width) : `  ${plainText(part)}`));
 }
 
 function verdictText(run: RunResult): string {

@@ -6,30 +6,38 @@ import { sample } from "../../sample.ts";
 
 const FILE = packageFile("tests/modes/chaos/wallet-service.fixture.mjs");
 const SHORT = "--faults pause --fault-duration 200ms --duration 3s";
+const EARLY = "--expire-early --env TTL=60000";
 
-test.concurrent.for(
-  sample(4, [
+test.concurrent.for([
+  [
+    "fail-open",
+    "--faults partition --expire-early --env TTL=10000",
+    1,
+    ["unlocked-section", "for 8 s, while it has no lock"],
+  ],
+  ["offline", `--faults partition --fault-duration 2s ${EARLY}`, 1, ["unlocked-section"]],
+  // The pause is far shorter than the TTL, so only early expiry lets a rival in.
+  [
+    "bare-del",
+    `--faults pause --fault-duration 5s ${EARLY}`,
+    1,
+    ["unchecked-delete", "holder-paused", "--expire-early --env"],
+  ],
+  [
+    "read-first",
+    `${SHORT} --env WROTE=1`,
+    1,
+    ["lost-update", "did not overlap", "before it took", "after it released"],
+  ],
+  ["ignores-timeout", "--faults pause --expire-early --env TTL=20000", 1, ["unlocked-section"]],
+  ...sample(1, [
     [
       "",
-      "--faults pause,partition,kill,failover --env DB=1",
+      "--faults partition,kill,failover,errors --env DB=1",
       0,
       ["were not tested: short-ttl", "Not checked: The data."],
     ],
     ["first-timeout", "--faults pause --timeout 40s", 0, ["its first command had timed out"]],
-    [
-      "read-first",
-      `${SHORT} --env WROTE=1`,
-      1,
-      ["lost-update", "did not overlap", "before it took", "after it released"],
-    ],
-    ["fail-open", "--faults partition", 1, ["unlocked-section"]],
-    ["ignores-timeout", "--faults pause", 1, ["unlocked-section"]],
-    [
-      "bare-del",
-      "--faults pause --expire-early --env TTL=60000",
-      1,
-      ["unchecked-delete", "--expire-early --env"],
-    ],
     ["", "--faults pause --verify false --env SILENT=1 --lock-key lock:*", 2, ["proves no bug"]],
     [
       "",
@@ -38,7 +46,7 @@ test.concurrent.for(
       ["can explain the failure", "--fault-duration 200ms"],
     ],
   ]),
-)(
+] as const)(
   "a service with the flaw '%s' under %s exits %d",
   async ([flaw, more, exitCode, texts], { expect, onTestFinished }) => {
     const options = `--nodes 1 --instances 2 --duration 1s --fail-on bug --json ${more}`;
@@ -53,3 +61,15 @@ test.concurrent.for(
     for (const text of texts) expect(lab.text()).toContain(text);
   },
 );
+
+test.concurrent("a service that takes no lock is first advised to get load", async ({
+  expect,
+  onTestFinished,
+}) => {
+  const lab = startLab("chaos --nodes 1 --timeout 1s -- sleep 600".split(" "));
+  onTestFinished(() => lab.remove());
+
+  expect(await lab.ended, lab.text()).toBe(2);
+  expect(lab.text()).toMatch(/^Inconclusive \(exit code 2\): .*needs requests/m);
+  expect(lab.text()).toMatch(/^ {2}sh -c '.*curl.*' sh sleep 600$/m);
+});

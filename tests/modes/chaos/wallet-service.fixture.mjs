@@ -18,6 +18,18 @@ function print(lock, more) {
     writeSync(1, `${JSON.stringify({ lock, resource: "wallet", time: Date.now(), ...more })}\n`);
 }
 
+async function mayWork(value) {
+  // The end of any cut closes the connection, but only a refusal makes a reconnect fail.
+  if (has("offline") && redis.retryAttempts > 1) return true;
+  // Only dropped traffic shows this flaw: the command times out although the client is connected.
+  const failsOpen = () => has("fail-open") && redis.status === "ready";
+  const take = () => redis.set(KEY, value, "PX", TTL, "NX").catch(failsOpen);
+  if (!has("ignores-timeout")) return take();
+  const untilMs = Date.now() + 15_000;
+  while (Date.now() < untilMs && !(await take())) await delay(100);
+  return true;
+}
+
 await new Promise((resolve) => redis.once("ready", resolve));
 // As after a timeout, the instance never learns that it has the lock.
 if (has("first-timeout")) await redis.set(KEY, randomUUID(), "PX", TTL, "NX").catch(() => undefined);
@@ -26,9 +38,7 @@ while (!isStopping) {
   const early = await data.get("balance");
   if (has("read-first")) await delay(200);
   const value = randomUUID();
-  const take = () => redis.set(KEY, value, "PX", TTL, "NX").catch(() => has("fail-open"));
-  if (has("ignores-timeout")) for (let tries = 0; tries < 50 && !(await take()); tries++) await delay(100);
-  else if (!(await take())) continue;
+  if (!(await mayWork(value))) continue;
   print("enter");
   const balance = Number(has("read-first") ? early : await data.get("balance")) + 1;
   await delay(150);

@@ -56,6 +56,7 @@ export async function aim(
 ): Promise<Target | undefined> {
   const { instances, leases, targets, nowMs } = parts;
   const choosyUntilMs = Math.min(nowMs() + Math.max(CHOOSY_MS, 1.5 * paceMs), (nowMs() + untilMs) / 2);
+  let linesUntilMs: number | undefined;
   while (nowMs() < untilMs) {
     const sinceMs = nowMs();
     const lease = await instances.until(untilMs - sinceMs, () => {
@@ -70,6 +71,8 @@ export async function aim(
       );
     });
     if (lease === undefined) break;
+    // The last fault may have blocked the lock until now. That time gave no chance to see an open section.
+    linesUntilMs ??= Math.max(choosyUntilMs, Math.min(nowMs() + CHOOSY_MS, (nowMs() + untilMs) / 2));
     const holdMs = holdOf(lease, leases.recent());
     // A hold that outlasts its TTL is hit within the first quarter of the TTL. The holder then still has work left when
     // it learns of its loss, so the run shows whether it stops.
@@ -79,7 +82,7 @@ export async function aim(
     );
     const worker = [...lease.receivers].at(-1) ?? lease.worker ?? instances.openSections()[0]?.worker ?? "W1";
     const section = instances.openSections().findLast((open) => open.worker === worker);
-    const isEarly = section === undefined && instances.hasLines() && nowMs() < choosyUntilMs;
+    const isEarly = section === undefined && instances.hasLines() && nowMs() < linesUntilMs;
     if (isEarly || endOf(lease) <= nowMs() || !accepts(lease) || !instances.isRunning(worker)) continue;
     const locks = targets
       .recent()

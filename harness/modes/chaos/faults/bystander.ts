@@ -1,50 +1,87 @@
 /**
  * Tests whether an instance works without the lock when it cannot reach the nodes.
  *
- * An ordinary partition shows that by itself, because it outlasts the holder's lease. With early expiry it does not.
- * By the holder's own clock the lease goes on, so the holder may begin further sections under it. The lab therefore also
- * cuts off a *bystander*: an instance that has released its last lease, and so has no right to enter.
+ * A holder that is cut off may not show that. With early expiry its lease goes on by its own clock, so it may begin
+ * further sections under it. The lab therefore also cuts off *bystanders*: instances that have released their last
+ * lease, and so have no right to enter.
+ *
+ * A client sees dropped traffic as a timeout, and a refused connection as a disconnect. A service may mishandle either.
  */
 import { timeText } from "../../../model/time-text.ts";
 import type { FaultOf } from "../../../model/faults/fault.ts";
 import type { AimParts } from "./aim.ts";
 import type { Injections } from "./injections.ts";
-import { MARGIN_MS } from "./pace.ts";
+import { MARGIN_MS, type Pace, RECONNECT_MS } from "./pace.ts";
 import type { Progress } from "../progress.ts";
 
 interface BystanderParts extends AimParts {
   readonly ids: readonly string[];
   readonly injections: Injections;
+  readonly pace: Pace;
   readonly progress: Progress;
 }
 
+export type Cut = Pick<FaultOf<"cut-link">, "how" | "nodes"> & { readonly forMs: number };
+
 const TRIES_MAX = 10;
+/** After a cut, a client needs this long to reconnect. If the next cut came sooner, the two would act as one long cut. */
+const SETTLE_MS = 1000;
 
 /** Resolves to false if no instance was without a lease when the partition began. */
-export async function cutOffBystander(
-  { ids, instances, targets, injections, progress }: BystanderParts,
-  { nodes, forMs }: Pick<FaultOf<"cut-link">, "nodes"> & { readonly forMs: number },
-): Promise<boolean> {
+export async function cutOffBystanders(parts: BystanderParts, cut: Cut): Promise<boolean> {
+  const { ids, instances, targets, injections, progress } = parts;
+  const { how, nodes, forMs } = cut;
+  const hasNoLease = (id: string): boolean =>
+    targets.recent().findLast(({ worker }) => worker === id)?.releasedMs !== Infinity;
   const isBystander = (id: string): boolean =>
     instances.isRunning(id) &&
     !instances.openSections().some(({ worker }) => worker === id) &&
-    (targets.recent().findLast(({ worker }) => worker === id)?.releasedMs ?? 0) < Infinity;
+    hasNoLease(id);
   for (let count = 0; count < TRIES_MAX; count++) {
-    const worker = await instances.until(forMs, () => ids.find(isBystander));
-    if (worker === undefined) break;
-    const cut = { kind: "cut-link", how: "lose", workers: [worker], nodes, forMs } as const;
-    const hasHit = await injections.during("partition", [cut], async () => {
-      // It may have acquired just before the partition came into force.
+    if (how === "refuse") await awaitRelease(parts);
+    const first = await instances.until(forMs, () => ids.find(isBystander));
+    if (first === undefined) break;
+    const workers = how === "refuse" ? ids.filter(isBystander) : [first];
+    const hasHit = await injections.during("partition", [{ kind: "cut-link", ...cut, workers }], async () => {
+      // They may have acquired just before the partition came into force.
       await instances.until(Math.min(forMs, MARGIN_MS));
-      const latest = targets.recent().findLast((lease) => lease.worker === worker);
-      if (latest?.releasedMs === Infinity) return false;
+      if (!workers.some(hasNoLease)) return false;
+      const rest = `${nodes.join(", ")} for ${timeText(forMs)}`;
       progress.say(
-        `Cutting ${worker} off from ${nodes.join(", ")} for ${timeText(forMs)}, while it has no lock.`,
+        how === "refuse"
+          ? `Refusing the connections of ${workers.join(", ")} to ${rest}.`
+          : `Cutting ${first} off from ${rest}, while it has no lock.`,
       );
       await instances.until(forMs - MARGIN_MS);
       return true;
     });
+    if (how === "refuse") await awaitReconnects(parts, workers);
     if (hasHit) return true;
   }
   return false;
+}
+
+/**
+ * An instance that is refused in the middle of an acquire may only queue its command, and never look at its connection.
+ * One that has just released is between two jobs, so its next job begins without a connection.
+ */
+async function awaitRelease({ instances, targets, pace, nowMs }: BystanderParts): Promise<void> {
+  await instances.until(SETTLE_MS);
+  const sinceMs = nowMs();
+  await instances.until(pace.ms + SETTLE_MS, () =>
+    targets.recent().find(({ releasedMs }) => sinceMs < releasedMs && releasedMs < Infinity),
+  );
+}
+
+/** The next fault would not test an instance that is still waiting to reconnect. */
+async function awaitReconnects(
+  { instances, targets, pace, nowMs }: BystanderParts,
+  workers: readonly string[],
+): Promise<void> {
+  const healedMs = nowMs();
+  const kinds = [...new Set(targets.recent().map(({ kind }) => kind))];
+  const isBack = (worker: string): boolean =>
+    kinds.some((kind) => (pace.lastCommandMs(kind, worker) ?? 0) > healedMs);
+  pace.excuseUntil(healedMs + RECONNECT_MS);
+  await instances.until(RECONNECT_MS, () => workers.every(isBack) || undefined);
 }

@@ -41,6 +41,11 @@ interface ExpiryParts {
 export const TTL_MAX_MS = 300_000;
 /** With early expiry, faults last as long as they would for a lock with this TTL. */
 const EARLY_TTL_MS = 1000;
+/**
+ * Before it expires a key early, the first pause leaves the key in place for this long. A service may enter without the
+ * lock when its wait times out, and no wait would time out if the key went at once. This outlasts a wait of 30 s.
+ */
+export const KEPT_MS = 32_000;
 const SWEEP_MS = 50;
 /** An orphan has been untouched for at least this long, and for `ORPHAN_HOLDS` times the longest hold. */
 const ORPHAN_MS = 1000;

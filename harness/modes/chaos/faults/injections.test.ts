@@ -47,3 +47,25 @@ test.each([
   expect(toldCount).toBe(Number(isHit));
   expect(injections.periods).toMatchObject([{ toMs: isHit ? 300 + forMs : 300 }]);
 });
+
+test.each([
+  [true, ["pause"]],
+  [false, ["pause", "errors"]],
+])("if a pinned holder has released and checksPin is %s, the faults are %j", async (checksPin, kinds) => {
+  const injections = new Injections({
+    nowMs: () => 100,
+    pace: new Pace(),
+    cluster: {
+      inject: (id, fault) => Promise.resolve({ id, when: at(100), fault }),
+      heal: () => Promise.resolve(),
+    },
+    instances: { openSections: () => [], until: (_limitMs, probe) => Promise.resolve(probe?.()) },
+  });
+  const [lease] = leased(["W1", 50, 99]).leases;
+  const strike = { lease: lease!, forMs: 3000, pinned: "W1", checksPin, onHit: () => undefined };
+
+  expect(
+    await injections.strike("errors", [{ kind: "errors", node: "A", reply: "OOM", forMs: 3000 }], strike),
+  ).toBe(false);
+  expect(injections.periods.map(({ kind }) => kind)).toEqual(kinds);
+});

@@ -28,6 +28,8 @@ export interface Strike {
    * effect sooner than a change to a proxy or a server.
    */
   readonly pinned?: string | undefined;
+  /** Injects nothing if the pinned holder turns out to have released already. */
+  readonly checksPin?: boolean;
   /** Called as soon as the hit is certain. */
   readonly onHit: () => void;
   /** Called just before a long fault that hit is healed. */
@@ -90,7 +92,13 @@ export class Injections {
   async begin(kind: FaultPeriod["kind"], faults: readonly Fault[]): Promise<InForce> {
     const { cluster, pace, nowMs } = this.#parts;
     const sentMs = nowMs();
-    const periods = faults.map((fault) => ({ kind, ...faultTargets(fault), fromMs: sentMs, toMs: Infinity }));
+    const periods = faults.map((fault) => ({
+      kind,
+      ...faultTargets(fault),
+      isRefusal: fault.kind === "cut-link" && fault.how === "refuse",
+      fromMs: sentMs,
+      toMs: Infinity,
+    }));
     this.periods.push(...periods);
     pace.healedMs = Infinity;
     const applied = await allEnded(faults.map((fault) => cluster.inject(`${kind}-${++this.#count}`, fault)));
@@ -113,12 +121,18 @@ export class Injections {
   /** Injects faults for `forMs`. Heals them early, and resolves to false, if they missed the lease. */
   async strike(kind: ChaosFault, faults: readonly Fault[], strike: Strike): Promise<boolean> {
     const { instances } = this.#parts;
-    const { lease, forMs, pinned, onHit, onEnd } = strike;
+    const { lease, forMs, pinned, checksPin = false, onHit, onEnd } = strike;
     const begin = (): Promise<InForce> => this.begin(kind, faults);
-    const { inForceMs, heal } = await (pinned === undefined
-      ? begin()
-      : this.during("pause", [pauseOf(pinned)], begin));
     const noticeMs = noticeMsOf(lease);
+    const beginIfHeld = async (): Promise<InForce | undefined> =>
+      checksPin && (await instances.until(noticeMs, () => lease.releasedMs < Infinity || undefined))
+        ? undefined
+        : begin();
+    const inForce = await (pinned === undefined
+      ? begin()
+      : this.during("pause", [pauseOf(pinned)], beginIfHeld));
+    if (inForce === undefined) return false;
+    const { inForceMs, heal } = inForce;
     const missed = (): true | undefined => endOf(lease) <= inForceMs || undefined;
     try {
       if (await instances.until(Math.min(forMs, noticeMs), missed)) return false;

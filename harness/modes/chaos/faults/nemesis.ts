@@ -13,15 +13,16 @@ import { timeText } from "../../../model/time-text.ts";
 import type { LiveCluster } from "../../../execution/backends/real/live/live-cluster.ts";
 import { hasWritten } from "../../../evidence/logs/fencing.ts";
 import { allEnded } from "../../../execution/infra/async.ts";
-import type { Fault, FaultOf, PlannedFault } from "../../../model/faults/fault.ts";
+import type { Fault, PlannedFault } from "../../../model/faults/fault.ts";
 import { faultName } from "../../../model/faults/fault-names.ts";
 import type { NodeName } from "../../../model/history/event.ts";
 import { majorityOf } from "../../../model/plan/lab-settings.ts";
 import { RandomStream } from "../../../model/random-stream.ts";
+import { NOT_CHECKED } from "../../../verdict/stall-notes.ts";
 import { aim, type AimParts, type Target } from "./aim.ts";
-import { cutOffBystander } from "./bystander.ts";
+import { type Cut, cutOffBystanders } from "./bystander.ts";
 import { blockedText, keysText } from "../judging/coverage.ts";
-import { type EarlyExpiry, TTL_MAX_MS } from "./early-expiry.ts";
+import { type EarlyExpiry, KEPT_MS, TTL_MAX_MS } from "./early-expiry.ts";
 import { Forecast } from "../forecast.ts";
 import { type Injections, noticeMsOf, type Strike } from "./injections.ts";
 import { IncompleteRunError } from "../watching/instances.ts";
@@ -78,11 +79,6 @@ const RIVAL_WAIT_MS = 10_000;
  * So if a key has had fewer leases than this, a lease on another key of its kind will do.
  */
 const REUSES_MIN = 3;
-/**
- * Before it expires a key early, the first pause leaves the key in place for this long. A service may enter without the
- * lock when its wait times out, and no wait would time out if the key went at once.
- */
-const KEPT_MS = 10_000;
 /** The first round tries for this many pauses at a release, within this time. Each later round makes one attempt. */
 const AT_RELEASE = { count: 3, withinMs: 5000 };
 /** A rival that needs this much longer than usual is taken to be waiting for the paused holder. */
@@ -122,12 +118,13 @@ export class Nemesis {
   #woken: { readonly target: Target; readonly atMs: number } | undefined;
   /** How long a fault must last to outlast the longest lease. */
   #ttlMs = 0;
+  #keptMs = 0;
 
   constructor(parts: NemesisParts) {
     this.#parts = parts;
     this.forecast = new Forecast({
       ...parts,
-      outlook: () => ({ ttlMs: this.#ttlMs, endMs: this.#endMs }),
+      outlook: () => ({ ttlMs: this.#ttlMs, keptMs: this.#keptMs, endMs: this.#endMs }),
     });
   }
 
@@ -200,6 +197,7 @@ export class Nemesis {
     const mayExpireEarly = !expiry.isOn && expiring.some(({ hasTtl }) => hasTtl);
     const ttlMs = Math.max(0, ...expiring.map(ttlOf));
     this.#ttlMs = Math.max(0, ...expiring.map((lease) => Math.min(expiry.ttlOf(lease), TTL_MAX_MS)));
+    this.#keptMs = expiry.isOn ? Math.min(ttlMs, KEPT_MS) : 0;
     progress.say(
       `Faults aim at ${keysText(locks())}, with leases of up to ${timeText(ttlMs)}. ${this.forecast.first({ mayExpireEarly })}`,
     );
@@ -459,25 +457,29 @@ export class Nemesis {
       void (holder.isStalled = pace.isStalled(lease.kind, worker, { atMs: nowMs(), slackMs: ttlMs }));
     if (!(await this.#strike(turn, faults, { target, forMs, sentence, onEnd }))) return false;
     if (kind !== "partition" || !turn.isFirst) return true;
-    if (expiry.covers(lease)) await this.#cutOffBystander(link, turn);
-    else if (holder.isStalled) await this.#delayAcquires(lease, nodes, turn);
+    if (holder.isStalled && !expiry.covers(lease)) await this.#delayAcquires(lease, nodes, turn);
+    await this.#cutOffBystanders(target, nodes, turn);
     return true;
   }
 
-  /**
-   * The holder that was just cut off is no bystander. Its client may still be resending the commands of its lost lease,
-   * so its next sections could be taken to run under that lease.
-   */
-  async #cutOffBystander(
-    { workers, nodes, forMs }: Pick<FaultOf<"cut-link">, "workers" | "nodes"> & { readonly forMs: number },
+  async #cutOffBystanders(
+    { lease, worker }: Target,
+    majority: readonly NodeName[],
     { random }: Turn,
   ): Promise<void> {
-    const others = this.#parts.cluster.instances.filter((id) => !workers.includes(id));
-    const ids = shuffled(others, random.fork("bystander"));
-    if (!(await cutOffBystander({ ...this.#parts, ids }, { nodes, forMs })))
+    const { cluster, leases, expiry, pace, settings } = this.#parts;
+    const cutOff = async (ids: readonly string[], how: Cut["how"], nodes: Cut["nodes"]): Promise<void> => {
+      const forMs = settings.faultDuration ?? this.#cutMs(lease, how, pace.bystanderMs(how));
+      if (await cutOffBystanders({ ...this.#parts, ids }, { how, nodes, forMs })) return;
       this.notes.push(
-        "Every other instance had a lease that it had not released, so no partition tested for unlocked-section. Add --instances with a higher number.",
+        `${NOT_CHECKED} Work without the lock after a ${how === "lose" ? "timeout" : "disconnect"}, because no instance was without a lease. Raise --instances.`,
       );
+    };
+    // The holder that was just cut off may still be resending the commands of its lost lease, so its next sections
+    // could be taken to run under that lease.
+    const others = cluster.instances.filter((id) => id !== worker);
+    if (expiry.covers(lease)) await cutOff(shuffled(others, random.fork("bystander")), "lose", majority);
+    await cutOff(cluster.instances, "refuse", leases.nodesOf(lease.key).toSorted());
   }
 
   /**
@@ -502,13 +504,16 @@ export class Nemesis {
     { target, sentence, ...strike }: Pick<Strike, "forMs" | "onEnd"> & { target: Target; sentence: string },
   ): Promise<boolean> {
     const { injections, expiry, progress } = this.#parts;
-    const { lease, worker, holdMs, missCount } = target;
+    const { lease, worker, section, holdMs, missCount } = target;
     const { forMs } = strike;
+    // Even errors that miss can make instances exit, or put nodes in quarantine. So if the lines show the holder, the lab
+    // makes sure of a hit first.
+    const checksPin = turn.kind === "errors" && section !== undefined;
     // A short hold may always be over before the fault is in force. After repeated misses, the holder is therefore
     // paused until the fault has begun. A long or renewed hold is never paused like this, because the checkers could
     // then blame the pause for what is really a bug.
-    const pinned =
-      missCount >= MISSES_BEFORE_PIN && holdMs < ttlOf(lease) / 2 && !lease.isRenewed ? worker : undefined;
+    const needsPin = missCount >= MISSES_BEFORE_PIN || checksPin;
+    const pinned = needsPin && holdMs < ttlOf(lease) / 2 && !lease.isRenewed ? worker : undefined;
     const onHit = (): void => {
       if (turn.kind === "partition") expiry.noteAway(worker);
       this.#tell(turn, `${sentence}.`);
@@ -516,7 +521,7 @@ export class Nemesis {
     const wait = { what: `the end of the ${faultName(turn.kind)} fault`, limitMs: forMs };
     const hasHit = await progress.during(wait, () =>
       injections
-        .strike(turn.kind, faults, { ...strike, lease, pinned, onHit })
+        .strike(turn.kind, faults, { ...strike, lease, pinned, checksPin, onHit })
         .finally(() => expiry.noteBack(worker)),
     );
     // Some faults last longer in the first round. The run is extended by the difference, so that the later rounds keep
@@ -667,6 +672,13 @@ export class Nemesis {
     const { settings, expiry, pace } = this.#parts;
     if (settings.faultDuration !== undefined) return settings.faultDuration;
     if (kind === "restart" || kind === "clock") return RESTART_DOWN_MS;
-    return isFirst ? pace.firstLengthMs(kind, expiry.ttlOf(lease)) : expiry.ttlOf(lease) + MARGIN_MS;
+    const forMs = isFirst ? pace.firstLengthMs(kind, expiry.ttlOf(lease)) : expiry.ttlOf(lease) + MARGIN_MS;
+    return kind === "partition" ? this.#cutMs(lease, "lose", forMs) : forMs;
+  }
+
+  /** A run with early expiry does not test the real TTL, so it must not meet that TTL by chance. */
+  #cutMs(lease: ServiceLease, how: Cut["how"], forMs: number): number {
+    const { expiry, pace } = this.#parts;
+    return expiry.covers(lease) ? pace.clearOfTtl({ how, forMs }, ttlOf(lease)) : forMs;
   }
 }

@@ -8,6 +8,7 @@ import { median } from "../../../model/quantile.ts";
 import type { AimParts } from "./aim.ts";
 import { IncompleteRunError } from "../watching/instances.ts";
 import { ttlOf } from "../watching/leases.ts";
+import { RECONNECT_MS } from "./pace.ts";
 import type { Progress } from "../progress.ts";
 
 interface RecoveryParts extends AimParts {
@@ -23,8 +24,6 @@ interface RecoveryParts extends AimParts {
 const SETTLE_MS = 200;
 /** How long all instances keep competing. By then, a client has also resent the commands that a fault held up. */
 const CONTEST_MS = 3000;
-/** After an outage, most clients try to reconnect at least this often. */
-const RECONNECT_MS = 6000;
 
 /** May stop instances. Returns notes for the report. @throws IncompleteRunError if one has stopped trying. */
 export async function awaitRecovery(parts: RecoveryParts): Promise<readonly string[]> {
@@ -72,8 +71,8 @@ export async function awaitRecovery(parts: RecoveryParts): Promise<readonly stri
 
 /**
  * Checks that the instances do not also exit without a fault. A service may always exit after, say, 20 s. With frequent
- * faults, each such exit seemed to be caused by one. So after the last fault, the lab waits for the usual lifetime of
- * an instance.
+ * faults, each such exit seemed to be caused by one. So after the last fault, the lab waits until every instance has
+ * outlived the usual lifetime.
  *
  * The loop ends: if a process that started after the faults exits, that counts as a crash and ends the run.
  */
@@ -83,7 +82,8 @@ async function awaitQuiet({ instances, timeoutMs }: RecoveryParts): Promise<void
     count = exits.length;
     const lifeMs = Math.min(median(exits.map((exit) => exit.lifeMs)) || 0, timeoutMs / 3);
     const what = "another exit, to tell whether the instances also exit without a fault";
-    await instances.waitFor({ what, limitMs: lifeMs + CONTEST_MS }, () => exits.length > count || undefined);
+    const limitMs = Math.max(0, lifeMs - instances.youngestAgeMs()) + CONTEST_MS;
+    await instances.waitFor({ what, limitMs }, () => exits.length > count || undefined);
   }
 }
 

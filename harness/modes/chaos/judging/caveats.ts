@@ -27,10 +27,11 @@ export const caveatsOf = (record: ChaosRecord, evaluation: Evaluation): readonly
  * The lab aims each fault at a lease that it has seen. If it gets little CPU, that lease may be over by then. The other
  * advice of an inconclusive run would blame the service for that, so this reason comes first.
  */
-export function reasonOf({ stalls = [], endMs }: ChaosRecord, evaluation: Evaluation): string {
+export function reasonOf({ stalls = [], leases, endMs }: ChaosRecord, evaluation: Evaluation): string {
   const own = stalls.filter(({ role }) => role === "lab");
   const share = own.reduce((ms, { lostMs }) => ms + lostMs, 0) / endMs;
-  if (evaluation.outcome !== "inconclusive" || share < SLOW_LAB_SHARE) return evaluation.reason;
+  if (evaluation.outcome !== "inconclusive" || leases.length === 0 || share < SLOW_LAB_SHARE)
+    return evaluation.reason;
   const longestMs = own.reduce((ms, stall) => Math.max(ms, stall.longestMs), 0);
   return `The lab itself was held up for ${Math.round(100 * share)}% of the run, and for up to ${timeText(longestMs)} at a time. So its faults may have come too late for a short lease. Use a less busy machine, or fewer --instances. ${bareReason(evaluation)}`;
 }

@@ -2,14 +2,17 @@
 import { groupBy } from "../../../model/group-by.ts";
 import { listText } from "../../../model/list-text.ts";
 import { countText } from "../../../model/number-text.ts";
+import { shellWord } from "../../../runner/replay-command.ts";
 import type { Pair } from "./guards.ts";
 import { isGranted, type ServiceLease, type Leases } from "../watching/leases.ts";
 import { kindOfKey, templateOf } from "../../../evidence/traffic/names.ts";
 import type { Proof } from "./sections.ts";
 import type { ChaosRecord } from "../watching/record.ts";
 
-const NO_LOCK =
-  "No lock appeared on the nodes. A lock is a key that is set conditionally, and then expires or is deleted by its creator. Make the service lock on the lab's servers, for example through REDIS_URL or REDIS_URLS.";
+const NO_LOCK = "No lock appeared on the nodes";
+const USE_OUR_NODES =
+  "A lock is a key that is set conditionally, and then expires or is deleted by its creator. Make the service lock on the lab's servers, for example through REDIS_URL or REDIS_URLS.";
+const WITH_LOAD = `sh -c 'while sleep 0.1; do curl -s -o /dev/null -X POST "http://127.0.0.1:$PORT/orders/1"; done & exec "$@"' sh`;
 const MAKE_THEM_MEET = "To make them meet, give all instances the same few resources.";
 const NAMES_MAX = 5;
 /**
@@ -21,15 +24,33 @@ const MEETING_SHARE = 0.05;
 export const blockedText = (key: string): string =>
   `${key} has no TTL, and the instance that set it has not deleted it. If it is your lock, it is blocked for ever, as happens after a crash or a timeout: give it a TTL.`;
 
-/** @param lockKeys the patterns of `--lock-key`. */
-export function whyNoLock(lockKeys: readonly string[] | undefined, leases: Leases): string {
+interface Start {
+  readonly command: readonly string[];
+  /** The patterns of `--lock-key`. */
+  readonly lockKeys: readonly string[] | undefined;
+  /** A service that has printed an enter line does not lack load. */
+  readonly hasLines: boolean;
+  /** Names the instances that have sent no command, if there are any. */
+  readonly silence: string | undefined;
+}
+
+export function whyNoLock(leases: Leases, { command, lockKeys, hasLines, silence }: Start): string {
   const blocked = leases.blockedKey();
   if (blocked !== undefined) return blockedText(blocked);
   const keys =
     lockKeys === undefined
       ? "If its lock is of another kind, name the key with --lock-key."
       : `No key matched --lock-key ${lockKeys.join(", ")}.`;
-  return `${NO_LOCK} ${keys} Raise --timeout if the service starts slowly, locks on a schedule or quarantines new servers.`;
+  const service = command.map(shellWord).join(" ") || "YOUR_COMMAND";
+  return [
+    hasLines
+      ? `${NO_LOCK}.`
+      : `${NO_LOCK}: an HTTP service needs requests, and the lab sends none. To send them, put this after --, with your own path: \`${WITH_LOAD} ${service}\``,
+    ...(silence === undefined ? [] : [silence]),
+    USE_OUR_NODES,
+    keys,
+    "Raise --timeout if the service starts slowly, locks on a schedule or quarantines new servers.",
+  ].join(" ");
 }
 
 /**
@@ -40,7 +61,7 @@ export function missingLocks(
   { leases, keyEvents }: ChaosRecord,
   { grants, guarded }: Proof,
 ): string | undefined {
-  if (!leases.some(isGranted)) return NO_LOCK;
+  if (!leases.some(isGranted)) return `${NO_LOCK}. ${USE_OUR_NODES}`;
   const kinds = new Set(guarded.flat().map(({ lease }) => lease.kind));
   const used = leases.filter(({ kind }) => kinds.size === 0 || kind.isLock || kinds.has(kind));
   const unattributed = used.find(({ worker }) => worker === undefined);

@@ -2,7 +2,8 @@
 import { listText } from "../../../model/list-text.ts";
 import { timeText } from "../../../model/time-text.ts";
 import { hasWritten } from "../../../evidence/logs/fencing.ts";
-import type { ServiceLease } from "../watching/leases.ts";
+import { KEPT_MS } from "../faults/early-expiry.ts";
+import { type ServiceLease, ttlOf } from "../watching/leases.ts";
 import { kindOfResource } from "../../../evidence/traffic/names.ts";
 import { groupBy } from "../../../model/group-by.ts";
 import { NOT_CHECKED } from "../../../verdict/stall-notes.ts";
@@ -25,6 +26,11 @@ const NEED_THE_TTL: readonly CauseCode[] = [
   "unnoticed-expiry",
   "expired-grant",
 ];
+/** When a service may work without its lock, by the only fault that shows it. */
+const SHOWN_ONLY_BY = {
+  errors: "when Redis answers with errors, such as OOM or READONLY",
+  restart: "once the Redis client has given up reconnecting",
+};
 const ONCE_PER_TICK =
   "If this is a scheduled job, that it runs only once per tick. Count the runs with --verify.";
 
@@ -33,7 +39,8 @@ export function uncheckedNotes(record: ChaosRecord, { proof, locks, hasPassed }:
   const ofPass = [
     ...(record.verified === undefined ? [...data(record), ONCE_PER_TICK] : []),
     ...lateCommit(record, proof, locks),
-    ...(record.expiresEarly === true ? [realExpiry(record)] : []),
+    ...missingFaults(record),
+    ...(record.expiresEarly === true ? realExpiry(record, locks) : []),
   ];
   return [...(hasPassed ? ofPass : []), ...uncheckedKeys(record, proof, locks)].map(
     (item) => `${NOT_CHECKED} ${item}`,
@@ -73,10 +80,20 @@ function lateCommit(
   return [`A commit after the release of ${keysText(untested)}. ${remedy}`];
 }
 
-function realExpiry({ leases, pauses }: ChaosRecord): string {
+function missingFaults({ faults = [] }: ChaosRecord): readonly string[] {
+  return Object.entries(SHOWN_ONLY_BY)
+    .filter(([fault]) => !faults.some(({ kind }) => kind === fault))
+    .map(([fault, when]) => `Work without the lock ${when}. Add ${fault} to --faults.`);
+}
+
+function realExpiry({ leases, pauses }: ChaosRecord, locks: readonly ServiceLease[]): readonly string[] {
   const isRenewed = leases.some((lease) => lease.isRenewed && lease.kind.isLock);
   const causes = [...NEED_THE_TTL, ...(isRenewed ? [] : ["unchecked-extension"])];
   const longestMs = Math.max(0, ...pauses.map(({ fromMs, toMs }) => toMs - fromMs));
-  const after = longestMs === 0 ? "" : ` after more than ${timeText(longestMs)}`;
-  return `A lease that runs out on the holder's own clock, because early expiry (--expire-early) was on. These causes were not tested: ${listText(causes)}. Nor was a wait for the lock that times out${after}. Run the service with a TTL of a few seconds.`;
+  const ttlMs = locks.reduce((ms, lease) => Math.max(ms, ttlOf(lease)), 0);
+  const over = longestMs === 0 ? "" : ` for more than ${timeText(Math.min(longestMs, ttlMs, KEPT_MS))}`;
+  return [
+    `Work without the lock after waiting for it${over}.`,
+    `A lease that runs out on the holder's own clock, because early expiry (--expire-early) was on. These causes were not tested: ${listText(causes)}. Run the service with a TTL of a few seconds.`,
+  ];
 }

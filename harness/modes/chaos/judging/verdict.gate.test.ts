@@ -29,6 +29,16 @@ describe("a holder that writes its key again with a plain SET", () => {
   });
 });
 
+test.each(["errors", "restart"] as const)(
+  "only a pass without the %s fault says that it is missing",
+  (kind) => {
+    const record = { ...new Service().record("field"), faults: [] };
+    const faults = [{ kind, workers: [], nodes: ["A"], fromMs: 1, toMs: 2 }];
+    const notes = [record, { ...record, faults }].map((one) => evaluateChaos(one).notes.join());
+    expect(notes.map((text) => text.includes(`Add ${kind} to --faults`))).toEqual([true, false]);
+  },
+);
+
 describe("the closing outage", () => {
   const buggy = holding().del("one", 501).record("field");
   const paused = new Service()

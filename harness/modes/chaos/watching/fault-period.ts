@@ -9,6 +9,8 @@ export interface FaultPeriod {
   /** Empty if it affects every instance. */
   readonly workers: readonly string[];
   readonly nodes: readonly NodeName[];
+  /** A partition that refuses connections, and does not only drop traffic. */
+  readonly isRefusal?: boolean;
   readonly fromMs: number;
   /** Infinite until it is healed. */
   toMs: number;
@@ -21,8 +23,8 @@ export const affects = ({ workers }: FaultPeriod, worker: string): boolean =>
   workers.length === 0 || workers.includes(worker);
 
 /** A client that doubles its delay after each refused connection may stay away for as long as the nodes were down. */
-export const backOffMs = ({ kind, fromMs, toMs }: FaultPeriod): number =>
-  kind === "restart" ? toMs - fromMs : 0;
+export const backOffMs = ({ kind, isRefusal, fromMs, toMs }: FaultPeriod): number =>
+  kind === "restart" || isRefusal === true ? toMs - fromMs : 0;
 
 export const isDuring = ({ fromMs, toMs }: FaultPeriod, atMs: number): boolean =>
   fromMs - IN_FLIGHT_MS <= atMs && atMs <= toMs + IN_FLIGHT_MS;

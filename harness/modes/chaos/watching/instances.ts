@@ -115,6 +115,14 @@ export class Instances {
     return this.#running.get(id)?.service.isEnding === false;
   }
 
+  /** How long ago an instance was last started. */
+  youngestAgeMs(): number {
+    const nowMs = this.#nowMs();
+    const bornMs = (id: string): number =>
+      (this.isRunning(id) ? this.#running.get(id)?.bornMs : undefined) ?? nowMs;
+    return nowMs - Math.max(...this.#cluster.instances.map(bornMs));
+  }
+
   /** Ends an instance with `action`, then reads the rest of its log. */
   async end(id: string, action: (service: Service) => Promise<unknown>): Promise<void> {
     if (!this.isRunning(id)) await this.#restarts.get(id);

@@ -1,0 +1,32 @@
+import { expect, test } from "vitest";
+import { RandomStream } from "../../../model/random-stream.ts";
+import { leased } from "../observations.fixture.ts";
+import { aim, type AimParts } from "./aim.ts";
+
+test("after the lock was blocked, a fault still waits for a holder that is inside its section", async () => {
+  const { leases } = leased(["W1", 5000, 5100], ["W2", 5200, 5300]);
+  let nowMs = 0;
+  const recent = () => leases.filter(({ fromMs }) => fromMs <= nowMs);
+  const instances = {
+    hasLines: () => true,
+    isRunning: () => true,
+    openSections: () => (nowMs > 5200 ? [{ worker: "W2" }] : []),
+    until(limitMs: number, probe?: () => unknown) {
+      const untilMs = nowMs + limitMs;
+      while (nowMs < untilMs && probe?.() === undefined) nowMs += 1;
+      return Promise.resolve(probe?.());
+    },
+  };
+  const parts = { instances, leases: { recent }, targets: { recent }, nowMs: () => nowMs };
+
+  const target = await aim(parts as unknown as AimParts, {
+    random: RandomStream.fromSeed("1"),
+    untilMs: 60_000,
+    paceMs: 100,
+    hit: new Set(),
+    missCount: 0,
+    accepts: () => true,
+  });
+
+  expect(target?.worker).toBe("W2");
+});
