@@ -53,7 +53,7 @@ export const CHAOS: Subcommand<ChaosOptions> = {
       new Option("--faults <list>", `any of ${FAULT_CHOICES}`)
         .argParser(faultList)
         .default(["pause", "restart", "partition"]),
-      failOnOption(),
+      failOnOption("any harm fails, even an overlap after a pause unless fencing protects the data"),
       durationOption("--duration <time>", "how long to start faults, from the first lock", TIME).default(
         MINUTE_MS,
         "60s",

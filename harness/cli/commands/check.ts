@@ -30,7 +30,9 @@ export const CHECK: Subcommand<CheckOptions> = {
   ],
   options: {
     [COMMON]: [
-      failOnOption(". In a capture, harm always fails, and this also fails on bugs that did no harm"),
+      failOnOption(
+        "harm fails a log, and a stored run is judged as when it ran. In a capture, harm always fails, and this also fails on bugs that did no harm",
+      ),
       lockKeyOption(),
       new Option("--only <checkers>", "require only these checkers, for example declared,actual")
         .argParser(checkerNames)

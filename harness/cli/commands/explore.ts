@@ -68,7 +68,9 @@ export const EXPLORE: Subcommand<ExploreOptions> = {
         .default("redlock"),
       execOption(),
       backendOption().default("simulated"),
-      failOnOption(),
+      failOnOption(
+        "bugs fail. Unsafe leases also fail a built-in lock, or a search beyond Redlock's assumptions",
+      ),
       numberOption(
         "--schedules <n>",
         `number of schedules, such as 500 or 100k (default: ${SCHEDULES_DEFAULT.simulated}; ${WHOLE_STACK_SCHEDULES} for coordinator, libraries and modules; ${SCHEDULES_DEFAULT.local} on servers)`,

@@ -57,7 +57,7 @@ export const RUN: Subcommand<RunOptions> = {
       new Option("--variant <name>", "run only these variants (comma-separated or repeated)")
         .argParser(collect)
         .default([], "all"),
-      failOnOption(),
+      failOnOption("a run fails if its verdicts are not those that its scenario expects"),
     ],
     "Lock settings:": [
       nodesOption(),

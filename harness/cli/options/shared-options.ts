@@ -65,10 +65,11 @@ export function seedOption(): Option {
   });
 }
 
-export const failOnOption = (exception = ""): Option =>
+/** @param byDefault what fails this command without the option. */
+export const failOnOption = (byDefault: string): Option =>
   choiceOption(
     "--fail-on <kind>",
-    `bug fails only on bugs, safeguard also on missing safeguards, and limit on every violation${exception}`,
+    `bug fails only on bugs, safeguard also on missing safeguards, and limit on every violation. Without it, ${byDefault}`,
     SEVERITIES,
   );
 
