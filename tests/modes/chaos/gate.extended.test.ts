@@ -21,7 +21,7 @@ test.concurrent.for([
     "bare-del",
     `--faults pause --fault-duration 5s ${EARLY}`,
     1,
-    ["unchecked-delete", "holder-paused", "--expire-early --env"],
+    ["unchecked-delete", "expired-early", "--expire-early --env"],
   ],
   [
     "read-first",
