@@ -1,6 +1,7 @@
 /** Shared by `run`, `replay` and `chaos`: opens the backend, shows progress, and stores each run as it ends. */
 import { type Adapter, withAdapter } from "../execution/adapter.ts";
 import { countText } from "../model/number-text.ts";
+import { isRedis } from "../model/system-name.ts";
 import { EXIT_CODES, exitCodeFor } from "../report/exit-code.ts";
 import type { CommandResult } from "../report/results/publish.ts";
 import { ResultsFolder } from "../report/results/results-folder.ts";
@@ -50,10 +51,12 @@ export async function runJob(job: RunJob, context: CommandContext): Promise<Comm
   const advice = report.exitCode === EXIT_CODES.ok ? job.adviseAfterPass?.() : undefined;
   const { olderRunCount } = folder;
   const older = olderRunCount === 0 ? "" : ` (also contains ${countText(olderRunCount, "earlier run")})`;
+  // The article's verdicts and fixes are about Redis.
+  const article = runs.every(({ plan }) => isRedis(plan ?? {})) ? job.article : undefined;
   // A blank line ends the progress lines.
   if (!options.json) context.out.write("\n");
   return {
-    ...runsResult(report, folder, { ...options, article: job.article }),
+    ...runsResult(report, folder, { ...options, article }),
     footer: [...(advice === undefined ? [] : [advice]), `Results: ${folder.path}${older}`],
   };
 }

@@ -14,7 +14,8 @@ const IMAGES = [
   { name: "timeline", command: ["run", "S07", "--variant", "plain,fenced"], selector: ".comparison" },
   { name: "break-even", command: ["report", evaluation], selector: "#costs" },
 ];
-const STYLE = ".toolbar, .hint, .run > footer { display: none } .card { margin: 0 } #costs { width: 930px }";
+const STYLE =
+  ".toolbar, .hint, .outcome .note, .run > footer { display: none } .card { margin: 0 } #costs { width: 930px }";
 
 const folder = mkdtempSync(join(tmpdir(), "redlock-lab-images-"));
 const browser = await launchChromium();

@@ -17,6 +17,7 @@ test.each([1, 2, 3, 4, 5, 6, 7])("case %i shows the output of its command", asyn
   const { exitCode, out } = await redlockLab(command.split(" "), { cwd });
 
   expect(exitCode).toBe(0);
+  if (number === 5) expect(out.match(/^Fix: .*/gm)).toEqual([expect.stringContaining("fencing tokens")]);
   expect(rows.length).toBeGreaterThan(2);
   expect(out.split("\n")).toEqual(expect.arrayContaining(rows));
 });

@@ -120,7 +120,7 @@ function casesText(cases: readonly CaseResult[]): string {
 }
 
 function findingNotes(runs: Runs, results: readonly CaseResult[]): Lines {
-  // A call that never returns keeps its case from being tested, but a named library can be run with timeouts.
+  // An acquire that waits for silent servers keeps its case from being tested, but a named library can be run with timeouts.
   const bounded = lockLibraryOf(`${runs[0]?.plan?.strategy}+timeouts`);
   const hung = results.filter(({ hasHung }) => hasHung === true);
   return [

@@ -107,9 +107,8 @@ function withoutHarm(run: RunResult): Seen {
   const why = firstSentence(run.reason);
   if (run.outcome === "skipped") return { standing: "untested", text: "skipped", why };
   if (run.header === undefined) return { standing: "untested", text: "could not run", why };
-  const endSeq = Math.min(seqOf(run, "W1", "acquire-granted"), seqOf(run, "W1", "acquire-failed"));
-  if (endSeq === Infinity && run.outcome === "late")
-    return { standing: "untested", text: "acquire never returned", hasHung: true };
+  if (verdictOf(run, "settling") === "invalid" && !run.events.some(({ kind }) => kind === "acquire-granted"))
+    return { standing: "untested", text: "acquire got stuck", hasHung: true };
   if (verdictOf(run, "danger") === "invalid")
     return {
       standing: "undecided",

@@ -1,5 +1,5 @@
 /** All that the timeline and the explanation read from a history, derived once. */
-import type { NodeName, WorkerId } from "../../model/history/event.ts";
+import type { WorkerId } from "../../model/history/event.ts";
 import { isGuardKey } from "../../evidence/keys/guard-silences.ts";
 import type { History } from "../../model/history/history.ts";
 import { type Hold, holdsByValue, holdsOf } from "../../evidence/leases/holds.ts";

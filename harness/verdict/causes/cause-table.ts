@@ -491,8 +491,7 @@ const ROWS = {
       of: lostServerUnder("stale-disk"),
     },
     fault: breaking("restart-empty", "power-loss", "stale-disk"),
-    loss: (loss) =>
-      loss.key.end.kind === "node-down" && `${loss.key.node} restarted and ${facts.lostText(loss)}`,
+    loss: seen.emptyRestart,
   },
   "key-removed": {
     kind: "limit",

@@ -13,7 +13,7 @@ import { type Answered, type FailureKind, failureOf } from "../../../model/histo
 import { eventsOf } from "../../../model/history/events-of.ts";
 import type { History } from "../../../model/history/history.ts";
 import { jobStep } from "../../redis/failed-jobs.ts";
-import type { KnownRun } from "../claims.ts";
+import { isFenced, type KnownRun } from "../claims.ts";
 import * as facts from "../facts.ts";
 import type { Facts } from "../facts.ts";
 import { onNodes } from "../places.ts";
@@ -29,6 +29,21 @@ export interface Observed {
 
 /** The record shows no remedy. */
 export const NO_FIX = "";
+
+/** If the node's clock also jumped during the lease, neither persistence nor a restart delay is a remedy. */
+export function emptyRestart(loss: Facts["loss"], run: KnownRun): Observed | undefined {
+  const { key, hold, seqs } = loss;
+  if (key.end.kind !== "node-down") return undefined;
+  const cause = `${key.node} restarted and ${facts.lostText(loss)}`;
+  const hasJumped = eventsOf(run.history, "clock-jumped").some(
+    ({ node, byMs, atMs }) =>
+      node === key.node && byMs > 0 && key.toMs <= atMs && atMs < hold.believedUntil.atMs,
+  );
+  if (!hasJumped) return { cause, seqs };
+  const fix =
+    "Make the resource check fencing tokens; the node's clock jumped too, which can shorten a restart delay";
+  return { cause, seqs, fix: isFenced(run) ? NO_FIX : fix };
+}
 
 // Owner values.
 
