@@ -36,6 +36,7 @@ import {
   timeline,
   unlessBareMajority,
   UNSEEN_QUARANTINE,
+  withPreconditions,
 } from "./common.ts";
 
 const DOWN_AFTER_MS = 50;
@@ -359,7 +360,14 @@ const delayTooShort = defineScenario({
       summary: "The restart guard's quarantine covers extensions too.",
       story: (settings) => longExtensionTimeline(settings, usualDelayMs(settings)),
     },
-    OVERLAP_FENCED,
+    {
+      ...OVERLAP_FENCED,
+      // Unless W2 writes first, there is no stale write to reject.
+      story: (settings) =>
+        withPreconditions(wallClockTimeline(settings), [
+          inOrder(event("W2", "write-judged"), event("W1", "write-invoked")),
+        ]),
+    },
   ],
 });
 

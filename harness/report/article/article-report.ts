@@ -145,7 +145,7 @@ export function lockConclusion(report: LabReport): string {
   const others = results.filter((one) => one.standing === "harmed" && !isGap(one));
   const open = results.filter(({ standing }) => standing === "untested" || standing === "undecided");
   return [
-    gaps.length > 0 ? `The lock itself fails ${casesText(gaps)}.` : "The lock itself showed no gap.",
+    gaps.length > 0 ? `The lock itself fails ${casesText(gaps)}.` : "These cases found no gap in the lock itself.",
     ...(others.length > 0 ? [`The harm in ${casesText(others)} needs a fix outside the lock.`] : []),
     ...(open.length > 0 ? [`There is no verdict on ${casesText(open)}.`] : []),
   ].join(" ");
