@@ -8,6 +8,7 @@ import type { Backend, CompletedRun } from "../execution/backends/backend.ts";
 import { adapterClientOf, isLockPath } from "../model/locks/libraries.ts";
 import { isSingleServerError, keyOfResource, NO_KEY } from "../execution/clients/module/key-layout.ts";
 import { withPromises } from "../model/locks/lock-promises.ts";
+import { actOf } from "../evidence/commands/command-table.ts";
 import { acquiresOf } from "../evidence/leases/calls.ts";
 import { UnsupportedError } from "../model/errors.ts";
 import type { PlannedFault } from "../model/faults/fault.ts";
@@ -28,7 +29,7 @@ interface MeasuredLock {
   readonly isFixed?: true;
   /** Set if a rival gets in long before the key expires. */
   readonly keyOutlivesLease?: true;
-  /** Set if a `withLock` frees the lock as soon as its job has begun. */
+  /** Set if the holder deletes its key as soon as its work has begun. */
   readonly hasNoLease?: true;
   /** All that was learned. */
   readonly sentence: string;
@@ -85,10 +86,9 @@ function* measureOn(lock: LockToMeasure): Experiment<MeasuredLock> {
     return { ...nodes, sentence: [nothing, unexplainedError(survey) ?? []].flat().join(" ") };
   }
   const [shortMs = Infinity, longMs = Infinity] = yield* leaseLengths(lock, survey);
-  if (shortMs < LEASE_MIN_MS && eventsOf(survey, "job").some(({ step }) => step === "abandoned")) {
-    // On real servers, the key may be gone before the lab can read it.
-    const key = survey.header.opaqueKeys === true ? "" : `${keysText(survey)}. `;
-    return { ...nodes, hasNoLease: true, sentence: `Measured: ${key}withLock ends before its job does.` };
+  if (shortMs < LEASE_MIN_MS && deletesEarly(survey)) {
+    const sentence = `Measured: ${keysText(survey)}. The holder deletes it before its work has ended.`;
+    return { ...nodes, hasNoLease: true, sentence };
   }
   const isFixed =
     shortMs < Infinity &&
@@ -118,6 +118,11 @@ function* measureOn(lock: LockToMeasure): Experiment<MeasuredLock> {
     ...(keyOutlivesLease && { keyOutlivesLease }),
     sentence: `Measured: ${facts.join(". ")}.${renewal.includes(RENEWS) ? silenceNote(lock, survey) : ""}`,
   };
+}
+
+function deletesEarly(survey: CompletedRun): boolean {
+  const [first] = eventsAmong(survey, ["key-deleted", "release-invoked"]);
+  return first?.kind === "key-deleted" && first.by?.worker === "W1" && actOf(first.by.command) === "delete";
 }
 
 /** W1 works for longer than this lease, and W2 asks when it is over. */
@@ -264,7 +269,7 @@ function keysText({ header, keyLayout = NO_KEY }: CompletedRun): string {
   const { resource } = WORKER_DEFAULTS;
   const where = header.nodes.length === 1 ? "on one server (--nodes 1)" : "on several servers";
   if (keyLayout.keyPrefix === NO_KEY.keyPrefix)
-    return `no single key is the lock ${where}, so only what callers see is checked. If the lock is not on the lab's servers, no fault of a node or a link reaches it`;
+    return `no single key is the lock while a caller holds it, so only what callers see is checked. If the lock is not on the lab's servers, no fault of a node or a link reaches it`;
   const database = keyLayout.database === undefined ? "" : ` in database ${keyLayout.database}`;
   const type = keyLayout.isOpaque === true ? ", a collection, so only what callers see is checked" : "";
   return `the lock on ${resource} is the key ${keyOfResource(keyLayout, resource)}${database} ${where}${type}`;

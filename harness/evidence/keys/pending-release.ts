@@ -8,22 +8,18 @@ import type { Hold } from "../leases/holds.ts";
 import { roundsOf } from "../rounds.ts";
 import { keysOf } from "./key-lives.ts";
 
-/**
- * The first expiry after `nowMs` of a key whose holder's release has returned without sending anything. It is `undefined`
- * if there is no such key.
- */
-export function pendingReleaseUntilMs(events: readonly HistoryEvent[], nowMs: number): number | undefined {
+/** When each key expires that nobody has deleted, and whose holder's release has returned without sending anything. */
+export function pendingExpiriesMs(events: readonly HistoryEvent[]): readonly number[] {
   const lastWrites = new Map<string, HistoryEvent>();
   for (const event of events)
     if (event.kind === "key-set" || event.kind === "key-raised" || event.kind === "key-deleted")
       lastWrites.set(`${event.node} ${event.resource}`, event);
-  const expiriesMs = [...lastWrites.values()].flatMap((write) => {
+  return [...lastWrites.values()].flatMap((write) => {
     if (write.kind !== "key-set" && write.kind !== "key-raised") return [];
     const expiryMs = write.atMs + (write.expiresInMs ?? 0);
     const own = events.filter((event) => "worker" in event && event.worker === write.by?.worker);
-    return expiryMs > nowMs && endsInSilentRelease(own) ? expiryMs : [];
+    return endsInSilentRelease(own) ? expiryMs : [];
   });
-  return expiriesMs.length === 0 ? undefined : Math.min(...expiriesMs);
 }
 
 /** Whether the holder's timer sent its first command only when the key had expired, and so found nothing to delete. */

@@ -275,7 +275,6 @@ const ROWS = {
     meaning: "The lock deleted a key on behalf of its owner, while the lease was still running.",
     fix: "Keep each value in its own handle, delete it only after its lease has ended, and never use it for a second attempt",
     change: changes.ownDelete,
-    evidence: changes.abandonedJob,
   },
   "retaken-key": {
     meaning: "A renewal set an expired key again, and did not report the loss.",

@@ -13,7 +13,7 @@ import { InterruptedError } from "../../../model/errors.ts";
 import type { EventBody, HistoryEvent } from "../../../model/history/event.ts";
 import { completeHeader, type HistoryHeader } from "../../../model/history/history.ts";
 import { withStableOwners } from "../../../evidence/leases/inferred-owners.ts";
-import { pendingReleaseUntilMs } from "../../../evidence/keys/pending-release.ts";
+import { pendingExpiriesMs } from "../../../evidence/keys/pending-release.ts";
 import { longestLifetimeMs } from "../../../model/plan/run-plan.ts";
 import { systemField } from "../../../model/system-name.ts";
 import { RETRY } from "../../../model/workload/worker-plan.ts";
@@ -169,7 +169,7 @@ class RealRun {
     await settle(nodes, SETTLE_LIMIT_MS);
     if (!isForeignLock(this.#options.plan.strategy)) return;
     const nowMs = this.#clock.nowMs();
-    const untilMs = pendingReleaseUntilMs(this.#recorder.history(), nowMs) ?? nowMs;
+    const untilMs = Math.max(nowMs, ...pendingExpiriesMs(this.#recorder.history()));
     // A longer wait would let a leaked key expire unseen.
     const limitMs = Math.min(untilMs - nowMs - SCHEDULING_GRACE_MS, longestLifetimeMs(this.#options.plan));
     await settle(nodes, limitMs, this.#options.signal);

@@ -10,7 +10,7 @@ import type {
   WorkerId,
 } from "../../../model/history/event.ts";
 import { isGuardKey } from "../../../evidence/keys/guard-silences.ts";
-import { pendingReleaseUntilMs } from "../../../evidence/keys/pending-release.ts";
+import { pendingExpiriesMs } from "../../../evidence/keys/pending-release.ts";
 import type { HistoryHeader } from "../../../model/history/history.ts";
 import { withStableOwners } from "../../../evidence/leases/inferred-owners.ts";
 import { longestLifetimeMs, type RunPlan } from "../../../model/plan/run-plan.ts";
@@ -33,8 +33,8 @@ const POLLING_STEPS_PER_MS = 2;
 const ACTION_PASSES_MAX = 1_000;
 /** Time that the final key scan waits for in-flight deletes. */
 const SETTLE_LIMIT_MS = 1500;
-/** A key in the wrong unit can live for years. It is watched for only this long beyond the TTL. */
-const WATCH_LIMIT_MS = 60_000;
+/** How long after the TTL a lock's timer may still send a release. */
+const WATCH_MARGIN_MS = 60_000;
 const SETTLE_POLL_MS = 20;
 /** Adding the origin to a due time and subtracting it again can give slightly less, which must still be due. */
 const ROUNDING_MS = 1e-7;
@@ -122,9 +122,10 @@ class SimulatedRun {
     try {
       this.#environment.setUp?.();
       this.#recorder.startClock();
-      this.#endTimeline(this.#runTimeline());
-      this.#settle(SETTLE_LIMIT_MS);
-      this.#recordLastKeys();
+      const cause = this.#runTimeline();
+      this.#endTimeline(cause);
+      this.#settle();
+      this.#recordLastKeys(cause);
       this.#environment.tearDown?.();
       record({ kind: "run-ended" });
     } catch (error) {
@@ -224,8 +225,8 @@ class SimulatedRun {
   };
 
   /** Lets rollbacks and releases finish, until no lock key remains or the limit is reached. */
-  #settle(limitMs: number): void {
-    const endMs = this.#queue.nowMs + limitMs;
+  #settle(): void {
+    const endMs = this.#queue.nowMs + SETTLE_LIMIT_MS;
     while (this.#queue.nowMs < endMs && this.#hasKeys()) {
       const pollAtMs = this.#queue.nowMs + SETTLE_POLL_MS;
       while (this.#queue.nextAtMs <= pollAtMs) {
@@ -249,20 +250,28 @@ class SimulatedRun {
   }
 
   /** Stops the clock, and records the keys that nobody is going to release. */
-  #recordLastKeys(): void {
+  #recordLastKeys(cause: TimelineEnd): void {
     const { events, nowMs } = this.#recorder;
     const { length } = events;
     const found = this.#scanKeys();
-    const mayBePending = isForeignLock(this.#plan.strategy) && this.#hasKeys();
-    const untilMs = mayBePending ? pendingReleaseUntilMs(events, nowMs) : undefined;
-    if (untilMs !== undefined)
-      this.#settle(Math.min(untilMs - nowMs, WATCH_LIMIT_MS + longestLifetimeMs(this.#plan)));
-    const wasReleased = events.slice(length).some(({ kind }) => kind === "key-deleted");
+    const isPending =
+      cause === "done" && isForeignLock(this.#plan.strategy) && pendingExpiriesMs(events).length > 0;
+    const wasReleased = isPending && this.#watchForRelease();
     // A watch that saw no release is left out, so that the history shows the key before it expired.
     if (!wasReleased) events.length = length;
     this.#recorder.stopClock(wasReleased ? this.#recorder.nowMs : nowMs);
     const record = this.#environment.recordNodeEvent ?? this.#recorder.record;
     for (const key of wasReleased ? this.#scanKeys() : found) record(key);
+  }
+
+  /** Whether a release still comes. It may find its key expired, and then it writes nothing. */
+  #watchForRelease(): boolean {
+    const { events } = this.#recorder;
+    const { length } = events;
+    const untilMs = this.#queue.nowMs + longestLifetimeMs(this.#plan) + WATCH_MARGIN_MS;
+    while (this.#queue.stepBefore(untilMs)) this.#countStep();
+    const kinds = new Set(events.slice(length).map(({ kind }) => kind));
+    return kinds.has("key-deleted") || (kinds.has("command-run") && kinds.size === 1);
   }
 
   #scanKeys(): readonly EventBody[] {

@@ -17,11 +17,11 @@ import { sendersOf, writesOf } from "../../../evidence/keys/natural-expiry.ts";
 import { holdsWithValue } from "../../../evidence/leases/holds.ts";
 import { isRead, roundOf, roundsIn, sentAtMs } from "../../../evidence/rounds.ts";
 import { hasCalls, type History } from "../../../model/history/history.ts";
-import { eventsOf, hasEvent } from "../../../model/history/events-of.ts";
+import { eventsOf } from "../../../model/history/events-of.ts";
 import { formatMs } from "../../checker.ts";
 import { jobStep } from "../../redis/failed-jobs.ts";
 import type { KnownRun } from "../claims.ts";
-import { changeText, type Facts, type Minority } from "../facts.ts";
+import { changeText, type Minority } from "../facts.ts";
 import { NO_FIX, type Observed } from "./observations.ts";
 import { purposeOf, purposeText, readBefore } from "../purpose.ts";
 import { lastAttempt } from "../replies.ts";
@@ -170,19 +170,6 @@ function releaseDuringJob(history: History, change: KeyChange): Observed | undef
     seqs,
     fix: OUTLAST_WORK,
   };
-}
-
-/** If the lab cannot read the keys, an early release shows only as a rival that gets in after `withLock` has ended. */
-export function abandonedJob(
-  { code, holds, seqs }: Facts["evidence"],
-  { history }: KnownRun,
-): Observed | false {
-  const [first, rival] = holds;
-  const end = jobStep(history, first?.id, "abandoned");
-  if (code !== "lease-overlap" || end === undefined || rival === undefined) return false;
-  if (hasEvent(history, "fault-applied") && end.seq > rival.granted.seq) return false;
-  const cause = `${end.worker}'s withLock ended at ${formatMs(end.atMs)} ms while its job was still running, and ${rival.worker} got in`;
-  return { cause, seqs, fix: AWAIT_WORK };
 }
 
 export const isOwnDelete = (change: KeyChange): boolean =>

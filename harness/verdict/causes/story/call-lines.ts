@@ -7,6 +7,7 @@ import { eventsOf } from "../../../model/history/events-of.ts";
 import type { History } from "../../../model/history/history.ts";
 import { listText } from "../../../model/list-text.ts";
 import { formatMs } from "../../checker.ts";
+import { jobStep } from "../../redis/failed-jobs.ts";
 import { lastAttempt } from "../replies.ts";
 import {
   callThatThrew,
@@ -122,6 +123,8 @@ function returnLine(history: History, call: Call, weight: Weight): Line {
   if (event === undefined) return { ...line, text: `${kind} has still not returned` };
   const error = event.kind === "acquire-failed" ? event.error : finalError(history, call)?.error;
   if (error !== undefined) return { ...line, text: `${kind} failed with ${quoted(error)}` };
+  if (kind === "release" && jobStep(history, call.hold, "threw") !== undefined)
+    return { ...line, text: "withLock ends" };
   const voters = ("votes" in event ? event.votes : []).filter((vote) => vote.kind === "granted");
   const deadlineMs = "deadlineMs" in event ? event.deadlineMs : null;
   const outcome = [
