@@ -24,7 +24,11 @@ export interface Row extends Case {
 }
 
 const TWO_HOLDERS: Effect = {
-  isShown: (verdict) => expect(verdict).not.toHoldMutualExclusion(),
+  isShown(verdict) {
+    expect(verdict).not.toHoldMutualExclusion();
+    // On a busy machine, the rival may miss its chance.
+    if (verdict.backend === "simulated") expect(verdict).toViolate("declared");
+  },
   isAbsent: (verdict) => expect(verdict).toHoldMutualExclusion(),
 };
 
@@ -93,10 +97,17 @@ function workerRows(ttlMs: number): Record<string, Row> {
       faults: [kit.crashWorker("W1")],
       survivor: { options: { ttlMs: ttlMs / 4 } },
     },
+    // The step hides the time that the slow replies took.
     jumpWorkerClock: {
       effect: TWO_HOLDERS,
-      options: { strategy: "mutant:wall-clock" },
-      faults: [kit.jumpWorkerClock("W1", { byMs: -5 * ttlMs }), kit.pause("W1", { forMs: 2 * ttlMs })],
+      options: { strategy: "mutant:wall-clock", nodeTimeoutMs: 0.8 * ttlMs },
+      faults: [
+        kit.jumpWorkerClock("W1", {
+          byMs: -ttlMs / 2,
+          when: kit.after({ kind: "acquire-invoked", worker: "W1" }, ttlMs / 4),
+        }),
+        kit.slowLink("W1", NODES, { direction: "reply", latencyMs: ttlMs / 2, ...FROM_THE_START }),
+      ],
       survivor: CORRECT,
     },
     skewWorkerClock: {

@@ -9,9 +9,11 @@ import type { RunOutcome, RunResult } from "../../verdict/run-result.ts";
 import { repeatNotes, withAttempts } from "../../runner/attempts.ts";
 import { withRivals } from "../../runner/rivals.ts";
 import { leadsOf } from "../../verdict/leads.ts";
-import { decisiveViolation, resultFromHistory } from "../../verdict/check-run.ts";
+import { unknown } from "../../verdict/checker.ts";
+import { checkRun, decisiveViolation, resultFromHistory } from "../../verdict/check-run.ts";
 import { isSimulated } from "../../execution/systems/registry.ts";
 import { checkInjection, type Injection, planInjections } from "./fault-functions.ts";
+import { lateFault } from "./late-faults.ts";
 import { setsStart, withLaterStarts, withLongHolds } from "./long-holds.ts";
 import { type LabOptions, planLab } from "./plan-lab.ts";
 
@@ -120,21 +122,34 @@ export class TestLab implements Lab {
     const short = await this.#run(this.#plan);
     const plan = withLongHolds(this.#plan, options, short.events);
     if (plan === undefined) return short;
-    const long = await this.#run(plan);
+    const long = await this.#run(plan, { hasLongHolds: true });
     const later: RunResult[] = [];
     if (long.outcome !== "violated" && !setsStart(options)) {
-      for (const shifted of withLaterStarts(plan, long.events)) later.push(await this.#run(shifted));
+      for (const shifted of withLaterStarts(plan, long.events))
+        later.push(await this.#run(shifted, { hasLongHolds: true }));
     }
     const worst = [short, ...later].reduce((worse, run) => (isWorse(run, worse) ? run : worse), long);
     return { ...worst, [RUNS]: [short, long, ...later] };
   }
 
-  async #run(plan: RunPlan): Promise<RunResult> {
+  async #run(plan: RunPlan, { hasLongHolds = false } = {}): Promise<RunResult> {
     const summary = "Defined by the test.";
     const description = { title: this.#parts.title, summary, replay: "", digest: undefined };
     const { last, earlier } = await withAttempts(async () => {
       const history = await this.#runUnlessClosed(plan);
       const result = resultFromHistory({ plan, history, expect: GUARANTEES, ...description });
+      const mayHaveMissed = hasLongHolds && !this.#parts.backend.isDeterministic;
+      const missed = mayHaveMissed ? lateFault(plan, history) : undefined;
+      if (missed !== undefined && result.outcome !== "violated") {
+        const untested = checkRun({
+          plan,
+          history,
+          expect: GUARANTEES,
+          observed: { vacuity: unknown(missed) },
+        });
+        const whyRepeat = result.outcome === "late" ? undefined : missed;
+        return { result: { ...result, ...untested }, history, whyRepeat };
+      }
       // A matcher may ask about any checker, so the run cannot spare any evidence.
       const [late] = decisiveViolation(result.checkers) === undefined ? (result.setAside ?? []) : [];
       return { result, history, whyRepeat: late && `${late.worker} was late because ${late.because}.` };
@@ -142,7 +157,7 @@ export class TestLab implements Lab {
     const isUntested = leadsOf(last.history).some(({ code }) => code === "untested-key");
     const next =
       isUntested && last.result.outcome !== "violated" ? withRivals(plan, last.history) : undefined;
-    if (next !== undefined) return await this.#run(next);
+    if (next !== undefined) return await this.#run(next, { hasLongHolds });
     if (earlier.length === 0) return last.result;
     const notes = [...repeatNotes("this run", earlier), ...(last.result.notes ?? [])];
     return { ...last.result, earlierAttempts: earlier, notes };

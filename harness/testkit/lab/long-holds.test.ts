@@ -1,4 +1,7 @@
 import { describe, expect, test } from "vitest";
+import type { Backend } from "../../execution/backends/backend.ts";
+import { createSimulatedBackend } from "../../execution/simulation/engine/simulated-run.ts";
+import { LAB_MATCHERS } from "../vitest/matchers.ts";
 import {
   after,
   at,
@@ -77,4 +80,40 @@ test("a limit is measured with short holds", async () => {
 
 test("a time limit that fits short holds does not cut the long ones off", async () => {
   expect(await verdictOf({ limitMs: 3000 }, [pause("W2", { forMs: 2 })])).toHaveNoBug();
+});
+
+test("a lease that lost its keys is a violation, even if no rival gets in", async () => {
+  const workers = { W1: {}, W2: { startWhen: at(1500) } };
+  const verdict = await verdictOf({ restartGuard: false, workers }, restarts());
+
+  expect(verdict).not.toViolate("declared");
+  expect(verdict).not.toHoldMutualExclusion();
+});
+
+describe("restarts that a busy machine delays until the holder has released", () => {
+  function slowFor(runCount: number): Backend {
+    const simulated = createSimulatedBackend();
+    const faults = planInjections(
+      [],
+      NODES.map((node) => crashNode(node, { downForMs: 1100 })),
+    );
+    let count = 0;
+    return {
+      ...simulated,
+      isDeterministic: false,
+      play: (plan, context) => simulated.play(count++ < runCount ? { ...plan, faults } : plan, context),
+    };
+  }
+
+  test("are repeated", async () => {
+    expect(await verdictOf({ restartGuard: false, backend: slowFor(2) }, restarts())).toViolate("declared");
+  });
+
+  test("are no pass", async () => {
+    const verdict = await verdictOf({ restartGuard: false, backend: slowFor(Infinity) }, restarts());
+
+    expect(verdict.reason).toMatch(/crash-node took 900 ms longer.*ttlMs/);
+    expect(LAB_MATCHERS.toHoldMutualExclusion.call({}, verdict).pass).toBe(false);
+    expect(LAB_MATCHERS.toHaveNoBug.call({}, verdict).pass).toBe(false);
+  });
 });

@@ -63,7 +63,7 @@ export function evaluateBugs(verdict: RunResult, isNot: boolean): Evaluation {
 function decisive(evaluations: readonly Evaluation[], seeksViolation: boolean): Evaluation {
   const deciding = evaluations.filter(({ isMet }) => isMet === seeksViolation);
   return (deciding.length > 0 ? deciding : evaluations).reduce((worst, next) =>
-    isWorse(next.run, worst.run) ? next : worst,
+    isWorse(worst.run, next.run) ? worst : next,
   );
 }
 
@@ -92,9 +92,13 @@ function evaluateRun(requirement: Requirement, run: RunResult, isNot: boolean): 
 function evaluateBugsOfRun(given: RunResult, isNot: boolean): Evaluation {
   const { plan, header, events } = given;
   const isJudged = header === undefined || plan?.promises !== undefined;
+  const vacuity = given.checkers.find(({ checker }) => checker === "vacuity")?.verdict;
   const run = isJudged
     ? given
-    : { ...given, ...checkRun({ history: { header, events }, plan, failOn: "bug" }) };
+    : {
+        ...given,
+        ...checkRun({ history: { header, events }, plan, failOn: "bug", observed: vacuity && { vacuity } }),
+      };
   const isMet = isNot ? decisiveViolation(run.checkers) !== undefined : run.outcome === "matched";
   return { isMet, run, reason: run.outcome === "matched" ? "no bug was found" : reasonOf(run) };
 }
@@ -102,7 +106,8 @@ function evaluateBugsOfRun(given: RunResult, isNot: boolean): Evaluation {
 /** Rechecks coverage, because the plan of a single-worker lab does not require contention. */
 function requiringContention({ plan, header, events }: RunResult): (result: CheckerResult) => CheckerResult {
   return (result) => {
-    if (result.checker !== "vacuity" || plan === undefined || header === undefined) return result;
+    const isCovered = result.checker === "vacuity" && result.verdict.kind === "valid";
+    if (!isCovered || plan === undefined || header === undefined) return result;
     const { checkers } = checkRun({
       history: { header, events },
       demands: { ...plan.demands, contention: true },

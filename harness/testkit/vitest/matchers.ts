@@ -13,6 +13,8 @@ import type { CheckerName } from "../../model/checker-name.ts";
 import { UsageError } from "../../model/errors.ts";
 import { digestOf, historyDigest } from "../../model/history/digest.ts";
 import type { RunResult } from "../../verdict/run-result.ts";
+import { violationsOf } from "../../verdict/violations.ts";
+import { runsOf } from "../lab/lab.ts";
 import { labCommand } from "../../runner/replay-command.ts";
 import {
   evaluate,
@@ -75,10 +77,14 @@ interface Outcome {
 
 export const LAB_MATCHERS = {
   toHoldMutualExclusion(this: Assertion, received: unknown): Outcome {
+    // Whether a rival uses an unprotected lease is a matter of timing, so either violation meets `.not`.
+    const hasOverlap = runsOf(runFrom(received))
+      .flatMap(violationsOf)
+      .some(({ checker }) => checker === "declared");
     return outcomeOf(this, received, {
       goal: "keep mutual exclusion",
       required: { declared: "valid", danger: "valid", vacuity: "valid" },
-      requiredIfNegated: { declared: "invalid" },
+      requiredIfNegated: hasOverlap ? { declared: "invalid" } : { danger: "invalid" },
       needsContention: true,
     });
   },

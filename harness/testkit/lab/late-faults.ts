@@ -1,0 +1,44 @@
+/**
+ * On a busy machine, a restart that was planned to take 200 ms can take a second. The holder has released by then, so even
+ * a lock without a defence would pass. Such a run did not test its fault.
+ */
+import { holdsOf } from "../../evidence/leases/holds.ts";
+import { matchesPattern, type Trigger } from "../../model/faults/trigger.ts";
+import { eventsOf } from "../../model/history/events-of.ts";
+import type { History } from "../../model/history/history.ts";
+import type { RunPlan } from "../../model/plan/run-plan.ts";
+
+/** A fault that is planned for this last share of the TTL before a release can miss the hold on any machine. */
+const MARGIN_SHARE = 0.3;
+
+/** Describes the first fault on a node that was planned to take effect within a hold, and took effect after it. */
+export function lateFault({ faults, settings }: RunPlan, history: History): string | undefined {
+  for (const { id, when, fault } of faults) {
+    const applied = eventsOf(history, "fault-applied").find((event) => event.fault === id);
+    const dueMs = dueMsOf(when, history);
+    if (!("node" in fault) || applied === undefined || dueMs === undefined) continue;
+    const downForMs = "downForMs" in fault ? fault.downForMs : undefined;
+    // A node that has lost its keys does its harm when it is back.
+    const effect =
+      downForMs === undefined
+        ? applied
+        : eventsOf(history, "fault-healed").find((event) => event.fault === id);
+    const plannedMs = dueMs + (downForMs ?? 0);
+    const hold = holdsOf(history).findLast(({ granted }) => granted.atMs <= dueMs);
+    if (hold === undefined || effect === undefined) continue;
+    const endMs = hold.believedUntil.atMs;
+    if (plannedMs + MARGIN_SHARE * settings.ttlMs > endMs || effect.atMs < endMs) continue;
+    return (
+      `The fault ${id} took ${Math.round(effect.atMs - plannedMs)} ms longer than planned, so it missed ${hold.worker}'s lease. ` +
+      "Raise ttlMs, or use a less busy machine."
+    );
+  }
+  return undefined;
+}
+
+function dueMsOf(when: Trigger, { events }: History): number | undefined {
+  if (when.kind === "at") return when.atMs;
+  if (when.kind !== "after" || when.since !== undefined) return undefined;
+  const trigger = events.filter((event) => matchesPattern(event, when.event))[(when.nth ?? 1) - 1];
+  return trigger && trigger.atMs + (when.delayMs ?? 0);
+}
