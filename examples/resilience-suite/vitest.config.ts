@@ -7,6 +7,8 @@ export default defineConfig({
     reporters: ["default", "junit"],
     outputFile: { junit: "junit.xml" },
     // Runs on real servers take real time.
-    testTimeout: 30_000,
+    testTimeout: 120_000,
+    // The tests mostly wait, so two files can run at once even on a small machine.
+    maxWorkers: 2,
   },
 });

@@ -25,7 +25,7 @@ beforeAll(async () => {
 afterAll(() => project.dispose());
 
 const runTests = (...files: readonly string[]) =>
-  project.run("npx", "--no-install", "vitest", "run", "--no-color", ...files);
+  project.run("env", "LAB_BACKEND=simulated", "npx", "--no-install", "vitest", "run", "--no-color", ...files);
 
 /** The blocks of a guide in one language. */
 async function codeIn(guide: string, language = "ts"): Promise<readonly string[]> {
@@ -45,6 +45,16 @@ describe("the example project", () => {
     expect(readdirSync(project.folder)).toEqual([...before, "junit.xml"].sort());
   });
 
+  test.each(["latency", "node kills", "delayed restarts", "clock skew", "no two faults"])(
+    "passes on local servers: %s",
+    async (name) => {
+      const { code, stdout, stderr } = await project.run("npm", "test", "--", "--no-color", "-t", name);
+
+      expect(code, `${stdout}${stderr}`).toBe(0);
+      expect(stdout).toMatch(/Tests +[12] passed/);
+    },
+  );
+
   test("type-checks", async () => {
     expect(await project.run("npx", "--no-install", "tsc")).toMatchObject({ code: 0, stdout: "" });
   });
@@ -62,10 +72,19 @@ describe("docs/guides/testing-your-lock.md", () => {
 
     const { code, stdout, stderr } = await runTests("tests/guide-");
 
-    expect(blocks.length).toBeGreaterThan(3);
+    expect(blocks.length).toBe(3);
     expect(code, `${stdout}${stderr}`).toBe(0);
     expect(stdout).toMatch(new RegExp(`Test Files +${blocks.length} passed`));
   });
+});
+
+test("the README's test passes, and fails without the guard", async () => {
+  const code = (await codeIn("../README.md")).find((block) => block.includes("useLab"))!;
+  await project.write("tests/readme-on.test.ts", code);
+  await project.write("tests/readme-off.test.ts", code.replace("restartGuard: true", "restartGuard: false"));
+
+  expect((await runTests("tests/readme-on")).code).toBe(0);
+  expect((await runTests("tests/readme-off")).stderr).toContain("the node crashed and restarted empty");
 });
 
 describe("a test that fails", () => {
@@ -180,9 +199,19 @@ describe(`with Vitest ${OLDEST_VITEST} and fast-check ${OLDEST_FAST_CHECK}`, () 
   }, 180_000);
 
   test("tests and types give the same results", async () => {
-    expect((await runTests("tests/lock.test.ts", "tests/resource.test.ts")).stdout).toMatch(
-      new RegExp(`v${OLDEST_VITEST}[^]*5 passed`),
+    expect((await runTests("tests/faults.test.ts", "tests/property.test.ts")).stdout).toMatch(
+      new RegExp(`v${OLDEST_VITEST}[^]*9 passed`),
     );
     expect(await project.run("npx", "--no-install", "tsc")).toMatchObject({ code: 0, stdout: "" });
   });
+});
+
+test("the matchers' types merge with those of Vitest 5", async () => {
+  const newest = ["vitest@5.1.2", "vite@8.3.8", "@types/node@24"];
+  const installed = await project.run("npm", "install", "--prefer-offline", "--ignore-scripts", ...newest);
+  expect(installed.code, installed.stderr).toBe(0);
+
+  const { stdout } = await project.run("npx", "--no-install", "tsc", "--skipLibCheck", "false");
+
+  expect(stdout).not.toMatch(/TS2428|^tests\/|^node_modules\/redlock-lab/m);
 });

@@ -1,0 +1,19 @@
+/** fast-check chooses the faults. All of them stay within Redlock's assumptions. */
+import fc from "fast-check";
+import { faults } from "redlock-lab/fast-check";
+import { useLab } from "redlock-lab/vitest";
+import { expect, test } from "vitest";
+import { settings } from "./settings.js";
+
+// A run on real servers takes seconds, so there are few, and a failure is not shrunk.
+const search = settings.backend === "simulated" ? { numRuns: 50 } : { numRuns: 2, endOnFailure: true };
+
+test("no two faults break the lock", { timeout: 300_000 }, async () => {
+  const property = fc.asyncProperty(faults(settings), faults(settings), async (first, second) => {
+    const lab = await useLab(settings);
+    lab.inject(first, second);
+    expect(await lab.verdict()).toHoldMutualExclusion();
+  });
+
+  await fc.assert(property, search);
+});
