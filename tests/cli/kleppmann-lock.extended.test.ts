@@ -1,0 +1,84 @@
+/** `run kleppmann` on a user's lock. Each lock here differs from a plain single-server lock in one way. */
+import { readFileSync } from "node:fs";
+import { expect, test } from "vitest";
+import { packageFile } from "../../harness/execution/infra/paths.ts";
+import { useLockFolder } from "../execution/whole-stack/locks.fixture.ts";
+import { redlockLab } from "./redlock-lab.fixture.ts";
+
+const { folder: cwd, write } = useLockFolder();
+const GAP = "GAP IN THIS LOCK";
+
+function lockWith(name: string, { afterSet = "", members = "" }): string {
+  return write(
+    `${name}.mjs`,
+    `import { Redis } from "ioredis";
+    const redis = new Redis(process.env.REDIS_URL).on("error", () => {});
+    const RELEASE = "return redis.call('get', KEYS[1]) == ARGV[1] and redis.call('del', KEYS[1])";
+    export const create = () => ({
+      async acquire(key, ttlMs) {
+        const held = { key, value: crypto.randomUUID() };
+        const startMs = performance.now();
+        if (!(await redis.set(key, held.value, "PX", ttlMs, "NX"))) return null;
+        ${afterSet}
+        return held;
+      },
+      release: ({ key, value }) => redis.eval(RELEASE, 1, key, value),
+      ${members}
+    });`,
+  );
+}
+
+async function answerFor(strategy: string, ...args: string[]) {
+  const { exitCode, out } = await redlockLab(["run", "kleppmann", "--strategy", strategy, ...args], { cwd });
+  const lines = out.trimEnd().split("\n");
+  const verdicts = lines.filter((line) => /^\d /.test(line)).map((row) => row.split(/ {2,}/)[2]);
+  return { exitCode, out, lines, verdicts };
+}
+
+test("the README's lock fails the same cases as redlock 5, and shows its own bug, on one screen", async () => {
+  const { exitCode, out, lines } = await answerFor(packageFile("examples/first-lock/lock.mjs"));
+  const [table] = /^Case {2}[^`]+/m.exec(readFileSync(packageFile("README.md"), "utf8"))!;
+
+  expect(exitCode).toBe(1);
+  expect(lines).toEqual(expect.arrayContaining(table.trimEnd().split("\n")));
+  expect(out).toContain("Also a bug: W1's DEL");
+  expect(lines.length).toBeLessThanOrEqual(30);
+});
+
+test("a lock that follows the advice passes cases 6 and 7", async () => {
+  const lock = lockWith("timed", { afterSet: "if (performance.now() - startMs >= ttlMs) return null;" });
+
+  expect((await answerFor(lock)).verdicts.slice(5)).toEqual(["passed", "passed"]);
+});
+
+test("tokens from the lock's own server fix a pause, but not a restart", async () => {
+  const { verdicts } = await answerFor(
+    lockWith("tokens", {
+      afterSet: 'held.token = await redis.incr("token");',
+      members: "fencingToken: ({ token }) => token",
+    }),
+  );
+
+  expect([verdicts[0], verdicts[4]]).toEqual(["safe with fencing", GAP]);
+});
+
+test("a case that did not run is no pass", async () => {
+  const { exitCode, verdicts } = await answerFor(lockWith("plain", {}), "--variant", "fenced");
+
+  expect(exitCode).toBe(2);
+  expect(verdicts).toEqual(Array(7).fill("not tested"));
+});
+
+test("a lock that waits for silent servers does not pass the cases that it never reaches", async () => {
+  const { verdicts } = await answerFor("mutant:no-per-node-timeout");
+
+  expect(verdicts[3]).toMatch(/not tested|undecided/);
+});
+
+test("a slow release does not hide the stale write", async () => {
+  const members = "release: () => new Promise((resolve) => setTimeout(resolve, 3000))";
+  const { out, verdicts } = await answerFor(lockWith("slow", { members }), "--variant", "plain", "--verbose");
+
+  expect(out).toMatch(/^S05 plain: Stale write accepted; /m);
+  expect(verdicts[1]).toBe("limit of every lease");
+});
