@@ -14,7 +14,7 @@ test("a project that installs the lab from git gets its command, its pages, its 
   onTestFinished(() => rmSync(cwd, { recursive: true }));
   const env = { ...CLEAN_ENVIRONMENT, npm_config_prefer_offline: "true", npm_config_audit: "false" };
   const run = async (line: string) => (await promisify(execFile)("sh", ["-c", line], { cwd, env })).stdout;
-  const [install] = /^npm install .*(?=git\+https:)/m.exec(readFileSync(packageFile("README.md"), "utf8"))!;
+  const [install] = /npm install .*(?=git\+https:)/.exec(readFileSync(packageFile("README.md"), "utf8"))!;
   writeFileSync(join(cwd, "package.json"), "{}");
 
   await run(`${install} 'git+${pathToFileURL(packageRoot()).href}'`);
