@@ -158,6 +158,8 @@ function linkRows(ttlMs: number): Record<string, Row> {
 function nodeRows(ttlMs: number): Record<string, Row> {
   const outage = (fault: (node: string) => Injection): Row => ({
     effect: waitOver(2 * ttlMs),
+    // A single worker never waits for a rival.
+    options: { workers: 1, workload: { acquireCount: 20 } },
     faults: onAll(fault),
     survivor: { faults: [fault("A")] },
   });

@@ -5,7 +5,8 @@ import { failingCauses } from "../../harness/verdict/findings.ts";
 import { IS_SAMPLED, releaseTest } from "../sample.ts";
 import { expectHarm, expectSurvival, faultTable, verdictOf } from "./fault-table.fixture.ts";
 
-const LAB = { backend: "local", ttlMs: 2000, nodeTimeoutMs: 200 } as const;
+/** Five restarts must fit into one hold, also on a busy machine. */
+const LAB = { backend: "local", ttlMs: 3000, nodeTimeoutMs: 200 } as const;
 const TABLE = faultTable(LAB.ttlMs);
 const IN_CI = ["slowLink", "crashNode", "crashNode with a delayed restart", "skewClock", "jumpClock"];
 

@@ -2,7 +2,7 @@
  * On a busy machine, a restart that was planned to take 200 ms can take a second. The holder has released by then, so even
  * a lock without a defence would pass. Such a run did not test its fault.
  */
-import { holdsOf } from "../../evidence/leases/holds.ts";
+import { type Hold, holdsOf } from "../../evidence/leases/holds.ts";
 import { matchesPattern, type Trigger } from "../../model/faults/trigger.ts";
 import { eventsOf } from "../../model/history/events-of.ts";
 import type { History } from "../../model/history/history.ts";
@@ -25,7 +25,7 @@ export function lateFault({ faults, settings }: RunPlan, history: History): stri
         : eventsOf(history, "fault-healed").find((event) => event.fault === id);
     const plannedMs = dueMs + (downForMs ?? 0);
     const hold = holdsOf(history).findLast(({ granted }) => granted.atMs <= dueMs);
-    if (hold === undefined || effect === undefined) continue;
+    if (hold === undefined || effect === undefined || isOutOfReach(hold, faults, history)) continue;
     const endMs = hold.believedUntil.atMs;
     if (plannedMs + MARGIN_SHARE * settings.ttlMs > endMs || effect.atMs < endMs) continue;
     return (
@@ -34,6 +34,17 @@ export function lateFault({ faults, settings }: RunPlan, history: History): stri
     );
   }
   return undefined;
+}
+
+/** Whether so many of the holder's keys are on nodes without a fault that no timing could have let a rival in. */
+function isOutOfReach({ value }: Hold, faults: RunPlan["faults"], history: History): boolean {
+  const { nodes, quorum } = history.header;
+  const open = nodes.filter(
+    (node) =>
+      faults.some(({ fault }) => "node" in fault && fault.node === node) ||
+      !eventsOf(history, "key-set").some((key) => key.node === node && key.value === value),
+  );
+  return open.length < quorum;
 }
 
 function dueMsOf(when: Trigger, { events }: History): number | undefined {

@@ -101,12 +101,20 @@ describe("restarts that a busy machine delays until the holder has released", ()
     return {
       ...simulated,
       isDeterministic: false,
-      play: (plan, context) => simulated.play(count++ < runCount ? { ...plan, faults } : plan, context),
+      play: (plan, context) =>
+        simulated.play(
+          count++ < runCount ? { ...plan, faults: faults.slice(0, plan.faults.length) } : plan,
+          context,
+        ),
     };
   }
 
   test("are repeated", async () => {
     expect(await verdictOf({ restartGuard: false, backend: slowFor(2) }, restarts())).toViolate("declared");
+  });
+
+  test("do not matter on a minority of the nodes", async () => {
+    expect(await verdictOf({ backend: slowFor(Infinity) }, restarts().slice(0, 2))).toHoldMutualExclusion();
   });
 
   test("are no pass", async () => {

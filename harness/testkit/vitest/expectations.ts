@@ -92,7 +92,7 @@ function evaluateRun(requirement: Requirement, run: RunResult, isNot: boolean): 
 function evaluateBugsOfRun(given: RunResult, isNot: boolean): Evaluation {
   const { plan, header, events } = given;
   const isJudged = header === undefined || plan?.promises !== undefined;
-  const vacuity = given.checkers.find(({ checker }) => checker === "vacuity")?.verdict;
+  const vacuity = vacuityOf(given);
   const run = isJudged
     ? given
     : {
@@ -116,13 +116,20 @@ function requiringContention({ plan, header, events }: RunResult): (result: Chec
   };
 }
 
+function vacuityOf({ checkers }: RunResult): CheckerResult["verdict"] | undefined {
+  return checkers.find(({ checker }) => checker === "vacuity")?.verdict;
+}
+
 function reasonOf(run: RunResult): string {
   switch (run.outcome) {
     case "violated":
     case "late":
       return explainRun(run) ?? run.reason;
-    case "not-reproduced":
+    case "not-reproduced": {
+      const vacuity = vacuityOf(run);
+      if (vacuity?.kind === "unknown") return `the run is inconclusive: ${vacuity.reason}`;
       return "no violation of that kind was found";
+    }
     default:
       return `the run is inconclusive: ${run.reason}`;
   }
