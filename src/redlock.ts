@@ -55,7 +55,7 @@ import {
 } from "./options.ts";
 import type { GuardVerdict, Target } from "./ports/command.ts";
 import type { Procedure } from "./ports/effect.ts";
-import type { LockNode, Seats } from "./ports/node.ts";
+import type { LockNode, ServerClaims } from "./ports/node.ts";
 import { membersFrom } from "./redis/create-nodes.ts";
 import type { NodeAddress } from "./redis/address/endpoint.ts";
 import { Driver } from "./runtime/driver.ts";
@@ -116,8 +116,8 @@ export class Redlock implements AsyncDisposable {
       throw error;
     }
     this.#nodes = nodes;
-    const seats: Seats = new Map();
-    for (const node of nodes) node.join?.(seats);
+    const claims: ServerClaims = new Map();
+    for (const node of nodes) node.join?.(claims);
     this.#label = options.label;
     this.#waiters = new Waiters(options.turnTaking === false ? undefined : new Turns(isClockFaked));
     this.#world = systemWorld(nodes);

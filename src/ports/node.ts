@@ -84,7 +84,7 @@ export interface LockNode {
    */
   noteTransfer?(lock: Target & { readonly value: string }): void;
   /** Called with one map for all nodes of a list, so that no two of them use the same server. The latest map counts. */
-  join?(seats: Seats): void;
+  join?(claims: ServerClaims): void;
   /** Reads the guard keys within `limitMs`. Never rejects, and fails at once during an outage. */
   readGuard?(limitMs: number): Promise<GuardReport>;
   /** Quarantines the node and replaces its guard, atomically. Never rejects. @returns why it failed, or `undefined`. */
@@ -94,7 +94,7 @@ export interface LockNode {
 }
 
 /** A node's claim on a server process. */
-export interface Seat {
+export interface ServerClaim {
   readonly node: string;
   /** The `run_id`, the database and the key prefix. */
   readonly server: string;
@@ -104,8 +104,8 @@ export interface Seat {
   readonly onContested: () => void;
 }
 
-/** The seats of a coordinator's nodes, by server. */
-export type Seats = Map<string, Seat>;
+/** The claims of a coordinator's nodes, by server. */
+export type ServerClaims = Map<string, ServerClaim>;
 
 /** A change in a node's state. */
 export type NodeEvent =

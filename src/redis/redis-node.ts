@@ -17,7 +17,7 @@ import type {
   NodeEvent,
   NodeLook,
   NodeReport,
-  Seats,
+  ServerClaims,
 } from "../ports/node.ts";
 import { AddressWatch } from "./connection/address-watch.ts";
 import { BrokenConnections, endOnServer } from "./connection/broken-connections.ts";
@@ -180,8 +180,8 @@ export class RedisNode implements LockNode {
     this.#idleChecks.push(isIdle);
   }
 
-  join(seats: Seats): void {
-    if (!this.#admission.join(seats)) this.#handshakes.repeat();
+  join(claims: ServerClaims): void {
+    if (!this.#admission.join(claims)) this.#handshakes.repeat();
   }
 
   async askFacts(limitMs: number): Promise<NodeReport> {
@@ -285,9 +285,9 @@ export class RedisNode implements LockNode {
     });
   }
 
-  /** Another node has reached this one's server. The seat names the server by its `run_id` first. */
+  /** Another node has reached this one's server. The claim names the server by its `run_id` first. */
   readonly #onContested = (server: string): void => {
-    if (this.#gate.seating.isOn(server)) void this.#address.follow(server.slice(0, server.indexOf(" ")));
+    if (this.#gate.claimHolder.isOn(server)) void this.#address.follow(server.slice(0, server.indexOf(" ")));
   };
 
   readonly #onError = (error: Error): void => {

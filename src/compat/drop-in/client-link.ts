@@ -18,7 +18,7 @@ import {
   type NodeReply,
   type SentCommand,
 } from "../../ports/command.ts";
-import type { GuardReport, LockNode, NodeReport, Seats } from "../../ports/node.ts";
+import type { GuardReport, LockNode, NodeReport, ServerClaims } from "../../ports/node.ts";
 import { endpointsFrom } from "../../redis/address/node-list.ts";
 import { isServerError } from "../../redis/server-errors.ts";
 import { clearRealTimeout, nextRealTick, setRealTimeout } from "../../runtime/real-timers.ts";
@@ -129,11 +129,11 @@ export class ClientLink {
     }
   }
 
-  /** Sends a command on the dedicated connection. @param seats those of the caller's list: a client may be in several. */
-  async sendGuarded({ command, untilMs, isAwaited }: Sending, seats: Seats): Promise<ClientReply> {
+  /** Sends a command on the dedicated connection. @param claims those of the caller's list: a client may be in several. */
+  async sendGuarded({ command, untilMs, isAwaited }: Sending, claims: ServerClaims): Promise<ClientReply> {
     const node = await this.#dedicated;
     if (node === undefined) return notSent(this.#whyNoDedicated);
-    node.join?.(seats);
+    node.join?.(claims);
     const reply = await new Promise<NodeReply>((resolve) => node.send(command, untilMs, resolve, isAwaited));
     // A Sentinel cannot keep a guard, and so looks like a server whose quarantine the client must keep by itself.
     if (reply.kind === "refused" && "guardedBy" in reply) this.#facts ??= node.askFacts?.(SPARE_LIFETIME_MS);

@@ -10,7 +10,7 @@ import { closedError, codeOfExtension } from "../../failures.ts";
 import { assertTtl, rulesFrom } from "../../options.ts";
 import { GRANTED, type LockCommand, type SentCommand, type Target } from "../../ports/command.ts";
 import type { Procedure } from "../../ports/effect.ts";
-import type { LockNode, Seats } from "../../ports/node.ts";
+import type { LockNode, ServerClaims } from "../../ports/node.ts";
 import { assertNames } from "../../redis/address/endpoint.ts";
 import { defaultNodeName } from "../../redis/address/node-list.ts";
 import { type Abort, Driver, whenAborted } from "../../runtime/driver.ts";
@@ -41,7 +41,7 @@ interface Call {
 /** The restart guard's knowledge of one list of clients. It outlives a `Redlock` that is created per request. */
 interface GuardState {
   readonly conflicts: Rules["conflicts"];
-  readonly seats: Seats;
+  readonly claims: ServerClaims;
   isFirstUse: boolean;
   hasLocked: boolean;
 }
@@ -269,7 +269,7 @@ export class Operation {
           const sent =
             this.#guardState === undefined
               ? link.send(command, this.#call)
-              : link.sendGuarded({ command, untilMs, isAwaited }, this.#guardState.seats);
+              : link.sendGuarded({ command, untilMs, isAwaited }, this.#guardState.claims);
           void sent.then((answer) => {
             const wasDone = this.#isRepeatGranted && answer.kind === "refused" && answer.mayBeRepeat === true;
             const reply = wasDone ? GRANTED : answer;
@@ -308,7 +308,7 @@ function guardStateOf(links: readonly ClientLink[], { guard, conflicts }: Rules)
   if (guard === undefined || first === undefined) return undefined;
   const states = guardStates.get(first) ?? new Map<string, GuardState>();
   const key = links.map(({ id }) => id).join() + guard.membership;
-  const state = states.get(key) ?? { conflicts, seats: new Map(), isFirstUse: true, hasLocked: false };
+  const state = states.get(key) ?? { conflicts, claims: new Map(), isFirstUse: true, hasLocked: false };
   guardStates.set(first, states.set(key, state));
   return state;
 }

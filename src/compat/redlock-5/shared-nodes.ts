@@ -1,6 +1,6 @@
 /** Shares one connection per application client among `/redlock-5` objects, which are often created per request. */
 import type { IoredisClient } from "../../arguments.ts";
-import type { LockNode, NodeEvent, Seats } from "../../ports/node.ts";
+import type { LockNode, NodeEvent, ServerClaims } from "../../ports/node.ts";
 import { openNode } from "../../redis/create-nodes.ts";
 import { type Endpoint, identityOf } from "../../redis/address/endpoint.ts";
 import { isCleanup } from "../../redis/commands/exchange.ts";
@@ -43,7 +43,7 @@ class SharedConnection {
   #borrowerCount = 0;
   #node: RedisNode | undefined;
   /** Those of the borrower that joined or sent last: borrowers may have different lists. */
-  #seats: Seats = new Map();
+  #claims: ServerClaims = new Map();
   #poll: NodeJS.Timeout | undefined;
   #wasUsedSincePoll = false;
   /** The application locks although its client is closed, so it uses the client only as an address. */
@@ -67,10 +67,10 @@ class SharedConnection {
     // A late query of a closed coordinator must not reopen the connection.
     const node = (): RedisNode => (isOpen() ? this.#use() : first);
     const latest = (): RedisNode => this.#node ?? first;
-    let ownSeats = this.#seats;
-    const join = (seats: Seats): void => {
-      this.#seats = ownSeats = seats;
-      node().join(seats);
+    let ownClaims = this.#claims;
+    const join = (claims: ServerClaims): void => {
+      this.#claims = ownClaims = claims;
+      node().join(claims);
     };
     return {
       name: first.name,
@@ -81,7 +81,7 @@ class SharedConnection {
           return;
         }
         if (!isCleanup(command)) this.#outlivesClient = isClientClosed(this.#client);
-        if (this.#seats !== ownSeats) join(ownSeats);
+        if (this.#claims !== ownClaims) join(ownClaims);
         this.#use().send(...sending);
       },
       get roundTripMs() {
@@ -106,7 +106,7 @@ class SharedConnection {
     this.#wasUsedSincePoll = true;
     if (this.#node !== undefined) return this.#node;
     this.#node = this.#open();
-    this.#node.join(this.#seats);
+    this.#node.join(this.#claims);
     this.#node.observe((event) => {
       for (const listener of [...this.#listeners].flatMap((ref) => ref.deref() ?? [])) listener(event);
     });

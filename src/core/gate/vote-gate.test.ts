@@ -1,7 +1,7 @@
 /** One test for each check of the gate, and one for each proof that lets a suspicion lapse. */
 import { describe, expect, test } from "vitest";
 import { FOREIGN, GRANTED, HELD, MISSING, type NodeReply } from "../../ports/command.ts";
-import type { NodeLook, Seats } from "../../ports/node.ts";
+import type { NodeLook, ServerClaims } from "../../ports/node.ts";
 import type { Ballot, Facts } from "./ballot.ts";
 import { ACQUIRE, gateOf, guardOf, MASTER, serverOf, TERMS, TTL_MS } from "./gate.fixture.ts";
 import type { ReplicationAnswers } from "./promotions.ts";
@@ -60,28 +60,28 @@ describe("a server that was a read-only replica at the handshake", () => {
 });
 
 describe("two nodes that reach one server", () => {
-  function seated(): readonly [VoteGate, VoteGate] {
-    const seats: Seats = new Map();
+  function joined(): readonly [VoteGate, VoteGate] {
+    const claims: ServerClaims = new Map();
     const gates = [gateOf(), gateOf({ node: "B" })] as const;
-    for (const gate of gates) gate.seating.join(seats);
+    for (const gate of gates) gate.claimHolder.join(claims);
     expect(gates[0].screen(M, 0).kind).toBe("use");
     return gates;
   }
 
   test("count once, unless their key spaces differ", () => {
-    const [, second] = seated();
-    expect(second.screen(M, 0)).toMatchObject({ kind: "duplicate", seat: { node: "A", isOpen: true } });
+    const [, second] = joined();
+    expect(second.screen(M, 0)).toMatchObject({ kind: "duplicate", claim: { node: "A", isOpen: true } });
     expect(second.screen({ ...M, keySpace: "1 " }, 0).kind).toBe("use");
   });
 
-  test("a seat that was just left is refused once", () => {
-    const [first, second] = seated();
+  test("a server that was just left is refused once", () => {
+    const [first, second] = joined();
     first.noteClosed();
     expect([second.screen(M, 0).kind, second.screen(M, 0).kind]).toEqual(["duplicate", "use"]);
   });
 
-  test("so is a seat whose node has moved on, except to that node", () => {
-    const [first, second] = seated();
+  test("so is a server whose node has moved on, except to that node", () => {
+    const [first, second] = joined();
     meeting([[R, 0]], first);
     expect(second.screen(M, 0).kind).toBe("duplicate");
     first.noteClosed();
@@ -89,9 +89,9 @@ describe("two nodes that reach one server", () => {
   });
 
   test("are found out when they join a coordinator", () => {
-    const seats: Seats = new Map();
+    const claims: ServerClaims = new Map();
     const gates = [meeting([[M, 0]]), meeting([[M, 0]], gateOf({ node: "B" }))];
-    expect(gates.map(({ seating }) => seating.join(seats)?.node)).toEqual([undefined, "A"]);
+    expect(gates.map(({ claimHolder }) => claimHolder.join(claims)?.node)).toEqual([undefined, "A"]);
   });
 });
 

@@ -24,13 +24,13 @@ import type {
   LockCommand,
   NodeReply,
 } from "../../ports/command.ts";
-import type { GivenAs, Seat } from "../../ports/node.ts";
+import type { GivenAs, ServerClaim } from "../../ports/node.ts";
 import { mismatchReply, quarantineMsOf, recordFromText } from "../guard/guard-record.ts";
 import { type Ballot, type Clearance, type Facts, type Ruling, termsOf } from "./ballot.ts";
 import { DurableGrants, type Grant, type GrantReading } from "./durable-grants.ts";
 import { Promotions, type Reading } from "./promotions.ts";
 import type { ReadingTimes } from "./replica-proof.ts";
-import { Seating } from "./seats.ts";
+import { ClaimHolder } from "./server-claims.ts";
 import {
   NEVER_CONFIRMED,
   REPLACED,
@@ -40,14 +40,14 @@ import {
 } from "./sentinel-view.ts";
 import { ServerHistory } from "./server-history.ts";
 import { isDurableGuard, isDurableNode, type Replication, type Server } from "./server.ts";
-import { Tenure } from "./tenure.ts";
+import { MasterTerm } from "./master-term.ts";
 
 /** The fixed facts about a node. */
 export interface GateOptions {
   readonly node: string;
   readonly givenAs: GivenAs;
   readonly wantsScripts: boolean;
-  /** See `Seat.onContested`. The gate only stores it. */
+  /** See `ServerClaim.onContested`. The gate only stores it. */
   readonly onContested: (server: string) => void;
 }
 
@@ -55,7 +55,7 @@ export interface GateOptions {
 export type Screening =
   | { readonly kind: "use" }
   /** Another node has this server. */
-  | { readonly kind: "duplicate"; readonly seat: Seat }
+  | { readonly kind: "duplicate"; readonly claim: ServerClaim }
   /** Read these keys, and ask again. */
   | { readonly kind: "read-locks"; readonly grants: readonly Grant[] }
   /** Repeat the handshake shortly. */
@@ -80,12 +80,12 @@ const RETURNED = "Sentinel has failed over to another master and back, so this o
 
 /** The gate of one node. All times are on the client's monotonic clock. */
 export class VoteGate {
-  readonly seating: Seating;
+  readonly claimHolder: ClaimHolder;
   readonly promotions: Promotions;
   readonly grants = new DurableGrants();
   readonly isBehindSentinel: boolean;
   readonly #history = new ServerHistory();
-  readonly #tenure = new Tenure();
+  readonly #masterTerm = new MasterTerm();
   /** That of the latest connection. */
   #sentinels: SentinelView | undefined;
   readonly #wantsScripts: boolean;
@@ -102,7 +102,7 @@ export class VoteGate {
   #conflictEndsAtMs = -Infinity;
 
   constructor({ node, givenAs, wantsScripts, onContested }: GateOptions) {
-    this.seating = new Seating(node, onContested);
+    this.claimHolder = new ClaimHolder(node, onContested);
     this.promotions = new Promotions(givenAs !== "sentinel" && givenAs !== "cluster");
     this.isBehindSentinel = givenAs === "sentinel";
     this.#wantsScripts = wantsScripts;
@@ -135,7 +135,7 @@ export class VoteGate {
    */
   noteRole(server: Server, replication: Replication, times: ReadingTimes): "demoted" | undefined {
     if (server.runId !== undefined) this.#history.noteReplication(server.runId, replication, times.askedAtMs);
-    if (this.#sentinels !== undefined) this.#tenure.replicas.note(replication, this.#sentinels, times);
+    if (this.#sentinels !== undefined) this.#masterTerm.replicas.note(replication, this.#sentinels, times);
     if (this.#hasTakenWrites(server)) return replication.isReadOnly ? "demoted" : undefined;
     if (!replication.isReadOnly) this.#promoted.add(server);
     return undefined;
@@ -143,7 +143,7 @@ export class VoteGate {
 
   noteClosed(): void {
     this.#loadedAtMs = -Infinity;
-    this.seating.leave();
+    this.claimHolder.leave();
     this.promotions.noteClosed();
   }
 
@@ -166,7 +166,7 @@ export class VoteGate {
     // The guard now exists, written by this client or a concurrent one.
     if (command.kind === "trust" && reply.kind !== "unknown") {
       this.#history.trust(connection);
-      this.#tenure.noteProof(-Infinity);
+      this.#masterTerm.noteProof(-Infinity);
     }
     this.grants.forgetEnded(command);
     if (reply.kind !== "granted") return reply;
@@ -193,8 +193,8 @@ export class VoteGate {
   screen(server: Server, nowMs: number, locks?: readonly GrantReading[]): Screening {
     if (locks === undefined) {
       const { runId, keySpace } = server;
-      const seat = runId === undefined ? undefined : this.seating.take(`${runId} ${keySpace}`);
-      if (seat !== undefined) return { kind: "duplicate", seat };
+      const claim = runId === undefined ? undefined : this.claimHolder.take(`${runId} ${keySpace}`);
+      if (claim !== undefined) return { kind: "duplicate", claim };
       const grants = isDurableNode(server) ? this.grants.liveAt(nowMs) : [];
       if (grants.length > 0) return { kind: "read-locks", grants };
     }
@@ -274,7 +274,7 @@ export class VoteGate {
     // A quarantine grants nothing, so the client need not have watched the replicas without a gap.
     const objection = this.#judgeMaster(facts, { sentAtMs: nowMs, gapMaxMs: Infinity });
     if (objection !== undefined || sentinels === undefined || sentinels.confirms(nowMs)) return objection;
-    const wasConfirmed = this.#tenure.isOf(server) && this.#tenure.provenAtMs < Infinity;
+    const wasConfirmed = this.#masterTerm.isOf(server) && this.#masterTerm.provenAtMs < Infinity;
     return wasConfirmed ? undefined : neverConfirmed(sentinels);
   }
 
@@ -290,15 +290,19 @@ export class VoteGate {
       replicationId: replication.id,
       isPromoted: replication.promotedFrom !== undefined,
     };
-    if (this.#tenure.note(stream, sentinels, nowMs)) this.#history.noteMissingLock(server);
-    this.#tenure.replicas.note(replication, sentinels, { askedAtMs: nowMs, nowMs });
+    if (this.#masterTerm.note(stream, sentinels, nowMs)) this.#history.noteMissingLock(server);
+    this.#masterTerm.replicas.note(replication, sentinels, { askedAtMs: nowMs, nowMs });
     this.#noteConfirmation(server, nowMs);
   }
 
   #noteConfirmation(server: Server, nowMs: number): void {
     const sentinels = this.#sentinels;
-    if (this.#tenure.isOf(server) && sentinels?.confirms(nowMs) === true && sentinels.successor === undefined)
-      this.#tenure.noteProof(nowMs);
+    if (
+      this.#masterTerm.isOf(server) &&
+      sentinels?.confirms(nowMs) === true &&
+      sentinels.successor === undefined
+    )
+      this.#masterTerm.noteProof(nowMs);
   }
 
   #hasTakenWrites(server: Server): boolean {
@@ -347,7 +351,7 @@ export class VoteGate {
       return { kind: "unknown", cause: REPLACED, mayHaveRun: true };
     if (sentinels.confirms(sentAtMs)) return undefined;
     if (replicas === undefined) return { kind: "read-replicas" };
-    if (this.#tenure.replicas.holds(replicas, sentinels, gapMaxMs)) return undefined;
+    if (this.#masterTerm.replicas.holds(replicas, sentinels, gapMaxMs)) return undefined;
     sentinels.noteLackOfProof();
     return { kind: "unknown", cause: UNCONFIRMED, mayHaveRun: true };
   }
@@ -356,8 +360,9 @@ export class VoteGate {
   #judgeFailback({ ballot, facts: { sentinels }, reading, nowMs }: GuardedVote): NodeReply | undefined {
     if (sentinels === undefined) return undefined;
     if (sentinels !== this.#sentinels) return { kind: "unknown", cause: CLOSED, mayHaveRun: true };
-    if (this.#tenure.note(reading.epoch, sentinels, nowMs)) this.#history.noteMissingLock(ballot.connection);
-    if (ballot.sentAtMs > this.#tenure.returnedAtMs) return undefined;
+    if (this.#masterTerm.note(reading.epoch, sentinels, nowMs))
+      this.#history.noteMissingLock(ballot.connection);
+    if (ballot.sentAtMs > this.#masterTerm.returnedAtMs) return undefined;
     return { kind: "unknown", cause: RETURNED, mayHaveRun: true };
   }
 
@@ -369,8 +374,8 @@ export class VoteGate {
     nowMs,
   }: GuardedVote): NodeReply | undefined {
     if (sentinels === undefined) return undefined;
-    if (sentinels.confirms(ballot.sentAtMs)) this.#tenure.noteProof(nowMs);
-    const mustWait = this.#tenure.provenAtMs === Infinity && isAwaitingQuarantine(ballot, reading);
+    if (sentinels.confirms(ballot.sentAtMs)) this.#masterTerm.noteProof(nowMs);
+    const mustWait = this.#masterTerm.provenAtMs === Infinity && isAwaitingQuarantine(ballot, reading);
     return mustWait ? neverConfirmed(sentinels) : undefined;
   }
 
@@ -378,7 +383,7 @@ export class VoteGate {
   #judgeOwnQuarantine({ ballot, facts, terms, nowMs }: GuardedVote): NodeReply | undefined {
     const isKeptOnServer = ballot.written === ballot.command && facts.recorded !== "denied";
     if (!this.isBehindSentinel || isKeptOnServer) return undefined;
-    const leftMs = this.#tenure.provenAtMs + quarantineMsOf(terms) + SENTINEL_MARGIN_MS - nowMs;
+    const leftMs = this.#masterTerm.provenAtMs + quarantineMsOf(terms) + SENTINEL_MARGIN_MS - nowMs;
     return leftMs > 0 ? { kind: "refused", reason: "quarantined", leftMs, mayHold: true } : undefined;
   }
 }

@@ -16,7 +16,7 @@ import type { Grant, GrantReading } from "../../core/gate/durable-grants.ts";
 import type { VoteGate } from "../../core/gate/vote-gate.ts";
 import { GUARD_KEY } from "../../core/guard/guard-record.ts";
 import type { GuardTerms, NodeReply } from "../../ports/command.ts";
-import type { GuardReset, NodeLook, Seat, Seats } from "../../ports/node.ts";
+import type { GuardReset, NodeLook, ServerClaim, ServerClaims } from "../../ports/node.ts";
 import type { ConfirmReply } from "../commands/exchange.ts";
 import type { FactFinder } from "./fact-finder.ts";
 import type { GuardWarnings } from "./guard-warnings.ts";
@@ -71,9 +71,9 @@ export class NodeAdmission {
     options.client.on("close", () => clearTimeout(this.#pause));
   }
 
-  /** Moves to the seats of a coordinator's nodes. @returns false if another node has this one's server. */
-  join(seats: Seats): boolean {
-    const other = this.#options.gate.seating.join(seats);
+  /** Moves to the claims of a coordinator's nodes. @returns false if another node has this one's server. */
+  join(claims: ServerClaims): boolean {
+    const other = this.#options.gate.claimHolder.join(claims);
     if (other !== undefined) this.#contest(other);
     return other === undefined;
   }
@@ -83,7 +83,7 @@ export class NodeAdmission {
     const { gate, facts, nowMs, warnings } = this.#options;
     gate.noteSentinels(facts.sentinels);
     let screening = gate.screen(connection, nowMs());
-    if (screening.kind === "duplicate") return this.#contest(screening.seat);
+    if (screening.kind === "duplicate") return this.#contest(screening.claim);
     if (screening.kind === "read-locks") {
       const locks = await this.#readLocks(screening.grants);
       if (locks === undefined) return { kind: "put-off", cause: "its locks cannot be read yet" };
@@ -221,7 +221,7 @@ export class NodeAdmission {
   }
 
   /** The other node may be the one whose address is wrong, so both look again. */
-  #contest(other: Seat): PutOff {
+  #contest(other: ServerClaim): PutOff {
     const cause = `reaches the same server as ${other.node}`;
     if (other.isOpen) {
       this.#options.warn(`${cause}, so it casts no vote until its address leads to a server of its own`);

@@ -1,5 +1,5 @@
 /**
- * The time for which Sentinel has had one server as a node's master, as one client knows it.
+ * A master's term: the time for which Sentinel has had one server as a node's master, as one client knows it.
  *
  * Suppose that Sentinel fails over from M to R, and back to M before it has demoted M. M lacks the locks that R has
  * granted, but it was never promoted, so nothing on M shows that. Only Sentinel's epoch for M has risen.
@@ -13,8 +13,8 @@ import { ReplicaProof } from "./replica-proof.ts";
 import type { Confirmation, SentinelView } from "./sentinel-view.ts";
 import type { Server } from "./server.ts";
 
-/** The tenure of the latest master that the client has met. */
-export class Tenure {
+/** The term of the latest master that the client has met. */
+export class MasterTerm {
   /** When half of the Sentinels first confirmed the server. A quarantine that this client keeps by itself counts from then. */
   provenAtMs = Infinity;
   /** When this client noticed that the server had been replaced in between. */
@@ -54,7 +54,7 @@ export class Tenure {
     this.provenAtMs = Math.min(this.provenAtMs, nowMs);
   }
 
-  /** Whether this is the tenure of a connection's server. */
+  /** Whether this is the term of a connection's server. */
   isOf({ runId, replication }: Server): boolean {
     return runId !== undefined && runId === this.#runId && !replication.isReplica;
   }
