@@ -175,16 +175,11 @@ export class Lock implements AsyncDisposable {
     if (ending === "released" || ending === "transferred") throw overError(ending, this.resource, this.votes);
     const { ttlMs = this.#latestTtlMs, maxHoldMs } = options;
     this.#stopRenewal?.();
-    const stop = new AbortController();
-    this.#stopRenewal = () => {
-      stop.abort();
-    };
-    const abort = { signal: stop.signal, reasonOf: () => new Error("the renewal was stopped") };
     const isCrowded = (): boolean => driver.interruptibleCount >= CROWD_COUNT;
     const renewal = renew(lease, { ttlMs, maxHoldMs, isCrowded }, () =>
       this.#extendOnce(ttlMs, { isRenewal: true }),
     );
-    driver.run(renewal, { isInterruptible: true, keepAlive: false, abort }).catch(ignoreStop);
+    this.#stopRenewal = driver.start(renewal);
   }
 
   /**
@@ -317,9 +312,6 @@ export function warnOfTokenOrder(lock: Lock, listed: Resources): Lock {
   };
   return Object.defineProperty(lock, "fencingToken", { get });
 }
-
-/** Renewal rejects when a release, `close` or new options stop it. */
-function ignoreStop(): void {}
 
 /** A lock that was acquired with a token source. */
 export type FencedLock = Lock & { readonly fencingToken: bigint };

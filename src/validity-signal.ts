@@ -46,35 +46,71 @@ export class ValiditySignal {
     }
     this.#lease.onChange = undefined;
     const { ending = "expired", round } = this.#lease;
-    this.#controller?.abort(overError(ending, targetText(this.#lease), round?.votes));
+    const createReason = (): Error => overError(ending, targetText(this.#lease), round?.votes);
+    this.#controller?.abort(ending === "released" ? withoutStackTrace(createReason) : createReason());
   };
 }
+
+/** Every successful `using` ends with a release, and a stack trace would cost more than its signal does. */
+function withoutStackTrace(create: () => Error): Error {
+  const { stackTraceLimit } = Error;
+  // An assignment would throw under `--frozen-intrinsics`.
+  Reflect.set(Error, "stackTraceLimit", 0);
+  try {
+    return create();
+  } finally {
+    Reflect.set(Error, "stackTraceLimit", stackTraceLimit);
+  }
+}
+
+const REFRESH = Symbol("refresh");
+
+type RefreshedSignal = AbortSignal & { [REFRESH]?: (() => void) | undefined };
+
+function readRefreshed(signal: RefreshedSignal, name: "aborted" | "reason"): unknown {
+  const refresh = signal[REFRESH];
+  if (refresh !== undefined && !Reflect.get(AbortSignal.prototype, "aborted", signal)) {
+    // Deno's `abort()` reads `aborted` before it sets it, and that read must not refresh again.
+    signal[REFRESH] = undefined;
+    try {
+      refresh();
+    } finally {
+      signal[REFRESH] = refresh;
+    }
+  }
+  return Reflect.get(AbortSignal.prototype, name, signal);
+}
+
+/** All signals share these functions. With getters of its own, a signal would keep its lock in memory until a full collection. */
+const REFRESHING_MEMBERS: PropertyDescriptorMap = {
+  aborted: {
+    get(this: RefreshedSignal) {
+      return readRefreshed(this, "aborted");
+    },
+    configurable: true,
+  },
+  reason: {
+    get(this: RefreshedSignal) {
+      return readRefreshed(this, "reason");
+    },
+    configurable: true,
+  },
+};
 
 /**
  * Calls `refresh` before each read of a signal that has not aborted, so that it can abort the signal first. Synchronous
  * work delays timers, and the check that follows such work must still see that the deadline has passed.
  */
-export function refreshOnRead(signal: AbortSignal, refresh: () => void): void {
-  // Deno's `abort()` reads `aborted` before it sets it.
-  let isRefreshing = false;
-  const read = (name: "aborted" | "reason"): unknown => {
-    if (!isRefreshing && !Reflect.get(AbortSignal.prototype, "aborted", signal)) {
-      isRefreshing = true;
-      try {
-        refresh();
-      } finally {
-        isRefreshing = false;
-      }
-    }
-    return Reflect.get(AbortSignal.prototype, name, signal);
-  };
+export function refreshOnRead(signal: RefreshedSignal, refresh: () => void): void {
   const throwIfAborted = (): void => {
     if (signal.aborted) throw signal.reason;
   };
+  signal[REFRESH] = refresh;
   // Own properties, not a subclass: some libraries recognise a signal by its prototype.
-  Object.defineProperties(signal, {
-    aborted: { get: () => read("aborted"), configurable: true },
-    reason: { get: () => read("reason"), configurable: true },
-    throwIfAborted: { value: throwIfAborted, configurable: true, writable: true },
+  Object.defineProperties(signal, REFRESHING_MEMBERS);
+  Object.defineProperty(signal, "throwIfAborted", {
+    value: throwIfAborted,
+    configurable: true,
+    writable: true,
   });
 }

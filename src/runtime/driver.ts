@@ -13,6 +13,9 @@ const LINGER_STEP_MS = 25;
 /** Beyond this limit, a background procedure sends its first commands and is abandoned. */
 const DETACHED_MAX = 20_000;
 
+/** No caller sees this error, so all runs share it and none pays for a stack trace. */
+const STOPPED = new Error("the procedure was stopped");
+
 /** A signal that interrupts a procedure, and the error to use. */
 export interface Abort {
   readonly signal: AbortSignal;
@@ -23,8 +26,6 @@ export interface Abort {
 export interface RunKind {
   /** Whether `close` may interrupt its waits; default false. */
   readonly isInterruptible?: boolean;
-  /** Whether its waits keep the process alive; default true. */
-  readonly keepAlive?: boolean;
   readonly abort?: Abort | undefined;
 }
 
@@ -80,7 +81,7 @@ export class Driver {
 
   /** Runs a procedure. Rejects on an interruption or a bug. */
   run<Result>(procedure: Procedure<Result>, kind: RunKind = {}): Promise<Result> {
-    const { isInterruptible = false, keepAlive = true, abort } = kind;
+    const { isInterruptible = false, abort } = kind;
     if (isInterruptible && this.#closed !== undefined) return Promise.reject(this.#closed.reason);
     if (abort?.signal.aborted === true) return Promise.reject(abort.reasonOf(abort.signal.reason));
     const group = isInterruptible ? this.#interruptible : this.#uninterruptible;
@@ -91,7 +92,7 @@ export class Driver {
         this.#notifyIfIdle();
       };
       const run: Run<Result> = new Run(procedure, this.#context, {
-        keepAlive,
+        keepAlive: true,
         onResult: (result) => {
           end();
           resolve(result);
@@ -105,6 +106,24 @@ export class Driver {
       const forgetAbort = abort && interruptAtAbort(run, abort);
       run.start();
     });
+  }
+
+  /**
+   * Starts an interruptible procedure whose result nobody awaits, and which does not keep the process alive.
+   * @returns a function that interrupts it.
+   */
+  start(procedure: Procedure<unknown>): () => void {
+    const end = (): void => this.#interruptible.delete(run);
+    const run: Run<unknown> = new Run(procedure, this.#context, {
+      keepAlive: false,
+      onResult: end,
+      onFault: end,
+    });
+    if (this.#closed === undefined) {
+      this.#interruptible.add(run);
+      run.start();
+    }
+    return () => run.interrupt(STOPPED);
   }
 
   /** Awaits a promise, unless `close` or an abort interrupts the wait. */
