@@ -17,13 +17,18 @@ import { measureMajority } from "./parts/majority.ts";
 import { measureMemory } from "./parts/memory.ts";
 import { measureOpenLoop } from "./parts/open-loop.ts";
 import { measureRenewal } from "./parts/renewal.ts";
+import { measureWithReplica } from "./parts/replica.ts";
+import { measureUsing } from "./parts/using.ts";
 import { installPeers } from "./peers/install-peers.ts";
 import { type AnyRow, tableOf } from "./row.ts";
 import { runParts } from "./run-parts.ts";
 import { PEER_NAMES } from "./subject.ts";
 
+/** A long part has sections, named `part: section`. Each is printed as soon as it is measured. */
 const PARTS: ReadonlyMap<string, Part> = new Map([
-  ["headline", measureHeadline],
+  ["headline: using", measureUsing],
+  ["headline: five masters", measureHeadline],
+  ["headline: one master", measureWithReplica],
   ["idle", measureIdle],
   ["load", measureLoad],
   ["open-loop", measureOpenLoop],
@@ -35,6 +40,7 @@ const PARTS: ReadonlyMap<string, Part> = new Map([
   ["import", measureImport],
 ]);
 const LEGEND = `ours: the default configuration (restart guard on), unless the row says "guard off"
+ours-acquire: our acquire and release, as the baseline of our using
 raw: plain ioredis; raw-corked: one socket write per tick; raw-batched: one script call per tick
 op: one acquire and one release on five nodes; "at 64": with 64 concurrent ops
 
@@ -49,7 +55,7 @@ process.exitCode = await main();
 
 async function main(): Promise<number> {
   try {
-    const plan = planFrom(process.argv.slice(2), [...PARTS.keys()]);
+    const plan = planFrom(process.argv.slice(2), [...new Set([...PARTS.keys()].map(partOf))]);
     if (!("help" in plan)) return await measure(plan);
     process.stdout.write(plan.help);
     return 0;
@@ -58,6 +64,10 @@ async function main(): Promise<number> {
     process.stderr.write(`bench: ${error.message}\n`);
     return error instanceof UsageError ? EXIT_USAGE : EXIT_INFRASTRUCTURE;
   }
+}
+
+function partOf(section: string): string {
+  return section.replace(/:.*/, "");
 }
 
 async function measure(plan: BenchPlan): Promise<number> {
@@ -79,7 +89,7 @@ async function measure(plan: BenchPlan): Promise<number> {
   const peersFolder = plan.wantsPeers ? await peersFolderOr(onRows, ending.signal) : undefined;
   process.stdout.write(LEGEND);
   await runParts({
-    parts: new Map(plan.parts.flatMap((name) => [...PARTS].filter(([known]) => known === name))),
+    parts: new Map(plan.parts.flatMap((name) => [...PARTS].filter(([known]) => partOf(known) === name))),
     isShort: plan.isShort,
     peersFolder,
     signal: ending.signal,

@@ -5,8 +5,13 @@ export interface Subject {
   acquire(resource: string, ttlMs: number): Promise<GiveBack>;
   /** Takes a lock and renews it after each third of its TTL. The result releases it, and says whether it was kept. */
   readonly hold?: (resource: string, ttlMs: number) => Promise<() => Promise<boolean>>;
+  /** Runs the work under a lock that would be renewed. Absent if the library cannot renew. */
+  readonly using?: (resource: string, ttlMs: number, work: Work) => Promise<unknown>;
   close(): unknown;
 }
+
+/** Some libraries pass no signal. */
+type Work = (signal?: AbortSignal) => Promise<unknown>;
 
 export type GiveBack = () => Promise<unknown>;
 
@@ -34,4 +39,4 @@ export const PEER_NAMES = [
 ] as const;
 
 export type PeerName = (typeof PEER_NAMES)[number];
-export type SubjectName = FloorName | OurName | "drop-in" | PeerName;
+export type SubjectName = FloorName | OurName | "ours-acquire" | "drop-in" | PeerName;

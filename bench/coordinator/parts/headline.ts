@@ -1,4 +1,4 @@
-/** The published figures: five runs in fresh processes, directly and with network delay. */
+/** The headline figures of acquire and release on five masters: five runs in fresh processes, directly and with network delay. */
 import type { Bench, Part } from "../part.ts";
 import { compare, inRounds } from "../rounds.ts";
 import type { AnyRow, Row } from "../row.ts";
@@ -6,7 +6,6 @@ import type { SubjectName } from "../subject.ts";
 import type { SubjectProcess } from "../subject-process.ts";
 import { DELAYED, RUN_COUNT, summaryOf, withDelay } from "../runs.ts";
 import { bestPeerOf } from "./load.ts";
-import { measureWithReplica } from "./replica.ts";
 
 const CONCURRENCY = 64;
 const ROUND_MS = 300;
@@ -29,7 +28,7 @@ export const measureHeadline: Part = async (bench) => {
   const delayed = await withDelay(nodes, bench, () =>
     measureOn({ suffix: DELAYED, urls, opCount: 30 }, bench),
   );
-  return [...direct, ...delayed, ...(await measureWithReplica(bench))];
+  return [...direct, ...delayed];
 };
 
 async function measureOn(network: Network, bench: Bench): Promise<readonly AnyRow[]> {

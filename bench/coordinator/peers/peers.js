@@ -34,11 +34,13 @@ const OPENERS = {
     const adapters = clients.map((client) => new IoredisAdapter(client));
     const settings =
       retry === false ? { retryAttempts: 0 } : { retryAttempts: TTL_SPARE, retryDelay: retry.delayMs };
-    return subject(clients, async (key, ttl) => {
+    const opened = subject(clients, async (key, ttl) => {
       const redlock = createRedlock({ adapters, key, ttl, ...settings });
       const handle = await redlock.acquire();
       return () => redlock.release(handle);
     });
+    const using = (key, ttl, work) => createRedlock({ adapters, key, ttl, ...settings }).using(work);
+    return { ...opened, using };
   },
   "redis-semaphore": async (urls, retry) => {
     const { Redis } = require("ioredis");
@@ -68,7 +70,16 @@ const OPENERS = {
       await mutex.acquire();
       return () => mutex.release();
     });
-    return { ...opened, hold };
+    const using = async (resource, ttlMs, work) => {
+      const mutex = new RedlockMutex(clients, resource, { lockTimeout: ttlMs, ...patience });
+      await mutex.acquire();
+      try {
+        return await work();
+      } finally {
+        await mutex.release();
+      }
+    };
+    return { ...opened, hold, using };
   },
   "redis-kit": async (urls, retry) => {
     const { createClient } = await import("redis");
@@ -86,6 +97,8 @@ const OPENERS = {
         if (lock === null) throw new Error("not acquired");
         return () => lock.release();
       },
+      using: (resource, ttlMs, work) =>
+        redlock.withLock(resource, ttlMs, work, { extensionThresholdMs: 1000 }),
       close: () => {
         for (const client of clients) client.destroy();
       },
@@ -104,10 +117,11 @@ function fromRedlock5(Redlock, urls, retry) {
   const clients = connect(Redis, urls);
   const redlock = new Redlock(clients, redlockSettings(retry));
   redlock.on("error", () => undefined);
-  return subject(clients, async (resource, ttlMs) => {
+  const opened = subject(clients, async (resource, ttlMs) => {
     const lock = await redlock.acquire([resource], ttlMs);
     return () => lock.release();
   });
+  return { ...opened, using: (resource, ttlMs, work) => redlock.using([resource], ttlMs, work) };
 }
 
 function redlockSettings(retry) {

@@ -26,6 +26,7 @@ export async function openOurs(
       return () => lock.release();
     },
     hold: (resource, ttlMs) => holdIn((body) => redlock.using(resource, ttlMs, body)),
+    using: (resource, ttlMs, work) => redlock.using(resource, ttlMs, work),
     close: () => redlock.close(),
   };
 }

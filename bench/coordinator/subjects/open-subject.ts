@@ -23,6 +23,8 @@ export function openSubject({ name, urls, group, retry, peersFolder }: SubjectSp
     case "ours":
     case "ours-unguarded":
       return openOurs(addresses, retry, name);
+    case "ours-acquire":
+      return openOurs(addresses, retry, "ours");
     case "drop-in":
       return openDropIn(urls);
     case "raw":

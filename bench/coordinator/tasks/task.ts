@@ -5,7 +5,7 @@ export interface Tasks {
   readonly sequential: { readonly ask: { readonly opCount: number }; readonly result: LatencyResult };
   /** So many at once, each followed by the next. */
   readonly load: {
-    readonly ask: { readonly concurrency: number; readonly durationMs: number };
+    readonly ask: { readonly concurrency: number; readonly durationMs: number; readonly isUsing?: boolean };
     readonly result: LoadResult;
   };
   /** They arrive at a rate, whether the ones before have ended or not. */
