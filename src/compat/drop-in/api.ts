@@ -3,6 +3,7 @@ import { createHash } from "node:crypto";
 import { propertyOf } from "../../arguments.ts";
 import { misuse, type RedlockErrorCode } from "../../errors.ts";
 import type { RestartGuardOptions } from "../../options.ts";
+import { failOnReplica } from "../../redis/commands/scripts.ts";
 
 /** An ioredis `Redis` or `Cluster`. The type is structural, so it accepts the application's own version of ioredis. */
 export interface Client {
@@ -165,13 +166,14 @@ end
 for at = 1, #KEYS do
   if not own[at] or redis.call('PTTL', KEYS[at]) < tonumber(ARGV[2]) then
     redis.call('SET', KEYS[at], ARGV[1], 'PX', ARGV[2])
-  end
+  else ${failOnReplica()} end
 end
 return #KEYS`,
   extendScript: `
 for at = 1, #KEYS do if redis.call('GET', KEYS[at]) ~= ARGV[1] then return 0 end end
 for at = 1, #KEYS do
-  if redis.call('PTTL', KEYS[at]) < tonumber(ARGV[2]) and redis.pcall('PEXPIRE', KEYS[at], ARGV[2]) ~= 1 then
+  if redis.call('PTTL', KEYS[at]) >= tonumber(ARGV[2]) then ${failOnReplica()}
+  elseif redis.pcall('PEXPIRE', KEYS[at], ARGV[2]) ~= 1 then
     redis.call('SET', KEYS[at], ARGV[1], 'PX', ARGV[2])
   end
 end

@@ -36,6 +36,15 @@ local quarantine = redis.call('PTTL', KEYS[2])
 if quarantine == -1 then quarantine = tonumber(ARGV[4]) end
 if quarantine ~= -2 then return {'${SCRIPT_QUARANTINED}', tostring(quarantine)} end`.trim();
 
+/**
+ * A replica has its master's keys, and rejects only writes. So a script that finds its own value in `KEYS[at]`, with enough
+ * time left, must still try a write before it votes. This write changes nothing, because the key exists. Other errors,
+ * such as full memory, do not matter.
+ */
+export const failOnReplica = (value = "ARGV[1]", ttl = "ARGV[2]"): string => `
+local tried = redis.pcall('SET', KEYS[at], ${value}, 'PX', ${ttl}, 'NX')
+if tried and string.find(tried.err or '', 'READONLY') then return {err = 'READONLY the server is a replica'} end`;
+
 /** Sets all resources if all are free. */
 const acquireFrom = (first: number): string => `
 if #KEYS == ${first} then
@@ -54,7 +63,8 @@ for at = ${first}, #KEYS do
 end
 for at = ${first}, #KEYS do
   local left = ARGV[1] == ARGV[${replaced}] and redis.call('PTTL', KEYS[at]) or -2
-  if left ~= -1 and left < tonumber(ARGV[2]) then redis.call('SET', KEYS[at], ARGV[1], 'PX', ARGV[2]) end
+  if left ~= -1 and left < tonumber(ARGV[2]) then redis.call('SET', KEYS[at], ARGV[1], 'PX', ARGV[2])
+  else ${failOnReplica()} end
 end
 return ${SCRIPT_GRANTED}`;
 
@@ -76,7 +86,8 @@ for at = ${first}, #KEYS do
 end
 for at = ${first}, #KEYS do
   local left = redis.call('PTTL', KEYS[at])
-  if left >= 0 and left < tonumber(ARGV[2]) then redis.call('PEXPIRE', KEYS[at], ARGV[2]) end
+  if left >= 0 and left < tonumber(ARGV[2]) then redis.call('PEXPIRE', KEYS[at], ARGV[2])
+  else ${failOnReplica()} end
 end
 return ${SCRIPT_GRANTED}`;
 
@@ -96,7 +107,8 @@ for at = 3, #KEYS do
   local value, ttl = redis.call('GET', KEYS[at]), ARGV[2 * at]
   if value == ARGV[2 * at - 1] then
     local left = redis.call('PTTL', KEYS[at])
-    if left >= 0 and left < tonumber(ttl) then redis.call('PEXPIRE', KEYS[at], ttl) end
+    if left >= 0 and left < tonumber(ttl) then redis.call('PEXPIRE', KEYS[at], ttl)
+    else ${failOnReplica("value", "ttl")} end
     marks[at - 2] = 'y'
   else marks[at - 2] = value and 'f' or 'm' end
 end
