@@ -1,4 +1,7 @@
-/** The coordinator's public class. */
+/**
+ * The coordinator's public class. It checks the arguments of a call, has the driver run a procedure of `core/`, and turns
+ * the outcome into a `Lock` or an error. To follow an acquire, read `acquire`, `#acquire` and `#run`.
+ */
 import { resourceFrom, type Resources, targetFrom, targetText } from "./arguments.ts";
 import type { AcquireRequest, Attempt } from "./core/acquire.ts";
 import { quarantineMsOf } from "./core/guard/guard-record.ts";
@@ -109,7 +112,7 @@ export class Redlock implements AsyncDisposable {
     const nodes = membersFrom(members);
     try {
       const roundTripMs = (): number => longestRoundTripMs(nodes);
-      const state = { roundTripMs, blockingDeletes: new Set<() => boolean>() };
+      const state = { roundTripMs, blockingDeletes: new Set<(nowMs: number) => boolean>() };
       this.#rules = this.#withSurvey({ ...rulesFrom(nodes, options), ...state });
     } catch (error) {
       for (const node of nodes) void node.close();
@@ -531,7 +534,8 @@ export class Redlock implements AsyncDisposable {
     await Promise.resolve();
     this.#waiters.close();
     const { nodeTimeoutMs, blockingDeletes = [] } = this.#rules;
-    await this.#driver.close(closedError(), nodeTimeoutMs, () => [...blockingDeletes].some((test) => test()));
+    const isBlocking = (): boolean => [...blockingDeletes].some((test) => test(this.#world.clock.nowMs()));
+    await this.#driver.close(closedError(), nodeTimeoutMs, isBlocking);
     await Promise.all(this.#nodes.map((node) => node.close()));
   }
 }

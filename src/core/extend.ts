@@ -62,6 +62,7 @@ function* askUntilDecided(
     const round = new Round(rules.nodeNames, yield* now(), rules.conflicts);
     if (lease.isOver(round.startedAtMs)) break;
     asked = round;
+    lease.keysExpireAtMs = Math.max(lease.keysExpireAtMs, round.startedAtMs + ttlMs);
     const hasOneTtl = lease.otherTtlCount === 0;
     const decision = yield* ask(round, { lease, ttlMs, hasOneTtl, isRenewal }, rules);
     // Nodes that cannot set this TTL may still hold the value.

@@ -16,6 +16,8 @@ export class Lease implements Target {
   readonly grantedAtMs: number | undefined;
   /** Extensions with a different TTL that a quorum may have granted. */
   otherTtlCount = 0;
+  /** When the keys expire if every extension has run, even one that got no reply. */
+  keysExpireAtMs: number;
   #deadlineMs: number;
   #ending: Ending | undefined;
   #onChange: (() => void) | undefined;
@@ -39,6 +41,7 @@ export class Lease implements Target {
     this.ttlMs = lock.ttlMs;
     this.grantedAtMs = lock.grantedAtMs;
     this.#deadlineMs = lock.deadlineMs;
+    this.keysExpireAtMs = (lock.grantedAtMs ?? lock.deadlineMs) + (lock.ttlMs ?? 0);
   }
 
   /** End of validity on the holder's monotonic clock. */

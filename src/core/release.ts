@@ -58,8 +58,8 @@ export function* deleteAndConfirm(
 
 /** The value to delete after a lease has ended. */
 export function endedOf({ lease, acquired, longestTtlMs }: Held): EndedValue {
-  const { resource, others, value, reseeds } = lease;
-  return { resource, others, value, reseeds, ttlMs: longestTtlMs, acquired, wasHeld: true };
+  const { resource, others, value, reseeds, keysExpireAtMs } = lease;
+  return { resource, others, value, reseeds, keysExpireAtMs, ttlMs: longestTtlMs, acquired, wasHeld: true };
 }
 
 function confirmedCount(round: Round): number {

@@ -26,7 +26,7 @@ export interface Rules {
   /** State of one client, never shared between two; absent if the restart guard is off. */
   readonly conflicts?: MembershipConflicts;
   /** State of one client: for each delete in the background, a test of whether its keys still block other clients. */
-  readonly blockingDeletes?: Set<() => boolean>;
+  readonly blockingDeletes?: Set<(nowMs: number) => boolean>;
   /** `trust` skips the quarantine if no node has a guard yet. */
   readonly firstUse: "wait" | "trust";
 }

@@ -23,6 +23,8 @@ export interface EndedValue extends Target {
   readonly value: string;
   /** The largest TTL requested for it, in milliseconds. */
   readonly ttlMs: number;
+  /** If absent, the keys may last for one TTL from the first delete. */
+  readonly keysExpireAtMs?: number;
   /** The acquire round, successful or not. */
   readonly acquired: Round;
   readonly reseeds?: Reseeds | undefined;
@@ -90,7 +92,8 @@ export function* followDeletes(deletes: Deletes, rules: Rules): Procedure<Detach
 /** Lets `close` wait for deletes that block other clients. @returns a function that ends this. */
 function track(deletes: Deletes, { quorum, blockingDeletes }: Rules): (() => void) | undefined {
   if (deletes.round.grantedCount >= quorum || deletes.wasOver === true) return undefined;
-  const isBlocking = (): boolean => blocksOthers(deletes, quorum);
+  const { ttlMs, keysExpireAtMs = deletes.round.startedAtMs + ttlMs } = deletes.ended;
+  const isBlocking = (nowMs: number): boolean => nowMs < keysExpireAtMs && blocksOthers(deletes, quorum);
   blockingDeletes?.add(isBlocking);
   return () => blockingDeletes?.delete(isBlocking);
 }
@@ -106,7 +109,12 @@ function blocksOthers({ ended, round, confirmedLater = [] }: Deletes, quorum: nu
   );
   const hasKey = (nodeIndex: number): boolean =>
     canHold(ended, nodeIndex) && (ended.wasHeld === true || ended.acquired.replyOf(nodeIndex) !== undefined);
-  return round.nodeCount - unconfirmed.length < quorum && unconfirmed.some(hasKey);
+  // Waiting does not help against a missing permission.
+  const mayBeDeleted = (nodeIndex: number): boolean => {
+    const reply = round.replyOf(nodeIndex);
+    return reply?.kind !== "unknown" || reply.isFinal !== true;
+  };
+  return round.nodeCount - unconfirmed.length < quorum && unconfirmed.filter(mayBeDeleted).some(hasKey);
 }
 
 /** Nodes on which repetition has yet to start. */

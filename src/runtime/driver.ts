@@ -9,6 +9,8 @@ const CLOSE_MARGIN_MS = 500;
 /** `close` waits this much longer for a delete that blocks other clients, and checks at this interval. */
 const LINGER_MS = 2000;
 const LINGER_STEP_MS = 25;
+/** Meanwhile it repeats failed deletes at this interval, because their backoff may be longer than its wait. */
+const LINGER_RETRY_MS = 4 * LINGER_STEP_MS;
 
 /** Beyond this limit, a background procedure sends its first commands and is abandoned. */
 const DETACHED_MAX = 20_000;
@@ -152,13 +154,20 @@ export class Driver {
   async close(reason: Error, limitMs: number, isBlocking?: () => boolean): Promise<void> {
     this.#closed = { reason };
     for (const run of this.#interruptible.members) run.interrupt(reason);
+    this.#endBackoffs();
     await this.#untilIdle(limitMs);
     for (let leftMs = isBlocking ? LINGER_MS : 0; leftMs > 0; leftMs -= LINGER_STEP_MS) {
       if (this.#uninterruptible.size === 0 && isBlocking?.() !== true) break;
+      if (leftMs % LINGER_RETRY_MS === 0) this.#endBackoffs();
       await new Promise((resolve) => setRealTimeout(resolve, LINGER_STEP_MS));
     }
     this.#isFollowing = false;
     for (const run of this.#detached.members) this.#giveUp(run);
+  }
+
+  /** A background procedure sleeps only between two tries of a delete. */
+  #endBackoffs(): void {
+    for (const run of this.#detached.members) run.endSleep();
   }
 
   get #isIdle(): boolean {

@@ -107,6 +107,11 @@ export class Run<Result> implements Waiter, SetMember {
     this.#resume(wait, REPLY);
   }
 
+  /** Resumes a `sleep` early. */
+  endSleep(): void {
+    if (this.#wait?.kind === "sleep") this.#resume(this.#wait, DONE);
+  }
+
   get isWaiting(): boolean {
     return this.#wait !== undefined;
   }

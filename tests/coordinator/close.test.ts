@@ -7,6 +7,7 @@ import { Redis } from "ioredis";
 import { afterAll, afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from "vitest";
 import { reservePorts } from "../../harness/execution/infra/port-reservation.ts";
 import { createNodes, type NodeAddress, Redlock, type RedlockOptions } from "../../src/index.ts";
+import { systemEntropy } from "../../src/runtime/system.ts";
 import {
   type ConfiguredServer,
   openServerRoom,
@@ -222,13 +223,39 @@ describe("close after a release that met an outage", () => {
     expect(redlock.orphanCount).toBe(1);
   });
 
-  test("does not wait for a key that has expired", async () => {
+  test.each(["before", "after"])("does not wait for a key that has expired %s its release", async (when) => {
     const route = await proxyTo(server);
     const redlock = new Redlock([route.url], { restartGuard: "off" });
     const lock = await redlock.acquire("orders", 300, WAIT);
     route.refuse();
-    await expect.poll(() => lock.signal.aborted).toBe(true);
+    if (when === "after") await lock.release();
+    await expect.poll(() => server.ask("EXISTS", "orders")).toBe(0);
     await lock.release();
+
+    expect(await awakeMsOf(() => redlock.close())).toBeLessThan(1500);
+  });
+
+  test("repeats a rejected delete without waiting for its backoff", async () => {
+    const redlock = new Redlock([server.url], { restartGuard: "off" });
+    const lock = await redlock.acquire("orders", LONG_MS, WAIT);
+    // This fraction makes the first backoff longer than the wait of `close`.
+    const fraction = vi.spyOn(systemEntropy, "fraction").mockReturnValue(1000);
+    onTestFinished(() => fraction.mockRestore());
+    await server.ask("CONFIG", "SET", "min-replicas-to-write", "1");
+    await lock.release();
+    await expect.poll(() => server.ask("INFO", "errorstats")).toContain("NOREPLICAS");
+    await server.ask("CONFIG", "SET", "min-replicas-to-write", "0");
+
+    await redlock.close();
+
+    expect(await server.ask("EXISTS", "orders")).toBe(0);
+  });
+
+  test("does not wait for a delete that is denied", async () => {
+    const redlock = new Redlock([server.url], { restartGuard: "off" });
+    redlock.observe(() => undefined);
+    await server.ask("ACL", "SETUSER", "default", "-del");
+    await redlock.using("orders", LONG_MS, WAIT, () => undefined);
 
     expect(await awakeMsOf(() => redlock.close())).toBeLessThan(1500);
   });
