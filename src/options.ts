@@ -13,9 +13,10 @@ export interface RedlockOptions {
   /** Votes that a lock needs. The default and minimum is a majority. */
   readonly quorum?: number;
   /**
-   * How long a round waits for a silent node, in milliseconds above 0; default 50. If it is unset, an acquire or an
-   * extension waits for a quorum's votes for a tenth of its TTL, from 50 to 1000, also for a node that is reconnecting.
-   * The other nodes and a release then get 50, plus twice the measured round trip.
+   * How long a round waits for a silent node, in milliseconds above 0. If it is unset, the wait depends on the call:
+   * - An acquire or an extension waits for a quorum for a tenth of its TTL, from 50 to 1000 ms. That includes a node
+   *   that is reconnecting.
+   * - The nodes beyond the quorum, and a release, get 50 ms plus twice the measured round trip.
    */
   readonly nodeTimeoutMs?: number;
   /** Share of the TTL given up for clock drift, 0 to 0.5; default 0.01. */

@@ -86,7 +86,7 @@ export class VoteGate {
   readonly isBehindSentinel: boolean;
   readonly #history = new ServerHistory();
   readonly #masterTerm = new MasterTerm();
-  /** That of the latest connection. */
+  /** What the Sentinels have said for the latest connection. */
   #sentinels: SentinelView | undefined;
   readonly #wantsScripts: boolean;
   #areScriptsDenied = false;

@@ -1,4 +1,7 @@
-/** Parses a URL, a Sentinel or Cluster address, or an application's client into an endpoint. */
+/**
+ * Turns one entry of a node list into an endpoint. `findPlace` chooses the parser: for a URL, a Sentinel or Cluster
+ * address, or an application's client. `endpointFromEntry` then adds the options and the defaults.
+ */
 import type { ConnectionOptions as TlsOptions } from "node:tls";
 import {
   describeGiven,
@@ -89,7 +92,7 @@ function assertOneLocation({ place, db, keyPrefix: own }: Found, { keyPrefix }: 
     );
   }
   if (own === undefined || keyPrefix === undefined || own === keyPrefix) return;
-  // Such a prefix is refused by itself, so no coordinator can be locking under it.
+  // On a Cluster, a prefix without a hash tag is always refused. No lock can exist under it, so the option may replace it.
   if (place.kind === "cluster" && !HASH_TAG.test(own)) return;
   throw misuse(
     `${identityOf(place)} has the keyPrefix "${own}", but the options say "${keyPrefix}": remove one, or make them equal`,
