@@ -168,11 +168,13 @@ export const FALLBACK_CHOICES =
 const QUARANTINED =
   "too few nodes can vote, because nodes that are new or may have lost keys are quarantined";
 
+const FOR_DEVELOPMENT = '. For development only, restartGuard: "off" skips the wait';
+
 function whyUnavailable(votes: readonly Vote[], veto: string | undefined): string {
   if (veto !== undefined) return veto;
   const { leftMs, choices } = quarantineIn(votes);
   if (leftMs !== undefined)
-    return `${QUARANTINED}; waitMs above ${String(leftMs)} waits for them, and so does redlock.ready()${choices}`;
+    return `${QUARANTINED}; waitMs above ${String(leftMs)} waits for them, and so does redlock.ready()${choices === "" ? FOR_DEVELOPMENT : choices}`;
   return votes.some(isSilent)
     ? "too few nodes answered within nodeTimeoutMs (unless you set it, a tenth of the TTL, from 50 to 1000 ms)"
     : "too few nodes answered";

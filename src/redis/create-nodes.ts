@@ -1,7 +1,7 @@
 import { isIoredisClient, propertyOf } from "../arguments.ts";
 import { misuse } from "../errors.ts";
 import type { LockNode } from "../ports/node.ts";
-import { systemClock } from "../runtime/system.ts";
+import { inBackground, systemClock } from "../runtime/system.ts";
 import { openClient } from "./connection/client.ts";
 import {
   assertNames,
@@ -36,19 +36,16 @@ export function createNodes(
 
 /** Starts to connect one node. The options must have been validated. */
 export function openNode(name: string, endpoint: Endpoint, options: NodeOptions): RedisNode {
-  return new RedisNode(
-    name,
-    {
-      givenAs: endpoint.place.kind,
-      db: endpoint.db,
-      askDatabase: endpoint.askDatabase,
-      openClient: () => openClient(endpoint),
-      isDeclaredDurable: options.durable === true,
-      wantsScripts: options.scripts !== "never",
-      wantsWakeUps: options.wakeUps === true,
-    },
-    () => systemClock.nowMs(),
-  );
+  const opening = {
+    givenAs: endpoint.place.kind,
+    db: endpoint.db,
+    askDatabase: endpoint.askDatabase,
+    openClient: () => openClient(endpoint),
+    isDeclaredDurable: options.durable === true,
+    wantsScripts: options.scripts !== "never",
+    wantsWakeUps: options.wakeUps === true,
+  };
+  return inBackground(() => new RedisNode(name, opening, () => systemClock.nowMs()));
 }
 
 /** A promoted replica may lack acknowledged writes. */

@@ -2,7 +2,7 @@
 import type { Redis } from "ioredis";
 import { GUARD_KEY } from "../core/guard/guard-record.ts";
 import type { GivenAs, NodeFacts, NodeLook, NodeReport } from "../ports/node.ts";
-import { systemClock } from "../runtime/system.ts";
+import { inThisContext, systemClock } from "../runtime/system.ts";
 import { isUsable, twemproxyOf } from "./connection/client.ts";
 import { failureText, isServerError, isTransientError } from "./server-errors.ts";
 import { factsFromAnswers } from "./server-info.ts";
@@ -39,12 +39,12 @@ export function askWithin<Answer>({ client, limitMs, ask, giveUp }: Question<Ans
     const onEnd = (): void => {
       settle(giveUp({ kind: "away" }));
     };
-    const askNow = (): void => {
+    const askNow = inThisContext(() => {
       ask().then(settle, (failure: unknown) => {
         if (!isSettled && isProxySuspected()) client.once("ready", askNow);
         else settle(giveUp(client.status === "ready" ? { kind: "failed", failure } : { kind: "away" }));
       });
-    };
+    });
     const timer = setTimeout(() => {
       settle(giveUp({ kind: client.status === "ready" || isProxySuspected() ? "late" : "away" }));
     }, limitMs);

@@ -3,6 +3,12 @@
  *
  * Commands wait for the handshake. The restart guard needs its `run_id`, and killing a broken connection also needs its
  * client id. This file only moves commands and replies: the `VoteGate` decides which of them count.
+ *
+ * The path of one command:
+ * 1. `send` passes it on, queues it until the connection is open, or fails it.
+ * 2. `#write` asks the gate whether it may be sent, encodes it, and hands it to the `CommandWriter`.
+ * 3. `#exchangeEnds` receives its reply or its failure.
+ * 4. `#judge` asks the gate whether the reply is a vote, and `#count` gives the result to the caller.
  */
 import type { Redis } from "ioredis";
 import { type Clearance, isReply, termsOf } from "../core/gate/ballot.ts";
@@ -19,6 +25,7 @@ import type {
   NodeReport,
   ServerClaims,
 } from "../ports/node.ts";
+import { captureScope, inBackground } from "../runtime/system.ts";
 import { AddressWatch } from "./connection/address-watch.ts";
 import { BrokenConnections, endOnServer } from "./connection/broken-connections.ts";
 import { PermissionPoller } from "./connection/permission-poller.ts";
@@ -163,10 +170,10 @@ export class RedisNode implements LockNode {
       this.#write({ command, untilMs, settle }, this.#state.connection);
     } else if (this.#state.kind === "away" && isAwaited !== undefined && this.#link.isReconnecting) {
       this.#outstandingCount += 1;
-      this.#held.push({ command, untilMs, settle, isAwaited });
+      this.#held.push({ command, untilMs, settle, isAwaited, scope: captureScope() });
     } else if (this.#isHeldBack(command, untilMs)) {
       this.#outstandingCount += 1;
-      this.#held.push({ command, untilMs, settle });
+      this.#held.push({ command, untilMs, settle, scope: captureScope() });
     } else {
       this.#refuse(settle, this.#disconnectReason);
     }
@@ -181,7 +188,7 @@ export class RedisNode implements LockNode {
   }
 
   join(claims: ServerClaims): void {
-    if (!this.#admission.join(claims)) this.#handshakes.repeat();
+    if (!this.#admission.join(claims)) inBackground(this.#handshakes.repeat);
   }
 
   async askFacts(limitMs: number): Promise<NodeReport> {
@@ -300,6 +307,8 @@ export class RedisNode implements LockNode {
   readonly #onClose = (): void => {
     this.#gate.noteClosed();
     if (this.#state.kind === "handshake" && this.#twemproxy?.isSuspected === true) return;
+    // The first call records the break, from which closes are counted. The second drops the commands that wait for a
+    // reconnect, if this close was one too many.
     if (this.#state.kind === "open") this.#markUnreachable(this.#disconnectReason);
     this.#link.noteClose();
     this.#markUnreachable(this.#disconnectReason);
@@ -341,7 +350,8 @@ export class RedisNode implements LockNode {
     // Another server may have voted in the same round through another node.
     if (connection.runId !== this.#link.brokenRunId)
       this.#drop(({ isAwaited }) => isAwaited !== undefined, "it has reconnected to another server");
-    for (const held of this.#held.take(() => true)) this.#write(held, connection);
+    for (const held of this.#held.take(() => true))
+      held.scope.runInAsyncScope((one) => this.#write(one, connection), this, held);
     const terms = this.#terms;
     const isGuardedThere = terms !== undefined && this.#canGuardItself(connection);
     const hasLostKeys = isGuardedThere && this.#gate.hasLostKeys(connection, terms, this.#nowMs());
@@ -378,14 +388,14 @@ export class RedisNode implements LockNode {
     }
   }
 
-  #write({ command, untilMs, settle }: HeldCommand, connection: ServerConnection): void {
+  #write({ command, untilMs, settle }: Omit<HeldCommand, "scope">, connection: ServerConnection): void {
     if (command.kind === "end-connection") {
       void this.#broken.end(command.value, connection).then((reply) => {
         this.#settle(settle, reply);
       });
       return;
     }
-    if (this.#permissions.areDue(connection)) void this.#pollPermissions(connection);
+    if (this.#permissions.areDue(connection)) void inBackground(() => this.#pollPermissions(connection));
     this.#broken.noteDelete(command, untilMs);
     const terms = termsOf(command);
     const sentAtMs = terms === undefined ? 0 : this.#nowMs();
@@ -414,6 +424,7 @@ export class RedisNode implements LockNode {
     if (encoded.name === undefined) {
       const { unsupported: cause, isDenied } = encoded;
       const reply = { kind: "unknown", cause, mayHaveRun: false, isFinal: true } as const;
+      this.#warnOfKeptKey(command, cause);
       this.#answerLater(settle, isDenied ? { ...reply, isDenied } : reply);
       return;
     }
@@ -503,9 +514,19 @@ export class RedisNode implements LockNode {
     this.#guardWriter.repeatRaises();
   }
 
-  readonly #warnOnce = (message: string): void => {
-    if (this.#warnings.has(message)) return;
-    this.#warnings.add(message);
+  /** Call for a command that the server will not run. A release never throws, and `using` does not show its result. */
+  #warnOfKeptKey(command: SentCommand, cause: string): void {
+    if (command.kind !== "delete" || command.wasHeld !== true) return;
+    this.#warnOnce(
+      `cannot release locks, so each key blocks its resource until it expires: ${cause}. ` +
+        "Allow scripts, and grant this user +eval, +get and +del on the keys of its locks",
+      "release",
+    );
+  }
+
+  readonly #warnOnce = (message: string, topic = message): void => {
+    if (this.#warnings.has(topic)) return;
+    this.#warnings.add(topic);
     this.#emit({ kind: "node-warning", node: this.name, message: `node ${this.name} ${message}` });
   };
 
@@ -540,6 +561,7 @@ export class RedisNode implements LockNode {
         }
       }
       const reply = replyFromFailure(failure, this.#disconnectReason, encoded);
+      if (reply.kind === "unknown" && reply.isDenied === true) this.#warnOfKeptKey(command, reply.cause);
       this.#noteBroken(command, connection, reply);
       // A delete may have been written before the acquire ahead of it failed.
       this.#broken.noteDelete(command, untilMs);

@@ -5,6 +5,7 @@ import { resourcesOf, type Target } from "../ports/command.ts";
 import type { Waiter } from "../ports/effect.ts";
 import type { LockNode } from "../ports/node.ts";
 import type { World } from "./run.ts";
+import { inThisContext } from "./system.ts";
 
 /** Just under a pause. */
 const INTERVAL_MIN_MS = 27;
@@ -70,7 +71,7 @@ export class KeyWatcher implements WakeUps {
       // A distant waiter also reads during its attempt, or it could miss a whole pause.
       if (this.waiter !== undefined || !attempt.round.isDecided) void this.#read(attempt);
     };
-    this.#cancelTimer = this.#world.timers.after(intervalMs, onDue, { keepAlive: false });
+    this.#cancelTimer = this.#world.timers.after(intervalMs, inThisContext(onDue), { keepAlive: false });
   }
 
   async #read(attempt: Attempt): Promise<void> {

@@ -172,10 +172,9 @@ class SystemTimers implements Timers {
     const firesAtMs = Math.min(dueAtMs, nowMs + TICK_MS);
     const keepsAlive = this.#keepAliveCount > 0;
     this.#timer = {
-      handle: setTimer(setRealTimeout, firesAtMs - nowMs, {
-        callback: this.#onTimer,
-        keepAlive: keepsAlive,
-      }),
+      handle: inBackground(() =>
+        setTimer(setRealTimeout, firesAtMs - nowMs, { callback: this.#onTimer, keepAlive: keepsAlive }),
+      ),
       firesAtMs: firesAtMs - systemClock.includedMs,
       keepsAlive,
     };
@@ -249,7 +248,8 @@ export function systemWorld(nodes: readonly LockNode[]): World {
   };
 }
 
-function captureScope(): AsyncResource {
+/** Captures the current asynchronous context. */
+export function captureScope(): AsyncResource {
   return new AsyncResource("Redlock");
 }
 
@@ -257,6 +257,26 @@ function captureScope(): AsyncResource {
 export function inThisContext(callback: () => void): () => void {
   const scope = captureScope();
   return () => scope.runInAsyncScope(callback);
+}
+
+/**
+ * A scope without the stores of any `AsyncLocalStorage`. An application may load this module inside a request, and Node.js
+ * has no call that leaves every context. So this clears the stores that Node.js has copied, under either of their names.
+ */
+function emptyScope(): AsyncResource {
+  const scope = captureScope();
+  for (const key of Object.getOwnPropertySymbols(scope)) {
+    if (key.description === "kResourceStore" || key.description === "context_frame")
+      Reflect.set(scope, key, undefined);
+  }
+  return scope;
+}
+
+const backgroundScope = emptyScope();
+
+/** Starts work that outlives its caller. A tracer would otherwise add its commands to the caller's request for ever. */
+export function inBackground<Result>(start: () => Result): Result {
+  return backgroundScope.runInAsyncScope(start);
 }
 
 /** Emits a process warning, which `--no-warnings` silences. */

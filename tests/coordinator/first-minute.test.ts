@@ -9,6 +9,7 @@ import {
   askAll,
   catchUp,
   LONG_MS,
+  NODE_TIMEOUT_MS,
   proxyTo,
   startServer,
   startServers,
@@ -187,4 +188,24 @@ describe("the guide's settings", () => {
     await server.ask("FLUSHALL");
     expect(await open([server.url], UNGUARDED).tryAcquire("orders", 10_000)).toBeDefined();
   });
+});
+
+test("the first acquire on a new server names the setting for development", async () => {
+  const redlock = open([(await startServer()).url], { nodeTimeoutMs: NODE_TIMEOUT_MS });
+
+  await expect(redlock.acquire("orders", 30_000)).rejects.toThrow(/development only.*restartGuard: "off"/);
+});
+
+test.each([
+  ["scripts are", ["-@all", "+@connection", "+set", "+get", "+info"], /scripts are denied.*\+eval/],
+  ["DEL is", ["-del"], /NOPERM.*\+del/],
+])("if %s denied, one warning says why keys stay after a release", async (_, rules, expected) => {
+  const server = await startServer();
+  await server.ask("ACL", "SETUSER", "default", ...rules);
+  const redlock = open([server.url], { ...UNGUARDED, nodeTimeoutMs: NODE_TIMEOUT_MS });
+  const warnings = warningsOf(redlock);
+
+  for (const name of ["orders", "invoices"]) await redlock.using(name, LONG_MS, () => undefined);
+
+  expect(warnings).toEqual([expect.stringMatching(expected)]);
 });

@@ -22,7 +22,7 @@ import type { GuardReport, LockNode, NodeReport, ServerClaims } from "../../port
 import { endpointsFrom } from "../../redis/address/node-list.ts";
 import { isServerError } from "../../redis/server-errors.ts";
 import { clearRealTimeout, nextRealTick, setRealTimeout } from "../../runtime/real-timers.ts";
-import { emitWarning, systemTimers } from "../../runtime/system.ts";
+import { emitWarning, inThisContext, systemTimers } from "../../runtime/system.ts";
 import { CLOSED_POLL_MS, isClientClosed } from "../quit-client.ts";
 import { type Client, isDefaultScript, refusalError, ResourceLockedError, type Scripts } from "./api.ts";
 import { ConnectionWatch } from "./connection-watch.ts";
@@ -355,7 +355,11 @@ function isReadOnly(reply: ClientReply): boolean {
 
 /** Calls back after the limit. Replies that arrived during a process pause are read first. */
 function whenLate(callback: () => void, limitMs = SPARE_AFTER_MS): () => void {
-  return systemTimers.after(limitMs, () => setImmediate(callback), { keepAlive: false });
+  return systemTimers.after(
+    limitMs,
+    inThisContext(() => setImmediate(callback)),
+    { keepAlive: false },
+  );
 }
 
 /** Resolves to `undefined` after the limit. */

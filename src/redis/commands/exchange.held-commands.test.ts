@@ -1,10 +1,12 @@
 import { describe, expect, test } from "vitest";
+import { captureScope } from "../../runtime/system.ts";
 import { type HeldCommand, HeldCommands } from "./exchange.ts";
 
 function heldUntil(untilMs: number): HeldCommand {
   return {
     command: { kind: "delete", resource: "orders", value: "v1" },
     untilMs,
+    scope: captureScope(),
     settle: () => undefined,
   };
 }

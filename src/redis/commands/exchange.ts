@@ -1,6 +1,7 @@
 /** Commands on their way to a server: queued for a connection, or written and awaiting a reply. */
 import type { Ballot, Facts } from "../../core/gate/ballot.ts";
 import type { GuardCommand, LockCommand, NodeReply, SentCommand } from "../../ports/command.ts";
+import type { Scope } from "../../runtime/run.ts";
 import type { ServerConnection } from "../connection/handshake.ts";
 import { isServerError } from "../server-errors.ts";
 import { replyFromWire, type EncodedCommand, type WireCommand } from "./wire.ts";
@@ -74,6 +75,8 @@ export interface HeldCommand {
   readonly settle: Settle;
   /** Set if it waits for a reconnect, and only for as long as this returns true. */
   readonly isAwaited?: (() => boolean) | undefined;
+  /** The asynchronous context of its caller. */
+  readonly scope: Scope;
 }
 
 /** Whether the command cleans up. Only those wait for an unreachable node. */

@@ -8,6 +8,7 @@
  */
 import type { Redis } from "ioredis";
 import { nextRealTick, setRealImmediate } from "../../runtime/real-timers.ts";
+import { captureScope } from "../../runtime/system.ts";
 import { answerAt, extendEach, haveSameGuard, isMergeableExtension, UNMERGED } from "./merged-extensions.ts";
 import { DELETE_SCRIPT, SCRIPT_GRANTED } from "./scripts.ts";
 import { isServerError } from "../server-errors.ts";
@@ -117,11 +118,15 @@ export class CommandWriter {
     last?.();
     const waiting = this.#merged(this.#waiting);
     this.#waiting = [];
-    for (const command of waiting) this.#client.sendCommand(command, this.#collector);
+    for (const command of waiting) command.scope.runInAsyncScope(this.#collect, this, command);
     const text = this.#text;
     this.#text = "";
     if (text !== "") this.#client.stream.write(text, "latin1");
   };
+
+  #collect(command: QuickCommand): void {
+    this.#client.sendCommand(command, this.#collector);
+  }
 
   /** Replaces each long run of deletes or extensions by one call. The order is unchanged. */
   #merged(commands: readonly QuickCommand[]): readonly QuickCommand[] {
@@ -258,6 +263,8 @@ class QuickCommand implements SendableCommand {
   readonly args: readonly string[];
   readonly command: WireCommand;
   readonly recipient: Recipient;
+  /** One write carries the commands of many callers, and a tracer must see each in its own context. */
+  readonly scope = captureScope();
   mergesAs: "delete" | "extension" | undefined;
   /** Encoded at once, while the encoding for the previous node is cached, unless it may not be needed. */
   readonly #text: string | undefined;

@@ -11,7 +11,7 @@ import {
   setRealInterval,
   setRealTimeout,
 } from "../../runtime/real-timers.ts";
-import { systemClock, systemEntropy } from "../../runtime/system.ts";
+import { inBackground, systemClock, systemEntropy } from "../../runtime/system.ts";
 import { type ClientOptions, CONNECTION_OPTIONS, ReconnectPauses } from "./connection-policy.ts";
 import {
   confirmEndpoint,
@@ -284,7 +284,7 @@ export class ManagedClient extends OneDatabaseClient {
  * @param special overrides for a client that sends no lock commands.
  */
 export function openClient(endpoint: Endpoint, special: ClientOptions = {}): ManagedClient {
-  return new ManagedClient(endpoint, special);
+  return inBackground(() => new ManagedClient(endpoint, special));
 }
 
 /** Sets `isIdle` on a client that `openClient` made, and returns the client. */
