@@ -176,10 +176,13 @@ export class Lock implements AsyncDisposable {
     const { ttlMs = this.#latestTtlMs, maxHoldMs } = options;
     this.#stopRenewal?.();
     const isCrowded = (): boolean => driver.interruptibleCount >= CROWD_COUNT;
-    const renewal = renew(lease, { ttlMs, maxHoldMs, isCrowded }, () =>
-      this.#extendOnce(ttlMs, { isRenewal: true }),
-    );
-    this.#stopRenewal = driver.start(renewal);
+    // Most work ends before its first extension. Until then, the renewal is only a timer.
+    let hasExtended = false;
+    const renewal = renew(lease, { ttlMs, maxHoldMs, isCrowded }, () => {
+      hasExtended = true;
+      return this.#extendOnce(ttlMs, { isRenewal: true });
+    });
+    this.#stopRenewal = driver.start(renewal, () => hasExtended);
   }
 
   /**

@@ -64,6 +64,7 @@ function withoutStackTrace(create: () => Error): Error {
 }
 
 const REFRESH = Symbol("refresh");
+const PLACEHOLDER = Symbol("placeholder");
 
 type RefreshedSignal = AbortSignal & { [REFRESH]?: (() => void) | undefined };
 
@@ -81,7 +82,7 @@ function readRefreshed(signal: RefreshedSignal, name: "aborted" | "reason"): unk
   return Reflect.get(AbortSignal.prototype, name, signal);
 }
 
-/** All signals share these functions. With getters of its own, a signal would keep its lock in memory until a full collection. */
+/** All signals share these getters, so that a lock allocates none. */
 const REFRESHING_MEMBERS: PropertyDescriptorMap = {
   aborted: {
     get(this: RefreshedSignal) {
@@ -105,7 +106,11 @@ export function refreshOnRead(signal: RefreshedSignal, refresh: () => void): voi
   const throwIfAborted = (): void => {
     if (signal.aborted) throw signal.reason;
   };
+  // Node.js 20 gives each signal a hidden class of its own, so each new property would build another. Deleting a property
+  // that is not the last one turns the signal into a dictionary, which is cheaper there.
+  Reflect.set(signal, PLACEHOLDER, true);
   signal[REFRESH] = refresh;
+  Reflect.deleteProperty(signal, PLACEHOLDER);
   // Own properties, not a subclass: some libraries recognise a signal by its prototype.
   Object.defineProperties(signal, REFRESHING_MEMBERS);
   Object.defineProperty(signal, "throwIfAborted", {

@@ -15,9 +15,6 @@ const LINGER_RETRY_MS = 4 * LINGER_STEP_MS;
 /** Beyond this limit, a background procedure sends its first commands and is abandoned. */
 const DETACHED_MAX = 20_000;
 
-/** No caller sees this error, so all runs share it and none pays for a stack trace. */
-const STOPPED = new Error("the procedure was stopped");
-
 /** A signal that interrupts a procedure, and the error to use. */
 export interface Abort {
   readonly signal: AbortSignal;
@@ -112,9 +109,10 @@ export class Driver {
 
   /**
    * Starts an interruptible procedure whose result nobody awaits, and which does not keep the process alive.
-   * @returns a function that interrupts it.
+   * @param needsCleanup if it returns false, the procedure is dropped, which is cheaper than throwing into it.
+   * @returns a function that stops it.
    */
-  start(procedure: Procedure<unknown>): () => void {
+  start(procedure: Procedure<unknown>, needsCleanup: () => boolean): () => void {
     const end = (): void => this.#interruptible.delete(run);
     const run: Run<unknown> = new Run(procedure, this.#context, {
       keepAlive: false,
@@ -125,7 +123,13 @@ export class Driver {
       this.#interruptible.add(run);
       run.start();
     }
-    return () => run.interrupt(STOPPED);
+    return () => {
+      if (needsCleanup()) run.interrupt(new Error("the procedure was stopped"));
+      else {
+        run.abandon();
+        end();
+      }
+    };
   }
 
   /** Awaits a promise, unless `close` or an abort interrupts the wait. */
