@@ -18,7 +18,7 @@ import { measureMemory } from "./parts/memory.ts";
 import { measureOpenLoop } from "./parts/open-loop.ts";
 import { measureRenewal } from "./parts/renewal.ts";
 import { measureWithReplica } from "./parts/replica.ts";
-import { measureUsing } from "./parts/using.ts";
+import { measureUsingOnFive, measureUsingOnOne } from "./parts/using.ts";
 import { installPeers } from "./peers/install-peers.ts";
 import { type AnyRow, tableOf } from "./row.ts";
 import { runParts } from "./run-parts.ts";
@@ -26,9 +26,10 @@ import { PEER_NAMES } from "./subject.ts";
 
 /** A long part has sections, named `part: section`. Each is printed as soon as it is measured. */
 const PARTS: ReadonlyMap<string, Part> = new Map([
-  ["headline: using", measureUsing],
-  ["headline: five masters", measureHeadline],
-  ["headline: one master", measureWithReplica],
+  ["headline: using on five masters", measureUsingOnFive],
+  ["headline: using on one master", measureUsingOnOne],
+  ["headline: acquire on five masters", measureHeadline],
+  ["headline: acquire on one master", measureWithReplica],
   ["idle", measureIdle],
   ["load", measureLoad],
   ["open-loop", measureOpenLoop],

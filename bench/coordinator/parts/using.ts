@@ -1,6 +1,7 @@
 /** The headline figures of `using`, against peers that renew and against our own acquire and release. */
 import { pollUntil } from "../../../harness/execution/infra/poll.ts";
 import { askRedis } from "../../../harness/execution/infra/resp/ask-redis.ts";
+import { wordsOf } from "../../../harness/execution/systems/redis/server/sentinel.ts";
 import type { Bench, Part } from "../part.ts";
 import { compare, inRounds, type Rounds } from "../rounds.ts";
 import type { Row } from "../row.ts";
@@ -10,7 +11,7 @@ import type { SubjectProcess } from "../subject-process.ts";
 import type { LoadResult } from "../tasks/task.ts";
 import { bestPeerOf } from "./load.ts";
 
-const ROUND_MS = 300;
+const ROUND_MS = 200;
 /** Long enough for V8 to compile the hot code. Concurrent operations get there sooner. */
 const WARM_UP = { concurrency: 64, durationMs: 2000 };
 /** The coordinator once more, in a process that calls `acquire` and `release`. */
@@ -22,20 +23,20 @@ interface Setting {
   readonly concurrency: number;
 }
 
-export const measureUsing: Part = async (bench) => {
+export const measureUsingOnFive: Part = (bench) =>
+  measureIn({ name: "using at 64", urls: bench.rig.nodes.map(({ url }) => url), concurrency: 64 }, bench);
+
+export const measureUsingOnOne: Part = async (bench) => {
   const { rig } = bench;
-  const urls = rig.nodes.map(({ url }) => url);
-  const onFive = await measureIn({ name: "using at 64", urls, concurrency: 64 }, bench);
   const master = await rig.add("using-master", { lines: ["repl-diskless-sync-delay 0"] });
   const { port } = master.server;
   const replica = await rig.add("using-replica", { lines: [`replicaof 127.0.0.1 ${port}`] });
   try {
     const hasReplica = async (limitMs: number): Promise<true | undefined> =>
-      String(await askRedis(port, ["INFO", "replication"], { limitMs })).includes("state=online") ||
+      wordsOf(await askRedis(port, ["INFO", "replication"], { limitMs })).includes("state=online") ||
       undefined;
     await pollUntil(hasReplica, { failure: "the replica did not reach its master" });
-    const onOne = await measureIn({ name: "using on one master", urls: [master.url], concurrency: 1 }, bench);
-    return [...onFive, ...onOne];
+    return await measureIn({ name: "using on one master", urls: [master.url], concurrency: 1 }, bench);
   } finally {
     await Promise.all([master, replica].map(({ server }) => server.stop()));
   }
