@@ -132,7 +132,7 @@ describe("Driver", () => {
       (function* (): Procedure<void> {
         yield detach(
           (function* () {
-            yield sleepUntil(1000);
+            yield* receive(new Round(["A"], 0), 1000);
             return { orphanCount: 0 };
           })(),
         );
