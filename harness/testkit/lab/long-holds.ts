@@ -18,7 +18,7 @@ import {
 } from "../../model/faults/fault.ts";
 import type { Trigger } from "../../model/faults/trigger.ts";
 import type { HistoryEvent, WorkerId } from "../../model/history/event.ts";
-import { after, at, granted } from "../../model/plan/builders.ts";
+import { after, applied, at, granted } from "../../model/plan/builders.ts";
 import type { RunPlan } from "../../model/plan/run-plan.ts";
 import { RETRY, type WorkerPlan } from "../../model/workload/worker-plan.ts";
 import { type LabOptions, recoveredByMs, type Workload, workloadsOf } from "./plan-lab.ts";
@@ -83,7 +83,8 @@ export function withLaterStarts(plan: RunPlan, events: readonly HistoryEvent[]):
     ...plan,
     workers: plan.workers.map(({ startWhen, ...worker }) => ({
       ...worker,
-      startWhen: startWhen.kind === "at" ? at(startWhen.atMs + Math.floor(share * ttlMs)) : startWhen,
+      startWhen:
+        granteeOf(startWhen) === undefined ? delayed(startWhen, Math.floor(share * ttlMs)) : startWhen,
     })),
   }));
 }
@@ -111,9 +112,20 @@ function orderOf(plan: RunPlan): Order {
   if (leaders.length === 0) return orderByTime(plan);
   const startOf = (worker: WorkerId): Trigger => {
     const before = leaders.includes(worker) ? leaders[leaders.indexOf(worker) - 1] : leaders.at(-1);
-    return before === undefined ? at(0) : after(granted(before));
+    return before === undefined ? firstStartOf(plan) : after(granted(before));
   };
   return { leaders, fromMs: 0, startOf };
+}
+
+/** Real servers need a moment to apply the faults at 0 ms, and the first acquire must not slip past them. */
+function firstStartOf({ faults, settings }: RunPlan): Trigger {
+  const last = faults.findLast(({ when }) => when.kind === "at" && when.atMs === 0);
+  return last === undefined ? at(0) : after(applied(last.id), Math.ceil(HEAD_START_SHARE * settings.ttlMs));
+}
+
+function delayed(when: Trigger, byMs: number): Trigger {
+  if (when.kind === "at") return at(when.atMs + byMs);
+  return when.kind === "after" ? after(when.event, (when.delayMs ?? 0) + byMs) : when;
 }
 
 function granteeOf(when: Trigger): WorkerId | undefined {
@@ -124,7 +136,8 @@ function granteeOf(when: Trigger): WorkerId | undefined {
  * A fault at 700 ms would meet the end of the first hold, so the leader starts just before it. The start stays at 0 if
  * another fault waits for a worker, because that fault would move too.
  */
-function orderByTime({ faults, workers, settings }: RunPlan): Order {
+function orderByTime(plan: RunPlan): Order {
+  const { faults, workers, settings } = plan;
   const headStartMs = Math.ceil(HEAD_START_SHARE * settings.ttlMs);
   const canWait = faults.every(
     ({ when }) => when.kind === "at" || ("event" in when && "fault" in when.event),
@@ -137,7 +150,8 @@ function orderByTime({ faults, workers, settings }: RunPlan): Order {
   );
   const leaders = [...targets, ...workers.map(({ id }) => id)].slice(0, 1);
   const fromMs = Math.max(0, (first?.atMs ?? 0) - headStartMs);
-  return { leaders, fromMs, startOf: (worker) => at(fromMs + (leaders.includes(worker) ? 0 : headStartMs)) };
+  const start = first === undefined ? firstStartOf(plan) : at(fromMs);
+  return { leaders, fromMs, startOf: (worker) => delayed(start, leaders.includes(worker) ? 0 : headStartMs) };
 }
 
 /** Enough turns to outlast the faults and a quarantine, even if one worker is down for the whole run. */
