@@ -404,7 +404,7 @@ export function assertTtl(
   }
   if (guard !== undefined && ttlMs > guard.longestLifetimeMs) {
     throw misuse(
-      `a ttlMs of ${String(ttlMs)} exceeds the maximum TTL of ${String(guard.longestLifetimeMs)} ms: raise restartGuard.maxTtlMs in all clients (docs/guides/operating.md, "Raising the maximum TTL")`,
+      `a ttlMs of ${String(ttlMs)} exceeds the maximum TTL of ${String(guard.longestLifetimeMs)} ms: let using() renew a shorter TTL, or raise restartGuard.maxTtlMs in all clients (docs/guides/operating.md, "Raising the maximum TTL")`,
     );
   }
   const driftMs = driftAllowanceMs(ttlMs, driftFactor);
