@@ -107,6 +107,18 @@ test("the screen says so if a case has another winner than the table", () => {
   expect(caveats).toContainEqual(expect.stringMatching(/cannot check a token.*Use Redlock on three/));
 });
 
+test("without prices, the headline and the table say that a limit ruled out the smaller locks", () => {
+  const { headline, figures } = decisionOf(candidates, { ...SET_UP, maxRecoveryMs: 10_000 });
+
+  expect(headline).toMatch(/^Use Redlock on three.*ruled out/);
+  expect(figures.at(-1)).toEqual(["Ruled out", "yes", "yes", "no", "no"]);
+});
+
+test("the answer names the costs that its table leaves out", () => {
+  expect(decide({ costPerIncident: 80 }).caveats.join()).toContain("faults without a rate");
+  expect(decide({ alreadyRuns: ["redlock-5"] }).caveats.join()).toContain("servers cost 3,000");
+});
+
 describe("the safety rows", () => {
   const rowsOf = (changes: Partial<Parameters>, trials = SHIPPED.trials) => {
     const parameters = { ...SET_UP, ...changes };

@@ -225,7 +225,7 @@ test.each([
   {
     team: "token-refresh",
     choice: "replicated",
-    says: "costs 117 USD",
+    says: "costs up to 117 USD",
     numbers: {
       ttlMs: "30s",
       holdMs: 800,

@@ -17,11 +17,12 @@ import {
   type Exclusion,
   qualifies,
   riskCount,
+  totalOf,
 } from "../pricing/comparison.ts";
 import { unpricedFaults } from "../pricing/costs.ts";
 import { withLease } from "../pricing/team-lease.ts";
 import { breakEvenText, missingText } from "./headline.ts";
-import { duration, faultsText, namesText } from "./phrases.ts";
+import { duration, faultsText, money, namesText } from "./phrases.ts";
 
 /** A value for a number that the profile lacks. The condition opens a sentence. */
 type Guess = readonly [condition: string, changed: Parameters];
@@ -40,7 +41,7 @@ export function caveatsOf(comparison: Comparison): readonly string[] {
   const doubts = isOpen
     ? missingText(comparison)
     : [...newSystemText(comparison), ...rangeTexts(comparison), ...guessTexts(choice, comparison)];
-  return [...excluded, ...safestText(choice, comparison), ...doubts];
+  return [...excluded, ...unratedText(choice, comparison), ...safestText(choice, comparison), ...doubts];
 }
 
 function exclusionTexts({ columns, parameters }: Comparison): readonly string[] {
@@ -91,6 +92,14 @@ function safestText(choice: Column, comparison: Comparison): readonly string[] {
   return [`${ground}, with no price for a second holder (costPerIncident). ${verdict}.`];
 }
 
+/** A damage of 0 would otherwise contradict a "yes" in the rows below it. */
+function unratedText(choice: Column, { parameters }: Comparison): readonly string[] {
+  const faults = parameters.costPerIncident === undefined ? [] : unpricedFaults(choice, parameters);
+  return faults
+    .slice(-1)
+    .map((fault) => `The damage leaves out faults without a rate, such as ${faultsText([fault])}.`);
+}
+
 function newSystemText(comparison: Comparison): readonly string[] {
   if (comparison.parameters.costPerNewSystemPerYear !== undefined) return [];
   return breakEvensOf("costPerNewSystemPerYear", comparison).map((breakEven) =>
@@ -106,7 +115,11 @@ function rangeTexts(comparison: Comparison): readonly string[] {
       ? ", for a lock that is always held (give locksPerDay)"
       : "";
   return [
-    ...(lucky ? [`The damage is an upper bound${ground}. At its lower bound, ${lucky.title} wins.`] : []),
+    ...(lucky
+      ? [
+          `The damage is an upper bound${ground}. At its lower bound, ${lucky.title} wins with ${money(totalOf(lucky, comparison.parameters), comparison.parameters)}.`,
+        ]
+      : []),
     ...(tied ? [`The trials leave the downtime uncertain, so ${tied.title} may cost less.`] : []),
   ];
 }

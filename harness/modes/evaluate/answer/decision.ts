@@ -38,7 +38,7 @@ export interface Decision {
   readonly headings: readonly string[];
   readonly figures: readonly Row[];
   readonly risks: readonly SafetyRow[];
-  /** Empty if there is none, as is `guard`. */
+  /** Empty if there is none, as are `guard` and `pointer`. */
   readonly breakEven: string;
   readonly caveats: readonly string[];
   /** What Redlock's safety comes from, and what its servers add. */
@@ -60,7 +60,7 @@ export const CONDITIONS: Readonly<Record<Case, string>> = {
 };
 
 export const TRANSACTION =
-  "Use a transaction, and no separate lock. A failover must lose no commit, so replicate synchronously.";
+  "Use a transaction, and no separate lock. A failover must lose no commit, so any standby must be synchronous.";
 
 export const PROTECTIONS: Readonly<Record<Case, readonly string[]>> = {
   transactional: ["If all effects are in one database that loses no commit, use a transaction."],
@@ -70,7 +70,7 @@ export const PROTECTIONS: Readonly<Record<Case, readonly string[]>> = {
 };
 
 const GUARD =
-  'Redlock\'s "no" for lost data needs restart protection, which also works on one Redis. More servers let locking go on while a minority restarts.';
+  'Redlock\'s "no" for lost data needs restart protection, which you can add to one Redis too. More servers let locking go on while a minority restarts.';
 
 const COST_LABELS: Readonly<Record<Price, string>> = {
   costPerServerPerYear: "Extra server cost",
@@ -97,7 +97,10 @@ export function decisionOf(candidates: readonly CandidateResult[], parameters: P
     comparison,
     bug: own && replay !== undefined ? { text: searchText(own), replay } : undefined,
     headline: isTransactional ? TRANSACTION : headlineOf(comparison),
-    lead: isTransactional && choice ? `If you want a lock as well: ${headlineOf(comparison)}` : "",
+    lead:
+      isTransactional && choice
+        ? `You need none of the locks below. Among them, ${choice.title} would win.`
+        : "",
     headings: columns.map(({ title }) => capital(title)),
     figures: figuresOf(comparison),
     risks,
@@ -109,9 +112,12 @@ export function decisionOf(candidates: readonly CandidateResult[], parameters: P
       ...otherCaseTexts(comparison),
       ...leftOut(parameters),
     ],
-    guard: hasGuard ? GUARD : "",
+    guard: hasGuard && !isTransactional ? GUARD : "",
     protections: isTransactional ? [] : requestedCases(parameters).flatMap((forCase) => PROTECTIONS[forCase]),
-    pointer: `For more safety, see etcd and ZooKeeper in ${report}.`,
+    pointer:
+      isTransactional || choice?.design === "consensus"
+        ? ""
+        : `For more safety, see etcd and ZooKeeper in ${report}.`,
   };
 }
 
@@ -146,6 +152,9 @@ function figuresOf({ columns, parameters }: Comparison): readonly Row[] {
       : row("Stop after a crash", (own) => stopText(own, "server-killed")),
     ...given.map((price) => row(COST_LABELS[price], (own) => priceText(costOf(own, price, parameters)))),
     ...(given.length === counted.length ? [total] : []),
+    ...(given.length === counted.length || columns.every(qualifies)
+      ? []
+      : [row("Ruled out", (own) => (qualifies(own) ? "no" : "yes"))]),
   ];
 }
 

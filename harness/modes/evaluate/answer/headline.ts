@@ -3,7 +3,7 @@ import { listText } from "../../../model/list-text.ts";
 import { countText } from "../../../model/number-text.ts";
 import { extraServersOf, isRedlock } from "../candidates.ts";
 import type { BreakEven } from "../pricing/break-evens.ts";
-import { choose, type Comparison, qualifies, totalOf } from "../pricing/comparison.ts";
+import { choose, type Column, type Comparison, qualifies, totalOf } from "../pricing/comparison.ts";
 import { missingNumbers } from "../pricing/costs.ts";
 import { money, sentence } from "./phrases.ts";
 
@@ -13,21 +13,31 @@ export function headlineOf(comparison: Comparison): string {
   const advice = `${choice.isRunning ? "Keep" : "Use"} ${choice.title}`;
   const saving = savingWithoutRedlock(comparison);
   if (saving !== undefined) return `${advice} if those servers have another use; otherwise ${saving}.`;
-  if (isOpen) {
-    const reason = choice.isRunning
-      ? "you already run it"
-      : "of the locks that may be cheapest, it needs the fewest extra servers";
-    return `${advice} for now: ${reason}.`;
-  }
+  if (isOpen) return `${advice} for now: ${openReason(choice, columns)}.`;
   const others = columns.filter((own) => own !== choice && qualifies(own));
   // A team that is told to switch wants to know what staying costs.
   const present = choice.isRunning ? undefined : others.find(({ isRunning }) => isRunning);
   const next = present ?? choose({ ...comparison, columns: others }).choice;
   if (next === undefined)
     return `${advice}: no other lock ${columns.length > 1 ? "qualifies" : "was compared"}.`;
-  const [cost, nextCost] = [totalOf(choice, parameters), totalOf(next, parameters)];
-  if (Number.isNaN(cost + nextCost)) return `${advice}: no missing number could make another lock cheaper.`;
-  return `${advice}: it costs ${money(cost, parameters)} a year, against ${money(nextCost, parameters)} for ${next.title}.`;
+  if (Number.isNaN(totalOf(choice, parameters) + totalOf(next, parameters)))
+    return `${advice}: no missing number could make another lock cheaper.`;
+  return `${advice}: it costs ${totalText(choice, comparison)} a year, against ${totalText(next, comparison)} for ${next.title}.`;
+}
+
+function openReason({ isRunning, amounts }: Column, columns: readonly Column[]): string {
+  if (isRunning) return "you already run it";
+  const smaller = columns.filter((own) => own.amounts.costPerServerPerYear < amounts.costPerServerPerYear);
+  if (smaller.length === 0) return "it needs the fewest extra servers";
+  if (smaller.every(qualifies)) return "every lock with fewer extra servers costs more";
+  return `every lock with fewer extra servers ${smaller.some(qualifies) ? "costs more or is" : "is"} ruled out`;
+}
+
+/** A total is an upper bound if its damage is. */
+function totalText(column: Column, { parameters }: Comparison): string {
+  const { low = 0, high = 0 } = column.perYear.incidents ?? {};
+  const isBound = (high - low) * (parameters.costPerIncident ?? 0) >= 1;
+  return (isBound ? "up to " : "") + money(totalOf(column, parameters), parameters);
 }
 
 function withoutChoice({ columns, parameters }: Comparison): string {
@@ -65,15 +75,18 @@ export function savingWithoutRedlock(comparison: Comparison): string | undefined
     : `${other.title} saves ${money(saved, parameters)} a year`;
 }
 
-/** For a team that runs Redlock, if the headline names no saving. */
+/** For a team that runs Redlock: what its servers cost, or what it would save without them. */
 export function redlockServersText(comparison: Comparison): readonly string[] {
   const { choice, columns, parameters, isOpen } = comparison;
   const running = columns.findLast(({ name, isRunning }) => isRunning && isRedlock(name));
   if (running === undefined || choice === undefined || isOpen) return [];
-  if (savingWithoutRedlock(comparison) !== undefined) return [];
+  const saved = running.servers * (parameters.costPerServerPerYear ?? NaN);
+  if (savingWithoutRedlock(comparison) !== undefined)
+    return saved > 0
+      ? [`Your Redlock servers cost ${money(saved, parameters)} a year, which the table leaves out.`]
+      : [];
   if (choice.design === "independent" && choice.servers >= running.servers)
     return ["You would save nothing by giving up your Redlock servers."];
-  const saved = running.servers * (parameters.costPerServerPerYear ?? NaN);
   return saved > 0 ? [`Giving up your Redlock servers then saves ${money(saved, parameters)} a year.`] : [];
 }
 
