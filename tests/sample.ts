@@ -7,13 +7,26 @@ import { selectedSuite } from "./suites.ts";
 
 export const IS_SAMPLED = selectedSuite() === "extended";
 
-/** In the extended suite, `count` evenly spaced rows, beginning with the first. Otherwise all rows. */
+/**
+ * In the extended suite, the named rows. Otherwise all rows. A row is named by its first words: `"stops lines"` names
+ * `["stops", "lines", 2]`. A name must fit exactly one row, so that renaming a row cannot drop it from CI.
+ */
 export function sample<const Rows extends readonly unknown[]>(
-  count: number,
+  names: readonly string[],
   rows: Rows,
 ): readonly Rows[number][] {
-  if (!IS_SAMPLED || rows.length <= count) return rows;
-  return Array.from({ length: count }, (_, at) => rows[Math.floor((at * rows.length) / count)]);
+  const named = names.map((name) => {
+    const exact = rows.filter((row) => textOf(row) === name);
+    const fitting = exact.length > 0 ? exact : rows.filter((row) => textOf(row).startsWith(`${name} `));
+    if (fitting.length === 1) return fitting[0];
+    throw new Error(`"${name}" must name one of these rows:\n${rows.map(textOf).join("\n")}`);
+  });
+  return IS_SAMPLED ? named : rows;
+}
+
+function textOf(row: unknown): string {
+  const cells: unknown[] = typeof row === "object" && row !== null ? Object.values(row) : [row];
+  return cells.filter((cell) => typeof cell === "string" && cell !== "").join(" ");
 }
 
 /** A test that the extended suite leaves out. */

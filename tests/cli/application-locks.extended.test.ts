@@ -35,13 +35,19 @@ describe("withLock", () => {
     }
     export const create = () => ({ withLock, ${more} });`;
 
-  test.each(sample(1, ["simulated", "local"]))("on %s, the DEL belongs to the release", async (backend) => {
-    const { exitCode, text } = await lab(`${S25} --backend ${backend}`, lock({ release: "redis.del(name)" }));
+  test.each(sample(["simulated"], ["simulated", "local"]))(
+    "on %s, the DEL belongs to the release",
+    async (backend) => {
+      const { exitCode, text } = await lab(
+        `${S25} --backend ${backend}`,
+        lock({ release: "redis.del(name)" }),
+      );
 
-    expect(exitCode, text).toBe(1);
-    expect(text).toContain("unchecked-delete");
-    expect(text).not.toContain("outside any call");
-  });
+      expect(exitCode, text).toBe(1);
+      expect(text).toContain("unchecked-delete");
+      expect(text).not.toContain("outside any call");
+    },
+  );
 
   test.each([
     ["", true],

@@ -60,7 +60,7 @@ function withNeighbour(url: string): string {
 }
 
 describe("a client that is created when its module loads", () => {
-  test.each(sample(1, ["simulated", "local"]))("is tested on %s", async (backend) => {
+  test.each(sample(["simulated"], ["simulated", "local"]))("is tested on %s", async (backend) => {
     const result = await run(
       backend,
       ["--strategy", PLAIN_DEL],

@@ -89,12 +89,15 @@ releaseTest("merge keeps one finding for each cause of all shards", async () => 
 });
 
 test.each<[SmallLock, number]>(
-  sample(1, [
-    ["shared-owner", 1],
-    ["quorum", 0],
-    ["watchdog", 0],
-    ["plain", 0],
-  ]),
+  sample(
+    ["shared-owner"],
+    [
+      ["shared-owner", 1],
+      ["quorum", 0],
+      ["watchdog", 0],
+      ["plain", 0],
+    ],
+  ),
 )("run --fail-on bug of %s exits %i and fits on one screen", async (name, code) => {
   const { exitCode, out } = await redlockLab(
     ["run", "--strategy", moduleOf(name), "--fail-on", "bug", "--quiet"],

@@ -37,10 +37,13 @@ function project(hasBug: boolean): string {
 }
 
 describe.each(
-  sample(1, [
-    { servers: "one server with a fixed TTL", strategy: "./app-lock.mjs", nodes: 1, ttlMs: 10_000 },
-    { servers: "five servers", strategy: "./my-lock.ts", nodes: 5, ttlMs: 1000 },
-  ]),
+  sample(
+    ["one server"],
+    [
+      { servers: "one server with a fixed TTL", strategy: "./app-lock.mjs", nodes: 1, ttlMs: 10_000 },
+      { servers: "five servers", strategy: "./my-lock.ts", nodes: 5, ttlMs: 1000 },
+    ],
+  ),
 )("on $servers", ({ servers: _servers, ...lock }) => {
   describe.each([
     { name: "a correct lock", hasBug: false },

@@ -31,7 +31,7 @@ const POSTGRES = onClient(
   'await new pg.Client({ host, port, user: "lab" }).connect()',
 );
 
-describe.concurrent.each(sample(1, ["simulated", "local"]))("on %s", (backend) => {
+describe.concurrent.each(sample(["simulated"], ["simulated", "local"]))("on %s", (backend) => {
   test.each([
     ["late.mjs", 'export const create = async (worker) => (await import("./app/index.ts")).create(worker);'],
     [

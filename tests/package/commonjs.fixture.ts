@@ -107,10 +107,13 @@ export function describeCommonJs(name: string, project: () => PackedProject): vo
     });
 
     test.each(
-      sample(1, [
-        { moduleResolution: "node10", module: "commonjs", files: ["use.ts"] },
-        { moduleResolution: "node16", module: "node16", files: ["use.ts", "mixed.mts"] },
-      ]),
+      sample(
+        ["node16"],
+        [
+          { moduleResolution: "node10", module: "commonjs", files: ["use.ts"] },
+          { moduleResolution: "node16", module: "node16", files: ["use.ts", "mixed.mts"] },
+        ],
+      ),
     )("type-checks with $moduleResolution", async ({ files, ...modules }) => {
       await project().write(
         "app/use.ts",

@@ -77,10 +77,13 @@ async function endings(ids: readonly string[] | undefined, strategy?: string) {
 }
 
 test.each(
-  sample(1, [
-    ["the catalogue", () => endings(undefined)],
-    ["the catalogue with a lock that never undoes", () => endings(undefined, moduleWith("no-undo"))],
-  ]),
+  sample(
+    ["the catalogue"],
+    [
+      ["the catalogue", () => endings(undefined)],
+      ["the catalogue with a lock that never undoes", () => endings(undefined, moduleWith("no-undo"))],
+    ],
+  ),
 )("%s has the same outcomes and causes", async (_, run) => {
   const before = await run();
   wording.isReplaced = true;

@@ -66,58 +66,74 @@ function causesOf(name: SmallLock) {
 }
 
 test.each<SmallLock>(
-  sample(5, [
-    "plain",
-    "quorum",
-    "watchdog",
-    "silent-renewal",
-    "hashed-key",
-    "hash-owner",
-    "json-owner",
-    "dated-owner",
-    "rotating-owner",
-    "endless-retry",
-    "slow-extension",
-    "reentrant",
-    "atomic-token",
-    "unnamed-key",
-    "release-note",
-    "server-deadline",
-    "sorted-set",
-  ]),
+  sample(
+    ["plain", "quorum", "watchdog", "json-owner", "reentrant"],
+    [
+      "plain",
+      "quorum",
+      "watchdog",
+      "silent-renewal",
+      "hashed-key",
+      "hash-owner",
+      "json-owner",
+      "dated-owner",
+      "rotating-owner",
+      "endless-retry",
+      "slow-extension",
+      "reentrant",
+      "atomic-token",
+      "unnamed-key",
+      "release-note",
+      "server-deadline",
+      "sorted-set",
+    ],
+  ),
 )("the correct lock %s has no finding", (name) => {
   expect(causesOf(name)).toEqual([]);
 });
 
 test.each<[SmallLock, string[]]>(
-  sample(9, [
-    ["shared-owner", ["shared-owner"]],
-    ["process-owner", ["shared-owner"]],
-    ["late-token", ["unordered-tokens"]],
-    ["bare-del", ["unchecked-delete"]],
-    ["two-bugs", ["unchecked-delete", "wrong-expiry"]],
-    ["get-then-del", ["get-then-del"]],
-    ["no-expiry", ["no-expiry"]],
-    ["short-expiry", ["wrong-expiry"]],
-    ["constant-value", ["constant-value"]],
-    ["exists-then-set", ["overwrite"]],
-    ["seconds-as-ms", ["wrong-expiry"]],
-    ["rounded-down", ["wrong-expiry"]],
-    ["no-release", ["missing-release"]],
-    ["bare-hdel", ["unchecked-delete"]],
-    ["long-expiry", ["wrong-expiry"]],
-    ["numbered-overwrite", ["overwrite"]],
-    ["retaking-extension", ["retaken-key"]],
-    ["retaking-renewal", ["retaken-key"]],
-    ["ignored-extension", ["minority-extension"]],
-    ["fails-open", ["minority-grant"]],
-    ["random-token", ["unordered-tokens"]],
-    ["unchecked-quorum", ["expired-grant"]],
-    ["incr-then-expire", ["set-then-expire", "unchecked-delete"]],
-    ["lingering-watchdog", ["renewal-after-release"]],
-    ["racing-sorted-set", ["lease-overlap"]],
-    ["unheard-leader", ["missing-signal"]],
-  ]),
+  sample(
+    [
+      "shared-owner",
+      "late-token",
+      "bare-del",
+      "get-then-del",
+      "no-expiry",
+      "exists-then-set",
+      "no-release",
+      "fails-open",
+      "lingering-watchdog",
+    ],
+    [
+      ["shared-owner", ["shared-owner"]],
+      ["process-owner", ["shared-owner"]],
+      ["late-token", ["unordered-tokens"]],
+      ["bare-del", ["unchecked-delete"]],
+      ["two-bugs", ["unchecked-delete", "wrong-expiry"]],
+      ["get-then-del", ["get-then-del"]],
+      ["no-expiry", ["no-expiry"]],
+      ["short-expiry", ["wrong-expiry"]],
+      ["constant-value", ["constant-value"]],
+      ["exists-then-set", ["overwrite"]],
+      ["seconds-as-ms", ["wrong-expiry"]],
+      ["rounded-down", ["wrong-expiry"]],
+      ["no-release", ["missing-release"]],
+      ["bare-hdel", ["unchecked-delete"]],
+      ["long-expiry", ["wrong-expiry"]],
+      ["numbered-overwrite", ["overwrite"]],
+      ["retaking-extension", ["retaken-key"]],
+      ["retaking-renewal", ["retaken-key"]],
+      ["ignored-extension", ["minority-extension"]],
+      ["fails-open", ["minority-grant"]],
+      ["random-token", ["unordered-tokens"]],
+      ["unchecked-quorum", ["expired-grant"]],
+      ["incr-then-expire", ["set-then-expire", "unchecked-delete"]],
+      ["lingering-watchdog", ["renewal-after-release"]],
+      ["racing-sorted-set", ["lease-overlap"]],
+      ["unheard-leader", ["missing-signal"]],
+    ],
+  ),
 )("%s is blamed for %j and nothing else", (name, causes) => {
   expect(causesOf(name)).toEqual(causes);
 });
@@ -200,7 +216,7 @@ test.each([
   ).toContainEqual(expect.objectContaining({ checker: "recovery", met }));
 });
 
-describe.each<SmallLock>(sample(1, ["quorum", "endless-retry", "bare-del"]))(
+describe.each<SmallLock>(sample(["quorum"], ["quorum", "endless-retry", "bare-del"]))(
   "without the senders of %s's commands",
   (name) => {
     /** As real servers record it. */

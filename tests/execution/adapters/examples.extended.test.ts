@@ -11,41 +11,48 @@ beforeAll(async () => {
   await Promise.all(ADAPTERS.map(({ name }) => buildAdapter(name)));
 }, 600_000);
 
-describe.each(sample(3, ADAPTERS))("$name", ({ name, language, version, isSingle }) => {
-  test("is pinned, and conforms", async () => {
-    const manifest = { python: `${name}/requirements.txt`, go: "redsync/go.mod", java: "java/pom.xml" }[
-      language
-    ];
-    expect(readFileSync(packageFile(`examples/adapters/${manifest}`), "utf8")).toContain(version);
-    expect(await lab("conform", "--timeout", "1m", "--", await buildAdapter(name))).toMatchObject({
-      exitCode: 0,
-      err: "",
+describe.each(sample(["redis-py", "redsync", "rlock-watchdog"], ADAPTERS))(
+  "$name",
+  ({ name, language, version, isSingle }) => {
+    test("is pinned, and conforms", async () => {
+      const manifest = { python: `${name}/requirements.txt`, go: "redsync/go.mod", java: "java/pom.xml" }[
+        language
+      ];
+      expect(readFileSync(packageFile(`examples/adapters/${manifest}`), "utf8")).toContain(version);
+      expect(await lab("conform", "--timeout", "1m", "--", await buildAdapter(name))).toMatchObject({
+        exitCode: 0,
+        err: "",
+      });
     });
-  });
 
-  test("has two holders after a key loss, and the observer attributes their keys", async () => {
-    const { exitCode, history, verdicts } = await record(
-      await buildAdapter(name),
-      "run",
-      SCENARIO,
-      "--variant",
-      "key-loss",
-    );
-    expect({ exitCode, ...verdicts }).toMatchObject({ exitCode: 1, declared: "invalid", danger: "invalid" });
-    expect(history.header.nodes).toHaveLength(isSingle ? 1 : 3);
-    const [first, second] = eventsOf(history, "acquire-granted").map(({ value }) => value);
-    // RedissonRedLock sets a key for twice its wait time, and then raises it to the TTL.
-    const kind = name === "redisson-redlock" ? "key-raised" : "key-set";
-    for (const event of [
-      { kind, value: first, expiresInMs: 60_000 },
-      { kind: "key-deleted", value: first, cause: "flushed" },
-      { kind: "key-deleted", value: second, claimedValue: second },
-    ]) {
-      expect(history.events).toContainEqual(expect.objectContaining({ resource: "orders", ...event }));
-    }
-    expect(eventsOf(history, "key-found").filter(({ resource }) => resource !== "orders")).toEqual([]);
-  });
-});
+    test("has two holders after a key loss, and the observer attributes their keys", async () => {
+      const { exitCode, history, verdicts } = await record(
+        await buildAdapter(name),
+        "run",
+        SCENARIO,
+        "--variant",
+        "key-loss",
+      );
+      expect({ exitCode, ...verdicts }).toMatchObject({
+        exitCode: 1,
+        declared: "invalid",
+        danger: "invalid",
+      });
+      expect(history.header.nodes).toHaveLength(isSingle ? 1 : 3);
+      const [first, second] = eventsOf(history, "acquire-granted").map(({ value }) => value);
+      // RedissonRedLock sets a key for twice its wait time, and then raises it to the TTL.
+      const kind = name === "redisson-redlock" ? "key-raised" : "key-set";
+      for (const event of [
+        { kind, value: first, expiresInMs: 60_000 },
+        { kind: "key-deleted", value: first, cause: "flushed" },
+        { kind: "key-deleted", value: second, claimedValue: second },
+      ]) {
+        expect(history.events).toContainEqual(expect.objectContaining({ resource: "orders", ...event }));
+      }
+      expect(eventsOf(history, "key-found").filter(({ resource }) => resource !== "orders")).toEqual([]);
+    });
+  },
+);
 
 describe("Redisson", () => {
   releaseTest("the watchdog renews the key, and its loss is reported", async () => {
@@ -63,10 +70,13 @@ describe("Redisson", () => {
   });
 
   test.each(
-    sample(1, [
-      { skipsCheck: false, holders: ["W2"], exitCode: 0 },
-      { skipsCheck: true, holders: ["W1", "W2"], exitCode: 1 },
-    ]),
+    sample(
+      ["two holders"],
+      [
+        { name: "one holder", skipsCheck: false, holders: ["W2"], exitCode: 0 },
+        { name: "two holders", skipsCheck: true, holders: ["W1", "W2"], exitCode: 1 },
+      ],
+    ),
   )(
     "a Sentinel failover with skipReplicaCheck=$skipsCheck grants $holders",
     async ({ skipsCheck, holders, exitCode }) => {

@@ -6,7 +6,7 @@ import { runLab } from "../../../harness/runner/run-lab.ts";
 import { SCENARIOS } from "../../../scenarios/index.ts";
 import { IS_SAMPLED, sample } from "../../sample.ts";
 
-const FIXED_SEEDS = sample(2, ["1", "2", "3", "4", "5", "6", "7", "8"]);
+const FIXED_SEEDS = sample(["1", "5"], ["1", "2", "3", "4", "5", "6", "7", "8"]);
 const FRESH_SEEDS = Array.from({ length: IS_SAMPLED ? 1 : 4 }, () =>
   String(Math.floor(Math.random() * 2 ** 32)),
 );

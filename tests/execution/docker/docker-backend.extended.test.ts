@@ -73,7 +73,7 @@ describe("the docker backend", () => {
     SCENARIOS_LIMIT_MS,
   );
 
-  test.each(sample(1, ["etcd", "zookeeper"]))(
+  test.each(sample(["etcd"], ["etcd", "zookeeper"]))(
     "replaces the leader of %s with an empty container",
     async (system) => {
       const backend = await dockerBackend();
@@ -284,7 +284,7 @@ describe("nothing is left", () => {
   });
 });
 
-test.for(sample(1, ["sentinel", "cluster"]))(
+test.for(sample(["sentinel"], ["sentinel", "cluster"]))(
   "chaos fails a %s topology over, with TLS and a password",
   { timeout: SCENARIOS_LIMIT_MS },
   async (topology) => {

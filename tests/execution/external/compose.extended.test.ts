@@ -39,7 +39,7 @@ const setting = async (port: number, name: string): Promise<unknown> => {
   return answer.kind === "list" ? answer.items[1] : answer;
 };
 
-describe.each(sample(1, COMPOSE))("Compose %s", (_version, [program, ...words]) => {
+describe.each(sample(["5"], COMPOSE))("Compose %s", (_version, [program, ...words]) => {
   const compose = (...args: readonly string[]): string =>
     execFileSync(program, [...words, "-p", "redlock-lab-test", "-f", FILE, ...args], {
       encoding: "utf8",

@@ -79,7 +79,7 @@ test.concurrent.each(["postgres-optimistic", "postgres-unique"])(
   },
 );
 
-test.concurrent.each(sample(1, ["redlock", "postgres-advisory"]))(
+test.concurrent.each(sample(["redlock"], ["redlock", "postgres-advisory"]))(
   "only fencing stops a late writer under %s",
   async (client) => {
     expect(await run(lateWriter(client, "read-judged"))).toMatchObject({

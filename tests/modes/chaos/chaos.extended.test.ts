@@ -105,12 +105,15 @@ test("--fail-on bug lists a paused holder as a limit, and passes", async () => {
 });
 
 test.each(
-  sample(2, [
-    ["stops", "lines", 2],
-    ["stops", "silent", 2],
-    ["loses", "lines", 0],
-    ["loses", "silent", 0],
-  ]),
+  sample(
+    ["stops lines", "loses lines"],
+    [
+      ["stops", "lines", 2],
+      ["stops", "silent", 2],
+      ["loses", "lines", 0],
+      ["loses", "silent", 0],
+    ],
+  ),
 )("if an instance %s and its output is %s, the exit code is %d", async (second, mode, exitCode) => {
   const options = ["--faults", "latency", ...SHORT_PAUSES, "--timeout", "5s", "--verify", "true"];
   const lab = chaos(options, [...COUNTER, mode, "600", second]);

@@ -29,13 +29,16 @@ const FAULTS = "--faults pause,partition,failover";
 const ADDRESS = "--env ADDRESS=${CHAOS_REDIS_HOST}:${CHAOS_REDIS_PORT}";
 
 test.concurrent.for(
-  sample(2, [
-    [`--topology sentinel --tls --password ${FAULTS}`, "sentinel tls", 0, /The failover of A lost/],
-    [`--topology cluster --tls --password ${FAULTS}`, "cluster tls", 0, /The failover of A lost/],
-    ["--topology cluster --faults pause,failover --json", "cluster bare-del", 1, /unchecked-delete/],
-    ["--topology sentinel --faults pause,failover --json", "sentinel bare-del", 1, /unchecked-delete/],
-    [`--nodes 1 --faults pause ${ADDRESS}`, "host probe", 0, /Paused W/],
-  ]),
+  sample(
+    ["--topology sentinel --tls", "--topology cluster --faults"],
+    [
+      [`--topology sentinel --tls --password ${FAULTS}`, "sentinel tls", 0, /The failover of A lost/],
+      [`--topology cluster --tls --password ${FAULTS}`, "cluster tls", 0, /The failover of A lost/],
+      ["--topology cluster --faults pause,failover --json", "cluster bare-del", 1, /unchecked-delete/],
+      ["--topology sentinel --faults pause,failover --json", "sentinel bare-del", 1, /unchecked-delete/],
+      [`--nodes 1 --faults pause ${ADDRESS}`, "host probe", 0, /Paused W/],
+    ],
+  ),
 )("%s with %s exits %d", async ([options, service, exitCode, text], context) => {
   const lab = chaos(options, service, context);
 
@@ -60,13 +63,16 @@ test.concurrent("the results of a run open, and hold neither the password nor th
 });
 
 test.concurrent.for(
-  sample(2, [
-    ["", "sentinel", "Add --topology sentinel."],
-    ["", "cluster", "Add --topology cluster."],
-    ["", "host tls", "Add --tls."],
-    ["--tls", "host", "remove --tls."],
-    ["--password", "host", "Give it CHAOS_REDIS_PASSWORD"],
-  ]),
+  sample(
+    ["sentinel", "host tls"],
+    [
+      ["", "sentinel", "Add --topology sentinel."],
+      ["", "cluster", "Add --topology cluster."],
+      ["", "host tls", "Add --tls."],
+      ["--tls", "host", "remove --tls."],
+      ["--password", "host", "Give it CHAOS_REDIS_PASSWORD"],
+    ],
+  ),
 )("%s with %s says early: %s", async ([options, service, advice], context) => {
   const lab = chaos(`--nodes 1 --timeout 30m ${options}`.trim(), service, context);
   await lab.untilOut("No lock yet.");
