@@ -4,6 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
 import type { Evaluation } from "../../harness/modes/evaluate/evaluation.ts";
+import { releaseTest } from "../sample.ts";
 import { type Ended, redlockLab } from "./redlock-lab.fixture.ts";
 
 const cwd = mkdtempSync(join(tmpdir(), "redlock-lab-evaluate-"));
@@ -41,10 +42,12 @@ test("--strategy adds a lock on one server that has neither tokens nor extend", 
   );
 });
 
-test("a lock that wins with two votes of five leads the answer with its bug, and gets no praise", async () => {
-  writeFileSync(
-    join(cwd, "minority.mjs"),
-    `import Redis from "ioredis";
+releaseTest(
+  "a lock that wins with two votes of five leads the answer with its bug, and gets no praise",
+  async () => {
+    writeFileSync(
+      join(cwd, "minority.mjs"),
+      `import Redis from "ioredis";
     const DROP = "if redis.call('get', KEYS[1]) == ARGV[1] then return redis.call('del', KEYS[1]) end";
     export function create({ urls, nodeTimeoutMs }) {
       const nodes = urls.map((url) => new Redis(url, { commandTimeout: nodeTimeoutMs }).on("error", () => {}));
@@ -59,17 +62,18 @@ test("a lock that wins with two votes of five leads the answer with its bug, and
       }
       return { acquire, release };
     }`,
-  );
-  const slice = "--candidates single --faults majority-lost --trials 1 --purpose efficiency";
-  const { exitCode, out } = await lab(`evaluate --strategy ./minority.mjs ${slice} --verbose --out bug`);
+    );
+    const slice = "--candidates single --faults majority-lost --trials 1 --purpose efficiency";
+    const { exitCode, out } = await lab(`evaluate --strategy ./minority.mjs ${slice} --verbose --out bug`);
 
-  expect([exitCode, stored("bug").ownSearch!.bugs[0]!.code]).toEqual([0, "minority-grant"]);
-  expect(out).toMatch(/^Your lock has .*bug/);
-  expect(out).toContain("Ruled out: your lock");
-  expect((await lab("evaluate --from bug --out bug-again")).out).toMatch(/^Your lock has .*bug/);
-});
+    expect([exitCode, stored("bug").ownSearch!.bugs[0]!.code]).toEqual([0, "minority-grant"]);
+    expect(out).toMatch(/^Your lock has .*bug/);
+    expect(out).toContain("Ruled out: your lock");
+    expect((await lab("evaluate --from bug --out bug-again")).out).toMatch(/^Your lock has .*bug/);
+  },
+);
 
-test("all candidates get the lease of a lock that ignores the TTL", async () => {
+releaseTest("all candidates get the lease of a lock that ignores the TTL", async () => {
   const fixture = JSON.stringify(join(import.meta.dirname, "../verdict/unusual-locks.fixture.ts"));
   writeFileSync(
     join(cwd, "fixed.mjs"),
