@@ -78,13 +78,15 @@ export class ProgressLines {
     this.#finishedCount += 1;
     if (isFailed(result)) this.#failedCount += 1;
     const step = Math.max(STEP_RUNS_MIN, Math.ceil(this.#total / STEPS));
+    // A single count would read as the result of a command that stopped early.
+    const showsCounts = !this.#output.isTerminal && this.#total >= 2 * step;
     if (this.#verbose) {
       const seconds = `${(result.durationMs / 1000).toFixed(1)} s`;
       const line = this.#fit(
         `${SIGNS[result.outcome]} ${nameOf(result).padEnd(NAME_COLUMNS)} ${seconds}  ${headlineOf(result).text}`,
       );
       this.#print(isFailed(result) ? this.#palette.bad(line) : line);
-    } else if (!this.#output.isTerminal && this.#finishedCount % step === 0) this.#print(this.#counts());
+    } else if (showsCounts && this.#finishedCount % step === 0) this.#print(this.#counts());
   }
 
   #counts(): string {

@@ -47,7 +47,7 @@ function whyNotShown(history: History): string {
   const isAlone = eventsOf(history, "acquire-granted").length === 1;
   if (!isAlone) return "This lock does not get into the situation that the scenario demonstrates.";
   return eventsOf(history, "key-raised").length > 0
-    ? "The holder renewed its lock, and no rival got in."
+    ? "It needs the lock to expire, but the holder kept renewing it."
     : "No rival got the lock in time.";
 }
 

@@ -42,17 +42,28 @@ test("the README's lock fails the same cases as redlock 5, and shows its own bug
   expect(exitCode).toBe(1);
   expect(lines).toEqual(expect.arrayContaining(table.trimEnd().split("\n")));
   expect(out).toContain("Also a bug: W1's DEL");
+  expect(lines.at(-1)).toContain("also found a bug");
+  expect(out).not.toContain("/13 done");
   expect(lines.length).toBeLessThanOrEqual(30);
 });
 
 test("a lock that follows the advice passes cases 6 and 7", async () => {
   const lock = lockWith("timed", { afterSet: "if (performance.now() - startMs >= ttlMs) return null;" });
 
-  expect((await answerFor(lock)).verdicts.slice(5)).toEqual(["passed", "passed"]);
+  const { verdicts, lines } = await answerFor(lock);
+
+  expect(verdicts.slice(5)).toEqual(["passed", "passed"]);
+  expect(lines.at(-1)).toContain("(exit code 1): The lock does not guard against a restart.");
+});
+
+test("the conclusion names a gap that --fail-on allows", async () => {
+  const { lines } = await answerFor(lockWith("allowed", {}), "--variant", "patient", "--fail-on", "bug");
+
+  expect(lines.at(-1)).toContain("(exit code 0): The lock itself fails case 7, which --fail-on bug allows.");
 });
 
 test("tokens from the lock's own server fix a pause, but not a restart", async () => {
-  const { verdicts } = await answerFor(
+  const { verdicts, lines } = await answerFor(
     lockWith("tokens", {
       afterSet: 'held.token = await redis.incr("token");',
       members: "fencingToken: ({ token }) => token",
@@ -60,6 +71,7 @@ test("tokens from the lock's own server fix a pause, but not a restart", async (
   );
 
   expect([verdicts[0], verdicts[4]]).toEqual(["safe with fencing", GAP]);
+  expect(lines.at(-1)).toContain("safe only if your storage checks the tokens");
 });
 
 test("a case that did not run is no pass", async () => {

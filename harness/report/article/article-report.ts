@@ -4,7 +4,7 @@ import { groupBy } from "../../model/group-by.ts";
 import { listText } from "../../model/list-text.ts";
 import { lockLibraryOf } from "../../model/locks/libraries.ts";
 import { SEVERITY_NOUNS } from "../../model/severity.ts";
-import { headlineOf } from "../../verdict/headline.ts";
+import { headlineOf, isFailed } from "../../verdict/headline.ts";
 import type { LabReport, RunResult } from "../../verdict/run-result.ts";
 import { conclude, concludedRun } from "../conclusion.ts";
 import { EXIT_CODES } from "../exit-code.ts";
@@ -55,8 +55,8 @@ export function comparisonLines(runs: Runs, width: number, backend?: string): Li
   ]);
   const notes = [
     ...new Set(moved.map((run) => `* ${run.notes?.[0]}`)),
-    "In case 4, our restart guard keeps the restarted server from voting. Redlock already checks the time, " +
-      "so cases 6 and 7 fail only with that check removed.",
+    "In case 4, our restart guard delays the server's votes. In cases 6 and 7, we removed " +
+      "the time check that the algorithm requires. Some libraries lack it.",
   ];
   return [
     ...textTable([["Case", "Without the fix", "Fix", "With the fix"], ...rows], { width }),
@@ -134,19 +134,44 @@ function findingNotes(runs: Runs, results: readonly CaseResult[]): Lines {
 /** The reason for the conclusion line. It counts cases, unless something else decided the exit code. */
 export function lockConclusion(report: LabReport): string {
   const results = caseResults(report.runs);
+  const { runs, exitCode } = report;
   const gaps = results.filter(isGap);
-  if (report.exitCode !== (gaps.length > 0 ? EXIT_CODES.safety : EXIT_CODES.ok)) {
-    const runs = report.runs.map((run) => ({
+  const findings = otherFindings(runs);
+  const lacksOnlyGuard = gaps.length === 0 && findings.length === 0 && failsOnlyRestarts(runs, results);
+  const isExplained = exitCode === EXIT_CODES.safety && (gaps.length > 0 || lacksOnlyGuard);
+  if (exitCode !== EXIT_CODES.ok && !isExplained) {
+    const named = runs.map((run) => ({
       ...concludedRun(run),
       name: casesText(results.filter(({ scenario }) => scenario === run.scenario)),
     }));
-    return conclude(runs, report, "run").reason;
+    return conclude(named, report, "run").reason;
   }
   const others = results.filter((one) => one.standing === "harmed" && !isGap(one));
+  const fenced = results.filter(({ standing }) => standing === "fenced");
   const open = results.filter(({ standing }) => standing === "untested" || standing === "undecided");
+  const hasBug = findings.some(({ severity }) => severity === "bug");
+  const failOn = runs.find((run) => run.failOn !== undefined)?.failOn;
+  const allowed = exitCode === EXIT_CODES.ok && failOn ? `, which --fail-on ${failOn} allows` : "";
   return [
-    gaps.length > 0 ? `The lock itself fails ${casesText(gaps)}.` : "These cases found no gap in the lock itself.",
-    ...(others.length > 0 ? [`The harm in ${casesText(others)} needs a fix outside the lock.`] : []),
-    ...(open.length > 0 ? [`There is no verdict on ${casesText(open)}.`] : []),
-  ].join(" ");
+    gaps.length > 0 && `The lock itself fails ${casesText(gaps)}${allowed}.`,
+    lacksOnlyGuard && "The lock does not guard against a restart. If your servers do, add --fail-on bug.",
+    gaps.length === 0 && !lacksOnlyGuard && !hasBug && "These cases found no gap in the lock itself.",
+    hasBug && "The runs also found a bug in the lock.",
+    others.length > 0 && `You still need a fix outside the lock for ${casesText(others)}.`,
+    fenced.length > 0 && `In ${casesText(fenced)}, the data is safe only if your storage checks the tokens.`,
+    open.length > 0 && `There is no verdict on ${casesText(open)}.`,
+  ]
+    .filter((sentence) => sentence !== false)
+    .join(" ");
+}
+
+/** Whether a restart did harm, and every failed run is one that asks for a restart guard. */
+function failsOnlyRestarts(runs: Runs, results: readonly CaseResult[]): boolean {
+  const restart = results.find(({ remedy }) => remedy === "restart-delay");
+  const failed = runs.filter(isFailed);
+  return (
+    restart?.standing === "harmed" &&
+    failed.length > 0 &&
+    failed.every(({ variant, outcome }) => variant === restart.mitigatedVariant && outcome === "violated")
+  );
 }

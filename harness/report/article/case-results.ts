@@ -57,9 +57,8 @@ function resultIn(articleCase: ArticleCase, all: readonly RunResult[]): Seen {
   }
   // The lab switches off the guard of its own clients in the failing variant. Any other lock is the same in both.
   const isSameLock = runs.some(({ plan }) => plan !== undefined && isForeignLock(plan.strategy));
-  return isSameLock && (bare.standing === "harmed" || fixed.standing === "untested") && bare !== NOT_RUN
-    ? bare
-    : fixed;
+  const hasHarm = bare.standing === "harmed" || bare.standing === "defect";
+  return isSameLock && (hasHarm || fixed.standing === "untested") && bare !== NOT_RUN ? bare : fixed;
 }
 
 const NOT_RUN: Seen = { standing: "untested", text: "not run" };
