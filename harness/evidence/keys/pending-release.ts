@@ -4,7 +4,7 @@
  */
 import type { HistoryEvent } from "../../model/history/event.ts";
 import type { History } from "../../model/history/history.ts";
-import type { Hold } from "../leases/holds.ts";
+import { type Hold, holdsOf } from "../leases/holds.ts";
 import { roundsOf } from "../rounds.ts";
 import { keysOf } from "./key-lives.ts";
 
@@ -24,9 +24,14 @@ export function pendingExpiriesMs(events: readonly HistoryEvent[]): readonly num
 
 /** Whether the holder's timer sent its first command only when the key had expired, and so found nothing to delete. */
 export function wasReleasedAfterExpiry(history: History, hold: Hold): boolean {
+  // A timer that changed the key of the worker's next hold belongs to that hold.
+  const otherWrites = holdsOf(history)
+    .filter(({ worker, id }) => worker === hold.worker && id !== hold.id)
+    .flatMap((other) => keysOf(history, other).flatMap(({ seqs }) => seqs));
   const atMs =
     roundsOf(history)
       .filter(({ worker, calls }) => worker === hold.worker && calls?.length === 0)
+      .filter(({ writes }) => !writes.some(({ seq }) => otherWrites.includes(seq)))
       .map(({ commands }) => commands[0].atMs)
       .find((ranMs) => ranMs > hold.believedUntil.atMs) ?? -Infinity;
   return keysOf(history, hold).some(({ end, toMs }) => end.kind === "expired" && toMs <= atMs);

@@ -45,6 +45,12 @@ const measure = (strategy: string) =>
 
 test.each([
   ["has no finally", "await fn(); await release();", "missing-release", "`finally`"],
+  [
+    "releases from a timer, and has no finally",
+    "await fn(); setTimeout(release, 2000);",
+    "missing-release",
+    "`finally`",
+  ],
   ["retries, and has no finally", "await fn().catch(fn); await release();", "missing-release", "`finally`"],
   [
     "renews after a failed job",
