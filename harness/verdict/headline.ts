@@ -32,7 +32,7 @@ const HARMS: Readonly<Partial<Record<string, string>>> = {
   "early-delete": "A key was deleted during its lease",
   "unexpiring-key": "A key never expires",
   "wrong-expiry": "A key has the wrong expiry",
-  "missing-release": "A release left its key behind",
+  "missing-release": "A key was not released",
   "no-recovery": "The lock stayed blocked",
   "hung-call": "A call never returned",
   "aborted-run": "A process crashed or did not stop",

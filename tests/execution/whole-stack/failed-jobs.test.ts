@@ -3,10 +3,7 @@ import { expect, test } from "vitest";
 import { createSimulatedBackend } from "../../../harness/execution/simulation/whole-stack/whole-stack.ts";
 import { eventsOf } from "../../../harness/model/history/events-of.ts";
 import { checkSchedule } from "../../../harness/modes/explore/check-schedule.ts";
-import {
-  systematicDraftsFor,
-  systematicSchedule,
-} from "../../../harness/modes/explore/schedules/search-schedule.ts";
+import { systematicSchedule } from "../../../harness/modes/explore/schedules/search-schedule.ts";
 import { measureLock } from "../../../harness/runner/measure-lock.ts";
 import { useLockFolder } from "./locks.fixture.ts";
 
@@ -106,11 +103,12 @@ test.each([
   expect(finding).toBeUndefined();
 });
 
-test("a plain DEL that only a failed job reaches is found", () => {
-  const last = systematicDraftsFor({ ...SEARCH, strategy: "./lock.mjs" }).length - 1;
-  const { causes } = checkSchedule(scheduleFor("await fn().then(release, () => redis.del(key));", last));
+test("a plain DEL that only a failed job reaches is found in a short search", () => {
+  const { causes } = checkSchedule(scheduleFor("await fn().then(release, () => redis.del(key));", 3));
 
-  expect(causes).toMatchObject([{ code: "unchecked-delete" }]);
+  expect(causes).toMatchObject([
+    { code: "unchecked-delete", cause: expect.stringContaining("its job threw") },
+  ]);
 });
 
 test.each([

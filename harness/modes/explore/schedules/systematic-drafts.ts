@@ -55,6 +55,10 @@ const QUICK_RETURN: Aim = {
   holder: { workMs: 500, idleMs: 200 },
 };
 
+/** A job that outlasts its lease throws, so that even a short search tests the release in a `catch` against a rival. */
+const throwingIfLate = (aim: Aim): Aim =>
+  (aim.holder?.workMs ?? 0) > TTL_MS ? { ...aim, holder: { ...aim.holder, jobThrows: true } } : aim;
+
 type Disturbance = (nodes: readonly string[], forMs: number) => readonly Fault[];
 
 const errors: Disturbance = (nodes, forMs) =>
@@ -89,7 +93,7 @@ export function systematicDrafts(nodeCount: number, hasSeveralResources: boolean
       })),
     }));
   return [
-    ...disturbed([...CALLS, ...SECOND_COMMANDS], errors),
+    ...disturbed([...CALLS.map(throwingIfLate), ...SECOND_COMMANDS], errors),
     ...(hasSeveralResources ? [100, 1_500].map((delayMs) => twoResources(settings, delayMs)) : []),
     ...[late("reply", LONG_MS), late("request", LONG_MS), late("reply", SHORT_MS), brokenConnection].flatMap(
       (disturb) => disturbed(CALLS, disturb),

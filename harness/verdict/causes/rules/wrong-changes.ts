@@ -114,7 +114,10 @@ export function uncheckedDelete(change: KeyChange, { history }: KnownRun): Obser
   const purpose = purposeOf(history, event);
   if (mistakeOf(history, change) !== "unchecked-delete") return false;
   const text = `${purposeText(history, event, "release")}${changeText(history, change)}`;
-  const cause = `${text}, ${lookText(history, change) ?? "without checking whose key it was"}`;
+  const call = roundOf(history, event)?.call;
+  const hasThrown = call?.kind === "release" && jobStep(history, call.hold, "threw") !== undefined;
+  const when = hasThrown ? "after its job threw, " : "";
+  const cause = `${when}${text}, ${lookText(history, change) ?? "without checking whose key it was"}`;
   const fix = `${LEAVE_TO_EXPIRY}. To undo an attempt, delete the key only if it has this attempt's value`;
   if (purpose === "acquire" && event.by?.read !== undefined) return { cause, seqs, fix };
   return { cause, seqs, fix: checkFix(change, "Delete") + scriptText(history, change) };
