@@ -493,7 +493,7 @@ test("the history marks the grants and refusals that the lab inferred, and claim
 });
 
 test.each([
-  ["work without a grant", failsOpen, /W1 +starts its work/],
+  ["work without a grant", failsOpen, /W1 +starts its work without a grant/],
   ["an ignored refusal", () => refused(2000), /its renewal changes no key/],
   ["a paused holder", () => paused(), /W1 +starts its work[^]*W2 +starts its work[^]*W1 +ends its work/],
 ])("the story of %s shows the work, and no call that was only inferred", (_, service, step) => {

@@ -21,8 +21,9 @@ export function holdLines(history: History, hold: Hold, { harmMs }: Focus): read
   if (call !== undefined && hasCalls(history.header))
     return callLines(history, call, isCurrent ? WEIGHTS.needed : WEIGHTS.context);
   const [actor, weight] = [hold.worker, WEIGHTS.needed];
+  const start = hold.votes?.length === 0 ? "starts its work without a grant" : "starts its work";
   return hold.actual.flatMap(({ from, to }) => [
-    { atMs: from.atMs, seq: from.seq, actor, text: "starts its work", weight },
+    { atMs: from.atMs, seq: from.seq, actor, text: start, weight },
     ...(history.events[to.seq]?.kind === "section-left"
       ? [{ atMs: to.atMs, seq: to.seq, actor, text: "ends its work", weight }]
       : []),
