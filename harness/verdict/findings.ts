@@ -6,7 +6,7 @@
  *       412.0 ms  W1  in release, DEL answered 1               commands
  *     Fix: Compare and delete in one script.                   fix
  *
- * Nothing here runs until a report asks, so a search that passes pays for no diagnosis.
+ * `checkRun` does not call this file. It looks only for the causes that decide a severity (causes/classify.ts).
  */
 import { hasCalls } from "../model/history/history.ts";
 import { isAtLeast, SEVERITIES, type Severity } from "../model/severity.ts";

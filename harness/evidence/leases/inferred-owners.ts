@@ -352,6 +352,9 @@ function successions(history: History): readonly { readonly old: KeyLife; readon
     .sort((left, right) => left.next.fromMs - right.next.fromMs);
 }
 
+/** A JSON object with a string of at least 16 characters, one of which is a digit. */
+const JSON_WITH_LONG_ID = /^\{.*"(?=[^",]*\d)[^",]{16,}"/s;
+
 function isRenewal(history: History, old: KeyLife, next: KeyLife): boolean {
   const [[before], [sender]] = [sendersOf(history, old), sendersOf(history, next)];
   if (before !== undefined && sender !== undefined && before !== sender) return false;
@@ -366,7 +369,7 @@ function isRenewal(history: History, old: KeyLife, next: KeyLife): boolean {
   if (old.end.kind === "overwritten") return sender !== undefined || words !== "";
   // The old key ended before the new one was set. Equal words prove too little here, because `host:1` and `host:2` are
   // two owners. So this is a renewal only if both values are JSON with the same strings, and one string is a long id.
-  return /^\{.*"(?=[^",]*\d)[^",]{16,}"/s.test(old.value) && textsOf(old.value) === textsOf(next.value);
+  return JSON_WITH_LONG_ID.test(old.value) && textsOf(old.value) === textsOf(next.value);
 }
 
 /**

@@ -265,8 +265,9 @@ export function breachesOf(hold: Hold, run: KnownRun): readonly Breach[] {
     const { nodes, workers, atMs, seq } = applied;
     const assumption = assumptionOf(applied, run);
     if (rival === undefined || assumption === undefined || atMs > rival.granted.atMs) return [];
-    if ((atMs < askedMs && assumption !== "drift") || (nodes.length === 0 && !workers.includes(hold.worker)))
-      return [];
+    const isTooEarly = atMs < askedMs && assumption !== "drift";
+    const missesHolder = nodes.length === 0 && !workers.includes(hold.worker);
+    if (isTooEarly || missesHolder) return [];
     const text = `${rival.worker} got in during ${hold.worker}'s lease, after this fault on ${listText([...nodes, ...workers])}: ${ALLOWANCES[assumption]}`;
     return { assumption, text, seqs: [hold.granted.seq, seq] };
   });

@@ -6,6 +6,10 @@
  * - If the section had a lease, the grant has the `value` of that lease.
  * - If it had none, the grant has `votes`: the nodes that had stored the instance's key, which may be none.
  * - If that is unknown, the grant has neither, and an overlap of this section has no known cause.
+ *
+ * Start at `overlapsOf`. Suppose that W2 enters while W1 is inside. `causesOf` first asks whether both had a lease on
+ * the same key. If so, `decisiveKey` finds the key whose end cost W1 its quorum, and `causesOfEnd` asks why it ended.
+ * `uncheckedCommands` and `unprotectedWork` find the bugs that need no overlap.
  */
 import { mistakeIn } from "../causes/mistake.ts";
 import { type Evidence, EVIDENCE_MAX, type Verdict, unknown } from "../checker.ts";

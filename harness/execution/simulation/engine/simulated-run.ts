@@ -1,4 +1,10 @@
-/** The simulated backend: one bounded, synchronous loop whose history depends only on the plan and its seed. */
+/**
+ * The simulated backend: one bounded, synchronous loop whose history depends only on the plan and its seed.
+ *
+ * The *queue* holds what happens by itself, such as messages and timers. The *scheduler* holds the *actions* of the
+ * plan, such as the start of a fault. The loop advances to whichever is due first. The scheduler sees each recorded
+ * event, because an event can trigger an action.
+ */
 import { isForeignLock } from "../../../model/locks/libraries.ts";
 import { InfrastructureError, UnsupportedError, UsageError } from "../../../model/errors.ts";
 import { FaultScheduler } from "../../../model/faults/fault-scheduler.ts";
@@ -188,10 +194,8 @@ class SimulatedRun {
   #countStep(): void {
     this.#stepCount += 1;
     if (this.#stepCount <= STEPS_MAX) return;
-    if (
-      this.#stepCount >
-      STEPS_MAX + POLLING_STEPS_PER_MS * Math.max(0, this.#queue.nowMs - POLLING_FROM_MS)
-    ) {
+    const pollingSteps = POLLING_STEPS_PER_MS * Math.max(0, this.#queue.nowMs - POLLING_FROM_MS);
+    if (this.#stepCount > STEPS_MAX + pollingSteps) {
       throw new InfrastructureError(
         `The simulation exceeded ${STEPS_MAX} steps: the lock loops, or the plan needs fewer workers or acquires.`,
       );

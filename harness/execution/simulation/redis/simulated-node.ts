@@ -1,6 +1,9 @@
 /**
  * A simulated Redis master, with the replies, observer events and data loss of a real one. It acts only when
  * called. The simulated backend supplies time, connections, delays and stalls.
+ *
+ * It has no timers, so each command first catches up on the expiries and disk syncs that are due (`#elapse`).
+ * Procedures send their commands to `execute`. Real Redis clients come through resp/resp-server.ts, which calls `attach`.
  */
 import { type GuardTerms, replyFromWire } from "../../../../src/internal.ts";
 import type { FaultOf } from "../../../model/faults/fault.ts";
@@ -239,7 +242,8 @@ export class SimulatedNode {
 
   #changeDisk({ snapshotAgeMs, persistence = this.#persistence }: Restart): void {
     if (snapshotAgeMs === undefined && persistence === this.#persistence) return;
-    if ((persistence === "none") !== (this.#persistence === "none")) {
+    const togglesAppendOnly = (persistence === "none") !== (this.#persistence === "none");
+    if (togglesAppendOnly) {
       const loaded = this.#unusedFile;
       this.#unusedFile = this.storedKeys();
       this.#keys.replaceBy(loaded);

@@ -3,6 +3,9 @@
  *
  * The replay says what a command did if the key was as expected. A script's calls say more, because they show which
  * branch it took: a GET that is followed by a DEL found the sender's value. Where the two disagree, the script is right.
+ *
+ * A *use* is what one command, script or transaction did to one key. `applyUse` picks the `follow…` function for it,
+ * which updates the key's state. Read key-state.ts first, for the states of a hold.
  */
 import { isCount, isId } from "../../../evidence/keys/key-owner.ts";
 import { type Actor, actorAmong, actorWith, hasOtherExplanation } from "./actors.ts";
@@ -150,7 +153,8 @@ function followExpiryAfterRefusal(state: KeyState, use: Use, attempt: Attempt): 
   const { record } = state;
   const held = state.held;
   const earlierCount = record.intrusions.get("refusal")?.count ?? 0;
-  if (held?.hold.isCertain === true && 2 * (earlierCount + 1) >= record.refusedCount) {
+  const isHabit = 2 * (earlierCount + 1) >= record.refusedCount;
+  if (held?.hold.isCertain === true && isHabit) {
     const change = { at: use.at, did: "extended", whose: "other", check: "none" } as const;
     const parties = { victim: held.hold.begun, own: attempt.at };
     count(record.intrusions, "refusal", { ...change, ...parties, basis: "refusal", isDoubtful: false });

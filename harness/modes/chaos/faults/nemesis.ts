@@ -646,17 +646,19 @@ export class Nemesis {
           target,
           async (missed) => !(await instances.until(noticeMsOf(lease), missed)) && (await promote()),
         ));
-    if (
-      hasHit &&
-      lease.releasedMs === Infinity &&
-      // With early expiry, the replicas lag by less than the TTL, and may have an earlier copy of the key.
-      !(expiry.covers(lease) && lease.fromMs < this.#laggingSinceMs) &&
-      lease.votes.size - nodes.length < majorityOf(lease.kind.width)
-    )
+    if (hasHit && this.#isLostWith(lease, nodes))
       this.notes.push(
         `The failover of ${names} lost ${worker}'s lock ${lease.key}, so another instance could take it during the lease. No Redis lock prevents that without a restart guard or fencing tokens.`,
       );
     return hasHit;
+  }
+
+  /** Whether the failover of these nodes has left a held lease without its majority. */
+  #isLostWith(lease: ServiceLease, nodes: readonly NodeName[]): boolean {
+    if (lease.releasedMs !== Infinity) return false;
+    // With early expiry, the replicas lag by less than the TTL, and may have an earlier copy of the key.
+    const mayBeReplicated = this.#parts.expiry.covers(lease) && lease.fromMs < this.#laggingSinceMs;
+    return !mayBeReplicated && lease.votes.size - nodes.length < majorityOf(lease.kind.width);
   }
 
   /** A majority of the nodes that have the key or, with `mayBeFewer`, any number up to that. */

@@ -1,4 +1,15 @@
-/** Lists the trials of an evaluation and builds an ordinary run plan for each. */
+/**
+ * Lists the trials of an evaluation and builds an ordinary run plan for each.
+ *
+ * A trial runs one candidate under one fault. Its `timing` says what it measures, and picks its timeline:
+ *
+ *     worst        safety, with the fault at the worst moment     worstTimeline
+ *     control      that the fault harms a weak set-up             worstTimeline
+ *     random       downtime, with the fault at a random moment    randomTimeline
+ *     follower     the same, if a follower fails                  randomTimeline
+ *     contention   many workers, without a fault                  randomTimeline
+ *     latency      one worker, without a fault                    latencyTimeline
+ */
 import { rulesFrom } from "../../../../src/internal.ts";
 import type { Fault, PlannedFault } from "../../../model/faults/fault.ts";
 import type { EventPattern, Trigger } from "../../../model/faults/trigger.ts";

@@ -1,6 +1,9 @@
 /**
  * Patterns for the restart guard and the procedures of docs/guides/operating.md. The steps of a procedure wait for each
  * other's events, so that shrinking cannot reorder or drop them.
+ *
+ * Read `contest` first: most patterns vary it. The *holder* takes the lock, the context's `node` loses the key, and the
+ * *rival* tries to get in. The *probe* comes last, and shows that locking has resumed.
  */
 import type { Fault, FaultOf } from "../../../model/faults/fault.ts";
 import type { Trigger } from "../../../model/faults/trigger.ts";

@@ -1,6 +1,10 @@
 /**
  * Generates schedules with fast-check. A schedule depends only on its seed and index, not on the thread count.
  * Uses swarm testing: each schedule first picks a subset of fault kinds.
+ *
+ * `draftOf` draws a *draft*: settings, workers and faults. A pattern may rewrite it into a situation that chance rarely
+ * produces. `planFrom` then adds the *probe*, a last worker that tests recovery, and drops each fault that breaks an
+ * assumption of Redlock which `allow` has not lifted. A value that is repeated in a list is drawn more often.
  */
 import fc, { type Arbitrary } from "fast-check";
 import {

@@ -1,4 +1,12 @@
-/** Reads one log or history in chunks and keeps only its lock records. */
+/**
+ * Reads one log or history in chunks and keeps only its lock records.
+ *
+ * frames.ts cuts the text into *frames*, such as lines or rows, and `#take` reads the records of each frame:
+ * - An enter or leave line becomes one *mark* for each of its resources.
+ * - A header starts a *segment*, to which the events after it are added.
+ *
+ * A *source* is one process with one way of writing its time. What was skipped or assumed goes into `notes`.
+ */
 import type { z } from "zod";
 import { UsageError } from "../../../model/errors.ts";
 import { EVENT_SCHEMA, HEADER_SCHEMA } from "../../../model/history/event-schema.ts";

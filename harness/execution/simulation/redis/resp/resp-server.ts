@@ -1,6 +1,10 @@
 /**
  * Serves a simulated node to unmodified Redis clients: bytes in, bytes out. Bytes are Latin-1 strings. The caller
  * supplies the network and stalls.
+ *
+ * `#serve` takes one command, `#execute` runs it as one atomic step, and `#finish` sends its reply. Within that step,
+ * `#dispatch` runs the command itself, and each command of its script or transaction. A command that blocks, such as
+ * BLPOP, is executed again whenever a key has changed. Its connection's later commands wait in the `backlog`.
  */
 import { ChangeLog, type ExecutedCommand } from "../../../../evidence/traffic/change-log.ts";
 import {
@@ -338,7 +342,7 @@ export class RespServer {
     const { transaction, watched } = call.session;
     const watchedKeys = name === "exec" ? [...watched] : [];
     try {
-      if (arity < 0 ? command.length < -arity : command.length !== arity) throw wrongArity(name);
+      if (!fitsArity(command, arity)) throw wrongArity(name);
       this.#assertAllowed(name, call);
       if (transaction !== undefined && !NEVER_QUEUED.has(name)) {
         transaction.commands.push(command);
@@ -421,6 +425,11 @@ export class RespServer {
       throw new CommandError(`ERR Can't execute '${name}': the connection is in subscriber mode`);
     }
   }
+}
+
+/** As in Redis, a negative arity is a minimum. */
+function fitsArity({ length }: Args, arity: number): boolean {
+  return arity < 0 ? length >= -arity : length === arity;
 }
 
 function executed(args: Args, { session, selection, isFromScript }: Call): ExecutedCommand {
