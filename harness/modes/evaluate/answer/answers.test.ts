@@ -82,7 +82,7 @@ test("at the same cost, restart protection wins over the Redlock that the team r
 test("a resource without protection or a price for damage gets the cheapest lock, and hears of the safest", () => {
   expect(decide({ resource: "neither" })).toMatchObject({
     comparison: { choice: { name: "replicated" } },
-    caveats: [expect.stringMatching(/cheapest.*safest is Redlock on three/)],
+    caveats: [expect.stringMatching(/cheapest.*safest is Redlock on five/)],
     protections: PROTECTIONS.neither,
   });
 });
@@ -95,6 +95,25 @@ test.each(["correctness", "efficiency"] as const)("a transaction leads for one d
     "postgres-row-quorum",
   );
 });
+
+test("the recommendation in the JSON follows the headline", () => {
+  const costly = { ...EXAMPLE, costPerMinuteDown: 1000 };
+
+  expect(conclusionsOf(candidates, costly).recommendation).toMatchObject({
+    redlock: "use",
+    cheapest: "redlock-3",
+  });
+  expect(conclusionsOf(candidates, { ...costly, resource: "transactional" }).recommendation.redlock).toBe(
+    "do-not-use",
+  );
+});
+
+test.each(["costPerMinuteDown", "costPerServerPerYear", "failoverMs"])(
+  "a team with Redlock hears that its saving needs %s",
+  (field) => {
+    expect(decide({ alreadyRuns: ["redlock-5"], [field]: undefined }).caveats.join()).toContain(field);
+  },
+);
 
 test("the screen says so if a case has another winner than the table", () => {
   const { comparison, caveats } = decide({

@@ -60,8 +60,8 @@ export function conclusionsOf(all: Candidates, parameters: Parameters): Conclusi
     answerOf(all, forCase, parameters),
   );
   const locks = compare(all, lockCaseOf(parameters), parameters);
-  const first =
-    resource === "transactional" ? answers.find((answer) => answer.case === resource) : answers[0];
+  const database =
+    resource === "transactional" ? answers.find((answer) => answer.case === resource) : undefined;
   const own = all.find(({ name }) => name === OWN_LOCK);
   return {
     verdict: verdictOf(locks),
@@ -70,7 +70,7 @@ export function conclusionsOf(all: Candidates, parameters: Parameters): Conclusi
       purpose,
       rule: "The lowest yearly cost: extra servers, downtime, and any priced damage or new system.",
       redlock: redlockAdvice(locks, all),
-      cheapest: first?.choice ?? locks.choice?.name,
+      cheapest: database?.choice ?? locks.choice?.name,
       cheapestLock: locks.choice?.name,
       assessments: all
         .filter(({ failsOpen }) => failsOpen !== true || resource !== "neither")
@@ -152,6 +152,7 @@ function verdictOf(locks: Comparison): string {
 function redlockAdvice(locks: Comparison, all: Candidates): Conclusions["recommendation"]["redlock"] {
   const { choice, columns, parameters, isOpen } = locks;
   if (choice === undefined || !columns.some(({ name }) => isRedlock(name))) return "undecided";
+  if (parameters.resource === "transactional") return "do-not-use";
   if (isOpen && parameters.maxRecoveryMs === undefined) return "undecided";
   if (!isRedlock(choice.name)) return "do-not-use";
   const hasConsensus = all.some((own) => own.design === "consensus" && own.notMeasured === undefined);

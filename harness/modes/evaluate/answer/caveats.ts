@@ -7,6 +7,7 @@
 import { faultName } from "../../../model/faults/fault-names.ts";
 import { groupBy } from "../../../model/group-by.ts";
 import { listText } from "../../../model/list-text.ts";
+import { isRedlock } from "../candidates.ts";
 import type { Parameters } from "../evaluation.ts";
 import { breakEvensOf } from "../pricing/break-evens.ts";
 import {
@@ -85,7 +86,10 @@ function safestText(choice: Column, comparison: Comparison): readonly string[] {
   if (forCase === "transactional" || !(isUnprotected || couldDecide)) return [];
   const rivals = comparison.columns.filter(qualifies);
   const fewest = Math.min(...rivals.map((own) => riskCount(own, parameters)));
-  const columns = rivals.filter((own) => riskCount(own, parameters) === fewest);
+  const tied = rivals.filter((own) => riskCount(own, parameters) === fewest);
+  // The same faults break Redlock at any size, but a larger one has more votes to spare.
+  const largest = Math.max(...tied.filter(({ name }) => isRedlock(name)).map(({ servers }) => servers));
+  const columns = tied.filter(({ design, servers }) => design !== "independent" || servers >= largest);
   const { choice: safest = choice } = choose({ ...comparison, columns });
   const ground = isOpen ? "The choice leaves out damage" : "The choice is the cheapest";
   const verdict = safest === choice ? "No column is safer" : `The safest is ${safest.title}`;

@@ -82,9 +82,12 @@ export function redlockServersText(comparison: Comparison): readonly string[] {
   if (running === undefined || choice === undefined || isOpen) return [];
   const saved = running.servers * (parameters.costPerServerPerYear ?? NaN);
   if (savingWithoutRedlock(comparison) !== undefined)
-    return saved > 0
-      ? [`Your Redlock servers cost ${money(saved, parameters)} a year, which the table leaves out.`]
-      : [];
+    return [
+      ...(saved > 0
+        ? [`Your Redlock servers cost ${money(saved, parameters)} a year, which the table leaves out.`]
+        : []),
+      ...missingText(atFullPrice(comparison)),
+    ];
   if (choice.design === "independent" && choice.servers >= running.servers)
     return ["You would save nothing by giving up your Redlock servers."];
   return saved > 0 ? [`Giving up your Redlock servers then saves ${money(saved, parameters)} a year.`] : [];

@@ -71,5 +71,7 @@ function labelOf(mechanism: Mechanism): string {
 
 function riskText(risk: Risk, { copies, servers }: CandidateResult): string {
   if (risk === "unreplicated") return "if not yet replicated";
-  return risk === "bare-majority" ? `if granted by ${copies} of ${servers}` : risk;
+  if (risk !== "bare-majority") return risk;
+  const spare = servers - copies;
+  return spare === 1 ? "if 1 server lacks the key" : `if ${spare} servers lack the key`;
 }
