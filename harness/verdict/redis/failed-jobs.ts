@@ -4,7 +4,7 @@ import { keysOf } from "../../evidence/keys/key-lives.ts";
 import { EXPIRY_PRECISION_MS, writesOf } from "../../evidence/keys/natural-expiry.ts";
 import { wasReleasedAfterExpiry } from "../../evidence/keys/pending-release.ts";
 import { callerOf } from "../../evidence/leases/calls.ts";
-import { holdsById } from "../../evidence/leases/holds.ts";
+import { type Hold, holdsById } from "../../evidence/leases/holds.ts";
 import type { EventOf, HoldId } from "../../model/history/event.ts";
 import { eventsAmong, eventsOf } from "../../model/history/events-of.ts";
 import type { History } from "../../model/history/history.ts";
@@ -29,7 +29,7 @@ export function findKeysOfFailedJobs(history: History): readonly Evidence[] {
         isLeftToExpire(history, key, thrown) &&
         !wasDisturbed(history, key, thrown),
     );
-    if (keys.length < quorum || wasReleasedAfterExpiry(history, hold)) return [];
+    if (keys.length < quorum || mayBeMinimumHold(history, hold)) return [];
     return {
       code: "missing-release",
       sentence: `${callerOf(hold.id)}'s job threw at ${formatMs(thrown.atMs)} ms, and withLock ended without releasing its key. That key blocks other callers until it expires`,
@@ -37,6 +37,20 @@ export function findKeysOfFailedJobs(history: History): readonly Evidence[] {
       toMs: Math.min(...keys.map(({ toMs }) => toMs)),
       seqs: [thrown.seq, end.seq],
     };
+  });
+}
+
+/**
+ * A timer that keeps the lock for a minimum time may release only after the key has expired. But it would delay a
+ * successful job's release too. If a shorter job got its release at once, the error caused the delay.
+ */
+function mayBeMinimumHold(history: History, failed: Hold): boolean {
+  if (!wasReleasedAfterExpiry(history, failed)) return false;
+  const lengthMs = ({ granted, believedUntil }: Hold): number => believedUntil.atMs - granted.atMs;
+  return !eventsOf(history, "release-returned").some(({ hold: id, atMs }) => {
+    const other = holdsById(history).get(id);
+    if (other === undefined || lengthMs(other) > lengthMs(failed)) return false;
+    return keysOf(history, other).some(({ end, toMs }) => end.kind === "deleted" && toMs <= atMs);
   });
 }
 

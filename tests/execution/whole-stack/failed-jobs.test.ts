@@ -48,6 +48,12 @@ test.each([
     "missing-release",
     "`finally`",
   ],
+  [
+    "leaves a failed job's key to a late watchdog",
+    "const timer = setTimeout(release, 12000); await fn(); clearTimeout(timer); await release();",
+    "missing-release",
+    "`finally`",
+  ],
   ["retries, and has no finally", "await fn().catch(fn); await release();", "missing-release", "`finally`"],
   [
     "renews after a failed job",
