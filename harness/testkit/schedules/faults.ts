@@ -53,7 +53,7 @@ export function faults(options: FaultOptions = {}): AnyArbitrary<Fault> {
   // Not every lab has replicas, and each replica can be promoted only once.
   const kinds = (isGuarded ? GUARDED_SWARM_KINDS : SWARM_KINDS).filter((kind) => !REPLICA_KINDS.has(kind));
   const context: FaultContext = {
-    workers: [...workloadsOf(options).keys()],
+    workers: [...workloadsOf({ workers: options.workers }).keys()],
     nodes: nodeNames(options.nodes ?? DEFAULT_SETTINGS.nodeCount),
     resource: WORKER_DEFAULTS.resource,
     ttlMs: options.ttlMs ?? usualTtlMs(backend),
