@@ -199,7 +199,7 @@ describe(`with Vitest ${OLDEST_VITEST} and fast-check ${OLDEST_FAST_CHECK}`, () 
   }, 180_000);
 
   test("tests and types give the same results", async () => {
-    expect((await runTests("tests/faults.test.ts", "tests/property.test.ts")).stdout).toMatch(
+    expect((await runTests("tests/restarts", "tests/timing", "tests/property")).stdout).toMatch(
       new RegExp(`v${OLDEST_VITEST}[^]*9 passed`),
     );
     expect(await project.run("npx", "--no-install", "tsc")).toMatchObject({ code: 0, stdout: "" });
