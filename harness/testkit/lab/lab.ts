@@ -15,6 +15,7 @@ import { isSimulated } from "../../execution/systems/registry.ts";
 import { checkInjection, type Injection, planInjections } from "./fault-functions.ts";
 import { lateFault } from "./late-faults.ts";
 import { setsStart, withLaterStarts, withLongHolds } from "./long-holds.ts";
+import { withOwnTtl } from "./own-ttl.ts";
 import { type LabOptions, planLab } from "./plan-lab.ts";
 
 export interface Lab {
@@ -118,9 +119,10 @@ export class TestLab implements Lab {
   }
 
   async #runWorkloads(): Promise<LabVerdict> {
-    const { options } = this.#parts;
     const short = await this.#run(this.#plan);
-    const plan = withLongHolds(this.#plan, options, short.events);
+    const options = withOwnTtl(this.#parts.options, this.#plan, short.events);
+    const scaled = planLab({ options, faults: this.#faults, usual: this.#parts.backend.settings });
+    const plan = withLongHolds(scaled, options, short.events);
     if (plan === undefined) return short;
     const long = await this.#run(plan, { hasLongHolds: true });
     const later: RunResult[] = [];
