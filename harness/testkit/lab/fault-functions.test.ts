@@ -22,6 +22,7 @@ describe("fault functions", () => {
       () => pause("W1", { forMs: 1, id: "a b" }),
       /^The fault pause-worker: id is wrong \(expected letters, .+\)\.$/,
     ],
+    [() => cutLink({ nodes: ["A"] } as never, "A"), facts("the workers, the nodes", "cutLink")],
     [() => cutLink("W1", "A", { direction: "reply" }), facts("cut-link", "no direction")],
   ])("refuse invalid arguments in one sentence (%#)", (make, sentence) => {
     expect(make).toThrow(sentence);

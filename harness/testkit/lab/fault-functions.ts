@@ -1,5 +1,6 @@
 /** One function per fault kind in docs/reference/faults.md, for example `pause("W1", { forMs: 3000 })`. */
 import { z } from "zod";
+import { UsageError } from "../../model/errors.ts";
 import {
   type Fault,
   type FaultKind,
@@ -184,7 +185,11 @@ function injection({ when, id, ...fault }: Fault & Moment): Injection {
 }
 
 function all<Name extends string>(some: Some<Name>): readonly Name[] {
-  return typeof some === "string" ? [some] : some;
+  if (typeof some === "string") return [some];
+  if (z.array(z.unknown()).safeParse(some).success) return some;
+  throw new UsageError(
+    'A link fault takes the workers, the nodes and then its options, as in cutLink("W1", ["A", "B"], { forMs: 500 }).',
+  );
 }
 
 /** Options that every fault accepts. */

@@ -126,7 +126,7 @@ export const LAB_MATCHERS = {
       limit: {
         name: "max-p99-ms",
         limitMs: p99Ms,
-        measured: "the p99 acquire latency was",
+        measured: "the p99 acquire latency, including the wait for rivals, was",
         unmeasured: "no acquire succeeded",
       },
     });
