@@ -78,8 +78,9 @@ export class ProgressLines {
     this.#finishedCount += 1;
     if (isFailed(result)) this.#failedCount += 1;
     const step = Math.max(STEP_RUNS_MIN, Math.ceil(this.#total / STEPS));
-    // A single count would read as the result of a command that stopped early.
-    const showsCounts = !this.#output.isTerminal && this.#total >= 2 * step;
+    // A single count would read as the result of a command that stopped early. The report gives the last count.
+    const showsCounts =
+      !this.#output.isTerminal && this.#total > 2 * step && this.#finishedCount < this.#total;
     if (this.#verbose) {
       const seconds = `${(result.durationMs / 1000).toFixed(1)} s`;
       const line = this.#fit(
