@@ -30,22 +30,25 @@ test.concurrent.for([
     ["lost-update", "did not overlap", "before it took", "after it released"],
   ],
   ["ignores-timeout", "--faults pause --expire-early --env TTL=20000", 1, ["unlocked-section"]],
-  ...sample(1, [
+  ...sample(
+    ["--faults partition,kill,failover,errors"],
     [
-      "",
-      "--faults partition,kill,failover,errors --env DB=1",
-      0,
-      ["were not tested: short-ttl", "Not checked: The data."],
+      [
+        "",
+        "--faults partition,kill,failover,errors --env DB=1",
+        0,
+        ["were not tested: short-ttl", "Not checked: The data."],
+      ],
+      ["first-timeout", "--faults pause --timeout 40s", 0, ["its first command had timed out"]],
+      ["", "--faults pause --verify false --env SILENT=1 --lock-key lock:*", 2, ["proves no bug"]],
+      [
+        "",
+        "--faults pause --verify false --env TTL=2000",
+        1,
+        ["can explain the failure", "--fault-duration 200ms"],
+      ],
     ],
-    ["first-timeout", "--faults pause --timeout 40s", 0, ["its first command had timed out"]],
-    ["", "--faults pause --verify false --env SILENT=1 --lock-key lock:*", 2, ["proves no bug"]],
-    [
-      "",
-      "--faults pause --verify false --env TTL=2000",
-      1,
-      ["can explain the failure", "--fault-duration 200ms"],
-    ],
-  ]),
+  ),
 ] as const)(
   "a service with the flaw '%s' under %s exits %d",
   async ([flaw, more, exitCode, texts], { expect, onTestFinished }) => {
