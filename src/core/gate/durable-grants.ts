@@ -30,6 +30,14 @@ export class DurableGrants {
   readonly #grants = new Map<string, Grant>();
   /** Values whose keys another process may change. A reply that arrives after the transfer must not track them again. */
   readonly #transferred = new Set<string>();
+  /** Keys whose latest command was a delete. A grant that waits for the server's facts may count after that delete's reply. */
+  readonly #deleted = new Set<string>();
+
+  /** Call when a command is written to a durable node. */
+  noteWrite(command: LockCommand | GuardCommand): void {
+    if (command.kind === "delete") addBounded(this.#deleted, keyOf(command));
+    else if (command.kind === "acquire" || command.kind === "extend") this.#deleted.delete(keyOf(command));
+  }
 
   /** Call when a command is written, and again with its reply or failure: a late grant can arrive in between. */
   forgetEnded(command: LockCommand | GuardCommand): void {
@@ -42,6 +50,7 @@ export class DurableGrants {
     if (command.kind !== "acquire" && command.kind !== "extend") return;
     const { resource, value, ttlMs } = command;
     if (this.#transferred.has(value)) return;
+    if (this.#deleted.has(keyOf(command))) return;
     const known = this.#grants.get(resource);
     const untilMs = Math.max(sentAtMs + SHARE_OF_TTL * ttlMs, known?.value === value ? known.untilMs : 0);
     this.#grants.delete(resource);
@@ -53,10 +62,7 @@ export class DurableGrants {
 
   noteTransfer({ resource, value }: { readonly resource: string; readonly value: string }): void {
     if (this.#grants.get(resource)?.value === value) this.#grants.delete(resource);
-    this.#transferred.add(value);
-    if (this.#transferred.size <= GRANTS_MAX) return;
-    const [oldest = ""] = this.#transferred;
-    this.#transferred.delete(oldest);
+    addBounded(this.#transferred, value);
   }
 
   liveAt(nowMs: number): readonly Grant[] {
@@ -71,4 +77,15 @@ export class DurableGrants {
       return leftMs < grant.untilMs - atMs;
     });
   }
+}
+
+function keyOf({ resource, value }: Pick<Grant, "resource" | "value">): string {
+  return `${value} ${resource}`;
+}
+
+function addBounded(items: Set<string>, item: string): void {
+  items.add(item);
+  if (items.size <= GRANTS_MAX) return;
+  const [oldest = ""] = items;
+  items.delete(oldest);
 }

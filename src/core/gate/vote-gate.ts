@@ -208,6 +208,7 @@ export class VoteGate {
   /** @param nowMs is read only for a command that names a guard. */
   clear(command: LockCommand | GuardCommand, server: Server, nowMs: number): Clearance {
     this.grants.forgetEnded(command);
+    if (server.durability === "durable") this.grants.noteWrite(command);
     // Written even without scripts, so that a later start is not mistaken for the first use.
     if (command.kind === "trust" && this.#foundUnguarded !== server)
       return {
