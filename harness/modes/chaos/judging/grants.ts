@@ -206,9 +206,11 @@ export class Grants {
    * expired early, so its release finds nothing. By its TTL, the lease would cover all of W1's sections for ten more
    * minutes, even those that ran without the lock. But W1 has since acquired the key again, and never presented the old
    * value afterwards. The same holds if W1's key was lost in a failover.
+   *
+   * A lease without any section may come from a SET that arrived after its timeout. It may also be that of a slow task
+   * in the same process. So it is given up only when the instance has released its next lease too.
    */
   #isGivenUp({ lease, section: { enter } }: Pair): boolean {
-    if (!this.#uses.has(lease)) return false;
     const { expiresEarly, faults = [] } = this.#observed;
     const isFailedOver = faults.some(
       ({ kind, fromMs, toMs }) => kind === "failover" && fromMs <= endOf(lease) && lease.fromMs <= toMs,
@@ -217,7 +219,9 @@ export class Grants {
     // If one lease usually covers several sections, the new lease may be that of another task in the same process.
     if (this.#reusedKinds.has(lease.kind)) return false;
     this.#successors ??= successorsAmong(this.#observed.leases.filter(isGranted));
-    return Math.max(this.#successors.get(lease)?.fromMs ?? Infinity, lease.presentedMs) < enter.afterMs;
+    const next = this.#successors.get(lease);
+    const replacedMs = this.#uses.has(lease) ? next?.fromMs : next?.releasedMs;
+    return Math.max(replacedMs ?? Infinity, lease.presentedMs) < enter.afterMs;
   }
 
   #mistaken(section: ReportedSection, near: readonly ServiceLease[]): ServiceLease | undefined {
@@ -226,6 +230,7 @@ export class Grants {
     );
     if (
       attempt !== undefined &&
+      !this.#isGivenUp({ lease: attempt, section }) &&
       section.enter.afterMs <= attempt.expiresMs &&
       covers({ lease: attempt, section })
     ) {

@@ -16,6 +16,10 @@ function expired(leftMs: number, [late, rival]: readonly Partial<ReportedSection
   return service.by("W2").set("new", 400).work("W2", [401, 449], rival).release("new", 450).by("W1");
 }
 
+/** W1's SET arrives after W1 has given up on it, and the lab expires that key. */
+const orphaned = (): Service =>
+  Object.assign(new Service("ABC"), { ttlMs: TTL_MS }).set("old", 100).expire("old", 1200);
+
 function resultOf(service: Service): string {
   const run = evaluateChaos(service.record("field"));
   const writes = violationsOf(run).flatMap(({ checker, evidence }) => (checker === "stale" ? evidence : []));
@@ -83,6 +87,16 @@ test.each<readonly [string, () => Service, string]>([
     "it does if another task of the holder still presents it",
     () => expired(1600).turn("W1", 1700).work("W1", [2000, 2100]).renew("old", 2110, true),
     LIMIT,
+  ],
+  [
+    "an unused lease covers no section once its instance has finished a later one",
+    () => orphaned().turn("W1", 1700).work("W1", [2000, 2100]),
+    "violated unlocked-section:bug",
+  ],
+  [
+    "an unused lease covers the section of a slow task that presents it",
+    () => orphaned().turn("W1", 1700).work("W1", [2000, 2100]).renew("old", 2110, true),
+    "matched",
   ],
 ])("after an early expiry, %s", (_, service, result) => {
   expect(resultOf(service())).toBe(result);
