@@ -70,6 +70,18 @@ function outcomesOf(plan: RunPlan) {
   return { W1: acquires("W1"), W2: acquires("W2"), endings, quarantineCount, history };
 }
 
+/** What `redis:api` would report if no release of this schedule had been confirmed. */
+function codesIfUnconfirmed(plan: RunPlan) {
+  const { history } = outcomesOf(plan);
+  const events = history.events.map(
+    (event): HistoryEvent =>
+      event.kind === "release-returned" ? { ...event, outcome: "unconfirmed" } : event,
+  );
+  const { checkers } = checkHistory({ ...history, events }, plan).evaluation;
+  const verdict = checkers.find(({ checker }) => checker === "redis:api")?.verdict;
+  return verdict?.kind === "invalid" ? verdict.evidence.map(({ code }) => code) : [];
+}
+
 describe("behind Sentinel", () => {
   const FAILOVER = { kind: "fail-over", node: "A", forMs: 10_000 } as const;
   const RIVAL = worker("W2", 1000, { waitMs: 20_000 });
@@ -211,16 +223,8 @@ describe("behind Sentinel", () => {
     });
     const reset: Fault = { kind: "reset-link", ...LINK };
     const plan = planOf(SENTINEL, [worker("W1", 8500)], [100, reset], [200, silent(1)], [8000, silent(2)]);
-    const { history } = outcomesOf(plan);
-    const events = history.events.map(
-      (event): HistoryEvent =>
-        event.kind === "release-returned" ? { ...event, outcome: "unconfirmed" } : event,
-    );
-    const { checkers } = checkHistory({ ...history, events }, plan).evaluation;
 
-    expect(checkers.find(({ checker }) => checker === "redis:api")?.verdict).toMatchObject({
-      evidence: expect.arrayContaining([expect.objectContaining({ code: "api-outage" })]) as unknown,
-    });
+    expect(codesIfUnconfirmed(plan)).toContain("api-outage");
   });
 });
 
@@ -284,6 +288,34 @@ describe("with Sentinels as teams deploy them", () => {
     expect(
       outcomesOf(planOf(ONE_NAME, workers, [500, overlap], [3500, replace(3)], [6500, lagging])).W1,
     ).toEqual([expect.any(Number), expect.any(Number)]);
+  });
+
+  describe("if five Sentinels are replaced and not reset, and one falls silent at 9 s", () => {
+    const overlap = { ...replace(1), sentinels: [1, 2, 4, 5], forMs: 2000, overlaps: true } as Fault;
+    const rollout = (client: WorkerPlan, first: Fault): RunPlan =>
+      planOf(
+        { ...ONE_NAME, sentinelCount: 5 },
+        [client],
+        [0, first],
+        [3000, replace(3)],
+        ...cutOff(9000, [5]),
+      );
+
+    test("a running client locks again within 3 s, while that Sentinel is still silent", () => {
+      const client = worker("W1", 0, { acquireCount: 150, workMs: 0, idleMs: 100 });
+      const { W1, history } = outcomesOf(rollout(client, overlap));
+
+      expect(eventsOf(history, "acquire-failed").at(-1)?.atMs).toBeLessThan(12_000);
+      expect(W1.at(-1)).toBeGreaterThan(15_000);
+    });
+
+    test.each([
+      ["while its last answer still counts", 9500, overlap],
+      ["after the client has had time to count again", 12_500, overlap],
+      ["if the rollout did not overlap", 11_000, replace(1)],
+    ])("the checker reports an outage %s", (_when, atMs, first) => {
+      expect(codesIfUnconfirmed(rollout(worker("W1", atMs), first))).toContain("api-outage");
+    });
   });
 
   test.each([SENTINEL, ONE_NAME])(

@@ -20,6 +20,8 @@ import type { WorkerPlan } from "../../../model/workload/worker-plan.ts";
 
 /** A new master behind Sentinel is quarantined this much longer. */
 export const SENTINEL_MARGIN_MS = 2000;
+/** An answer of a Sentinel is good for commands that are sent within this time of the question. */
+export const ANSWER_LIFE_MS = 1500;
 /** The client polls its Sentinels this often, and a poll waits this long for a silent one. */
 const POLL_MS = 500;
 const POLL_LIMIT_MS = 300;
@@ -145,17 +147,38 @@ function sentinelOutages(faults: readonly Applied[], { plan, worker }: Client): 
     const { fromMs } = trouble;
     const present = troubles.filter((one) => one.fromMs <= fromMs && fromMs <= one.toMs + one.allowanceMs);
     const troubled = new Set(present.flatMap(({ sentinels }) => sentinels));
-    const isMost = 2 * troubled.size + deadPeerCount(faults, fromMs, troubled) > sentinelCountOf(plan);
+    const isMostWith = (deadCount: number): boolean => 2 * troubled.size + deadCount > sentinelCountOf(plan);
+    const dead = deadPeersAt(fromMs, faults, troubled);
     const mayKnowNoOther = plan.deployment?.sentinelList !== undefined && worker.client?.startUp === "late";
-    return isMost || mayKnowNoOther ? [{ ...trouble, mayLose: false }] : [];
+    if (isMostWith(dead.knownToAll) || mayKnowNoOther) return [{ ...trouble, mayLose: false }];
+    return isMostWith(dead.total) ? [recountAfter(fromMs)] : [];
   });
+}
+
+/**
+ * A running client has heard the dead peers itself. It counts them until it lacks a majority, because a lower count
+ * could let the small side of a partition vote. So it may have no proof from the time that the silent Sentinel's last
+ * answer expires until the next poll has ended.
+ */
+function recountAfter(silentFromMs: number): Chain {
+  const expiredMs = silentFromMs + ANSWER_LIFE_MS;
+  return {
+    fromMs: expiredMs - POLL_MS,
+    toMs: expiredMs,
+    allowanceMs: POLL_MS + POLL_LIMIT_MS,
+    mayLose: false,
+  };
 }
 
 /**
  * After a rollout that overlaps, all Sentinels remember the old ones, so even a new client may need more answers. That
  * ends with a later Sentinel, which knows only the living, for as long as it answers.
  */
-function deadPeerCount(faults: readonly Applied[], atMs: number, troubled: ReadonlySet<number>): number {
+function deadPeersAt(
+  atMs: number,
+  faults: readonly Applied[],
+  troubled: ReadonlySet<number>,
+): { readonly total: number; readonly knownToAll: number } {
   const later = faults.findLast(
     ({ fault, toMs }) =>
       "areReplaced" in fault &&
@@ -163,7 +186,9 @@ function deadPeerCount(faults: readonly Applied[], atMs: number, troubled: Reado
       toMs < atMs &&
       fault.sentinels.some((one) => !troubled.has(one)),
   );
-  return faults
-    .filter(({ fault, fromMs, toMs }) => isOverlap(fault) && (later?.fromMs ?? -1) <= toMs && fromMs <= atMs)
-    .flatMap(({ fault }) => sentinelsOf(fault) ?? []).length;
+  const countSince = (sinceMs: number): number =>
+    faults
+      .filter(({ fault, fromMs, toMs }) => isOverlap(fault) && sinceMs <= toMs && fromMs <= atMs)
+      .flatMap(({ fault }) => sentinelsOf(fault) ?? []).length;
+  return { total: countSince(0), knownToAll: countSince(later?.fromMs ?? 0) };
 }

@@ -7,10 +7,16 @@ import type { SpanMs } from "../../../evidence/moment.ts";
 import { touches } from "../../../evidence/reachability.ts";
 import { ANNOUNCE_MS, isOverlap, sentinelCountOf } from "../../../model/plan/server-groups.ts";
 import { type Breach, CLEAN_UP_MS, type Client, PROMPT_MS } from "./client.ts";
-import { type Applied, excusesOf, faultsOn, isShortBlock, REDIAL_MS, SENTINEL_MARGIN_MS } from "./excuses.ts";
+import {
+  ANSWER_LIFE_MS,
+  type Applied,
+  excusesOf,
+  faultsOn,
+  isShortBlock,
+  REDIAL_MS,
+  SENTINEL_MARGIN_MS,
+} from "./excuses.ts";
 
-/** An answer of a Sentinel is good for commands that are sent within this time of the question. */
-const ANSWER_LIFE_MS = 1500;
 /** An idle client pings this often, so it may last have heard its master this long before a fault. */
 const PING_MS = 750;
 /** The start-up probe asks a silent node again after this time, and waits this long for its answer. */
