@@ -54,6 +54,36 @@ describe("acquire", () => {
     expect(nodes.map(({ keys }) => keys.size)).toEqual([0, 0, 0, 0, 0]);
   });
 
+  test("a quorum of four refuses three grants, which are enough by default", async () => {
+    const nodes = fakeNodes();
+    for (const node of nodes.slice(0, 2)) node.mode = "away";
+
+    const error = await caught(new Redlock(nodes, { quorum: 4 }).acquire("orders", 1000));
+
+    expect(error.code).toBe("unavailable");
+    expect((await new Redlock(nodes).acquire("orders", 1000)).remainingMs()).toBeGreaterThan(0);
+  });
+
+  test("driftFactor shortens the validity time", async () => {
+    const lock = await new Redlock(fakeNodes(), { driftFactor: 0.2 }).acquire("orders", 1000);
+
+    expect(lock.remainingMs()).toBe(798);
+  });
+
+  test("a lower retryCapMs gives more attempts, and a higher retryBaseMs gives fewer", async () => {
+    const attemptsWith = async (options: { retryBaseMs?: number; retryCapMs?: number }) => {
+      const nodes = fakeNodes();
+      await new Redlock(nodes).acquire("orders", 30_000);
+      const failing = caught(new Redlock(nodes, options).acquire("orders", 1000, { waitMs: 2000 }));
+      await vi.advanceTimersByTimeAsync(2100);
+      await failing;
+      return nodes[0]!.received.slice(1).filter(({ kind }) => kind === "acquire").length;
+    };
+
+    expect(await attemptsWith({ retryCapMs: 20 })).toBeGreaterThan(90);
+    expect(await attemptsWith({ retryBaseMs: 1e9, retryCapMs: 1e9 })).toBeLessThan(5);
+  });
+
   test("waitMs retries until the holder releases", async () => {
     const redlock = new Redlock(fakeNodes());
     const first = await redlock.acquire("orders", 1000);

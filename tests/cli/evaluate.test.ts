@@ -32,6 +32,15 @@ test("options override the profile, and the report fits 80 columns", () => {
   });
 });
 
+test("--rtt-ms slows the measured acquires, and --hold-ms the measured sections", async () => {
+  await lab(`${SLICE} --rtt-ms 20 --hold-ms 1s --out slow`);
+  const [usual, slow] = [stored("whole").candidates[0]!, stored("slow").candidates[0]!];
+
+  expect(slow.performance!.p50Ms - usual.performance!.p50Ms).toBeCloseTo(20, -1);
+  expect(usual.contention!.commitsPerSecond).toBeGreaterThan(3);
+  expect(slow.contention!.commitsPerSecond).toBeLessThanOrEqual(1);
+});
+
 test("merged shards equal the whole, and the run of a bad cell replays", async () => {
   expect((await lab(`${SLICE} --shard 1/2 --out a`)).out).toMatch(/\(\d\snot\srun\)/);
   await lab(`${SLICE} --shard 2/2 --out b`);
