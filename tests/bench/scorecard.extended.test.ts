@@ -10,7 +10,7 @@ import { distinct, readScore, type Score, type Scores } from "../../bench/scorec
 import { LIBRARIES, type Library, runLibrary, versionsOf } from "../../bench/scorecard/run-library.ts";
 import { LOCK_LIBRARIES } from "../../harness/model/locks/libraries.ts";
 import { packageFile } from "../../harness/execution/infra/paths.ts";
-import { IS_SAMPLED, releaseTest } from "../sample.ts";
+import { releaseTest, sample } from "../sample.ts";
 
 const LIMIT_MS = 400_000;
 
@@ -94,16 +94,18 @@ function runBriefly(library: Library, signal: AbortSignal): Promise<Score> {
 }
 
 describe("the lab on the corpus", { timeout: LIMIT_MS }, () => {
-  test.for(PAIRS.filter(({ miss, broken }) => miss === undefined && (!IS_SAMPLED || broken === "redlock-5")))(
-    "distinguishes $broken from $fixed",
-    async (pair, { signal }) => {
-      const [broken, fixed] = versionsOf(pair);
-      expect(bugsOf(await runBriefly(broken, signal))).toContain(pair.label);
-      const score = await runBriefly(fixed, signal);
-      expect(score.gaps).toEqual([]);
-      expect(bugsOf(score)).not.toContain(pair.label);
-    },
-  );
+  test.for(
+    sample(
+      ["redlock-5"],
+      PAIRS.filter(({ miss }) => miss === undefined),
+    ),
+  )("distinguishes $broken from $fixed", async (pair, { signal }) => {
+    const [broken, fixed] = versionsOf(pair);
+    expect(bugsOf(await runBriefly(broken, signal))).toContain(pair.label);
+    const score = await runBriefly(fixed, signal);
+    expect(score.gaps).toEqual([]);
+    expect(bugsOf(score)).not.toContain(pair.label);
+  });
 
   test("states the condition of an accusation", async ({ signal }) => {
     const library = LIBRARIES.find(({ name }) => name === "redlock-universal")!;

@@ -17,5 +17,7 @@ test("the type assertions in the tests hold", () => {
   const errors = files.flatMap((file) => program.getSemanticDiagnostics(program.getSourceFile(file)));
 
   expect(files).toContain(packageFile("harness/model/faults/fault-names.test.ts"));
+  expect(files).toContain(packageFile("harness/model/plan/validate-plan.test.ts"));
+  expect(files).toContain(packageFile("tests/execution/determinism/search.release.test.ts"));
   expect(ts.formatDiagnostics(errors, ts.createCompilerHost(options))).toBe("");
 });
