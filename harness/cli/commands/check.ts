@@ -31,7 +31,7 @@ export const CHECK: Subcommand<CheckOptions> = {
   options: {
     [COMMON]: [
       failOnOption(
-        "harm fails a log, and a stored run is judged as when it ran. In a capture, harm always fails, and this also fails on bugs that did no harm",
+        "a log fails on two holders or damaged data, and a stored run is judged as when it ran. A capture always fails if it shows harm; with this option, a harmless bug fails it too",
       ),
       lockKeyOption(),
       new Option("--only <checkers>", "require only these checkers, for example declared,actual")

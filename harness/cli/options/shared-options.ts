@@ -69,7 +69,7 @@ export function seedOption(): Option {
 export const failOnOption = (byDefault: string): Option =>
   choiceOption(
     "--fail-on <kind>",
-    `bug fails only on bugs, safeguard also on missing safeguards, and limit on every violation. Without it, ${byDefault}`,
+    `"bug" fails only on bugs, "safeguard" also on missing safeguards, and "limit" on every violation. Without this option, ${byDefault}`,
     SEVERITIES,
   );
 

@@ -5,7 +5,7 @@
  *
  * Text can hold objects, and objects can hold text, so two searches call each other. `searchText` finds the object after
  * `web-1 |`. `searchFields` sees that this object is no record, and searches each of its values. In `msg`, `searchText`
- * finds the pairs, which are a record. The object and the prefix become its *context*, which gives its time and host.
+ * finds `key=value` pairs, which are a record. The object and the prefix are its *context*, which gives its time and host.
  *
  * If text looks like a record but gives none, the line is *damaged*. Ignoring it could hide a second holder.
  */
@@ -26,7 +26,7 @@ export interface ParsedLine {
   readonly records: LogRecord[];
   /** Part of the line looks like a lock record but cannot be parsed. */
   isDamaged: boolean;
-  /** The value of a `lock` field that names a resource but is neither `enter` nor `leave`. */
+  /** A value of `lock` that is neither `enter` nor `leave`, such as `taken` in `lock=taken resource=orders`. */
   unknownWord?: string;
 }
 
@@ -52,7 +52,7 @@ const COLON_PAIR = /\block[\\"']*:\s*(?:enter|leave)\b/i;
 const COLOUR = /\p{Cc}\[[\d;]*m/gu;
 /** `Lock`, `_lock` or `labels.lock`, as collectors rename and flatten fields. */
 const RENAMED_LOCK = /^(.*[._])?lock$/i;
-/** The same without names such as `file_lock`, whose values say nothing about our markers. */
+/** Like `RENAMED_LOCK`, but without names such as `file_lock`, which an application may log for its own reasons. */
 const LOCK_FIELD = /^(?:.*\.|_)?lock$/i;
 const LOCK_AND_RESOURCE_PAIRS = /^(?=.*\block[=:])(?=.*\bresources?[=:])/is;
 const MARKER_FIELDS = ["lock", "resource", "holder", "token", "wrote"];

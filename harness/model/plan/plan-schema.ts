@@ -556,7 +556,10 @@ const staging = z.discriminatedUnion("kind", [
 const messages = strictObject({
   promptMs: ms,
   lateMs: ms,
-  /** Messages are counted from 0 in send order. `overtaken`: delayed until others' messages to that node arrive. */
+  /**
+   * The message faults. Stored schedules fix the field's name.
+   * Messages are counted from 0 in send order. `overtaken`: delayed until others' messages to that node arrive.
+   */
   unprompt: z.array(strictObject({ message: z.int().min(0), fate: z.enum(["overtaken", "late", "lost"]) })),
 });
 

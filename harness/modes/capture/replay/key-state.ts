@@ -85,7 +85,7 @@ export class KeyState {
   refused: Attempt[] = [];
   /** The values of the latest released holds. A second release of one of them says nothing. */
   released: { readonly value: string }[] = [];
-  /** The capture shows nothing before this time, or `undefined` once the state of the key has been known. */
+  /** The capture shows nothing before this time. Cleared by the first attempt, or once the state of the key is known. */
   seenFromMs: number | undefined;
   /** Until this time, the server may have a key that the replay lacks. */
   doubtUntilMs = -Infinity;
@@ -116,7 +116,7 @@ export class KeyState {
 
   /**
    * A new hold is a rival of each lapsed hold, unless one thread has taken a reentrant lock again under its own id.
-   * NX is not reentrant, so there an equal value may be a constant, or the name of a host with many callers.
+   * A lock that uses NX is not reentrant. Its equal values may be a constant, or the name of a host with many callers.
    */
   #addRival(hold: CapturedHold, guard: Guard): void {
     const mayReenter = guard !== "server";
@@ -210,7 +210,7 @@ export class KeyState {
     hold.hasTtl = true;
   }
 
-  /** Other servers know the new value as an attempt of its own, so it is a new vote. */
+  /** The votes of several servers are matched by value. So the vote for the old value ends here, and a new one begins. */
   #changeValue(hold: CapturedHold, value: string, at: CapturedLine): void {
     if (value === hold.value) return;
     this.votes?.addHold(hold, "released", at.atMs);
@@ -252,7 +252,7 @@ export class KeyState {
   /** A holder was seen after the end of its hold. */
   noteLateCommand(actor: Actor & { readonly isDoubtful?: boolean }, use: Use, act: LateCommand["act"]): void {
     const { hold, basis } = actor;
-    // If only the number of releases shows that one was late, take the earliest release that may be this hold's.
+    // After two acquires and then two plain DELs, one DEL was late, but which? Take the earliest that may be this hold's.
     const at = basis === "count" || basis === "surplus" ? (hold.suspect ?? use.at) : use.at;
     const rivalCount = hold.rivals.length;
     const earlier = hold.lateCommands.find(
@@ -335,7 +335,7 @@ export class KeyState {
     return this.held === undefined ? this.lapsed : [...this.lapsed, this.held.hold];
   }
 
-  /** Whether nobody holds the key, and no attempt is in doubt. */
+  /** Whether nobody holds the key, and no doubt is left that waiting could end. A doubt without a TTL never ends. */
   isIdle(atMs: number): boolean {
     return this.held === undefined && (atMs > this.doubtUntilMs || this.doubtUntilMs === Infinity);
   }

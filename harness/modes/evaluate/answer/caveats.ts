@@ -93,7 +93,7 @@ function safestText(choice: Column, comparison: Comparison): readonly string[] {
   const { choice: safest = choice } = choose({ ...comparison, columns });
   const ground = isOpen ? "The choice leaves out damage" : "The choice is the cheapest";
   const verdict = safest === choice ? "No column is safer" : `The safest is ${safest.title}`;
-  return [`${ground}, with no price for a second holder (costPerIncident). ${verdict}.`];
+  return [`${ground}. You have not priced a second holder (costPerIncident). ${verdict}.`];
 }
 
 /** A damage of 0 would otherwise contradict a "yes" in the rows below it. */

@@ -70,7 +70,7 @@ export const PROTECTIONS: Readonly<Record<Case, readonly string[]>> = {
 };
 
 const GUARD =
-  'Redlock\'s "no" for lost data needs a restarted server to wait one TTL, which one Redis can do too. More servers let locking go on while a minority restarts.';
+  'Redlock gets "no" for lost data because a restarted server waits one TTL. With that wait, one Redis would too. More servers let locking go on while a minority restarts.';
 
 const COST_LABELS: Readonly<Record<Price, string>> = {
   costPerServerPerYear: "Extra server cost",
