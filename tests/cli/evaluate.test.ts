@@ -126,6 +126,13 @@ test("--from prices the shipped real run with a profile, and runs nothing", asyn
   expect(stored("two")).toMatchObject({ verdict: expect.stringMatching(/^Not measured against three/) });
 });
 
+test("--verbose adds the designs that are not in the table", async () => {
+  const design = "ZooKeeper with a restart guard";
+
+  expect((await lab("evaluate --from --out brief")).out).not.toContain(design);
+  expect((await lab("evaluate --from --verbose --out verbose")).out).toContain(design);
+});
+
 test("--from with a profile suggests the missing flag", async () => {
   cpSync(EXAMPLE, join(cwd, "ours.json"));
 

@@ -228,7 +228,9 @@ function dataRows(ttlMs: number): Record<string, Row> {
 export async function verdictOf(options: LabOptions, faults: Case["faults"]): Promise<RunResult> {
   const lab = await kit.useLab(options);
   lab.inject(...faults);
-  return await lab.verdict();
+  const verdict = await lab.verdict();
+  expect(verdict.backend).toBe(options.backend ?? "simulated");
+  return verdict;
 }
 
 export async function expectHarm({ effect, options, faults }: Row, lab: LabOptions): Promise<void> {

@@ -30,13 +30,13 @@ describe("planLab", () => {
 
   test("a workload applies to all workers, and each can override it", () => {
     const plan = planOf({
-      workload: { workMs: 10, acquireCount: 2 },
+      workload: { workMs: 10, waitMs: 70, acquireCount: 2 },
       workers: { slow: { workMs: 500 }, quick: {} },
     });
 
     expect(plan.workers).toMatchObject([
-      { id: "slow", workMs: 500, acquireCount: 2 },
-      { id: "quick", workMs: 10, acquireCount: 2 },
+      { id: "slow", workMs: 500, waitMs: 70, acquireCount: 2 },
+      { id: "quick", workMs: 10, waitMs: 70, acquireCount: 2 },
     ]);
   });
 

@@ -121,6 +121,18 @@ test.each(
   expect(lab.text().includes("W2 took no lock")).toBe(exitCode === 2);
 });
 
+test("only the faults of --faults are injected, and they repeat during --duration", async () => {
+  const lab = chaos([...SHORT_PAUSES, "--duration", "12s"], [...COUNTER, "lines", "60000"]);
+  await lab.ended;
+  const faults = readFileSync(join(lab.out, "chaos-service-1/history.jsonl"), "utf8")
+    .split("\n")
+    .filter((line) => line.includes('"kind":"fault-applied"'))
+    .map((line) => JSON.parse(line) as { atMs: number; faultKind: string });
+
+  expect(new Set(faults.map(({ faultKind }) => faultKind))).toEqual(new Set(["pause-worker"]));
+  expect(faults.at(-1)!.atMs).toBeGreaterThan(6000);
+});
+
 releaseTest("the first partition lasts ten seconds", async () => {
   const lab = chaos(["--faults", "partition"], [...COUNTER, "lines", "600"]);
   await lab.untilOut("for 10 s");
@@ -156,6 +168,14 @@ test.each([
 ])("%s is neither a pass nor a violation", async (_, options, service, exitCode) => {
   const lab = chaos(options, service);
   expect(await lab.ended, lab.text()).toBe(exitCode);
+});
+
+test("--nodes sets the number of servers that an instance gets", async () => {
+  const lab = chaos(["--nodes", "2", "--timeout", "3s"], ["sh", "-c", 'echo "$REDIS_URLS"; sleep 60']);
+  await lab.ended;
+
+  const log = readFileSync(join(lab.out, "chaos-service-1/logs/W1.log"), "utf8");
+  expect(new Set(log.match(/redis:[^,\s]+/g)).size).toBe(2);
 });
 
 test("--env is expanded for each instance, and a run without a lock quotes a log", async () => {
