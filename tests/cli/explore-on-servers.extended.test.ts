@@ -1,4 +1,4 @@
-/** `redlock-lab explore --backend local`: the search on real servers. */
+/** `--backend local`: the search, and the replay of a schedule, on real servers. */
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -37,4 +37,13 @@ describe("redlock-lab explore --backend local", () => {
 
     expect([exitCode, err.trim()]).toEqual([64, sentence]);
   });
+});
+
+test("replay --backend local repeats a simulated schedule on real servers", async () => {
+  await redlockLab(["run", "S25", "--variant", "plain", "--out", "simulated"], { cwd });
+  const { out } = await redlockLab(["replay", "simulated/S25-plain-1", "--backend", "local", "--json"], {
+    cwd,
+  });
+
+  expect(JSON.parse(out)).toMatchObject({ runs: [{ backend: "local", outcome: "matched" }] });
 });
