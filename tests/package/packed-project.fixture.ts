@@ -8,6 +8,7 @@ import { inject } from "vitest";
 import { processesWith } from "../cli/redlock-lab.fixture.ts";
 
 const run = promisify(execFile);
+const LIMIT_MS = 120_000;
 
 /** npm hands its settings down to the tests that it runs; the user's project must not see them. */
 export const CLEAN_ENVIRONMENT = Object.fromEntries(
@@ -100,9 +101,11 @@ async function runIt(cwd: string, command: string, args: readonly string[]): Pro
   // npx warns about the machine's npm settings on the standard error of the command that it runs.
   const env = { ...CLEAN_ENVIRONMENT, npm_config_loglevel: "error", [PROJECT]: cwd };
   try {
-    const { stdout, stderr } = await run(command, args, { cwd, env, timeout: 120_000 });
+    const { stdout, stderr } = await run(command, args, { cwd, env, timeout: LIMIT_MS });
     return { code: 0, stdout, stderr };
   } catch (error) {
+    if ((error as { killed?: boolean }).killed === true)
+      throw new Error(`${command} ${args.join(" ")} did not end within ${LIMIT_MS} ms`, { cause: error });
     const { code, stdout = "", stderr = "" } = error as { code?: unknown; stdout?: string; stderr?: string };
     return { code: typeof code === "number" ? code : 1, stdout, stderr };
   }

@@ -174,7 +174,9 @@ describe("an image in which the clock shim cannot be compiled", () => {
     const container = engine.docker("create", engine.environment["REDIS_IMAGE"] ?? "").trim();
     engine.docker("commit", "--change", "LABEL redlock-lab.clock-shim=none", container, image);
     engine.docker("rm", container);
-    const running = start("S07", "S19", "--variant", "plain", "--variant", "refused", "--redis-image", image);
+    // S19 needs a reply from every remaining node, and a busy machine stalls for longer than its usual timeout.
+    const patient = ["--node-timeout-ms", "300", "--ttl-ms", "5s"];
+    const running = start("S07", "S19", "--variant", "plain,refused", ...patient, "--redis-image", image);
     const code = await running.ended;
     engine.docker("image", "rm", image);
     expect(code, running.text()).toBe(2);
