@@ -341,6 +341,7 @@ export class RedisNode implements LockNode {
     this.#writer.mergesDeletes = this.#twemproxy?.isDetected !== true;
     this.#writer.mergesExtensions = true;
     this.#releases?.follow(connection.identity);
+    if (!connection.replication.isReplica && this.#client instanceof ManagedClient) this.#client.noteMaster();
     if (connection.replication.isReplica && connection.runId !== undefined)
       this.#address.leaveReplica(connection.runId);
     this.#facts.noteOpen(connection);

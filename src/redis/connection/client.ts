@@ -191,6 +191,11 @@ export class ManagedClient extends OneDatabaseClient {
     super.disconnect(reconnect);
   }
 
+  /** Call when a master has completed the handshake. */
+  noteMaster(): void {
+    this.#pauses.noteMaster(systemClock.nowMs());
+  }
+
   /** Lets the next connection attempt start without an idle pause. Returns whether that ended one. */
   hurry(): boolean {
     const endRest = this.#endRest;

@@ -21,6 +21,22 @@ describe("reconnection delays", () => {
     expect(Math.max(...addedMs(1)) + LONGEST_MS).toBe(2000);
   });
 
+  test.each([
+    ["stay short if each connection to a master works for a while", true, 500, [50, 50, 50]],
+    ["grow if a master closes right after the handshake", true, 1, [50, 100, 200]],
+    ["grow if a proxy keeps the connection, but no master answers", false, 500, [50, 100, 200]],
+  ])("of an idle client %s", (_what, reachesMaster, lastsMs, expected) => {
+    const pauses = new ReconnectPauses();
+    const addedMs = [0, 1000, 2000].map((nowMs) => {
+      pauses.noteConnected(nowMs);
+      if (reachesMaster) pauses.noteMaster(nowMs);
+      pauses.nextMs(nowMs + lastsMs);
+      return pauses.nextIdleMs(1);
+    });
+
+    expect(addedMs).toEqual(expected);
+  });
+
   test("reset after a connection that lasted as long as the maximum pause", () => {
     const pauses = new ReconnectPauses();
     for (const nowMs of [0, 20, 60, 140]) pauses.nextMs(nowMs);

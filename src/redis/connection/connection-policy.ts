@@ -39,17 +39,25 @@ export class ReconnectPauses {
   #pauseMs = FIRST_MS;
   #idleMs = IDLE_FIRST_MS;
   #connectedAtMs = Infinity;
+  #reachedMasterAtMs = Infinity;
 
   /** A connection has been made. */
   noteConnected(nowMs: number): void {
     this.#connectedAtMs = nowMs;
   }
 
+  /** A master has completed the handshake. If the connection then lasts, its end is no failed attempt. */
+  noteMaster(nowMs: number): void {
+    this.#reachedMasterAtMs = nowMs;
+  }
+
   /** The delay before the next connection attempt, in milliseconds. */
   nextMs(nowMs: number): number {
     const lastedMs = nowMs - this.#connectedAtMs;
     const pauseMs = lastedMs >= LONGEST_MS ? FIRST_MS : this.#pauseMs;
-    if (lastedMs >= IDLE_LONGEST_MS) this.#idleMs = IDLE_FIRST_MS;
+    const hasWorked = nowMs - this.#reachedMasterAtMs >= LONGEST_MS;
+    if (hasWorked || lastedMs >= IDLE_LONGEST_MS) this.#idleMs = IDLE_FIRST_MS;
+    this.#reachedMasterAtMs = Infinity;
     this.#connectedAtMs = Infinity;
     this.#pauseMs = Math.min(2 * pauseMs, LONGEST_MS);
     return pauseMs;
