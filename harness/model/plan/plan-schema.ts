@@ -557,7 +557,7 @@ const messages = strictObject({
   promptMs: ms,
   lateMs: ms,
   /**
-   * The message faults. Stored schedules fix the field's name.
+   * The message faults. The field keeps this name because stored schedules use it.
    * Messages are counted from 0 in send order. `overtaken`: delayed until others' messages to that node arrive.
    */
   unprompt: z.array(strictObject({ message: z.int().min(0), fate: z.enum(["overtaken", "late", "lost"]) })),

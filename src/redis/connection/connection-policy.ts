@@ -46,7 +46,7 @@ export class ReconnectPauses {
     this.#connectedAtMs = nowMs;
   }
 
-  /** A master has completed the handshake. If the connection then lasts, its end is no failed attempt. */
+  /** A master has completed the handshake. If the connection then lasts, the idle backoff resets. */
   noteMaster(nowMs: number): void {
     this.#reachedMasterAtMs = nowMs;
   }

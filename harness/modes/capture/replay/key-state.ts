@@ -335,7 +335,7 @@ export class KeyState {
     return this.held === undefined ? this.lapsed : [...this.lapsed, this.held.hold];
   }
 
-  /** Whether nobody holds the key, and no doubt is left that waiting could end. A doubt without a TTL never ends. */
+  /** Whether nobody holds the key, and no attempt is in doubt. Without a TTL, doubt never ends, so it is ignored. */
   isIdle(atMs: number): boolean {
     return this.held === undefined && (atMs > this.doubtUntilMs || this.doubtUntilMs === Infinity);
   }
