@@ -42,7 +42,7 @@ export interface LockToMeasure {
   readonly nodeCount: number | undefined;
 }
 
-const RENEWS = "A live holder renews it";
+const RENEWS = "A live holder renews the lock";
 const TTLS_MS = [1_000, 5_000] as const;
 /** A lease may be this much longer than its TTL, and still fit the usual schedules. */
 const MARGIN_MS = 1_500;
@@ -106,11 +106,11 @@ function* measureOn(lock: LockToMeasure): Experiment<MeasuredLock> {
   const facts = [
     keysText(survey),
     isFixed
-      ? `A dead holder blocks it for ${blockedText(leaseMs)} at any TTL`
+      ? `A holder that dies blocks others for ${blockedText(leaseMs)}, whatever TTL the lab asks for`
       : blockingText(shortMs, longMs),
     ...(keyOutlivesLease ? ["The key itself lives longer than that"] : []),
     ...renewal,
-    ...(isScaled ? [`The schedules are scaled to a TTL of ${blockedText(leaseMs)}`] : []),
+    ...(isScaled ? [`The lab times its faults for a TTL of ${blockedText(leaseMs)}`] : []),
   ];
   return {
     ...nodes,
@@ -255,7 +255,7 @@ function* renewalText(lock: LockToMeasure, survey: CompletedRun, leaseMs: number
   const [, rival] = eventsOf(run, "acquire-granted");
   const release = eventsOf(run, "release-invoked").find(({ worker }) => worker === "W1");
   if (release === undefined) return [];
-  return [rival !== undefined && rival.seq < release.seq ? "A live holder does not renew it" : RENEWS];
+  return [rival !== undefined && rival.seq < release.seq ? "A live holder does not renew the lock" : RENEWS];
 }
 
 /** A lease has no `deadlineMs` at all if the lock reports neither a deadline nor a loss. */
@@ -272,14 +272,14 @@ function keysText({ header, keyLayout = NO_KEY }: CompletedRun): string {
     return `no single key is the lock while a caller holds it, so only what callers see is checked. If the lock is not on the lab's servers, no fault of a node or a link reaches it`;
   const database = keyLayout.database === undefined ? "" : ` in database ${keyLayout.database}`;
   const type = keyLayout.isOpaque === true ? ", a collection, so only what callers see is checked" : "";
-  return `the lock on ${resource} is the key ${keyOfResource(keyLayout, resource)}${database} ${where}${type}`;
+  return `the lock uses the key ${keyOfResource(keyLayout, resource)}${database} ${where}${type}`;
 }
 
 function blockingText(...lengthsMs: readonly number[]): string {
-  if (lengthsMs.every((ms, at) => ms === TTLS_MS[at])) return "A dead holder blocks it for one TTL";
+  if (lengthsMs.every((ms, at) => ms === TTLS_MS[at])) return "A holder that dies blocks others for one TTL";
   if (lengthsMs.every((ms) => ms === Infinity))
-    return "A dead holder blocks it for longer than the lab waits";
-  return `A dead holder blocks it ${TTLS_MS.map((ttlMs, at) => `for ${blockedText(lengthsMs[at] ?? Infinity)} at a TTL of ${blockedText(ttlMs)}`).join(", and ")}`;
+    return "A holder that dies blocks others for longer than the lab waits";
+  return `A holder that dies blocks others ${TTLS_MS.map((ttlMs, at) => `for ${blockedText(lengthsMs[at] ?? Infinity)} at a TTL of ${blockedText(ttlMs)}`).join(", and ")}`;
 }
 
 /** To three digits, and no finer than the 10 ms that a round trip can blur. */

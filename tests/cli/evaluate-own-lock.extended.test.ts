@@ -84,5 +84,5 @@ releaseTest("all candidates get the lease of a lock that ignores the TTL", async
 
   expect(out).not.toMatch(/did\snot\sresume/);
   expect([exitCode, stored("fixed").parameters.ttlMs]).toEqual([0, 30_000]);
-  expect(err).toContain("30 s at any TTL");
+  expect(err).toContain("30 s, whatever TTL");
 });

@@ -36,7 +36,7 @@ test("a violation has a replay that fails for the same reason", async () => {
   const { exitCode, out } = await inProcess(command.split(" "), { cwd: process.cwd() });
 
   expect(exitCode).toBe(1);
-  for (const text of [message, out]) expect(text).toMatch(/Cause.*: A restarted/);
+  for (const text of [message, out]) expect(text).toMatch(/Cause.*: node A restarted/);
 });
 
 test("a failure without a violation has neither a replay nor a fix", async () => {

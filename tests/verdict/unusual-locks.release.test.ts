@@ -53,11 +53,11 @@ describe("in simulation", () => {
     ["one-key", undefined, /key leader/],
     ["encoded-key", undefined, /key b3JkZXJz/],
     ["own-keys", undefined, /no single key/],
-    ["fixed-ttl", 30_000, /30 s at any TTL/],
-    ["fixed-semaphore", 20_000, /collection.*20 s at any TTL/],
+    ["fixed-ttl", 30_000, /30 s, whatever TTL/],
+    ["fixed-semaphore", 20_000, /collection.*20 s, whatever TTL/],
     ["fixed-renewing", 9_000, /A live holder renews/],
     ["minimum-ttl", 4_000, /4 s at a TTL of 1 s, and for 5 s at a TTL of 5 s/],
-    ["bug-claims-ttl", undefined, /400 ms at any TTL/],
+    ["bug-claims-ttl", undefined, /400 ms, whatever TTL/],
     ["bug-endless-set", undefined, /longer than the lab waits/],
   ])("%s is measured", async (name, leaseMs, facts) => {
     const measured = await measure(name);

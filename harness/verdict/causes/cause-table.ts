@@ -473,10 +473,11 @@ const ROWS = {
     fault: breaking("fail-over", "exchange"),
     lapse: ({ how, hold, key }) =>
       how === "split"
-        ? `${key.node} had two primaries during a failover, and only ${key.server ?? "one"} had ${hold.worker}'s key`
-        : how === "failed-over" && `${key.node} failed over to a replica that lacked ${hold.worker}'s key`,
+        ? `node ${key.node} had two primaries during a failover, and only ${key.server ?? "one"} had ${hold.worker}'s key`
+        : how === "failed-over" &&
+          `node ${key.node} failed over to a replica that lacked ${hold.worker}'s key`,
     loss: (loss, { history }) =>
-      wasReplaced(history, loss.key) && `${loss.key.node} changed servers and ${facts.lostText(loss)}`,
+      wasReplaced(history, loss.key) && `node ${loss.key.node} changed servers and ${facts.lostText(loss)}`,
   },
   // On real servers, exchanging a node takes time. The history then shows a restart, and this row matches instead of
   // `failover`.
@@ -520,7 +521,7 @@ const ROWS = {
     fault: breaking("clock-jump"),
     loss: (loss) =>
       loss.key.end.kind === "expired-by-jump" &&
-      `${loss.key.node}'s clock jumped by ${formatMs(loss.key.end.byMs)} ms, so it ${facts.lostText(loss)}`,
+      `node ${loss.key.node}'s clock jumped by ${formatMs(loss.key.end.byMs)} ms, so it ${facts.lostText(loss)}`,
   },
   "clock-drift": {
     kind: "limit",
@@ -534,7 +535,7 @@ const ROWS = {
     loss: (loss, { history }) =>
       loss.key.end.kind === "expired-by-rate" &&
       loss.key.end.rate - 1 > history.header.driftFactor &&
-      `${loss.key.node}'s clock ran at ${loss.key.end.rate} times the true rate, so it ${facts.lostText(loss)}`,
+      `node ${loss.key.node}'s clock ran at ${loss.key.end.rate} times the true rate, so it ${facts.lostText(loss)}`,
   },
 
   // Holders that were late.

@@ -266,7 +266,7 @@ test.each([
       signal: new AbortController().signal,
     });
 
-    expect(sentence).toContain("A live holder renews it");
+    expect(sentence).toContain("A live holder renews the lock");
     expect(sentence.includes("has no signal")).toBe(hasNote);
   },
 );

@@ -91,7 +91,7 @@ function safestText(choice: Column, comparison: Comparison): readonly string[] {
   const largest = Math.max(...tied.filter(({ name }) => isRedlock(name)).map(({ servers }) => servers));
   const columns = tied.filter(({ design, servers }) => design !== "independent" || servers >= largest);
   const { choice: safest = choice } = choose({ ...comparison, columns });
-  const ground = isOpen ? "The choice leaves out damage" : "The choice is the cheapest";
+  const ground = isOpen ? "The advice leaves out damage" : "The advice goes by cost alone";
   const verdict = safest === choice ? "No column is safer" : `The safest is ${safest.title}`;
   return [`${ground}. You have not priced a second holder (costPerIncident). ${verdict}.`];
 }

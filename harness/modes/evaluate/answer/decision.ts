@@ -70,7 +70,7 @@ export const PROTECTIONS: Readonly<Record<Case, readonly string[]>> = {
 };
 
 const GUARD =
-  "Redlock survives lost data because a restarted server waits one TTL. With that wait, so does one Redis. More servers keep locking while a minority restarts.";
+  "Redlock survives lost data because a restarted server waits one TTL. One Redis would too with that wait. More servers keep locking while a minority restarts.";
 
 const COST_LABELS: Readonly<Record<Price, string>> = {
   costPerServerPerYear: "Extra server cost",

@@ -71,7 +71,5 @@ function labelOf(mechanism: Mechanism): string {
 
 function riskText(risk: Risk, { copies, servers }: CandidateResult): string {
   if (risk === "unreplicated") return "if not yet replicated";
-  if (risk !== "bare-majority") return risk;
-  const spare = servers - copies;
-  return spare === 1 ? "if 1 server lacks the key" : `if ${spare} servers lack the key`;
+  return risk === "bare-majority" ? `if only ${copies} of ${servers} granted it` : risk;
 }

@@ -34,7 +34,7 @@ export const NO_FIX = "";
 export function emptyRestart(loss: Facts["loss"], run: KnownRun): Observed | undefined {
   const { key, hold, seqs } = loss;
   if (key.end.kind !== "node-down") return undefined;
-  const cause = `${key.node} restarted and ${facts.lostText(loss)}`;
+  const cause = `node ${key.node} restarted and ${facts.lostText(loss)}`;
   const hasJumped = eventsOf(run.history, "clock-jumped").some(
     ({ node, byMs, atMs }) =>
       node === key.node && byMs > 0 && key.toMs <= atMs && atMs < hold.believedUntil.atMs,
