@@ -82,7 +82,7 @@ test("at the same cost, restart protection wins over the Redlock that the team r
 test("a resource without protection or a price for damage gets the cheapest lock, and hears of the safest", () => {
   expect(decide({ resource: "neither" })).toMatchObject({
     comparison: { choice: { name: "replicated" } },
-    caveats: [expect.stringMatching(/cheapest.*safest is Redlock on five/)],
+    caveats: [expect.stringMatching(/cost alone.*safest is Redlock on five/)],
     protections: PROTECTIONS.neither,
   });
 });
