@@ -1,6 +1,11 @@
 /**
- * Gives a piece of evidence its severity. cause-table.ts has a rule for each symptom, and many of those rules depend on
- * why the cited leases were unprotected. This file finds those reasons and applies the rule.
+ * Decides whether a piece of evidence shows a bug, a missing safeguard or a limit.
+ *
+ * For example, W1 and W2 hold the lock at once. That symptom alone does not decide. If W3 had deleted W1's key without
+ * checking its owner, the overlap is a bug. If a node's clock had jumped and expired the key, it is a limit.
+ *
+ * `SYMPTOMS` in cause-table.ts has the rule for each symptom. This file collects what those rules need: the holds that
+ * the evidence cites, and the reasons why their leases were not protected.
  */
 import { keysOf } from "../../evidence/keys/key-lives.ts";
 import type { Hold } from "../../evidence/leases/holds.ts";
@@ -11,50 +16,74 @@ import { type Severity, worstOf } from "../../model/severity.ts";
 import { isRedis } from "../../model/system-name.ts";
 import type { Evidence } from "../checker.ts";
 import { findDangers } from "../redis/danger.ts";
+import { classifySections } from "../service/section-causes.ts";
 import { SYMPTOMS, UNNAMED } from "./cause-table.ts";
 import { rated } from "./cause.ts";
 import type { KnownRun } from "./claims.ts";
 import { leaseCauses } from "./diagnosis.ts";
 import { cite, isInjected } from "./facts.ts";
 import { lacksDeadline } from "./ratings.ts";
-import { classifySections } from "../service/section-causes.ts";
 import { lostCounter } from "./rules/shared-values.ts";
 
 export function classify(evidence: Evidence, run: KnownRun): Severity {
   const { history } = run;
+  // The history of a service has its critical sections, but not its calls to the lock. It has rules of its own.
   if (!hasCalls(history.header)) return classifySections(evidence, history);
-  const row = SYMPTOMS[evidence.code ?? ""];
-  const cited = cite(history, evidence.seqs);
-  // Some locks take their owner values from a counter. If a node loses that counter, two holds get the same value, and
-  // that explains most evidence about them. It does not explain a broken promise, or a command that ignores the value.
-  const repeat = cited.holds.map((hold) => lostCounter(hold, run)).find(Boolean);
-  if (repeat !== undefined && row?.promise === undefined && evidence.code !== "foreign-change")
-    return rated(repeat, run).severity;
-  const ofLeases = (): Severity | undefined =>
-    worstOf(
-      cited.holds.flatMap((hold) =>
-        isRedis(history.header) ? leaseSeverities(hold, run) : pauseSeverities(hold, cited.holds, run),
-      ),
-    );
-  return row?.severity({ ...evidence, ...cited, ofLeases }, run) ?? UNNAMED.unknown;
-}
 
-/** One for each reason why the lease was invalid or unprotected. */
-function leaseSeverities(hold: Hold, run: KnownRun): readonly Severity[] {
-  const { history } = run;
-  const severities = leaseCauses(hold, run).map((cause) => rated(cause, run).severity);
-  if (keysOf(history, hold).some(({ seqs }) => isInjected(history.events[seqs.at(-1) ?? -1], run)))
-    return [...severities, UNNAMED.injected];
-  return severities.length === 0 && findDangers(history, [hold]).length > 0 ? [UNNAMED.unknown] : severities;
+  const cited = cite(history, evidence.seqs);
+  const ofLostCounter = severityOfLostCounter(evidence, cited.holds, run);
+  if (ofLostCounter !== undefined) return ofLostCounter;
+
+  const symptom = SYMPTOMS[evidence.code ?? ""];
+  if (symptom === undefined) return UNNAMED.unknown;
+  // Finding the causes of a lease is slow, and only some rules need them. So the rule gets a function to call.
+  const ofLeases = (): Severity | undefined => severityOfLeases(cited.holds, run);
+  return symptom.severity({ ...evidence, ...cited, ofLeases }, run);
 }
 
 /**
- * For a system other than Redis masters, the lab sees no keys, and can explain an overlap in only one way. The holder
- * was paused while a rival acquired, and its lock has no deadline that it could have checked afterwards.
+ * Some locks take their owner values from a counter in Redis. If a node loses that counter, W1 and W2 can get the same
+ * value. Most evidence about those two holds then follows from the lost counter, and has the same severity.
  */
-function pauseSeverities(hold: Hold, rivals: readonly Hold[], { history }: KnownRun): readonly Severity[] {
-  const missedRival = workerPauses(history)
-    .filter(({ worker }) => worker === hold.worker)
-    .some((pause) => rivals.some((rival) => rival !== hold && contains(pause, rival.granted.atMs)));
-  return missedRival && lacksDeadline(hold) ? [UNNAMED.pausedWithoutDeadline] : [];
+function severityOfLostCounter(
+  { code = "" }: Evidence,
+  holds: readonly Hold[],
+  run: KnownRun,
+): Severity | undefined {
+  // Equal values do not explain a broken promise, or a command that never looks at the value.
+  if (SYMPTOMS[code]?.promise !== undefined || code === "foreign-change") return undefined;
+  const cause = holds.map((hold) => lostCounter(hold, run)).find(Boolean);
+  return cause === undefined ? undefined : rated(cause, run).severity;
+}
+
+/** The severity of the worst reason why one of the leases was not protected. It is `undefined` if there is no reason. */
+function severityOfLeases(holds: readonly Hold[], run: KnownRun): Severity | undefined {
+  if (isRedis(run.history.header)) return worstOf(holds.flatMap((hold) => severitiesOnRedis(hold, run)));
+  // On other systems the lab sees no keys, so it can recognise only this one reason.
+  const couldNotNoticeRival = (hold: Hold): boolean =>
+    wasPausedDuringAnotherGrant(hold, holds, run) && lacksDeadline(hold);
+  return holds.some(couldNotNoticeRival) ? UNNAMED.pausedWithoutDeadline : undefined;
+}
+
+/** One severity for each reason why the lease was invalid or was not protected by its keys. */
+function severitiesOnRedis(hold: Hold, run: KnownRun): readonly Severity[] {
+  const known = leaseCauses(hold, run).map((cause) => rated(cause, run).severity);
+  if (didLabDeleteKey(hold, run)) return [...known, UNNAMED.injected];
+  if (known.length > 0) return known;
+  const wasUnprotected = findDangers(run.history, [hold]).length > 0;
+  return wasUnprotected ? [UNNAMED.unknown] : [];
+}
+
+/** Whether the fault `delete-key` removed one of the hold's keys. */
+function didLabDeleteKey(hold: Hold, run: KnownRun): boolean {
+  return keysOf(run.history, hold).some((key) => {
+    const lastEvent = run.history.events[key.seqs.at(-1) ?? -1];
+    return isInjected(lastEvent, run);
+  });
+}
+
+function wasPausedDuringAnotherGrant(hold: Hold, holds: readonly Hold[], { history }: KnownRun): boolean {
+  const pauses = workerPauses(history).filter(({ worker }) => worker === hold.worker);
+  const rivals = holds.filter((other) => other !== hold);
+  return pauses.some((pause) => rivals.some((rival) => contains(pause, rival.granted.atMs)));
 }

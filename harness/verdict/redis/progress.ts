@@ -12,7 +12,8 @@ import { keyLives } from "../../evidence/keys/key-lives.ts";
 import { endOfRun, type SpanMs } from "../../evidence/moment.ts";
 import { blocksUntilMs, longestTtlOf, ownersOf, wasCutOff } from "../../evidence/keys/key-owners.ts";
 import { touches } from "../../evidence/reachability.ts";
-import { areOfDifferentCallers, hindrancesOf, without } from "./unhindered.ts";
+import { without } from "../../evidence/spans.ts";
+import { areOfDifferentCallers, unhinderedSpans } from "./unhindered.ts";
 
 /** A span in which nothing blocked a call. */
 interface Opportunity {
@@ -23,11 +24,10 @@ interface Opportunity {
 export function checkProgress(history: History): Verdict {
   const failed = acquiresOf(history).filter(isUnsuccessful);
   if (failed.length === 0) return verdictFromEvidence([]);
-  const { unhindered } = hindrancesOf(history);
   const timelineEndMs = endOfTimeline(history);
   return verdictFromEvidence(
     failed.flatMap((call) =>
-      unhindered(call, timelineEndMs)
+      unhinderedSpans(call, timelineEndMs, history)
         .flatMap((span) => without(span, blockingKeys({ call, span }, history)))
         .map((span) => ({ call, span }))
         .filter((opportunity) => hasTimeEnough(opportunity, history))

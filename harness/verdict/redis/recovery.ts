@@ -19,7 +19,8 @@ import type { RunPlan, CoverageRequirements } from "../../model/plan/run-plan.ts
 import { isOfSurvivorProbe } from "../../model/workload/callers.ts";
 import { blocksUntilMs, longestTtlOf, ownersOf, wasCutOff } from "../../evidence/keys/key-owners.ts";
 import { contains, reachabilityOf, RECONNECT_ALLOWANCE_MS, touches } from "../../evidence/reachability.ts";
-import { areOfDifferentCallers, disconnectedSpans } from "./unhindered.ts";
+import { disconnectedSpans } from "./impairments.ts";
+import { areOfDifferentCallers } from "./unhindered.ts";
 
 /** The span in which a worker must acquire. It starts when the lock becomes available. */
 interface Window extends SpanMs {
