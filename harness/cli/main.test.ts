@@ -32,6 +32,19 @@ describe("main", () => {
     },
   );
 
+  test("the help groups the commands by what the user has", async () => {
+    const context = fakeContext();
+    await main(["--help"], context);
+    const firstOfEachGroup = [...context.printed.out.matchAll(/^If you have a (\w+).*:\n {2}(\w+)/gm)];
+
+    expect(firstOfEachGroup.map(([, thing, command]) => `${thing}: ${command}`)).toEqual([
+      "lock: explore",
+      "service: chaos",
+      "question: evaluate",
+    ]);
+    expect(context.printed.out).not.toContain("Commands:");
+  });
+
   test("the help of run shows examples and exit codes", async () => {
     const context = fakeContext();
     await main(["run", "--help"], context);

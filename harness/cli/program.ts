@@ -9,30 +9,35 @@ import { refuseExtraArguments, separatorHint } from "./options/missing-flag.ts";
 import { EXIT_CODE_HELP } from "./options/shared-options.ts";
 import type { Subcommand } from "./subcommand.ts";
 
+const LOCK = "If you have a lock:";
+const SERVICE = "If you have a service:";
+const QUESTION = "If you have a question about Redlock:";
+const OTHER = "Results and set-up:";
+
+type CommandRow = readonly [name: string, heading: string, load: () => Promise<Subcommand>];
+
 /** In the order of the help text. Only the command that is named is loaded. */
-const COMMANDS = new Map<string, () => Promise<Subcommand>>([
-  ["list", async () => (await import("./commands/list.ts")).LIST],
-  ["run", async () => (await import("./commands/run.ts")).RUN],
-  ["chaos", async () => (await import("./commands/chaos.ts")).CHAOS],
-  ["evaluate", async () => (await import("./commands/evaluate.ts")).EVALUATE],
-  ["explore", async () => (await import("./commands/explore.ts")).EXPLORE],
-  ["merge", async () => (await import("./commands/merge.ts")).MERGE],
-  ["replay", async () => (await import("./commands/replay.ts")).REPLAY],
-  ["check", async () => (await import("./commands/check.ts")).CHECK],
-  ["report", async () => (await import("./commands/report.ts")).REPORT],
-  ["export", async () => (await import("./commands/export.ts")).EXPORT],
-  ["playground", async () => (await import("./commands/playground.ts")).PLAYGROUND],
-  ["conform", async () => (await import("./commands/conform.ts")).CONFORM],
-  ["doctor", async () => (await import("./commands/doctor.ts")).DOCTOR],
-]);
+const COMMANDS: readonly CommandRow[] = [
+  ["explore", LOCK, async () => (await import("./commands/explore.ts")).EXPLORE],
+  ["run", LOCK, async () => (await import("./commands/run.ts")).RUN],
+  ["list", LOCK, async () => (await import("./commands/list.ts")).LIST],
+  ["conform", LOCK, async () => (await import("./commands/conform.ts")).CONFORM],
+  ["chaos", SERVICE, async () => (await import("./commands/chaos.ts")).CHAOS],
+  ["check", SERVICE, async () => (await import("./commands/check.ts")).CHECK],
+  ["evaluate", QUESTION, async () => (await import("./commands/evaluate.ts")).EVALUATE],
+  ["playground", QUESTION, async () => (await import("./commands/playground.ts")).PLAYGROUND],
+  ["replay", OTHER, async () => (await import("./commands/replay.ts")).REPLAY],
+  ["report", OTHER, async () => (await import("./commands/report.ts")).REPORT],
+  ["merge", OTHER, async () => (await import("./commands/merge.ts")).MERGE],
+  ["export", OTHER, async () => (await import("./commands/export.ts")).EXPORT],
+  ["doctor", OTHER, async () => (await import("./commands/doctor.ts")).DOCTOR],
+];
 
 /** The help text, and the suggestion for a mistyped name, need all commands. */
-function commandsFor([first = ""]: readonly string[]): readonly (readonly [
-  string,
-  () => Promise<Subcommand>,
-])[] {
+function commandsFor([first = ""]: readonly string[]): readonly CommandRow[] {
   if (first === "--version") return [];
-  return [...COMMANDS].filter(([name]) => name === first || !COMMANDS.has(first));
+  const named = COMMANDS.filter(([name]) => name === first);
+  return named.length > 0 ? named : COMMANDS;
 }
 
 interface Caller {
@@ -59,10 +64,12 @@ export async function createProgram(argv: readonly string[], { context, onExit }
         ),
     })
     .version(context.version, "--version", "print the version")
+    // The arguments of each command would leave too little room for its summary.
+    .configureHelp({ subcommandTerm: (command) => command.name() })
     .addHelpText("after", EXIT_CODE_HELP);
-  for (const [name, load] of commandsFor(argv)) {
+  for (const [name, heading, load] of commandsFor(argv)) {
     const subcommand = await load();
-    const command = declare(program.command(name), subcommand);
+    const command = declare(program.command(name).helpGroup(heading), subcommand);
     command.action(async () => {
       const invocation = { args: command.args, options: command.opts<never>(), command: commandLine };
       const result = await subcommand.run(invocation, context);
@@ -71,7 +78,7 @@ export async function createProgram(argv: readonly string[], { context, onExit }
       onExit(publish(result, command.opts(), context));
     });
   }
-  return program;
+  return program.commandsGroup(OTHER).helpCommand("help [command]", "show the options of a command");
 }
 
 function declare(

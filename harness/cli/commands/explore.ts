@@ -53,8 +53,8 @@ Examples:
   redlock-lab explore --shard 2/8 --out part-2   one of eight machines`;
 
 export const EXPLORE: Subcommand<ExploreOptions> = {
-  summary: "search fault schedules for a violation",
-  description: "search fault schedules for violations and shrink the failing schedules",
+  summary: "test your lock under random faults",
+  description: "test your lock under random faults, and reduce each failure to a short example",
   options: {
     [COMMON]: [
       new Option(
