@@ -2,8 +2,15 @@
  * CI must end within 30 minutes on two cores, so the extended suite runs only some of the slow cases of each kind.
  * `npm run test:release` runs them all, and so does a plain `vitest run FILE`.
  */
-import { test } from "vitest";
+import { TestRunner, test } from "vitest";
 import { selectedSuite } from "./suites.ts";
+
+declare module "vitest" {
+  interface TaskMeta {
+    /** How many cases of this file only the release suite runs. tests/skip-reporter.ts prints their sum. */
+    leftForRelease?: number;
+  }
+}
 
 export const IS_SAMPLED = selectedSuite() === "extended";
 
@@ -21,7 +28,14 @@ export function sample<const Rows extends readonly unknown[]>(
     if (fitting.length === 1) return fitting[0];
     throw new Error(`"${name}" must name one of these rows:\n${rows.map(textOf).join("\n")}`);
   });
-  return IS_SAMPLED ? named : rows;
+  if (!IS_SAMPLED) return rows;
+  leaveForRelease(rows.length - named.length);
+  return named;
+}
+
+function leaveForRelease(count: number): void {
+  const { meta } = TestRunner.getCurrentSuite().file;
+  meta.leftForRelease = (meta.leftForRelease ?? 0) + count;
 }
 
 function textOf(row: unknown): string {
@@ -30,4 +44,4 @@ function textOf(row: unknown): string {
 }
 
 /** A test that the extended suite leaves out. */
-export const releaseTest = (IS_SAMPLED ? () => undefined : test) as typeof test;
+export const releaseTest = (IS_SAMPLED ? () => leaveForRelease(1) : test) as typeof test;

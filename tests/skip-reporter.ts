@@ -1,6 +1,6 @@
 import type { Reporter, TestModule } from "vitest/node";
 
-/** Prints why tests were skipped (see tests/platform.ts). */
+/** Prints which tests did not run, and why (see tests/platform.ts and tests/sample.ts). */
 export const skipReporter: Reporter = {
   onTestRunEnd(modules: readonly TestModule[]): void {
     const features = modules.flatMap(({ children }) =>
@@ -10,5 +10,10 @@ export const skipReporter: Reporter = {
       const count = features.filter((other) => other === feature).length;
       process.stdout.write(`Skipped ${count} test(s) that need Linux for ${feature}.\n`);
     }
+    const leftCount = modules.reduce((sum, module) => sum + (module.meta().leftForRelease ?? 0), 0);
+    if (leftCount > 0)
+      process.stdout.write(
+        `${leftCount} more case(s) of these files run only in \`npm run test:release\`.\n`,
+      );
   },
 };

@@ -12,14 +12,32 @@ const files = execFileSync("git", ["ls-files", "-z"], { cwd: repository, encodin
 
 const read = (path: string) => readFileSync(join(repository, path), "utf8");
 
-/** Written in two halves, so that this file does not name them itself. */
-const MACHINE_SPECIFIC = [
-  ["/wo", "rk/"],
-  ["registry.npm", "js.org"],
-  ["pypi", ".org"],
-  ["proxy.go", "lang.org"],
-  ["deb.deb", "ian.org"],
-].map((halves) => halves.join(""));
+const textFiles = files.filter((path) => !path.endsWith(".png"));
+
+const REGISTRY_HOST = /registry\.npmjs\.org|pypi\.org|proxy\.golang\.org|deb\.debian\.org/;
+
+const ALLOWED_FOLDERS = [
+  // Every system of its kind has these.
+  ...["bin", "dev", "etc", "opt/homebrew", "proc", "run", "tmp", "usr", "var"],
+  // These are in our containers, in URLs or in ZooKeeper.
+  ...["config", "out", "orders", "set", "redlock"],
+  // Docs and tests make these up.
+  ...["a", "home/somebody", "no", "nonexistent", "nowhere", "path/to"],
+];
+
+/** A slash after a space, a quote or the like, and then at least two names. */
+const ABSOLUTE_PATH = /(?<=^|[\s"'`=(,[]|\w:|:\/\/)\/[A-Za-z_][\w.-]*\/[\w./-]*/gm;
+/** Such as `/expired/i.test(text)`. */
+const REGULAR_EXPRESSION = /^\/[^/]+\/[dgimsuvy]{0,3}(\.(test|exec|source))?$/;
+
+function strangePaths(text: string): readonly string[] {
+  // These strings are the ends of longer paths.
+  const withoutEnds = text.replaceAll(/(\+ |toContain\()"\//g, "");
+  return (withoutEnds.match(ABSOLUTE_PATH) ?? []).filter(
+    (path) =>
+      !REGULAR_EXPRESSION.test(path) && !ALLOWED_FOLDERS.some((folder) => path.startsWith(`/${folder}/`)),
+  );
+}
 
 const RUNNABLE = ["bin/redlock-lab.js", "scripts/set-up.sh", ".ci/run"];
 
@@ -34,15 +52,24 @@ interface Manifest {
 const manifest = (path: string) => JSON.parse(read(path)) as Manifest;
 
 describe("committed files", () => {
-  test("name no machine and no registry", () => {
-    const offenders = files.filter((path) => {
-      if (path.endsWith(".png")) return false;
-      const text = read(path);
-      return MACHINE_SPECIFIC.some((word) => text.includes(word));
-    });
+  test("name no registry", () => {
+    expect(textFiles.filter((path) => REGISTRY_HOST.test(read(path)))).toEqual([]);
+  });
+
+  test("name no absolute path that exists only on one machine", () => {
+    const offenders = textFiles.flatMap((file) => strangePaths(read(file)).map((path) => `${file}: ${path}`));
 
     expect(offenders).toEqual([]);
   });
+
+  test.each(["home/ann/project", "Users/ann/lab", "root/.cache", "builds/main"])(
+    "may not name a folder such as %s",
+    (folder) => {
+      const texts = [`cd /${folder}`, `"/${folder}"`, `file:///${folder}`, `PATH=x:/${folder}`];
+
+      expect(texts.map(strangePaths)).toEqual(texts.map(() => [`/${folder}`]));
+    },
+  );
 
   test.each(RUNNABLE)("%s can be run", (path) => {
     // The mode of the checked-out file depends on the umask of the clone.
