@@ -158,7 +158,7 @@ function* leaseLengths(lock: LockToMeasure, survey: CompletedRun): Experiment<re
 }
 
 /** The expiry that the worker's acquire left on its key. */
-function expirySetBy(run: CompletedRun, worker: string): number | null {
+export function expirySetBy(run: CompletedRun, worker: string): number | null {
   const grantedMs = eventsOf(run, "acquire-granted").find((grant) => grant.worker === worker)?.atMs ?? -1;
   const writes = eventsAmong(run, ["key-set", "key-raised"]).filter(
     ({ by, atMs }) => by?.worker === worker && atMs <= grantedMs + run.header.nodeStampUncertaintyMs,

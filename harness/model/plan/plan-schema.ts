@@ -504,6 +504,11 @@ export const WORKER_SCHEMA = strictObject({
   lingerMs: wholeMs,
   /** Shorten `workMs` and `lingerMs`, so that this much is left of the lease that the lock reports. */
   spareMs: wholeMs.optional(),
+  /**
+   * After the critical section, keep the lock until the deadline that it reports. If it reports none, keep it until
+   * `assumedMs` after its key was set, which is taken to be at most `replyMs` before the grant.
+   */
+  keepsLease: strictObject({ assumedMs: wholeMs, replyMs: wholeMs }).optional(),
   /** Extend to this TTL before the write; 0 means no extension. */
   extendMs: wholeMs,
   /** Extend at this interval during the work instead, and give the job up after two failures in a row. */

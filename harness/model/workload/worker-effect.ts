@@ -24,6 +24,8 @@ export type WorkerEffect =
   | { readonly kind: "extend"; readonly ttlMs: number }
   /** Read the lock's `remainingMs()`. Resumed with `remaining`. */
   | { readonly kind: "remaining" }
+  /** Read the worker's monotonic clock. Resumed with `now`. */
+  | { readonly kind: "now" }
   /** Read the protected resource. Resumed with `was-read`. */
   | {
       readonly kind: "read";
@@ -87,6 +89,7 @@ export type WorkerResumption =
       readonly votes?: readonly Vote[];
     }
   | { readonly kind: "remaining"; readonly remainingMs: number }
+  | { readonly kind: "now"; readonly nowMs: number }
   | { readonly kind: "was-read"; readonly accepted: boolean; readonly saw: string | null }
   | { readonly kind: "replica-answered"; readonly isHeld: boolean }
   | { readonly kind: "written"; readonly accepted: boolean }
@@ -125,6 +128,12 @@ export function* remainingMs(): WorkerProcedure<number> {
   const answer = yield { kind: "remaining" };
   if (answer.kind === "remaining") return answer.remainingMs;
   throw wrongAnswer("remaining", answer);
+}
+
+export function* nowMs(): WorkerProcedure<number> {
+  const answer = yield { kind: "now" };
+  if (answer.kind === "now") return answer.nowMs;
+  throw wrongAnswer("now", answer);
 }
 
 /** Returns what the resource let the worker read; `undefined` if it refused. */

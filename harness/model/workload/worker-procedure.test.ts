@@ -46,6 +46,8 @@ function answerTo(effect: WorkerEffect, script: Script, acquireIndex: number): W
       return { kind: "replica-answered", isHeld: script.accepted ?? true };
     case "remaining":
       return { kind: "remaining", remainingMs: script.remainingMs ?? 500 };
+    case "now":
+      return { kind: "now", nowMs: 100 * acquireIndex };
     case "write":
       return { kind: "written", accepted: script.accepted ?? true };
     case "release":
@@ -295,4 +297,16 @@ test.each([
   const { effects } = runWorker({ ...PLAN, workMs: 800, spareMs: 200 }, { acquires: [GRANTED], remainingMs });
 
   expect(effects.flatMap((effect) => (effect.kind === "sleep" ? effect.forMs : []))).toEqual(sleepsMs);
+});
+
+test.each([
+  ["until the deadline that its lock reports", 180.5, [180]],
+  ["no longer if that deadline has passed", 0, []],
+  ["for the assumed time, less the reply's delay, if its lock reports no deadline", Infinity, [960]],
+])("after its section, a worker keeps its lease %s", (_name, remainingMs, sleepsMs) => {
+  const plan = { ...PLAN, workMs: 0, keepsLease: { assumedMs: 990, replyMs: 30 } };
+  const { effects } = runWorker(plan, { acquires: [GRANTED], remainingMs });
+  const left = effects.findIndex((effect) => effect.kind === "note" && effect.event.kind === "section-left");
+
+  expect(effects.slice(left).flatMap((one) => (one.kind === "sleep" ? one.forMs : []))).toEqual(sleepsMs);
 });

@@ -8,6 +8,7 @@ import {
   askReplica,
   extend,
   note,
+  nowMs,
   read,
   release,
   remainingMs,
@@ -36,6 +37,7 @@ export function* worker(plan: WorkerPlan, { fencing }: { readonly fencing: boole
     if (hold === undefined) continue;
     grantCount += 1;
     yield* useResource({ plan, calls, hold });
+    if (hold.assumedEndMs !== undefined) yield* keepToEnd(hold.assumedEndMs);
     const isLast = grantCount === plan.grantsMax || cycle === plan.acquireCount;
     if (plan.handsOver === true && !isLast) before = hold;
     else yield* letGo({ plan, calls, hold });
@@ -49,6 +51,8 @@ interface WorkerHold {
   readonly fencingToken: string | undefined;
   /** The worker failed open, so there is nothing to extend or release. */
   readonly isUnlocked?: true;
+  /** Set with `keepsLease`: the time on the worker's clock at which the lease ends if the lock reports no deadline. */
+  readonly assumedEndMs?: number;
 }
 
 interface InHold {
@@ -65,10 +69,11 @@ function* take(attempt: {
   readonly isHandOver: boolean;
 }): WorkerProcedure<WorkerHold | undefined> {
   const { plan, fencing, holdId: hold, isHandOver } = attempt;
-  const { id: worker, resource, ttlMs, waitMs } = plan;
+  const { id: worker, resource, ttlMs, waitMs, keepsLease } = plan;
   const call = attempt.calls.next();
 
   yield note({ kind: "acquire-invoked", worker, call, resource, ttlMs, waitMs });
+  const askedMs = keepsLease === undefined ? 0 : yield* nowMs();
   const answer = yield* acquire({ resource, ttlMs, waitMs, fencing, hold, isHandOver });
   if (answer.kind === "failed" && plan.failsOpen === true && answer.code === "unavailable") {
     yield note({ kind: "acquire-granted", worker, call, hold, resource, deadlineMs: null, votes: [] });
@@ -78,8 +83,18 @@ function* take(attempt: {
     yield note(failedEvent(answer, { worker, call, resource }));
     return undefined;
   }
+  // The clock is read before the grant is noted, because that note may start a pause.
+  const grantedMs = keepsLease === undefined ? 0 : yield* nowMs();
   yield note(grantedEvent(answer, { worker, call, hold, resource }));
-  return { id: hold, fencingToken: answer.fencingToken };
+  if (keepsLease === undefined) return { id: hold, fencingToken: answer.fencingToken };
+  const setMs = Math.max(askedMs, grantedMs - keepsLease.replyMs);
+  return { id: hold, fencingToken: answer.fencingToken, assumedEndMs: setMs + keepsLease.assumedMs };
+}
+
+function* keepToEnd(assumedEndMs: number): WorkerProcedure {
+  const reportedMs = yield* remainingMs();
+  const leftMs = Math.floor(reportedMs < Infinity ? reportedMs : assumedEndMs - (yield* nowMs()));
+  if (leftMs > 0) yield sleep(leftMs);
 }
 
 function* useResource({ plan, calls, hold }: InHold): WorkerProcedure {

@@ -18,7 +18,7 @@ import { isRedis } from "../../../../model/system-name.ts";
 import { systemOf } from "../../../systems/registry.ts";
 import type { AskResource } from "../resource/resource-client.ts";
 
-interface WorkerWorld extends Pick<LockContext, "worker" | "note"> {
+interface WorkerWorld extends Pick<LockContext, "worker" | "note" | "clock"> {
   readonly lock: WorkerLock;
   readonly sleep: (forMs: number) => Promise<unknown>;
   readonly askResource: AskResource;
@@ -53,7 +53,7 @@ export async function runWorker(plan: WorkerPlan, host: WorkerHost): Promise<voi
     if (delayMs > 0) await delay(delayMs);
     const lock = startLocking({ worker, clock, note, alsoLocks });
     if (lock.startUp !== undefined) await lock.startUp();
-    await drive(workload(own, { fencing }), { worker, note, lock, askResource, sleep });
+    await drive(workload(own, { fencing }), { worker, note, clock, lock, askResource, sleep });
   });
   await Promise.all(running);
 }
@@ -98,6 +98,8 @@ async function perform(
       return await lock.extend(effect.ttlMs);
     case "remaining":
       return { kind: "remaining", remainingMs: lock.remainingMs() };
+    case "now":
+      return { kind: "now", nowMs: world.clock.nowMs() };
     case "write":
     case "read":
     case "stamp":

@@ -105,6 +105,8 @@ class WorkerRun {
         return DONE;
       case "remaining":
         return { kind: "remaining", remainingMs: this.#state.remainingMs() };
+      case "now":
+        return { kind: "now", nowMs: process.nowMs() };
       case "release":
         this.#release();
         return undefined;
