@@ -33,19 +33,37 @@ interface Repeating {
   readonly onRetry?: ((why: string) => void) | undefined;
 }
 
-/** @param attempt gets its number, which counts from 1. */
-export async function withAttempts<Result extends Attempt>(
-  attempt: (number: number) => Promise<Result>,
+export interface Attempts<Result> {
+  readonly last: Result;
+  readonly earlier: readonly EarlierAttempt[];
+}
+
+/** @param attempt gets its number, which counts from 1. What it yields is passed on to the driver. */
+export function* attempting<Result extends Attempt, Request, Answer>(
+  attempt: (number: number) => Generator<Request, Result, Answer>,
   { isDeterministic, onRetry }: Repeating,
-): Promise<{ readonly last: Result; readonly earlier: readonly EarlierAttempt[] }> {
+): Generator<Request, Attempts<Result>, Answer> {
   const earlier: EarlierAttempt[] = [];
   for (;;) {
-    const last = await attempt(earlier.length + 1);
+    const last = yield* attempt(earlier.length + 1);
     const { whyRepeat: why, history } = last;
     if (why === undefined || isDeterministic || earlier.length + 1 === ATTEMPTS_MAX) return { last, earlier };
     earlier.push({ why, history: history && { header: history.header, events: history.events } });
     onRetry?.(why);
   }
+}
+
+/** `attempting` for an attempt that is not an experiment, such as a chaos run. */
+export async function withAttempts<Result extends Attempt>(
+  attempt: (number: number) => Promise<Result>,
+  repeating: Repeating,
+): Promise<Attempts<Result>> {
+  const steps = attempting<Result, Promise<Result>, Result>(function* (number) {
+    return yield attempt(number);
+  }, repeating);
+  let step = steps.next();
+  while (step.done !== true) step = steps.next(await step.value);
+  return step.value;
 }
 
 /** One line for each attempt that was repeated. */
@@ -67,8 +85,8 @@ export function whyRepeat(
   unmet: readonly string[],
 ): string | undefined {
   const { outcome, checkers, stallDoubt } = evaluation;
-  if (decisiveViolation(checkers) !== undefined || (outcome === "matched" && unmet.length === 0))
-    return undefined;
+  if (decisiveViolation(checkers) !== undefined) return undefined;
+  if (outcome === "matched" && unmet.length === 0) return stallDoubt;
   if (unexplainedError(history) !== undefined) return undefined;
   if (stallDoubt !== undefined) return stallDoubt;
   const stall = stallsOf(history).longest({

@@ -29,11 +29,19 @@ export async function conduct<Result>(
   { backend, signal, concurrency = 1 }: ExperimentPlace,
 ): Promise<Result> {
   let step = experiment.next();
+  const limit = pLimit(concurrency);
+  const play = async (plan: RunPlan): Promise<CompletedRun> => {
+    signal.throwIfAborted();
+    return await backend.play(plan, { signal });
+  };
   while (step.done !== true) {
+    const plans = step.value;
+    // A single run starts at once, without a turn in the queue.
     const [runs] = await Promise.allSettled([
-      pLimit(concurrency).map(step.value, (plan) => backend.play(plan, { signal })),
+      plans.length === 1 ? Promise.all(plans.map(play)) : limit.map(plans, play),
     ]);
-    if (signal.aborted) throw new InterruptedError("Interrupted while the lock was being measured.");
+    // Half a run proves nothing.
+    if (signal.aborted) throw new InterruptedError("The run was interrupted.");
     step = runs.status === "fulfilled" ? experiment.next(runs.value) : experiment.throw(runs.reason);
   }
   return step.value;

@@ -8,12 +8,9 @@ import { isRedis } from "../model/system-name.ts";
 import { clientOf } from "../execution/systems/registry.ts";
 import type { RunResult } from "../verdict/run-result.ts";
 import { ALL_CHECKERS } from "../verdict/all-checkers.ts";
-import { decisiveViolation } from "../verdict/check-run.ts";
 import type { LabRequest } from "./lab-request.ts";
 import { measureLock, needsMeasuring } from "./measure-lock.ts";
 import { changedOptions, replayCommand } from "./replay-command.ts";
-import { leadsOf } from "../verdict/leads.ts";
-import { withRivals } from "./rivals.ts";
 import { type ListedRun, listRuns } from "./run-list.ts";
 import { type Execution, runOne, type RunRequest } from "./run-one.ts";
 import { skipReasonOf } from "./skip-reason.ts";
@@ -127,7 +124,7 @@ async function runOrExplain(
   };
   onProgress({ kind: "run-started", ...names });
   try {
-    const execution = await runWithRivals({
+    const execution = await runOne({
       plan,
       expect: variant.expect,
       failOn,
@@ -147,30 +144,6 @@ async function runOrExplain(
       return notRun(isRequired ? "inconclusive" : "skipped", cause.message);
     return notRun("infrastructure", cause instanceof Error ? cause.message : String(cause));
   }
-}
-
-/** Repeats a run with rivals if it left a lead open, or if the lock's keys could not show an unprotected lease. */
-async function runWithRivals(request: RunRequest): Promise<Execution> {
-  const { plan, expect, backend } = request;
-  const execution = await runOne(request);
-  const { header, events, outcome } = execution;
-  if (header === undefined) return execution;
-  const history = { header, events };
-  // A key without a TTL is worth a rival even if the run has gone wrong in another way, because it may be the cause.
-  const leads = execution.leads ?? leadsOf(history).filter(({ code }) => code === "untested-key");
-  const isOpen = leads.length > 0 || (outcome === "matched" && header.opaqueKeys === true);
-  const next = isOpen ? withRivals(plan, history) : undefined;
-  if (next === undefined || backend.whyNot(next) !== undefined) return execution;
-  // A rival gets in wherever the scenario allows an unprotected or an overrun lease.
-  const allowed = {
-    actual: "any",
-    stale: "any",
-    ...((expect.danger ?? "valid") !== "valid" && { declared: "any" as const }),
-  } as const;
-  const again = await runWithRivals({ ...request, plan: next, expect: { ...expect, ...allowed } });
-  if (outcome === "violated" && again.outcome !== "violated") return execution;
-  const isDecisive = leads.length > 0 || decisiveViolation(again.checkers)?.checker === "declared";
-  return isDecisive ? { plan: next, ...again } : execution;
 }
 
 function notRun(outcome: "inconclusive" | "skipped" | "infrastructure", reason: string): Execution {

@@ -371,9 +371,12 @@ export interface Recorded
     Pick<RunToCheck, "history" | "expect" | "failOn"> {
   /** The plan that ran. Its preconditions are assumed to be met. */
   readonly plan: RunPlan;
+  /** Set if the history has been checked already. */
+  readonly evaluation?: Evaluation;
 }
 
-export function resultFromHistory({ plan, history, expect, failOn, ...labels }: Recorded): RunResult {
+export function resultFromHistory(recorded: Recorded): RunResult {
+  const { plan, history, expect, failOn, evaluation, ...labels } = recorded;
   const { header, events } = history;
   return {
     version: 1,
@@ -383,7 +386,7 @@ export function resultFromHistory({ plan, history, expect, failOn, ...labels }: 
     seed: plan.seed,
     repetition: 1,
     ...labels,
-    ...checkRun({ history, plan, expect, failOn }),
+    ...(evaluation ?? checkRun({ history, plan, expect, failOn })),
     stagings: ["Preconditions met."],
     durationMs: events.at(-1)?.atMs ?? 0,
     plan,

@@ -1,7 +1,7 @@
 /** Simulates a schedule and reduces its verdicts to its main finding and its causes. */
-import type { Backend } from "../../execution/backends/backend.ts";
 import { listText } from "../../model/list-text.ts";
-import { withRivals } from "../../runner/rivals.ts";
+import { conductNow } from "../../runner/experiment.ts";
+import { isVacuous as lacksCoverage, type JudgedPlan, judging, type PlanStandard } from "../../runner/judge-plan.ts";
 import { leadsOf } from "../../verdict/leads.ts";
 import { simulateAny } from "../../execution/simulation/whole-stack/whole-stack.ts";
 import type { Evidence } from "../../verdict/checker.ts";
@@ -41,45 +41,40 @@ export interface AppliedFault {
   readonly isRelevant: boolean;
 }
 
-/** Repeats the schedule with rivals for as long as they can decide something. */
+/** Holds a schedule to the promises of its lock. */
+export const searchStandard =
+  (failOn: Severity | undefined): PlanStandard =>
+  (run) =>
+    checkRun({ ...run, plan: withPromises(run.plan), failOn, isSearch: true });
+
+const SIMULATOR = { isDeterministic: true, whyNot: () => undefined };
+
 export function checkSchedule(plan: RunPlan, failOn?: Severity): CheckedSchedule {
-  const checked = checkHistory(simulateAny(withPromises(plan)), plan, failOn);
-  const next = nextPlan(checked);
-  return next === undefined ? checked : checkSchedule(next, failOn);
+  const experiment = judging(plan, { standard: searchStandard(failOn), backend: SIMULATOR });
+  return checkedSchedule(conductNow(experiment, (one) => simulateAny(withPromises(one))));
 }
 
-/** `checkSchedule` on any backend. */
-export async function playChecked(
-  plan: RunPlan,
-  backend: Backend,
-  options: { readonly signal: AbortSignal; readonly failOn?: Severity | undefined },
-): Promise<CheckedSchedule> {
-  const checked = checkHistory(await backend.play(plan, { signal: options.signal }), plan, options.failOn);
-  const next = nextPlan(checked);
-  return next === undefined || backend.whyNot(next) !== undefined
-    ? checked
-    : await playChecked(next, backend, options);
-}
-
-function nextPlan({ plan, history, finding }: CheckedSchedule): RunPlan | undefined {
-  const isOpen = finding === undefined ? history.header.opaqueKeys === true : finding.kind === "unchecked";
-  return isOpen ? withRivals(plan, history) : undefined;
+export function checkedSchedule({
+  plan,
+  history,
+  evaluation,
+}: Pick<JudgedPlan, "plan" | "history" | "evaluation">): CheckedSchedule {
+  return { plan, history, ...findingsOf(evaluation, history, plan), applied: appliedFaults(history, plan) };
 }
 
 export function checkHistory(history: History, plan: RunPlan, failOn?: Severity): CheckedSchedule {
-  return { plan, history, ...findIn(history, plan, failOn), applied: appliedFaults(history, plan) };
+  return checkedSchedule({ plan, history, evaluation: searchStandard(failOn)({ history, plan }) });
 }
 
-export function findIn(
-  history: History,
-  plan: RunPlan,
-  failOn: Severity | undefined,
-): Pick<CheckedSchedule, "finding" | "causes" | "isVacuous" | "allowed" | "evaluation"> {
-  const evaluation = checkRun({ history, plan: withPromises(plan), failOn, isSearch: true });
-  const { checkers, stallDoubt, setAside = [] } = evaluation;
-  const isVacuous =
-    stallDoubt !== undefined ||
-    checkers.some(({ checker, verdict }) => checker === "vacuity" && verdict.kind !== "valid");
+type Findings = Pick<CheckedSchedule, "finding" | "causes" | "isVacuous" | "allowed" | "evaluation">;
+
+export function findIn(history: History, plan: RunPlan, failOn: Severity | undefined): Findings {
+  return findingsOf(searchStandard(failOn)({ history, plan }), history, plan);
+}
+
+function findingsOf(evaluation: Evaluation, history: History, plan: RunPlan): Findings {
+  const { checkers, stallDoubt, failOn, setAside = [] } = evaluation;
+  const isVacuous = stallDoubt !== undefined || lacksCoverage(evaluation);
   const violation = decisiveViolation(checkers);
   if (violation === undefined) {
     const allowed = failOn === undefined ? [] : evidenceKinds({ checkers });

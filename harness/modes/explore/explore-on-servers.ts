@@ -8,10 +8,10 @@ import { UnsupportedError, UsageError } from "../../model/errors.ts";
 import { majorityOf } from "../../model/plan/lab-settings.ts";
 import type { RunPlan } from "../../model/plan/run-plan.ts";
 import { plainWorker } from "../../model/workload/worker-plan.ts";
-import { whyRepeat, withAttempts } from "../../runner/attempts.ts";
-import { unmetConditions } from "../../runner/run-one.ts";
+import { conduct } from "../../runner/experiment.ts";
+import { judging } from "../../runner/judge-plan.ts";
 import type { EarlierAttempt } from "../../verdict/run-result.ts";
-import { type CheckedSchedule, checkHistory, checkSchedule, playChecked } from "./check-schedule.ts";
+import { type CheckedSchedule, checkedSchedule, checkHistory, checkSchedule, searchStandard } from "./check-schedule.ts";
 import {
   type Counterexample,
   counterexampleFrom,
@@ -49,6 +49,8 @@ export interface ExecutedSchedule {
   readonly index: number;
   readonly plan: RunPlan;
   readonly checked: CheckedSchedule;
+  /** Set if no attempt went as planned. */
+  readonly isDisturbed?: boolean;
 }
 
 export interface ServerFindings {
@@ -111,27 +113,19 @@ export async function exploreOnServers(search: ServerSearch): Promise<ServerFind
   };
 }
 
-/** Repeats a schedule whose events did not come in the planned order, or which a stall spoiled. */
 async function execute(
   { index, plan }: Pick<ExecutedSchedule, "index" | "plan">,
   { backend, signal, options, onRepeated }: ServerSearch,
 ): Promise<ExecutedSchedule> {
-  const { last, earlier } = await withAttempts(async () => {
-    const checked = await playChecked(plan, backend, { signal, failOn: options.failOn });
-    const { history, evaluation } = checked;
-    const why = isConclusive({ plan, checked })
-      ? undefined
-      : whyRepeat(history, evaluation, unmetConditions(history, plan.staging));
-    return { checked, history, whyRepeat: why };
-  }, backend);
-  if (earlier.length > 0) onRepeated?.(index, earlier);
-  return { index, plan: last.checked.plan, checked: last.checked };
+  const experiment = judging(plan, { standard: searchStandard(options.failOn), backend });
+  const judged = await conduct(experiment, { backend, signal });
+  if (judged.earlier.length > 0) onRepeated?.(index, judged.earlier);
+  const isDisturbed = judged.whyRepeat !== undefined || judged.evaluation.stallDoubt !== undefined || judged.unmet.length > 0;
+  return { index, plan: judged.plan, checked: checkedSchedule(judged), isDisturbed };
 }
 
-function isConclusive({ plan, checked }: Omit<ExecutedSchedule, "index">): boolean {
-  const { finding, evaluation, history } = checked;
-  if (finding !== undefined) return true;
-  return evaluation.stallDoubt === undefined && unmetConditions(history, plan.staging).length === 0;
+function isConclusive({ checked, isDisturbed }: ExecutedSchedule): boolean {
+  return checked.finding !== undefined || isDisturbed !== true;
 }
 
 function supportedSchedules({

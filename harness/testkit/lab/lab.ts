@@ -2,18 +2,15 @@
 import type { Backend } from "../../execution/backends/backend.ts";
 import { InterruptedError, UsageError } from "../../model/errors.ts";
 import type { Fault, PlannedFault } from "../../model/faults/fault.ts";
-import type { History } from "../../model/history/history.ts";
 import type { RunPlan } from "../../model/plan/run-plan.ts";
 import type { Expectations } from "../../model/plan/scenario.ts";
 import type { RunOutcome, RunResult } from "../../verdict/run-result.ts";
-import { repeatNotes, withAttempts } from "../../runner/attempts.ts";
-import { withRivals } from "../../runner/rivals.ts";
-import { leadsOf } from "../../verdict/leads.ts";
-import { unknown } from "../../verdict/checker.ts";
-import { checkRun, decisiveViolation, resultFromHistory } from "../../verdict/check-run.ts";
+import { repeatNotes } from "../../runner/attempts.ts";
+import { conduct } from "../../runner/experiment.ts";
+import { judging, type PlanStandard } from "../../runner/judge-plan.ts";
+import { checkRun, resultFromHistory } from "../../verdict/check-run.ts";
 import { isSimulated } from "../../execution/systems/registry.ts";
 import { checkInjection, type Injection, planInjections } from "./fault-functions.ts";
-import { lateFault } from "./late-faults.ts";
 import { setsStart, withLaterStarts, withLongHolds } from "./long-holds.ts";
 import { withOwnTtl } from "./own-ttl.ts";
 import { type LabOptions, planLab } from "./plan-lab.ts";
@@ -41,6 +38,13 @@ export interface LabParts {
 
 /** A lock cannot stop work after its deadline or make a resource reject stale writes. */
 const GUARANTEES: Expectations = { actual: "any", stale: "any", tokens: "any" };
+
+const standard: PlanStandard = (run) => {
+  const evaluation = checkRun({ ...run, expect: GUARANTEES });
+  // A matcher may ask about any checker, so the run cannot spare any evidence.
+  const [late] = evaluation.setAside ?? [];
+  return late ? { ...evaluation, stallDoubt: `${late.worker} was late because ${late.because}.` } : evaluation;
+};
 
 /** A symbol survives a copy of the verdict, and stays out of its JSON. */
 const RUNS = Symbol("runs");
@@ -134,48 +138,21 @@ export class TestLab implements Lab {
     return { ...worst, [RUNS]: [short, long, ...later] };
   }
 
-  async #run(plan: RunPlan, { hasLongHolds = false } = {}): Promise<RunResult> {
-    const summary = "Defined by the test.";
-    const description = { title: this.#parts.title, summary, replay: "", digest: undefined };
-    const { last, earlier } = await withAttempts(async () => {
-      const history = await this.#runUnlessClosed(plan);
-      const result = resultFromHistory({ plan, history, expect: GUARANTEES, ...description });
-      const mayHaveMissed = hasLongHolds && !this.#parts.backend.isDeterministic;
-      const missed = mayHaveMissed ? lateFault(plan, history) : undefined;
-      if (missed !== undefined && result.outcome !== "violated") {
-        const untested = checkRun({
-          plan,
-          history,
-          expect: GUARANTEES,
-          observed: { vacuity: unknown(missed) },
-        });
-        const whyRepeat = result.outcome === "late" ? undefined : missed;
-        return { result: { ...result, ...untested }, history, whyRepeat };
-      }
-      // A matcher may ask about any checker, so the run cannot spare any evidence.
-      const [late] = decisiveViolation(result.checkers) === undefined ? (result.setAside ?? []) : [];
-      return { result, history, whyRepeat: late && `${late.worker} was late because ${late.because}.` };
-    }, this.#parts.backend);
-    const isUntested = leadsOf(last.history).some(({ code }) => code === "untested-key");
-    const next =
-      isUntested && last.result.outcome !== "violated" ? withRivals(plan, last.history) : undefined;
-    if (next !== undefined) return await this.#run(next, { hasLongHolds });
-    if (earlier.length === 0) return last.result;
-    const notes = [...repeatNotes("this run", earlier), ...(last.result.notes ?? [])];
-    return { ...last.result, earlierAttempts: earlier, notes };
-  }
-
-  async #runUnlessClosed(plan: RunPlan): Promise<History> {
+  async #run(requested: RunPlan, { hasLongHolds = false } = {}): Promise<RunResult> {
+    const { backend, title } = this.#parts;
     const { signal } = this.#closing;
-    try {
-      const history = signal.aborted ? undefined : await this.#parts.backend.play(plan, { signal });
-      // Half a run proves nothing.
-      if (history !== undefined && !signal.aborted) return history;
-    } catch (cause) {
+    const experiment = judging(requested, { standard, backend, needsDose: hasLongHolds });
+    const judged = await conduct(experiment, { backend, signal }).catch((cause: unknown) => {
       if (!signal.aborted) throw cause;
-    }
-    throw new InterruptedError(
-      "The test ended before the run finished. Await lab.verdict(), or raise the test timeout.",
-    );
+      throw new InterruptedError(
+        "The test ended before the run finished. Await lab.verdict(), or raise the test timeout.",
+      );
+    });
+    const { plan, history, evaluation, earlier } = judged;
+    const labels = { title, summary: "Defined by the test.", replay: "", digest: undefined };
+    const result = resultFromHistory({ plan, history, evaluation, ...labels });
+    if (earlier.length === 0) return result;
+    const notes = [...repeatNotes("this run", earlier), ...(result.notes ?? [])];
+    return { ...result, earlierAttempts: earlier, notes };
   }
 }

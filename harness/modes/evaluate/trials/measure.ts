@@ -7,7 +7,7 @@ import { holdsOf } from "../../../evidence/leases/holds.ts";
 import type { RunPlan } from "../../../model/plan/run-plan.ts";
 import { type ShopTotals, shopTotals } from "../../../model/workload/shop.ts";
 import { excuseAmong } from "../../../verdict/lateness.ts";
-import { unmetConditions } from "../../../runner/run-one.ts";
+import { unmetConditions } from "../../../runner/preconditions.ts";
 import type { Contention, Measurement, Trial, Unlocked } from "../evaluation.ts";
 import { hitsHolder, REPAIRED } from "../fault-list.ts";
 import { HOLDER, RIVAL } from "./faults.ts";

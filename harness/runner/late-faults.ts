@@ -2,11 +2,11 @@
  * On a busy machine, a restart that was planned to take 200 ms can take a second. The holder has released by then, so even
  * a lock without a defence would pass. Such a run did not test its fault.
  */
-import { type Hold, holdsOf } from "../../evidence/leases/holds.ts";
-import { matchesPattern, type Trigger } from "../../model/faults/trigger.ts";
-import { eventsOf } from "../../model/history/events-of.ts";
-import type { History } from "../../model/history/history.ts";
-import type { RunPlan } from "../../model/plan/run-plan.ts";
+import { type Hold, holdsOf } from "../evidence/leases/holds.ts";
+import { matchesPattern, type Trigger } from "../model/faults/trigger.ts";
+import { eventsOf } from "../model/history/events-of.ts";
+import type { History } from "../model/history/history.ts";
+import type { RunPlan } from "../model/plan/run-plan.ts";
 
 /** A fault that is planned for this last share of the TTL before a release can miss the hold on any machine. */
 const MARGIN_SHARE = 0.3;

@@ -3,7 +3,7 @@ import { mentioning } from "../../src/message-facts.fixture.ts";
 import type { HistoryEvent } from "../model/history/event.ts";
 import { HEADER, historyOf, hold, settled } from "../model/history/history.fixture.ts";
 import type { Precondition } from "../model/plan/run-plan.ts";
-import { unmetConditions } from "./run-one.ts";
+import { unmetConditions } from "./preconditions.ts";
 import { eventsOf, grantedBy } from "./runner.fixture.ts";
 
 const BY_ABC: Precondition = { kind: "granted-by", worker: "W1", nodes: ["A", "B", "C"] };

@@ -1,0 +1,117 @@
+/**
+ * The one procedure that judges a plan. `run`, `explore`, `judge` and `useLab` all use it, and differ only in their
+ * standard.
+ *
+ * 1. It runs the plan, and checks the history by the standard.
+ * 2. On real servers, it repeats a run whose record shows why it decides nothing (attempts.ts).
+ * 3. If the history leaves a doubt that a rival can decide, it judges the plan again with that rival (rivals.ts).
+ *
+ * For example, a lock keeps its holder in a sorted set, which expires after a quarter of the lease. The lab cannot read
+ * that key, and nobody else asks in time, so the first run shows nothing wrong. A rival that asks throughout the lease
+ * gets in, and the run with that rival is the result.
+ */
+import type { Backend, CompletedRun } from "../execution/backends/backend.ts";
+import type { RunPlan } from "../model/plan/run-plan.ts";
+import { decisiveViolation, type Evaluation, type RunToCheck } from "../verdict/check-run.ts";
+import { unknown } from "../verdict/checker.ts";
+import { leadsOf } from "../verdict/leads.ts";
+import type { EarlierAttempt } from "../verdict/run-result.ts";
+import { attempting, whyRepeat } from "./attempts.ts";
+import { type Experiment, played } from "./experiment.ts";
+import { lateFault } from "./late-faults.ts";
+import { unmetConditions } from "./preconditions.ts";
+import { withRivals } from "./rivals.ts";
+
+/**
+ * Says what fails a run. It passes its argument on to `checkRun`, with its own terms added. Repeats and rivals follow
+ * from the evaluation that it returns. To have a passing run repeated, it can set `stallDoubt`.
+ */
+export type PlanStandard = (
+  run: Pick<RunToCheck, "history" | "observed" | "gap"> & { readonly plan: RunPlan },
+) => Evaluation;
+
+export interface Judge {
+  readonly standard: PlanStandard;
+  readonly backend: Pick<Backend, "isDeterministic" | "whyNot">;
+  /** Called before each repeat. */
+  readonly onRetry?: ((why: string) => void) | undefined;
+  readonly needsDose?: boolean;
+}
+
+interface CheckedRun {
+  readonly history: CompletedRun;
+  readonly evaluation: Evaluation;
+  /** One sentence for each precondition that the run did not meet. */
+  readonly unmet: readonly string[];
+  /** Set if the run decides nothing, and another attempt might. */
+  readonly whyRepeat: string | undefined;
+}
+
+export interface JudgedPlan extends CheckedRun {
+  /** The plan of the run that counts, with the rivals that it had. */
+  readonly plan: RunPlan;
+  readonly earlier: readonly EarlierAttempt[];
+}
+
+export function* judging(plan: RunPlan, judge: Judge): Experiment<JudgedPlan> {
+  const { backend, onRetry } = judge;
+  const { isDeterministic } = backend;
+  const { last, earlier } = yield* attempting(() => checking(plan, judge), { isDeterministic, onRetry });
+  const first = { ...last, plan, earlier };
+  const doubt = doubtIn(first);
+  const next = doubt && withRivals(plan, first.history);
+  if (doubt === undefined || next === undefined || backend.whyNot(next) !== undefined) return first;
+  const again = yield* judging(next, judge);
+  return replaces(again, first, doubt) ? again : first;
+}
+
+function* checking(plan: RunPlan, { standard, backend, needsDose }: Judge): Experiment<CheckedRun> {
+  const history = yield* played(plan);
+  const evaluation = standard({ history, plan });
+  const unmet = unmetConditions(history, plan.staging);
+  // A simulated run has exact timings, and would only repeat itself.
+  if (backend.isDeterministic) return { history, evaluation, unmet, whyRepeat: undefined };
+  const missed = needsDose === true && evaluation.outcome !== "violated" ? lateFault(plan, history) : undefined;
+  if (missed === undefined) return { history, evaluation, unmet, whyRepeat: whyRepeat(history, evaluation, unmet) };
+  const gap = evaluation.outcome === "late" ? undefined : missed;
+  const untested = standard({ history, plan, observed: { vacuity: unknown(missed) }, gap });
+  return { history, evaluation: untested, unmet, whyRepeat: gap };
+}
+
+/** `unreadable-keys`: nothing looks wrong, but the lock's keys cannot show whether they protected its leases. */
+type Doubt = "lead" | "unreadable-keys";
+
+function doubtIn({ history, evaluation, whyRepeat: disturbance }: CheckedRun): Doubt | undefined {
+  const isUndecided = harmOf(evaluation) === 0 && disturbance === undefined;
+  const leads = evaluation.outcome === "matched" ? [] : leadsOf(history);
+  // A key without a TTL is worth a rival even if the run has gone wrong in another way, because it may be the cause.
+  if (leads.some(({ code, needsRival }) => code === "untested-key" || (needsRival && isUndecided))) return "lead";
+  return isUndecided && history.header.opaqueKeys === true ? "unreadable-keys" : undefined;
+}
+
+/**
+ * Whether the run with rivals counts in place of the first. Rivals delay the other workers and change their story, so it
+ * counts only if it adds something.
+ */
+function replaces(again: CheckedRun, first: CheckedRun, doubt: Doubt): boolean {
+  const harm = harmOf(again.evaluation);
+  if (harm < harmOf(first.evaluation)) return false;
+  if (harm === UNSAFE) return true;
+  // A rival cannot make up for an expected violation that did not occur.
+  if (doubt === "lead") return harm > 0 || first.evaluation.outcome !== "not-reproduced";
+  if (first.evaluation.outcome !== "matched") return false;
+  // The rivals were disturbed, and so the doubt remains. Or they were the only contention.
+  return (again.whyRepeat !== undefined && again.unmet.length === 0) || isVacuous(first.evaluation);
+}
+
+const UNSAFE = 2;
+
+function harmOf({ checkers }: Evaluation): number {
+  const kind = decisiveViolation(checkers)?.kind;
+  if (kind === undefined) return 0;
+  return kind === "unsafe" ? UNSAFE : 1;
+}
+
+/** Whether the run tested nothing: it had no contention, or it missed what its plan demands. */
+export const isVacuous = ({ checkers }: Evaluation): boolean =>
+  checkers.some(({ checker, verdict }) => checker === "vacuity" && verdict.kind !== "valid");
