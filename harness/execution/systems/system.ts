@@ -164,6 +164,8 @@ export interface Observer {
   readonly watch: () => Promise<void>;
   /** Resolves when all earlier changes have been recorded, or the node has gone. */
   readonly catchUp?: () => Promise<unknown>;
+  /** Records all earlier changes, and then none until `watch` is called again. */
+  readonly suspend?: () => Promise<void>;
   /** Whether the node holds no locks. The run waits briefly for this before it ends. */
   readonly isIdle: () => Promise<boolean>;
   /** Records the final state. Rejects with an InfrastructureError if events were missed. */

@@ -60,8 +60,8 @@ export async function runOnServers({
     seed: "1",
   });
   const backend = await createLocalBackend();
-  const { events } = await backend.play(plan, { signal: new AbortController().signal });
+  const { header, events } = await backend.play(plan, { signal: new AbortController().signal });
   const all = <Kind extends EventKind>(kind: Kind): readonly EventOf<Kind>[] =>
     events.filter((event): event is HistoryEvent & EventOf<Kind> => event.kind === kind);
-  return { events, all };
+  return { header, events, all };
 }

@@ -124,10 +124,17 @@ async function inject(
       return;
     case "fail-back": {
       const { node, replica = 1 } = fault;
-      record({ kind: "node-down", node, cause: "demoted" });
-      await replicatedNode(servers, node).failBack(replica, async () => {
-        record({ kind: "node-up", node });
-        await observers.get(node)?.watch();
+      // `node-down` ends every key, so it must follow the last write. The observer must not see the resync, because it
+      // would take a replicated DEL for a client's.
+      await replicatedNode(servers, node).failBack(replica, {
+        onDemoted: async () => {
+          await observers.get(node)?.suspend?.();
+          record({ kind: "node-down", node, cause: "demoted" });
+        },
+        onSynchronized: async () => {
+          record({ kind: "node-up", node });
+          await observers.get(node)?.watch();
+        },
       });
       return;
     }
@@ -213,6 +220,7 @@ export function observeServer(
   return {
     watch: () => observer.watch(),
     catchUp: () => observer.catchUp(),
+    suspend: () => observer.suspend(),
     close: () => observer.close(),
     isIdle: async () => (await observer.findKeys()).every(({ resource }) => isGuardKey(resource)),
     finish: async () => {

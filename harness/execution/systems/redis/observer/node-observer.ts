@@ -126,9 +126,20 @@ export class NodeObserver {
     }
   }
 
+  /** Reports all earlier changes, and then none until `watch` is called again. */
+  async suspend(): Promise<void> {
+    const connection = this.#connection;
+    // A worker may reconnect meanwhile.
+    await this.#senders.listen(this.#options.server, this.#options.keys.prefix);
+    await this.catchUp();
+    connection?.close();
+    await connection?.ended;
+  }
+
   /** Harmless when repeated. */
   close(): void {
     this.#isClosed = true;
+    this.#senders.close();
     this.#connection?.close();
   }
 

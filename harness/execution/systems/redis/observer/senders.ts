@@ -29,10 +29,11 @@ export class Senders {
     }
   }
 
-  /** Collects marks until `stopListening`, because workers connect before the observer knows which keys to watch. */
+  /** Collects marks until `stopListening`, for workers that connect while the observer does not watch. */
   async listen(server: ServerAddress, anyKey: string): Promise<void> {
     const ignore = (): void => undefined;
     const listener = { onScan: ignore, onNotice: ignore, onLine: (line: MonitorLine) => this.#learn(line) };
+    this.close();
     this.#early = new ObserverConnection({ server, keys: [anyKey] }, listener);
     // The observer reports a refusal, with its remedy.
     await this.#early.ready;

@@ -1,5 +1,5 @@
 /** Real Redis replication, with promotions that the lab performs itself. */
-import { allEnded } from "../../../infra/async.ts";
+import { allEnded, SerialQueue } from "../../../infra/async.ts";
 import type { ClockControl } from "../../../infra/clock/clock-control.ts";
 import type { NodeClock } from "../../../infra/clock/node-clock.ts";
 import { pollUntil } from "../../../infra/poll.ts";
@@ -35,6 +35,14 @@ async function promote({ address }: RedisServer): Promise<void> {
   await commandRedis(address, ["REPLICAOF", "NO", "ONE"]);
 }
 
+/** The two moments between which a fail-back replaces the master's data. The master accepts no write at either. */
+export interface FailBackSteps {
+  /** The master still has its own data. */
+  readonly onDemoted: () => Promise<void>;
+  /** The master has the replica's data, and receives no more. */
+  readonly onSynchronized: () => Promise<void>;
+}
+
 /** A master and its replicas behind one address, as a managed service offers them. Replicas count from 1. */
 export class ReplicatedNode implements RedisServer {
   readonly name: string;
@@ -42,6 +50,8 @@ export class ReplicatedNode implements RedisServer {
   #master: OwnedRedisServer;
   readonly #replicas: Map<number, OwnedRedisServer>;
   readonly #held = new Set<number>();
+  /** A replica that was told to follow its master during a fail-back would never let the master synchronize. */
+  readonly #roleChanges = new SerialQueue();
 
   constructor(master: OwnedRedisServer, replicas: readonly OwnedRedisServer[]) {
     this.name = master.name;
@@ -89,21 +99,28 @@ export class ReplicatedNode implements RedisServer {
     this.#master = replica;
   }
 
-  /** @param onSynchronized called when the master has the replica's data, before it accepts writes again. */
-  async failBack(number: number, onSynchronized: () => Promise<void>): Promise<void> {
-    const replica = this.#replica(number);
-    await promote(replica);
-    await follow(this.#master, replica.port);
-    await awaitReplication(this.#master, replica);
-    await onSynchronized();
-    await promote(this.#master);
-    await this.#reconnectReplicas();
+  /** The replica takes over, the master copies its data, and the master takes over again. */
+  failBack(number: number, { onDemoted, onSynchronized }: FailBackSteps): Promise<void> {
+    return this.#roleChanges.take(async () => {
+      const replica = this.#replica(number);
+      await promote(replica);
+      await follow(this.#master, NO_PORT);
+      await onDemoted();
+      await follow(this.#master, replica.port);
+      await awaitReplication(this.#master, replica);
+      await follow(this.#master, NO_PORT);
+      await onSynchronized();
+      await promote(this.#master);
+      await this.#reconnectReplicas();
+    });
   }
 
-  async holdReplication(number: number, isHeld: boolean): Promise<void> {
-    if (isHeld) this.#held.add(number);
-    else this.#held.delete(number);
-    await this.#reconnect(number);
+  holdReplication(number: number, isHeld: boolean): Promise<void> {
+    return this.#roleChanges.take(async () => {
+      if (isHeld) this.#held.add(number);
+      else this.#held.delete(number);
+      await this.#reconnect(number);
+    });
   }
 
   async #reconnectReplicas(): Promise<void> {
