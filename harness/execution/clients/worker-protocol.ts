@@ -100,12 +100,19 @@ export interface WorkerGo {
   readonly originNs: string;
 }
 
+/** The run has reached its time limit. The worker completes its calls and holds, but begins no further acquire. */
+export interface WorkerWindDown {
+  readonly kind: "wind-down";
+}
+
 export type WorkerMessage =
   /** All nodes have answered; the worker can go. */
   | { readonly kind: "ready"; readonly keyLayout?: KeyLayout | undefined }
   | { readonly kind: "event"; readonly atMs: number; readonly event: WorkerEvent }
   /** The worker is blocked before a watched step until the lab sends it a byte. */
   | { readonly kind: "before-step"; readonly step: Step }
+  /** Every caller of the worker has finished, or has wound down. */
+  | { readonly kind: "at-rest" }
   /** The worker failed. Without `because`, this is an infrastructure error. */
   | { readonly kind: "fault"; readonly sentence: string; readonly because?: FaultCause };
 
@@ -123,12 +130,17 @@ export function isWorkerGo(message: unknown): message is WorkerGo {
   return hasKind(message) && message.kind === "go";
 }
 
+export function isWorkerWindDown(message: unknown): message is WorkerWindDown {
+  return hasKind(message) && message.kind === "wind-down";
+}
+
 export function isWorkerMessage(message: unknown): message is WorkerMessage {
   if (!hasKind(message)) return false;
   return (
     message.kind === "ready" ||
     message.kind === "before-step" ||
     message.kind === "event" ||
+    message.kind === "at-rest" ||
     message.kind === "fault"
   );
 }

@@ -187,6 +187,24 @@ describe("checkHygiene: keys left behind", () => {
   });
 });
 
+describe("checkHygiene: a run that reaches its time limit", () => {
+  const atLimit = (events: readonly At[]) =>
+    checkHygiene(historyOf([...events, keyFound(5100, "D", "W1/1", 200), ...settled(5000, "limit")]));
+
+  test("a key is a leak only if its owner had a node timeout to delete it", () => {
+    expect(atLimit(hold("W1/1", { at: 4600, release: 5051 }))).toEqual(VALID);
+    expect(atLimit(hold("W1/1", { at: 4600, release: 5049 }))).toMatchObject(violation("leftover-key", "D"));
+  });
+
+  test("an open acquire may have set a key with the value of an earlier hold", () => {
+    const call = { worker: "W1", call: "W1#9", resource: "orders", ttlMs: 1000, waitMs: 9000 };
+    const waiting: At = [4000, { kind: "acquire-invoked", ...call }];
+
+    expect(atLimit([...RELEASED, waiting, keySet(4300, "D", "W1/1")])).toEqual(VALID);
+    expect(atLimit([...RELEASED, keySet(3900, "D", "W1/1"), waiting])).toMatchObject({ kind: "invalid" });
+  });
+});
+
 describe("checkHygiene: keys of failed attempts left behind", () => {
   const tried = failedAcquire("W2#1", { at: 4000, returned: 4050 });
   const key = keySet(4002, "D", "W2/x");

@@ -219,7 +219,7 @@ function whyLeaked(found: Found, history: History): string | undefined {
   const left = `${formatMs(found.expiresInMs)} ms left`;
   const fromMs = unusedSinceMs(found, hold, history);
   const isExcused =
-    fromMs > found.atMs ||
+    fromMs + timeToDeleteMs(history) > found.atMs ||
     transfersOf(history).has(found.value) ||
     ownersOf(history, found.value).some(
       (worker) =>
@@ -230,15 +230,18 @@ function whyLeaked(found: Found, history: History): string | undefined {
   return `${key}, with ${left}${hold === undefined ? "" : `; its lease had ended at ${formatMs(fromMs)} ms`}`;
 }
 
+/** A run that reached its time limit was scanned while its workers were busy, so a delete may have been on its way. */
+function timeToDeleteMs(history: History): number {
+  const { nodeTimeoutMs, schedulingGraceMs } = history.header;
+  const isCutShort = eventsOf(history, "story-ended").some(({ cause }) => cause === "limit");
+  return isCutShort ? nodeTimeoutMs + schedulingGraceMs : 0;
+}
+
 /**
  * The time from which the owner should have deleted this key. It is `Infinity` in two cases: the acquire is still open,
  * or the lease expired without a release, in which case the keys may be left to expire.
  */
 function unusedSinceMs({ node, resource, value }: Found, hold: Hold | undefined, history: History): number {
-  if (hold !== undefined) {
-    const wasReleased = eventsOf(history, "release-invoked").some((release) => release.hold === hold.id);
-    return hold.ending === "expired" && !wasReleased ? Infinity : hold.believedUntil.atMs;
-  }
   const setAtMs = livesOf(history, value).findLast((life) => life.node === node)?.fromMs ?? 0;
   const isOpen = acquiresOf(history).some(
     (call) =>
@@ -247,7 +250,11 @@ function unusedSinceMs({ node, resource, value }: Found, hold: Hold | undefined,
       call.invoked.atMs <= setAtMs &&
       ownersOf(history, value).includes(call.worker),
   );
-  return isOpen ? Infinity : setAtMs;
+  // A lock may use one value for all its holds, so an open acquire may have set the key of an earlier hold.
+  if (isOpen) return Infinity;
+  if (hold === undefined) return setAtMs;
+  const wasReleased = eventsOf(history, "release-invoked").some((release) => release.hold === hold.id);
+  return hold.ending === "expired" && !wasReleased ? Infinity : hold.believedUntil.atMs;
 }
 
 function leakEvidence(found: Found, why: string): Evidence {

@@ -10,7 +10,7 @@ import { RunClock } from "../../infra/run-clock.ts";
 import { createRunFolder } from "../../infra/run-folder.ts";
 import { StallWatch } from "../../infra/stalls/stall-watch.ts";
 import { InterruptedError } from "../../../model/errors.ts";
-import type { EventBody, HistoryEvent } from "../../../model/history/event.ts";
+import type { EventBody, EventKind, HistoryEvent } from "../../../model/history/event.ts";
 import { completeHeader, type HistoryHeader } from "../../../model/history/history.ts";
 import { withStableOwners } from "../../../evidence/leases/inferred-owners.ts";
 import { pendingExpiriesMs } from "../../../evidence/keys/pending-release.ts";
@@ -25,6 +25,7 @@ import { ClusterNode } from "./cluster-node.ts";
 import { openEnvironment, type Environment, type EnvironmentOptions, type Servers } from "./environment.ts";
 import { FaultInjector } from "./fault-injector.ts";
 import { RunLoop } from "./run-loop.ts";
+import type { WorkerProcess } from "./worker/worker-process.ts";
 
 /** A backend's means of starting servers. */
 export interface ServerHost extends Pick<EnvironmentOptions, "openServers" | "supervisor" | "startLimit"> {
@@ -143,7 +144,8 @@ class RealRun {
     this.#record({ kind: "story-ended", cause });
     this.#measureServers(environment);
     // A shop run ends by killing its workers, so no release is in flight.
-    if (this.#options.plan.workload === undefined) await this.#settle(nodes);
+    if (cause === "limit" || this.#options.plan.workload === undefined)
+      await this.#settle(nodes, cause === "limit" ? environment.workers : []);
     await allEnded(nodes.map((node) => node.finish()));
     await this.#countRows(environment);
     this.#throwIfStopped();
@@ -165,9 +167,23 @@ class RealRun {
     return { ...run, adapterStderr: new Map(environment.workers.map(({ id, stderr }) => [id, stderr])) };
   }
 
-  async #settle(nodes: readonly ClusterNode[]): Promise<void> {
-    await settle(nodes, SETTLE_LIMIT_MS);
-    if (!isForeignLock(this.#options.plan.strategy)) return;
+  /**
+   * The final scan takes time, so no worker may still be locking. Each of `workers` gets a short time to complete its call
+   * or hold, and is killed if it does not. That kill is the end of the run and no fault, so the history does not show it:
+   * a hung call or a leaked key still counts.
+   */
+  async #settle(nodes: readonly ClusterNode[], workers: readonly WorkerProcess[]): Promise<void> {
+    for (const worker of workers) worker.windDown();
+    const atRest = { isIdle: () => Promise.resolve(workers.every(({ isBusy }) => !isBusy)) };
+    await settle([atRest, ...nodes], SETTLE_LIMIT_MS);
+    const busy = workers.filter(({ isBusy }) => isBusy);
+    if (busy.length > 0) {
+      this.#recorder.stopClock(this.#clock.nowMs());
+      await allEnded(busy.map((worker) => worker.kill()));
+    } else if (isForeignLock(this.#options.plan.strategy)) await this.#awaitLateReleases(nodes);
+  }
+
+  async #awaitLateReleases(nodes: readonly ClusterNode[]): Promise<void> {
     const nowMs = this.#clock.nowMs();
     const untilMs = Math.max(nowMs, ...pendingExpiriesMs(this.#recorder.history()));
     // A longer wait would let a leaked key expire unseen.
@@ -242,10 +258,14 @@ class RealRun {
 }
 
 /** Waits, for a bounded time, for background undo and release to finish. */
-async function settle(nodes: readonly ClusterNode[], limitMs: number, signal?: AbortSignal): Promise<void> {
+async function settle(
+  parts: readonly Pick<ClusterNode, "isIdle">[],
+  limitMs: number,
+  signal?: AbortSignal,
+): Promise<void> {
   const untilMs = performance.now() + limitMs;
   while (performance.now() < untilMs && signal?.aborted !== true) {
-    const idle = await allEnded(nodes.map((node) => node.isIdle()));
+    const idle = await allEnded(parts.map((part) => part.isIdle()));
     if (idle.every(Boolean)) return;
     await delay(SETTLE_POLL_MS);
   }
@@ -281,9 +301,13 @@ function headerOf(
 
 // The fault scheduler sees events in arrival order. The history has them in timestamp order.
 
+/** What the lab records while it inspects a run that is over. */
+const INSPECTION: readonly EventKind[] = ["key-found", "rows-counted", "process-stalled", "run-ended"];
+
 export class Recorder {
   readonly #events: HistoryEvent[] = [];
   readonly #onEvent: (event: HistoryEvent) => void;
+  #stoppedAtMs = Infinity;
 
   constructor(onEvent: (event: HistoryEvent) => void) {
     this.#onEvent = onEvent;
@@ -295,10 +319,19 @@ export class Recorder {
     this.#onEvent(event);
   }
 
+  /**
+   * Ends the run at this time, or with the last command that was under way. Otherwise the time of the inspection would
+   * count against the open calls and leases of workers that can no longer act.
+   */
+  stopClock(atMs: number): void {
+    this.#stoppedAtMs = atMs;
+  }
+
   /** In the order of time, numbered anew; what has the same stamp stays in the order of arrival. */
   history(): readonly HistoryEvent[] {
-    return this.#events
-      .toSorted((left, right) => left.atMs - right.atMs || left.seq - right.seq)
-      .map((event, seq) => ({ ...event, seq }));
+    const sorted = this.#events.toSorted((left, right) => left.atMs - right.atMs || left.seq - right.seq);
+    const lastMs = sorted.findLast(({ kind }) => !INSPECTION.includes(kind))?.atMs ?? 0;
+    const endMs = Math.max(this.#stoppedAtMs, lastMs);
+    return sorted.map((event, seq) => ({ ...event, seq, atMs: Math.min(event.atMs, endMs) }));
   }
 }

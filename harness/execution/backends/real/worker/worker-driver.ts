@@ -22,10 +22,14 @@ interface WorkerWorld extends Pick<LockContext, "worker" | "note" | "clock"> {
   readonly lock: WorkerLock;
   readonly sleep: (forMs: number) => Promise<unknown>;
   readonly askResource: AskResource;
+  /** Once this is true, a caller ends where it would begin its next acquire. */
+  readonly isWindingDown?: (() => boolean) | undefined;
 }
 
-interface WorkerHost extends Pick<LockContext, "clock" | "note">, Pick<PreparedLock, "startLocking"> {
-  readonly askResource: AskResource;
+interface WorkerHost
+  extends Pick<LockContext, "clock" | "note">,
+    Pick<PreparedLock, "startLocking">,
+    Pick<WorkerWorld, "askResource" | "isWindingDown"> {
   readonly fencing: boolean;
   /** Stands for a caller's work and idle time. Default: a timer. */
   readonly sleep?: WorkerWorld["sleep"] | undefined;
@@ -35,7 +39,7 @@ const DONE: WorkerResumption = { kind: "done" };
 
 /** @throws Error what the lock or the resource threw: a fault that ends the run. */
 export async function runWorker(plan: WorkerPlan, host: WorkerHost): Promise<void> {
-  const { clock, startLocking, fencing } = host;
+  const { clock, startLocking, fencing, isWindingDown } = host;
   const { askResource, sleep = delay } = plan.client?.inStep === true ? inStep(host) : host;
   const worker = plan.id;
   const callers = callersOf(plan);
@@ -53,7 +57,7 @@ export async function runWorker(plan: WorkerPlan, host: WorkerHost): Promise<voi
     if (delayMs > 0) await delay(delayMs);
     const lock = startLocking({ worker, clock, note, alsoLocks });
     if (lock.startUp !== undefined) await lock.startUp();
-    await drive(workload(own, { fencing }), { worker, note, clock, lock, askResource, sleep });
+    await drive(workload(own, { fencing }), { worker, note, clock, lock, askResource, sleep, isWindingDown });
   });
   await Promise.all(running);
 }
@@ -76,6 +80,7 @@ async function drive(procedure: WorkerProcedure, world: WorkerWorld): Promise<vo
   while (step.done !== true) {
     const effect = step.value;
     if (effect.kind === "note") {
+      if (effect.event.kind === "acquire-invoked" && world.isWindingDown?.() === true) return;
       // An event is stamped in the very step that caused it, so a note never waits for the event loop.
       world.note(effect.event);
       step = procedure.next(DONE);

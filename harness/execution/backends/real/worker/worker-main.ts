@@ -9,6 +9,7 @@ import {
   type FaultCause,
   isWorkerGo,
   isWorkerInit,
+  isWorkerWindDown,
   sendToLab,
   type WorkerInit,
 } from "../../../clients/worker-protocol.ts";
@@ -22,6 +23,7 @@ import { prepareLock, runWorker } from "./worker-driver.ts";
 
 function main(): void {
   let ready: Ready | undefined;
+  let isWindingDown = false;
   onJsonLine(process.stdin, (message) => {
     if (isWorkerInit(message)) {
       prepare(message)
@@ -31,7 +33,9 @@ function main(): void {
         })
         .catch(reportFailure);
     } else if (isWorkerGo(message)) {
-      ready?.start(BigInt(message.originNs));
+      ready?.start(BigInt(message.originNs), () => isWindingDown);
+    } else if (isWorkerWindDown(message)) {
+      isWindingDown = true;
     }
   });
   process.stdin.once("end", () => {
@@ -42,7 +46,7 @@ function main(): void {
 }
 
 interface Ready extends Pick<PreparedLock, "keyLayout" | "close"> {
-  readonly start: (originNs: bigint) => void;
+  readonly start: (originNs: bigint, isWindingDown: () => boolean) => void;
 }
 
 /** Does all slow setup before the run starts. */
@@ -53,11 +57,13 @@ async function prepare(init: WorkerInit): Promise<Ready> {
     write === undefined
       ? await connectToResource(resourcePort)
       : async ({ kind }) => ({ accepted: kind !== "write" || (await write()) });
-  const start = (originNs: bigint): void => {
+  const start: Ready["start"] = (originNs, isWindingDown) => {
     const clock = new RunClock(originNs);
     const note = (event: WorkerEvent): void => sendToLab({ kind: "event", atMs: clock.nowMs(), event });
     const fencing = counterUrl !== undefined || !isRedis(init);
-    runWorker(plan, { clock, note, startLocking, askResource, fencing }).catch(reportFailure);
+    runWorker(plan, { clock, note, startLocking, askResource, fencing, isWindingDown })
+      .then(() => sendToLab({ kind: "at-rest" }))
+      .catch(reportFailure);
   };
   return { ...prepared, start };
 }

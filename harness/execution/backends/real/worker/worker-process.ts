@@ -3,7 +3,12 @@ import { type ChildProcess, spawn } from "node:child_process";
 import type { Readable, Writable } from "node:stream";
 import { isForeignLock } from "../../../../model/locks/libraries.ts";
 import type { KeyLayout } from "../../../clients/worker-lock.ts";
-import { isWorkerMessage, type WorkerGo, type WorkerInit } from "../../../clients/worker-protocol.ts";
+import {
+  isWorkerMessage,
+  type WorkerGo,
+  type WorkerInit,
+  type WorkerWindDown,
+} from "../../../clients/worker-protocol.ts";
 import type { ClockControl } from "../../../infra/clock/clock-control.ts";
 import { withoutExtraCertificates } from "../../../infra/extra-certificates.ts";
 import { jsonLine, onJsonLine } from "../../../infra/json-lines.ts";
@@ -45,6 +50,7 @@ export class WorkerProcess {
   readonly #goOn: Writable;
   readonly #exited: Promise<void>;
   readonly #ready: Promise<KeyLayout | undefined>;
+  #isBusy = false;
   #isStopped = false;
   #isEnding = false;
   #stderr = "";
@@ -108,9 +114,19 @@ export class WorkerProcess {
     return this.#stderr;
   }
 
+  /** Whether it has started its procedure, and has neither come to rest nor been killed. */
+  get isBusy(): boolean {
+    return this.#isBusy && !this.#isEnding;
+  }
+
   go(originNs: bigint): void {
+    this.#isBusy = true;
     const message: WorkerGo = { kind: "go", originNs: originNs.toString() };
     this.#input.write(jsonLine(message));
+  }
+
+  windDown(): void {
+    this.#input.write(jsonLine({ kind: "wind-down" } satisfies WorkerWindDown));
   }
 
   pause(): void {
@@ -159,6 +175,7 @@ export class WorkerProcess {
         if (message.kind === "event") onEvent(message.event, message.atMs);
         else if (message.kind === "before-step")
           void onStep(message.step).finally(() => this.#goOn.write("\n"));
+        else if (message.kind === "at-rest") this.#isBusy = false;
         else clearTimeout(timer);
         if (message.kind === "ready") resolve(message.keyLayout);
         if (message.kind !== "fault") return;
