@@ -164,7 +164,7 @@ export function applyToNode(fault: NodeFault, node: VirtualNode): void {
       node.stall();
       return;
     case "errors":
-      node.server.errors.add(fault.reply);
+      node.server.beginErrors(fault.reply);
       return;
     case "hold-sync":
       node.server.holdSync(true);

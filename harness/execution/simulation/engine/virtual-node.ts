@@ -3,7 +3,7 @@ import { GRANTED, type NodeReply } from "../../../../src/internal.ts";
 import type { FaultOf } from "../../../model/faults/fault.ts";
 import type { EventBody, NodeName } from "../../../model/history/event.ts";
 import type { Origin } from "../redis/command-causes.ts";
-import { redisCommandOf, rejectionOf } from "../redis/error-replies.ts";
+import { needsOf, redisCommandOf, rejectionOf } from "../redis/error-replies.ts";
 import type { Restart, SimulatedNode } from "../redis/simulated-node.ts";
 import type { LabCommand, LabReply } from "../../clients/strategies/lab-effect.ts";
 import type { Replication } from "./replication.ts";
@@ -203,7 +203,8 @@ export class VirtualNode {
       request.answer(this.#end(others));
       return;
     }
-    const error = rejectionOf(this.server.errors, redisCommandOf(command));
+    const { errors } = this.server;
+    const error = errors.size === 0 ? undefined : rejectionOf(errors, needsOf(redisCommandOf(command)));
     const reply: LabReply =
       error === undefined
         ? this.server.execute(command, request)

@@ -59,6 +59,8 @@ type Keys = ReadonlyMap<string, StoredKey>;
 interface NodeFront {
   onKeyChange(key: string): void;
   onScriptFlush(): void;
+  onDemotion(): void;
+  onClockMove(): void;
   onExit(): void;
 }
 
@@ -75,6 +77,9 @@ export interface NodeAccess {
   readonly replication: () => ReplicationState;
   readonly runId: () => string;
   readonly uptimeS: () => number;
+  readonly wallMs: () => number;
+  /** The true time in which the wall clock advances by this much. */
+  readonly durationMs: (wallMs: number) => number;
   readonly time: () => readonly string[];
   readonly isAlive: (key: StoredKey) => boolean;
 }
@@ -95,6 +100,7 @@ export class SimulatedNode {
   #unusedFile: Keys = new Map();
   /** The data after each change, oldest first. */
   readonly #snapshots: { readonly atMs: number; readonly keys: Keys }[] | undefined;
+  #clockRate = 1;
   #downAtMs = 0;
   #isSyncHeld = false;
   readonly #counters = new Counters();
@@ -180,6 +186,8 @@ export class SimulatedNode {
       replication: () => this.#replication,
       runId: this.#askRunId,
       isAlive: (key) => this.isAlive(key),
+      wallMs: () => this.#wallMs(),
+      durationMs: (wallMs) => wallMs / this.#clockRate,
       time: () => timeParts(this.#clock.wallMs(this.#nowMs())),
       uptimeS: () => this.#uptimeS(this.#wallMs()),
     };
@@ -258,6 +266,11 @@ export class SimulatedNode {
     return (this.#snapshots?.findLast(({ atMs }) => atMs <= ms) ?? this.#snapshots?.[0])?.keys ?? new Map();
   }
 
+  beginErrors(reply: ErrorReply): void {
+    this.errors.add(reply);
+    if (reply === "READONLY") this.#front?.onDemotion();
+  }
+
   /** A node that was a replica is promoted again. */
   endErrors(reply: ErrorReply): void {
     if (this.errors.delete(reply) && reply === "READONLY" && this.#isUp) this.#promote();
@@ -283,6 +296,7 @@ export class SimulatedNode {
   failBack(keys: Keys): void {
     const wallMs = this.#beginCommand();
     this.#record({ kind: "node-down", node: this.name, cause: "demoted" });
+    this.#front?.onDemotion();
     this.load(keys);
     this.#sync?.restart(wallMs);
     this.#promote();
@@ -338,6 +352,7 @@ export class SimulatedNode {
 
   /** Changes how fast the wall clock runs; 1 is exact. Also while down. */
   setClockRate(rate: number): void {
+    this.#clockRate = rate;
     this.#moveClock((atMs) => this.#clock.setRate(atMs, rate));
     this.#record({ kind: "clock-rate-set", node: this.name, rate });
   }
@@ -464,6 +479,7 @@ export class SimulatedNode {
     if (this.#isUp) this.#keys.sweep(this.#elapse());
     move(this.#nowMs());
     if (!this.#isUp) return;
+    this.#front?.onClockMove();
     const wallMs = this.#wallMs();
     // Redis syncs as soon as its clock shows a later second, and expires keys afterwards.
     this.#sync?.settle(wallMs);

@@ -200,3 +200,31 @@ test("keyspace notifications follow their setting, and report a key that expires
   advance(300);
   expect(listener.seen.bytes.match(/(?<=:a\r\n\$\d\r\n)\w+/g)).toEqual(["set", "expire", "del", "expired"]);
 });
+
+test("a full server refuses a release in MULTI or with #!lua, and runs a plain script that deletes", async () => {
+  const { node, connect } = await openRespRig();
+  const { ask } = connect();
+  const release = "return redis.call('DEL', 'lock')";
+  ask("SET", "lock", "mine");
+  node.beginErrors("OOM");
+
+  const replies = [["MULTI"], ["DEL", "lock"], ["EXEC"], ["EVAL", `#!lua\n${release}`, "0"]].flatMap((command) => ask(...command));
+
+  expect(replies.map((reply) => reply.kind === "error" && reply.message.split(" ")[0])).toEqual([false, "OOM", "EXECABORT", "OOM"]);
+  expect(node.findKeys()).toHaveLength(1);
+  ask("EVAL", release, "0");
+  expect(node.findKeys()).toEqual([]);
+});
+
+test("a blocking command times out by the node's clock", async () => {
+  const { node, connect, advance } = await openRespRig();
+  const { ask, seen } = connect();
+  ask("BLPOP", "turns", "1");
+  advance(200);
+  node.setClockRate(0.5);
+
+  advance(1590);
+  expect(seen.bytes).toBe("");
+  advance(20);
+  expect(seen.bytes).toBe("*-1\r\n");
+});

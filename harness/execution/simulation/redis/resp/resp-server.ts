@@ -12,14 +12,13 @@ import {
   isScript,
   keysNamedBy,
   DATA_COMMANDS,
-  isWrite,
 } from "../../../../evidence/commands/command-table.ts";
 import { type Args, type Command, wrongArity } from "../../../../evidence/commands/command.ts";
 import { Database } from "../../../../evidence/commands/database.ts";
 import { placeOf } from "../../../../evidence/commands/key-space.ts";
 import type { Answered, EventOf } from "../../../../model/history/event.ts";
 import { RandomStream } from "../../../../model/random-stream.ts";
-import { rejectionOf } from "../error-replies.ts";
+import { type Needs, needsOf, rejectionOf } from "../error-replies.ts";
 import type { SimulatedNode } from "../simulated-node.ts";
 import { type Wait, waitOf } from "./blocking.ts";
 import type { Lua } from "./lua.ts";
@@ -35,7 +34,8 @@ import {
 } from "../../../../evidence/commands/reply.ts";
 import { CommandReader, encodeReply } from "./protocol.ts";
 import { isSubscriberOnly, notify, SUBSCRIBE_COMMANDS } from "./pub-sub.ts";
-import { SERVER_COMMANDS, SESSION_COMMANDS } from "./server-commands.ts";
+import { scriptFlagsOf } from "./script-commands.ts";
+import { endTransaction, SERVER_COMMANDS, SESSION_COMMANDS } from "./server-commands.ts";
 import type { Call, Server, Session } from "./session.ts";
 import { SIDE_WRITES } from "./side-writes.ts";
 
@@ -84,7 +84,8 @@ export interface RespConnection {
   close(): void;
 }
 
-const COMMANDS = new Map<string, Command<Call>>(Object.entries({ ...SERVER_COMMANDS, ...SESSION_COMMANDS }));
+/** Every command that the model knows, by its name in an ACL rule. */
+export const COMMANDS = new Map<string, Command<Call>>(Object.entries({ ...SERVER_COMMANDS, ...SESSION_COMMANDS }));
 for (const [name, [, arity, run]] of Object.entries({ ...DATA_COMMANDS, ...SIDE_WRITES })) {
   COMMANDS.set(name, [arity, (args, { db }) => run(args, db)]);
 }
@@ -111,6 +112,8 @@ interface Blocked {
   readonly command: Args;
   readonly wait: Wait;
   readonly peer: RespPeer;
+  /** The timeout, on the node's wall clock. */
+  readonly untilWallMs: number;
 }
 
 /** One per node and run. Connections and cached scripts end with the node's process. */
@@ -126,8 +129,8 @@ export class RespServer {
   /** The commands that the running script has run so far. */
   readonly #ran: Answered[] = [];
   #hasKeyChanged = false;
-  /** Whether the running script has written. */
-  #hasWritten = false;
+  /** A full server lets the running script go on if it has flags, or once it has written. */
+  #mayScriptTakeMemory = false;
   #isSweepDue = false;
   #lastClientId = 0;
 
@@ -141,6 +144,11 @@ export class RespServer {
         for (const session of sessions.values()) session.hasWatchedKeyChanged ||= session.watched.has(key);
       },
       onScriptFlush: () => scripts.clear(),
+      onDemotion: () => this.#dismissBlocked(),
+      onClockMove: () => {
+        for (const [session, blocked] of this.#blocked)
+          this.#planTimeout(session, { ...blocked }, access.durationMs(Math.max(0, blocked.untilWallMs - access.wallMs())));
+      },
       onExit: () => {
         sessions.clear();
         scripts.clear();
@@ -240,7 +248,7 @@ export class RespServer {
     }
     const { reply, wait } = this.#execute(command, session);
     if (wait === undefined || wait.isOver(reply)) this.#finish(session, reply);
-    else this.#block(session, { command, wait, peer });
+    else this.#block(session, { command, wait, peer, untilWallMs: this.#server.node.wallMs() + wait.timeoutMs });
     this.#serveBlocked();
     this.#planSweep(peer);
   }
@@ -281,14 +289,29 @@ export class RespServer {
   }
 
   #block(session: Session, blocked: Blocked): void {
-    const { timeoutMs, timeoutReply } = blocked.wait;
-    this.#blocked.set(session, blocked);
+    this.#planTimeout(session, blocked, this.#server.node.durationMs(blocked.wait.timeoutMs));
     this.#report(blocked.command, { session, isFromScript: false }, { watchedKeys: [] });
     for (const report of this.#reports.splice(0)) report();
+  }
+
+  /** A timer acts only while its own `blocked` is the session's entry, so a copy cancels the earlier timer. */
+  #planTimeout(session: Session, blocked: Blocked, delayMs: number): void {
+    this.#blocked.set(session, blocked);
     const timeOut = (): void => {
-      if (this.#blocked.get(session) === blocked) this.#unblock(session, blocked, timeoutReply);
+      if (this.#blocked.get(session) === blocked) this.#unblock(session, blocked, blocked.wait.timeoutReply);
     };
-    if (timeoutMs > 0) blocked.peer.after(timeoutMs, () => this.#schedule(timeOut));
+    if (blocked.wait.timeoutMs > 0) blocked.peer.after(delayMs, () => this.#schedule(timeOut));
+  }
+
+  /** A master that becomes a replica answers its blocked clients with an error, and closes their connections. */
+  #dismissBlocked(): void {
+    for (const session of this.#blocked.keys()) {
+      this.#ifOpen(session, () => {
+        session.send(failure("UNBLOCKED force unblock from blocking operation, instance state changed"));
+        session.kill();
+      });
+    }
+    this.#blocked.clear();
   }
 
   #unblock(session: Session, { peer }: Blocked, reply: Reply): void {
@@ -334,8 +357,7 @@ export class RespServer {
 
   /** @param onWait is absent in scripts and transactions, which never block. */
   #dispatch(command: Args, call: Call, onWait?: (wait: Wait) => void): Reply {
-    const first = (command[0] ?? "").toLowerCase();
-    const name = WITH_SUBCOMMANDS.has(first) ? `${first}|${(command[1] ?? "").toLowerCase()}` : first;
+    const name = nameOf(command);
     const known = COMMANDS.get(name);
     if (known === undefined) throw unsupported(`the command ${name.replace("|", " ").toUpperCase()}`);
     const [arity, run] = known;
@@ -344,13 +366,14 @@ export class RespServer {
     try {
       if (!fitsArity(command, arity)) throw wrongArity(name);
       this.#assertAllowed(name, call);
+      if (call.server.node.errors.size > 0) this.#assertAccepted(command, call);
       if (transaction !== undefined && !NEVER_QUEUED.has(name)) {
         transaction.commands.push(command);
         return status("QUEUED");
       }
       // As in MONITOR, EXEC follows the commands that it runs.
       if (name !== "exec") this.#begin(executed(command, call));
-      const args = command.slice(name === first ? 1 : 2);
+      const args = command.slice(name.includes("|") ? 2 : 1);
       const wait = waitOf(name, args);
       const { server, session, selection, isFromScript } = call;
       const reply = run(args, {
@@ -407,13 +430,32 @@ export class RespServer {
     this.#reports.push(() => onCommand(Object.assign(served, this.#sendings.get(command)), keys));
   }
 
-  #assertAllowed(name: string, { server, session, isFromScript }: Call): void {
-    const error = rejectionOf(server.node.errors, name);
-    // A full server lets a script go on once it has written.
-    if (error !== undefined && !(error.reply === "OOM" && isFromScript && this.#hasWritten))
-      throw new CommandError(error.message);
-    this.#hasWritten =
-      isFromScript && (this.#hasWritten || isWrite(name) || Object.hasOwn(SIDE_WRITES, name));
+  /** Rejects the command as a server does that is full, read-only, loading, busy or locked by a password. */
+  #assertAccepted(command: Args, call: Call): void {
+    const error = rejectionOf(call.server.node.errors, ...this.#needsOf(command, call));
+    if (error === undefined) {
+      this.#mayScriptTakeMemory = call.isFromScript
+        ? this.#mayScriptTakeMemory || needsOf(nameOf(command)).writes
+        : scriptFlagsOf(command, call.server) !== undefined;
+    } else if (nameOf(command) === "exec") {
+      endTransaction(call.session);
+      throw new CommandError(`EXECABORT Transaction discarded because of: ${error.message}`);
+    } else throw new CommandError(error.message);
+  }
+
+  #needsOf(command: Args, { server, session: { transaction }, isFromScript, wasQueued }: Call): Needs[] {
+    const of = (one: Args): Needs => needsOf(nameOf(one), scriptFlagsOf(one, server));
+    const own = of(command);
+    if (isFromScript) return [{ ...own, takesMemory: own.takesMemory && !this.#mayScriptTakeMemory }];
+    // EXEC is rejected as a whole, for the needs of any of its commands.
+    if (wasQueued === true) return [];
+    if (transaction === undefined || own.name === "discard" || own.name === "quit") return [own];
+    if (own.name === "exec") return [own, ...transaction.commands.map(of)];
+    // The queue itself takes memory, so a full server does not even queue a DEL.
+    return [{ ...own, takesMemory: true }];
+  }
+
+  #assertAllowed(name: string, { session, isFromScript }: Call): void {
     if (isFromScript && Object.hasOwn(SESSION_COMMANDS, name)) {
       throw new CommandError("ERR This Redis command is not allowed from script");
     }
@@ -425,6 +467,12 @@ export class RespServer {
       throw new CommandError(`ERR Can't execute '${name}': the connection is in subscriber mode`);
     }
   }
+}
+
+/** In lower case, with a subcommand as in `client|kill`. */
+function nameOf([name = "", subcommand = ""]: Args): string {
+  const first = name.toLowerCase();
+  return WITH_SUBCOMMANDS.has(first) ? `${first}|${subcommand.toLowerCase()}` : first;
 }
 
 /** As in Redis, a negative arity is a minimum. */

@@ -1,7 +1,7 @@
 /** The commands on Lua scripts and functions. */
 import type { Args, Command } from "../../../../evidence/commands/command.ts";
 import { failure, parseInteger, type Reply } from "../../../../evidence/commands/reply.ts";
-import type { Call } from "./session.ts";
+import type { Call, Server } from "./session.ts";
 
 function evaluate([source = "", count = "", ...rest]: Args, outer: Call): Reply {
   const { server, selection } = outer;
@@ -29,12 +29,22 @@ function loadScript([source = ""]: Args, { server }: Call): Reply {
   return sha;
 }
 
+/** The flags of the function, or of the script with `#!lua`, that a command calls. Other commands have none. */
+export function scriptFlagsOf([name = "", called = ""]: Args, server: Server): string | undefined {
+  const command = name.toLowerCase();
+  if (command === "fcall") return server.functions.get(called)?.flags;
+  if (command !== "eval" && command !== "evalsha") return undefined;
+  const source = command === "eval" ? called : server.scripts.get(called.toLowerCase());
+  return /^#!lua(.*)/.exec(source ?? "")?.[1];
+}
+
 /** A library becomes a script that registers its functions anew, and then runs `last`. */
 function libraryScript(source: string, last: string): string {
   return `local functions, names = {}, {}
     local redis = setmetatable({register_function = function(name, callback)
-      if type(name) == 'table' then name, callback = name.function_name, name.callback end
-      functions[name], names[#names + 1] = callback, name
+      local flags
+      if type(name) == 'table' then name, callback, flags = name.function_name, name.callback, name.flags end
+      functions[name], names[#names + 1] = callback, {name, table.concat(flags or {}, ',')}
     end}, {__index = redis})
     ;(function() ${source.replace(/^#!.*/, "")}\nend)() ${last}`;
 }
@@ -50,7 +60,10 @@ function loadLibrary(args: Args, call: Call): Reply {
   const names = evaluate([libraryScript(source, "return names"), "0"], call);
   if (!Array.isArray(names)) return names;
   for (const [name] of old) functions.delete(name);
-  for (const name of names) if (typeof name === "string") functions.set(name, { library, source });
+  for (const entry of names) {
+    const [name, flags] = Array.isArray(entry) ? entry : [];
+    if (typeof name === "string" && typeof flags === "string") functions.set(name, { library, source, flags });
+  }
   return library;
 }
 

@@ -1,6 +1,7 @@
 /** The commands on connections, server state, and transactions. */
 import type { Args, Command } from "../../../../evidence/commands/command.ts";
 import {
+  CommandError,
   failure,
   OK,
   parseInteger,
@@ -76,17 +77,19 @@ function configSet([name = "", value = "", ...more]: Args, { server }: Call): Re
 }
 
 function waitForReplicas(_args: Args, { server }: Call): Reply {
+  if (server.node.errors.has("READONLY")) throw new CommandError("ERR WAIT cannot be used with replica instances.");
   if (server.node.replication().read().replicaCount > 0) throw unsupported("WAIT on a node with replicas");
   return 0;
 }
 
-function hello([version, ...options]: Args, { session }: Call): Reply {
+function hello([version, ...options]: Args, { server, session }: Call): Reply {
   if (version === "2" || version === "3") session.protocol = version === "2" ? 2 : 3;
   else if (version !== undefined) return failure("NOPROTO unsupported protocol version");
   const nameAt = options.findIndex((option) => option.toUpperCase() === "SETNAME");
   if (nameAt >= 0) session.name = options[nameAt + 1] ?? null;
   const { protocol: proto, id } = session;
-  const facts = { server: "redis", version: VERSION, proto, id, mode: "standalone", role: "master" };
+  const role = server.node.errors.has("READONLY") ? "replica" : "master";
+  const facts = { server: "redis", version: VERSION, proto, id, mode: "standalone", role };
   return { kind: "map", items: [...Object.entries(facts).flat(), "modules", []] };
 }
 
@@ -115,7 +118,7 @@ function watch(keys: Args, { session, db }: Call): Reply {
   return OK;
 }
 
-function endTransaction(session: Session): Reply {
+export function endTransaction(session: Session): Reply {
   session.transaction = undefined;
   session.watched.clear();
   session.hasWatchedKeyChanged = false;
@@ -131,7 +134,7 @@ function exec(_args: Args, call: Call): Reply {
   endTransaction(session);
   if (transaction.isAborted) return failure("EXECABORT Transaction discarded because of previous errors.");
   if (hasWatchedKeyChanged) return { kind: "null-array" };
-  return transaction.commands.map((command) => server.dispatch(command, call));
+  return transaction.commands.map((command) => server.dispatch(command, { ...call, wasQueued: true }));
 }
 
 function select([index = ""]: Args, { selection }: Call): Reply {

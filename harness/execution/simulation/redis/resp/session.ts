@@ -32,7 +32,7 @@ export interface Server {
   readonly sessions: Map<number, Session>;
   /** Script sources by SHA-1. */
   readonly scripts: Map<string, string>;
-  readonly functions: Map<string, { readonly library: string; readonly source: string }>;
+  readonly functions: Map<string, Readonly<Record<"library" | "source" | "flags", string>>>;
   /** The value of `notify-keyspace-events`. */
   keyspaceEvents: string;
   /** Whether a client may have subscribed to keyspace notifications. */
@@ -49,4 +49,6 @@ export interface Call {
   /** What SELECT changes: the session, or the choice of one script. */
   readonly selection: { database: number };
   readonly isFromScript: boolean;
+  /** EXEC is running it. */
+  readonly wasQueued?: true;
 }
