@@ -64,6 +64,18 @@ export function sentinelLinksOf(fault: Fault): readonly number[] | undefined {
   return isLinkFault(fault) && "sentinels" in fault ? fault.sentinels : undefined;
 }
 
+/**
+ * The replicas of a node that must lag from the start of the run, for the failovers with `outrunsReplication`. A failover
+ * that names no replica promotes the first one that is left, so it can be the second if the node fails over twice.
+ */
+export function outrunReplicasOf(node: NodeName, faults: readonly PlannedFault[]): readonly number[] {
+  const failovers = faults.flatMap(({ fault }) => (fault.kind === "fail-over" && fault.node === node ? [fault] : []));
+  const replicas = failovers
+    .filter(({ outrunsReplication }) => outrunsReplication === true)
+    .flatMap(({ replica }) => replica ?? failovers.map((_, index) => index + 1));
+  return [...new Set(replicas)];
+}
+
 /** In place of a node name: the node that is the leader when the fault starts. */
 export const LEADER = "leader";
 

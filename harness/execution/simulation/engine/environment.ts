@@ -1,5 +1,6 @@
 /** Builds the environment of a run: nodes, workers, and one link for each pair. */
 import { type RedlockOptions, type Rules, rulesFrom } from "../../../../src/internal.ts";
+import { outrunReplicasOf } from "../../../model/faults/fault.ts";
 import type { NodeName } from "../../../model/history/event.ts";
 import { majorityOf } from "../../../model/plan/lab-settings.ts";
 import { longestLifetimeMs, type RunPlan } from "../../../model/plan/run-plan.ts";
@@ -79,6 +80,7 @@ export function openNode(
     nowMs: () => queue.nowMs,
     onWrite: replicaCount === 0 ? undefined : (resource, key) => replication.noteWrite(resource, key),
   });
+  for (const replica of outrunReplicasOf(name, plan.faults)) replication.lag(replica);
   return new VirtualNode({ name, server, replication, record, endsConnections, afterCommand: runDueActions });
 }
 

@@ -11,11 +11,13 @@ interface Replica {
   /** Number of writes applied. */
   offset: number;
   isHeld: boolean;
+  /** It receives writes only when a client waits for them. */
+  isLagging: boolean;
   /** True once promoted. */
   isMaster: boolean;
   /** Keeps writes in order. */
   arrivesFromMs: number;
-  /** Writes made while replication was held. */
+  /** Writes made while replication was held or lagging. */
   backlog: (() => void)[];
 }
 
@@ -51,6 +53,7 @@ export class Replication {
         keys: new Map(),
         offset: 0,
         isHeld: false,
+        isLagging: false,
         isMaster: false,
         arrivesFromMs: 0,
         backlog: [],
@@ -76,7 +79,16 @@ export class Replication {
   hold(number: number, isHeld: boolean): void {
     const replica = this.#replica(number);
     replica.isHeld = isHeld;
-    if (isHeld) return;
+    if (!replica.isLagging) this.#catchUp(replica);
+  }
+
+  /** From now on, the replica is as far behind as asynchronous replication allows: it has only what WAIT has confirmed. */
+  lag(number: number): void {
+    this.#replica(number).isLagging = true;
+  }
+
+  #catchUp(replica: Replica): void {
+    if (replica.isHeld) return;
     const { backlog } = replica;
     replica.backlog = [];
     for (const send of backlog) send();
@@ -85,6 +97,7 @@ export class Replication {
   /** WAIT: calls back once `replicaCount` replicas have all that was written so far. */
   whenAcknowledged(replicaCount: number, settle: () => void): void {
     this.#waiters = [...this.#waiters, { offset: this.#offset, replicaCount, settle }];
+    for (const replica of this.#replicas) this.#catchUp(replica);
     this.#wakeWaiters();
   }
 
@@ -127,7 +140,7 @@ export class Replication {
     const offset = this.#offset;
     for (const replica of this.#replicas) {
       const send = (): void => this.#send(replica, change, offset);
-      if (replica.isHeld) replica.backlog.push(send);
+      if (replica.isHeld || replica.isLagging) replica.backlog.push(send);
       else send();
     }
   }

@@ -6,7 +6,7 @@
  * until 9 s, and the new master with its keys from then on. In between, the checkers see only the clients' calls.
  */
 import type { GuardTerms } from "../../../../../src/internal.ts";
-import type { FaultOf, NodeFault } from "../../../../model/faults/fault.ts";
+import { type FaultOf, type NodeFault, outrunReplicasOf } from "../../../../model/faults/fault.ts";
 import type { EventBody, NodeName } from "../../../../model/history/event.ts";
 import { ANNOUNCE_MS, resetsEpoch } from "../../../../model/plan/server-groups.ts";
 import type { EnvironmentParts } from "../../engine/environment.ts";
@@ -78,6 +78,7 @@ export class ServerGroup implements FaultTarget {
       this.#set.add({ host: HOST, port: port + 3 + at }),
     );
     for (const peer of [this.#standby.peer, ...this.#further]) this.#set.follow(peer, this.#master.peer);
+    if (outrunReplicasOf(name, plan.faults).length > 0) this.#set.hold(this.#standby.peer, true);
     if (plan.deployment?.behind === "sentinel")
       this.sentinels = new SentinelSet({ plan, name, index, nowMs: () => queue.nowMs }, this.#configuration);
     this.ports = this.sentinels === undefined ? [port] : [port, port + 1];
@@ -119,7 +120,7 @@ export class ServerGroup implements FaultTarget {
       if (fault.kind === "hold-replication" && fault.replica === 1) this.#set.hold(peer, false);
       if (fault.kind === "stall-node") node.resume();
       if (fault.kind !== "crash-node" || node.isListening) continue;
-      node.comeUp();
+      node.comeUp(fault);
       this.#set.restart(peer);
     }
     this.#settle();
@@ -149,6 +150,7 @@ export class ServerGroup implements FaultTarget {
     this.#latestFailover = fault;
     this.#epoch += 1;
     this.#set.promote(this.#master.peer);
+    if (fault.outrunsReplication === true) this.#set.hold(this.#master.peer, false);
     if (!keepsConnections) this.#master.node.killClients();
     if (fault.isChained === true) this.#chain();
     if (fault.forMs === undefined) this.#demote();
