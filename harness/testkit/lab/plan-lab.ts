@@ -9,7 +9,7 @@ import { COORDINATOR } from "../../model/locks/libraries.ts";
 import { faultDurationMs, type PlannedFault } from "../../model/faults/fault.ts";
 import type { Trigger } from "../../model/faults/trigger.ts";
 import type { WorkerId } from "../../model/history/event.ts";
-import { appliedEvents, at, planWorker } from "../../model/plan/builders.ts";
+import { appliedEvents, at, downTimeMs, planWorker } from "../../model/plan/builders.ts";
 import { type LabSettings, withoutUndefined } from "../../model/plan/lab-settings.ts";
 import { SEED_FORM } from "../../model/plan/plan-from-json.ts";
 import { slug, WORKER_SCHEMA } from "../../model/plan/plan-schema.ts";
@@ -52,7 +52,7 @@ export function planLab({ options, faults, usual }: Declaration): RunPlan {
       ...(strategy === DEFAULT_STRATEGY || strategy === COORDINATOR.name ? COORDINATOR_DEFAULTS : {}),
       ...withoutUndefined({ ...settings, nodeCount: nodes }),
     },
-    story: (resolved: LabSettings) => timelineOf({ workers, workload, limitMs }, faults, resolved),
+    story: (resolved: LabSettings) => timelineOf({ workers, workload, limitMs }, withRestarts(faults, options, resolved), resolved),
     variants: [variant],
   } as const;
   const request = { scenario, variant, overrides: {}, usual, seed: String(seed) };
@@ -61,6 +61,22 @@ export function planLab({ options, faults, usual }: Declaration): RunPlan {
     { ...request, ...selectClient(undefined, strategy) },
     clientOf(strategy).settings?.(resolved) ?? resolved,
   );
+}
+
+/**
+ * Applies `restartAfterMs` and `delayedRestart`. With a TTL of 1,000 ms, a delayed restart turns a downtime of 100 ms
+ * into 1,160 ms, so that every key that the node lost has expired on the other nodes.
+ */
+function withRestarts(faults: readonly PlannedFault[], options: LabOptions, settings: LabSettings): readonly PlannedFault[] {
+  const workers = [...workloadsOf(options).values()];
+  const ttlMs = Math.max(...workers.flatMap(({ ttlMs = settings.ttlMs, extendMs = 0 }) => [ttlMs, extendMs]));
+  return faults.map((planned) => {
+    const { fault } = planned;
+    if (fault.kind !== "crash-node" && fault.kind !== "lose-power") return planned;
+    const restartAfterMs = fault.downForMs ?? options.restartAfterMs;
+    if (restartAfterMs === undefined) return planned;
+    return { ...planned, fault: { ...fault, downForMs: downTimeMs({ ...settings, ttlMs, restartAfterMs }) } };
+  });
 }
 
 function timelineOf(
@@ -151,7 +167,7 @@ const workload = WORKER_SCHEMA.omit({ id: true }).partial();
 /** Validated separately, because a union's error would not name the invalid field. */
 const NAMED_WORKERS_SCHEMA = z.object({ workers: z.record(slug, workload) });
 
-const OPTIONS_SCHEMA = PARTIAL_SETTINGS_SCHEMA.omit({ nodeCount: true }).extend({
+export const OPTIONS_SCHEMA = PARTIAL_SETTINGS_SCHEMA.omit({ nodeCount: true }).extend({
   nodes: z.int().min(1).max(NODES_MAX).optional(),
   workers: z
     .union([z.int().min(1).max(WORKERS_MAX), z.looseObject({})], {

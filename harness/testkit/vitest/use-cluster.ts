@@ -1,6 +1,7 @@
 /** The Vitest fixture for a test that drives its own application. See docs/reference/api.md. */
 import { z } from "zod";
 import type { Backend } from "../../execution/backends/backend.ts";
+import { ignoredFieldWarnings } from "../../execution/backends/ignored-fields.ts";
 import type { LiveCluster } from "../../execution/backends/real/live/live-cluster.ts";
 import { outputOf } from "../../execution/backends/real/live/service.ts";
 import { nodeCountOf, TOPOLOGIES } from "../../execution/backends/real/live/setup.ts";
@@ -12,6 +13,7 @@ import { SETTINGS_SCHEMA } from "../../model/plan/settings-schema.ts";
 import { parseInput } from "../../model/schema-errors.ts";
 import { strictObject } from "../../model/strict-object.ts";
 import { checkInjection, type Injection } from "../lab/fault-functions.ts";
+import { warn } from "../lab/ignored-options.ts";
 import { afterThisTest, backendFor, CLOSING_LIMIT_MS, type TestContext } from "./use-lab.ts";
 
 export interface ClusterOptions {
@@ -51,12 +53,19 @@ export interface Cluster {
   readonly env: (instance: string) => Record<string, string>;
   /** Starts a command with those variables. `pause` and `crashWorker` then act on all of its processes. */
   readonly spawn: (instance: string, command: readonly string[], env?: Record<string, string>) => Service;
-  /** Resolves to the fault's id when it is in force. It lasts until `heal` or the end of its duration. */
-  readonly inject: (fault: Injection | Fault) => Promise<string>;
-  /** Heals one fault, or all of them. */
-  readonly heal: (id?: string) => Promise<void>;
+  /**
+   * Injects the faults in order. Each lasts until `heal` or the end of its duration.
+   * @returns when all are in force: the id of the fault, or one id that stands for all of them.
+   */
+  readonly inject: ((...faults: readonly [Given, ...Given[]]) => Promise<string>) & ((fault: Given) => Promise<string>);
+  /** Heals the faults with these ids, or all faults. */
+  readonly heal: ((...ids: readonly string[]) => Promise<void>) & ((id?: string) => Promise<void>);
 }
 
+type Given = Injection | Fault;
+
+/** Joins the ids of several faults. The id of a fault cannot contain it. */
+const ID_SEPARATOR = "+";
 const OUTPUT_BYTES_MAX = 16_000_000;
 const OPTIONS_SCHEMA = strictObject({
   topology: z.enum(TOPOLOGIES).default("masters"),
@@ -134,12 +143,21 @@ class TestCluster implements Cluster {
     return { pid: service.pid, exited: service.exited, output: () => outputOf(logFile, OUTPUT_BYTES_MAX) };
   };
 
-  readonly inject: Cluster["inject"] = async (given) => {
+  readonly inject = async (...given: readonly Given[]): Promise<string> => {
     this.#assertOpen();
-    const injection: Injection = "kind" in given ? { fault: given } : given;
-    checkInjection(injection);
-    const { fault, when, id = `${fault.kind}-${++this.#count}` } = injection;
-    if (when !== undefined) throw new UsageError("A cluster injects a fault at once. Remove `when`.");
+    const injections = ownArguments(given).map((one): Injection => ("kind" in one ? { fault: one } : one));
+    if (injections.length === 0) throw new UsageError('Pass a fault to inject(), such as crashNode("A").');
+    for (const injection of injections) checkInjection(injection);
+    if (injections.some(({ when }) => when !== undefined))
+      throw new UsageError("A cluster injects a fault at once. Remove `when`.");
+    const ids: string[] = [];
+    for (const injection of injections) ids.push(await this.#injectOne(injection));
+    const faults = injections.map(({ fault }) => fault);
+    warn(ignoredFieldWarnings(faults, { strategy: this.#live.plan.strategy, isDeterministic: false }));
+    return ids.join(ID_SEPARATOR);
+  };
+
+  async #injectOne({ fault, id = `${fault.kind}-${++this.#count}` }: Injection): Promise<string> {
     await this.#queue.take(async () => {
       if (this.#faults.has(id)) throw new UsageError(`The fault id ${id} is taken. Choose another.`);
       this.#faults.set(id, await this.#live.inject(id, fault));
@@ -147,12 +165,13 @@ class TestCluster implements Cluster {
       if (forMs !== undefined) this.#timers.push(setTimeout(() => this.#expire(id), forMs));
     });
     return id;
-  };
+  }
 
-  readonly heal: Cluster["heal"] = async (id) => {
+  readonly heal = async (...given: readonly (string | undefined)[]): Promise<void> => {
     this.#assertOpen();
+    const ids = ownArguments(given).flatMap((id) => id?.split(ID_SEPARATOR) ?? []);
     await this.#queue.take(async () => {
-      for (const one of id === undefined ? [...this.#faults.keys()] : [id]) {
+      for (const one of ids.length === 0 ? [...this.#faults.keys()] : ids) {
         if (!this.#faults.has(one))
           throw new UsageError(`There is no fault ${one}. Pass an id that inject() resolved to.`);
         const planned = this.#faults.get(one);
@@ -178,4 +197,9 @@ class TestCluster implements Cluster {
     if (this.#isClosed)
       throw new UsageError("The cluster's test has ended. Await every call, or raise the test timeout.");
   }
+}
+
+/** `faults.map(cluster.inject)` also passes an index and the list, which are not meant as faults. */
+function ownArguments<Argument>(given: readonly Argument[]): readonly Argument[] {
+  return typeof given[1] === "number" ? given.slice(0, 1) : given;
 }

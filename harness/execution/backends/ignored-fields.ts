@@ -1,0 +1,69 @@
+/**
+ * The fields of a fault that a backend accepts but cannot act on. For example, `misroutes` needs sockets, and the
+ * simulated procedures have none. Such a plan still runs, because earlier releases ran it, and the user gets a warning.
+ * A field that a backend refuses is in capabilities.ts.
+ */
+import type { Fault } from "../../model/faults/fault.ts";
+import { isWholeStack } from "../../model/locks/libraries.ts";
+import type { RunPlan } from "../../model/plan/run-plan.ts";
+import type { Backend } from "./backend.ts";
+
+type Run = Pick<RunPlan, "strategy"> & Pick<Backend, "isDeterministic">;
+
+/** A field, and why it has no effect. */
+export type Ignored = readonly [field: string, reason: string];
+
+export const NO_SOCKETS =
+  'a built-in strategy is simulated without a Redis client. Use the strategy "coordinator" or your own lock';
+
+/** One sentence for each field of these faults that has no effect. */
+export function ignoredFieldWarnings(faults: readonly Fault[], run: Run): readonly string[] {
+  const warnings = faults.flatMap((fault) =>
+    ignoredFieldsOf(fault, run).map(([field, reason]) => `${field} of ${fault.kind} has no effect: ${reason}.`),
+  );
+  return [...new Set(warnings)];
+}
+
+function ignoredFieldsOf(fault: Fault, { strategy, isDeterministic }: Run): readonly Ignored[] {
+  const isProcedures = isDeterministic && !isWholeStack(strategy);
+  switch (fault.kind) {
+    case "pause-worker":
+      return [
+        ...ignoredIf(isProcedures && fault.delaysWrites === true, "delaysWrites", NO_SOCKETS),
+        ...ignoredIf(
+          isProcedures && fault.resumeWith === "caller",
+          'resumeWith: "caller"',
+          `it acts like "replies", because ${NO_SOCKETS}`,
+        ),
+        ...ignoredIf(
+          !isDeterministic && fault.resumeWith === "replies",
+          'resumeWith: "replies"',
+          "the lab cannot choose what a real process handles first. Use the simulated backend",
+        ),
+      ];
+    case "cut-link":
+      if (fault.misroutes !== true) return [];
+      if (fault.how === "lose") return [["misroutes", 'only a refused address can lead elsewhere. Use how: "refuse"']];
+      return ignoredIf(isProcedures, "misroutes", NO_SOCKETS);
+    case "crash-node":
+    case "lose-power":
+      return (["snapshotAgeMs", "persistence"] as const).flatMap((field) =>
+        ignoredIf(
+          fault[field] !== undefined && fault.downForMs === undefined,
+          field,
+          "the node never restarts. Set downForMs",
+        ),
+      );
+    case "fail-back":
+      return ignoredIf(
+        fault.snapshotAgeMs !== undefined && (fault.replica ?? 1) !== 1,
+        "replica",
+        "with snapshotAgeMs, the node has only its first replica. Remove replica",
+      );
+    default:
+      return [];
+  }
+}
+
+export const ignoredIf = (isIgnored: boolean, ...ignored: Ignored): readonly Ignored[] =>
+  isIgnored ? [ignored] : [];

@@ -1,0 +1,107 @@
+/**
+ * Warns of the options of `useLab` that cannot change the run. For example, `restartGuard: true` does not give a user's
+ * own lock a guard. The kit does not refuse such an option, because earlier releases accepted it.
+ */
+import type { Backend } from "../../execution/backends/backend.ts";
+import {
+  type Ignored,
+  ignoredFieldWarnings,
+  ignoredIf,
+  NO_SOCKETS,
+} from "../../execution/backends/ignored-fields.ts";
+import { isForeignLock, isWholeStack } from "../../model/locks/libraries.ts";
+import { DEFAULT_SETTINGS } from "../../model/plan/lab-settings.ts";
+import type { RunPlan } from "../../model/plan/run-plan.ts";
+import { isRedis } from "../../model/system-name.ts";
+import type { WorkerPlan } from "../../model/workload/worker-plan.ts";
+import type { LabOptions } from "./plan-lab.ts";
+
+type Where = Pick<Backend, "isDeterministic">;
+
+/** The settings that a lock can replace with its own. */
+const SET_BY_LOCK = ["nodes", "quorum", "replicaCount", "restartGuard"] as const;
+const REDIS_ONLY = ["persistence", "replicaCount", "restartGuard", "endsConnections", "retryJitter", "tokenSource"] as const;
+
+/** One sentence for each option, and each field of a fault, that has no effect on this plan. */
+export function warningsOf(options: LabOptions, plan: RunPlan, { isDeterministic }: Where): readonly string[] {
+  const isProcedures = isDeterministic && !isWholeStack(plan.strategy);
+  const ignored = [
+    ...ignoredByLock(options, plan),
+    ...ignoredForFencing(plan),
+    ...plan.workers.flatMap((worker) => ignoredByWorker(worker, plan.strategy, isProcedures)),
+    ...ignoredIf(options.outage !== undefined, "outage", "each fault says how it works. Use cutLink with how, or crashNode"),
+    ...ignoredIf(!isDeterministic && options.seed !== undefined, "seed", "only a simulated run can be repeated exactly"),
+    ...ignoredIf(
+      !isDeterministic && options.noticesSuspension !== undefined,
+      "noticesSuspension",
+      "only the simulated backend can suspend a worker",
+    ),
+  ];
+  const faults = plan.faults.map(({ fault }) => fault);
+  return [
+    ...new Set(ignored.map(([option, reason]) => `The option ${option} has no effect: ${reason}.`)),
+    ...ignoredFieldWarnings(faults, { strategy: plan.strategy, isDeterministic }),
+  ];
+}
+
+function ignoredByLock(options: LabOptions, plan: RunPlan): readonly Ignored[] {
+  const { strategy, settings } = plan;
+  const used = { ...settings, nodes: settings.nodeCount };
+  const replaced = SET_BY_LOCK.flatMap((name) =>
+    ignoredIf(
+      options[name] !== undefined && options[name] !== used[name],
+      name,
+      name === "restartGuard"
+        ? `the lab cannot add a guard to ${strategy}. To keep crashed nodes down for a TTL, use delayedRestart`
+        : `the lab runs ${strategy} with ${name}: ${used[name]}`,
+    ),
+  );
+  const foreign = REDIS_ONLY.flatMap((name) =>
+    ignoredIf(
+      !isRedis(plan) && settings[name] !== DEFAULT_SETTINGS[name] && !(name === "persistence" && plan.system === "sentinel"),
+      name,
+      `it is for independent Redis masters, which ${strategy} does not use`,
+    ),
+  );
+  return [...replaced, ...foreign];
+}
+
+function ignoredForFencing({ settings, workers, faults }: RunPlan): readonly Ignored[] {
+  const { fencing, fenceReads, tokenSource } = settings;
+  const isRewound = faults.some(({ fault }) => fault.kind === "rewind-counter");
+  return [
+    ...ignoredIf(
+      fenceReads && !(fencing && workers.some(({ readsFirst }) => readsFirst === true)),
+      "fenceReads",
+      "no read carries a token. Set fencing, and readsFirst in the workload",
+    ),
+    ...ignoredIf(!fencing && tokenSource !== "counter", "tokenSource", "no worker asks for a token. Set fencing"),
+    ...ignoredIf(
+      fencing && tokenSource === "replicated-counter" && !isRewound,
+      'tokenSource: "replicated-counter"',
+      "the counter never fails over. Inject rewindCounter",
+    ),
+  ];
+}
+
+function ignoredByWorker(worker: WorkerPlan, strategy: string, isProcedures: boolean): readonly Ignored[] {
+  const { client, probesAfterMs, jobThrows, maxHoldMs, renews, readsFirst, stampsFirst } = worker;
+  return [
+    ...ignoredIf(isProcedures && client?.callers !== undefined, "client.callers", NO_SOCKETS),
+    ...ignoredIf(isProcedures && probesAfterMs !== undefined, "probesAfterMs", NO_SOCKETS),
+    ...ignoredIf(jobThrows === true && !isForeignLock(strategy), "jobThrows", "only a lock with withLock runs a job"),
+    ...ignoredIf(maxHoldMs !== undefined && renews !== true, "maxHoldMs", "it limits automatic renewal. Set renews"),
+    ...ignoredIf(readsFirst === true && stampsFirst === true, "readsFirst", "stampsFirst replaces it"),
+    ...ignoredIf(worker.checkBeforeWrite && worker.checksReplica === true, "checkBeforeWrite", "checksReplica replaces it"),
+  ];
+}
+
+const shown = new Set<string>();
+
+/** Prints each warning once in a process, because a property creates a lab for each of its cases. */
+export function warn(warnings: readonly string[]): void {
+  for (const warning of warnings) {
+    if (!shown.has(warning)) process.emitWarning(warning, "RedlockLabWarning");
+    shown.add(warning);
+  }
+}
