@@ -1,8 +1,6 @@
 /** Counts how much of its scenario a run exercised. */
-import { FAULT_CATALOGUE } from "../model/faults/fault-catalogue.ts";
 import { possibleOverlapCount } from "../verdict/exclusion/possible-overlaps.ts";
-import { relevantFaults } from "../verdict/relevant-faults.ts";
-import { faultDurationMs } from "../model/faults/fault.ts";
+import { lastingFaults, relevantFaults } from "../verdict/relevant-faults.ts";
 import { roundsToWinner } from "../verdict/redis/split-votes.ts";
 import type { RunResult } from "../verdict/run-result.ts";
 
@@ -46,12 +44,4 @@ export function coverageOf({
     roundsP90: rounds?.p90 ?? 0,
     roundsMost: rounds?.most ?? 0,
   };
-}
-
-/** Faults that last until the end of the run. */
-function lastingFaults(plan: RunResult["plan"]): ReadonlySet<string> {
-  const lasting = (plan?.faults ?? []).filter(
-    ({ fault }) => FAULT_CATALOGUE[fault.kind].isInstant !== true && faultDurationMs(fault) === undefined,
-  );
-  return new Set(lasting.map(({ id }) => id));
 }

@@ -1,5 +1,8 @@
 /** Finds the faults that affected a lock or a pending call. A fault on an idle target tests nothing. */
 import { callsOf } from "../evidence/leases/calls.ts";
+import { FAULT_CATALOGUE } from "../model/faults/fault-catalogue.ts";
+import { faultDurationMs } from "../model/faults/fault.ts";
+import type { RunPlan } from "../model/plan/run-plan.ts";
 import type { EventOf, NodeName, WorkerId } from "../model/history/event.ts";
 import { eventsOf } from "../model/history/events-of.ts";
 import type { History } from "../model/history/history.ts";
@@ -28,6 +31,14 @@ export function relevantFaults(
     return uses.some((use) => touches(use, span) && isTouched(use, applied));
   });
   return new Set(touching.map(({ fault }) => fault));
+}
+
+/** Faults that last until the end of the run. */
+export function lastingFaults(plan: RunPlan | undefined): ReadonlySet<string> {
+  const lasting = (plan?.faults ?? []).filter(
+    ({ fault }) => FAULT_CATALOGUE[fault.kind].isInstant !== true && faultDurationMs(fault) === undefined,
+  );
+  return new Set(lasting.map(({ id }) => id));
 }
 
 function heldIn(history: History): readonly Use[] {

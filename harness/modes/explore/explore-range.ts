@@ -5,6 +5,7 @@ import { isDetail } from "../../model/history/event.ts";
 import { eventsOf } from "../../model/history/events-of.ts";
 import type { Severity } from "../../model/severity.ts";
 import { worstFirst } from "../../verdict/causes/cause.ts";
+import { addExposures, type Exposure, exposureOf } from "../../verdict/exposure.ts";
 import type { Shard } from "../../runner/lab-request.ts";
 import type { CheckedSchedule } from "./check-schedule.ts";
 import type { SearchRules } from "./shrinking/counterexample.ts";
@@ -32,6 +33,8 @@ export interface Tally {
   readonly faults: Readonly<
     Partial<Record<FaultKind, { readonly applied: number; readonly relevant: number }>>
   >;
+  /** What the schedules put the lock through. Absent up to 0.8.0. */
+  readonly exposure?: Exposure;
   /** With `failOn`: the schedules that showed each kind of milder evidence. */
   readonly allowed?: Readonly<Record<string, number>>;
   /** Index of the first failing schedule, which ends the block. */
@@ -130,9 +133,13 @@ export function finalTally({ lateIndex, ...tally }: Tally): Tally {
 /** The tally of one schedule. */
 export function tallyOf(
   index: number,
-  { finding, causes, isVacuous, allowed = [], applied }: CheckedSchedule,
+  checked: CheckedSchedule & { readonly systematic?: CheckedSchedule },
   options: SearchOptions,
 ): Tally {
+  const { finding, causes, isVacuous, allowed = [], applied, systematic } = checked;
+  const both = addExposures(scheduleExposure(checked), systematic && scheduleExposure(systematic));
+  // The two schedules of an index count as one.
+  const exposure = both && { ...both, overlapCount: Math.min(1, both.overlapCount) };
   const faults: Partial<Record<FaultKind, { applied: number; relevant: number }>> = {};
   for (const { kind, isRelevant } of applied) {
     const counted = (faults[kind] ??= { applied: 1, relevant: 0 });
@@ -141,6 +148,7 @@ export function tallyOf(
   const goesOn = findsEveryCause(options) && causes.length > 0;
   return {
     ...(allowed.length > 0 && { allowed: Object.fromEntries(allowed.map((kind) => [kind, 1])) }),
+    ...(exposure && { exposure }),
     scheduleCount: 1,
     vacuousCount: isVacuous ? 1 : 0,
     faults,
@@ -154,6 +162,12 @@ export function tallyOf(
       ),
     }),
   };
+}
+
+/** A schedule without contention has tested nothing. */
+export function scheduleExposure({ history, plan, evaluation, isVacuous }: CheckedSchedule): Exposure {
+  const exposure = exposureOf({ history, plan, checkers: evaluation.checkers });
+  return isVacuous ? { ...exposure, situations: {} } : exposure;
 }
 
 /** Sums two tallies, keeping the lower failing index. */
@@ -172,7 +186,9 @@ export function addTallies(left: Tally, right: Tally): Tally {
   const allowed = { ...left.allowed };
   for (const [kind, count] of Object.entries(right.allowed ?? {}))
     allowed[kind] = (allowed[kind] ?? 0) + count;
+  const exposure = addExposures(left.exposure, right.exposure);
   return {
+    ...(exposure && { exposure }),
     ...(Object.keys(allowed).length > 0 && { allowed }),
     ...(lateIndex < Infinity && { lateIndex }),
     ...((left.causes ?? right.causes) !== undefined && { causes: addSightings(left.causes, right.causes) }),

@@ -107,6 +107,7 @@ function mergeReports(reports: readonly ShardReport[], command: string): Explore
     findings,
     safeguards: all.flatMap(({ safeguards = [] }) => safeguards),
   };
+  const probed = all.find((report) => report.probed !== undefined)?.probed;
   const sum = all.reduce((total, report) => addTallies(total, report.tally), EMPTY_TALLY);
   const tally = { ...sum, failedIndex: found?.index ?? sum.failedIndex };
   const ending = {
@@ -125,6 +126,7 @@ function mergeReports(reports: readonly ShardReport[], command: string): Explore
     tally,
     found,
     ...others,
+    ...(probed && { probed }),
     exitCode: exploreExitCode({ tally, found, ...others, ...ending }),
   };
 }

@@ -5,6 +5,7 @@ import { UsageError } from "../../../model/errors.ts";
 import { allowanceOf } from "../../../model/plan/allowance.ts";
 import { PLAIN_ERRORS } from "../../../model/schema-errors.ts";
 import { type Finding, rankOf } from "../../../verdict/findings.ts";
+import { EXPOSURE } from "../../../verdict/exposure.ts";
 import type { Counterexample } from "../shrinking/counterexample.ts";
 import type { Tally } from "../explore-range.ts";
 import type { DataOf } from "../../../model/plan/plan-schema.ts";
@@ -103,6 +104,7 @@ export const EXPLORE_REPORT = z.object({
     scheduleCount: count,
     vacuousCount: count,
     faults: z.record(z.string(), z.object({ applied: count, relevant: count })),
+    exposure: EXPOSURE.exactOptional(),
     allowed: z.record(z.string(), count).exactOptional(),
     failedIndex: count.optional(),
     causes: z
@@ -125,6 +127,8 @@ export const EXPLORE_REPORT = z.object({
   findings: z.array(FOUND).exactOptional(),
   /** For a foreign lock: the missing safeguards that did not fail the search. */
   safeguards: z.array(FOUND).exactOptional(),
+  /** What the probes for those safeguards put the lock through. */
+  probed: EXPOSURE.exactOptional(),
   exitCode: count,
 });
 

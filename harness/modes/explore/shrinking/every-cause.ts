@@ -1,12 +1,13 @@
 /** Turns a search into counterexamples. A user's lock gets one for each cause, and is probed for missing safeguards. */
 import type { Searched } from "../searcher.ts";
 import { type Counterexample, describeFailure } from "./counterexample.ts";
-import { findsEveryCause } from "../explore-range.ts";
+import { findsEveryCause, scheduleExposure } from "../explore-range.ts";
 import { safeguardProbes } from "../schedules/safeguard-probes.ts";
 import { allEnded } from "../../../execution/infra/async.ts";
 import { historyDigest } from "../../../model/history/digest.ts";
 import { isAtLeast } from "../../../model/severity.ts";
 import { withoutSymptoms, worstFirst } from "../../../verdict/causes/cause.ts";
+import { addExposures, type Exposure } from "../../../verdict/exposure.ts";
 import {
   type ExploreParameters,
   type ExploreReport,
@@ -26,7 +27,7 @@ type Show = Omit<SavePlace, "index">;
 export async function showFindings(
   searched: Finished,
   show: Show,
-): Promise<Pick<ExploreReport, "found" | "findings" | "safeguards">> {
+): Promise<Pick<ExploreReport, "found" | "findings" | "safeguards" | "probed">> {
   const {
     question,
     tally: { failedIndex: index },
@@ -37,13 +38,15 @@ export async function showFindings(
   }
   const { failOn } = question;
   const found = await shrinkEach(searched, show);
-  const probed = (searched.probes ? await probeSafeguards(searched, show) : []).filter(({ cause }) =>
+  const { missing = [], exposure } = searched.probes ? await probeSafeguards(searched, show) : {};
+  const probed = missing.filter(({ cause }) =>
     found.every((other) => other.cause?.code !== cause?.code),
   );
   const fails = ({ cause }: Found): boolean =>
     failOn !== undefined && isAtLeast(cause?.severity ?? "bug", failOn);
   const findings = rankFindings([...found, ...probed.filter(fails)]);
-  return { found: findings[0] ?? null, findings, safeguards: probed.filter((one) => !fails(one)) };
+  const safeguards = probed.filter((one) => !fails(one));
+  return { found: findings[0] ?? null, findings, safeguards, ...(exposure && { probed: exposure }) };
 }
 
 /** Each cause after the first gets a folder with its code as the variant. */
@@ -78,7 +81,7 @@ async function shrunk(
   return counterexample;
 }
 
-async function probeSafeguards({ question, probe }: Finished, show: Show): Promise<readonly Found[]> {
+async function probeSafeguards({ question, probe }: Finished, show: Show): Promise<{ readonly missing: readonly Found[]; readonly exposure: Exposure | undefined }> {
   const found: Found[] = [];
   const probes = await allEnded(
     safeguardProbes(question).map(async (one) => ({ ...one, checked: await probe(one.plan) })),
@@ -103,5 +106,6 @@ async function probeSafeguards({ question, probe }: Finished, show: Show): Promi
       );
     }
   }
-  return found;
+  const exposures = probes.map(({ checked }) => checked && scheduleExposure(checked));
+  return { missing: found, exposure: exposures.reduce(addExposures, undefined) };
 }

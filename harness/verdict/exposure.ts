@@ -1,0 +1,142 @@
+/**
+ * Counts what a lock was *exposed* to: the situations that met a lock or a call, and those after which two clients
+ * held it or the data was damaged. A summary rests on these counts. For example, S14 cuts some links and then restarts
+ * a node empty, and two clients hold the lock:
+ *
+ *     cut-link        met 1   harmed 0
+ *     empty-restart   met 1   harmed 1
+ *
+ * The restart can defeat a lease, so it alone is counted as harmful. Harm without such a fault counts against all.
+ */
+import { z } from "zod";
+import type { CheckerId } from "../model/checker-name.ts";
+import { type Situation, situationOf, SITUATIONS } from "../model/faults/situations.ts";
+import type { EventOf } from "../model/history/event.ts";
+import { eventsOf } from "../model/history/events-of.ts";
+import { hasCalls, type History } from "../model/history/history.ts";
+import type { DataOf } from "../model/plan/plan-schema.ts";
+import type { RunPlan } from "../model/plan/run-plan.ts";
+import type { Evidence } from "./checker.ts";
+import { lastingFaults, relevantFaults } from "./relevant-faults.ts";
+import type { CheckerResult } from "./run-result.ts";
+
+const count = z.int().min(0);
+
+export const EXPOSURE = z.object({
+  /** By situation. */
+  situations: z.record(z.string(), z.object({ met: count, harmed: count })),
+  /** The runs in which two critical sections overlapped. */
+  overlapCount: count,
+  /** The least and the most. */
+  nodeCounts: z.tuple([count, count]),
+  ttlsMs: z.tuple([z.number(), z.number()]),
+});
+
+export type Exposure = DataOf<typeof EXPOSURE>;
+
+interface JudgedRun {
+  readonly history: History;
+  readonly plan: RunPlan | undefined;
+  readonly checkers: readonly CheckerResult[];
+}
+
+interface Meeting {
+  readonly situation: Situation;
+  readonly fromMs: number;
+  readonly toMs: number;
+}
+
+export function exposureOf(run: JudgedRun): Exposure {
+  const { header } = run.history;
+  const meetings = meetingsOf(run);
+  const harmful = new Set(harmsOf(run).flatMap((harm) => blamedFor(harm, meetings, run.history)));
+  const situations: Record<string, { met: number; harmed: number }> = {};
+  for (const meeting of meetings) {
+    const counts = (situations[meeting.situation] ??= { met: 0, harmed: 0 });
+    counts.met += 1;
+    counts.harmed += Number(harmful.has(meeting));
+  }
+  return {
+    situations,
+    overlapCount: Number(evidenceOf(run, "actual").length > 0),
+    nodeCounts: [header.nodes.length, header.nodes.length],
+    ttlsMs: [header.ttlMs, header.ttlMs],
+  };
+}
+
+export function addExposures(left: Exposure | undefined, right: Exposure | undefined): Exposure | undefined {
+  if (left === undefined || right === undefined) return left ?? right;
+  const situations = { ...left.situations };
+  for (const [name, { met, harmed }] of Object.entries(right.situations)) {
+    const before = situations[name];
+    situations[name] = { met: met + (before?.met ?? 0), harmed: harmed + (before?.harmed ?? 0) };
+  }
+  const range = (name: "nodeCounts" | "ttlsMs"): [number, number] => [
+    Math.min(left[name][0], right[name][0]),
+    Math.max(left[name][1], right[name][1]),
+  ];
+  const overlapCount = left.overlapCount + right.overlapCount;
+  return { situations, overlapCount, nodeCounts: range("nodeCounts"), ttlsMs: range("ttlsMs") };
+}
+
+function meetingsOf({ history, plan }: JudgedRun): readonly Meeting[] {
+  const { header } = history;
+  const applied = eventsOf(history, "fault-applied");
+  const relevant = relevantFaults(history, lastingFaults(plan));
+  const expiries = applied.filter(({ faultKind }) => faultKind === "expire-early");
+  const meetingOf = (event: EventOf<"fault-applied">): readonly Meeting[] => {
+    const usual = situationOf(event, { header, plan });
+    const span = { fromMs: event.atMs, toMs: event.atMs + (event.forMs ?? 0) };
+    const endsLease = expiries.some(({ atMs }) => span.fromMs <= atMs && atMs <= span.toMs);
+    const situation = usual === "short-pause" && endsLease ? "long-pause" : usual;
+    // `chaos` passes only if each chosen fault hit a holder, but it also pauses instances for its own ends.
+    const hasMet = relevant.has(event.fault) || (!hasCalls(header) && situation !== "short-pause");
+    return situation !== undefined && hasMet ? [{ situation, ...span }] : [];
+  };
+  const failedJobs = eventsOf(history, "job").filter(({ step }) => step === "threw");
+  return [
+    ...applied.flatMap(meetingOf),
+    ...failedJobs.map(({ atMs }) => ({ situation: "failed-job", fromMs: atMs, toMs: atMs }) as const),
+  ];
+}
+
+function evidenceOf({ checkers }: JudgedRun, name: CheckerId): readonly Evidence[] {
+  const verdict = checkers.find(({ checker }) => checker === name)?.verdict;
+  return verdict?.kind === "invalid" ? verdict.evidence : [];
+}
+
+interface Harm {
+  readonly evidence: Evidence;
+  /** What must have been defeated, if the evidence tells. */
+  readonly defeated: "holder" | "lease" | undefined;
+}
+
+/** An overlap is no harm if fencing tokens or `--verify` show that the data is whole. */
+function harmsOf(run: JudgedRun): readonly Harm[] {
+  const { header } = run.history;
+  const stale = evidenceOf(run, "stale");
+  const isVerified = run.checkers.some(
+    ({ checker, verdict }) => checker === "service:verify" && verdict.kind === "valid",
+  );
+  if (stale.length === 0 && (header.fencing || isVerified)) return [];
+  const ofLeases = [...evidenceOf(run, "declared"), ...evidenceOf(run, "danger")];
+  const defeated = hasCalls(header) && ofLeases.length === 0 ? "holder" : undefined;
+  return [
+    ...ofLeases.map((evidence) => ({ evidence, defeated: "lease" }) as const),
+    ...[...evidenceOf(run, "actual"), ...stale].map((evidence) => ({ evidence, defeated }) as const),
+  ];
+}
+
+/** A service meets one fault after another, so only those during the cited holds can have done the harm. */
+function blamedFor({ evidence, defeated }: Harm, all: readonly Meeting[], history: History): readonly Meeting[] {
+  const fromMs = Math.min(evidence.fromMs, ...evidence.seqs.map((seq) => history.events[seq]?.atMs ?? Infinity));
+  const meetings = hasCalls(history.header)
+    ? all
+    : all.filter((one) => one.fromMs <= evidence.toMs && fromMs <= one.toMs);
+  const able = meetings.filter(({ situation }) => {
+    const { defeats } = SITUATIONS[situation];
+    return defeats !== undefined && defeats === (defeated ?? defeats);
+  });
+  if (able.length > 0) return able;
+  return meetings.filter(({ situation }) => SITUATIONS[situation].defeats === undefined);
+}
