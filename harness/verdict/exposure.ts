@@ -17,6 +17,7 @@ import { hasCalls, type History } from "../model/history/history.ts";
 import type { DataOf } from "../model/plan/plan-schema.ts";
 import type { RunPlan } from "../model/plan/run-plan.ts";
 import type { Evidence } from "./checker.ts";
+import { checkActualOverlap } from "./exclusion/mutual-exclusion.ts";
 import { lastingFaults, relevantFaults } from "./relevant-faults.ts";
 import type { CheckerResult } from "./run-result.ts";
 
@@ -37,7 +38,7 @@ export type Exposure = DataOf<typeof EXPOSURE>;
 interface JudgedRun {
   readonly history: History;
   readonly plan: RunPlan | undefined;
-  readonly checkers: readonly CheckerResult[];
+  readonly checkers: readonly Pick<CheckerResult, "checker" | "verdict">[];
 }
 
 interface Meeting {
@@ -46,7 +47,8 @@ interface Meeting {
   readonly toMs: number;
 }
 
-export function exposureOf(run: JudgedRun): Exposure {
+export function exposureOf(judged: JudgedRun): Exposure {
+  const run = withOverlaps(judged);
   const { header } = run.history;
   const meetings = meetingsOf(run);
   const harmful = new Set(harmsOf(run).flatMap((harm) => blamedFor(harm, meetings, run.history)));
@@ -77,6 +79,13 @@ export function addExposures(left: Exposure | undefined, right: Exposure | undef
   ];
   const overlapCount = left.overlapCount + right.overlapCount;
   return { situations, overlapCount, nodeCounts: range("nodeCounts"), ttlsMs: range("ttlsMs") };
+}
+
+/** A search leaves out the checker of overlapping sections, because they cannot fail it. */
+function withOverlaps(run: JudgedRun): JudgedRun {
+  if (run.checkers.some(({ checker }) => checker === "actual")) return run;
+  const actual = { checker: "actual", verdict: checkActualOverlap(run.history) } as const;
+  return { ...run, checkers: [...run.checkers, actual] };
 }
 
 function meetingsOf({ history, plan }: JudgedRun): readonly Meeting[] {

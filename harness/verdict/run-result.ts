@@ -41,6 +41,8 @@ export interface RunResult {
   readonly title: string;
   readonly variant: string;
   readonly summary: string;
+  /** The command or the image of a chaos run. Absent up to 0.8.0. */
+  readonly service?: string;
   readonly backend: string;
   readonly seed: string;
   /** Counts from 1; the n-th repetition of this variant. */

@@ -8,6 +8,8 @@ import type { RunResult } from "./run-result.ts";
 
 /** The terminal gathers the notes that begin like this into one list. */
 export const NOT_CHECKED = "Not checked:";
+/** Begins a note that the summary always shows, although it does not fail the run. */
+export const WARNING = "Warning:";
 
 /** Evidence that a stall explains. */
 export interface Excused extends Excuse {

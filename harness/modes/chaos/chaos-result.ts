@@ -12,6 +12,7 @@ import { connectToEngine } from "../../execution/infra/docker/engine.ts";
 import { findImage } from "../../execution/infra/docker/images.ts";
 import { InfrastructureError, InterruptedError, UsageError } from "../../model/errors.ts";
 import { repeatNotes, withAttempts } from "../../runner/attempts.ts";
+import { shellWord } from "../../runner/replay-command.ts";
 import { runFolder, type RunResult } from "../../verdict/run-result.ts";
 import { plainText } from "../../report/text.ts";
 import type { CommandContext, Invocation } from "../context.ts";
@@ -71,6 +72,7 @@ export async function chaosResult(
     if (outcome === undefined) return [];
     const result: RunResult = {
       ...LABELS,
+      service: options.image ?? service.map(shellWord).join(" "),
       backend: backend.name,
       seed,
       replay,

@@ -38,6 +38,7 @@ const RUN = z.object({
   variant: text,
   title: text,
   summary: text,
+  service: text.exactOptional(),
   backend: text,
   seed: text,
   repetition: z.number(),

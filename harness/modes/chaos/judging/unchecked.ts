@@ -1,4 +1,4 @@
-/** Lists what a chaos run did not check, and how to check it. */
+/** Lists what a chaos run did not check, and how to check it. The summary shows the first sentence of each item. */
 import { listText } from "../../../model/list-text.ts";
 import { timeText } from "../../../model/time-text.ts";
 import { hasWritten } from "../../../evidence/logs/fencing.ts";
@@ -26,13 +26,13 @@ const NEED_THE_TTL: readonly CauseCode[] = [
   "unnoticed-expiry",
   "expired-grant",
 ];
-/** When a service may work without its lock, by the only fault that shows it. */
+/** The item for each fault that alone can show a kind of work without the lock. */
 const SHOWN_ONLY_BY = {
-  errors: "when Redis answers with errors, such as OOM or READONLY",
-  restart: "once the Redis client has given up reconnecting",
+  errors: "Errors from Redis. A service may work without the lock after OOM or READONLY.",
+  restart: "A long outage. A service may work without the lock once its Redis client has given up reconnecting.",
 };
 const ONCE_PER_TICK =
-  "If this is a scheduled job, that it runs only once per tick. Count the runs with --verify.";
+  "A scheduled job that runs twice in one tick. If this is such a job, count its runs with --verify.";
 
 /** A run that did not pass lists only the keys, because a missed lock may be the reason. */
 export function uncheckedNotes(record: ChaosRecord, { proof, locks, hasPassed }: Checked): readonly string[] {
@@ -53,7 +53,7 @@ function data({ sections }: ChaosRecord): readonly string[] {
   if (names.length === 0) return [];
   const which = names.length === kinds.length ? "" : ` of ${namesText(names)}`;
   return [
-    `The data${which}. A read before the lock, a commit after the release, or a late holder without fencing can lose updates. Add "wrote" to the leave lines, or pass --verify.`,
+    `Lost updates${which}. A read before the lock, a commit after the release, or a late holder without fencing can lose updates. Add "wrote" to the leave lines, or pass --verify.`,
   ];
 }
 
@@ -83,7 +83,7 @@ function lateCommit(
 function missingFaults({ faults = [] }: ChaosRecord): readonly string[] {
   return Object.entries(SHOWN_ONLY_BY)
     .filter(([fault]) => !faults.some(({ kind }) => kind === fault))
-    .map(([fault, when]) => `Work without the lock ${when}. Add ${fault} to --faults.`);
+    .map(([fault, item]) => `${item} Add ${fault} to --faults.`);
 }
 
 function realExpiry({ leases, pauses }: ChaosRecord, locks: readonly ServiceLease[]): readonly string[] {
@@ -91,9 +91,9 @@ function realExpiry({ leases, pauses }: ChaosRecord, locks: readonly ServiceLeas
   const causes = [...NEED_THE_TTL, ...(isRenewed ? [] : ["unchecked-extension"])];
   const longestMs = Math.max(0, ...pauses.map(({ fromMs, toMs }) => toMs - fromMs));
   const ttlMs = locks.reduce((ms, lease) => Math.max(ms, ttlOf(lease)), 0);
-  const over = longestMs === 0 ? "" : ` for more than ${timeText(Math.min(longestMs, ttlMs, KEPT_MS))}`;
+  const over = longestMs === 0 ? "" : ` of over ${timeText(Math.min(longestMs, ttlMs, KEPT_MS))}`;
   return [
-    `Work without the lock after waiting for it${over}.`,
-    `A lease that runs out on the holder's own clock, because early expiry (--expire-early) was on. These causes were not tested: ${listText(causes)}. Run the service with a TTL of a few seconds.`,
+    `A wait for the lock${over}. A service may give up waiting, and work without the lock.`,
+    `A lock that runs to its real TTL. Early expiry (--expire-early) was on, so no lease ran out on the holder's own clock. These causes were not tested: ${listText(causes)}. Run the service with a TTL of a few seconds.`,
   ];
 }

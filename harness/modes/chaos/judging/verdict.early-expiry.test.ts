@@ -124,7 +124,7 @@ test("only a pass without versions and without --verify says that the data was n
   const runs = [plain, { ...plain, sections }, { ...plain, verified: { kind: "valid" } as const }].map(
     evaluateChaos,
   );
-  expect(runs.map(({ notes }) => notes.join().includes("Not checked: The data."))).toEqual([
+  expect(runs.map(({ notes }) => notes.join().includes("Not checked: Lost updates."))).toEqual([
     true,
     false,
     false,
@@ -137,7 +137,7 @@ test("versions on one resource do not vouch for the data of another", () => {
 
   const { notes } = evaluateChaos(service.record("field"));
 
-  expect(notes).toContainEqual(expect.stringContaining("Not checked: The data of orders"));
+  expect(notes).toContainEqual(expect.stringContaining("Not checked: Lost updates of orders"));
 });
 
 test.each([
