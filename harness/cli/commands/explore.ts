@@ -4,6 +4,7 @@ import {
   EXHAUSTIVE_DEFAULTS,
   type ExploreOptions,
   FAULTS_MAX_DEFAULT,
+  RANDOM_ON_SERVERS,
   SCHEDULES_DEFAULT,
   WHOLE_STACK_SCHEDULES,
 } from "../../modes/explore/options.ts";
@@ -73,7 +74,7 @@ export const EXPLORE: Subcommand<ExploreOptions> = {
       ),
       numberOption(
         "--schedules <n>",
-        `number of schedules, such as 500 or 100k (default: ${SCHEDULES_DEFAULT.simulated}; ${WHOLE_STACK_SCHEDULES} for coordinator, libraries and modules; ${SCHEDULES_DEFAULT.local} on servers)`,
+        `number of schedules, such as 500 or 100k (default: ${SCHEDULES_DEFAULT}; ${WHOLE_STACK_SCHEDULES} for coordinator, libraries and modules; on servers, a fixed set and ${RANDOM_ON_SERVERS} random ones)`,
         { min: 1, max: SCHEDULES_MAX },
       ),
       new Option(

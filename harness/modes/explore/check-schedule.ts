@@ -5,7 +5,7 @@ import { isVacuous as lacksCoverage, type JudgedPlan, judging, type PlanStandard
 import { leadsOf } from "../../verdict/leads.ts";
 import { simulateAny } from "../../execution/simulation/whole-stack/whole-stack.ts";
 import type { Evidence } from "../../verdict/checker.ts";
-import { relevantFaults } from "../../verdict/relevant-faults.ts";
+import { lastingFaults, relevantFaults } from "../../verdict/relevant-faults.ts";
 import { isForeignLock } from "../../model/locks/libraries.ts";
 import { withPromises } from "../../model/locks/lock-promises.ts";
 import type { CheckerId } from "../../model/checker-name.ts";
@@ -118,9 +118,9 @@ function undecided(results: readonly CheckerResult[], history: History): readonl
   });
 }
 
-function appliedFaults(history: History, { faults }: RunPlan): readonly AppliedFault[] {
-  const kinds = new Map(faults.map(({ id, fault }) => [id, fault.kind]));
-  const relevant = relevantFaults(history);
+function appliedFaults(history: History, plan: RunPlan): readonly AppliedFault[] {
+  const kinds = new Map(plan.faults.map(({ id, fault }) => [id, fault.kind]));
+  const relevant = relevantFaults(history, lastingFaults(plan));
   return eventsOf(history, "fault-applied").flatMap(({ fault }) => {
     const kind = kinds.get(fault);
     return kind === undefined ? [] : [{ kind, isRelevant: relevant.has(fault) }];

@@ -103,7 +103,7 @@ test("a scenario that ran without its extension is not tested", async () => {
     options,
     scheduleCount: 2,
     concurrency: 1,
-    targeted: [planWith("S25", 0), planWith("S58", 1000)],
+    targeted: { plans: [planWith("S25", 0), planWith("S58", 1000)], essentialCount: 2 },
     signal: new AbortController().signal,
     onProgress: () => undefined,
   });

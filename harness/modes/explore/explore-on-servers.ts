@@ -3,9 +3,7 @@
  */
 import pLimit from "p-limit";
 import type { Backend } from "../../execution/backends/backend.ts";
-import type { Hello } from "../../execution/clients/subprocess/protocol.ts";
 import { UnsupportedError, UsageError } from "../../model/errors.ts";
-import { majorityOf } from "../../model/plan/lab-settings.ts";
 import type { RunPlan } from "../../model/plan/run-plan.ts";
 import { plainWorker } from "../../model/workload/worker-plan.ts";
 import { conduct } from "../../runner/experiment.ts";
@@ -19,7 +17,6 @@ import {
   failsAlike,
   type SearchRules,
 } from "./shrinking/counterexample.ts";
-import { firstOutside } from "../../model/plan/envelope.ts";
 import {
   addTallies,
   EMPTY_TALLY,
@@ -28,17 +25,11 @@ import {
   type Tally,
   tallyOf,
 } from "./explore-range.ts";
-import { generateSchedule } from "./schedules/generate-schedule.ts";
+import { type ScheduleSource, serverSchedules, type ServerSchedules } from "./schedules/server-schedules.ts";
 import { shrinkingSteps } from "./shrinking/shrink-schedule.ts";
 
-export interface ServerSearch {
-  readonly backend: Backend;
+export interface ServerSearch extends ScheduleSource {
   readonly options: SearchOptions;
-  /** The features of the adapter under test, if there is one. */
-  readonly adapter?: Hello | undefined;
-  /** These run first, and count towards `scheduleCount`. */
-  readonly targeted?: readonly RunPlan[];
-  readonly scheduleCount: number;
   readonly concurrency: number;
   readonly signal: AbortSignal;
   readonly onProgress: (scheduleCount: number, latest: CheckedSchedule) => void;
@@ -53,26 +44,27 @@ export interface ExecutedSchedule {
   readonly isDisturbed?: boolean;
 }
 
-export interface ServerFindings {
+export interface ServerFindings extends Pick<ServerSchedules, "dropped"> {
   readonly tally: Tally;
   /** The failing schedules. */
   readonly failed: readonly ExecutedSchedule[];
   /** The variants of the targeted schedules that did not run, or never as planned. */
   readonly untried: readonly string[];
+  /** How many of the schedules in the tally were generated. */
+  readonly generatedCount: number;
 }
-
-/** Bounds generation if the backend supports few schedules. */
-const GENERATED_PER_SCHEDULE_MAX = 100;
 
 /** @throws InfrastructureError if the servers are unavailable. */
 export async function exploreOnServers(search: ServerSearch): Promise<ServerFindings> {
-  const { concurrency, signal, onProgress, targeted = [] } = search;
+  const { concurrency, signal, onProgress } = search;
+  const targeted = search.targeted?.plans ?? [];
+  const { schedules, dropped } = serverSchedules(search);
   const limit = pLimit(concurrency);
   const executed: ExecutedSchedule[] = [];
   const simplified = new Set<number>();
   let lowestFailed = Infinity;
   await Promise.all(
-    supportedSchedules(search).map(({ index, plan }) =>
+    schedules.map(({ index, plan }) =>
       limit(async () => {
         if (signal.aborted || index > lowestFailed) return;
         const result = await execute({ index, plan }, search)
@@ -110,6 +102,8 @@ export async function exploreOnServers(search: ServerSearch): Promise<ServerFind
     untried: targeted
       .filter((_, at) => simplified.has(at) || !counted.some((one) => one.index === at && isConclusive(one)))
       .map(({ variant }) => variant),
+    generatedCount: counted.filter(({ index }) => index >= targeted.length).length,
+    dropped,
   };
 }
 
@@ -126,41 +120,6 @@ async function execute(
 
 function isConclusive({ checked, isDisturbed }: ExecutedSchedule): boolean {
   return checked.finding !== undefined || isDisturbed !== true;
-}
-
-function supportedSchedules({
-  backend,
-  options,
-  adapter,
-  scheduleCount,
-  targeted = [],
-}: ServerSearch): readonly Pick<ExecutedSchedule, "index" | "plan">[] {
-  const supported = targeted.slice(0, scheduleCount).map((plan, index) => ({ index, plan }));
-  const generatedMax = scheduleCount * GENERATED_PER_SCHEDULE_MAX;
-  for (let index = 0; index < generatedMax && supported.length < scheduleCount; index += 1) {
-    const generated = generateSchedule(
-      index,
-      adapter?.topology === "single" ? { ...options, nodeCount: 1 } : options,
-    );
-    const plan = adapter === undefined ? generated : forAdapter(generated, adapter);
-    // Some faults were within the assumptions only because of the restart guard.
-    if (adapter !== undefined && firstOutside(plan, options.allow) !== undefined) continue;
-    // Locking without scripts needs newer servers than the default ones.
-    if (plan.deployment?.scripts !== undefined) continue;
-    if (backend.whyNot(plan) === undefined) supported.push({ index: targeted.length + index, plan });
-  }
-  return supported;
-}
-
-/** Removes the features that the adapter lacks. */
-function forAdapter(plan: RunPlan, { extend, concurrent }: Hello): RunPlan {
-  return {
-    ...plan,
-    settings: { ...plan.settings, quorum: majorityOf(plan.nodes.length), restartGuard: false },
-    workers: plan.workers.map(({ renews, maxHoldMs, ...worker }) =>
-      plainWorker(worker, { extend, concurrent }),
-    ),
-  };
 }
 
 // Shrinking uses the simulator if the failure reproduces there, and otherwise the servers, within a budget.

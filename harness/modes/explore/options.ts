@@ -14,7 +14,7 @@ export interface ExploreOptions extends ResultFlags, ImageOptions, ExternalFlags
   readonly backend: BackendName;
   /** Real backends only. Default: see `concurrencyOf`. */
   readonly concurrency?: number;
-  /** Default: `SCHEDULES_DEFAULT`. */
+  /** Default: see `parametersOf`. On real servers, `searchServers` adds the fixed set to that. */
   readonly schedules?: number;
   readonly seed: string;
   readonly allow: readonly Allowance[];
@@ -34,13 +34,11 @@ export interface ExploreOptions extends ResultFlags, ImageOptions, ExternalFlags
   readonly shard?: Shard;
 }
 
-/** A schedule takes seconds on real servers and microseconds in simulation. */
-export const SCHEDULES_DEFAULT: Readonly<Record<BackendName, number>> = {
-  simulated: 10_000,
-  local: 20,
-  docker: 20,
-  external: 20,
-};
+/** In simulation, where a schedule takes microseconds. */
+export const SCHEDULES_DEFAULT = 10_000;
+
+/** On real servers, a schedule takes seconds. By default, this many random ones follow the fixed set. */
+export const RANDOM_ON_SERVERS = 10;
 
 export const WHOLE_STACK_SCHEDULES = 1_000;
 
@@ -75,8 +73,8 @@ export function parametersOf(
   { version }: { readonly version: string },
 ): ExploreParameters {
   const { backend, seed, allow, strategy } = options;
-  const usualCount =
-    backend === "simulated" && isWholeStack(strategy) ? WHOLE_STACK_SCHEDULES : SCHEDULES_DEFAULT[backend];
+  const simulatedCount = isWholeStack(strategy) ? WHOLE_STACK_SCHEDULES : SCHEDULES_DEFAULT;
+  const usualCount = backend === "simulated" ? simulatedCount : RANDOM_ON_SERVERS;
   const { schedules = usualCount, faultsMax = FAULTS_MAX_DEFAULT } = options;
   const question = {
     labVersion: version,

@@ -1,26 +1,28 @@
-/** Runs the schedules of a search on real servers. For a user's lock, the scenarios for known bugs come first. */
+/** Runs the schedules of a search on real servers. A fixed set comes first, and random schedules follow. */
 import pLimit from "p-limit";
-import { isForeignLock } from "../../model/locks/libraries.ts";
-import type { RunPlan } from "../../model/plan/run-plan.ts";
 import { repeatNotes } from "../../runner/attempts.ts";
 import { slowAdapterNotes } from "../../runner/run-one.ts";
 import { checkHistory } from "./check-schedule.ts";
 import { counterexampleOnServers, exploreOnServers, type ServerFindings } from "./explore-on-servers.ts";
 import { concurrencyOf } from "./options.ts";
 import type { ExploreParameters } from "./output/explore-report.ts";
-import { targetedSchedules } from "./schedules/targeted-schedules.ts";
+import { type TargetedSchedules, targetedSchedules } from "./schedules/targeted-schedules.ts";
 import type { Searched, Searching } from "./searcher.ts";
 import { describeFailure } from "./shrinking/counterexample.ts";
 
 /** For all findings together. */
 const SHRINKING_MAX_MS = 120_000;
 
-export async function searchServers(question: ExploreParameters, searching: Searching): Promise<Searched> {
+export async function searchServers(asked: ExploreParameters, searching: Searching): Promise<Searched> {
   const { options, backend, signal, context, listener } = searching;
-  const targeted = isForeignLock(question.strategy)
-    ? targetedSchedules(await context.lab.loadScenarios(), backend, question)
-    : [];
-  const { tally, failed, untried } = await runSchedules(question, targeted, searching);
+  const targeted = targetedSchedules(
+    { scenarios: await context.lab.loadScenarios(), backend },
+    // A fault on each of seven nodes exceeds the default limit, which is meant for random schedules.
+    { ...asked, faultsMax: options.faultsMax ?? Infinity },
+  );
+  const scenarios = targeted.plans.map(({ variant }) => variant);
+  const question = { ...asked, schedules: options.schedules ?? scenarios.length + asked.schedules };
+  const { tally, failed, untried, generatedCount, dropped } = await runSchedules(question, targeted, searching);
   const endMs = context.nowMs() + SHRINKING_MAX_MS;
   const isOverdue = (): boolean => context.nowMs() >= endMs || searching.isOverdue();
   const rules = { backend, signal, allow: options.allow, failOn: options.failOn, isOverdue };
@@ -29,14 +31,15 @@ export async function searchServers(question: ExploreParameters, searching: Sear
     tally,
     plannedCount: question.schedules,
     isSettled: false,
-    ...(targeted.length > 0 && { targeted: { scenarios: targeted.map(({ variant }) => variant), untried } }),
+    ...(scenarios.length > 0 && { targeted: { scenarios, untried, generatedCount } }),
+    ...(Object.keys(dropped).length > 0 && { dropped }),
     planOf: (index) => failed.find((one) => one.index === index)?.plan,
     shrink: async (plan, index, code) => {
       const checked = failed.find((one) => one.index === index)?.checked;
       if (checked?.finding === undefined) return undefined;
       for (const note of slowAdapterNotes(checked.history)) listener.note(note);
       // A targeted schedule is as small as it can be.
-      if (index < targeted.length)
+      if (index < scenarios.length)
         return describeFailure({ plan, checked, triesCount: 0 }, checked.finding, { ...rules, code });
       listener.note(`Schedule ${index} failed. Shrinking it, which can take two minutes.`);
       return await counterexampleOnServers({ plan, index, checked }, { ...rules, code });
@@ -51,7 +54,7 @@ export async function searchServers(question: ExploreParameters, searching: Sear
 
 function runSchedules(
   question: ExploreParameters,
-  targeted: readonly RunPlan[],
+  targeted: TargetedSchedules,
   { options, backend, adapter, stop, context, folder, listener }: Searching,
 ): Promise<ServerFindings> {
   const named = new Set<string>();

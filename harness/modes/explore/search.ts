@@ -29,14 +29,16 @@ export async function search(options: ExploreOptions, place: SearchPlace): Promi
   const clock = new SearchClock(options.seconds, context.nowMs);
   const asked = parametersOf(options, context);
   const measuring = measuringForSearch(asked, backend, place.listener.say);
-  const question = { ...asked, ...(await conduct(measuring, { backend, signal, concurrency: 2 })) };
+  const measured = { ...asked, ...(await conduct(measuring, { backend, signal, concurrency: 2 })) };
   const searchOn = backend.isDeterministic ? searchSimulated : searchServers;
   const { result: searched, isCut } = await clock.limit(signal, (stop) =>
-    searchOn(question, { ...place, options, stop, isOverdue: clock.isOverdue }),
+    searchOn(measured, { ...place, options, stop, isOverdue: clock.isOverdue }),
   );
   place.listener.onSearched();
   const searchedMs = context.nowMs();
-  const { tally, plannedCount, isSettled, targeted } = searched;
+  const { tally, plannedCount, isSettled, targeted, dropped } = searched;
+  // On real servers, the default number depends on how many fixed schedules fit the lock.
+  const question = backend.isDeterministic ? measured : { ...measured, schedules: plannedCount };
   const isShort = !signal.aborted && tally.scheduleCount < plannedCount;
   const probes = !signal.aborted && !(isShort && isCut) && (options.shard?.number ?? 1) === 1;
   const shown = await showFindings({ ...searched, question, probes }, { options, folder });
@@ -55,6 +57,7 @@ export async function search(options: ExploreOptions, place: SearchPlace): Promi
     tally,
     ...shown,
     ...(targeted && { targeted }),
+    ...(dropped && { dropped }),
     shards: [options.shard ?? WHOLE],
     exitCode: exploreExitCode({ tally, ...shown, ...ending }),
   };

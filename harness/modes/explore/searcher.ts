@@ -40,7 +40,7 @@ export interface Searching extends SearchPlace {
   readonly isOverdue: () => boolean;
 }
 
-export interface Searched extends Pick<ExploreReport, "tally" | "targeted"> {
+export interface Searched extends Pick<ExploreReport, "tally" | "targeted" | "dropped"> {
   readonly plannedCount: number;
   /** The search may end early, and has long found no further cause. */
   readonly isSettled: boolean;

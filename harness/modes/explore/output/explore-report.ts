@@ -120,7 +120,16 @@ export const EXPLORE_REPORT = z.object({
       .exactOptional(),
   }),
   /** On real servers: the scenarios that run before the generated schedules, and those that tested nothing. */
-  targeted: z.object({ scenarios: z.array(z.string()), untried: z.array(z.string()) }).exactOptional(),
+  targeted: z
+    .object({
+      scenarios: z.array(z.string()),
+      untried: z.array(z.string()),
+      /** How many of the schedules that ran were generated. */
+      generatedCount: count.exactOptional(),
+    })
+    .exactOptional(),
+  /** On real servers: the numbers of generated schedules that could not run, by the fault or feature that they need. */
+  dropped: z.record(z.string(), count).exactOptional(),
   /** The worst finding. */
   found: FOUND.nullable(),
   /** For a foreign lock: one finding for each cause, worst first. */

@@ -1,58 +1,114 @@
-/** The scenarios that aim at known bugs. Real servers run few schedules, so a search of a user's lock starts with these. */
+/**
+ * The fixed schedules with which a search on real servers starts. It has time for few schedules, and a few random ones
+ * may never kill a node. These come from the catalogue: each aims at a known bug, or makes a fault meet a holder.
+ */
 import type { Backend } from "../../../execution/backends/backend.ts";
+import { isForeignLock } from "../../../model/locks/libraries.ts";
 import { withPromises } from "../../../model/locks/lock-promises.ts";
 import { firstOutside } from "../../../model/plan/envelope.ts";
+import { DEFAULT_SETTINGS, type LabSettings } from "../../../model/plan/lab-settings.ts";
 import { longestLifetimeMs, type RunPlan } from "../../../model/plan/run-plan.ts";
 import type { Scenario } from "../../../model/plan/scenario.ts";
 import { listRuns } from "../../../runner/run-list.ts";
 import type { GeneratorOptions } from "./generate-schedule.ts";
+import { fittedToLock } from "./scale-schedule.ts";
 
+/** Each breaks one assumption of Redlock, so it runs only if `allow` lifts that assumption. */
+const BEYOND = [
+  ...["S07 plain", "S10 plain", "S14 plain", "S15 plain"],
+  ...["S37 plain", "S44 plain", "S45 flushed", "S45 exchanged"],
+];
 /** The most common bugs come first. */
-const TARGETS: Readonly<Record<string, string>> = {
-  S25: "plain",
-  S53: "plain",
-  S06: "patient",
-  S26: "plain",
-  S29: "plain",
-  S48: "plain",
-  S43: "plain",
-  S58: "plain",
-  S60: "plain",
-  S27: "plain",
-  S64: "plain",
-};
+const COMMON_BUGS = [
+  ...["S25 plain", "S53 plain", "S06 patient", "S26 plain", "S29 plain", "S48 plain"],
+  ...["S43 plain", "S58 plain", "S60 plain", "S27 plain", "S64 plain"],
+];
+/** A holder meets latency, a node that is killed and restarts late, and skewed clocks. */
+const MAIN_FAULTS = ["S25 plain", "S16 killed", "S57 fast"];
+const RARER_BUGS = [
+  ...["S01 plain", "S24 same-connection", "S13 plain", "S32 plain"],
+  ...["S52 plain", "S59 plain", "S61 plain", "S65 plain"],
+];
 
-/** The plans that fit the lock and the backend. Each has its scenario's id as its variant. */
-export function targetedSchedules(
-  catalogue: readonly Scenario[],
-  backend: Backend,
-  { strategy, seed, allow, faultsMax, nodeCount, leaseMs, keyOutlivesLease }: GeneratorOptions,
-): readonly RunPlan[] {
-  const scenarios = Object.keys(TARGETS).flatMap((id) => catalogue.filter((scenario) => scenario.id === id));
-  const overrides = {
-    ...(nodeCount && { nodeCount }),
+const ESSENTIAL = [...new Set([...BEYOND, ...COMMON_BUGS, ...MAIN_FAULTS])];
+
+export interface TargetedSchedules {
+  /** Each has its scenario's id as its variant. */
+  readonly plans: readonly RunPlan[];
+  /** So many of the first plans matter more than any random schedule. */
+  readonly essentialCount: number;
+}
+
+interface Catalogue {
+  readonly scenarios: readonly Scenario[];
+  readonly backend: Backend;
+}
+
+/** The plans that fit the lock and the backend, on the most nodes that both accept, up to the usual five. */
+export function targetedSchedules(catalogue: Catalogue, options: GeneratorOptions): TargetedSchedules {
+  for (const nodeCount of nodeCountsOf(options)) {
+    const plansOf = (names: readonly string[]): readonly RunPlan[] =>
+      names.flatMap((name) => scheduleOf(name, catalogue, { ...options, nodeCount }) ?? []);
+    const essential = plansOf(ESSENTIAL);
+    if (essential.length > 0)
+      return { plans: [...essential, ...plansOf(RARER_BUGS)], essentialCount: essential.length };
+  }
+  return { plans: [], essentialCount: 0 };
+}
+
+function nodeCountsOf({ nodeCount, nodeCounts }: GeneratorOptions): readonly number[] {
+  if (nodeCount !== undefined) return [nodeCount];
+  const most = DEFAULT_SETTINGS.nodeCount;
+  return Array.from({ length: most }, (_, index) => most - index).filter(
+    (count) => nodeCounts?.includes(count) ?? true,
+  );
+}
+
+function scheduleOf(
+  name: string,
+  catalogue: Catalogue,
+  options: GeneratorOptions & { readonly nodeCount: number },
+): RunPlan | undefined {
+  const { strategy, allow, faultsMax, nodeCount, leaseMs, keyOutlivesLease } = options;
+  const planWith = (settings: Partial<LabSettings>): RunPlan | undefined =>
+    planOf(name, catalogue, { ...options, overrides: { nodeCount, ...settings } });
+  let plan = planWith({
     ...(leaseMs !== undefined && { ttlMs: leaseMs }),
     ...(keyOutlivesLease && { keyOutlivesLease }),
-  };
-  return listRuns({
-    scenarios,
+  });
+  // A scenario refuses a very short lease, but the main faults must meet every lock.
+  if (plan === undefined && MAIN_FAULTS.includes(name)) {
+    const usual = planWith({});
+    plan = usual && fittedToLock(usual, options);
+  }
+  if (plan === undefined || plan.faults.length > faultsMax || firstOutside(plan, allow) !== undefined)
+    return undefined;
+  if (longestLifetimeMs(plan) > (leaseMs ?? Infinity)) return undefined;
+  const schedule = withPromises({ ...plan, scenario: "explore", variant: plan.scenario });
+  return name === COMMON_BUGS[0] && isForeignLock(strategy) ? withFailingJob(schedule) : schedule;
+}
+
+/** `undefined` if the scenario does not fit the lock, the settings or the backend. */
+function planOf(
+  name: string,
+  { scenarios, backend }: Catalogue,
+  { strategy, seed, overrides }: GeneratorOptions & { readonly overrides: Partial<LabSettings> },
+): RunPlan | undefined {
+  const [id, variantName] = name.split(" ");
+  const [run] = listRuns({
+    scenarios: scenarios.filter((scenario) => scenario.id === id),
+    variants: variantName === undefined ? [] : [variantName],
     backend,
     strategy,
     seed,
     overrides,
-    variants: [],
     repeat: 1,
     named: false,
     concurrency: 1,
     signal: new AbortController().signal,
     onProgress: () => undefined,
-  })
-    .filter(({ scenario, variant }) => TARGETS[scenario.id] === variant.name)
-    .flatMap(({ plan, whyNot }) => (whyNot === undefined ? (plan ?? []) : []))
-    .filter((plan) => plan.faults.length <= faultsMax && firstOutside(plan, allow) === undefined)
-    .filter((plan) => longestLifetimeMs(plan) <= (leaseMs ?? Infinity))
-    .map((plan) => withPromises({ ...plan, scenario: "explore", variant: plan.scenario }))
-    .map((plan, index) => (index === 0 ? withFailingJob(plan) : plan));
+  });
+  return run?.whyNot === undefined ? run?.plan : undefined;
 }
 
 /** The job of the last worker throws. */
