@@ -94,10 +94,12 @@ function planOf(
   { scenarios, backend }: Catalogue,
   { strategy, seed, overrides }: GeneratorOptions & { readonly overrides: Partial<LabSettings> },
 ): RunPlan | undefined {
-  const [id, variantName] = name.split(" ");
+  const [id, variantName = ""] = name.split(" ");
+  const scenario = scenarios.find((one) => one.id === id);
+  if (scenario === undefined) return undefined;
   const [run] = listRuns({
-    scenarios: scenarios.filter((scenario) => scenario.id === id),
-    variants: variantName === undefined ? [] : [variantName],
+    scenarios: [scenario],
+    variants: [variantName],
     backend,
     strategy,
     seed,
