@@ -25,6 +25,8 @@ const GAPS = {
   "extra-marker": "Skipped enter and leave lines beside full events; check them in a file of their own",
   "cut-archive":
     "A gzip file is truncated or followed by other data; restore it, or join files with `zcat -f`",
+  "cut-history":
+    'A history of the lab ends before its "run-ended" event, so a violation may be in the missing part; restore the file, or repeat the run',
   "missing-enter": "A leave has no enter, so earlier sections may overlap it; add the older log",
   "missing-leave":
     "An enter has no leave, so later sections may overlap it; add the newer log, or a leave at the time of the crash",

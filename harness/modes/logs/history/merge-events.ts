@@ -37,6 +37,7 @@ export function mergeEvents(segments: readonly Segment[], name: string, notes: N
   }
   const stated = mergeHeaders(segments, name, notes);
   const isLabRun = segments.length === 1 && segments.every(isLabSegment);
+  for (const { file } of segments.filter(isCutShort)) notes.add("cut-history", file);
   if (!isLabRun) for (const segment of segments) convertTimes(segment, stated.ttlMs, notes);
   const isNumbered = segments.every((segment) => segment.isNumbered);
   const isSorted = segments.every(({ events }) =>
@@ -72,6 +73,11 @@ function isLabSegment({ header, events }: Segment): boolean {
     (header?.evidence !== undefined ||
       events.some(({ kind }) => kind === "worker-started" || kind === "story-ended"))
   );
+}
+
+/** The lab numbers its events, and ends every history with `run-ended`. A user's own history need not have that event. */
+function isCutShort(segment: Segment): boolean {
+  return isLabSegment(segment) && segment.isNumbered && !segment.events.some(({ kind }) => kind === "run-ended");
 }
 
 function mergeHeaders(segments: readonly Segment[], name: string, notes: Notes): HistoryHeader {
