@@ -3,7 +3,8 @@
  * standard.
  *
  * 1. It runs the plan, and checks the history by the standard.
- * 2. On real servers, it repeats a run whose record shows why it decides nothing (attempts.ts).
+ * 2. On real servers, it repeats a run whose record shows why it decides nothing: a process stalled (attempts.ts), or a
+ *    fault came too late to test the lock (late-faults.ts). If the last attempt is no better, it does not pass.
  * 3. If the history leaves a doubt that a rival can decide, it judges the plan again with that rival (rivals.ts).
  *
  * For example, a lock keeps its holder in a sorted set, which expires after a quarter of the lease. The lab cannot read
@@ -35,6 +36,7 @@ export interface Judge {
   readonly backend: Pick<Backend, "isDeterministic" | "whyNot">;
   /** Called before each repeat. */
   readonly onRetry?: ((why: string) => void) | undefined;
+  /** Default: true. `false` accepts late faults, because another run of the same test checks them. */
   readonly needsDose?: boolean;
 }
 
@@ -65,18 +67,25 @@ export function* judging(plan: RunPlan, judge: Judge): Experiment<JudgedPlan> {
   return replaces(again, first, doubt) ? again : first;
 }
 
-function* checking(plan: RunPlan, { standard, backend, needsDose }: Judge): Experiment<CheckedRun> {
+function* checking(plan: RunPlan, { standard, backend, needsDose = true }: Judge): Experiment<CheckedRun> {
   const history = yield* played(plan);
   const evaluation = standard({ history, plan });
   const unmet = unmetConditions(history, plan.staging);
   // A simulated run has exact timings, and would only repeat itself.
   if (backend.isDeterministic) return { history, evaluation, unmet, whyRepeat: undefined };
-  const missed = needsDose === true && evaluation.outcome !== "violated" ? lateFault(plan, history) : undefined;
+  const missed = needsDose && !isBroken(evaluation) ? lateFault(plan, history) : undefined;
   if (missed === undefined) return { history, evaluation, unmet, whyRepeat: whyRepeat(history, evaluation, unmet) };
-  const gap = evaluation.outcome === "late" ? undefined : missed;
+  // Another violation stands, but the run still cannot show that mutual exclusion held.
+  const gap = harmOf(evaluation) === 0 ? missed : undefined;
   const untested = standard({ history, plan, observed: { vacuity: unknown(missed) }, gap });
   return { history, evaluation: untested, unmet, whyRepeat: gap };
 }
+
+/** Whether mutual exclusion failed. No fault could then have done more, however late it was. */
+const isBroken = ({ checkers }: Evaluation): boolean =>
+  checkers.some(
+    ({ checker, verdict, met }) => verdict.kind === "invalid" && (checker === "declared" || (checker === "danger" && !met)),
+  );
 
 /** `unreadable-keys`: nothing looks wrong, but the lock's keys cannot show whether they protected its leases. */
 type Doubt = "lead" | "unreadable-keys";

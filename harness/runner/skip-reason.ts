@@ -7,6 +7,7 @@ import { holdsByValue } from "../evidence/leases/holds.ts";
 import { keyLives } from "../evidence/keys/key-lives.ts";
 import { missingEvents } from "../verdict/vacuity.ts";
 import { unexplainedError } from "./attempts.ts";
+import { lateFault } from "./late-faults.ts";
 import { type Execution, PRECONDITIONS_MET } from "./run-one.ts";
 
 /**
@@ -25,6 +26,7 @@ export function skipReasonOf(
   // The lock never got into the scenario because of an error, or the machine was too busy to tell.
   if (execution.setAside !== undefined || unexplainedError({ header, events }) !== undefined)
     return undefined;
+  if (header.backend !== "simulated" && lateFault(plan, { header, events }) !== undefined) return undefined;
   const evidence = checkers.flatMap(({ verdict }) => (verdict.kind === "invalid" ? verdict.evidence : []));
   if (evidence.some(({ severity }) => severity === "bug")) return undefined;
   if (endsOnOrphanedKey({ header, events })) return "It needs a lock that undoes its failed attempts.";

@@ -26,7 +26,7 @@ const TIMELINE: Timeline = {
   limitMs: 1000,
 };
 
-function runLoopOf(perform: (action: Action) => Promise<void>, signal = new AbortController().signal) {
+function runLoopOf(perform: (action: Action) => Promise<void>, signal = new AbortController().signal, faults: Timeline["faults"] = []) {
   const plan = resolvePlan({
     scenario: {
       id: "T01",
@@ -37,6 +37,7 @@ function runLoopOf(perform: (action: Action) => Promise<void>, signal = new Abor
         ...TIMELINE,
         workers: [planWorker("W1", settings, { startWhen: at(10) })],
         faults: [
+          ...faults,
           {
             id: "pause",
             when: after({ kind: "worker-started", worker: "W1" }, 20),
@@ -62,6 +63,22 @@ async function passTo(toMs: number): Promise<void> {
 }
 
 describe("RunLoop", () => {
+  test("starts a worker only when a link is as slow as the plan has it by then", async () => {
+    const performed: string[] = [];
+    const fault = { kind: "slow-link", workers: ["W1"], nodes: ["A"], direction: "reply", latencyMs: 9 } as const;
+    const perform = async ({ kind }: Action): Promise<void> => {
+      if (kind === "apply-fault") await new Promise((resolve) => setTimeout(resolve, 50));
+      performed.push(kind);
+    };
+    const { loop } = runLoopOf(perform, undefined, [{ id: "slow", when: at(0), fault }]);
+    const ended = loop.run();
+
+    for (const toMs of [10, 50, 1000]) await passTo(toMs);
+    await ended;
+
+    expect(performed).toEqual(["apply-fault", "start-worker"]);
+  });
+
   test("performs actions due by time or event, and ends with the last worker", async () => {
     const performed: string[] = [];
     const { loop, sendToLab } = runLoopOf((action) => {

@@ -1,6 +1,7 @@
 /** Feeds events to the fault scheduler and performs the actions that become due. */
 import { InterruptedError } from "../../../model/errors.ts";
 import { type Action, FaultScheduler } from "../../../model/faults/fault-scheduler.ts";
+import { isLinkFault } from "../../../model/faults/fault.ts";
 import type { Step } from "../../../model/faults/trigger.ts";
 import type { HistoryEvent, WorkerId } from "../../../model/history/event.ts";
 import type { RunPlan } from "../../../model/plan/run-plan.ts";
@@ -17,6 +18,8 @@ export class RunLoop {
   readonly #options: RunLoopOptions;
   readonly #scheduler: FaultScheduler;
   readonly #performing = new Set<Promise<void>>();
+  /** The faults on links that are planned for a fixed time, and are being applied. */
+  readonly #linkFaults = new Set<Promise<void>>();
   #failure: Error | undefined;
   #end:
     | { readonly resolve: (cause: "done" | "limit") => void; readonly reject: (reason: unknown) => void }
@@ -85,12 +88,27 @@ export class RunLoop {
   }
 
   #perform(action: Action): void {
-    const done = this.#options.perform(action).catch((reason: unknown) => {
+    const done = this.#inTurn(action).catch((reason: unknown) => {
       this.#failure ??= reason instanceof Error ? reason : new Error(String(reason));
       this.#end?.reject(this.#failure);
     });
     this.#performing.add(done);
-    void done.finally(() => this.#performing.delete(done));
+    if (action.kind === "apply-fault" && action.fault.when.kind === "at" && isLinkFault(action.fault.fault))
+      this.#linkFaults.add(done);
+    void done.finally(() => {
+      this.#performing.delete(done);
+      this.#linkFaults.delete(done);
+    });
+  }
+
+  /**
+   * A proxy needs longer to change a link than a worker needs to acquire. If a plan slows a link at 0 ms and starts a
+   * worker at 0 ms, the worker therefore waits for the proxy.
+   */
+  async #inTurn(action: Action): Promise<void> {
+    if (action.kind === "start-worker" && action.worker.startWhen.kind === "at" && this.#linkFaults.size > 0)
+      await Promise.all(this.#linkFaults);
+    await this.#options.perform(action);
   }
 
   #wake(atMs: number): void {
