@@ -145,6 +145,8 @@ test("the answers of an evaluation follow the reader's numbers", async () => {
   await running.check();
   await expect.poll(headline).toMatch(/^(Use|Keep) Redlock on three servers/);
   await running.uncheck();
+  await page.getByLabel("Your case").selectOption("A second holder does damage");
+  await expect.poll(headline).toMatch(/^No lock stops a paused holder/);
   await page.getByLabel("Your case").selectOption("All effects are in one database");
   await expect.poll(headline).toMatch(/^Use a transaction/);
 });
@@ -180,6 +182,11 @@ test("the shipped page asks for a missing TTL, and no cell of a matrix overflows
   await page.getByLabel("TTL").fill("90");
   await expect.poll(decision).toContain("Use Redlock on three servers");
   expect(await decision()).not.toContain("Give ttlMs");
+  await page.getByLabel("Seconds of work").fill("2");
+  await page.getByLabel("Locks per day").fill("10");
+  await expect
+    .poll(() => page.locator("#inputs").textContent())
+    .toMatch(/TTL is 90 s, the work takes 2.0 s,.* 10 locks a day/);
 });
 
 test.each(["results", "list", "evaluation"])("%s fits into 400 px", async (folder) => {

@@ -80,7 +80,7 @@ test("a profile may have comments, trailing commas, units and any spelling of a 
   }`;
   writeFileSync(join(cwd, "loose.json"), text);
   const { out } = await lab("evaluate --profile loose.json --out loose");
-  expect(out).toMatch(/^Keep one Redis.*fencing tokens/s);
+  expect(out).toMatch(/fencing\stokens.*keep\sone\sRedis/s);
   expect(out).not.toContain("idempotency key");
   expect(stored("loose").parameters).toMatchObject({
     faults: ["server-killed", "clock-jump"],
@@ -97,7 +97,7 @@ test("the example profile prices stored trials without running them again", asyn
   cpSync(EXAMPLE, join(cwd, "example.json"));
   const { out, err } = await lab(`${slice} --resume --resource fenceable --profile example.json --ttl-ms 2s`);
   expect(err).toContain("Starting 0 trials");
-  expect(out).toMatch(/^Use Redlock on three servers.*costs\sunder\s10\sUSD\./s);
+  expect(out).toMatch(/use Redlock on three servers.*costs\sunder\s10\sUSD\./s);
 });
 
 test("--from prices the shipped real run with a profile, and runs nothing", async () => {

@@ -2,7 +2,7 @@
 import { repriced } from "../../harness/modes/evaluate/stored-prices.ts";
 import { decisionOf } from "../../harness/modes/evaluate/answer/decision.ts";
 import type { Evaluation } from "../../harness/modes/evaluate/evaluation.ts";
-import { decisionMarkdown, evaluationMarkdown } from "../../harness/modes/evaluate/output/markdown.ts";
+import { answerMarkdown, evaluationMarkdown, tableMarkdown } from "../../harness/modes/evaluate/output/markdown.ts";
 import { shownRun } from "../../harness/modes/evaluate/output/page.ts";
 import { evaluationJson } from "../../harness/modes/evaluate/output/render.ts";
 import { resultsOf } from "../../harness/modes/evaluate/pricing/results.ts";
@@ -12,13 +12,13 @@ import { paragraphs } from "../../harness/report/text.ts";
 const README_PART = /(?<=<!-- generated: see reports\/README.md -->\n)[^]*(?=<!-- end -->)/;
 
 export function pricedWithExample(stored: Evaluation): Evaluation {
-  const options = { profile: packageFile("examples/profile.json"), purpose: "correctness" } as const;
+  const options = { profile: packageFile("examples/profile.json") };
   const refuse = (line: string): never => {
     throw new Error(line);
   };
   return {
     ...stored,
-    parameters: repriced({ ...stored.parameters, hasNamedCandidates: false }, options, refuse),
+    parameters: repriced({ ...stored.parameters, purpose: "correctness", hasNamedCandidates: false }, options, refuse),
   };
 }
 
@@ -26,10 +26,11 @@ export function pricedWithExample(stored: Evaluation): Evaluation {
 export function shippedFiles(evaluation: Evaluation, readme: string): Readonly<Record<string, string>> {
   if (!README_PART.test(readme)) throw new Error("README.md lacks the comments that mark its table.");
   const decision = decisionOf(resultsOf(evaluation).candidates, evaluation.parameters);
+  const answer = paragraphs([...answerMarkdown(decision), tableMarkdown(decision)]);
   return {
     "reports/evaluation.json": evaluationJson(evaluation),
     "reports/evaluation.md": evaluationMarkdown(evaluation),
-    "README.md": readme.replace(README_PART, () => `${paragraphs(decisionMarkdown(decision))}\n\n`),
+    "README.md": readme.replace(README_PART, () => `${answer}\n\n`),
   };
 }
 

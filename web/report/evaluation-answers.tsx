@@ -1,14 +1,15 @@
 /** The decision and all prices, computed in the page from the measurements and the reader's numbers. */
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
-import { assumptionsOf } from "../../harness/modes/evaluate/answer/assumptions.ts";
+import { assumptionsOf, inputsOf } from "../../harness/modes/evaluate/answer/assumptions.ts";
 import {
   type Decision,
   decisionOf,
-  PROTECTIONS_HEADING,
   QUESTION,
   RISKS_HEADING,
+  UPKEEP,
 } from "../../harness/modes/evaluate/answer/decision.ts";
+import type { Row } from "../../harness/modes/evaluate/answer/figures.ts";
 import type { Parameters } from "../../harness/modes/evaluate/evaluation.ts";
 import type { EvaluationPage } from "../../harness/modes/evaluate/output/page.ts";
 import { designTables } from "../../harness/modes/evaluate/output/tables.ts";
@@ -21,6 +22,8 @@ interface Props {
   readonly page: EvaluationPage;
   readonly parameters: Parameters;
 }
+
+const BREAKING = ["yes", "unreplicated", "bare-majority"];
 
 /** The children are the measurements, which do not depend on the reader's numbers. */
 export function Answers({
@@ -65,7 +68,10 @@ function Sheet({
           </div>
         )}
         <h1>{headline}</h1>
-        {lead !== "" && <p>{lead}</p>}
+        {lead.length > 0 && <p>{lead.join(" ")}</p>}
+        <p class="muted" id="inputs">
+          {inputsOf(parameters).join(" ")}
+        </p>
       </header>
       <div class="card set-ups" id="set-ups">
         <div class="scrolls">{comparison.columns.length > 0 && <SetUps {...decision} />}</div>
@@ -85,7 +91,7 @@ function Sheet({
   );
 }
 
-function SetUps({ comparison: { columns, choice }, headings, figures, risks }: Decision): VNode {
+function SetUps({ comparison: { columns, choice }, headings, figures, operations, risks }: Decision): VNode {
   return (
     <table>
       <colgroup>
@@ -102,16 +108,8 @@ function SetUps({ comparison: { columns, choice }, headings, figures, risks }: D
           ))}
         </tr>
       </thead>
-      <tbody class="sums">
-        {figures.map(([label, ...cells]) => (
-          <tr>
-            <th scope="row">{label}</th>
-            {cells.map((text) => (
-              <td>{text}</td>
-            ))}
-          </tr>
-        ))}
-      </tbody>
+      <tbody class="sums">{figures.map(figureRow)}</tbody>
+      <tbody>{operations.map(figureRow)}</tbody>
       <tbody class="risks" hidden={risks.length === 0}>
         <tr>
           <th scope="rowgroup" colSpan={columns.length + 1}>
@@ -122,7 +120,7 @@ function SetUps({ comparison: { columns, choice }, headings, figures, risks }: D
           <tr>
             <th scope="row">{label}</th>
             {cells.map(({ risk, text }) => (
-              <td class={risk === "no" || risk === "unknown" ? "" : "breaks"}>{text}</td>
+              <td class={BREAKING.includes(risk) ? "breaks" : ""}>{text}</td>
             ))}
           </tr>
         ))}
@@ -131,21 +129,25 @@ function SetUps({ comparison: { columns, choice }, headings, figures, risks }: D
   );
 }
 
-function Notes({ breakEven, caveats, guard, protections, pointer }: Decision): VNode {
+function figureRow([label, ...cells]: Row): VNode {
+  return (
+    <tr>
+      <th scope="row">{label}</th>
+      {cells.map((text) => (
+        <td>{text}</td>
+      ))}
+    </tr>
+  );
+}
+
+function Notes({ breakEven, caveats }: Decision): VNode {
   return (
     <div class="remarks">
       {breakEven !== "" && <p id="change">{breakEven}</p>}
       {caveats.map((text) => (
         <p class="doubt">{text}</p>
       ))}
-      {protections.length > 0 && (
-        <p>
-          <strong>{PROTECTIONS_HEADING}</strong> {protections.join(" ")}
-        </p>
-      )}
-      <p class="muted">
-        {guard} {pointer}
-      </p>
+      <p class="muted">{UPKEEP}</p>
     </div>
   );
 }

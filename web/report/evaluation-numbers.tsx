@@ -1,7 +1,9 @@
-/** The team's numbers, which the reader can change. Paper shows them under the assumptions instead. */
+/** The team's numbers, which the reader can change. Paper shows them only as a sentence above the table. */
 import type { VNode } from "preact";
 import { useRef, useState } from "preact/hooks";
+import { faultName } from "../../harness/model/faults/fault-names.ts";
 import { CANDIDATES } from "../../harness/modes/evaluate/candidates.ts";
+import { type Need, needOf } from "../../harness/modes/evaluate/answer/opening.ts";
 import type { Parameters } from "../../harness/modes/evaluate/evaluation.ts";
 import { capital, faultsText } from "../../harness/modes/evaluate/answer/phrases.ts";
 import { teamLease, withLease } from "../../harness/modes/evaluate/pricing/team-lease.ts";
@@ -18,15 +20,23 @@ const FIELDS = [
   { name: "costPerServerPerYear", label: "Cost of a server per year", unit: 1 },
   { name: "costPerMinuteDown", label: "Cost of a minute down", unit: 1 },
   { name: "costPerIncident", label: "Cost of a second holder", unit: 1 },
+  { name: "locksPerDay", label: "Locks per day", unit: 1 },
+  { name: "maxRecoveryMs", label: "Seconds that a crash may stop work", unit: 1000 },
   { name: "costPerNewSystemPerYear", label: "Cost of a new system per year", unit: 1 },
 ] as const;
 
-const CASES: readonly (readonly [label: string, Pick<Parameters, "purpose" | "resource">])[] = [
-  ["Any resource", { purpose: "correctness", resource: undefined }],
-  ["All effects are in one database", { purpose: "correctness", resource: "transactional" }],
-  ["The resource can check a token", { purpose: "correctness", resource: "fenceable" }],
-  ["The resource cannot check a token", { purpose: "correctness", resource: "neither" }],
-  ["A duplicate only wastes work", { purpose: "efficiency" }],
+const LEASE_LABELS = [
+  ["ttlMs", "Seconds of the lock's TTL"],
+  ["holdMs", "Seconds of work under the lock"],
+] as const;
+
+const NEEDS: readonly (readonly [need: Need, label: string])[] = [
+  ["unstated", "What is the lock for?"],
+  ["efficiency", "A duplicate only wastes work"],
+  ["correctness", "A second holder does damage"],
+  ["transactional", "All effects are in one database"],
+  ["fenceable", "The resource can check a token"],
+  ["neither", "The resource cannot check a token"],
 ];
 
 export function Numbers({ initial, onChange }: Props): VNode {
@@ -38,10 +48,11 @@ export function Numbers({ initial, onChange }: Props): VNode {
         <CaseChoice initial={initial} onChange={onChange} />
       </div>
       <div class="numbers">
-        <TtlInput initial={initial} onChange={onChange} />
+        <LeaseInputs initial={initial} onChange={onChange} />
         {FIELDS.map(({ name, label, unit }) => (
           <NumberInput
             label={label}
+            field={name}
             unit={unit}
             initial={initial[name]}
             onInput={(value) => onChange({ [name]: value })}
@@ -63,6 +74,7 @@ export function Numbers({ initial, onChange }: Props): VNode {
                 label={
                   capital(faultsText([fault])) + (fault === "empty-restart" ? " or planned failover" : "")
                 }
+                field={`faultsPerYear.${faultName(fault)}`}
                 unit={1}
                 initial={initial.faultsPerYear?.[fault]}
                 onInput={(value) => {
@@ -77,14 +89,28 @@ export function Numbers({ initial, onChange }: Props): VNode {
   );
 }
 
-/** An empty field stands for the TTL of the trials, and the answer says if that decides. */
-function TtlInput({ initial, onChange }: Props): VNode {
-  const change = (ttlMs = 0): void => {
-    const { pricedFor, defaulted = [] } = withLease(initial, { ttlMs: ttlMs || initial.ttlMs });
-    onChange({ pricedFor, defaulted: ttlMs > 0 ? defaulted : ["ttlMs", ...defaulted] });
+/** An empty field stands for the value of the trials, and the answer says if that decides. */
+function LeaseInputs({ initial, onChange }: Props): VNode {
+  const lease = useRef(initial);
+  const change = (name: "ttlMs" | "holdMs", ms = 0): void => {
+    const { pricedFor, defaulted = [] } = withLease(lease.current, { [name]: ms || initial[name] });
+    const changes = { pricedFor, defaulted: ms > 0 ? defaulted : [name, ...defaulted] };
+    lease.current = { ...initial, ...changes };
+    onChange(changes);
   };
-  const given = initial.defaulted?.includes("ttlMs") === true ? undefined : teamLease(initial).ttlMs;
-  return <NumberInput label="Seconds of the lock's TTL" unit={1000} initial={given} onInput={change} />;
+  return (
+    <>
+      {LEASE_LABELS.map(([name, label]) => (
+        <NumberInput
+          label={label}
+          field={name}
+          unit={1000}
+          initial={initial.defaulted?.includes(name) === true ? undefined : teamLease(initial)[name]}
+          onInput={(ms) => change(name, ms)}
+        />
+      ))}
+    </>
+  );
 }
 
 function AlreadyRuns({ initial, onChange }: Props): VNode {
@@ -109,22 +135,24 @@ function AlreadyRuns({ initial, onChange }: Props): VNode {
   );
 }
 
-function CaseChoice({ initial: { purpose, resource }, onChange }: Props): VNode {
-  const [chosen, setChosen] = useState(
-    CASES.findIndex(
-      ([, own]) => own.purpose === purpose && (purpose === "efficiency" || own.resource === resource),
-    ),
-  );
+function CaseChoice({ initial, onChange }: Props): VNode {
+  const [chosen, setChosen] = useState(needOf(initial));
+  const changesOf = (need: Need): Partial<Parameters> => {
+    if (need === "efficiency") return { purpose: need, resource: initial.resource };
+    const resource = need === "unstated" || need === "correctness" ? undefined : need;
+    return { purpose: "correctness", hasNamedPurpose: need !== "unstated", resource };
+  };
   return (
     <select
       aria-label="Your case"
       onChange={({ currentTarget: { selectedIndex } }) => {
-        setChosen(selectedIndex);
-        onChange({ resource, ...CASES[selectedIndex]?.[1] });
+        const [need = chosen] = NEEDS[selectedIndex] ?? [];
+        setChosen(need);
+        onChange(changesOf(need));
       }}
     >
-      {CASES.map(([label], index) => (
-        <option selected={index === chosen}>{label}</option>
+      {NEEDS.map(([need, label]) => (
+        <option selected={need === chosen}>{label}</option>
       ))}
     </select>
   );
@@ -132,15 +160,19 @@ function CaseChoice({ initial: { purpose, resource }, onChange }: Props): VNode 
 
 function NumberInput(props: {
   readonly label: string;
+  /** Its name in a profile, by which the answer asks for it. */
+  readonly field: string;
   readonly unit: number;
   readonly initial: number | undefined;
   readonly onInput: (value: number | undefined) => void;
 }): VNode {
-  const { label, unit, initial, onInput } = props;
+  const { label, field, unit, initial, onInput } = props;
   return (
     <label>
       {label}
       <input
+        name={field}
+        placeholder={field}
         type="number"
         min="0"
         step="any"

@@ -125,8 +125,8 @@ function shippedAnswer(strong: (text: string) => string): readonly string[] {
   const decision = decisionOf(resultsOf(evaluation).candidates, evaluation.parameters);
   return [
     ...wrapLines(`${QUESTION} ${decision.headline}`, WIDTH_DEFAULT).map(strong),
+    ...decision.lead.flatMap((text) => wrapLines(text, WIDTH_DEFAULT)),
     ...decisionLines(decision),
-    ...wrapLines(decision.guard, WIDTH_DEFAULT),
     "This is a stored run on real servers. Put your own prices in this file, and run:",
     "  npx --no-install redlock-lab evaluate --from --profile examples/profile.json",
   ];

@@ -173,7 +173,7 @@ export const CANDIDATES: readonly Candidate[] = [
   },
   {
     name: "replicated",
-    title: "Redis with a replica",
+    title: "managed Redis with a replica",
     summary: "A primary and an asynchronous replica behind one address, as managed Redis offers",
     operations: "No eviction, no clock steps; expect a failover to lose the newest locks.",
     ...unprotected(1),
@@ -350,18 +350,20 @@ export function isRedlock(name: string): boolean {
   return name.startsWith("redlock-");
 }
 
-/** Nothing is dismantled, so a candidate pays for all its servers unless it builds on a set-up that the team runs. */
+/** A candidate pays for all its servers, except those that it can use of one set-up that the team runs. */
 export function extraServersOf(candidate: Candidate, alreadyRuns: readonly string[] = []): number {
-  const bases = CANDIDATES.filter((own) => alreadyRuns.includes(own.name) && isBaseOf(own, candidate));
-  return Math.max(0, candidate.servers - Math.max(0, ...bases.map(({ servers }) => servers)));
+  const running = CANDIDATES.filter(({ name }) => alreadyRuns.includes(name));
+  return Math.max(0, candidate.servers - Math.max(0, ...running.map((own) => usableServers(own, candidate))));
 }
 
-/** Whether the candidate is the running set-up with another setting or client, or only adds servers to it. */
-function isBaseOf(running: Candidate, candidate: Candidate): boolean {
-  if (productOf(running) !== productOf(candidate)) return false;
+/** Nothing is dismantled: a master stays a master, and a primary keeps its replicas. */
+function usableServers(running: Candidate, candidate: Candidate): number {
+  if (productOf(running) !== productOf(candidate)) return 0;
   // Every technique on PostgreSQL is a client of the primary, whatever standbys it has.
-  if (running.servers === 1 || running.system === "postgres") return true;
-  return running.design === candidate.design && running.servers <= candidate.servers;
+  if (running.system === "postgres") return running.servers;
+  // Any of the independent masters can serve another lock, or get replicas.
+  if (running.design === "independent") return candidate.design === "independent" ? running.servers : 1;
+  return running.design === candidate.design && running.servers <= candidate.servers ? running.servers : 0;
 }
 
 export function isNewSystem(candidate: Candidate, alreadyRuns: readonly string[] = []): boolean {

@@ -63,13 +63,13 @@ export async function evaluate(
   context: CommandContext,
 ): Promise<CommandResult> {
   if (options.from !== undefined) return priceStoredTrials(options, context);
-  const parameters = resolveParameters(options, context.version);
+  const notify = (line: string): void => context.err.write(`${line}\n`);
+  const parameters = resolveParameters(options, context.version, notify);
   checkOwnLock(options);
   const whyNot = await findGaps(parameters, parameters.hasNamedCandidates === true);
   const adapter = await probeAdapter(options.exec);
   const { signal, stopListening } = listenForInterruption(context);
   try {
-    const notify = (line: string): void => context.err.write(`${line}\n`);
     const plain = await unlessInterrupted(
       signal,
       context.lab.createBackend(parameters.backend, { ...options, notify }),
@@ -178,8 +178,8 @@ function concurrencyOf({ concurrency }: EvaluateOptions, { workers }: Parameters
 }
 
 /** Options override the profile, which overrides the defaults. */
-function resolveParameters(options: EvaluateOptions, labVersion: string): Parameters {
-  const profile = options.profile === undefined ? {} : readProfile(options.profile);
+function resolveParameters(options: EvaluateOptions, labVersion: string, warn: (line: string) => void): Parameters {
+  const profile = options.profile === undefined ? {} : readProfile(options.profile, warn);
   const isSimulated = options.backend === "simulated";
   const candidates = CANDIDATES.filter((candidate) => !isSimulated || isRedis(candidate)).map(
     ({ name }) => name,
@@ -189,7 +189,9 @@ function resolveParameters(options: EvaluateOptions, labVersion: string): Parame
   const defaults = { ...DEFAULTS, candidates, trials, contenders, labVersion, method: METHOD };
   const defaulted = LEASE_FIELDS.filter((name) => (options[name] ?? profile[name]) === undefined);
   const hasNamedCandidates = (options.candidates ?? profile.candidates) !== undefined;
-  const parameters = parametersFrom({ ...defaults, ...profile, ...options, defaulted, hasNamedCandidates });
+  const hasNamedPurpose = (options.purpose ?? profile.purpose) !== undefined;
+  const given = { defaulted, hasNamedCandidates, hasNamedPurpose };
+  const parameters = parametersFrom({ ...defaults, ...profile, ...options, ...given });
   const real = parameters.candidates.find((name) => !candidates.includes(name));
   if (real !== undefined) throw new UsageError(`${real} runs only on real servers: add --backend local.`);
   return parameters;

@@ -187,7 +187,7 @@ describe("the answer", () => {
   test("recommends nothing for correctness without a fault", () => {
     expect(answer("fenceable", { faults: ["none"] })).toMatchObject({
       choice: undefined,
-      headline: "Undecided.",
+      headline: expect.stringMatching(/undecided\.$/),
     });
     expect(answer("efficiency", { faults: ["none"] }).choice).toBe("single");
   });

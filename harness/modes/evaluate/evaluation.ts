@@ -32,6 +32,12 @@ function within({ min, max }: { min: number; max: number }): z.ZodInt {
   return z.int({ error }).min(min, { error }).max(max, { error });
 }
 const amount = z.number().min(0);
+const time = z.number({
+  error: ({ code, input }) =>
+    code === "invalid_type" && typeof input === "string"
+      ? `expected milliseconds, or a time such as "30s" or "30 minutes", not ${JSON.stringify(input)}`
+      : undefined,
+});
 const count = z.int().min(0);
 const candidate = z.enum(CANDIDATE_NAMES);
 const fault = z.enum(FAULT_NAMES);
@@ -69,15 +75,15 @@ const ASSUMPTIONS = {
   purpose: z.enum(PURPOSES),
   resource: z.enum(RESOURCES).optional(),
   /** The time until a failed server or link works again. */
-  repairMs: amount.optional(),
+  repairMs: time.min(0).optional(),
   faultsPerServerPerYear: amount.optional(),
   costPerMinuteDown: amount.optional(),
   /** The cost of one second holder: a duplicate, or a write that the resource rejects. */
   costPerIncident: amount.optional(),
   /** The time from a primary's crash until its replica takes over. */
-  failoverMs: amount.optional(),
+  failoverMs: time.min(0).optional(),
   /** The longest acceptable interruption when one server is killed. */
-  maxRecoveryMs: amount.optional(),
+  maxRecoveryMs: time.min(0).optional(),
   locksPerDay: amount.optional(),
   faultsPerYear: knownFields(
     Object.fromEntries(FAULT_NAMES.slice(1).map((name) => [name, amount.optional()])),
@@ -103,7 +109,7 @@ const ASSUMPTIONS = {
 };
 
 /** `RANGES` limit only new trials. Stored ones can be priced for any workload. */
-const WORKLOAD = { ttlMs: z.number().positive(), holdMs: z.number().positive(), workers: count.min(1) };
+const WORKLOAD = { ttlMs: time.positive(), holdMs: time.positive(), workers: count.min(1) };
 
 const PROFILE_SCHEMA = knownFields({ ...CHOICES, ...WORKLOAD, rttMs: amount, ...ASSUMPTIONS }).partial();
 
@@ -126,6 +132,8 @@ const PARAMETERS_SCHEMA = SET_UP_SCHEMA.extend({
   pricedFor: z.object(WORKLOAD).partial({ workers: true }).optional(),
   /** Whether the user chose the candidates, so that all of them are columns. Absent before 0.8.0. */
   hasNamedCandidates: z.boolean().optional(),
+  /** Whether the user gave `purpose`, which has a default. Absent before 0.9.0. */
+  hasNamedPurpose: z.boolean().optional(),
   /** The numbers that the team did not give, so that the lab's own are in their place. */
   defaulted: z.array(z.enum(LEASE_FIELDS)).optional(),
 });

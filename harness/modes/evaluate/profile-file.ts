@@ -10,14 +10,26 @@ import { findFault } from "../../model/faults/fault-names.ts";
 import { readJson, statsOf } from "../../report/results/read-file.ts";
 import { orProblem } from "../../report/results/stored-results.ts";
 
-const DURATIONS = { factors: { ...MILLISECONDS.factors, h: 3_600_000 } };
+const DURATIONS = { factors: { ...MILLISECONDS.factors, h: 3_600_000, d: 86_400_000 } };
+/** The groups capture the letters of the short unit. */
+const UNIT_WORD = /\s*(?:(m)illi(s)ec(?:ond)?|(s)ec(?:ond)?|(m)in(?:ute)?|(h)(?:ou)?r|(d)ay)s?$/i;
+/** A smaller number without a unit was probably meant as seconds or minutes. Any hold time is plausible. */
+const PLAUSIBLE_FROM_MS: Readonly<Record<string, number>> = {
+  ttlMs: 1000,
+  failoverMs: 1000,
+  maxRecoveryMs: 1000,
+  repairMs: 10_000,
+};
+
 const EXAMPLE = "examples/profile.json";
 
 /** @throws UsageError naming every invalid field. */
-export function readProfile(file: string): ReturnType<typeof profileFromJson> {
+export function readProfile(file: string, warn: (line: string) => void): ReturnType<typeof profileFromJson> {
   if (file === EXAMPLE && !existsSync(file))
     throw new UsageError(`There is no ${file} in this folder. Copy the example: ${packageFile(EXAMPLE)}`);
-  const json = readLooseJson(file);
+  const json = readLooseJson(file, (key) =>
+    warn(`The profile ${file} gives ${key} more than once. Only the last value counts, so remove the others.`),
+  );
   const fieldName = (key: string): string =>
     PROFILE_FIELDS.find((field) => field.toLowerCase() === key.toLowerCase()) ?? key;
   const valueOf = (field: string, value: unknown): unknown => {
@@ -25,13 +37,35 @@ export function readProfile(file: string): ReturnType<typeof profileFromJson> {
       return mapObject(value, file, { name: storedName, value: (_, own) => nameOrValue(own) });
     if (field === "currency") return typeof value === "string" ? value.trim() : value;
     if (Array.isArray(value)) return value.map(nameOrValue);
-    return field.endsWith("Ms") && typeof value === "string" ? milliseconds(value) : nameOrValue(value);
+    const bare = nameOrValue(value);
+    if (typeof bare === "number" && bare > 0 && bare < (PLAUSIBLE_FROM_MS[field] ?? 0))
+      warn(
+        `In ${file}, ${field} has no unit, so it means ${bare} ms. Write "${bare}s" or "${bare}m" for seconds or minutes, or "${bare}ms" to confirm.`,
+      );
+    return field.endsWith("Ms") && typeof value === "string" ? milliseconds(value) : bare;
   };
   return profileFromJson(mapObject(json, file, { name: fieldName, value: valueOf }), file);
 }
 
-function readLooseJson(file: string): unknown {
-  return readJson(file, (text) => stripJsonComments(text, { trailingCommas: true }));
+function readLooseJson(file: string, onRepeat?: (key: string) => void): unknown {
+  let plain = "";
+  const json = readJson(file, (text) => (plain = stripJsonComments(text, { trailingCommas: true })));
+  if (onRepeat !== undefined) for (const key of repeatedKeys(plain)) onRepeat(key);
+  return json;
+}
+
+/** `JSON.parse` keeps the last value of a repeated key without a word. The text must be valid JSON. */
+function repeatedKeys(json: string): ReadonlySet<string> {
+  const repeated = new Set<string>();
+  const openObjects: Set<string>[] = [];
+  for (const [token, key = "", colon] of json.matchAll(/"((?:[^"\\]|\\.)*)"(\s*:)?|[{}]/g)) {
+    if (token === "{") openObjects.push(new Set());
+    if (token === "}") openObjects.pop();
+    if (colon === undefined) continue;
+    if (openObjects.at(-1)?.has(key) === true) repeated.add(key);
+    openObjects.at(-1)?.add(key);
+  }
+  return repeated;
 }
 
 /** Whether the path is meant as a profile, valid or not. Every file that the lab writes has a schema or a version. */
@@ -55,7 +89,8 @@ function nameOrValue(value: unknown): unknown {
 
 /** Returns other text as it is, so that the schema reports it together with the other mistakes. */
 function milliseconds(text: string): unknown {
-  return numberFromText(text.trim().replace(/ (?=[a-z])/i, ""), DURATIONS) ?? text;
+  const short = text.trim().replace(UNIT_WORD, "$1$2$3$4$5$6");
+  return numberFromText(short.replace(/\s+(?=[a-z])/i, ""), DURATIONS) ?? text;
 }
 
 function mapObject(

@@ -48,7 +48,7 @@ export function repriced(
 ): Parameters {
   const { from, backend, seed, profile, ...given } = options;
   const wanted: Record<string, unknown> = {
-    ...(profile === undefined ? {} : readProfile(profile)),
+    ...(profile === undefined ? {} : readProfile(profile, warn)),
     ...given,
   };
   const setUp = Object.fromEntries(SET_UP_FIELDS.map((name) => [name, stored[name]]));
@@ -72,7 +72,9 @@ export function repriced(
       ((keepsPrices ? stored.defaulted?.includes(name) : undefined) ?? team[name] === DEFAULTS[name]),
   );
   const hasNamedCandidates = "candidates" in wanted || stored.hasNamedCandidates;
-  const priced = parametersFrom({ ...team, ...setUp, candidates, pricedFor, defaulted, hasNamedCandidates });
+  const hasNamedPurpose = "purpose" in wanted || team["hasNamedPurpose"] === true;
+  const named = { hasNamedCandidates, hasNamedPurpose };
+  const priced = parametersFrom({ ...team, ...setUp, candidates, pricedFor, defaulted, ...named });
   // A lock that the team runs is a column, even if the user names others.
   const running = candidatesOf(stored)
     .filter(({ name, design }) => design !== "database" && priced.alreadyRuns?.includes(name) === true)

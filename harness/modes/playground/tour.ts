@@ -112,19 +112,19 @@ export const ANSWERS = [
     situation: "If the resource can check a token",
     candidates: ["replicated"],
     advice:
-      "Use Redis with a replica, and tokens from the resource's own database. If reads check the token too, any lock is safe, so choose by cost and downtime.",
+      "Protect the data with tokens from the resource's own database. If reads check the token too, any lock is safe. With our example prices, managed Redis with a replica is the cheapest.",
   },
   {
     situation: "If the resource cannot check a token (an email, a payment API)",
     candidates: ["replicated"],
     advice:
-      "No lease is safe, so use an idempotency key. Redis with a replica is the cheapest lock, and Redlock on three servers is safer. For more safety, see etcd and ZooKeeper in the report.",
+      "No lease is safe, so use an idempotency key. With that in place, managed Redis with a replica is the cheapest lock at our example prices. Redlock on three servers is safer.",
   },
   {
     situation: "If a duplicate only wastes work",
     candidates: ["replicated"],
     advice:
-      "Use Redis with a replica. If downtime is cheap, leave out the replica. If it is dear, use Redlock on three servers.",
+      "At our example prices, use managed Redis with a replica. If downtime is cheap, leave out the replica. If it is expensive, or if you host Redis yourself, use Redlock on three servers.",
   },
 ] as const;
 

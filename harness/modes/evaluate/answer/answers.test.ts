@@ -10,7 +10,8 @@ import { resultsOf } from "../pricing/results.ts";
 import { anyCase, anyProfile } from "../profiles.fixture.ts";
 import { asked, candidates, choiceOf, EXAMPLE, resultOf, SET_UP, SHIPPED } from "../shipped-run.fixture.ts";
 import { answerOf, conclusionsOf } from "./answers.ts";
-import { decisionOf, PROTECTIONS, TRANSACTION } from "./decision.ts";
+import { decisionOf } from "./decision.ts";
+import { PROTECTIONS, TRANSACTION } from "./opening.ts";
 
 const decide = (changes: Partial<Parameters>) => decisionOf(candidates, { ...EXAMPLE, ...changes });
 
@@ -83,17 +84,101 @@ test("a resource without protection or a price for damage gets the cheapest lock
   expect(decide({ resource: "neither" })).toMatchObject({
     comparison: { choice: { name: "replicated" } },
     caveats: [expect.stringMatching(/cost alone.*safest is Redlock on five/)],
-    protections: PROTECTIONS.neither,
+    headline: PROTECTIONS.neither,
   });
 });
 
-test.each(["correctness", "efficiency"] as const)("a transaction leads for one database (%s)", (purpose) => {
-  const { headline, comparison } = decide({ purpose, resource: "transactional" });
+describe("the answer opens", () => {
+  test.each<[Partial<Parameters>, string]>([
+    [{ resource: "transactional" }, TRANSACTION],
+    [{ resource: "fenceable" }, PROTECTIONS.fenceable],
+    [{ resource: "neither", costPerIncident: 250_000, hasNamedPurpose: true }, PROTECTIONS.neither],
+    [{ hasNamedPurpose: true }, PROTECTIONS.correctness],
+  ])("with what protects the data, and names the cheapest lock second: %o", (changes, protection) => {
+    const { headline, lead, comparison } = decide(changes);
 
-  expect(headline).toBe(TRANSACTION);
-  expect(conclusionsOf(candidates, comparison.parameters).recommendation.cheapest).toBe(
-    "postgres-row-quorum",
+    expect(headline).toBe(protection);
+    expect(lead[0]).toContain(comparison.choice!.title);
+    expect(conclusionsOf(candidates, comparison.parameters).recommendation.text.indexOf(protection)).toBe(0);
+  });
+
+  test.each([undefined, "neither", "transactional"] as const)(
+    "with the cheapest lock if it is for efficiency (resource: %s)",
+    (resource) => {
+      const { headline, lead } = decide({ purpose: "efficiency", resource });
+
+      expect(headline).toMatch(/^Use managed Redis with a replica:/);
+      expect(lead.join().includes("transaction")).toBe(resource === "transactional");
+    },
   );
+
+  test.each<Partial<Parameters>>([{}, { repairMs: undefined }, { alreadyRuns: ["redlock-5"] }])(
+    "with the cheapest lock and its condition if nobody said what it is for: %o",
+    (changes) => {
+      expect(decide(changes).headline).toMatch(/^(Use|Keep) .*if a rare second holder is acceptable/);
+    },
+  );
+});
+
+test("for one database, the JSON names the cheapest technique that lost no commit", () => {
+  const { recommendation } = conclusionsOf(candidates, { ...EXAMPLE, resource: "transactional" });
+
+  expect(recommendation.cheapest).toBe("postgres-row-quorum");
+});
+
+describe("locks that are no columns", () => {
+  const leadOf = (changes: Partial<Parameters>) => decide(changes).lead.join(" ");
+  const CACHE = { alreadyRuns: ["single"], costPerIncident: 0.001, locksPerDay: 1000 };
+
+  test("a team that does not run managed Redis yet hears what hosting Redis itself costs", () => {
+    expect(leadOf({})).toMatch(/1,804 for Redlock on three servers, or 1,904 for Redis Sentinel/);
+    expect(leadOf({ failoverMs: undefined })).toMatch(/itself also needs Sentinel/);
+    expect(leadOf({ alreadyRuns: ["replicated"] })).toBe("");
+    expect(leadOf({ costPerMinuteDown: 1 })).toBe("");
+  });
+
+  test("a cheaper setting of the present servers is named, but does not win", () => {
+    const { lead, comparison } = decide({ ...CACHE, purpose: "efficiency" });
+
+    expect(comparison.choice!.name).toBe("replicated");
+    expect(lead.at(-1)).toMatch(/less safe: one Redis that clients skip/);
+  });
+
+  test.each<Partial<Parameters>>([
+    { purpose: "efficiency", costPerIncident: 1000 },
+    { purpose: "efficiency", costPerIncident: undefined },
+    { purpose: "efficiency", alreadyRuns: [] },
+    { purpose: "efficiency", resource: "neither" },
+    { costPerMinuteDown: 1, costPerIncident: 0 },
+  ])("going on without the lock is not named if it is dearer or may be unsafe: %o", (changes) => {
+    expect(leadOf({ ...CACHE, ...changes })).not.toContain("skip");
+  });
+});
+
+test.each([
+  { failoverMs: 30_000, costPerIncident: 1000, name: "redlock-3", isExplained: true },
+  { failoverMs: 31_000, costPerIncident: 1000, name: "replicated", isExplained: true },
+  { failoverMs: 30_000, costPerIncident: 1, name: "replicated", isExplained: false },
+  { failoverMs: 31_000, costPerIncident: 1, name: "replicated", isExplained: false },
+])("a lock that expires during the failover is explained only if that decides: %o", (row) => {
+  const { name, isExplained, ...numbers } = row;
+  const { comparison, caveats } = decide({ ...numbers, pricedFor: { ttlMs: 30_000, holdMs: 100 } });
+
+  expect(comparison.choice!.name).toBe(name);
+  expect(caveats.join().includes("expires before")).toBe(isExplained);
+});
+
+test.each([
+  { ttlMs: 5000, wait: "30 s", restarts: ["over 90 s", "over 2.5 min"] },
+  { ttlMs: 60_000, wait: "60 s", restarts: ["over 3 min", "over 5 min"] },
+])("with a TTL of $ttlMs ms, each restarted Redlock server waits $wait", ({ ttlMs, wait, restarts }) => {
+  const { operations, risks } = decide({ pricedFor: { ttlMs, holdMs: 100 } });
+  const [acquire, restart, locking] = operations.map(([, ...cells]) => cells);
+
+  expect(parseFloat(acquire![3]!)).toBeCloseTo(resultOf("redlock-5").performance!.p50Ms, 1);
+  expect(restart).toEqual(["one restart", "over 30 s", ...restarts]);
+  expect(locking).toEqual(["stops", "pauses", "goes on", "goes on"]);
+  expect(risks[0]!.cells[3]!.text).toContain(wait);
 });
 
 test("the recommendation in the JSON follows the headline", () => {
@@ -134,7 +219,11 @@ test("without prices, the headline and the table say that a limit ruled out the 
 });
 
 test("the answer names the costs that its table leaves out", () => {
-  expect(decide({ costPerIncident: 80 }).caveats.join()).toContain("faults without a rate");
+  const faultsPerYear = { "holder-paused": 2, "clock-jump": 0 };
+  const damageOf = (changes: Partial<Parameters>) => decide({ costPerIncident: 80, ...changes }).figures[4]![0];
+
+  expect(damageOf({})).toBe("Damage, crashes only");
+  expect(damageOf({ faultsPerYear })).toBe("Damage, crashes and paused holders only");
   expect(decide({ alreadyRuns: ["redlock-5"] }).caveats.join()).toContain("servers cost 3,000");
 });
 
@@ -149,8 +238,8 @@ describe("the safety rows", () => {
 
   test("do not depend on how many random trials broke", () => {
     expect(rowsOf({})).toEqual({
-      "lost-data": ["yes", "yes", "no", "no"],
-      failover: ["no", "unreplicated", "no", "no"],
+      "lost-data": ["yes", "yes", "needs-delay", "needs-delay"],
+      failover: ["no-failover", "unreplicated", "no-failover", "no-failover"],
       "clock-jump": ["yes", "yes", "bare-majority", "bare-majority"],
       "holder-paused": ["yes", "yes", "yes", "yes"],
     });
@@ -167,8 +256,15 @@ describe("the safety rows", () => {
       trial.timing === "control" ? { ...trial, measurement: { unfenced: {} } } : trial,
     );
 
-    expect(rowsOf({ candidates: ["redlock-3"] })["lost-data"]).toEqual(["no"]);
+    expect(rowsOf({ candidates: ["redlock-3"] })["lost-data"]).toEqual(["needs-delay"]);
     expect(rowsOf({ candidates: ["redlock-3"] }, unbroken)["lost-data"]).toEqual(["unknown"]);
+  });
+
+  test("show a crash under its own name if it breaks a lock that has no failover", () => {
+    expect(rowsOf({ candidates: ["single-fail-open", "replicated", "etcd"] })).toMatchObject({
+      failover: ["no-failover", "unreplicated", "no"],
+      "server-killed": ["yes", "yes", "no"],
+    });
   });
 
   test("give no credit for a fault that was not measured, and add any fault that broke a column", () => {

@@ -8,9 +8,11 @@ import { unsafeFaults } from "../pricing/cell.ts";
 import { compare, type Comparison, lockCaseOf, measuredFor } from "../pricing/comparison.ts";
 import { isPriced, unpricedFaults } from "../pricing/costs.ts";
 import type { CandidateResult } from "../pricing/results.ts";
+import { alternativesOf } from "./alternatives.ts";
 import { caveatsOf, tiedRival } from "./caveats.ts";
-import { CONDITIONS, PROTECTIONS, requestedCases, searchText, TRANSACTION } from "./decision.ts";
+import { CONDITIONS, requestedCases, searchText } from "./decision.ts";
 import { breakEvenText, headlineOf, savingWithoutRedlock } from "./headline.ts";
+import { needOf, openingOf, TRANSACTION } from "./opening.ts";
 import { faultsText, sentence } from "./phrases.ts";
 
 export interface Answer {
@@ -76,7 +78,10 @@ export function conclusionsOf(all: Candidates, parameters: Parameters): Conclusi
         .filter(({ failsOpen }) => failsOpen !== true || resource !== "neither")
         .toSorted((left, right) => left.servers - right.servers)
         .map((result) => assess(result, locks.forCase, parameters)),
-      text: resource === "transactional" ? TRANSACTION : [headlineOf(locks), ...caveatsOf(locks)].join(" "),
+      text:
+        needOf(parameters) === "transactional"
+          ? TRANSACTION
+          : [...openingOf(locks), ...alternativesOf(locks, all), ...caveatsOf(locks)].join(" "),
     },
     fiveVersusOne: gainsOfMoreServers(all),
     switching: own === undefined ? [] : [searchText(own), brokenText(own), headlineOf(locks)],
@@ -100,9 +105,9 @@ export function answerOf(all: Candidates, forCase: Case, parameters: Parameters)
     choice: choice?.name,
     contenders: couldWin && choice ? [unlocked.name, choice.name] : undefined,
     tiedWith: tiedRival(comparison)?.name,
-    headline: isDatabase ? TRANSACTION : headlineOf(comparison),
+    headline: isDatabase ? TRANSACTION : openingOf(comparison, forCase).join(" "),
     reasons: [
-      ...PROTECTIONS[forCase],
+      ...alternativesOf(comparison, all),
       ...(choice?.needsManager === true ? ["Its failover needs a manager, such as Patroni."] : []),
       ...breakEvens.map((breakEven) => breakEvenText(breakEven, comparison)),
       ...caveatsOf(comparison),

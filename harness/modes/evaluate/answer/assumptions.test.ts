@@ -4,6 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, describe, expect, test } from "vitest";
 import { type Parameters, PROFILE_FIELDS } from "../evaluation.ts";
+import { evaluationMarkdown } from "../output/markdown.ts";
 import { evaluationText } from "../output/render.ts";
 import { estimate } from "../pricing/costs.ts";
 import { missesRecoveryLimit } from "../pricing/assessment.ts";
@@ -101,6 +102,22 @@ test.each<[string, object, object]>([
   expect(textOf({ ...TEAM, ...deciding, ...settling })).not.toContain(field);
 });
 
+test("the stored parameters say whether the purpose was given, and a new profile replaces that", () => {
+  const given = priced({ purpose: "correctness" });
+  const again = (options: object) => repriced(given, { from: "folder", ...options }, () => undefined);
+
+  expect([given, priced({})].map(({ hasNamedPurpose }) => hasNamedPurpose)).toEqual([true, false]);
+  expect(again({}).hasNamedPurpose).toBe(true);
+  expect(again({ profile: join(folder, "profile.json") }).hasNamedPurpose).toBe(false);
+});
+
+test("the Markdown report states its inputs before its first table", () => {
+  const parameters = priced({ ...TEAM, resource: "neither", alreadyRuns: ["single"] });
+  const [opening] = evaluationMarkdown({ ...SHIPPED, parameters }).split("\n|");
+
+  expect(opening).toMatch(/cannot check a token.*TTL is 10 s.*repair takes 30 min.*already run one Redis/s);
+});
+
 test("named candidates replace the four, and a lock that the team runs stays", () => {
   const parameters = priced({ candidates: ["etcd", "postgres-row"], alreadyRuns: ["sentinel"] });
 
@@ -139,7 +156,7 @@ test.each([
   {
     team: "newsletter",
     choice: "single",
-    says: "Keep one Redis",
+    says: "keep one Redis",
     numbers: {
       ttlMs: "30m",
       holdMs: "12m",
@@ -174,7 +191,7 @@ test.each([
   {
     team: "has-redlock",
     choice: "redlock-5",
-    says: "another use; otherwise Redis with a replica saves 4,440",
+    says: "another use; otherwise managed Redis with a replica saves 4,440",
     numbers: {
       ttlMs: "15s",
       holdMs: 500,
@@ -190,7 +207,7 @@ test.each([
   {
     team: "checkout",
     choice: "redlock-3",
-    says: "for Redis with a replica",
+    says: "for managed Redis with a replica",
     numbers: {
       ttlMs: "10s",
       holdMs: 250,
@@ -206,7 +223,7 @@ test.each([
   {
     team: "factory",
     choice: "sentinel",
-    says: "Keep Redis Sentinel",
+    says: "keep Redis Sentinel",
     numbers: {
       ttlMs: "20s",
       holdMs: "1s",
@@ -225,7 +242,7 @@ test.each([
   {
     team: "token-refresh",
     choice: "replicated",
-    says: "costs up to 117 USD",
+    says: "costs about 117 USD",
     numbers: {
       ttlMs: "30s",
       holdMs: 800,
@@ -244,11 +261,11 @@ test.each([
     },
   },
 ])("the $team team gets $choice, on one screen", ({ choice, says, numbers }) => {
-  const { comparison, headline } = decisionOf(candidates, priced(numbers));
+  const { comparison, headline, lead } = decisionOf(candidates, priced(numbers));
   const lines = screenOf(numbers).split("\n");
 
   expect(comparison.choice!.name).toBe(choice);
-  expect(headline).toContain(says);
-  expect(lines.length).toBeLessThanOrEqual(30);
+  expect([headline, ...lead].join(" ")).toContain(says);
+  expect(lines.length).toBeLessThanOrEqual(31);
   expect(lines.filter(({ length }) => length > 80)).toEqual([]);
 });

@@ -3,14 +3,25 @@ import { CANDIDATES } from "../candidates.ts";
 import type { Parameters } from "../evaluation.ts";
 import { FAULT_NAMES, type FaultName } from "../fault-list.ts";
 import { failsOverAfterLease, teamLease, untriedLeaseText } from "../pricing/team-lease.ts";
+import { needOf } from "./opening.ts";
 import { duration, faultsText, figure, frequencyText, money, namesText } from "./phrases.ts";
+
+const RESOURCE_TEXTS = {
+  transactional: "All effects are in one database.",
+  fenceable: "The resource can check a token.",
+  neither: "The resource cannot check a token.",
+} as const;
 
 export function assumptionsOf(parameters: Parameters): readonly string[] {
   return [
-    ...numbersText(parameters),
+    ...(failsOverAfterLease({ design: "primary-replica" }, parameters)
+      ? [
+          `A crashed primary gives no second holder, because the TTL of ${duration(teamLease(parameters).ttlMs)} ends before the failover does.`,
+        ]
+      : []),
     ...untriedLeaseText(parameters),
     "Servers fail independently, a rival always waits for the lock, and a holder stops when it cannot renew. A fault counts only if it has a rate, and its damage only with costPerIncident.",
-    "Our coordinator has restart protection by default: if most servers restart together, it grants nothing for the maximum TTL. With another client, delay each restart by the longest TTL.",
+    "Our coordinator does not let a restarted server vote for the maximum TTL, which is 30 s by default. So if most servers restart together, it grants nothing for that long. With another client, delay each restart by the longest TTL.",
   ];
 }
 
@@ -37,11 +48,29 @@ function absentFaults(faults: readonly FaultName[]): readonly string[] {
   ];
 }
 
-function numbersText(parameters: Parameters): readonly string[] {
+/** What the team said about itself. A forwarded report states it before any table. */
+export function inputsOf(parameters: Parameters): readonly string[] {
+  const running = CANDIDATES.filter(({ name }) => parameters.alreadyRuns?.includes(name));
+  return [
+    ...(parameters.purpose === "efficiency" ? ["A duplicate only wastes work."] : []),
+    ...(needOf(parameters) === "correctness" ? ["A second holder does damage."] : []),
+    ...(parameters.resource === undefined ? [] : [RESOURCE_TEXTS[parameters.resource]]),
+    `The numbers: ${numbersOf(parameters).join(", ")}.`,
+    ...(running.length === 0
+      ? []
+      : [`You already run ${namesText(running)}, so those servers cost nothing extra.`]),
+  ];
+}
+
+function numbersOf(parameters: Parameters): readonly string[] {
   const { faultsPerYear = {}, costPerServerPerYear: server } = parameters;
   const given = (value: number | undefined, text: (value: number) => string): readonly string[] =>
     value === undefined ? [] : [text(value)];
-  const numbers = [
+  const lease = (name: "ttlMs" | "holdMs"): string =>
+    duration(teamLease(parameters)[name]) + (parameters.defaulted?.includes(name) === true ? " (assumed)" : "");
+  return [
+    `the TTL is ${lease("ttlMs")}`,
+    `the work takes ${lease("holdMs")}`,
     ...given(parameters.faultsPerServerPerYear, (rate) => `a server fails ${frequencyText(rate)}`),
     ...given(parameters.repairMs, (ms) => `a repair takes ${duration(ms)}`),
     ...given(parameters.failoverMs, (ms) => `a failover takes ${duration(ms)}`),
@@ -60,17 +89,5 @@ function numbersText(parameters: Parameters): readonly string[] {
     ),
     ...given(parameters.locksPerDay, (count) => `${figure(count)} locks a day`),
     ...given(parameters.maxRecoveryMs, (ms) => `a crash may stop work for ${duration(ms)}`),
-  ];
-  const running = CANDIDATES.filter(({ name }) => parameters.alreadyRuns?.includes(name));
-  return [
-    ...(numbers.length === 0 ? [] : [`The numbers: ${numbers.join(", ")}.`]),
-    ...(running.length === 0
-      ? []
-      : [`You already run ${namesText(running)}, so those servers cost nothing extra.`]),
-    ...(failsOverAfterLease({ design: "primary-replica" }, parameters)
-      ? [
-          `A crashed primary gives no second holder, because the TTL of ${duration(teamLease(parameters).ttlMs)} ends before the failover does.`,
-        ]
-      : []),
   ];
 }

@@ -1,8 +1,8 @@
 /**
  * Says what could make another column win. The HTML report bundles this file.
  *
- * For example, the damage in the table is an upper bound. This file applies the rule again with the lower bound, and
- * says so only if the winner changes.
+ * For example, the trials give the damage of a fault as a range, and the table has its upper end. This file applies the
+ * rule again with the lower end, and says so only if the winner changes.
  */
 import { faultName } from "../../../model/faults/fault-names.ts";
 import { groupBy } from "../../../model/group-by.ts";
@@ -20,10 +20,10 @@ import {
   riskCount,
   totalOf,
 } from "../pricing/comparison.ts";
-import { unpricedFaults } from "../pricing/costs.ts";
-import { withLease } from "../pricing/team-lease.ts";
+import { estimate, unpricedFaults } from "../pricing/costs.ts";
+import { failsOverAfterLease, teamLease, withLease } from "../pricing/team-lease.ts";
 import { breakEvenText, missingText } from "./headline.ts";
-import { duration, faultsText, money, namesText } from "./phrases.ts";
+import { duration, faultsText, money, namesText, sentence } from "./phrases.ts";
 
 /** A value for a number that the profile lacks. The condition opens a sentence. */
 type Guess = readonly [condition: string, changed: Parameters];
@@ -41,8 +41,8 @@ export function caveatsOf(comparison: Comparison): readonly string[] {
   if (choice === undefined) return excluded;
   const doubts = isOpen
     ? missingText(comparison)
-    : [...newSystemText(comparison), ...rangeTexts(comparison), ...guessTexts(choice, comparison)];
-  return [...excluded, ...unratedText(choice, comparison), ...safestText(choice, comparison), ...doubts];
+    : [...newSystemText(comparison), ...expiryText(comparison), ...rangeTexts(comparison), ...guessTexts(choice, comparison)];
+  return [...excluded, ...safestText(choice, comparison), ...doubts];
 }
 
 function exclusionTexts({ columns, parameters }: Comparison): readonly string[] {
@@ -96,19 +96,37 @@ function safestText(choice: Column, comparison: Comparison): readonly string[] {
   return [`${ground}. You have not priced a second holder (costPerIncident). ${verdict}.`];
 }
 
-/** A damage of 0 would otherwise contradict a "yes" in the rows below it. */
-function unratedText(choice: Column, { parameters }: Comparison): readonly string[] {
-  const faults = parameters.costPerIncident === undefined ? [] : unpricedFaults(choice, parameters);
-  return faults
-    .slice(-1)
-    .map((fault) => `The damage leaves out faults without a rate, such as ${faultsText([fault])}.`);
-}
-
 function newSystemText(comparison: Comparison): readonly string[] {
   if (comparison.parameters.costPerNewSystemPerYear !== undefined) return [];
   return breakEvensOf("costPerNewSystemPerYear", comparison).map((breakEven) =>
     breakEvenText(breakEven, comparison),
   );
+}
+
+/**
+ * With a TTL of 30 s, a failover of 31 s gives no second holder, and one of 30 s can. The damage jumps at that point,
+ * so this prices the replicas as if the TTL were on its other side.
+ */
+function expiryText(comparison: Comparison): readonly string[] {
+  const { parameters } = comparison;
+  const { failoverMs = 0, repairMs = 0, costPerIncident, defaulted } = parameters;
+  const backMs = Math.min(failoverMs, repairMs);
+  // Without the team's TTL, another caveat asks for it.
+  if (costPerIncident === undefined || backMs <= 1 || defaulted?.includes("ttlMs") === true) return [];
+  const hasExpired = failsOverAfterLease({ design: "primary-replica" }, parameters);
+  const otherSide = withLease(parameters, { ttlMs: hasExpired ? backMs : backMs - 1 });
+  const rival = rivalWith(comparison, (own) =>
+    own.design === "primary-replica" ? { costPerIncident: estimate(own, otherSide).incidents?.high ?? NaN } : {},
+  );
+  if (rival === undefined) return [];
+  const ttl = duration(teamLease(parameters).ttlMs);
+  return [
+    hasExpired
+      ? `The replica wins only because the lock (${ttl}) expires before it takes over.`
+      : sentence(
+          `${rival.title} wins if your TTL is under ${duration(backMs)}, because the lock then expires before the replica takes over`,
+        ),
+  ];
 }
 
 function rangeTexts(comparison: Comparison): readonly string[] {
@@ -121,7 +139,7 @@ function rangeTexts(comparison: Comparison): readonly string[] {
   return [
     ...(lucky
       ? [
-          `The damage is an upper bound${ground}. At its lower bound, ${lucky.title} wins with ${money(totalOf(lucky, comparison.parameters), comparison.parameters)}.`,
+          `The damage is a high estimate${ground}. At the low one, ${lucky.title} wins with ${money(totalOf(lucky, comparison.parameters), comparison.parameters)}.`,
         ]
       : []),
     ...(tied ? [`The trials leave the downtime uncertain, so ${tied.title} may cost less.`] : []),

@@ -7,13 +7,18 @@ import { choose, type Column, type Comparison, qualifies, totalOf } from "../pri
 import { missingNumbers } from "../pricing/costs.ts";
 import { money, sentence } from "./phrases.ts";
 
-export function headlineOf(comparison: Comparison): string {
+/** @param condition qualifies the advice, and starts with "if". */
+export function headlineOf(comparison: Comparison, condition?: string): string {
   const { choice, columns, parameters, isOpen } = comparison;
   if (choice === undefined) return withoutChoice(comparison);
-  const advice = `${choice.isRunning ? "Keep" : "Use"} ${choice.title}`;
+  const lock = `${choice.isRunning ? "Keep" : "Use"} ${choice.title}`;
   const saving = savingWithoutRedlock(comparison);
-  if (saving !== undefined) return `${advice} if those servers have another use; otherwise ${saving}.`;
-  if (isOpen) return `${advice} for now: ${openReason(choice, columns)}.`;
+  if (saving !== undefined) {
+    const both = condition === undefined ? "" : ` Choose either only ${condition}.`;
+    return `${lock} if those servers have another use; otherwise ${saving}.${both}`;
+  }
+  const advice = [lock, isOpen && "for now", condition].filter(Boolean).join(" ");
+  if (isOpen) return `${advice}: ${openReason(choice, columns)}.`;
   const others = columns.filter((own) => own !== choice && qualifies(own));
   // A team that is told to switch wants to know what staying costs.
   const present = choice.isRunning ? undefined : others.find(({ isRunning }) => isRunning);
@@ -33,11 +38,11 @@ function openReason({ isRunning, amounts }: Column, columns: readonly Column[]):
   return `every lock with fewer extra servers ${smaller.some(qualifies) ? "costs more or is" : "is"} ruled out`;
 }
 
-/** A total is an upper bound if its damage is. */
+/** The trials give the damage only as a range. */
 function totalText(column: Column, { parameters }: Comparison): string {
   const { low = 0, high = 0 } = column.perYear.incidents ?? {};
-  const isBound = (high - low) * (parameters.costPerIncident ?? 0) >= 1;
-  return (isBound ? "up to " : "") + money(totalOf(column, parameters), parameters);
+  const isRough = (high - low) * (parameters.costPerIncident ?? 0) >= 1;
+  return (isRough ? "about " : "") + money(totalOf(column, parameters), parameters);
 }
 
 function withoutChoice({ columns, parameters }: Comparison): string {
@@ -51,13 +56,17 @@ function withoutChoice({ columns, parameters }: Comparison): string {
 
 /** The team's Redlock servers count as free, but may exist only for the lock. This is the table at their full price. */
 function atFullPrice(comparison: Comparison): Comparison {
-  const others = comparison.parameters.alreadyRuns?.filter((name) => !isRedlock(name));
   const columns = comparison.columns.map((own) => ({
     ...own,
     isRunning: own.isRunning && !isRedlock(own.name),
-    amounts: { ...own.amounts, costPerServerPerYear: extraServersOf(own, others) },
+    amounts: { ...own.amounts, costPerServerPerYear: extraServersWithoutRedlock(own, comparison) },
   }));
   return choose({ ...comparison, columns });
+}
+
+function extraServersWithoutRedlock(column: Column, { parameters }: Comparison): number {
+  const others = parameters.alreadyRuns?.filter((name) => !isRedlock(name));
+  return extraServersOf(column, others);
 }
 
 /** Undefined unless the choice wins only because the team's Redlock servers are free. */
@@ -80,17 +89,21 @@ export function redlockServersText(comparison: Comparison): readonly string[] {
   const { choice, columns, parameters, isOpen } = comparison;
   const running = columns.findLast(({ name, isRunning }) => isRunning && isRedlock(name));
   if (running === undefined || choice === undefined || isOpen) return [];
-  const saved = running.servers * (parameters.costPerServerPerYear ?? NaN);
+  const price = parameters.costPerServerPerYear ?? NaN;
+  const cost = running.servers * price;
   if (savingWithoutRedlock(comparison) !== undefined)
     return [
-      ...(saved > 0
-        ? [`Your Redlock servers cost ${money(saved, parameters)} a year, which the table leaves out.`]
+      ...(cost > 0
+        ? [`Your Redlock servers cost ${money(cost, parameters)} a year, which the table leaves out.`]
         : []),
       ...missingText(atFullPrice(comparison)),
     ];
   if (choice.design === "independent" && choice.servers >= running.servers)
     return ["You would save nothing by giving up your Redlock servers."];
-  return saved > 0 ? [`Giving up your Redlock servers then saves ${money(saved, parameters)} a year.`] : [];
+  const kept = extraServersWithoutRedlock(choice, comparison) - choice.amounts.costPerServerPerYear;
+  const saved = cost - kept * price;
+  const spare = kept > 0 ? "the other" : "your";
+  return saved > 0 ? [`Giving up ${spare} Redlock servers then saves ${money(saved, parameters)} a year.`] : [];
 }
 
 /** Names the numbers that could change the choice. */

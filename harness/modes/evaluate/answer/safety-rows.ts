@@ -5,15 +5,19 @@
  * that. With a hold of seconds it does break. So a cell never says how often: it says whether any trial broke the lock,
  * and the worst-case trial holds the lock through the fault.
  */
-import { OWN_LOCK } from "../candidates.ts";
+import { hasFollowers, OWN_LOCK } from "../candidates.ts";
+import type { Parameters } from "../evaluation.ts";
 import { causesFailover, FAULT_TEXTS, type FaultName } from "../fault-list.ts";
 import { unsafeFaults } from "../pricing/cell.ts";
+import type { Comparison } from "../pricing/comparison.ts";
 import type { CandidateResult } from "../pricing/results.ts";
+import { guardWaitMs, teamLease } from "../pricing/team-lease.ts";
+import { duration } from "./phrases.ts";
 
 /** Several faults break a lock in the same way. Any other fault stands for itself. */
 type Mechanism = "lost-data" | "failover" | FaultName;
 
-type Risk = "no" | "yes" | "unreplicated" | "bare-majority" | "unknown";
+type Risk = "no" | "no-failover" | "needs-delay" | "yes" | "unreplicated" | "bare-majority" | "unknown";
 
 export interface SafetyRow {
   readonly mechanism: Mechanism;
@@ -26,12 +30,12 @@ type Locks = readonly CandidateResult[];
 const USUAL_ROWS: readonly Mechanism[] = ["lost-data", "failover", "clock-jump", "holder-paused"];
 const LOSES_DATA: readonly FaultName[] = ["empty-restart", "power-loss", "majority-lost"];
 
-export function safetyRows(columns: Locks, all: Locks): readonly SafetyRow[] {
+export function safetyRows({ columns, parameters }: Comparison, all: Locks): readonly SafetyRow[] {
   const hasReplica = columns.some(({ design }) => design === "primary-replica");
-  const mechanismOf = ({ isManaged }: CandidateResult, fault: FaultName): Mechanism => {
+  const mechanismOf = (lock: CandidateResult, fault: FaultName): Mechanism => {
     // A provider answers an empty restart with a failover.
-    if (hasReplica && causesFailover(fault) && (isManaged === true || fault !== "empty-restart"))
-      return "failover";
+    const isFailover = causesFailover(fault) && (lock.isManaged === true || fault !== "empty-restart");
+    if (hasReplica && hasFollowers(lock) && isFailover) return "failover";
     return LOSES_DATA.includes(fault) ? "lost-data" : fault;
   };
   const tried = columns.flatMap((own) => own.cells.map(({ fault }) => mechanismOf(own, fault)));
@@ -41,16 +45,17 @@ export function safetyRows(columns: Locks, all: Locks): readonly SafetyRow[] {
     mechanism,
     label: labelOf(mechanism),
     cells: columns.map((own) => {
-      const cells = own.cells.filter(({ fault }) => mechanismOf(own, fault) === mechanism);
+      const cells = own.cells.filter(({ fault }) => [fault, mechanismOf(own, fault)].includes(mechanism));
       const risk = riskOf({ ...own, cells }, mechanism, all);
-      return { risk, text: riskText(risk, own) };
+      return { risk, text: riskText(risk, own, parameters) };
     }),
   }));
 }
 
 /** The lock has only the cells of this mechanism. */
 function riskOf(lock: CandidateResult, mechanism: Mechanism, all: Locks): Risk {
-  const { cells, design, servers, name, search } = lock;
+  const { cells, design, servers, name, search, settings, delaysEmptyRestart } = lock;
+  if (mechanism === "failover" && !hasFollowers(lock)) return "no-failover";
   if (unsafeFaults(lock).length > 0) {
     if (mechanism === "failover" && design === "primary-replica") return "unreplicated";
     // One server's clock erases one key. That frees a majority only if the holder had no vote to spare.
@@ -61,7 +66,9 @@ function riskOf(lock: CandidateResult, mechanism: Mechanism, all: Locks): Risk {
     ({ fault, brokeControl }) => brokeControl || all.some((other) => unsafeFaults(other).includes(fault)),
   );
   const hasHeld = cells.every(({ safety }) => safety === "held") && search?.bugs[0] === undefined;
-  return brokeAnother && hasHeld ? "no" : "unknown";
+  if (!brokeAnother || !hasHeld) return "unknown";
+  const delaysRestarts = settings.restartGuard === true || delaysEmptyRestart === true;
+  return mechanism === "lost-data" && delaysRestarts ? "needs-delay" : "no";
 }
 
 function labelOf(mechanism: Mechanism): string {
@@ -69,7 +76,14 @@ function labelOf(mechanism: Mechanism): string {
   return mechanism === "failover" ? "a failover" : FAULT_TEXTS[mechanism][0];
 }
 
-function riskText(risk: Risk, { copies, servers }: CandidateResult): string {
-  if (risk === "unreplicated") return "if not yet replicated";
-  return risk === "bare-majority" ? `if only ${copies} of ${servers} granted it` : risk;
+function riskText(risk: Risk, lock: CandidateResult, parameters: Parameters): string {
+  const { ttlMs } = teamLease(parameters);
+  const texts: Partial<Record<Risk, string>> = {
+    "no-failover": "no failover",
+    // Our coordinator waits for its maximum TTL. With another client, the operator delays the restart.
+    "needs-delay": `no, if restarts wait ${duration(Math.max(ttlMs, guardWaitMs(lock, ttlMs)))}`,
+    unreplicated: "if replica lags",
+    "bare-majority": `if only ${lock.copies} of ${lock.servers} granted it`,
+  };
+  return texts[risk] ?? risk;
 }

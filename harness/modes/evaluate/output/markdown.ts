@@ -2,22 +2,28 @@
 import { countText } from "../../../model/number-text.ts";
 import { markdownTable } from "../../../report/table.ts";
 import { markdownCode, markdownText, paragraphs, plainText } from "../../../report/text.ts";
-import { type Decision, decisionOf, PROTECTIONS_HEADING, RISKS_HEADING } from "../answer/decision.ts";
+import { type Decision, decisionOf, RISKS_HEADING, UPKEEP } from "../answer/decision.ts";
 import type { Evaluation } from "../evaluation.ts";
 import { faultLabel } from "../fault-list.ts";
 import { capital, safetyText } from "../answer/phrases.ts";
 import { limits, scope, unfinished } from "./render.ts";
 import { type CandidateResult, resultsOf } from "../pricing/results.ts";
-import { assumptionsOf } from "../answer/assumptions.ts";
+import { assumptionsOf, inputsOf } from "../answer/assumptions.ts";
 import { designTables } from "./tables.ts";
 
 type Lines = readonly string[];
 
 export function evaluationMarkdown(evaluation: Evaluation): string {
   const { candidates } = resultsOf(evaluation);
+  const decision = decisionOf(candidates, evaluation.parameters);
   const document = paragraphs([
     ["# Lock evaluation"],
-    ...decisionMarkdown(decisionOf(candidates, evaluation.parameters)),
+    ...answerMarkdown(decision),
+    inputsOf(evaluation.parameters),
+    tableMarkdown(decision),
+    [decision.breakEven, ...decision.caveats, UPKEEP]
+      .filter((text) => text !== "")
+      .map((text) => `- ${plainText(text).replaceAll("<", "&lt;")}`),
     unfinished(evaluation).map(markdownText),
     ...matrixSection(evaluation, candidates),
     ...designTables(candidates, evaluation.parameters).flatMap(({ title, note, head, rows }) => [
@@ -32,21 +38,19 @@ export function evaluationMarkdown(evaluation: Evaluation): string {
   return `${document.trimEnd()}\n`;
 }
 
-export function decisionMarkdown(decision: Decision): readonly Lines[] {
-  const { bug, headline, lead, headings, figures, risks, breakEven, caveats, guard, protections } = decision;
+export function answerMarkdown({ bug, headline, lead }: Decision): readonly Lines[] {
+  return [
+    bug === undefined ? [] : [`**${markdownText(bug.text)}**`, `Replay: ${markdownCode(bug.replay)}`],
+    [`**${headline}**`, ...lead],
+  ];
+}
+
+export function tableMarkdown({ headings, figures, operations, risks }: Decision): Lines {
   const riskRows = risks.map(({ label, cells }) => [
     `${RISKS_HEADING} ${label}`,
     ...cells.map(({ text }) => text),
   ]);
-  return [
-    bug === undefined ? [] : [`**${markdownText(bug.text)}**`, `Replay: ${markdownCode(bug.replay)}`],
-    [`**${headline}** ${lead}`.trimEnd()],
-    headings.length === 0 ? [] : markdownTable(["", ...headings], [...figures, ...riskRows]),
-    [breakEven, ...caveats, guard]
-      .filter((text) => text !== "")
-      .map((text) => plainText(text).replaceAll("<", "&lt;")),
-    protections.length === 0 ? [] : [PROTECTIONS_HEADING, ...protections.map((text) => `- ${text}`)],
-  ];
+  return headings.length === 0 ? [] : markdownTable(["", ...headings], [...figures, ...operations, ...riskRows]);
 }
 
 function matrixSection({ parameters }: Evaluation, candidates: readonly CandidateResult[]): readonly Lines[] {

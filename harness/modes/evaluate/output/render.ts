@@ -5,8 +5,8 @@ import { textTable } from "../../../report/table.ts";
 import { paragraphs, plainText, truncate, WIDTH_DEFAULT, wrapLines } from "../../../report/text.ts";
 import { groupBy } from "../../../model/group-by.ts";
 import { conclusionsOf } from "../answer/answers.ts";
-import { assumptionsOf } from "../answer/assumptions.ts";
-import { type Decision, decisionOf, PROTECTIONS_HEADING, RISKS_HEADING } from "../answer/decision.ts";
+import { assumptionsOf, inputsOf } from "../answer/assumptions.ts";
+import { type Decision, decisionOf, RISKS_HEADING, UPKEEP } from "../answer/decision.ts";
 import { faultsText, namesText } from "../answer/phrases.ts";
 import { hasFollowers } from "../candidates.ts";
 import type { Evaluation, Trial } from "../evaluation.ts";
@@ -15,10 +15,16 @@ import { type CandidateResult, resultsOf } from "../pricing/results.ts";
 import { listTrials } from "../trials/trial-plans.ts";
 import { designTables } from "./tables.ts";
 
-/** `quiet` leaves out the break-even and the pointer to the report. `verbose` adds all designs and the assumptions. */
+/**
+ * `quiet` leaves out the break-even and the pointer to the guide, and so does `normal` if they do not fit on the screen.
+ * `verbose` adds all designs and the assumptions.
+ */
 export type Detail = "quiet" | "normal" | "verbose";
 
-const LABEL_WIDTH = 20;
+/** The path of the report follows in a further line. */
+const LINES_MAX = 31;
+/** A longer label reaches into the first column, whose cells are mostly short. */
+const LABEL_WIDTH = 12;
 /** Further columns continue in another table below. */
 const COLUMNS_MAX = 5;
 const COLUMN_WIDTH_MAX = 24;
@@ -50,47 +56,58 @@ function oneItemPerLine(fields: Readonly<Record<string, unknown>>): string {
 export function evaluationText(evaluation: Evaluation, detail: Detail = "normal"): string {
   const { candidates } = resultsOf(evaluation);
   const decision = decisionOf(candidates, evaluation.parameters);
-  const { bug, headline, lead, breakEven, caveats, guard, protections, pointer } = decision;
-  const isQuiet = detail === "quiet";
-  return paragraphs([
-    bug === undefined ? [] : [...wrap(bug.text), `Replay: ${plainText(bug.replay)}`],
-    [headline, lead].flatMap(wrap),
-    decisionLines(decision),
-    [isQuiet ? "" : breakEven, ...unfinished(evaluation), ...caveats, guard].flatMap(wrap),
-    [
-      ...(protections.length === 0 ? [] : [PROTECTIONS_HEADING]),
-      ...protections.map((text) => `- ${text}`),
-      ...wrap(isQuiet ? "" : pointer),
-    ],
-    ...(detail === "verbose" ? detailLines(evaluation, candidates) : []),
-  ]);
+  const { bug, headline, lead, breakEven, caveats } = decision;
+  const gaps = unfinished(evaluation);
+  const answerWith = (extras: { readonly before: string; readonly after: string }): string =>
+    paragraphs([
+      bug === undefined ? [] : [...wrap(bug.text), `Replay: ${plainText(bug.replay)}`],
+      [headline, ...lead].flatMap(wrap),
+      decisionLines(decision),
+      [extras.before, ...gaps, ...caveats, extras.after].flatMap(wrap),
+    ]);
+  const whole = answerWith({ before: breakEven, after: UPKEEP });
+  if (detail === "verbose") return paragraphs([[whole], ...detailLines(evaluation, candidates)]);
+  const fitting = [whole, answerWith({ before: breakEven, after: "" })].find(
+    (text) => detail === "normal" && text.split("\n").length <= LINES_MAX,
+  );
+  return fitting ?? answerWith({ before: "", after: "" });
 }
 
 /** The table. `textTable` wraps only one column, and here every cell may need two lines. */
-export function decisionLines({ headings, figures, risks }: Decision): readonly string[] {
+export function decisionLines({ headings, figures, operations, risks }: Decision): readonly string[] {
   const rows = [
     ["", ...headings],
     ...figures,
+    ...operations,
     ...(risks.length === 0 ? [] : [[RISKS_HEADING]]),
     ...risks.map(({ label, cells }) => [`  ${label}`, ...cells.map(({ text }) => text)]),
   ];
   const parts = Math.ceil(headings.length / COLUMNS_MAX);
   const count = Math.ceil(headings.length / parts);
   const width = Math.min(COLUMN_WIDTH_MAX, Math.floor((WIDTH_DEFAULT - LABEL_WIDTH) / count));
+  const end = Math.min(WIDTH_DEFAULT, COLUMN_WIDTH_MAX + count * width) - (count - 1) * width;
   return Array.from({ length: parts }, (_, part) => [
     ...(part === 0 ? [] : [""]),
     ...rows.flatMap(([label = "", ...cells]) =>
-      rowLines(label, cells.slice(part * count, (part + 1) * count), width),
+      rowLines(label, cells.slice(part * count, (part + 1) * count), { width, end }),
     ),
   ]).flat();
 }
 
-function rowLines(label: string, cells: readonly string[], width: number): readonly string[] {
-  const wrapped = cells.map((text) => wrapLines(text, width - 2));
-  return Array.from({ length: Math.max(1, ...wrapped.map(({ length }) => length)) }, (_, line) => {
-    const right = wrapped.map((lines) => ` ${lines[line] ?? ""}`.padStart(width)).join("");
-    return ((line === 0 ? label : "").padEnd(LABEL_WIDTH) + right).trimEnd();
+/** The cells are aligned right, and the first column ends at `end`. A label that leaves it no room gets its own lines. */
+function rowLines(
+  label: string,
+  cells: readonly string[],
+  { width, end }: { readonly width: number; readonly end: number },
+): readonly string[] {
+  const [first = [], ...others] = cells.map((text) => wrapLines(text, width - 2));
+  const fits = label.length + 1 + (first[0] ?? "").length <= end;
+  const lines = Array.from({ length: Math.max(1, first.length, ...others.map(({ length }) => length)) }, (_, line) => {
+    const left = line === 0 && fits ? label : "";
+    const right = others.map((own) => ` ${own[line] ?? ""}`.padStart(width)).join("");
+    return (left + (first[line] ?? "").padStart(end - left.length) + right).trimEnd();
   });
+  return fits ? lines : [...wrap(label), ...lines];
 }
 
 function detailLines(
@@ -103,7 +120,7 @@ function detailLines(
       ...textTable([head, ...rows], { right: [...head.keys()].slice(1), width: WIDTH_DEFAULT }),
       ...wrap(note),
     ]),
-    assumptionsOf(evaluation.parameters).flatMap(wrap),
+    [...inputsOf(evaluation.parameters), ...assumptionsOf(evaluation.parameters)].flatMap(wrap),
     wrap([scope(evaluation), ...limits(evaluation), ...disagreements(evaluation)].join(" ")),
   ];
 }

@@ -180,8 +180,8 @@ test.each([
   [["single"], { "single-guarded": 0, replicated: 1, sentinel: 2, "redlock-5": 4, etcd: 3 }],
   [["replicated"], { single: 1, replicated: 0, "redlock-3": 3 }],
   [["sentinel"], { replicated: 2, "sentinel-wait": 0, "redlock-3": 3 }],
-  [["redlock-3"], { single: 1, sentinel: 3, "redlock-5": 2 }],
-  [["redlock-5-unguarded"], { "redlock-3": 3, "redlock-5": 0 }],
+  [["redlock-3"], { single: 0, replicated: 1, sentinel: 2, "redlock-5": 2 }],
+  [["redlock-5-unguarded"], { "redlock-3": 0, "redlock-5": 0, etcd: 3 }],
   [["postgres-row-sync"], { "postgres-advisory": 0, "postgres-row-quorum": 1, single: 1 }],
 ])("a team that runs %j dismantles nothing, and pays for %j servers", (alreadyRuns, servers) => {
   for (const [name, count] of Object.entries(servers))

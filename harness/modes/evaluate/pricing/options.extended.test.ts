@@ -113,7 +113,7 @@ describe("failing open", () => {
         choice: "single-fail-open",
         tiedWith: "replicated",
       });
-      expect(textOf(changes, own)).toMatch(/downtime uncertain, so Redis with a replica/);
+      expect(textOf(changes, own)).toMatch(/downtime uncertain, so managed Redis with a replica/);
     }
   });
 
@@ -146,10 +146,10 @@ describe("failing open", () => {
 
   test("needs the resource's own tokens if it is fenceable", () => {
     const prices = { ...PRICES, costPerMinuteDown: 15, costPerIncident: 0 };
-    const { choice, reasons } = answer("fenceable", prices, tenTimes());
+    const { choice, headline } = answer("fenceable", prices, tenTimes());
 
     expect([answer("fenceable", prices).choice, choice]).toEqual(["redlock-3", "single-fail-open"]);
-    expect(reasons[0]).toMatch(/issue fencing tokens.*reads and writes/);
+    expect(headline).toMatch(/issue fencing tokens.*reads and writes/);
   });
 
   test("is never offered for a resource that can check nothing", () => {

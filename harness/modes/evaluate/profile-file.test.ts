@@ -1,0 +1,53 @@
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterAll, expect, test } from "vitest";
+import { readProfile } from "./profile-file.ts";
+
+const folder = mkdtempSync(join(tmpdir(), "redlock-lab-profile-file-"));
+afterAll(() => rmSync(folder, { recursive: true }));
+
+function read(text: string) {
+  const file = join(folder, "profile.json");
+  const warnings: string[] = [];
+  writeFileSync(file, text);
+  return { profile: readProfile(file, (line) => warnings.push(line)), warnings };
+}
+
+test.each([
+  ["30 minutes", 1_800_000],
+  ["1 Minute", 60_000],
+  ["30mins", 1_800_000],
+  ["1.5 hours", 5_400_000],
+  ["2 hrs", 7_200_000],
+  ["45 sec", 45_000],
+  ["30 milliseconds", 30],
+  ["30ms", 30],
+  ["1 day", 86_400_000],
+  [10_000, 10_000],
+  [0, 0],
+])("%j is %i ms, without a warning", (time, repairMs) => {
+  expect(read(JSON.stringify({ repairMs: time }))).toEqual({ profile: { repairMs }, warnings: [] });
+});
+
+test.each(["30 months", "minutes", "1 h 30 min"])("%j is refused", (repairMs) => {
+  expect(() => read(JSON.stringify({ repairMs }))).toThrow(/repairMs.*such as "30s"/);
+});
+
+test("a time that seems to lack its unit still means milliseconds, with a warning", () => {
+  expect(read('{ "repairMs": 1800, "failoverMs": "30", "ttlMs": 1000, "holdMs": 5 }')).toEqual({
+    profile: { repairMs: 1800, failoverMs: 30, ttlMs: 1000, holdMs: 5 },
+    warnings: [expect.stringMatching(/repairMs.*1800 ms/), expect.stringMatching(/failoverMs.*30 ms/)],
+  });
+});
+
+test("a repeated key has its last value, with a warning", () => {
+  const text = `{ // "trials": 9,
+    "trials": 1, "faults": ["pause", "pause"], "locksPerDay": 1,
+    "faultsPerYear": { "pause": 1, "pause": 2 }, "locksPerDay" : 2 }`;
+
+  expect(read(text)).toMatchObject({
+    profile: { locksPerDay: 2, faultsPerYear: { "holder-paused": 2 } },
+    warnings: [expect.stringContaining("pause"), expect.stringContaining("locksPerDay")],
+  });
+});
