@@ -47,6 +47,8 @@ describe("defineScenario", () => {
       ["my-story", "variants.0.settings.nodeCount", "at most 9", 12],
     ],
     [{ settings: { ttl: 1 } }, ["my-story", "settings", "no field", "ttl"]],
+    [{ settings: { nodes: 3 } }, ["my-story", "settings", "no field called nodes", "nodeCount"]],
+    [{ nodes: 3 }, ["my-story", "no field called nodes", "settings"]],
     [{ variants: [scenario.variants[0], scenario.variants[0]] }, ["my-story", "two variants", "plain"]],
   ])("%j gives a one-sentence error", (change, expected) => {
     expect(() => define(change)).toThrow(errorMentioning("UsageError", ...expected));

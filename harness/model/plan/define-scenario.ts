@@ -26,14 +26,25 @@ export const CHECKER_ID_SCHEMA = z.custom<CheckerId>(
 
 const expect = z.partialRecord(CHECKER_ID_SCHEMA, z.enum(["valid", "invalid", "any"]));
 
-const SCENARIO_SCHEMA = z.strictObject({
+/** A user who writes `nodes` for `nodeCount` cannot guess the right name, so the error lists the names. */
+function namingFields<Shape extends z.ZodRawShape>(shape: Shape): z.ZodObject<Shape, z.core.$strict> {
+  const error = (issue: z.core.$ZodRawIssue): string | undefined =>
+    issue.code === "unrecognized_keys"
+      ? `there is no field called ${issue.keys.join(" or ")}; the fields are ${Object.keys(shape).join(", ")}`
+      : undefined;
+  return z.strictObject(shape, { error });
+}
+
+const settings = namingFields(PARTIAL_SETTINGS_SCHEMA.shape);
+
+const SCENARIO_SCHEMA = namingFields({
   id: slug,
   title: text,
   summary: text,
   system: kebab.optional(),
   aliases: z.array(z.strictObject({ name: kebab, source: text })).optional(),
-  settings: PARTIAL_SETTINGS_SCHEMA.optional(),
-  realSettings: PARTIAL_SETTINGS_SCHEMA.optional(),
+  settings: settings.optional(),
+  realSettings: settings.optional(),
   story,
   unfit: z
     .custom((value) => typeof value === "function", {
@@ -42,19 +53,16 @@ const SCENARIO_SCHEMA = z.strictObject({
     .optional(),
   variants: z
     .array(
-      z.strictObject({
+      namingFields({
         name: kebab,
         summary: text,
-        settings: PARTIAL_SETTINGS_SCHEMA.optional(),
+        settings: settings.optional(),
         strategy: text.optional(),
         story: story.optional(),
         realStory: story.optional(),
         expect,
         foreign: z
-          .union([
-            text,
-            z.strictObject({ summary: text, settings: PARTIAL_SETTINGS_SCHEMA, story, expect }).partial(),
-          ])
+          .union([text, z.strictObject({ summary: text, settings, story, expect }).partial()])
           .optional(),
       }),
     )

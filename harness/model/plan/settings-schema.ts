@@ -1,4 +1,4 @@
-/** The schema of the settings, from which their type is derived. */
+/** The schema of the settings. Their type is derived from it, and the manual prints its doc comments. */
 import { z } from "zod";
 import { strictObject } from "../strict-object.ts";
 
@@ -17,21 +17,30 @@ export const SETTINGS_SCHEMA = strictObject({
   nodeCount: z.int().min(1).max(NODE_COUNT_MAX),
   /** The votes that a lock needs; at least a majority. */
   quorum: z.int().min(1).max(NODE_COUNT_MAX),
+  /** The TTL that the workers ask for. */
   ttlMs: z.int().min(TTL_MIN_MS).max(TTL_MAX_MS),
+  /** How long a worker waits for one node's reply. */
   nodeTimeoutMs: wholeMs(1),
   /** The share of the TTL reserved for clock drift, 0 to 0.5. */
   driftFactor: z.number().min(0).max(0.5),
-  /** No persistence, or an append-only file synced every second or on every command. */
+  /**
+   * With `none`, a node restarts empty. Otherwise it has an append-only file, which it syncs every second
+   * (`aof-everysec`) or after every command (`aof-always`).
+   */
   persistence: z.enum(["none", "aof-everysec", "aof-always"]),
   /** Workers get fencing tokens, and the resource rejects older ones. */
   fencing: z.boolean(),
-  /** Reads carry a token too, and fence off older writers. */
+  /** Reads carry a token too. Once a holder has read, the resource rejects the writes of earlier holders. */
   fenceReads: z.boolean(),
-  /** A separate counter; one with a lagging replica; the maximum of per-node counters; or that maximum written back. */
+  /**
+   * Where fencing tokens come from. `counter` is a separate server, and `replicated-counter` is such a server with a
+   * lagging replica. With `node-counters`, each node counts, and a worker takes the highest number. With
+   * `raised-counters`, the worker also writes that number back to the nodes.
+   */
   tokenSource: z.enum(["counter", "replicated-counter", "node-counters", "raised-counters"]),
   /** Asynchronous replicas per node, 0 to 5. */
   replicaCount: z.int().min(0).max(5),
-  /** The random share of a retry pause, from 0 (none) to 1 (full jitter). */
+  /** How much of the pause between two attempts is random, from 0 (none) to 1 (all of it). */
   retryJitter: z.number().min(0).max(1),
   /** Workers check their deadline just before they write. */
   checkBeforeWrite: z.boolean(),
@@ -39,11 +48,11 @@ export const SETTINGS_SCHEMA = strictObject({
   restartAfterMs: wholeMs(0),
   /** A killed node also stays down until every key that it may have lost has expired. */
   delayedRestart: z.boolean(),
-  /** How nodes become unreachable: refused connections, silent loss, or killed servers. */
+  /** How nodes become unreachable: they `refuse` connections, their links `lose` all traffic, or we `kill` them. */
   outage: z.enum(["refuse", "lose", "kill"]),
   /** Workers detect a suspended machine, as the coordinator does on Linux. */
   noticesSuspension: z.boolean(),
-  /** Nodes permit CLIENT KILL. */
+  /** Nodes allow CLIENT KILL, so a worker can end its broken connection before a late command arrives on it. */
   endsConnections: z.boolean(),
   /** A node that may have lost keys does not vote for the maximum TTL. */
   restartGuard: z.boolean(),
