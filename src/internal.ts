@@ -15,7 +15,7 @@ export {
 export { Lease } from "./core/lease.ts";
 export { acquireQueued, releaseQueued } from "./core/queue/queueing.ts";
 export { type Held, release, type ReleaseOutcome } from "./core/release.ts";
-export { Round } from "./core/round.ts";
+export { NOT_WAITED_FOR, Round } from "./core/round.ts";
 export { backoffMs, majorityOf, deadlineOf, type Rules } from "./core/rules.ts";
 export { SuspendWatch } from "./core/suspend-watch.ts";
 export { undo } from "./core/undo.ts";

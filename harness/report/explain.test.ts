@@ -14,7 +14,7 @@ describe("explainRun", () => {
     expect(explainRun(s01Result({ fenced: false }))).toEqual(
       mentioning(
         "orders accepted",
-        "stale write W1/1-1",
+        "W1's stale write",
         "1612 ms",
         "W2",
         "1150 ms",
@@ -58,7 +58,7 @@ describe("explainRun", () => {
 
   test("a rejected write shows both tokens", () => {
     expect(explainRun(s01Result({ fenced: true }))).toMatch(
-      /^W1 was still in its critical section of orders when W2 entered at 1106 ms .*, but orders rejected W1's write W1\/1-1 at 1612 ms because its fencing token 33 is older than 34, with which W2 had written at 1150 ms$/,
+      /^W1 was still in its critical section of orders when W2 entered at 1106 ms .*, but orders rejected W1's write at 1612 ms because its fencing token 33 is older than 34, with which W2 had written at 1150 ms$/,
     );
   });
 

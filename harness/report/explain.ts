@@ -75,7 +75,7 @@ function staleSentence(run: RunResult, spans: RunSpans): string | undefined {
   if (write === undefined || hold === undefined) return undefined;
   const tokens = harmlessTokenViolation(run);
   if (tokens !== undefined) {
-    return `No update was lost, but ${write.worker}'s write ${write.write} counts as stale because tokens did not increase: ${tokens.evidence[0].sentence}`;
+    return `No update was lost, but ${write.worker}'s write counts as stale because tokens did not increase: ${tokens.evidence[0].sentence}`;
   }
   const overtaken = writes.findLast(
     ({ seq, accepted, worker, resource }) =>
@@ -83,7 +83,7 @@ function staleSentence(run: RunResult, spans: RunSpans): string | undefined {
   );
   const after =
     overtaken === undefined ? "" : `, after ${overtaken.worker} had written at ${msText(overtaken.atMs)}`;
-  return `${write.resource} accepted ${write.worker}'s stale write ${write.write} at ${msText(write.atMs)}${after}: ${whyLate(hold, write, spans)}`;
+  return `${write.resource} accepted ${write.worker}'s stale write at ${msText(write.atMs)}${after}: ${whyLate(hold, write, spans)}`;
 }
 
 function actualSentence(finding: Violation, spans: RunSpans): string | undefined {
@@ -141,7 +141,7 @@ function refusalOf(refused: EventOf<"write-judged">, spans: RunSpans): string {
   const newer = writesOf(spans).findLast(
     ({ seq, accepted, resource }) => accepted && seq < refused.seq && resource === refused.resource,
   );
-  const what = `${refused.resource} rejected ${refused.worker}'s write ${refused.write} at ${msText(refused.atMs)}`;
+  const what = `${refused.resource} rejected ${refused.worker}'s write at ${msText(refused.atMs)}`;
   if (refused.fencingToken === undefined || newer?.fencingToken === undefined) return what;
   return `${what} because its fencing token ${refused.fencingToken} is older than ${newer.fencingToken}, with which ${newer.worker} had written at ${msText(newer.atMs)}`;
 }

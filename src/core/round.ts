@@ -7,7 +7,7 @@ import { replyTimeoutMs, type Rules } from "./rules.ts";
 
 /** The cause of a missing vote. Histories store this text and the next, so rewording them changes digests. */
 export const SILENT = "no answer yet";
-const NOT_WAITED_FOR = "not waited for, as the others had decided";
+export const NOT_WAITED_FOR = "not waited for, as the others had decided";
 
 /** The replies to one fan-out. A late reply updates its own round and never counts for another (S65). */
 export class Round implements ReplyRecord {

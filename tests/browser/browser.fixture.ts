@@ -13,7 +13,30 @@ export interface OpenPage {
 
 export interface Screen {
   readonly width?: number;
+  readonly height?: number;
   readonly dark?: boolean;
+}
+
+/** The texts of the timeline that cover another text, or a bar in another row. */
+export function collidingLabels(page: Page): Promise<string[]> {
+  return page.locator(".plot > svg").evaluate((svg) => {
+    const covers = (text: Element, other: Element) => {
+      const [one, two] = [text.getBoundingClientRect(), other.getBoundingClientRect()];
+      // The box of a text has some space above and below its letters.
+      return (
+        one.left < two.right && two.left < one.right && one.top + 2 < two.bottom && two.top < one.bottom - 2
+      );
+    };
+    const texts = [...svg.querySelectorAll("text")];
+    const bars = [...svg.querySelectorAll("rect.item")];
+    return texts
+      .filter((text) =>
+        [...texts, ...bars.filter((bar) => bar.parentElement !== text.parentElement)].some(
+          (other) => other !== text && covers(text, other),
+        ),
+      )
+      .map((text) => text.textContent);
+  });
 }
 
 /** Call at the top of a test file. Each page closes when its test ends. */
@@ -23,9 +46,9 @@ export function useBrowser(): (url: string, screen?: Screen) => Promise<OpenPage
     browser = await launchChromium();
   });
   afterAll(() => browser?.close());
-  return async (url, { width = 1280, dark = false } = {}) => {
+  return async (url, { width = 1280, height = 900, dark = false } = {}) => {
     const context = await browser!.newContext({
-      viewport: { width, height: 900 },
+      viewport: { width, height },
       colorScheme: dark ? "dark" : "light",
     });
     onTestFinished(() => context.close());

@@ -11,7 +11,7 @@ import { select } from "../../harness/modes/playground/route.ts";
 import { ANSWERS } from "../../harness/modes/playground/tour.ts";
 import { SCENARIOS } from "../../scenarios/index.ts";
 import { CLI_SCRIPT, redlockLab, spawnNode } from "../cli/redlock-lab.fixture.ts";
-import { type OpenPage, useBrowser } from "./browser.fixture.ts";
+import { collidingLabels, type OpenPage, useBrowser } from "./browser.fixture.ts";
 
 const open = useBrowser();
 const cwd = mkdtempSync(join(tmpdir(), "playground-"));
@@ -59,6 +59,7 @@ describe("the playground in Chromium", () => {
         .locator(".timeline")
         .evaluate((one) => one.getBoundingClientRect().top + scrollY);
       expect(top).toBeLessThan(page.viewportSize()!.height);
+      expect(await collidingLabels(page)).toEqual([]);
       await page.getByRole("switch").press("Space");
       await untilStatus(page, fixed);
       expect(await page.evaluate(() => document.documentElement.scrollWidth)).toBe(400);
@@ -69,7 +70,28 @@ describe("the playground in Chromium", () => {
     expectQuiet(opened, url);
   });
 
-  it("opens the tour with both arguments, and ends it with the evaluation's answers", async () => {
+  it("shows each whole timeline on the first screen of a laptop, and no violation once it is fixed", async () => {
+    const { page } = await open(site, { width: 1280, height: 720 });
+    const expectReadable = async () => {
+      const bottom = await page
+        .locator(".plot")
+        .evaluate((one) => one.getBoundingClientRect().bottom + scrollY);
+      expect(bottom).toBeLessThanOrEqual(720);
+      expect(await collidingLabels(page)).toEqual([]);
+      expect(await page.locator(".outcome").textContent()).not.toMatch(/W\d\/\d/);
+    };
+    for (const fixed of ["contained", "contained", "contained", "held", "contained", "held", "held"]) {
+      await untilStatus(page, "broken");
+      await expectReadable();
+      await page.getByRole("switch").click();
+      await untilStatus(page, fixed);
+      await expectReadable();
+      expect(await page.locator(".is-violation").count()).toBe(0);
+      await page.locator(".pg-primary").click();
+    }
+  });
+
+  it("has both arguments in the tour, and ends it with the evaluation's answers", async () => {
     const { page } = await open(site);
     await untilStatus(page, "broken");
     expect(await page.getByRole("heading", { name: /'s argument$/ }).count()).toBe(2);

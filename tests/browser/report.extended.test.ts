@@ -13,7 +13,7 @@ import { s14Result } from "../../harness/verdict/run-result.fixture.ts";
 import type { RunResult } from "../../harness/verdict/run-result.ts";
 import { ARTICLE_URL, KLEPPMANN_CASES } from "../../scenarios/kleppmann.ts";
 import { redlockLab } from "../cli/redlock-lab.fixture.ts";
-import { type OpenPage, type Screen, useBrowser } from "./browser.fixture.ts";
+import { collidingLabels, type OpenPage, type Screen, useBrowser } from "./browser.fixture.ts";
 
 const openUrl = useBrowser();
 const cwd = mkdtempSync(join(tmpdir(), "redlock-lab-report-"));
@@ -86,7 +86,9 @@ test("the timeline gives details on focus and hover, and zooms and pans", async 
   const plot = page.locator(".plot").first();
   const details = () => page.getByRole("tooltip").textContent();
   const reset = page.getByRole("button", { name: "Reset" }).first();
-  await reset.press("Tab");
+  await plot.focus();
+  await page.keyboard.press("Tab");
+  await page.keyboard.press("Shift+Tab");
   await expect.poll(details).toMatch(/^Violation/);
   for (let lane = 0; lane < 3; lane++) await page.keyboard.press("ArrowDown");
   await expect.poll(details).toContain("+2000");
@@ -222,13 +224,15 @@ test("a long history opens on its violation and says that it is partial", async 
 test("a finding stands once, above its timeline, with its code set as code", async () => {
   const lock = join(import.meta.dirname, "../../examples/first-lock/lock.mjs");
   await redlockLab(["run", "S01", "--variant", "plain", "--strategy", lock, "--out", "finding"], { cwd });
-  const page = await open("finding");
+  const page = await open("finding", { width: 390 });
   const text = await page.locator("main").innerText();
   const fix = await page.locator(".outcome code", { hasText: "redis.call" }).boundingBox();
 
   expect(text.match(/without checking whose key/g)).toHaveLength(1);
   expect(text).not.toMatch(/`|W2\/1/);
   expect(fix!.y).toBeLessThan((await page.locator(".timeline").boundingBox())!.y);
+  expect(await page.locator(".label.on-command").allTextContents()).toContain("W1 DEL");
+  expect(await collidingLabels(page)).toEqual([]);
 });
 
 test("a long step of a story wraps within its own column", async () => {

@@ -1,11 +1,11 @@
-/** The start and the end of the tour: both main arguments in our words, and the answer of `evaluate`. */
+/** The text below the tour: both main arguments in our words, and the answer of `evaluate`. */
 import type { JSX } from "preact";
 import { ANSWERS } from "../../harness/modes/playground/tour.ts";
 
-export function Arguments({ isOpen }: { readonly isOpen: boolean }): JSX.Element {
+export function Arguments(): JSX.Element {
   return (
-    <details class="pg-debate" open={isOpen}>
-      <summary>The two arguments, in our words</summary>
+    <section class="pg-debate">
+      <h2>The two arguments, in our words</h2>
       <div class="pg-sides">
         <div>
           <h3>Kleppmann's argument</h3>
@@ -29,7 +29,7 @@ export function Arguments({ isOpen }: { readonly isOpen: boolean }): JSX.Element
           </p>
         </div>
       </div>
-    </details>
+    </section>
   );
 }
 

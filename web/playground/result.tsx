@@ -2,7 +2,7 @@
 import type { JSX } from "preact";
 import { useLayoutEffect, useMemo, useState } from "preact/hooks";
 import type { Job, JobResult, Recording } from "../../harness/modes/playground/jobs.ts";
-import { Checks, Command, Outcome } from "../shared/run.tsx";
+import { Caption, Checks, Command, Outcome } from "../shared/run.tsx";
 import { Timeline } from "../shared/timeline.tsx";
 import { useJob } from "./use-job.ts";
 
@@ -48,7 +48,7 @@ function Content({ result }: { readonly result: JobResult }): JSX.Element {
       <div class="pg-status" role="status" data-status={view.headline.status}>
         {view.headline.text}
       </div>
-      <Outcome run={view} isBrief={recording !== undefined} />
+      {recording === undefined ? <Outcome run={view} /> : <Caption run={view} />}
       {recording?.isUnaffected && (
         <p class="note">
           Your changes were applied, but the clients and nodes did exactly the same as before.

@@ -15,19 +15,10 @@ interface TourProps {
 
 const stepLink = (step: number): string => formatRoute({ view: "tour", step, isFixed: false });
 
-/** On a narrow screen, the two arguments would push the timeline out of sight. */
-const hasRoom = (): boolean => matchMedia("(min-width: 901px)").matches;
-
 export function TourView({ route, navigate }: TourProps): JSX.Element {
   const current = TOUR[route.step - 1];
   return (
     <>
-      <h1>Is Redlock safe?</h1>
-      <p class="pg-lead">
-        In 2016 <a href={ARTICLE_URL}>Martin Kleppmann argued</a> that it can fail, and its author{" "}
-        <a href={REPLY_URL}>antirez replied</a>. Watch each case fail, then switch on the fix.
-      </p>
-      <Arguments isOpen={route.step === 1 && hasRoom()} />
       <nav class="pg-steps" aria-label="Cases">
         {TOUR.map(({ name }, index) => (
           <a key={name} href={stepLink(index + 1)} aria-current={index + 1 === route.step && "step"}>
@@ -37,6 +28,7 @@ export function TourView({ route, navigate }: TourProps): JSX.Element {
       </nav>
       {current && <Case step={current} route={route} navigate={navigate} />}
       {route.step === TOUR.length && <Conclusion />}
+      <Arguments />
     </>
   );
 }
@@ -46,10 +38,21 @@ function Case({ step, route, navigate }: TourProps & { readonly step: TourStep }
   const { experiment } = useMemo(() => setUp(select(step.scenario, variant)), [step, variant]);
   return (
     <div class="pg-columns pg-tour">
-      <article class="pg-lesson">
+      <div class="pg-case">
+        <h1>Is Redlock safe?</h1>
+        <p class="pg-lead">
+          In 2016 <a href={ARTICLE_URL}>Martin Kleppmann argued</a> that it can fail, and its author{" "}
+          <a href={REPLY_URL}>antirez replied</a>. Watch each case fail, then switch on the fix.
+        </p>
         <h2 id="claim" tabIndex={-1}>
           {step.claim}
         </h2>
+        <FixSwitch step={step} route={route} navigate={navigate} />
+      </div>
+      <div class="pg-stage">{experiment && <Result job={experiment} />}</div>
+      <article class="pg-lesson">
+        <h3>The failure</h3>
+        <p>{step.failure}</p>
         <h3>The set-up</h3>
         <p>
           Clients W1 and W2 take a lock, then write to "orders". A client holds the lock once a majority of
@@ -57,31 +60,31 @@ function Case({ step, route, navigate }: TourProps & { readonly step: TourStep }
         </p>
         <h3>Kleppmann's claim</h3>
         <p>{step.argument}</p>
-        <h3>The failure</h3>
-        <p>{step.failure}</p>
         <h3>antirez's answer</h3>
         <p>{step.answer}</p>
         <Glossary />
       </article>
-      <div class="pg-stage">
-        <label class="pg-fix">
-          <input
-            type="checkbox"
-            role="switch"
-            checked={route.isFixed}
-            onChange={({ currentTarget }) => navigate({ ...route, isFixed: currentTarget.checked })}
-          />
-          <span>
-            <strong>
-              Fix {route.isFixed ? "on" : "off"}: {step.fix.toLowerCase()}
-            </strong>
-            <span class="muted">{route.isFixed ? step.fixed : step.mitigation}</span>
-          </span>
-        </label>
-        {experiment && <Result job={experiment} />}
-      </div>
       <NextSteps step={step} number={route.step} />
     </div>
+  );
+}
+
+function FixSwitch({ step, route, navigate }: TourProps & { readonly step: TourStep }): JSX.Element {
+  return (
+    <label class="pg-fix">
+      <input
+        type="checkbox"
+        role="switch"
+        checked={route.isFixed}
+        onChange={({ currentTarget }) => navigate({ ...route, isFixed: currentTarget.checked })}
+      />
+      <span>
+        <strong>
+          Fix {route.isFixed ? "on" : "off"}: {step.fix.toLowerCase()}
+        </strong>
+        <span class="muted">{route.isFixed ? step.fixed : step.mitigation}</span>
+      </span>
+    </label>
   );
 }
 

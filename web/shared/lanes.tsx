@@ -2,7 +2,7 @@
 import type { VNode } from "preact";
 import type { Lane } from "../../harness/report/html/timeline-data.ts";
 import type { Item, ItemKind } from "../../harness/report/timeline/timeline-items.ts";
-import type { Scale } from "./axis.tsx";
+import { type Scale, textWidth } from "./axis.tsx";
 
 /** A bar has a height, and a mark has a path relative to its centre. `y` is the centre within the lane. */
 interface Shape {
@@ -19,21 +19,23 @@ const cross = (r: number): string => `m${-r} ${-r}l${2 * r} ${2 * r}m${-2 * r} 0
 
 /** In drawing order. */
 export const SHAPES: Readonly<Record<ItemKind, Shape>> = {
-  violation: { name: "Violation", y: 13, height: 19 },
-  acquire: { name: "Acquiring", y: 13, height: 2 },
-  lease: { name: "Lease", y: 13, height: 18 },
-  section: { name: "Critical section", y: 32, height: 17 },
+  violation: { name: "Violation", y: 13, height: 21 },
+  harmless: { name: "Overlap, data safe", y: 13, height: 21 },
+  acquire: { name: "Acquiring", y: 11, height: 2 },
+  lease: { name: "Lease", y: 11, height: 19 },
+  section: { name: "Critical section", y: 31, height: 19 },
   // Thinner, so that a critical section stays visible around it.
-  paused: { name: "Paused", y: 32, height: 11 },
-  failed: { name: "Call failed", y: 13, path: "m0-7v14m-3-14h6m-6 14h6" },
-  quarantine: { name: "Quarantine", y: 11, height: 15 },
-  key: { name: "Key", y: 11, height: 15 },
-  down: { name: "Node down", y: 11, height: 15 },
-  granted: { name: "Vote for", y: 24, path: circle(3) },
+  paused: { name: "Paused", y: 31, height: 13 },
+  failed: { name: "Call failed", y: 11, path: "m0-7v14m-3-14h6m-6 14h6" },
+  quarantine: { name: "Quarantine", y: 10, height: 18 },
+  key: { name: "Key", y: 10, height: 18 },
+  down: { name: "Node down", y: 10, height: 18 },
+  granted: { name: "Vote for", y: 24, path: circle(3.5) },
   refused: { name: "Vote against", y: 24, path: cross(3) },
-  unknown: { name: "No vote", y: 24, path: circle(2.5) },
-  command: { name: "Command", y: 24, path: "m0-6l5 9h-10z" },
-  fault: { name: "Lasting fault", y: 12, height: 17 },
+  unknown: { name: "No vote", y: 24, path: circle(3) },
+  unawaited: { name: "Reply not awaited", y: 24, path: "m-4 0h8" },
+  command: { name: "Command", y: 28, path: "m0-6l5 9h-10z" },
+  fault: { name: "Lasting fault", y: 12, height: 19 },
   strike: { name: "Instant fault", y: 12, path: "m2-9l-8 11h5l-1 7l8-11h-5z" },
   accepted: { name: "Write accepted", y: 13, path: circle(7.5), sign: "m-3.5 0l2.5 2.8l4.5-5.6" },
   rejected: { name: "Write rejected", y: 13, path: "m-7-7h14v14h-14z", sign: cross(3) },
@@ -42,7 +44,9 @@ export const SHAPES: Readonly<Record<ItemKind, Shape>> = {
 
 const ORDER = Object.keys(SHAPES);
 const byOrder = (left: ItemKind, right: ItemKind): number => ORDER.indexOf(left) - ORDER.indexOf(right);
-const CHARACTER_PX = 6.3;
+/** The distance between two lines of labels. */
+export const LINE_PX = 17;
+const LABEL_GAP_PX = 8;
 const WORKER_COLOURS = 5;
 
 export interface Placed {
@@ -59,7 +63,9 @@ export function place({ items }: Lane, x: Scale): readonly Placed[] {
   for (const item of items) {
     const [left, right] = [Math.max(start, x(item.fromMs)), Math.min(end, x(item.toMs))];
     const spacing = SHAPES[item.kind].path === undefined ? 4 : 7;
-    if (left > right || right < (drawnTo.get(item.kind) ?? -Infinity) + spacing) continue;
+    const isHidden = right < (drawnTo.get(item.kind) ?? -Infinity) + spacing;
+    // A finding names only a few commands, and the last one is often its bug.
+    if (left > right || (isHidden && item.kind !== "command")) continue;
     drawnTo.set(item.kind, right);
     placed.push({ item, left, right });
   }
@@ -105,40 +111,49 @@ function labelSpots(
 ): readonly (readonly [number, number])[] {
   const [start = 0, end = 0] = x.range();
   const { y, sign } = SHAPES[kind];
-  if (sign !== undefined) {
-    const centred = Math.max(start, Math.min(end - width, left - width / 2));
-    return [
-      [centred, y + 18],
-      [centred, y + 30],
-    ];
-  }
+  const centred = Math.max(start, Math.min(end - width, left - width / 2));
+  // The mark of a write is wider than the other marks.
+  const gap = LABEL_GAP_PX + (sign === undefined ? 1 : 5);
+  const [after, before] = [right + gap, left - gap - width];
+  const beside = [after, before]
+    .filter((at) => at >= start && at + width <= end)
+    .map((at) => [at, y] as const);
+  if (sign !== undefined) return [...beside, [centred, y + LINE_PX + 1]];
+  if (kind === "command") return [...beside, [centred, y + LINE_PX]];
   if (width + 10 <= right - left) return [[left + 6, y]];
-  if (!["fault", "strike", "violation", "command"].includes(kind)) return [];
-  return [[right + 9 + width <= end ? right + 9 : Math.max(start + 4, left - 9 - width), y]];
+  if (!["fault", "strike", "violation", "harmless"].includes(kind)) return [];
+  return beside.length > 0 ? beside : [[Math.min(centred, end - width), y]];
 }
 
-/** Labels the items that have room. Those drawn on top come first. */
-export function itemLabels(placed: readonly Placed[], x: Scale): readonly VNode[] {
-  const taken: { left: number; right: number; y: number }[] = [];
-  return placed
-    .toSorted((one, other) => byOrder(other.item.kind, one.item.kind))
-    .flatMap((own) => {
-      const { label = "", kind } = own.item;
-      if (label === "") return [];
-      const width = label.length * CHARACTER_PX;
-      const spot = labelSpots(own, width, x).find(([left, y]) =>
-        taken.every((other) => other.y !== y || other.right + 8 < left || left + width + 8 < other.left),
+/**
+ * Labels the items that have room within the `height` of their row. Items that are drawn on top choose their place
+ * first, and so do later ones.
+ */
+export function itemLabels(placed: readonly Placed[], x: Scale, height: number): readonly VNode[] {
+  // A label must not cover the mark of a command or a write.
+  const taken = placed
+    .filter(({ item: { kind } }) => kind === "command" || SHAPES[kind].sign !== undefined)
+    .map(({ item, left, right }) => ({ left, right, y: SHAPES[item.kind].y }));
+  return placed.toReversed().flatMap((own) => {
+    const { label = "", kind } = own.item;
+    if (label === "") return [];
+    const width = textWidth(label, kind === "violation" || kind === "stale" ? "600 14px" : "14px");
+    const isFree = (left: number, y: number): boolean =>
+      taken.every(
+        (other) =>
+          other.y !== y || other.right + LABEL_GAP_PX < left || left + width + LABEL_GAP_PX < other.left,
       );
-      if (kind === "paused" || kind === "down") taken.push({ ...own, y: SHAPES[kind].y });
-      if (spot === undefined) return [];
-      const [left, y] = spot;
-      taken.push({ left, right: left + width, y });
-      return [
-        <text class={`label on-${kind}`} x={left} y={y + 4}>
-          {label}
-        </text>,
-      ];
-    });
+    const spot = labelSpots(own, width, x).find(([left, y]) => y + LINE_PX / 2 <= height && isFree(left, y));
+    if (kind === "paused" || kind === "down") taken.push({ ...own, y: SHAPES[kind].y });
+    if (spot === undefined) return [];
+    const [left, y] = spot;
+    taken.push({ left, right: left + width, y });
+    return [
+      <text class={`label on-${kind}`} x={left} y={y + 5}>
+        {label}
+      </text>,
+    ];
+  });
 }
 
 export function Legend({ lanes }: { readonly lanes: readonly Lane[] }): VNode {

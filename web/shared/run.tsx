@@ -25,25 +25,34 @@ export function Marked({
   );
 }
 
-/** The harm and its findings. `isBrief` puts one sentence in their place, for a page that tells the story itself. */
-export function Outcome({
-  run,
-  isBrief = false,
-}: {
-  readonly run: RunView;
-  readonly isBrief?: boolean;
-}): VNode {
+/** What happened, in a heading and at most one sentence. It is for a page that tells the story itself. */
+export function Caption({ run: { headline, cause, dataSafe, diagnoses } }: { readonly run: RunView }): VNode {
+  const found = headline.status === "unknown" ? undefined : diagnoses[0]?.cause;
+  // A finding tells two holds of one worker apart, as in "W1 (W1/2)". Here the timeline does that.
+  const sentence = (found === undefined ? cause : `${found}.`).replaceAll(/ \(\S+\/\d+\)/g, "");
+  return (
+    <div class="outcome" data-status={headline.status}>
+      <h3>
+        <Marked status={dataSafe === undefined ? headline.status : "held"}>
+          {dataSafe ?? headline.text}
+        </Marked>
+      </h3>
+      {dataSafe === undefined && <p class="sentence">{withCode(sentence)}</p>}
+    </div>
+  );
+}
+
+/** What happened, and the findings that explain it. */
+export function Outcome({ run }: { readonly run: RunView }): VNode {
   const { headline, cause, diagnoses } = run;
-  const sentence =
-    isBrief && diagnoses[0] && headline.status !== "unknown" ? `${diagnoses[0].cause}.` : cause;
-  const hasFindings = !isBrief && diagnoses.length > 0;
+  const hasFindings = diagnoses.length > 0;
   return (
     <div class="outcome" data-status={headline.status}>
       <h3>
         <Marked status={headline.status}>{headline.text}</Marked>
       </h3>
       {/* A finding does not say why a run has no verdict. */}
-      {(!hasFindings || headline.status === "unknown") && <p>{withCode(sentence)}</p>}
+      {(!hasFindings || headline.status === "unknown") && <p>{withCode(cause)}</p>}
       {hasFindings && <Diagnoses run={run} />}
     </div>
   );

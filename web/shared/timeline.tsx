@@ -6,7 +6,7 @@ import type { Lane, TimelineData, Violation } from "../../harness/report/html/ti
 import type { Item } from "../../harness/report/timeline/timeline-items.ts";
 import type { SpanMs } from "../../harness/evidence/moment.ts";
 import { type Scale, TimeAxis, millisecondsText, useWidth } from "./axis.tsx";
-import { itemLabels, itemShape, Legend, place, SHAPES, workerClass } from "./lanes.tsx";
+import { itemLabels, itemShape, Legend, LINE_PX, place, SHAPES, workerClass } from "./lanes.tsx";
 import { useStateFor, useZoom, type Zoom } from "./zoom.ts";
 import "./timeline.css";
 
@@ -30,8 +30,11 @@ interface Scene {
   readonly width: number;
 }
 
-const HEIGHTS = { Violation: 26, Faults: 22, Workers: 43, Nodes: 30, Resource: 50 };
-const HEADING_PX = 18;
+const HEIGHTS = { Violation: 26, Overlap: 26, Faults: 22, Workers: 43, Nodes: 29, Resource: 40 };
+const HEADING_PX = 16;
+const CHARACTER_PX = 8;
+/** Below this width, the labels of two commands rarely fit side by side. */
+const NARROW_PX = 600;
 const REACH_PX = 10;
 
 export function Timeline({ data }: { readonly data: TimelineData | undefined }): VNode | null {
@@ -42,19 +45,20 @@ function Figure({ data }: { readonly data: TimelineData }): VNode {
   const frame = useRef<HTMLDivElement>(null);
   const width = useWidth(frame);
   const [violation = data.violations[0], setViolation] = useStateFor<Violation>(data);
-  const rows = useMemo(() => rowsOf(data, violation), [data, violation]);
+  const isNarrow = width < NARROW_PX;
+  const rows = useMemo(() => rowsOf(data, violation, isNarrow), [data, violation, isNarrow]);
   const longest = rows.reduce((most, { name }) => Math.max(most, name.length), 0);
-  const gutter = Math.max(68, Math.min(width / 4, 14 + 7 * longest));
+  const gutter = Math.max(76, Math.min(width / 4, 14 + CHARACTER_PX * longest));
   const zoom = useZoom(frame, data, [gutter, Math.max(gutter + 1, width - 4)]);
   const scene = { data, rows, violation, zoom, width };
   const hatch = useId();
   return (
     <figure class="timeline" style={{ "--hatch": `url(#${hatch})` }}>
-      <Toolbar scene={scene} onSelect={setViolation} />
       <Omissions data={data} />
       <div class="frame" ref={frame}>
         {width > 0 && <Plot scene={scene} hatch={hatch} />}
       </div>
+      <Toolbar scene={scene} onSelect={setViolation} />
       <figcaption>
         {useMemo(
           () => (
@@ -106,19 +110,31 @@ function Help(): VNode {
   );
 }
 
-function rowsOf({ lanes, violations }: TimelineData, selected: Violation | undefined): readonly Row[] {
+function rowsOf(
+  { lanes, violations }: TimelineData,
+  selected: Violation | undefined,
+  isNarrow: boolean,
+): readonly Row[] {
   const items = violations
     .filter(({ label }) => label === selected?.label)
     .toSorted((left, right) => left.fromMs - right.fromMs);
-  const all: readonly Lane[] =
-    items.length === 0 ? lanes : [{ group: "Violation", name: "", items }, ...lanes];
+  const group = selected?.kind === "harmless" ? "Overlap" : "Violation";
+  const all: readonly Lane[] = items.length === 0 ? lanes : [{ group, name: "", items }, ...lanes];
   let bottom = 0;
   return all.map((lane, index) => {
     const startsGroup = lane.group !== all[index - 1]?.group;
     const top = bottom + (startsGroup ? 4 + (lane.name === "" ? 0 : HEADING_PX) : 0);
-    bottom = top + HEIGHTS[lane.group];
+    bottom = top + heightOf(lane, isNarrow);
     return { top, bottom, startsGroup, ...lane };
   });
+}
+
+/** The labels of a node's commands stand below its keys, so such a row is higher. */
+function heightOf({ group, items }: Lane, isNarrow: boolean): number {
+  const commandCount = items.filter(({ kind }) => kind === "command").length;
+  if (commandCount === 0) return HEIGHTS[group];
+  const lineCount = isNarrow && commandCount > 1 ? 2 : 1;
+  return SHAPES.command.y + (lineCount - 0.5) * LINE_PX;
 }
 
 function Toolbar({
@@ -219,28 +235,28 @@ function Drawing({ data, rows, violation, width, zoom: { x } }: Scene): VNode {
       height={height}
     />
   );
-  const room = Math.floor(((x.range()[0] ?? 0) - 8) / 7);
+  const room = Math.floor(((x.range()[0] ?? 0) - 8) / CHARACTER_PX);
   return (
     <g>
       {data.omitted.map((part) => band(part, "omitted"))}
       <TimeAxis x={x} height={height} />
-      {violation && band(violation, "band")}
+      {violation && band(violation, `band of-${violation.kind}`)}
       {rows.map((row) => {
-        const { group, name, top, startsGroup } = row;
+        const { group, name, top, bottom, startsGroup } = row;
         const placed = place(row, x);
         return (
           <g transform={`translate(0 ${top})`} data-group={group}>
             {startsGroup && (
               <g class="heading" transform={`translate(0 ${name === "" ? -1 : -HEADING_PX})`}>
                 <line x2={width} />
-                <text y="15">{group}</text>
+                <text y={name === "" ? 18 : 13}>{group}</text>
               </g>
             )}
-            <text class="name" y={group === "Workers" ? 28 : 16}>
+            <text class="name" y={group === "Workers" ? 26 : 16}>
               {name.length > room ? `…${name.slice(1 - room)}` : name}
             </text>
             {placed.map((own) => itemShape(own, workerClass(own.item, data.workers)))}
-            {itemLabels(placed, x)}
+            {itemLabels(placed, x, bottom - top)}
           </g>
         );
       })}

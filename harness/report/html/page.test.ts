@@ -2,6 +2,8 @@ import { expect, test } from "vitest";
 import { simulate } from "../../execution/simulation/engine/simulated-run.ts";
 import { type Section, sectionHistory } from "../../evidence/logs/section-history.ts";
 import { at } from "../../model/plan/builders.ts";
+import { setUp } from "../../modes/playground/controls.ts";
+import { select } from "../../modes/playground/route.ts";
 import { resultFromHistory } from "../../verdict/check-run.ts";
 import { PLAN, runResult, s01Result, s14Result } from "../../verdict/run-result.fixture.ts";
 import { longRun } from "./long-run.fixture.ts";
@@ -10,6 +12,12 @@ import { runViewOf } from "./run-view.ts";
 import { EVENTS_MAX } from "./timeline-data.ts";
 
 const long = longRun(400);
+
+function simulatedRun(scenario: string, variant: string) {
+  const { plan, expect: expected } = setUp(select(scenario, variant)).experiment!;
+  const labels = { title: "", summary: "", replay: "", digest: undefined };
+  return resultFromHistory({ ...labels, plan, expect: expected, history: simulate(plan) });
+}
 
 test("a node's lane shows both owners, their votes and the crash between them", () => {
   const { items } = runViewOf(s14Result()).timeline!.lanes.find(({ name }) => name === "C")!;
@@ -21,6 +29,31 @@ test("a node's lane shows both owners, their votes and the crash between them", 
     ["key", "W2"],
     ["granted", "W2"],
   ]);
+});
+
+test("a node that stored the key has voted, even if the client did not wait for its reply", () => {
+  const nodes = runViewOf(simulatedRun("S06", "no-validity-check")).timeline!.lanes.filter(
+    ({ group }) => group === "Nodes",
+  );
+  const votes = nodes.map(({ items }) => items.findLast(({ worker }) => worker === "W1")!.kind);
+
+  expect(votes).toEqual(["granted", "granted", "granted", "granted", "granted"]);
+});
+
+test("a reply that was not awaited is not drawn as a missing vote", () => {
+  const { items } = runViewOf(simulatedRun("S07", "plain")).timeline!.lanes.find(({ name }) => name === "E")!;
+
+  expect(items.find(({ worker }) => worker === "W1")!.kind).toBe("unawaited");
+});
+
+test.each([
+  ["plain", "violation"],
+  ["fenced", "harmless"],
+])("the overlap of S07 %s is drawn as %s", (variant, kind) => {
+  const { timeline, dataSafe } = runViewOf(simulatedRun("S07", variant));
+
+  expect(timeline!.violations[0]!.kind).toBe(kind);
+  expect(dataSafe !== undefined).toBe(kind === "harmless");
 });
 
 test.each([

@@ -10,7 +10,7 @@ import { explainRun } from "../explain.ts";
 import { violationsOf } from "../../verdict/violations.ts";
 import { type CheckerResult, runFolder, type RunResult } from "../../verdict/run-result.ts";
 import { verdictText } from "../variants.ts";
-import { type TimelineData, timelineOf } from "./timeline-data.ts";
+import { savingRejection, type TimelineData, timelineOf } from "./timeline-data.ts";
 
 export type Status = Headline["status"];
 
@@ -34,6 +34,8 @@ export interface RunView
   readonly label: string;
   readonly headline: Headline;
   readonly cause: string;
+  /** Set if clients overlapped, but the resource rejected the stale write. It says so in one line. */
+  readonly dataSafe: string | undefined;
   readonly diagnoses: readonly (Finding & { readonly kind: string })[];
   readonly notes: readonly string[];
   readonly facts: readonly string[];
@@ -53,6 +55,7 @@ export function runViewOf(run: RunResult, { withTimeline = true } = {}): RunView
     run.failOn === undefined &&
     run.checkers.some(({ expected }) => expected === "invalid");
   const isCapped = violationsOf(run).some(({ evidence }) => evidence.length >= EVIDENCE_MAX);
+  const rejected = savingRejection(run);
   return {
     scenario,
     variant,
@@ -68,6 +71,7 @@ export function runViewOf(run: RunResult, { withTimeline = true } = {}): RunView
     isUnexpected: isFailed(run),
     label: isIntended ? "as expected" : outcomeWord(run),
     cause: (explanation ?? (hasHeld ? "No checker found a violation" : run.reason)).replace(/\.?$/, "."),
+    dataSafe: rejected && `The data is safe: the resource rejected ${rejected.worker}'s stale write`,
     diagnoses: allCauses(run).map((cause) => ({ ...cause, kind: SEVERITY_NOUNS[cause.severity] })),
     notes: [
       ...(run.notes ?? []),

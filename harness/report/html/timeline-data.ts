@@ -1,5 +1,6 @@
 /** Turns a history into the lanes that the timeline component draws. */
-import type { Vote } from "../../../src/internal.ts";
+import { NOT_WAITED_FOR, type Vote } from "../../../src/internal.ts";
+import { keysOf } from "../../evidence/keys/key-lives.ts";
 import { firstIndex } from "../../model/binary-search.ts";
 import { callsOf } from "../../evidence/leases/calls.ts";
 import type { EventOf, HistoryEvent } from "../../model/history/event.ts";
@@ -8,7 +9,7 @@ import { type History, hasCalls } from "../../model/history/history.ts";
 import { signedText } from "../../model/number-text.ts";
 import { commandsBehind } from "../../verdict/causes/commands.ts";
 import { allCauses } from "../../verdict/findings.ts";
-import { violationText } from "../../verdict/headline.ts";
+import { resultOf, violationText } from "../../verdict/headline.ts";
 import { violationsOf, staleWriteSeqs } from "../../verdict/violations.ts";
 import type { RunResult } from "../../verdict/run-result.ts";
 import { type RunSpans, runSpansOf } from "../timeline/run-spans.ts";
@@ -17,7 +18,7 @@ import { faultLane } from "../timeline/timeline-lanes.ts";
 import type { SpanMs } from "../../evidence/moment.ts";
 
 export interface Lane {
-  readonly group: "Violation" | "Faults" | "Workers" | "Nodes" | "Resource";
+  readonly group: "Violation" | "Overlap" | "Faults" | "Workers" | "Nodes" | "Resource";
   readonly name: string;
   /** Sorted by start. */
   readonly items: readonly Item[];
@@ -44,7 +45,7 @@ export interface TimelineData {
 export const EVENTS_MAX = 10_000;
 const ROWS_MAX = 6;
 
-type Add = (group: Lane["group"], name: string, item: Item) => void;
+type Add = (group: Exclude<Lane["group"], "Violation" | "Overlap">, name: string, item: Item) => void;
 
 export function timelineOf(run: RunResult, history: History): TimelineData {
   const spans = runSpansOf(history);
@@ -54,7 +55,6 @@ export function timelineOf(run: RunResult, history: History): TimelineData {
   const opening = openingOf(spans, violations[0], omitted);
   const hidden = hiddenResources(run, spans);
   const lanes = {
-    Violation: new Map<string, Item[]>(),
     Faults: new Map<string, Item[]>(),
     Workers: new Map<string, Item[]>(header.workers.map((name) => [name, []])),
     Nodes: new Map<string, Item[]>(header.nodes.map((name) => [name, []])),
@@ -75,7 +75,10 @@ export function timelineOf(run: RunResult, history: History): TimelineData {
   if (eventsOf(history, "write-judged").length === 0) addWriteReplies(run, spans, add);
   addCommands(run, history, add);
   const stale = staleWriteSeqs(run);
-  for (const event of events) addEvent(event, stale, add);
+  for (const event of events) {
+    addVotes(event, history, add);
+    addEvent(event, stale, add);
+  }
   // Only Redis nodes are observed.
   if ([...lanes.Nodes.values()].every(({ length }) => length === 0)) lanes.Nodes.clear();
   return {
@@ -125,6 +128,14 @@ function openingOf(
   return { fromMs, toMs: Math.max(toMs, late?.atMs ?? 0) };
 }
 
+/** The write that the resource rejected, if that is why an overlap did no harm. */
+export function savingRejection(run: RunResult): EventOf<"write-judged"> | undefined {
+  if (resultOf(run).status !== "contained") return undefined;
+  return run.events.filter((event) => event.kind === "write-judged").find(({ accepted }) => !accepted);
+}
+
+const OVERLAP_CHECKERS: readonly string[] = ["declared", "actual", "danger"];
+
 function violationMarks(run: RunResult, { holds, endMs, history }: RunSpans): readonly Violation[] {
   const invoked = new Map(callsOf(history).map((call) => [call.id, call.invoked.atMs]));
   const acquires = new Map(holds.map(({ id, call }) => [id, invoked.get(call)]));
@@ -133,13 +144,14 @@ function violationMarks(run: RunResult, { holds, endMs, history }: RunSpans): re
     if (event === undefined) return endMs;
     return ("hold" in event ? acquires.get(event.hold) : undefined) ?? event.atMs;
   };
+  const isDataSafe = savingRejection(run) !== undefined;
   return violationsOf(run).flatMap((finding) => {
     const label = violationText(finding, run);
     return finding.evidence.map(({ sentence, seqs, ...span }): Violation => {
       const [fromMs, toMs] = [Math.min(span.fromMs, endMs), Math.min(span.toMs, endMs)];
       const originMs = seqs.reduce((earliest, seq) => Math.min(earliest, originOf(seq)), fromMs);
       return {
-        kind: "violation",
+        kind: isDataSafe && OVERLAP_CHECKERS.includes(finding.checker) ? "harmless" : "violation",
         label,
         detail: sentence,
         fromMs,
@@ -220,13 +232,6 @@ function addCommands(run: RunResult, history: History, add: Add): void {
 
 function addEvent(event: HistoryEvent, stale: ReadonlySet<number>, add: Add): void {
   const time = at(event.atMs);
-  if ("votes" in event && event.kind !== "release-returned") {
-    const { worker } = event;
-    const call = `${worker}'s ${event.kind.startsWith("extend") ? "extension" : "acquire"}`;
-    for (const vote of event.votes ?? []) {
-      add("Nodes", vote.node, { kind: vote.kind, worker, detail: voteText(vote, call), ...time });
-    }
-  }
   if (event.kind === "acquire-failed" || event.kind === "extend-failed") {
     const detail = `${event.worker}'s ${event.kind.replace("-", " ")}: ${event.code}`;
     add("Workers", event.worker, { kind: "failed", detail, ...time });
@@ -256,9 +261,27 @@ function addWriteReplies(run: RunResult, { history, holds }: RunSpans, add: Add)
   }
 }
 
-function voteText(vote: Vote, call: string): string {
-  if (vote.kind === "unknown") return `Node ${vote.node} had not voted when ${call} returned: ${vote.cause}`;
-  return `Node ${vote.node} ${vote.kind} ${call}${vote.kind === "refused" ? `: ${vote.reason}` : ""}`;
+function addVotes(event: HistoryEvent, history: History, add: Add): void {
+  if (!("votes" in event) || event.kind === "release-returned") return;
+  const { worker } = event;
+  const call = `${worker}'s ${event.kind.startsWith("extend") ? "extension" : "acquire"}`;
+  const keys = event.kind === "acquire-granted" ? keysOf(history, event) : [];
+  for (const vote of event.votes ?? []) {
+    const hasStoredKey = keys.some(({ node, fromMs }) => node === vote.node && fromMs <= event.atMs);
+    add("Nodes", vote.node, { ...voteMark(vote, call, hasStoredKey), worker, ...at(event.atMs) });
+  }
+}
+
+/** A client stops waiting once a quorum has decided. A node that had stored its key by then has still voted for it. */
+function voteMark(vote: Vote, call: string, hasStoredKey: boolean): Pick<Item, "kind" | "detail"> {
+  const node = `Node ${vote.node}`;
+  if (vote.kind === "granted") return { kind: "granted", detail: `${node} granted ${call}` };
+  if (vote.kind === "refused") return { kind: "refused", detail: `${node} refused ${call}: ${vote.reason}` };
+  if (vote.cause !== NOT_WAITED_FOR)
+    return { kind: "unknown", detail: `${node} gave no vote for ${call}: ${vote.cause}` };
+  return hasStoredKey
+    ? { kind: "granted", detail: `${node} granted ${call}, which had a quorum before this reply arrived` }
+    : { kind: "unawaited", detail: `${call} did not wait for ${vote.node}, because the others had decided` };
 }
 
 function writeItem(event: EventOf<"write-judged">, isStale: boolean): Item {

@@ -12,6 +12,7 @@ import type { RunSpans } from "./run-spans.ts";
 
 type BarKind =
   | "violation"
+  | "harmless"
   | "fault"
   | "acquire"
   | "lease"
@@ -27,6 +28,7 @@ type MarkKind =
   | "granted"
   | "refused"
   | "unknown"
+  | "unawaited"
   | "accepted"
   | "rejected"
   | "stale";
