@@ -1,9 +1,13 @@
-/** Locks that ignore the lab's TTL, in tests that set no `ttlMs`. */
+/** Locks that ignore the lab's TTL. */
+import fc from "fast-check";
 import { expect, test } from "vitest";
-import { crashNode, pause, skewClock } from "../../harness/testkit/vitest.ts";
+import { faults } from "../../harness/testkit/fast-check.ts";
+import { LAB_MATCHERS } from "../../harness/testkit/vitest/matchers.ts";
+import { backendFor } from "../../harness/testkit/vitest/use-lab.ts";
+import { crashNode, pause, skewClock, useLab } from "../../harness/testkit/vitest.ts";
 import { verdictOf } from "./fault-table.fixture.ts";
 
-const lock = (resource: "short" | "long") => ({
+const lock = (resource: string) => ({
   strategy: `${import.meta.dirname}/fixed-ttl-lock.fixture.ts`,
   nodes: 1,
   workload: { resource },
@@ -21,4 +25,39 @@ test.each(["short", "long"] as const)("a holder stays within a %s lease", async 
 
   expect(verdict).toHoldMutualExclusion();
   expect(verdict).not.toViolate("actual");
+});
+
+test("a TTL that is close to the lab's is the lock's own too", async () => {
+  expect(await verdictOf(lock("near"), [crashNode("A", { downForMs: 1060 })])).not.toHoldMutualExclusion();
+  expect(await verdictOf(lock("near"), [crashNode("A", { downForMs: 1100 })])).toHoldMutualExclusion();
+});
+
+test("the lock's TTL replaces a ttlMs that contradicts it, with a note", async () => {
+  const verdict = await verdictOf({ ...lock("long"), ttlMs: 1000 }, [crashNode("A", { downForMs: 2000 })]);
+
+  expect(verdict).not.toHoldMutualExclusion();
+  expect(verdict.notes?.join()).toMatch(/ttlMs to 1000.*5000 ms/);
+});
+
+test("an expiry that follows the TTL is a margin, and no part of the lease", async () => {
+  expect(await verdictOf(lock("margin"), [crashNode("A", { downForMs: 1100 })])).toHoldMutualExclusion();
+});
+
+test("real servers do not wait for a lease of minutes, and say so", async () => {
+  const backend = { ...(await backendFor("simulated")), isDeterministic: false };
+  const verdict = await (await useLab({ ...lock("minutes"), backend })).verdict();
+
+  expect(verdict.reason).toMatch(/150 s.*backend: "simulated"/);
+  expect(LAB_MATCHERS.toHoldMutualExclusion.call({}, verdict).pass).toBe(false);
+  expect(LAB_MATCHERS.toHaveNoBug.call({}, verdict).pass).toBe(false);
+  expect(verdict).toAcquireWithin({ p99Ms: 2000 });
+});
+
+test("generated faults know that the lock has no restart guard, and know its TTL", () => {
+  const generated = fc.sample(faults(lock("long")), { seed: 1, numRuns: 200 });
+  const downtimesMs = generated.flatMap((fault) => (fault.kind === "crash-node" ? fault.downForMs! : []));
+
+  expect(downtimesMs.length).toBeGreaterThan(0);
+  expect(Math.min(...downtimesMs)).toBeGreaterThanOrEqual(5000);
+  expect(generated.map(({ kind }) => kind)).not.toContain("flush-node");
 });

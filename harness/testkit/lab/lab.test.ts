@@ -10,14 +10,16 @@ const labOn = (backend: Backend) => new TestLab({ options: {}, backend, title: "
 /** A backend whose runs go on until they are ended. */
 function endlessBackend() {
   const ended: string[] = [];
+  const begun: string[] = [];
   const play = (_plan: unknown, { signal }: RunContext) =>
     new Promise<CompletedRun>((_resolve, reject) => {
+      begun.push("run");
       signal.addEventListener("abort", () => {
         ended.push("run");
         reject(new Error("stopped half way"));
       });
     });
-  return { ended, backend: { ...simulated, name: "endless", play } };
+  return { begun, ended, backend: { ...simulated, name: "endless", play } };
 }
 
 describe("TestLab", () => {
@@ -66,10 +68,11 @@ describe("TestLab", () => {
   });
 
   test("closing during a run ends the run and waits for it", async () => {
-    const { backend, ended } = endlessBackend();
+    const { backend, begun, ended } = endlessBackend();
     const lab = labOn(backend);
     const verdict = lab.verdict();
     const rejection = expect(verdict).rejects.toThrow(/test ended before.*lab\.verdict\(\).*timeout/);
+    await expect.poll(() => begun).toHaveLength(1);
 
     await lab.close();
 

@@ -1,4 +1,5 @@
 /** A lab for one test. It collects faults until `verdict()` runs the schedule. */
+import pLimit from "p-limit";
 import type { Backend } from "../../execution/backends/backend.ts";
 import { InterruptedError, UsageError } from "../../model/errors.ts";
 import type { Fault, PlannedFault } from "../../model/faults/fault.ts";
@@ -6,14 +7,18 @@ import type { RunPlan } from "../../model/plan/run-plan.ts";
 import type { Expectations } from "../../model/plan/scenario.ts";
 import type { RunOutcome, RunResult } from "../../verdict/run-result.ts";
 import { repeatNotes } from "../../runner/attempts.ts";
-import { conduct } from "../../runner/experiment.ts";
+import { conduct, type Experiment } from "../../runner/experiment.ts";
 import { judging, type PlanStandard } from "../../runner/judge-plan.ts";
+import { ALL_CHECKERS } from "../../verdict/all-checkers.ts";
+import type { Checkers } from "../../verdict/checker.ts";
 import { checkRun, resultFromHistory } from "../../verdict/check-run.ts";
 import { isSimulated } from "../../execution/systems/registry.ts";
 import { checkInjection, type Injection, planInjections } from "./fault-functions.ts";
-import { setsStart, withLaterStarts, withLongHolds } from "./long-holds.ts";
-import { withOwnTtl } from "./own-ttl.ts";
+import { withoutHarmlessGrants } from "./harmless-grants.ts";
+import { warn, warningsOf } from "./ignored-options.ts";
+import { measuringLease } from "./own-lease.ts";
 import { type LabOptions, planLab } from "./plan-lab.ts";
+import { runWorkloads } from "./workloads.ts";
 
 export interface Lab {
   /**
@@ -39,11 +44,19 @@ export interface LabParts {
 /** A lock cannot stop work after its deadline or make a resource reject stale writes. */
 const GUARANTEES: Expectations = { actual: "any", stale: "any", tokens: "any" };
 
+/** A harmless late grant must not count as the violation that makes further runs needless. */
+const CHECKERS: Checkers = {
+  ...ALL_CHECKERS,
+  declared: (history, ...rest) => withoutHarmlessGrants(ALL_CHECKERS.declared(history, ...rest), history),
+};
+
 const standard: PlanStandard = (run) => {
-  const evaluation = checkRun({ ...run, expect: GUARANTEES });
+  const evaluation = checkRun({ ...run, expect: GUARANTEES, checkers: CHECKERS });
   // A matcher may ask about any checker, so the run cannot spare any evidence.
   const [late] = evaluation.setAside ?? [];
-  return late ? { ...evaluation, stallDoubt: `${late.worker} was late because ${late.because}.` } : evaluation;
+  return late
+    ? { ...evaluation, stallDoubt: `${late.worker} was late because ${late.because}.` }
+    : evaluation;
 };
 
 /** A symbol survives a copy of the verdict, and stays out of its JSON. */
@@ -66,13 +79,12 @@ export class TestLab implements Lab {
   readonly #parts: LabParts;
   readonly #closing = new AbortController();
   #faults: readonly PlannedFault[] = [];
-  #plan: RunPlan;
   #verdict: Promise<RunResult> | undefined;
 
   /** @throws UsageError if the options are invalid or unsupported on this backend. */
   constructor(parts: LabParts) {
     this.#parts = parts;
-    this.#plan = this.#planWith([]);
+    this.#checkPlan([]);
   }
 
   readonly inject = (...faults: readonly (Injection | Fault)[]): void => {
@@ -84,7 +96,7 @@ export class TestLab implements Lab {
     const injections = faults.map((fault) => ("kind" in fault ? { fault } : fault));
     for (const injection of injections) checkInjection(injection);
     const planned = planInjections(this.#faults, injections);
-    this.#plan = this.#planWith(
+    this.#checkPlan(
       planned,
       faults.some((fault) => "kind" in fault),
     );
@@ -106,14 +118,14 @@ export class TestLab implements Lab {
   }
 
   /** @param mayBeGenerated set if a fault came as plain data, as it does from `faults()`. */
-  #planWith(faults: readonly PlannedFault[], mayBeGenerated = false): RunPlan {
+  #checkPlan(faults: readonly PlannedFault[], mayBeGenerated = false): void {
     const { options, backend } = this.#parts;
     const plan = planLab({ options, faults, usual: backend.settings });
     if (backend.isDeterministic && !isSimulated(plan.strategy)) {
       throw new UsageError(`${plan.strategy} cannot be simulated. Pass \`backend: "local"\` to useLab.`);
     }
     const reason = backend.whyNot(plan);
-    if (reason === undefined) return plan;
+    if (reason === undefined) return;
     const refusal = `The ${backend.name} backend cannot run this: ${reason}`;
     if (!mayBeGenerated) throw new UsageError(refusal);
     const lock = options.strategy === undefined ? "" : `, strategy: ${JSON.stringify(options.strategy)}`;
@@ -123,36 +135,41 @@ export class TestLab implements Lab {
   }
 
   async #runWorkloads(): Promise<LabVerdict> {
-    const short = await this.#run(this.#plan);
-    const options = withOwnTtl(this.#parts.options, this.#plan, short.events);
-    const scaled = planLab({ options, faults: this.#faults, usual: this.#parts.backend.settings });
-    const plan = withLongHolds(scaled, options, short.events);
-    if (plan === undefined) return short;
-    const long = await this.#run(plan, { hasLongHolds: true });
-    const later: RunResult[] = [];
-    if (long.outcome !== "violated" && !setsStart(options)) {
-      for (const shifted of withLaterStarts(plan, long.events))
-        later.push(await this.#run(shifted, { hasLongHolds: true }));
-    }
-    const worst = [short, ...later].reduce((worse, run) => (isWorse(run, worse) ? run : worse), long);
-    return { ...worst, [RUNS]: [short, long, ...later] };
+    const { options, backend } = this.#parts;
+    const lease = await this.#conduct(measuringLease(options, backend));
+    const plan = planLab({ options: lease.options, faults: this.#faults, usual: backend.settings });
+    warn(warningsOf(options, plan, backend));
+    // Local runs mostly wait, and each has its own servers. Containers are too heavy for that, and external servers are shared.
+    const limit = pLimit(options.backend === "local" ? 2 : 1);
+    const runs = await runWorkloads({
+      plan,
+      lease,
+      backend,
+      run: (one, kind) => limit(() => this.#run(one, kind)),
+    });
+    const worst = [...runs.slice(1), runs[0]].reduce((worse, run) => (isWorse(run, worse) ? run : worse));
+    const notes = lease.note === undefined ? {} : { notes: [lease.note, ...(worst.notes ?? [])] };
+    return { ...worst, ...notes, [RUNS]: runs };
   }
 
-  async #run(requested: RunPlan, { hasLongHolds = false } = {}): Promise<RunResult> {
+  async #run(requested: RunPlan, { needsDose }: { readonly needsDose: boolean }): Promise<RunResult> {
     const { backend, title } = this.#parts;
-    const { signal } = this.#closing;
-    const experiment = judging(requested, { standard, backend, needsDose: hasLongHolds });
-    const judged = await conduct(experiment, { backend, signal }).catch((cause: unknown) => {
-      if (!signal.aborted) throw cause;
-      throw new InterruptedError(
-        "The test ended before the run finished. Await lab.verdict(), or raise the test timeout.",
-      );
-    });
-    const { plan, history, evaluation, earlier } = judged;
+    const experiment = judging(requested, { standard, backend, needsDose });
+    const { plan, history, evaluation, earlier } = await this.#conduct(experiment);
     const labels = { title, summary: "Defined by the test.", replay: "", digest: undefined };
     const result = resultFromHistory({ plan, history, evaluation, ...labels });
     if (earlier.length === 0) return result;
     const notes = [...repeatNotes("this run", earlier), ...(result.notes ?? [])];
     return { ...result, earlierAttempts: earlier, notes };
+  }
+
+  async #conduct<Result>(experiment: Experiment<Result>): Promise<Result> {
+    const { signal } = this.#closing;
+    return await conduct(experiment, { backend: this.#parts.backend, signal }).catch((cause: unknown) => {
+      if (!signal.aborted) throw cause;
+      throw new InterruptedError(
+        "The test ended before the run finished. Await lab.verdict(), or raise the test timeout.",
+      );
+    });
   }
 }

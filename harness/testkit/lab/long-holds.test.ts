@@ -1,7 +1,4 @@
 import { describe, expect, test } from "vitest";
-import type { Backend } from "../../execution/backends/backend.ts";
-import { createSimulatedBackend } from "../../execution/simulation/engine/simulated-run.ts";
-import { LAB_MATCHERS } from "../vitest/matchers.ts";
 import {
   after,
   at,
@@ -10,6 +7,7 @@ import {
   type Injection,
   jumpClock,
   type LabOptions,
+  losePower,
   type Moment,
   pause,
   slowLink,
@@ -64,15 +62,14 @@ test.each([
   expect(await verdictOf({ nodeTimeoutMs: 500 }, [fault])).not.toViolate("actual");
 });
 
-test.each<LabOptions>([
-  { workload: { workMs: 100 } },
-  { workload: { waitMs: 500 } },
-  { workers: { W1: { lingerMs: 10 }, W2: {} } },
-])("a test with %j has only its own run", async (options) => {
-  const plans = runsOf(await verdictOf(options, restarts())).map(({ plan }) => plan);
+test.each<LabOptions>([{ workload: { workMs: 100 } }, { workers: { W1: { lingerMs: 10 }, W2: {} } }])(
+  "a test with %j has only its own run",
+  async (options) => {
+    const plans = runsOf(await verdictOf(options, restarts())).map(({ plan }) => plan);
 
-  expect(plans).toEqual([planLab({ options, faults: planInjections([], restarts()) })]);
-});
+    expect(plans).toEqual([planLab({ options, faults: planInjections([], restarts()) })]);
+  },
+);
 
 test("a limit is measured with short holds", async () => {
   expect(await verdictOf({}, [crashNode("A")])).toAcquireWithin({ p99Ms: 1000 });
@@ -90,38 +87,49 @@ test("a lease that lost its keys is a violation, even if no rival gets in", asyn
   expect(verdict).not.toHoldMutualExclusion();
 });
 
-describe("restarts that a busy machine delays until the holder has released", () => {
-  function slowFor(runCount: number): Backend {
-    const simulated = createSimulatedBackend();
-    const faults = planInjections(
-      [],
-      NODES.map((node) => crashNode(node, { downForMs: 1100 })),
-    );
-    let count = 0;
-    return {
-      ...simulated,
-      isDeterministic: false,
-      play: (plan, context) =>
-        simulated.play(
-          count++ < runCount ? { ...plan, faults: faults.slice(0, plan.faults.length) } : plan,
-          context,
-        ),
-    };
-  }
+test("a test that sets only a wait gets a long run with rivals that outwait the lease", async () => {
+  const verdict = await verdictOf({ restartGuard: false, workload: { waitMs: 0 } }, restarts());
 
-  test("are repeated", async () => {
-    expect(await verdictOf({ restartGuard: false, backend: slowFor(2) }, restarts())).toViolate("declared");
+  expect(verdict).toViolate("declared");
+});
+
+test("a test without faults holds a lease to its deadline, and leaves its section earlier", async () => {
+  const { events } = await verdictOf({}, []);
+  const firstMs = (kind: string) => events.find((event) => event.kind === kind)!.atMs;
+
+  expect(firstMs("section-left")).toBeLessThan(820);
+  expect(firstMs("release-invoked")).toBeGreaterThan(986);
+  expect(firstMs("release-invoked")).toBeLessThanOrEqual(988);
+});
+
+describe("the lab moves a start, and keeps apart what the test keeps apart", () => {
+  const crashes = (nodes: readonly string[], when?: Moment["when"]) =>
+    nodes.map((node) => crashNode(node, { downForMs: 500, when }));
+
+  test("two minorities in different leases are safe", async () => {
+    const faults = [...crashes(["A", "B"]), ...crashes(["C", "D"], at(5000))];
+
+    expect(await verdictOf({ restartGuard: false }, faults)).toHoldMutualExclusion();
   });
 
-  test("do not matter on a minority of the nodes", async () => {
-    expect(await verdictOf({ backend: slowFor(Infinity) }, restarts().slice(0, 2))).toHoldMutualExclusion();
+  test("two minorities in one lease are not", async () => {
+    const faults = [...crashes(["A", "B"], at(4700)), ...crashes(["C", "D"], at(5000))];
+
+    expect(await verdictOf({ restartGuard: false }, faults)).not.toHoldMutualExclusion();
   });
 
-  test("are no pass", async () => {
-    const verdict = await verdictOf({ restartGuard: false, backend: slowFor(Infinity) }, restarts());
+  test("a slow acquire starts early enough for a fault at a fixed time", async () => {
+    const slow = slowLink(["W1", "W2", "W3"], NODES, { direction: "request", latencyMs: 40, when: at(0) });
+    const faults = NODES.map((node) => crashNode(node, { downForMs: 900, when: at(1500) }));
 
-    expect(verdict.reason).toMatch(/crash-node took 900 ms longer.*ttlMs/);
-    expect(LAB_MATCHERS.toHoldMutualExclusion.call({}, verdict).pass).toBe(false);
-    expect(LAB_MATCHERS.toHaveNoBug.call({}, verdict).pass).toBe(false);
+    expect(await verdictOf({ restartGuard: false }, [slow, ...faults])).not.toHoldMutualExclusion();
   });
+});
+
+test.each([undefined, at(1700)])("a power loss meets a write that is not synced yet (%j)", async (when) => {
+  const faults = NODES.map((node) => losePower(node, { downForMs: 100, when }));
+  const unguarded = { restartGuard: false };
+
+  expect(await verdictOf({ ...unguarded, persistence: "aof-everysec" }, faults)).not.toHoldMutualExclusion();
+  expect(await verdictOf({ ...unguarded, persistence: "aof-always" }, faults)).toHoldMutualExclusion();
 });

@@ -1,14 +1,15 @@
 /**
- * Plans a lab's second run, in which each holder uses most of its lease.
+ * Plans a long run, in which each holder keeps its lease to the end.
  *
- * Suppose that all nodes restart empty after 200 ms. A worker that holds the lock for 100 ms has released it by then, so
+ * Suppose that all nodes restart empty after 900 ms. A worker that holds the lock for 100 ms has released it by then, so
  * even a lock without a defence passes. With long holds, the fault can do its harm:
  *
- *     W1   acquires at 0 ms, works, writes at 800 ms and releases
- *     W2   asks from 100 ms on. If it gets in at 250 ms, it writes early, so W1's write is stale
+ *     W1   acquires at 0 ms, works, writes at 800 ms, and releases at its deadline of 988 ms
+ *     W2   asks from 100 ms on. If it gets in before 988 ms, two leases overlap. It writes early, so that W1's write is stale
  *
  * W1 is a *leader*: a worker that acquires first, because a fault is to meet it. The other workers are its rivals.
  */
+import { EXPIRY_PRECISION_MS } from "../../evidence/keys/natural-expiry.ts";
 import {
   type Fault,
   faultTargets,
@@ -17,168 +18,160 @@ import {
   type PlannedFault,
 } from "../../model/faults/fault.ts";
 import type { Trigger } from "../../model/faults/trigger.ts";
-import type { HistoryEvent, WorkerId } from "../../model/history/event.ts";
+import type { WorkerId } from "../../model/history/event.ts";
 import { after, applied, at, granted } from "../../model/plan/builders.ts";
 import type { RunPlan } from "../../model/plan/run-plan.ts";
 import { RETRY, type WorkerPlan } from "../../model/workload/worker-plan.ts";
-import { type LabOptions, recoveredByMs, type Workload, workloadsOf } from "./plan-lab.ts";
+import type { OwnLease } from "./own-lease.ts";
+import { type LabOptions, recoveredByMs, workloadsOf } from "./plan-lab.ts";
 
-/** The rest of the TTL is for the write and the release, also on a busy machine. */
+/** The holder leaves its critical section after this share of the TTL, so that its write is in time on a busy machine. */
 const HOLD_SHARE = 0.8;
 /** The share of the TTL that a leader gets to acquire alone. */
 const HEAD_START_SHARE = 0.1;
-/** The shares of the TTL by which the workers may start later. Each costs one more run. */
-const SHIFT_SHARES = [0.6, 0.3];
 /** Longer than a rival's pause between two attempts, so that the lock changes hands. */
 const IDLE_MS = 1.5 * RETRY.retryCapMs;
 
-/**
- * @param plan the plan of the run with short holds.
- * @param events the events of that run.
- * @returns `undefined` if the test has no fault, or sets its own hold or wait.
- */
-export function withLongHolds(
-  plan: RunPlan,
-  options: LabOptions,
-  events: readonly HistoryEvent[],
-): RunPlan | undefined {
-  const chosen = workloadsOf(options);
-  if (plan.faults.length === 0 || [...chosen.values()].some(setsHoldOrWait)) return undefined;
-  const reportsLease = events.some((event) => event.kind === "acquire-granted" && "remainingMs" in event);
-  const order = orderOf(plan);
-  const { acquireCount, ...turn } = turnsOf(plan, order);
+export interface Start {
+  /** When the first leader starts. */
+  readonly fromMs: number;
+  /** The faults that are to meet the first lease, if no fault waits for a worker. */
+  readonly targets?: readonly PlannedFault[] | undefined;
+}
+
+/** @param plan the plan of the short run. */
+export function withLongHolds(plan: RunPlan, lease: OwnLease, start: Start): RunPlan {
+  const chosen = workloadsOf(lease.options);
+  const order = orderOf(plan, start);
+  const { countOf, leaseMs, ...turn } = turnsOf(plan, order, lease);
   const workers = plan.workers.map((worker): WorkerPlan => {
-    const own = chosen.get(worker.id);
-    const holdMs = holdMsOf(worker, plan.faults, reportsLease);
+    // A short wait would leave the holder without a rival.
+    const { waitMs: _waitMs, ...own } = chosen.get(worker.id) ?? {};
+    const holdMs = holdMsOf(worker, plan.faults, lease.reportsDeadline);
     const workMs = order.leaders.includes(worker.id) ? holdMs : Math.min(holdMs, worker.workMs);
     return {
       ...worker,
       ...turn,
-      ...(!setsStart(options) && { startWhen: order.startOf(worker.id) }),
+      ...(!setsStart(lease.options) && { startWhen: order.startOf(worker.id) }),
       workMs,
       lingerMs: holdMs - workMs,
       spareMs: worker.ttlMs - holdMs,
+      keepsLease: assumedLease(worker, plan, lease),
       ...own,
-      acquireCount: Math.min(acquireCount, own?.acquireCount ?? Infinity),
+      acquireCount: Math.min(countOf(worker.id), own.acquireCount ?? Infinity),
     };
   });
-  const turnsMs = acquireCount * (turn.waitMs + turn.idleMs + longestTtlMs(plan));
-  return { ...plan, workers, limitMs: plan.limitMs + turnsMs };
-}
-
-/**
- * Only one fault with a fixed time can be sure to meet a new holder. If another came late in a hold, this returns the
- * plan with a later start of the workers, so that the same hold has just begun.
- * @param events the events of the run with long holds.
- */
-export function withLaterStarts(plan: RunPlan, events: readonly HistoryEvent[]): readonly RunPlan[] {
-  const { ttlMs } = plan.settings;
-  const shares = plan.faults.flatMap(({ when }) => {
-    if (when.kind !== "at") return [];
-    const grant = events.findLast(({ kind, atMs }) => kind === "acquire-granted" && atMs <= when.atMs);
-    const used = (when.atMs - (grant?.atMs ?? when.atMs)) / ttlMs;
-    return SHIFT_SHARES.find((share) => share + HEAD_START_SHARE <= used && used < 1) ?? [];
-  });
-  return [...new Set(shares)].map((share) => ({
-    ...plan,
-    workers: plan.workers.map(({ startWhen, ...worker }) => ({
-      ...worker,
-      startWhen:
-        granteeOf(startWhen) === undefined ? delayed(startWhen, Math.floor(share * ttlMs)) : startWhen,
-    })),
-  }));
+  const acquireCount = Math.max(...workers.map((worker) => worker.acquireCount));
+  return { ...plan, workers, limitMs: plan.limitMs + acquireCount * (turn.waitMs + turn.idleMs + leaseMs) };
 }
 
 export function setsStart(options: LabOptions): boolean {
   return [...workloadsOf(options).values()].some(({ startWhen }) => startWhen !== undefined);
 }
 
-function setsHoldOrWait({ workMs, lingerMs, waitMs }: Workload): boolean {
-  return (workMs ?? lingerMs ?? waitMs) !== undefined;
+export function setsHold(options: LabOptions): boolean {
+  return [...workloadsOf(options).values()].some(
+    ({ workMs, lingerMs }) => (workMs ?? lingerMs) !== undefined,
+  );
 }
 
-const longestTtlMs = ({ workers }: RunPlan): number => Math.max(...workers.map(({ ttlMs }) => ttlMs));
+/** The most that the slow links can add to a round trip. */
+export function linkDelayMs(faults: readonly PlannedFault[]): number {
+  return oneWayMs(faults, "request") + oneWayMs(faults, "reply");
+}
+
+function oneWayMs(faults: readonly PlannedFault[], direction: "request" | "reply"): number {
+  const slow = faults.filter(({ fault }) => fault.kind === "slow-link" && fault.direction === direction);
+  return Math.ceil(Math.max(0, ...slow.map(({ fault }) => delayMsOf(fault))));
+}
+
+/** A lock that reports no deadline is held for as long as Redlock would trust its key. */
+function assumedLease(
+  { id, ttlMs }: WorkerPlan,
+  { faults, settings }: RunPlan,
+  { keyShare, acquireMs }: OwnLease,
+): NonNullable<WorkerPlan["keepsLease"]> {
+  const keyMs = Math.floor(keyShare * ttlMs);
+  return {
+    assumedMs: Math.max(0, keyMs - Math.ceil(keyMs * settings.driftFactor) - EXPIRY_PRECISION_MS),
+    replyMs: acquireMs + oneWayMs(faultsOn(id, faults), "reply"),
+  };
+}
+
+const faultsOn = (worker: WorkerId, faults: readonly PlannedFault[]): readonly PlannedFault[] =>
+  faults.filter(({ fault }) => faultTargets(fault).workers.includes(worker));
 
 interface Order {
+  /** The part of the faults' timeline that is over before the start. It is 0 if some faults move with the workers. */
+  readonly skippedMs: number;
   readonly leaders: readonly WorkerId[];
-  /** When the first leader starts. */
-  readonly fromMs: number;
   readonly startOf: (worker: WorkerId) => Trigger;
 }
 
 /** The workers whose grants start a fault acquire one after the other. Had one of them come last, it would have no rival. */
-function orderOf(plan: RunPlan): Order {
-  const leaders = [...new Set(plan.faults.flatMap(({ when }) => granteeOf(when) ?? []))];
-  if (leaders.length === 0) return orderByTime(plan);
+function orderOf(plan: RunPlan, { fromMs, targets }: Start): Order {
+  const headStartMs = Math.ceil(HEAD_START_SHARE * plan.settings.ttlMs);
+  // Real servers need a moment to apply the faults at 0 ms, and the first acquire must not slip past them.
+  const last = plan.faults.findLast(({ when }) => when.kind === "at" && when.atMs === 0);
+  const mustWait = last !== undefined && targets === undefined;
+  const startAfter = (ms: number): Trigger =>
+    mustWait ? after(applied(last.id), headStartMs + fromMs + ms) : at(fromMs + ms);
+  const grantees = [...new Set(plan.faults.flatMap(({ when }) => granteeOf(when) ?? []))];
+  const targeted = (targets ?? plan.faults).flatMap(({ fault }) => faultTargets(fault).workers);
+  const leaders =
+    grantees.length > 0 ? grantees : [...targeted, ...plan.workers.map(({ id }) => id)].slice(0, 1);
   const startOf = (worker: WorkerId): Trigger => {
     const before = leaders.includes(worker) ? leaders[leaders.indexOf(worker) - 1] : leaders.at(-1);
-    return before === undefined ? firstStartOf(plan) : after(granted(before));
+    if (before === undefined) return startAfter(0);
+    // A leader that no fault waits for may never get the lock.
+    return grantees.length > 0 ? after(granted(before)) : startAfter(headStartMs);
   };
-  return { leaders, fromMs: 0, startOf };
-}
-
-/** Real servers need a moment to apply the faults at 0 ms, and the first acquire must not slip past them. */
-function firstStartOf({ faults, settings }: RunPlan): Trigger {
-  const last = faults.findLast(({ when }) => when.kind === "at" && when.atMs === 0);
-  return last === undefined ? at(0) : after(applied(last.id), Math.ceil(HEAD_START_SHARE * settings.ttlMs));
-}
-
-function delayed(when: Trigger, byMs: number): Trigger {
-  if (when.kind === "at") return at(when.atMs + byMs);
-  return when.kind === "after" ? after(when.event, (when.delayMs ?? 0) + byMs) : when;
+  return { leaders, skippedMs: targets === undefined ? 0 : fromMs, startOf };
 }
 
 function granteeOf(when: Trigger): WorkerId | undefined {
   return when.kind === "after" && when.event.kind === "acquire-granted" ? when.event.worker : undefined;
 }
 
-/**
- * A fault at 700 ms would meet the end of the first hold, so the leader starts just before it. The start stays at 0 if
- * another fault waits for a worker, because that fault would move too.
- */
-function orderByTime(plan: RunPlan): Order {
-  const { faults, workers, settings } = plan;
-  const headStartMs = Math.ceil(HEAD_START_SHARE * settings.ttlMs);
-  const canWait = faults.every(
-    ({ when }) => when.kind === "at" || ("event" in when && "fault" in when.event),
-  );
-  const [first] = faults
-    .flatMap(({ when, fault }) => (canWait && when.kind === "at" && when.atMs > 0 ? { ...when, fault } : []))
-    .sort((left, right) => left.atMs - right.atMs);
-  const targets = (first === undefined ? faults : [first]).flatMap(
-    ({ fault }) => faultTargets(fault).workers,
-  );
-  const leaders = [...targets, ...workers.map(({ id }) => id)].slice(0, 1);
-  const fromMs = Math.max(0, (first?.atMs ?? 0) - headStartMs);
-  const start = first === undefined ? firstStartOf(plan) : at(fromMs);
-  return { leaders, fromMs, startOf: (worker) => delayed(start, leaders.includes(worker) ? 0 : headStartMs) };
+interface Turns extends Pick<WorkerPlan, "waitMs" | "idleMs"> {
+  readonly leaseMs: number;
+  readonly countOf: (worker: WorkerId) => number;
 }
 
-/** Enough turns to outlast the faults and a quarantine, even if one worker is down for the whole run. */
-function turnsOf(
-  plan: RunPlan,
-  { leaders, fromMs }: Order,
-): Pick<WorkerPlan, "acquireCount" | "waitMs" | "idleMs"> {
+/**
+ * Enough turns to outlast the faults and a quarantine, even if the workers that a fault hits are down for the whole run.
+ * On real servers each further turn costs a TTL, so the other workers share the turns that are needed.
+ */
+function turnsOf(plan: RunPlan, { leaders, skippedMs }: Order, { leaseShare }: OwnLease): Turns {
   const { faults, workers, settings } = plan;
-  const holdMs = Math.ceil(HOLD_SHARE * settings.ttlMs);
-  const lastsMs = Math.ceil(recoveredByMs(faults, settings) - fromMs) + (leaders.length - 1) * holdMs;
-  // A fault on a worker or its links may do its harm in that worker's next acquire.
-  const neededCounts = faults.map(
-    ({ when, fault }) =>
-      (when.kind === "at" ? 1 : (when.nth ?? 1)) + Math.min(1, faultTargets(fault).workers.length),
-  );
-  const roundMs = holdMs * Math.max(1, workers.length - 1);
+  const leaseMs = Math.ceil(leaseShare * Math.max(...workers.map(({ ttlMs }) => ttlMs)));
+  const lastsMs =
+    Math.max(0, Math.ceil(recoveredByMs(faults, settings) - skippedMs)) + (leaders.length - 1) * leaseMs;
+  const turnCount = Math.ceil(lastsMs / settings.ttlMs);
+  const spared = workers.map(({ id }) => id).filter((id) => faultsOn(id, faults).length === 0);
+  const sharing = spared.length > 0 ? spared : workers.map(({ id }) => id);
+  const countOf = (worker: WorkerId): number => {
+    const share = sharing.includes(worker) ? (turnCount - sharing.indexOf(worker)) / sharing.length : 0;
+    // A fault on a worker or its links may do its harm in that worker's next acquire.
+    const neededCounts = faults.map((planned) => {
+      const { when } = planned;
+      const nth = when.kind === "at" ? 1 : (when.nth ?? 1);
+      return nth + faultsOn(worker, [planned]).length;
+    });
+    return Math.max(1, Math.ceil(share), ...neededCounts);
+  };
   return {
-    acquireCount: Math.max(Math.ceil(lastsMs / roundMs), ...neededCounts),
-    waitMs: lastsMs + 2 * longestTtlMs(plan),
+    leaseMs,
+    countOf,
+    waitMs: lastsMs + 2 * leaseMs,
     // The first leader comes back as the rival of the last.
-    idleMs: IDLE_MS + Math.max(0, leaders.length - 2) * holdMs,
+    idleMs: IDLE_MS + Math.max(0, leaders.length - 2) * leaseMs,
   };
 }
 
 /** Leaves room for the worker's delays. A delay of a whole TTL is meant to outlast the lease, and gets no room. */
 function holdMsOf({ id, ttlMs }: WorkerPlan, faults: readonly PlannedFault[], reportsLease: boolean): number {
-  const own = faults.filter(({ fault }) => faultTargets(fault).workers.includes(id));
+  const own = faultsOn(id, faults);
   // A worker whose lock reports its lease sees the delays before its work, and `spareMs` makes room for them.
   const unseen = own.filter((planned) => !(reportsLease && precedesWork(planned, id)));
   const short = unseen.map(({ fault }) => fault).filter((fault) => delayMsOf(fault) < ttlMs);

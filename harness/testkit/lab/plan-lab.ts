@@ -1,6 +1,6 @@
 /**
  * Turns a test's options and faults into a run plan. By default the workers compete for one resource until
- * every fault has healed and the lock has had time to recover. Their holds are short; long-holds.ts plans a second run.
+ * every fault has healed and the lock has had time to recover. Their holds are short; workloads.ts adds the long runs.
  */
 import { z } from "zod";
 import { type Backend, BACKEND_NAMES, type BackendName } from "../../execution/backends/backend.ts";
@@ -52,7 +52,8 @@ export function planLab({ options, faults, usual }: Declaration): RunPlan {
       ...(strategy === DEFAULT_STRATEGY || strategy === COORDINATOR.name ? COORDINATOR_DEFAULTS : {}),
       ...withoutUndefined({ ...settings, nodeCount: nodes }),
     },
-    story: (resolved: LabSettings) => timelineOf({ workers, workload, limitMs }, withRestarts(faults, options, resolved), resolved),
+    story: (resolved: LabSettings) =>
+      timelineOf({ workers, workload, limitMs }, withRestarts(faults, options, resolved), resolved),
     variants: [variant],
   } as const;
   const request = { scenario, variant, overrides: {}, usual, seed: String(seed) };
@@ -67,7 +68,11 @@ export function planLab({ options, faults, usual }: Declaration): RunPlan {
  * Applies `restartAfterMs` and `delayedRestart`. With a TTL of 1,000 ms, a delayed restart turns a downtime of 100 ms
  * into 1,160 ms, so that every key that the node lost has expired on the other nodes.
  */
-function withRestarts(faults: readonly PlannedFault[], options: LabOptions, settings: LabSettings): readonly PlannedFault[] {
+function withRestarts(
+  faults: readonly PlannedFault[],
+  options: LabOptions,
+  settings: LabSettings,
+): readonly PlannedFault[] {
   const workers = [...workloadsOf(options).values()];
   const ttlMs = Math.max(...workers.flatMap(({ ttlMs = settings.ttlMs, extendMs = 0 }) => [ttlMs, extendMs]));
   return faults.map((planned) => {
@@ -146,8 +151,8 @@ export interface LabOptions extends Partial<Omit<LabSettings, "nodeCount">> {
   /** The number of workers (W1, W2, …), or workload overrides by worker name. Default: 3. */
   readonly workers?: number | Readonly<Record<WorkerId, Workload>> | undefined;
   /**
-   * The workload of all workers. By default they compete for one resource with holds of 100 ms, and then in a new run
-   * with holds of most of the TTL. With `workMs`, `lingerMs` or `waitMs`, there is one run.
+   * The workload of all workers. By default they compete for one resource with holds of 100 ms, and then in new runs
+   * in which they keep each lease to its end. With `workMs` or `lingerMs`, there is one run.
    */
   readonly workload?: Workload | undefined;
   /** The lock under test. Default: `redlock`, this package's coordinator. */

@@ -11,7 +11,12 @@ import { UsageError } from "../../model/errors.ts";
 import type { FaultSpelling } from "../../model/faults/fault-names.ts";
 import type { Fault } from "../../model/faults/fault.ts";
 import { type Allowance, allowanceOf } from "../../model/plan/allowance.ts";
-import { DEFAULT_SETTINGS, nodeNames, type Persistence } from "../../model/plan/lab-settings.ts";
+import type { LabSettings, Persistence } from "../../model/plan/lab-settings.ts";
+import type { RunPlan } from "../../model/plan/run-plan.ts";
+import { isLockPath } from "../../model/locks/libraries.ts";
+import { simulateAny } from "../../execution/simulation/whole-stack/whole-stack.ts";
+import { conductNow } from "../../runner/experiment.ts";
+import { measuringLease } from "../lab/own-lease.ts";
 import { WORKER_DEFAULTS } from "../../model/workload/worker-plan.ts";
 import {
   BEYOND,
@@ -22,7 +27,7 @@ import {
   SWARM_KINDS,
 } from "../../modes/explore/schedules/generate-faults.ts";
 import { planInjections, slowLink } from "../lab/fault-functions.ts";
-import { checkLabOptions, knownBackend, planLab, workloadsOf } from "../lab/plan-lab.ts";
+import { checkLabOptions, knownBackend, type LabOptions, planLab } from "../lab/plan-lab.ts";
 import type { AnyArbitrary } from "./schedules.ts";
 
 /** Uses the names and defaults of `useLab`, so that both accept the same object. */
@@ -31,7 +36,7 @@ export interface FaultOptions {
   readonly allow?: readonly FaultSpelling<Allowance>[] | undefined;
   /** Generates only the faults that this backend can run. */
   readonly backend?: BackendName | Backend | undefined;
-  /** With `backend`: the lock under test, because real servers cannot run every fault against every lock. */
+  /** The lock under test. Its defences and its TTL decide which faults it must survive. */
   readonly strategy?: string | undefined;
   readonly nodes?: number | undefined;
   readonly workers?: number | undefined;
@@ -48,22 +53,24 @@ const SAMPLE = { seed: 1, numRuns: 20 } as const;
  * @throws UsageError for an unknown assumption or backend, or an assumption that the backend cannot break.
  */
 export function faults(options: FaultOptions = {}): AnyArbitrary<Fault> {
-  const { backend = "simulated", restartGuard: isGuarded = true } = options;
+  const { backend = "simulated" } = options;
+  const plan = planOf(options);
+  const { ttlMs, persistence, restartGuard: isGuarded } = plan.settings;
   const allow = (options.allow ?? []).map(allowanceOf);
   // Not every lab has replicas, and each replica can be promoted only once.
   const kinds = (isGuarded ? GUARDED_SWARM_KINDS : SWARM_KINDS).filter((kind) => !REPLICA_KINDS.has(kind));
   const context: FaultContext = {
-    workers: [...workloadsOf({ workers: options.workers }).keys()],
-    nodes: nodeNames(options.nodes ?? DEFAULT_SETTINGS.nodeCount),
-    resource: WORKER_DEFAULTS.resource,
-    ttlMs: options.ttlMs ?? usualTtlMs(backend),
-    persistence: options.persistence ?? DEFAULT_SETTINGS.persistence,
+    workers: plan.workers.map(({ id }) => id),
+    nodes: plan.nodes,
+    resource: plan.workers[0]?.resource ?? WORKER_DEFAULTS.resource,
+    ttlMs: Math.max(ttlMs, ...plan.workers.map((worker) => worker.ttlMs)),
+    persistence,
     isGuarded,
   };
   const all = faultArbitrary(kinds, allow, context);
   if (backend === "simulated") return all;
 
-  const whyNot = refusalsOf(backend, options);
+  const whyNot = refusalsOf(backend, plan);
   // A filter that rejects every fault would never end, and an assumption that no fault breaks would pass untested.
   const needed = [
     { what: "any fault", arbitrary: all },
@@ -77,21 +84,40 @@ export function faults(options: FaultOptions = {}): AnyArbitrary<Fault> {
   return all.filter((fault) => whyNot(fault) === undefined);
 }
 
-/** The TTL that `useLab` has on this backend. It decides how long a node without a guard must stay down. */
-function usualTtlMs(backend: BackendName | Backend): number {
-  if (typeof backend !== "string") return backend.settings?.ttlMs ?? DEFAULT_SETTINGS.ttlMs;
-  return (backend === "docker" || backend === "external" ? USUAL_SETTINGS[backend] : DEFAULT_SETTINGS).ttlMs;
+/** The plan that `useLab` makes of the same options. It decides how long a node without a guard must stay down. */
+function planOf({ allow: _allow, ...given }: FaultOptions): RunPlan {
+  const options: LabOptions = Object.fromEntries(
+    Object.entries(given).filter(([, value]) => value !== undefined),
+  );
+  const { backend = "simulated", nodes, workers, strategy } = options;
+  checkLabOptions({ backend, nodes, workers, strategy });
+  const usual = usualSettings(backend);
+  return planLab({ options: withOwnTtl(options, usual), faults: [], usual });
+}
+
+function usualSettings(backend: BackendName | Backend): Partial<LabSettings> {
+  if (typeof backend !== "string") return backend.settings ?? {};
+  return backend === "docker" || backend === "external" ? USUAL_SETTINGS[backend] : {};
+}
+
+/** A generator cannot wait for real servers, so this probe is simulated on every backend. */
+function withOwnTtl(options: LabOptions, settings: Partial<LabSettings>): LabOptions {
+  if (!isLockPath(options.strategy ?? "")) return options;
+  try {
+    return conductNow(measuringLease(options, { isDeterministic: true, settings }), simulateAny).options;
+  } catch (cause) {
+    // The lock may need real servers. If it cannot run at all, its lab says why.
+    if (cause instanceof UsageError) return options;
+    throw cause;
+  }
 }
 
 const WHY_NOT = { local: whyNotOnLocal, docker: whyNotOnDocker, external: whyNotOnExternal } as const;
 
 function refusalsOf(
   backend: keyof typeof WHY_NOT | Backend,
-  { nodes, workers, strategy, restartGuard }: FaultOptions,
+  plan: RunPlan,
 ): (fault: Fault) => string | undefined {
-  const options = { backend, nodes, workers, strategy, ...(restartGuard !== undefined && { restartGuard }) };
-  checkLabOptions(options);
-  const plan = planLab({ options, faults: [] });
   const whyNot = typeof backend === "string" ? WHY_NOT[knownBackend(backend)] : backend.whyNot;
   // A test may inject several faults, and real servers refuse some faults only on a link with slow requests.
   const slow = slowLink(

@@ -12,7 +12,10 @@ import { msText } from "../../report/text.ts";
 import { checkThresholds } from "../../report/threshold.ts";
 import { timelineText } from "../../report/timeline/timeline.ts";
 import { checkRun, decisiveViolation, evaluateVerdicts } from "../../verdict/check-run.ts";
+import type { History } from "../../model/history/history.ts";
+import { withoutHarmlessGrants } from "../lab/harmless-grants.ts";
 import { isWorse, runsOf } from "../lab/lab.ts";
+import { unlockedKey } from "../lab/unlocked-keys.ts";
 
 /** Required verdicts. Other checkers are ignored. */
 export type RequiredVerdicts = Readonly<Partial<Record<CheckerName, Exclude<Expectation, "any">>>>;
@@ -34,6 +37,8 @@ export interface Limit extends Threshold {
   readonly measured: string;
   /** Why a run may have nothing to measure. */
   readonly unmeasured: string;
+  /** Describes a breach that the measured times cannot show. */
+  readonly breachIn?: (history: History) => string | undefined;
 }
 
 export interface Evaluation {
@@ -45,10 +50,24 @@ export interface Evaluation {
   readonly thresholds?: readonly ThresholdResult[];
 }
 
+/** The runs without their harmless late grants, which only `toHaveNoBug` reports. */
+export function exclusionRunsOf(verdict: RunResult): readonly RunResult[] {
+  return runsOf(verdict).map((run) => {
+    const { header, events } = run;
+    if (header === undefined) return run;
+    const checkers = run.checkers.map((one) =>
+      one.checker === "declared"
+        ? { ...one, verdict: withoutHarmlessGrants(one.verdict, { header, events }) }
+        : one,
+    );
+    return { ...run, checkers };
+  });
+}
+
 export function evaluate(requirement: Requirement, verdict: RunResult, isNot: boolean): Evaluation {
-  const runs = runsOf(verdict);
   // A long hold makes its rivals wait, so a limit is measured with short holds.
-  if (requirement.limit !== undefined) return evaluateRun(requirement, runs[0], isNot);
+  if (requirement.limit !== undefined) return evaluateRun(requirement, runsOf(verdict)[0], isNot);
+  const runs = exclusionRunsOf(verdict);
   const required = isNot ? requirement.requiredIfNegated : requirement.required;
   const evaluations = runs.map((run) => evaluateRun(requirement, run, isNot));
   return decisive(evaluations, Object.values(required).includes("invalid"));
@@ -79,8 +98,12 @@ function evaluateRun(requirement: Requirement, run: RunResult, isNot: boolean): 
   const { limit } = requirement;
   if (limit === undefined) return { isMet: isMatched, run: checked, reason: reasonOf(checked) };
 
+  const typo = run.plan && unlockedKey(run.plan);
+  if (typo !== undefined) return { isMet: false, run: checked, reason: `the run is inconclusive: ${typo}` };
+  const breach = run.header && limit.breachIn?.({ header: run.header, events: run.events });
+  if (breach !== undefined) return { isMet: isNot, run: checked, reason: breach };
   const isShown = isMatched && Object.keys(required).length > 0;
-  const thresholds = checkThresholds([limit], [run]);
+  const thresholds = checkThresholds([{ name: limit.name, limitMs: limit.limitMs }], [run]);
   const [result] = thresholds;
   const isMet = isNot ? isShown || result?.outcome === "breached" : isMatched && result?.outcome === "kept";
   const measuredMs = result?.worst?.measuredMs;

@@ -2,8 +2,17 @@
 import { beforeAll, describe, expect, test } from "vitest";
 import { facts } from "../../../src/message-facts.fixture.ts";
 import { createSimulatedBackend } from "../../execution/simulation/engine/simulated-run.ts";
+import { at } from "../../model/plan/builders.ts";
 import type { RunResult } from "../../verdict/run-result.ts";
-import { crashNode, crashWorker, type Injection, jumpClock, pause } from "../lab/fault-functions.ts";
+import {
+  crashNode,
+  crashWorker,
+  deleteKey,
+  evictKey,
+  type Injection,
+  jumpClock,
+  pause,
+} from "../lab/fault-functions.ts";
 import { TestLab } from "../lab/lab.ts";
 import type { LabOptions } from "../lab/plan-lab.ts";
 import { evaluate, failureText } from "./expectations.ts";
@@ -124,6 +133,24 @@ describe("toAcquireWithin", () => {
     expect(passesWithNot(ask(1))).toBe(true);
   });
 
+  const within = (run: RunResult): Ask =>
+    function () {
+      return LAB_MATCHERS.toAcquireWithin.call(this, run, { p99Ms: 5000 });
+    };
+
+  test.each([{}, { waitMs: 0 }])("fails an outage after the first grant (%j)", async (workload) => {
+    const run = await verdictOf({ workload }, ...["A", "B", "C"].map((node) => crashNode(node)));
+
+    expect(passes(within(run))).toBe(false);
+    expect(passesWithNot(within(run))).toBe(true);
+  });
+
+  test("passes if a try-lock is refused only because the lock is held", async () => {
+    const workers = { W1: { grantsMax: 1 }, W2: { waitMs: 0, acquireCount: 1, startWhen: at(50) } };
+
+    expect(passes(within(await verdictOf({ workers }, crashNode("A"))))).toBe(true);
+  });
+
   test("rejects an invalid limit", () => {
     expect(() => passes(ask(-1))).toThrow(facts("limit", "non-negative", "milliseconds", "toAcquireWithin"));
     expect(() => passes(ask("5" as never))).toThrow("non-negative number");
@@ -131,6 +158,23 @@ describe("toAcquireWithin", () => {
 });
 
 describe("every matcher", () => {
+  test.each([deleteKey, evictKey])(
+    "is inconclusive if %o names a resource that nobody locks",
+    async (remove) => {
+      const run = await verdictOf({}, remove("A", { resource: "order" }));
+
+      expect(run.reason).toMatch(/"order".*"orders"/);
+      for (const isNot of [false, true]) {
+        const outcomes = [
+          LAB_MATCHERS.toHoldMutualExclusion.call({ isNot }, run),
+          LAB_MATCHERS.toHaveNoBug.call({ isNot }, run),
+          LAB_MATCHERS.toAcquireWithin.call({ isNot }, run, { p99Ms: 5000 }),
+        ];
+        expect(outcomes.map(({ pass }) => pass)).toEqual([isNot, isNot, isNot]);
+      }
+    },
+  );
+
   test("names the expected argument if given another", () => {
     const given = (value: unknown) => () => LAB_MATCHERS.toHoldMutualExclusion.call({}, value);
 

@@ -14,16 +14,17 @@ import { UsageError } from "../../model/errors.ts";
 import { digestOf, historyDigest } from "../../model/history/digest.ts";
 import type { RunResult } from "../../verdict/run-result.ts";
 import { violationsOf } from "../../verdict/violations.ts";
-import { runsOf } from "../lab/lab.ts";
 import { labCommand } from "../../runner/replay-command.ts";
 import {
   evaluate,
   evaluateBugs,
   type Evaluation,
+  exclusionRunsOf,
   type Requirement,
   failsOnReplay,
   failureText,
 } from "./expectations.ts";
+import { unservedAcquires } from "./unserved.ts";
 
 /** The checkers that can report a violation (docs/reference/checkers.md). */
 export type Violable = Exclude<CheckerName, "vacuity">;
@@ -58,7 +59,7 @@ export interface LabMatchers {
   toViolate: (checker: Violable) => void;
   /** Asserts that a worker acquired promptly, and within `withinMs`, after an outage or a holder's crash. */
   toRecover: (limit?: { readonly withinMs: number }) => void;
-  /** Asserts a limit on the p99 latency of successful acquires, including waiting. */
+  /** Asserts a limit on the p99 latency of successful acquires, including waiting. It fails if none succeeds after the last fault began. */
   toAcquireWithin: (limit: { readonly p99Ms: number }) => void;
 }
 
@@ -78,7 +79,7 @@ interface Outcome {
 export const LAB_MATCHERS = {
   toHoldMutualExclusion(this: Assertion, received: unknown): Outcome {
     // Whether a rival uses an unprotected lease is a matter of timing, so either violation meets `.not`.
-    const hasOverlap = runsOf(runFrom(received))
+    const hasOverlap = exclusionRunsOf(runFrom(received))
       .flatMap(violationsOf)
       .some(({ checker }) => checker === "declared");
     return outcomeOf(this, received, {
@@ -128,6 +129,7 @@ export const LAB_MATCHERS = {
         limitMs: p99Ms,
         measured: "the p99 acquire latency, including the wait for rivals, was",
         unmeasured: "no acquire succeeded",
+        breachIn: unservedAcquires,
       },
     });
   },

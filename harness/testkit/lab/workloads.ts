@@ -1,0 +1,122 @@
+/**
+ * Chooses the runs of one test, so that a fault does its harm if it can do any.
+ *
+ * - The *short run* has the test's own workload, or else holds of 100 ms. It has the most hand-overs.
+ * - In a *long run*, each holder keeps its lease to the end (long-holds.ts).
+ * - A fault does most harm at the start of a lease. A fault that waits for a grant meets that start by itself. For each
+ *   fixed time of a fault, there is a long run in which the workers start so that a grant comes just before that time.
+ *
+ * The lab never moves a fault, because the distances between the faults are part of the test.
+ */
+import { holdsOf } from "../../evidence/leases/holds.ts";
+import type { Backend } from "../../execution/backends/backend.ts";
+import type { RunPlan } from "../../model/plan/run-plan.ts";
+import { RETRY } from "../../model/workload/worker-plan.ts";
+import { decisiveViolation } from "../../verdict/check-run.ts";
+import { unknown } from "../../verdict/checker.ts";
+import type { RunResult } from "../../verdict/run-result.ts";
+import { withEarlierWrite } from "./earlier-write.ts";
+import { fixedTimeOf } from "./fault-times.ts";
+import { linkDelayMs, setsHold, setsStart, type Start, withLongHolds } from "./long-holds.ts";
+import type { OwnLease } from "./own-lease.ts";
+import { unlockedKey } from "./unlocked-keys.ts";
+
+export interface Workloads {
+  /** The plan of the short run. */
+  readonly plan: RunPlan;
+  readonly lease: OwnLease;
+  readonly backend: Pick<Backend, "isDeterministic" | "whyNot">;
+  /** Judges a plan. Calls may overlap. */
+  readonly run: (plan: RunPlan, kind: { readonly needsDose: boolean }) => Promise<RunResult>;
+}
+
+/** How much earlier than a fault its holder asks, beyond the time that a probe has measured. */
+const LEAD_MS = { simulated: 6, real: 30 } as const;
+
+/** @returns all runs, the short one first. */
+export async function runWorkloads(parts: Workloads): Promise<readonly [RunResult, ...RunResult[]]> {
+  const { plan, lease } = parts;
+  const isEnough = setsHold(lease.options) || lease.whyUntested !== undefined;
+  // A late fault may well miss a short hold. That does not matter if it meets a long one.
+  const short = parts.run(plan, { needsDose: setsHold(lease.options) });
+  const long = isEnough ? Promise.resolve([]) : longRuns(parts);
+  // If one run fails, the other must still stop its servers before the test goes on.
+  await Promise.allSettled([short, long]);
+  const typo = unlockedKey(plan);
+  const first = untested(await short, typo);
+  // The short run still measures latency, so a copy of it stands for the long run that was left out.
+  if (lease.whyUntested !== undefined) return [first, untested(first, lease.whyUntested)];
+  return [first, ...(await long).map((run) => untested(run, typo))];
+}
+
+/** With a reason, the run cannot pass. It still shows any violation that it found. */
+function untested(run: RunResult, reason: string | undefined): RunResult {
+  if (reason === undefined) return run;
+  const checkers = run.checkers.map((one) =>
+    one.checker === "vacuity" ? { ...one, verdict: unknown(reason), met: false } : one,
+  );
+  const hasViolation = decisiveViolation(checkers) !== undefined;
+  return {
+    ...run,
+    checkers,
+    ...(!hasViolation && { outcome: "inconclusive", reason: `vacuity: ${reason}` }),
+  };
+}
+
+async function longRuns(parts: Workloads): Promise<readonly RunResult[]> {
+  const { plan, lease } = parts;
+  const timesMs = plan.faults.map((planned) => fixedTimeOf(planned, plan.faults));
+  const fixedMs = setsStart(lease.options) ? [] : [...new Set(timesMs)].flatMap((ms) => (ms ? [ms] : []));
+  const runs = fixedMs.length === 0 || timesMs.some((ms) => !ms) ? [await runLong(parts, { fromMs: 0 })] : [];
+  const first = timesMs.includes(undefined) ? runs[0] : undefined;
+  for (const atMs of fixedMs.sort((left, right) => left - right)) {
+    if (runs.some(({ outcome }) => outcome === "violated")) break;
+    runs.push(...(await runsMeeting(atMs, first, parts)));
+  }
+  return runs;
+}
+
+function runLong({ plan, lease, backend, run }: Workloads, start: Start): Promise<RunResult> {
+  return run(withEarlierWrite(withLongHolds(plan, lease, start), backend), { needsDose: true });
+}
+
+/**
+ * Starts the workers so that a lease begins just before `atMs`. If the acquire takes too long for that, they start earlier.
+ *
+ * Suppose that one fault waits for the first grant, and another comes at 5,000 ms. A start at 4,990 ms would put both into
+ * one lease, which the test did not ask for. So the workers start only so much later that the lease of that time is new.
+ * @param first the long run without a delay, if some fault waits for a worker.
+ */
+async function runsMeeting(
+  atMs: number,
+  first: RunResult | undefined,
+  parts: Workloads,
+): Promise<RunResult[]> {
+  const { plan, lease, backend } = parts;
+  const nearMs = lease.acquireMs + LEAD_MS[backend.isDeterministic ? "simulated" : "real"];
+  const slowMs = 2 * nearMs + linkDelayMs(plan.faults);
+  const grantMs = first === undefined ? 0 : lastLeaseStartMs(first, atMs);
+  const due = plan.faults.filter((planned) => fixedTimeOf(planned, plan.faults) === atMs);
+  const runs: RunResult[] = [];
+  for (const leadMs of [nearMs, slowMs, slowMs + RETRY.retryCapMs]) {
+    const fromMs = Math.max(0, Math.floor(atMs - (grantMs ?? atMs) - leadMs));
+    if (fromMs === 0 && first !== undefined) break;
+    const run = await runLong(parts, { fromMs, targets: first === undefined ? due : undefined });
+    runs.push(run);
+    const ageMs = atMs - (lastLeaseStartMs(run, atMs) ?? -Infinity);
+    if (fromMs === 0 || run.outcome === "violated" || ageMs <= leadMs + RETRY.retryCapMs) break;
+  }
+  return runs;
+}
+
+/** A lease that is much shorter than the others was used up by its wait or by a fault. */
+const WHOLE_SHARE = 0.9;
+
+/** The time of the last grant up to `atMs` that began a whole lease. */
+function lastLeaseStartMs({ header, events }: RunResult, atMs: number): number | undefined {
+  const leases = (header === undefined ? [] : holdsOf({ header, events }))
+    .filter(({ granted }) => granted.atMs <= atMs)
+    .map(({ granted, grant }) => ({ fromMs: granted.atMs, forMs: grant.remainingMs ?? Infinity }));
+  const longestMs = Math.max(...leases.map(({ forMs }) => forMs));
+  return leases.findLast(({ forMs }) => forMs >= WHOLE_SHARE * longestMs)?.fromMs;
+}
