@@ -72,7 +72,7 @@ describe("docs/guides/testing-your-lock.md", () => {
 
     const { code, stdout, stderr } = await runTests("tests/guide-");
 
-    expect(blocks.length).toBe(3);
+    expect(blocks.length).toBe(4);
     expect(code, `${stdout}${stderr}`).toBe(0);
     expect(stdout).toMatch(new RegExp(`Test Files +${blocks.length} passed`));
   });
