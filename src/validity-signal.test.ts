@@ -59,3 +59,24 @@ describe.each(Object.entries(ENTRY_POINTS))("the signal of %s after synchronous 
     expect(seen).toEqual([false, "event", expected, true, true]);
   });
 });
+
+describe.each(Object.entries(ENTRY_POINTS))("a frozen signal of %s", (name, using) => {
+  test("does not fail a routine that kept its lock", async () => {
+    const seen: boolean[] = [];
+    await using(async (signal) => void seen.push(Object.freeze(signal).aborted));
+    expect(seen).toEqual([false]);
+  });
+
+  test("reports an expired lock to readers and listeners, although Node.js cannot abort it", async () => {
+    const seen: unknown[] = [];
+    const outcome = await using(async (signal) => {
+      Object.freeze(signal).addEventListener("abort", () => seen.push("event"));
+      blockFor(1500);
+      seen.push(signal.aborted, signal.reason, thrownBy(() => signal.throwIfAborted()));
+    }).catch((error: unknown) => error);
+
+    const expired = expect.objectContaining({ code: "expired" }) as unknown;
+    expect(seen).toEqual(["event", true, expired, expired]);
+    expect(outcome).toEqual(name === "main" ? undefined : expired);
+  });
+});

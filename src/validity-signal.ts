@@ -14,7 +14,7 @@ interface SignalWorld {
 export class ValiditySignal {
   readonly #lease: Lease;
   readonly #world: SignalWorld;
-  #controller: AbortController | undefined;
+  #controller: RefreshingController | undefined;
   #cancelTimer: (() => void) | undefined;
 
   constructor(lease: Lease, world: SignalWorld) {
@@ -24,9 +24,8 @@ export class ValiditySignal {
 
   get signal(): AbortSignal {
     if (this.#controller === undefined) {
-      this.#controller = new AbortController();
       this.#follow = this.#world.inThisContext?.(this.#follow) ?? this.#follow;
-      refreshOnRead(this.#controller.signal, () => {
+      this.#controller = new RefreshingController(() => {
         if (this.#lease.isOver(this.#world.clock.nowMs())) this.#follow();
       });
       this.#lease.onChange = this.#follow;
@@ -63,59 +62,48 @@ function withoutStackTrace(create: () => Error): Error {
   }
 }
 
-const REFRESH = Symbol("refresh");
-const PLACEHOLDER = Symbol("placeholder");
-
-type RefreshedSignal = AbortSignal & { [REFRESH]?: (() => void) | undefined };
-
-function readRefreshed(signal: RefreshedSignal, name: "aborted" | "reason"): unknown {
-  const refresh = signal[REFRESH];
-  if (refresh !== undefined && !Reflect.get(AbortSignal.prototype, "aborted", signal)) {
-    // Deno's `abort()` reads `aborted` before it sets it, and that read must not refresh again.
-    signal[REFRESH] = undefined;
-    try {
-      refresh();
-    } finally {
-      signal[REFRESH] = refresh;
-    }
-  }
-  return Reflect.get(AbortSignal.prototype, name, signal);
-}
-
-/** All signals share these getters, so that a lock allocates none. */
-const REFRESHING_MEMBERS: PropertyDescriptorMap = {
-  aborted: {
-    get(this: RefreshedSignal) {
-      return readRefreshed(this, "aborted");
-    },
-    configurable: true,
-  },
-  reason: {
-    get(this: RefreshedSignal) {
-      return readRefreshed(this, "reason");
-    },
-    configurable: true,
-  },
-};
-
 /**
- * Calls `refresh` before each read of a signal that has not aborted, so that it can abort the signal first. Synchronous
+ * An `AbortController` whose signal calls `refresh` before each read, so that `refresh` can abort it first. Synchronous
  * work delays timers, and the check that follows such work must still see that the deadline has passed.
  */
-export function refreshOnRead(signal: RefreshedSignal, refresh: () => void): void {
-  const throwIfAborted = (): void => {
-    if (signal.aborted) throw signal.reason;
-  };
-  // Node.js 20 gives each signal a hidden class of its own, so each new property would build another. Deleting a property
-  // that is not the last one turns the signal into a dictionary, which is cheaper there.
-  Reflect.set(signal, PLACEHOLDER, true);
-  signal[REFRESH] = refresh;
-  Reflect.deleteProperty(signal, PLACEHOLDER);
-  // Own properties, not a subclass: some libraries recognise a signal by its prototype.
-  Object.defineProperties(signal, REFRESHING_MEMBERS);
-  Object.defineProperty(signal, "throwIfAborted", {
-    value: throwIfAborted,
-    configurable: true,
-    writable: true,
-  });
+export class RefreshingController {
+  readonly #controller = new AbortController();
+  readonly signal = this.#controller.signal;
+  #reason: unknown;
+  /** The job has frozen the signal, so the runtime could not abort it. */
+  #isAbortedByHand = false;
+
+  constructor(refresh: () => void) {
+    const { signal } = this;
+    const readReason = (): unknown => {
+      if (this.#reason === undefined) refresh();
+      return this.#reason;
+    };
+    // Deno's `abort()` does nothing if it reads `aborted` as true, so the runtime's own flag decides.
+    const isAborted = (): boolean =>
+      readReason() !== undefined &&
+      (this.#isAbortedByHand || Reflect.get(AbortSignal.prototype, "aborted", signal));
+    const throwIfAborted = (): void => {
+      if (signal.aborted) throw signal.reason;
+    };
+    // Own properties, not a subclass: some libraries recognise a signal by its prototype.
+    Object.defineProperties(signal, {
+      aborted: { get: isAborted, configurable: true },
+      reason: { get: readReason, configurable: true },
+      throwIfAborted: { value: throwIfAborted, configurable: true, writable: true },
+    });
+  }
+
+  /** Never throws. Only the first call has an effect. */
+  abort(reason: unknown): void {
+    if (this.#reason !== undefined) return;
+    this.#reason = reason;
+    try {
+      this.#controller.abort(reason);
+    } catch {
+      // A frozen signal still tells its readers and listeners. Only signals from `AbortSignal.any` miss the abort.
+      this.#isAbortedByHand = true;
+      this.signal.dispatchEvent(new Event("abort"));
+    }
+  }
 }

@@ -8,7 +8,7 @@ import type { Held } from "../../core/release.ts";
 import { Round } from "../../core/round.ts";
 import { misuse } from "../../errors.ts";
 import { inThisContext, systemClock, systemTimers } from "../../runtime/system.ts";
-import { refreshOnRead, ValiditySignal } from "../../validity-signal.ts";
+import { RefreshingController, ValiditySignal } from "../../validity-signal.ts";
 import { quitClient } from "../quit-client.ts";
 import {
   type Client,
@@ -205,7 +205,9 @@ export class Redlock extends EventEmitter {
 /** Extends the lock until its lease ends. The signal aborts if it ends by anything but a release. */
 function keepAlive(first: Lock, duration: number, settings: Settings): RedlockAbortSignal {
   const { lease } = leaseOf(first);
-  const controller = new AbortController();
+  const controller = new RefreshingController(() => {
+    if (lease.ending !== "released" && lease.isOver(systemClock.nowMs())) abort();
+  });
   const { signal } = controller;
   let cancelTimer: (() => void) | undefined;
   let failure: ExecutionError | undefined;
@@ -241,9 +243,6 @@ function keepAlive(first: Lock, duration: number, settings: Settings): RedlockAb
     else if (lease.ending !== "released") abort();
   });
   schedule(first);
-  refreshOnRead(signal, () => {
-    if (lease.ending !== "released" && lease.isOver(systemClock.nowMs())) abort();
-  });
   return Object.defineProperty(signal, "error", {
     get: (): unknown => signal.reason,
     // The field is writable in redlock 5.

@@ -11,7 +11,7 @@ import { assertNames, type NodeAddress } from "../../redis/address/endpoint.ts";
 import { Redlock as OwnRedlock } from "../../redlock.ts";
 import { systemClock } from "../../runtime/system.ts";
 import { useLock } from "../../using.ts";
-import { refreshOnRead } from "../../validity-signal.ts";
+import { RefreshingController } from "../../validity-signal.ts";
 import { quitClient } from "../quit-client.ts";
 import { assertPerCall, optionsFrom, type Settings, settingsFrom, waitMsFrom } from "./settings.ts";
 import { sharedNodes } from "./shared-nodes.ts";
@@ -201,14 +201,13 @@ function assertResources(resources: unknown): asserts resources is readonly stri
  * written for redlock 5 treats every abort as a lost lock.
  */
 function signalWithError(signal: AbortSignal, lock: OwnLock, membership: Membership): RedlockAbortSignal {
-  const controller = new AbortController();
+  const controller = new RefreshingController(() => {
+    if (signal.aborted) abort();
+  });
   const abort = (): void => {
     if (lock.ending !== "released") controller.abort(executionErrorFrom(signal.reason, membership));
   };
   signal.addEventListener("abort", abort, { once: true });
-  refreshOnRead(controller.signal, () => {
-    if (signal.aborted) abort();
-  });
   return Object.defineProperty(controller.signal, "error", {
     get: () => {
       const reason: unknown = controller.signal.reason;
