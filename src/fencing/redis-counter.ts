@@ -6,6 +6,7 @@ import {
   type NodeAddress,
   type NodeOptions,
 } from "../redis/address/endpoint.ts";
+import { withCallbacksInThisContext } from "../redis/address/callback-context.ts";
 import { endpointFromEntry } from "../redis/address/parse-endpoint.ts";
 import { failureText, isServerError } from "../redis/server-errors.ts";
 
@@ -31,7 +32,7 @@ export interface RedisCounter extends TokenSource {
  */
 export function createRedisCounter(address: NodeAddress, options: CounterOptions = {}): RedisCounter {
   assertNodeOptions(options, "createRedisCounter");
-  return new IoredisCounter(endpointFromEntry(address, options));
+  return new IoredisCounter(withCallbacksInThisContext(endpointFromEntry(address, options)));
 }
 
 class IoredisCounter implements RedisCounter {

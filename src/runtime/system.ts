@@ -254,9 +254,11 @@ export function captureScope(): AsyncResource {
 }
 
 /** Binds a callback to the current asynchronous context. Shared timers and connections would give it another caller's. */
-export function inThisContext(callback: () => void): () => void {
+export function inThisContext<Args extends unknown[], Result>(
+  callback: (...args: Args) => Result,
+): (...args: Args) => Result {
   const scope = captureScope();
-  return () => scope.runInAsyncScope(callback);
+  return (...args) => scope.runInAsyncScope(callback, undefined, ...args);
 }
 
 /**

@@ -1,6 +1,7 @@
 /** Parses and names a list of nodes. It must not load ioredis, which `/drop-in` needs only for the restart guard. */
 import { describeGiven, propertyOf } from "../../arguments.ts";
 import { misuse } from "../../errors.ts";
+import { withCallbacksInThisContext } from "./callback-context.ts";
 import { type Endpoint, identityOf, type NodeOptions } from "./endpoint.ts";
 import { endpointFromEntry } from "./parse-endpoint.ts";
 
@@ -15,7 +16,9 @@ export function defaultNodeName(index: number): string {
 
 /** Parses a node list. @throws RedlockError `misuse` for an invalid or repeated address. */
 export function endpointsFrom(addresses: unknown, options: NodeOptions): readonly Endpoint[] {
-  const endpoints = listFrom(addresses).map((entry, index) => endpointFromEntry(entry, options, index));
+  const endpoints = listFrom(addresses).map((entry, index) =>
+    withCallbacksInThisContext(endpointFromEntry(entry, options, index)),
+  );
   const seen = new Set<string>();
   for (const { place } of endpoints) {
     const identity = identityOf(place);
