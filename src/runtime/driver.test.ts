@@ -279,3 +279,37 @@ describe("close", () => {
     expect([sentCount(), driver.detachedCount, driver.orphanCount, timers.size]).toEqual([1, 0, 1, 0]);
   });
 });
+
+describe("Driver.close, while deletes block other clients", () => {
+  /** Closes a driver whose deletes fail for ever. @returns the number of tries of each delete. */
+  async function closeWith(deleteCount: number, onCheck = (): void => undefined): Promise<number> {
+    const { driver, pass, takeArrivals } = manualRuntime();
+    let tryCount = 0;
+    function* failForEver(): Procedure<DetachedResult> {
+      for (; ; tryCount += 1) yield sleepUntil(Infinity);
+    }
+    function* detachAll(): Procedure<void> {
+      for (let index = 0; index < deleteCount; index++) yield detach(failForEver());
+    }
+    await driver.run(detachAll());
+    const closing = driver.close(CLOSED, 10, () => (onCheck(), true));
+    pass(10);
+    takeArrivals();
+    await closing;
+    return tryCount / deleteCount;
+  }
+
+  test.concurrent("repeats each of thousands of deletes only a few times", async ({ expect }) => {
+    expect(await closeWith(3000)).toBeLessThanOrEqual(5);
+  });
+
+  test.concurrent("ends after 2 s, however long each of its steps takes", async ({ expect }) => {
+    let checkCount = 0;
+    const blockFor100Ms = (): void => {
+      checkCount += 1;
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 100);
+    };
+    await closeWith(1, blockFor100Ms);
+    expect(checkCount).toBeLessThanOrEqual(21);
+  });
+});

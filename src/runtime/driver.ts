@@ -9,11 +9,16 @@ const CLOSE_MARGIN_MS = 500;
 /** `close` waits this much longer for a delete that blocks other clients, and checks at this interval. */
 const LINGER_MS = 2000;
 const LINGER_STEP_MS = 25;
-/** Meanwhile it repeats failed deletes at this interval, because their backoff may be longer than its wait. */
-const LINGER_RETRY_MS = 4 * LINGER_STEP_MS;
+/**
+ * Meanwhile it repeats failed deletes, because their backoff may be longer than its wait. Between two repeats it pauses
+ * for 1 ms per delete, within these limits, so that thousands of deletes do not flood a server that is in trouble.
+ */
+const LINGER_RETRY = { minMs: 100, maxMs: 600 };
 
 /** Beyond this limit, a background procedure sends its first commands and is abandoned. */
 const DETACHED_MAX = 20_000;
+/** No caller sees this error, so all abandoned procedures share it. */
+const ABANDONED = new Error("the background procedure was abandoned");
 
 /** A signal that interrupts a procedure, and the error to use. */
 export interface Abort {
@@ -160,13 +165,25 @@ export class Driver {
     for (const run of this.#interruptible.members) run.interrupt(reason);
     this.#endBackoffs();
     await this.#untilIdle(limitMs);
-    for (let leftMs = isBlocking ? LINGER_MS : 0; leftMs > 0; leftMs -= LINGER_STEP_MS) {
-      if (this.#uninterruptible.size === 0 && isBlocking?.() !== true) break;
-      if (leftMs % LINGER_RETRY_MS === 0) this.#endBackoffs();
-      await new Promise((resolve) => setRealTimeout(resolve, LINGER_STEP_MS));
-    }
+    if (isBlocking !== undefined) await this.#linger(isBlocking);
     this.#isFollowing = false;
     for (const run of this.#detached.members) this.#giveUp(run);
+  }
+
+  /** A real timer ends this wait: a test may have stopped the clock, and a step takes longer in a busy process. */
+  async #linger(isBlocking: () => boolean): Promise<void> {
+    const limit = { hasPassed: false };
+    const timer = setRealTimeout(() => (limit.hasPassed = true), LINGER_MS);
+    let retryInMs = 0;
+    while (!limit.hasPassed && (this.#uninterruptible.size > 0 || isBlocking())) {
+      if (retryInMs <= 0) {
+        retryInMs = Math.min(Math.max(this.#detached.size, LINGER_RETRY.minMs), LINGER_RETRY.maxMs);
+        this.#endBackoffs();
+      }
+      await new Promise((resolve) => setRealTimeout(resolve, LINGER_STEP_MS));
+      retryInMs -= LINGER_STEP_MS;
+    }
+    clearRealTimeout(timer);
   }
 
   /** A background procedure sleeps only between two tries of a delete. */
@@ -227,7 +244,7 @@ export class Driver {
 
   /** The interruption lets the procedure report its orphans. */
   #giveUp(run: Run<DetachedResult>): void {
-    run.interrupt(new Error("the background procedure was abandoned"));
+    run.interrupt(ABANDONED);
     run.abandon();
     this.#detached.delete(run);
   }

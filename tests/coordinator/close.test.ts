@@ -13,7 +13,7 @@ import {
   openServerRoom,
   type ServerRoom,
 } from "../servers/configured-servers.fixture.ts";
-import { awakeMsOf } from "../paced-clock.fixture.ts";
+import { awakeMsOf, paceClock, pacedDelay } from "../paced-clock.fixture.ts";
 import { PATIENCE_MS } from "../../harness/model/patience.ts";
 import {
   expectKeyOn,
@@ -247,6 +247,24 @@ describe("close after a release that met an outage", () => {
     await server.ask("CONFIG", "SET", "min-replicas-to-write", "0");
 
     await redlock.close();
+
+    expect(await server.ask("EXISTS", "orders")).toBe(0);
+  });
+
+  test("waits for the delete of a lock that has been extended beyond its first TTL", async () => {
+    paceClock([server]);
+    const route = await proxyTo(server);
+    const redlock = new Redlock([route.url], { restartGuard: "off", nodeTimeoutMs: 100 });
+    const lock = await redlock.acquire("orders", LONG_MS / 60, WAIT);
+    await lock.extend(LONG_MS / 20);
+    vi.advanceTimersByTime(LONG_MS / 60);
+    route.refuse();
+    await lock.release();
+
+    const closing = redlock.close();
+    await pacedDelay(150);
+    route.accept();
+    await closing;
 
     expect(await server.ask("EXISTS", "orders")).toBe(0);
   });
