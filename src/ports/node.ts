@@ -75,9 +75,10 @@ export interface LockNode {
   restWhen?(isIdle: () => boolean): void;
   /**
    * Subscribes to the released values of a resource, on a best-effort basis. Never throws.
+   * @param onSubscribed called each time the server has confirmed the subscription, and never before `listen` returns.
    * @returns a function that unsubscribes.
    */
-  listen?(resource: string, onRelease: (value: string) => void): () => void;
+  listen?(resource: string, onRelease: (value: string) => void, onSubscribed?: () => void): () => void;
   /**
    * Called when this client has transferred a lock, whose keys another process may now change. Define it only if `send`
    * honours `mustReplace`: locks are transferred and resumed only if every node has it.

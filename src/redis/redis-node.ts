@@ -138,7 +138,7 @@ export class RedisNode implements LockNode {
     if (opening.wantsWakeUps === true) {
       const releases = new ReleaseChannel({ openClient, warn });
       this.#releases = releases;
-      this.listen = (resource, onRelease) => releases.listen(resource, onRelease);
+      this.listen = releases.listen.bind(releases);
     }
     this.#link = new Link(name, nowMs, (event) => {
       this.#emit(event);

@@ -16,13 +16,13 @@ const CHANNELS = ["redlock:released:orders", "redlock:released:invoices"];
 /** A connection to a server that answers SUBSCRIBE with an error, where there is one. */
 class Server extends EventEmitter {
   readonly options = {};
-  readonly subscribed: string[][] = [];
+  readonly subscribed: string[] = [];
   status = "ready";
   error: string | undefined;
 
-  async subscribe(...channels: string[]): Promise<void> {
+  async subscribe(channel: string): Promise<void> {
     if (this.error !== undefined) throw Object.assign(new Error(this.error), { name: "ReplyError" });
-    this.subscribed.push(channels);
+    this.subscribed.push(channel);
   }
 }
 
@@ -44,7 +44,7 @@ describe("ReleaseChannel", () => {
     await vi.advanceTimersByTimeAsync(500);
     server.error = undefined;
     await vi.advanceTimersByTimeAsync(500);
-    expect(server.subscribed).toEqual([CHANNELS]);
+    expect(server.subscribed).toEqual(CHANNELS);
     expect(warnings).toEqual([]);
     expect(vi.getTimerCount()).toBe(0);
   });

@@ -20,7 +20,10 @@ interface ReleaseChannelOptions {
   readonly warn: (message: string) => void;
 }
 
-type Listener = (value: string) => void;
+interface Listener {
+  readonly onRelease: (value: string) => void;
+  readonly onSubscribed: (() => void) | undefined;
+}
 
 /** The channels of one node. */
 export class ReleaseChannel {
@@ -45,16 +48,15 @@ export class ReleaseChannel {
   }
 
   /** The connection is made for the first listener, and stays. */
-  listen(resource: string, listener: Listener): () => void {
+  listen(resource: string, onRelease: (value: string) => void, onSubscribed?: () => void): () => void {
     if (this.#isClosed) return ignore;
     const client = (this.#client ??= this.#connect());
     const channel = (client.options.keyPrefix ?? "") + CHANNEL_PREFIX + resource;
     const listeners = this.#listeners.get(channel) ?? new Set();
-    if (listeners.size === 0) {
-      this.#listeners.set(channel, listeners);
-      this.#subscribe(client, [channel]);
-    }
-    listeners.add(listener);
+    const listener = { onRelease, onSubscribed };
+    this.#listeners.set(channel, listeners.add(listener));
+    // A second SUBSCRIBE to a channel changes nothing, but gives this listener its confirmation.
+    this.#subscribe(client, channel, listener);
     return () => {
       if (!listeners.delete(listener) || listeners.size > 0) return;
       this.#listeners.delete(channel);
@@ -84,14 +86,17 @@ export class ReleaseChannel {
       this.#subscribeAll(client);
     });
     client.on("message", (channel: string, value: string) => {
-      for (const listener of this.#listeners.get(channel) ?? []) listener(value);
+      for (const listener of this.#listeners.get(channel) ?? []) listener.onRelease(value);
     });
     return client;
   }
 
-  #subscribe(client: Redis, channels: readonly string[]): void {
-    if (channels.length === 0 || client.status !== "ready") return;
-    client.subscribe(...channels).catch((failure: unknown) => {
+  #subscribe(client: Redis, channel: string, listener: Listener): void {
+    if (client.status !== "ready") return;
+    const confirm = (): void => {
+      if (this.#listeners.get(channel)?.has(listener) === true) listener.onSubscribed?.();
+    };
+    client.subscribe(channel).then(confirm, (failure: unknown) => {
       this.#noteFailure(failure);
       if (!isTransient(failure) || this.#isClosed) return;
       clearTimeout(this.#pause);
@@ -100,7 +105,9 @@ export class ReleaseChannel {
   }
 
   #subscribeAll(client: Redis): void {
-    this.#subscribe(client, [...this.#listeners.keys()]);
+    for (const [channel, listeners] of this.#listeners) {
+      for (const listener of listeners) this.#subscribe(client, channel, listener);
+    }
   }
 
   readonly #noteFailure = (failure: unknown): void => {

@@ -5,11 +5,13 @@ import { ReleaseListener } from "./release-listener.ts";
 /** Five nodes that publish on the test's request, and their subscribed channels. */
 function publishingNodes() {
   const listeners = new Map<string, (value: string) => void>();
+  const confirmations = new Map<string, (() => void) | undefined>();
   const nodes = fakeNodes().map((node) =>
     Object.assign(node, {
-      listen: (resource: string, onRelease: (value: string) => void) => {
+      listen: (resource: string, onRelease: (value: string) => void, onSubscribed?: () => void) => {
         const channel = `${node.name} ${resource}`;
         listeners.set(channel, onRelease);
+        confirmations.set(channel, onSubscribed);
         return () => void listeners.delete(channel);
       },
     }),
@@ -17,7 +19,10 @@ function publishingNodes() {
   const emit = (channels: string, value: string): void => {
     for (const channel of channels.split(", ")) listeners.get(channel)?.(value);
   };
-  return { nodes, listeners, emit };
+  const confirm = (channels: string): void => {
+    for (const channel of channels.split(", ")) confirmations.get(channel)?.();
+  };
+  return { nodes, listeners, emit, confirm };
 }
 
 function waitingFor(target: { readonly resource: string; readonly others?: readonly string[] }) {
@@ -70,6 +75,16 @@ describe("ReleaseListener", () => {
       emit(`${node} orders`, "v2");
     }
     expect(wakeUp.isNotified).toBe(true);
+  });
+
+  test("the waiter is woken once when a quorum has subscribed to all resources, and again after a reconnect", () => {
+    const { wake, confirm } = waitingFor({ resource: "a", others: ["b"] });
+    confirm("A a, A b, B a, B b, C a, D a");
+    expect(wake).toHaveBeenCalledTimes(0);
+    confirm("C b, D b, E a, E b");
+    expect(wake).toHaveBeenCalledTimes(1);
+    confirm("E a, E b, D a, D b, C a, C b");
+    expect(wake).toHaveBeenCalledTimes(2);
   });
 
   test("tolerates nodes without notifications", () => {

@@ -5,7 +5,7 @@ import type { LockNode } from "../ports/node.ts";
 
 /**
  * Notifies once a quorum has published the same release. It subscribes on the first wait, because most acquires never
- * wait.
+ * wait. It cannot hear a release that came before the subscription, so it also notifies once a quorum has subscribed.
  */
 export class ReleaseListener implements Mailbox {
   readonly #nodes: readonly LockNode[];
@@ -16,6 +16,8 @@ export class ReleaseListener implements Mailbox {
   #waiter: Waiter | undefined;
   /** The latest value that each node published. */
   readonly #latestValues = new Map<LockNode, string>();
+  /** The nodes that have confirmed the subscriptions since the last such notification. A reconnect confirms them again. */
+  readonly #subscribed = new Set<LockNode>();
   #isNotified = false;
 
   constructor(nodes: readonly LockNode[], target: Target, quorum: number) {
@@ -47,14 +49,26 @@ export class ReleaseListener implements Mailbox {
 
   #listen(): void {
     this.#isListening = true;
+    const resources = resourcesOf(this.#target);
     for (const node of this.#nodes) {
-      for (const resource of resourcesOf(this.#target)) {
-        const end = node.listen?.(resource, (value) => {
-          this.#hear(node, value);
-        });
+      const onRelease = (value: string): void => this.#hear(node, value);
+      const onSubscribed = (): void => this.#noteSubscribed(node);
+      for (const resource of resources) {
+        // A node confirms in order, so the last resource stands for all.
+        const end = node.listen?.(
+          resource,
+          onRelease,
+          resource === resources.at(-1) ? onSubscribed : undefined,
+        );
         if (end !== undefined) this.#ends.push(end);
       }
     }
+  }
+
+  #noteSubscribed(node: LockNode): void {
+    if (this.#subscribed.add(node).size < this.#quorum) return;
+    this.#subscribed.clear();
+    this.#notify();
   }
 
   #hear(node: LockNode, value: string): void {
@@ -62,7 +76,10 @@ export class ReleaseListener implements Mailbox {
     this.#latestValues.set(node, value);
     const publishers = [...this.#latestValues.values()].filter((latest) => latest === value);
     // Notify once, exactly at the quorum.
-    if (publishers.length !== this.#quorum) return;
+    if (publishers.length === this.#quorum) this.#notify();
+  }
+
+  #notify(): void {
     this.#isNotified = true;
     this.#waiter?.wake();
   }

@@ -1,5 +1,7 @@
 /** Release notifications between processes, on real servers. */
-import { afterEach, beforeEach, describe, expect, test } from "vitest";
+import { Redis } from "ioredis";
+import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from "vitest";
+import { PATIENCE_MS } from "../../harness/model/patience.ts";
 import { createNodes, type NodeOptions, Redlock } from "../../src/index.ts";
 import { type RedisServers, startRedisServers } from "../servers/redis-servers.fixture.ts";
 import { catchUp, LONG_MS, NODE_TIMEOUT_MS } from "./deployment.fixture.ts";
@@ -85,6 +87,30 @@ describe("wakeUps", () => {
     await waiting;
     // Closing would wait for the deletes that these nodes have missed.
     await Promise.all(["D", "E"].map((name) => servers.server(name).start()));
+  });
+
+  test("a waiter tries again once it has subscribed, so it misses no release before that", async () => {
+    const holder = await connect();
+    const other = await connect();
+    const lock = await holder.acquire("orders", LONG_MS);
+    await catchUp(holder);
+    const subscribe = Reflect.get(Redis.prototype, "subscribe");
+    const late = vi.spyOn(Redis.prototype, "subscribe").mockImplementation(async function (
+      this: Redis,
+      ...args
+    ) {
+      await lock.release();
+      await catchUp(holder);
+      return await subscribe.apply(this, args);
+    });
+    onTestFinished(() => late.mockRestore());
+
+    const next = await other.acquire("orders", LONG_MS, {
+      waitMs: LONG_MS,
+      signal: AbortSignal.timeout(PATIENCE_MS),
+    });
+
+    expect([lock.ending, next.ending]).toEqual(["released", undefined]);
   });
 
   test("a missed notification costs one backoff, because polling continues", async () => {
