@@ -84,7 +84,7 @@ export interface Settings {
   readonly retryJitter: number;
   /** Remaining validity at which `using` extends its lock. If unset: 500, or after a third of the TTL if that is earlier. */
   readonly automaticExtensionThreshold: number;
-  /** Time that one attempt waits for a silent server; default: a tenth of the TTL, between 1 and 5 seconds. */
+  /** One attempt's wait for a silent server; default: a tenth of the TTL, between 1 and 5 s, plus 100 ms per 1,000 keys. */
   readonly nodeTimeoutMs?: number;
   /** Stops a restarted or flushed server from voting until its lost keys would have expired; default `"off"`. */
   readonly restartGuard?: RestartGuardOptions | "off";

@@ -82,3 +82,21 @@ test("a slow release is not taken for a repeat if the spare connection found the
   expect(reply.kind).toBe("refused");
   expect(reply.mayBeRepeat).not.toBe(true);
 });
+
+test.each([
+  [2, "one by one, as an application's stub expects", 6],
+  [200_000, "as one array, because so many arguments overflow the stack", 3],
+])("%i keys are passed %s", async (keyCount, _, argumentCount) => {
+  const keys = Array.from({ length: keyCount }, (_key, index) => `person:${index}`);
+  const evaluate = vi.fn<(...given: unknown[]) => Promise<number>>(() => Promise.resolve(keyCount));
+  const command = { kind: "acquire", ttlMs: 1000, ...LOCK } as const;
+
+  const reply = await new ClientLink({ eval: evaluate }).send(command, {
+    keys,
+    scripts: scriptsFrom({}, DEFAULTS),
+  });
+
+  expect(reply.kind).toBe("granted");
+  expect(evaluate.mock.lastCall).toHaveLength(argumentCount);
+  expect(evaluate.mock.lastCall?.slice(2).flat().join()).toBe([...keys, "v", "1000"].join());
+});

@@ -53,6 +53,8 @@ const PENDING_MAX = 10_000;
 const SPARE_AFTER_MS = 250;
 /** A spare connection serves all locks for this long. The next one resolves the address again. */
 const SPARE_LIFETIME_MS = 2000;
+/** Up to this many keys and arguments are passed one by one, as an application's stub or wrapper of `eval` expects. */
+const ARGUMENTS_MAX = 10_000;
 /** The words of ioredis. */
 const CLOSED = "Connection is closed.";
 const NO_EVAL = /^ERR unknown command ['`]eval/i;
@@ -305,7 +307,11 @@ export class ClientLink {
     if (this.#pendingCount > 1) shareWrite(propertyOf(this.client, "stream"));
     try {
       // Not EVALSHA: a retry after NOSCRIPT would run after commands that were sent later.
-      const answer = await this.client.eval(scripts[SCRIPT_OF[kind]].value, keys.length, ...keys, ...args);
+      const answer = await this.client.eval(
+        scripts[SCRIPT_OF[kind]].value,
+        keys.length,
+        ...spreadable([...keys, ...args]),
+      );
       this.#answerCount += 1;
       if (answer === undefined) throw new TypeError("eval returned no result");
       const count = Number(answer);
@@ -340,6 +346,12 @@ export class ClientLink {
     if (propertyOf(client, "stream") !== stream)
       throw new Error("The connection was replaced during the command.");
   }
+}
+
+/** A call with some 100,000 arguments overflows the stack. ioredis also takes them as one array, as redlock 5 passes them. */
+function spreadable(args: string[]): string[] {
+  // eslint-disable-next-line @typescript-eslint/no-unsafe-type-assertion -- `Client` declares only the usual form.
+  return args.length <= ARGUMENTS_MAX ? args : ([args] as unknown as string[]);
 }
 
 /** ioredis writes each command by itself. This lets the commands of one tick share a system call. */

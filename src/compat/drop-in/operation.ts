@@ -51,7 +51,7 @@ const guardStates = new WeakMap<ClientLink, Map<string, GuardState>>();
 
 type OnReply = (client: Client, command: SentCommand, reply: ClientReply) => void;
 
-const NODE_TIMEOUT = { shareOfTtl: 0.1, minMs: 1000, maxMs: 5000 };
+const NODE_TIMEOUT = { shareOfTtl: 0.1, minMs: 1000, maxMs: 5000, perThousandKeysMs: 100 };
 /** A `retryCount` above `retriesMax` counts as unlimited, and only the latest attempts are kept. */
 const KEPT = { retriesMax: 10_000, attemptCount: 100 };
 const SILENT = "The server has not answered.";
@@ -63,10 +63,10 @@ const FINAL_CODES: readonly RedlockErrorCode[] = ["misuse", "lost", "aborted"];
  *
  * @throws RedlockError `misuse`.
  */
-export function prepare({ clients, settings, ttlMs }: Pick<Call, "clients" | "settings" | "ttlMs">): Rules {
-  const { shareOfTtl, minMs, maxMs } = NODE_TIMEOUT;
+export function prepare(call: Pick<Call, "clients" | "settings" | "keys" | "ttlMs">): Rules {
+  const { clients, settings } = call;
   const { driftFactor, restartGuard = "off", names } = settings;
-  const { nodeTimeoutMs = Math.min(maxMs, Math.max(minMs, ttlMs * shareOfTtl)) } = settings;
+  const { nodeTimeoutMs = defaultTimeoutMs(call) } = settings;
   if (names !== undefined) assertNames(names, clients.size);
   const nodes = [...clients].map((_, index) => ({ name: names?.[index] ?? defaultNodeName(index) }));
   const rules = rulesFrom(nodes, { driftFactor, nodeTimeoutMs, restartGuard });
@@ -80,6 +80,13 @@ export function prepare({ clients, settings, ttlMs }: Pick<Call, "clients" | "se
     awaitsReconnect,
     guard: { ...guard, driftFactor, survey: () => surveyGuards(links, guard) },
   };
+}
+
+/** redlock 5 has no timeout, so a server must get the time to run a script on very many keys. */
+function defaultTimeoutMs({ keys, ttlMs }: Pick<Call, "keys" | "ttlMs">): number {
+  const { shareOfTtl, minMs, maxMs, perThousandKeysMs } = NODE_TIMEOUT;
+  const forKeysMs = Math.floor(keys.length / 1000) * perThousandKeysMs;
+  return Math.min(maxMs, Math.max(minMs, ttlMs * shareOfTtl)) + forKeysMs;
 }
 
 /** An acquire, an extension or a release. Each throws `ExecutionError` if its last attempt fails. */

@@ -91,7 +91,7 @@ export class Redlock extends EventEmitter {
     this.clients.forEach(assertClient);
     this.settings = mergeSettings(settings);
     this.scripts = scriptsFrom(scripts, this.settings);
-    prepare({ clients: this.clients, settings: this.settings, ttlMs: 0 });
+    prepare({ clients: this.clients, settings: this.settings, keys: [], ttlMs: 0 });
   }
 
   /**
