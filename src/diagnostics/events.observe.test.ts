@@ -50,7 +50,8 @@ describe("redlock.observe", () => {
     await vi.advanceTimersByTimeAsync(300);
     const won = events.findLast(({ kind }) => kind === "acquired");
     expect(won).toMatchObject({ value: (await second).value, attemptCount: expect.any(Number) });
-    expect(won).toHaveProperty("waitedMs", expect.closeTo(400, -3));
+    // The release hands the lock over at once.
+    expect(won).toHaveProperty("waitedMs", 300);
   });
 
   test("reports a failed acquire with its code and every node's vote", async () => {
