@@ -185,7 +185,7 @@ export class Redlock implements AsyncDisposable {
       watched?.end();
       // Nodes may have come up during the wait, and may be replicas or duplicates.
       const restMs = Math.min(masterWaitMs, giveUpAtMs - this.#world.clock.nowMs());
-      await this.#masters.outlast(this.#startUp.checkAgain(), restMs, abort);
+      await this.#masters.waitForMasters(this.#startUp.checkAgain(), restMs, abort);
       this.#isInUse ||= kind === "ready";
       if (kind !== "ready") throw notReadyError(kind, round.votes, conflicts?.reason);
     } finally {

@@ -1,66 +1,97 @@
 /**
- * Gets the options that a node-redis object was created with. Only a plain client exposes them. The playground bundles
- * this file, so it imports no Node.js module.
+ * Reads the options that a node-redis object was created with, so that the coordinator can connect to the same servers.
+ * Only a plain client exposes its options. The other objects keep them in a private field:
+ *
+ * | Object                                 | How the options are read                                  |
+ * |----------------------------------------|-----------------------------------------------------------|
+ * | A client                               | from its property `options`                               |
+ * | A cluster, or a sentinel of version 6  | by catching what `duplicate()` passes to its constructor  |
+ * | A sentinel of version 5                | from the private field, through `node:inspector`          |
+ *
+ * Both detours are synchronous and undo their changes, so no other code can notice them. The playground bundles this file,
+ * so it has no static import of a Node.js module.
  */
 import { type NodeRedisClient, propertyOf } from "../../arguments.ts";
 import { causeText, misuse } from "../../errors.ts";
 
-const GLOBAL_NAME = "redlockReadOptions";
+/** The global variable through which the inspector receives the sentinel and returns its options. */
+const EXCHANGE_NAME = "redlockReadOptions";
 
-/** @throws RedlockError `misuse` if they cannot be read. */
+/** @throws RedlockError `misuse` if the options cannot be read. */
 export function optionsOf(client: NodeRedisClient): unknown {
   if ("options" in client) return client.options;
-  let cause = "they were not found";
-  try {
-    const options = "duplicate" in client ? duplicatedOptionsOf(client) : inspectedOptionsOf(client);
-    if (options !== undefined) return options;
-  } catch (failure) {
-    cause = causeText(failure);
+  if ("duplicate" in client) {
+    return readOrRefuse(
+      () => optionsPassedByDuplicate(client),
+      (cause) =>
+        `the settings of this node-redis object cannot be read (${cause}): pass {cluster: [addresses]} or {sentinels, name} instead`,
+    );
   }
-  throw misuse(
-    "duplicate" in client
-      ? `the settings of this node-redis object cannot be read (${cause}): pass {cluster: [addresses]} or {sentinels, name} instead`
-      : `a node-redis 5 sentinel needs node:inspector to read its settings, which failed (${cause}): upgrade to node-redis 6, or pass {sentinels: [addresses], name} instead`,
+  return readOrRefuse(
+    () => optionsSeenByInspector(client),
+    (cause) =>
+      `a node-redis 5 sentinel needs node:inspector to read its settings, which failed (${cause}): upgrade to node-redis 6, or pass {sentinels: [addresses], name} instead`,
   );
 }
 
-/** `duplicate` passes the options to the constructor of its prototype, which is replaced for this one call. */
-function duplicatedOptionsOf(client: { duplicate(): unknown }): unknown {
-  const prototype = Reflect.getPrototypeOf(client);
-  class Capture {
+function readOrRefuse(read: () => unknown, messageFor: (cause: string) => string): unknown {
+  let options: unknown;
+  try {
+    options = read();
+  } catch (failure) {
+    throw misuse(messageFor(causeText(failure)));
+  }
+  if (options === undefined) throw misuse(messageFor("they were not found"));
+  return options;
+}
+
+/**
+ * In node-redis, `duplicate()` calls the constructor of the object's prototype with the object's options. For one call,
+ * this gives the object a prototype whose constructor only records its argument. No second client is created.
+ */
+function optionsPassedByDuplicate(client: { duplicate(): unknown }): unknown {
+  class OptionsRecorder {
     readonly options: unknown;
     constructor(options: unknown) {
       this.options = options;
     }
   }
-  Object.setPrototypeOf(Capture.prototype, prototype);
-  Object.setPrototypeOf(client, Capture.prototype);
+  const realPrototype = Reflect.getPrototypeOf(client);
+  // The recorder inherits from the real prototype, so the client keeps its methods, `duplicate` among them.
+  Object.setPrototypeOf(OptionsRecorder.prototype, realPrototype);
+  Object.setPrototypeOf(client, OptionsRecorder.prototype);
   try {
-    const copy = client.duplicate();
-    return copy instanceof Capture ? copy.options : undefined;
+    const recorder = client.duplicate();
+    return recorder instanceof OptionsRecorder ? recorder.options : undefined;
   } finally {
-    Object.setPrototypeOf(client, prototype);
+    Object.setPrototypeOf(client, realPrototype);
   }
 }
 
 /**
- * A sentinel of version 5 has no `duplicate`, and its public methods reveal neither the master's name nor a login. A
- * session within the process is synchronous and opens no port.
+ * A sentinel of version 5 has no `duplicate`, and its public methods reveal neither the master's name nor a login. But the
+ * inspector can read a private field, as a debugger's console does. A session within the process opens no port.
+ *
+ * The inspector evaluates text, which sees only global variables. So the sentinel goes in, and its options come out,
+ * through a temporary global object.
  */
-function inspectedOptionsOf(sentinel: object): unknown {
-  const session = new (process.getBuiltinModule("node:inspector").Session)();
+function optionsSeenByInspector(sentinel: object): unknown {
+  const { Session } = process.getBuiltinModule("node:inspector");
+  const session = new Session();
   // Under Jest, this module's `globalThis` is not the one that the inspector sees.
-  const realm: unknown = process.getBuiltinModule("node:vm").runInThisContext("globalThis");
-  if (typeof realm !== "object" || realm === null) return undefined;
-  const slot = { sentinel: propertyOf(sentinel, "_self"), options: undefined };
+  const globals: unknown = process.getBuiltinModule("node:vm").runInThisContext("globalThis");
+  if (typeof globals !== "object" || globals === null) return undefined;
+  // The application holds a wrapper. The object with the private field is its `_self`.
+  const exchange = { sentinel: propertyOf(sentinel, "_self"), options: undefined };
   session.connect();
   try {
-    Reflect.set(realm, GLOBAL_NAME, slot);
-    const expression = `void (${GLOBAL_NAME}.options = ${GLOBAL_NAME}.sentinel.#options)`;
+    Reflect.set(globals, EXCHANGE_NAME, exchange);
+    const expression = `void (${EXCHANGE_NAME}.options = ${EXCHANGE_NAME}.sentinel.#options)`;
+    // `replMode` evaluates the text as the console would.
     session.post("Runtime.evaluate", { expression, replMode: true });
-    return slot.options;
+    return exchange.options;
   } finally {
-    Reflect.deleteProperty(realm, GLOBAL_NAME);
+    Reflect.deleteProperty(globals, EXCHANGE_NAME);
     session.disconnect();
   }
 }
