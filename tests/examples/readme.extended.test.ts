@@ -1,20 +1,22 @@
-/** Runs the READMEs' coordinator examples on real servers until their processes exit. */
+/** Runs the coordinator's examples in the READMEs and in its guide on real servers until their processes exit. */
 import { spawn } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import ts from "typescript";
-import { expect, test } from "vitest";
+import { describe, expect, onTestFinished, test } from "vitest";
+import { startPostgres } from "../servers/postgres.fixture.ts";
 import { type RedisServers, startRedisServers } from "../servers/redis-servers.fixture.ts";
 
 const root = join(import.meta.dirname, "..", "..");
 /** The examples wait out the default quarantine of 30 s. */
 const LIMIT_MS = 90_000;
+const GUIDE = "docs/guides/using-the-coordinator.md";
 const ENDED_WELL = { exitCode: 0, err: "" };
 
 /** The first code that follows a line, whether it is indented or between fences. */
 function codeBelow(file: string, line: string): string {
   const [, text = ""] = `\n${readFileSync(join(root, file), "utf8")}`.split(`\n${line}\n`);
-  const found = /^```ts\n(?<fenced>[^]*?)^```$|(?<indented>(?:^ {4}.*\n\n?)+)/m.exec(text)?.groups;
+  const found = /^```[jt]s\n(?<fenced>[^]*?)^```$|(?<indented>(?:^ {4}.*\n\n?)+)/m.exec(text)?.groups;
   const code = found?.["fenced"] ?? found?.["indented"];
   if (code === undefined) throw new Error(`${file} has no code below ${line}`);
   return code;
@@ -25,7 +27,8 @@ function startSnippet(code: string, before: string, redis: RedisServers) {
   const urls = redis.urls.values();
   const named = code
     .replaceAll(/redis:\/\/[\d.:]+/g, () => urls.next().value ?? "more addresses than servers")
-    .replace("@redlock-lab/coordinator", "redlock-lab/coordinator");
+    .replace("@redlock-lab/coordinator", "redlock-lab/coordinator")
+    .replace('from "redis"', 'from "redis-6"');
   const { outputText } = ts.transpileModule(`${before}\n${named}`, {
     compilerOptions: { target: ts.ScriptTarget.ES2022, module: ts.ModuleKind.ESNext },
   });
@@ -44,15 +47,17 @@ function startSnippet(code: string, before: string, redis: RedisServers) {
 
 test.concurrent.for([
   ["README.md", "## Use the coordinator", "doWork"],
-  ["docs/guides/using-the-coordinator.md", "## Example", "doWork"],
+  [GUIDE, "## Start with your Redis", "doWork"],
+  [GUIDE, "### With node-redis", "doWork"],
+  [GUIDE, "## Five masters", "doWork"],
   ["src/README.md", "# @redlock-lab/coordinator", "work"],
 ] as const)(
-  "%s: the first example works on new servers, and its process ends",
+  "%s: the example below %s works on new servers, and its process ends",
   { timeout: 2 * LIMIT_MS },
-  async ([file, heading, work], { onTestFinished }) => {
+  async ([file, heading, work], context) => {
     // The sixth server issues fencing tokens.
     const redis = await startRedisServers(6);
-    onTestFinished(redis.close);
+    context.onTestFinished(redis.close);
     const { ended } = startSnippet(
       codeBelow(file, heading),
       `const ${work} = () => Promise.resolve();`,
@@ -68,9 +73,7 @@ test.concurrent.for([
   },
 );
 
-test("src/README.md: a service that is asked to stop ends its work, and leaves no key but the guard", async ({
-  onTestFinished,
-}) => {
+test("src/README.md: a service that is asked to stop ends its work, and leaves no key but the guard", async () => {
   const redis = await startRedisServers(5);
   onTestFinished(redis.close);
   const before = `
@@ -92,4 +95,50 @@ test("src/README.md: a service that is asked to stop ends its work, and leaves n
   expect(await Promise.all(services.map(({ ended }) => ended))).toEqual([ENDED_WELL, ENDED_WELL]);
   const keys = await redis.keysOf("*");
   expect(keys).toEqual(["A", "B", "C", "D", "E"].map((name) => `${name} redlock:guard`));
+});
+
+/** Runs a fragment of the guide with a `redlock` whose servers need no quarantine, and returns its output. */
+async function outputOf(heading: string, { before = "", after = "" } = {}): Promise<string> {
+  const redis = await startRedisServers(2);
+  onTestFinished(redis.close);
+  // The first server is left for an address in the fragment.
+  const opening = `
+    import { Redlock } from "redlock-lab/coordinator";
+    const redlock = new Redlock(["${redis.urls[1] ?? ""}"], { restartGuard: "off", nodeTimeoutMs: 5000 });
+    ${before}`;
+  const code = `${codeBelow(GUIDE, heading)}\n${after}`;
+  const { child, ended } = startSnippet(code, `${opening}\nawait using _closing = redlock;`, redis);
+  let out = "";
+  child.stdout.on("data", (text: Buffer) => (out += text.toString()));
+  expect(await ended).toEqual(ENDED_WELL);
+  return out.trim();
+}
+
+describe("the fragments of the guide", () => {
+  test("the Redis counter gives the first holder the token 1", async () => {
+    expect(await outputOf("## Fencing")).toContain("token 1 ");
+  });
+
+  test("long work gets a signal that has not aborted", async () => {
+    const before = "const work = ({ signal }) => console.log(String(signal.aborted));";
+    expect(await outputOf("## Long work", { before })).toBe("false");
+  });
+
+  test("a label names the holder", async () => {
+    const after = 'console.log(JSON.stringify(await redlock.inspect("orders")));';
+    expect(await outputOf("## Finding the holder", { after })).toContain("web-1 job 42");
+  });
+
+  test("the write behind the PostgreSQL fence is committed", async () => {
+    const database = await startPostgres();
+    onTestFinished(() => database.close());
+    const before = `
+      import pg from "pg";
+      import { POSTGRES_FENCING_TABLES } from "redlock-lab/coordinator";
+      const pool = new pg.Pool({ connectionString: "${database.url}", allowExitOnIdle: true });
+      await pool.query(POSTGRES_FENCING_TABLES);
+      await pool.query("create table accounts as select 'account-7' as name, 0 as balance");`;
+    const after = 'console.log(String((await pool.query("select balance from accounts")).rows[0].balance));';
+    expect(await outputOf("### PostgreSQL", { before, after })).toBe("100");
+  });
 });
