@@ -2,7 +2,11 @@
 import { repriced } from "../../harness/modes/evaluate/stored-prices.ts";
 import { decisionOf } from "../../harness/modes/evaluate/answer/decision.ts";
 import type { Evaluation } from "../../harness/modes/evaluate/evaluation.ts";
-import { answerMarkdown, evaluationMarkdown, tableMarkdown } from "../../harness/modes/evaluate/output/markdown.ts";
+import {
+  answerMarkdown,
+  evaluationMarkdown,
+  tableMarkdown,
+} from "../../harness/modes/evaluate/output/markdown.ts";
 import { shownRun } from "../../harness/modes/evaluate/output/page.ts";
 import { evaluationJson } from "../../harness/modes/evaluate/output/render.ts";
 import { resultsOf } from "../../harness/modes/evaluate/pricing/results.ts";
@@ -18,7 +22,11 @@ export function pricedWithExample(stored: Evaluation): Evaluation {
   };
   return {
     ...stored,
-    parameters: repriced({ ...stored.parameters, purpose: "correctness", hasNamedCandidates: false }, options, refuse),
+    parameters: repriced(
+      { ...stored.parameters, purpose: "correctness", hasNamedCandidates: false },
+      options,
+      refuse,
+    ),
   };
 }
 

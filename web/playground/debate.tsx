@@ -52,7 +52,7 @@ export function Conclusion(): JSX.Element {
       </div>
       <p>
         To compare them with your own workload and costs, run{" "}
-        <code>npx --no-install redlock-lab evaluate</code>.
+        <code>npx --no-install redlock-lab evaluate --from --profile examples/profile.json</code>.
       </p>
     </section>
   );

@@ -178,7 +178,11 @@ function concurrencyOf({ concurrency }: EvaluateOptions, { workers }: Parameters
 }
 
 /** Options override the profile, which overrides the defaults. */
-function resolveParameters(options: EvaluateOptions, labVersion: string, warn: (line: string) => void): Parameters {
+function resolveParameters(
+  options: EvaluateOptions,
+  labVersion: string,
+  warn: (line: string) => void,
+): Parameters {
   const profile = options.profile === undefined ? {} : readProfile(options.profile, warn);
   const isSimulated = options.backend === "simulated";
   const candidates = CANDIDATES.filter((candidate) => !isSimulated || isRedis(candidate)).map(

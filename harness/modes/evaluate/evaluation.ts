@@ -33,8 +33,8 @@ function within({ min, max }: { min: number; max: number }): z.ZodInt {
 }
 const amount = z.number().min(0);
 const time = z.number({
-  error: ({ code, input }) =>
-    code === "invalid_type" && typeof input === "string"
+  error: ({ input }) =>
+    typeof input === "string"
       ? `expected milliseconds, or a time such as "30s" or "30 minutes", not ${JSON.stringify(input)}`
       : undefined,
 });

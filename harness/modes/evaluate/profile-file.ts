@@ -28,7 +28,9 @@ export function readProfile(file: string, warn: (line: string) => void): ReturnT
   if (file === EXAMPLE && !existsSync(file))
     throw new UsageError(`There is no ${file} in this folder. Copy the example: ${packageFile(EXAMPLE)}`);
   const json = readLooseJson(file, (key) =>
-    warn(`The profile ${file} gives ${key} more than once. Only the last value counts, so remove the others.`),
+    warn(
+      `The profile ${file} gives ${key} more than once. Only the last value counts, so remove the others.`,
+    ),
   );
   const fieldName = (key: string): string =>
     PROFILE_FIELDS.find((field) => field.toLowerCase() === key.toLowerCase()) ?? key;

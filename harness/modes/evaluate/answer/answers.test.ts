@@ -220,7 +220,8 @@ test("without prices, the headline and the table say that a limit ruled out the 
 
 test("the answer names the costs that its table leaves out", () => {
   const faultsPerYear = { "holder-paused": 2, "clock-jump": 0 };
-  const damageOf = (changes: Partial<Parameters>) => decide({ costPerIncident: 80, ...changes }).figures[4]![0];
+  const damageOf = (changes: Partial<Parameters>) =>
+    decide({ costPerIncident: 80, ...changes }).figures[4]![0];
 
   expect(damageOf({})).toBe("Damage, crashes only");
   expect(damageOf({ faultsPerYear })).toBe("Damage, crashes and paused holders only");

@@ -67,7 +67,8 @@ function numbersOf(parameters: Parameters): readonly string[] {
   const given = (value: number | undefined, text: (value: number) => string): readonly string[] =>
     value === undefined ? [] : [text(value)];
   const lease = (name: "ttlMs" | "holdMs"): string =>
-    duration(teamLease(parameters)[name]) + (parameters.defaulted?.includes(name) === true ? " (assumed)" : "");
+    duration(teamLease(parameters)[name]) +
+    (parameters.defaulted?.includes(name) === true ? " (assumed)" : "");
   return [
     `the TTL is ${lease("ttlMs")}`,
     `the work takes ${lease("holdMs")}`,

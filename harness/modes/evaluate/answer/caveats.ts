@@ -41,7 +41,12 @@ export function caveatsOf(comparison: Comparison): readonly string[] {
   if (choice === undefined) return excluded;
   const doubts = isOpen
     ? missingText(comparison)
-    : [...newSystemText(comparison), ...expiryText(comparison), ...rangeTexts(comparison), ...guessTexts(choice, comparison)];
+    : [
+        ...newSystemText(comparison),
+        ...expiryText(comparison),
+        ...rangeTexts(comparison),
+        ...guessTexts(choice, comparison),
+      ];
   return [...excluded, ...safestText(choice, comparison), ...doubts];
 }
 
@@ -116,7 +121,9 @@ function expiryText(comparison: Comparison): readonly string[] {
   const hasExpired = failsOverAfterLease({ design: "primary-replica" }, parameters);
   const otherSide = withLease(parameters, { ttlMs: hasExpired ? backMs : backMs - 1 });
   const rival = rivalWith(comparison, (own) =>
-    own.design === "primary-replica" ? { costPerIncident: estimate(own, otherSide).incidents?.high ?? NaN } : {},
+    own.design === "primary-replica"
+      ? { costPerIncident: estimate(own, otherSide).incidents?.high ?? NaN }
+      : {},
   );
   if (rival === undefined) return [];
   const ttl = duration(teamLease(parameters).ttlMs);

@@ -103,7 +103,9 @@ export function redlockServersText(comparison: Comparison): readonly string[] {
   const kept = extraServersWithoutRedlock(choice, comparison) - choice.amounts.costPerServerPerYear;
   const saved = cost - kept * price;
   const spare = kept > 0 ? "the other" : "your";
-  return saved > 0 ? [`Giving up ${spare} Redlock servers then saves ${money(saved, parameters)} a year.`] : [];
+  return saved > 0
+    ? [`Giving up ${spare} Redlock servers then saves ${money(saved, parameters)} a year.`]
+    : [];
 }
 
 /** Names the numbers that could change the choice. */

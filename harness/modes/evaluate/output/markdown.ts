@@ -50,7 +50,9 @@ export function tableMarkdown({ headings, figures, operations, risks }: Decision
     `${RISKS_HEADING} ${label}`,
     ...cells.map(({ text }) => text),
   ]);
-  return headings.length === 0 ? [] : markdownTable(["", ...headings], [...figures, ...operations, ...riskRows]);
+  return headings.length === 0
+    ? []
+    : markdownTable(["", ...headings], [...figures, ...operations, ...riskRows]);
 }
 
 function matrixSection({ parameters }: Evaluation, candidates: readonly CandidateResult[]): readonly Lines[] {

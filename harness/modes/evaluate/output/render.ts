@@ -102,11 +102,14 @@ function rowLines(
 ): readonly string[] {
   const [first = [], ...others] = cells.map((text) => wrapLines(text, width - 2));
   const fits = label.length + 1 + (first[0] ?? "").length <= end;
-  const lines = Array.from({ length: Math.max(1, first.length, ...others.map(({ length }) => length)) }, (_, line) => {
-    const left = line === 0 && fits ? label : "";
-    const right = others.map((own) => ` ${own[line] ?? ""}`.padStart(width)).join("");
-    return (left + (first[line] ?? "").padStart(end - left.length) + right).trimEnd();
-  });
+  const lines = Array.from(
+    { length: Math.max(1, first.length, ...others.map(({ length }) => length)) },
+    (_, line) => {
+      const left = line === 0 && fits ? label : "";
+      const right = others.map((own) => ` ${own[line] ?? ""}`.padStart(width)).join("");
+      return (left + (first[line] ?? "").padStart(end - left.length) + right).trimEnd();
+    },
+  );
   return fits ? lines : [...wrap(label), ...lines];
 }
 
