@@ -8,6 +8,7 @@
 import { type GuardTerms, replyFromWire } from "../../../../src/internal.ts";
 import type { FaultOf } from "../../../model/faults/fault.ts";
 import type { NodeEvent, NodeName } from "../../../model/history/event.ts";
+import { isGuardKey } from "../../../evidence/keys/guard-silences.ts";
 import { NodeClock } from "../../../evidence/keys/node-clock.ts";
 import type { Persistence } from "../../../model/plan/lab-settings.ts";
 import type { KeyCommand, LabReply } from "../../clients/strategies/lab-effect.ts";
@@ -261,9 +262,10 @@ export class SimulatedNode {
     this.#openDisk(this.#wallMs());
   }
 
-  /** No snapshot is older than the node's first key. */
+  /** Before its first write, the node was empty. Only a restart guard counts as older than the run. */
   #snapshotAt(ms: number): Keys {
-    return (this.#snapshots?.findLast(({ atMs }) => atMs <= ms) ?? this.#snapshots?.[0])?.keys ?? new Map();
+    const snapshot = this.#snapshots?.findLast(({ atMs }) => atMs <= ms);
+    return snapshot?.keys ?? new Map([...(this.#snapshots?.[0]?.keys ?? [])].filter(([name]) => isGuardKey(name)));
   }
 
   beginErrors(reply: ErrorReply): void {

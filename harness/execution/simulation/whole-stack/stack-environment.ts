@@ -349,7 +349,7 @@ export class StackEnvironment implements Environment {
   #rewindCounter(lostCount: number): void {
     const server = this.#endpoints[this.nodes.length]?.node.server;
     if (server === undefined) return;
-    for (const { resource, value } of server.findKeys()) {
+    for (const [resource, { value }] of server.storedKeys()) {
       server.answer({ kind: "write", resource, value: String(Math.max(0, Number(value) - lostCount)) });
     }
   }
