@@ -1,4 +1,5 @@
 /** Judges the plan of a scenario by the verdicts that it expects, and words the result. */
+import { ignoredFieldWarnings } from "../execution/backends/ignored-fields.ts";
 import type { Backend, CompletedRun } from "../execution/backends/backend.ts";
 import type { Checkers } from "../verdict/checker.ts";
 import { checkSettling, findAbort } from "../verdict/liveness/settling.ts";
@@ -70,6 +71,7 @@ export async function runOne(request: RunRequest): Promise<Execution> {
       ? []
       : [`${name} has no verdict after ${ATTEMPTS_MAX} attempts. ${judged.whyRepeat}`]),
     ...(checked.notes ?? []),
+    ...ignoredFieldWarnings(plan.faults.map(({ fault }) => fault), { ...plan, isDeterministic: backend.isDeterministic }),
     ...notesOn(history, checked, unmet),
   ];
   const histories = [...earlier.map((one) => one.history), history];

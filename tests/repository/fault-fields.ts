@@ -15,23 +15,23 @@ const MEANINGS: Readonly<Record<string, string>> = {
   byMs: "The size of the clock step. A negative number steps the clock backward.",
   rate: "The speed of the clock. At 1.05, the clock runs 5% fast.",
   how: "`refuse` closes the connections and refuses new ones. `lose` drops the traffic silently.",
-  misroutes: "The refused address leads to another node instead. This works only in simulation.",
+  misroutes: "The refused address leads to another node instead. This works only in whole-stack simulation.",
   direction:
     "`request` is from the worker to the node, and `reply` is from the node to the worker. `cut-link` accepts a direction only with `lose`, and its default is `both`.",
   latencyMs: "The delay that is added to each message.",
   jitterMs: "How much that delay varies at random, up or down.",
   share: "The fraction of the messages that is dropped. At 0.1, one message in ten is dropped.",
   resumeWith:
-    "What the process handles first after the pause: its `timers` or the nodes' `replies`. If you omit it, the choice is random. `caller` models a caller whose own work blocks the event loop. That work ends with the pause, and the caller's next step comes before any timer or reply. For a built-in strategy, `caller` acts like `replies`.",
+    "What the process handles first after the pause: its `timers` or the nodes' `replies`. If you omit it, the choice is random. Only the simulator can choose. `caller` models a caller whose own work blocks the event loop. That work ends with the pause, and the caller's next step comes before any timer or reply. For a built-in strategy, `caller` acts like `replies`.",
   snapshotAgeMs:
     "The node comes back with the data that it had this long before the fault. With `fail-back`, this old data comes from the node's first replica, which has just attached.",
   persistence:
     "The node's persistence from this restart on. If you switch the append-only file off, the file stays on the disk. The node loads that old file when you switch it on again.",
   replica: "The number of the replica, counted from 1. `fail-over` and `fail-back` use the first by default.",
   outrunsReplication:
-    "The master dies before its last write reaches the replica. No real kill is that fast, so real backends stop the replication from the start of the run.",
+    "The master dies before its last write reaches the replica. No real kill is that fast, so the lab stops the replication from the start of the run. In simulation, a built-in strategy that sends `WAIT` still gets its write to the replica.",
   reply:
-    "With `OOM`, the node is full, but it still deletes and extends keys. With `READONLY`, the node has become a replica. With `LOADING`, `BUSY` and `NOAUTH`, it rejects reads too.",
+    "With `OOM`, the node is full, but it still deletes and extends keys, except in a script with `#!lua` or, on Redis 7.0, in a transaction. With `READONLY`, the node has become a replica. With `LOADING`, `BUSY` and `NOAUTH`, it rejects reads too.",
   delaysWrites:
     "The pause begins before the worker has written the commands of its last step, as when a caller computes right after a call. This works only in whole-stack simulation.",
   sentinels:

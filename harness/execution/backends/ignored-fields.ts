@@ -4,11 +4,11 @@
  * A field that a backend refuses is in capabilities.ts.
  */
 import type { Fault } from "../../model/faults/fault.ts";
-import { isWholeStack } from "../../model/locks/libraries.ts";
+import { isForeignLock, isWholeStack } from "../../model/locks/libraries.ts";
 import type { RunPlan } from "../../model/plan/run-plan.ts";
 import type { Backend } from "./backend.ts";
 
-type Run = Pick<RunPlan, "strategy"> & Pick<Backend, "isDeterministic">;
+type Run = Pick<RunPlan, "strategy" | "settings" | "workload"> & Pick<Backend, "isDeterministic">;
 
 /** A field, and why it has no effect. */
 export type Ignored = readonly [field: string, reason: string];
@@ -24,7 +24,7 @@ export function ignoredFieldWarnings(faults: readonly Fault[], run: Run): readon
   return [...new Set(warnings)];
 }
 
-function ignoredFieldsOf(fault: Fault, { strategy, isDeterministic }: Run): readonly Ignored[] {
+function ignoredFieldsOf(fault: Fault, { strategy, settings, workload, isDeterministic }: Run): readonly Ignored[] {
   const isProcedures = isDeterministic && !isWholeStack(strategy);
   switch (fault.kind) {
     case "pause-worker":
@@ -60,6 +60,11 @@ function ignoredFieldsOf(fault: Fault, { strategy, isDeterministic }: Run): read
         "replica",
         "with snapshotAgeMs, the node has only its first replica. Remove replica",
       );
+    case "back-up-node":
+      return ignoredIf(isProcedures, "node", NO_SOCKETS);
+    case "rewind-counter":
+      if (isForeignLock(strategy)) return [["lostCount", `${strategy} does not use the lab's counter`]];
+      return ignoredIf(!settings.fencing && workload === undefined, "lostCount", "no worker needs a token. Set fencing");
     default:
       return [];
   }

@@ -40,7 +40,7 @@ export function warningsOf(options: LabOptions, plan: RunPlan, { isDeterministic
   const faults = plan.faults.map(({ fault }) => fault);
   return [
     ...new Set(ignored.map(([option, reason]) => `The option ${option} has no effect: ${reason}.`)),
-    ...ignoredFieldWarnings(faults, { strategy: plan.strategy, isDeterministic }),
+    ...ignoredFieldWarnings(faults, { ...plan, isDeterministic }),
   ];
 }
 
@@ -90,6 +90,7 @@ function ignoredByWorker(worker: WorkerPlan, strategy: string, isProcedures: boo
     ...ignoredIf(isProcedures && client?.callers !== undefined, "client.callers", NO_SOCKETS),
     ...ignoredIf(isProcedures && probesAfterMs !== undefined, "probesAfterMs", NO_SOCKETS),
     ...ignoredIf(jobThrows === true && !isForeignLock(strategy), "jobThrows", "only a lock with withLock runs a job"),
+    ...ignoredIf(worker.failsOpen === true && isForeignLock(strategy), "failsOpen", `the lab cannot tell whether an error of ${strategy} means an outage`),
     ...ignoredIf(maxHoldMs !== undefined && renews !== true, "maxHoldMs", "it limits automatic renewal. Set renews"),
     ...ignoredIf(readsFirst === true && stampsFirst === true, "readsFirst", "stampsFirst replaces it"),
     ...ignoredIf(worker.checkBeforeWrite && worker.checksReplica === true, "checkBeforeWrite", "checksReplica replaces it"),

@@ -153,7 +153,7 @@ class TestCluster implements Cluster {
     const ids: string[] = [];
     for (const injection of injections) ids.push(await this.#injectOne(injection));
     const faults = injections.map(({ fault }) => fault);
-    warn(ignoredFieldWarnings(faults, { strategy: this.#live.plan.strategy, isDeterministic: false }));
+    warn(ignoredFieldWarnings(faults, { ...this.#live.plan, isDeterministic: false }));
     return ids.join(ID_SEPARATOR);
   };
 

@@ -41,6 +41,18 @@ test("injects and heals faults on one instance's addresses", async () => {
   await expect.poll(() => reachable(cluster.urls("W1"))).toEqual([true, true]);
 });
 
+test("injects several faults in one call, and heals them by one id", async () => {
+  const cluster = await useCluster({ nodes: 3, instances: 1 });
+  const both = await cluster.inject(cutLink("W1", "A"), cutLink("W1", "B"));
+  const [third = ""] = await Promise.all([cutLink("W1", "C")].map(cluster.inject));
+  expect(await reachable(cluster.urls("W1"))).toEqual([false, false, false]);
+
+  await cluster.heal(both);
+  expect(await reachable(cluster.urls("W1"))).toEqual([true, true, false]);
+  await cluster.heal(both, third);
+  expect(await reachable(cluster.urls("W1"))).toEqual([true, true, true]);
+});
+
 test.each(["OOM", "READONLY"] as const)(
   "a node answers %s until healed, and keeps its keys",
   async (reply) => {

@@ -1,0 +1,35 @@
+/**
+ * Two runs on real servers always differ a little, so the simulator says what a field should change. For example, a
+ * longer `downForMs` moves the first `node-up` of A by 1,100 ms. On real servers, one such event must move in the same
+ * direction, by at least half as much.
+ */
+import { test } from "vitest";
+import { createBackend } from "../../harness/execution/create-backend.ts";
+import { type Events, ROWS, runRow } from "./every-field.fixture.ts";
+
+const [simulated, local] = await Promise.all([createBackend("simulated", {}), createBackend("local", {})]);
+/** An event that never comes counts as coming this late. */
+const NEVER_MS = 10_000;
+const CLEAR_SHIFT_MS = 400;
+const DETAILS = ["kind", "worker", "node", "resource", "hold", "cause", "code", "accepted", "byMs", "rate", "fencingToken"];
+
+function firstTimes(events: Events): ReadonlyMap<string, number> {
+  return new Map(events.toReversed().map((event) => [JSON.stringify(event, DETAILS), event.atMs]));
+}
+
+/** How much later each kind of event first comes in the second history. */
+function shiftsOf([first, second]: readonly [Events, Events]): ReadonlyMap<string, number> {
+  const [before, after] = [firstTimes(first), firstTimes(second)];
+  const names = [...before.keys(), ...after.keys()];
+  return new Map(names.map((name) => [name, (after.get(name) ?? NEVER_MS) - (before.get(name) ?? NEVER_MS)]));
+}
+
+test.concurrent.for(ROWS)("$name changes a run on real servers", { timeout: 120_000 }, async (row, { expect }) => {
+  const real = await runRow(row, { backend: local, strategy: "redlock" });
+  const model = await runRow(row, { backend: simulated, strategy: "redlock" });
+  if (typeof real === "string") return;
+  const expected = [...shiftsOf(model as [Events, Events])].filter(([, ms]) => Math.abs(ms) >= CLEAR_SHIFT_MS);
+  const measured = shiftsOf(real);
+
+  expect(expected.filter(([name, ms]) => (measured.get(name) ?? 0) / ms >= 0.5), JSON.stringify(expected)).not.toEqual([]);
+});

@@ -1,0 +1,49 @@
+import { expect, test } from "vitest";
+import { createBackend } from "../../harness/execution/create-backend.ts";
+import * as kit from "../../harness/testkit/vitest.ts";
+import { ignoredRows } from "./every-field.fixture.ts";
+
+const NODES = ["A", "B", "C", "D", "E"];
+
+async function verdictOf(options: kit.LabOptions, ...faults: kit.Injection[]): Promise<kit.RunResult> {
+  const lab = await kit.useLab({ restartGuard: false, ...options });
+  lab.inject(...faults);
+  return await lab.verdict();
+}
+
+test("each field changes a run of the procedures, unless the lab refuses it or warns", async () => {
+  const backend = await createBackend("simulated", {});
+  expect(await ignoredRows({ backend, strategy: "redlock" })).toEqual([]);
+}, 60_000);
+
+test.each([1, 2, 3])("a failover that outruns replication loses the lock, unless the lock waits for its replica (seed %i)", async (seed) => {
+  const failover = kit.failOver("A", { outrunsReplication: true });
+  const options = { seed, nodes: 1, replicaCount: 1 };
+
+  expect(await verdictOf(options, failover)).not.toHoldMutualExclusion();
+  expect(await verdictOf({ ...options, strategy: "replicated-wait" }, failover)).toHoldMutualExclusion();
+});
+
+test("a delayed restart keeps crashed nodes down for the longest TTL", async () => {
+  const crashes = NODES.map((node) => kit.crashNode(node, { downForMs: 100 }));
+  const workload = { ttlMs: 3000 };
+
+  expect(await verdictOf({ workload }, ...crashes)).not.toHoldMutualExclusion();
+  expect(await verdictOf({ workload, delayedRestart: true }, ...crashes)).toHoldMutualExclusion();
+});
+
+test("a snapshot from before the first lock lacks that lock", async () => {
+  const restarts = (snapshotAgeMs: number) => NODES.map((node) => kit.crashNode(node, { downForMs: 100, snapshotAgeMs }));
+
+  expect(await verdictOf({}, ...restarts(500))).not.toHoldMutualExclusion();
+  expect(await verdictOf({}, ...restarts(0))).toHoldMutualExclusion();
+});
+
+test("a test is warned once of an option that has no effect", async () => {
+  const warnings: string[] = [];
+  const listen = ({ name, message }: Error): number => warnings.push(`${name}: ${message}`);
+  process.on("warning", listen);
+  for (const seed of [1, 2]) await verdictOf({ seed, outage: "kill" });
+  await expect.poll(() => warnings).toEqual([expect.stringMatching(/^RedlockLabWarning: .*outage/)]);
+  process.off("warning", listen);
+});
