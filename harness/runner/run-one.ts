@@ -71,7 +71,10 @@ export async function runOne(request: RunRequest): Promise<Execution> {
       ? []
       : [`${name} has no verdict after ${ATTEMPTS_MAX} attempts. ${judged.whyRepeat}`]),
     ...(checked.notes ?? []),
-    ...ignoredFieldWarnings(plan.faults.map(({ fault }) => fault), { ...plan, isDeterministic: backend.isDeterministic }),
+    ...ignoredFieldWarnings(
+      plan.faults.map(({ fault }) => fault),
+      { ...plan, isDeterministic: backend.isDeterministic },
+    ),
     ...notesOn(history, checked, unmet),
   ];
   const histories = [...earlier.map((one) => one.history), history];
@@ -96,13 +99,17 @@ function standardOf({ plan: requested, expect, failOn, checkers }: RunRequest): 
     stale: "any",
     ...((expect.danger ?? "valid") !== "valid" && { declared: "any" }),
   };
-  return (run) => checkRun({ ...run, expect: run.plan === requested ? expect : withRivals, failOn, checkers });
+  return (run) =>
+    checkRun({ ...run, expect: run.plan === requested ? expect : withRivals, failOn, checkers });
 }
 
 /** A safety violation, a crash or a hung call stands even if the preconditions were not met. */
 function concluded(judged: JudgedPlan): Evaluation {
   const { plan, history, evaluation: checked, unmet, whyRepeat: doubt, earlier } = judged;
-  const misses = [...earlier.map((one) => (one.history ? unmetConditions(one.history, plan.staging) : [])), unmet]
+  const misses = [
+    ...earlier.map((one) => (one.history ? unmetConditions(one.history, plan.staging) : [])),
+    unmet,
+  ]
     .filter((sentences) => sentences.length > 0)
     .map((sentences) => sentences.join(" "));
   const stands =
@@ -175,4 +182,3 @@ function isHanging(history: History, { checkers }: Pick<Evaluation, "checkers">)
 function mayWaitMs(call: Pick<Call, "kind"> & { readonly waitMs?: number }, { header }: History): number {
   return call.kind === "extend" ? header.ttlMs : (call.waitMs ?? 0);
 }
-

@@ -15,11 +15,15 @@ interface Held {
 }
 
 export const create: CreateLock<Held> = ({ urls, nodeTimeoutMs, driftFactor }) => {
-  const nodes = urls.map((url) => new Redis(url, { commandTimeout: nodeTimeoutMs }).on("error", () => undefined));
+  const nodes = urls.map((url) =>
+    new Redis(url, { commandTimeout: nodeTimeoutMs }).on("error", () => undefined),
+  );
   const everywhere = async (send: (node: Redis) => Promise<unknown>): Promise<boolean> =>
     (await Promise.all(nodes.map((node) => send(node).catch(() => null)))).every(Boolean);
   const release = ({ key, owner }: Held) =>
-    everywhere((node) => node.evalsha(SHA, 1, key, owner, "del").catch(() => node.eval(IF_OWNER, 1, key, owner, "del")));
+    everywhere((node) =>
+      node.evalsha(SHA, 1, key, owner, "del").catch(() => node.eval(IF_OWNER, 1, key, owner, "del")),
+    );
   return {
     async acquire(key, ttlMs) {
       const untilMs = Date.now() + ttlMs * (1 - driftFactor) - 2;
@@ -30,7 +34,9 @@ export const create: CreateLock<Held> = ({ urls, nodeTimeoutMs, driftFactor }) =
     },
     async extend(held, ttlMs) {
       const untilMs = Date.now() + ttlMs * (1 - driftFactor) - 2;
-      const isKept = await everywhere((node) => node.eval(IF_OWNER, 1, held.key, held.owner, "pexpire", ttlMs));
+      const isKept = await everywhere((node) =>
+        node.eval(IF_OWNER, 1, held.key, held.owner, "pexpire", ttlMs),
+      );
       return isKept ? { ...held, untilMs } : null;
     },
     release,

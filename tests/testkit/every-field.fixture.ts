@@ -100,7 +100,10 @@ const LAG = [START, { kind: "hold-replication", node: "A", replica: 1 }] as cons
 const CRASH = [HELD, { kind: "crash-node", node: "A", downForMs: 100 }] as const;
 const CRASH_BOTH = [CRASH, [HELD, { ...CRASH[1], node: "B" }]] as const;
 const FAIL_OVER = [HELD, { kind: "fail-over", node: "A" }] as const;
-const SLOW = [START, { kind: "slow-link", workers: ["W1"], nodes: ["A"], direction: "reply", latencyMs: 600 }] as const;
+const SLOW = [
+  START,
+  { kind: "slow-link", workers: ["W1"], nodes: ["A"], direction: "reply", latencyMs: 600 },
+] as const;
 const REPLICATED = { options: { replicaCount: 2 } };
 const FENCED = { options: { fencing: true } };
 const OVERRUN = { holder: { workMs: 2800 } };
@@ -114,13 +117,20 @@ const BEHIND_SENTINEL = {
   holder: { acquireCount: 12, workMs: 200 },
 } as const;
 const PLANNED = { ...BEHIND_SENTINEL, fields: { forMs: 1400 } };
-const REPLACED = { ...BEHIND_SENTINEL, deployment: { behind: "sentinel", sentinelList: "one-name" } } as const;
+const REPLACED = {
+  ...BEHIND_SENTINEL,
+  deployment: { behind: "sentinel", sentinelList: "one-name" },
+} as const;
 const SENTINEL_LINK = { ...BEHIND_SENTINEL, faults: [FAIL_OVER] };
 const DURING_ACQUIRE = after({ kind: "acquire-invoked", worker: "W1" });
 
 /** By the kind of a fault, by its field, by one value of that field, or by an option. A field's situation adds to that of its kind. */
 const SITUATIONS: Readonly<Record<string, Situation>> = {
-  "pause-worker.resumeWith": { when: after(DURING_ACQUIRE.event, 100), faults: [SLOW], options: { nodeTimeoutMs: 1000 } },
+  "pause-worker.resumeWith": {
+    when: after(DURING_ACQUIRE.event, 100),
+    faults: [SLOW],
+    options: { nodeTimeoutMs: 1000 },
+  },
   "pause-worker.delaysWrites": { when: DURING_ACQUIRE },
   "cut-link": { when: START },
   "cut-link.direction": { fields: { how: "lose" } },
@@ -128,23 +138,43 @@ const SITUATIONS: Readonly<Record<string, Situation>> = {
   "slow-link": { when: START, options: { nodeTimeoutMs: 1000 } },
   "slow-link.sentinels": SENTINEL_LINK,
   "lossy-link": { when: START },
-  "reset-link": { when: after(DURING_ACQUIRE.event, 100), faults: [SLOW], options: { nodeTimeoutMs: 1000 } },
+  "reset-link": { holder: { waitMs: 0 }, when: after(DURING_ACQUIRE.event, 100), faults: [SLOW], options: { nodeTimeoutMs: 1000 } },
   "reset-link.sentinels": SENTINEL_LINK,
   "slow-resource": { when: START },
   "crash-node.snapshotAgeMs": { fields: { downForMs: 100 } },
-  "crash-node.persistence": { ...BUSY, when: at(100), fields: { downForMs: 100 }, options: { persistence: "aof-everysec" }, faults: [POWER_LOSS, [HELD, { ...CRASH[1], node: "A" }]] },
+  "crash-node.persistence": {
+    ...BUSY,
+    when: at(100),
+    fields: { downForMs: 100 },
+    options: { persistence: "aof-everysec" },
+    faults: [POWER_LOSS, [HELD, { ...CRASH[1], node: "A" }]],
+  },
   errors: { when: START },
   "errors.reply": { when: HELD, fields: { forMs: 1400 } },
-  "hold-sync": { when: START, options: { persistence: "aof-everysec", ttlMs: 5000 }, holder: { workMs: 2500 }, faults: [[at(2400), { kind: "lose-power", node: "A", downForMs: 10 }]] },
+  "hold-sync": {
+    when: START,
+    options: { persistence: "aof-everysec", ttlMs: 5000 },
+    holder: { workMs: 2500 },
+    faults: [[at(2400), { kind: "lose-power", node: "A", downForMs: 10 }]],
+  },
   "hold-sync.forMs": { values: [3000, 100] },
-  "jump-worker-clock": { when: after(DURING_ACQUIRE.event, 100), faults: [SLOW], options: { nodeTimeoutMs: 1000 }, procedures: "mutant:wall-clock" },
+  "jump-worker-clock": {
+    when: after(DURING_ACQUIRE.event, 100),
+    faults: [SLOW],
+    options: { nodeTimeoutMs: 1000 },
+    procedures: "mutant:wall-clock",
+  },
   "fail-over": REPLICATED,
   "fail-over.replica": { faults: [LAG] },
   "fail-over.forMs": BEHIND_SENTINEL,
   "fail-over.sentinel": { ...PLANNED, fields: { forMs: 1400, spreadMs: 1000 } },
   "fail-over.spreadMs": PLANNED,
   "fail-over.keepsConnections": PLANNED,
-  "fail-over.skipsDemotion": { ...PLANNED, when: at(1000), faults: [[HELD, { ...FAIL_OVER[1], forMs: 3000 }]] },
+  "fail-over.skipsDemotion": {
+    ...PLANNED,
+    when: at(1000),
+    faults: [[HELD, { ...FAIL_OVER[1], forMs: 3000 }]],
+  },
   "fail-over.strandsReplicas": PLANNED,
   "fail-over.isChained": PLANNED,
   "fail-over.revertsAfterMs": PLANNED,
@@ -167,15 +197,34 @@ const SITUATIONS: Readonly<Record<string, Situation>> = {
   quorum: { options: { nodes: 3 }, faults: [[START, { kind: "stall-node", node: "C", forMs: 1400 }]] },
   nodeTimeoutMs: { faults: [SLOW] },
   driftFactor: { holder: { workMs: 1400, checkBeforeWrite: true } },
-  persistence: { ...BUSY, faults: [POWER_LOSS, CRASH] },
-  fenceReads: { ...FENCED, holder: { readsFirst: true, workMs: 2800 }, rival: { readsFirst: true, workMs: 1500 } },
+  persistence: { ...BUSY, faults: [POWER_LOSS, CRASH, [START, { kind: "hold-sync", node: "A" }]] },
+  fenceReads: {
+    ...FENCED,
+    holder: { readsFirst: true, workMs: 2800 },
+    rival: { readsFirst: true, workMs: 1500 },
+  },
   tokenSource: { ...FENCED, faults: CRASH_BOTH },
-  replicaCount: { faults: [[HELD, { kind: "fail-over", node: "A", replica: 1 }]], values: [1, 2], procedures: "replicated-wait" },
+  replicaCount: {
+    faults: [[HELD, { kind: "fail-over", node: "A", replica: 1 }]],
+    values: [1, 2],
+    procedures: "replicated-wait",
+  },
   checkBeforeWrite: OVERRUN,
   restartAfterMs: { faults: [[HELD, { kind: "crash-node", node: "A" }]] },
   delayedRestart: { faults: [CRASH] },
-  noticesSuspension: { ...FENCED, ...TWICE, faults: [[HELD, { kind: "suspend-worker", worker: "W1", forMs: 2500 }]] },
-  endsConnections: { rival: { startWhen: at(1200) }, holder: { waitMs: 0 }, faults: [[START, { ...SLOW[1], direction: "request", forMs: 450 }], [at(400), { kind: "reset-link", workers: ["W1"], nodes: ["A"] }]] },
+  noticesSuspension: {
+    ...FENCED,
+    ...TWICE,
+    faults: [[HELD, { kind: "suspend-worker", worker: "W1", forMs: 2500 }]],
+  },
+  endsConnections: {
+    rival: { startWhen: at(1200) },
+    holder: { waitMs: 0 },
+    faults: [
+      [START, { ...SLOW[1], direction: "request", forMs: 450 }],
+      [at(400), { kind: "reset-link", workers: ["W1"], nodes: ["A"] }],
+    ],
+  },
   restartGuard: { faults: CRASH_BOTH },
   "workload.waitMs": { faults: [[START, { kind: "stall-node", node: "A", forMs: 1000 }]] },
   "workload.idleMs": TWICE,
@@ -184,6 +233,7 @@ const SITUATIONS: Readonly<Record<string, Situation>> = {
   "workload.checkBeforeWrite": OVERRUN,
   "workload.extendsEveryMs": { holder: { extendMs: 2000 } },
   "workload.failsOpen": { holder: { waitMs: 0 }, faults: [[START, { kind: "crash-node", node: "A" }]] },
+  "workload.stampsFirst": { ...OVERRUN, rival: { stampsFirst: true } },
   "workload.renews": OVERRUN,
   "workload.maxHoldMs": { holder: { renews: true, workMs: 2900 } },
   "workload.checksReplica": { options: { replicaCount: 1 }, faults: [LAG] },
@@ -197,7 +247,10 @@ export const ROWS: readonly Row[] = [
   ...Object.entries(OPTIONS_SCHEMA.shape)
     .filter(([field]) => !NOT_ROWS.includes(field))
     .flatMap(([field, schema]) =>
-      rowsOf(field, schema, SITUATIONS[field], (value, own) => ({ ...own, options: { ...own.options, [field]: value } })),
+      rowsOf(field, schema, SITUATIONS[field], (value, own) => ({
+        ...own,
+        options: { ...own.options, [field]: value },
+      })),
     ),
   ...Object.entries(WORKER_SCHEMA.omit({ id: true }).shape).flatMap(([field, schema]) =>
     rowsOf(`workload.${field}`, schema, SITUATIONS[`workload.${field}`], (value, own) => ({
@@ -213,10 +266,18 @@ function faultRows(kind: string, shape: Readonly<Record<string, z.ZodType>>): Ro
   // A power loss has the fields of a crash.
   const like = kind === "lose-power" ? "crash-node" : kind;
   return Object.entries(shape).flatMap(([field, schema]) =>
-    rowsOf(`${kind}.${field}`, schema, { ...SITUATIONS[like], ...SITUATIONS[`${like}.${field}`] }, (value, own) => ({
-      ...own,
-      faults: [[own.when ?? HELD, { kind, ...usual, ...own.fields, [field]: value }], ...(own.faults ?? [])],
-    })),
+    rowsOf(
+      `${kind}.${field}`,
+      schema,
+      { ...SITUATIONS[like], ...SITUATIONS[`${like}.${field}`] },
+      (value, own) => ({
+        ...own,
+        faults: [
+          [own.when ?? HELD, { kind, ...usual, ...own.fields, [field]: value }],
+          ...(own.faults ?? []),
+        ],
+      }),
+    ),
   );
 }
 
@@ -253,9 +314,17 @@ export interface Engine {
 const defined = (fields: Fields): Fields =>
   Object.fromEntries(Object.entries(fields).filter(([, value]) => value !== undefined));
 
-function planOf(side: Situation, { backend, strategy }: Engine): { plan: RunPlan; warnings: readonly string[] } {
+function planOf(
+  side: Situation,
+  { backend, strategy }: Engine,
+): { plan: RunPlan; warnings: readonly string[] } {
   const workers = { W1: defined({ ...HOLDER, ...side.holder }), W2: { ...RIVAL, ...side.rival } };
-  const options = { ...LAB, strategy: strategy === "redlock" ? (side.procedures ?? strategy) : strategy, workers, ...side.options };
+  const options = {
+    ...LAB,
+    strategy: strategy === "redlock" ? (side.procedures ?? strategy) : strategy,
+    workers,
+    ...side.options,
+  };
   const injections = (side.faults ?? []).map(([when, fault]) => ({ when, fault: fault as Fault }));
   const faults = planInjections([], injections);
   const plan = side.deployment === undefined ? planLab({ options, faults }) : deployed(options, faults, side);
@@ -275,14 +344,21 @@ function deployed(options: LabOptions, faults: RunPlan["faults"], { deployment }
 export type Events = readonly HistoryEvent[];
 
 /** @returns the two histories, without the events that only repeat the plan's faults. */
-export async function runRow({ field, sides }: Row, engine: Engine): Promise<"refused" | "warned" | readonly [Events, Events]> {
+export async function runRow(
+  { field, sides }: Row,
+  engine: Engine,
+): Promise<"refused" | "warned" | readonly [Events, Events]> {
   const play = async (plan: RunPlan): Promise<Events> => {
     const { events } = await engine.backend.play(plan, { signal: new AbortController().signal });
     return events.filter(({ kind }) => !kind.startsWith("fault-"));
   };
   try {
     const [first, second] = [planOf(sides[0], engine), planOf(sides[1], engine)];
-    if ([...first.warnings, ...second.warnings].some((warning) => warning.split("has no effect")[0]?.includes(field)))
+    if (
+      [...first.warnings, ...second.warnings].some((warning) =>
+        warning.split("has no effect")[0]?.includes(field),
+      )
+    )
       return "warned";
     return [await play(first.plan), await play(second.plan)];
   } catch (error) {

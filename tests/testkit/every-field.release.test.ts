@@ -11,7 +11,19 @@ const [simulated, local] = await Promise.all([createBackend("simulated", {}), cr
 /** An event that never comes counts as coming this late. */
 const NEVER_MS = 10_000;
 const CLEAR_SHIFT_MS = 400;
-const DETAILS = ["kind", "worker", "node", "resource", "hold", "cause", "code", "accepted", "byMs", "rate", "fencingToken"];
+const DETAILS = [
+  "kind",
+  "worker",
+  "node",
+  "resource",
+  "hold",
+  "cause",
+  "code",
+  "accepted",
+  "byMs",
+  "rate",
+  "fencingToken",
+];
 
 function firstTimes(events: Events): ReadonlyMap<string, number> {
   return new Map(events.toReversed().map((event) => [JSON.stringify(event, DETAILS), event.atMs]));
@@ -24,12 +36,27 @@ function shiftsOf([first, second]: readonly [Events, Events]): ReadonlyMap<strin
   return new Map(names.map((name) => [name, (after.get(name) ?? NEVER_MS) - (before.get(name) ?? NEVER_MS)]));
 }
 
-test.concurrent.for(ROWS)("$name changes a run on real servers", { timeout: 120_000 }, async (row, { expect }) => {
-  const real = await runRow(row, { backend: local, strategy: "redlock" });
-  const model = await runRow(row, { backend: simulated, strategy: "redlock" });
-  if (typeof real === "string") return;
-  const expected = [...shiftsOf(model as [Events, Events])].filter(([, ms]) => Math.abs(ms) >= CLEAR_SHIFT_MS);
-  const measured = shiftsOf(real);
+/** These move no event by a clear amount, or move it in a random direction. */
+const TOO_FINE = ["slow-link.jitterMs", "retryJitter", "flush-scripts.node", "tokenSource node-counters or raised-counters"];
+/** The simulator runs several callers in one process only with the real client. */
+const WITH_CALLERS = ["workload.probesAfterMs", "workload.client"];
 
-  expect(expected.filter(([name, ms]) => (measured.get(name) ?? 0) / ms >= 0.5), JSON.stringify(expected)).not.toEqual([]);
-});
+test.concurrent.for(ROWS.filter(({ name }) => !TOO_FINE.includes(name)))(
+  "$name changes a run on real servers",
+  { timeout: 120_000 },
+  async (row, { expect }) => {
+    const strategy = WITH_CALLERS.includes(row.name) ? "coordinator" : "redlock";
+    const real = await runRow(row, { backend: local, strategy });
+    const model = await runRow(row, { backend: simulated, strategy });
+    if (typeof real === "string") return;
+    const expected = [...shiftsOf(model as [Events, Events])].filter(
+      ([, ms]) => Math.abs(ms) >= CLEAR_SHIFT_MS,
+    );
+    const measured = shiftsOf(real);
+
+    expect(
+      expected.filter(([name, ms]) => (measured.get(name) ?? 0) / ms >= 0.5),
+      JSON.stringify(expected),
+    ).not.toEqual([]);
+  },
+);

@@ -16,13 +16,16 @@ test("each field changes a run of the procedures, unless the lab refuses it or w
   expect(await ignoredRows({ backend, strategy: "redlock" })).toEqual([]);
 }, 60_000);
 
-test.each([1, 2, 3])("a failover that outruns replication loses the lock, unless the lock waits for its replica (seed %i)", async (seed) => {
-  const failover = kit.failOver("A", { outrunsReplication: true });
-  const options = { seed, nodes: 1, replicaCount: 1 };
+test.each([1, 2, 3])(
+  "a failover that outruns replication loses the lock, unless the lock waits for its replica (seed %i)",
+  async (seed) => {
+    const failover = kit.failOver("A", { outrunsReplication: true });
+    const options = { seed, nodes: 1, replicaCount: 1 };
 
-  expect(await verdictOf(options, failover)).not.toHoldMutualExclusion();
-  expect(await verdictOf({ ...options, strategy: "replicated-wait" }, failover)).toHoldMutualExclusion();
-});
+    expect(await verdictOf(options, failover)).not.toHoldMutualExclusion();
+    expect(await verdictOf({ ...options, strategy: "replicated-wait" }, failover)).toHoldMutualExclusion();
+  },
+);
 
 test("a delayed restart keeps crashed nodes down for the longest TTL", async () => {
   const crashes = NODES.map((node) => kit.crashNode(node, { downForMs: 100 }));
@@ -33,7 +36,8 @@ test("a delayed restart keeps crashed nodes down for the longest TTL", async () 
 });
 
 test("a snapshot from before the first lock lacks that lock", async () => {
-  const restarts = (snapshotAgeMs: number) => NODES.map((node) => kit.crashNode(node, { downForMs: 100, snapshotAgeMs }));
+  const restarts = (snapshotAgeMs: number) =>
+    NODES.map((node) => kit.crashNode(node, { downForMs: 100, snapshotAgeMs }));
 
   expect(await verdictOf({}, ...restarts(500))).not.toHoldMutualExclusion();
   expect(await verdictOf({}, ...restarts(0))).toHoldMutualExclusion();

@@ -19,12 +19,17 @@ export const NO_SOCKETS =
 /** One sentence for each field of these faults that has no effect. */
 export function ignoredFieldWarnings(faults: readonly Fault[], run: Run): readonly string[] {
   const warnings = faults.flatMap((fault) =>
-    ignoredFieldsOf(fault, run).map(([field, reason]) => `${field} of ${fault.kind} has no effect: ${reason}.`),
+    ignoredFieldsOf(fault, run).map(
+      ([field, reason]) => `${field} of ${fault.kind} has no effect: ${reason}.`,
+    ),
   );
   return [...new Set(warnings)];
 }
 
-function ignoredFieldsOf(fault: Fault, { strategy, settings, workload, isDeterministic }: Run): readonly Ignored[] {
+function ignoredFieldsOf(
+  fault: Fault,
+  { strategy, settings, workload, isDeterministic }: Run,
+): readonly Ignored[] {
   const isProcedures = isDeterministic && !isWholeStack(strategy);
   switch (fault.kind) {
     case "pause-worker":
@@ -43,7 +48,8 @@ function ignoredFieldsOf(fault: Fault, { strategy, settings, workload, isDetermi
       ];
     case "cut-link":
       if (fault.misroutes !== true) return [];
-      if (fault.how === "lose") return [["misroutes", 'only a refused address can lead elsewhere. Use how: "refuse"']];
+      if (fault.how === "lose")
+        return [["misroutes", 'only a refused address can lead elsewhere. Use how: "refuse"']];
       return ignoredIf(isProcedures, "misroutes", NO_SOCKETS);
     case "crash-node":
     case "lose-power":
@@ -64,7 +70,11 @@ function ignoredFieldsOf(fault: Fault, { strategy, settings, workload, isDetermi
       return ignoredIf(isProcedures, "node", NO_SOCKETS);
     case "rewind-counter":
       if (isForeignLock(strategy)) return [["lostCount", `${strategy} does not use the lab's counter`]];
-      return ignoredIf(!settings.fencing && workload === undefined, "lostCount", "no worker needs a token. Set fencing");
+      return ignoredIf(
+        !settings.fencing && workload === undefined,
+        "lostCount",
+        "no worker needs a token. Set fencing",
+      );
     default:
       return [];
   }

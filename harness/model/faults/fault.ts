@@ -69,7 +69,9 @@ export function sentinelLinksOf(fault: Fault): readonly number[] | undefined {
  * that names no replica promotes the first one that is left, so it can be the second if the node fails over twice.
  */
 export function outrunReplicasOf(node: NodeName, faults: readonly PlannedFault[]): readonly number[] {
-  const failovers = faults.flatMap(({ fault }) => (fault.kind === "fail-over" && fault.node === node ? [fault] : []));
+  const failovers = faults.flatMap(({ fault }) =>
+    fault.kind === "fail-over" && fault.node === node ? [fault] : [],
+  );
   const replicas = failovers
     .filter(({ outrunsReplication }) => outrunsReplication === true)
     .flatMap(({ replica }) => replica ?? failovers.map((_, index) => index + 1));

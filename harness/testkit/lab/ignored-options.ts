@@ -20,17 +20,36 @@ type Where = Pick<Backend, "isDeterministic">;
 
 /** The settings that a lock can replace with its own. */
 const SET_BY_LOCK = ["nodes", "quorum", "replicaCount", "restartGuard"] as const;
-const REDIS_ONLY = ["persistence", "replicaCount", "restartGuard", "endsConnections", "retryJitter", "tokenSource"] as const;
+const REDIS_ONLY = [
+  "persistence",
+  "replicaCount",
+  "restartGuard",
+  "endsConnections",
+  "retryJitter",
+  "tokenSource",
+] as const;
 
 /** One sentence for each option, and each field of a fault, that has no effect on this plan. */
-export function warningsOf(options: LabOptions, plan: RunPlan, { isDeterministic }: Where): readonly string[] {
+export function warningsOf(
+  options: LabOptions,
+  plan: RunPlan,
+  { isDeterministic }: Where,
+): readonly string[] {
   const isProcedures = isDeterministic && !isWholeStack(plan.strategy);
   const ignored = [
     ...ignoredByLock(options, plan),
     ...ignoredForFencing(plan),
     ...plan.workers.flatMap((worker) => ignoredByWorker(worker, plan.strategy, isProcedures)),
-    ...ignoredIf(options.outage !== undefined, "outage", "each fault says how it works. Use cutLink with how, or crashNode"),
-    ...ignoredIf(!isDeterministic && options.seed !== undefined, "seed", "only a simulated run can be repeated exactly"),
+    ...ignoredIf(
+      options.outage !== undefined,
+      "outage",
+      "each fault says how it works. Use cutLink with how, or crashNode",
+    ),
+    ...ignoredIf(
+      !isDeterministic && options.seed !== undefined,
+      "seed",
+      "only a simulated run can be repeated exactly",
+    ),
     ...ignoredIf(
       !isDeterministic && options.noticesSuspension !== undefined,
       "noticesSuspension",
@@ -58,7 +77,9 @@ function ignoredByLock(options: LabOptions, plan: RunPlan): readonly Ignored[] {
   );
   const foreign = REDIS_ONLY.flatMap((name) =>
     ignoredIf(
-      !isRedis(plan) && settings[name] !== DEFAULT_SETTINGS[name] && !(name === "persistence" && plan.system === "sentinel"),
+      !isRedis(plan) &&
+        settings[name] !== DEFAULT_SETTINGS[name] &&
+        !(name === "persistence" && plan.system === "sentinel"),
       name,
       `it is for independent Redis masters, which ${strategy} does not use`,
     ),
@@ -75,7 +96,11 @@ function ignoredForFencing({ settings, workers, faults }: RunPlan): readonly Ign
       "fenceReads",
       "no read carries a token. Set fencing, and readsFirst in the workload",
     ),
-    ...ignoredIf(!fencing && tokenSource !== "counter", "tokenSource", "no worker asks for a token. Set fencing"),
+    ...ignoredIf(
+      !fencing && tokenSource !== "counter",
+      "tokenSource",
+      "no worker asks for a token. Set fencing",
+    ),
     ...ignoredIf(
       fencing && tokenSource === "replicated-counter" && !isRewound,
       'tokenSource: "replicated-counter"',
@@ -89,11 +114,27 @@ function ignoredByWorker(worker: WorkerPlan, strategy: string, isProcedures: boo
   return [
     ...ignoredIf(isProcedures && client?.callers !== undefined, "client.callers", NO_SOCKETS),
     ...ignoredIf(isProcedures && probesAfterMs !== undefined, "probesAfterMs", NO_SOCKETS),
-    ...ignoredIf(jobThrows === true && !isForeignLock(strategy), "jobThrows", "only a lock with withLock runs a job"),
-    ...ignoredIf(worker.failsOpen === true && isForeignLock(strategy), "failsOpen", `the lab cannot tell whether an error of ${strategy} means an outage`),
-    ...ignoredIf(maxHoldMs !== undefined && renews !== true, "maxHoldMs", "it limits automatic renewal. Set renews"),
+    ...ignoredIf(
+      jobThrows === true && !isForeignLock(strategy),
+      "jobThrows",
+      "only a lock with withLock runs a job",
+    ),
+    ...ignoredIf(
+      worker.failsOpen === true && isForeignLock(strategy),
+      "failsOpen",
+      `the lab cannot tell whether an error of ${strategy} means an outage`,
+    ),
+    ...ignoredIf(
+      maxHoldMs !== undefined && renews !== true,
+      "maxHoldMs",
+      "it limits automatic renewal. Set renews",
+    ),
     ...ignoredIf(readsFirst === true && stampsFirst === true, "readsFirst", "stampsFirst replaces it"),
-    ...ignoredIf(worker.checkBeforeWrite && worker.checksReplica === true, "checkBeforeWrite", "checksReplica replaces it"),
+    ...ignoredIf(
+      worker.checkBeforeWrite && worker.checksReplica === true,
+      "checkBeforeWrite",
+      "checksReplica replaces it",
+    ),
   ];
 }
 

@@ -57,7 +57,8 @@ export interface Cluster {
    * Injects the faults in order. Each lasts until `heal` or the end of its duration.
    * @returns when all are in force: the id of the fault, or one id that stands for all of them.
    */
-  readonly inject: ((...faults: readonly [Given, ...Given[]]) => Promise<string>) & ((fault: Given) => Promise<string>);
+  readonly inject: ((...faults: readonly [Given, ...Given[]]) => Promise<string>) &
+    ((fault: Given) => Promise<string>);
   /** Heals the faults with these ids, or all faults. */
   readonly heal: ((...ids: readonly string[]) => Promise<void>) & ((id?: string) => Promise<void>);
 }

@@ -113,7 +113,9 @@ const EXAMPLES = [...COMMANDS].flatMap(([name, [arity]]): Command[] => {
 
 /** The calls of scripts that run `command`. */
 const scriptsOf = (command: Command): Command[] => [
-  ...HEADERS.flatMap((header) => [CALL, AFTER_A_WRITE].map((body) => ["EVAL", header + body, "0", ...command])),
+  ...HEADERS.flatMap((header) =>
+    [CALL, AFTER_A_WRITE].map((body) => ["EVAL", header + body, "0", ...command]),
+  ),
   ["EVALSHA", createHash("sha1").update(CACHED).digest("hex"), "0", ...command],
   ...["plain", "roomy"].map((name) => ["FCALL", name, "0", ...command]),
 ];
@@ -127,7 +129,9 @@ interface Exchange {
 function exchangesOf(commands: readonly Command[]): Exchange[] {
   const scripts = words("GET x, DEL x, SET x x, PUBLISH x x").flatMap(scriptsOf);
   // Redis 7.0 allows no blocking command in a script.
-  const scripted = commands.filter(([name = ""]) => !/^b[lrz]/.test(name)).map((command) => ["EVAL", CALL, "0", ...command]);
+  const scripted = commands
+    .filter(([name = ""]) => !/^b[lrz]/.test(name))
+    .map((command) => ["EVAL", CALL, "0", ...command]);
   const queueable = [...commands, ...scripts].filter(
     ([name = ""]) => !/^(multi|exec|discard|watch|hello|.*subscribe)$/.test(name),
   );

@@ -57,7 +57,10 @@ const REJECTIONS: readonly Rejection[] = [
 ];
 
 /** The first error with which a server in these states rejects one of the commands. */
-export function rejectionOf(states: ReadonlySet<ErrorReply>, ...all: readonly Needs[]): Rejection | undefined {
+export function rejectionOf(
+  states: ReadonlySet<ErrorReply>,
+  ...all: readonly Needs[]
+): Rejection | undefined {
   return REJECTIONS.find(({ reply, rejects }) => states.has(reply) && all.some(rejects));
 }
 

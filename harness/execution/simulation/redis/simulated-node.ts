@@ -265,7 +265,9 @@ export class SimulatedNode {
   /** Before its first write, the node was empty. Only a restart guard counts as older than the run. */
   #snapshotAt(ms: number): Keys {
     const snapshot = this.#snapshots?.findLast(({ atMs }) => atMs <= ms);
-    return snapshot?.keys ?? new Map([...(this.#snapshots?.[0]?.keys ?? [])].filter(([name]) => isGuardKey(name)));
+    return (
+      snapshot?.keys ?? new Map([...(this.#snapshots?.[0]?.keys ?? [])].filter(([name]) => isGuardKey(name)))
+    );
   }
 
   beginErrors(reply: ErrorReply): void {

@@ -208,9 +208,16 @@ test("a full server refuses a release in MULTI or with #!lua, and runs a plain s
   ask("SET", "lock", "mine");
   node.beginErrors("OOM");
 
-  const replies = [["MULTI"], ["DEL", "lock"], ["EXEC"], ["EVAL", `#!lua\n${release}`, "0"]].flatMap((command) => ask(...command));
+  const replies = [["MULTI"], ["DEL", "lock"], ["EXEC"], ["EVAL", `#!lua\n${release}`, "0"]].flatMap(
+    (command) => ask(...command),
+  );
 
-  expect(replies.map((reply) => reply.kind === "error" && reply.message.split(" ")[0])).toEqual([false, "OOM", "EXECABORT", "OOM"]);
+  expect(replies.map((reply) => reply.kind === "error" && reply.message.split(" ")[0])).toEqual([
+    false,
+    "OOM",
+    "EXECABORT",
+    "OOM",
+  ]);
   expect(node.findKeys()).toHaveLength(1);
   ask("EVAL", release, "0");
   expect(node.findKeys()).toEqual([]);

@@ -85,7 +85,9 @@ export interface RespConnection {
 }
 
 /** Every command that the model knows, by its name in an ACL rule. */
-export const COMMANDS = new Map<string, Command<Call>>(Object.entries({ ...SERVER_COMMANDS, ...SESSION_COMMANDS }));
+export const COMMANDS = new Map<string, Command<Call>>(
+  Object.entries({ ...SERVER_COMMANDS, ...SESSION_COMMANDS }),
+);
 for (const [name, [, arity, run]] of Object.entries({ ...DATA_COMMANDS, ...SIDE_WRITES })) {
   COMMANDS.set(name, [arity, (args, { db }) => run(args, db)]);
 }
@@ -147,7 +149,11 @@ export class RespServer {
       onDemotion: () => this.#dismissBlocked(),
       onClockMove: () => {
         for (const [session, blocked] of this.#blocked)
-          this.#planTimeout(session, { ...blocked }, access.durationMs(Math.max(0, blocked.untilWallMs - access.wallMs())));
+          this.#planTimeout(
+            session,
+            { ...blocked },
+            access.durationMs(Math.max(0, blocked.untilWallMs - access.wallMs())),
+          );
       },
       onExit: () => {
         sessions.clear();
@@ -248,7 +254,8 @@ export class RespServer {
     }
     const { reply, wait } = this.#execute(command, session);
     if (wait === undefined || wait.isOver(reply)) this.#finish(session, reply);
-    else this.#block(session, { command, wait, peer, untilWallMs: this.#server.node.wallMs() + wait.timeoutMs });
+    else
+      this.#block(session, { command, wait, peer, untilWallMs: this.#server.node.wallMs() + wait.timeoutMs });
     this.#serveBlocked();
     this.#planSweep(peer);
   }

@@ -62,7 +62,8 @@ function loadLibrary(args: Args, call: Call): Reply {
   for (const [name] of old) functions.delete(name);
   for (const entry of names) {
     const [name, flags] = Array.isArray(entry) ? entry : [];
-    if (typeof name === "string" && typeof flags === "string") functions.set(name, { library, source, flags });
+    if (typeof name === "string" && typeof flags === "string")
+      functions.set(name, { library, source, flags });
   }
   return library;
 }

@@ -77,7 +77,8 @@ function configSet([name = "", value = "", ...more]: Args, { server }: Call): Re
 }
 
 function waitForReplicas(_args: Args, { server }: Call): Reply {
-  if (server.node.errors.has("READONLY")) throw new CommandError("ERR WAIT cannot be used with replica instances.");
+  if (server.node.errors.has("READONLY"))
+    throw new CommandError("ERR WAIT cannot be used with replica instances.");
   if (server.node.replication().read().replicaCount > 0) throw unsupported("WAIT on a node with replicas");
   return 0;
 }
