@@ -138,7 +138,12 @@ const SITUATIONS: Readonly<Record<string, Situation>> = {
   "slow-link": { when: START, options: { nodeTimeoutMs: 1000 } },
   "slow-link.sentinels": SENTINEL_LINK,
   "lossy-link": { when: START },
-  "reset-link": { holder: { waitMs: 0 }, when: after(DURING_ACQUIRE.event, 100), faults: [SLOW], options: { nodeTimeoutMs: 1000 } },
+  "reset-link": {
+    when: after(DURING_ACQUIRE.event, 200),
+    holder: { waitMs: 0 },
+    options: { nodeTimeoutMs: 1500 },
+    faults: [[START, { kind: "stall-node", node: "A", forMs: 1200 }]],
+  },
   "reset-link.sentinels": SENTINEL_LINK,
   "slow-resource": { when: START },
   "crash-node.snapshotAgeMs": { fields: { downForMs: 100 } },
@@ -197,7 +202,13 @@ const SITUATIONS: Readonly<Record<string, Situation>> = {
   quorum: { options: { nodes: 3 }, faults: [[START, { kind: "stall-node", node: "C", forMs: 1400 }]] },
   nodeTimeoutMs: { faults: [SLOW] },
   driftFactor: { holder: { workMs: 1400, checkBeforeWrite: true } },
-  persistence: { ...BUSY, faults: [POWER_LOSS, CRASH, [START, { kind: "hold-sync", node: "A" }]] },
+  persistence: { faults: CRASH_BOTH },
+  "persistence aof-always": {
+    faults: ["A", "B"].flatMap((node) => [
+      [START, { kind: "hold-sync", node }] as const,
+      [HELD, { kind: "lose-power", node, downForMs: 10 }] as const,
+    ]),
+  },
   fenceReads: {
     ...FENCED,
     holder: { readsFirst: true, workMs: 2800 },

@@ -22,11 +22,13 @@ const DETAILS = [
   "accepted",
   "byMs",
   "rate",
-  "fencingToken",
 ];
 
 function firstTimes(events: Events): ReadonlyMap<string, number> {
-  return new Map(events.toReversed().map((event) => [JSON.stringify(event, DETAILS), event.atMs]));
+  // A real worker gets a token also without fencing, so each event has a name with its token and one without.
+  const namesOf = (event: unknown): string[] =>
+    [DETAILS, [...DETAILS, "fencingToken"]].map((details) => JSON.stringify(event, details));
+  return new Map(events.toReversed().flatMap((event) => namesOf(event).map((name) => [name, event.atMs])));
 }
 
 /** How much later each kind of event first comes in the second history. */
