@@ -122,16 +122,16 @@ const REPLACED = {
   deployment: { behind: "sentinel", sentinelList: "one-name" },
 } as const;
 const SENTINEL_LINK = { ...BEHIND_SENTINEL, faults: [FAIL_OVER] };
-const DURING_ACQUIRE = after({ kind: "acquire-invoked", worker: "W1" });
+const ASKED = { kind: "acquire-invoked", worker: "W1" } as const;
 
 /** By the kind of a fault, by its field, by one value of that field, or by an option. A field's situation adds to that of its kind. */
 const SITUATIONS: Readonly<Record<string, Situation>> = {
   "pause-worker.resumeWith": {
-    when: after(DURING_ACQUIRE.event, 100),
+    when: after(ASKED, 100),
     faults: [SLOW],
     options: { nodeTimeoutMs: 1000 },
   },
-  "pause-worker.delaysWrites": { when: DURING_ACQUIRE },
+  "pause-worker.delaysWrites": { when: after(ASKED) },
   "cut-link": { when: START },
   "cut-link.direction": { fields: { how: "lose" } },
   "cut-link.sentinels": SENTINEL_LINK,
@@ -139,7 +139,7 @@ const SITUATIONS: Readonly<Record<string, Situation>> = {
   "slow-link.sentinels": SENTINEL_LINK,
   "lossy-link": { when: START },
   "reset-link": {
-    when: after(DURING_ACQUIRE.event, 200),
+    when: after(ASKED, 200),
     holder: { waitMs: 0 },
     options: { nodeTimeoutMs: 1500 },
     faults: [[START, { kind: "stall-node", node: "A", forMs: 1200 }]],
@@ -164,7 +164,7 @@ const SITUATIONS: Readonly<Record<string, Situation>> = {
   },
   "hold-sync.forMs": { values: [3000, 100] },
   "jump-worker-clock": {
-    when: after(DURING_ACQUIRE.event, 100),
+    when: after(ASKED, 100),
     faults: [SLOW],
     options: { nodeTimeoutMs: 1000 },
     procedures: "mutant:wall-clock",
@@ -202,7 +202,7 @@ const SITUATIONS: Readonly<Record<string, Situation>> = {
   quorum: { options: { nodes: 3 }, faults: [[START, { kind: "stall-node", node: "C", forMs: 1400 }]] },
   nodeTimeoutMs: { faults: [SLOW] },
   driftFactor: { holder: { workMs: 1400, checkBeforeWrite: true } },
-  persistence: { faults: CRASH_BOTH },
+  persistence: { options: { ttlMs: 4000 }, holder: { workMs: 3000 }, faults: CRASH_BOTH },
   "persistence aof-always": {
     faults: ["A", "B"].flatMap((node) => [
       [START, { kind: "hold-sync", node }] as const,

@@ -11,18 +11,7 @@ const [simulated, local] = await Promise.all([createBackend("simulated", {}), cr
 /** An event that never comes counts as coming this late. */
 const NEVER_MS = 10_000;
 const CLEAR_SHIFT_MS = 400;
-const DETAILS = [
-  "kind",
-  "worker",
-  "node",
-  "resource",
-  "hold",
-  "cause",
-  "code",
-  "accepted",
-  "byMs",
-  "rate",
-];
+const DETAILS = ["kind", "worker", "node", "resource", "hold", "cause", "code", "accepted", "byMs", "rate"];
 
 function firstTimes(events: Events): ReadonlyMap<string, number> {
   // A real worker gets a token also without fencing, so each event has a name with its token and one without.
@@ -39,7 +28,12 @@ function shiftsOf([first, second]: readonly [Events, Events]): ReadonlyMap<strin
 }
 
 /** These move no event by a clear amount, or move it in a random direction. */
-const TOO_FINE = ["slow-link.jitterMs", "retryJitter", "flush-scripts.node", "tokenSource node-counters or raised-counters"];
+const TOO_FINE = [
+  "slow-link.jitterMs",
+  "retryJitter",
+  "flush-scripts.node",
+  "tokenSource node-counters or raised-counters",
+];
 /** The simulator runs several callers in one process only with the real client. */
 const WITH_CALLERS = ["workload.probesAfterMs", "workload.client"];
 

@@ -3,7 +3,7 @@
  * simulated procedures have none. Such a plan still runs, because earlier releases ran it, and the user gets a warning.
  * A field that a backend refuses is in capabilities.ts.
  */
-import type { Fault } from "../../model/faults/fault.ts";
+import type { Fault, FaultOf } from "../../model/faults/fault.ts";
 import { isForeignLock, isWholeStack } from "../../model/locks/libraries.ts";
 import type { RunPlan } from "../../model/plan/run-plan.ts";
 import type { Backend } from "./backend.ts";
@@ -33,19 +33,7 @@ function ignoredFieldsOf(
   const isProcedures = isDeterministic && !isWholeStack(strategy);
   switch (fault.kind) {
     case "pause-worker":
-      return [
-        ...ignoredIf(isProcedures && fault.delaysWrites === true, "delaysWrites", NO_SOCKETS),
-        ...ignoredIf(
-          isProcedures && fault.resumeWith === "caller",
-          'resumeWith: "caller"',
-          `it acts like "replies", because ${NO_SOCKETS}`,
-        ),
-        ...ignoredIf(
-          !isDeterministic && fault.resumeWith === "replies",
-          'resumeWith: "replies"',
-          "the lab cannot choose what a real process handles first. Use the simulated backend",
-        ),
-      ];
+      return ignoredInPause(fault, { isProcedures, isDeterministic });
     case "cut-link":
       if (fault.misroutes !== true) return [];
       if (fault.how === "lose")
@@ -78,6 +66,25 @@ function ignoredFieldsOf(
     default:
       return [];
   }
+}
+
+function ignoredInPause(
+  fault: FaultOf<"pause-worker">,
+  { isProcedures, isDeterministic }: Readonly<Record<"isProcedures" | "isDeterministic", boolean>>,
+): readonly Ignored[] {
+  return [
+    ...ignoredIf(isProcedures && fault.delaysWrites === true, "delaysWrites", NO_SOCKETS),
+    ...ignoredIf(
+      isProcedures && fault.resumeWith === "caller",
+      'resumeWith: "caller"',
+      `it acts like "replies", because ${NO_SOCKETS}`,
+    ),
+    ...ignoredIf(
+      !isDeterministic && fault.resumeWith === "replies",
+      'resumeWith: "replies"',
+      "the lab cannot choose what a real process handles first. Use the simulated backend",
+    ),
+  ];
 }
 
 export const ignoredIf = (isIgnored: boolean, ...ignored: Ignored): readonly Ignored[] =>

@@ -229,7 +229,10 @@ describe("a fault on a simulated node and on a real one", needsLinux("the clock 
   const commands = (lines: string) => () => admin.ask(words(lines));
   const briefly = (state: ErrorReply): Fault => ({
     real: async () => (await beginOnServer(state))(),
-    simulated: (node) => [node.beginErrors(state), node.endErrors(state)],
+    simulated: (node) => {
+      node.beginErrors(state);
+      node.endErrors(state);
+    },
   });
   const jump = (byMs: number): Fault => ({
     real: async () => {
