@@ -16,6 +16,14 @@ export interface FaultTiming extends Pick<PlannedFault, "id" | "fault"> {
   readonly when: Trigger;
 }
 
+export interface TimedRun {
+  readonly plan: RunPlan;
+  readonly history: History;
+  readonly timings: readonly FaultTiming[];
+}
+
+export const msText = (ms: number): string => `${Math.round(ms)} ms`;
+
 /** Leaves out the faults that were never due. */
 export function faultTimings(faults: readonly PlannedFault[], history: History): readonly FaultTiming[] {
   return faults.flatMap(({ id, when, fault }) => {
@@ -27,14 +35,22 @@ export function faultTimings(faults: readonly PlannedFault[], history: History):
     if (fromMs === Infinity) return [];
     const planned = { fromMs, toMs: fromMs + (faultDurationMs(fault) ?? Infinity) };
     const [node] = applied?.nodes ?? [];
-    return { id, fault: node === undefined ? fault : withLeader(fault, node), planned, actual, trigger, when };
+    return {
+      id,
+      fault: node === undefined ? fault : withLeader(fault, node),
+      planned,
+      actual,
+      trigger,
+      when,
+    };
   });
 }
 
 function triggerOf(when: Trigger, { events }: History): HistoryEvent | undefined {
   if (when.kind !== "after") return undefined;
   const { since, event: pattern, nth = 1 } = when;
-  const first = since === undefined ? -1 : (events.find((one) => matchesPattern(one, since))?.seq ?? Infinity);
+  const first =
+    since === undefined ? -1 : (events.find((one) => matchesPattern(one, since))?.seq ?? Infinity);
   return events.filter((event) => event.seq > first && matchesPattern(event, pattern))[nth - 1];
 }
 
@@ -48,9 +64,13 @@ function dueMsOf(when: Trigger, trigger: HistoryEvent | undefined): number {
  * A fault that waits for another one inherits its delay, as in a rolling restart. This moves each planned time back by
  * the delays that were inherited after `sinceMs`.
  */
-export function withoutInheritedDelays(timings: readonly FaultTiming[], sinceMs: number): readonly FaultTiming[] {
+export function withoutInheritedDelays(
+  timings: readonly FaultTiming[],
+  sinceMs: number,
+): readonly FaultTiming[] {
   const inheritedMs = ({ trigger }: FaultTiming): number => {
-    if ((trigger?.kind !== "fault-applied" && trigger?.kind !== "fault-healed") || trigger.atMs <= sinceMs) return 0;
+    if ((trigger?.kind !== "fault-applied" && trigger?.kind !== "fault-healed") || trigger.atMs <= sinceMs)
+      return 0;
     // The recursion ends, because each step leads to a fault that was applied earlier.
     const cause = timings.find(({ id }) => id === trigger.fault);
     if (cause === undefined) return 0;
@@ -64,15 +84,14 @@ export function withoutInheritedDelays(timings: readonly FaultTiming[], sinceMs:
  * A plan may start a worker at 0 ms and aim a fault at its lease at 30 ms. If the worker starts at 50 ms, the fault
  * belongs at 80 ms. This moves the planned time of each such fault by the worker's delay.
  */
-export function afterStartOf(
-  worker: WorkerId,
-  { plan, history, timings }: { plan: RunPlan; history: History; timings: readonly FaultTiming[] },
-): readonly FaultTiming[] {
+export function afterStartOf(worker: WorkerId, { plan, history, timings }: TimedRun): readonly FaultTiming[] {
   const start = plan.workers.find(({ id }) => id === worker)?.startWhen;
   const started = eventsOf(history, "acquire-invoked").find((event) => event.worker === worker);
   if (start?.kind !== "at" || start.calmWithinMs !== undefined || started === undefined) return timings;
   return timings.map((timing) =>
-    timing.when.kind === "at" && timing.when.atMs > start.atMs ? moved(timing, started.atMs - start.atMs) : timing,
+    timing.when.kind === "at" && timing.when.atMs > start.atMs
+      ? moved(timing, started.atMs - start.atMs)
+      : timing,
   );
 }
 

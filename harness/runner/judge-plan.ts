@@ -74,7 +74,8 @@ function* checking(plan: RunPlan, { standard, backend, needsDose = true }: Judge
   // A simulated run has exact timings, and would only repeat itself.
   if (backend.isDeterministic) return { history, evaluation, unmet, whyRepeat: undefined };
   const missed = needsDose && !isBroken(evaluation) ? lateFault(plan, history) : undefined;
-  if (missed === undefined) return { history, evaluation, unmet, whyRepeat: whyRepeat(history, evaluation, unmet) };
+  if (missed === undefined)
+    return { history, evaluation, unmet, whyRepeat: whyRepeat(history, evaluation, unmet) };
   // Another violation stands, but the run still cannot show that mutual exclusion held.
   const gap = harmOf(evaluation) === 0 ? missed : undefined;
   const untested = standard({ history, plan, observed: { vacuity: unknown(missed) }, gap });
@@ -84,7 +85,8 @@ function* checking(plan: RunPlan, { standard, backend, needsDose = true }: Judge
 /** Whether mutual exclusion failed. No fault could then have done more, however late it was. */
 const isBroken = ({ checkers }: Evaluation): boolean =>
   checkers.some(
-    ({ checker, verdict, met }) => verdict.kind === "invalid" && (checker === "declared" || (checker === "danger" && !met)),
+    ({ checker, verdict, met }) =>
+      verdict.kind === "invalid" && (checker === "declared" || (checker === "danger" && !met)),
   );
 
 /** `unreadable-keys`: nothing looks wrong, but the lock's keys cannot show whether they protected its leases. */
@@ -94,7 +96,8 @@ function doubtIn({ history, evaluation, whyRepeat: disturbance }: CheckedRun): D
   const isUndecided = harmOf(evaluation) === 0 && disturbance === undefined;
   const leads = evaluation.outcome === "matched" ? [] : leadsOf(history);
   // A key without a TTL is worth a rival even if the run has gone wrong in another way, because it may be the cause.
-  if (leads.some(({ code, needsRival }) => code === "untested-key" || (needsRival && isUndecided))) return "lead";
+  if (leads.some(({ code, needsRival }) => code === "untested-key" || (needsRival && isUndecided)))
+    return "lead";
   return isUndecided && history.header.opaqueKeys === true ? "unreadable-keys" : undefined;
 }
 

@@ -20,10 +20,13 @@ const on = (nodes: string, fault: (node: string) => Fault, when = inLease()): Pl
   [...nodes].map((node) => ({ id: `${fault(node).kind}-${node}`, when, fault: fault(node) }));
 const restarts = (nodes: string, downForMs: number, when?: Trigger): PlannedFault[] =>
   on(nodes, (node) => ({ kind: "crash-node", node, downForMs }), when);
-const jumps = (byMs: number, when?: Trigger): PlannedFault[] => on("ABC", (node) => ({ kind: "jump-clock", node, byMs }), when);
-const skews = (rate: number, when?: Trigger): PlannedFault[] => on("ABC", (node) => ({ kind: "skew-clock", node, rate }), when);
+const jumps = (byMs: number, when?: Trigger): PlannedFault[] =>
+  on("ABC", (node) => ({ kind: "jump-clock", node, byMs }), when);
+const skews = (rate: number, when?: Trigger): PlannedFault[] =>
+  on("ABC", (node) => ({ kind: "skew-clock", node, rate }), when);
 const one = (fault: Fault, when = inLease()): PlannedFault[] => [{ id: "f", when, fault }];
-const pause = (forMs: number, when?: Trigger): PlannedFault[] => one({ kind: "pause-worker", worker: "W1", forMs }, when);
+const pause = (forMs: number, when?: Trigger): PlannedFault[] =>
+  one({ kind: "pause-worker", worker: "W1", forMs }, when);
 const slow = (nodes: string[], latencyMs: number, when: Trigger): PlannedFault[] =>
   one({ kind: "slow-link", workers: ["W1"], nodes, direction: "reply", latencyMs }, when);
 
@@ -58,7 +61,11 @@ const rolling = (firstMs: number): PlannedFault[] => [
 describe("lateFault", () => {
   test.each<Row>([
     ["exactly a quorum is back too late", restarts("ABC", 500), restarts("ABC", 1100)],
-    ["one node of exactly a quorum is back too late", restarts("ABC", 500), [...restarts("AB", 500), ...restarts("C", 1100)]],
+    [
+      "one node of exactly a quorum is back too late",
+      restarts("ABC", 500),
+      [...restarts("AB", 500), ...restarts("C", 1100)],
+    ],
     ["a restart at the very end of the lease is a little late", restarts("ABC", 920), restarts("ABC", 960)],
     ["a rolling restart inherits a delay", rolling(300), rolling(800)],
     ["a flush comes after the release", flushes(), flushes(inLease(1000))],
@@ -75,18 +82,37 @@ describe("lateFault", () => {
 
   test.each<Row>([
     ["one node less than a quorum is late", restarts("AB", 500), restarts("AB", 1100)],
-    ["a quorum is back in time, and other nodes are late", restarts("ABCDE", 500), [...restarts("ABC", 500), ...restarts("DE", 1100)]],
+    [
+      "a quorum is back in time, and other nodes are late",
+      restarts("ABCDE", 500),
+      [...restarts("ABC", 500), ...restarts("DE", 1100)],
+    ],
     ["a late restart is still within the lease", restarts("ABC", 200), restarts("ABC", 700)],
     ["the downtime was to outlast the lease anyway", restarts("ABC", 1000), restarts("ABC", 1600)],
-    ["the keys are on disk", restarts("ABC", 500), restarts("ABC", 1100), { settings: { persistence: "aof-always" } }],
-    ["a guard keeps the nodes from voting", restarts("ABC", 500), restarts("ABC", 1100), { settings: { restartGuard: true } }],
+    [
+      "the keys are on disk",
+      restarts("ABC", 500),
+      restarts("ABC", 1100),
+      { settings: { persistence: "aof-always" } },
+    ],
+    [
+      "a guard keeps the nodes from voting",
+      restarts("ABC", 500),
+      restarts("ABC", 1100),
+      { settings: { restartGuard: true } },
+    ],
     ["a late jump is too small to end the lease", jumps(5), jumps(5, inLease(960))],
     ["late fast clocks are within the allowance", skews(1.005), skews(1.005, inLease(700))],
     ["a late pause is too short to outlast the lease", pause(300), pause(300, inLease(105)), SHORT],
     ["a late pause is still within the section", pause(1500), pause(1500, inLease(105))],
     ["late latency is on a minority", slow(["A", "B"], 400, at(0)), slow(["A", "B"], 400, at(30))],
     ["late latency is slight", slow(ALL, 5, at(0)), slow(ALL, 5, at(30))],
-    ["late latency hits the next acquire", slow(ALL, 30, at(0)), slow(ALL, 30, at(30)), { holder: { workMs: 50, acquireCount: 2, grantsMax: 0 } }],
+    [
+      "late latency hits the next acquire",
+      slow(ALL, 30, at(0)),
+      slow(ALL, 30, at(30)),
+      { holder: { workMs: 50, acquireCount: 2, grantsMax: 0 } },
+    ],
   ])("accepts a run in which %s", (_, planned, actual, setup) => {
     expect(doubtAbout(planned, actual, setup)).toBeUndefined();
   });
@@ -109,8 +135,11 @@ describe("lateFault", () => {
     const history = simulate(planOf(faultAt(after(releasing, 105)), SHORT));
 
     test("doubts a lock that reads its key with a separate command", () => {
-      const events = history.events.map((event): HistoryEvent =>
-        event.kind === "key-deleted" && event.by !== undefined ? { ...event, by: { ...event.by, read: "separately" } } : event,
+      const events = history.events.map(
+        (event): HistoryEvent =>
+          event.kind === "key-deleted" && event.by !== undefined
+            ? { ...event, by: { ...event.by, read: "separately" } }
+            : event,
       );
 
       expect(lateFault(plan, { ...history, events })).toMatch(/W1's DEL/);
@@ -122,6 +151,30 @@ describe("lateFault", () => {
   });
 });
 
+describe("a DEL that a pause holds back past its lease", () => {
+  const plan = planOf(pause(1900, inLease(20)), SHORT);
+
+  /** W2's key is gone at about 2,050 ms. */
+  function doubtAfter(forMs: number, command: string): string | undefined {
+    const history = simulate(planOf(pause(forMs, inLease(45)), SHORT));
+    const release = history.events.find((event) => event.kind === "release-invoked" && event.worker === "W1");
+    const sent = { kind: "command-run", worker: "W1", node: "A", resource: "orders", command } as const;
+    const events = history.events.flatMap((event) =>
+      event === release ? [event, { ...sent, atMs: event.atMs, seq: 0 }] : [event],
+    );
+    return lateFault(plan, { ...history, events: events.map((event, seq) => ({ ...event, seq })) });
+  }
+
+  test("is in doubt if the rival's key had only just gone", () => {
+    expect(doubtAfter(2060, "DEL")).toMatch(/race between W1's DEL/);
+  });
+
+  test("is not in doubt if that key was long gone, or if the release is a script", () => {
+    expect(doubtAfter(2600, "DEL")).toBeUndefined();
+    expect(doubtAfter(2060, "EVAL")).toBeUndefined();
+  });
+});
+
 describe("a run whose restarts take 1,100 ms in place of 500", () => {
   function slowFor(attemptCount: number): Promise<Execution> {
     let count = 0;
@@ -129,7 +182,8 @@ describe("a run whose restarts take 1,100 ms in place of 500", () => {
       name: "busy",
       isDeterministic: false,
       whyNot: () => undefined,
-      play: (plan) => Promise.resolve(simulate(count++ < attemptCount ? planOf(restarts("ABC", 1100)) : plan)),
+      play: (plan) =>
+        Promise.resolve(simulate(count++ < attemptCount ? planOf(restarts("ABC", 1100)) : plan)),
     };
     const plan = planOf(restarts("ABC", 500));
     const { signal } = new AbortController();

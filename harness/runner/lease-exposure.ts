@@ -70,7 +70,11 @@ function writesOf({ hold, history }: Lease): readonly Write[] {
   );
   if (writes.length > 0) return writes;
   // The lab cannot read this lock's keys, so it assumes that each node has one, which lasts just as long as the lease.
-  return history.header.nodes.map((node) => ({ node, atMs: granted.atMs, expiresInMs: lastDeadlineMs - granted.atMs }));
+  return history.header.nodes.map((node) => ({
+    node,
+    atMs: granted.atMs,
+    expiresInMs: lastDeadlineMs - granted.atMs,
+  }));
 }
 
 /** Whether the node may lose the key, and grant the lock again before the key would have expired. */
@@ -82,15 +86,20 @@ function takesKey(fault: Fault, { hold, plan, history }: Lease): boolean {
     case "lose-power": {
       const { persistence } = plan.settings;
       const isOnDisk = fault.kind === "crash-node" ? persistence !== "none" : persistence === "aof-always";
-      return !isGuarded && (!isOnDisk || fault.snapshotAgeMs !== undefined || fault.persistence !== undefined);
+      return (
+        !isGuarded && (!isOnDisk || fault.snapshotAgeMs !== undefined || fault.persistence !== undefined)
+      );
     }
     case "exchange-node":
     case "flush-node":
       return !isGuarded;
     case "fail-over":
     case "fail-back": {
-      const isHeld = plan.faults.some((one) => one.fault.kind === "hold-replication" && one.fault.node === fault.node);
-      const isBehind = fault.kind === "fail-over" ? fault.outrunsReplication === true : fault.snapshotAgeMs !== undefined;
+      const isHeld = plan.faults.some(
+        (one) => one.fault.kind === "hold-replication" && one.fault.node === fault.node,
+      );
+      const isBehind =
+        fault.kind === "fail-over" ? fault.outrunsReplication === true : fault.snapshotAgeMs !== undefined;
       return !isGuarded && (isHeld || isBehind);
     }
     case "evict-key":

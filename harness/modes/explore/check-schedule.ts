@@ -1,7 +1,12 @@
 /** Simulates a schedule and reduces its verdicts to its main finding and its causes. */
 import { listText } from "../../model/list-text.ts";
 import { conductNow } from "../../runner/experiment.ts";
-import { isVacuous as lacksCoverage, type JudgedPlan, judging, type PlanStandard } from "../../runner/judge-plan.ts";
+import {
+  isVacuous as lacksCoverage,
+  type JudgedPlan,
+  judging,
+  type PlanStandard,
+} from "../../runner/judge-plan.ts";
 import { leadsOf } from "../../verdict/leads.ts";
 import { simulateAny } from "../../execution/simulation/whole-stack/whole-stack.ts";
 import type { Evidence } from "../../verdict/checker.ts";

@@ -9,7 +9,13 @@ import { plainWorker } from "../../model/workload/worker-plan.ts";
 import { conduct } from "../../runner/experiment.ts";
 import { judging } from "../../runner/judge-plan.ts";
 import type { EarlierAttempt } from "../../verdict/run-result.ts";
-import { type CheckedSchedule, checkedSchedule, checkHistory, checkSchedule, searchStandard } from "./check-schedule.ts";
+import {
+  type CheckedSchedule,
+  checkedSchedule,
+  checkHistory,
+  checkSchedule,
+  searchStandard,
+} from "./check-schedule.ts";
 import {
   type Counterexample,
   counterexampleFrom,
@@ -114,7 +120,8 @@ async function execute(
   const experiment = judging(plan, { standard: searchStandard(options.failOn), backend });
   const judged = await conduct(experiment, { backend, signal });
   if (judged.earlier.length > 0) onRepeated?.(index, judged.earlier);
-  const isDisturbed = judged.whyRepeat !== undefined || judged.evaluation.stallDoubt !== undefined || judged.unmet.length > 0;
+  const isDisturbed =
+    judged.whyRepeat !== undefined || judged.evaluation.stallDoubt !== undefined || judged.unmet.length > 0;
   return { index, plan: judged.plan, checked: checkedSchedule(judged), isDisturbed };
 }
 

@@ -1,8 +1,10 @@
 /** Runs the schedules of a search on real servers. A fixed set comes first, and random schedules follow. */
 import pLimit from "p-limit";
 import { repeatNotes } from "../../runner/attempts.ts";
+import { conduct } from "../../runner/experiment.ts";
+import { judging } from "../../runner/judge-plan.ts";
 import { slowAdapterNotes } from "../../runner/run-one.ts";
-import { checkHistory } from "./check-schedule.ts";
+import { checkedSchedule, searchStandard } from "./check-schedule.ts";
 import { counterexampleOnServers, exploreOnServers, type ServerFindings } from "./explore-on-servers.ts";
 import { concurrencyOf } from "./options.ts";
 import type { ExploreParameters } from "./output/explore-report.ts";
@@ -22,7 +24,11 @@ export async function searchServers(asked: ExploreParameters, searching: Searchi
   );
   const scenarios = targeted.plans.map(({ variant }) => variant);
   const question = { ...asked, schedules: options.schedules ?? scenarios.length + asked.schedules };
-  const { tally, failed, untried, generatedCount, dropped } = await runSchedules(question, targeted, searching);
+  const { tally, failed, untried, generatedCount, dropped } = await runSchedules(
+    question,
+    targeted,
+    searching,
+  );
   const endMs = context.nowMs() + SHRINKING_MAX_MS;
   const isOverdue = (): boolean => context.nowMs() >= endMs || searching.isOverdue();
   const rules = { backend, signal, allow: options.allow, failOn: options.failOn, isOverdue };
@@ -47,7 +53,8 @@ export async function searchServers(asked: ExploreParameters, searching: Searchi
     probe: (plan) =>
       limit(async () => {
         if (signal.aborted || backend.whyNot(plan) !== undefined) return undefined;
-        return checkHistory(await backend.play(plan, { signal }), plan, "safeguard");
+        const experiment = judging(plan, { standard: searchStandard("safeguard"), backend });
+        return checkedSchedule(await conduct(experiment, { backend, signal }));
       }),
   };
 }

@@ -26,7 +26,11 @@ const TIMELINE: Timeline = {
   limitMs: 1000,
 };
 
-function runLoopOf(perform: (action: Action) => Promise<void>, signal = new AbortController().signal, faults: Timeline["faults"] = []) {
+function runLoopOf(
+  perform: (action: Action) => Promise<void>,
+  signal = new AbortController().signal,
+  faults: Timeline["faults"] = [],
+) {
   const plan = resolvePlan({
     scenario: {
       id: "T01",
@@ -65,7 +69,13 @@ async function passTo(toMs: number): Promise<void> {
 describe("RunLoop", () => {
   test("starts a worker only when a link is as slow as the plan has it by then", async () => {
     const performed: string[] = [];
-    const fault = { kind: "slow-link", workers: ["W1"], nodes: ["A"], direction: "reply", latencyMs: 9 } as const;
+    const fault = {
+      kind: "slow-link",
+      workers: ["W1"],
+      nodes: ["A"],
+      direction: "reply",
+      latencyMs: 9,
+    } as const;
     const perform = async ({ kind }: Action): Promise<void> => {
       if (kind === "apply-fault") await new Promise((resolve) => setTimeout(resolve, 50));
       performed.push(kind);

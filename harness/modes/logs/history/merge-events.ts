@@ -77,7 +77,9 @@ function isLabSegment({ header, events }: Segment): boolean {
 
 /** The lab numbers its events, and ends every history with `run-ended`. A user's own history need not have that event. */
 function isCutShort(segment: Segment): boolean {
-  return isLabSegment(segment) && segment.isNumbered && !segment.events.some(({ kind }) => kind === "run-ended");
+  return (
+    isLabSegment(segment) && segment.isNumbered && !segment.events.some(({ kind }) => kind === "run-ended")
+  );
 }
 
 function mergeHeaders(segments: readonly Segment[], name: string, notes: Notes): HistoryHeader {
