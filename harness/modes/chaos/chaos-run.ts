@@ -78,6 +78,7 @@ import {
   type ServiceOptions,
 } from "./watching/instances.ts";
 import { isGranted, type TimedEvent, ttlOf } from "./watching/leases.ts";
+import { JobQueue } from "./judging/job-queue.ts";
 import { Mismatches } from "./judging/mismatches.ts";
 import { Nemesis } from "./faults/nemesis.ts";
 import type { ChaosSettings } from "./options.ts";
@@ -159,6 +160,7 @@ class ChaosRun {
   );
   readonly #aimParts: AimParts;
   readonly #commands: Commands;
+  readonly #queue: JobQueue;
   /** The time at which each node that is down now was killed. */
   readonly #downMs = new Map<string, number>();
   readonly #notes: string[] = [];
@@ -186,6 +188,11 @@ class ChaosRun {
     closers.add(() => this.mismatches.close());
     this.#epochMs = this.#readEpoch();
     const { leases, pace } = this.#commands;
+    this.#queue = new JobQueue({
+      faults: request.settings.faults,
+      leases,
+      say: (sentence) => this.#progress.say(sentence),
+    });
     const parts = { instances: this.#instances, leases, nowMs: () => cluster.clock.nowMs() };
     this.#aimParts = { ...parts, targets: new Targets({ ...parts, epochMs: this.#epochMs }) };
     this.#injections = new Injections({ ...parts, cluster, pace });
@@ -220,6 +227,7 @@ class ChaosRun {
 
   begin(command: ClientCommand): void {
     this.mismatches.noteCommand(command.worker);
+    this.#queue.note(command);
     if (command.sender === "lab") this.#expiry.noteCommand(command);
     else this.#commands.begin(command);
   }
@@ -273,13 +281,19 @@ class ChaosRun {
         this.#instances.crash === undefined && hasLocked
           ? this.mismatches.stillStarting(this.#cluster.instances)
           : undefined;
-      const why = this.#whyQuarantined() ?? this.mismatches.beforeGap(cause.message);
+      const why = this.#whyQuarantined() ?? this.mismatches.beforeGap(this.#withQueueAdvice(cause.message));
       this.#gaps.push(starting === undefined ? why : `${starting} If so, raise --timeout. If not: ${why}`);
     }
     await this.#instances.stop();
     await this.#cluster.finish();
     const stalled = await stalls.finish(clock, this.#events);
     return this.#evaluate(await this.#verify(), stalled);
+  }
+
+  #withQueueAdvice(why: string): string {
+    const { advice } = this.#queue;
+    const isNews = advice !== undefined && this.#injections.periods.length > 0 && !why.includes(advice);
+    return isNews ? `${advice} ${why}` : why;
   }
 
   /** A wait for a lock that ran out says nothing about the service if a quarantine took most of its time. */
@@ -336,6 +350,7 @@ class ChaosRun {
       timeoutMs: this.#request.settings.timeout + this.#commands.pace.ms,
       backOffMs: last === undefined ? 0 : backOffMs(last),
       progress: this.#progress,
+      queueAdvice: this.#queue.advice,
       onLocking: () => this.#keepCalm(),
     });
     this.#notes.push(...notes);

@@ -51,7 +51,7 @@ const SWEEP_MS = 50;
 const ORPHAN_MS = 1000;
 const ORPHAN_HOLDS = 2;
 /** A client may resend a command this long after a fault, although its caller has given up on the reply. */
-const RESEND_MS = 5000;
+export const RESEND_MS = 5000;
 /** A key counts as abandoned after this share of `--timeout`, which is before any wait for a lock gives up. */
 const ABANDONED_SHARE = 0.25;
 

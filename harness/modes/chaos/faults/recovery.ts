@@ -17,6 +17,8 @@ interface RecoveryParts extends AimParts {
   /** How long a client may wait before it reconnects after the last fault. */
   readonly backOffMs: number;
   readonly progress: Progress;
+  /** Set if the faults have also hit the service's queue, which is then the likely reason for an idle instance. */
+  readonly queueAdvice?: string | undefined;
   /** Called once the service locks again, while all of its instances still run. */
   readonly onLocking: () => Promise<void>;
 }
@@ -87,13 +89,16 @@ async function awaitQuiet({ instances, timeoutMs }: RecoveryParts): Promise<void
   }
 }
 
-function stoppedTrying(ids: readonly string[], { instances }: RecoveryParts): IncompleteRunError {
+function stoppedTrying(
+  ids: readonly string[],
+  { instances, queueAdvice }: RecoveryParts,
+): IncompleteRunError {
   const open = instances.openSections().find(({ worker }) => ids.includes(worker));
   if (open !== undefined)
     return new IncompleteRunError(
       `${open.worker} is still in its critical section of ${open.resource}, but has neither taken nor renewed a lock since the faults healed. If it has lost its lock, it must stop: check the result of every renewal. To let the lab judge that, run the service with a TTL of a few seconds. If the job is only long, raise --timeout.`,
     );
   return new IncompleteRunError(
-    `${listText(ids)} took no lock after the faults healed, although no other instance was in the way. Check that the service reconnects, goes on after an error and still has work, or raise --timeout.`,
+    `${listText(ids)} took no lock after the faults healed, although no other instance was in the way. ${queueAdvice ?? "Check that the service reconnects, goes on after an error and still has work, or raise --timeout."}`,
   );
 }

@@ -12,6 +12,7 @@ import { unexpectedViolations, violationsOf } from "../../../verdict/violations.
 import { checkRun, type Evaluation } from "../../../verdict/check-run.ts";
 import { caveatsOf, mayLimitExplainVerify, reasonOf } from "./caveats.ts";
 import { keysText, missingCoverage, missingLocks } from "./coverage.ts";
+import { leakWarnings } from "./leaks.ts";
 import type { ServiceLease, TimedEvent } from "../watching/leases.ts";
 import type { ChaosRecord } from "../watching/record.ts";
 import { type Proof, proveSections } from "./sections.ts";
@@ -134,6 +135,7 @@ function evaluate(record: ChaosRecord, proof: Proof): Evaluated {
     ...caveatsOf(record, evaluation),
     ...(isFenced || mayLimitExplainVerify(record, evaluation) ? [] : hintsFor(evaluation)),
     ...(hasPassed ? calmNote(record) : []),
+    ...leakWarnings(record, locks),
     ...uncheckedNotes(record, { proof, locks, hasPassed }),
   ];
   return { ...history, ...evaluation, notes, lockKeys: keysText(locks) };

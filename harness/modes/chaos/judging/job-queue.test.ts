@@ -1,0 +1,45 @@
+import { expect, test } from "vitest";
+import type { ChaosFault } from "../options.ts";
+import { Leases } from "../watching/leases.ts";
+import { JobQueue } from "./job-queue.ts";
+
+/** What the lab says about these commands of W1, while another instance has the key `lock`. */
+function said(commands: readonly string[], faults: readonly ChaosFault[] = ["errors"]): readonly string[] {
+  const sentences: string[] = [];
+  const leases = new Leases();
+  const place = { node: "A", atMs: 1 };
+  leases.record({
+    ...place,
+    kind: "key-set",
+    resource: "lock",
+    value: "v",
+    expiresInMs: 1000,
+    cause: "command",
+  });
+  const queue = new JobQueue({ faults, leases, say: (sentence) => sentences.push(sentence) });
+  for (const command of commands)
+    queue.note({
+      ...place,
+      sender: "worker",
+      worker: "W1",
+      database: 0,
+      client: "1",
+      args: command.split(" "),
+    });
+  return sentences;
+}
+
+test.each(["BRPOP celery 1", "bzpopmin marker 5", "XREADGROUP GROUP g c STREAMS jobs >"])(
+  "%s gets the remedy once",
+  (command) => {
+    expect(said([command, command])).toEqual([expect.stringContaining("BROKER_URL=${CHAOS_DATA_URL}")]);
+  },
+);
+
+test("a lock that waits for a release is no queue", () => {
+  expect(said(["SET lock mine NX", "BLPOP lock-signal 1"])).toEqual([]);
+});
+
+test("faults that leave Redis alone need no remedy", () => {
+  expect(said(["BRPOP celery 1"], ["pause", "kill"])).toEqual([]);
+});
