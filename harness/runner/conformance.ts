@@ -2,6 +2,8 @@
 import { randomUUID } from "node:crypto";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
+import { exportedVariables } from "../execution/clients/module/connecting.ts";
+import { standInFor } from "../execution/clients/module/stand-ins.ts";
 import { initialize, warmUp } from "../execution/clients/subprocess/adapter-lock.ts";
 import { AdapterProcess, quote } from "../execution/clients/subprocess/adapter-process.ts";
 import type { Hello, Reply, Request } from "../execution/clients/subprocess/protocol.ts";
@@ -49,11 +51,19 @@ export async function checkConformance(
   const closers = new Closers();
   closers.add(() => supervisor.close());
   try {
-    const holder = AdapterProcess.supervised(command, { supervisor, closers }, limitMs);
+    const exported = exportedVariables();
+    // An adapter may connect before it says how many servers it needs.
+    const early =
+      exported.length > 0 ? await startServers(NODE_COUNTS.quorum, supervisor, closers) : undefined;
+    const nodes = (early ?? []).map(({ address }) => ({ name: "", url: urlOf(address) }));
+    const env: Record<string, string> = {};
+    for (const name of exported) env[name] = await standInFor(name, { nodes, closers });
+    const holder = AdapterProcess.supervised(command, { supervisor, closers, env }, limitMs);
     const hello = await holder.hello();
     onStep("ok", `hello: protocol ${hello.protocol}, topology ${hello.topology}`);
-    const rival = AdapterProcess.supervised(command, { supervisor, closers }, limitMs);
-    const servers = await startServers(NODE_COUNTS[hello.topology], supervisor, closers);
+    const rival = AdapterProcess.supervised(command, { supervisor, closers, env }, limitMs);
+    const count = NODE_COUNTS[hello.topology];
+    const servers = early?.slice(0, count) ?? (await startServers(count, supervisor, closers));
     await rival.hello();
     const urls = servers.map(({ address }) => urlOf(address));
     const worker = { urls, nodeTimeoutMs: NODE_TIMEOUT_MS, driftFactor: DEFAULT_SETTINGS.driftFactor };

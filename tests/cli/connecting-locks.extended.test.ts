@@ -11,7 +11,7 @@ import { useLockFolder } from "../execution/whole-stack/locks.fixture.ts";
 import { redlockLab } from "./redlock-lab.fixture.ts";
 import { releaseTest, sample } from "../sample.ts";
 
-const { folder: cwd, write } = useLockFolder();
+const { folder: cwd, write, lock: textbookLock } = useLockFolder();
 
 const PLAIN_DEL = write(
   "plain-del.mjs",
@@ -23,13 +23,13 @@ const PLAIN_DEL = write(
    });`,
 );
 
-function run(backend: string, lock: readonly string[], url = "") {
+function run(backend: string, lock: readonly string[], url = "", variable = "REDIS_URL") {
   const options = ["--variant", "plain", "--fail-on", "bug", "--nodes", "1", "--backend", backend];
-  return redlockLab(["run", "S25", ...options, ...lock], { cwd, env: { REDIS_URL: url } });
+  return redlockLab(["run", "S25", ...options, ...lock], { cwd, env: { [variable]: url } });
 }
 
 /** The URL of a server that stands for the application's own Redis. It says yes to every command. */
-async function ownServer(): Promise<string> {
+async function ownServer(received: string[] = []): Promise<string> {
   const {
     ports: [port],
     release,
@@ -38,6 +38,7 @@ async function ownServer(): Promise<string> {
     socket
       .on("error", () => undefined)
       .on("data", (bytes) => {
+        received.push(String(bytes));
         for (const [, name] of String(bytes).matchAll(/\*\d+\r\n\$\d+\r\n(\w+)/g))
           socket.write(/eval|incr|del/i.test(name!) ? ":1\r\n" : "+OK\r\n");
       });
@@ -71,16 +72,72 @@ describe("a client that is created when its module loads", () => {
   });
 });
 
-describe("the lab refuses", () => {
-  const adapter = readFileSync(packageFile("tests/execution/adapters/adapter.fixture.mjs"), "utf8");
+const ADAPTER = readFileSync(packageFile("tests/execution/adapters/adapter.fixture.mjs"), "utf8");
+const adapterOn = (name: string, url: string) => `node ${write(name, ADAPTER.replace("urls[0]", url))}`;
+
+describe("a server that the user has exported", () => {
+  test("gets no command from a lock on REDIS_URL, which is tested on the lab's server", async () => {
+    const received: string[] = [];
+    const result = await run("local", ["--strategy", PLAIN_DEL], await ownServer(received));
+
+    expect(result).toMatchObject({ exitCode: 1, out: expect.stringContaining("unchecked-delete") });
+    expect(received).toEqual([]);
+  });
 
   test.each([
-    ["--strategy", PLAIN_DEL],
-    ["--exec", `node ${write("adapter.mjs", adapter.replace("urls[0]", "process.env.REDIS_URL"))}`],
-  ])("%s with a lock on another Redis server", async (...lock) => {
-    const result = await run("local", lock, await ownServer());
+    ["conform", "--", "sh", "-c"],
+    ["run", "S25", "--variant", "plain", "--fail-on", "bug", "--backend", "local", "--exec"],
+  ])("gets no command from an adapter in %s", async (...command) => {
+    const received: string[] = [];
+    const { exitCode, out, err } = await redlockLab(
+      [...command, adapterOn("exported.mjs", "process.env.REDIS_URL")],
+      { cwd, env: { REDIS_URL: await ownServer(received) } },
+    );
 
-    expect(result).toMatchObject({ exitCode: 64, err: expect.stringContaining("REDIS_URL is already set") });
+    expect({ exitCode, received }, out + err).toEqual({ exitCode: 0, received: [] });
+  });
+
+  test("gets no request from a lock on Upstash", async () => {
+    const received: string[] = [];
+    const source = `const { UPSTASH_REDIS_REST_URL: url } = process.env;
+      const send = async (...words) => (await (await fetch(url, { method: "POST", body: JSON.stringify(words) })).json()).result;
+      export const create = () => ({
+        acquire: async (key, px) => (await send("SET", key, crypto.randomUUID(), "NX", "PX", px)) && key,
+        release: (key) => send("DEL", key),
+      });`;
+    const url = (await ownServer(received)).replace("redis", "http");
+    const lock = ["--strategy", write("upstash.mjs", source)];
+    const result = await run("local", lock, url, "UPSTASH_REDIS_REST_URL");
+
+    expect(result).toMatchObject({ exitCode: 1, out: expect.stringContaining("unchecked-delete") });
+    expect(received).toEqual([]);
+  });
+
+  test("still gets the fencing tokens of a lock on urls", async () => {
+    const received: string[] = [];
+    const strategy = textbookLock({
+      top: 'const counter = new Redis(process.env.REDIS_URL).on("error", () => {});',
+      onAcquire: `await counter.eval("return redis.call('incr', KEYS[1])", 1, "token:" + key);`,
+    });
+    const { exitCode, out, err } = await run("local", ["--strategy", strategy], await ownServer(received));
+
+    expect(exitCode, out + err).toBe(0);
+    expect(received.join()).toContain("token:orders");
+  });
+});
+
+describe("the lab refuses", () => {
+  /** PLAIN_DEL on a server whose address is in its source. */
+  const lockOn = (name: string, url: string) =>
+    write(name, readFileSync(PLAIN_DEL, "utf8").replace("process.env.REDIS_URL", JSON.stringify(url)));
+
+  test.each([
+    ["--strategy", (url: string) => lockOn("elsewhere.mjs", url)],
+    ["--exec", (url: string) => adapterOn("adapter.mjs", JSON.stringify(url))],
+  ])("%s with a lock on another Redis server", async (option, lockFor) => {
+    const result = await run("local", [option, lockFor(await ownServer())]);
+
+    expect(result).toMatchObject({ exitCode: 64, err: expect.stringContaining("another Redis server") });
   });
 
   test.each([
@@ -88,12 +145,12 @@ describe("the lab refuses", () => {
     ["its token counter", 'incr(key + ":token")'],
   ])("a lock on another Redis server, with %s on the nodes", async (_name, command) => {
     const source = `import { Redis } from "ioredis";
-      import * as plain from ${JSON.stringify(PLAIN_DEL)};
+      import * as plain from ${JSON.stringify(lockOn("inner.mjs", await ownServer()))};
       export function create({ urls }) {
         const [node, lock] = [new Redis(urls[0]), plain.create()];
         return { ...lock, acquire: (key, ms) => node.${command}.then(() => lock.acquire(key, ms)) };
       }`;
-    const result = await run("local", ["--strategy", write("side.mjs", source)], await ownServer());
+    const result = await run("local", ["--strategy", write("side.mjs", source)]);
 
     expect(result).toMatchObject({ exitCode: 64, err: expect.stringContaining("another Redis server") });
   });

@@ -66,6 +66,8 @@ export interface PreparedLock {
   readonly isOffNodes?: boolean;
   /** Default: that of the other workers, or the resource's name. */
   readonly keyLayout?: KeyLayout | undefined;
+  /** Set by a rehearsal: the exported variables that the lock uses for something other than its key. */
+  readonly keptVariables?: readonly string[] | undefined;
   readonly startLocking: ReadyToLock;
   /** For a client that reads its own rows in `acquire` instead of using the lab's resource. True if it committed. */
   readonly write?: () => Promise<boolean>;

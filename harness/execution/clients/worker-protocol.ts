@@ -9,7 +9,7 @@ import { isRedis, systemField } from "../../model/system-name.ts";
 import { resourcesOf } from "../../model/workload/callers.ts";
 import type { WorkerPlan } from "../../model/workload/worker-plan.ts";
 import { isForeignLock } from "../../model/locks/libraries.ts";
-import type { KeyLayout } from "./worker-lock.ts";
+import type { PreparedLock } from "./worker-lock.ts";
 
 /** A node as one worker reaches it, through its own proxies. */
 export interface Member {
@@ -54,9 +54,13 @@ export interface WorkerInit {
   /** The Redis server that issues fencing tokens, if the system uses one. */
   readonly counterUrl?: string;
   readonly resourcePort: number;
+  /** Makes this the worker of a rehearsal, which finds out what the lock uses these exported variables for. */
+  readonly rehearsedVariables?: readonly string[];
+  /** The exported variables that keep the user's value. The worker sets all others to the lab's servers. */
+  readonly keptVariables?: readonly string[];
   /** A simulated worker needs to connect, but has no cold code to warm up. */
   readonly isSimulated?: boolean;
-  /** Told when a call of the warm-up begins, and when it has succeeded. Only a simulated worker has it. */
+  /** Told when a call of the warm-up begins, and when it has succeeded. Only a simulation and a rehearsal set it. */
   readonly onWarmUpCall?: (step: "acquire" | "extend" | "release" | "returned") => void;
 }
 
@@ -107,7 +111,7 @@ export interface WorkerWindDown {
 
 export type WorkerMessage =
   /** All nodes have answered; the worker can go. */
-  | { readonly kind: "ready"; readonly keyLayout?: KeyLayout | undefined }
+  | ({ readonly kind: "ready" } & Pick<PreparedLock, "keyLayout" | "keptVariables">)
   | { readonly kind: "event"; readonly atMs: number; readonly event: WorkerEvent }
   /** The worker is blocked before a watched step until the lab sends it a byte. */
   | { readonly kind: "before-step"; readonly step: Step }

@@ -1,16 +1,17 @@
 /** Starts the servers, links, protected resource and workers of one run, and waits until all are connected. */
 import { join } from "node:path";
+import { exportedVariables } from "../../clients/module/connecting.ts";
 import { agreedLayout } from "../../clients/module/key-layout.ts";
 import type { KeyLayout } from "../../clients/worker-lock.ts";
-import { type WatchedStep, workerSettings } from "../../clients/worker-protocol.ts";
+import { type WatchedStep, type WorkerInit, workerSettings } from "../../clients/worker-protocol.ts";
 import { allEnded } from "../../infra/async.ts";
 import { ClockControl } from "../../infra/clock/clock-control.ts";
 import type { LinkFaults } from "../../infra/proxy/link-faults.ts";
 import type { Step } from "../../../model/faults/trigger.ts";
 import type { ReadChecked, WorkerEvent, WorkerId, WriteChecked } from "../../../model/history/event.ts";
+import { isForeignLock } from "../../../model/locks/libraries.ts";
 import type { RunPlan } from "../../../model/plan/run-plan.ts";
 import { ProtectedResource } from "../../../model/workload/protected-resource.ts";
-import type { WorkerPlan } from "../../../model/workload/worker-plan.ts";
 import type { Cluster, RunContext } from "../../systems/system.ts";
 import { ResourceServer } from "./resource/resource-server.ts";
 import { WorkerProcess, type WorkerProcessOptions } from "./worker/worker-process.ts";
@@ -52,11 +53,42 @@ const WORKER_GRACE_MS = 300;
 export async function openEnvironment(options: EnvironmentOptions): Promise<Environment> {
   const servers = await options.openServers(options);
   const resource = await openResource(options, servers.cluster);
+  const keptVariables = await variablesToKeep(options, servers);
   const started = await allEnded(
-    options.plan.workers.map((worker) => options.startLimit(() => startWorker(options, servers, worker))),
+    options.plan.workers.map((plan) =>
+      options.startLimit(() => startWorker(options, servers, { plan, keptVariables })),
+    ),
   );
   const keyLayout = agreedLayout(started.map(({ layout }) => layout));
   return { ...servers, keyLayout, resource, workers: started.map(({ worker }) => worker) };
+}
+
+/** The results of this process's rehearsals, so that a lock needs only one for all of its runs. */
+const rehearsed = new Map<string, readonly string[]>();
+
+/** The exported variables that keep the user's value. clients/module/rehearsal.ts explains how they are found. */
+async function variablesToKeep(options: EnvironmentOptions, servers: Servers): Promise<readonly string[]> {
+  const { plan, adapterCommand, startLimit } = options;
+  const [first] = plan.workers;
+  const rehearsedVariables = isForeignLock(plan.strategy) ? exportedVariables() : [];
+  if (first === undefined || rehearsedVariables.length === 0) return [];
+  const { nodes, clientOptions = {} } = servers.cluster.connectionOf(first.id);
+  if (nodes[0]?.url.startsWith("redis") !== true) return rehearsedVariables;
+  const key = JSON.stringify([
+    process.cwd(),
+    plan.strategy,
+    adapterCommand,
+    rehearsedVariables,
+    Object.keys(clientOptions),
+  ]);
+  const known = rehearsed.get(key);
+  if (known !== undefined) return known;
+  const { worker } = await startLimit(() =>
+    startWorker(options, servers, { plan: first, rehearsedVariables }),
+  );
+  await worker.end(WORKER_GRACE_MS);
+  rehearsed.set(key, worker.keptVariables);
+  return worker.keptVariables;
 }
 
 async function openResource(
@@ -82,7 +114,7 @@ async function openResource(
 async function startWorker(
   options: EnvironmentOptions,
   { cluster, shimPath }: Servers,
-  plan: WorkerPlan,
+  { plan, ...variables }: Pick<WorkerInit, "plan" | "keptVariables" | "rehearsedVariables">,
 ): Promise<StartedWorker> {
   const connection = cluster.connectionOf(plan.id);
   const worker = new WorkerProcess({
@@ -90,10 +122,13 @@ async function startWorker(
       adapterCommand: options.adapterCommand,
       ...connection,
       ...workerSettings(options.plan, plan, connection.nodes),
+      ...variables,
+      // The keys of a warm-up are named after its worker, and a lock may not release them.
+      ...(variables.rehearsedVariables && { plan: { ...plan, id: "rehearsal" } }),
       watchedSteps: watchedStepsOf(options.plan, plan.id),
       resourcePort: options.ports.resourcePort,
     },
-    wallClock: wallClockOf(options, plan.id, shimPath),
+    wallClock: variables.rehearsedVariables ? undefined : wallClockOf(options, plan.id, shimPath),
     runLabel: options.runLabel,
     ledger: options.supervisor,
     onEvent: options.onWorkerEvent,

@@ -2,7 +2,7 @@
 import { UsageError } from "../../../model/errors.ts";
 import { addressOfNode, loginCommand, openSocket } from "../../infra/resp/server-address.ts";
 import type { WorkerInit } from "../worker-protocol.ts";
-import { UPSTASH_VARIABLES, UpstashFetch } from "./upstash.ts";
+import { UPSTASH_VARIABLES, UpstashFetch, URL_VARIABLES } from "./upstash.ts";
 
 /** Many applications create their client when a module loads, which is before `create` can pass it a URL. */
 export function serverVariables({ nodes }: WorkerInit): Readonly<Record<string, string>> {
@@ -29,31 +29,39 @@ export function notConnectedError(name: string, advice: string): UsageError {
   );
 }
 
+/** The variables that name one of the user's own servers. rehearsal.ts decides which of them stay. */
+export const exportedVariables = (): readonly string[] =>
+  ["REDIS_URL", "REDIS_URLS", ...URL_VARIABLES].filter((name) => (process.env[name] ?? "") !== "");
+
 /**
- * Sets the variables in a real worker. One that the user has set stays as it is, because the lock may keep its fencing
- * tokens on that server.
+ * Sets the variables in a real worker, except those that keep the user's value. A token stays with its URL.
  * @returns a sentence for each address that stays, which starts the advice if the lock is not connected.
  */
-export function offerServers(variables: Readonly<Record<string, string>>): readonly string[] {
-  const hints: string[] = [];
+export function offerServers(
+  variables: Readonly<Record<string, string>>,
+  { keptVariables = [] }: WorkerInit,
+): readonly string[] {
   for (const [name, value] of Object.entries(variables)) {
-    if ((process.env[name] ?? "") === "") process.env[name] = value;
-    else if (name.includes("URL"))
-      hints.push(
-        `${name} is already set in your environment: unset it, and the lab sets it to its own servers.`,
-      );
+    const isKept = keptVariables.includes(name.replace(/TOKEN$/, "URL")) && (process.env[name] ?? "") !== "";
+    if (!isKept) process.env[name] = value;
   }
-  return hints;
+  return keptVariables
+    .filter((name) => name in variables)
+    .map(
+      (name) =>
+        `${name} is already set in your environment: unset it, and the lab sets it to its own servers.`,
+    );
 }
 
 /** `offerServers` for Upstash's client, whose requests this worker then answers. */
-export function offerUpstash({ nodes: [node] }: WorkerInit): readonly string[] {
+export function offerUpstash(init: WorkerInit): readonly string[] {
+  const [node] = init.nodes;
   if (node?.url.startsWith("redis") !== true) return [];
   const address = addressOfNode(node);
   const upstash = new UpstashFetch({
     connect: () => openSocket(address).setNoDelay(),
     login: loginCommand(address),
-    exported: Object.keys(UPSTASH_VARIABLES).map((name) => process.env[name]),
+    exported: (init.keptVariables ?? []).map((name) => process.env[name]),
     refuse: (reason) => {
       throw new UsageError(`The lab cannot run this lock: ${reason}.`);
     },
@@ -61,5 +69,5 @@ export function offerUpstash({ nodes: [node] }: WorkerInit): readonly string[] {
   const { fetch } = globalThis;
   const answer = (...given: Parameters<typeof fetch>): unknown => upstash.answer(...given) ?? fetch(...given);
   Reflect.set(globalThis, "fetch", answer);
-  return offerServers(UPSTASH_VARIABLES);
+  return offerServers(UPSTASH_VARIABLES, init);
 }

@@ -11,8 +11,8 @@
 import { respCommand, RespReader, type RespValue } from "../../infra/resp/resp-reader.ts";
 
 /** The domain `.invalid` leads nowhere, so a request that bypasses `fetch` cannot reach anybody's server. */
-const LAB_URL = "https://upstash.redlock-lab.invalid";
-const URL_VARIABLES = ["UPSTASH_REDIS_REST_URL", "KV_REST_API_URL"];
+export const LAB_URL = "https://upstash.redlock-lab.invalid";
+export const URL_VARIABLES = ["UPSTASH_REDIS_REST_URL", "KV_REST_API_URL"];
 
 export const UPSTASH_VARIABLES: Readonly<Record<string, string>> = {
   UPSTASH_REDIS_REST_URL: LAB_URL,
@@ -35,6 +35,12 @@ interface Request {
   readonly signal?: AbortSignal | null;
 }
 
+interface Response {
+  readonly status: number;
+  text(): Promise<string>;
+  readonly [member: string]: unknown;
+}
+
 /** What a real and a simulated socket have in common. */
 interface Socket {
   readonly destroyed: boolean;
@@ -52,6 +58,8 @@ interface Worker {
   readonly login?: Command | undefined;
   /** Addresses that the user has exported. Requests to them are not answered. */
   readonly exported?: readonly (string | undefined)[];
+  /** Receives the name of each command. */
+  readonly onCommand?: ((name: string) => void) | undefined;
   readonly refuse: (reason: string) => never;
 }
 
@@ -64,7 +72,7 @@ export class UpstashFetch {
   }
 
   /** @returns `undefined` if the request is for another address. */
-  answer(address: unknown, request: Request = {}): Promise<object> | undefined {
+  answer(address: unknown, request: Request = {}): Promise<Response> | undefined {
     if (typeof address !== "string" && !(address instanceof URL)) return undefined;
     const base = [LAB_URL, ...URL_VARIABLES.map((name) => process.env[name])]
       .filter((url) => this.#worker.exported?.includes(url) !== true)
@@ -73,10 +81,11 @@ export class UpstashFetch {
     return base === undefined ? undefined : this.#respond(String(address).slice(base.length), request);
   }
 
-  async #respond(path: string, { headers, body, signal }: Request): Promise<object> {
+  async #respond(path: string, { headers, body, signal }: Request): Promise<Response> {
     const batch = /^\/+(pipeline|multi-exec)\b/.exec(path)?.[1];
     const commands = commandsOf(batch === undefined ? path : undefined, body);
     if (commands === undefined) return response({ error: "ERR failed to parse command" });
+    for (const [name = ""] of commands) this.#worker.onCommand?.(name);
     const refused = commands.find(([name = ""]) => NEEDS_CONNECTION.test(name))?.[0];
     if (refused !== undefined) this.#worker.refuse(`it sends ${refused.toUpperCase()} over HTTP`);
     const isBase64 = /upstash-encoding\W+base64/i.test(JSON.stringify(entriesOf(headers)));
@@ -187,7 +196,7 @@ function jsonOf(reply: RespValue, isBase64: boolean): unknown {
 }
 
 /** The members of a `Response` that clients read. The real class does I/O, which a simulated process must not. */
-function response(json: Answer | readonly Answer[] | undefined): object {
+function response(json: Answer | readonly Answer[] | undefined): Response {
   const ok = json !== undefined && !("error" in json);
   return {
     ok,

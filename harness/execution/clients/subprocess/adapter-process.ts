@@ -27,6 +27,8 @@ interface AdapterOptions {
   readonly limitMs?: number;
   /** Starts a new process group with this label. Without it, the adapter shares the group of its worker. */
   readonly runLabel?: string;
+  /** Replaces these variables of the environment, in a new process group. */
+  readonly env?: Readonly<Record<string, string>> | undefined;
   readonly onStderr?: (text: string) => void;
 }
 
@@ -49,11 +51,11 @@ export class AdapterProcess {
   #stderr = "";
 
   /** @param command a shell command line. */
-  constructor(command: string, { limitMs = PATIENCE_MS, runLabel, onStderr }: AdapterOptions = {}) {
+  constructor(command: string, { limitMs = PATIENCE_MS, runLabel, env, onStderr }: AdapterOptions = {}) {
     this.#limitMs = limitMs;
     this.#handshake = new Promise((resolve) => (this.#onHello = resolve));
     this.failure = new Promise((resolve) => (this.#onFailure = resolve));
-    const group = { detached: true, env: { ...process.env, [RUN_LABEL]: runLabel } };
+    const group = { detached: true, env: { ...process.env, ...env, [RUN_LABEL]: runLabel } };
     this.#child = spawn(command, { shell: true, ...(runLabel === undefined ? {} : group) });
     const { stdin, stdout, stderr } = this.#child;
     // A failed write shows as an exit or as a missing reply.
@@ -75,12 +77,16 @@ export class AdapterProcess {
   /** Starts an adapter outside a worker. Its process group is killed by `closers`, or when the lab dies. */
   static supervised(
     command: string,
-    { supervisor, closers }: { readonly supervisor: Supervisor; readonly closers: Closers },
+    {
+      supervisor,
+      closers,
+      env,
+    }: { readonly supervisor: Supervisor; readonly closers: Closers } & Pick<AdapterOptions, "env">,
     limitMs = PATIENCE_MS,
   ): AdapterProcess {
     const runLabel = randomUUID();
     supervisor.watchRun(runLabel);
-    const adapter = new AdapterProcess(command, { limitMs, runLabel });
+    const adapter = new AdapterProcess(command, { limitMs, runLabel, env });
     const { pid } = adapter.#child;
     if (pid === undefined) return adapter;
     supervisor.watchProcess(pid);

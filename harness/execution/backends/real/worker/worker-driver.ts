@@ -2,6 +2,7 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { adapterClientOf, isForeignLock } from "../../../../model/locks/libraries.ts";
 import { offerServers, offerUpstash, serverVariables } from "../../../clients/module/connecting.ts";
+import type { ReadKeys } from "../../../clients/module/key-layout.ts";
 import { explainOtherStore } from "../../../clients/module/other-store.ts";
 import type { LockContext, PreparedLock, WorkerLock } from "../../../clients/worker-lock.ts";
 import type { WorkerInit } from "../../../clients/worker-protocol.ts";
@@ -151,17 +152,20 @@ async function visit(
  */
 export async function prepareLock(init: WorkerInit): Promise<PreparedLock> {
   const keyReader = isRedis(init) ? systemOf(init).keyReader?.(init) : undefined;
-  const hints = isForeignLock(init.strategy) ? offerServers(serverVariables(init)) : [];
+  if (!isForeignLock(init.strategy)) return await systemOf(init).prepareClient(init);
+  if (init.rehearsedVariables === undefined) return await prepareForeignLock(init, keyReader);
+  const { rehearse } = await import("../../../clients/module/rehearsal.ts");
+  return await rehearse(init, init.rehearsedVariables, (relayed) => prepareForeignLock(relayed, keyReader));
+}
+
+async function prepareForeignLock(init: WorkerInit, keyReader: ReadKeys | undefined): Promise<PreparedLock> {
+  const hints = [...offerServers(serverVariables(init), init), ...offerUpstash(init)];
   if (adapterClientOf(init.strategy) !== undefined) {
     const { prepareAdapter } = await import("../../../clients/subprocess/adapter-lock.ts");
     return await prepareAdapter(init, keyReader, hints);
   }
-  if (isForeignLock(init.strategy)) {
-    // Loaded only here: it takes as long as the rest of the worker, and every run starts several.
-    const { prepareModule } = await import("../../../clients/module/prepare-module.ts");
-    const prepare = (): Promise<PreparedLock> => prepareModule(init, undefined, keyReader);
-    const allHints = [...hints, ...offerUpstash(init)];
-    return await (isRedis(init) ? explainOtherStore(init, allHints, prepare) : prepare());
-  }
-  return await systemOf(init).prepareClient(init);
+  // Loaded only here: it takes as long as the rest of the worker, and every run starts several.
+  const { prepareModule } = await import("../../../clients/module/prepare-module.ts");
+  const prepare = (): Promise<PreparedLock> => prepareModule(init, undefined, keyReader);
+  return await (isRedis(init) ? explainOtherStore(init, hints, prepare) : prepare());
 }

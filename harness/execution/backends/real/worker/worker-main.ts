@@ -29,7 +29,7 @@ function main(): void {
       prepare(message)
         .then((prepared) => {
           ready = prepared;
-          sendToLab({ kind: "ready", keyLayout: prepared.keyLayout });
+          sendToLab({ kind: "ready", keyLayout: prepared.keyLayout, keptVariables: prepared.keptVariables });
         })
         .catch(reportFailure);
     } else if (isWorkerGo(message)) {
@@ -45,7 +45,7 @@ function main(): void {
   });
 }
 
-interface Ready extends Pick<PreparedLock, "keyLayout" | "close"> {
+interface Ready extends Pick<PreparedLock, "keyLayout" | "keptVariables" | "close"> {
   readonly start: (originNs: bigint, isWindingDown: () => boolean) => void;
 }
 

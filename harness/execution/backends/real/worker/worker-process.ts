@@ -45,6 +45,8 @@ export class WorkerProcess {
   readonly id: WorkerId;
   readonly pid: number;
   readonly clockControl: ClockControl | undefined;
+  /** The result of a rehearsal, once its worker is ready. */
+  keptVariables: readonly string[] = [];
   readonly #child: ChildProcess;
   readonly #input: Writable;
   readonly #goOn: Writable;
@@ -177,7 +179,10 @@ export class WorkerProcess {
           void onStep(message.step).finally(() => this.#goOn.write("\n"));
         else if (message.kind === "at-rest") this.#isBusy = false;
         else clearTimeout(timer);
-        if (message.kind === "ready") resolve(message.keyLayout);
+        if (message.kind === "ready") {
+          this.keptVariables = message.keptVariables ?? [];
+          resolve(message.keyLayout);
+        }
         if (message.kind !== "fault") return;
         const { sentence, because } = message;
         fail(because === undefined ? failed(sentence) : new FAULTS[because](sentence));

@@ -1,0 +1,89 @@
+/** Local addresses that stand in for a user's own servers. They pass each command on to the lab's nodes, and report it. */
+import { once } from "node:events";
+import { createServer as createHttpServer } from "node:http";
+import { createServer, type Server, type Socket } from "node:net";
+import { text } from "node:stream/consumers";
+import { allEnded, type Closers } from "../../infra/async.ts";
+import { reservePorts } from "../../infra/port-reservation.ts";
+import { RespReader, respText } from "../../infra/resp/resp-reader.ts";
+import { addressOfNode, loginCommand, openSocket, urlOf } from "../../infra/resp/server-address.ts";
+import type { Member } from "../worker-protocol.ts";
+import { LAB_URL, UpstashFetch } from "./upstash.ts";
+
+const HOST = "127.0.0.1";
+
+interface StandInParts {
+  readonly nodes: readonly Member[];
+  readonly closers: Closers;
+  /** Receives the name of each command. */
+  readonly onCommand?: (name: string) => void;
+}
+
+/** A value for one of the variables of `exportedVariables`. */
+export async function standInFor(variable: string, parts: StandInParts): Promise<string> {
+  const nodes = parts.nodes.slice(0, variable === "REDIS_URLS" ? undefined : 1);
+  const open = variable.startsWith("REDIS_") ? relayTo : upstashFor;
+  return (await allEnded(nodes.map((node) => open(node, parts)))).join();
+}
+
+/** @returns a URL that leads to the node. */
+export async function relayTo(node: Member, { closers, onCommand }: StandInParts): Promise<string> {
+  const { tlsHost: _tlsHost, ...plain } = addressOfNode(node);
+  const server = createServer((client) => {
+    const upstream = openSocket(addressOfNode(node)).setNoDelay();
+    const read = commandReader(onCommand);
+    client.setNoDelay().on("data", read).pipe(upstream).pipe(client);
+    client.on("error", () => upstream.destroy());
+    upstream.on("error", () => client.destroy());
+  });
+  return urlOf({ ...plain, host: HOST, port: await listen(server, closers) });
+}
+
+async function upstashFor(node: Member, { closers, onCommand }: StandInParts): Promise<string> {
+  const upstash = new UpstashFetch({
+    connect: () => openSocket(addressOfNode(node)).setNoDelay(),
+    login: loginCommand(addressOfNode(node)),
+    onCommand,
+    refuse: (reason) => {
+      throw new Error(reason);
+    },
+  });
+  const server = createHttpServer((request, response) => {
+    const { url = "", headers } = request;
+    text(request)
+      .then(async (body) => {
+        const answer = await upstash.answer(LAB_URL + url, { headers, body });
+        response.writeHead(answer?.status ?? 404, { "content-type": "application/json" });
+        response.end(await answer?.text());
+      })
+      .catch(() => response.destroy());
+  });
+  return `http://${HOST}:${await listen(server, closers)}`;
+}
+
+/** Bytes that are not RESP, such as an inline command, are reported as a command without a name. */
+function commandReader(onCommand: StandInParts["onCommand"]): (chunk: Buffer) => void {
+  const reader = new RespReader();
+  return (chunk) => {
+    try {
+      for (const sent of reader.read(chunk))
+        onCommand?.((sent.kind === "list" && respText(sent.items[0])) || "");
+    } catch {
+      onCommand?.("");
+    }
+  };
+}
+
+async function listen(server: Server, closers: Closers): Promise<number> {
+  const { ports, release } = await reservePorts(1);
+  const [port = 0] = ports;
+  const sockets: Socket[] = [];
+  server.on("connection", (socket) => sockets.push(socket));
+  closers.add(async () => {
+    server.close();
+    for (const socket of sockets) socket.destroy();
+    await release();
+  });
+  await once(server.listen(port, HOST), "listening");
+  return port;
+}
