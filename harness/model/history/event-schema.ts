@@ -160,6 +160,8 @@ export const WORKER_EVENTS = [
     /** `ran-again`: a further run of it has ended. `abandoned`: `withLock` ended while the job was still running. */
     step: z.enum(["threw", "ran-again", "abandoned"]),
   }),
+  // That function threw before it returned a promise. It did no work, so the attempt counts as failed, and has no hold.
+  event("job-threw-at-once", { worker: name, caller: name, resource: text }),
   // The holder's clock was disturbed, or it shortened its own lease.
   event("deadline-moved", { ...inHold, deadlineMs: ms }),
 ] as const;

@@ -37,7 +37,11 @@ export type Answered = Pick<
 
 /** Whether the event only shows what a user's lock did inside. Such an event changes no key and no lease. */
 export const isDetail = (kind: EventKind): boolean =>
-  kind === "command-run" || kind === "side-command-run" || kind === "lock-threw" || kind === "job";
+  kind === "command-run" ||
+  kind === "side-command-run" ||
+  kind === "lock-threw" ||
+  kind === "job" ||
+  kind === "job-threw-at-once";
 
 export type FailureKind = NonNullable<EventOf<"run-ended">["failure"]>;
 

@@ -57,6 +57,7 @@ export const CARRIED_NAMES: Readonly<Record<EventKind, readonly CarriedName[]>> 
   "side-command-run": ["worker", "node"],
   "lock-threw": OF_WORKER,
   job: OF_WORKER,
+  "job-threw-at-once": OF_WORKER,
   "fault-applied": OF_FAULT,
   "fault-healed": OF_FAULT,
   "worker-paused": OF_WORKER,
@@ -531,6 +532,8 @@ export const WORKER_SCHEMA = strictObject({
   probesAfterMs: wholeMs.optional(),
   /** The job that the worker passes to a `withLock` ends with an error. Other locks never see a job. */
   jobThrows: z.boolean().optional(),
+  /** The worker's first job throws before it returns a promise. The worker then asks again, within its `waitMs`. */
+  jobThrowsAtOnce: z.boolean().optional(),
   /** The nodes that this worker is configured with, if not all. It needs a majority of them. */
   membership: names.optional(),
   client: clientUsage.optional(),

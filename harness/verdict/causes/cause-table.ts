@@ -49,7 +49,7 @@ import {
   type Rating,
   withGoodClock,
 } from "./ratings.ts";
-import { lingeringRenewal } from "./rules/renewals.ts";
+import { lingeringRenewal, stoppedRenewal } from "./rules/renewals.ts";
 import * as section from "../service/section-facts.ts";
 import { callMistake } from "./rules/unsupported-calls.ts";
 import * as changes from "./rules/wrong-changes.ts";
@@ -212,7 +212,12 @@ const ROWS = {
     explains: ["lease-overlap", "no-verdict"],
     leadsTo: ["retaken-key"],
     change: changes.overwrite,
-    lapse: ({ how, hold, key }) => how === "replaced" && `a SET replaced ${hold.worker}'s key on ${key.node}`,
+    lapse: ({ how, hold, key, seqs }, { history }) =>
+      how === "replaced" && {
+        cause: `a SET replaced ${hold.worker}'s key on ${key.node}`,
+        seqs,
+        ...changes.lateRenewalFix(history, endingOf(history, key)),
+      },
   },
   "get-then-del": {
     meaning:
@@ -283,9 +288,10 @@ const ROWS = {
     evidence: ({ code, sentence }) => code === "retaken-key" && sentence,
   },
   "stopped-renewal": {
-    meaning: "The lock renews itself, but lets a key expire when its process uses a second resource.",
+    meaning:
+      "The lock renews itself, but lets a key expire when its process uses a second resource, or when a minority of the nodes fails.",
     fix: "Keep the renewal timer and the owner value in each lease's own handle, and not in a field that all resources share",
-    evidence: ({ code, sentence }) => code === "stopped-renewal" && sentence,
+    evidence: stoppedRenewal,
   },
   "renewal-after-release": {
     meaning: "The renewal goes on after the release, or after the job of a `withLock` has thrown.",
@@ -305,11 +311,14 @@ const ROWS = {
     severity: {
       text: "bug if no fault was in the way or the lock promises to clean up, otherwise safeguard",
       of: (cited, run) =>
-        neverReleases(run.history) || cited.events[0]?.kind === "job"
+        neverReleases(run.history) ||
+        cited.events[0]?.kind === "job" ||
+        cited.events[0]?.kind === "job-threw-at-once"
           ? "bug"
           : bugIfPromised("cleanup")(cited, run),
     },
     evidence: ({ code, sentence, seqs, events: [key], holds: [hold] }, { history }) => {
+      if (key?.kind === "job-threw-at-once") return { cause: sentence, seqs, fix: seen.CALL_IN_TRY };
       if (code === "missing-release") return { cause: sentence, seqs, ...seen.releaseFix(history, hold?.id) };
       if (code !== "leftover-key" || key?.kind !== "key-found" || !holdsByValue(history).has(key.value))
         return undefined;

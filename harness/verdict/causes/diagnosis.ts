@@ -41,7 +41,13 @@ import {
   rivalOf,
 } from "./facts.ts";
 import { diagnoseSections } from "../service/section-causes.ts";
-import { comparesNoValue, lostCounter, sharedValue, withRandomValue } from "./rules/shared-values.ts";
+import {
+  comparesNoValue,
+  lostCounter,
+  sharedOverwrite,
+  sharedValue,
+  withRandomValue,
+} from "./rules/shared-values.ts";
 import { storyOf } from "./story/story.ts";
 
 export interface Diagnosis extends RatedCause {
@@ -93,6 +99,9 @@ function keyCauses(run: KnownRun): readonly Found[] {
   // Two callers use the same owner value, so a value does not show whose key it is. Only evidence that does not depend
   // on values can be trusted.
   if (shared !== undefined) {
+    const overwrite = repeated === undefined ? sharedOverwrite(run) : undefined;
+    // Two holders were already in, so what their releases then did proves no second cause.
+    if (overwrite !== undefined) return [overwrite];
     const others = causesIn(
       hygiene.filter((evidence) => !dependsOnValue(history, evidence)),
       run,

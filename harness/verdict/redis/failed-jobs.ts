@@ -1,9 +1,9 @@
 /** What a `withLock` must do when its job throws: release the lock, and run the job again only while it holds the lock. */
 import type { KeyLife } from "../../evidence/keys/key-life.ts";
-import { keysOf } from "../../evidence/keys/key-lives.ts";
-import { EXPIRY_PRECISION_MS, writesOf } from "../../evidence/keys/natural-expiry.ts";
+import { keyLives, keysOf } from "../../evidence/keys/key-lives.ts";
+import { EXPIRY_PRECISION_MS, sendersOf, writesOf } from "../../evidence/keys/natural-expiry.ts";
 import { wasReleasedAfterExpiry } from "../../evidence/keys/pending-release.ts";
-import { callerOf } from "../../evidence/leases/calls.ts";
+import { acquiresOf, callerOf } from "../../evidence/leases/calls.ts";
 import { type Hold, holdsById } from "../../evidence/leases/holds.ts";
 import type { EventOf, HoldId } from "../../model/history/event.ts";
 import { eventsAmong, eventsOf } from "../../model/history/events-of.ts";
@@ -11,13 +11,19 @@ import type { History } from "../../model/history/history.ts";
 import { type Evidence, formatMs } from "../checker.ts";
 
 type Job = EventOf<"job">;
+type Thrown = EventOf<"job" | "job-threw-at-once">;
 
 /** The last time that the job of this hold took this step. */
 export const jobStep = (history: History, hold: HoldId | undefined, step: Job["step"]): Job | undefined =>
   eventsOf(history, "job").findLast((job) => job.hold === hold && job.step === step);
 
 /** Finds a key that nobody released after its job had thrown, although no fault was in the way. */
-export function findKeysOfFailedJobs(history: History): readonly Evidence[] {
+export const findKeysOfFailedJobs = (history: History): readonly Evidence[] => [
+  ...afterRejections(history),
+  ...afterThrows(history),
+];
+
+function afterRejections(history: History): readonly Evidence[] {
   const { nodeTimeoutMs, schedulingGraceMs, quorum } = history.header;
   return eventsOf(history, "release-returned").flatMap((end) => {
     const thrown = jobStep(history, end.hold, "threw");
@@ -40,6 +46,45 @@ export function findKeysOfFailedJobs(history: History): readonly Evidence[] {
   });
 }
 
+/** The keys under which a job ran that threw before it returned a promise. */
+export function keysAtThrow(history: History, thrown: EventOf<"job-threw-at-once">): readonly KeyLife[] {
+  const { worker, resource, atMs, seq } = thrown;
+  const call = acquiresOf(history).findLast((one) => one.worker === worker && one.invoked.seq < seq);
+  const askedMs = (call?.invoked.atMs ?? atMs) - history.header.nodeStampUncertaintyMs;
+  return keyLives(history).filter(
+    (key) =>
+      key.resource === resource &&
+      askedMs <= key.fromMs &&
+      key.fromMs <= atMs &&
+      atMs < key.toMs &&
+      sendersOf(history, key).includes(worker),
+  );
+}
+
+/**
+ * `job().finally(release)` never releases if `job` itself throws. A lock may also keep every key until it expires, so the
+ * run must show that the lock deletes the key of another job.
+ */
+function afterThrows(history: History): readonly Evidence[] {
+  const { nodeTimeoutMs, schedulingGraceMs, quorum } = history.header;
+  return eventsOf(history, "job-threw-at-once").flatMap((thrown) => {
+    const keys = keysAtThrow(history, thrown).filter(
+      (key) =>
+        key.toMs > thrown.atMs + nodeTimeoutMs + schedulingGraceMs &&
+        isLeftToExpire(history, key, thrown) &&
+        !wasDisturbed(history, key, thrown),
+    );
+    if (keys.length < quorum || !keyLives(history).some(({ end }) => end.kind === "deleted")) return [];
+    return {
+      code: "missing-release",
+      sentence: `${thrown.caller}'s job threw at ${formatMs(thrown.atMs)} ms, before it returned a promise, and withLock did not release its key. Other callers must wait for that key`,
+      fromMs: thrown.atMs,
+      toMs: Math.min(...keys.map(({ toMs }) => toMs)),
+      seqs: [thrown.seq, ...keys.flatMap(({ seqs }) => seqs.slice(0, 1))],
+    };
+  });
+}
+
 /**
  * A timer that keeps the lock for a minimum time may release only after the key has expired. But it would delay a
  * successful job's release too. If a shorter job got its release at once, the error caused the delay.
@@ -55,7 +100,7 @@ function mayBeMinimumHold(history: History, failed: Hold): boolean {
 }
 
 /** A lock may also release by shortening the key's expiry. */
-function isLeftToExpire(history: History, key: KeyLife, thrown: Job): boolean {
+function isLeftToExpire(history: History, key: KeyLife, thrown: Thrown): boolean {
   const writes = writesOf(history, key);
   const [beforeMs = 0, lastMs = 0] = [writes.findLast(({ seq }) => seq < thrown.seq), writes.at(-1)].map(
     (write) => write && write.atMs + (write.expiresInMs ?? Infinity),
@@ -65,7 +110,7 @@ function isLeftToExpire(history: History, key: KeyLife, thrown: Job): boolean {
 }
 
 /** Whether a fault hit the worker or a node during the key's life. */
-function wasDisturbed(history: History, key: KeyLife, { worker }: Job): boolean {
+function wasDisturbed(history: History, key: KeyLife, { worker }: Thrown): boolean {
   return eventsOf(history, "fault-applied").some(({ fault, workers, atMs }) => {
     const healedMs = eventsOf(history, "fault-healed").find((one) => one.fault === fault)?.atMs ?? Infinity;
     return atMs < key.toMs && healedMs > key.fromMs && (workers.length === 0 || workers.includes(worker));

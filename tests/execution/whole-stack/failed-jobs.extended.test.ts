@@ -3,7 +3,10 @@ import { expect, test } from "vitest";
 import { createSimulatedBackend } from "../../../harness/execution/simulation/whole-stack/whole-stack.ts";
 import { eventsOf } from "../../../harness/model/history/events-of.ts";
 import { checkSchedule } from "../../../harness/modes/explore/check-schedule.ts";
-import { systematicSchedule } from "../../../harness/modes/explore/schedules/search-schedule.ts";
+import {
+  systematicDraftsFor,
+  systematicSchedule,
+} from "../../../harness/modes/explore/schedules/search-schedule.ts";
 import { measureLock } from "../../../harness/runner/measure-lock.ts";
 import { useLockFolder } from "./locks.fixture.ts";
 
@@ -107,6 +110,32 @@ test.each([
 
   expect(eventsOf(history, "job")[0]).toMatchObject({ step: "threw" });
   expect(finding).toBeUndefined();
+});
+
+const SUDDEN_THROW = systematicDraftsFor({ ...SEARCH, strategy: "./lock.mjs" }).findIndex(({ workers }) =>
+  workers.some(({ jobThrowsAtOnce }) => jobThrowsAtOnce),
+);
+const STOP = "() => { clearInterval(timer); return release(); }";
+
+test.each([
+  ["await fn().finally(release);", ["missing-release"]],
+  ["await fn().then(release, release);", ["missing-release"]],
+  [`${BEAT} await fn().finally(${STOP});`, ["renewal-after-release"]],
+  ["try { await fn(); } finally { await release(); }", []],
+  ["try { await fn(); } finally { void release(); }", []],
+  ["await Promise.resolve().then(fn).finally(release);", []],
+  [`${BEAT} try { await fn(); } finally { await (${STOP})(); }`, []],
+  ["try { await fn(); } catch { await fn(); } finally { await release(); }", []],
+  ["try { await fn(); } finally { setTimeout(release, 5000); }", []],
+  ["try { await fn(); } finally { setTimeout(release, 11000); }", []],
+  ["try { await fn(); await release(); } catch { await ifOwner('pexpire', 1000); }", []],
+])("if the job throws before it returns a promise, `%s` has the causes %j", (body, codes) => {
+  const { causes, history } = checkSchedule(scheduleFor(body, SUDDEN_THROW));
+
+  expect(eventsOf(history, "job-threw-at-once")).toHaveLength(1);
+  expect(causes).toMatchObject(
+    codes.map((code) => ({ code, severity: "bug", fix: expect.stringContaining("inside a `try`") })),
+  );
 });
 
 test("a plain DEL that only a failed job reaches is found in a short search", () => {

@@ -30,6 +30,8 @@ export interface ForeignLock<Lease = unknown> extends Omit<LockUnderTest<Lease>,
     /** How the lab calls it. */
     readonly signature: string;
     watch(held: Lease, watch: JobWatch): void;
+    /** An attempt whose job throws before it returns a promise. It brings no lease. */
+    throwAtOnce(resource: string, ttlMs: number, onThrow: () => void): Promise<null>;
     /** Tries `withLock(name, ttlMs, work)`, and says whether the work ran. */
     takesWorkLast(resource: string, ttlMs: number): Promise<boolean>;
   };
@@ -59,6 +61,7 @@ export class ModuleLock implements WorkerLock {
   readonly #settings: Settings;
   #held: Held | undefined;
   #deadlineMs = -Infinity;
+  #hasThrownAtOnce = false;
 
   constructor(lock: ForeignLock, settings: Settings, context: LockContext) {
     const { clock } = context;
@@ -79,7 +82,8 @@ export class ModuleLock implements WorkerLock {
     const pauseMs = Math.min(Math.max(waitMs / PAUSES_PER_WAIT, ttlMs / PAUSES_PER_TTL), nodeTimeoutMs);
     let retriedAtMs: number | undefined;
     const onError = this.#errorNoter("acquire", request.hold);
-    const acquiring = acquireInTime(this.#lock, { ...request, resource, pauseMs, onError }, () => {
+    const asking = { acquire: this.#attemptOf(request) };
+    const acquiring = acquireInTime(asking, { ...request, resource, pauseMs, onError }, () => {
       retriedAtMs = this.#context.clock.nowMs();
     });
     // The acquire is queued now, so the release hands the lock to it.
@@ -141,6 +145,21 @@ export class ModuleLock implements WorkerLock {
       // An unconfirmed release must not stop the worker.
       return { kind: "released", outcome: "unconfirmed" };
     }
+  }
+
+  /** One attempt of this acquire. With `jobThrowsAtOnce`, the first job that the lock runs throws. */
+  #attemptOf({ hold, resource }: AcquireRequest): ForeignLock["acquire"] {
+    const { note, worker } = this.#context;
+    const { jobs } = this.#lock;
+    const onThrow = (): void => {
+      this.#hasThrownAtOnce = true;
+      note({ kind: "job-threw-at-once", worker, caller: callerOf(hold), resource });
+    };
+    const throws = this.#settings.plan?.jobThrowsAtOnce === true && !isOfSurvivorProbe(hold);
+    return (name, ttlMs, options) =>
+      jobs !== undefined && throws && !this.#hasThrownAtOnce
+        ? jobs.throwAtOnce(name, ttlMs, onThrow)
+        : this.#lock.acquire(name, ttlMs, options);
   }
 
   /** Releases what is held without waiting for it. */
@@ -237,7 +256,7 @@ interface Retrying extends Pick<AcquireRequest, "resource" | "ttlMs" | "waitMs">
  * @throws UsageError if the lock resolves to `undefined`, which is ambiguous.
  */
 export async function acquireInTime(
-  lock: ForeignLock,
+  lock: Pick<ForeignLock, "acquire">,
   { resource, ttlMs, waitMs, pauseMs: capMs = 0, onError }: Retrying,
   onRetry?: () => void,
 ): Promise<Attempt> {

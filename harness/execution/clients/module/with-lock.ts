@@ -5,6 +5,8 @@
  *     it calls work                          the acquire has succeeded
  *     the lab lets work return or throw      the release begins
  *     withLock returns                       the release has ended
+ *
+ * A `work` that throws before it returns a promise has no such phases. That call of `withLock` counts as a failed attempt.
  */
 import type { WithLockUnderTest } from "../lock-under-test.ts";
 import { type ForeignLock, handleAfter, isRefusal, type JobWatch, pause } from "./module-lock.ts";
@@ -29,6 +31,7 @@ export function fromWithLock(lock: WithLockUnderTest): ForeignLock<Section> {
     jobs: {
       signature: takesTtl(lock) ? "withLock(name, work, ttlMs)" : "withLock(name, work)",
       watch: (section, watch) => section.watch(watch),
+      throwAtOnce: (resource, ttlMs, onThrow) => throwAtOnce(lock, { resource, ttlMs, onThrow }),
       async takesWorkLast(resource, ttlMs) {
         let hasRun = false;
         await callWith(lock, [resource, ttlMs, () => Promise.resolve((hasRun = true))]);
@@ -65,6 +68,30 @@ function callWith(lock: WithLockUnderTest, given: readonly unknown[]): Promise<u
 
 class JobError extends Error {
   override readonly message = "the lab made this job fail";
+}
+
+/** Any further run of the job succeeds at once, so that a wrapper which retries it comes to an end. */
+async function throwAtOnce(
+  lock: WithLockUnderTest,
+  {
+    resource,
+    ttlMs,
+    onThrow,
+  }: { readonly resource: string; readonly ttlMs: number; readonly onThrow: () => void },
+): Promise<null> {
+  let hasThrown = false;
+  const work = (): Promise<void> => {
+    if (hasThrown) return Promise.resolve();
+    hasThrown = true;
+    onThrow();
+    throw new JobError();
+  };
+  await callWith(lock, takesTtl(lock) ? [resource, work, ttlMs] : [resource, work]).catch(
+    (error: unknown) => {
+      if (!hasThrown && lock.isBusy?.(error) !== true) throw error;
+    },
+  );
+  return null;
 }
 
 /** One call of `withLock`, with each run of its job. */

@@ -366,6 +366,19 @@ test("a SET that takes a paused holder's key seconds before its expiry is an ove
   expect(resultOf(service.record("field"))).toBe("violated overwrite:bug");
 });
 
+test.each([
+  ["renewal", "old", "Renew in a Lua script"],
+  ["acquire", "new", "Create the key only with SET"],
+])("a late holder's plain SET on a rival's key gets the fix of its %s", (_name, value, fix) => {
+  const service = new Service().set("old", 100).work("W1", [101, 1400]).pause("W1", 120, 1390);
+  service.by("W2").set("rival", 1200).work("W2", [1201, 1600]).by("W1").set(value, 1395, []);
+
+  expect(diagnoseRun(evaluateChaos(service.record("field")))[0]).toMatchObject({
+    code: "overwrite",
+    fix: expect.stringContaining(fix),
+  });
+});
+
 test("without --fail-on, a finding of the kind limit fails the run and names the option", () => {
   const run = evaluateChaos({ ...paused().record("field"), failOn: undefined });
   expect(run.outcome).toBe("violated");

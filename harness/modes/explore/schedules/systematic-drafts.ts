@@ -3,6 +3,9 @@
  *
  * Many bugs lie in the handling of one error. For example, a release throws, and the line that stops the renewal never
  * runs. Random faults need hundreds of schedules to hit that call, and to leave the rest of the run alone.
+ *
+ * Each such fault hits all nodes, so that the call fails. With three nodes or more, it also has a form that hits only a
+ * minority. The call must then go on as if nothing had happened.
  */
 import type { Fault } from "../../../model/faults/fault.ts";
 import type { Trigger } from "../../../model/faults/trigger.ts";
@@ -29,14 +32,27 @@ interface Aim {
   readonly when: Trigger;
   readonly forMs: number;
   readonly holder?: Partial<WorkerPlan>;
+  readonly rival?: Partial<WorkerPlan>;
+  /** Replaces this aim if the fault hits only a minority. */
+  readonly ofMinority?: Aim;
 }
+
+const SECOND_GRANT = { kind: "after", event: { kind: "acquire-granted", worker: HOLDER }, nth: 2 } as const;
+
+/** The first hold shows how long the lock keeps a lease on healthy nodes. The second must last as long. */
+const LONG_RENEWAL: Aim = {
+  when: { ...SECOND_GRANT, delayMs: 20 },
+  forMs: 3 * TTL_MS,
+  holder: { workMs: 3 * TTL_MS, idleMs: 100 },
+  rival: { startWhen: { ...SECOND_GRANT, delayMs: 50 } },
+};
 
 const CALLS: readonly Aim[] = [
   { when: after("release-invoked"), forMs: SHORT_MS },
   { when: after("acquire-invoked"), forMs: SHORT_MS },
   { when: after("extend-invoked"), forMs: SHORT_MS, holder: { extendMs: TTL_MS, lingerMs: TTL_MS } },
   // A lock that renews itself does so within the first TTL. The holder then works on, or releases during that renewal.
-  { when: after("acquire-granted", 20), forMs: 850, holder: { workMs: 1_500 } },
+  { when: after("acquire-granted", 20), forMs: 850, holder: { workMs: 1_500 }, ofMinority: LONG_RENEWAL },
   { when: after("acquire-granted", 20), forMs: 850, holder: { workMs: 900 } },
 ];
 
@@ -55,6 +71,9 @@ const QUICK_RETURN: Aim = {
   holder: { workMs: 500, idleMs: 200 },
 };
 
+/** A `withLock` may release in other code after an error. That release can fail too. */
+const AFTER_ERROR: Aim = { when: after("release-invoked"), forMs: SHORT_MS, holder: { jobThrows: true } };
+
 /** A job that outlasts its lease throws, so that even a short search tests the release in a `catch` against a rival. */
 const throwingIfLate = (aim: Aim): Aim =>
   (aim.holder?.workMs ?? 0) > TTL_MS ? { ...aim, holder: { ...aim.holder, jobThrows: true } } : aim;
@@ -72,6 +91,13 @@ const late =
     { kind: "slow-link", workers: [HOLDER], nodes, direction, latencyMs, forMs: Math.max(forMs, latencyMs) },
   ];
 
+const LINK_FAULTS = [
+  late("reply", LONG_MS),
+  late("request", LONG_MS),
+  late("reply", SHORT_MS),
+  brokenConnection,
+];
+
 /** The most telling drafts come first, because a short search has no room for all. */
 export function systematicDrafts(nodeCount: number, hasSeveralResources: boolean): readonly Draft[] {
   const settings: LabSettings = {
@@ -82,28 +108,39 @@ export function systematicDrafts(nodeCount: number, hasSeveralResources: boolean
     nodeTimeoutMs: 50,
     restartGuard: false,
   };
-  const disturbed = (aims: readonly Aim[], disturb: Disturbance): readonly Draft[] =>
-    aims.map(({ when, forMs, holder }) => ({
+  const all = nodeNames(nodeCount);
+  const minority = all.slice(0, nodeCount - settings.quorum);
+  const disturbed = (aims: readonly Aim[], disturb: Disturbance, nodes = all): readonly Draft[] =>
+    aims.map(({ when, forMs, holder, rival }) => ({
       settings,
-      workers: holderAndRival(settings, holder),
-      faults: disturb(nodeNames(nodeCount), forMs).map((fault, index) => ({
+      workers: holderAndRival(settings, holder, rival),
+      faults: disturb(nodes, forMs).map((fault, index) => ({
         id: `f${index + 1}`,
         when,
         fault,
       })),
     }));
+  const inMinority = (aims: readonly Aim[], disturb: Disturbance): readonly Draft[] =>
+    minority.length === 0
+      ? []
+      : disturbed(
+          aims.map((aim) => aim.ofMinority ?? aim),
+          disturb,
+          minority,
+        );
   return [
     ...disturbed([...CALLS.map(throwingIfLate), ...SECOND_COMMANDS], errors),
     ...(hasSeveralResources ? [100, 1_500].map((delayMs) => twoResources(settings, delayMs)) : []),
-    ...[late("reply", LONG_MS), late("request", LONG_MS), late("reply", SHORT_MS), brokenConnection].flatMap(
-      (disturb) => disturbed(CALLS, disturb),
-    ),
+    ...LINK_FAULTS.flatMap((disturb) => disturbed(CALLS, disturb)),
     ...disturbed([QUICK_RETURN], errors),
     ...troubledHolders(settings),
     ...(nodeCount > 1 ? doubtfulQuorums(settings) : []),
-    // A `withLock` may release in other code after an error. That release can fail too, or come after the lease.
-    ...disturbed([{ when: after("release-invoked"), forMs: SHORT_MS, holder: { jobThrows: true } }], errors),
+    ...disturbed([AFTER_ERROR], errors),
+    // The release after an error can also come after the lease.
     { settings, workers: holderAndRival(settings, { jobThrows: true, workMs: LONG_MS }), faults: [] },
+    suddenThrow(settings),
+    ...inMinority([...CALLS, ...SECOND_COMMANDS, QUICK_RETURN, AFTER_ERROR], errors),
+    ...LINK_FAULTS.flatMap((disturb) => inMinority(CALLS, disturb)),
   ];
 }
 
@@ -164,7 +201,11 @@ function troubledHolders(settings: LabSettings): readonly Draft[] {
  * The holder acquires twice, so that its second lease meets whatever the fault has left behind. The rival's job throws,
  * so that even a few schedules drawn at random take a `withLock` down that path.
  */
-function holderAndRival(settings: LabSettings, holder: Aim["holder"]): readonly WorkerPlan[] {
+function holderAndRival(
+  settings: LabSettings,
+  holder: Aim["holder"],
+  rival?: Aim["rival"],
+): readonly WorkerPlan[] {
   const patient = { waitMs: 2 * TTL_MS, grantsMax: 0 };
   return [
     planWorker(HOLDER, settings, {
@@ -175,8 +216,14 @@ function holderAndRival(settings: LabSettings, holder: Aim["holder"]): readonly 
       workMs: 100,
       ...holder,
     }),
-    planWorker(RIVAL, settings, { ...patient, startWhen: at(50), workMs: 700, jobThrows: true }),
+    planWorker(RIVAL, settings, { ...patient, startWhen: at(50), workMs: 700, jobThrows: true, ...rival }),
   ];
+}
+
+/** The holder shows how the lock releases. The rival's first job then throws before it returns a promise. */
+function suddenThrow(settings: LabSettings): Draft {
+  const rival = { jobThrowsAtOnce: true, jobThrows: false, startWhen: at(SHORT_MS), workMs: 100 };
+  return { settings, workers: holderAndRival(settings, { acquireCount: 1 }, rival), faults: [] };
 }
 
 /** One process holds two resources for several TTLs. The rival comes later, and shows how long a single lease lasts. */

@@ -247,8 +247,10 @@ const simplerWorkers: Pass = (plan) =>
 function simplifyWorker(worker: WorkerPlan): readonly WorkerPlan[] {
   const { renews: _renews, maxHoldMs: _maxHoldMs, ...plain } = worker;
   const { jobThrows, ...succeeding } = worker;
+  const { jobThrowsAtOnce, ...starting } = worker;
   return [
     ...(jobThrows === true ? [succeeding] : []),
+    ...(jobThrowsAtOnce === true ? [starting] : []),
     ...(worker.acquireCount > 1 ? [{ ...worker, acquireCount: 1 }] : []),
     ...(worker.renews === true ? [plain] : []),
     ...(worker.extendMs > 0 ? [{ ...worker, extendMs: 0 }] : []),

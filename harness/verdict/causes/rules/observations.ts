@@ -5,10 +5,10 @@
 import { touches } from "../../../evidence/reachability.ts";
 import { livesOf } from "../../../evidence/keys/key-lives.ts";
 import { writesOf } from "../../../evidence/keys/natural-expiry.ts";
-import { callerOf, callsOf } from "../../../evidence/leases/calls.ts";
+import { type Call, callerOf, callsOf } from "../../../evidence/leases/calls.ts";
 import { type Hold, holdsWithValue } from "../../../evidence/leases/holds.ts";
 import { delaysFor } from "../../../evidence/outages.ts";
-import { refusersOf, roundOf, roundsIn, roundsOf, sentAtMs } from "../../../evidence/rounds.ts";
+import { isRead, refusersOf, roundOf, roundsIn, roundsOf, sentAtMs } from "../../../evidence/rounds.ts";
 import { type Answered, type FailureKind, failureOf } from "../../../model/history/event.ts";
 import { eventsOf } from "../../../model/history/events-of.ts";
 import type { History } from "../../../model/history/history.ts";
@@ -17,7 +17,7 @@ import { isFenced, type KnownRun } from "../claims.ts";
 import * as facts from "../facts.ts";
 import type { Facts } from "../facts.ts";
 import { onNodes } from "../places.ts";
-import { purposeOf } from "../purpose.ts";
+import { CALL_NOUNS, purposeOf } from "../purpose.ts";
 
 export interface Observed {
   /** A sentence without its full stop. */
@@ -91,6 +91,9 @@ export function skipsRelease(history: History, hold: string | undefined): boolea
   return roundsIn(history, call).every(({ commands }) => sentAtMs(commands[0]) < thrown.atMs);
 }
 
+export const CALL_IN_TRY =
+  "Call the job inside a `try`, and release in its `finally` block: `try { return await fn(); } finally { await release(); }`. If `fn` itself throws, `fn().finally(release)` never releases";
+
 /** The fix for a release that left its key behind. `undefined` if the commands were not recorded. */
 export function releaseFix(history: History, hold: string | undefined): Pick<Observed, "fix"> {
   const call = callsOf(history).find((one) => one.kind === "release" && one.hold === hold);
@@ -109,7 +112,7 @@ export function releaseFix(history: History, hold: string | undefined): Pick<Obs
     .flatMap((command): readonly Answered[] =>
       command.reply === "error" ? [command] : (command.ran ?? [command]),
     )
-    .every(({ isRead, reply }) => isRead === true || reply === "0" || reply === "nil");
+    .every(({ isRead: reads, reply }) => reads === true || reply === "0" || reply === "nil");
   return { fix: isRefused ? "Compare the key with the very value that acquire stored" : NO_FIX };
 }
 
@@ -173,7 +176,22 @@ export function lateCallFix(
   const late = roundsIn(history, call).filter(
     ({ commands }) => sentAtMs(commands[0]) > Math.max(dueMs, (dueMs + toMs) / 2),
   );
-  return late.length > 1 ? "Stop retrying when waitMs is used up" : NO_FIX;
+  if (late.length <= 1) return NO_FIX;
+  if (call.kind === "acquire") return "Limit the retries of an acquire, so that it gives up in time";
+  return retriesRenewal(history, call)
+    ? `Stop renewing once a renewal is refused, because the lock is then lost. Limit the retries of a renewal, and do not let the ${CALL_NOUNS[call.kind]} wait for them`
+    : `Limit the retries of the ${CALL_NOUNS[call.kind]}, and of any renewal that it waits for. Do not retry after a refusal, because the lock is then lost`;
+}
+
+/** Whether the lock's own timer was already repeating a command that changed nothing when this call began. */
+function retriesRenewal(history: History, { worker, invoked }: Call): boolean {
+  const last = roundsOf(history)
+    .filter((round) => round.worker === worker && sentAtMs(round.commands[0]) < invoked.atMs)
+    .slice(-2);
+  return (
+    last.length === 2 &&
+    last.every((round) => round.calls?.length === 0 && round.writes.length === 0 && !isRead(round))
+  );
 }
 
 const ABORT_FIXES: Readonly<Record<FailureKind, string>> = {

@@ -1,20 +1,25 @@
-/** Explains a lock that renews itself for too long, or not at all. */
+/** Explains a lock that renews itself for too long, or stops too early. */
 import { actOf } from "../../../evidence/commands/command-table.ts";
 import type { KeyLife } from "../../../evidence/keys/key-life.ts";
 import { keysOf } from "../../../evidence/keys/key-lives.ts";
+import { writesOf } from "../../../evidence/keys/natural-expiry.ts";
 import { type Call, callerOf, callsOf } from "../../../evidence/leases/calls.ts";
 import { holdsById } from "../../../evidence/leases/holds.ts";
 import { roundsIn } from "../../../evidence/rounds.ts";
 import type { Answered } from "../../../model/history/event.ts";
+import { eventsOf } from "../../../model/history/events-of.ts";
 import type { History } from "../../../model/history/history.ts";
 import { formatMs } from "../../checker.ts";
+import { keysAtThrow } from "../../redis/failed-jobs.ts";
 import type { KnownRun } from "../claims.ts";
 import { blockersOf, type Facts, renewalAfterRelease } from "../facts.ts";
 import { onNodes } from "../places.ts";
-import { type Observed, skipsRelease } from "./observations.ts";
+import { CALL_IN_TRY, type Observed, skipsRelease } from "./observations.ts";
 
 /** A key that kept a waiter out, because its holder went on renewing it after the release. */
 export function lingeringRenewal(evidence: Facts["evidence"], { history }: KnownRun): Observed | undefined {
+  const afterThrow = renewalAfterThrow(evidence, history);
+  if (afterThrow !== undefined) return afterThrow;
   const isOfJob = evidence.events[0]?.kind === "job";
   for (const key of isOfJob ? keysOf(history, evidence.holds[0]) : blockersOf(history, evidence)) {
     const late = renewalAfterRelease(history, key);
@@ -33,6 +38,25 @@ export function lingeringRenewal(evidence: Facts["evidence"], { history }: Known
     const fix =
       "Do not send an acquire again after a timeout, or make sure that a repeated acquire does not raise the count. Also stop the renewal when the caller releases its last hold";
     return { cause: `${cause}. ${surplus}`, seqs, fix };
+  }
+  return undefined;
+}
+
+/** The job threw before it returned a promise, so the code that stops the renewal never ran. */
+function renewalAfterThrow(evidence: Facts["evidence"], history: History): Observed | undefined {
+  for (const thrown of eventsOf(history, "job-threw-at-once")) {
+    const isCited = (key: KeyLife): boolean =>
+      evidence.seqs.includes(thrown.seq) || blockersOf(history, evidence).includes(key);
+    const renewal = keysAtThrow(history, thrown)
+      .filter(isCited)
+      .flatMap((key) => writesOf(history, key))
+      .find(({ atMs, by }) => atMs > thrown.atMs + history.header.ttlMs && by?.worker === thrown.worker);
+    if (renewal === undefined) continue;
+    return {
+      cause: `${thrown.caller}'s job threw at ${formatMs(thrown.atMs)} ms, before it returned a promise, and withLock did not stop the renewal. It still renewed the key at ${formatMs(renewal.atMs)} ms`,
+      seqs: [thrown.seq, renewal.seq, ...evidence.seqs],
+      fix: `${CALL_IN_TRY}. Stop the renewal in the same block`,
+    };
   }
   return undefined;
 }
@@ -56,4 +80,13 @@ function surplusText(
   const left = lowered?.reply === "1" ? 1 : (lowered?.number ?? 0);
   if (acquire === undefined || last?.number !== raises.length || left < 1) return undefined;
   return `One acquire by ${callerOf(acquire.id)} ran ${last.command} ${raises.length} times${onNodes(history, [key])}, and the release lowered that count only to ${left}`;
+}
+
+/** The fix for a renewal that stopped under a fault of a minority. Without a fault, the row's own fix applies. */
+export function stoppedRenewal({ code, sentence, seqs, events }: Facts["evidence"]): Observed | false {
+  if (code !== "stopped-renewal") return false;
+  if (events.every(({ kind }) => kind !== "fault-applied")) return { cause: sentence, seqs };
+  const fix =
+    "Keep renewing for as long as a majority of the nodes confirms. Count an error or a timeout as one lost vote: give each command a timeout, and use Promise.allSettled, not Promise.all";
+  return { cause: sentence, seqs, fix };
 }

@@ -13,6 +13,7 @@ import { type CauseCode, CAUSES } from "../cause-table.ts";
 import { type Cause, causeOf } from "../cause.ts";
 import { type KnownRun, losesCounter } from "../claims.ts";
 import { lossOf, type Sharing } from "../facts.ts";
+import { blindAcquire } from "./wrong-changes.ts";
 
 const sharersOf = (history: History, { value, resource }: Hold): readonly Hold[] =>
   holdsWithValue(history, value).filter((other) => other.resource === resource);
@@ -34,6 +35,22 @@ export function sharedValue(run: KnownRun, isHarmful = didHarm): Cause | undefin
     if (other === undefined) continue;
     const seqs = keyTakenBy(run.history, hold, other)?.seqs.slice(-1) ?? [];
     return sharing({ holds: [hold, other], isCounterReset: false, seqs }, run);
+  }
+  return undefined;
+}
+
+/** The first acquire that overwrote a rival's key with the same value, while that rival still had its lease. */
+export function sharedOverwrite({ history }: KnownRun): Cause | undefined {
+  for (const event of eventsAmong(history, ["key-set", "key-raised"])) {
+    const change = changeOf(history, event);
+    const isLeased = holdsWithValue(history, change.value).some(
+      (hold) =>
+        hold.worker === change.owner &&
+        requestOf(history, hold.grant).atMs <= event.atMs &&
+        event.atMs < hold.believedUntil.atMs,
+    );
+    const seen = isLeased ? blindAcquire(history, change) : undefined;
+    if (seen !== undefined) return { code: "overwrite", ...seen };
   }
   return undefined;
 }

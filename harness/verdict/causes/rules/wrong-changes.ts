@@ -11,17 +11,19 @@ import {
   type KeyChange,
   ownerName,
   senderName,
+  unreleasedWrites,
 } from "../../../evidence/keys/key-change.ts";
 import { livesOf } from "../../../evidence/keys/key-lives.ts";
 import { sendersOf, writesOf } from "../../../evidence/keys/natural-expiry.ts";
-import { holdsWithValue } from "../../../evidence/leases/holds.ts";
+import { hasSameOwner } from "../../../evidence/leases/inferred-owners.ts";
+import { holdsOf, holdsWithValue } from "../../../evidence/leases/holds.ts";
 import { isRead, roundOf, roundsIn, sentAtMs } from "../../../evidence/rounds.ts";
 import { hasCalls, type History } from "../../../model/history/history.ts";
 import { eventsOf } from "../../../model/history/events-of.ts";
 import { formatMs } from "../../checker.ts";
 import { jobStep } from "../../redis/failed-jobs.ts";
 import type { KnownRun } from "../claims.ts";
-import { changeText, type Minority } from "../facts.ts";
+import { changeText, keyText, type Minority } from "../facts.ts";
 import { NO_FIX, type Observed } from "./observations.ts";
 import { purposeOf, purposeText, readBefore } from "../purpose.ts";
 import { lastAttempt } from "../replies.ts";
@@ -224,6 +226,8 @@ export function overwrite(change: KeyChange, { history }: KnownRun): Observed | 
     return { cause: `${cause}, ${how}. ${risk}`, seqs: change.seqs, fix: checkFix(change, "Renew") };
   }
   const seen = { cause, seqs: change.key?.seqs ?? change.seqs };
+  const ofService = hasCalls(history.header) ? {} : lateRenewalFix(history, change);
+  if (ofService.fix !== undefined) return { ...seen, ...ofService };
   const round = roundOf(history, event);
   const purpose = purposeOf(history, event);
   if (purpose === "release") return { ...seen, fix: checkFix(change, "Release") };
@@ -243,6 +247,46 @@ export function overwrite(change: KeyChange, { history }: KnownRun): Observed | 
   if (check === "atomic" && round !== undefined)
     return { ...seen, fix: purpose === "acquire" ? LEAVE_TO_EXPIRY : NO_FIX };
   return seen;
+}
+
+/**
+ * A service reports no calls. But if an instance took the key with NX, has not deleted it, and now stores the same owner
+ * again, that SET is its renewal. Its acquire needs no fix.
+ */
+export function lateRenewalFix(history: History, change: KeyChange | undefined): Pick<Observed, "fix"> {
+  const own = change && unreleasedWrites(history).get(change.event.seq);
+  if (change === undefined || own === undefined) return {};
+  const isSameOwner = (value: string): boolean =>
+    value === change.event.value || hasSameOwner(value, change.event.value);
+  const hasAcquired = eventsOf(history, "key-set").some(
+    ({ by, resource, value, seq }) =>
+      seq <= own.seq &&
+      resource === own.resource &&
+      by?.worker === change.sender &&
+      by?.condition === "NX" &&
+      isSameOwner(value),
+  );
+  return hasAcquired || change.event.by?.condition === "XX" ? { fix: checkFix(change, "Renew") } : {};
+}
+
+/**
+ * An acquire whose plain SET landed on a rival's live key. If both store the same value, that looks like a renewal. But
+ * unique values would not have stopped it: the acquire had not read the key, or had read it before the rival set it.
+ */
+export function blindAcquire(history: History, change: KeyChange): Observed | undefined {
+  const { event, key, check } = change;
+  const { command, condition, within } = event.by ?? {};
+  const call = roundOf(history, event)?.call;
+  const isPlain = actOf(command) === "write" && condition === undefined && within === undefined;
+  const isGranted = holdsOf(history).some((hold) => hold.call === call?.id);
+  if (!isPlain || !isGranted || key === undefined || !isByRival(change)) return undefined;
+  if (key.seqs[0] === event.seq || (check !== "none" && !isRace(history, change))) return undefined;
+  const text = `${senderName(history, event)}'s ${command} has no NX, so it overwrote ${keyText(history, change)} at ${formatMs(event.atMs)} ms`;
+  return {
+    cause: check === "none" ? text : raceText(history, change, text),
+    seqs: [...key.seqs.slice(0, 1), event.seq],
+    fix: "Take the key with one command, SET key value NX PX ttl, and enter only if it answers OK. A read before the SET does not keep a rival out",
+  };
 }
 
 // Extensions.

@@ -129,6 +129,8 @@ function eventLines(history: History, event: HistoryEvent): readonly Line[] {
     const actor = hasCalls(history.header) ? callerOf(event.hold) : event.worker;
     return line(actor, `its write is ${event.accepted ? "accepted" : "rejected"} by the resource`);
   }
+  if (event.kind === "job-threw-at-once")
+    return line(event.caller, "its job throws before it returns a promise");
   if (event.kind === "write-returned" && event.version !== undefined)
     return line(event.worker, `reports that it wrote ${event.write}`);
   if (event.kind === "extend-failed" && !hasCalls(history.header))
