@@ -14,10 +14,10 @@ import { lateFault } from "./late-faults.ts";
 import { type Execution, runOne } from "./run-one.ts";
 import { planWith } from "./runner.fixture.ts";
 
-const ALL = [..."ABCDE"];
+const ALL = ["A", "B", "C", "D", "E"];
 const inLease = (delayMs = 20): Trigger => after(granted("W1"), delayMs);
 const on = (nodes: string, fault: (node: string) => Fault, when = inLease()): PlannedFault[] =>
-  [...nodes].map((node) => ({ id: `${fault(node).kind}-${node}`, when, fault: fault(node) }));
+  nodes.split("").map((node) => ({ id: `${fault(node).kind}-${node}`, when, fault: fault(node) }));
 const restarts = (nodes: string, downForMs: number, when?: Trigger): PlannedFault[] =>
   on(nodes, (node) => ({ kind: "crash-node", node, downForMs }), when);
 const jumps = (byMs: number, when?: Trigger): PlannedFault[] =>

@@ -146,7 +146,7 @@ const isChecked = ({ read, readWith, condition }: NonNullable<EventOf<"key-delet
 function missedCall(timing: FaultTiming, { history, timings }: TimedRun): string | undefined {
   const { fault, planned, actual } = timing;
   if (!isLinkFault(fault) || isSlight(fault, history)) return undefined;
-  const { nodes, quorum = nodes.length } = history.header;
+  const { nodes, quorum } = history.header;
   const calls = callsOf(history).filter(
     ({ kind, worker }) => kind !== "release" && fault.workers.includes(worker),
   );
@@ -180,7 +180,7 @@ function hits(fault: Fault, worker: WorkerId, node: string): boolean {
 }
 
 /** Whether the latency is within the allowance for drift, which every lease has to spare. */
-function isSlight(fault: Fault, { header: { ttlMs, driftFactor = 0 } }: History): boolean {
+function isSlight(fault: Fault, { header: { ttlMs, driftFactor } }: History): boolean {
   return fault.kind === "slow-link" && fault.latencyMs + (fault.jitterMs ?? 0) <= ttlMs * driftFactor;
 }
 
