@@ -171,8 +171,7 @@ function NumberInput(props: {
     <label>
       {label}
       <input
-        name={field}
-        placeholder={field}
+        title={`${field} in a profile`}
         type="number"
         min="0"
         step="any"
