@@ -9,10 +9,14 @@ import { bareReason } from "../verdict/check-run.ts";
 import { hasTwoHolders, headlineOf, isDemonstration, resultOf } from "../verdict/headline.ts";
 import type { LabReport, RunOutcome, RunResult, ThresholdResult } from "../verdict/run-result.ts";
 import { findingsOf } from "../verdict/findings.ts";
+import { WARNING } from "../verdict/stall-notes.ts";
+import { violationsOf } from "../verdict/violations.ts";
 import { type Block, blocksMarkdown, textBlock } from "./blocks.ts";
 import { CODE_OF_OUTCOME, CODE_OF_THRESHOLD, EXIT_CODES, exitText, outcomeWord } from "./exit-code.ts";
 import { isServiceRun } from "./terminal/service-report.ts";
-import { plainText } from "./text.ts";
+import { hasOverlap, soleStrategyOf } from "./summary/run-summary.ts";
+import { lockText, noBugText } from "./summary/summary.ts";
+import { firstSentence, plainText } from "./text.ts";
 
 export interface Conclusion {
   readonly exitCode: number;
@@ -60,7 +64,46 @@ export function concludeRuns({
   runs,
   ...rest
 }: Pick<LabReport, "runs" | "thresholds" | "exitCode">): Conclusion {
-  return conclude(runs.map(concludedRun), rest, "run");
+  const concluded = runs.map(concludedRun);
+  const isPass = rest.exitCode === EXIT_CODES.ok && runs.length > 1;
+  const clean = isPass ? cleanText(runs) : undefined;
+  if (clean === undefined) return conclude(concluded, rest, "run");
+  const overlapCount = runs.filter((run) => run.outcome === "matched" && hasOverlap(run)).length;
+  const overlaps = overlapCount === 0 ? "" : ` Two holders overlapped in ${countText(overlapCount, "run")}, ${NO_BUG}.`;
+  return { exitCode: rest.exitCode, reason: `${clean} ${countsText(concluded, "run")}${overlaps}` };
+}
+
+const NO_BUG = "but not because of a bug";
+
+/** Opens the conclusion of a pass, if the question was whether one lock or service has a bug, and none showed. */
+function cleanText(all: readonly RunResult[]): string | undefined {
+  const runs = all.filter(({ outcome }) => outcome === "matched");
+  const [first] = runs;
+  const evidence = runs.flatMap((run) => violationsOf(run).flatMap((violation) => violation.evidence));
+  if (first === undefined || evidence.some(({ severity = "bug" }) => severity === "bug")) return undefined;
+  if (runs.flatMap(findingsOf).some(({ severity }) => severity === "bug")) return undefined;
+  const { failOn } = first;
+  if (isServiceRun(first)) return noBugText("your service", failOn);
+  const strategy = soleStrategyOf(runs);
+  if (strategy !== undefined && (failOn !== undefined || isForeignLock(strategy)))
+    return noBugText(lockText(strategy), failOn);
+  return failOn === undefined ? undefined : noBugText("these runs", failOn);
+}
+
+/** What the pass of one run must still say. The summary gives the reasons. */
+function passText(run: RunResult): string {
+  const { status, text, passedAs } = resultOf(run);
+  const clean = cleanText([run]);
+  const warningCount = (run.notes ?? []).filter((note) => note.startsWith(WARNING)).length;
+  const warnings = warningCount === 0 ? [] : [`The run has ${countText(warningCount, "warning")}.`];
+  if (clean === undefined) {
+    const harm = status === "broken" ? `${capitalised(whyTolerated(run))} this harm: ${text}.` : `${text}.`;
+    return [harm, ...warnings].join(" ");
+  }
+  if (status !== "broken" || passedAs === "unfenced") return [clean, `${text}.`, ...warnings].join(" ");
+  const isDamaged = violationsOf(run).some(({ checker }) => checker === "stale");
+  const harm = isDamaged ? ["The data was damaged for lack of fencing."] : hasOverlap(run) ? [`Two holders overlapped, ${NO_BUG}.`] : [];
+  return [clean, ...harm, ...warnings].join(" ");
 }
 
 /**
@@ -85,12 +128,6 @@ export function conclude(
   return { exitCode, reason: limit === undefined ? counts : `${limitText(limit)} ${counts}` };
 }
 
-/** The report gives the rest, which is advice. */
-export function firstSentence(reason: string): string {
-  const [first = ""] = reason.split(/(?<=\.) (?=[A-Z])/);
-  return first.replace(/\.?$/, ".");
-}
-
 function limitText({ name, limitMs, worst }: ThresholdResult): string {
   if (worst === null)
     return `The runs gave no measurement for --${name}. Add a scenario that gives one, such as S20.`;
@@ -110,9 +147,7 @@ function whatHappened(run: RunResult): string {
   const isOwn = isServiceRun(run) || (run.plan !== undefined && isForeignLock(run.plan.strategy));
   const [worst] = isOwn && (outcome === "violated" || outcome === "late") ? findingsOf(run) : [];
   if (worst?.fails === true) return `${worst.harm}.`;
-  const { status, text: result } = resultOf(run);
-  if (outcome !== "matched" || status !== "broken") return `${result}.`;
-  return `${capitalised(whyTolerated(run))} this harm: ${result}.`;
+  return outcome === "matched" ? passText(run) : `${resultOf(run).text}.`;
 }
 
 function whyTolerated(run: RunResult): string {

@@ -5,6 +5,7 @@
 import { countText } from "../model/number-text.ts";
 import { SEVERITY_NOUNS } from "../model/severity.ts";
 import { type Finding, OBSERVED, type RunFinding } from "../verdict/findings.ts";
+import { isLateHolder, LEASE_LIMIT } from "./summary/dangers.ts";
 import { type Palette, PLAIN_PALETTE, plainText, storyColumnsOf, wrapLines } from "./text.ts";
 
 export interface FindingLayout {
@@ -34,11 +35,17 @@ export function findingLines(
 /** `Two clients held the lock (minority-grant, a bug)`. */
 export const harmText = ({ harm, code, severity }: Pick<RunFinding, "harm" | "code" | "severity">): string =>
   // A failed `--verify` fails a run like a bug, but it does not show whether a bug or a limit did the damage.
-  code === "service:verify" ? `${harm} (${code})` : `${harm} (${code}, ${SEVERITY_NOUNS[severity]})`;
+  code === "service:verify" ? `${harm} (${code})` : `${harm} (${code}, ${kindText({ code, severity })})`;
+
+/** A late holder has one name. Its severity rises only because the resource then took its write without a token. */
+export function kindText({ code, severity }: Pick<Finding, "code" | "severity">): string {
+  if (severity === "bug" || !isLateHolder({ code })) return SEVERITY_NOUNS[severity];
+  return severity === "limit" ? LEASE_LIMIT : `${LEASE_LIMIT}; fencing is the missing safeguard`;
+}
 
 /** The cause, its story and its fix. The lines of the story are indented. */
-export function causeAndFix({ severity, cause, fix, isProven, commands }: Finding): readonly string[] {
-  const noun = severity === "bug" ? "" : ` (${SEVERITY_NOUNS[severity]})`;
+export function causeAndFix({ code, severity, cause, fix, isProven, commands }: Finding): readonly string[] {
+  const noun = severity === "bug" ? "" : ` (${kindText({ code, severity })})`;
   return [
     `${isProven ? "Cause" : "Seen"}${noun}: ${cause}.`,
     ...commands.map((line) => (line.startsWith(OBSERVED) ? line : `  ${line}`)),

@@ -69,6 +69,12 @@ export function truncate(text: string, width: number): string {
   return text.length <= width ? text : `${text.slice(0, width - 3)}...`;
 }
 
+/** What a reason or a note is about. The rest of it is advice. */
+export function firstSentence(reason: string): string {
+  const [first = ""] = reason.split(/(?<=\.) (?=[A-Z])/);
+  return first.replace(/\.?$/, ".");
+}
+
 /** Joins the non-empty groups of lines with blank lines. */
 export function paragraphs(groups: readonly (readonly string[])[]): string {
   return groups

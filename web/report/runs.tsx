@@ -37,7 +37,7 @@ function fragmentsOf(runs: Runs): ReadonlyMap<RunView, string> {
   );
 }
 
-export function RunsOverview({ page: { verdicts, runs } }: { readonly page: Page }): VNode {
+export function RunsOverview({ page: { verdicts, summary = [], runs } }: { readonly page: Page }): VNode {
   const lead =
     runs.find(({ isUnexpected, headline }) => isUnexpected || headline.status === "broken") ?? runs[0];
   const isOneScenario = runs.every(({ scenario }) => scenario === lead?.scenario);
@@ -49,6 +49,16 @@ export function RunsOverview({ page: { verdicts, runs } }: { readonly page: Page
           <Marked status={status}>{withCode(text)}</Marked>
         </p>
       ))}
+      {summary.length > 0 && (
+        <dl class="card short-summary">
+          {summary.map(([label, text]) => (
+            <>
+              {label !== "" && <dt>{label}</dt>}
+              <dd>{withCode(text)}</dd>
+            </>
+          ))}
+        </dl>
+      )}
       {lead && isOneScenario && <Comparison run={lead} runs={runs} />}
       {pairs.length > 0 && <Article pairs={pairs} fragments={fragmentsOf(runs)} />}
       {runs.length > Math.max(1, 2 * pairs.length) && <RunList runs={runs} />}

@@ -32,7 +32,7 @@ const TABLE = {
   "failed-job": { words: "jobs that throw" },
   "empty-restart": { words: "restarts that lose keys", defeats: "lease", isMain: true },
   failover: { words: "failovers", defeats: "lease", isMain: true },
-  "clock-jump": { words: "server clocks that jump ahead", defeats: "lease", isMain: true },
+  "clock-jump": { words: "clock jumps", defeats: "lease", isMain: true },
   drift: { words: "small clock drift" },
   stall: { words: "stalled servers" },
   "lost-key": { words: "deleted or evicted keys", defeats: "lease" },
@@ -40,7 +40,7 @@ const TABLE = {
   "slow-write": { words: "delayed writes", defeats: "holder" },
   "lossy-link": { words: "lost packets" },
   "reset-link": { words: "reset connections" },
-  "clock-back": { words: "server clocks that jump back" },
+  "clock-back": { words: "clocks set back" },
   "client-clock": { words: "client clocks that jump", defeats: "lease" },
   suspension: { words: "suspended machines", defeats: "lease" },
   "replaced-server": { words: "replaced servers", defeats: "lease" },
@@ -86,6 +86,10 @@ const USUAL: Readonly<Record<FaultKind, Situation | null>> = {
 };
 
 const isFaultKind = (name: string | undefined): name is FaultKind => name !== undefined && name in USUAL;
+
+/** The usual situation of a kind of fault. */
+export const situationOfKind = (kind: string): Situation | undefined =>
+  (isFaultKind(kind) ? USUAL[kind] : null) ?? undefined;
 
 /** A history that is checked on its own has no plan. Its events still give each fault's kind and length. */
 export function situationOf(

@@ -66,8 +66,12 @@ const NEXT =
 export const distinctAudits = (audits: readonly AuditReport[]): readonly AuditReport[] =>
   audits.filter(({ file, redlock }) => redlock === undefined || redlock.files[0] === file);
 
+/** Whether the user may have passed only one server of a Redlock. */
+export const mayBeOneOfSeveral = ({ redlock, findings }: AuditReport): boolean =>
+  redlock === undefined && findings.every(({ code }) => code !== "capture-not-joined");
+
 export function captureView(audit: AuditReport): CaptureView {
-  const { locks, findings, otherKinds, next, redlock, moreServers } = audit;
+  const { locks, findings, otherKinds, next, moreServers } = audit;
   const hidden = [
     ...(locks.length > ROWS_MAX ? [countText(locks.length - ROWS_MAX, "more lock")] : []),
     ...(findings.length > FINDINGS_MAX ? [countText(findings.length - FINDINGS_MAX, "more finding")] : []),
@@ -90,10 +94,7 @@ export function captureView(audit: AuditReport): CaptureView {
     locks: shown,
     findings: findings.slice(0, FINDINGS_MAX).map(findingView),
     moreServers,
-    limits:
-      redlock === undefined && findings.every(({ code }) => code !== "capture-not-joined")
-        ? `${LIMITS} ${ONE_SERVER}`
-        : LIMITS,
+    limits: mayBeOneOfSeveral(audit) ? `${LIMITS} ${ONE_SERVER}` : LIMITS,
     next:
       next === null || audit.outcome === "inconclusive" ? undefined : { text: NEXT, command: next.command },
   };
@@ -186,10 +187,6 @@ const TONES = { harm: "bad", undecided: "notable", bug: "notable", warning: "not
 /** The limits and the next step are the same for all servers, so they are shown once. */
 export function captureBlocks(audits: readonly AuditReport[]): readonly Block[] {
   const views = audits.map(captureView);
-  const { next } = views.find((view) => view.next !== undefined) ?? {};
-  const nextStep: readonly Block[] = next
-    ? [...textBlock(next.text), { kind: "command", text: next.command }]
-    : [];
   return [
     ...views.flatMap(({ heading, head, rows, notes, findings, verdict, moreServers }): readonly Block[] => [
       { kind: "heading", level: 1, text: heading, tone: "strong" },
@@ -203,8 +200,33 @@ export function captureBlocks(audits: readonly AuditReport[]): readonly Block[] 
       ...textBlock(moreServers),
     ]),
     ...textBlock(views[0]?.limits),
-    { kind: "group", blocks: nextStep },
+    nextStep(views),
   ];
+}
+
+/** A pass without what its conclusion and its summary say. */
+export function briefCaptureBlocks(audits: readonly AuditReport[]): readonly Block[] {
+  const views = audits.map(captureView);
+  return [
+    ...views.flatMap(({ heading, head, rows, notes, findings, moreServers }): readonly Block[] => [
+      {
+        kind: "group",
+        blocks: [
+          ...textBlock(views.length > 1 ? heading : "", "strong"),
+          { kind: "table", head, rows, numberCount: head.length - 1 },
+          ...notes.filter((note) => note !== LEGEND).flatMap((note) => textBlock(note, "faint")),
+        ],
+      },
+      ...findings.map(findingBlock),
+      ...textBlock(findings.length > 0 ? moreServers : ""),
+    ]),
+    nextStep(views),
+  ];
+}
+
+function nextStep(views: readonly CaptureView[]): Block {
+  const { next } = views.find((view) => view.next !== undefined) ?? {};
+  return { kind: "group", blocks: next ? [...textBlock(next.text), { kind: "command", text: next.command }] : [] };
 }
 
 function findingBlock({ level, title, cause, story, fix }: FindingView): Block {

@@ -19,6 +19,7 @@ import type { LogFile } from "../logs/reading/log-file.ts";
 import { type Log, noteUnmerged, readLog } from "../logs/history/read-log.ts";
 import {
   type AuditReport,
+  briefCaptureBlocks,
   captureBlocks,
   captureCase,
   type CapturePage,
@@ -31,13 +32,16 @@ import {
   type Concluded,
   concludedRun,
   type Conclusion,
-  firstSentence,
 } from "../../report/conclusion.ts";
 import { exitCodeFor, exitText } from "../../report/exit-code.ts";
 import { conclusionHeadline, runsPage } from "../../report/html/page.ts";
 import { checkJson } from "../../report/results/json.ts";
 import { type LabReport, RUN_FILES, type RunOutcome, type RunResult } from "../../verdict/run-result.ts";
-import { plainText } from "../../report/text.ts";
+import { runSummary } from "../../report/summary/run-summary.ts";
+import { joinSummaries } from "../../report/summary/summary.ts";
+import { reportHint } from "../../report/terminal/terminal-report.ts";
+import { captureSummary } from "../capture/capture-summary.ts";
+import { firstSentence, plainText } from "../../report/text.ts";
 import { checkLog, isChaosHistory } from "../logs/check-log.ts";
 import { shellWord } from "../../runner/replay-command.ts";
 import type { CommandContext, Invocation } from "../context.ts";
@@ -129,17 +133,23 @@ function resultOf(results: Results, options: CheckOptions): Omit<CommandResult, 
     ...audits.map((audit) => captureCase(audit, command)),
   ];
   const ofCaptures = captureBlocks(audits);
+  const isBrief = options.verbose !== true && audits.every(({ outcome }) => outcome === "matched");
   return {
     exitCode,
     text: (layout) =>
-      [runs.length > 0 ? runsText(report, { ...layout, ...options }) : "", blocksText(ofCaptures, layout)]
+      [runs.length > 0 ? runsText(report, { ...layout, ...options }) : "", blocksText(isBrief ? briefCaptureBlocks(audits) : ofCaptures, layout)]
         .filter((text) => text !== "")
         .join("\n\n"),
     page: () => pageOf(results, conclusion),
     verdict: {
       ...conclusion,
       startedAt,
-      summary: [
+      summary: joinSummaries([
+        ...(runs.length > 0 ? [runSummary(runs)] : []),
+        ...(audits.length > 0 ? [captureSummary(audits)] : []),
+      ]),
+      hint: runs.length > 0 ? reportHint(runs, options) : undefined,
+      details: [
         ...(runs.length > 0 ? summaryBlocks(report) : []),
         { kind: "list", items: missing },
         ...ofCaptures,
@@ -198,6 +208,7 @@ function checkOne(log: Log, options: CheckOptions): RunResult {
     ...run,
     // What the chaos run did not test is not in its history.
     notes: [...new Set([...(run.notes ?? []), ...(chaos?.notes ?? [])])],
+    ...(chaos?.service !== undefined && { service: chaos.service }),
     title: recorded?.title ?? run.title,
     summary: recorded?.summary ?? run.summary,
     replay: [run.replay, ...readingFlags(options).map(shellWord)].join(" "),

@@ -2,12 +2,16 @@
 import { type ArticleCase, KLEPPMANN_CASES } from "../../../scenarios/kleppmann.ts";
 import { groupBy } from "../../model/group-by.ts";
 import { listText } from "../../model/list-text.ts";
+import { countText } from "../../model/number-text.ts";
 import { lockLibraryOf } from "../../model/locks/libraries.ts";
-import { SEVERITY_NOUNS } from "../../model/severity.ts";
 import { headlineOf, isFailed } from "../../verdict/headline.ts";
 import type { LabReport, RunResult } from "../../verdict/run-result.ts";
-import { conclude, concludedRun } from "../conclusion.ts";
-import { EXIT_CODES } from "../exit-code.ts";
+import { concludedRun, concludeRuns } from "../conclusion.ts";
+import type { RunFinding } from "../../verdict/findings.ts";
+import { CODE_OF_OUTCOME, EXIT_CODES } from "../exit-code.ts";
+import { kindText } from "../finding-text.ts";
+import { runSummary, simulationItems, soleStrategyOf } from "../summary/run-summary.ts";
+import { lockText, sentenceOf, type Summary } from "../summary/summary.ts";
 import { textTable } from "../table.ts";
 import { type Layout, plainText, wrapLines } from "../text.ts";
 import { summariseVariants } from "../variants.ts";
@@ -33,6 +37,8 @@ const FIXES: Readonly<Record<ArticleCase["remedy"], { readonly name: string; rea
       "This lock can report success after its key has expired. Time each acquire, and skip the work if the acquire used up the TTL.",
   },
 };
+
+const ADD_TIMEOUT = "Add a timeout";
 
 const WEAKNESSES: Readonly<Record<ArticleCase["weakness"], string>> = {
   lease: "limit of every lease",
@@ -84,16 +90,18 @@ export function lockLines(runs: Runs, { width, palette }: Layout): Lines {
   const reasons = [...groupBy(results, ({ why }) => why)].flatMap(([why, cases]) =>
     why === undefined ? [] : `About ${casesText(cases)}: ${why}`,
   );
+  const notes = [...advice, ...reasons, ...findingNotes(runs, results)];
   return [
     ...textTable([["Case", "What happened", "Verdict", "Fix"], ...rows], { width, paints }),
-    "",
-    ...[...advice, ...reasons, ...findingNotes(runs, results)].flatMap((note) =>
+    ...(notes.length > 0 ? [""] : []),
+    ...notes.flatMap((note) =>
       wrapLines(note, width - 2).map((line, at) => `${at === 0 ? "-" : " "} ${line}`),
     ),
   ];
 }
 
-function verdictAndFix({ standing, weakness, remedy }: CaseResult): Lines {
+function verdictAndFix({ standing, weakness, remedy, hasHung }: CaseResult): Lines {
+  if (hasHung === true) return ["not tested", ADD_TIMEOUT];
   const { name } = FIXES[remedy];
   // Without a verdict, advise only what every lock needs.
   const precaution = weakness === "lock" ? "-" : name;
@@ -119,16 +127,58 @@ function casesText(cases: readonly CaseResult[]): string {
   return `cases ${isRange ? `${first} to ${last}` : listText(numbers.map(String))}`;
 }
 
+const hungCases = (results: readonly CaseResult[]): readonly CaseResult[] =>
+  results.filter(({ hasHung }) => hasHung === true);
+
+/** The findings beside the cases. If an acquire got stuck, the advice on timeouts covers the late calls. */
+function sideFindings(runs: Runs, results: readonly CaseResult[]): readonly RunFinding[] {
+  const hasHung = hungCases(results).length > 0;
+  return otherFindings(runs).filter(({ code, severity }) => !hasHung || severity === "bug" || !WAITS.includes(code));
+}
+
+const WAITS = ["unbounded-wait", "late-call", "hung-call"];
+
 function findingNotes(runs: Runs, results: readonly CaseResult[]): Lines {
-  // An acquire that waits for silent servers keeps its case from being tested, but a named library can be run with timeouts.
+  const hung = hungCases(results);
+  // A named library can be run with timeouts.
   const bounded = lockLibraryOf(`${runs[0]?.plan?.strategy}+timeouts`);
-  const hung = results.filter(({ hasHung }) => hasHung === true);
+  const remedy =
+    bounded === undefined
+      ? "give each command a timeout (commandTimeout in ioredis), and count a timeout as a refusal"
+      : `use --strategy ${bounded.name}`;
+  const advice = `${ADD_TIMEOUT}: The acquire waits for servers that do not answer, so the run never reaches its fault. To test ${casesText(hung)}, ${remedy}.`;
   return [
-    ...otherFindings(runs).map(
-      ({ severity, cause, fix }) => `Also ${SEVERITY_NOUNS[severity]}: ${cause}.${fix && ` ${fix}.`}`,
-    ),
-    ...(bounded && hung.length > 0 ? [`To test ${casesText(hung)}, use --strategy ${bounded.name}.`] : []),
+    ...(hung.length > 0 ? [advice] : []),
+    ...sideFindings(runs, results).map((one) => `Also ${kindText(one)}: ${one.cause}.${one.fix && ` ${one.fix}.`}`),
   ];
+}
+
+/** The summary goes by cases, as the table does. A case has several runs. */
+export function articleSummary(runs: Runs, article: "lock" | "fixes"): Summary {
+  const { tested, warnings = [] } = runSummary(runs, `Kleppmann's seven cases (${countText(runs.length, "run")})`);
+  const withVariant = (variant: "failingVariant" | "mitigatedVariant"): readonly CaseResult[] =>
+    KLEPPMANN_CASES.map((one, at) => ({ ...one, ...seenIn(runs, one, one[variant]), number: at + 1 }));
+  const [bare, fixed] =
+    article === "lock" ? [caseResults(runs), []] : [withVariant("failingVariant"), withVariant("mitigatedVariant")];
+  const among = (results: readonly CaseResult[], standings: readonly string[], rest = ""): Lines => {
+    const cases = results.filter(({ standing }) => standings.includes(standing));
+    return cases.length === 0 ? [] : [`${casesText(cases)}${rest}`];
+  };
+  const row = (parts: Lines): Lines => (parts.length === 0 ? [] : [sentenceOf(parts.join("; "))]);
+  return {
+    tested,
+    survived: row([
+      ...among(bare, ["held"]),
+      ...among(bare, ["fenced"], ", if your storage checks the tokens"),
+      ...among(fixed, ["held", "fenced"], ", each with its fix"),
+    ]),
+    open: row([
+      ...among(bare, ["harmed", "defect"], article === "lock" ? " gave two holders or damaged data" : " without the fix"),
+      ...among(bare, ["fenced"], " can damage any data that no token protects"),
+    ]),
+    untested: [...among(bare, ["untested", "undecided"]), "other faults (explore)", ...simulationItems(runs)],
+    warnings,
+  };
 }
 
 /** The reason for the conclusion line. It counts cases, unless something else decided the exit code. */
@@ -138,14 +188,12 @@ export function lockConclusion(report: LabReport): string {
   const gaps = results.filter(isGap);
   const findings = otherFindings(runs);
   const lacksOnlyGuard = gaps.length === 0 && findings.length === 0 && failsOnlyRestarts(runs, results);
-  const isExplained = exitCode === EXIT_CODES.safety && (gaps.length > 0 || lacksOnlyGuard);
-  if (exitCode !== EXIT_CODES.ok && !isExplained) {
-    const named = runs.map((run) => ({
-      ...concludedRun(run),
-      name: casesText(results.filter(({ scenario }) => scenario === run.scenario)),
-    }));
-    return conclude(named, report, "run").reason;
-  }
+  const hung = hungCases(results);
+  const isStuck = hung.length > 0 && exitCode !== EXIT_CODES.ok && exitCode !== EXIT_CODES.safety && runs.some(({ outcome }) => outcome === "late");
+  const isExplained = isStuck || (exitCode === EXIT_CODES.safety && (gaps.length > 0 || lacksOnlyGuard));
+  if (exitCode !== EXIT_CODES.ok && !isExplained) return decisiveText(report, results);
+  const strategy = soleStrategyOf(runs);
+  const lock = strategy === undefined ? "the lock" : lockText(strategy);
   const others = results.filter((one) => one.standing === "harmed" && !isGap(one));
   const fenced = results.filter(({ standing }) => standing === "fenced");
   const open = results.filter(({ standing }) => standing === "untested" || standing === "undecided");
@@ -153,9 +201,10 @@ export function lockConclusion(report: LabReport): string {
   const failOn = runs.find((run) => run.failOn !== undefined)?.failOn;
   const allowed = exitCode === EXIT_CODES.ok && failOn ? `, which --fail-on ${failOn} allows` : "";
   return [
+    isStuck && `The acquire of ${lock} hangs while a server does not answer.`,
     gaps.length > 0 && `The lock itself fails ${casesText(gaps)}${allowed}.`,
     lacksOnlyGuard && "The lock does not guard against a restart. If your servers do, add --fail-on bug.",
-    gaps.length === 0 && !lacksOnlyGuard && !hasBug && "These cases found no gap in the lock itself.",
+    gaps.length === 0 && !lacksOnlyGuard && !hasBug && !isStuck && `These cases found no gap in ${lock}.`,
     hasBug && "The runs also found a bug in the lock.",
     others.length > 0 && `You still need a fix outside the lock for ${casesText(others)}.`,
     fenced.length > 0 && `In ${casesText(fenced)}, the data is safe only if your storage checks the tokens.`,
@@ -163,6 +212,14 @@ export function lockConclusion(report: LabReport): string {
   ]
     .filter((sentence) => sentence !== false)
     .join(" ");
+}
+
+/** Names the case of the run that decided the exit code. */
+function decisiveText(report: LabReport, results: readonly CaseResult[]): string {
+  const run = report.runs.find(({ outcome }) => outcome !== "skipped" && CODE_OF_OUTCOME[outcome] === report.exitCode);
+  if (run === undefined) return concludeRuns(report).reason;
+  const cases = casesText(results.filter(({ scenario }) => scenario === run.scenario));
+  return `${concludedRun(run).whatHappened().replace(/\.$/, "")} (${cases}).`;
 }
 
 /** Whether a restart did harm, and every failed run is one that asks for a restart guard. */

@@ -14,7 +14,9 @@ import { findingsOf, type RunFinding } from "../../verdict/findings.ts";
 import { hasTwoHolders } from "../../verdict/headline.ts";
 import type { RunResult } from "../../verdict/run-result.ts";
 import { harmlessTokenViolation } from "../../verdict/violations.ts";
-import { firstSentence } from "../conclusion.ts";
+import { bareReason } from "../../verdict/check-run.ts";
+import { sentenceOf } from "../summary/summary.ts";
+import { firstSentence } from "../text.ts";
 
 /**
  * Worst first.
@@ -103,7 +105,9 @@ function harmIn(run: RunResult, { remedy }: ArticleCase): Seen | undefined {
 }
 
 function withoutHarm(run: RunResult): Seen {
-  const why = firstSentence(run.reason);
+  const reason = firstSentence(bareReason(run));
+  const isWaiting = run.outcome === "inconclusive" && verdictOf(run, "settling") === "unknown";
+  const why = isWaiting ? "The run ended while the lock's call was still waiting." : sentenceOf(reason.replace(/\.$/, ""));
   if (run.outcome === "skipped") return { standing: "untested", text: "skipped", why };
   if (run.header === undefined) return { standing: "untested", text: "could not run", why };
   if (verdictOf(run, "settling") === "invalid" && !run.events.some(({ kind }) => kind === "acquire-granted"))

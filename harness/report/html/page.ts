@@ -5,6 +5,8 @@ import { type Headline, isFailed } from "../../verdict/headline.ts";
 import { concludeRuns, type Conclusion, conclusionLine } from "../conclusion.ts";
 import { resultWord } from "../exit-code.ts";
 import type { LabReport, RunResult } from "../../verdict/run-result.ts";
+import { runSummary } from "../summary/run-summary.ts";
+import { type SummaryRow, summaryRows } from "../summary/summary.ts";
 import { thresholdSentence } from "../threshold.ts";
 import { type RunView, runViewOf } from "./run-view.ts";
 import { EVENTS_MAX } from "./timeline-data.ts";
@@ -20,6 +22,7 @@ export interface Page {
   readonly title: string;
   /** The overall results, most important first. */
   readonly verdicts: readonly Headline[];
+  readonly summary?: readonly SummaryRow[];
   readonly facts: readonly string[];
   readonly commands: readonly string[];
   readonly tables: readonly TableView[];
@@ -78,6 +81,7 @@ export function runsPage(report: Partial<LabReport> & { readonly runs: readonly 
         text: `Limit ${own.outcome}: ${thresholdSentence(own)}`,
       })),
     ],
+    summary: summaryRows(runSummary(runs)),
     facts: [
       countText(runs.length, "run"),
       ...(skipped > 0 ? [`${skipped} skipped`] : []),

@@ -11,7 +11,9 @@ import { concludedMarkdown, type Conclusion, conclusionLine } from "../conclusio
 import { EXIT_CODES, mostSevere } from "../exit-code.ts";
 import type { Page } from "../html/page.ts";
 import { layoutFor, type Output, outputForPeople, type Terminal } from "../terminal/output.ts";
-import { type Layout, plainText } from "../text.ts";
+import { type Summary, summaryRows } from "../summary/summary.ts";
+import { textTable } from "../table.ts";
+import { type Layout, plainText, wrapLines } from "../text.ts";
 import type { Destination } from "./results-folder.ts";
 
 export interface CommandResult {
@@ -32,12 +34,16 @@ export interface CommandResult {
   readonly warning?: string | undefined;
 }
 
-/** What a CI system gets: the conclusion, `summary.md`, JUnit and annotations. */
+/** The conclusion and the summary, and what a CI system gets: `summary.md`, JUnit and annotations. */
 interface CiReport {
   readonly reason: string;
   readonly startedAt: string;
-  readonly summary: readonly Block[];
+  readonly summary: Summary;
+  /** The rest of `summary.md`. */
+  readonly details: readonly Block[];
   readonly cases: readonly TestCase[];
+  /** Follows the summary in the terminal, and says where the rest is. */
+  readonly hint?: string | undefined;
 }
 
 /** Returns the exit code. A report can fill many screens, so the conclusion is at both ends. */
@@ -56,10 +62,7 @@ export function publish(
   const line =
     verdict === undefined || flags.json ? "" : `${paint(conclusionLine({ ...verdict, exitCode }))}\n`;
   if (flags.json) terminal.out.write(result.json.text(exitCode));
-  else {
-    const text = result.text(layout);
-    terminal.out.write(line === "" ? `${text}\n` : `${line}${text === "" ? "" : `\n${text}\n\n`}`);
-  }
+  else terminal.out.write(`${line}${reportText(result, layout)}`);
   const output = outputForPeople(terminal, flags);
   if (verdict !== undefined) reportToGithub({ ...verdict, exitCode }, terminal, output);
   for (const text of [...footer, ...(page === undefined ? [] : [`Report: ${page}`])])
@@ -69,16 +72,35 @@ export function publish(
   return exitCode;
 }
 
+const NOTE_LINES_MAX = 4;
+
+/** Blank lines set a report off from the conclusion and the summary. A mere note needs none. */
+function reportText({ text, verdict }: CommandResult, layout: Layout): string {
+  const { width, palette } = layout;
+  const report = text(layout);
+  if (verdict === undefined) return `${report}\n`;
+  const { summary, hint = "" } = verdict;
+  const lines = [...textTable(summaryRows(summary), { width }), ...wrapLines(hint, width).map(palette.faint)];
+  const ending = lines.map((line) => `${line}\n`).join("");
+  if (report === "") return ending;
+  return report.split("\n").length > NOTE_LINES_MAX ? `\n${report}\n\n${ending}` : `${report}\n${ending}`;
+}
+
+function markdownOf(verdict: CiReport & Conclusion): string {
+  const rows = summaryRows(verdict.summary);
+  return concludedMarkdown(verdict, [{ kind: "table", head: ["Summary", ""], rows }, ...verdict.details]);
+}
+
 /** Returns the path of the page, if one was written. `destination.problem` has the first write error. */
 export function writeFiles(result: CommandResult): string | undefined {
   const { exitCode, destination, json, documents = {}, page, verdict } = result;
   destination.write(json.file, json.text(exitCode));
   for (const [name, text] of Object.entries(documents)) destination.write(name, text);
   if (verdict !== undefined) {
-    destination.write("summary.md", concludedMarkdown({ ...verdict, exitCode }, verdict.summary));
+    destination.write("summary.md", markdownOf({ ...verdict, exitCode }));
     destination.writeJunit(() => junitXml(verdict.cases, verdict.startedAt));
   }
-  return destination.writePage(page);
+  return destination.writePage(() => ({ ...page(), ...(verdict && { summary: summaryRows(verdict.summary) }) }));
 }
 
 /** GitHub drops a larger step summary entirely. */
@@ -90,7 +112,7 @@ function reportToGithub(verdict: CiReport & Conclusion, { env, err }: Terminal, 
   for (const line of githubAnnotations(verdict.cases)) output.write(`${line}\n`);
   const file = env["GITHUB_STEP_SUMMARY"];
   if (file === undefined || file === "") return;
-  const summary = concludedMarkdown(verdict, verdict.summary);
+  const summary = markdownOf(verdict);
   try {
     const before = statSync(file, { throwIfNoEntry: false })?.size ?? 0;
     // Without a blank line, this summary would continue the last paragraph of an earlier command.

@@ -1,11 +1,13 @@
 /** The result of a command whose report is a list of runs: `run`, `replay`, `chaos`, and `merge` for their shards. */
 import { type LabReport, RUN_FILES } from "../../verdict/run-result.ts";
-import { lockConclusion } from "../article/article-report.ts";
+import { articleSummary, lockConclusion } from "../article/article-report.ts";
 import { runCases } from "../ci/run-cases.ts";
 import { summaryBlocks } from "../ci/summary-markdown.ts";
 import { concludeRuns } from "../conclusion.ts";
 import { runsPage } from "../html/page.ts";
-import { type ReportLayout, terminalReport } from "../terminal/terminal-report.ts";
+import { withNamesake } from "../summary/namesake.ts";
+import { runSummary, soleStrategyOf } from "../summary/run-summary.ts";
+import { reportHint, type ReportLayout, terminalReport } from "../terminal/terminal-report.ts";
 import { type Layout, wrapLines } from "../text.ts";
 import { thresholdSentence } from "../threshold.ts";
 import { indexJson } from "./json.ts";
@@ -17,7 +19,7 @@ export function runsResult(
   folder: ResultsFolder,
   options: Partial<ReportLayout>,
 ): CommandResult {
-  const { exitCode, startedAt } = report;
+  const { exitCode, startedAt, runs } = report;
   return {
     exitCode,
     destination: folder,
@@ -27,7 +29,12 @@ export function runsResult(
     verdict: {
       reason: options.article === "lock" ? lockConclusion(report) : concludeRuns(report).reason,
       startedAt,
-      summary: summaryBlocks(report),
+      summary: withNamesake(
+        options.article === undefined ? runSummary(runs) : articleSummary(runs, options.article),
+        soleStrategyOf(runs),
+      ),
+      hint: reportHint(runs, options),
+      details: summaryBlocks(report),
       cases: runCases(report, folder.path),
     },
   };

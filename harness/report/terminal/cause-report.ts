@@ -1,11 +1,10 @@
 /** Groups the runs of a user's lock by cause, so that one bug that fails ten scenarios is shown once. */
 import { groupBy } from "../../model/group-by.ts";
 import { countText } from "../../model/number-text.ts";
-import { SEVERITY_NOUNS } from "../../model/severity.ts";
 import { worstFirst } from "../../verdict/causes/cause.ts";
 import { findingsOf, onlyFollows, type RunFinding } from "../../verdict/findings.ts";
 import { isFailed } from "../../verdict/headline.ts";
-import { findingLines, followersText, harmText } from "../finding-text.ts";
+import { findingLines, followersText, harmText, kindText } from "../finding-text.ts";
 import type { RunResult } from "../../verdict/run-result.ts";
 import { type Layout, truncate, wrapLines } from "../text.ts";
 
@@ -66,8 +65,8 @@ function undecidedLines(runs: readonly RunResult[], { width, palette }: Layout):
 }
 
 function allowedLines(allowed: readonly Seen[], { width }: Layout): readonly string[] {
-  return [...groupBy(allowed, ({ severity }) => severity)].flatMap(([severity, causes]) => {
+  return [...groupBy(allowed, kindText)].flatMap(([kind, causes]) => {
     const names = causes.map(({ code, run }) => `${code} (${run.scenario})`).join(", ");
-    return wrapLines(`Allowed, each ${SEVERITY_NOUNS[severity]}: ${names}.`, width);
+    return wrapLines(`Allowed, each ${kind}: ${names}.`, width);
   });
 }

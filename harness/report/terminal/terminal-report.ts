@@ -1,7 +1,6 @@
 /** The terminal report: timelines for a few scenarios, a table for several, an overview for many. */
 import { isForeignLock } from "../../model/locks/libraries.ts";
 import { countText } from "../../model/number-text.ts";
-import { DEFAULT_STRATEGY } from "../../model/plan/resolve-plan.ts";
 import { type ShopTotals, shopTotals } from "../../model/workload/shop.ts";
 import { checkerGlossary, headlineOf, isDemonstration, isFailed } from "../../verdict/headline.ts";
 import {
@@ -15,9 +14,9 @@ import { comparisonLines, lockLines } from "../article/article-report.ts";
 import { causeReport } from "./cause-report.ts";
 import { diagnosisLines, explainRun } from "../explain.ts";
 import { wrapProse } from "../finding-text.ts";
-import { evidenceKinds } from "../../verdict/violations.ts";
+import { evidenceKinds, violationsOf } from "../../verdict/violations.ts";
 import type { RunResult } from "../../verdict/run-result.ts";
-import { NOT_CHECKED } from "../../verdict/stall-notes.ts";
+import { NOT_CHECKED, WARNING } from "../../verdict/stall-notes.ts";
 import { isServiceRun, serviceReport } from "./service-report.ts";
 import { textTable } from "../table.ts";
 import { type Paint, type Palette, paragraphs, plainText, truncate, wrapLines } from "../text.ts";
@@ -49,30 +48,48 @@ export function terminalReport(runs: readonly RunResult[], layout: ReportLayout)
   if (article === undefined || (quiet && !verbose)) return runsReport(runs, layout);
   const table = article === "lock" ? lockLines(runs, layout) : comparisonLines(runs, width);
   if (verbose) return paragraphs([[runsReport(runs, layout)], table]);
-  const hint = article === "lock" ? lockLegend(table) : "To test your own lock, add --strategy or --exec. ";
-  return [...table, ...wrapLines(`${hint}For timelines, add --verbose.`, width).map(palette.faint)].join(
-    "\n",
-  );
+  return [...table, ...wrapLines(article === "lock" ? lockLegend(table) : "", width).map(palette.faint)].join("\n");
 }
 
+/** Says what `--verbose` would add to this report. */
+export function reportHint(runs: readonly RunResult[], layout: Partial<ReportLayout>): string | undefined {
+  const { article, verbose = false, quiet = false } = layout;
+  if (verbose || quiet) return undefined;
+  if (article === "fixes") return "To test your own lock, add --strategy or --exec. For timelines, add --verbose.";
+  if (article === "lock") return "For timelines, add --verbose.";
+  if (runs.some(isServiceRun))
+    return runs.some(isFailed) ? undefined : "For the evidence, and how to test the rest, add --verbose or open the report.";
+  if (runs.some(isOwnLock) || isCleanLog(runs)) return "For timelines, checkers and fixes, add --verbose.";
+  return scenarioCountOf(runs) > DETAILED_SCENARIOS_MAX
+    ? "For timelines and reasons, run one scenario or add --verbose."
+    : undefined;
+}
+
+const scenarioCountOf = (runs: readonly RunResult[]): number => new Set(runs.map(({ scenario }) => scenario)).size;
+
+const isOwnLock = ({ plan }: RunResult): boolean => plan !== undefined && isForeignLock(plan.strategy);
+
+/** One log or history, in which no checker found anything. */
+const isCleanLog = ([run, ...others]: readonly RunResult[]): boolean =>
+  run?.outcome === "matched" && run.plan === undefined && others.length === 0 && violationsOf(run).length === 0;
+
 function lockLegend(lines: Lines): string {
-  return lines.some((line) => /\bW\d/.test(line)) ? "W1 and W2 are clients; A, B, ... are servers. " : "";
+  return lines.some((line) => /\bW\d/.test(line)) ? "W1 and W2 are clients; A, B, ... are servers." : "";
 }
 
 function runsReport(runs: readonly RunResult[], layout: ReportLayout): string {
-  const { verbose = false, width, palette } = layout;
+  const { verbose = false, width } = layout;
   const quiet = layout.quiet === true && !verbose;
   const variants = summariseVariants(runs);
   const failed = variants.filter(({ run }) => isFailed(run));
-  const scenarioCount = new Set(runs.map(({ scenario }) => scenario)).size;
+  const scenarioCount = scenarioCountOf(runs);
   const isDetailed = verbose || (!quiet && scenarioCount <= DETAILED_SCENARIOS_MAX);
-  const isOwnLock = runs.some(({ plan }) => plan !== undefined && isForeignLock(plan.strategy));
+  const isJudged = runs.some((run) => isServiceRun(run) || isOwnLock(run)) || isCleanLog(runs);
+  // The summary tells the rest of such a pass.
+  if (isJudged && !verbose && failed.length === 0) return noteLines(runs, layout).join("\n");
   if (runs.some(isServiceRun) && !verbose)
-    return paragraphs([
-      ...runs.flatMap((run) => serviceReport(run, { ...layout, omitsPass: runs.length === 1 })),
-      noteLines(runs, width),
-    ]);
-  if (isOwnLock && !verbose) return groupedReport(runs, layout);
+    return paragraphs([...runs.flatMap((run) => serviceReport(run, layout)), noteLines(runs, layout)]);
+  if (isJudged && !verbose) return groupedReport(runs, layout);
   const hasTable = verbose || (!quiet && scenarioCount <= TABLE_SCENARIOS_MAX);
   const detailed = [
     ...(isDetailed ? variants.map(({ run }) => run).filter((run) => !isFailed(run)) : []),
@@ -88,17 +105,10 @@ function runsReport(runs: readonly RunResult[], layout: ReportLayout): string {
     ...(quiet || hasTable ? [] : overview(variants, layout)),
     ...detailed.map((run) => runDetail(run, layout)),
     glossary.length === 0 ? [] : ["What the checkers require:", ...textTable(glossary, { width, indent: 2 })],
-    noteLines(runs, width),
+    noteLines(runs, layout),
     variantTable(hasTable ? variants : failed, layout),
-    [
-      ...skipLines(runs, width),
-      ...(quiet || !runs.some(isCoreOnly) ? [] : [palette.faint(CORE_ONLY)]),
-      ...(isDetailed || quiet ? [] : [palette.faint(MORE_DETAIL)]),
-    ],
   ]);
 }
-
-const MORE_DETAIL = "For timelines and reasons, run one scenario or add --verbose.";
 
 function groupedReport(runs: readonly RunResult[], layout: ReportLayout): string {
   const { width, palette } = layout;
@@ -113,38 +123,23 @@ function groupedReport(runs: readonly RunResult[], layout: ReportLayout): string
       );
     }),
     ...causeReport(runs, layout),
-    [
-      ...noteLines(runs, width),
-      ...skipLines(runs, width),
-      palette.faint("For timelines and checkers, add --verbose."),
-    ],
+    noteLines(runs, layout),
   ]);
 }
 
-function noteLines(runs: readonly RunResult[], width: number): Lines {
-  const notes = [...new Set(runs.flatMap((run) => run.notes ?? []))];
-  const unchecked = notes.filter((note) => note.startsWith(NOT_CHECKED));
+/** The summary has the warnings, and a short form of what a pass did not check. */
+function noteLines(runs: readonly RunResult[], { width, verbose }: ReportLayout): Lines {
+  const notes = [...new Set(runs.flatMap((run) => run.notes ?? []))].filter((note) => !note.startsWith(WARNING));
+  const listsUnchecked = verbose === true || runs.some(isFailed);
+  const unchecked = notes.filter((note) => listsUnchecked && note.startsWith(NOT_CHECKED));
   const itemLines = (note: string): Lines =>
     wrapLines(note.slice(NOT_CHECKED.length), width - 2).map((line, at) => `${at === 0 ? "-" : " "} ${line}`);
   return [
     ...notes
-      .filter((note) => !unchecked.includes(note))
+      .filter((note) => !note.startsWith(NOT_CHECKED))
       .flatMap((note) => wrapLines(plainText(`Note: ${note}`), width)),
     ...(unchecked.length === 0 ? [] : [NOT_CHECKED, ...unchecked.flatMap(itemLines)]),
   ];
-}
-
-const CORE_ONLY = "This ran our algorithm alone; --strategy coordinator runs the whole library.";
-
-const isCoreOnly = ({ backend, plan }: RunResult): boolean =>
-  backend === "simulated" && plan?.strategy === DEFAULT_STRATEGY;
-
-function skipLines(runs: readonly RunResult[], width: number): Lines {
-  if (!runs.some(({ outcome }) => outcome === "skipped")) return [];
-  return wrapLines(
-    "A skipped run does not fit this lock, this backend or these settings. summary.md gives each reason.",
-    width,
-  );
 }
 
 function paintOf({ run, headline }: Pick<VariantSummary, "run" | "headline">, palette: Palette): Paint {

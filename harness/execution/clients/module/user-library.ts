@@ -54,6 +54,12 @@ export function userPackage(
   return { file, version };
 }
 
+/** The version of a package in the user's project, if it is there. */
+export function installedVersion(name: string): string | undefined {
+  const file = resolveFrom(process.cwd(), name);
+  return file === undefined ? undefined : versionOf(file);
+}
+
 function installLine({ install }: LockLibrary): string {
   return `Run \`npm install ${install.join(" ")}\`.`;
 }

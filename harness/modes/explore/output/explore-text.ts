@@ -1,11 +1,12 @@
 /** The result of a random or exhaustive search in words. */
-import { listText } from "../../../model/list-text.ts";
 import { countText } from "../../../model/number-text.ts";
 import { type Finding, onlyFollows } from "../../../verdict/findings.ts";
 import type { Tally } from "../explore-range.ts";
-import { isAtLeast, type Severity, SEVERITY_NOUNS } from "../../../model/severity.ts";
+import { isAtLeast, SEVERITY_NOUNS } from "../../../model/severity.ts";
 import { EXIT_CODES } from "../../../report/exit-code.ts";
-import { findingLines, followersText, harmText } from "../../../report/finding-text.ts";
+import { findingLines, followersText, harmText, kindText } from "../../../report/finding-text.ts";
+import { isLateHolder } from "../../../report/summary/dangers.ts";
+import { lockText, noBugText } from "../../../report/summary/summary.ts";
 import { textTable } from "../../../report/table.ts";
 import { paragraphs, plainText, WIDTH_DEFAULT, wrapLines } from "../../../report/text.ts";
 import {
@@ -16,31 +17,14 @@ import {
   findingsIn,
   type Found,
 } from "./explore-report.ts";
+import { THOROUGH_SCHEDULES } from "./search-summary.ts";
 
-/** What each safeguard of schedules/safeguard-probes.ts protects against. */
-const DANGERS: Readonly<Partial<Record<string, string>>> = {
-  "restarted-empty": "a server that restarts empty",
-  "volatile-counter": "a lost token counter",
-  "holder-paused": "a holder that pauses past its TTL",
-  "expired-grant": "a reply that comes after the TTL",
-  "client-clock": "a client's clock that jumps",
-  "unbounded-wait": "a server that hangs",
-};
-
-/** Unless `isVerbose`, a pass takes a few lines, and a failure shows its findings alone. */
+/** Unless `isVerbose`, a pass has only its summary, and a failure shows its findings alone. */
 export function exploreText(report: ExploreReport, isVerbose: boolean): string {
   const { tally, safeguards = [] } = report;
   const all = findingsIn(report);
   const followers = isVerbose ? [] : all.filter((one) => isFollower(one, all));
   const findings = all.filter((one) => !followers.includes(one));
-  const dangers = safeguards.flatMap(({ cause }) => (cause ? (DANGERS[cause.code] ?? cause.code) : []));
-  const brief = [
-    ...(followers.length > 0 ? [followersText(followers.length)] : []),
-    ...(safeguards.length > 0
-      ? [`The lock has no safeguard against ${listText(dangers)}. That does not fail the search.`]
-      : []),
-    `For ${safeguards.length > 0 ? "their fixes, " : ""}${all.length > 0 ? "timelines " : "details "}and fault counts, add --verbose or open the report.`,
-  ];
   return paragraphs([
     ...findings.map((one, at) =>
       foundLines(one, {
@@ -49,7 +33,11 @@ export function exploreText(report: ExploreReport, isVerbose: boolean): string {
         ...(findings.length > 1 && { number: at + 1 }),
       }),
     ),
-    [searchedText(report), ...stoppedText(report), ...(isVerbose ? [] : brief)].flatMap(wrap),
+    [
+      ...(isVerbose ? [searchedText(report)] : []),
+      ...stoppedText(report),
+      ...(followers.length > 0 ? [followersText(followers.length)] : []),
+    ].flatMap(wrap),
     ...(isVerbose ? [coverageLines(tally), allowedLines(tally), safeguardLines(safeguards)] : []),
   ]);
 }
@@ -106,7 +94,7 @@ function safeguardLines(safeguards: readonly Found[]): readonly string[] {
       cause === undefined
         ? []
         : [
-            ["-", `${cause.code}: ${cause.cause}.`],
+            ["-", `${cause.code}${isLateHolder(cause) ? ` (${kindText(cause)})` : ""}: ${cause.cause}.`],
             ...(cause.fix === "" ? [] : [["", `Fix: ${cause.fix}.`]]),
           ],
       { width: WIDTH_DEFAULT },
@@ -125,20 +113,21 @@ type Counted = Omit<ExploreReport, "tally"> & {
 
 /** Why a random search has its exit code. */
 export function exploreReason(report: Counted): string {
-  const { tally, interrupted, question, safeguards = [] } = report;
+  const { tally, interrupted, question } = report;
   const failure = findingsReason(findingsIn(report), report.exitCode);
   if (failure !== undefined) return failure;
   if (interrupted) return "No violation found so far.";
   if (report.timedOut === true)
     return "The time limit ended the search, and it had found nothing. Raise --seconds, or lower --schedules.";
   if (tally.vacuousCount === tally.scheduleCount) return "No schedule had contention.";
-  const usual = safeguards.length > 0 ? "No bug found." : "No violation found.";
-  return withLimits(question.failOn === undefined ? usual : nothingFound(question.failOn), report);
+  const short = question.backend !== undefined && tally.scheduleCount < THOROUGH_SCHEDULES;
+  const clean = noBugText(lockText(question.strategy), question.failOn);
+  return short ? `${clean} This was a short search.` : clean;
 }
 
 /** Why an exhaustive search has its exit code. */
 export function exhaustiveReason(
-  report: Pick<Counted, "found" | "exitCode"> & { readonly failOn?: Severity | undefined },
+  report: Pick<ExhaustiveReport, "found" | "exitCode" | "failOn" | "strategy">,
 ): string {
   const { exitCode, failOn } = report;
   const failure = findingsReason(findingsIn(report), exitCode);
@@ -146,7 +135,7 @@ export function exhaustiveReason(
   if (exitCode === EXIT_CODES.interrupted) return "No violation found so far.";
   if (exitCode !== EXIT_CODES.ok)
     return "The time limit ended the search, and it had found nothing. Raise --seconds.";
-  if (failOn !== undefined) return nothingFound(failOn);
+  if (failOn !== undefined) return noBugText(lockText(report.strategy), failOn);
   return "No schedule had overlapping leases, a free quorum during a lease, or a delete of another client's key.";
 }
 
@@ -164,32 +153,6 @@ function findingsReason(findings: readonly Found[], exitCode: number): string | 
 function titleOf({ kind, cause, checker, headline = `"${checker}" was violated` }: Found): string {
   if (kind === "unchecked") return `Not decided (${cause?.code ?? checker})`;
   return cause === undefined ? headline : harmText({ ...cause, harm: headline });
-}
-
-/** Qualifies the verdict of a search on real servers, which covers far less than one in simulation. */
-function withLimits(verdict: string, { question, targeted, tally }: Counted): string {
-  const { scheduleCount } = tally;
-  if (question.backend === undefined || scheduleCount >= THOROUGH_SCHEDULES) return verdict;
-  const { scenarios = [], untried = [] } = targeted ?? {};
-  const generated = countText(Math.max(0, scheduleCount - scenarios.length), "generated schedule");
-  const known = `${scenarios.length - untried.length} of ${scenarios.length} scenarios for known bugs and `;
-  return [
-    verdict.replace(".", ` in a short search: ${scenarios.length > 0 ? known : ""}${generated}.`),
-    ...(untried.length > 0 ? [`Not tested: ${listText(untried)}.`] : []),
-    `Rarer bugs can take ${THOROUGH_SCHEDULES} schedules or more to find; raise --schedules.`,
-  ].join(" ");
-}
-
-/** The default in simulation. */
-const THOROUGH_SCHEDULES = 1000;
-
-function nothingFound(failOn: Severity): string {
-  const sentences = {
-    bug: "No bug found. Missing safeguards and limits were allowed.",
-    safeguard: "No bug or missing safeguard found. Limits were allowed.",
-    limit: "No violation found.",
-  };
-  return sentences[failOn];
 }
 
 function allowedLines({ allowed }: Tally): readonly string[] {

@@ -4,8 +4,10 @@ import { listText } from "../../../model/list-text.ts";
 import { countText } from "../../../model/number-text.ts";
 import { conclusionHeadline, type Page, runViewsOf, type TableView } from "../../../report/html/page.ts";
 import { readStoredRun } from "../../../report/results/stored-results.ts";
+import { summaryRows } from "../../../report/summary/summary.ts";
 import { type ExhaustiveReport, type ExploreReport, findingsIn, type Found } from "./explore-report.ts";
 import { exhaustiveReason, exploreReason } from "./explore-text.ts";
+import { searchSummary } from "./search-summary.ts";
 
 type Coverage = Pick<Page, "title" | "facts" | "tables">;
 
@@ -19,7 +21,7 @@ export function searchPage(report: ExploreReport | ExhaustiveReport, folder: str
   const findings = findingsIn(report).map((found) => viewsOf(found, folder));
   const missing: TableView = {
     title: "Missing safeguards",
-    note: "These fail the search only with --fail-on safeguard.",
+    note: "These fail the search only with --fail-on safeguard. A paused holder is a limit of every lease, and fencing is the safeguard for it.",
     head: ["Code", "Cause", "Fix", "Replay"],
     rows: safeguards.flatMap(({ cause, replay }) =>
       cause ? [[cause.code, cause.cause, cause.fix, replay]] : [],
@@ -28,6 +30,7 @@ export function searchPage(report: ExploreReport | ExhaustiveReport, folder: str
   return {
     ...coverage,
     verdicts: [conclusionHeadline({ exitCode, reason })],
+    summary: summaryRows(searchSummary(report)),
     commands: [command],
     tables: [
       // A finding with a story has told these steps already.

@@ -8,12 +8,14 @@ import { causeAndFix } from "../../../report/finding-text.ts";
 import type { CommandResult } from "../../../report/results/publish.ts";
 import type { ResultsFolder } from "../../../report/results/results-folder.ts";
 import { readStoredRun } from "../../../report/results/stored-results.ts";
+import { withNamesake } from "../../../report/summary/namesake.ts";
 import { terminalReport } from "../../../report/terminal/terminal-report.ts";
 import { jsonText, type Layout } from "../../../report/text.ts";
 import type { ResultFlags } from "../../flags.ts";
 import { type ExhaustiveReport, type ExploreReport, findingFrom, findingsIn } from "./explore-report.ts";
 import { exhaustiveReason, exhaustiveText, exploreReason, exploreText } from "./explore-text.ts";
 import { searchPage } from "./search-page.ts";
+import { searchSummary } from "./search-summary.ts";
 
 export const EXPLORE_FILE = "explore.json";
 export const EXHAUSTIVE_FILE = "exhaustive.json";
@@ -69,7 +71,9 @@ function resultOf(
     verdict: {
       reason,
       startedAt: new Date(nowMs - durationMs).toISOString(),
-      summary: [
+      summary: withNamesake(searchSummary(report), "bounds" in report ? report.strategy : report.question.strategy),
+      hint: options.verbose ? undefined : "For fixes, timelines and fault counts, add --verbose or open the report.",
+      details: [
         { kind: "command", text: command },
         { kind: "lines", lines: text(true).split("\n") },
       ],

@@ -1,0 +1,103 @@
+/** The summary of a random or exhaustive search. */
+import { situationOfKind, SITUATIONS } from "../../../model/faults/situations.ts";
+import { listText } from "../../../model/list-text.ts";
+import { countText } from "../../../model/number-text.ts";
+import { EXIT_CODES } from "../../../report/exit-code.ts";
+import { type Danger, dangerTexts, isLateHolder, OUTLASTED } from "../../../report/summary/dangers.ts";
+import {
+  beyondSimulation,
+  lockText,
+  sentenceOf,
+  serversText,
+  situationsIn,
+  situationsText,
+  type Summary,
+  unmetIn,
+} from "../../../report/summary/summary.ts";
+import { addExposures } from "../../../verdict/exposure.ts";
+import type { ExhaustiveReport, ExploreReport } from "./explore-report.ts";
+
+/** The default in simulation. */
+export const THOROUGH_SCHEDULES = 1000;
+
+export function searchSummary(report: ExploreReport | ExhaustiveReport): Summary {
+  const summary = "bounds" in report ? exhaustiveSummary(report) : randomSummary(report);
+  return report.exitCode === EXIT_CODES.ok ? summary : { ...summary, survived: [], open: [], untested: [] };
+}
+
+function randomSummary(report: ExploreReport): Summary {
+  const { question, tally, probed } = report;
+  const { strategy, backend = "simulated", allow } = question;
+  const servers = serversText(tally.exposure, { backends: [backend] });
+  const lifted = allow.length === 0 ? "" : ` (--allow ${allow.join(", ")})`;
+  const schedules = `${countText(tally.scheduleCount, "schedule")} of faults${lifted}`;
+  const exposure = addExposures(tally.exposure, probed);
+  // Work that outlasts the TTL overlaps under any fault, so one harmless meeting is enough for an ordinary one.
+  // A search does not judge what a late holder does to the data.
+  const survived = situationsIn(exposure, ({ met, harmed }, name) => {
+    const { defeats } = SITUATIONS[name];
+    return defeats === undefined ? harmed < met : defeats === "lease" && harmed === 0;
+  });
+  return {
+    tested: [sentenceOf(`${lockText(strategy)}, in ${schedules} ${servers}`)],
+    survived: tally.exposure === undefined ? [] : [sentenceOf(situationsText(survived) || "no fault met a lock")],
+    open: openTexts(report),
+    untested: [
+      ...(tally.exposure === undefined ? [] : [situationsText(unmetIn(exposure))].filter(Boolean)),
+      ...(backend === "simulated" ? beyondSimulation(strategy) : serverItems(report)),
+      ...(tally.scheduleCount < THOROUGH_SCHEDULES ? [`rare races (--schedules ${THOROUGH_SCHEDULES})`] : []),
+    ],
+  };
+}
+
+function openTexts({ tally, safeguards = [], question }: ExploreReport): readonly string[] {
+  const overlapCount = tally.exposure?.overlapCount ?? 0;
+  const missing = safeguards.flatMap(({ cause }): readonly Danger[] => (cause === undefined ? [] : [cause]));
+  // Within the assumptions, a search passes only if no two leases overlap. So each overlap has a late holder.
+  const isWithin = question.allow.length === 0;
+  const seen = (dangers: readonly Danger[]): string | undefined =>
+    dangers.includes(OUTLASTED) && isWithin && overlapCount > 0
+      ? `seen in ${countText(overlapCount, "schedule")}`
+      : undefined;
+  const allowed = situationsIn(
+    tally.exposure,
+    ({ harmed }, name) => !isWithin && harmed > 0 && SITUATIONS[name].defeats === "lease",
+  );
+  return [
+    ...dangerTexts([OUTLASTED, ...missing.filter((one) => !isLateHolder(one))], { seen }),
+    ...(allowed.length === 0 ? [] : [`Two holders in schedules with ${situationsText(allowed)}. --fail-on allows that.`]),
+    ...(isWithin || overlapCount === 0 ? [] : [`Work overlapped in ${countText(overlapCount, "schedule")}.`]),
+  ];
+}
+
+function serverItems({ targeted, dropped = {} }: ExploreReport): readonly string[] {
+  const { untried = [] } = targeted ?? {};
+  const needs = Object.keys(dropped).map((need) => {
+    const situation = situationOfKind(need);
+    return situation === undefined ? need : SITUATIONS[situation].words;
+  });
+  const count = Object.values(dropped).reduce((sum, own) => sum + own, 0);
+  return [
+    ...(untried.length === 0 ? [] : [`${untried.length === 1 ? "scenario" : "scenarios"} ${listText(untried)}`]),
+    ...(count === 0
+      ? []
+      : [`${countText(count, "schedule")} that these servers cannot run, with ${listText([...new Set(needs)])}`]),
+  ];
+}
+
+function exhaustiveSummary({ strategy, bounds }: ExhaustiveReport): Summary {
+  const count = bounds.reduce((sum, { scheduleCount }) => sum + scheduleCount, 0);
+  const kinds = bounds.flatMap(({ faults }) => Object.keys(faults));
+  return {
+    tested: [
+      sentenceOf(`${lockText(strategy)}, in ${countText(count, "schedule")} of two workers on simulated Redis servers`),
+    ],
+    survived: [
+      kinds.length === 0
+        ? "The orders and delays of messages above."
+        : `The schedules above, with these faults: ${listText([...new Set(kinds)].sort())}.`,
+    ],
+    open: dangerTexts([OUTLASTED]),
+    untested: ["more workers, nodes or faults than above", "real servers"],
+  };
+}

@@ -1,0 +1,208 @@
+/** The summary of a list of runs: scenarios, a chaos run, or the histories and logs that `check` has read. */
+import { eventsOf } from "../../model/history/events-of.ts";
+import { hasCalls } from "../../model/history/history.ts";
+import { listText } from "../../model/list-text.ts";
+import { countText } from "../../model/number-text.ts";
+import { DEFAULT_SYSTEM, isRedis } from "../../model/system-name.ts";
+import { worstFirst } from "../../verdict/causes/cause.ts";
+import { addExposures, type Exposure, exposureOf } from "../../verdict/exposure.ts";
+import { findingsOf } from "../../verdict/findings.ts";
+import { hasTwoHolders, isFailed, lostUpdateCount, lowerFirst, violationText } from "../../verdict/headline.ts";
+import type { RunResult } from "../../verdict/run-result.ts";
+import { NOT_CHECKED, WARNING } from "../../verdict/stall-notes.ts";
+import { violationsOf } from "../../verdict/violations.ts";
+import { firstSentence, truncate } from "../text.ts";
+import { type Danger, dangerTexts, givesTwoHolders, isLateHolder, OUTLASTED } from "./dangers.ts";
+import {
+  beyondSimulation,
+  lockText,
+  sentenceOf,
+  serversText,
+  situationsIn,
+  situationsText,
+  type Summary,
+  unmetIn,
+} from "./summary.ts";
+
+type Runs = readonly RunResult[];
+
+const NAMES_MAX = 3;
+const SERVICE_WIDTH_MAX = 60;
+const UNRECORDED = [
+  "any fault that did not happen in the recording (chaos causes faults)",
+  "work that was not logged",
+];
+const LOST_KEY =
+  "Two holders if a restart or a failover loses the key, unless the lock guards against that. One run can miss it.";
+
+const distinct = <Item>(items: readonly Item[]): readonly Item[] => [...new Set(items)];
+const isMutant = ({ plan }: RunResult): boolean => plan?.strategy.startsWith("mutant:") === true;
+const isService = ({ scenario, header }: RunResult): boolean => scenario === "chaos" && !hasCalls(header);
+/** A user's log or history: the lab did not run it, and knows neither its servers nor its faults. */
+const isLog = (run: RunResult): boolean =>
+  run.plan === undefined && !isService(run) && !run.events.some(({ kind }) => kind === "fault-applied");
+
+/** @param subject what was run, if the runs' own names do not say it best. */
+export function runSummary(all: Runs, subject?: string): Summary {
+  const ran = all.filter(({ header, outcome }) => header !== undefined && outcome !== "skipped");
+  // A mutant is meant to break, and says nothing about the lock beside it.
+  const own = ran.every(isMutant) ? ran : ran.filter((run) => !isMutant(run));
+  const exposure = own.map(runExposure).reduce(addExposures, undefined);
+  const hasPassed = ran.length > 0 && !all.some(isFailed);
+  const skippedCount = all.filter(({ outcome }) => outcome === "skipped").length;
+  return {
+    tested: testedTexts(ran, exposure, subject),
+    survived: hasPassed ? [survivedText(own, exposure)] : [],
+    open: hasPassed ? openTexts(own, exposure) : [],
+    untested: [
+      ...(hasPassed ? untestedItems(own, exposure) : []),
+      ...(skippedCount > 0 ? [`${countText(skippedCount, "skipped run")} (summary.md says why)`] : []),
+      ...(hasPassed ? simulationItems(own) : []),
+    ],
+    warnings: notesAfter(WARNING, all),
+  };
+}
+
+export function simulationItems(runs: Runs): readonly string[] {
+  const isSimulated = runs.every((run) => run.backend === "simulated" && !isLog(run));
+  return isSimulated ? beyondSimulation(soleStrategyOf(runs)) : [];
+}
+
+/** The lock of all runs, mutants aside. */
+export function soleStrategyOf(runs: Runs): string | undefined {
+  const own = runs.every(isMutant) ? runs : runs.filter((run) => !isMutant(run));
+  const [first, ...others] = distinct(own.flatMap(({ plan }) => plan?.strategy ?? []));
+  return others.length === 0 ? first : undefined;
+}
+
+function runExposure({ header, events, plan, checkers }: RunResult): Exposure | undefined {
+  return header && exposureOf({ history: { header, events }, plan, checkers });
+}
+
+const notesAfter = (marker: string, runs: Runs): readonly string[] =>
+  runs.flatMap(({ notes = [] }) =>
+    notes.flatMap((note) => (note.startsWith(marker) ? note.slice(marker.length).trim() : [])),
+  );
+
+function namesText(names: readonly string[], noun: string): string {
+  return names.length > NAMES_MAX ? countText(names.length, noun) : listText(names);
+}
+
+function testedTexts(ran: Runs, exposure: Exposure | undefined, subject: string | undefined): readonly string[] {
+  const staged = ran.filter((run) => !isLog(run) && !isService(run));
+  const logs = ran.filter(isLog);
+  return [
+    ...(staged.length === 0 ? [] : [scenariosText(staged, exposure, subject)]),
+    ...ran.filter(isService).map(serviceText),
+    ...(logs.length > NAMES_MAX ? [`${logs.length} recordings.`] : logs.map(logText)),
+  ];
+}
+
+function scenariosText(runs: Runs, exposure: Exposure | undefined, subject: string | undefined): string {
+  const strategies = distinct(runs.flatMap(({ plan }) => plan?.strategy ?? []));
+  const mutants = strategies.length > 1 ? strategies.filter((name) => name.startsWith("mutant:")) : [];
+  const locks = [
+    ...strategies.filter((name) => !mutants.includes(name)).map(lockText),
+    ...(mutants.length === 0 ? [] : [countText(mutants.length, "deliberately broken lock")]),
+  ];
+  const shown = locks.length > NAMES_MAX ? [...locks.slice(0, 1), `${strategies.length - 1} other locks`] : locks;
+  const scenarios = namesText(distinct(runs.map(({ scenario }) => scenario)), "scenario");
+  const servers = serversText(exposure, {
+    backends: runs.map(({ backend }) => backend),
+    systems: distinct(runs.map(({ header }) => header?.system ?? DEFAULT_SYSTEM)),
+  });
+  const lock = listText(shown) || "a lock that the history does not name";
+  return sentenceOf(`${lock}, in ${subject ?? `${countText(runs.length, "run")} of ${scenarios}`} ${servers}`);
+}
+
+function serviceText(run: RunResult): string {
+  const { service, header, backend, plan, summary } = run;
+  const name = service === undefined ? "your service" : `\`${truncate(service, SERVICE_WIDTH_MAX)}\``;
+  const servers = serversText(runExposure(run), { backends: [backend], systems: [plan?.topology ?? DEFAULT_SYSTEM] });
+  return `${countText(header?.workers.length ?? 0, "instance")} of ${name} ${servers}. ${summary}`;
+}
+
+function logText({ header, events, summary }: RunResult): string {
+  const grants = header === undefined ? [] : eventsOf({ header, events }, "acquire-granted");
+  const resources = namesText(distinct(grants.map(({ resource }) => resource)), "resource") || "a lock";
+  const holders = countText(distinct(grants.map(({ worker }) => worker)).length, "holder");
+  return `A recording: ${countText(grants.length, "hold")} of ${resources}, by ${holders}. ${summary}`;
+}
+
+function survivedText(runs: Runs, exposure: Exposure | undefined): string {
+  if (runs.every(isLog)) return "Only what happened in the recording. The lab injected no fault.";
+  const always = situationsText(situationsIn(exposure, ({ harmed }) => harmed === 0));
+  const sometimes = situationsText(situationsIn(exposure, ({ met, harmed }) => harmed > 0 && harmed < met));
+  const sentences = [
+    ...(always === "" ? [] : [sentenceOf(always)]),
+    ...(sometimes === "" ? [] : [`Only some of the time: ${sometimes}.`]),
+  ];
+  if (sentences.length > 0) return sentences.join(" ");
+  const met = situationsText(situationsIn(exposure, () => true));
+  return met === "" ? "No fault met a lock." : `Nothing: its only faults were ${met}.`;
+}
+
+const isViolated = (run: RunResult, name: string): boolean =>
+  violationsOf(run).some(({ checker }) => checker === name);
+
+export const hasOverlap = (run: RunResult): boolean => hasTwoHolders(run) || isViolated(run, "actual");
+
+/** The causes of the run's allowed violations. If none is proven, the violations speak for themselves. */
+function dangersOf(run: RunResult): readonly Danger[] {
+  const findings = findingsOf(run);
+  const violations = violationsOf(run);
+  const isExplained = (checker: string): boolean =>
+    checker === "actual" || checker === "stale" ? findings.some(givesTwoHolders) : findings.length > 0;
+  const unexplained = violations
+    .filter(({ checker, evidence }) => evidence[0].severity === "bug" ? findings.length === 0 : !isExplained(checker))
+    .map((violation): Danger => {
+      const [{ code = violation.checker, severity = "bug" }] = violation.evidence;
+      const isLate = violation.checker === "actual" && severity === "limit" && findings.length === 0;
+      return isLate ? OUTLASTED : { code, severity, cause: violationText(violation, run) };
+    });
+  return [...findings, ...unexplained];
+}
+
+function openTexts(runs: Runs, exposure: Exposure | undefined): readonly string[] {
+  if (runs.every(isMutant)) return ["This lock is broken on purpose."];
+  const seen = runs.flatMap((run) => dangersOf(run).map((danger) => ({ ...danger, run })));
+  // A lock in PostgreSQL can end with its transaction, and need not be a lease.
+  const isLease = runs.some(({ header }) => header?.system !== "postgres");
+  const standing = isLease && !seen.some(isLateHolder) ? [OUTLASTED] : [];
+  const where = (dangers: readonly Danger[]): string | undefined =>
+    seenText(
+      distinct(seen.filter(({ code }) => dangers.some((one) => one.code === code)).map(({ run }) => run)),
+      runs.length,
+    );
+  const isFenced = runs.every((run) => run.header?.fencing === true && !isViolated(run, "stale"));
+  const lostKeys = situationsIn(exposure, ({ harmed }, name) => harmed === 0 && (name === "empty-restart" || name === "failover"));
+  return [
+    ...dangerTexts([...worstFirst(seen), ...standing], { seen: where, isFenced }),
+    ...(runs.some(isService) && lostKeys.length > 0 && !isFenced ? [LOST_KEY] : []),
+  ];
+}
+
+function seenText(runs: Runs, totalCount: number): string | undefined {
+  const damaged = runs.filter((run) => isViolated(run, "stale"));
+  const count = runs.filter((run) => hasOverlap(run) || damaged.includes(run)).length;
+  if (count === 0) return undefined;
+  const lostCount = runs.reduce((sum, run) => sum + lostUpdateCount(run), 0);
+  const lost = `${countText(lostCount, "update")} ${lostCount === 1 ? "was" : "were"} lost`;
+  const damage = damaged.length === 0 ? "" : `, and ${lostCount > 0 ? lost : "the data was damaged"}`;
+  return `seen in ${totalCount === 1 ? "this run" : countText(count, "run")}${damage}`;
+}
+
+function untestedItems(runs: Runs, exposure: Exposure | undefined): readonly string[] {
+  const noted = notesAfter(NOT_CHECKED, runs).map((note) => lowerFirst(firstSentence(note).replace(/\.$/, "")));
+  if (runs.every(isLog)) {
+    const checksData = runs.some(({ checkers }) =>
+      checkers.some(({ checker, verdict }) => checker === "stale" && verdict.kind !== "not-applicable"),
+    );
+    return [...UNRECORDED, ...(checksData ? [] : ["lost updates"]), ...noted];
+  }
+  const hasRedis = runs.some(({ header }) => header !== undefined && isRedis(header));
+  const unmet = unmetIn(exposure).filter(
+    (name) => (hasRedis || name !== "errors") && !noted.includes(situationsText([name])),
+  );
+  return [...(unmet.length === 0 ? [] : [situationsText(unmet)]), ...noted];
+}

@@ -1,0 +1,132 @@
+/**
+ * The short summary of `run`, `explore`, `chaos` and `check`. Each answers the same four questions from its record:
+ *
+ *     Tested      ./lock.mjs, in 1000 schedules on one simulated Redis, with a TTL of 10 s.
+ *     Survived    Slow links, cut links and errors from Redis.
+ *     Still open  Two holders if one pauses past the TTL.
+ *     Not tested  Failovers; real servers (--backend local).
+ *
+ * This file has the rows, and the phrases that the commands share. `publish` shows them in every kind of report.
+ */
+import { type Situation, SITUATION_NAMES, SITUATIONS } from "../../model/faults/situations.ts";
+import { listText } from "../../model/list-text.ts";
+import { adapterClientOf, COORDINATOR, isForeignLock } from "../../model/locks/libraries.ts";
+import { DEFAULT_STRATEGY } from "../../model/plan/resolve-plan.ts";
+import type { Severity } from "../../model/severity.ts";
+import { DEFAULT_SYSTEM } from "../../model/system-name.ts";
+import { timeText } from "../../model/time-text.ts";
+import type { Exposure } from "../../verdict/exposure.ts";
+
+/** A result that is no pass has findings instead of `survived` and `open`. */
+export interface Summary {
+  /** Which lock, and where. Like `survived`, `open` and `warnings`, a list of short paragraphs. */
+  readonly tested: readonly string[];
+  /** Only faults that met a lock. */
+  readonly survived: readonly string[];
+  readonly open: readonly string[];
+  /** Noun phrases. */
+  readonly untested: readonly string[];
+  readonly warnings?: readonly string[];
+}
+
+/** The label is empty if the row continues the one above. */
+export type SummaryRow = readonly [label: string, text: string];
+
+export function summaryRows({ tested, survived, open, untested, warnings = [] }: Summary): readonly SummaryRow[] {
+  const rows = (label: string, texts: readonly string[]): readonly SummaryRow[] =>
+    [...new Set(texts)].map((text, at) => [at === 0 ? label : "", text]);
+  return [
+    ...rows("Tested", tested),
+    ...rows("Survived", survived),
+    ...rows("Still open", open),
+    ...rows("Not tested", untested.length === 0 ? [] : [sentenceOf([...new Set(untested)].join("; "))]),
+    ...rows("Warning", warnings),
+  ];
+}
+
+export function joinSummaries(all: readonly Summary[]): Summary {
+  const part = (name: keyof Summary): readonly string[] => all.flatMap((one) => one[name] ?? []);
+  return {
+    tested: part("tested"),
+    survived: part("survived"),
+    open: part("open"),
+    untested: part("untested"),
+    warnings: part("warnings"),
+  };
+}
+
+/** A name such as `redlock@5` or `./lock.mjs` keeps its case. */
+export const sentenceOf = (text: string): string =>
+  `${text.replace(/^[a-z](?=[a-z]*(?:[ ,;:]|$))/, (letter) => letter.toUpperCase())}.`;
+
+/** A built-in lock is called ours, so that nobody takes it for a package of the same name. */
+export function lockText(strategy: string): string {
+  if (strategy === DEFAULT_STRATEGY) return "the lab's own Redlock algorithm";
+  if (strategy === COORDINATOR.name) return "the lab's coordinator";
+  if (adapterClientOf(strategy) !== undefined) return "your adapter";
+  return isForeignLock(strategy) ? strategy : `the lab's lock "${strategy}"`;
+}
+
+export function noBugText(lock: string, failOn: Severity | undefined): string {
+  return `No ${failOn === "safeguard" ? "bug or missing safeguard" : "bug"} found in ${lock}.`;
+}
+
+const SYSTEM_NAMES: Readonly<Partial<Record<string, string>>> = {
+  redis: "Redis",
+  sentinel: "Sentinel-managed Redis",
+  cluster: "Redis Cluster",
+  postgres: "PostgreSQL",
+  zookeeper: "ZooKeeper",
+};
+
+interface Servers {
+  readonly backends: readonly string[];
+  readonly systems?: readonly string[];
+}
+
+/** `on 3 to 5 simulated Redis servers, with a TTL of 1 s`. A result of an earlier release has no exposure. */
+export function serversText(exposure: Exposure | undefined, { backends, systems = [DEFAULT_SYSTEM] }: Servers): string {
+  const how = listText([...new Set(backends.map((name) => (name === "simulated" ? name : "real")))]);
+  const servers = `${how} ${listText(systems.map((name) => SYSTEM_NAMES[name] ?? name))} server`;
+  if (exposure === undefined) return `on ${servers}s`;
+  const [fewest, most] = exposure.nodeCounts;
+  const where = most === 1 ? `one ${servers}` : `${fewest === most ? most : `${fewest} to ${most}`} ${servers}s`;
+  const [shortest, longest] = exposure.ttlsMs.map(timeText);
+  return `on ${where}, with ${shortest === longest ? `a TTL of ${longest}` : `TTLs of ${shortest} to ${longest}`}`;
+}
+
+/** What a run in simulation leaves out. */
+export function beyondSimulation(strategy: string | undefined): readonly string[] {
+  return [
+    "real servers (--backend local)",
+    ...(strategy === DEFAULT_STRATEGY ? ["our whole library (--strategy coordinator)"] : []),
+  ];
+}
+
+type Counts = Exposure["situations"][string];
+
+/** The situations that met a lock, and whose counts fit. */
+export function situationsIn(
+  exposure: Exposure | undefined,
+  fits: (counts: Counts, name: Situation) => boolean,
+): readonly Situation[] {
+  return SITUATION_NAMES.filter((name) => {
+    const counts = exposure?.situations[name];
+    return counts !== undefined && fits(counts, name);
+  });
+}
+
+/** The main situations that met no lock. */
+export function unmetIn(exposure: Exposure | undefined): readonly Situation[] {
+  return SITUATION_NAMES.filter((name) => SITUATIONS[name].isMain && exposure?.situations[name] === undefined);
+}
+
+const LISTED_MAX = 7;
+
+/** Names every main situation, and counts the others if they are many. */
+export function situationsText(names: readonly Situation[]): string {
+  const listed = names.filter((name, at) => at < LISTED_MAX || SITUATIONS[name].isMain);
+  const restCount = names.length - listed.length;
+  const words = (restCount > 1 ? listed : names).map((name) => SITUATIONS[name].words);
+  return listText(restCount > 1 ? [...words, `${restCount} other faults`] : words);
+}
