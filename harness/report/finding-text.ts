@@ -45,7 +45,7 @@ export function kindText({ code, severity }: Pick<Finding, "code" | "severity">)
 
 /** The cause, its story and its fix. The lines of the story are indented. */
 export function causeAndFix({ code, severity, cause, fix, isProven, commands }: Finding): readonly string[] {
-  const noun = severity === "bug" ? "" : ` (${kindText({ code, severity })})`;
+  const noun = severity === "bug" ? "" : ` (${isLateHolder({ code }) ? LEASE_LIMIT : SEVERITY_NOUNS[severity]})`;
   return [
     `${isProven ? "Cause" : "Seen"}${noun}: ${cause}.`,
     ...commands.map((line) => (line.startsWith(OBSERVED) ? line : `  ${line}`)),

@@ -49,7 +49,7 @@ describe.concurrent("a user's lock", () => {
     const { exitCode, out } = await lab("run S01 --variant plain --fail-on bug", correct);
 
     expect(exitCode, out).toBe(0);
-    expect(out).toMatch(/^S01 plain: Passed; allowed: /m);
+    expect(out).toMatch(/^Passed \(exit code 0\): No bug found in [^]*^Still open +Two holders/m);
   });
 });
 

@@ -5,7 +5,7 @@ import { packageFile } from "../../harness/execution/infra/paths.ts";
 import { useLockFolder } from "../execution/whole-stack/locks.fixture.ts";
 import { redlockLab } from "./redlock-lab.fixture.ts";
 
-const { folder: cwd, write } = useLockFolder();
+const { folder: cwd, write, lock: quorumLock } = useLockFolder();
 const GAP = "GAP IN THIS LOCK";
 
 function lockWith(name: string, { afterSet = "", members = "" }): string {
@@ -93,4 +93,14 @@ test("a slow release does not hide the stale write", async () => {
 
   expect(out).toMatch(/^S05 plain: Stale write accepted; /m);
   expect(verdicts[1]).toBe("limit of every lease");
+});
+
+test("a lock without timeouts is told why it failed, and what lets the other cases run", async () => {
+  const args = ["run", "kleppmann", "--strategy", quorumLock({ connect: 'new Redis(url).on("error", () => {})' })];
+  const { out } = await redlockLab(args, { cwd });
+  const flowing = out.replaceAll(/\s+/g, " ");
+
+  expect(out.trimEnd().split("\n").at(-1)).toMatch(/^Failed \(exit code 3\): The acquire of \S+ hangs(?!.*runs)/);
+  expect(flowing).toContain("To test cases 3 to 5, give each command a timeout");
+  expect(flowing).not.toMatch(/settling:|W1#1/);
 });

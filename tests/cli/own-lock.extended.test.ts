@@ -34,7 +34,7 @@ describe("a user's lock", () => {
     const { exitCode, out, err } = await runWithLock("my-lock.ts", module, "--out", "recorded");
 
     expect({ exitCode, err }, out.slice(-3000)).toEqual({ exitCode: 0, err: "" });
-    expect(out).toMatch(/^S25 plain: Mutual exclusion held/m);
+    expect(out).toMatch(/^Passed .*No bug found in .*Mutual exclusion held/m);
   });
 
   releaseTest("passes with an undeclared key prefix and suffix", async () => {
@@ -78,7 +78,7 @@ describe("a user's lock", () => {
     const { exitCode, out, err } = await redlockLab(["replay", join("recorded", "S25-plain-1")], { cwd });
 
     expect({ exitCode, err }, out.slice(-3000)).toEqual({ exitCode: 0, err: "" });
-    expect(out).toMatch(/^S25 plain: Mutual exclusion held/m);
+    expect(out).toMatch(/^Passed .*No bug found in .*Mutual exclusion held/m);
   });
 
   test("must exist before a replay starts", async () => {

@@ -1,4 +1,4 @@
-/** Follows docs/tutorial.md in an empty folder with the tarball: saves its code, applies its diffs, runs its commands. */
+/** Follows docs/tutorial.md in an empty folder with the tarball: saves its code, applies its diffs, runs its commands, and compares what it quotes with their output. */
 import { spawnSync } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -48,12 +48,17 @@ test("the tutorial leads from an empty folder to a failing and then a passing pi
   const lock = join(folder, "lock.mjs");
   const outputs: string[] = [];
 
-  for (const [, language, text = ""] of tutorial.matchAll(/^```(\w+)\n(.*?)\n```$/gms)) {
+  for (const [, language, text = "", prose = ""] of tutorial.matchAll(/^```(\w+)\n(.*?)\n```$(.*?)(?=^```|^## |$(?!\n))/gms)) {
     const lines = text.split("\n");
     if (language === "js") writeFileSync(lock, `${text}\n`);
     if (language === "diff") writeFileSync(lock, applyDiff(readFileSync(lock, "utf8"), lines));
     if (language === "sh") outputs.push(...lines.map((line) => run(line, folder)));
     if (language === "text") expect(outputs.at(-1)?.split("\n")).toEqual(expect.arrayContaining(lines));
+    // The prose after a run or its output may quote only what that run printed.
+    if (language === "text" || (language === "sh" && text.startsWith("npx"))) {
+      const printed = `${language === "sh" ? text : ""} ${outputs.at(-1)}`.replaceAll(/\s+/g, " ");
+      for (const [, quoted] of prose.matchAll(/`([^`]+)`/g)) expect(printed).toContain(quoted);
+    }
   }
 
   expect(outputs.at(-2)).toContain("Failed (exit code 1)");

@@ -156,6 +156,7 @@ function findingNotes(runs: Runs, results: readonly CaseResult[]): Lines {
 /** The summary goes by cases, as the table does. A case has several runs. */
 export function articleSummary(runs: Runs, article: "lock" | "fixes"): Summary {
   const { tested, warnings = [] } = runSummary(runs, `Kleppmann's seven cases (${countText(runs.length, "run")})`);
+  if (runs.some(isFailed)) return { tested, survived: [], open: [], untested: [], warnings };
   const withVariant = (variant: "failingVariant" | "mitigatedVariant"): readonly CaseResult[] =>
     KLEPPMANN_CASES.map((one, at) => ({ ...one, ...seenIn(runs, one, one[variant]), number: at + 1 }));
   const [bare, fixed] =

@@ -16,7 +16,7 @@ export interface Danger {
 /** A holder outlasted its lock, and the record does not say why. */
 export const OUTLASTED: Danger = { code: "outlasted", severity: "limit", cause: "" };
 
-type Wording = Readonly<Partial<Record<CauseCode | "outlasted", string>>>;
+type Wording = Readonly<Partial<Record<CauseCode | "outlasted" | "slow-acquire", string>>>;
 
 /** Only the resource can stop these holders. Each completes "Two holders if". */
 const LATE_HOLDERS: Wording = {
@@ -39,7 +39,8 @@ const LOST_LOCKS: Wording = {
 };
 
 const DELAYS: Wording = {
-  "unbounded-wait": "a call has no timeout, so it hangs if Redis does",
+  "unbounded-wait": "a call hangs if Redis hangs",
+  "slow-acquire": "an acquire is slow if a server is down",
   "missing-release": "a failed release leaves the key until it expires",
   "missing-undo": "a failed acquire leaves a key until it expires",
 };

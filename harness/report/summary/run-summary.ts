@@ -158,7 +158,7 @@ function dangersOf(run: RunResult): readonly Danger[] {
     .map((violation): Danger => {
       const [{ code = violation.checker, severity = "bug" }] = violation.evidence;
       const isLate = violation.checker === "actual" && severity === "limit" && findings.length === 0;
-      return isLate ? OUTLASTED : { code, severity, cause: violationText(violation, run) };
+      return isLate ? OUTLASTED : { code, severity, cause: lowerFirst(violationText(violation, run)) };
     });
   return [...findings, ...unexplained];
 }

@@ -48,15 +48,16 @@ export function terminalReport(runs: readonly RunResult[], layout: ReportLayout)
   if (article === undefined || (quiet && !verbose)) return runsReport(runs, layout);
   const table = article === "lock" ? lockLines(runs, layout) : comparisonLines(runs, width);
   if (verbose) return paragraphs([[runsReport(runs, layout)], table]);
-  return [...table, ...wrapLines(article === "lock" ? lockLegend(table) : "", width).map(palette.faint)].join("\n");
+  const hint = article === "lock" ? lockLegend(table) : "To test your own lock, add --strategy or --exec. ";
+  return [...table, ...wrapLines(`${hint}For timelines, add --verbose.`, width).map(palette.faint)].join(
+    "\n",
+  );
 }
 
 /** Says what `--verbose` would add to this report. */
 export function reportHint(runs: readonly RunResult[], layout: Partial<ReportLayout>): string | undefined {
   const { article, verbose = false, quiet = false } = layout;
-  if (verbose || quiet) return undefined;
-  if (article === "fixes") return "To test your own lock, add --strategy or --exec. For timelines, add --verbose.";
-  if (article === "lock") return "For timelines, add --verbose.";
+  if (verbose || quiet || article !== undefined) return undefined;
   if (runs.some(isServiceRun))
     return runs.some(isFailed) ? undefined : "For the evidence, and how to test the rest, add --verbose or open the report.";
   if (runs.some(isOwnLock) || isCleanLog(runs)) return "For timelines, checkers and fixes, add --verbose.";
@@ -74,7 +75,7 @@ const isCleanLog = ([run, ...others]: readonly RunResult[]): boolean =>
   run?.outcome === "matched" && run.plan === undefined && others.length === 0 && violationsOf(run).length === 0;
 
 function lockLegend(lines: Lines): string {
-  return lines.some((line) => /\bW\d/.test(line)) ? "W1 and W2 are clients; A, B, ... are servers." : "";
+  return lines.some((line) => /\bW\d/.test(line)) ? "W1 and W2 are clients; A, B, ... are servers. " : "";
 }
 
 function runsReport(runs: readonly RunResult[], layout: ReportLayout): string {

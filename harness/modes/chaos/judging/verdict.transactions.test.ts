@@ -4,6 +4,7 @@ import { stalled } from "../../../model/history/history.fixture.ts";
 import { allCauses, failingCauses } from "../../../verdict/findings.ts";
 import { concludeRuns } from "../../../report/conclusion.ts";
 import { runJson } from "../../../report/results/json.ts";
+import { runSummary } from "../../../report/summary/run-summary.ts";
 import { terminalReport } from "../../../report/terminal/terminal-report.ts";
 import { PLAIN_PALETTE } from "../../../report/text.ts";
 import { checkRun } from "../../../verdict/check-run.ts";
@@ -247,10 +248,11 @@ describe("an update that a paused holder loses", () => {
     };
 
     expect(concludeRuns({ runs: [run], thresholds: [], exitCode: 0 }).reason).toMatch(
-      /allows this harm: 1 update was lost for lack of fencing/,
+      /^No bug found in .*1 update was lost for lack of fencing/,
     );
-    expect(terminalReport([run], { width: 200, palette: PLAIN_PALETTE, ascii: true })).toMatch(
-      /\nNot checked:\n- .*once per tick/,
+    expect(runSummary([run]).untested).toContain("a scheduled job that runs twice in one tick");
+    expect(terminalReport([run], { width: 200, palette: PLAIN_PALETTE, ascii: true, verbose: true })).toMatch(
+      /\nNot checked:\n- .*count its runs with --verify/,
     );
   });
 

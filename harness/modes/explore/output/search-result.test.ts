@@ -48,13 +48,28 @@ function verdictOf(report: ExploreReport) {
 const searchJunit = (report: ExploreReport) => junitXml(verdictOf(report).cases, verdictOf(report).startedAt);
 const searchAnnotations = (report: ExploreReport) => githubAnnotations(verdictOf(report).cases);
 const searchSummary = (report: ExploreReport) =>
-  concludedMarkdown({ ...verdictOf(report), exitCode: report.exitCode }, verdictOf(report).summary);
+  concludedMarkdown({ ...verdictOf(report), exitCode: report.exitCode }, verdictOf(report).details);
 
 describe("a search that found nothing", () => {
+  test("has survived only the situations that met a lock, and says when holders overlapped", () => {
+    const situations = {
+      "cut-link": { met: 9, harmed: 2 },
+      "long-pause": { met: 5, harmed: 4 },
+      "empty-restart": { met: 3, harmed: 1 },
+    };
+    const exposure = { situations, overlapCount: 6, nodeCounts: [3, 5], ttlsMs: [1000, 1000] } as const;
+    const { summary } = verdictOf({ ...CLEAN, tally: { ...CLEAN.tally, exposure } });
+
+    expect(summary.tested.join()).toContain("100 schedules of faults on 3 to 5 simulated Redis servers");
+    expect(summary.survived).toEqual(["Cut links."]);
+    expect(summary.open.join()).toContain("seen in 6 schedules");
+    expect(summary.untested[0]).toMatch(/^slow links, .*failovers/);
+  });
+
   test("is a passed JUnit test case, without an annotation", () => {
     expect(searchJunit(CLEAN)).toContain('tests="1" failures="0" errors="0"');
     expect(searchAnnotations(CLEAN)).toEqual([]);
-    expect(searchSummary(CLEAN)).toMatch(/^\*\*Passed .*No violation found[^]*^ {4}100 schedules/m);
+    expect(searchSummary(CLEAN)).toMatch(/^\*\*Passed .*No bug found[^]*^ {4}100 schedules/m);
   });
 });
 

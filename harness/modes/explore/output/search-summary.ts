@@ -30,7 +30,9 @@ function randomSummary(report: ExploreReport): Summary {
   const { strategy, backend = "simulated", allow } = question;
   const servers = serversText(tally.exposure, { backends: [backend] });
   const lifted = allow.length === 0 ? "" : ` (--allow ${allow.join(", ")})`;
-  const schedules = `${countText(tally.scheduleCount, "schedule")} of faults${lifted}`;
+  const randomCount = report.targeted?.generatedCount;
+  const random = randomCount === undefined ? "" : `, ${randomCount} of them random,`;
+  const schedules = `${countText(tally.scheduleCount, "schedule")} of faults${lifted}${random}`;
   const exposure = addExposures(tally.exposure, probed);
   // Work that outlasts the TTL overlaps under any fault, so one harmless meeting is enough for an ordinary one.
   // A search does not judge what a late holder does to the data.

@@ -1,0 +1,89 @@
+import { describe, expect, test } from "vitest";
+import type { Fault } from "../../model/faults/fault.ts";
+import type { EventBody } from "../../model/history/event.ts";
+import { at } from "../../model/plan/builders.ts";
+import type { Severity } from "../../model/severity.ts";
+import { checkerResults, eventsOf, HEADER, invalid, PLAN, runResult } from "../../verdict/run-result.fixture.ts";
+import type { RunResult } from "../../verdict/run-result.ts";
+import { NOT_CHECKED, WARNING } from "../../verdict/stall-notes.ts";
+import { concludeRuns } from "../conclusion.ts";
+import { runSummary } from "./run-summary.ts";
+
+const { ttlMs } = HEADER;
+const call = { worker: "W1", call: "W1#1", resource: "orders" };
+const pause = (forMs: number, worker = "W1"): Fault => ({ kind: "pause-worker", worker, forMs });
+const restart = (downForMs: number): Fault => ({ kind: "crash-node", node: "A", downForMs });
+
+/** W1's acquire is open while the fault starts. */
+function runWith(fault: Fault, differences: Partial<RunResult> = {}): RunResult {
+  const targets = "worker" in fault ? { workers: [fault.worker], nodes: [] } : { workers: [], nodes: ["A"] };
+  const applied: EventBody = { kind: "fault-applied", fault: "f", ...targets };
+  const settings = { ...PLAN.settings, ttlMs, persistence: "none" } as const;
+  return runResult({
+    header: HEADER,
+    plan: { ...PLAN, settings, strategy: "./lock.mjs", workers: [], faults: [{ id: "f", when: at(1), fault }] },
+    events: eventsOf([0, { kind: "acquire-invoked", ...call, ttlMs, waitMs: 0 }], [1, applied]),
+    ...differences,
+  });
+}
+
+const overlap = (severity: Severity): Partial<RunResult> => ({
+  checkers: checkerResults({ actual: invalid("both worked", { code: "section-overlap", severity }) }, { actual: "any" }),
+});
+const conclusionOf = (run: RunResult): string => concludeRuns({ runs: [run], thresholds: [], exitCode: 0 }).reason;
+
+describe("runSummary", () => {
+  test.each([
+    ["a pause just below the TTL", pause(ttlMs - 1), "Short pauses."],
+    ["a pause of one TTL", pause(ttlMs), "Pauses past the TTL."],
+    ["a restart after one TTL", restart(ttlMs), "Server crashes."],
+    ["a restart just before that", restart(ttlMs - 1), "Restarts that lose keys."],
+    ["a pause of an idle worker", pause(ttlMs, "W2"), "No fault met a lock."],
+  ])("says what the lock survived in %s", (_, fault, survived) => {
+    expect(runSummary([runWith(fault)]).survived).toEqual([survived]);
+  });
+
+  test("a fault that met no lock is not tested", () => {
+    const isUntested = (worker: string): boolean =>
+      runSummary([runWith(pause(ttlMs, worker))]).untested.join().includes("pauses past the TTL");
+
+    expect([isUntested("W1"), isUntested("W2")]).toEqual([false, true]);
+  });
+
+  test("an allowed overlap is not survived, and the pass says that it happened and why it is no bug", () => {
+    const run = runWith(pause(ttlMs), overlap("limit"));
+    const { survived, open } = runSummary([run]);
+
+    expect(survived.join()).toMatch(/^Nothing/);
+    expect(open.join()).toMatch(/seen in this run.*a limit of every lease/);
+    expect(conclusionOf(run)).toMatch(/^No bug found in \.\/lock\.mjs\. Two holders overlapped/);
+  });
+
+  test("a fault that did harm in one run of two is survived only some of the time", () => {
+    const runs = [runWith(pause(ttlMs)), runWith(pause(ttlMs), overlap("limit"))];
+
+    expect(runSummary(runs).survived).toEqual(["Only some of the time: pauses past the TTL."]);
+  });
+
+  test("an allowed bug is called a bug", () => {
+    const run = runWith(pause(ttlMs), overlap("bug"));
+
+    expect(conclusionOf(run)).not.toContain("No bug");
+    expect(runSummary([run]).open[0]).toMatch(/^A bug that this command allows/);
+  });
+
+  test("a failure names the lock, and has survived nothing", () => {
+    const summary = runSummary([runWith(pause(10), { outcome: "violated" })]);
+
+    expect(summary).toMatchObject({ tested: [expect.stringContaining("./lock.mjs")], survived: [], open: [] });
+  });
+
+  test("shows the subject of each unchecked item, and each warning in full", () => {
+    const notes = [`${NOT_CHECKED} A long outage. Add restart.`, `${WARNING} 5 locks leaked. Release them.`];
+    const run = runWith(pause(10), { notes });
+
+    expect(runSummary([run]).untested).toContain("a long outage");
+    expect(runSummary([run]).warnings).toEqual(["5 locks leaked. Release them."]);
+    expect(conclusionOf(run)).toContain("1 warning");
+  });
+});
