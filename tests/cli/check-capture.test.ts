@@ -28,7 +28,7 @@ test("a healthy capture passes, with its table, its limits and the next command"
   const { exitCode, out } = await check([CLEAN]);
   expect(exitCode).toBe(0);
   expect(out).toMatch(/^order:\*:lock +2 +0% +1 s +50 ms +50 ms +950 ms left$/m);
-  expect(out).toContain("cannot show work that ran outside the lock");
+  expect(out.replaceAll(/\s+/g, " ")).toMatch(/Not tested .*work outside the lock/);
   expect(out).toContain("redlock-lab evaluate --from\n");
 });
 

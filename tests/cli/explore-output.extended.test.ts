@@ -70,7 +70,7 @@ describe("a user's lock on real servers", () => {
 
     expect(exitCode, out + err).toBe(0);
     expect(flowing(out)).toMatch(
-      /in a short search: [01] of 11 scenarios .* 0 generated .* Not tested: .*S53/,
+      /a short search\. .* 0 of them random.* Not tested .*S53/,
     );
   });
 });
