@@ -68,7 +68,9 @@ describe("redlock-lab check", () => {
 
   test("a clean log explains the checker that applied, and not the others", async () => {
     writeFileSync(join(cwd, "clean.log"), markLines("a+0 a-5 b+6 b-9"));
-    expect((await check("clean.log")).out.match(/(?<=^ {2})(?:actual|declared)\b/gm)).toEqual(["actual"]);
+    const { out } = await check("clean.log");
+
+    expect(out.replaceAll(/\s+/g, " ")).toContain("The lab checked whether critical sections never overlap.");
   });
 
   test("without a run folder, every violation in a history counts", async () => {

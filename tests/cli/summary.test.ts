@@ -28,7 +28,7 @@ function pageIn(folder: string): Page {
   return JSON.parse(gunzipSync(Buffer.from(data, "base64")).toString()) as Page;
 }
 
-test.each(["run S19 --quiet", "run kleppmann", "explore --schedules 10 --threads 1", "check capture.txt", "check app.log"])(
+test.each(["run S19", "run kleppmann", "explore --schedules 10 --threads 1", "check capture.txt", "check app.log"])(
   "%s answers the four questions in the same order in each report",
   async (command) => {
     const folder = mkdtempSync(join(cwd, "out-"));
@@ -53,7 +53,7 @@ test.each([
   writeFileSync(join(folder, "package.json"), JSON.stringify({ name: "redlock", version }));
   writeFileSync(join(folder, "index.js"), "");
   const printed = async (place: string): Promise<string> =>
-    (await inProcess("run S25 --strategy redlock --quiet".split(" "), { cwd: place })).out.replaceAll(/\s+/g, " ");
+    (await inProcess("run S25 --strategy redlock".split(" "), { cwd: place })).out.replaceAll(/\s+/g, " ");
 
   expect(await printed(project)).toContain(`package redlock ${version} (to test it, use ${remedy}`);
   expect(await printed(cwd)).toMatch(/^(?!.*installed).*Tested The lab's own Redlock algorithm/);

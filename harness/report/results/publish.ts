@@ -46,10 +46,15 @@ interface CiReport {
   readonly hint?: string | undefined;
 }
 
+interface Flags {
+  readonly json?: true | undefined;
+  readonly quiet?: boolean | undefined;
+}
+
 /** Returns the exit code. A report can fill many screens, so the conclusion is at both ends. */
 export function publish(
   result: CommandResult,
-  flags: { readonly json?: true | undefined },
+  flags: Flags,
   terminal: Terminal,
 ): number {
   const { destination, verdict, footer = [], warning } = result;
@@ -62,7 +67,7 @@ export function publish(
   const line =
     verdict === undefined || flags.json ? "" : `${paint(conclusionLine({ ...verdict, exitCode }))}\n`;
   if (flags.json) terminal.out.write(result.json.text(exitCode));
-  else terminal.out.write(`${line}${reportText(result, layout)}`);
+  else terminal.out.write(`${line}${reportText(result, layout, flags)}`);
   const output = outputForPeople(terminal, flags);
   if (verdict !== undefined) reportToGithub({ ...verdict, exitCode }, terminal, output);
   for (const text of [...footer, ...(page === undefined ? [] : [`Report: ${page}`])])
@@ -75,12 +80,13 @@ export function publish(
 const NOTE_LINES_MAX = 4;
 
 /** Blank lines set a report off from the conclusion and the summary. A mere note needs none. */
-function reportText({ text, verdict }: CommandResult, layout: Layout): string {
+function reportText({ text, verdict }: CommandResult, layout: Layout, { quiet }: Flags): string {
   const { width, palette } = layout;
   const report = text(layout);
   if (verdict === undefined) return `${report}\n`;
   const { summary, hint = "" } = verdict;
-  const lines = [...textTable(summaryRows(summary), { width }), ...wrapLines(hint, width).map(palette.faint)];
+  const shown = quiet === true ? { ...summary, tested: [], survived: [], open: [], untested: [] } : summary;
+  const lines = [...textTable(summaryRows(shown), { width }), ...wrapLines(hint, width).map(palette.faint)];
   const ending = lines.map((line) => `${line}\n`).join("");
   if (report === "") return ending;
   return report.split("\n").length > NOTE_LINES_MAX ? `\n${report}\n\n${ending}` : `${report}\n${ending}`;

@@ -67,12 +67,14 @@ interface Circumstances {
 /** A paragraph for each bug, one for late holders, and one for each milder kind. */
 export function dangerTexts(all: readonly Danger[], { seen, isFenced = false }: Circumstances = {}): readonly string[] {
   const dangers = all.filter((one) => one === all.find(({ code }) => code === one.code));
-  const holders = (group: readonly Danger[], table: Wording): string => {
-    const conditions = group.map(({ code }) => wordsFor(table, code)).join(", or if ");
+  const holders = (group: readonly Danger[], table: Wording, named = group): string => {
+    const conditions = named.map(({ code }) => wordsFor(table, code)).join(", or if ");
     const where = seen?.(group);
     return `holders if ${conditions}${where === undefined ? "" : ` (${where})`}`;
   };
-  const late = dangers.filter((one) => one.severity !== "bug" && isLateHolder(one));
+  const allLate = dangers.filter((one) => one.severity !== "bug" && isLateHolder(one));
+  // The general words cover the exact ones.
+  const late = allLate.some(({ code }) => code === OUTLASTED.code) ? [OUTLASTED] : allLate;
   const fencing = isFenced ? "fencing tokens keep the data safe" : "use fencing tokens";
   const kindText = (severity: keyof typeof HEADINGS): readonly string[] => {
     const own = dangers.filter((one) => one.severity === severity && !isLateHolder(one));
@@ -81,13 +83,13 @@ export function dangerTexts(all: readonly Danger[], { seen, isFenced = false }: 
       ...(lost.length === 0 ? [] : [`two ${holders(lost, LOST_LOCKS)}`]),
       ...own.filter((one) => !lost.includes(one)).map(({ code, cause }) => wordsFor(DELAYS, code) ?? cause),
     ];
-    return items.length === 0 ? [] : [`${HEADINGS[severity]}: ${items.join("; ")}.`];
+    return items.length === 0 ? [] : [`${HEADINGS[severity]}: ${[...new Set(items)].join("; ")}.`];
   };
   return [
     ...dangers
       .filter(({ severity }) => severity === "bug")
       .map(({ code, cause }) => `A bug that this command allows (${code}): ${cause}. To fail on it, add --fail-on bug.`),
-    ...(late.length === 0 ? [] : [`Two ${holders(late, LATE_HOLDERS)}. That is no bug but ${LEASE_LIMIT}: ${fencing}.`]),
+    ...(late.length === 0 ? [] : [`Two ${holders(allLate, LATE_HOLDERS, late)}. That is no bug but ${LEASE_LIMIT}: ${fencing}.`]),
     ...kindText("safeguard"),
     ...kindText("limit"),
   ];

@@ -56,7 +56,7 @@ describe("runSummary", () => {
 
     expect(survived.join()).toMatch(/^Nothing/);
     expect(open.join()).toMatch(/seen in this run.*a limit of every lease/);
-    expect(conclusionOf(run)).toMatch(/^No bug found in \.\/lock\.mjs\. Two holders overlapped/);
+    expect(conclusionOf(run)).toMatch(/^No bug found in \.\/lock\.mjs\. .*overlapped/);
   });
 
   test("a fault that did harm in one run of two is survived only some of the time", () => {

@@ -2,12 +2,13 @@
 import { eventsOf } from "../../model/history/events-of.ts";
 import { hasCalls } from "../../model/history/history.ts";
 import { listText } from "../../model/list-text.ts";
+import { isForeignLock } from "../../model/locks/libraries.ts";
 import { countText } from "../../model/number-text.ts";
 import { DEFAULT_SYSTEM, isRedis } from "../../model/system-name.ts";
 import { worstFirst } from "../../verdict/causes/cause.ts";
 import { addExposures, type Exposure, exposureOf } from "../../verdict/exposure.ts";
 import { findingsOf } from "../../verdict/findings.ts";
-import { hasTwoHolders, isFailed, lostUpdateCount, lowerFirst, violationText } from "../../verdict/headline.ts";
+import { checkerGlossary, hasTwoHolders, headlineOf, isDemonstration, isFailed, lostUpdateCount, lowerFirst, violationText } from "../../verdict/headline.ts";
 import type { RunResult } from "../../verdict/run-result.ts";
 import { NOT_CHECKED, WARNING } from "../../verdict/stall-notes.ts";
 import { violationsOf } from "../../verdict/violations.ts";
@@ -27,6 +28,7 @@ import {
 type Runs = readonly RunResult[];
 
 const NAMES_MAX = 3;
+const TOUR_SCENARIOS_MIN = 12;
 const SERVICE_WIDTH_MAX = 60;
 const UNRECORDED = [
   "any fault that did not happen in the recording (chaos causes faults)",
@@ -52,14 +54,26 @@ export function runSummary(all: Runs, subject?: string): Summary {
   const skippedCount = all.filter(({ outcome }) => outcome === "skipped").length;
   return {
     tested: testedTexts(ran, exposure, subject),
-    survived: hasPassed ? [survivedText(own, exposure)] : [],
-    open: hasPassed ? openTexts(own, exposure) : [],
+    ...(hasPassed ? outcomeRows(own, exposure) : { survived: [], open: [] }),
     untested: [
       ...(hasPassed ? untestedItems(own, exposure) : []),
       ...(skippedCount > 0 ? [`${countText(skippedCount, "skipped run")} (summary.md says why)`] : []),
       ...(hasPassed ? simulationItems(own) : []),
     ],
     warnings: notesAfter(WARNING, all),
+  };
+}
+
+/** Many scenarios of our own locks set each lock up to hold in one variant and to break in another. */
+function outcomeRows(runs: Runs, exposure: Exposure | undefined): Pick<Summary, "survived" | "open"> {
+  const isTour = distinct(runs.map(({ scenario }) => scenario)).length > TOUR_SCENARIOS_MIN;
+  const brokenCount = runs.filter(isDemonstration).length;
+  if (!isTour || brokenCount === 0 || runs.some(({ plan }) => plan === undefined || isForeignLock(plan.strategy)))
+    return { survived: [survivedText(runs, exposure)], open: openTexts(runs, exposure) };
+  const safeCount = runs.filter((run) => ["held", "contained"].includes(headlineOf(run).status)).length;
+  return {
+    survived: [`The faults of ${countText(safeCount, "run")}, with one holder or with the data safe.`],
+    open: [`The faults of the ${countText(brokenCount, "run")} that broke the lock as expected.`],
   };
 }
 
@@ -106,13 +120,14 @@ function scenariosText(runs: Runs, exposure: Exposure | undefined, subject: stri
     ...(mutants.length === 0 ? [] : [countText(mutants.length, "deliberately broken lock")]),
   ];
   const shown = locks.length > NAMES_MAX ? [...locks.slice(0, 1), `${strategies.length - 1} other locks`] : locks;
-  const scenarios = namesText(distinct(runs.map(({ scenario }) => scenario)), "scenario");
+  const ids = distinct(runs.map(({ scenario }) => scenario));
+  const scenarios = ids.length > NAMES_MAX ? `${ids.length} scenarios` : `${countText(runs.length, "run")} of ${listText(ids)}`;
   const servers = serversText(exposure, {
     backends: runs.map(({ backend }) => backend),
     systems: distinct(runs.map(({ header }) => header?.system ?? DEFAULT_SYSTEM)),
   });
   const lock = listText(shown) || "a lock that the history does not name";
-  return sentenceOf(`${lock}, in ${subject ?? `${countText(runs.length, "run")} of ${scenarios}`} ${servers}`);
+  return sentenceOf(`${lock}, in ${subject ?? scenarios} ${servers}`);
 }
 
 function serviceText(run: RunResult): string {
@@ -122,11 +137,14 @@ function serviceText(run: RunResult): string {
   return `${countText(header?.workers.length ?? 0, "instance")} of ${name} ${servers}. ${summary}`;
 }
 
-function logText({ header, events, summary }: RunResult): string {
+function logText({ header, events, summary, checkers }: RunResult): string {
   const grants = header === undefined ? [] : eventsOf({ header, events }, "acquire-granted");
   const resources = namesText(distinct(grants.map(({ resource }) => resource)), "resource") || "a lock";
   const holders = countText(distinct(grants.map(({ worker }) => worker)).length, "holder");
-  return `A recording: ${countText(grants.length, "hold")} of ${resources}, by ${holders}. ${summary}`;
+  const decided = checkers.filter(({ checker, verdict }) => checker !== "vacuity" && verdict.kind.endsWith("valid"));
+  const properties = checkerGlossary(decided.map(({ checker }) => checker)).map(([, property]) => property);
+  const checked = properties.length === 0 ? "" : ` The lab checked whether ${properties.join(", and whether ")}.`;
+  return `A recording: ${countText(grants.length, "hold")} of ${resources}, by ${holders}. ${summary}${checked}`;
 }
 
 function survivedText(runs: Runs, exposure: Exposure | undefined): string {
