@@ -37,15 +37,20 @@ export const harmText = ({ harm, code, severity }: Pick<RunFinding, "harm" | "co
   // A failed `--verify` fails a run like a bug, but it does not show whether a bug or a limit did the damage.
   code === "service:verify" ? `${harm} (${code})` : `${harm} (${code}, ${kindText({ code, severity })})`;
 
-/** A late holder has one name. Its severity rises only because the resource then took its write without a token. */
-export function kindText({ code, severity }: Pick<Finding, "code" | "severity">): string {
-  if (severity === "bug" || !isLateHolder({ code })) return SEVERITY_NOUNS[severity];
-  return severity === "limit" ? LEASE_LIMIT : `${LEASE_LIMIT}; fencing is the missing safeguard`;
+/** A late holder has one name, whatever it did to the data. */
+export function kindName({ code, severity }: Pick<Finding, "code" | "severity">): string {
+  return severity !== "bug" && isLateHolder({ code }) ? LEASE_LIMIT : SEVERITY_NOUNS[severity];
+}
+
+/** Also says why `--fail-on safeguard` fails on a late holder: the resource took its write without a token. */
+export function kindText(finding: Pick<Finding, "code" | "severity">): string {
+  const isUnfenced = finding.severity === "safeguard" && isLateHolder(finding);
+  return `${kindName(finding)}${isUnfenced ? "; fencing is the missing safeguard" : ""}`;
 }
 
 /** The cause, its story and its fix. The lines of the story are indented. */
 export function causeAndFix({ code, severity, cause, fix, isProven, commands }: Finding): readonly string[] {
-  const noun = severity === "bug" ? "" : ` (${isLateHolder({ code }) ? LEASE_LIMIT : SEVERITY_NOUNS[severity]})`;
+  const noun = severity === "bug" ? "" : ` (${kindName({ code, severity })})`;
   return [
     `${isProven ? "Cause" : "Seen"}${noun}: ${cause}.`,
     ...commands.map((line) => (line.startsWith(OBSERVED) ? line : `  ${line}`)),

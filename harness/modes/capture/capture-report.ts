@@ -187,6 +187,10 @@ const TONES = { harm: "bad", undecided: "notable", bug: "notable", warning: "not
 /** The limits and the next step are the same for all servers, so they are shown once. */
 export function captureBlocks(audits: readonly AuditReport[]): readonly Block[] {
   const views = audits.map(captureView);
+  const { next } = views.find((view) => view.next !== undefined) ?? {};
+  const nextStep: readonly Block[] = next
+    ? [...textBlock(next.text), { kind: "command", text: next.command }]
+    : [];
   return [
     ...views.flatMap(({ heading, head, rows, notes, findings, verdict, moreServers }): readonly Block[] => [
       { kind: "heading", level: 1, text: heading, tone: "strong" },
@@ -200,33 +204,31 @@ export function captureBlocks(audits: readonly AuditReport[]): readonly Block[] 
       ...textBlock(moreServers),
     ]),
     ...textBlock(views[0]?.limits),
-    nextStep(views),
+    { kind: "group", blocks: nextStep },
   ];
 }
 
 /** A pass without what its conclusion and its summary say. */
 export function briefCaptureBlocks(audits: readonly AuditReport[]): readonly Block[] {
   const views = audits.map(captureView);
-  return [
-    ...views.flatMap(({ heading, head, rows, notes, findings, moreServers }): readonly Block[] => [
-      {
-        kind: "group",
-        blocks: [
-          ...textBlock(views.length > 1 ? heading : "", "strong"),
-          { kind: "table", head, rows, numberCount: head.length - 1 },
-          ...notes.filter((note) => note !== LEGEND).flatMap((note) => textBlock(note, "faint")),
-        ],
-      },
-      ...findings.map(findingBlock),
-      ...textBlock(findings.length > 0 ? moreServers : ""),
-    ]),
-    nextStep(views),
-  ];
+  return views.flatMap(({ heading, head, rows, notes, findings, moreServers }): readonly Block[] => [
+    {
+      kind: "group",
+      blocks: [
+        ...textBlock(views.length > 1 ? heading : "", "strong"),
+        { kind: "table", head, rows, numberCount: head.length - 1 },
+        ...notes.filter((note) => note !== LEGEND).flatMap((note) => textBlock(note, "faint")),
+      ],
+    },
+    ...findings.map(findingBlock),
+    ...textBlock(findings.length > 0 ? moreServers : ""),
+  ]);
 }
 
-function nextStep(views: readonly CaptureView[]): Block {
-  const { next } = views.find((view) => view.next !== undefined) ?? {};
-  return { kind: "group", blocks: next ? [...textBlock(next.text), { kind: "command", text: next.command }] : [] };
+/** The lines that follow the summary of such a pass. */
+export function nextStepLines(audits: readonly AuditReport[]): readonly string[] {
+  const command = audits.find(({ next }) => next !== null)?.next?.command;
+  return command === undefined ? [] : ["Next, compare one Redis, Redlock and the alternatives under faults:", `  ${command}`];
 }
 
 function findingBlock({ level, title, cause, story, fix }: FindingView): Block {

@@ -25,6 +25,7 @@ import {
   type CapturePage,
   captureView,
   distinctAudits,
+  nextStepLines,
   withLimits,
 } from "../capture/capture-report.ts";
 import {
@@ -140,6 +141,7 @@ function resultOf(results: Results, options: CheckOptions): Omit<CommandResult, 
       [runs.length > 0 ? runsText(report, { ...layout, ...options }) : "", blocksText(isBrief ? briefCaptureBlocks(audits) : ofCaptures, layout)]
         .filter((text) => text !== "")
         .join("\n\n"),
+    footer: isBrief && options.json !== true ? nextStepLines(audits) : [],
     page: () => pageOf(results, conclusion),
     verdict: {
       ...conclusion,

@@ -51,13 +51,14 @@ export function runSummary(all: Runs, subject?: string): Summary {
   const own = ran.every(isMutant) ? ran : ran.filter((run) => !isMutant(run));
   const exposure = own.map(runExposure).reduce(addExposures, undefined);
   const hasPassed = ran.length > 0 && !all.some(isFailed);
-  const skippedCount = all.filter(({ outcome }) => outcome === "skipped").length;
+  const skipped = all.filter(({ outcome }) => outcome === "skipped");
+  const skippedIds = namesText(distinct(skipped.map(({ scenario }) => scenario)), "scenario");
   return {
     tested: testedTexts(ran, exposure, subject),
     ...(hasPassed ? outcomeRows(own, exposure) : { survived: [], open: [] }),
     untested: [
       ...(hasPassed ? untestedItems(own, exposure) : []),
-      ...(skippedCount > 0 ? [`${countText(skippedCount, "skipped run")} (summary.md says why)`] : []),
+      ...(skipped.length > 0 ? [`${countText(skipped.length, "skipped run")} of ${skippedIds} (summary.md says why)`] : []),
       ...(hasPassed ? simulationItems(own) : []),
     ],
     warnings: notesAfter(WARNING, all),

@@ -4,7 +4,7 @@ import { countText } from "../../model/number-text.ts";
 import { worstFirst } from "../../verdict/causes/cause.ts";
 import { findingsOf, onlyFollows, type RunFinding } from "../../verdict/findings.ts";
 import { isFailed } from "../../verdict/headline.ts";
-import { findingLines, followersText, harmText, kindText } from "../finding-text.ts";
+import { findingLines, followersText, harmText, kindName } from "../finding-text.ts";
 import type { RunResult } from "../../verdict/run-result.ts";
 import { type Layout, truncate, wrapLines } from "../text.ts";
 
@@ -65,7 +65,7 @@ function undecidedLines(runs: readonly RunResult[], { width, palette }: Layout):
 }
 
 function allowedLines(allowed: readonly Seen[], { width }: Layout): readonly string[] {
-  return [...groupBy(allowed, kindText)].flatMap(([kind, causes]) => {
+  return [...groupBy(allowed, kindName)].flatMap(([kind, causes]) => {
     const names = causes.map(({ code, run }) => `${code} (${run.scenario})`).join(", ");
     return wrapLines(`Allowed, each ${kind}: ${names}.`, width);
   });
