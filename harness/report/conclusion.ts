@@ -69,7 +69,8 @@ export function concludeRuns({
   const clean = isPass ? cleanText(runs) : undefined;
   if (clean === undefined) return conclude(concluded, rest, "run");
   const overlapCount = runs.filter((run) => run.outcome === "matched" && hasOverlap(run)).length;
-  const overlaps = overlapCount === 0 ? "" : ` Two holders overlapped in ${countText(overlapCount, "run")}, ${NO_BUG}.`;
+  const overlaps =
+    overlapCount === 0 ? "" : ` Two holders overlapped in ${countText(overlapCount, "run")}, ${NO_BUG}.`;
   return { exitCode: rest.exitCode, reason: `${clean} ${countsText(concluded, "run")}${overlaps}` };
 }
 
@@ -102,7 +103,11 @@ function passText(run: RunResult): string {
   }
   if (status !== "broken" || passedAs === "unfenced") return [clean, `${text}.`, ...warnings].join(" ");
   const isDamaged = violationsOf(run).some(({ checker }) => checker === "stale");
-  const harm = isDamaged ? ["The data was damaged for lack of fencing."] : hasOverlap(run) ? [`Two holders overlapped, ${NO_BUG}.`] : [];
+  const harm = isDamaged
+    ? ["The data was damaged for lack of fencing."]
+    : hasOverlap(run)
+      ? [`Two holders overlapped, ${NO_BUG}.`]
+      : [];
   return [clean, ...harm, ...warnings].join(" ");
 }
 

@@ -137,8 +137,15 @@ function harmsOf(run: JudgedRun): readonly Harm[] {
 }
 
 /** A service meets one fault after another, so only those during the cited holds can have done the harm. */
-function blamedFor({ evidence, defeated }: Harm, all: readonly Meeting[], history: History): readonly Meeting[] {
-  const fromMs = Math.min(evidence.fromMs, ...evidence.seqs.map((seq) => history.events[seq]?.atMs ?? Infinity));
+function blamedFor(
+  { evidence, defeated }: Harm,
+  all: readonly Meeting[],
+  history: History,
+): readonly Meeting[] {
+  const fromMs = Math.min(
+    evidence.fromMs,
+    ...evidence.seqs.map((seq) => history.events[seq]?.atMs ?? Infinity),
+  );
   const meetings = hasCalls(history.header)
     ? all
     : all.filter((one) => one.fromMs <= evidence.toMs && fromMs <= one.toMs);

@@ -96,11 +96,18 @@ test("a slow release does not hide the stale write", async () => {
 });
 
 test("a lock without timeouts is told why it failed, and what lets the other cases run", async () => {
-  const args = ["run", "kleppmann", "--strategy", quorumLock({ connect: 'new Redis(url).on("error", () => {})' })];
+  const args = [
+    "run",
+    "kleppmann",
+    "--strategy",
+    quorumLock({ connect: 'new Redis(url).on("error", () => {})' }),
+  ];
   const { out } = await redlockLab(args, { cwd });
   const flowing = out.replaceAll(/\s+/g, " ");
 
-  expect(out.trimEnd().split("\n").at(-1)).toMatch(/^Failed \(exit code 3\): The acquire of \S+ hangs(?!.*runs)/);
+  expect(out.trimEnd().split("\n").at(-1)).toMatch(
+    /^Failed \(exit code 3\): The acquire of \S+ hangs(?!.*runs)/,
+  );
   expect(flowing).toContain("To test cases 3 to 5, give each command a timeout");
   expect(flowing).not.toMatch(/settling:|W1#1/);
 });

@@ -24,23 +24,27 @@ const labelsIn = (text: string): readonly string[] =>
   text.match(new RegExp(`(?<=^(\\| )?)(${LABELS.join("|")})(?=  | \\|)`, "gm")) ?? [];
 
 function pageIn(folder: string): Page {
-  const [, data = ""] = /id="data"[^>]*>"([^"]+)"/.exec(readFileSync(join(folder, "index.html"), "utf8")) ?? [];
+  const [, data = ""] =
+    /id="data"[^>]*>"([^"]+)"/.exec(readFileSync(join(folder, "index.html"), "utf8")) ?? [];
   return JSON.parse(gunzipSync(Buffer.from(data, "base64")).toString()) as Page;
 }
 
-test.each(["run S19", "run kleppmann", "explore --schedules 10 --threads 1", "check capture.txt", "check app.log"])(
-  "%s answers the four questions in the same order in each report",
-  async (command) => {
-    const folder = mkdtempSync(join(cwd, "out-"));
-    const env = { GITHUB_ACTIONS: "true", GITHUB_STEP_SUMMARY: `${folder}.md` };
-    const { exitCode, out } = await inProcess([...command.split(" "), "--out", folder], { cwd, env });
+test.each([
+  "run S19",
+  "run kleppmann",
+  "explore --schedules 10 --threads 1",
+  "check capture.txt",
+  "check app.log",
+])("%s answers the four questions in the same order in each report", async (command) => {
+  const folder = mkdtempSync(join(cwd, "out-"));
+  const env = { GITHUB_ACTIONS: "true", GITHUB_STEP_SUMMARY: `${folder}.md` };
+  const { exitCode, out } = await inProcess([...command.split(" "), "--out", folder], { cwd, env });
 
-    expect(exitCode, out).toBe(0);
-    expect(labelsIn(out)).toEqual(LABELS);
-    expect(labelsIn(readFileSync(env.GITHUB_STEP_SUMMARY, "utf8"))).toEqual(LABELS);
-    expect(pageIn(folder).summary?.flatMap(([label]) => label || [])).toEqual(LABELS);
-  },
-);
+  expect(exitCode, out).toBe(0);
+  expect(labelsIn(out)).toEqual(LABELS);
+  expect(labelsIn(readFileSync(env.GITHUB_STEP_SUMMARY, "utf8"))).toEqual(LABELS);
+  expect(pageIn(folder).summary?.flatMap(([label]) => label || [])).toEqual(LABELS);
+});
 
 test.each([
   ["5.0.0-beta.2", "--strategy redlock@5"],

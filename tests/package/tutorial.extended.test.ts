@@ -48,7 +48,9 @@ test("the tutorial leads from an empty folder to a failing and then a passing pi
   const lock = join(folder, "lock.mjs");
   const outputs: string[] = [];
 
-  for (const [, language, text = "", prose = ""] of tutorial.matchAll(/^```(\w+)\n(.*?)\n```$(.*?)(?=^```|^## |$(?!\n))/gms)) {
+  for (const [, language, text = "", prose = ""] of tutorial.matchAll(
+    /^```(\w+)\n(.*?)\n```$(.*?)(?=^```|^## |$(?!\n))/gms,
+  )) {
     const lines = text.split("\n");
     if (language === "js") writeFileSync(lock, `${text}\n`);
     if (language === "diff") writeFileSync(lock, applyDiff(readFileSync(lock, "utf8"), lines));

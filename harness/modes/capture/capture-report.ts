@@ -228,7 +228,9 @@ export function briefCaptureBlocks(audits: readonly AuditReport[]): readonly Blo
 /** The lines that follow the summary of such a pass. */
 export function nextStepLines(audits: readonly AuditReport[]): readonly string[] {
   const command = audits.find(({ next }) => next !== null)?.next?.command;
-  return command === undefined ? [] : ["Next, compare one Redis, Redlock and the alternatives under faults:", `  ${command}`];
+  return command === undefined
+    ? []
+    : ["Next, compare one Redis, Redlock and the alternatives under faults:", `  ${command}`];
 }
 
 function findingBlock({ level, title, cause, story, fix }: FindingView): Block {

@@ -16,12 +16,19 @@ function namesText(all: readonly string[]): string {
 
 export function captureSummary(audits: readonly AuditReport[]): Summary {
   const locks = audits.flatMap((audit) => audit.locks);
-  const files = audits.flatMap(({ file, redlock }) => redlock?.files ?? (file === "-" ? "standard input" : file));
+  const files = audits.flatMap(
+    ({ file, redlock }) => redlock?.files ?? (file === "-" ? "standard input" : file),
+  );
   const longestMs = Math.max(...audits.map(({ durationMs }) => durationMs));
-  const which = locks.length === 0 ? "No lock" : `Your lock${locks.length === 1 ? "" : "s"} ${namesText(locks.map(({ name }) => name))}`;
+  const which =
+    locks.length === 0
+      ? "No lock"
+      : `Your lock${locks.length === 1 ? "" : "s"} ${namesText(locks.map(({ name }) => name))}`;
   const tested = [`${which}: ${durationText(longestMs)} of recorded Redis commands, in ${namesText(files)}.`];
-  if (audits.some(({ outcome }) => outcome !== "matched")) return { tested, survived: [], open: [], untested: [] };
-  const total = (name: "holdCount" | "refusedCount"): number => locks.reduce((sum, lock) => sum + lock[name], 0);
+  if (audits.some(({ outcome }) => outcome !== "matched"))
+    return { tested, survived: [], open: [], untested: [] };
+  const total = (name: "holdCount" | "refusedCount"): number =>
+    locks.reduce((sum, lock) => sum + lock[name], 0);
   const findings = audits.flatMap((audit) => audit.findings);
   const titles = (level: string): string =>
     namesText(findings.filter((one) => one.level === level).map(({ code }) => code));

@@ -28,12 +28,7 @@ import {
   nextStepLines,
   withLimits,
 } from "../capture/capture-report.ts";
-import {
-  conclude,
-  type Concluded,
-  concludedRun,
-  type Conclusion,
-} from "../../report/conclusion.ts";
+import { conclude, type Concluded, concludedRun, type Conclusion } from "../../report/conclusion.ts";
 import { exitCodeFor, exitText } from "../../report/exit-code.ts";
 import { conclusionHeadline, runsPage } from "../../report/html/page.ts";
 import { checkJson } from "../../report/results/json.ts";
@@ -138,7 +133,10 @@ function resultOf(results: Results, options: CheckOptions): Omit<CommandResult, 
   return {
     exitCode,
     text: (layout) =>
-      [runs.length > 0 ? runsText(report, { ...layout, ...options }) : "", blocksText(isBrief ? briefCaptureBlocks(audits) : ofCaptures, layout)]
+      [
+        runs.length > 0 ? runsText(report, { ...layout, ...options }) : "",
+        blocksText(isBrief ? briefCaptureBlocks(audits) : ofCaptures, layout),
+      ]
         .filter((text) => text !== "")
         .join("\n\n"),
     footer: isBrief && options.json !== true ? nextStepLines(audits) : [],

@@ -133,7 +133,9 @@ const hungCases = (results: readonly CaseResult[]): readonly CaseResult[] =>
 /** The findings beside the cases. If an acquire got stuck, the advice on timeouts covers the late calls. */
 function sideFindings(runs: Runs, results: readonly CaseResult[]): readonly RunFinding[] {
   const hasHung = hungCases(results).length > 0;
-  return otherFindings(runs).filter(({ code, severity }) => !hasHung || severity === "bug" || !WAITS.includes(code));
+  return otherFindings(runs).filter(
+    ({ code, severity }) => !hasHung || severity === "bug" || !WAITS.includes(code),
+  );
 }
 
 const WAITS = ["unbounded-wait", "late-call", "hung-call"];
@@ -149,18 +151,25 @@ function findingNotes(runs: Runs, results: readonly CaseResult[]): Lines {
   const advice = `${ADD_TIMEOUT}: The acquire waits for servers that do not answer, so the run never reaches its fault. To test ${casesText(hung)}, ${remedy}.`;
   return [
     ...(hung.length > 0 ? [advice] : []),
-    ...sideFindings(runs, results).map((one) => `Also ${kindText(one)}: ${one.cause}.${one.fix && ` ${one.fix}.`}`),
+    ...sideFindings(runs, results).map(
+      (one) => `Also ${kindText(one)}: ${one.cause}.${one.fix && ` ${one.fix}.`}`,
+    ),
   ];
 }
 
 /** The summary goes by cases, as the table does. A case has several runs. */
 export function articleSummary(runs: Runs, article: "lock" | "fixes"): Summary {
-  const { tested, warnings = [] } = runSummary(runs, `Kleppmann's seven cases (${countText(runs.length, "run")})`);
+  const { tested, warnings = [] } = runSummary(
+    runs,
+    `Kleppmann's seven cases (${countText(runs.length, "run")})`,
+  );
   if (runs.some(isFailed)) return { tested, survived: [], open: [], untested: [], warnings };
   const withVariant = (variant: "failingVariant" | "mitigatedVariant"): readonly CaseResult[] =>
     KLEPPMANN_CASES.map((one, at) => ({ ...one, ...seenIn(runs, one, one[variant]), number: at + 1 }));
   const [bare, fixed] =
-    article === "lock" ? [caseResults(runs), []] : [withVariant("failingVariant"), withVariant("mitigatedVariant")];
+    article === "lock"
+      ? [caseResults(runs), []]
+      : [withVariant("failingVariant"), withVariant("mitigatedVariant")];
   const among = (results: readonly CaseResult[], standings: readonly string[], rest = ""): Lines => {
     const cases = results.filter(({ standing }) => standings.includes(standing));
     return cases.length === 0 ? [] : [`${casesText(cases)}${rest}`];
@@ -174,7 +183,11 @@ export function articleSummary(runs: Runs, article: "lock" | "fixes"): Summary {
       ...among(fixed, ["held", "fenced"], ", each with its fix"),
     ]),
     open: row([
-      ...among(bare, ["harmed", "defect"], article === "lock" ? " gave two holders or damaged data" : " without the fix"),
+      ...among(
+        bare,
+        ["harmed", "defect"],
+        article === "lock" ? " gave two holders or damaged data" : " without the fix",
+      ),
       ...among(bare, ["fenced"], " can damage any data that no token protects"),
     ]),
     untested: [...among(bare, ["untested", "undecided"]), "other faults (explore)", ...simulationItems(runs)],
@@ -190,7 +203,11 @@ export function lockConclusion(report: LabReport): string {
   const findings = otherFindings(runs);
   const lacksOnlyGuard = gaps.length === 0 && findings.length === 0 && failsOnlyRestarts(runs, results);
   const hung = hungCases(results);
-  const isStuck = hung.length > 0 && exitCode !== EXIT_CODES.ok && exitCode !== EXIT_CODES.safety && runs.some(({ outcome }) => outcome === "late");
+  const isStuck =
+    hung.length > 0 &&
+    exitCode !== EXIT_CODES.ok &&
+    exitCode !== EXIT_CODES.safety &&
+    runs.some(({ outcome }) => outcome === "late");
   const isExplained = isStuck || (exitCode === EXIT_CODES.safety && (gaps.length > 0 || lacksOnlyGuard));
   if (exitCode !== EXIT_CODES.ok && !isExplained) return decisiveText(report, results);
   const strategy = soleStrategyOf(runs);
@@ -217,7 +234,9 @@ export function lockConclusion(report: LabReport): string {
 
 /** Names the case of the run that decided the exit code. */
 function decisiveText(report: LabReport, results: readonly CaseResult[]): string {
-  const run = report.runs.find(({ outcome }) => outcome !== "skipped" && CODE_OF_OUTCOME[outcome] === report.exitCode);
+  const run = report.runs.find(
+    ({ outcome }) => outcome !== "skipped" && CODE_OF_OUTCOME[outcome] === report.exitCode,
+  );
   if (run === undefined) return concludeRuns(report).reason;
   const cases = casesText(results.filter(({ scenario }) => scenario === run.scenario));
   return `${concludedRun(run).whatHappened().replace(/\.$/, "")} (${cases}).`;

@@ -107,7 +107,9 @@ function harmIn(run: RunResult, { remedy }: ArticleCase): Seen | undefined {
 function withoutHarm(run: RunResult): Seen {
   const reason = firstSentence(bareReason(run));
   const isWaiting = run.outcome === "inconclusive" && verdictOf(run, "settling") === "unknown";
-  const why = isWaiting ? "The run ended while the lock's call was still waiting." : sentenceOf(reason.replace(/\.$/, ""));
+  const why = isWaiting
+    ? "The run ended while the lock's call was still waiting."
+    : sentenceOf(reason.replace(/\.$/, ""));
   if (run.outcome === "skipped") return { standing: "untested", text: "skipped", why };
   if (run.header === undefined) return { standing: "untested", text: "could not run", why };
   if (verdictOf(run, "settling") === "invalid" && !run.events.some(({ kind }) => kind === "acquire-granted"))

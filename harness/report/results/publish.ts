@@ -52,11 +52,7 @@ interface Flags {
 }
 
 /** Returns the exit code. A report can fill many screens, so the conclusion is at both ends. */
-export function publish(
-  result: CommandResult,
-  flags: Flags,
-  terminal: Terminal,
-): number {
+export function publish(result: CommandResult, flags: Flags, terminal: Terminal): number {
   const { destination, verdict, footer = [], warning } = result;
   const page = writeFiles(result);
   const { problem } = destination;
@@ -106,7 +102,10 @@ export function writeFiles(result: CommandResult): string | undefined {
     destination.write("summary.md", markdownOf({ ...verdict, exitCode }));
     destination.writeJunit(() => junitXml(verdict.cases, verdict.startedAt));
   }
-  return destination.writePage(() => ({ ...page(), ...(verdict && { summary: summaryRows(verdict.summary) }) }));
+  return destination.writePage(() => ({
+    ...page(),
+    ...(verdict && { summary: summaryRows(verdict.summary) }),
+  }));
 }
 
 /** GitHub drops a larger step summary entirely. */

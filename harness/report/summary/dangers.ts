@@ -45,7 +45,10 @@ const DELAYS: Wording = {
   "missing-undo": "a failed acquire leaves a key until it expires",
 };
 
-const HEADINGS = { safeguard: "Missing safeguards, not bugs", limit: "Limits of the algorithm, not bugs" } as const;
+const HEADINGS = {
+  safeguard: "Missing safeguards, not bugs",
+  limit: "Limits of the algorithm, not bugs",
+} as const;
 
 const wordsFor = (table: Wording, code: string): string | undefined =>
   Object.entries(table).find(([own]) => own === code)?.[1];
@@ -65,7 +68,10 @@ interface Circumstances {
 }
 
 /** A paragraph for each bug, one for late holders, and one for each milder kind. */
-export function dangerTexts(all: readonly Danger[], { seen, isFenced = false }: Circumstances = {}): readonly string[] {
+export function dangerTexts(
+  all: readonly Danger[],
+  { seen, isFenced = false }: Circumstances = {},
+): readonly string[] {
   const dangers = all.filter((one) => one === all.find(({ code }) => code === one.code));
   const holders = (group: readonly Danger[], table: Wording, named = group): string => {
     const conditions = named.map(({ code }) => wordsFor(table, code)).join(", or if ");
@@ -75,7 +81,7 @@ export function dangerTexts(all: readonly Danger[], { seen, isFenced = false }: 
   const allLate = dangers.filter((one) => one.severity !== "bug" && isLateHolder(one));
   // The general words cover the exact ones.
   const late = allLate.some(({ code }) => code === OUTLASTED.code) ? [OUTLASTED] : allLate;
-  const fencing = isFenced ? "fencing tokens keep the data safe" : "use fencing tokens";
+  const fencing = isFenced ? "fencing tokens keep the data safe" : "only fencing tokens help";
   const kindText = (severity: keyof typeof HEADINGS): readonly string[] => {
     const own = dangers.filter((one) => one.severity === severity && !isLateHolder(one));
     const lost = own.filter(givesTwoHolders);
@@ -88,8 +94,13 @@ export function dangerTexts(all: readonly Danger[], { seen, isFenced = false }: 
   return [
     ...dangers
       .filter(({ severity }) => severity === "bug")
-      .map(({ code, cause }) => `A bug that this command allows (${code}): ${cause}. To fail on it, add --fail-on bug.`),
-    ...(late.length === 0 ? [] : [`Two ${holders(allLate, LATE_HOLDERS, late)}. That is no bug but ${LEASE_LIMIT}: ${fencing}.`]),
+      .map(
+        ({ code, cause }) =>
+          `A bug that this command allows (${code}): ${cause}. To fail on it, add --fail-on bug.`,
+      ),
+    ...(late.length === 0
+      ? []
+      : [`Two ${holders(allLate, LATE_HOLDERS, late)}. That is no bug but ${LEASE_LIMIT}: ${fencing}.`]),
     ...kindText("safeguard"),
     ...kindText("limit"),
   ];

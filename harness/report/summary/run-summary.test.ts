@@ -3,7 +3,14 @@ import type { Fault } from "../../model/faults/fault.ts";
 import type { EventBody } from "../../model/history/event.ts";
 import { at } from "../../model/plan/builders.ts";
 import type { Severity } from "../../model/severity.ts";
-import { checkerResults, eventsOf, HEADER, invalid, PLAN, runResult } from "../../verdict/run-result.fixture.ts";
+import {
+  checkerResults,
+  eventsOf,
+  HEADER,
+  invalid,
+  PLAN,
+  runResult,
+} from "../../verdict/run-result.fixture.ts";
 import type { RunResult } from "../../verdict/run-result.ts";
 import { NOT_CHECKED, WARNING } from "../../verdict/stall-notes.ts";
 import { concludeRuns } from "../conclusion.ts";
@@ -21,16 +28,26 @@ function runWith(fault: Fault, differences: Partial<RunResult> = {}): RunResult 
   const settings = { ...PLAN.settings, ttlMs, persistence: "none" } as const;
   return runResult({
     header: HEADER,
-    plan: { ...PLAN, settings, strategy: "./lock.mjs", workers: [], faults: [{ id: "f", when: at(1), fault }] },
+    plan: {
+      ...PLAN,
+      settings,
+      strategy: "./lock.mjs",
+      workers: [],
+      faults: [{ id: "f", when: at(1), fault }],
+    },
     events: eventsOf([0, { kind: "acquire-invoked", ...call, ttlMs, waitMs: 0 }], [1, applied]),
     ...differences,
   });
 }
 
 const overlap = (severity: Severity): Partial<RunResult> => ({
-  checkers: checkerResults({ actual: invalid("both worked", { code: "section-overlap", severity }) }, { actual: "any" }),
+  checkers: checkerResults(
+    { actual: invalid("both worked", { code: "section-overlap", severity }) },
+    { actual: "any" },
+  ),
 });
-const conclusionOf = (run: RunResult): string => concludeRuns({ runs: [run], thresholds: [], exitCode: 0 }).reason;
+const conclusionOf = (run: RunResult): string =>
+  concludeRuns({ runs: [run], thresholds: [], exitCode: 0 }).reason;
 
 describe("runSummary", () => {
   test.each([
@@ -45,7 +62,9 @@ describe("runSummary", () => {
 
   test("a fault that met no lock is not tested", () => {
     const isUntested = (worker: string): boolean =>
-      runSummary([runWith(pause(ttlMs, worker))]).untested.join().includes("pauses past the TTL");
+      runSummary([runWith(pause(ttlMs, worker))])
+        .untested.join()
+        .includes("pauses past the TTL");
 
     expect([isUntested("W1"), isUntested("W2")]).toEqual([false, true]);
   });
@@ -75,7 +94,11 @@ describe("runSummary", () => {
   test("a failure names the lock, and has survived nothing", () => {
     const summary = runSummary([runWith(pause(10), { outcome: "violated" })]);
 
-    expect(summary).toMatchObject({ tested: [expect.stringContaining("./lock.mjs")], survived: [], open: [] });
+    expect(summary).toMatchObject({
+      tested: [expect.stringContaining("./lock.mjs")],
+      survived: [],
+      open: [],
+    });
   });
 
   test("shows the subject of each unchecked item, and each warning in full", () => {

@@ -8,7 +8,16 @@ import { DEFAULT_SYSTEM, isRedis } from "../../model/system-name.ts";
 import { worstFirst } from "../../verdict/causes/cause.ts";
 import { addExposures, type Exposure, exposureOf } from "../../verdict/exposure.ts";
 import { findingsOf } from "../../verdict/findings.ts";
-import { checkerGlossary, hasTwoHolders, headlineOf, isDemonstration, isFailed, lostUpdateCount, lowerFirst, violationText } from "../../verdict/headline.ts";
+import {
+  checkerGlossary,
+  hasTwoHolders,
+  headlineOf,
+  isDemonstration,
+  isFailed,
+  lostUpdateCount,
+  lowerFirst,
+  violationText,
+} from "../../verdict/headline.ts";
 import type { RunResult } from "../../verdict/run-result.ts";
 import { NOT_CHECKED, WARNING } from "../../verdict/stall-notes.ts";
 import { violationsOf } from "../../verdict/violations.ts";
@@ -58,7 +67,9 @@ export function runSummary(all: Runs, subject?: string): Summary {
     ...(hasPassed ? outcomeRows(own, exposure) : { survived: [], open: [] }),
     untested: [
       ...(hasPassed ? untestedItems(own, exposure) : []),
-      ...(skipped.length > 0 ? [`${countText(skipped.length, "skipped run")} of ${skippedIds} (summary.md says why)`] : []),
+      ...(skipped.length > 0
+        ? [`${countText(skipped.length, "skipped run")} of ${skippedIds} (summary.md says why)`]
+        : []),
       ...(hasPassed ? simulationItems(own) : []),
     ],
     warnings: notesAfter(WARNING, all),
@@ -69,7 +80,11 @@ export function runSummary(all: Runs, subject?: string): Summary {
 function outcomeRows(runs: Runs, exposure: Exposure | undefined): Pick<Summary, "survived" | "open"> {
   const isTour = distinct(runs.map(({ scenario }) => scenario)).length > TOUR_SCENARIOS_MIN;
   const brokenCount = runs.filter(isDemonstration).length;
-  if (!isTour || brokenCount === 0 || runs.some(({ plan }) => plan === undefined || isForeignLock(plan.strategy)))
+  if (
+    !isTour ||
+    brokenCount === 0 ||
+    runs.some(({ plan }) => plan === undefined || isForeignLock(plan.strategy))
+  )
     return { survived: [survivedText(runs, exposure)], open: openTexts(runs, exposure) };
   const safeCount = runs.filter((run) => ["held", "contained"].includes(headlineOf(run).status)).length;
   return {
@@ -103,7 +118,11 @@ function namesText(names: readonly string[], noun: string): string {
   return names.length > NAMES_MAX ? countText(names.length, noun) : listText(names);
 }
 
-function testedTexts(ran: Runs, exposure: Exposure | undefined, subject: string | undefined): readonly string[] {
+function testedTexts(
+  ran: Runs,
+  exposure: Exposure | undefined,
+  subject: string | undefined,
+): readonly string[] {
   const staged = ran.filter((run) => !isLog(run) && !isService(run));
   const logs = ran.filter(isLog);
   return [
@@ -120,9 +139,13 @@ function scenariosText(runs: Runs, exposure: Exposure | undefined, subject: stri
     ...strategies.filter((name) => !mutants.includes(name)).map(lockText),
     ...(mutants.length === 0 ? [] : [countText(mutants.length, "deliberately broken lock")]),
   ];
-  const shown = locks.length > NAMES_MAX ? [...locks.slice(0, 1), `${strategies.length - 1} other locks`] : locks;
+  const shown =
+    locks.length > NAMES_MAX ? [...locks.slice(0, 1), `${strategies.length - 1} other locks`] : locks;
   const ids = distinct(runs.map(({ scenario }) => scenario));
-  const scenarios = ids.length > NAMES_MAX ? `${ids.length} scenarios` : `${countText(runs.length, "run")} of ${listText(ids)}`;
+  const scenarios =
+    ids.length > NAMES_MAX
+      ? `${ids.length} scenarios`
+      : `${countText(runs.length, "run")} of ${listText(ids)}`;
   const servers = serversText(exposure, {
     backends: runs.map(({ backend }) => backend),
     systems: distinct(runs.map(({ header }) => header?.system ?? DEFAULT_SYSTEM)),
@@ -134,7 +157,10 @@ function scenariosText(runs: Runs, exposure: Exposure | undefined, subject: stri
 function serviceText(run: RunResult): string {
   const { service, header, backend, plan, summary } = run;
   const name = service === undefined ? "your service" : `\`${truncate(service, SERVICE_WIDTH_MAX)}\``;
-  const servers = serversText(runExposure(run), { backends: [backend], systems: [plan?.topology ?? DEFAULT_SYSTEM] });
+  const servers = serversText(runExposure(run), {
+    backends: [backend],
+    systems: [plan?.topology ?? DEFAULT_SYSTEM],
+  });
   return `${countText(header?.workers.length ?? 0, "instance")} of ${name} ${servers}. ${summary}`;
 }
 
@@ -142,9 +168,12 @@ function logText({ header, events, summary, checkers }: RunResult): string {
   const grants = header === undefined ? [] : eventsOf({ header, events }, "acquire-granted");
   const resources = namesText(distinct(grants.map(({ resource }) => resource)), "resource") || "a lock";
   const holders = countText(distinct(grants.map(({ worker }) => worker)).length, "holder");
-  const decided = checkers.filter(({ checker, verdict }) => checker !== "vacuity" && verdict.kind.endsWith("valid"));
+  const decided = checkers.filter(
+    ({ checker, verdict }) => checker !== "vacuity" && verdict.kind.endsWith("valid"),
+  );
   const properties = checkerGlossary(decided.map(({ checker }) => checker)).map(([, property]) => property);
-  const checked = properties.length === 0 ? "" : ` The lab checked whether ${properties.join(", and whether ")}.`;
+  const checked =
+    properties.length === 0 ? "" : ` The lab checked whether ${properties.join(", and whether ")}.`;
   return `A recording: ${countText(grants.length, "hold")} of ${resources}, by ${holders}. ${summary}${checked}`;
 }
 
@@ -173,7 +202,9 @@ function dangersOf(run: RunResult): readonly Danger[] {
   const isExplained = (checker: string): boolean =>
     checker === "actual" || checker === "stale" ? findings.some(givesTwoHolders) : findings.length > 0;
   const unexplained = violations
-    .filter(({ checker, evidence }) => evidence[0].severity === "bug" ? findings.length === 0 : !isExplained(checker))
+    .filter(({ checker, evidence }) =>
+      evidence[0].severity === "bug" ? findings.length === 0 : !isExplained(checker),
+    )
     .map((violation): Danger => {
       const [{ code = violation.checker, severity = "bug" }] = violation.evidence;
       const isLate = violation.checker === "actual" && severity === "limit" && findings.length === 0;
@@ -194,7 +225,10 @@ function openTexts(runs: Runs, exposure: Exposure | undefined): readonly string[
       runs.length,
     );
   const isFenced = runs.every((run) => run.header?.fencing === true && !isViolated(run, "stale"));
-  const lostKeys = situationsIn(exposure, ({ harmed }, name) => harmed === 0 && (name === "empty-restart" || name === "failover"));
+  const lostKeys = situationsIn(
+    exposure,
+    ({ harmed }, name) => harmed === 0 && (name === "empty-restart" || name === "failover"),
+  );
   return [
     ...dangerTexts([...worstFirst(seen), ...standing], { seen: where, isFenced }),
     ...(runs.some(isService) && lostKeys.length > 0 && !isFenced ? [LOST_KEY] : []),
@@ -212,7 +246,9 @@ function seenText(runs: Runs, totalCount: number): string | undefined {
 }
 
 function untestedItems(runs: Runs, exposure: Exposure | undefined): readonly string[] {
-  const noted = notesAfter(NOT_CHECKED, runs).map((note) => lowerFirst(firstSentence(note).replace(/\.$/, "")));
+  const noted = notesAfter(NOT_CHECKED, runs).map((note) =>
+    lowerFirst(firstSentence(note).replace(/\.$/, "")),
+  );
   if (runs.every(isLog)) {
     const checksData = runs.some(({ checkers }) =>
       checkers.some(({ checker, verdict }) => checker === "stale" && verdict.kind !== "not-applicable"),

@@ -32,7 +32,13 @@ export interface Summary {
 /** The label is empty if the row continues the one above. */
 export type SummaryRow = readonly [label: string, text: string];
 
-export function summaryRows({ tested, survived, open, untested, warnings = [] }: Summary): readonly SummaryRow[] {
+export function summaryRows({
+  tested,
+  survived,
+  open,
+  untested,
+  warnings = [],
+}: Summary): readonly SummaryRow[] {
   const rows = (label: string, texts: readonly string[]): readonly SummaryRow[] =>
     [...new Set(texts)].map((text, at) => [at === 0 ? label : "", text]);
   return [
@@ -85,12 +91,16 @@ interface Servers {
 }
 
 /** `on 3 to 5 simulated Redis servers, with a TTL of 1 s`. A result of an earlier release has no exposure. */
-export function serversText(exposure: Exposure | undefined, { backends, systems = [DEFAULT_SYSTEM] }: Servers): string {
+export function serversText(
+  exposure: Exposure | undefined,
+  { backends, systems = [DEFAULT_SYSTEM] }: Servers,
+): string {
   const how = listText([...new Set(backends.map((name) => (name === "simulated" ? name : "real")))]);
   const servers = `${how} ${listText(systems.map((name) => SYSTEM_NAMES[name] ?? name))} server`;
   if (exposure === undefined) return `on ${servers}s`;
   const [fewest, most] = exposure.nodeCounts;
-  const where = most === 1 ? `one ${servers}` : `${fewest === most ? most : `${fewest} to ${most}`} ${servers}s`;
+  const where =
+    most === 1 ? `one ${servers}` : `${fewest === most ? most : `${fewest} to ${most}`} ${servers}s`;
   const [shortest, longest] = exposure.ttlsMs.map(timeText);
   return `on ${where}, with ${shortest === longest ? `a TTL of ${longest}` : `TTLs of ${shortest} to ${longest}`}`;
 }
@@ -118,7 +128,9 @@ export function situationsIn(
 
 /** The main situations that met no lock. */
 export function unmetIn(exposure: Exposure | undefined): readonly Situation[] {
-  return SITUATION_NAMES.filter((name) => SITUATIONS[name].isMain && exposure?.situations[name] === undefined);
+  return SITUATION_NAMES.filter(
+    (name) => SITUATIONS[name].isMain && exposure?.situations[name] === undefined,
+  );
 }
 
 const LISTED_MAX = 7;

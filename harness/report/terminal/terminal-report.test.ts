@@ -12,7 +12,9 @@ test("a scenario's description is labelled, so that it does not read as a findin
   const title = "Release deletes without comparing";
 
   expect(report(runResult({ title }))).toContain(`\nScenario: ${title}.`);
-  expect(report(runResult({ title: "Stored history", plan: undefined, outcome: "inconclusive" }))).toContain("\nStored history.");
+  expect(report(runResult({ title: "Stored history", plan: undefined, outcome: "inconclusive" }))).toContain(
+    "\nStored history.",
+  );
 });
 
 test("a run is explained only if no finding is printed", () => {

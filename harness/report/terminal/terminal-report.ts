@@ -59,20 +59,26 @@ export function reportHint(runs: readonly RunResult[], layout: Partial<ReportLay
   const { article, verbose = false, quiet = false } = layout;
   if (verbose || quiet || article !== undefined) return undefined;
   if (runs.some(isServiceRun))
-    return runs.some(isFailed) ? undefined : "For the evidence, and how to test the rest, add --verbose or open the report.";
+    return runs.some(isFailed)
+      ? undefined
+      : "For the evidence, and how to test the rest, add --verbose or open the report.";
   if (runs.some(isOwnLock) || isCleanLog(runs)) return "For timelines, checkers and fixes, add --verbose.";
   return scenarioCountOf(runs) > DETAILED_SCENARIOS_MAX
     ? "For timelines and reasons, run one scenario or add --verbose."
     : undefined;
 }
 
-const scenarioCountOf = (runs: readonly RunResult[]): number => new Set(runs.map(({ scenario }) => scenario)).size;
+const scenarioCountOf = (runs: readonly RunResult[]): number =>
+  new Set(runs.map(({ scenario }) => scenario)).size;
 
 const isOwnLock = ({ plan }: RunResult): boolean => plan !== undefined && isForeignLock(plan.strategy);
 
 /** One log or history, in which no checker found anything. */
 const isCleanLog = ([run, ...others]: readonly RunResult[]): boolean =>
-  run?.outcome === "matched" && run.plan === undefined && others.length === 0 && violationsOf(run).length === 0;
+  run?.outcome === "matched" &&
+  run.plan === undefined &&
+  others.length === 0 &&
+  violationsOf(run).length === 0;
 
 function lockLegend(lines: Lines): string {
   return lines.some((line) => /\bW\d/.test(line)) ? "W1 and W2 are clients; A, B, ... are servers. " : "";
@@ -130,7 +136,9 @@ function groupedReport(runs: readonly RunResult[], layout: ReportLayout): string
 
 /** The summary has the warnings, and a short form of what a pass did not check. */
 function noteLines(runs: readonly RunResult[], { width, verbose }: ReportLayout): Lines {
-  const notes = [...new Set(runs.flatMap((run) => run.notes ?? []))].filter((note) => !note.startsWith(WARNING));
+  const notes = [...new Set(runs.flatMap((run) => run.notes ?? []))].filter(
+    (note) => !note.startsWith(WARNING),
+  );
   const listsUnchecked = verbose === true || runs.some(isFailed);
   const unchecked = notes.filter((note) => listsUnchecked && note.startsWith(NOT_CHECKED));
   const itemLines = (note: string): Lines =>

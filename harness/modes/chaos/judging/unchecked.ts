@@ -29,7 +29,8 @@ const NEED_THE_TTL: readonly CauseCode[] = [
 /** The item for each fault that alone can show a kind of work without the lock. */
 const SHOWN_ONLY_BY = {
   errors: "Errors from Redis. A service may work without the lock after OOM or READONLY.",
-  restart: "A long outage. A service may work without the lock once its Redis client has given up reconnecting.",
+  restart:
+    "A long outage. A service may work without the lock once its Redis client has given up reconnecting.",
 };
 const ONCE_PER_TICK =
   "A scheduled job that runs twice in one tick. If this is such a job, count its runs with --verify.";

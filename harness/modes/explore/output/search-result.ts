@@ -71,8 +71,13 @@ function resultOf(
     verdict: {
       reason,
       startedAt: new Date(nowMs - durationMs).toISOString(),
-      summary: withNamesake(searchSummary(report), "bounds" in report ? report.strategy : report.question.strategy),
-      hint: options.verbose ? undefined : "For fixes, timelines and fault counts, add --verbose or open the report.",
+      summary: withNamesake(
+        searchSummary(report),
+        "bounds" in report ? report.strategy : report.question.strategy,
+      ),
+      hint: options.verbose
+        ? undefined
+        : "For fixes, timelines and fault counts, add --verbose or open the report.",
       details: [
         { kind: "command", text: command },
         { kind: "lines", lines: text(true).split("\n") },

@@ -42,7 +42,8 @@ function randomSummary(report: ExploreReport): Summary {
   });
   return {
     tested: [sentenceOf(`${lockText(strategy)}, in ${schedules} ${servers}`)],
-    survived: tally.exposure === undefined ? [] : [sentenceOf(situationsText(survived) || "no fault met a lock")],
+    survived:
+      tally.exposure === undefined ? [] : [sentenceOf(situationsText(survived) || "no fault met a lock")],
     open: openTexts(report),
     untested: [
       ...(tally.exposure === undefined ? [] : [situationsText(unmetIn(exposure))].filter(Boolean)),
@@ -67,7 +68,9 @@ function openTexts({ tally, safeguards = [], question }: ExploreReport): readonl
   );
   return [
     ...dangerTexts([OUTLASTED, ...missing.filter((one) => !isLateHolder(one))], { seen }),
-    ...(allowed.length === 0 ? [] : [`Two holders in schedules with ${situationsText(allowed)}. --fail-on allows that.`]),
+    ...(allowed.length === 0
+      ? []
+      : [`Two holders in schedules with ${situationsText(allowed)}. --fail-on allows that.`]),
     ...(isWithin || overlapCount === 0 ? [] : [`Work overlapped in ${countText(overlapCount, "schedule")}.`]),
   ];
 }
@@ -80,10 +83,14 @@ function serverItems({ targeted, dropped = {} }: ExploreReport): readonly string
   });
   const count = Object.values(dropped).reduce((sum, own) => sum + own, 0);
   return [
-    ...(untried.length === 0 ? [] : [`${untried.length === 1 ? "scenario" : "scenarios"} ${listText(untried)}`]),
+    ...(untried.length === 0
+      ? []
+      : [`${untried.length === 1 ? "scenario" : "scenarios"} ${listText(untried)}`]),
     ...(count === 0
       ? []
-      : [`${countText(count, "schedule")} that these servers cannot run, with ${listText([...new Set(needs)])}`]),
+      : [
+          `${countText(count, "schedule")} that these servers cannot run, with ${listText([...new Set(needs)])}`,
+        ]),
   ];
 }
 
@@ -92,7 +99,9 @@ function exhaustiveSummary({ strategy, bounds }: ExhaustiveReport): Summary {
   const kinds = bounds.flatMap(({ faults }) => Object.keys(faults));
   return {
     tested: [
-      sentenceOf(`${lockText(strategy)}, in ${countText(count, "schedule")} of two workers on simulated Redis servers`),
+      sentenceOf(
+        `${lockText(strategy)}, in ${countText(count, "schedule")} of two workers on simulated Redis servers`,
+      ),
     ],
     survived: [
       kinds.length === 0

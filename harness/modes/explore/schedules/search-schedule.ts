@@ -28,7 +28,10 @@ const SECOND_RESOURCE_ODDS = 8;
 const SURVIVOR_ODDS = 4;
 
 /** Simulates the schedules of an index. The result is that of the generated one, with the findings of both. */
-export function checkIndex(index: number, options: ScheduleOptions): CheckedSchedule & { readonly systematic?: CheckedSchedule } {
+export function checkIndex(
+  index: number,
+  options: ScheduleOptions,
+): CheckedSchedule & { readonly systematic?: CheckedSchedule } {
   const generated = checkSchedule(generatedSchedule(index, options), options.failOn);
   const plan = systematicSchedule(index, options);
   if (plan === undefined) return generated;

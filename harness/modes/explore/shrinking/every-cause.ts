@@ -39,9 +39,7 @@ export async function showFindings(
   const { failOn } = question;
   const found = await shrinkEach(searched, show);
   const { missing = [], exposure } = searched.probes ? await probeSafeguards(searched, show) : {};
-  const probed = missing.filter(({ cause }) =>
-    found.every((other) => other.cause?.code !== cause?.code),
-  );
+  const probed = missing.filter(({ cause }) => found.every((other) => other.cause?.code !== cause?.code));
   const fails = ({ cause }: Found): boolean =>
     failOn !== undefined && isAtLeast(cause?.severity ?? "bug", failOn);
   const findings = rankFindings([...found, ...probed.filter(fails)]);
@@ -81,7 +79,10 @@ async function shrunk(
   return counterexample;
 }
 
-async function probeSafeguards({ question, probe }: Finished, show: Show): Promise<{ readonly missing: readonly Found[]; readonly exposure: Exposure | undefined }> {
+async function probeSafeguards(
+  { question, probe }: Finished,
+  show: Show,
+): Promise<{ readonly missing: readonly Found[]; readonly exposure: Exposure | undefined }> {
   const found: Found[] = [];
   const probes = await allEnded(
     safeguardProbes(question).map(async (one) => ({ ...one, checked: await probe(one.plan) })),
