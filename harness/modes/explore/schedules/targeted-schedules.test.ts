@@ -82,7 +82,11 @@ describe("targetedSchedules", () => {
   test.each(ALLOWANCE_NAMES.filter((name) => name !== "suspend" && name !== "stale-disk"))(
     "breaks the lifted assumption %s first",
     (name) => {
-      expect(fixedFor({ allow: [name] }).plans.slice(0, 1).map(fails)).toEqual([true]);
+      expect(
+        fixedFor({ allow: [name] })
+          .plans.slice(0, 1)
+          .map(fails),
+      ).toEqual([true]);
     },
   );
 });
