@@ -9,8 +9,9 @@ import { planWorker } from "../../model/plan/builders.ts";
 import type { RunPlan } from "../../model/plan/run-plan.ts";
 
 const NEIGHBOUR = "neighbour";
-/** Enough for the neighbour's acquire to come first. */
-const AHEAD_MS = { simulated: 10, real: 50 } as const;
+/** Enough for the neighbour to acquire and release. */
+const AHEAD_MS = { simulated: 20, real: 50 } as const;
+const WORK_MS = 6;
 const SECOND_MS = 1_000;
 
 /** Returns the plan unchanged if no power loss depends on the time of a sync. */
@@ -33,12 +34,12 @@ export function withEarlierWrite(
     ...plan,
     workers: [
       ...workers.map((one) => ({ ...one, startWhen: afterNeighbour(moved(one.startWhen, delayMs)) })),
-      planWorker(NEIGHBOUR, settings, { startWhen, resource: NEIGHBOUR, workMs: 0 }),
+      planWorker(NEIGHBOUR, settings, { startWhen, resource: NEIGHBOUR, workMs: WORK_MS }),
     ],
     faults: faults.map((planned) => ({ ...planned, when: afterNeighbour(planned.when) })),
-    // The neighbour writes at the start of a second, so the next sync is as late as it can be.
+    // A new second begins while the neighbour works. Its release is then synced, and the next sync is almost a second away.
     ...(backend.isDeterministic && {
-      clockPhaseMs: (SECOND_MS - (Math.floor(Number(offsetMsOf(startWhen))) % SECOND_MS)) % SECOND_MS,
+      clockPhaseMs: SECOND_MS - 1 - (Math.floor(Number(offsetMsOf(startWhen)) + WORK_MS) % SECOND_MS),
     }),
   };
   return backend.whyNot(extended) === undefined ? extended : plan;
