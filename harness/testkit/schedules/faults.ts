@@ -11,6 +11,7 @@ import { UsageError } from "../../model/errors.ts";
 import type { FaultSpelling } from "../../model/faults/fault-names.ts";
 import type { Fault } from "../../model/faults/fault.ts";
 import { type Allowance, allowanceOf } from "../../model/plan/allowance.ts";
+import { assumptionBrokenBy } from "../../model/plan/envelope.ts";
 import type { LabSettings, Persistence } from "../../model/plan/lab-settings.ts";
 import type { RunPlan } from "../../model/plan/run-plan.ts";
 import { isLockPath } from "../../model/locks/libraries.ts";
@@ -43,6 +44,7 @@ export interface FaultOptions {
   readonly ttlMs?: number | undefined;
   readonly persistence?: Persistence | undefined;
   readonly restartGuard?: boolean | undefined;
+  readonly driftFactor?: number | undefined;
 }
 
 /** Enough to draw each kind of fault that breaks one assumption. */
@@ -67,7 +69,9 @@ export function faults(options: FaultOptions = {}): AnyArbitrary<Fault> {
     persistence,
     isGuarded,
   };
-  const all = faultArbitrary(kinds, allow, context);
+  const all = faultArbitrary(kinds, allow, context).filter(
+    (fault) => allow.includes("drift") || !exceedsDrift(fault, plan),
+  );
   if (backend === "simulated") return all;
 
   const whyNot = refusalsOf(backend, plan);
@@ -82,6 +86,15 @@ export function faults(options: FaultOptions = {}): AnyArbitrary<Fault> {
     throw new UsageError(`This backend cannot run ${what}: ${reasons[0]} Use backend: "simulated".`);
   }
   return all.filter((fault) => whyNot(fault) === undefined);
+}
+
+/** The fastest node clock that is generated without `allow`. */
+const FAST_NODE: Fault = { kind: "skew-clock", node: "A", rate: 1.002 };
+
+/** Whether a clock is too far off for the lock's drift factor. A test may add a fast node to a slow worker. */
+function exceedsDrift(fault: Fault, plan: RunPlan): boolean {
+  const faults = planInjections([], [{ fault }, { fault: FAST_NODE }]);
+  return faults.slice(0, 1).some((planned) => assumptionBrokenBy(planned, { ...plan, faults }) === "drift");
 }
 
 /** The plan that `useLab` makes of the same options. It decides how long a node without a guard must stay down. */

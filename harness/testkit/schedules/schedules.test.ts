@@ -110,6 +110,18 @@ describe("faults", () => {
     expect(new Set(generated.map(({ kind }) => kind)).size).toBeGreaterThan(5);
   });
 
+  test("keeps a worker's clock within the lock's drift factor", () => {
+    const slowestOf = (driftFactor: number) =>
+      Math.min(
+        ...fc
+          .sample(faults({ driftFactor }), { seed: 1, numRuns: 1000 })
+          .flatMap((fault) => (fault.kind === "skew-worker-clock" ? fault.rate : [])),
+      );
+
+    expect(slowestOf(0.01)).toBeLessThan(0.995);
+    expect(slowestOf(0.002)).toBeGreaterThanOrEqual(0.998);
+  });
+
   test("keeps a node without a guard down for the backend's TTL", () => {
     const generated = fc.sample(faults({ backend: "docker", restartGuard: false }), { seed: 1 });
     const [shortestMs] = generated
