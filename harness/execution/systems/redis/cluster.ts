@@ -8,7 +8,7 @@ import { type KeyLayout, LAB_KEY_PREFIX } from "../../clients/worker-lock.ts";
 import { allEnded } from "../../infra/async.ts";
 import { InfrastructureError } from "../../../model/errors.ts";
 import { PATIENCE_MS } from "../../../model/patience.ts";
-import type { Fault } from "../../../model/faults/fault.ts";
+import { type Fault, outrunReplicasOf } from "../../../model/faults/fault.ts";
 import type { NodeName, WorkerId } from "../../../model/history/event.ts";
 import { isGuardKey } from "../../../evidence/keys/guard-silences.ts";
 import { longestLifetimeMs, type RunPlan } from "../../../model/plan/run-plan.ts";
@@ -44,9 +44,9 @@ export async function openRedisCluster(
   const { nodes, keyPrefix } = servers;
   if (plan.settings.restartGuard && plan.deployment?.firstUse === undefined)
     await trustFirstUse(plan, servers);
-  for (const { fault } of plan.faults) {
-    if (fault.kind !== "fail-over" || fault.outrunsReplication !== true) continue;
-    await replicatedNode(servers, fault.node).holdReplication(fault.replica ?? 1, true);
+  for (const { name } of nodes) {
+    for (const replica of outrunReplicasOf(name, plan.faults))
+      await replicatedNode(servers, name).holdReplication(replica, true);
   }
   const senders = new Map(nodes.map(({ name }) => [name, new Senders()]));
   closers.add(() => senders.forEach((one) => one.close()));
