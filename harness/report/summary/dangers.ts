@@ -40,7 +40,7 @@ const LOST_LOCKS: Wording = {
 
 const DELAYS: Wording = {
   "unbounded-wait": "a call hangs if Redis hangs",
-  "slow-acquire": "an acquire is slow if a server is down",
+  "slow-acquire": "an acquire waits for absent servers",
   "missing-release": "a failed release leaves the key until it expires",
   "missing-undo": "a failed acquire leaves a key until it expires",
 };
