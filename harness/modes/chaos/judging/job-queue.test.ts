@@ -3,8 +3,12 @@ import type { ChaosFault } from "../options.ts";
 import { Leases } from "../watching/leases.ts";
 import { JobQueue } from "./job-queue.ts";
 
-/** What the lab says about these commands of W1, while another instance has the key `lock`. */
-function said(commands: readonly string[], faults: readonly ChaosFault[] = ["errors"]): readonly string[] {
+/** What the lab says about these commands of W1, while `holder` has the key `lock`. */
+function said(
+  commands: readonly string[],
+  faults: readonly ChaosFault[] = ["errors"],
+  holder = "W2",
+): readonly string[] {
   const sentences: string[] = [];
   const leases = new Leases();
   const place = { node: "A", atMs: 1 };
@@ -15,6 +19,7 @@ function said(commands: readonly string[], faults: readonly ChaosFault[] = ["err
     value: "v",
     expiresInMs: 1000,
     cause: "command",
+    by: { sender: "worker", worker: holder, command: "SET", condition: "NX", database: 0, step: 0 },
   });
   const queue = new JobQueue({ faults, leases, say: (sentence) => sentences.push(sentence) });
   for (const command of commands)
@@ -36,8 +41,12 @@ test.each(["BRPOP celery 1", "bzpopmin marker 5", "XREADGROUP GROUP g c STREAMS 
   },
 );
 
-test("a lock that waits for a release is no queue", () => {
-  expect(said(["SET lock mine NX", "BLPOP lock-signal 1"])).toEqual([]);
+test.each(["W1", "W2"])("a lock that waits for the release of %s is no queue", (holder) => {
+  expect(said(["SET lock mine NX", "BLPOP lock-signal 1"], ["errors"], holder)).toEqual([]);
+});
+
+test("a worker may first release a lock of its own, as Celery does", () => {
+  expect(said(["EVALSHA release 1 lock v", "BRPOP celery 1"], ["errors"], "W1")).toHaveLength(1);
 });
 
 test("faults that leave Redis alone need no remedy", () => {

@@ -5,7 +5,7 @@
  * Such a worker waits for a job with a blocking command, such as BRPOP. Some locks wait for a release in the same way, but
  * only after they were refused. So the command counts only if its instance has never asked for a key that was taken.
  */
-import { keysNamedBy } from "../../../evidence/commands/command-table.ts";
+import { keysNamedBy, meaningOf } from "../../../evidence/commands/command-table.ts";
 import type { ClientCommand } from "../../../execution/systems/system.ts";
 import type { ChaosFault } from "../options.ts";
 import type { Leases } from "../watching/leases.ts";
@@ -35,8 +35,14 @@ export class JobQueue {
     const { worker, args } = command;
     if (this.advice !== undefined || worker === undefined || this.#refused.has(worker)) return;
     const [name = ""] = args;
-    if (keysNamedBy(args).some((resource) => leases.heldAt({ ...command, resource }) !== undefined))
-      this.#refused.add(worker);
+    // An instance also names its own key to renew or release it. But if it creates that key again, a second thread asks.
+    const isRefused = keysNamedBy(args).some((resource) => {
+      const held = leases.heldAt({ ...command, resource });
+      return (
+        held !== undefined && (held.worker !== worker || meaningOf(name, args.slice(1)).act === "create")
+      );
+    });
+    if (isRefused) this.#refused.add(worker);
     if (!WAITS_FOR_JOB.test(name) || faults.every((fault) => OF_INSTANCES.includes(fault))) return;
     this.advice =
       `${worker} waits for jobs with ${name.toUpperCase()} on the Redis that gets the faults. A fault there also stops the jobs, so the run may be inconclusive. ` +

@@ -28,6 +28,12 @@ test.each<[string, (service: Service) => Service]>([
   expect(warningsOf(change(taken()))).toEqual([]);
 });
 
+test("a holder that asks again with the same value has still leaked its lock", () => {
+  const service = new Service().by("W2").ask(1500).by("W1").set("refused-1600", 1000).ask(1600);
+
+  expect(warningsOf(service)).toHaveLength(1);
+});
+
 test("a fault on another instance does not hide a leak", () => {
   expect(warningsOf(taken().cut("W3", 1020, 1300))).toHaveLength(1);
 });

@@ -51,15 +51,13 @@ function leaksAmong(
   if (usual.length === 0) return [];
   const holdMs = usual.reduce((ms, { fromMs, releasedMs }) => Math.max(ms, releasedMs - fromMs), 0);
   return leases.flatMap((lease) => {
-    // A holder that presented its value after its last write did try to release, but too late.
-    if (lease.releasedMs < Infinity || lease.presentedMs > lease.activeMs || !record.contested.has(lease.key))
-      return [];
+    if (lease.releasedMs < Infinity || !record.contested.has(lease.key)) return [];
     const idleMs = Math.max(lease.activeMs, workEndMs(record, lease, holdMs));
     const dueMs = Math.max(idleMs, lease.activeMs + holdMs);
     const goneMs = keyEndMs(record, lease);
-    // Without lines, a key that is still there at the end may belong to a long job.
-    const isOpen = goneMs >= record.endMs && record.sections.length === 0;
-    if (isOpen || goneMs <= dueMs + IN_FLIGHT_MS || wasHindered(record, lease, dueMs)) return [];
+    // Without lines, the key may belong to a long job: one that still runs, or whose release came too late.
+    const mayBeInUse = record.sections.length === 0 && (goneMs >= record.endMs || lease.presentedMs > goneMs);
+    if (mayBeInUse || goneMs <= dueMs + IN_FLIGHT_MS || wasHindered(record, lease, dueMs)) return [];
     return { lease, blockedMs: goneMs - idleMs };
   });
 }
