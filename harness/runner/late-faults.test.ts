@@ -126,6 +126,14 @@ describe("lateFault", () => {
     expect(lateFault(planOf(faults), history)).toBeDefined();
   });
 
+  test("doubts a run in which a rival overtook the holder that a fault waits for", () => {
+    const overtaken = planOf(pause(1500), { holder: { startWhen: at(400), waitMs: 0 } });
+    const history = simulate(overtaken);
+
+    expect(lateFault(planOf(pause(1500)), history)).toMatch(/^W2 overtook W1/);
+    expect(lateFault(overtaken, history)).toBeUndefined();
+  });
+
   describe.each([
     ["a pause", (when: Trigger) => pause(1500, when)],
     ["a slow link", (when: Trigger) => slow(ALL, 1500, when)],

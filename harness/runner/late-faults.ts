@@ -9,10 +9,12 @@
  *
  * - Faults on nodes would have left a lease without protection (lease-exposure.ts).
  * - A fault on a worker or its links would have held back a step that the run got through (missed-races.ts).
+ * - The fault would have met a holder, but another worker overtook that one.
  */
 import { type Hold, holdsOf } from "../evidence/leases/holds.ts";
 import type { SpanMs } from "../evidence/moment.ts";
 import { touches } from "../evidence/reachability.ts";
+import { eventsOf } from "../model/history/events-of.ts";
 import type { History } from "../model/history/history.ts";
 import type { RunPlan } from "../model/plan/run-plan.ts";
 import { isRedis } from "../model/system-name.ts";
@@ -32,6 +34,7 @@ export function lateFault(plan: RunPlan, history: History): string | undefined {
   const run = { plan, history, timings: faultTimings(plan.faults, history) };
   const [missed] = [
     ...missedLeases(run),
+    ...missedHolders(run),
     ...run.timings.flatMap((timing) => {
       const what = missedBy(timing, run);
       return what === undefined ? [] : `${lateStartText(timing)}, so it missed ${what}.`;
@@ -86,6 +89,30 @@ function missedLeases(run: TimedRun): readonly string[] {
 
 const delayMsOf = (timing: FaultTiming): number =>
   Math.min(Number.MAX_VALUE, Math.max(...delaysOf(timing).map(({ fromMs, toMs }) => toMs - fromMs)));
+
+/**
+ * W1 and W2 both start at 0 ms, and a fault is aimed at W1's lease. If W2 is faster and W1 gives up, there is no such
+ * lease.
+ */
+function missedHolders({ plan, history }: TimedRun): readonly string[] {
+  const startMsOf = (worker: string): number => {
+    const start = plan.workers.find(({ id }) => id === worker)?.startWhen;
+    return start?.kind === "at" ? start.atMs : NaN;
+  };
+  const holds = holdsOf(history);
+  return plan.faults.flatMap(({ id, when, fault }) => {
+    const isApplied = eventsOf(history, "fault-applied").some((event) => event.fault === id);
+    const isStop = when.kind === "at" && (fault.kind === "pause-worker" || fault.kind === "crash-worker");
+    const awaited = when.kind === "after" && !isApplied ? when.event.worker : undefined;
+    const worker = isStop ? fault.worker : awaited;
+    const refusal = eventsOf(history, "acquire-failed").find((event) => event.worker === worker);
+    if (refusal?.code !== "contended" || holds.some((hold) => hold.worker === worker)) return [];
+    const winner = holds.find(({ resource }) => resource === refusal.resource)?.worker;
+    return winner !== undefined && startMsOf(winner) >= startMsOf(refusal.worker)
+      ? `${winner} overtook ${refusal.worker}, so the fault ${id} found ${refusal.worker} without the lock.`
+      : [];
+  });
+}
 
 function delayText(timing: FaultTiming): string {
   const { id, planned, actual } = timing;
