@@ -8,8 +8,10 @@ import { createSimulatedBackend } from "../../../execution/simulation/engine/sim
 import { holdsOf } from "../../../evidence/leases/holds.ts";
 import { eventsOf } from "../../../model/history/events-of.ts";
 import { ALLOWANCE_NAMES } from "../../../model/plan/allowance.ts";
+import { after, granted } from "../../../model/plan/builders.ts";
 import { firstOutside } from "../../../model/plan/envelope.ts";
 import type { RunPlan } from "../../../model/plan/run-plan.ts";
+import { checkActualOverlap } from "../../../verdict/exclusion/mutual-exclusion.ts";
 import { checkSchedule } from "../check-schedule.ts";
 import type { GeneratorOptions } from "./generate-schedule.ts";
 import { serverSchedules } from "./server-schedules.ts";
@@ -70,6 +72,16 @@ describe("targetedSchedules", () => {
     expect(restart?.fault).toMatchObject({ kind: "crash-node" });
     expect(new Set(plans.map(({ nodes }) => nodes.length))).toEqual(new Set([nodeCount]));
     expect(plans.flatMap((plan) => firstOutside(plan, []) ?? [])).toEqual([]);
+  });
+
+  test("a holder that is 200 ms late under skewed clocks overlaps nobody", () => {
+    const plan = fixedFor({}).plans.find(({ variant }) => variant === "S57")!;
+    const fault = { kind: "pause-worker", worker: "W1", forMs: 200 } as const;
+    const workMs = plan.workers[0]!.workMs;
+    const stall = { id: "stall", when: after(granted("W1"), workMs - 1), fault };
+    const { history } = checkSchedule({ ...plan, faults: [...plan.faults, stall] });
+
+    expect(checkActualOverlap(history).kind).toBe("valid");
   });
 
   test("uses as many nodes as the backend has", () => {

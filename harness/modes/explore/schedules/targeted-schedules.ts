@@ -23,8 +23,9 @@ const COMMON_BUGS = [
   ...["S25 plain", "S53 plain", "S06 patient", "S26 plain", "S29 plain", "S48 plain"],
   ...["S43 plain", "S58 plain", "S60 plain", "S27 plain", "S64 plain"],
 ];
+const SKEW = "S57 fast";
 /** A holder meets latency, a node that is killed and restarts late, and skewed clocks. */
-const MAIN_FAULTS = ["S25 plain", "S16 killed", "S57 fast"];
+const MAIN_FAULTS = ["S25 plain", "S16 killed", SKEW];
 const RARER_BUGS = [
   ...["S01 plain", "S24 same-connection", "S13 plain", "S32 plain"],
   ...["S52 plain", "S59 plain", "S61 plain", "S65 plain"],
@@ -85,6 +86,7 @@ function scheduleOf(
     return undefined;
   if (longestLifetimeMs(plan) > (leaseMs ?? Infinity)) return undefined;
   const schedule = withPromises({ ...plan, scenario: "explore", variant: plan.scenario });
+  if (name === SKEW) return withShorterWork(schedule);
   return name === COMMON_BUGS[0] && isForeignLock(strategy) ? withFailingJob(schedule) : schedule;
 }
 
@@ -111,6 +113,21 @@ function planOf(
     onProgress: () => undefined,
   });
   return run?.whyNot === undefined ? run?.plan : undefined;
+}
+
+/**
+ * The holder keeps its lease to the end, but works only for the first half. On a busy machine, work until just before
+ * the deadline would overlap the rival's, and the summary would blame the clocks.
+ */
+function withShorterWork({ workers, ...plan }: RunPlan): RunPlan {
+  return {
+    ...plan,
+    workers: workers.map((one, index) =>
+      index === 0
+        ? { ...one, workMs: Math.ceil(one.workMs / 2), keepsLease: { assumedMs: one.workMs, replyMs: 0 } }
+        : one,
+    ),
+  };
 }
 
 /** The job of the last worker throws. */
