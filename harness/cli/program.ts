@@ -6,7 +6,7 @@ import { withoutPasswords } from "../report/failure.ts";
 import { plainText } from "../report/text.ts";
 import { shellWord } from "../runner/replay-command.ts";
 import { refuseExtraArguments, separatorHint } from "./options/missing-flag.ts";
-import { EXIT_CODE_HELP } from "./options/shared-options.ts";
+import { EXIT_CODE_TABLE } from "./options/shared-options.ts";
 import type { Subcommand } from "./subcommand.ts";
 
 const LOCK = "If you have a lock:";
@@ -51,9 +51,7 @@ export async function createProgram(argv: readonly string[], { context, onExit }
     .map(shellWord)
     .join(" ");
   const program = new Command("redlock-lab")
-    .description(
-      "Injects faults into a distributed lock and checks whether mutual exclusion held. Start with: redlock-lab run kleppmann",
-    )
+    .description("Tests a distributed lock under faults. Start with: redlock-lab run kleppmann")
     .exitOverride()
     .configureOutput({
       writeOut: context.out.write,
@@ -66,7 +64,7 @@ export async function createProgram(argv: readonly string[], { context, onExit }
     .version(context.version, "--version", "print the version")
     // The arguments of each command would leave too little room for its summary.
     .configureHelp({ subcommandTerm: (command) => command.name() })
-    .addHelpText("after", EXIT_CODE_HELP);
+    .addHelpText("after", EXIT_CODE_TABLE);
   for (const [name, heading, load] of commandsFor(argv)) {
     const subcommand = await load();
     const command = declare(program.command(name).helpGroup(heading), subcommand);

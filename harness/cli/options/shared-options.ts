@@ -7,13 +7,18 @@ import { textTable } from "../../report/table.ts";
 import { shardFrom } from "../../runner/lab-request.ts";
 import { choiceOption, numberOption, parsed } from "./option-values.ts";
 
-export const EXIT_CODE_HELP = [
+export const EXIT_CODE_TABLE = [
   "",
   "Exit codes:",
   ...textTable(
     EXIT_MEANINGS.map((row) => row.map(String)),
     { indent: 2, right: [0] },
   ),
+].join("\n");
+
+/** For a command that judges runs. */
+export const EXIT_CODE_HELP = [
+  EXIT_CODE_TABLE,
   `  If several apply, the first of ${PRECEDENCE.join(", ")} wins.`,
   "  A scenario that expects a violation passes if it occurs, and gives 2 if not.",
 ].join("\n");
