@@ -72,7 +72,11 @@ describe.each(Object.entries(ENTRY_POINTS))("a frozen signal of %s", (name, usin
     const outcome = await using(async (signal) => {
       Object.freeze(signal).addEventListener("abort", () => seen.push("event"));
       blockFor(1500);
-      seen.push(signal.aborted, signal.reason, thrownBy(() => signal.throwIfAborted()));
+      seen.push(
+        signal.aborted,
+        signal.reason,
+        thrownBy(() => signal.throwIfAborted()),
+      );
     }).catch((error: unknown) => error);
 
     const expired = expect.objectContaining({ code: "expired" }) as unknown;
