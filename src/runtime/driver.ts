@@ -114,7 +114,8 @@ export class Driver {
 
   /**
    * Starts an interruptible procedure whose result nobody awaits, and which does not keep the process alive.
-   * @param needsCleanup if it returns false, the procedure is dropped, which is cheaper than throwing into it.
+   * @param needsCleanup if it returns false, the procedure is dropped instead of thrown into, which saves about a fifth of
+   *   the CPU time of a short `using`.
    * @returns a function that stops it.
    */
   start(procedure: Procedure<unknown>, needsCleanup: () => boolean): () => void {

@@ -262,8 +262,9 @@ export function inThisContext<Args extends unknown[], Result>(
 }
 
 /**
- * A scope without the stores of any `AsyncLocalStorage`. An application may load this module inside a request, and Node.js
- * has no call that leaves every context. So this clears the stores that Node.js has copied, under either of their names.
+ * A scope without the stores of any `AsyncLocalStorage`. It saves no CPU time: it keeps heartbeats out of the trace of a
+ * request that loads this module. Node.js has no call that leaves every context, so this clears the stores that Node.js has
+ * copied to our own new object. If Node.js renames them, the only effect is that those spans appear in that request.
  */
 function emptyScope(): AsyncResource {
   const scope = captureScope();
