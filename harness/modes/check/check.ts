@@ -107,14 +107,15 @@ interface Results {
   readonly missing: readonly string[];
 }
 
+const unrun = (name: string, outcome: RunOutcome, reason: string): Concluded => ({
+  name,
+  outcome,
+  whatHappened: () => (outcome === "inconclusive" ? firstSentence(reason) : reason),
+});
+
 function resultOf(results: Results, options: CheckOptions): Omit<CommandResult, "destination" | "json"> {
   const { report, audits, missing } = results;
   const { runs, command, exitCode, startedAt } = report;
-  const unrun = (name: string, outcome: RunOutcome, reason: string): Concluded => ({
-    name,
-    outcome,
-    whatHappened: () => (outcome === "inconclusive" ? firstSentence(reason) : reason),
-  });
   const concluded = [
     ...runs.map(concludedRun),
     ...missing.map((reason) => unrun("missing history", "inconclusive", reason)),
