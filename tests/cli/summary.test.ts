@@ -59,6 +59,6 @@ test.each([
   const printed = async (place: string): Promise<string> =>
     (await inProcess("run S25 --strategy redlock".split(" "), { cwd: place })).out.replaceAll(/\s+/g, " ");
 
-  expect(await printed(project)).toContain(`package redlock ${version} (to test it, use ${remedy}`);
+  expect(await printed(project)).toContain(`package redlock ${version} (to test it, use \`${remedy}`);
   expect(await printed(cwd)).toMatch(/^(?!.*installed).*Tested The lab's own Redlock algorithm/);
 });

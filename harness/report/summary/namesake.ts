@@ -9,8 +9,8 @@ export function withNamesake(summary: Summary, strategy: string | undefined): Su
   if (strategy === undefined || isForeignLock(strategy) || libraries.length === 0) return summary;
   const version = installedVersion(strategy);
   if (version === undefined) return summary;
-  const { name = "./my-lock.mjs, a module that calls it" } =
+  const { name = "./my-lock.mjs" } =
     libraries.find(({ major }) => major === Number.parseInt(version, 10)) ?? {};
-  const item = `your installed package ${strategy} ${version} (to test it, use --strategy ${name})`;
+  const item = `your installed package ${strategy} ${version} (to test it, use \`--strategy ${name}\`)`;
   return { ...summary, untested: [item, ...summary.untested] };
 }

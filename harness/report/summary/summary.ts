@@ -109,7 +109,7 @@ export function serversText(
 export function beyondSimulation(strategy: string | undefined): readonly string[] {
   return [
     "real servers (--backend local)",
-    ...(strategy === DEFAULT_STRATEGY ? ["our whole library (--strategy coordinator)"] : []),
+    ...(strategy === DEFAULT_STRATEGY ? ["our whole library (use `--strategy coordinator`)"] : []),
   ];
 }
 
