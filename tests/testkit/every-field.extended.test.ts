@@ -30,5 +30,6 @@ test("each field changes a run of a user's lock, unless the lab refuses it or wa
     "replicaCount",
     "endsConnections",
     "workload.jobThrows",
+    "workload.jobThrowsAtOnce",
   ]);
 });

@@ -144,7 +144,7 @@ const SITUATIONS: Readonly<Record<string, Situation>> = {
     options: { nodeTimeoutMs: 1500 },
     faults: [[START, { kind: "stall-node", node: "A", forMs: 1200 }]],
   },
-  "reset-link.sentinels": SENTINEL_LINK,
+  "reset-link.sentinels": { ...SENTINEL_LINK, when: after(ASKED, 100) },
   "slow-resource": { when: START },
   "crash-node.snapshotAgeMs": { fields: { downForMs: 100 } },
   "crash-node.persistence": {

@@ -110,14 +110,16 @@ function ignoredForFencing({ settings, workers, faults }: RunPlan): readonly Ign
 }
 
 function ignoredByWorker(worker: WorkerPlan, strategy: string, isProcedures: boolean): readonly Ignored[] {
-  const { client, probesAfterMs, jobThrows, maxHoldMs, renews, readsFirst, stampsFirst } = worker;
+  const { client, probesAfterMs, maxHoldMs, renews, readsFirst, stampsFirst } = worker;
   return [
     ...ignoredIf(isProcedures && client?.callers !== undefined, "client.callers", NO_SOCKETS),
     ...ignoredIf(isProcedures && probesAfterMs !== undefined, "probesAfterMs", NO_SOCKETS),
-    ...ignoredIf(
-      jobThrows === true && !isForeignLock(strategy),
-      "jobThrows",
-      "only a lock with withLock runs a job",
+    ...(["jobThrows", "jobThrowsAtOnce"] as const).flatMap((name) =>
+      ignoredIf(
+        worker[name] === true && !isForeignLock(strategy),
+        name,
+        "only a lock with withLock runs a job",
+      ),
     ),
     ...ignoredIf(
       worker.failsOpen === true && isForeignLock(strategy),
