@@ -68,7 +68,7 @@ function withoutStackTrace(create: () => Error): Error {
  */
 export class RefreshingController {
   readonly #controller = new AbortController();
-  readonly signal = this.#controller.signal;
+  readonly signal: AbortSignal = this.#controller.signal;
   #reason: unknown;
   /** The job has frozen the signal, so the runtime could not abort it. */
   #isAbortedByHand = false;
