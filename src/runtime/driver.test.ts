@@ -299,8 +299,12 @@ describe("Driver.close, while deletes block other clients", () => {
     return tryCount / deleteCount;
   }
 
-  test.concurrent("repeats each of thousands of deletes only a few times", async ({ expect }) => {
-    expect(await closeWith(3000)).toBeLessThanOrEqual(5);
+  test.concurrent("repeats each of thousands of deletes only every 600 ms", async ({ expect }) => {
+    // A busy process makes fewer steps of 25 ms, so a fixed limit would also accept a short pause.
+    let stepCount = 0;
+    const repeatCount = await closeWith(3000, () => void (stepCount += 1));
+    // `close` also repeats them once when it starts.
+    expect(repeatCount).toBe(1 + Math.ceil(stepCount / (600 / 25)));
   });
 
   test.concurrent("ends after 2 s, however long each of its steps takes", async ({ expect }) => {
