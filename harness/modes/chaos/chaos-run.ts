@@ -160,7 +160,7 @@ class ChaosRun {
   );
   readonly #aimParts: AimParts;
   readonly #commands: Commands;
-  readonly #queue: JobQueue;
+  readonly #queue = new JobQueue((sentence) => this.#progress.say(sentence));
   /** The time at which each node that is down now was killed. */
   readonly #downMs = new Map<string, number>();
   readonly #notes: string[] = [];
@@ -188,11 +188,6 @@ class ChaosRun {
     closers.add(() => this.mismatches.close());
     this.#epochMs = this.#readEpoch();
     const { leases, pace } = this.#commands;
-    this.#queue = new JobQueue({
-      faults: request.settings.faults,
-      leases,
-      say: (sentence) => this.#progress.say(sentence),
-    });
     const parts = { instances: this.#instances, leases, nowMs: () => cluster.clock.nowMs() };
     this.#aimParts = { ...parts, targets: new Targets({ ...parts, epochMs: this.#epochMs }) };
     this.#injections = new Injections({ ...parts, cluster, pace });
@@ -227,7 +222,7 @@ class ChaosRun {
 
   begin(command: ClientCommand): void {
     this.mismatches.noteCommand(command.worker);
-    this.#queue.note(command);
+    this.#queue.note(command, { faults: this.#request.settings.faults, leases: this.#commands.leases });
     if (command.sender === "lab") this.#expiry.noteCommand(command);
     else this.#commands.begin(command);
   }

@@ -21,16 +21,19 @@ function said(
     cause: "command",
     by: { sender: "worker", worker: holder, command: "SET", condition: "NX", database: 0, step: 0 },
   });
-  const queue = new JobQueue({ faults, leases, say: (sentence) => sentences.push(sentence) });
+  const queue = new JobQueue((sentence) => sentences.push(sentence));
   for (const command of commands)
-    queue.note({
-      ...place,
-      sender: "worker",
-      worker: "W1",
-      database: 0,
-      client: "1",
-      args: command.split(" "),
-    });
+    queue.note(
+      {
+        ...place,
+        sender: "worker",
+        worker: "W1",
+        database: 0,
+        client: "1",
+        args: command.split(" "),
+      },
+      { faults, leases },
+    );
   return sentences;
 }
 

@@ -14,24 +14,22 @@ const WAITS_FOR_JOB = /^(b[lr]pop|brpoplpush|blmove|b[lz]mpop|bzpop(min|max)|xre
 /** These faults reach one instance, and leave Redis and its connections alone. */
 const OF_INSTANCES: readonly ChaosFault[] = ["pause", "kill"];
 
-interface JobQueueParts {
+interface RunSoFar {
   readonly faults: readonly ChaosFault[];
   readonly leases: Pick<Leases, "heldAt">;
-  readonly say: (sentence: string) => void;
 }
 
 export class JobQueue {
   /** What the lab saw, and the remedy. `undefined` while it has seen no queue. */
   advice: string | undefined;
-  readonly #parts: JobQueueParts;
+  readonly #say: (sentence: string) => void;
   readonly #refused = new Set<string>();
 
-  constructor(parts: JobQueueParts) {
-    this.#parts = parts;
+  constructor(say: (sentence: string) => void) {
+    this.#say = say;
   }
 
-  note(command: ClientCommand): void {
-    const { faults, leases, say } = this.#parts;
+  note(command: ClientCommand, { faults, leases }: RunSoFar): void {
     const { worker, args } = command;
     if (this.advice !== undefined || worker === undefined || this.#refused.has(worker)) return;
     const [name = ""] = args;
@@ -47,6 +45,6 @@ export class JobQueue {
     this.advice =
       `${worker} waits for jobs with ${name.toUpperCase()} on the Redis that gets the faults. A fault there also stops the jobs, so the run may be inconclusive. ` +
       "Put the queue's broker on CHAOS_DATA_URL, which no fault touches: add --env 'BROKER_URL=${CHAOS_DATA_URL}', with the variable that your service reads.";
-    say(this.advice);
+    this.#say(this.advice);
   }
 }
