@@ -93,6 +93,6 @@ export const KLEPPMANN_CASES: readonly ArticleCase[] = [
     scenario: "S06",
     failingVariant: "no-validity-check",
     mitigatedVariant: "patient",
-    mitigation: "The same elapsed-time check: the client gives up once no validity time remains.",
+    mitigation: "The client checks how long the acquire took, and gives up if no valid time is left.",
   },
 ];

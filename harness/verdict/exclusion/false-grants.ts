@@ -79,7 +79,7 @@ function decidedTooLate(event: EventOf<"acquire-granted">, history: History): re
     .slice(header.quorum - 1);
   if (decisiveMs < validityMs) return [];
   const late = `${formatMs(decisiveMs)} ms after the request; a lock is valid for ${formatMs(validityMs)} ms at most`;
-  return [evidenceOf(event, `was granted by a quorum reached ${late}`)];
+  return [evidenceOf(event, `got its quorum ${late}`)];
 }
 
 /** Redlock's validity, restated here so that a bug in the coordinator's arithmetic cannot hide itself. */
