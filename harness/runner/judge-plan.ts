@@ -19,7 +19,7 @@ import { leadsOf } from "../verdict/leads.ts";
 import type { EarlierAttempt } from "../verdict/run-result.ts";
 import { attempting, whyRepeat } from "./attempts.ts";
 import { type Experiment, played } from "./experiment.ts";
-import { lateFault } from "./late-faults.ts";
+import { lateFault, withHeadStart } from "./late-faults.ts";
 import { unmetConditions } from "./preconditions.ts";
 import { withRivals } from "./rivals.ts";
 
@@ -58,7 +58,14 @@ export interface JudgedPlan extends CheckedRun {
 export function* judging(plan: RunPlan, judge: Judge): Experiment<JudgedPlan> {
   const { backend, onRetry } = judge;
   const { isDeterministic } = backend;
-  const { last, earlier } = yield* attempting(() => checking(plan, judge), { isDeterministic, onRetry });
+  let history: CompletedRun | undefined;
+  let timed = plan;
+  function* attempt(): Experiment<CheckedRun> {
+    if (history !== undefined) timed = withHeadStart(timed, history);
+    history = yield* played(timed);
+    return checked(plan, history, judge);
+  }
+  const { last, earlier } = yield* attempting(attempt, { isDeterministic, onRetry });
   const first = { ...last, plan, earlier };
   const doubt = doubtIn(first);
   const next = doubt && withRivals(plan, first.history);
@@ -67,8 +74,11 @@ export function* judging(plan: RunPlan, judge: Judge): Experiment<JudgedPlan> {
   return replaces(again, first, doubt) ? again : first;
 }
 
-function* checking(plan: RunPlan, { standard, backend, needsDose = true }: Judge): Experiment<CheckedRun> {
-  const history = yield* played(plan);
+function checked(
+  plan: RunPlan,
+  history: CompletedRun,
+  { standard, backend, needsDose = true }: Judge,
+): CheckedRun {
   const evaluation = standard({ history, plan });
   const unmet = unmetConditions(history, plan.staging);
   // A simulated run has exact timings, and would only repeat itself.

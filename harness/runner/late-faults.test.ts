@@ -210,3 +210,45 @@ describe("a run whose restarts take 1,100 ms in place of 500", () => {
     expect(checkers.find(({ checker }) => checker === "vacuity")?.verdict.kind).toBe("unknown");
   });
 });
+
+describe("W1 and W2 start together, and W1 is slower every time", () => {
+  const { workers, ...rest } = planOf(pause(300), { holder: { waitMs: 0 } });
+  const plan = { ...rest, workers: workers.map((worker) => ({ ...worker, startWhen: at(0) })) };
+
+  function slowerBy(delayMs: number): Promise<Execution> {
+    const slowed = (worker: WorkerPlan): WorkerPlan =>
+      worker.id === "W1" ? { ...worker, startWhen: at(delayMs) } : worker;
+    const backend: Backend = {
+      name: "busy",
+      isDeterministic: false,
+      whyNot: () => undefined,
+      play: (next) => Promise.resolve(simulate({ ...next, workers: next.workers.map(slowed) })),
+    };
+    const { signal } = new AbortController();
+    return runOne({ plan, expect: {}, backend, checkers: ALL_CHECKERS, signal, onRetry: () => undefined });
+  }
+
+  test.each([
+    [10, 1],
+    [30, 2],
+  ])("a head start makes up for %i ms", async (delayMs, length) => {
+    const { outcome, events, earlierAttempts } = await slowerBy(delayMs);
+
+    expect(outcome).toBe("matched");
+    expect(earlierAttempts).toHaveLength(length);
+    expect(events.some(({ kind }) => kind === "fault-applied")).toBe(true);
+  });
+
+  test("the run is inconclusive if W1 still loses", async () => {
+    const { outcome, reason } = await slowerBy(100);
+
+    expect(outcome).toBe("inconclusive");
+    expect(reason).toMatch(/^W2 overtook W1/);
+  });
+
+  test("W2 may win if the plan pauses W1 before its start", () => {
+    const paused = { ...plan, faults: pause(300, at(0)) };
+
+    expect(lateFault(paused, simulate(paused))).toBeUndefined();
+  });
+});

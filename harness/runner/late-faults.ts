@@ -90,11 +90,18 @@ function missedLeases(run: TimedRun): readonly string[] {
 const delayMsOf = (timing: FaultTiming): number =>
   Math.min(Number.MAX_VALUE, Math.max(...delaysOf(timing).map(({ fromMs, toMs }) => toMs - fromMs)));
 
+interface Overtaking {
+  readonly winner: string;
+  readonly loser: string;
+  /** The id of the fault that was aimed at the loser's lease. */
+  readonly fault: string;
+}
+
 /**
  * W1 and W2 both start at 0 ms, and a fault is aimed at W1's lease. If W2 is faster and W1 gives up, there is no such
  * lease.
  */
-function missedHolders({ plan, history }: TimedRun): readonly string[] {
+function overtakings(plan: RunPlan, history: History): readonly Overtaking[] {
   const startMsOf = (worker: string): number => {
     const start = plan.workers.find(({ id }) => id === worker)?.startWhen;
     return start?.kind === "at" ? start.atMs : NaN;
@@ -102,16 +109,49 @@ function missedHolders({ plan, history }: TimedRun): readonly string[] {
   const holds = holdsOf(history);
   return plan.faults.flatMap(({ id, when, fault }) => {
     const isApplied = eventsOf(history, "fault-applied").some((event) => event.fault === id);
-    const isStop = when.kind === "at" && (fault.kind === "pause-worker" || fault.kind === "crash-worker");
+    // A worker that is stopped before it starts is meant to be overtaken.
+    const isStop =
+      when.kind === "at" &&
+      (fault.kind === "pause-worker" || fault.kind === "crash-worker") &&
+      when.atMs > startMsOf(fault.worker);
     const awaited = when.kind === "after" && !isApplied ? when.event.worker : undefined;
     const worker = isStop ? fault.worker : awaited;
     const refusal = eventsOf(history, "acquire-failed").find((event) => event.worker === worker);
     if (refusal?.code !== "contended" || holds.some((hold) => hold.worker === worker)) return [];
     const winner = holds.find(({ resource }) => resource === refusal.resource)?.worker;
     return winner !== undefined && startMsOf(winner) >= startMsOf(refusal.worker)
-      ? `${winner} overtook ${refusal.worker}, so the fault ${id} found ${refusal.worker} without the lock.`
+      ? { winner, loser: refusal.worker, fault: id }
       : [];
   });
+}
+
+function missedHolders({ plan, history }: TimedRun): readonly string[] {
+  return overtakings(plan, history).map(
+    ({ winner, loser, fault }) =>
+      `${winner} overtook ${loser}, so the fault ${fault} found ${loser} without the lock.`,
+  );
+}
+
+/** No more than the delay that a busy machine gives any worker. */
+const HEAD_START_MS = 20;
+
+/**
+ * The plan for the next attempt. The same worker may win every time, so a worker that was overtaken gets a head start: the
+ * winner, and any other rival that could take its place, starts a little later.
+ */
+export function withHeadStart(plan: RunPlan, history: History): RunPlan {
+  const losers = new Set(overtakings(plan, history).map(({ loser }) => loser));
+  const loser = plan.workers.find(({ id }) => losers.has(id));
+  if (loser?.startWhen.kind !== "at") return plan;
+  const { atMs: loserMs } = loser.startWhen;
+  const workers = plan.workers.map((worker) => {
+    const { startWhen: start, resource } = worker;
+    const isRival = worker !== loser && resource === loser.resource;
+    return isRival && start.kind === "at" && start.atMs >= loserMs && start.atMs < loserMs + 2 * HEAD_START_MS
+      ? { ...worker, startWhen: { ...start, atMs: start.atMs + HEAD_START_MS } }
+      : worker;
+  });
+  return { ...plan, workers };
 }
 
 function delayText(timing: FaultTiming): string {
