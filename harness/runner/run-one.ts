@@ -15,9 +15,10 @@ import type { RunResult } from "../verdict/run-result.ts";
 import { findLongExpiries } from "../verdict/redis/observed-grants.ts";
 import { checkRun, type Evaluation } from "../verdict/check-run.ts";
 import { ATTEMPTS_MAX, repeatNotes, unexplainedError } from "./attempts.ts";
-import { conduct } from "./experiment.ts";
-import { type JudgedPlan, judging, type PlanStandard } from "./judge-plan.ts";
+import { conduct, type Experiment } from "./experiment.ts";
+import { type Judge, type JudgedPlan, judging, type PlanStandard } from "./judge-plan.ts";
 import { unmetConditions } from "./preconditions.ts";
+import { withLastCaller } from "./refused-grants.ts";
 
 export const PRECONDITIONS_MET = "Preconditions met.";
 const LONG_EXPIRY =
@@ -60,7 +61,7 @@ export type Execution = Pick<
  */
 export async function runOne(request: RunRequest): Promise<Execution> {
   const { backend, signal, onRetry } = request;
-  const experiment = judging(request.plan, { standard: standardOf(request), backend, onRetry });
+  const experiment = judgingRefusals(request.plan, { standard: standardOf(request), backend, onRetry });
   const judged = await conduct(experiment, { backend, signal });
   const { plan, history, evaluation: checked, unmet, earlier } = judged;
   const { stallDoubt: _stallDoubt, ...evaluation } = concluded(judged);
@@ -89,6 +90,18 @@ export async function runOne(request: RunRequest): Promise<Execution> {
     header: history.header,
     events: history.events,
   };
+}
+
+/** If the lock rightly refused every caller, a run with a last caller shows whether it grants at all. */
+function* judgingRefusals(plan: RunPlan, judge: Judge): Experiment<JudgedPlan> {
+  const first = yield* judging(plan, judge);
+  const next = first.evaluation.outcome === "inconclusive" ? withLastCaller(plan, first.history) : undefined;
+  if (next === undefined || judge.backend.whyNot(next) !== undefined) return first;
+  const again = yield* judging(next, judge);
+  const { outcome } = again.evaluation;
+  return outcome === "matched" || outcome === "violated"
+    ? { ...again, earlier: [...first.earlier, ...again.earlier] }
+    : first;
 }
 
 function standardOf({ plan: requested, expect, failOn, checkers }: RunRequest): PlanStandard {
