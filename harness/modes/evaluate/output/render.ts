@@ -17,6 +17,7 @@ import { designTables } from "./tables.ts";
 
 /**
  * `quiet` leaves out the break-even and the pointer to the guide, and so does `normal` if they do not fit on the screen.
+ * If the answer is still too long, it loses its empty lines, and then the rows on operating the servers.
  * `verbose` adds all designs and the assumptions.
  */
 export type Detail = "quiet" | "normal" | "verbose";
@@ -58,19 +59,29 @@ export function evaluationText(evaluation: Evaluation, detail: Detail = "normal"
   const decision = decisionOf(candidates, evaluation.parameters);
   const { bug, headline, lead, breakEven, caveats } = decision;
   const gaps = unfinished(evaluation);
-  const answerWith = (extras: { readonly before: string; readonly after: string }): string =>
-    paragraphs([
-      bug === undefined ? [] : [...wrap(bug.text), `Replay: ${plainText(bug.replay)}`],
-      [headline, ...lead].flatMap(wrap),
-      decisionLines(decision),
-      [extras.before, ...gaps, ...caveats, extras.after].flatMap(wrap),
-    ]);
-  const whole = answerWith({ before: breakEven, after: UPKEEP });
+  const blocksWith = (
+    before: string,
+    after: string,
+    table: Decision = decision,
+  ): readonly (readonly string[])[] => [
+    bug === undefined ? [] : [...wrap(bug.text), `Replay: ${plainText(bug.replay)}`],
+    [headline, ...lead].flatMap(wrap),
+    decisionLines(table),
+    [before, ...gaps, ...caveats, after].flatMap(wrap),
+  ];
+  const whole = paragraphs(blocksWith(breakEven, UPKEEP));
   if (detail === "verbose") return paragraphs([[whole], ...detailLines(evaluation, candidates)]);
-  const fitting = [whole, answerWith({ before: breakEven, after: "" })].find(
-    (text) => detail === "normal" && text.split("\n").length <= LINES_MAX,
-  );
-  return fitting ?? answerWith({ before: "", after: "" });
+  const bare = blocksWith("", "");
+  const longestFirst = [
+    ...(detail === "normal" ? [whole, paragraphs(blocksWith(breakEven, ""))] : []),
+    paragraphs(bare),
+    bare.flat().join("\n"),
+    blocksWith("", "", { ...decision, operations: [] })
+      .flat()
+      .join("\n"),
+  ];
+  // No caveat is ever left out, so an answer with many columns or gaps may still not fit.
+  return longestFirst.find((text) => text.split("\n").length <= LINES_MAX) ?? paragraphs(bare);
 }
 
 /** The table. `textTable` wraps only one column, and here every cell may need two lines. */
