@@ -12,7 +12,7 @@ import { alternativesOf } from "./alternatives.ts";
 import { caveatsOf, tiedRival } from "./caveats.ts";
 import { CONDITIONS, requestedCases, searchText } from "./decision.ts";
 import { breakEvenText, headlineOf, savingWithoutRedlock } from "./headline.ts";
-import { needOf, openingOf, TRANSACTION } from "./opening.ts";
+import { needOf, openingOf, PROTECTIONS, TRANSACTION } from "./opening.ts";
 import { faultsText, sentence } from "./phrases.ts";
 
 export interface Answer {
@@ -107,6 +107,8 @@ export function answerOf(all: Candidates, forCase: Case, parameters: Parameters)
     tiedWith: tiedRival(comparison)?.name,
     headline: isDatabase ? TRANSACTION : openingOf(comparison, forCase).join(" "),
     reasons: [
+      // A program may show only this list, so it repeats what protects the data.
+      ...(forCase === "efficiency" ? [] : [isDatabase ? TRANSACTION : PROTECTIONS[forCase]]),
       ...alternativesOf(comparison, all),
       ...(choice?.needsManager === true ? ["Its failover needs a manager, such as Patroni."] : []),
       ...breakEvens.map((breakEven) => breakEvenText(breakEven, comparison)),
