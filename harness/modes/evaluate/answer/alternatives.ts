@@ -33,13 +33,14 @@ function selfHostedText(choice: Column, comparison: Comparison, others: Candidat
   ];
   const { choice: winner } = choose({ ...comparison, columns });
   const isPriced = (own: Column): boolean => qualifies(own) && !Number.isNaN(totalOf(own, parameters));
-  if (isOpen || winner === undefined || !isPriced(winner))
-    return ["A team that hosts Redis itself also needs Sentinel, to promote the replica."];
-  const prices = [...new Set([winner, ...columns.filter(isSentinel).filter(isPriced)])].map(
-    (own) => `${money(totalOf(own, parameters), parameters)} for ${own.title}`,
-  );
-  const gap = columns.some(isSentinel) ? "" : " Sentinel was not compared.";
-  return [`A team that hosts Redis itself would pay ${prices.join(", or ")}.${gap}`];
+  const need = "If you host Redis yourself, a failover needs Sentinel on three servers.";
+  if (isOpen || winner === undefined || !isPriced(winner)) return [need];
+  const sentinel = columns.find(isSentinel);
+  if (sentinel === undefined) return [`${need} That was not compared. Of the others, ${winner.title} wins.`];
+  const price = isPriced(sentinel)
+    ? `costs ${money(totalOf(sentinel, parameters), parameters)}`
+    : "is ruled out";
+  return [`${need} That ${price}, ${winner === sentinel ? "and still" : `so ${winner.title}`} wins.`];
 }
 
 /** For example, the clients of a cache can go on without the lock, and then need no replica. */
@@ -51,13 +52,26 @@ function cheaperSettingText(choice: Column, comparison: Comparison, others: Cand
     (own) => extraServersOf(own, parameters.alreadyRuns) === 0 && (maySkipLock || own.failsOpen !== true),
   );
   const cheaper = asColumns(settings, comparison).filter(
-    (own) => totalOf(own, parameters) < totalOf(choice, parameters),
+    (own) =>
+      totalOf(own, parameters) < totalOf(choice, parameters) &&
+      // A saving that other trials could undo is no reason to change a setting.
+      !(totalAt("high", own, comparison) >= totalAt("low", choice, comparison)),
   );
   const { choice: setting } = choose({ ...comparison, columns: cheaper });
   if (setting === undefined) return [];
   const isLessSafe = riskCount(setting, parameters) > riskCount(choice, parameters);
   const price = money(totalOf(setting, parameters), parameters);
+  if (setting.failsOpen === true)
+    return [
+      `Cheaper but less safe: use one Redis, and let clients work without the lock while it is down. That costs ${price} a year, including the duplicates.`,
+    ];
   return [`Cheaper${isLessSafe ? " but less safe" : ", on your servers"}: ${setting.title}, for ${price}.`];
+}
+
+/** The total with the downtime of the column's best or worst trials. NaN if the trials give no range. */
+function totalAt(end: "low" | "high", column: Column, { parameters }: Comparison): number {
+  const costPerMinuteDown = (column.perYear.downtimeRange?.[end] ?? NaN) / 60;
+  return totalOf({ ...column, amounts: { ...column.amounts, costPerMinuteDown } }, parameters);
 }
 
 function asColumns(candidates: Candidates, { forCase, parameters }: Comparison): readonly Column[] {

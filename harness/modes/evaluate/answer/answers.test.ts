@@ -12,6 +12,7 @@ import { asked, candidates, choiceOf, EXAMPLE, resultOf, SET_UP, SHIPPED } from 
 import { answerOf, conclusionsOf } from "./answers.ts";
 import { decisionOf } from "./decision.ts";
 import { PROTECTIONS, TRANSACTION } from "./opening.ts";
+import { duration } from "./phrases.ts";
 
 const decide = (changes: Partial<Parameters>) => decisionOf(candidates, { ...EXAMPLE, ...changes });
 
@@ -120,6 +121,40 @@ describe("the answer opens", () => {
   );
 });
 
+test("the JSON keeps what protects the data as the first reason, where earlier versions had it", () => {
+  const reasons = (["transactional", "fenceable", "neither"] as const).map(
+    (forCase) => answerOf(candidates, forCase, EXAMPLE).reasons[0],
+  );
+
+  expect(reasons).toEqual([TRANSACTION, PROTECTIONS.fenceable, PROTECTIONS.neither]);
+});
+
+test("a crowded answer fits on the screen, and keeps every caveat", () => {
+  const parameters: Parameters = {
+    ...EXAMPLE,
+    resource: "neither",
+    alreadyRuns: ["sentinel"],
+    pricedFor: { ttlMs: 60_000, holdMs: 100 },
+    repairMs: 120_000,
+    failoverMs: 60_000,
+    faultsPerServerPerYear: 1,
+    costPerServerPerYear: 300,
+    costPerMinuteDown: 1,
+    costPerIncident: 5000,
+    faultsPerYear: { "holder-paused": 2 },
+  };
+  const text = evaluationText({ ...SHIPPED, parameters });
+  const { caveats } = decisionOf(candidates, parameters);
+
+  expect(text.split("\n").length).toBeLessThanOrEqual(31);
+  expect(caveats.length).toBeGreaterThan(1);
+  for (const caveat of caveats) expect(text.replaceAll("\n", " ")).toContain(caveat);
+});
+
+test("two times that round to the same value have the same unit", () => {
+  expect([119_400, 119_900, 120_100].map(duration)).toEqual(["119 s", "2 min", "2 min"]);
+});
+
 test("for one database, the JSON names the cheapest technique that lost no commit", () => {
   const { recommendation } = conclusionsOf(candidates, { ...EXAMPLE, resource: "transactional" });
 
@@ -131,8 +166,10 @@ describe("locks that are no columns", () => {
   const CACHE = { alreadyRuns: ["single"], costPerIncident: 0.001, locksPerDay: 1000 };
 
   test("a team that does not run managed Redis yet hears what hosting Redis itself costs", () => {
-    expect(leadOf({})).toMatch(/1,804 for Redlock on three servers, or 1,904 for Redis Sentinel/);
-    expect(leadOf({ failoverMs: undefined })).toMatch(/itself also needs Sentinel/);
+    expect(leadOf({})).toMatch(/needs Sentinel.*costs 1,904, so Redlock on three servers wins/);
+    expect(leadOf({ candidates: ["replicated", "redlock-5", "sentinel"] })).toMatch(/1,904, and still wins/);
+    expect(leadOf({ candidates: ["replicated", "redlock-3"] })).toMatch(/not compared.*Redlock on three/);
+    expect(leadOf({ failoverMs: undefined })).toMatch(/needs Sentinel on three servers\.$/);
     expect(leadOf({ alreadyRuns: ["replicated"] })).toBe("");
     expect(leadOf({ costPerMinuteDown: 1 })).toBe("");
   });
@@ -141,7 +178,19 @@ describe("locks that are no columns", () => {
     const { lead, comparison } = decide({ ...CACHE, purpose: "efficiency" });
 
     expect(comparison.choice!.name).toBe("replicated");
-    expect(lead.at(-1)).toMatch(/less safe: one Redis that clients skip/);
+    expect(lead.at(-1)).toMatch(/less safe: .*without the lock/);
+  });
+
+  test("a setting is not named if its saving is within the spread of the trials", () => {
+    const team = {
+      alreadyRuns: ["redlock-5"],
+      costPerMinuteDown: 2000,
+      faultsPerYear: { "holder-paused": 2 },
+    };
+    const fsync = decide({ ...team, candidates: ["redlock-5", "redlock-5-fsync"], hasNamedCandidates: true });
+
+    expect(fsync.comparison.choice!.name).toBe("redlock-5-fsync");
+    expect(leadOf(team)).toBe("");
   });
 
   test.each<Partial<Parameters>>([
@@ -151,7 +200,7 @@ describe("locks that are no columns", () => {
     { purpose: "efficiency", resource: "neither" },
     { costPerMinuteDown: 1, costPerIncident: 0 },
   ])("going on without the lock is not named if it is dearer or may be unsafe: %o", (changes) => {
-    expect(leadOf({ ...CACHE, ...changes })).not.toContain("skip");
+    expect(leadOf({ ...CACHE, ...changes })).not.toContain("without the lock");
   });
 });
 
@@ -169,15 +218,15 @@ test.each([
 });
 
 test.each([
-  { ttlMs: 5000, wait: "30 s", restarts: ["over 90 s", "over 2.5 min"] },
-  { ttlMs: 60_000, wait: "60 s", restarts: ["over 3 min", "over 5 min"] },
+  { ttlMs: 5000, wait: "30 s", restarts: ["90 s", "2.5 min"] },
+  { ttlMs: 60_000, wait: "60 s", restarts: ["3 min", "5 min"] },
 ])("with a TTL of $ttlMs ms, each restarted Redlock server waits $wait", ({ ttlMs, wait, restarts }) => {
   const { operations, risks } = decide({ pricedFor: { ttlMs, holdMs: 100 } });
   const [acquire, restart, locking] = operations.map(([, ...cells]) => cells);
 
   expect(parseFloat(acquire![3]!)).toBeCloseTo(resultOf("redlock-5").performance!.p50Ms, 1);
-  expect(restart).toEqual(["one restart", "over 30 s", ...restarts]);
-  expect(locking).toEqual(["stops", "pauses", "goes on", "goes on"]);
+  expect(restart).toEqual(["0 s", "30 s (failover)", ...restarts]);
+  expect(locking).toEqual(["stops", "stops", "goes on", "goes on"]);
   expect(risks[0]!.cells[3]!.text).toContain(wait);
 });
 

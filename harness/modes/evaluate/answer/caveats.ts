@@ -211,7 +211,7 @@ function rateGuesses(choice: Column, parameters: Parameters): readonly Guess[] {
     const event =
       fault === "empty-restart" && choice.isManaged === true ? "a planned failover" : faultsText([fault]);
     return [
-      `Give faultsPerYear.${faultName(fault)}: with ${event} once a year`,
+      `If you have ${event} once a year (faultsPerYear.${faultName(fault)})`,
       { ...parameters, faultsPerYear: { ...parameters.faultsPerYear, [fault]: 1 } },
     ];
   });

@@ -1,6 +1,6 @@
 /** The rows of the decision's table that say what a lock costs to own and to operate. The HTML report bundles this file. */
 import { listText } from "../../../model/list-text.ts";
-import { hasFollowers } from "../candidates.ts";
+import { hasFollowers, OWN_LOCK } from "../candidates.ts";
 import type { Parameters } from "../evaluation.ts";
 import { FAULT_NAMES, faultLabel, type FaultName } from "../fault-list.ts";
 import { needsRepair } from "../pricing/assessment.ts";
@@ -71,27 +71,26 @@ export function operationRows({ columns, parameters }: Comparison): readonly Row
       parameters.backend === "simulated" ? "Acquire, simulated" : "Time to acquire",
       ...columns.map(({ performance }) => (performance ? `${figure(performance.p50Ms)} ms` : "not measured")),
     ],
-    ["Rolling restart", ...columns.map((own) => rollingRestartText(own, parameters))],
-    ["Locking meanwhile", ...columns.map(lockingText)],
+    ["Rolling restart waits", ...columns.map((own) => rollingRestartText(own, parameters))],
+    ["Locking in a restart", ...columns.map(lockingText)],
   ];
 }
 
-/** The least time to restart all servers in turn. We know only the waits, and not how long a server takes to start. */
+/** The sum of the waits when all servers restart in turn. We do not know how long a server takes to start. */
 function rollingRestartText(column: Column, parameters: Parameters): string {
-  const { servers, design } = column;
+  const { servers, design, name } = column;
+  if (name === OWN_LOCK) return "unknown";
   if (hasFollowers(column)) {
     const failoverMs = design === "primary-replica" ? parameters.failoverMs : undefined;
-    return failoverMs === undefined ? "one failover" : `over ${duration(failoverMs)}`;
+    return failoverMs === undefined ? "one failover" : `${duration(failoverMs)} (failover)`;
   }
   const waitMs = servers * guardWaitMs(column, teamLease(parameters).ttlMs);
-  if (waitMs > 0) return `over ${duration(waitMs)}`;
-  return servers === 1 ? "one restart" : `${servers} restarts`;
+  return waitMs > 0 ? duration(waitMs) : "0 s";
 }
 
 /** One server is away at a time, as in the trials of a server crash. */
 function lockingText(column: Column): string {
   if (column.failsOpen === true) return "is skipped";
-  if (column.servers === 1 || needsRepair(column) === true) return "stops";
-  if (hasFollowers(column)) return "pauses";
+  if (column.servers === 1 || hasFollowers(column) || needsRepair(column) === true) return "stops";
   return needsRepair(column) === undefined ? "not measured" : "goes on";
 }

@@ -21,7 +21,7 @@ export function percent(share: number | undefined): string {
 
 export function duration(ms: number): string {
   if (ms >= 3 * 3_600_000) return `${figure(ms / 3_600_000)} h`;
-  if (ms >= 120_000) return `${figure(ms / 60_000)} min`;
+  if (ms >= 119_500) return `${figure(ms / 60_000)} min`;
   if (ms >= 1 && ms < 50) return `${Math.round(ms)} ms`;
   return `${(ms / 1000).toFixed(ms < 9950 ? 1 : 0)} s`;
 }

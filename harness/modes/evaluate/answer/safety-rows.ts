@@ -83,7 +83,7 @@ function riskText(risk: Risk, lock: CandidateResult, parameters: Parameters): st
     // Our coordinator waits for its maximum TTL. With another client, the operator delays the restart.
     "needs-delay": `no, if restarts wait ${duration(Math.max(ttlMs, guardWaitMs(lock, ttlMs)))}`,
     unreplicated: "if replica lags",
-    "bare-majority": `if only ${lock.copies} of ${lock.servers} granted it`,
+    "bare-majority": `yes, if the vote was ${lock.copies} to ${lock.servers - lock.copies}`,
   };
   return texts[risk] ?? risk;
 }
