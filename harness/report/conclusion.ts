@@ -6,7 +6,13 @@ import { isForeignLock } from "../model/locks/libraries.ts";
 import { listText } from "../model/list-text.ts";
 import { countText } from "../model/number-text.ts";
 import { bareReason } from "../verdict/check-run.ts";
-import { hasTwoHolders, headlineOf, isDemonstration, resultOf } from "../verdict/headline.ts";
+import {
+  hasTwoHolders,
+  headlineOf,
+  isDemonstration,
+  lostUpdateCount,
+  resultOf,
+} from "../verdict/headline.ts";
 import type { LabReport, RunOutcome, RunResult, ThresholdResult } from "../verdict/run-result.ts";
 import { findingsOf } from "../verdict/findings.ts";
 import { WARNING } from "../verdict/stall-notes.ts";
@@ -101,10 +107,14 @@ function passText(run: RunResult): string {
     const harm = status === "broken" ? `${capitalised(whyTolerated(run))} this harm: ${text}.` : `${text}.`;
     return [harm, ...warnings].join(" ");
   }
-  if (status !== "broken" || passedAs === "unfenced") return [clean, `${text}.`, ...warnings].join(" ");
+  if (passedAs === "unfenced") {
+    const lost = `Without fencing tokens, even a correct lock can lose updates, and this run lost ${lostUpdateCount(run)}.`;
+    return [clean, lost, ...warnings].join(" ");
+  }
+  if (status !== "broken") return [clean, `${text}.`, ...warnings].join(" ");
   const isDamaged = violationsOf(run).some(({ checker }) => checker === "stale");
   const harm = isDamaged
-    ? ["The data was damaged for lack of fencing."]
+    ? [`The data was damaged, ${NO_BUG}.`]
     : hasOverlap(run)
       ? [`Two holders overlapped, ${NO_BUG}.`]
       : [];

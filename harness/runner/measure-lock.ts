@@ -17,6 +17,7 @@ import { after, at, granted, planWorker } from "../model/plan/builders.ts";
 import { DEFAULT_SETTINGS, majorityOf, nodeNames } from "../model/plan/lab-settings.ts";
 import { TTL_MAX_MS } from "../model/plan/settings-schema.ts";
 import { WORKER_DEFAULTS, type WorkerPlan } from "../model/workload/worker-plan.ts";
+import { MEASURED } from "../verdict/stall-notes.ts";
 import { unexplainedError } from "./attempts.ts";
 import { conduct, type Experiment, type ExperimentPlace, played } from "./experiment.ts";
 
@@ -82,12 +83,12 @@ function* measureOn(lock: LockToMeasure): Experiment<MeasuredLock> {
   const survey = yield* outlast(lock, TTLS_MS[0]);
   const nodes = lock.nodeCount === 1 ? { nodeCount: 1 as const } : {};
   if (!hasEvent(survey, "release-invoked")) {
-    const nothing = "Measured: nothing, because no lease on healthy nodes came to its end.";
+    const nothing = `${MEASURED} nothing, because no lease on healthy nodes came to its end.`;
     return { ...nodes, sentence: [nothing, unexplainedError(survey) ?? []].flat().join(" ") };
   }
   const [shortMs = Infinity, longMs = Infinity] = yield* leaseLengths(lock, survey);
   if (shortMs < LEASE_MIN_MS && deletesEarly(survey)) {
-    const sentence = `Measured: ${keysText(survey)}. The holder deletes it before its work has ended.`;
+    const sentence = `${MEASURED} ${keysText(survey)}. The holder deletes it before its work has ended.`;
     return { ...nodes, hasNoLease: true, sentence };
   }
   const isFixed =
@@ -110,13 +111,13 @@ function* measureOn(lock: LockToMeasure): Experiment<MeasuredLock> {
       : blockingText(shortMs, longMs),
     ...(keyOutlivesLease ? ["The key itself lives longer than that"] : []),
     ...renewal,
-    ...(isScaled ? [`The lab times its faults for a TTL of ${blockedText(leaseMs)}`] : []),
+    ...(isScaled ? [`The lab scales its pauses and outages to a TTL of ${blockedText(leaseMs)}`] : []),
   ];
   return {
     ...nodes,
     ...(isScaled && { leaseMs, ...(isFixed && { isFixed }) }),
     ...(keyOutlivesLease && { keyOutlivesLease }),
-    sentence: `Measured: ${facts.join(". ")}.${renewal.includes(RENEWS) ? silenceNote(lock, survey) : ""}`,
+    sentence: `${MEASURED} ${facts.join(". ")}.${renewal.includes(RENEWS) ? silenceNote(lock, survey) : ""}`,
   };
 }
 
@@ -272,7 +273,7 @@ function keysText({ header, keyLayout = NO_KEY }: CompletedRun): string {
     return `no single key is the lock while a caller holds it, so only what callers see is checked. If the lock is not on the lab's servers, no fault of a node or a link reaches it`;
   const database = keyLayout.database === undefined ? "" : ` in database ${keyLayout.database}`;
   const type = keyLayout.isOpaque === true ? ", a collection, so only what callers see is checked" : "";
-  return `the lock uses the key ${keyOfResource(keyLayout, resource)}${database} ${where}${type}`;
+  return `the lock uses the key "${keyOfResource(keyLayout, resource)}"${database} ${where}${type}`;
 }
 
 function blockingText(...lengthsMs: readonly number[]): string {

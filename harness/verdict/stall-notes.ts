@@ -10,6 +10,8 @@ import type { RunResult } from "./run-result.ts";
 export const NOT_CHECKED = "Not checked:";
 /** Begins a note that the summary always shows, although it does not fail the run. */
 export const WARNING = "Warning:";
+/** Opens the note that says what the lab learned about a user's lock on healthy nodes. */
+export const MEASURED = "Measured:";
 
 /** Evidence that a stall explains. */
 export interface Excused extends Excuse {

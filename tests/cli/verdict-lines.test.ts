@@ -39,7 +39,7 @@ test.each([
   ["explore --allow clock-jump --threads 1", 1, /^Failed .*two clients held the lock/i],
   ["check stored/S01-fenced-1 --out page", 0, /^Passed .*rejected by token/],
   ["check app.log", 1, /^Failed .*Critical sections overlapped/],
-  ["check good.txt", 0, /^Passed .*no harm/],
+  ["check good.txt", 0, /^Passed .*never shows two holders/],
   ["check late.txt", 1, /^Failed .*outlasted its lock/],
   ["check good.txt idle.txt", 2, /^Inconclusive .*No lock was found.*idle\.txt.*1 passed/],
   ["check good.txt --out good.txt/page", 64, /^Could not run .*could not be written/],

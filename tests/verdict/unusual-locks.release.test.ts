@@ -49,9 +49,9 @@ async function causesOf(name: UnusualLock, toIndex = 30) {
 
 describe("in simulation", () => {
   test.each<[UnusualLock, number | undefined, RegExp]>([
-    ["database-3", undefined, /key orders in database 3.* for one TTL.*does not renew/],
-    ["one-key", undefined, /key leader/],
-    ["encoded-key", undefined, /key b3JkZXJz/],
+    ["database-3", undefined, /key "orders" in database 3.* for one TTL.*does not renew/],
+    ["one-key", undefined, /key "leader"/],
+    ["encoded-key", undefined, /key "b3JkZXJz"/],
     ["own-keys", undefined, /no single key/],
     ["fixed-ttl", 30_000, /30 s, whatever TTL/],
     ["fixed-semaphore", 20_000, /collection.*20 s, whatever TTL/],

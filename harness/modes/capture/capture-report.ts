@@ -128,7 +128,7 @@ function redlockNotes({ redlock, file }: AuditReport): readonly string[] {
   const { files, majority, coveredMs, earlyEnds } = redlock;
   const ends = earlyEnds.map((end) => `${end.file} ends ${durationText(end.earlyMs)} early`);
   return [
-    `The lab assumed that these are all the servers, so a hold needs ${majority} of ${files.length}. A majority of the files covers ${durationText(coveredMs)}, and only that time can pass. Times are on the clock of ${file}.`,
+    `The lab assumed that these are all the servers, so a hold needs ${majority} of ${files.length}. A pass covers only the ${durationText(coveredMs)} in which at least ${majority} were recorded. Times are on the clock of ${file}.`,
     ...(files.length % 2 === 0
       ? ["A Redlock usually has an odd number of servers, so a file may be missing."]
       : []),
@@ -230,7 +230,7 @@ export function nextStepLines(audits: readonly AuditReport[]): readonly string[]
   const command = audits.find(({ next }) => next !== null)?.next?.command;
   return command === undefined
     ? []
-    : ["Next, compare one Redis, Redlock and the alternatives under faults:", `  ${command}`];
+    : ["Next, compare Redlock with its alternatives. --from uses our own measurements:", `  ${command}`];
 }
 
 function findingBlock({ level, title, cause, story, fix }: FindingView): Block {

@@ -3,7 +3,7 @@ import { listText } from "../../model/list-text.ts";
 import { countText } from "../../model/number-text.ts";
 import { durationText } from "../../model/time-text.ts";
 import { dangerTexts, OUTLASTED } from "../../report/summary/dangers.ts";
-import type { Summary } from "../../report/summary/summary.ts";
+import { type Summary, UNRECORDED_FAULTS } from "../../report/summary/summary.ts";
 import { type AuditReport, mayBeOneOfSeveral } from "./capture-report.ts";
 
 const NAMES_MAX = 5;
@@ -41,10 +41,10 @@ export function captureSummary(audits: readonly AuditReport[]): Summary {
     open: [
       ...(titles("bug") === "" ? [] : [`The bugs above, which did no harm this time: ${titles("bug")}.`]),
       ...(titles("warning") === "" ? [] : [`The warnings above: ${titles("warning")}.`]),
-      ...dangerTexts([OUTLASTED]),
+      ...dangerTexts([OUTLASTED], { seen: () => "not seen here" }),
     ],
     untested: [
-      "any fault that did not happen in the recording (chaos causes faults)",
+      UNRECORDED_FAULTS,
       "work outside the lock",
       "holds that begin or end outside the capture",
       ...(unjudged.length === 0 ? [] : [`the keys ${namesText(unjudged)}`]),

@@ -28,7 +28,7 @@ const LATE_HOLDERS: Wording = {
 };
 
 const LOST_LOCKS: Wording = {
-  "restarted-empty": "Redis restarts empty",
+  "restarted-empty": "a restart loses a held key",
   failover: "a failover loses the key",
   "key-removed": "Redis evicts or flushes the key",
   "clock-jump": "a server's clock jumps ahead",
@@ -46,8 +46,8 @@ const DELAYS: Wording = {
 };
 
 const HEADINGS = {
-  safeguard: "Missing safeguards, not bugs",
-  limit: "Limits of the algorithm, not bugs",
+  safeguard: "Missing safeguards that the lab saw (not bugs)",
+  limit: "Limits of the algorithm that the lab saw (not bugs)",
 } as const;
 
 const wordsFor = (table: Wording, code: string): string | undefined =>
@@ -61,7 +61,7 @@ export const isLateHolder = ({ code }: Pick<Danger, "code">): boolean =>
   wordsFor(LATE_HOLDERS, code) !== undefined;
 
 interface Circumstances {
-  /** Such as `seen in 3 runs`, if these causes did give two holders. */
+  /** Whether these causes did give two holders, such as `seen in 3 runs`. `undefined` if the record does not tell. */
   readonly seen?: (dangers: readonly Danger[]) => string | undefined;
   /** The resource checked fencing tokens, and no stale write got through. */
   readonly isFenced?: boolean;

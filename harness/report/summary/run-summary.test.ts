@@ -12,8 +12,10 @@ import {
   runResult,
 } from "../../verdict/run-result.fixture.ts";
 import type { RunResult } from "../../verdict/run-result.ts";
-import { NOT_CHECKED, WARNING } from "../../verdict/stall-notes.ts";
+import { MEASURED, NOT_CHECKED, WARNING } from "../../verdict/stall-notes.ts";
 import { concludeRuns } from "../conclusion.ts";
+import { terminalReport } from "../terminal/terminal-report.ts";
+import { PLAIN_PALETTE } from "../text.ts";
 import { runSummary } from "./run-summary.ts";
 
 const { ttlMs } = HEADER;
@@ -76,6 +78,30 @@ describe("runSummary", () => {
     expect(survived.join()).toMatch(/^Nothing/);
     expect(open.join()).toMatch(/seen in this run.*a limit of every lease/);
     expect(conclusionOf(run)).toMatch(/^No bug found in \.\/lock\.mjs\. .*overlapped/);
+  });
+
+  test("a late holder that no run had is called not seen", () => {
+    expect(runSummary([runWith(pause(10))]).open.join()).toContain("past the TTL (not seen here)");
+    expect(runSummary([runWith(pause(10), overlap("bug"))]).open.join()).not.toContain("not seen");
+  });
+
+  test("a scenario is named with its title", () => {
+    const run = runWith(pause(10), { scenario: "S99", title: "A short pause" });
+
+    expect(runSummary([run]).tested[0]).toContain('1 run of S99 ("A short pause")');
+  });
+
+  test.each([
+    ["matched", { inSummary: true, inReport: false }],
+    ["inconclusive", { inSummary: false, inReport: true }],
+  ] as const)("a run that is %s shows what was measured once", (outcome, places) => {
+    const note = `${MEASURED} the lock is not renewed.`;
+    const runs = [runWith(pause(10), { outcome, notes: [note] })];
+    const report = terminalReport(runs, { width: 200, palette: PLAIN_PALETTE, ascii: true });
+
+    expect({ inSummary: runSummary(runs).tested.includes(note), inReport: report.includes(note) }).toEqual(
+      places,
+    );
   });
 
   test("a fault that did harm in one run of two is survived only some of the time", () => {

@@ -19,7 +19,7 @@ import {
   violationText,
 } from "../../verdict/headline.ts";
 import type { RunResult } from "../../verdict/run-result.ts";
-import { NOT_CHECKED, WARNING } from "../../verdict/stall-notes.ts";
+import { MEASURED, NOT_CHECKED, WARNING } from "../../verdict/stall-notes.ts";
 import { violationsOf } from "../../verdict/violations.ts";
 import { firstSentence, truncate } from "../text.ts";
 import { type Danger, dangerTexts, givesTwoHolders, isLateHolder, OUTLASTED } from "./dangers.ts";
@@ -32,6 +32,7 @@ import {
   situationsText,
   type Summary,
   unmetIn,
+  UNRECORDED_FAULTS,
 } from "./summary.ts";
 
 type Runs = readonly RunResult[];
@@ -39,10 +40,7 @@ type Runs = readonly RunResult[];
 const NAMES_MAX = 3;
 const TOUR_SCENARIOS_MIN = 12;
 const SERVICE_WIDTH_MAX = 60;
-const UNRECORDED = [
-  "any fault that did not happen in the recording (chaos causes faults)",
-  "work that was not logged",
-];
+const UNRECORDED = [UNRECORDED_FAULTS, "work that was not logged"];
 const LOST_KEY =
   "Two holders if a restart or a failover loses the key, unless the lock guards against that. One run can miss it.";
 
@@ -63,7 +61,12 @@ export function runSummary(all: Runs, subject?: string): Summary {
   const skipped = all.filter(({ outcome }) => outcome === "skipped");
   const skippedIds = namesText(distinct(skipped.map(({ scenario }) => scenario)), "scenario");
   return {
-    tested: testedTexts(ran, exposure, subject),
+    tested: [
+      ...testedTexts(ran, exposure, subject),
+      ...(hasPassed && subject === undefined
+        ? notesAfter(MEASURED, all).map((note) => `${MEASURED} ${note}`)
+        : []),
+    ],
     ...(hasPassed ? outcomeRows(own, exposure) : { survived: [], open: [] }),
     untested: [
       ...(hasPassed ? untestedItems(own, exposure) : []),
@@ -142,10 +145,14 @@ function scenariosText(runs: Runs, exposure: Exposure | undefined, subject: stri
   const shown =
     locks.length > NAMES_MAX ? [...locks.slice(0, 1), `${strategies.length - 1} other locks`] : locks;
   const ids = distinct(runs.map(({ scenario }) => scenario));
+  const titled = (id: string): string => {
+    const title = runs.find(({ scenario, plan }) => scenario === id && plan !== undefined)?.title ?? id;
+    return title === id ? id : `${id} ("${title}")`;
+  };
   const scenarios =
     ids.length > NAMES_MAX
       ? `${ids.length} scenarios`
-      : `${countText(runs.length, "run")} of ${listText(ids)}`;
+      : `${countText(runs.length, "run")} of ${listText(ids.map(titled))}`;
   const servers = serversText(exposure, {
     backends: runs.map(({ backend }) => backend),
     systems: distinct(runs.map(({ header }) => header?.system ?? DEFAULT_SYSTEM)),
@@ -179,7 +186,10 @@ function logText({ header, events, summary, checkers }: RunResult): string {
 
 function survivedText(runs: Runs, exposure: Exposure | undefined): string {
   if (runs.every(isLog)) return "Only what happened in the recording. The lab injected no fault.";
-  const always = situationsText(situationsIn(exposure, ({ harmed }) => harmed === 0));
+  const always = situationsText(
+    situationsIn(exposure, ({ harmed }) => harmed === 0),
+    exposure,
+  );
   const sometimes = situationsText(situationsIn(exposure, ({ met, harmed }) => harmed > 0 && harmed < met));
   const sentences = [
     ...(always === "" ? [] : [sentenceOf(always)]),
@@ -219,11 +229,14 @@ function openTexts(runs: Runs, exposure: Exposure | undefined): readonly string[
   // A lock in PostgreSQL can end with its transaction, and need not be a lease.
   const isLease = runs.some(({ header }) => header?.system !== "postgres");
   const standing = isLease && !seen.some(isLateHolder) ? [OUTLASTED] : [];
+  const isHarmless = !runs.some((run) => hasOverlap(run) || isViolated(run, "stale"));
   const where = (dangers: readonly Danger[]): string | undefined =>
-    seenText(
-      distinct(seen.filter(({ code }) => dangers.some((one) => one.code === code)).map(({ run }) => run)),
-      runs.length,
-    );
+    isHarmless && dangers.every(isLateHolder)
+      ? "not seen here"
+      : seenText(
+          distinct(seen.filter(({ code }) => dangers.some((one) => one.code === code)).map(({ run }) => run)),
+          runs.length,
+        );
   const isFenced = runs.every((run) => run.header?.fencing === true && !isViolated(run, "stale"));
   const lostKeys = situationsIn(
     exposure,

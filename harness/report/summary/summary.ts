@@ -105,6 +105,9 @@ export function serversText(
   return `on ${where}, with ${shortest === longest ? `a TTL of ${longest}` : `TTLs of ${shortest} to ${longest}`}`;
 }
 
+/** What every recording leaves out. */
+export const UNRECORDED_FAULTS = "faults that the recording lacks (`redlock-lab chaos` injects them)";
+
 /** What a run in simulation leaves out. */
 export function beyondSimulation(strategy: string | undefined): readonly string[] {
   return [
@@ -133,12 +136,12 @@ export function unmetIn(exposure: Exposure | undefined): readonly Situation[] {
   );
 }
 
-const LISTED_MAX = 7;
-
-/** Names every main situation, and counts the others if they are many. */
-export function situationsText(names: readonly Situation[]): string {
-  const listed = names.filter((name, at) => at < LISTED_MAX || SITUATIONS[name].isMain);
-  const restCount = names.length - listed.length;
-  const words = (restCount > 1 ? listed : names).map((name) => SITUATIONS[name].words);
-  return listText(restCount > 1 ? [...words, `${restCount} other faults`] : words);
+/** @param exposure if a restart did harm in it, the crashes that did none are told apart from that restart. */
+export function situationsText(names: readonly Situation[], exposure?: Exposure): string {
+  const hasLostKey = (exposure?.situations["empty-restart"]?.harmed ?? 0) > 0;
+  return listText(
+    names.map((name) =>
+      name === "server-crash" && hasLostKey ? "crashes that lose no held key" : SITUATIONS[name].words,
+    ),
+  );
 }

@@ -16,7 +16,7 @@ import { diagnosisLines, explainRun } from "../explain.ts";
 import { wrapProse } from "../finding-text.ts";
 import { evidenceKinds, violationsOf } from "../../verdict/violations.ts";
 import type { RunResult } from "../../verdict/run-result.ts";
-import { NOT_CHECKED, WARNING } from "../../verdict/stall-notes.ts";
+import { MEASURED, NOT_CHECKED, WARNING } from "../../verdict/stall-notes.ts";
 import { isServiceRun, serviceReport } from "./service-report.ts";
 import { textTable } from "../table.ts";
 import { type Paint, type Palette, paragraphs, plainText, truncate, wrapLines } from "../text.ts";
@@ -134,10 +134,11 @@ function groupedReport(runs: readonly RunResult[], layout: ReportLayout): string
   ]);
 }
 
-/** The summary has the warnings, and a short form of what a pass did not check. */
-function noteLines(runs: readonly RunResult[], { width, verbose }: ReportLayout): Lines {
+/** The summary has the warnings. For a pass, it also has what was measured, and a short form of what was not checked. */
+function noteLines(runs: readonly RunResult[], { width, verbose, article }: ReportLayout): Lines {
+  const inSummary = runs.some(isFailed) || article !== undefined ? [WARNING] : [WARNING, MEASURED];
   const notes = [...new Set(runs.flatMap((run) => run.notes ?? []))].filter(
-    (note) => !note.startsWith(WARNING),
+    (note) => !inSummary.some((marker) => note.startsWith(marker)),
   );
   const listsUnchecked = verbose === true || runs.some(isFailed);
   const unchecked = notes.filter((note) => listsUnchecked && note.startsWith(NOT_CHECKED));

@@ -167,6 +167,6 @@ test("a withLock that does not await its job is measured on its one server", asy
   expect(await measure(lockWith("try { return fn(); } finally { await release(); }"))).toMatchObject({
     nodeCount: 1,
     hasNoLease: true,
-    sentence: expect.stringContaining("the key orders on one server"),
+    sentence: expect.stringContaining('the key "orders" on one server'),
   });
 });

@@ -170,6 +170,8 @@ describe("a pass says that it may have missed a late holder", () => {
   });
 
   test("but not if it has judged every hold", () => {
-    expect(audit([QUIET_START, hold(0, A, "a1")]).reason).toBe("The capture shows no harm to lock.");
+    expect(audit([QUIET_START, hold(0, A, "a1")]).reason).toBe(
+      "The capture never shows two holders of lock.",
+    );
   });
 });

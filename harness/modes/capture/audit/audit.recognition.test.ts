@@ -63,7 +63,7 @@ describe("GET before SET NX", () => {
   test("is not judged if others delete it, and the verdict says so", () => {
     const cache = times(6, (atMs) => get(atMs, A) + ask(atMs + 1, A) + del(atMs + 50, B));
     expect(audit([cache, hold(0, A, "a1", "mail")]).reason).toBe(
-      "The capture shows no harm to mail. Not judged: lock.",
+      "The capture never shows two holders of mail. Not judged: lock.",
     );
   });
 });

@@ -39,7 +39,7 @@ export function outcomeOf(results: Results, { lockKeys, failOn }: AuditOptions):
     return { outcome: "inconclusive", reason: whyUnjudged(wanted[0]) ?? whyNoLock(results, lockKeys) };
   const judged = kinds.filter(({ isJudged }) => isJudged).map(({ name }) => name);
   const unjudged = [...kinds.filter(({ isJudged }) => !isJudged).map(({ name }) => name), ...otherKinds];
-  const sentences = [`The capture shows no harm to ${namesText(judged)}.`];
+  const sentences = [`The capture never shows two holders of ${namesText(judged)}.`];
   sentences.push(...limitsOfPass({ findings, unjudged }));
   if (findings.some(({ code }) => rowOfCode(code).hidesHolds))
     sentences.push("The warnings name holds that it cannot judge, and a late holder may be among them.");

@@ -33,7 +33,7 @@ const SHOWN_ONLY_BY = {
     "A long outage. A service may work without the lock once its Redis client has given up reconnecting.",
 };
 const ONCE_PER_TICK =
-  "A scheduled job that runs twice in one tick. If this is such a job, count its runs with --verify.";
+  "A cron job that runs twice for one scheduled time. If this is such a job, count its runs with --verify.";
 
 /** A run that did not pass lists only the keys, because a missed lock may be the reason. */
 export function uncheckedNotes(record: ChaosRecord, { proof, locks, hasPassed }: Checked): readonly string[] {
@@ -95,6 +95,6 @@ function realExpiry({ leases, pauses }: ChaosRecord, locks: readonly ServiceLeas
   const over = longestMs === 0 ? "" : ` of over ${timeText(Math.min(longestMs, ttlMs, KEPT_MS))}`;
   return [
     `A wait for the lock${over}. A service may give up waiting, and work without the lock.`,
-    `A lock that runs to its real TTL. Early expiry (--expire-early) was on, so no lease ran out on the holder's own clock. These causes were not tested: ${listText(causes)}. Run the service with a TTL of a few seconds.`,
+    `Work that outlasts the full TTL (--expire-early ended locks sooner). No lease ran out on the holder's own clock. These causes were not tested: ${listText(causes)}. Run the service with a TTL of a few seconds.`,
   ];
 }

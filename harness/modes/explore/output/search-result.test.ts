@@ -54,6 +54,7 @@ describe("a search that found nothing", () => {
   test("has survived only the situations that met a lock, and says when holders overlapped", () => {
     const situations = {
       "cut-link": { met: 9, harmed: 2 },
+      "server-crash": { met: 4, harmed: 0 },
       "long-pause": { met: 5, harmed: 4 },
       "empty-restart": { met: 3, harmed: 1 },
     };
@@ -61,7 +62,7 @@ describe("a search that found nothing", () => {
     const { summary } = verdictOf({ ...CLEAN, tally: { ...CLEAN.tally, exposure } });
 
     expect(summary.tested.join()).toContain("100 schedules of faults on 3 to 5 simulated Redis servers");
-    expect(summary.survived).toEqual(["Cut links."]);
+    expect(summary.survived).toEqual(["Cut links and crashes that lose no held key."]);
     expect(summary.open.join()).toContain("seen in 6 schedules");
     expect(summary.untested[0]).toMatch(/^slow links, .*failovers/);
   });

@@ -43,7 +43,9 @@ function randomSummary(report: ExploreReport): Summary {
   return {
     tested: [sentenceOf(`${lockText(strategy)}, in ${schedules} ${servers}`)],
     survived:
-      tally.exposure === undefined ? [] : [sentenceOf(situationsText(survived) || "no fault met a lock")],
+      tally.exposure === undefined
+        ? []
+        : [sentenceOf(situationsText(survived, exposure) || "no fault met a lock")],
     open: openTexts(report),
     untested: [
       ...(tally.exposure === undefined ? [] : [situationsText(unmetIn(exposure))].filter(Boolean)),
