@@ -31,6 +31,12 @@ test("a node's lane shows both owners, their votes and the crash between them", 
   ]);
 });
 
+test("a paused holder has the same name on the page as in the summary", () => {
+  const { diagnoses } = runViewOf(simulatedRun("S01", "plain"));
+
+  expect(diagnoses.find(({ code }) => code === "holder-paused")?.kind).toMatch(/^a limit of every lease/);
+});
+
 test("a node that stored the key has voted, even if the client did not wait for its reply", () => {
   const nodes = runViewOf(simulatedRun("S06", "no-validity-check")).timeline!.lanes.filter(
     ({ group }) => group === "Nodes",

@@ -2,11 +2,11 @@
 import { hasCalls } from "../../model/history/history.ts";
 import { countText } from "../../model/number-text.ts";
 import { EVIDENCE_MAX } from "../../verdict/checker.ts";
-import { SEVERITY_NOUNS } from "../../model/severity.ts";
 import { allCauses, type Finding } from "../../verdict/findings.ts";
 import { checkerGlossary, type Headline, headlineOf, isFailed } from "../../verdict/headline.ts";
 import { outcomeWord } from "../exit-code.ts";
 import { explainRun } from "../explain.ts";
+import { kindText } from "../finding-text.ts";
 import { violationsOf } from "../../verdict/violations.ts";
 import { type CheckerResult, runFolder, type RunResult } from "../../verdict/run-result.ts";
 import { verdictText } from "../variants.ts";
@@ -72,7 +72,7 @@ export function runViewOf(run: RunResult, { withTimeline = true } = {}): RunView
     label: isIntended ? "as expected" : outcomeWord(run),
     cause: (explanation ?? (hasHeld ? "No checker found a violation" : run.reason)).replace(/\.?$/, "."),
     dataSafe: rejected && `The data is safe: the resource rejected ${rejected.worker}'s stale write`,
-    diagnoses: allCauses(run).map((cause) => ({ ...cause, kind: SEVERITY_NOUNS[cause.severity] })),
+    diagnoses: allCauses(run).map((cause) => ({ ...cause, kind: kindText(cause) })),
     notes: [
       ...(run.notes ?? []),
       ...(isCapped ? [`Only the first ${EVIDENCE_MAX} findings of each check are listed and marked.`] : []),

@@ -85,6 +85,27 @@ describe("runSummary", () => {
     expect(runSummary([runWith(pause(10), overlap("bug"))]).open.join()).not.toContain("not seen");
   });
 
+  test.each([
+    [["A"], "on one real Redis server"],
+    [["A", "B", "C"], "on 3 real Redis servers"],
+  ])("a service that locks on %j was tested %s", (nodes, where) => {
+    const key = {
+      kind: "key-set",
+      resource: "orders",
+      value: "v",
+      expiresInMs: ttlMs,
+      cause: "command",
+    } as const;
+    const run = runResult({
+      scenario: "chaos",
+      backend: "local",
+      header: { ...HEADER, evidence: "sections" },
+      events: eventsOf(...nodes.map((node) => [0, { ...key, node }] as const)),
+    });
+
+    expect(runSummary([run]).tested[0]).toContain(where);
+  });
+
   test("a scenario is named with its title", () => {
     const run = runWith(pause(10), { scenario: "S99", title: "A short pause" });
 

@@ -164,7 +164,15 @@ function scenariosText(runs: Runs, exposure: Exposure | undefined, subject: stri
 function serviceText(run: RunResult): string {
   const { service, header, backend, plan, summary } = run;
   const name = service === undefined ? "your service" : `\`${truncate(service, SERVICE_WIDTH_MAX)}\``;
-  const servers = serversText(runExposure(run), {
+  const exposure = runExposure(run);
+  // The lab starts five independent servers, but a service that reads REDIS_URL locks on only one of them.
+  const usedCount =
+    plan?.topology === undefined
+      ? distinct(run.events.flatMap((event) => (event.kind === "key-set" ? event.node : []))).length
+      : 0;
+  const used: Exposure | undefined =
+    exposure && usedCount > 0 ? { ...exposure, nodeCounts: [usedCount, usedCount] } : exposure;
+  const servers = serversText(used, {
     backends: [backend],
     systems: [plan?.topology ?? DEFAULT_SYSTEM],
   });
