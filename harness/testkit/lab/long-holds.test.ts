@@ -1,8 +1,11 @@
 import { describe, expect, test } from "vitest";
+import type { Backend } from "../../execution/backends/backend.ts";
+import { createBackend } from "../../execution/create-backend.ts";
 import {
   after,
   at,
   crashNode,
+  crashWorker,
   granted,
   type Injection,
   jumpClock,
@@ -118,6 +121,39 @@ describe("the lab moves a start, and keeps apart what the test keeps apart", () 
     expect(await verdictOf({ restartGuard: false }, faults)).not.toHoldMutualExclusion();
   });
 
+  const majority = (downForMs: number, when?: Moment["when"]) =>
+    ["A", "B", "C"].map((node) => crashNode(node, { downForMs, when }));
+
+  test.each([0, 500])(
+    "a fault meets a new lease although an outage at %d ms times the grants",
+    async (atMs) => {
+      const earlier = [pause("W1", { forMs: 10 }), ...majority(1100, at(atMs))];
+      const verdictAt = (downForMs: number) =>
+        verdictOf({ restartGuard: false }, [...earlier, ...majority(downForMs, at(2900))]);
+
+      expect(await verdictAt(950)).not.toHoldMutualExclusion();
+      expect(await verdictAt(1010)).toHoldMutualExclusion();
+    },
+  );
+
+  test("two minorities in different leases are safe after an outage too", async () => {
+    const faults = [...crashes(["A", "B"]), ...majority(1100, at(1500)), ...crashes(["C", "D"], at(5000))];
+
+    expect(await verdictOf({ restartGuard: false }, faults)).toHoldMutualExclusion();
+  });
+
+  test.each([undefined, at(700)])("a fault meets the longest lease (%j)", async (when) => {
+    const options = { restartGuard: false, workers: { W1: {}, W2: { ttlMs: 3000 } } };
+
+    expect(await verdictOf(options, majority(2000, when))).not.toHoldMutualExclusion();
+  });
+
+  test("a fault meets a new lease although the first worker is dead", async () => {
+    const faults = [crashWorker("W1", { when: at(0) }), ...majority(4800, at(2000))];
+
+    expect(await verdictOf({ restartGuard: false, ttlMs: 5000 }, faults)).not.toHoldMutualExclusion();
+  });
+
   test("a slow acquire starts early enough for a fault at a fixed time", async () => {
     const slow = slowLink(["W1", "W2", "W3"], NODES, { direction: "request", latencyMs: 40, when: at(0) });
     const faults = NODES.map((node) => crashNode(node, { downForMs: 900, when: at(1500) }));
@@ -132,4 +168,36 @@ test.each([undefined, at(1700)])("a power loss meets a write that is not synced 
 
   expect(await verdictOf({ ...unguarded, persistence: "aof-everysec" }, faults)).not.toHoldMutualExclusion();
   expect(await verdictOf({ ...unguarded, persistence: "aof-always" }, faults)).toHoldMutualExclusion();
+});
+
+describe("on real servers, a fault at a fixed time", () => {
+  /** Stands for real servers on which a worker is late if the lab moves its start. */
+  async function lateBy(lateMs: number): Promise<Backend> {
+    const simulated = await createBackend("simulated", {});
+    const play: Backend["play"] = (plan, options) => {
+      const workers = plan.workers.map((one) =>
+        one.startWhen.kind === "at" && one.startWhen.atMs > 0
+          ? { ...one, startWhen: at(one.startWhen.atMs + lateMs) }
+          : one,
+      );
+      return simulated.play({ ...plan, workers }, options);
+    };
+    return Object.assign(Object.create(simulated) as Backend, { isDeterministic: false, play });
+  }
+
+  test.each([
+    ["alone", []],
+    ["after a fault at a grant", [pause("W1", { forMs: 10 })]],
+  ])("%s is inconclusive if every new lease comes too late", async (_name, earlier) => {
+    const faults = [...earlier, crashNode("A", { downForMs: 100, when: at(2700) })];
+
+    expect((await verdictOf({ backend: await lateBy(300) }, faults)).reason).toContain("met no new lease");
+    expect(await verdictOf({ backend: await lateBy(0) }, faults)).toHoldMutualExclusion();
+  });
+
+  test("need not meet a lease during an outage", async () => {
+    const faults = [...restarts(at(500)), crashNode("A", { downForMs: 100, when: at(1200) })];
+
+    expect(await verdictOf({ backend: await lateBy(0) }, faults)).toHoldMutualExclusion();
+  });
 });

@@ -118,8 +118,7 @@ function orderOf(plan: RunPlan, { fromMs, targets }: Start): Order {
     mustWait ? after(applied(last.id), headStartMs + fromMs + ms) : at(fromMs + ms);
   const grantees = [...new Set(plan.faults.flatMap(({ when }) => granteeOf(when) ?? []))];
   const targeted = (targets ?? plan.faults).flatMap(({ fault }) => faultTargets(fault).workers);
-  const leaders =
-    grantees.length > 0 ? grantees : [...targeted, ...plan.workers.map(({ id }) => id)].slice(0, 1);
+  const leaders = grantees.length > 0 ? grantees : [...targeted, ...mostExposedFirst(plan)].slice(0, 1);
   const startOf = (worker: WorkerId): Trigger => {
     const before = leaders.includes(worker) ? leaders[leaders.indexOf(worker) - 1] : leaders.at(-1);
     if (before === undefined) return startAfter(0);
@@ -127,6 +126,13 @@ function orderOf(plan: RunPlan, { fromMs, targets }: Start): Order {
     return grantees.length > 0 ? after(granted(before)) : startAfter(headStartMs);
   };
   return { leaders, skippedMs: targets === undefined ? 0 : fromMs, startOf };
+}
+
+/** A fault on a node does most harm to the longest lease. A worker that is to crash may never get one. */
+function mostExposedFirst({ workers, faults }: RunPlan): readonly WorkerId[] {
+  const leaseMsOf = ({ id, ttlMs }: WorkerPlan): number =>
+    faultsOn(id, faults).some(({ fault }) => fault.kind === "crash-worker") ? 0 : ttlMs;
+  return [...workers].sort((left, right) => leaseMsOf(right) - leaseMsOf(left)).map(({ id }) => id);
 }
 
 function granteeOf(when: Trigger): WorkerId | undefined {

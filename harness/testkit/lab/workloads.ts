@@ -10,13 +10,14 @@
  */
 import { holdsOf } from "../../evidence/leases/holds.ts";
 import type { Backend } from "../../execution/backends/backend.ts";
+import { faultDurationMs, isWorkerFault } from "../../model/faults/fault.ts";
 import type { RunPlan } from "../../model/plan/run-plan.ts";
 import { RETRY } from "../../model/workload/worker-plan.ts";
 import { decisiveViolation } from "../../verdict/check-run.ts";
 import { unknown } from "../../verdict/checker.ts";
 import type { RunResult } from "../../verdict/run-result.ts";
 import { withEarlierWrite } from "./earlier-write.ts";
-import { fixedTimeOf } from "./fault-times.ts";
+import { fixedTimeOf, withTimesOf } from "./fault-times.ts";
 import { linkDelayMs, setsHold, setsStart, type Start, withLongHolds } from "./long-holds.ts";
 import type { OwnLease } from "./own-lease.ts";
 import { unlockedKey } from "./unlocked-keys.ts";
@@ -71,7 +72,9 @@ async function longRuns(parts: Workloads): Promise<readonly RunResult[]> {
   const first = timesMs.includes(undefined) ? runs[0] : undefined;
   for (const atMs of fixedMs.sort((left, right) => left - right)) {
     if (runs.some(({ outcome }) => outcome === "violated")) break;
-    runs.push(...(await runsMeeting(atMs, first, parts)));
+    runs.push(
+      ...(await (first === undefined ? runsMeeting(atMs, parts) : runsMeetingAfter(first, atMs, parts))),
+    );
   }
   return runs;
 }
@@ -80,34 +83,61 @@ function runLong({ plan, lease, backend, run }: Workloads, start: Start): Promis
   return run(withEarlierWrite(withLongHolds(plan, lease, start), backend), { needsDose: true });
 }
 
+const nearMsOf = ({ lease, backend }: Workloads): number =>
+  lease.acquireMs + LEAD_MS[backend.isDeterministic ? "simulated" : "real"];
+
 /**
  * Starts the workers so that a lease begins just before `atMs`. If the acquire takes too long for that, they start earlier.
- *
- * Suppose that one fault waits for the first grant, and another comes at 5,000 ms. A start at 4,990 ms would put both into
- * one lease, which the test did not ask for. So the workers start only so much later that the lease of that time is new.
- * @param first the long run without a delay, if some fault waits for a worker.
+ * All faults of the plan have fixed times.
  */
-async function runsMeeting(
-  atMs: number,
-  first: RunResult | undefined,
-  parts: Workloads,
-): Promise<RunResult[]> {
-  const { plan, lease, backend } = parts;
-  const nearMs = lease.acquireMs + LEAD_MS[backend.isDeterministic ? "simulated" : "real"];
-  const slowMs = 2 * nearMs + linkDelayMs(plan.faults);
-  const grantMs = first === undefined ? 0 : lastLeaseStartMs(first, atMs);
-  const due = plan.faults.filter((planned) => fixedTimeOf(planned, plan.faults) === atMs);
+async function runsMeeting(atMs: number, parts: Workloads): Promise<RunResult[]> {
+  const { faults } = parts.plan;
+  const nearMs = nearMsOf(parts);
+  const slowMs = 2 * nearMs + linkDelayMs(faults);
+  const targets = faults.filter((planned) => fixedTimeOf(planned, faults) === atMs);
   const runs: RunResult[] = [];
   for (const leadMs of [nearMs, slowMs, slowMs + RETRY.retryCapMs]) {
-    const fromMs = Math.max(0, Math.floor(atMs - (grantMs ?? atMs) - leadMs));
-    if (fromMs === 0 && first !== undefined) break;
-    const run = await runLong(parts, { fromMs, targets: first === undefined ? due : undefined });
+    const fromMs = Math.max(0, Math.floor(atMs - leadMs));
+    const run = await runLong(parts, { fromMs, targets });
     runs.push(run);
-    const ageMs = atMs - (lastLeaseStartMs(run, atMs) ?? -Infinity);
-    if (fromMs === 0 || run.outcome === "violated" || ageMs <= leadMs + RETRY.retryCapMs) break;
+    if (fromMs === 0 || run.outcome === "violated" || leaseAgeMs(run, atMs) <= leadMs + RETRY.retryCapMs)
+      return runs;
   }
-  return runs;
+  if (parts.backend.isDeterministic || mayBlock(faults, atMs - slowMs - RETRY.retryCapMs, atMs)) return runs;
+  const reason = `in ${runs.length} attempts, no worker acquired just before the fault at ${atMs} ms, so the fault met no new lease. Simulate the test, or use a less busy machine`;
+  return runs.map((run) => untested(run, reason));
 }
+
+/** Whether a fault that began before `toMs` may keep a worker from the lock after `fromMs`. Missing a lease is then fair. */
+function mayBlock(faults: RunPlan["faults"], fromMs: number, toMs: number): boolean {
+  return faults.some((planned) => {
+    const beganMs = fixedTimeOf(planned, faults) ?? Infinity;
+    // A node or a link can stay unusable after its fault, through a quarantine or a slow reconnect.
+    const lastsMs = isWorkerFault(planned.fault) ? faultDurationMs(planned.fault) : undefined;
+    return beganMs < toMs && beganMs + (lastsMs ?? Infinity) > fromMs;
+  });
+}
+
+/**
+ * Suppose that one fault waits for the first grant, and another comes at 5,000 ms. A start at 4,990 ms would put both into
+ * one lease, which the test did not ask for. So the workers start only so much later that the lease of that time is new.
+ *
+ * That can miss: the end of an earlier outage decides when the next grant comes, and a busy machine delays the hand-overs.
+ * Then each fault keeps the time that it had in the first run, and the workers are free to start just before `atMs`.
+ * @param first the long run without a delay.
+ */
+async function runsMeetingAfter(first: RunResult, atMs: number, parts: Workloads): Promise<RunResult[]> {
+  const nearMs = nearMsOf(parts);
+  const fromMs = Math.floor(atMs - (lastLeaseStartMs(first, atMs) ?? atMs) - nearMs);
+  if (fromMs <= 0) return [];
+  const run = await runLong(parts, { fromMs });
+  if (run.outcome === "violated" || leaseAgeMs(run, atMs) <= 1.5 * nearMs) return [run];
+  const plan = { ...parts.plan, faults: withTimesOf(first.events, parts.plan.faults) };
+  return [run, ...(await runsMeeting(atMs, { ...parts, plan }))];
+}
+
+const leaseAgeMs = (run: RunResult, atMs: number): number =>
+  atMs - (lastLeaseStartMs(run, atMs) ?? -Infinity);
 
 /** A lease that is much shorter than the others was used up by its wait or by a fault. */
 const WHOLE_SHARE = 0.9;
