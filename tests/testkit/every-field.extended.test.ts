@@ -25,6 +25,7 @@ test("each field changes a run of the coordinator, unless the lab refuses it or 
 test("each field changes a run of a user's lock, unless the lab refuses it or warns", SLOW, async () => {
   const strategy = `${import.meta.dirname}/attentive-lock.fixture.ts`;
   // This lock reads no replication ID, waits for no replica, kills no connection and has no `withLock`.
+  // The lab warns of the two job options only after a run, which ignored-jobs.test.ts checks.
   expect(await ignoredRows({ backend, strategy })).toEqual([
     "back-up-node.node",
     "replicaCount",

@@ -9,6 +9,7 @@ import {
   ignoredIf,
   NO_SOCKETS,
 } from "../../execution/backends/ignored-fields.ts";
+import type { HistoryEvent } from "../../model/history/event.ts";
 import { isForeignLock, isWholeStack } from "../../model/locks/libraries.ts";
 import { DEFAULT_SETTINGS } from "../../model/plan/lab-settings.ts";
 import type { RunPlan } from "../../model/plan/run-plan.ts";
@@ -28,6 +29,10 @@ const REDIS_ONLY = [
   "retryJitter",
   "tokenSource",
 ] as const;
+
+const NO_JOB = "only a lock with withLock runs a job";
+
+const sentenceOf = ([option, reason]: Ignored): string => `The option ${option} has no effect: ${reason}.`;
 
 /** One sentence for each option, and each field of a fault, that has no effect on this plan. */
 export function warningsOf(
@@ -57,10 +62,18 @@ export function warningsOf(
     ),
   ];
   const faults = plan.faults.map(({ fault }) => fault);
-  return [
-    ...new Set(ignored.map(([option, reason]) => `The option ${option} has no effect: ${reason}.`)),
-    ...ignoredFieldWarnings(faults, { ...plan, isDeterministic }),
-  ];
+  return [...new Set(ignored.map(sentenceOf)), ...ignoredFieldWarnings(faults, { ...plan, isDeterministic })];
+}
+
+/** Only a run shows whether a user's lock has a `withLock`: without one, a worker ends its turn, and no job has thrown. */
+export function jobWarningsOf({ workers }: RunPlan, events: readonly HistoryEvent[]): readonly string[] {
+  if (events.some(({ kind }) => kind === "job" || kind === "job-threw-at-once")) return [];
+  const served = workers.filter(({ id }) =>
+    events.some((event) => event.kind === "release-returned" && event.worker === id),
+  );
+  return (["jobThrows", "jobThrowsAtOnce"] as const)
+    .filter((name) => served.some((worker) => worker[name] === true))
+    .map((name) => sentenceOf([name, NO_JOB]));
 }
 
 function ignoredByLock(options: LabOptions, plan: RunPlan): readonly Ignored[] {
@@ -115,11 +128,7 @@ function ignoredByWorker(worker: WorkerPlan, strategy: string, isProcedures: boo
     ...ignoredIf(isProcedures && client?.callers !== undefined, "client.callers", NO_SOCKETS),
     ...ignoredIf(isProcedures && probesAfterMs !== undefined, "probesAfterMs", NO_SOCKETS),
     ...(["jobThrows", "jobThrowsAtOnce"] as const).flatMap((name) =>
-      ignoredIf(
-        worker[name] === true && !isForeignLock(strategy),
-        name,
-        "only a lock with withLock runs a job",
-      ),
+      ignoredIf(worker[name] === true && !isForeignLock(strategy), name, NO_JOB),
     ),
     ...ignoredIf(
       worker.failsOpen === true && isForeignLock(strategy),

@@ -15,7 +15,7 @@ import { checkRun, resultFromHistory } from "../../verdict/check-run.ts";
 import { isSimulated } from "../../execution/systems/registry.ts";
 import { checkInjection, type Injection, planInjections } from "./fault-functions.ts";
 import { withoutHarmlessGrants } from "./harmless-grants.ts";
-import { warn, warningsOf } from "./ignored-options.ts";
+import { jobWarningsOf, warn, warningsOf } from "./ignored-options.ts";
 import { measuringLease } from "./own-lease.ts";
 import { type LabOptions, planLab } from "./plan-lab.ts";
 import { runWorkloads } from "./workloads.ts";
@@ -147,6 +147,7 @@ export class TestLab implements Lab {
       backend,
       run: (one, kind) => limit(() => this.#run(one, kind)),
     });
+    warn(jobWarningsOf(plan, runs[0].events));
     const worst = [...runs.slice(1), runs[0]].reduce((worse, run) => (isWorse(run, worse) ? run : worse));
     const notes = lease.note === undefined ? {} : { notes: [lease.note, ...(worst.notes ?? [])] };
     return { ...worst, ...notes, [RUNS]: runs };
