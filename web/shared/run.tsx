@@ -94,13 +94,14 @@ function Story({ lines }: { readonly lines: readonly string[] }): VNode {
   );
 }
 
-export function Checks({ run: { checks } }: { readonly run: RunView }): VNode | null {
+export function Checks({ run: { checks, dataSafe } }: { readonly run: RunView }): VNode | null {
   if (checks.length === 0) return null;
   const count = (wanted: Status): number => checks.filter(({ status }) => status === wanted).length;
   return (
     <details class="checks">
       <summary>
         Checks: {count("held")} held, {count("broken")} violated
+        {dataSafe !== undefined && count("broken") > 0 && " without harm to the data"}
         {count("unknown") > 0 && `, ${count("unknown")} without a verdict`}
       </summary>
       <ul>
