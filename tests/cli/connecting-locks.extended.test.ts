@@ -113,6 +113,21 @@ describe("a server that the user has exported", () => {
     expect(received).toEqual([]);
   });
 
+  test("gets no command from a lock that leaves its key to expire, and counts its releases on urls", async () => {
+    const received: string[] = [];
+    const source = `import { Redis } from "ioredis";
+      import * as plain from ${JSON.stringify(PLAIN_DEL)};
+      export function create({ urls }) {
+        const node = new Redis(urls[0]).on("error", () => {});
+        return { ...plain.create(), release: () => node.incr("releases") };
+      }`;
+    const lock = ["--strategy", write("counting.mjs", source)];
+    const { out, err } = await run("local", lock, await ownServer(received));
+
+    expect(out, err).toContain("exit code");
+    expect(received).toEqual([]);
+  });
+
   test("still gets the fencing tokens of a lock on urls", async () => {
     const received: string[] = [];
     const strategy = textbookLock({

@@ -72,5 +72,10 @@ const replacedText = (variables: readonly string[]): string =>
 function isBesideLock(variable: string, writes: readonly Write[]): boolean {
   const own = writes.filter((write) => write.variable === variable);
   if (own.length === 0 || own.some(({ isOfRelease }) => isOfRelease)) return false;
-  return writes.some(({ isOfRelease }) => isOfRelease) || own.every(({ name }) => actOf(name) === "count");
+  const isCount = ({ name }: Write): boolean => actOf(name) === "count";
+  // A write in the release alone may be a statistic. The lock is elsewhere only if the acquire writes there too.
+  const others = writes.filter((write) => write.variable !== variable && !isCount(write));
+  const isLockElsewhere =
+    others.some(({ isOfRelease }) => isOfRelease) && others.some(({ isOfRelease }) => !isOfRelease);
+  return isLockElsewhere || own.every(isCount);
 }
