@@ -280,5 +280,5 @@ function untestedItems(runs: Runs, exposure: Exposure | undefined): readonly str
   const unmet = unmetIn(exposure).filter(
     (name) => (hasRedis || name !== "errors") && !noted.includes(situationsText([name])),
   );
-  return [...(unmet.length === 0 ? [] : [situationsText(unmet)]), ...noted];
+  return [...(unmet.length === 0 ? [] : [situationsText(unmet, exposure)]), ...noted];
 }

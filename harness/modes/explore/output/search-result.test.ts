@@ -67,6 +67,17 @@ describe("a search that found nothing", () => {
     expect(summary.untested[0]).toMatch(/^slow links, .*failovers/);
   });
 
+  test("says in plain words what real servers left out", () => {
+    const { summary } = verdictOf({
+      ...CLEAN,
+      question: { ...CLEAN.question, backend: "local" },
+      targeted: { scenarios: [], untried: ["S58", "S01"], generatedCount: 2 },
+      dropped: { "back-up-node": 1, "deployment.behind": 1 },
+    });
+
+    expect(summary.untested.join()).toMatch(/S01 and S58.*restored backups and servers behind Sentinels/);
+  });
+
   test("is a passed JUnit test case, without an annotation", () => {
     expect(searchJunit(CLEAN)).toContain('tests="1" failures="0" errors="0"');
     expect(searchAnnotations(CLEAN)).toEqual([]);

@@ -48,7 +48,7 @@ function randomSummary(report: ExploreReport): Summary {
         : [sentenceOf(situationsText(survived, exposure) || "no fault met a lock")],
     open: openTexts(report),
     untested: [
-      ...(tally.exposure === undefined ? [] : [situationsText(unmetIn(exposure))].filter(Boolean)),
+      ...(tally.exposure === undefined ? [] : [situationsText(unmetIn(exposure), exposure)].filter(Boolean)),
       ...(backend === "simulated" ? beyondSimulation(strategy) : serverItems(report)),
       ...(tally.scheduleCount < THOROUGH_SCHEDULES ? [`rare races (--schedules ${THOROUGH_SCHEDULES})`] : []),
     ],
@@ -77,11 +77,20 @@ function openTexts({ tally, safeguards = [], question }: ExploreReport): readonl
   ];
 }
 
+/** Needs that are stored under a name from the code, and are no situation. */
+const NEED_WORDS: Readonly<Partial<Record<string, string>>> = {
+  "back-up-node": "restored backups",
+  "hold-sync": "delayed disk syncs",
+  "hold-replication": "delayed replication",
+  "hold-sentinels": "delayed Sentinels",
+  "deployment.behind": "servers behind Sentinels or a proxy",
+};
+
 function serverItems({ targeted, dropped = {} }: ExploreReport): readonly string[] {
-  const { untried = [] } = targeted ?? {};
+  const untried = (targeted?.untried ?? []).toSorted();
   const needs = Object.keys(dropped).map((need) => {
     const situation = situationOfKind(need);
-    return situation === undefined ? need : SITUATIONS[situation].words;
+    return situation === undefined ? (NEED_WORDS[need] ?? need) : SITUATIONS[situation].words;
   });
   const count = Object.values(dropped).reduce((sum, own) => sum + own, 0);
   return [
