@@ -12,22 +12,32 @@ import {
   type Verdict,
   verdictFromEvidence,
 } from "../../verdict/checker.ts";
+import { membersOf } from "./members.ts";
 
 /** Removes from a verdict of `declared` each late grant whose keys were live on a quorum. */
 export function withoutHarmlessGrants(verdict: Verdict, history: History): Verdict {
   if (verdict.kind !== "invalid") return verdict;
-  const harmful = verdict.evidence.filter((evidence) => !isHarmless(evidence, history));
-  if (harmful.length > 0 || verdict.evidence.length < EVIDENCE_MAX) return verdictFromEvidence(harmful);
+  const judged = verdict.evidence.map((evidence) => ({ evidence, harm: harmOf(evidence, history) }));
+  const harmful = judged.filter(({ harm }) => harm === "harmful").map(({ evidence }) => evidence);
+  if (harmful.length > 0) return verdictFromEvidence(harmful);
+  const unseen = judged.find(({ harm }) => harm === "unknown")?.evidence;
+  if (unseen !== undefined)
+    return unknown(`${unseen.sentence}, and the lab cannot see whether the lock's keys were still there`);
+  if (verdict.evidence.length < EVIDENCE_MAX) return verdictFromEvidence([]);
   return unknown(`only the first ${EVIDENCE_MAX} late grants were checked; use a shorter workload`);
 }
 
-function isHarmless({ code, seqs }: Evidence, history: History): boolean {
+function harmOf({ code, seqs }: Evidence, history: History): "harmless" | "harmful" | "unknown" {
   const grant = history.events[seqs[0] ?? -1];
-  if (code !== "late-grant" || grant?.kind !== "acquire-granted") return false;
-  const { quorum, nodeStampUncertaintyMs } = history.header;
-  const live = keysOf(history, holdsById(history).get(grant.hold)).filter(
+  if (code !== "late-grant" || grant?.kind !== "acquire-granted") return "harmful";
+  const { quorum, nodeStampUncertaintyMs, opaqueKeys } = history.header;
+  const keys = opaqueKeys ? membersOf(history, grant) : keysOf(history, holdsById(history).get(grant.hold));
+  const live = keys.filter(
     // A fault that waits for this grant ends the key in the same instant.
     ({ fromMs, toMs }) => fromMs - nodeStampUncertaintyMs <= grant.atMs && grant.atMs <= toMs,
   );
-  return new Set(live.map(({ node }) => node)).size >= quorum;
+  if (new Set(live.map(({ node }) => node)).size >= quorum) return "harmless";
+  const isUnseen =
+    (opaqueKeys === true && keys.length === 0) || keys.some(({ end }) => end.kind === "unknown");
+  return isUnseen ? "unknown" : "harmful";
 }

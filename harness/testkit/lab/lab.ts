@@ -13,6 +13,7 @@ import { ALL_CHECKERS } from "../../verdict/all-checkers.ts";
 import type { Checkers } from "../../verdict/checker.ts";
 import { checkRun, resultFromHistory } from "../../verdict/check-run.ts";
 import { isSimulated } from "../../execution/systems/registry.ts";
+import { withSharedCoverage } from "./covered-runs.ts";
 import { checkInjection, type Injection, planInjections } from "./fault-functions.ts";
 import { withoutHarmlessGrants } from "./harmless-grants.ts";
 import { jobWarningsOf, warn, warningsOf } from "./ignored-options.ts";
@@ -148,7 +149,8 @@ export class TestLab implements Lab {
       run: (one, kind) => limit(() => this.#run(one, kind)),
     });
     warn(jobWarningsOf(plan, runs[0].events));
-    const worst = [...runs.slice(1), runs[0]].reduce((worse, run) => (isWorse(run, worse) ? run : worse));
+    const [short, ...long] = withSharedCoverage(runs);
+    const worst = [...long, short].reduce((worse, run) => (isWorse(run, worse) ? run : worse));
     const notes = lease.note === undefined ? {} : { notes: [lease.note, ...(worst.notes ?? [])] };
     return { ...worst, ...notes, [RUNS]: runs };
   }

@@ -162,6 +162,58 @@ describe("the lab moves a start, and keeps apart what the test keeps apart", () 
   });
 });
 
+describe("a test with its own workload", () => {
+  const majority = (downForMs: number, atMs: number) =>
+    ["A", "B", "C"].map((node) => crashNode(node, { downForMs, when: at(atMs) }));
+  const late = { startWhen: at(3500) };
+  const briefPause = pause("W1", { forMs: 10 });
+
+  test.each<[string, LabOptions, Injection[]]>([
+    ["one start", { workers: { W1: {}, W2: { startWhen: at(50) } } }, []],
+    ["a start for all", { workload: { startWhen: at(100) } }, [briefPause]],
+    ["a start at a grant", { workers: { W1: {}, W2: { startWhen: after(granted("W1"), 50) } } }, []],
+    ["late rivals", { workers: { W1: {}, W2: late, W3: late } }, []],
+    ["a start and an earlier outage", { workload: { startWhen: at(100) } }, majority(1100, 500)],
+    ["one grant each", { workload: { grantsMax: 1 } }, []],
+    ["one grant each and a pause", { workload: { grantsMax: 1 } }, [briefPause]],
+    ["one acquire each", { workload: { acquireCount: 1 } }, [pause("W1", { forMs: 10, when: at(99) })]],
+  ])("passes a safe downtime and fails a harmful one: %s", async (_name, options, earlier) => {
+    const verdictAt = (downForMs: number) =>
+      verdictOf({ restartGuard: false, ...options }, [...earlier, ...majority(downForMs, 2600)]);
+    const safe = await verdictAt(1010);
+
+    expect(safe).toHoldMutualExclusion();
+    expect(safe).toHaveNoBug();
+    expect(await verdictAt(950)).not.toHoldMutualExclusion();
+  });
+
+  test("keeps a restart between two holders", async () => {
+    const workers = { W1: { grantsMax: 1 }, W2: { grantsMax: 1, startWhen: at(2000) } };
+
+    expect(await verdictOf({ restartGuard: false, workers }, restarts(at(1500)))).toHoldMutualExclusion();
+  });
+
+  test("is inconclusive if no run includes its fault", async () => {
+    const verdict = await verdictOf({ workload: { grantsMax: 1, workMs: 100 } }, majority(1010, 2600));
+
+    expect(verdict.reason).toContain("did not include fault-applied");
+  });
+
+  test("does not measure recovery in a run that ended before the outage", async () => {
+    const faults = [...majority(100, 50), ...majority(1010, 6000)];
+    const verdict = await verdictOf({ restartGuard: false, workload: { grantsMax: 1 } }, faults);
+
+    expect(() => expect(verdict).toRecover()).toThrow("did not include fault-applied");
+  });
+
+  test.each<LabOptions>([{ workers: { W1: {}, W2: { ttlMs: 5000 } } }, { workers: 2 }])(
+    "has time to finish after a long outage: %j",
+    async (options) => {
+      expect(await verdictOf({ restartGuard: false, ...options }, majority(5050, 700))).toHaveNoBug();
+    },
+  );
+});
+
 test.each([undefined, at(1700)])("a power loss meets a write that is not synced yet (%j)", async (when) => {
   const faults = NODES.map((node) => losePower(node, { downForMs: 100, when }));
   const unguarded = { restartGuard: false };

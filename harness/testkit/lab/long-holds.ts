@@ -37,6 +37,8 @@ export interface Start {
   readonly fromMs: number;
   /** The faults that are to meet the first lease, if no fault waits for a worker. */
   readonly targets?: readonly PlannedFault[] | undefined;
+  /** If the test sets the starts: the time of the first one, which is to move to `fromMs`. Default: 0. */
+  readonly ownFromMs?: number | undefined;
 }
 
 /** @param plan the plan of the short run. */
@@ -44,6 +46,8 @@ export function withLongHolds(plan: RunPlan, lease: OwnLease, start: Start): Run
   const chosen = workloadsOf(lease.options);
   const order = orderOf(plan, start);
   const { countOf, leaseMs, ...turn } = turnsOf(plan, order, lease);
+  const isOwnStart = setsStart(lease.options);
+  const delayMs = isOwnStart ? Math.max(0, start.fromMs - (start.ownFromMs ?? 0)) : 0;
   const workers = plan.workers.map((worker): WorkerPlan => {
     // A short wait would leave the holder without a rival.
     const { waitMs: _waitMs, ...own } = chosen.get(worker.id) ?? {};
@@ -52,17 +56,26 @@ export function withLongHolds(plan: RunPlan, lease: OwnLease, start: Start): Run
     return {
       ...worker,
       ...turn,
-      ...(!setsStart(lease.options) && { startWhen: order.startOf(worker.id) }),
       workMs,
       lingerMs: holdMs - workMs,
       spareMs: worker.ttlMs - holdMs,
       keepsLease: assumedLease(worker, plan, lease),
       ...own,
+      startWhen: isOwnStart ? delayed(worker.startWhen, delayMs) : order.startOf(worker.id),
       acquireCount: Math.min(countOf(worker.id), own.acquireCount ?? Infinity),
     };
   });
   const acquireCount = Math.max(...workers.map((worker) => worker.acquireCount));
-  return { ...plan, workers, limitMs: plan.limitMs + acquireCount * (turn.waitMs + turn.idleMs + leaseMs) };
+  const turnsMs = acquireCount * (turn.waitMs + turn.idleMs + leaseMs);
+  return { ...plan, workers, limitMs: plan.limitMs + delayMs + turnsMs };
+}
+
+/** A start that waits for another worker moves with that worker, so the distances between the starts stay the same. */
+function delayed(when: Trigger, byMs: number): Trigger {
+  if (when.kind === "at") return at(when.atMs + byMs);
+  if (when.kind !== "after" || byMs === 0) return when;
+  const waitsForFault = when.event.fault !== undefined || when.event.kind.startsWith("node-");
+  return waitsForFault ? { ...when, delayMs: (when.delayMs ?? 0) + byMs } : when;
 }
 
 export function setsStart(options: LabOptions): boolean {

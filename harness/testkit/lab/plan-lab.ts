@@ -90,14 +90,18 @@ function timelineOf(
   settings: LabSettings,
 ): Timeline {
   const own = workloadsOf({ workers, workload });
-  const lastsMs = recoveredByMs(faults, settings);
+  const ttlMs = Math.max(settings.ttlMs, ...[...own.values()].map((chosen) => chosen.ttlMs ?? 0));
+  const lastsMs = recoveredByMs(faults, { ...settings, ttlMs });
   const cast = [...own].map(([id, chosen]) => competitor(id, chosen, { settings, lastsMs, count: own.size }));
+  // An outage can keep the workers waiting until the faults are over, and all their turns are then still to come.
+  const turnsMs = cast.reduce((sumMs, one) => sumMs + one.acquireCount * (WORK.workMs + HAND_OVER_MS), 0);
+  const endMs = lastsMs + Math.min(Math.max(lastsMs, turnsMs), 2 * lastsMs);
   return {
     workers: cast,
     faults,
     staging: [],
     demands: { contention: cast.length > 1, events: appliedEvents(faults) },
-    limitMs: limitMs ?? Math.max(...cast.map(({ waitMs }) => waitMs), 2 * lastsMs) + settings.ttlMs,
+    limitMs: limitMs ?? Math.max(...cast.map(({ waitMs }) => waitMs), endMs) + ttlMs,
   };
 }
 

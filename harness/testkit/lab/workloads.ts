@@ -6,11 +6,14 @@
  * - A fault does most harm at the start of a lease. A fault that waits for a grant meets that start by itself. For each
  *   fixed time of a fault, there is a long run in which the workers start so that a grant comes just before that time.
  *
- * The lab never moves a fault, because the distances between the faults are part of the test.
+ * The lab never moves a fault, because the distances between the faults are part of the test. So are the distances between
+ * the starts that a test sets: the lab delays them all by the same time.
  */
 import { holdsOf } from "../../evidence/leases/holds.ts";
+import { workerDeaths } from "../../evidence/outages.ts";
 import type { Backend } from "../../execution/backends/backend.ts";
 import { faultDurationMs, isWorkerFault } from "../../model/faults/fault.ts";
+import { eventsOf } from "../../model/history/events-of.ts";
 import type { RunPlan } from "../../model/plan/run-plan.ts";
 import { RETRY } from "../../model/workload/worker-plan.ts";
 import { decisiveViolation } from "../../verdict/check-run.ts";
@@ -20,6 +23,8 @@ import { withEarlierWrite } from "./earlier-write.ts";
 import { fixedTimeOf, withTimesOf } from "./fault-times.ts";
 import { linkDelayMs, setsHold, setsStart, type Start, withLongHolds } from "./long-holds.ts";
 import type { OwnLease } from "./own-lease.ts";
+import { type LabOptions, workloadsOf } from "./plan-lab.ts";
+import { unchallengedLease } from "./unchallenged-leases.ts";
 import { unlockedKey } from "./unlocked-keys.ts";
 
 export interface Workloads {
@@ -44,10 +49,11 @@ export async function runWorkloads(parts: Workloads): Promise<readonly [RunResul
   // If one run fails, the other must still stop its servers before the test goes on.
   await Promise.allSettled([short, long]);
   const typo = unlockedKey(plan);
-  const first = untested(await short, typo);
+  const checked = (run: RunResult): RunResult => untested(run, typo ?? unchallengedLease(run));
+  const first = setsHold(lease.options) ? checked(await short) : untested(await short, typo);
   // The short run still measures latency, so a copy of it stands for the long run that was left out.
   if (lease.whyUntested !== undefined) return [first, untested(first, lease.whyUntested)];
-  return [first, ...(await long).map((run) => untested(run, typo))];
+  return [first, ...(await long).map(checked)];
 }
 
 /** With a reason, the run cannot pass. It still shows any violation that it found. */
@@ -67,16 +73,40 @@ function untested(run: RunResult, reason: string | undefined): RunResult {
 async function longRuns(parts: Workloads): Promise<readonly RunResult[]> {
   const { plan, lease } = parts;
   const timesMs = plan.faults.map((planned) => fixedTimeOf(planned, plan.faults));
-  const fixedMs = setsStart(lease.options) ? [] : [...new Set(timesMs)].flatMap((ms) => (ms ? [ms] : []));
-  const runs = fixedMs.length === 0 || timesMs.some((ms) => !ms) ? [await runLong(parts, { fromMs: 0 })] : [];
-  const first = timesMs.includes(undefined) ? runs[0] : undefined;
+  const fixedMs = [...new Set(timesMs)].flatMap((ms) => (ms ? [ms] : []));
+  const isOwnStart = setsStart(lease.options);
+  const needsFirst = isOwnStart || fixedMs.length === 0 || timesMs.some((ms) => !ms);
+  const runs = needsFirst ? [await runLong(parts, { fromMs: 0 })] : [];
+  const first = isOwnStart || timesMs.includes(undefined) ? runs[0] : undefined;
   for (const atMs of fixedMs.sort((left, right) => left - right)) {
-    if (runs.some(({ outcome }) => outcome === "violated")) break;
-    runs.push(
-      ...(await (first === undefined ? runsMeeting(atMs, parts) : runsMeetingAfter(first, atMs, parts))),
-    );
+    if (runs.some(breaksExclusion)) break;
+    if (first === undefined) runs.push(...(await runsMeeting(atMs, parts)));
+    else if (!isOwnStart || isInUse(first, atMs, lease.options))
+      runs.push(...(await runsMeetingAfter(first, atMs, parts)));
   }
   return runs;
+}
+
+/** A lesser violation, such as a slow release, does not make further runs needless: a matcher may ignore it. */
+const breaksExclusion = ({ checkers }: RunResult): boolean =>
+  checkers.some(
+    ({ checker, verdict }) => (checker === "declared" || checker === "danger") && verdict.kind === "invalid",
+  );
+
+/**
+ * Whether a worker has started by `atMs`, and has not yet had all the turns that the test allows it. If none has, the test
+ * has put its fault between two holders, which is fair.
+ */
+function isInUse({ header, events }: RunResult, atMs: number, options: LabOptions): boolean {
+  if (header === undefined) return false;
+  const history = { header, events };
+  const hasHappened = (kind: "worker-started" | "worker-finished", worker: string): boolean =>
+    eventsOf(history, kind).some((event) => event.worker === worker && event.atMs <= atMs);
+  return [...workloadsOf(options)].some(([worker, { grantsMax = 0, acquireCount }]) => {
+    const isDone = (grantsMax > 0 || acquireCount !== undefined) && hasHappened("worker-finished", worker);
+    const isDead = (workerDeaths(history).get(worker) ?? Infinity) < atMs;
+    return hasHappened("worker-started", worker) && !isDone && !isDead;
+  });
 }
 
 function runLong({ plan, lease, backend, run }: Workloads, start: Start): Promise<RunResult> {
@@ -89,8 +119,9 @@ const nearMsOf = ({ lease, backend }: Workloads): number =>
 /**
  * Starts the workers so that a lease begins just before `atMs`. If the acquire takes too long for that, they start earlier.
  * All faults of the plan have fixed times.
+ * @param ownFromMs the first start, if the test sets the starts.
  */
-async function runsMeeting(atMs: number, parts: Workloads): Promise<RunResult[]> {
+async function runsMeeting(atMs: number, parts: Workloads, ownFromMs = 0): Promise<RunResult[]> {
   const { faults } = parts.plan;
   const nearMs = nearMsOf(parts);
   const slowMs = 2 * nearMs + linkDelayMs(faults);
@@ -98,9 +129,9 @@ async function runsMeeting(atMs: number, parts: Workloads): Promise<RunResult[]>
   const runs: RunResult[] = [];
   for (const leadMs of [nearMs, slowMs, slowMs + RETRY.retryCapMs]) {
     const fromMs = Math.max(0, Math.floor(atMs - leadMs));
-    const run = await runLong(parts, { fromMs, targets });
+    const run = await runLong(parts, { fromMs, targets, ownFromMs });
     runs.push(run);
-    if (fromMs === 0 || run.outcome === "violated" || leaseAgeMs(run, atMs) <= leadMs + RETRY.retryCapMs)
+    if (fromMs === 0 || breaksExclusion(run) || leaseAgeMs(run, atMs) <= leadMs + RETRY.retryCapMs)
       return runs;
   }
   if (parts.backend.isDeterministic || mayBlock(faults, atMs - slowMs - RETRY.retryCapMs, atMs)) return runs;
@@ -131,9 +162,10 @@ async function runsMeetingAfter(first: RunResult, atMs: number, parts: Workloads
   const fromMs = Math.floor(atMs - (lastLeaseStartMs(first, atMs) ?? atMs) - nearMs);
   if (fromMs <= 0) return [];
   const run = await runLong(parts, { fromMs });
-  if (run.outcome === "violated" || leaseAgeMs(run, atMs) <= 1.5 * nearMs) return [run];
+  if (breaksExclusion(run) || leaseAgeMs(run, atMs) <= 1.5 * nearMs) return [run];
   const plan = { ...parts.plan, faults: withTimesOf(first.events, parts.plan.faults) };
-  return [run, ...(await runsMeeting(atMs, { ...parts, plan }))];
+  const ownFromMs = Math.floor(first.events.find(({ kind }) => kind === "worker-started")?.atMs ?? 0);
+  return [run, ...(await runsMeeting(atMs, { ...parts, plan }, ownFromMs))];
 }
 
 const leaseAgeMs = (run: RunResult, atMs: number): number =>

@@ -13,6 +13,7 @@ import { checkThresholds } from "../../report/threshold.ts";
 import { timelineText } from "../../report/timeline/timeline.ts";
 import { checkRun, decisiveViolation, evaluateVerdicts } from "../../verdict/check-run.ts";
 import type { History } from "../../model/history/history.ts";
+import { withSharedCoverage } from "../lab/covered-runs.ts";
 import { withoutHarmlessGrants } from "../lab/harmless-grants.ts";
 import { isWorse, runsOf } from "../lab/lab.ts";
 import { unlockedKey } from "../lab/unlocked-keys.ts";
@@ -52,7 +53,7 @@ export interface Evaluation {
 
 /** The runs without their harmless late grants, which only `toHaveNoBug` reports. */
 export function exclusionRunsOf(verdict: RunResult): readonly RunResult[] {
-  return runsOf(verdict).map((run) => {
+  return withSharedCoverage(runsOf(verdict)).map((run) => {
     const { header, events } = run;
     if (header === undefined) return run;
     const checkers = run.checkers.map((one) =>
@@ -74,7 +75,7 @@ export function evaluate(requirement: Requirement, verdict: RunResult, isNot: bo
 }
 
 export function evaluateBugs(verdict: RunResult, isNot: boolean): Evaluation {
-  const evaluations = runsOf(verdict).map((run) => evaluateBugsOfRun(run, isNot));
+  const evaluations = withSharedCoverage(runsOf(verdict)).map((run) => evaluateBugsOfRun(run, isNot));
   return decisive(evaluations, isNot);
 }
 
@@ -116,11 +117,14 @@ function evaluateBugsOfRun(given: RunResult, isNot: boolean): Evaluation {
   const { plan, header, events } = given;
   const isJudged = header === undefined || plan?.promises !== undefined;
   const vacuity = vacuityOf(given);
+  // Another run of the test may have settled whether the lock recovers.
+  const recovery = given.checkers.find(({ checker }) => checker === "recovery")?.verdict;
+  const observed = { ...(vacuity && { vacuity }), ...(recovery?.kind === "valid" && { recovery }) };
   const run = isJudged
     ? given
     : {
         ...given,
-        ...checkRun({ history: { header, events }, plan, failOn: "bug", observed: vacuity && { vacuity } }),
+        ...checkRun({ history: { header, events }, plan, failOn: "bug", observed }),
       };
   const isMet = isNot ? decisiveViolation(run.checkers) !== undefined : run.outcome === "matched";
   return { isMet, run, reason: run.outcome === "matched" ? "no bug was found" : reasonOf(run) };
@@ -133,7 +137,7 @@ function requiringContention({ plan, header, events }: RunResult): (result: Chec
     if (!isCovered || plan === undefined || header === undefined) return result;
     const { checkers } = checkRun({
       history: { header, events },
-      demands: { ...plan.demands, contention: true },
+      demands: { contention: true, events: [] },
     });
     return checkers.find(({ checker }) => checker === "vacuity") ?? result;
   };

@@ -61,7 +61,7 @@ describe("checkDanger", () => {
             "2000 ms",
             "D never",
             "E never",
-            "A and B",
+            "needed only 3 of the 5 nodes, so A and B could not stop it",
           ),
           fromMs: 100,
           toMs: 988,
@@ -126,7 +126,7 @@ describe("checkDanger", () => {
     expect(verdictOf([...events, down(200, "E")])).toMatchObject({
       evidence: [
         {
-          sentence: expect.stringContaining("; no node prevented it") as string,
+          sentence: expect.not.stringContaining("could not stop it") as string,
           fromMs: 100,
           toMs: 988,
         },

@@ -178,7 +178,7 @@ function dangersIn(support: HoldSupport, blockersMax: number): readonly Danger[]
 }
 
 function evidenceOf(danger: Danger, history: History): Evidence {
-  const { nodes } = history.header;
+  const { nodes, quorum } = history.header;
   const { support, steps, fromMs, toMs } = danger;
   const { hold } = support;
   const [{ holding, away }] = steps;
@@ -191,8 +191,10 @@ function evidenceOf(danger: Danger, history: History): Evidence {
     sentence:
       `${hold.worker} (${hold.id}) held a lease on ${hold.resource} until ${formatMs(hold.believedUntil.atMs)} ms; ` +
       `from ${formatMs(fromMs)} to ${formatMs(toMs)} ms another client could have acquired it: ` +
-      `${lost.map(({ sentence }) => sentence).join("; ")}; ` +
-      `${blockers.length === 0 ? "no node" : `only ${listText(blockers)}`} prevented it`,
+      lost.map(({ sentence }) => sentence).join("; ") +
+      (blockers.length === 0
+        ? ""
+        : `; that client needed only ${quorum} of the ${nodes.length} nodes, so ${listText(blockers)} could not stop it`),
     fromMs,
     toMs,
     seqs: [hold.granted.seq, ...lost.flatMap(({ seqs }) => seqs)].sort((left, right) => left - right),

@@ -4,6 +4,7 @@ import { formatMs } from "../../../verdict/checker.ts";
 import { withPromises } from "../../../model/locks/lock-promises.ts";
 import { historyDigest } from "../../../model/history/digest.ts";
 import type { History } from "../../../model/history/history.ts";
+import { requestOf } from "../../../evidence/leases/calls.ts";
 import { type Hold, holdsOf } from "../../../evidence/leases/holds.ts";
 import { keysOf, votersOf } from "../../../evidence/keys/key-lives.ts";
 import { PROBE } from "../../../model/plan/promises.ts";
@@ -160,13 +161,27 @@ export function explainCauses(history: History, { evidence }: Pick<Failure, "evi
 
 function grantOf(hold: Hold, history: History): Cause {
   const { worker, resource, granted, believedUntil } = hold;
-  const voters = votersOf(history, hold);
+  const voters = grantersOf(hold, history);
   const by = voters.length === 0 ? "" : ` by ${listText(voters)}`;
   const until = Number.isFinite(believedUntil.atMs) ? `${formatMs(believedUntil.atMs)} ms` : "the end";
   return {
     atMs: granted.atMs,
     sentence: `${worker} was granted ${resource}${by} at ${formatMs(granted.atMs)} ms and held the lease until ${until}`,
   };
+}
+
+/** A lock that reports no votes may have counted a node that lost the key before the acquire returned, or in that instant. */
+function grantersOf(hold: Hold, history: History): readonly string[] {
+  const voters = votersOf(history, hold);
+  if (hold.votes !== undefined) return voters;
+  const { grant } = hold;
+  const { nodes, nodeStampUncertaintyMs } = history.header;
+  const askedMs = grant.attemptedAtMs ?? requestOf(history, grant).atMs;
+  const keys = keysOf(history, hold)
+    .filter(({ fromMs }) => askedMs <= fromMs && fromMs <= grant.atMs + nodeStampUncertaintyMs)
+    // A key that was undone or ran out may be that of a failed attempt with the same value.
+    .filter(({ toMs, end }) => toMs >= grant.atMs || (end.kind !== "deleted" && end.kind !== "expired"));
+  return nodes.filter((node) => voters.includes(node) || keys.some((key) => key.node === node));
 }
 
 /** Keys that nodes lost before the lease ended. */
