@@ -2,12 +2,14 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
-import { createServer } from "node:net";
+import { createServer, type Socket } from "node:net";
+import { createServer as createTlsServer } from "node:tls";
 import { describe, expect, onTestFinished, test } from "vitest";
 import type { ExploreReport } from "../../harness/modes/explore/output/explore-report.ts";
 import { packageFile } from "../../harness/execution/infra/paths.ts";
 import { reservePorts } from "../../harness/execution/infra/port-reservation.ts";
 import { useLockFolder } from "../execution/whole-stack/locks.fixture.ts";
+import { makeCertificate, type SelfSignedCertificate } from "../servers/self-signed-certificate.fixture.ts";
 import { redlockLab } from "./redlock-lab.fixture.ts";
 import { releaseTest, sample } from "../sample.ts";
 
@@ -29,12 +31,12 @@ function run(backend: string, lock: readonly string[], url = "", variable = "RED
 }
 
 /** The URL of a server that stands for the application's own Redis. It says yes to every command. */
-async function ownServer(received: string[] = []): Promise<string> {
+async function ownServer(received: string[] = [], tls?: SelfSignedCertificate): Promise<string> {
   const {
     ports: [port],
     release,
   } = await reservePorts(1);
-  const server = createServer((socket) => {
+  const answer = (socket: Socket): void => {
     socket
       .on("error", () => undefined)
       .on("data", (bytes) => {
@@ -42,13 +44,16 @@ async function ownServer(received: string[] = []): Promise<string> {
         for (const [, name] of String(bytes).matchAll(/\*\d+\r\n\$\d+\r\n(\w+)/g))
           socket.write(/eval|incr|del/i.test(name!) ? ":1\r\n" : "+OK\r\n");
       });
-  });
+  };
+  const server = tls
+    ? createTlsServer({ key: tls.key, cert: tls.certificate }, answer)
+    : createServer(answer);
   await once(server.listen(port, "127.0.0.1"), "listening");
   onTestFinished(async () => {
     server.close();
     await release();
   });
-  return `redis://127.0.0.1:${port}`;
+  return `${tls ? "rediss" : "redis"}://127.0.0.1:${port}`;
 }
 
 /** Starts another program, which keeps connecting to the server. @returns the server's port. */
@@ -139,6 +144,84 @@ describe("a server that the user has exported", () => {
     expect(exitCode, out + err).toBe(0);
     expect(received.join()).toContain("token:orders");
   });
+
+  test("still gets the tokens if the lock has TLS options for it, and asks for the token first", async () => {
+    const [received, tls] = [[] as string[], makeCertificate()];
+    const strategy = textbookLock({
+      top: `const counter = new Redis(process.env.REDIS_URL, { tls: { ca: ${JSON.stringify(tls.certificate)} } }).on("error", () => {});`,
+      onAcquire: 'await counter.incr("token:" + key);',
+    });
+    const { exitCode, out, err } = await run(
+      "local",
+      ["--strategy", strategy],
+      await ownServer(received, tls),
+    );
+
+    expect(exitCode, out + err).toBe(0);
+    expect(received.join()).toContain("token:orders");
+  });
+
+  test("gets no command from a lock on REDIS_URL if that is a rediss URL", async () => {
+    const received: string[] = [];
+    const tls = makeCertificate();
+    const options = `process.env.REDIS_URL.startsWith("rediss") ? { tls: { ca: ${JSON.stringify(tls.certificate)} } } : {}`;
+    const source = readFileSync(PLAIN_DEL, "utf8").replace("REDIS_URL", `REDIS_URL, ${options}`);
+    const result = await run(
+      "local",
+      ["--strategy", write("tls.mjs", source)],
+      await ownServer(received, tls),
+    );
+
+    expect(result).toMatchObject({ exitCode: 1, out: expect.stringContaining("unchecked-delete") });
+    expect(received).toEqual([]);
+  });
+
+  /** Only `ownServer` has the key `epoch`. */
+  const SEEDED = 'if (!(await own.get("epoch"))) throw new Error("no epoch");';
+  const OWN = 'const own = new Redis(process.env.REDIS_URL).on("error", () => {});';
+
+  test("still gets the tokens if the lock fails without its seeded counter", async () => {
+    const received: string[] = [];
+    const strategy = textbookLock({
+      top: `${OWN} async function token(key) { ${SEEDED} return own.incr("token:" + key); }`,
+      isQuorum: "2 * yesCount > nodes.length && (await token(key))",
+    });
+    const { exitCode, out, err } = await run("local", ["--strategy", strategy], await ownServer(received));
+
+    expect(exitCode, out + err).toBe(0);
+    expect(received.join()).toContain("token:orders");
+    expect(received.join()).not.toContain("NX");
+  });
+
+  // Each waits a minute for the warm-up to give up.
+  for (const [name, before] of [
+    ["writes a statistic to urls", `await node.set("asked:" + key, "1", "PX", px); ${SEEDED}`],
+    [
+      "locks on urls too",
+      `await node.set(key, "1", "NX", "PX", px); await own.set("b" + key, "1", "NX"); ${SEEDED}`,
+    ],
+  ] as const)
+    releaseTest(`gets no command from a lock on REDIS_URL that ${name}, and needs seeded data`, async () => {
+      const received: string[] = [];
+      const source = `import { Redis } from "ioredis";
+      import * as plain from ${JSON.stringify(PLAIN_DEL)};
+      ${OWN}
+      export function create({ urls }) {
+        const [node, lock] = [new Redis(urls[0]), plain.create()];
+        return { ...lock, async acquire(key, px) { ${before} return lock.acquire(key, px); } };
+      }`;
+      const result = await run(
+        "local",
+        ["--strategy", write(`${name.length}.mjs`, source)],
+        await ownServer(received),
+      );
+
+      expect(result).toMatchObject({
+        exitCode: 64,
+        err: expect.stringMatching(/replaced\s+your\s+REDIS_URL/),
+      });
+      expect(received).toEqual([]);
+    });
 });
 
 describe("the lab refuses", () => {

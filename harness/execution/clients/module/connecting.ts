@@ -1,5 +1,6 @@
 /** How a user's lock finds the lab's servers, and what the lab advises if the lock does not find them. */
 import { UsageError } from "../../../model/errors.ts";
+import { listText } from "../../../model/list-text.ts";
 import { addressOfNode, loginCommand, openSocket } from "../../infra/resp/server-address.ts";
 import type { WorkerInit } from "../worker-protocol.ts";
 import { UPSTASH_VARIABLES, UpstashFetch, URL_VARIABLES } from "./upstash.ts";
@@ -32,6 +33,15 @@ export function notConnectedError(name: string, advice: string): UsageError {
 /** The variables that name one of the user's own servers. rehearsal.ts decides which of them stay. */
 export const exportedVariables = (): readonly string[] =>
   ["REDIS_URL", "REDIS_URLS", ...URL_VARIABLES].filter((name) => (process.env[name] ?? "") !== "");
+
+/** A lock that cannot start may miss the user's own server, so its error names the variables that the lab replaced. */
+export function withReplacedText(cause: unknown, replaced: readonly string[]): unknown {
+  if (!(cause instanceof UsageError) || replaced.length === 0) return cause;
+  return new UsageError(
+    `${cause.message}\nThe lab had replaced your ${listText(replaced)} with an empty server of its own, without TLS, so that it takes no lock on yours. If the lock needs your server for other data, read that address from another variable.`,
+    { cause },
+  );
+}
 
 /**
  * Sets the variables in a real worker, except those that keep the user's value. A token stays with its URL.

@@ -15,8 +15,8 @@ const HOST = "127.0.0.1";
 interface StandInParts {
   readonly nodes: readonly Member[];
   readonly closers: Closers;
-  /** Receives the name of each command. */
-  readonly onCommand?: (name: string) => void;
+  /** Receives the words of each command. */
+  readonly onCommand?: (words: readonly string[]) => void;
 }
 
 /** A value for one of the variables of `exportedVariables`. */
@@ -67,9 +67,9 @@ function commandReader(onCommand: StandInParts["onCommand"]): (chunk: Buffer) =>
   return (chunk) => {
     try {
       for (const sent of reader.read(chunk))
-        onCommand?.((sent.kind === "list" && respText(sent.items[0])) || "");
+        onCommand?.(sent.kind === "list" ? sent.items.map((item) => respText(item) ?? "") : []);
     } catch {
-      onCommand?.("");
+      onCommand?.([]);
     }
   };
 }

@@ -58,8 +58,8 @@ interface Worker {
   readonly login?: Command | undefined;
   /** Addresses that the user has exported. Requests to them are not answered. */
   readonly exported?: readonly (string | undefined)[];
-  /** Receives the name of each command. */
-  readonly onCommand?: ((name: string) => void) | undefined;
+  /** Receives the words of each command. */
+  readonly onCommand?: ((words: readonly string[]) => void) | undefined;
   readonly refuse: (reason: string) => never;
 }
 
@@ -85,7 +85,7 @@ export class UpstashFetch {
     const batch = /^\/+(pipeline|multi-exec)\b/.exec(path)?.[1];
     const commands = commandsOf(batch === undefined ? path : undefined, body);
     if (commands === undefined) return response({ error: "ERR failed to parse command" });
-    for (const [name = ""] of commands) this.#worker.onCommand?.(name);
+    for (const words of commands) this.#worker.onCommand?.(words);
     const refused = commands.find(([name = ""]) => NEEDS_CONNECTION.test(name))?.[0];
     if (refused !== undefined) this.#worker.refuse(`it sends ${refused.toUpperCase()} over HTTP`);
     const isBase64 = /upstash-encoding\W+base64/i.test(JSON.stringify(entriesOf(headers)));

@@ -1,7 +1,13 @@
 /** Performs the effects of a worker's procedure in a real process: with a lock, the protected resource and timers. */
 import { setTimeout as delay } from "node:timers/promises";
 import { adapterClientOf, isForeignLock } from "../../../../model/locks/libraries.ts";
-import { offerServers, offerUpstash, serverVariables } from "../../../clients/module/connecting.ts";
+import {
+  exportedVariables,
+  offerServers,
+  offerUpstash,
+  serverVariables,
+  withReplacedText,
+} from "../../../clients/module/connecting.ts";
 import type { ReadKeys } from "../../../clients/module/key-layout.ts";
 import { explainOtherStore } from "../../../clients/module/other-store.ts";
 import type { LockContext, PreparedLock, WorkerLock } from "../../../clients/worker-lock.ts";
@@ -153,7 +159,12 @@ async function visit(
 export async function prepareLock(init: WorkerInit): Promise<PreparedLock> {
   const keyReader = isRedis(init) ? systemOf(init).keyReader?.(init) : undefined;
   if (!isForeignLock(init.strategy)) return await systemOf(init).prepareClient(init);
-  if (init.rehearsedVariables === undefined) return await prepareForeignLock(init, keyReader);
+  if (init.rehearsedVariables === undefined) {
+    const replaced = exportedVariables().filter((name) => init.keptVariables?.includes(name) !== true);
+    return await prepareForeignLock(init, keyReader).catch((cause: unknown) => {
+      throw withReplacedText(cause, replaced);
+    });
+  }
   const { rehearse } = await import("../../../clients/module/rehearsal.ts");
   return await rehearse(init, init.rehearsedVariables, (relayed) => prepareForeignLock(relayed, keyReader));
 }
