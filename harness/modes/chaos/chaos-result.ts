@@ -17,7 +17,7 @@ import { runFolder, type RunResult } from "../../verdict/run-result.ts";
 import { plainText } from "../../report/text.ts";
 import type { CommandContext, Invocation } from "../context.ts";
 import type { ChaosSettings } from "./options.ts";
-import { serviceVariables } from "./service-variables.ts";
+import { serviceVariables, withheldUpstash } from "./service-variables.ts";
 
 export type ChaosOptions = Omit<ChaosSettings, "nodes"> &
   OutputOptions & {
@@ -50,7 +50,12 @@ export async function chaosResult(
   const { seed } = options;
   const settings = { ...options, nodes: nodeCountOf(options, options.nodes, "--nodes") };
   const { image, env } = await serviceOf(service, options, context);
-  const notes = image === undefined && isDockerRun(service) ? [DOCKER_RUN_NOTE] : [];
+  // A container inherits no variables.
+  const withheld = withheldUpstash(options.env ?? [], image === undefined ? context.env : {});
+  const notes = [
+    ...(image === undefined && isDockerRun(service) ? [DOCKER_RUN_NOTE] : []),
+    ...withheld.notes,
+  ];
   const execute: RunJob["execute"] = async ({ backend, signal, onPlanned, onProgress, folder, say }) => {
     const logFolder = join(folder, runFolder(LABELS), "logs");
     attempt(logFolder, () => {
@@ -64,7 +69,7 @@ export async function chaosResult(
       signal,
       logFolder,
       image,
-      env,
+      env: (lab) => ({ ...withheld.values, ...env(lab) }),
       command: service,
       settings,
       say: (sentence) => say(plainText(sentence)),
