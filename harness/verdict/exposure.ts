@@ -106,6 +106,9 @@ function meetingsOf({ history, plan }: JudgedRun): readonly Meeting[] {
   return [
     ...applied.flatMap(meetingOf),
     ...failedJobs.map(({ atMs }) => ({ situation: "failed-job", fromMs: atMs, toMs: atMs }) as const),
+    ...eventsOf(history, "job-threw-at-once").map(
+      ({ atMs }) => ({ situation: "sudden-throw", fromMs: atMs, toMs: atMs }) as const,
+    ),
   ];
 }
 

@@ -129,10 +129,11 @@ export function situationsIn(
   });
 }
 
-/** The main situations that met no lock. */
+/** The main situations that met no lock. For a lock that runs jobs, a synchronous throw is one of them. */
 export function unmetIn(exposure: Exposure | undefined): readonly Situation[] {
+  const hasMet = (name: Situation): boolean => exposure?.situations[name] !== undefined;
   return SITUATION_NAMES.filter(
-    (name) => SITUATIONS[name].isMain && exposure?.situations[name] === undefined,
+    (name) => (SITUATIONS[name].isMain ?? (name === "sudden-throw" && hasMet("failed-job"))) && !hasMet(name),
   );
 }
 

@@ -7,6 +7,8 @@ import {
   systematicDraftsFor,
   systematicSchedule,
 } from "../../../harness/modes/explore/schedules/search-schedule.ts";
+import { situationsIn, situationsText, unmetIn } from "../../../harness/report/summary/summary.ts";
+import { addExposures, exposureOf } from "../../../harness/verdict/exposure.ts";
 import { measureLock } from "../../../harness/runner/measure-lock.ts";
 import { useLockFolder } from "./locks.fixture.ts";
 
@@ -169,4 +171,17 @@ test("a withLock that does not await its job is measured on its one server", asy
     hasNoLease: true,
     sentence: expect.stringContaining('the key "orders" on one server'),
   });
+});
+
+test("a summary claims a synchronous throw only if a job threw that way", () => {
+  const [early, late] = [0, SUDDEN_THROW].map((index) => {
+    const plan = scheduleFor("try { await fn(); } finally { await release(); }", index);
+    return exposureOf({ history: checkSchedule(plan).history, plan, checkers: [] });
+  });
+  const both = addExposures(early, late);
+
+  expect(situationsText(situationsIn(early, () => true))).toMatch(/async jobs that throw$/);
+  expect(situationsText(unmetIn(early))).toContain("jobs that throw synchronously");
+  expect(situationsText(situationsIn(both, () => true))).toContain("jobs that throw synchronously");
+  expect(situationsText(unmetIn(both))).not.toContain("jobs");
 });
