@@ -49,6 +49,9 @@ export interface Headline {
   readonly text: string;
 }
 
+/** The headline of a service that passed under `--fail-on`, although a limit of every lease let its work overlap. */
+export const OVERLAP_WITHOUT_BUG = "Work overlapped, but no bug was found";
+
 const WITHOUT_VERDICT: Partial<Record<RunOutcome, string>> = {
   skipped: "Skipped",
   infrastructure: "Could not run",
@@ -128,7 +131,7 @@ function harmIn(run: RunResult): Headline {
   if (rejection !== undefined) return { status: "contained", text: rejection + also };
   const worst = findings.find(({ checker }) => !(isProtected && checker === "actual"));
   if (worst !== undefined && failures.length === 0 && run.failOn !== undefined && !hasCalls(run.header))
-    return { status: "broken", text: "Work overlapped, but no bug was found" };
+    return { status: "broken", text: OVERLAP_WITHOUT_BUG };
   if (worst !== undefined) return { status: "broken", text: violationText(worst, run) };
   if (findings.length > 0) return { status: "contained", text: containedText(run) };
   const except = run.setAside === undefined ? "" : ", except where a holder was held up";

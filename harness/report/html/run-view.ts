@@ -3,7 +3,13 @@ import { hasCalls } from "../../model/history/history.ts";
 import { countText } from "../../model/number-text.ts";
 import { EVIDENCE_MAX } from "../../verdict/checker.ts";
 import { allCauses, type Finding } from "../../verdict/findings.ts";
-import { checkerGlossary, type Headline, headlineOf, isFailed } from "../../verdict/headline.ts";
+import {
+  checkerGlossary,
+  type Headline,
+  headlineOf,
+  isFailed,
+  OVERLAP_WITHOUT_BUG,
+} from "../../verdict/headline.ts";
 import { outcomeWord } from "../exit-code.ts";
 import { explainRun } from "../explain.ts";
 import { kindText } from "../finding-text.ts";
@@ -47,7 +53,7 @@ export interface RunView
 
 export function runViewOf(run: RunResult, { withTimeline = true } = {}): RunView {
   const { scenario, variant, repetition, title, summary, outcome, replay, digest, header, events } = run;
-  const headline = headlineOf(run);
+  const headline = pageHeadline(run);
   const explanation = headline.status === "unknown" ? undefined : explainRun(run);
   const hasHeld = headline.status === "held" && outcome === "matched";
   const isIntended =
@@ -81,6 +87,14 @@ export function runViewOf(run: RunResult, { withTimeline = true } = {}): RunView
     checks: run.checkers.map(checkViewOf),
     timeline: header !== undefined && withTimeline ? timelineOf(run, { header, events }) : undefined,
   };
+}
+
+/** In JSON, every overlap has the status `broken`. On a page, that status is a red cross, which reads like a failure. */
+function pageHeadline(run: RunResult): Headline {
+  const headline = headlineOf(run);
+  return run.outcome === "matched" && headline.text === OVERLAP_WITHOUT_BUG
+    ? { status: "contained", text: "Passed: no bug was found, although work overlapped" }
+    : headline;
 }
 
 function factsOf({ header, backend, seed, digest }: RunResult): readonly string[] {

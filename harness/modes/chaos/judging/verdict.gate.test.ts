@@ -1,5 +1,6 @@
 /** What a merge gate needs from a verdict: a bug that shows without its race, and a short, true report. */
 import { describe, expect, test } from "vitest";
+import { runViewOf } from "../../../report/html/run-view.ts";
 import { failingCauses } from "../../../verdict/findings.ts";
 import { headlineOf } from "../../../verdict/headline.ts";
 import { runResult } from "../../../verdict/run-result.fixture.ts";
@@ -99,4 +100,16 @@ test.each([
     .release("two", 1250);
 
   expect(headlineOf({ ...runResult(), ...evaluateChaos(service.record("field")) }).text).toBe(text);
+});
+
+test("the page heads an overlap that is no bug as a pass, and the JSON headline stays", () => {
+  const service = new Service().set("one", 100).pause("W1", 120, 1500).work("W1", [101, 1550]);
+  service.by("W2").set("two", 1200).work("W2", [1201, 1249]).release("two", 1250);
+  const run = { ...runResult(), ...evaluateChaos(service.record("field")) };
+
+  expect(headlineOf(run)).toEqual({ status: "broken", text: "Work overlapped, but no bug was found" });
+  expect(runViewOf(run).headline).toEqual({
+    status: "contained",
+    text: "Passed: no bug was found, although work overlapped",
+  });
 });
