@@ -49,7 +49,7 @@ export async function start(
   print(strong("A lock holder is paused, and its lock expires (simulated)"));
   const paused = await run(["S01", "--variant", "plain,fenced"], join(folder, "paused-holder"), context);
   if (paused.runs.length === 0 || paused.exitCode === EXIT_CODES.interrupted) return paused.exitCode;
-  print(...pausedHolderLines(paused.runs), "");
+  print(...pausedHolderLines(paused.runs));
 
   const problem = await waitingFor("Installing Redis and Toxiproxy, once (a minute or two)", context, setUp);
   const backend: BackendName = problem === undefined ? "local" : "simulated";
@@ -126,7 +126,8 @@ function shippedAnswer(strong: (text: string) => string): readonly string[] {
   return [
     ...wrapLines(`${QUESTION} ${decision.headline}`, WIDTH_DEFAULT).map(strong),
     ...decision.lead.flatMap((text) => wrapLines(text, WIDTH_DEFAULT)),
-    ...decisionLines(decision),
+    // The whole output must fit on one screen. The command below also prints the rows on operating the servers.
+    ...decisionLines({ ...decision, operations: [] }),
     "This is a stored run on real servers. Put your own prices in this file, and run:",
     "  npx --no-install redlock-lab evaluate --from --profile examples/profile.json",
   ];
