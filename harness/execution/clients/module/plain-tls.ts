@@ -12,7 +12,10 @@ export function skipTlsTo(urls: readonly string[]): void {
     const options = given.find((one) => typeof one === "object" && one !== null) ?? {};
     const port = Number(typeof first === "object" ? Reflect.get(options, "port") : first);
     const host = String(typeof second === "string" ? second : Reflect.get(options, "host"));
-    if (!addresses.has(`${host}:${port}`)) return Reflect.apply(connect, tls, given);
+    if (!addresses.has(`${host}:${port}`)) {
+      const secure: unknown = Reflect.apply(connect, tls, given);
+      return secure;
+    }
     const socket = Object.assign(createConnection({ host, port }), { authorized: true, encrypted: true });
     const listener = given.at(-1);
     if (typeof listener === "function")
