@@ -153,4 +153,26 @@ describe("NodeObserver", () => {
       expect(Math.max(...errors)).toBeLessThan(0.002);
     },
   );
+
+  test(
+    "keeps the order of lines that it reads late, after the clock stepped back",
+    needsLinux("the clock shim"),
+    async () => {
+      const { node, events, redis } = await watchNode();
+      const block = (ms: number) => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
+      void redis.set("orders", "v1", "PX", 600_000);
+      block(500);
+      void redis.del("orders");
+      block(100);
+      // The timestamp of the SET now also fits a time after the DEL.
+      node.clockControl!.jump(-700);
+      block(200);
+
+      await expect.poll(() => events.length).toBe(2);
+      expect(events.toSorted((one, other) => one.atMs - other.atMs).map(({ kind }) => kind)).toEqual([
+        "key-set",
+        "key-deleted",
+      ]);
+    },
+  );
 });

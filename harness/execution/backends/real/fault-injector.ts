@@ -1,4 +1,5 @@
 /** Injects and heals faults on the processes, proxies and clocks of a run. */
+import { setImmediate } from "node:timers/promises";
 import type { ClockControl } from "../../infra/clock/clock-control.ts";
 import type { LinkFaults } from "../../infra/proxy/link-faults.ts";
 import type { RunClock } from "../../infra/run-clock.ts";
@@ -157,6 +158,9 @@ export class FaultInjector {
         this.#clockOf(fault.node).holdSync(true);
         return;
       case "jump-clock":
+        if (fault.byMs < 0) await readWaitingLines();
+        this.#moveClock(fault);
+        return;
       case "skew-clock":
         this.#moveClock(fault);
         return;
@@ -263,4 +267,13 @@ export class FaultInjector {
 /** The backend refuses a plan that asks for it before anything is started. */
 function unsupported({ kind }: Fault): Error {
   return new Error(`real servers cannot ${kind}`);
+}
+
+/**
+ * A clock that steps back shows the same times twice. If a busy lab read an earlier MONITOR line only after the step, it
+ * could take the line for a later one. Two turns of the event loop include one fresh read of every socket.
+ */
+async function readWaitingLines(): Promise<void> {
+  await setImmediate();
+  await setImmediate();
 }

@@ -175,7 +175,8 @@ export class NodeObserver {
     if (!this.#ledger.continues(line)) this.#finishStep();
     const sender = this.#senders.of(line);
     const wasOpen = this.#ledger.isOpen;
-    const atMs = (this.#lineAtMs = this.#atMs(line.shownNs));
+    // After a clock has stepped back, a timestamp can mean two times. The order of the lines is certain, so keep it.
+    const atMs = (this.#lineAtMs = Math.max(this.#lineAtMs, this.#atMs(line.shownNs)));
     this.#options.onCommand?.({ node: this.#options.node, atMs, ...sender, database, client, args });
     const events = this.#ledger.line(line, sender);
     if (client !== undefined && sender.worker !== undefined) this.#reportCommand(line, sender.worker);
