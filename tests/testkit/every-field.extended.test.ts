@@ -4,7 +4,8 @@ import { createBackend } from "../../harness/execution/create-backend.ts";
 import { ignoredRows } from "./every-field.fixture.ts";
 
 const backend = await createBackend("simulated", {});
-const SLOW = { timeout: 300_000 };
+/** Each test simulates about 150 rows, and shares two cores with other files. */
+const SLOW = { timeout: 600_000 };
 
 test("each field changes a run of the coordinator, unless the lab refuses it or warns", SLOW, async () => {
   expect(await ignoredRows({ backend, strategy: "coordinator" })).toEqual([

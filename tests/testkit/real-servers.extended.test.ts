@@ -16,7 +16,9 @@ const names = Object.keys(TABLE).filter((name) =>
 
 describe.each(IS_SAMPLED ? IN_CI : names)("%s", (name) => {
   test("does its harm, and is survived with a defence or a smaller dose", async () => {
-    await Promise.all([expectHarm(TABLE[name]!, LAB), expectSurvival(TABLE[name]!, LAB)]);
+    // Each verdict already starts two clusters side by side. With four, two cores restart the nodes too late.
+    await expectHarm(TABLE[name]!, LAB);
+    await expectSurvival(TABLE[name]!, LAB);
   });
 });
 
