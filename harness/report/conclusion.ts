@@ -15,7 +15,7 @@ import {
 } from "../verdict/headline.ts";
 import type { LabReport, RunOutcome, RunResult, ThresholdResult } from "../verdict/run-result.ts";
 import { findingsOf } from "../verdict/findings.ts";
-import { WARNING } from "../verdict/stall-notes.ts";
+import { WARNING } from "../model/warning.ts";
 import { violationsOf } from "../verdict/violations.ts";
 import { type Block, blocksMarkdown, textBlock } from "./blocks.ts";
 import { CODE_OF_OUTCOME, CODE_OF_THRESHOLD, EXIT_CODES, exitText, outcomeWord } from "./exit-code.ts";

@@ -8,8 +8,6 @@ import type { RunResult } from "./run-result.ts";
 
 /** The terminal gathers the notes that begin like this into one list. */
 export const NOT_CHECKED = "Not checked:";
-/** Begins a note that the summary always shows, although it does not fail the run. */
-export const WARNING = "Warning:";
 /** Opens the note that says what the lab learned about a user's lock on healthy nodes. */
 export const MEASURED = "Measured:";
 

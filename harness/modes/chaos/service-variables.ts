@@ -5,7 +5,7 @@ import type { ServiceOptions } from "./watching/instances.ts";
 import { UsageError } from "../../model/errors.ts";
 import { listText } from "../../model/list-text.ts";
 import { shellWord } from "../../runner/replay-command.ts";
-import { WARNING } from "../../verdict/stall-notes.ts";
+import { WARNING } from "../../model/warning.ts";
 
 type Variables = Readonly<Record<string, string>>;
 

@@ -12,7 +12,8 @@ import {
   runResult,
 } from "../../verdict/run-result.fixture.ts";
 import type { RunResult } from "../../verdict/run-result.ts";
-import { MEASURED, NOT_CHECKED, WARNING } from "../../verdict/stall-notes.ts";
+import { WARNING } from "../../model/warning.ts";
+import { MEASURED, NOT_CHECKED } from "../../verdict/stall-notes.ts";
 import { concludeRuns } from "../conclusion.ts";
 import { terminalReport } from "../terminal/terminal-report.ts";
 import { PLAIN_PALETTE } from "../text.ts";

@@ -19,7 +19,8 @@ import {
   violationText,
 } from "../../verdict/headline.ts";
 import type { RunResult } from "../../verdict/run-result.ts";
-import { MEASURED, NOT_CHECKED, WARNING } from "../../verdict/stall-notes.ts";
+import { WARNING } from "../../model/warning.ts";
+import { MEASURED, NOT_CHECKED } from "../../verdict/stall-notes.ts";
 import { violationsOf } from "../../verdict/violations.ts";
 import { firstSentence, truncate } from "../text.ts";
 import { type Danger, dangerTexts, givesTwoHolders, isLateHolder, OUTLASTED } from "./dangers.ts";

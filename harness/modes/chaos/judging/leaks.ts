@@ -9,7 +9,7 @@ import { touches } from "../../../evidence/reachability.ts";
 import { groupBy } from "../../../model/group-by.ts";
 import { countText } from "../../../model/number-text.ts";
 import { timeText } from "../../../model/time-text.ts";
-import { WARNING } from "../../../verdict/stall-notes.ts";
+import { WARNING } from "../../../model/warning.ts";
 import { RESEND_MS } from "../faults/early-expiry.ts";
 import { affects, backOffMs, IN_FLIGHT_MS } from "../watching/fault-period.ts";
 import { isGranted, type ServiceLease } from "../watching/leases.ts";
