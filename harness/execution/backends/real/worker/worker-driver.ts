@@ -25,7 +25,9 @@ import { isRedis } from "../../../../model/system-name.ts";
 import { systemOf } from "../../../systems/registry.ts";
 import type { AskResource } from "../resource/resource-client.ts";
 
-interface WorkerWorld extends Pick<LockContext, "worker" | "note" | "clock"> {
+interface WorkerWorld extends Pick<LockContext, "worker" | "clock"> {
+  /** Writes an event down. By default it is stamped now. */
+  readonly note: (event: WorkerEvent, atMs?: number) => void;
   readonly lock: WorkerLock;
   readonly sleep: (forMs: number) => Promise<unknown>;
   readonly askResource: AskResource;
@@ -34,9 +36,8 @@ interface WorkerWorld extends Pick<LockContext, "worker" | "note" | "clock"> {
 }
 
 interface WorkerHost
-  extends Pick<LockContext, "clock" | "note">,
-    Pick<PreparedLock, "startLocking">,
-    Pick<WorkerWorld, "askResource" | "isWindingDown"> {
+  extends Pick<PreparedLock, "startLocking">,
+    Pick<WorkerWorld, "clock" | "note" | "askResource" | "isWindingDown"> {
   readonly fencing: boolean;
   /** Stands for a caller's work and idle time. Default: a timer. */
   readonly sleep?: WorkerWorld["sleep"] | undefined;
@@ -53,13 +54,13 @@ export async function runWorker(plan: WorkerPlan, host: WorkerHost): Promise<voi
   let startedCount = 0;
   let runningCount = callers.length;
   const running = callers.map(async ({ plan: own, delayMs, alsoLocks }, index) => {
-    const note = (noted: WorkerEvent): void => {
+    const note = (noted: WorkerEvent, atMs = clock.nowMs()): void => {
       if (noted.kind === "worker-started" && startedCount++ > 0) return;
       if (noted.kind === "worker-finished" && --runningCount > 0) return;
       const event = index === 0 ? noted : { ...noted, worker };
-      host.note(event);
+      host.note(event, atMs);
       for (const copy of alsoLocks.flatMap((resource) => copyForResource(event, resource) ?? []))
-        host.note(copy);
+        host.note(copy, atMs);
     };
     if (delayMs > 0) await delay(delayMs);
     const lock = startLocking({ worker, clock, note, alsoLocks });
@@ -89,10 +90,20 @@ async function drive(procedure: WorkerProcedure, world: WorkerWorld): Promise<vo
     if (effect.kind === "note") {
       if (effect.event.kind === "acquire-invoked" && world.isWindingDown?.() === true) return;
       // An event is stamped in the very step that caused it, so a note never waits for the event loop.
-      world.note(effect.event);
+      const atMs = world.clock.nowMs();
+      world.note(withValidityNow(effect.event, world.lock), atMs);
       step = procedure.next(DONE);
     } else step = procedure.next(await perform(effect, world));
   }
+}
+
+/**
+ * The process may stall after the lock has reported its validity. For example, 80 ms are left, and the grant is stamped
+ * 200 ms later. The lock would then seem to claim a lease that has ended. So the lock is asked again after the stamp.
+ */
+function withValidityNow(event: WorkerEvent, lock: WorkerLock): WorkerEvent {
+  if (event.kind !== "acquire-granted" || event.remainingMs === undefined) return event;
+  return { ...event, remainingMs: Math.min(event.remainingMs, lock.remainingMs()) };
 }
 
 async function perform(

@@ -59,7 +59,8 @@ async function prepare(init: WorkerInit): Promise<Ready> {
       : async ({ kind }) => ({ accepted: kind !== "write" || (await write()) });
   const start: Ready["start"] = (originNs, isWindingDown) => {
     const clock = new RunClock(originNs);
-    const note = (event: WorkerEvent): void => sendToLab({ kind: "event", atMs: clock.nowMs(), event });
+    const note = (event: WorkerEvent, atMs = clock.nowMs()): void =>
+      sendToLab({ kind: "event", atMs, event });
     const fencing = counterUrl !== undefined || !isRedis(init);
     runWorker(plan, { clock, note, startLocking, askResource, fencing, isWindingDown })
       .then(() => sendToLab({ kind: "at-rest" }))
