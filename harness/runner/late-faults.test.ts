@@ -126,6 +126,15 @@ describe("lateFault", () => {
     expect(lateFault(planOf(faults), history)).toBeDefined();
   });
 
+  test("blames the late worker, and not the fault that was on time", () => {
+    const faults = pause(1500, at(30));
+    const history = simulate(planOf(faults, { holder: { startWhen: at(200) } }));
+
+    expect(lateFault(planOf(faults), history)).toMatch(
+      /^W1 was to start at 0 ms, but had not asked .* 30 ms/,
+    );
+  });
+
   test("doubts a run in which a rival overtook the holder that a fault waits for", () => {
     const overtaken = planOf(pause(1500), { holder: { startWhen: at(400), waitMs: 0 } });
     const history = simulate(overtaken);

@@ -9,8 +9,9 @@
  *
  * - Faults on nodes would have left a lease without protection (lease-exposure.ts).
  * - A fault on a worker or its links would have held back a step that the run got through (missed-races.ts).
- * - The fault would have met a holder, but another worker overtook that one.
+ * - The fault would have met a holder, but that worker started late, or another one overtook it.
  */
+import { callsOf } from "../evidence/leases/calls.ts";
 import { type Hold, holdsOf } from "../evidence/leases/holds.ts";
 import type { SpanMs } from "../evidence/moment.ts";
 import { touches } from "../evidence/reachability.ts";
@@ -35,6 +36,7 @@ export function lateFault(plan: RunPlan, history: History): string | undefined {
   const [missed] = [
     ...missedLeases(run),
     ...missedHolders(run),
+    ...run.timings.flatMap((timing) => missedStart(timing, run) ?? []),
     ...run.timings.flatMap((timing) => {
       const what = missedBy(timing, run);
       return what === undefined ? [] : `${lateStartText(timing)}, so it missed ${what}.`;
@@ -130,6 +132,25 @@ function missedHolders({ plan, history }: TimedRun): readonly string[] {
     ({ winner, loser, fault }) =>
       `${winner} overtook ${loser}, so the fault ${fault} found ${loser} without the lock.`,
   );
+}
+
+/** A pause or a kill that is aimed at a running worker can come before a worker that starts late. */
+function missedStart(
+  { id, fault, when, actual }: FaultTiming,
+  { plan, history }: TimedRun,
+): string | undefined {
+  if ((fault.kind !== "pause-worker" && fault.kind !== "crash-worker") || when.kind !== "at")
+    return undefined;
+  const { startWhen, ttlMs = 0 } = plan.workers.find((worker) => worker.id === fault.worker) ?? {};
+  if (startWhen?.kind !== "at" || startWhen.calmWithinMs !== undefined || startWhen.atMs >= when.atMs)
+    return undefined;
+  if (fault.kind === "pause-worker" && when.atMs + fault.forMs < startWhen.atMs + ttlMs) return undefined;
+  const hasAsked = callsOf(history).some(
+    ({ worker, invoked }) => worker === fault.worker && invoked.atMs < actual.fromMs,
+  );
+  if (hasAsked) return undefined;
+  const due = `${fault.worker} was to start at ${msText(startWhen.atMs)}`;
+  return `${due}, but had not asked for the lock when the fault ${id} was due at ${msText(when.atMs)}.`;
 }
 
 /** No more than the delay that a busy machine gives any worker. */

@@ -13,23 +13,9 @@ import { type FaultTiming, msText, type TimedRun } from "./fault-timings.ts";
 
 /** Completes "so it missed", or is `undefined` if the delay cannot matter. */
 export function missedBy(timing: FaultTiming, run: TimedRun): string | undefined {
-  return [missedStart, missedStep, missedRace, missedRival, missedCall, missedWrite]
+  return [missedStep, missedRace, missedRival, missedCall, missedWrite]
     .map((miss) => miss(timing, run))
     .find((text) => text !== undefined);
-}
-
-/** A pause or a kill that is aimed at a running worker can come before a worker that starts late. */
-function missedStart({ fault, when, actual }: FaultTiming, { plan, history }: TimedRun): string | undefined {
-  if ((fault.kind !== "pause-worker" && fault.kind !== "crash-worker") || when.kind !== "at")
-    return undefined;
-  const { startWhen, ttlMs = 0 } = plan.workers.find(({ id }) => id === fault.worker) ?? {};
-  if (startWhen?.kind !== "at" || startWhen.calmWithinMs !== undefined || startWhen.atMs >= when.atMs)
-    return undefined;
-  if (fault.kind === "pause-worker" && when.atMs + fault.forMs < startWhen.atMs + ttlMs) return undefined;
-  const hasAsked = callsOf(history).some(
-    ({ worker, invoked }) => worker === fault.worker && invoked.atMs < actual.fromMs,
-  );
-  return hasAsked ? undefined : `${fault.worker}, which had not started yet`;
 }
 
 /** A pause that ends within the lease lets no rival in, wherever it comes. */
