@@ -290,7 +290,7 @@ const ROWS = {
   "stopped-renewal": {
     meaning:
       "The lock renews itself, but lets a key expire when its process uses a second resource, or when a minority of the nodes fails.",
-    fix: "Keep the renewal timer and the owner value in each lease's own handle, and not in a field that all resources share",
+    fix: "Give each lease its own renewal timer and owner value, and keep renewing for as long as a majority of the nodes confirms",
     evidence: stoppedRenewal,
   },
   "renewal-after-release": {

@@ -82,11 +82,14 @@ function surplusText(
   return `One acquire by ${callerOf(acquire.id)} ran ${last.command} ${raises.length} times${onNodes(history, [key])}, and the release lowered that count only to ${left}`;
 }
 
-/** The fix for a renewal that stopped under a fault of a minority. Without a fault, the row's own fix applies. */
+const RENEW_EACH_LEASE =
+  "Keep the renewal timer and the owner value in each lease's own handle, and not in a field that all resources share";
+const COUNT_RENEWAL_VOTES =
+  "Keep renewing for as long as a majority of the nodes confirms. Count an error or a timeout as one lost vote: give each command a timeout, and use Promise.allSettled, not Promise.all";
+
+/** A renewal stopped under a fault of a minority, or else because the process used a second resource. */
 export function stoppedRenewal({ code, sentence, seqs, events }: Facts["evidence"]): Observed | false {
   if (code !== "stopped-renewal") return false;
-  if (events.every(({ kind }) => kind !== "fault-applied")) return { cause: sentence, seqs };
-  const fix =
-    "Keep renewing for as long as a majority of the nodes confirms. Count an error or a timeout as one lost vote: give each command a timeout, and use Promise.allSettled, not Promise.all";
-  return { cause: sentence, seqs, fix };
+  const hadFault = events.some(({ kind }) => kind === "fault-applied");
+  return { cause: sentence, seqs, fix: hadFault ? COUNT_RENEWAL_VOTES : RENEW_EACH_LEASE };
 }
