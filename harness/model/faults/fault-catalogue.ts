@@ -27,8 +27,6 @@ const NOT_TO_END = "the lab does not stop or start external servers";
 const NO_SHIM = "external servers run without the clock shim";
 const NOT_ALONE = "external servers may hold other users' data";
 
-const WAYS = { request: "to", reply: "from" } as const;
-
 export const FAULT_CATALOGUE: { readonly [Kind in FaultKind]: FaultEntry<FaultOf<Kind>> } = {
   "pause-worker": {
     summary: "pauses a worker process, then resumes it",
@@ -70,12 +68,12 @@ export const FAULT_CATALOGUE: { readonly [Kind in FaultKind]: FaultEntry<FaultOf
   "slow-link": {
     summary: "adds latency in one direction, with optional jitter",
     story: "delays the MESSAGES between WORKERS and NODES",
-    label: (fault) => `${linkText(fault, WAYS[fault.direction])} +${fault.latencyMs} ms`,
+    label: (fault) => `${messagesText(fault)} delayed ${fault.latencyMs} ms`,
   },
   "lossy-link": {
     summary: "drops a fraction of the messages in one direction",
     story: "drops packets between WORKERS and NODES",
-    label: (fault) => `${linkText(fault, WAYS[fault.direction])} loses ${Math.round(fault.share * 100)} %`,
+    label: (fault) => `${Math.round(fault.share * 100)}% of ${messagesText(fault)} lost`,
     whyNotLocal: "TCP retransmits, so a proxy can only drop all traffic in a direction or none",
   },
   "reset-link": {
@@ -86,7 +84,7 @@ export const FAULT_CATALOGUE: { readonly [Kind in FaultKind]: FaultEntry<FaultOf
   "slow-resource": {
     summary: "delays a worker's requests to the protected resource",
     story: "delays the writes of WORKERS",
-    label: ({ worker, latencyMs }) => `${worker} to the resource +${latencyMs} ms`,
+    label: ({ worker, latencyMs }) => `${worker}'s writes delayed ${latencyMs} ms`,
   },
   "crash-node": {
     summary: "kills a node and optionally restarts it",
@@ -223,10 +221,21 @@ export function faultText<Kind extends FaultKind>(fault: FaultOf<Kind> & { reado
   return FAULT_CATALOGUE[fault.kind].label(fault);
 }
 
-function linkText(fault: LinkFault, relation: string): string {
+function serversText(fault: LinkFault): string {
   const sentinels = sentinelLinksOf(fault);
   const owner = sentinels === undefined ? "" : `Sentinel ${sentinels.join(",")} of `;
-  return `${fault.workers.join(",")} ${relation} ${owner}${fault.nodes.join(",")}`;
+  return `${owner}${fault.nodes.join(",")}`;
+}
+
+function linkText(fault: LinkFault, relation: string): string {
+  return `${fault.workers.join(",")} ${relation} ${serversText(fault)}`;
+}
+
+function messagesText(fault: FaultOf<"slow-link" | "lossy-link">): string {
+  const [workers, servers] = [fault.workers.join(","), serversText(fault)];
+  return fault.direction === "request"
+    ? `requests from ${workers} to ${servers}`
+    : `replies from ${servers} to ${workers}`;
 }
 
 function restartText({ snapshotAgeMs, persistence }: FaultOf<"crash-node" | "lose-power">): string {
