@@ -43,9 +43,10 @@ const LEAD_MS = { simulated: 6, real: 30 } as const;
 export async function runWorkloads(parts: Workloads): Promise<readonly [RunResult, ...RunResult[]]> {
   const { plan, lease } = parts;
   const isEnough = setsHold(lease.options) || lease.whyUntested !== undefined;
+  // The long run decides how long the test takes, so its servers start first.
+  const long = isEnough ? Promise.resolve([]) : longRuns(parts);
   // A late fault may well miss a short hold. That does not matter if it meets a long one.
   const short = parts.run(plan, { needsDose: setsHold(lease.options) });
-  const long = isEnough ? Promise.resolve([]) : longRuns(parts);
   // If one run fails, the other must still stop its servers before the test goes on.
   await Promise.allSettled([short, long]);
   const typo = unlockedKey(plan);
