@@ -135,6 +135,16 @@ describe("lateFault", () => {
     );
   });
 
+  test.each([
+    ["killed", KILL],
+    ["paused", { kind: "pause-worker", worker: "W1", forMs: 600 } as const],
+  ])("does not expect a worker to ask if the plan has %s it before its start", (_, fault) => {
+    const faults = [...one(KILL, at(400)), { id: "first", when: at(50), fault }];
+    const plan = planOf(faults, { holder: { startWhen: at(100) } });
+
+    expect(lateFault(plan, simulate(plan))).toBeUndefined();
+  });
+
   test("doubts a run in which a rival overtook the holder that a fault waits for", () => {
     const overtaken = planOf(pause(1500), { holder: { startWhen: at(400), waitMs: 0 } });
     const history = simulate(overtaken);

@@ -14,6 +14,7 @@
 import { callsOf } from "../evidence/leases/calls.ts";
 import { type Hold, holdsOf } from "../evidence/leases/holds.ts";
 import type { SpanMs } from "../evidence/moment.ts";
+import { workerDeaths } from "../evidence/outages.ts";
 import { touches } from "../evidence/reachability.ts";
 import { eventsOf } from "../model/history/events-of.ts";
 import type { History } from "../model/history/history.ts";
@@ -137,7 +138,7 @@ function missedHolders({ plan, history }: TimedRun): readonly string[] {
 /** A pause or a kill that is aimed at a running worker can come before a worker that starts late. */
 function missedStart(
   { id, fault, when, actual }: FaultTiming,
-  { plan, history }: TimedRun,
+  { plan, history, timings }: TimedRun,
 ): string | undefined {
   if ((fault.kind !== "pause-worker" && fault.kind !== "crash-worker") || when.kind !== "at")
     return undefined;
@@ -148,7 +149,17 @@ function missedStart(
   const hasAsked = callsOf(history).some(
     ({ worker, invoked }) => worker === fault.worker && invoked.atMs < actual.fromMs,
   );
-  if (hasAsked) return undefined;
+  // If another fault has already stopped the worker, that fault is the one to judge.
+  const isStopped =
+    (workerDeaths(history).get(fault.worker) ?? Infinity) < when.atMs ||
+    timings.some(
+      ({ fault: other, planned }) =>
+        other.kind === "pause-worker" &&
+        other.worker === fault.worker &&
+        planned.fromMs <= startWhen.atMs &&
+        planned.toMs >= when.atMs,
+    );
+  if (hasAsked || isStopped) return undefined;
   const due = `${fault.worker} was to start at ${msText(startWhen.atMs)}`;
   return `${due}, but had not asked for the lock when the fault ${id} was due at ${msText(when.atMs)}.`;
 }
