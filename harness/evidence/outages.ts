@@ -2,7 +2,7 @@
  * Finds when nodes were down, links were faulty and workers were paused. A span that never ended has `toMs` of
  * `Infinity`.
  */
-import type { DownCause, HistoryEvent, NodeName, WorkerId } from "../model/history/event.ts";
+import type { DownCause, EventOf, HistoryEvent, NodeName, WorkerId } from "../model/history/event.ts";
 import { eventsAmong, eventsOf } from "../model/history/events-of.ts";
 import { type History, oncePerHistory } from "../model/history/history.ts";
 import type { SpanMs } from "./moment.ts";
@@ -25,9 +25,18 @@ export interface WorkerPause extends SpanMs {
   readonly worker: WorkerId;
 }
 
+/**
+ * The earliest time at which a fault can have had an effect. On real servers the lab records a fault when it is in force
+ * everywhere. For example, it begins to cut five links at 1,200 ms, and records the cut at 1,320 ms. A call that fails in
+ * between is not the lock's fault. A pause is different: it has no effect until the worker has stopped.
+ */
+export function beganMs({ atMs, faultKind, tookMs = 0 }: EventOf<"fault-applied">): number {
+  return faultKind === "pause-worker" ? atMs : atMs - tookMs;
+}
+
 /** When the worker could not reach a node. Without `node`, any node counts. The spans may overlap. */
 export const outagesFor = (history: History, worker: WorkerId, node?: NodeName): readonly SpanMs[] => [
-  ...nodeOutages(history).filter((outage) => outage.node === (node ?? outage.node)),
+  ...unreachableNodes(history).filter((outage) => outage.node === (node ?? outage.node)),
   ...linkOutages(history).filter(
     ({ workers, nodes }) => workers.includes(worker) && (node === undefined || nodes.includes(node)),
   ),
@@ -69,6 +78,31 @@ function readNodeOutages(history: History): readonly NodeOutage[] {
   return [...outages, ...open.values()];
 }
 
+/**
+ * The outages of nodes as the workers see them. A real server is recorded as up when it answers the lab. The lab then
+ * starts to watch it, and only after that lets the workers through.
+ */
+export const unreachableNodes = oncePerHistory((history): readonly NodeOutage[] =>
+  nodeOutages(history).map((outage) => {
+    const doneMs = eventsOf(history, "fault-applied")
+      .filter((fault) => fault.nodes.includes(outage.node) && beganMs(fault) <= outage.toMs)
+      .flatMap((fault) => restartedMs(fault, history) ?? [])
+      .filter((atMs) => atMs >= outage.toMs);
+    return outage.kind === "stalled" || doneMs.length === 0
+      ? outage
+      : { ...outage, toMs: Math.min(...doneMs) };
+  }),
+);
+
+/** When the lab had finished the restart that belongs to a fault on real servers, if it has one. */
+function restartedMs(applied: EventOf<"fault-applied">, history: History): number | undefined {
+  const { fault, faultKind, tookMs, atMs } = applied;
+  if (tookMs === undefined) return undefined;
+  if (faultKind === "exchange-node" || faultKind === "fail-over") return atMs;
+  if (faultKind !== "crash-node" && faultKind !== "lose-power") return undefined;
+  return eventsOf(history, "fault-healed").find((healed) => healed.fault === fault)?.atMs;
+}
+
 /** The faults on links. The history marks them by naming both workers and nodes. */
 export const linkOutages = oncePerHistory(readLinkOutages);
 
@@ -78,7 +112,7 @@ function readLinkOutages(history: History): readonly LinkOutage[] {
   for (const event of eventsAmong(history, ["fault-applied", "fault-healed"])) {
     const { kind, fault, workers, nodes, atMs } = event;
     if (kind === "fault-applied" && nodes.length > 0 && workers.length > 0) {
-      open.set(fault, { fault, workers, nodes, fromMs: atMs, toMs: Infinity });
+      open.set(fault, { fault, workers, nodes, fromMs: beganMs(event), toMs: Infinity });
     } else if (kind === "fault-healed") {
       const outage = open.get(fault);
       if (outage === undefined) continue;

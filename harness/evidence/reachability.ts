@@ -3,7 +3,7 @@ import type { NodeName, WorkerId } from "../model/history/event.ts";
 import { guardSilences } from "./keys/guard-silences.ts";
 import { type History, oncePerHistory } from "../model/history/history.ts";
 import type { SpanMs } from "./moment.ts";
-import { linkOutages, nodeOutages } from "./outages.ts";
+import { linkOutages, unreachableNodes } from "./outages.ts";
 
 export interface Reachability {
   /** When none of these workers could reach a quorum of nodes that vote; in order and disjoint. */
@@ -14,7 +14,7 @@ export interface Reachability {
 export const reachabilityOf = oncePerHistory(readReachability);
 
 function readReachability(history: History): Reachability {
-  const downs = nodeOutages(history);
+  const downs = unreachableNodes(history);
   const cuts = linkOutages(history);
   const { nodes } = history.header;
   const { quorum } = history.header;

@@ -7,7 +7,7 @@ import { keyLives } from "../evidence/keys/key-lives.ts";
 import { sendersOf } from "../evidence/keys/natural-expiry.ts";
 import { type AcquireCall, acquiresOf } from "../evidence/leases/calls.ts";
 import { holdsOf } from "../evidence/leases/holds.ts";
-import { delaysFor } from "../evidence/outages.ts";
+import { beganMs, delaysFor } from "../evidence/outages.ts";
 import { RECONNECT_ALLOWANCE_MS, touches } from "../evidence/reachability.ts";
 import { stallsOf } from "../evidence/stalls.ts";
 import { eventsOf } from "../model/history/events-of.ts";
@@ -135,10 +135,12 @@ function mayThrow(call: AcquireCall, history: History): boolean {
     touches({ fromMs, toMs: toMs + Math.max(RECONNECT_ALLOWANCE_MS, toMs - fromMs) }, lastRound),
   );
   // Other faults show only in the replies. A quarantine may follow them for one TTL.
-  const hasFault = eventsOf(history, "fault-applied").some(({ fault, atMs, workers }) => {
+  const hasFault = eventsOf(history, "fault-applied").some((applied) => {
     const healedMs =
-      eventsOf(history, "fault-healed").find((healed) => healed.fault === fault)?.atMs ?? Infinity;
-    return workers.length === 0 && touches({ fromMs: atMs, toMs: healedMs + ttlMs }, lastRound);
+      eventsOf(history, "fault-healed").find(({ fault }) => fault === applied.fault)?.atMs ?? Infinity;
+    return (
+      applied.workers.length === 0 && touches({ fromMs: beganMs(applied), toMs: healedMs + ttlMs }, lastRound)
+    );
   });
   const hasSent =
     eventsOf(history, "command-run").some(

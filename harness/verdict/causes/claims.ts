@@ -7,6 +7,7 @@ import { COORDINATOR, isForeignLock } from "../../model/locks/libraries.ts";
 import { promisesFor } from "../../model/locks/lock-promises.ts";
 import { requestOf } from "../../evidence/leases/calls.ts";
 import type { Hold } from "../../evidence/leases/holds.ts";
+import { beganMs } from "../../evidence/outages.ts";
 import type { Fault } from "../../model/faults/fault.ts";
 import type { EventOf, HistoryEvent } from "../../model/history/event.ts";
 import { eventsOf, hasEvent } from "../../model/history/events-of.ts";
@@ -99,7 +100,7 @@ export function isExcused(
       events.includes(applied) ||
       applied.nodes.some((node) => nodes.includes(node)) ||
       holds.some(({ worker }) => applied.workers.includes(worker));
-    return isOnTarget && applied.atMs <= toMs && (assumption === "drift" || applied.atMs >= fromMs);
+    return isOnTarget && beganMs(applied) <= toMs && (assumption === "drift" || applied.atMs >= fromMs);
   });
 }
 
@@ -120,7 +121,7 @@ export function losesCounter(holds: readonly Hold[], run: KnownRun): boolean {
   const askedMs = isTextbook(run) ? holds.map(({ grant }) => requestOf(history, grant).atMs) : [];
   const fromMs = Math.min(...askedMs, Math.min(...grantsMs) - history.header.nodeTimeoutMs);
   return eventsOf(history, "fault-applied")
-    .filter(({ atMs }) => atMs >= fromMs && atMs <= Math.max(...grantsMs))
+    .filter((applied) => applied.atMs >= fromMs && beganMs(applied) <= Math.max(...grantsMs))
     .flatMap((applied) => plan.faults.find(({ id }) => id === applied.fault)?.fault ?? [])
     .some((fault) => fault.kind === "rewind-counter" || (isTextbook(run) && losesData(fault, plan)));
 }

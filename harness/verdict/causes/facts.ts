@@ -15,7 +15,7 @@ import { type Hold, holdOfKey, holdsById, holdsOf } from "../../evidence/leases/
 import { ownedGrant } from "../../evidence/leases/inferred-leases.ts";
 import { noKeyOf } from "../../evidence/leases/inferred-owners.ts";
 import type { SpanMs } from "../../evidence/moment.ts";
-import { linkOutages, nodeOutages, workerPauses } from "../../evidence/outages.ts";
+import { beganMs, linkOutages, nodeOutages, workerPauses } from "../../evidence/outages.ts";
 import { roundOf } from "../../evidence/rounds.ts";
 import type { EventOf, HistoryEvent, NodeName } from "../../model/history/event.ts";
 import { eventsOf } from "../../model/history/events-of.ts";
@@ -239,7 +239,7 @@ export const outlivedText = (loss: Loss): string =>
  */
 export function mayHaveClockFault(worker: string, atMs: number, run: KnownRun): boolean {
   const faults = eventsOf(run.history, "fault-applied").filter(
-    (fault) => fault.atMs <= atMs && fault.nodes.length === 0 && fault.workers.includes(worker),
+    (fault) => beganMs(fault) <= atMs && fault.nodes.length === 0 && fault.workers.includes(worker),
   );
   const kinds = faults.map((fault) => kindOfFault(fault, run));
   if (!kinds.includes(undefined))
@@ -264,7 +264,7 @@ export function breachesOf(hold: Hold, run: KnownRun): readonly Breach[] {
   return eventsOf(history, "fault-applied").flatMap((applied) => {
     const { nodes, workers, atMs, seq } = applied;
     const assumption = assumptionOf(applied, run);
-    if (rival === undefined || assumption === undefined || atMs > rival.granted.atMs) return [];
+    if (rival === undefined || assumption === undefined || beganMs(applied) > rival.granted.atMs) return [];
     const isTooEarly = atMs < askedMs && assumption !== "drift";
     const missesHolder = nodes.length === 0 && !workers.includes(hold.worker);
     if (isTooEarly || missesHolder) return [];

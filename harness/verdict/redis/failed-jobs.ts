@@ -5,6 +5,7 @@ import { EXPIRY_PRECISION_MS, sendersOf, writesOf } from "../../evidence/keys/na
 import { wasReleasedAfterExpiry } from "../../evidence/keys/pending-release.ts";
 import { acquiresOf, callerOf } from "../../evidence/leases/calls.ts";
 import { type Hold, holdsById } from "../../evidence/leases/holds.ts";
+import { beganMs } from "../../evidence/outages.ts";
 import type { EventOf, HoldId } from "../../model/history/event.ts";
 import { eventsAmong, eventsOf } from "../../model/history/events-of.ts";
 import type { History } from "../../model/history/history.ts";
@@ -111,9 +112,14 @@ function isLeftToExpire(history: History, key: KeyLife, thrown: Thrown): boolean
 
 /** Whether a fault hit the worker or a node during the key's life. */
 function wasDisturbed(history: History, key: KeyLife, { worker }: Thrown): boolean {
-  return eventsOf(history, "fault-applied").some(({ fault, workers, atMs }) => {
+  return eventsOf(history, "fault-applied").some((applied) => {
+    const { fault, workers } = applied;
     const healedMs = eventsOf(history, "fault-healed").find((one) => one.fault === fault)?.atMs ?? Infinity;
-    return atMs < key.toMs && healedMs > key.fromMs && (workers.length === 0 || workers.includes(worker));
+    return (
+      beganMs(applied) < key.toMs &&
+      healedMs > key.fromMs &&
+      (workers.length === 0 || workers.includes(worker))
+    );
   });
 }
 

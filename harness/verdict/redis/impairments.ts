@@ -7,7 +7,7 @@
 import { type GuardSilence, guardSilences, isGuardKey } from "../../evidence/keys/guard-silences.ts";
 import { ownersOf } from "../../evidence/keys/key-owners.ts";
 import type { SpanMs } from "../../evidence/moment.ts";
-import { outagesFor, workerDeaths, workerPauses } from "../../evidence/outages.ts";
+import { beganMs, outagesFor, workerDeaths, workerPauses } from "../../evidence/outages.ts";
 import { RECONNECT_ALLOWANCE_MS, touches } from "../../evidence/reachability.ts";
 import { unionOf } from "../../evidence/spans.ts";
 import type { EventOf, WorkerId } from "../../model/history/event.ts";
@@ -44,7 +44,7 @@ function faultsOn(worker: WorkerId, history: History): readonly SpanMs[] {
   const healed: SpanMs[] = [];
   for (const event of eventsAmong(history, ["fault-applied", "fault-healed"])) {
     if (event.kind === "fault-applied") {
-      if (event.workers.includes(worker)) startOfActive.set(event.fault, event.atMs);
+      if (event.workers.includes(worker)) startOfActive.set(event.fault, beganMs(event));
       continue;
     }
     const fromMs = startOfActive.get(event.fault);

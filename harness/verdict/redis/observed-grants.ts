@@ -20,7 +20,7 @@ import {
   mayBeSetBy,
 } from "../../evidence/keys/natural-expiry.ts";
 import { isRewrite } from "../../evidence/keys/key-change.ts";
-import { linkOutages } from "../../evidence/outages.ts";
+import { beganMs, linkOutages } from "../../evidence/outages.ts";
 import { longestTtlOf } from "../../evidence/keys/key-owners.ts";
 
 export type Grant = EventOf<"acquire-granted" | "extend-granted">;
@@ -195,7 +195,7 @@ export function possibleVoters(history: History, grant: Grant): readonly NodeNam
  * too short.
  */
 function isUndisturbed(history: History, grant: Grant): boolean {
-  return eventsOf(history, "fault-applied").every(({ atMs }) => atMs > grant.atMs);
+  return eventsOf(history, "fault-applied").every((fault) => beganMs(fault) > grant.atMs);
 }
 
 function expiriesSetBy(history: History, grant: Grant, hold: Hold): readonly number[] {

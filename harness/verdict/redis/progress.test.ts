@@ -201,3 +201,35 @@ describe("checkProgress", () => {
     expect(verdictOf([WATCHED, ...aborted])).toEqual(VALID);
   });
 });
+
+describe("on real servers, the lab needs time to apply or to heal a fault", () => {
+  const took = (tookMs: number, faultKind: string, [atMs, body]: At): At =>
+    [atMs, { ...body, faultKind, tookMs }] as At;
+  const failsAt = (at: number) => failedAcquire("W2#1", { at, returned: at + 10, code: "unavailable" });
+
+  test.each([
+    [1185, "invalid"],
+    [1195, "valid"],
+  ])("a link is cut between 1,200 and 1,320 ms: an acquire that fails from %i ms on is %s", (at, kind) => {
+    const cut = [took(120, "cut-link", applied(1320, "cut", "ABC", ["W2"])), healed(1450, "cut")];
+    expect(verdictOf([WATCHED, ...cut, ...failsAt(at)]).kind).toBe(kind);
+  });
+
+  describe.each(["crash-node", "exchange-node"])("after %s", (faultKind) => {
+    // The nodes are up at 500 ms, and the lab lets the workers through at 800 ms.
+    const restarts = ["A", "B", "C"].flatMap((node) => [
+      down(100, node),
+      up(500, node),
+      ...(faultKind === "crash-node"
+        ? [took(10, faultKind, applied(110, node, node)), healed(800, node)]
+        : [took(700, faultKind, applied(800, node, node))]),
+    ]);
+
+    test.each([
+      [990, "valid"],
+      [1010, "invalid"],
+    ])("an acquire that fails at %i ms is %s", (at, kind) => {
+      expect(verdictOf([WATCHED, ...restarts, ...failsAt(at)]).kind).toBe(kind);
+    });
+  });
+});

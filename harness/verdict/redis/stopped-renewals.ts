@@ -12,6 +12,7 @@
 import type { KeyLife } from "../../evidence/keys/key-life.ts";
 import { acquiresOf, callerOf, requestOf } from "../../evidence/leases/calls.ts";
 import { type Hold, holdsOf } from "../../evidence/leases/holds.ts";
+import { beganMs } from "../../evidence/outages.ts";
 import type { EventOf } from "../../model/history/event.ts";
 import { eventsOf } from "../../model/history/events-of.ts";
 import type { History } from "../../model/history/history.ts";
@@ -25,7 +26,9 @@ export function findStoppedRenewals(history: History): readonly Evidence[] {
   const silent = holdsOf(history).filter(({ grant }) => grant.deadlineMs === undefined);
   return silent.flatMap((hold) => {
     if (hold.ending !== "expired") return [];
-    const faults = eventsOf(history, "fault-applied").filter(({ atMs }) => atMs <= hold.believedUntil.atMs);
+    const faults = eventsOf(history, "fault-applied").filter(
+      (fault) => beganMs(fault) <= hold.believedUntil.atMs,
+    );
     const keys = healthyKeys(history, hold, faults);
     if (keys.length < history.header.quorum) return [];
     const reason =
@@ -91,7 +94,7 @@ function outlastsByItself(history: History, one: Hold, expired: Hold): boolean {
     lengthMs(one) > Math.max(ttlMs, lengthMs(expired)) + ttlMs / 2 &&
     eventsOf(history, "extend-invoked").every(({ hold }) => hold !== one.id) &&
     // A delayed renewal also prolongs a lease.
-    eventsOf(history, "fault-applied").every(({ atMs }) => atMs > one.believedUntil.atMs)
+    eventsOf(history, "fault-applied").every((fault) => beganMs(fault) > one.believedUntil.atMs)
   );
 }
 

@@ -7,7 +7,7 @@
  */
 import { type Hold, holdsOf } from "../../evidence/leases/holds.ts";
 import type { SpanMs } from "../../evidence/moment.ts";
-import { type LinkOutage, linkOutages, workerPauses } from "../../evidence/outages.ts";
+import { beganMs, type LinkOutage, linkOutages, workerPauses } from "../../evidence/outages.ts";
 import { stallsOf } from "../../evidence/stalls.ts";
 import { eventsOf } from "../../model/history/events-of.ts";
 import { hasCalmPeriod, type History } from "../../model/history/history.ts";
@@ -43,10 +43,10 @@ export function possibleWaits(history: History, hold: Hold, span: LateSpan): rea
     }));
   const delayed = eventsOf(history, "fault-applied")
     .filter(({ faultKind }) => faultKind === "delay-replies")
-    .map(({ atMs, forMs = 0 }) => ({
+    .map((fault) => ({
       what: "replies that the lab had delayed",
-      fromMs: atMs,
-      toMs: atMs + forMs,
+      fromMs: beganMs(fault),
+      toMs: fault.atMs + (fault.forMs ?? 0),
     }));
   return waitsWithin(span, [...paused, ...cutOff, ...delayed, ...earlierHolders(history, hold, span)]);
 }

@@ -16,6 +16,7 @@ import { EXPIRY_PRECISION_MS, writesOf } from "../../../evidence/keys/natural-ex
 import { callerOf, requestOf } from "../../../evidence/leases/calls.ts";
 import type { Hold } from "../../../evidence/leases/holds.ts";
 import { roundOf, sentAtMs } from "../../../evidence/rounds.ts";
+import { beganMs } from "../../../evidence/outages.ts";
 import { eventsAmong, eventsOf } from "../../../model/history/events-of.ts";
 import type { History } from "../../../model/history/history.ts";
 import { formatMs } from "../../checker.ts";
@@ -207,7 +208,7 @@ export function unnoticedExpiry(loss: Loss, { history }: KnownRun): Observed | u
     cause: `${expiredText(loss)}, and the lock did not report the loss in time`,
     seqs: loss.seqs,
   };
-  const isUndisturbed = eventsOf(history, "fault-applied").every(({ atMs }) => atMs > loss.key.toMs);
+  const isUndisturbed = eventsOf(history, "fault-applied").every((fault) => beganMs(fault) > loss.key.toMs);
   const fix =
     "No fault had occurred, so renew the key well before it expires. Also report the lock as lost one TTL after the last confirmed renewal was sent";
   return isUndisturbed ? { ...seen, fix } : seen;

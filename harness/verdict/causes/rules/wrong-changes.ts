@@ -18,6 +18,7 @@ import { sendersOf, writesOf } from "../../../evidence/keys/natural-expiry.ts";
 import { hasSameOwner } from "../../../evidence/leases/inferred-owners.ts";
 import { holdsOf, holdsWithValue } from "../../../evidence/leases/holds.ts";
 import { isRead, roundOf, roundsIn, sentAtMs } from "../../../evidence/rounds.ts";
+import { beganMs } from "../../../evidence/outages.ts";
 import { hasCalls, type History } from "../../../model/history/history.ts";
 import { eventsOf } from "../../../model/history/events-of.ts";
 import { formatMs } from "../../checker.ts";
@@ -165,7 +166,9 @@ function releaseDuringJob(history: History, change: KeyChange): Observed | undef
   if (afterMs <= history.header.nodeTimeoutMs)
     return isAbandoned ? { cause, seqs, fix: AWAIT_WORK } : undefined;
   // After a fault, the delete may be a late undo, or follow a failed renewal. After another call, it may be meant for that.
-  const isUndisturbed = eventsOf(history, "fault-applied").every(({ seq }) => seq > event.seq);
+  const isUndisturbed = eventsOf(history, "fault-applied").every(
+    (fault) => fault.seq > event.seq && beganMs(fault) >= event.atMs,
+  );
   const calls = callsOf(history).filter(
     ({ worker, invoked }) => worker === hold.worker && invoked.seq < event.seq,
   );

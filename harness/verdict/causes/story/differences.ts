@@ -10,6 +10,7 @@ import { keyLives } from "../../../evidence/keys/key-lives.ts";
 import { knownOf } from "../../../evidence/known.ts";
 import { type Call, callerOf, callsOf } from "../../../evidence/leases/calls.ts";
 import { roundOf, nameOf } from "../../../evidence/rounds.ts";
+import { beganMs } from "../../../evidence/outages.ts";
 import { groupBy } from "../../../model/group-by.ts";
 import type { Answered } from "../../../model/history/event.ts";
 import { eventsOf } from "../../../model/history/events-of.ts";
@@ -148,7 +149,7 @@ function healthyCall(history: History, { kind, id }: Call): readonly Answered[] 
   if (first === undefined || first.id === id || !hasSucceeded(first)) return [];
   const endMs = endOf(history, first);
   const isDisturbed =
-    eventsOf(history, "fault-applied").some(({ atMs }) => atMs <= endMs) ||
+    eventsOf(history, "fault-applied").some((fault) => beganMs(fault) <= endMs) ||
     eventsOf(history, "acquire-invoked").filter(({ atMs }) => atMs <= endMs).length > 1;
   const commands = isDisturbed ? [] : commandsIn(history, first);
   return commands.filter(({ node }) => node === commands[0]?.node);

@@ -14,6 +14,7 @@ import { changeOf, isKeyEvent } from "../../../evidence/keys/key-change.ts";
 import { writesOf } from "../../../evidence/keys/natural-expiry.ts";
 import { callerOf } from "../../../evidence/leases/calls.ts";
 import { type KeyWrite, roundOf, roundsOf } from "../../../evidence/rounds.ts";
+import { beganMs } from "../../../evidence/outages.ts";
 import type { EventOf, HistoryEvent } from "../../../model/history/event.ts";
 import { eventsAmong, eventsOf } from "../../../model/history/events-of.ts";
 import { hasCalls, type History } from "../../../model/history/history.ts";
@@ -167,12 +168,4 @@ function faultLines(run: KnownRun, steps: readonly Line[]): readonly Line[] {
     text: faultSentence(applied, run),
     weight: WEIGHTS.fault,
   }));
-}
-
-/**
- * A real server loses its keys when it is killed, but the fault is recorded only when the process has gone. So a story
- * shows when the lab began. A pause is different: it has no effect until the worker has stopped.
- */
-function beganMs({ atMs, faultKind, tookMs = 0 }: EventOf<"fault-applied">): number {
-  return faultKind === "pause-worker" ? atMs : atMs - tookMs;
 }
