@@ -202,6 +202,11 @@ export function applied(atMs: number, fault: string, nodes = "", workers: readon
   return [atMs, { kind: "fault-applied", fault, nodes: [...nodes], workers }];
 }
 
+/** A fault on real servers, which the lab had applied by `atMs`. */
+export function appliedIn(tookMs: number, faultKind: string, [atMs, body]: At): At {
+  return [atMs, body.kind === "fault-applied" ? { ...body, faultKind, tookMs } : body];
+}
+
 export function healed(atMs: number, fault: string): At {
   return [atMs, { kind: "fault-healed", fault, nodes: [], workers: [] }];
 }

@@ -3,8 +3,10 @@ import { describe, expect, test } from "vitest";
 import { facts, mentioning } from "../../../src/message-facts.fixture.ts";
 import {
   applied,
+  appliedIn,
   type At,
   down,
+  healed,
   historyOf,
   hold,
   keyDeleted,
@@ -196,5 +198,16 @@ property.prop([fc.array(fault, { maxLength: 8 }), fc.integer({ min: 1, max: 2 })
     expect(times.filter((atMs) => found.some(({ fromMs, toMs }) => fromMs <= atMs && atMs < toMs))).toEqual(
       times.filter(isDangerous),
     );
+  },
+);
+
+test.each([
+  [980, "invalid"],
+  [990, "valid"],
+])(
+  "a real node is up at 900 ms, and open to the workers at %i ms: a lease until 988 ms is %s",
+  (atMs, kind) => {
+    const crash = appliedIn(10, "crash-node", applied(110, "crash", "C"));
+    expect(verdictOf([...W1, down(100, "C"), crash, up(900, "C"), healed(atMs, "crash")]).kind).toBe(kind);
   },
 );

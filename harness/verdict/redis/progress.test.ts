@@ -3,6 +3,7 @@ import { mentioning } from "../../../src/message-facts.fixture.ts";
 import type { NodeName } from "../../model/history/event.ts";
 import {
   applied,
+  appliedIn,
   type At,
   down,
   failedAcquire,
@@ -203,15 +204,13 @@ describe("checkProgress", () => {
 });
 
 describe("on real servers, the lab needs time to apply or to heal a fault", () => {
-  const took = (tookMs: number, faultKind: string, [atMs, body]: At): At =>
-    [atMs, { ...body, faultKind, tookMs }] as At;
   const failsAt = (at: number) => failedAcquire("W2#1", { at, returned: at + 10, code: "unavailable" });
 
   test.each([
     [1185, "invalid"],
     [1195, "valid"],
   ])("a link is cut between 1,200 and 1,320 ms: an acquire that fails from %i ms on is %s", (at, kind) => {
-    const cut = [took(120, "cut-link", applied(1320, "cut", "ABC", ["W2"])), healed(1450, "cut")];
+    const cut = [appliedIn(120, "cut-link", applied(1320, "cut", "ABC", ["W2"])), healed(1450, "cut")];
     expect(verdictOf([WATCHED, ...cut, ...failsAt(at)]).kind).toBe(kind);
   });
 
@@ -221,8 +220,8 @@ describe("on real servers, the lab needs time to apply or to heal a fault", () =
       down(100, node),
       up(500, node),
       ...(faultKind === "crash-node"
-        ? [took(10, faultKind, applied(110, node, node)), healed(800, node)]
-        : [took(700, faultKind, applied(800, node, node))]),
+        ? [appliedIn(10, faultKind, applied(110, node, node)), healed(800, node)]
+        : [appliedIn(700, faultKind, applied(800, node, node))]),
     ]);
 
     test.each([

@@ -8,7 +8,7 @@ import type { History } from "../../model/history/history.ts";
 import { type Hold, holdsOf } from "../../evidence/leases/holds.ts";
 import { livesOf } from "../../evidence/keys/key-lives.ts";
 import { endOfRun, type SpanMs } from "../../evidence/moment.ts";
-import { nodeOutages } from "../../evidence/outages.ts";
+import { unreachableNodes } from "../../evidence/outages.ts";
 
 /** A span with no changes. */
 export interface SupportStep {
@@ -35,7 +35,7 @@ interface NodeSpan extends SpanMs {
 export function supportTimeline(history: History, holds = holdsOf(history)): readonly HoldSupport[] {
   if (holds.length === 0) return [];
   const { nodes } = history.header;
-  const gone = nodeOutages(history).filter(({ kind, toMs }) => kind !== "stalled" || toMs === Infinity);
+  const gone = unreachableNodes(history).filter(({ kind, toMs }) => kind !== "stalled" || toMs === Infinity);
   const away = [...gone, ...guardSilences(history)];
   const runEndMs = endOfRun(history.events).atMs;
   return holds.map((hold) => {
