@@ -73,6 +73,14 @@ export function quarantinesOf(history: History): readonly KeyLife[] {
   return keyLives(history).filter(({ resource }) => resource === QUARANTINE_KEY);
 }
 
+/** Whether the last guard that any node had got by this time was for another list of nodes than the run's. */
+export function hasForeignGuard(history: History, atMs: number): boolean {
+  const { nodes } = history.header;
+  const ownList = JSON.stringify(nodes.toSorted());
+  const guards = eventsOf(history, "key-set").filter((set) => set.resource === GUARD_KEY && set.atMs <= atMs);
+  return nodes.some((node) => guards.findLast((set) => set.node === node)?.value.includes(ownList) === false);
+}
+
 /** A node's yes that a client counted. */
 export interface CountedVote {
   /** The node voted at this time or later. */

@@ -8,14 +8,16 @@ const TEXTBOOK: readonly LockPromise[] = ["availability"];
 
 /** The most that the plan's client promises under the plan's conditions. */
 export function promisesFor(plan: RunPlan): readonly LockPromise[] {
-  const { strategy, workers, messages } = plan;
+  const { strategy, workers, faults, messages } = plan;
   if (isForeignLock(strategy)) return TEXTBOOK;
   // Liveness bounds do not account for scripted message loss.
   if (messages !== undefined) return ["cleanup"];
   // Clients with different node lists, or without a token, must refuse to lock.
   const hasConflict = workers.some(({ membership }) => membership !== undefined);
   // A client that sees no correctly guarded node may claim an empty one, which stops the others until a repair.
-  const mayClaim = workers.some(({ membership }) => membership?.length === 1);
+  const isFlushed = (node: string): boolean =>
+    faults.some(({ fault }) => fault.kind === "flush-node" && fault.node === node);
+  const mayClaim = workers.some(({ membership }) => membership?.length === 1 || membership?.every(isFlushed));
   const isRepaired = workers.some(({ client }) => client?.reconfigures === true);
   const lacksTokens = workers.some(({ client }) => client?.tokenFault !== undefined);
   // The first call of a new coordinator also waits for the start-up probe, which `settling` does not allow for.

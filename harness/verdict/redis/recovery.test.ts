@@ -55,6 +55,27 @@ test.each([
   expect(findFailedProbe(history).map((evidence) => evidence.code)).toEqual(codes);
 });
 
+describe("a probe that fails at 1,000 ms after another client has claimed node A", () => {
+  const guard = (atMs: number, nodes: string): At => {
+    const value = `run-id 1 ${JSON.stringify(nodes.split(""))} 1000 volatile`;
+    return [
+      atMs,
+      { kind: "key-set", node: "A", resource: "redlock:guard", value, expiresInMs: null, cause: "command" },
+    ];
+  };
+
+  test.each([
+    ["is right on real servers if the repair comes later", 1100, 500, []],
+    ["is wrong on real servers if the repair came earlier", 900, 500, ["no-recovery"]],
+    ["is wrong in simulation, where a repair is never late", 1100, 0, ["no-recovery"]],
+  ])("%s", (_, repairedMs, schedulingGraceMs, codes) => {
+    const probe = failedAcquire("probe#1", { at: 1000, returned: 1005, waitMs: 6000, code: "misuse" });
+    const events = [guard(10, "AC"), guard(repairedMs, "ABCDE"), ...probe, ...settled(8000)];
+
+    expect(findFailedProbe(historyOf(events, { schedulingGraceMs })).map(({ code }) => code)).toEqual(codes);
+  });
+});
+
 describe("checkRecovery: after the death of a holder", () => {
   const dead = [...hold("W1/1", { at: 5, deadline: 988 }), killedAt(10)];
 

@@ -8,6 +8,7 @@ import type { WorkerId } from "../../model/history/event.ts";
 import { eventsOf } from "../../model/history/events-of.ts";
 import type { History } from "../../model/history/history.ts";
 import { type Hold, holdsOf } from "../../evidence/leases/holds.ts";
+import { hasForeignGuard } from "../../evidence/keys/guard-silences.ts";
 import type { KeyLife } from "../../evidence/keys/key-life.ts";
 import { keyLives } from "../../evidence/keys/key-lives.ts";
 import { endOfRun, type SpanMs } from "../../evidence/moment.ts";
@@ -113,6 +114,9 @@ function wasCalm(
   // A `withLock` may keep the lock while it waits to retry its job.
   if (eventsOf(history, "job").some(({ step, seq }) => step === "ran-again" && seq > invoked.seq))
     return false;
+  // A plan leaves time for the repair of a node that another client has claimed. Real servers may need longer, and until
+  // then the coordinator must refuse.
+  if (history.header.schedulingGraceMs > 0 && hasForeignGuard(history, invoked.atMs)) return false;
   const faultEndsMs = [
     ...eventsOf(history, "fault-healed").map(({ atMs }) => atMs),
     ...eventsOf(history, "fault-applied").flatMap(({ fault, atMs, forMs }) => {
