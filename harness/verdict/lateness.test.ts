@@ -4,6 +4,7 @@ import {
   type At,
   checkedWrite,
   failedAcquire,
+  healed,
   historyOf,
   hold,
   keyDeleted,
@@ -187,3 +188,21 @@ describe("a stall excuses no other evidence", () => {
     expect(result.notes).toBeUndefined();
   });
 });
+
+test.each([
+  [49, "invalid"],
+  [51, "unknown"],
+])(
+  "a worker is still disconnected 50 ms after its time to reconnect, and had lost %i ms: %s",
+  (lostMs, kind) => {
+    const events = [
+      ...hold("W1/1", { at: 5, release: 50 }),
+      applied(2000, "cut", "ABC", ["W2"]),
+      healed(2100, "cut"),
+      stalled("W2", [2110, 2110 + lostMs]),
+      ...failedAcquire("W2#1", { at: 2349, returned: 2350, code: "unavailable" }),
+    ];
+
+    expect(check(events).checkers.find(({ checker }) => checker === "progress")?.verdict.kind).toBe(kind);
+  },
+);

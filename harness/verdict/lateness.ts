@@ -17,6 +17,7 @@ import { type Call, callsOf, requestOf } from "../evidence/leases/calls.ts";
 import { type Hold, holdsOf } from "../evidence/leases/holds.ts";
 import { endOfRun, type SpanMs } from "../evidence/moment.ts";
 import { workerPauses } from "../evidence/outages.ts";
+import { RECONNECT_ALLOWANCE_MS } from "../evidence/reachability.ts";
 import { stallsOf } from "../evidence/stalls.ts";
 import { eventsOf, hasEvent } from "../model/history/events-of.ts";
 import { hasCalls, hasCalmPeriod, type History } from "../model/history/history.ts";
@@ -25,6 +26,7 @@ import type { KnownRun } from "./causes/claims.ts";
 import { cite } from "./causes/facts.ts";
 import { type Evidence, formatMs, type Lateness } from "./checker.ts";
 import { overrunMs } from "./liveness/settling.ts";
+import { impairmentsOf } from "./redis/impairments.ts";
 
 /** A lateness that the recorded stalls explain. */
 export interface Excuse extends Lateness {
@@ -84,7 +86,7 @@ export function latenessOf(evidence: Evidence, { history, plan }: KnownRun): rea
       });
     case "no-progress":
     case "no-recovery":
-      return calls.map((call) => failedCall(call, evidence, history));
+      return calls.flatMap((call) => [failedCall(call, evidence, history), ...lateReconnect(call, history)]);
     case "late-recovery":
       return calls.map((call) => {
         // The call had to succeed by the end of the evidence, and went on until its own end.
@@ -135,6 +137,14 @@ function failedCall(call: Call, { fromMs, toMs }: SpanMs, history: History): Lat
   const code = call.returned?.code;
   if (code !== undefined && code !== "contended") return rounds;
   return { ...rounds, byMs: Math.max(nodeTimeoutMs / 2, toMs - fromMs - retryCapMs - nodeTimeoutMs) };
+}
+
+/** After a fault, a worker gets some time to reconnect. A stall may have used up that time before the call began. */
+function lateReconnect({ worker, invoked, returned }: Call, history: History): readonly Lateness[] {
+  const dueMs = impairmentsOf(worker, history).findLast(({ toMs }) => toMs <= invoked.atMs)?.toMs;
+  if (dueMs === undefined || returned?.code !== "unavailable") return [];
+  const toMs = returned.moment.atMs;
+  return [{ worker, fromMs: dueMs - RECONNECT_ALLOWANCE_MS, toMs, byMs: toMs - dueMs }];
 }
 
 /** A holder that acted at `atMs`, after its lease had run out and a rival had taken over. */
