@@ -73,7 +73,7 @@ export function quarantinesOf(history: History): readonly KeyLife[] {
   return keyLives(history).filter(({ resource }) => resource === QUARANTINE_KEY);
 }
 
-/** Whether the last guard that any node had got by this time was for another list of nodes than the run's. */
+/** Whether some node's latest guard, at this time, named another node list than the run's. */
 export function hasForeignGuard(history: History, atMs: number): boolean {
   const { nodes } = history.header;
   const ownList = JSON.stringify(nodes.toSorted());

@@ -14,6 +14,7 @@ import {
   up,
 } from "../../model/history/history.fixture.ts";
 import type { HistoryHeader } from "../../model/history/history.ts";
+import { planWith } from "../../runner/runner.fixture.ts";
 import { checkRecovery, findFailedProbe } from "./recovery.ts";
 
 const VALID = { kind: "valid" };
@@ -65,14 +66,15 @@ describe("a probe that fails at 1,000 ms after another client has claimed node A
   };
 
   test.each([
-    ["is right on real servers if the repair comes later", 1100, 500, []],
-    ["is wrong on real servers if the repair came earlier", 900, 500, ["no-recovery"]],
-    ["is wrong in simulation, where a repair is never late", 1100, 0, ["no-recovery"]],
-  ])("%s", (_, repairedMs, schedulingGraceMs, codes) => {
+    ["decides nothing on real servers if the repair comes later", 1100, "local", "unknown"],
+    ["is wrong on real servers if the repair came earlier", 900, "local", "invalid"],
+    ["is wrong in simulation, where a repair is never late", 1100, "simulated", "invalid"],
+  ])("%s", (_, repairedMs, backend, kind) => {
     const probe = failedAcquire("probe#1", { at: 1000, returned: 1005, waitMs: 6000, code: "misuse" });
     const events = [guard(10, "AC"), guard(repairedMs, "ABCDE"), ...probe, ...settled(8000)];
+    const history = historyOf(events, { backend, schedulingGraceMs: 2 });
 
-    expect(findFailedProbe(historyOf(events, { schedulingGraceMs })).map(({ code }) => code)).toEqual(codes);
+    expect(checkRecovery(history, undefined, { ...planWith(), promises: ["availability"] }).kind).toBe(kind);
   });
 });
 

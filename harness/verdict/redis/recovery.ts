@@ -12,7 +12,7 @@ import { hasForeignGuard } from "../../evidence/keys/guard-silences.ts";
 import type { KeyLife } from "../../evidence/keys/key-life.ts";
 import { keyLives } from "../../evidence/keys/key-lives.ts";
 import { endOfRun, type SpanMs } from "../../evidence/moment.ts";
-import { linkOutages, nodeOutages, workerDeaths, workerPauses } from "../../evidence/outages.ts";
+import { linkOutages, unreachableNodes, workerDeaths, workerPauses } from "../../evidence/outages.ts";
 import { listText } from "../../model/list-text.ts";
 import { type Evidence, formatMs, unknown, type Verdict, verdictFromEvidence } from "../checker.ts";
 import { PROBE } from "../../model/plan/promises.ts";
@@ -47,9 +47,14 @@ interface Facts {
 
 export function checkRecovery(history: History, _demands?: CoverageRequirements, plan?: RunPlan): Verdict {
   const timelineEndMs = (eventsOf(history, "story-ended")[0] ?? endOfRun(history.events)).atMs;
-  const failedProbe = plan?.promises?.includes("availability") === true ? findFailedProbe(history, plan) : [];
+  const needsProbe = plan?.promises?.includes("availability") === true;
+  const failedProbe = needsProbe ? findFailedProbe(history, plan) : [];
+  const verdictFrom = (evidence: readonly Evidence[]): Verdict =>
+    evidence.length === 0 && needsProbe && failedBeforeRepair(history)
+      ? unknown(`${PROBE} failed while a node still had the guard of another node list`)
+      : verdictFromEvidence(evidence);
   const disruptions = disruptionsOf(history, holdsOf(history), timelineEndMs);
-  if (disruptions.length === 0) return verdictFromEvidence(failedProbe);
+  if (disruptions.length === 0) return verdictFrom(failedProbe);
   const facts = factsOf(history, timelineEndMs);
   const outcomes = disruptions.map((disruption) => evaluate(disruption, facts));
   const late = outcomes.flatMap((outcome) => (outcome.kind === "late" ? [outcome.evidence] : []));
@@ -58,12 +63,25 @@ export function checkRecovery(history: History, _demands?: CoverageRequirements,
   if (evidence.length === 0 && !isAnswered && outcomes.some(({ kind }) => kind === "untried")) {
     return unknown("no worker that could have succeeded tried to acquire after the outage");
   }
-  return verdictFromEvidence(evidence);
+  return verdictFrom(evidence);
+}
+
+const lastProbeOf = (history: History): AcquireCall | undefined =>
+  acquiresOf(history).findLast(({ worker }) => worker === PROBE);
+
+/**
+ * A plan leaves time for the repair of a node that another client has claimed. Real servers may need longer, and until
+ * then the coordinator must refuse. The history does not tell a slow repair from one that does not work.
+ */
+function failedBeforeRepair(history: History): boolean {
+  const probe = lastProbeOf(history);
+  if (history.header.backend === "simulated" || probe?.returned?.code === undefined) return false;
+  return hasForeignGuard(history, probe.invoked.atMs);
 }
 
 export function findFailedProbe(history: History, plan?: RunPlan): readonly Evidence[] {
-  const probe = acquiresOf(history).findLast(({ worker }) => worker === PROBE);
-  if (probe?.returned === undefined) return [];
+  const probe = lastProbeOf(history);
+  if (probe?.returned === undefined || failedBeforeRepair(history)) return [];
   if (probe.returned.code === undefined) return findBlockedSurvivors(history, plan);
   const { invoked, returned } = probe;
   const [fromMs, toMs] = [invoked.atMs, returned.moment.atMs];
@@ -89,7 +107,7 @@ function findBlockedSurvivors(history: History, plan: RunPlan | undefined): read
         .map(spanOf),
       ...keyLives(history).filter((key) => key.resource === resource && key.fromMs < span.fromMs),
       ...linkOutages(history).filter(({ workers }) => workers.includes(worker)),
-      ...nodeOutages(history),
+      ...unreachableNodes(history),
       ...disconnectedSpans(worker, history),
     ];
     if (obstacles.some((obstacle) => touches(obstacle, span))) return [];
@@ -114,9 +132,6 @@ function wasCalm(
   // A `withLock` may keep the lock while it waits to retry its job.
   if (eventsOf(history, "job").some(({ step, seq }) => step === "ran-again" && seq > invoked.seq))
     return false;
-  // A plan leaves time for the repair of a node that another client has claimed. Real servers may need longer, and until
-  // then the coordinator must refuse.
-  if (history.header.schedulingGraceMs > 0 && hasForeignGuard(history, invoked.atMs)) return false;
   const faultEndsMs = [
     ...eventsOf(history, "fault-healed").map(({ atMs }) => atMs),
     ...eventsOf(history, "fault-applied").flatMap(({ fault, atMs, forMs }) => {
