@@ -83,24 +83,33 @@ function readNodeOutages(history: History): readonly NodeOutage[] {
  * starts to watch it, and only after that lets the workers through.
  */
 export const unreachableNodes = oncePerHistory((history): readonly NodeOutage[] =>
-  nodeOutages(history).map((outage) => {
-    const doneMs = eventsOf(history, "fault-applied")
-      .filter((fault) => fault.nodes.includes(outage.node) && beganMs(fault) <= outage.toMs)
-      .flatMap((fault) => restartedMs(fault, history) ?? [])
-      .filter((atMs) => atMs >= outage.toMs);
-    return outage.kind === "stalled" || doneMs.length === 0
-      ? outage
-      : { ...outage, toMs: Math.min(...doneMs) };
-  }),
+  nodeOutages(history).map((outage) =>
+    outage.kind === "stalled" ? outage : { ...outage, toMs: reopenedMs(outage, history) },
+  ),
 );
+
+/** When the lab had finished the restart, or when a client's write showed earlier that the node was open. */
+function reopenedMs({ node, toMs: upMs }: NodeOutage, history: History): number {
+  const doneMs = eventsOf(history, "fault-applied")
+    .filter((fault) => fault.nodes.includes(node) && beganMs(fault) <= upMs)
+    .flatMap((fault) => restartedMs(fault, history) ?? [])
+    .filter((atMs) => atMs >= upMs);
+  if (doneMs.length === 0) return upMs;
+  const write = eventsOf(history, "key-set").find(
+    (set) => set.node === node && set.atMs >= upMs && set.cause === "command",
+  );
+  return Math.min(...doneMs, write?.atMs ?? Infinity);
+}
 
 /** When the lab had finished the restart that belongs to a fault on real servers, if it has one. */
 function restartedMs(applied: EventOf<"fault-applied">, history: History): number | undefined {
   const { fault, faultKind, tookMs, atMs } = applied;
   if (tookMs === undefined) return undefined;
-  if (faultKind === "exchange-node" || faultKind === "fail-over") return atMs;
-  if (faultKind !== "crash-node" && faultKind !== "lose-power") return undefined;
-  return eventsOf(history, "fault-healed").find((healed) => healed.fault === fault)?.atMs;
+  if (faultKind === "crash-node" || faultKind === "lose-power")
+    return eventsOf(history, "fault-healed").find((healed) => healed.fault === fault)?.atMs;
+  return faultKind === "exchange-node" || faultKind === "fail-over" || faultKind === "fail-back"
+    ? atMs
+    : undefined;
 }
 
 /** The faults on links. The history marks them by naming both workers and nodes. */

@@ -211,3 +211,20 @@ test.each([
     expect(verdictOf([...W1, down(100, "C"), crash, up(900, "C"), healed(atMs, "crash")]).kind).toBe(kind);
   },
 );
+
+describe("a failover promotes an empty server at 200 ms, and the lab is done with it after the lease", () => {
+  const failover = [
+    ...W1,
+    down(100, "C"),
+    up(200, "C"),
+    appliedIn(1900, "fail-over", applied(2000, "f", "C")),
+  ];
+
+  test("the node blocks the rivals while the lab keeps them away", () => {
+    expect(verdictOf(failover).kind).toBe("valid");
+  });
+
+  test("a worker's write shows that the node is open", () => {
+    expect(verdictOf([...failover, keySet(300, "C", "W2/1", { resource: "bills" })]).kind).toBe("invalid");
+  });
+});

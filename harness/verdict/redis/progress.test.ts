@@ -214,7 +214,7 @@ describe("on real servers, the lab needs time to apply or to heal a fault", () =
     expect(verdictOf([WATCHED, ...cut, ...failsAt(at)]).kind).toBe(kind);
   });
 
-  describe.each(["crash-node", "exchange-node"])("after %s", (faultKind) => {
+  describe.each(["crash-node", "exchange-node", "fail-back"])("after %s", (faultKind) => {
     // The nodes are up at 500 ms, and the lab lets the workers through at 800 ms.
     const restarts = ["A", "B", "C"].flatMap((node) => [
       down(100, node),

@@ -15,7 +15,7 @@ import { writesOf } from "../../../evidence/keys/natural-expiry.ts";
 import { callerOf } from "../../../evidence/leases/calls.ts";
 import { type KeyWrite, roundOf, roundsOf } from "../../../evidence/rounds.ts";
 import { beganMs } from "../../../evidence/outages.ts";
-import type { EventOf, HistoryEvent } from "../../../model/history/event.ts";
+import type { HistoryEvent } from "../../../model/history/event.ts";
 import { eventsAmong, eventsOf } from "../../../model/history/events-of.ts";
 import { hasCalls, type History } from "../../../model/history/history.ts";
 import { formatMs } from "../../checker.ts";
