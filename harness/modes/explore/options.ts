@@ -47,9 +47,13 @@ export const FAULTS_MAX_DEFAULT = 6;
 /** The default bounds take about a minute on two cores. The time limit allows for slower machines. */
 export const EXHAUSTIVE_DEFAULTS = { faults: 1, messages: 2, seconds: 300 } as const;
 
-/** A schedule mostly waits, so one core can serve several. */
-export function concurrencyOf({ concurrency, backend }: ExploreOptions): number {
-  return concurrency ?? (backend === "local" ? Math.min(3 * availableParallelism(), 8) : 2);
+/**
+ * A schedule mostly waits, so one core can serve several. The lab's own locks have short TTLs and wait less. With three of
+ * their schedules on a core, the search is no faster, and its faults come too late for the narrowest races.
+ */
+export function concurrencyOf({ concurrency, backend, strategy }: ExploreOptions): number {
+  const perCore = isForeignLock(strategy) ? 3 : 2;
+  return concurrency ?? (backend === "local" ? Math.min(perCore * availableParallelism(), 8) : 2);
 }
 
 /** A new thread loads a user's lock and warms up its code, which costs as much as about a hundred schedules. */
