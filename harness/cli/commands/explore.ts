@@ -125,7 +125,7 @@ export const EXPLORE: Subcommand<ExploreOptions> = {
       seedOption(),
       numberOption(
         "--concurrency <n>",
-        "concurrent schedules on real servers (default: 2; on local, 3 for each core, or 2 for a built-in lock, up to 8)",
+        "concurrent schedules on real servers (default: 2; on local, 2 or 3 for each core, up to 8)",
         {
           min: 1,
           max: CONCURRENCY_MAX,
