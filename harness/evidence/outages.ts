@@ -88,7 +88,7 @@ export const unreachableNodes = oncePerHistory((history): readonly NodeOutage[] 
   ),
 );
 
-/** When the lab had finished the restart, or when a client's write showed earlier that the node was open. */
+/** When the lab had finished the restart. If a client wrote to the node before that, the node was open from that write on. */
 function reopenedMs({ node, toMs: upMs }: NodeOutage, history: History): number {
   const doneMs = eventsOf(history, "fault-applied")
     .filter((fault) => fault.nodes.includes(node) && beganMs(fault) <= upMs)

@@ -14,9 +14,9 @@ export function promisesFor(plan: RunPlan): readonly LockPromise[] {
   if (messages !== undefined) return ["cleanup"];
   // Clients with different node lists, or without a token, must refuse to lock.
   const hasConflict = workers.some(({ membership }) => membership !== undefined);
-  // A client that sees no correctly guarded node may claim an empty one, which stops the others until a repair.
   const isFlushed = (node: string): boolean =>
     faults.some(({ fault }) => fault.kind === "flush-node" && fault.node === node);
+  // A client that sees no correctly guarded node may claim an empty one, which stops the others until a repair.
   const mayClaim = workers.some(({ membership }) => membership?.length === 1 || membership?.every(isFlushed));
   const isRepaired = workers.some(({ client }) => client?.reconfigures === true);
   const lacksTokens = workers.some(({ client }) => client?.tokenFault !== undefined);

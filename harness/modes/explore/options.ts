@@ -48,8 +48,8 @@ export const FAULTS_MAX_DEFAULT = 6;
 export const EXHAUSTIVE_DEFAULTS = { faults: 1, messages: 2, seconds: 300 } as const;
 
 /**
- * A schedule mostly waits, so one core can serve several. The lab's own locks have short TTLs and wait less. With three of
- * their schedules on a core, the search is no faster, and its faults come too late for the narrowest races.
+ * A schedule mostly waits, so one core can serve several. A built-in lock has short TTLs, so its schedules need more CPU.
+ * A third one on a core does not speed the search up, and makes the faults too late for scenarios such as S59.
  */
 export function concurrencyOf({ concurrency, backend, strategy }: ExploreOptions): number {
   const perCore = isForeignLock(strategy) ? 3 : 2;
