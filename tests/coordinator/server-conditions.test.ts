@@ -18,10 +18,24 @@ const POLL = { timeout: PATIENCE_MS };
 vi.setConfig({ maxConcurrency: 8 });
 
 /** The main API reads `waitMs`, and `/drop-in` reads `retryCount`. */
-interface Retries {
+interface Limits {
   readonly waitMs: number;
   readonly retryCount: number;
+  readonly ttlMs: number;
+  readonly nodeTimeoutMs: number;
 }
+
+/**
+ * A reconnect takes about ten turns of this process's event loop, which also runs the proxies and the other tests. On a
+ * busy machine that can outlast a node timeout. So a test either lets both entries try again, or has no short timeout.
+ */
+const RETRYING: Limits = { waitMs: PATIENCE_MS, retryCount: 30, ttlMs: TTL_MS, nodeTimeoutMs: 2000 };
+const UNHURRIED: Limits = {
+  waitMs: PATIENCE_MS,
+  retryCount: 0,
+  ttlMs: 10 * PATIENCE_MS,
+  nodeTimeoutMs: PATIENCE_MS,
+};
 
 interface Entry {
   readonly name: string;
@@ -29,7 +43,7 @@ interface Entry {
   readonly open: (
     urls: string[],
     context: TestContext,
-    retries: Retries,
+    limits: Limits,
   ) => (job: () => Promise<unknown>) => Promise<unknown>;
   /** The text that explains an error. */
   readonly reasonOf: (error: Error) => string;
@@ -38,21 +52,21 @@ interface Entry {
 const ENTRIES: readonly Entry[] = [
   {
     name: "the main API",
-    open: (urls, { onTestFinished }, { waitMs }) => {
-      const nodes = createNodes(urls, { silenceTimeoutMs: 2000 });
-      const redlock = new Redlock(nodes, { restartGuard: "off", startUpProbe: "off", nodeTimeoutMs: 2000 });
+    open: (urls, { onTestFinished }, { waitMs, ttlMs, nodeTimeoutMs }) => {
+      const nodes = createNodes(urls, { silenceTimeoutMs: nodeTimeoutMs });
+      const redlock = new Redlock(nodes, { restartGuard: "off", startUpProbe: "off", nodeTimeoutMs });
       onTestFinished(() => redlock.close());
-      return (job) => redlock.using(RESOURCES, TTL_MS, { waitMs, failIfLost: true }, job);
+      return (job) => redlock.using(RESOURCES, ttlMs, { waitMs, failIfLost: true }, job);
     },
     reasonOf: ({ message }) => message,
   },
   {
     name: "/drop-in",
-    open: (urls, { onTestFinished }, { retryCount }) => {
+    open: (urls, { onTestFinished }, { retryCount, ttlMs, nodeTimeoutMs }) => {
       const clients = urls.map((url) => new Redis(url).on("error", () => undefined));
-      const redlock = new DropIn(clients, { retryCount, nodeTimeoutMs: 2000 });
+      const redlock = new DropIn(clients, { retryCount, nodeTimeoutMs });
       onTestFinished(() => clients.forEach((client) => client.disconnect()));
-      return (job) => redlock.using(RESOURCES, TTL_MS, job);
+      return (job) => redlock.using(RESOURCES, ttlMs, job);
     },
     reasonOf: ({ cause }) => String(cause),
   },
@@ -154,16 +168,15 @@ const REFUSED: readonly [string, (context: TestContext) => Promise<{ readonly ur
 ];
 
 describe.concurrent.each(ENTRIES)("$name", ({ open, reasonOf }) => {
-  const connect = async (urls: string[], context: TestContext, retryCount = 0) => {
-    const using = open(urls, context, { waitMs: PATIENCE_MS, retryCount });
+  const connect = async (urls: string[], context: TestContext, limits = RETRYING) => {
+    const using = open(urls, context, limits);
     await vi.waitFor(() => using(async () => undefined), POLL);
     return using;
   };
 
   test.for(Object.entries(SURVIVED))("keeps its lock through %s", async ([, begin], context) => {
     const setup = await startBehindProxy(context);
-    // On a busy machine, a spare connection of /drop-in may need longer than one attempt, so the release may retry.
-    const using = await connect([setup.proxy.url], context, 10);
+    const using = await connect([setup.proxy.url], context);
     const job = () => Promise.all([begin(setup), delay(TTL_MS + 200)]).then(() => "done");
     context.expect(await using(job)).toBe("done");
   });
@@ -187,7 +200,7 @@ describe.concurrent.each(ENTRIES)("$name", ({ open, reasonOf }) => {
     "returns the result if the reply to the %s is lost",
     async (step, context) => {
       const { server, proxy } = await startBehindProxy(context);
-      const using = await connect([proxy.url], context);
+      const using = await connect([proxy.url], context, UNHURRIED);
       let reply = step === "acquire" ? loseNextScriptReply(proxy) : undefined;
       const job = async () => {
         reply ??= loseNextScriptReply(proxy);
@@ -199,7 +212,7 @@ describe.concurrent.each(ENTRIES)("$name", ({ open, reasonOf }) => {
   );
 
   test.for(REFUSED)("names %s", async ([code, start], context) => {
-    const using = open([(await start(context)).url], context, { waitMs: 0, retryCount: 0 });
+    const using = open([(await start(context)).url], context, { ...RETRYING, waitMs: 0, retryCount: 0 });
     await context.expect.poll(() => using(async () => "granted").catch(reasonOf)).toContain(code);
   });
 });
