@@ -1,4 +1,4 @@
-// What the house style can have checked. Formatting is Biome's.
+// The lint rules that need no types. Those that do are in .oxlintrc.jsonc, and Biome formats the code.
 import { builtinModules } from "node:module";
 import { defineConfig, globalIgnores } from "eslint/config";
 import jsdoc from "eslint-plugin-jsdoc";
@@ -88,12 +88,10 @@ export default defineConfig(
     "examples/resilience-suite/",
   ]),
   {
-    name: "typed",
+    name: "TypeScript",
     files: ["**/*.{ts,tsx}"],
-    extends: [tseslint.configs.strictTypeChecked],
+    extends: [tseslint.configs.strict],
     linterOptions: { reportUnusedDisableDirectives: "error" },
-    // Not the project service: it would take src/tsconfig.build.json, which leaves tests out, for nearest.
-    languageOptions: { parserOptions: { project: "./tsconfig.json", tsconfigRootDir: import.meta.dirname } },
     rules: {
       eqeqeq: "error",
       "max-depth": ["error", 3],
@@ -101,29 +99,8 @@ export default defineConfig(
       "no-console": "error",
       "no-restricted-syntax": ["error", NO_DEFAULT_EXPORT],
       "@typescript-eslint/max-params": ["error", { max: 3 }],
-      "@typescript-eslint/no-confusing-void-expression": [
-        "error",
-        { ignoreArrowShorthand: true, ignoreVoidReturningFunctions: true },
-      ],
-      // These options are still accepted, and tested.
-      "@typescript-eslint/no-deprecated": ["error", { allow: ["longestLifetimeMs", "batching"] }],
-      "@typescript-eslint/no-floating-promises": ["error", { checkThenables: true }],
-      "@typescript-eslint/no-misused-spread": ["error", { allow: ["string"] }],
-      "@typescript-eslint/no-unsafe-type-assertion": "error",
       "@typescript-eslint/no-unused-vars": ["error", { ignoreRestSiblings: true }],
-      "@typescript-eslint/prefer-readonly": "error",
-      "@typescript-eslint/restrict-template-expressions": ["error", { allowNumber: true }],
-      "@typescript-eslint/switch-exhaustiveness-check": [
-        "error",
-        // Unions of dozens of events: a written default is a decision, a forgotten case is not.
-        { considerDefaultExhaustiveForUnions: true, requireDefaultForNonUnion: true },
-      ],
     },
-  },
-  {
-    name: "browser",
-    files: ["web/**/*.{ts,tsx}", "tests/browser/**/*.ts"],
-    languageOptions: { parserOptions: { project: "./web/tsconfig.json" } },
   },
   {
     name: "away from the world",
@@ -179,22 +156,7 @@ export default defineConfig(
       "max-lines-per-function": "off",
       "@typescript-eslint/max-params": "off",
       "@typescript-eslint/no-non-null-assertion": "off",
-      // Matchers such as expect.any() are of type any.
-      "@typescript-eslint/no-unsafe-assignment": "off",
-      "@typescript-eslint/no-unsafe-type-assertion": "off",
-      "@typescript-eslint/require-await": "off",
-      "@typescript-eslint/unbound-method": "off",
     },
-  },
-  {
-    name: "code that uses or tests deprecated names",
-    files: [
-      "harness/execution/clients/coordinator/compatible-entries.ts",
-      "src/options.test.ts",
-      "tests/coordinator/deprecated-names.test.ts",
-      "tests/peers/redlock-5.extended.test.ts",
-    ],
-    rules: { "@typescript-eslint/no-deprecated": "off" },
   },
   {
     name: "configuration",

@@ -3,7 +3,7 @@ import { getEnvironmentData } from "node:worker_threads";
 import type { Lua } from "../../harness/execution/simulation/redis/resp/lua.ts";
 import { ACTIVE, COVERED, HITS_MAX, INSTRUMENTATION, type Instrumentation } from "./instrumented-stack.ts";
 
-// eslint-disable-next-line @typescript-eslint/no-unsafe-type-assertion -- openStack sets it.
+// oxlint-disable-next-line typescript/no-unsafe-type-assertion -- openStack sets it.
 const { sources, switches } = getEnvironmentData(INSTRUMENTATION) as Instrumentation;
 
 function isActive(slot: number): boolean {

@@ -96,6 +96,7 @@ export class Run<Result> implements Waiter, SetMember {
     }
     this.#isInterrupted = true;
     this.#endWait(this.#wait);
+    // oxlint-disable-next-line typescript/unbound-method -- The scope gives it its receiver.
     this.#inScope(this.#throw, reason);
   }
 
@@ -241,6 +242,7 @@ export class Run<Result> implements Waiter, SetMember {
   #resume(wait: Wait, resumption: Resumption): void {
     if (this.#wait !== wait) return;
     this.#endWait(wait);
+    // oxlint-disable-next-line typescript/unbound-method -- The scope gives it its receiver.
     this.#inScope(this.#advance, resumption);
   }
 

@@ -14,7 +14,7 @@ const MINUTE_MS = 60_000;
 async function runOnHost(urls: readonly string[], clockMs: number, runs: number[]): Promise<unknown> {
   const redlock = new Redlock(urls, { nodeTimeoutMs: 20_000, restartGuard: { firstUse: "trust" } });
   onTestFinished(() => redlock.close());
-  // eslint-disable-next-line @typescript-eslint/no-implied-eval -- The code is the guide's.
+  // oxlint-disable-next-line typescript/no-implied-eval -- The code is the guide's.
   const load = new Function("Date", `${code.replace("waitMs: 5_000", "waitMs: 300")}; return oncePerTick`);
   const recipe = Reflect.apply(load, undefined, [{ now: () => clockMs }]) as Recipe;
   const job = (): Promise<void> => Promise.resolve(void runs.push(clockMs));

@@ -124,7 +124,7 @@ describe("the packed coordinator", () => {
     };
     await project.write("tsconfig.json", JSON.stringify({ compilerOptions, files: ["use.ts"] }));
 
-    const tsc = join(repository, "node_modules", ".bin", "tsc");
+    const tsc = join(repository, "node_modules", "typescript", "bin", "tsc");
 
     expect(await project.run(tsc, "-p", "tsconfig.json")).toMatchObject({ code: 0, stdout: "" });
   });

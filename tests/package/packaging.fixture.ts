@@ -40,7 +40,9 @@ export function testPackaging(name: string, project: () => PackedProject): void 
     );
 
     expect(Object.keys(manifest.peerDependencies).filter(isInstalled)).toEqual([]);
-    expect(await project().run(join(MODULES, ".bin", "tsc"), "-p", "entries.json")).toMatchObject({
+    expect(
+      await project().run(join(MODULES, "typescript", "bin", "tsc"), "-p", "entries.json"),
+    ).toMatchObject({
       code: 0,
       stdout: "",
     });

@@ -1,13 +1,15 @@
 /** The determinism rules of eslint.config.js are seen to fire where they must, and only there. */
 import { ESLint } from "eslint";
+import { spawnSync } from "node:child_process";
+import { copyFileSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
 import { join } from "node:path";
 import tseslint from "typescript-eslint";
-import { describe, expect, test } from "vitest";
+import { describe, expect, onTestFinished, test } from "vitest";
 
 const repository = join(import.meta.dirname, "..", "..");
 
-/** Type information is off: it needs existing files, and these rules do not use it. */
-const eslint = new ESLint({ cwd: repository, overrideConfig: tseslint.configs.disableTypeChecked });
+const eslint = new ESLint({ cwd: repository });
 
 async function brokenRules(filePath: string, text: string): Promise<readonly string[]> {
   const [result] = await eslint.lintText(text, { filePath: join(repository, filePath) });
@@ -121,5 +123,43 @@ describe("house style", () => {
     const code = "export const wrong = (a: 1, b: 1, c: 1, d: 1) => [a, b, c, d];";
 
     expect(await brokenRules("harness/runner/wrong.ts", code)).toContain("@typescript-eslint/max-params");
+  });
+});
+
+describe("the two linters", () => {
+  const config = join(repository, ".oxlintrc.jsonc");
+
+  test("oxlint has every strict rule of typescript-eslint that needs types", () => {
+    const text = readFileSync(config, "utf8");
+    const names = Object.keys(tseslint.configs.strictTypeCheckedOnly.at(-1)!.rules!).flatMap(
+      (id) => id.split("/")[1] ?? [],
+    );
+
+    expect(names).toContain("no-floating-promises");
+    expect(names.filter((name) => !text.includes(`"typescript/${name}"`))).toEqual([]);
+  });
+
+  test("oxlint reports an unhandled thenable, and an unused disable comment", () => {
+    const folder = mkdtempSync(join(tmpdir(), "lint-"));
+    onTestFinished(() => rmSync(folder, { recursive: true }));
+    const copy = join(folder, ".oxlintrc.jsonc");
+    copyFileSync(config, copy);
+    const code =
+      "export declare const a: PromiseLike<1>;\na.then(() => 1);\n// oxlint-disable-next-line typescript/unbound-method\n";
+    writeFileSync(join(folder, "wrong.ts"), code);
+    const { status, stdout } = spawnSync("npx", ["--no-install", "oxlint", "-c", copy, folder], {
+      cwd: repository,
+      encoding: "utf8",
+    });
+
+    expect(status).toBe(1);
+    expect(stdout).toContain("no-floating-promises");
+    expect(stdout).toContain("Unused oxlint-disable");
+  });
+
+  test("ESLint reports an unused disable comment", async () => {
+    expect(String(await brokenRules("harness/wrong.ts", "// eslint-disable-next-line eqeqeq\n"))).toContain(
+      "Unused",
+    );
   });
 });

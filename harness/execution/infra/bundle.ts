@@ -167,7 +167,7 @@ export function compileCommonJs(file: string, source: string): Code | undefined 
   // Two functions, so that a module may declare its own `global`.
   const body = `return function (${COMMON_JS_NAMES}) {${source.replace(/^\ufeff?#!.*/, "")}\n};`;
   try {
-    // eslint-disable-next-line @typescript-eslint/no-unsafe-type-assertion -- The body above has this type.
+    // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- The body above has this type.
     return compileFunction(body, ["globalThis", "global"], { filename: file }) as Code;
   } catch {
     return undefined;

@@ -280,7 +280,7 @@ export class ClientLink {
     // The first command is sent before the spare has connected. A Cluster takes its seeds before the options.
     const queueing = { enableOfflineQueue: true };
     const overrides = propertyOf(this.client, "isCluster") === true ? [[], queueing] : [queueing];
-    // eslint-disable-next-line @typescript-eslint/no-unsafe-assignment, @typescript-eslint/no-unsafe-call -- It is an ioredis client.
+    // oxlint-disable-next-line typescript/no-unsafe-assignment, typescript/no-unsafe-call -- It is an ioredis client.
     const client: Client & Pick<Redis, "on" | "disconnect"> = this.client["duplicate"](...overrides);
     client.on("error", () => undefined);
     const close = (): void => {
@@ -350,7 +350,7 @@ export class ClientLink {
 
 /** A call with some 100,000 arguments overflows the stack. ioredis also takes them as one array, as redlock 5 passes them. */
 function spreadable(args: string[]): string[] {
-  // eslint-disable-next-line @typescript-eslint/no-unsafe-type-assertion -- `Client` declares only the usual form.
+  // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- `Client` declares only the usual form.
   return args.length <= ARGUMENTS_MAX ? args : ([args] as unknown as string[]);
 }
 

@@ -118,6 +118,7 @@ export class CommandWriter {
     last?.();
     const waiting = this.#merged(this.#waiting);
     this.#waiting = [];
+    // oxlint-disable-next-line typescript/unbound-method -- The scope gives it its receiver.
     for (const command of waiting) command.scope.runInAsyncScope(this.#collect, this, command);
     const text = this.#text;
     this.#text = "";

@@ -100,7 +100,7 @@ function watchSockets(traffic: Map<Socket, Sent>): () => void {
     }
     const sent = traffic.get(this);
     if (sent !== undefined && sent.bytes.length < SENT_MAX) sent.bytes += String(given[0]);
-    // eslint-disable-next-line @typescript-eslint/unbound-method -- It gets its receiver here.
+    // oxlint-disable-next-line typescript/unbound-method -- It gets its receiver here.
     const result: unknown = Reflect.apply(Duplex.prototype.write, this, given);
     return result;
   });

@@ -121,7 +121,7 @@ export function checkedLock(made: unknown, name: string): ForeignLock {
 }
 
 /** Keeps the original object: the copy from `safeParse` would lose its class methods. */
-// eslint-disable-next-line @typescript-eslint/no-unnecessary-type-parameters -- The schema's members are untyped.
+// oxlint-disable-next-line typescript/no-unnecessary-type-parameters -- The schema's members are untyped.
 function fits<Lock>(schema: z.ZodType, made: unknown): made is Lock {
   return schema.safeParse(made).success;
 }

@@ -183,7 +183,7 @@ const isFilled = (json: unknown): json is readonly unknown[] => Array.isArray(js
 
 function entriesOf(headers: unknown): unknown {
   const isIterable = typeof headers === "object" && headers !== null && Symbol.iterator in headers;
-  // eslint-disable-next-line @typescript-eslint/no-unsafe-type-assertion -- Headers, or an array of pairs.
+  // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- Headers, or an array of pairs.
   return isIterable ? [...(headers as Iterable<unknown>)] : (headers ?? {});
 }
 

@@ -62,7 +62,7 @@ export function fromWithLock(lock: WithLockUnderTest): ForeignLock<Section> {
 const takesTtl = (lock: WithLockUnderTest): boolean => lock.withLock.length > 2;
 
 function callWith(lock: WithLockUnderTest, given: readonly unknown[]): Promise<unknown> {
-  // eslint-disable-next-line @typescript-eslint/unbound-method -- It gets its receiver here.
+  // oxlint-disable-next-line typescript/unbound-method -- It gets its receiver here.
   return new Promise((settle) => settle(Reflect.apply(lock.withLock, lock, given)));
 }
 

@@ -12,7 +12,7 @@ import { type Stack, StackEnvironment } from "./stack-environment.ts";
 import { withTimerOrigins } from "./timer-origins.ts";
 import { ANSWERED, type Answer, type Request, type ThreadData, TURNS } from "./whole-stack.ts";
 
-// eslint-disable-next-line @typescript-eslint/no-unsafe-type-assertion -- Only WholeStack starts this thread.
+// oxlint-disable-next-line typescript/no-unsafe-type-assertion -- Only WholeStack starts this thread.
 const { port, signals, hooksFile } = workerData as ThreadData;
 const stacks = new Map<string, LoadedStack>();
 /** The loader of the lock that is running. */

@@ -16,7 +16,7 @@ let hasRejected = false;
 export function withTimerOrigins<Result>(run: () => Result): Result {
   hasRejected = false;
   const result = run();
-  // eslint-disable-next-line @typescript-eslint/no-unnecessary-condition -- The run sets it.
+  // oxlint-disable-next-line typescript/no-unnecessary-condition -- The run sets it.
   if (!hasRejected) return result;
   isTracing = true;
   const stopHook = promiseHooks.onInit((promise) => {

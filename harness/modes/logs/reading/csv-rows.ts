@@ -85,7 +85,7 @@ export class CsvRows {
 
 /** Returns `undefined` if a quoted cell goes on in the next line. */
 function cellsOf(parser: Papa.Parser, text: string): readonly string[] | undefined {
-  // eslint-disable-next-line @typescript-eslint/no-unsafe-type-assertion -- The library declares `any`.
+  // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- The library declares `any`.
   const { data, errors } = parser.parse(text, 0, false) as Papa.ParseResult<string[]>;
   return errors.some(({ code }) => code === "MissingQuotes") ? undefined : (data[0] ?? []);
 }

@@ -386,7 +386,7 @@ export class LogFile implements Place {
    * object that grew field by field.
    */
   #compact(event: LoggedEvent): LoggedEvent {
-    // eslint-disable-next-line @typescript-eslint/no-unsafe-type-assertion -- A copy of a validated event.
+    // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- A copy of a validated event.
     const copy = JSON.parse(JSON.stringify(event)) as LoggedEvent;
     const fields: Record<string, unknown> = copy;
     for (const key of Object.keys(fields)) {
