@@ -1,6 +1,6 @@
 /** Packs a folder and installs the tarball into a project of its own, as a user would. */
 import { execFile } from "node:child_process";
-import { cp, mkdir, mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
+import { cp, mkdtemp, readdir, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
 import { promisify } from "node:util";
@@ -45,9 +45,33 @@ export function packAndInstall(folder: string): Promise<PackedProject> {
   });
 }
 
-/** @param example a project to start from, which names the tarball itself, as a file in `vendor`. */
-export function installLab(example?: string): Promise<PackedProject> {
-  return install(copyLabTo, example);
+export function installLab(): Promise<PackedProject> {
+  return install(copyLabTo);
+}
+
+/** Runs the commands of an example's README, up to `npm test`, with a temporary folder as `../my-suite`. */
+export async function installExample(example: string): Promise<PackedProject> {
+  const project = await mkdtemp(join(tmpdir(), "redlock-lab-package-"));
+  await rm(project, { recursive: true });
+  const commands = (await readFile(join(example, "README.md"), "utf8")).match(/(?<=^ {4}).+/gm) ?? [];
+  const script = commands
+    .filter((line) => line !== "npm test")
+    .join("\n")
+    .replaceAll("../my-suite", '"$1"');
+  // With its scripts, `npm pack` would delete the build that other tests are using.
+  const settings = ["ignore_scripts=true", "prefer_offline=true", "audit=false"].map(
+    (one) => `npm_config_${one}`,
+  );
+  const ran = await runIt(join(example, "..", ".."), "env", [
+    ...settings,
+    "sh",
+    "-ec",
+    script,
+    "sh",
+    project,
+  ]);
+  if (ran.code !== 0) throw new Error(`The README's commands failed: ${ran.stderr}`);
+  return projectIn(project, join(project, "vendor", ...(await readdir(join(project, "vendor")))));
 }
 
 /** @returns the path of the copy of the lab's tarball, which `pack-lab.ts` has made. */
@@ -57,32 +81,28 @@ export async function copyLabTo(folder: string): Promise<string> {
   return copy;
 }
 
-async function install(
-  putTarball: (folder: string) => Promise<string>,
-  example?: string,
-): Promise<PackedProject> {
+async function install(putTarball: (folder: string) => Promise<string>): Promise<PackedProject> {
   const project = await mkdtemp(join(tmpdir(), "redlock-lab-package-"));
-  const packedTo = example === undefined ? project : join(project, "vendor");
-  await mkdir(packedTo, { recursive: true });
-  const runIn = (cwd: string) => (command: string, args: readonly string[]) => runIt(cwd, command, args);
-  const tarball = await putTarball(packedTo);
-
-  const manifest = JSON.stringify({ name: "user", private: true, type: "module" });
-  if (example === undefined) await writeFile(join(project, "package.json"), manifest);
-  else await cp(example, project, { recursive: true });
+  const tarball = await putTarball(project);
+  await writeFile(
+    join(project, "package.json"),
+    JSON.stringify({ name: "user", private: true, type: "module" }),
+  );
   const flags = ["--prefer-offline", "--ignore-scripts", "--no-audit", "--no-fund"];
-  const added = example === undefined ? [tarball] : [];
-  const installed = await runIn(project)("npm", ["install", ...flags, ...added]);
+  const installed = await runIt(project, "npm", ["install", ...flags, tarball]);
   if (installed.code !== 0) throw new Error(`npm install failed: ${installed.stderr}`);
+  return projectIn(project, tarball);
+}
 
+function projectIn(project: string, tarball: string): PackedProject {
   return {
     folder: project,
     tarball,
     files: async () => {
-      const { stdout } = await runIn(project)("tar", ["-tzf", tarball]);
+      const { stdout } = await runIt(project, "tar", ["-tzf", tarball]);
       return stdout.trim().split("\n");
     },
-    run: (command, ...args) => runIn(project)(command, args),
+    run: (command, ...args) => runIt(project, command, args),
     write: (name, text) => writeFile(join(project, name), text),
     readJson: async (path) => JSON.parse(await readFile(join(project, path), "utf8")) as unknown,
     processes: () => processesWith(`${PROJECT}=${project}`).map(({ command }) => command),

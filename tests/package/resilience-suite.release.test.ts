@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { facts } from "../../src/message-facts.fixture.ts";
 import { eventually } from "../cli/redlock-lab.fixture.ts";
-import { installLab, type PackedProject } from "./packed-project.fixture.ts";
+import { installExample, type PackedProject } from "./packed-project.fixture.ts";
 
 const repository = join(import.meta.dirname, "..", "..");
 const example = join(repository, "examples", "resilience-suite");
@@ -19,7 +19,7 @@ const OLDEST_FAST_CHECK = "4.0.0";
 let project: PackedProject;
 
 beforeAll(async () => {
-  project = await installLab(example);
+  project = await installExample(example);
 }, 180_000);
 
 afterAll(() => project.dispose());

@@ -1,5 +1,4 @@
 /** Which scenario catches which strategy, as a page for readers. */
-import { packageVersion } from "../../harness/execution/infra/paths.ts";
 import type { CheckerName } from "../../harness/model/checker-name.ts";
 import type { Scenario } from "../../harness/model/plan/scenario.ts";
 import type { Strategy } from "../../harness/execution/clients/strategies/strategy.ts";
@@ -42,7 +41,7 @@ export function matrixMarkdown(matrix: StrategyMatrix): string {
     "scenario should catch each mutant. Row 0 is the unchanged algorithm, which no scenario should catch.",
     "",
     `Each of the ${scenarios.length} scenarios ran with each row of the table, in simulation, with seed ${seed}.`,
-    `Measured with redlock-lab ${packageVersion()}. \`npm run matrix\` generates the report, and \`npm run test:extended\` checks that it is current.`,
+    "`npm run matrix` generates the report, and `npm run test:extended` checks that it is current.",
     "",
     "The names in brackets are the [checkers](../docs/reference/checkers.md) that found a violation.",
     "",

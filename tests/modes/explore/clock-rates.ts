@@ -1,6 +1,5 @@
 /** Sweeps S10 over clock rates to find the rate at which the lock becomes unsafe. */
 import { simulate } from "../../../harness/execution/simulation/engine/simulated-run.ts";
-import { packageVersion } from "../../../harness/execution/infra/paths.ts";
 import type { CheckerName } from "../../../harness/model/checker-name.ts";
 import type { History } from "../../../harness/model/history/history.ts";
 import type { LabSettings } from "../../../harness/model/plan/lab-settings.ts";
@@ -93,7 +92,7 @@ export function clockRatesMarkdown(regions: readonly SafeRegion[]): string {
     "This report shows how much faster the nodes' clocks can run before that allowance is used up. It simulates scenario S10 with a TTL",
     "of 1000 ms, at increasing clock rates. Each percentage says how much faster the wall clocks of three of the five nodes run than the holder's clock.",
     "",
-    `Measured with redlock-lab ${packageVersion()}. \`npm run matrix\` generates the report, and a test checks that it is current.`,
+    "`npm run matrix` generates the report, and a test checks that it is current.",
     "",
     ...markdownTable(
       [
