@@ -1,6 +1,6 @@
 /** Paths of the package's files, the cache and the run folders. */
 import { existsSync, readFileSync } from "node:fs";
-import { mkdir } from "node:fs/promises";
+import { access, constants, mkdir } from "node:fs/promises";
 import { createRequire } from "node:module";
 import { homedir } from "node:os";
 import { basename, dirname, join } from "node:path";
@@ -71,6 +71,20 @@ export interface CachePlace {
 
 export function cacheFolder({ env, home }: CachePlace = { env: process.env, home: homedir() }): string {
   return join(env["XDG_CACHE_HOME"] || join(home, ".cache"), "redlock-lab");
+}
+
+/** Makes the cache folder. @throws Error with a remedy if it cannot be written. */
+export async function makeCacheFolder(path: string): Promise<void> {
+  try {
+    await makeFolder(path);
+    await access(path, constants.W_OK);
+  } catch (cause) {
+    const code = cause instanceof Error && "code" in cause ? String(cause.code) : String(cause);
+    throw new Error(
+      `the cache folder cannot be written (${code}), so set XDG_CACHE_HOME to a writable folder`,
+      { cause },
+    );
+  }
 }
 
 /** Level by level: asked for all levels below /proc at once, Node.js never comes back. */

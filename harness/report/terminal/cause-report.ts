@@ -53,10 +53,17 @@ function failureLines(group: readonly Seen[], layout: Layout): readonly string[]
   return findingLines({ heading: harmText(first), findings: [first], repeat }, layout);
 }
 
+/** A server that cannot start fails every run with the same message, which is worth reading once. */
+export function withoutRepeatedErrors(runs: readonly RunResult[]): readonly RunResult[] {
+  return runs.filter(
+    (run) => run.outcome !== "infrastructure" || runs.find(({ reason }) => reason === run.reason) === run,
+  );
+}
+
 function undecidedLines(runs: readonly RunResult[], { width, palette }: Layout): readonly string[] {
   if (runs.length === 0) return [];
-  const shown = runs.slice(0, UNDECIDED_SHOWN_MAX);
-  const others = runs.slice(UNDECIDED_SHOWN_MAX).map(nameOf);
+  const shown = withoutRepeatedErrors(runs).slice(0, UNDECIDED_SHOWN_MAX);
+  const others = runs.filter((run) => !shown.includes(run)).map(nameOf);
   return [
     palette.bad(`No verdict, ${countText(runs.length, "run")}:`),
     ...shown.flatMap((run) => indented(`${nameOf(run)}: ${run.reason}`, width)),

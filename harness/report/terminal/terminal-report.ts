@@ -11,7 +11,7 @@ import {
   type VariantSummary,
 } from "../variants.ts";
 import { comparisonLines, lockLines } from "../article/article-report.ts";
-import { causeReport } from "./cause-report.ts";
+import { causeReport, withoutRepeatedErrors } from "./cause-report.ts";
 import { diagnosisLines, explainRun } from "../explain.ts";
 import { wrapProse } from "../finding-text.ts";
 import { evidenceKinds, violationsOf } from "../../verdict/violations.ts";
@@ -101,7 +101,7 @@ function runsReport(runs: readonly RunResult[], layout: ReportLayout): string {
   const hasTable = verbose || (!quiet && scenarioCount <= TABLE_SCENARIOS_MAX);
   const detailed = [
     ...(isDetailed ? variants.map(({ run }) => run).filter((run) => !isFailed(run)) : []),
-    ...(isDetailed ? runs.filter(isFailed) : failed.map(({ run }) => run)).slice(
+    ...withoutRepeatedErrors(isDetailed ? runs.filter(isFailed) : failed.map(({ run }) => run)).slice(
       0,
       verbose ? Infinity : DETAILED_FAILURES_MAX,
     ),

@@ -275,6 +275,21 @@ describe("nothing is left", () => {
     await expectNothingLeft(running);
   });
 
+  releaseTest("when Redis exits at once: exit 70, and its last lines are printed once", async () => {
+    // In this image, `cat` stands in for Redis, and refuses its arguments.
+    const id = engine.docker("create", engine.environment["REDIS_IMAGE"]!).trim();
+    engine.docker("cp", "--follow-link", "/bin/cat", `${id}:/usr/bin/redis-server`);
+    const image = engine.docker("commit", id).trim();
+    engine.docker("rm", id);
+    onTestFinished(() => void engine.docker("rmi", image));
+    const running = start("S01", "--repeat", "3", "--redis-image", image);
+
+    expect(await running.ended, running.text()).toBe(70);
+    expect(running.text().match(/unrecognized\s+option/g), running.text()).toHaveLength(1);
+    expect(running.text()).not.toContain("cannot join");
+    await expectNothingLeft(running);
+  });
+
   test("when the program of an image does not start: exit 70, and it says why", async () => {
     const image = engine.environment["TOXIPROXY_IMAGE"] ?? "";
     const running = start("S01", "--variant", "plain", "--redis-image", image);

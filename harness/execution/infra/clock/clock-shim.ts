@@ -6,7 +6,7 @@ import { readFile, rename, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { InfrastructureError } from "../../../model/errors.ts";
 import { PATIENCE_MS } from "../../../model/patience.ts";
-import { makeFolder, packageFile } from "../paths.ts";
+import { makeCacheFolder, packageFile } from "../paths.ts";
 
 export type ClockShimUnsupported =
   | { readonly kind: "not-linux"; readonly sentence: string }
@@ -43,12 +43,12 @@ export async function buildClockShim(options: {
 
   const unfinished = `${target}.${randomUUID()}`;
   try {
-    await makeFolder(options.cacheDir);
+    await makeCacheFolder(options.cacheDir);
     await compile(options.compiler, [...FLAGS, "-o", unfinished, source]);
     // The rename is atomic, so concurrent builds never expose a partial file.
     await rename(unfinished, target);
   } catch (error) {
-    await rm(unfinished, { force: true });
+    if (existsSync(unfinished)) await rm(unfinished);
     throw new InfrastructureError(
       `The clock shim cannot be built with ${options.compiler} into ${options.cacheDir}: ${firstLine(error)}.`,
       { cause: error },

@@ -6,7 +6,7 @@ import { createHash, randomUUID } from "node:crypto";
 import { existsSync } from "node:fs";
 import { readFile, rename, rm } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import { cacheFolder, FOLDER_PREFIX, makeFolder, packageFile } from "../paths.ts";
+import { cacheFolder, FOLDER_PREFIX, makeCacheFolder, packageFile } from "../paths.ts";
 import type { Supervisor } from "../supervisor/supervisor.ts";
 import { type Engine, engineMessage } from "./engine.ts";
 import type { FoundImage } from "./images.ts";
@@ -81,7 +81,7 @@ async function compile(
   supervisor.watchFolder(unfinished);
   const network = await openRunNetwork({ engine, supervisor, runLabel: randomUUID() });
   try {
-    await makeFolder(unfinished);
+    await makeCacheFolder(unfinished);
     const container = await createContainer(engine.docker, {
       name: "clock-shim",
       image: image.name,
@@ -104,7 +104,7 @@ async function compile(
     return engineMessage(cause);
   } finally {
     await network.remove();
-    await rm(unfinished, { recursive: true, force: true });
+    if (existsSync(unfinished)) await rm(unfinished, { recursive: true, force: true });
     supervisor.forgetFolder(unfinished);
   }
 }

@@ -103,6 +103,15 @@ export async function whyEnded(container: Container): Promise<string | undefined
   return lastLogLine(await logOf(container)) ?? `it ended with exit code ${state.ExitCode}`;
 }
 
+/** Its exit code and its last lines; `undefined` while it runs. */
+export async function exitText(container: Container): Promise<string | undefined> {
+  const { State: state } = await container.inspect();
+  if (state.Running) return undefined;
+  const lines = (await logOf(container)).split("\n").flatMap((line) => lastLogLine(line) ?? []);
+  const output = lines.length === 0 ? "It printed nothing" : `Its last lines: ${lines.join(" | ")}`;
+  return `exited with code ${state.ExitCode}. ${output}`;
+}
+
 /** The last lines of all that it has said. */
 export async function logOf(container: Container): Promise<string> {
   const frames = await container.logs({ stdout: true, stderr: true, tail: LOG_LINES });

@@ -72,7 +72,7 @@ export async function startContainers(context: DockerContext): Promise<Cluster> 
   const counter = redisContainer(context, specOf(context, COUNTER), { network, aliases });
   const place = { network: `container:${await startLimit(() => counter.launch())}` };
   const servers = names.map((name) => redisContainer(context, specOf(context, name), place));
-  await allEnded(servers.map((server) => startLimit(() => server.launch())));
+  await counter.joinedBy(allEnded(servers.map((server) => startLimit(() => server.launch()))));
   await context.linksOpen;
   await allEnded([counter, ...servers].map((server) => server.ready()));
   return await clusterOf(context, servers);

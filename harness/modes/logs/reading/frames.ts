@@ -22,9 +22,13 @@ export interface Frame {
 /** Longer frames are decoded in pieces. */
 const FRAME_CHARACTERS_MAX = 4_194_304;
 const PIECE_CHARACTERS = 65_536;
+/** Collectors cut a log line at about 1 MB. A JSON export may be one long line, so there each record counts alone. */
+export const LINE_CHARACTERS_MAX = 16_000_000;
 
 export class Frames {
   lineCount = 0;
+  /** The length of the unfinished line, from its start or from its last complete record. */
+  openLength = 0;
   readonly #emit: (frame: Frame) => void;
   readonly #split = new SplitLines();
   readonly #rows: CsvRows;
@@ -45,6 +49,7 @@ export class Frames {
     const lines = all.includes("\r") ? all.split(/\r*\n|\r(?=[^\r\n])/) : all.split("\n");
     this.#rest = lines.pop() ?? "";
     for (const line of lines) this.#takeLine(line);
+    this.openLength = lines.length > 0 ? this.#rest.length : this.openLength + text.length;
     if (this.#split.pendingLength > FRAME_CHARACTERS_MAX) this.#flushSplit();
     if (this.#rest.length < (this.#isMidLine ? PIECE_CHARACTERS : FRAME_CHARACTERS_MAX)) return;
     this.#document ??= new OpenDocument(this.lineCount + 1);
@@ -102,8 +107,10 @@ export class Frames {
     if (document.text.length < (document.wasCut ? PIECE_CHARACTERS : FRAME_CHARACTERS_MAX)) return;
     const { line } = document;
     const content = document.cut();
-    if (content !== undefined) this.#emit({ content, line });
-    else if (document.text.length >= FRAME_CHARACTERS_MAX) {
+    if (content !== undefined) {
+      this.openLength = 0;
+      this.#emit({ content, line });
+    } else if (document.text.length >= FRAME_CHARACTERS_MAX) {
       this.#abandon(document, false);
       this.#isMidLine = false;
     }

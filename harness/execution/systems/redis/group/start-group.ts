@@ -36,7 +36,7 @@ export async function startGroupContainers(context: DockerContext): Promise<Clus
   const place = { network: `container:${await startLimit(() => counter.launch())}` };
   await context.linksOpen;
   const group = createGroup(context, (spec) => redisContainer(context, spec, place));
-  await allEnded([group.form(), counter.ready()]);
+  await allEnded([counter.joinedBy(group.form()), counter.ready()]);
   return clusterOf(context, group);
 }
 

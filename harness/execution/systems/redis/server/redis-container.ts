@@ -8,6 +8,7 @@ import type { Container, Docker } from "../../../infra/docker/engine.ts";
 import {
   type ContainerPlan,
   createContainer,
+  exitText,
   startContainer,
   whyEnded,
 } from "../../../infra/docker/run-container.ts";
@@ -31,6 +32,7 @@ export interface RedisContainerOptions
 }
 
 const FOLDER = "/data";
+const EXIT_NOTICE_MS = 2000;
 const POLL_MS = 5;
 const POLLS_PER_INSPECTION = 20;
 
@@ -81,11 +83,33 @@ export class RedisContainer extends ServerOnDisk implements OwnedRedisServer {
     for (let poll = 1; performance.now() < startedMs + PATIENCE_MS; poll++) {
       if (await this.#answers(probeLimitMs(startedMs))) return;
       // Seldom: the engine takes longer to answer than the server does to start.
-      const why = poll % POLLS_PER_INSPECTION === 0 ? await this.whyEnded() : undefined;
-      if (why !== undefined) throw this.#failure(`did not start: ${why}`);
+      if (poll % POLLS_PER_INSPECTION === 0) await this.#assertRunning();
       await delay(POLL_MS);
     }
     throw this.#failure(`did not answer within ${PATIENCE_MS / 1000} s on port ${this.port}`);
+  }
+
+  /**
+   * Awaits the start of containers that share this one's network. If this one has exited, Docker says only that they
+   * cannot join it, so the error is replaced.
+   */
+  async joinedBy<Value>(starting: Promise<Value>): Promise<Value> {
+    try {
+      return await starting;
+    } catch (cause) {
+      // The engine needs a moment to notice an exit.
+      await this.#container
+        ?.wait({ abortSignal: AbortSignal.timeout(EXIT_NOTICE_MS) })
+        .catch(() => undefined);
+      await this.#assertRunning();
+      throw cause;
+    }
+  }
+
+  async #assertRunning(): Promise<void> {
+    const how = this.#container && (await exitText(this.#container));
+    if (how !== undefined)
+      throw new InfrastructureError(`Redis did not start: its container of ${this.#options.image} ${how}.`);
   }
 
   async kill(): Promise<void> {
