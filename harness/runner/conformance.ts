@@ -7,6 +7,7 @@ import { standInFor } from "../execution/clients/module/stand-ins.ts";
 import { initialize, warmUp } from "../execution/clients/subprocess/adapter-lock.ts";
 import { AdapterProcess, quote } from "../execution/clients/subprocess/adapter-process.ts";
 import type { Hello, Reply, Request } from "../execution/clients/subprocess/protocol.ts";
+import { randomTag } from "../execution/clients/worker-lock.ts";
 import { allEnded, Closers } from "../execution/infra/async.ts";
 import { reservePorts } from "../execution/infra/port-reservation.ts";
 import { findRedisServer, requireProgram } from "../execution/infra/programs.ts";
@@ -25,7 +26,9 @@ const TTL_MS = 120_000;
 const NODE_TIMEOUT_MS = 1000;
 /** An extension after this long must move the expiry by about as much. */
 const EXTEND_AFTER_MS = 200;
-const ACQUIRE = { type: "acquire", resource: "orders", ttlMs: TTL_MS, waitMs: 0 } as const;
+/** Random, because the adapter may ignore `urls` and lock among the user's own data. */
+const RESOURCE = `lab-${randomTag()}-orders`;
+const ACQUIRE = { type: "acquire", resource: RESOURCE, ttlMs: TTL_MS, waitMs: 0 } as const;
 
 type Grant = Extract<Reply, { readonly type: "ok" }>;
 
@@ -73,7 +76,7 @@ export async function checkConformance(
       ),
     );
     onStep("ok", "init");
-    await allEnded([holder, rival].map((each, index) => warmUp(each, `warm-up:${index}`)));
+    await allEnded([holder, rival].map((each, index) => warmUp(each, `${RESOURCE}:warm-up:${index}`)));
     const session = { hello, holder, rival, servers, onStep };
     await checkFailures(session, await checkLocking(session));
     await allEnded([holder.end(), rival.end()]);

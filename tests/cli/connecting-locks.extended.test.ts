@@ -193,15 +193,16 @@ describe("a server that the user has exported", () => {
     expect(received.join()).not.toContain("NX");
   });
 
-  // Each waits a minute for the warm-up to give up.
-  for (const [name, before] of [
-    ["writes a statistic to urls", `await node.set("asked:" + key, "1", "PX", px); ${SEEDED}`],
+  // The second waits a minute for the warm-up to give up.
+  for (const [name, before, keyed] of [
+    ["writes a statistic to urls", `await node.set("asked:" + key, "1", "PX", px); ${SEEDED}`, ["get"]],
     [
       "locks on urls too",
       `await node.set(key, "1", "NX", "PX", px); await own.set("b" + key, "1", "NX"); ${SEEDED}`,
+      [],
     ],
   ] as const)
-    releaseTest(`gets no command from a lock on REDIS_URL that ${name}, and needs seeded data`, async () => {
+    releaseTest(`gets no write from a lock on REDIS_URL that ${name}, and needs seeded data`, async () => {
       const received: string[] = [];
       const source = `import { Redis } from "ioredis";
       import * as plain from ${JSON.stringify(PLAIN_DEL)};
@@ -220,7 +221,8 @@ describe("a server that the user has exported", () => {
         exitCode: 64,
         err: expect.stringMatching(/replaced\s+your\s+REDIS_URL/),
       });
-      expect(received).toEqual([]);
+      const names = new Set(received.join("").match(/(?<=\*\d+\r\n\$\d+\r\n)\w+/g));
+      expect([...names].filter((one) => !/hello|client|info/i.test(one))).toEqual(keyed);
     });
 });
 

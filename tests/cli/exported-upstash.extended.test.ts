@@ -27,9 +27,7 @@ test("chaos replaces exported Upstash variables and says so, except for those th
   const { out, err } = await redlockLab(["chaos", ...options, "--", ...service], { cwd, env });
   const text = (out + err).replaceAll(/\s+/g, " ");
 
-  expect(text).toContain(
-    "https://upstash.redlock-lab.invalid redlock-lab http://127.0.0.1:1/cache cache-secret",
-  );
+  expect(text).toMatch(/http:\/\/127.0.0.1:\d{4,} redlock-lab http:\/\/127.0.0.1:1\/cache cache-secret/);
   expect(text).toMatch(
     /Warning: The lab replaced your UPSTASH_REDIS_REST_URL,.*--env UPSTASH_REDIS_REST_URL/,
   );

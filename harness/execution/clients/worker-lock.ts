@@ -35,6 +35,8 @@ export interface WorkerLock {
 export interface LockContext {
   readonly worker: WorkerId;
   readonly clock: RunClock;
+  /** Put before each resource of a user's lock, if the lab has not seen where that lock stores it. */
+  readonly namePrefix?: string;
   /** Resources that each acquire locks together with the requested one. */
   readonly alsoLocks?: readonly string[];
   /** The locks that any worker of the run has transferred. Only the simulator shares them. */
@@ -68,6 +70,8 @@ export interface PreparedLock {
   readonly keyLayout?: KeyLayout | undefined;
   /** Set by a rehearsal: the exported variables that the lock uses for something other than its key. */
   readonly keptVariables?: readonly string[] | undefined;
+  /** Set by a rehearsal: the exported variables through which the lock needs to read the user's data. */
+  readonly readOnlyVariables?: readonly string[] | undefined;
   readonly startLocking: ReadyToLock;
   /** For a client that reads its own rows in `acquire` instead of using the lab's resource. True if it committed. */
   readonly write?: () => Promise<boolean>;
@@ -77,3 +81,6 @@ export interface PreparedLock {
 
 /** Keys that belong to the lab itself; observers leave them out. */
 export const LAB_KEY_PREFIX = "redlock-lab:";
+
+/** Makes a name that none of the user's data has. It is short, because some stores limit the length of a name. */
+export const randomTag = (): string => crypto.randomUUID().slice(0, 8);

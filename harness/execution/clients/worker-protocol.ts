@@ -56,8 +56,12 @@ export interface WorkerInit {
   readonly resourcePort: number;
   /** Makes this the worker of a rehearsal, which finds out what the lock uses these exported variables for. */
   readonly rehearsedVariables?: readonly string[];
+  /** In a rehearsal, the other addresses of the nodes: their own, and those of their stand-ins. */
+  readonly relayedNodes?: readonly Member[];
   /** The exported variables that keep the user's value. The worker sets all others to the lab's servers. */
-  readonly keptVariables?: readonly string[];
+  readonly keptVariables?: readonly string[] | undefined;
+  /** The exported variables that lead to the user's server, but only for commands that read. */
+  readonly readOnlyVariables?: readonly string[] | undefined;
   /** A simulated worker needs to connect, but has no cold code to warm up. */
   readonly isSimulated?: boolean;
   /** Told when a call of the warm-up begins, and when it has succeeded. Only a simulation and a rehearsal set it. */
@@ -102,7 +106,15 @@ export interface WatchedStep {
 export interface WorkerGo {
   readonly kind: "go";
   readonly originNs: string;
+  /** See `LockContext`. */
+  readonly namePrefix: string;
 }
+
+/** What a worker has learned about its lock before the run. */
+export type WorkerReady = Pick<
+  PreparedLock,
+  "keyLayout" | "isOffNodes" | "keptVariables" | "readOnlyVariables"
+>;
 
 /** The run has reached its time limit. The worker completes its calls and holds, but begins no further acquire. */
 export interface WorkerWindDown {
@@ -111,7 +123,7 @@ export interface WorkerWindDown {
 
 export type WorkerMessage =
   /** All nodes have answered; the worker can go. */
-  | ({ readonly kind: "ready" } & Pick<PreparedLock, "keyLayout" | "keptVariables">)
+  | ({ readonly kind: "ready" } & WorkerReady)
   | { readonly kind: "event"; readonly atMs: number; readonly event: WorkerEvent }
   /** The worker is blocked before a watched step until the lab sends it a byte. */
   | { readonly kind: "before-step"; readonly step: Step }

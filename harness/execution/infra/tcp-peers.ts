@@ -20,7 +20,7 @@ const NAP_MS = 0.02;
  * missed, and the search ends.
  */
 export async function* peersUsedFor(work: (round: number) => Promise<void>): AsyncGenerator<string> {
-  if (process.platform !== "linux") return yield* peersByLsof();
+  if (process.platform !== "linux") return yield* peersByLsof(process.pid);
   const untilMs = performance.now() + SEARCH_LIMIT_MS;
   const seen = new Set<string>();
   for (let round = 0, sightings = 0; round < ROUNDS_MAX; round++) {
@@ -52,15 +52,32 @@ async function watch(work: Promise<void>, seen: Set<string>): Promise<readonly s
 function newPeersOf(pid: number, seen: Set<string>): readonly string[] {
   signalProcess(pid, "SIGSTOP");
   const sockets = socketsOf(pid).filter((socket) => !seen.has(socket));
-  const tables = sockets.length === 0 ? [] : ["tcp", "tcp6"].map((table) => procFile(pid, `net/${table}`));
+  const tables = sockets.length === 0 ? [] : tablesOf(pid);
   signalProcess(pid, "SIGCONT");
   for (const socket of sockets) seen.add(socket);
-  const rows = tables.flatMap((table) => table.split("\n").slice(1));
-  return rows.flatMap((row) => {
-    const fields = row.trim().split(/\s+/);
-    const [peer = ":0000", inode] = [fields[2], fields[9]];
-    return sockets.includes(`socket:[${inode}]`) && !peer.endsWith(":0000") ? [addressFromHex(peer)] : [];
-  });
+  return serversIn(tables, sockets);
+}
+
+/** The servers to which the leader of a process group, or a descendant, is connected now. It pauses no process. */
+export function peersOf(leader: number): readonly string[] {
+  if (process.platform !== "linux") return peersByLsof(leader);
+  return serversIn(tablesOf(leader), [leader, ...descendantsOf(leader)].flatMap(socketsOf));
+}
+
+const tablesOf = (pid: number): readonly string[] =>
+  ["tcp", "tcp6"].map((table) => procFile(pid, `net/${table}`));
+
+/** A socket without a peer listens. The other sockets on its port lead to clients, and not to servers. */
+function serversIn(tables: readonly string[], sockets: readonly string[]): readonly string[] {
+  const rows = tables
+    .flatMap((table) => table.split("\n").slice(1))
+    .flatMap((row) => {
+      const fields = row.trim().split(/\s+/);
+      const [, local = "", peer = ""] = fields;
+      return sockets.includes(`socket:[${fields[9]}]`) ? [{ port: local.split(":")[1], peer }] : [];
+    });
+  const listening = rows.filter(({ peer }) => peer.endsWith(":0000")).map(({ port }) => port);
+  return rows.filter(({ port }) => !listening.includes(port)).map(({ peer }) => addressFromHex(peer));
 }
 
 /** The number of TCP connections that all processes have opened. */
@@ -93,8 +110,8 @@ function unlessGone(read: () => readonly string[]): readonly string[] {
   }
 }
 
-function peersByLsof(): readonly string[] {
-  const children = ["-g", String(process.pid), "-p", `^${process.pid}`];
+function peersByLsof(group: number): readonly string[] {
+  const children = ["-g", String(group), "-p", `^${process.pid}`];
   const { stdout, error } = spawnSync("lsof", ["-a", ...children, "-iTCP", "-nP", "-Fn"], {
     encoding: "utf8",
     timeout: PATIENCE_MS,

@@ -66,7 +66,7 @@ import type { AimParts } from "./faults/aim.ts";
 import { keepCalm } from "./faults/calm.ts";
 import { afterEarlyExpiry } from "./judging/caveats.ts";
 import { Commands } from "./watching/commands.ts";
-import { whyNoLock } from "./judging/coverage.ts";
+import { locksElsewhereText, whyNoLock } from "./judging/coverage.ts";
 import { EarlyExpiry } from "./faults/early-expiry.ts";
 import { affects, backOffMs } from "./watching/fault-period.ts";
 import { Injections } from "./faults/injections.ts";
@@ -78,6 +78,9 @@ import {
   type ServiceOptions,
 } from "./watching/instances.ts";
 import { isGranted, type TimedEvent, ttlOf } from "./watching/leases.ts";
+import { OtherServer } from "./watching/other-server.ts";
+import { upstashValues } from "./service-variables.ts";
+import { upstashFor } from "../../execution/clients/module/stand-ins.ts";
 import { JobQueue } from "./judging/job-queue.ts";
 import { Mismatches } from "./judging/mismatches.ts";
 import { Nemesis } from "./faults/nemesis.ts";
@@ -93,6 +96,8 @@ import { evaluateChaos, provesBug } from "./judging/verdict.ts";
 export interface ChaosRequest extends ServiceOptions {
   readonly backend: Backend;
   readonly settings: ChaosSettings;
+  /** The exported Upstash addresses that the lab serves itself. */
+  readonly withheld?: readonly string[];
   readonly say: (sentence: string) => void;
 }
 
@@ -138,7 +143,12 @@ export async function runChaos(request: ChaosRequest): Promise<ChaosOutcome> {
       },
       closers,
     );
-    run = new ChaosRun(request, cluster, closers);
+    const { withheld = [], env } = request;
+    const upstash =
+      withheld.length === 0
+        ? {}
+        : upstashValues(withheld, await upstashFor({ url: cluster.dataUrl }, { closers }));
+    run = new ChaosRun({ ...request, env: (lab) => ({ ...upstash, ...env(lab) }) }, cluster, closers);
     return await run.execute();
   } finally {
     await closers.closeAll();
@@ -311,10 +321,16 @@ class ChaosRun {
     await instances.until(settings.timeout, () => targets.recent()[0] ?? (instances.hasLines() || undefined));
     // A service that prints lines but takes no lock still runs for the duration, because its sections may overlap.
     const limitMs = instances.hasLines() ? settings.duration : 0;
-    const lease = await instances.waitFor({ what: "a lock behind the enter lines", limitMs }, () =>
-      targets.recent().at(0),
+    const other = new OtherServer(this.#cluster, instances);
+    const isElsewhere = (): boolean =>
+      instances.hasLines() && this.mismatches.areAllSilent(this.#cluster.instances);
+    const found = await instances.waitFor(
+      { what: "a lock behind the enter lines", limitMs },
+      () => targets.recent().at(0) ?? (isElsewhere() && other.shouldStop() ? "elsewhere" : undefined),
     );
-    if (lease !== undefined) return;
+    if (typeof found === "object") return;
+    if (isElsewhere())
+      throw new IncompleteRunError(this.mismatches.before(locksElsewhereText(other.address)));
     const why = whyNoLock(leases, {
       command,
       lockKeys: settings.lockKey,

@@ -1,6 +1,6 @@
 /** The variables of `--env`. Their values are often secrets, so no message and no result may contain one. */
 import { type Setup, variableNames } from "../../execution/backends/real/live/setup.ts";
-import { UPSTASH_VARIABLES, URL_VARIABLES } from "../../execution/clients/module/upstash.ts";
+import { URL_VARIABLES } from "../../execution/clients/module/upstash.ts";
 import type { ServiceOptions } from "./watching/instances.ts";
 import { UsageError } from "../../model/errors.ts";
 import { listText } from "../../model/list-text.ts";
@@ -66,22 +66,33 @@ export function serviceVariables(
 
 /**
  * An exported Upstash address may name a production database, and a service would lock there. So the service gets an
- * address that leads nowhere, unless `--env` names the variable. To unset it would not do: the service could then load
+ * address of the lab, unless `--env` names the variable. To unset it would not do: the service could then load
  * the real address from its `.env` file.
  */
 export function withheldUpstash(
   variables: readonly string[],
   own: Readonly<Record<string, string | undefined>>,
-): { readonly values: Variables; readonly notes: readonly string[] } {
+): { readonly names: readonly string[]; readonly notes: readonly string[] } {
   const passed = variables.map(variableName);
   const names = URL_VARIABLES.filter((name) => (own[name] ?? "") !== "" && !passed.includes(name));
-  const values = Object.entries(UPSTASH_VARIABLES).filter(([name]) =>
-    names.includes(name.replace(/TOKEN$/, "URL")),
-  );
   const note =
-    `${WARNING} The lab replaced your ${listText(names)}, so that the service cannot lock on your own Upstash database. Its requests to Upstash fail. ` +
-    `If it keeps only other data there, such as a cache, add ${names.map((name) => `--env ${name}`).join(" ")}.`;
-  return { values: Object.fromEntries(values), notes: names.length === 0 ? [] : [note] };
+    `${WARNING} The lab replaced your ${listText(names)}, so that the service cannot lock on your own Upstash database. ` +
+    "Its requests go to an empty Redis that gets no faults, so a lock there is not tested. " +
+    `If the service needs your data, and does not lock there, add ${names.map((name) => `--env ${name}`).join(" ")}.`;
+  return { names, notes: names.length === 0 ? [] : [note] };
+}
+
+/** The user's token is replaced with its address. */
+export function upstashValues(names: readonly string[], url: string): Variables {
+  return Object.fromEntries(
+    names.flatMap(
+      (name) =>
+        [
+          [name, url],
+          [name.replace(/URL$/, "TOKEN"), "redlock-lab"],
+        ] as const,
+    ),
+  );
 }
 
 function checkReferences(

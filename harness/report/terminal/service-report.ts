@@ -37,6 +37,6 @@ export function serviceReport(run: RunResult, layout: Layout): readonly (readonl
 /** A shell command in the reason gets a line of its own, however long, so that it can be pasted. */
 function verdictLines(run: RunResult, width: number): readonly string[] {
   return `${headlineOf(run).text}. ${bareReason(run)}`
-    .split(/`(sh -c [^`]*)`/)
+    .split(/`((?:sh -c|--env) [^`]*)`/)
     .flatMap((part, at) => (at % 2 === 0 ? wrapLines(part, width) : `  ${plainText(part)}`));
 }

@@ -16,7 +16,7 @@ const ADAPTER = `node ${shellWord(FIXTURE)}`;
 const PATIENT = { timeout: 60_000, interval: 200 };
 
 test.each([
-  ["value", "lock:orders="],
+  ["value", "-orders="],
   ["extend", "0 of 1 nodes"],
   ["greedy", "expected refused"],
   ["token", '"token":1'],

@@ -1,9 +1,14 @@
 /** Starts the servers, links, protected resource and workers of one run, and waits until all are connected. */
 import { join } from "node:path";
 import { exportedVariables } from "../../clients/module/connecting.ts";
-import { agreedLayout } from "../../clients/module/key-layout.ts";
-import type { KeyLayout } from "../../clients/worker-lock.ts";
-import { type WatchedStep, type WorkerInit, workerSettings } from "../../clients/worker-protocol.ts";
+import { agreedLayout, NO_KEY } from "../../clients/module/key-layout.ts";
+import { type KeyLayout, randomTag } from "../../clients/worker-lock.ts";
+import {
+  type WatchedStep,
+  type WorkerInit,
+  type WorkerReady,
+  workerSettings,
+} from "../../clients/worker-protocol.ts";
 import { allEnded } from "../../infra/async.ts";
 import { ClockControl } from "../../infra/clock/clock-control.ts";
 import type { LinkFaults } from "../../infra/proxy/link-faults.ts";
@@ -11,6 +16,7 @@ import type { Step } from "../../../model/faults/trigger.ts";
 import type { ReadChecked, WorkerEvent, WorkerId, WriteChecked } from "../../../model/history/event.ts";
 import { isForeignLock } from "../../../model/locks/libraries.ts";
 import type { RunPlan } from "../../../model/plan/run-plan.ts";
+import { isRedis } from "../../../model/system-name.ts";
 import { ProtectedResource } from "../../../model/workload/protected-resource.ts";
 import type { Cluster, RunContext } from "../../systems/system.ts";
 import { ResourceServer } from "./resource/resource-server.ts";
@@ -41,10 +47,11 @@ export interface Environment extends Servers {
   readonly keyLayout: KeyLayout;
 }
 
-interface StartedWorker {
+interface StartedWorker extends WorkerReady {
   readonly worker: WorkerProcess;
-  readonly layout: KeyLayout | undefined;
 }
+
+type Variables = Pick<WorkerReady, "keptVariables" | "readOnlyVariables">;
 
 /** How long a worker may take to leave by itself. */
 const WORKER_GRACE_MS = 300;
@@ -53,27 +60,48 @@ const WORKER_GRACE_MS = 300;
 export async function openEnvironment(options: EnvironmentOptions): Promise<Environment> {
   const servers = await options.openServers(options);
   const resource = await openResource(options, servers.cluster);
-  const keptVariables = await variablesToKeep(options, servers);
+  const variables = await variablesToKeep(options, servers);
   const started = await allEnded(
     options.plan.workers.map((plan) =>
-      options.startLimit(() => startWorker(options, servers, { plan, keptVariables })),
+      options.startLimit(() => startWorker(options, servers, { plan, ...variables })),
     ),
   );
-  const keyLayout = agreedLayout(started.map(({ layout }) => layout));
-  return { ...servers, keyLayout, resource, workers: started.map(({ worker }) => worker) };
+  const workers = started.map(({ worker }) => worker);
+  const namePrefix = needsThrowAwayNames(options.plan, servers, started) ? `lab-${randomTag()}-` : "";
+  for (const worker of workers) worker.namePrefix = namePrefix;
+  const layout = agreedLayout(started.map(({ keyLayout }) => keyLayout));
+  const keyLayout =
+    layout.keyPrefix === NO_KEY.keyPrefix ? layout : { ...layout, keyPrefix: layout.keyPrefix + namePrefix };
+  return { ...servers, keyLayout, resource, workers };
+}
+
+/**
+ * A lock that the lab has not seen on the nodes may be in files, or on a Redis that the lab cannot recognise. The user
+ * may have data named `orders` there, so the names stay random for the whole run. The lab reads only the nodes of plain
+ * Redis. On shared servers, every name is random already.
+ */
+function needsThrowAwayNames(
+  plan: RunPlan,
+  { cluster }: Servers,
+  [first]: readonly StartedWorker[],
+): boolean {
+  if (first === undefined || !isForeignLock(plan.strategy)) return false;
+  return (
+    cluster.connectionOf(first.worker.id).keyPrefix === "" && (first.isOffNodes === true || !isRedis(plan))
+  );
 }
 
 /** The results of this process's rehearsals, so that a lock needs only one for all of its runs. */
-const rehearsed = new Map<string, readonly string[]>();
+const rehearsed = new Map<string, Variables>();
 
 /** The exported variables that keep the user's value. clients/module/rehearsal.ts explains how they are found. */
-async function variablesToKeep(options: EnvironmentOptions, servers: Servers): Promise<readonly string[]> {
+async function variablesToKeep(options: EnvironmentOptions, servers: Servers): Promise<Variables> {
   const { plan, adapterCommand, startLimit } = options;
   const [first] = plan.workers;
   const rehearsedVariables = isForeignLock(plan.strategy) ? exportedVariables() : [];
-  if (first === undefined || rehearsedVariables.length === 0) return [];
+  if (first === undefined || rehearsedVariables.length === 0) return {};
   const { nodes, clientOptions = {} } = servers.cluster.connectionOf(first.id);
-  if (nodes[0]?.url.startsWith("redis") !== true) return rehearsedVariables;
+  if (nodes[0]?.url.startsWith("redis") !== true) return { keptVariables: rehearsedVariables };
   const key = JSON.stringify([
     process.cwd(),
     plan.strategy,
@@ -83,12 +111,12 @@ async function variablesToKeep(options: EnvironmentOptions, servers: Servers): P
   ]);
   const known = rehearsed.get(key);
   if (known !== undefined) return known;
-  const { worker } = await startLimit(() =>
+  const { worker, keptVariables, readOnlyVariables } = await startLimit(() =>
     startWorker(options, servers, { plan: first, rehearsedVariables }),
   );
   await worker.end(WORKER_GRACE_MS);
-  rehearsed.set(key, worker.keptVariables);
-  return worker.keptVariables;
+  rehearsed.set(key, { keptVariables, readOnlyVariables });
+  return { keptVariables, readOnlyVariables };
 }
 
 async function openResource(
@@ -114,7 +142,7 @@ async function openResource(
 async function startWorker(
   options: EnvironmentOptions,
   { cluster, shimPath }: Servers,
-  { plan, ...variables }: Pick<WorkerInit, "plan" | "keptVariables" | "rehearsedVariables">,
+  { plan, ...variables }: Variables & Pick<WorkerInit, "plan" | "rehearsedVariables">,
 ): Promise<StartedWorker> {
   const connection = cluster.connectionOf(plan.id);
   const worker = new WorkerProcess({
@@ -136,7 +164,7 @@ async function startWorker(
     onFault: options.onWorkerFault,
   });
   options.closers.add(() => worker.end(WORKER_GRACE_MS));
-  return { worker, layout: await worker.ready() };
+  return { worker, ...(await worker.ready()) };
 }
 
 /** Only a worker whose clock will be stepped runs with the shim. */

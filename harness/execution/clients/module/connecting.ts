@@ -49,12 +49,14 @@ export function withReplacedText(cause: unknown, replaced: readonly string[]): u
  */
 export function offerServers(
   variables: Readonly<Record<string, string>>,
-  { keptVariables = [] }: WorkerInit,
+  { keptVariables = [], rehearsedVariables }: WorkerInit,
 ): readonly string[] {
   for (const [name, value] of Object.entries(variables)) {
     const isKept = keptVariables.includes(name.replace(/TOKEN$/, "URL")) && (process.env[name] ?? "") !== "";
     if (!isKept) process.env[name] = value;
   }
+  // In a rehearsal, these variables already lead to the lab's servers.
+  if (rehearsedVariables !== undefined) return [];
   return keptVariables
     .filter((name) => name in variables)
     .map(

@@ -83,6 +83,15 @@ export function showsLock(lease: WatchedLease): boolean {
   return releasedKeys(lease).flat().length > 0 || findNamedKey({ ...lease, held }) !== undefined;
 }
 
+/** Leaves out the numbers that rose during the release, such as a statistic. A time in the value is too long to match. */
+export function withoutCounters(lease: WatchedLease): WatchedLease {
+  const isCounter = (key: StoredKey): boolean =>
+    key.expiresInMs === null &&
+    /^\d{1,9}$/.test(key.value) &&
+    copiesOf(key, lease.released).some(({ value }) => Number(value) > Number(key.value));
+  return { ...lease, held: lease.held.map((keys) => keys.filter((key) => !isCounter(key))) };
+}
+
 /** Whether the lease took and released the key of another resource. */
 export function usesKeyOf(resource: string, lease: WatchedLease): boolean {
   return findNamedKey({ ...lease, resource, held: releasedKeys(lease) }) !== undefined;

@@ -1,12 +1,15 @@
 /** Recognises, by what it sends, a lock module that needs something other than the lab's Redis servers. */
 import { lookup } from "node:dns/promises";
-import { Socket } from "node:net";
-import { Duplex } from "node:stream";
+import { actOf, isScript, keysNamedBy } from "../../../evidence/commands/command-table.ts";
 import { UsageError } from "../../../model/errors.ts";
-import type { PreparedLock } from "../worker-lock.ts";
+import { listText } from "../../../model/list-text.ts";
+import { isRedis } from "../../../model/system-name.ts";
+import { LAB_KEY_PREFIX, type PreparedLock } from "../worker-lock.ts";
 import type { WorkerInit } from "../worker-protocol.ts";
 import { CONNECT_ADVICE, HTTP_ADVICE, isRedisOverHttp, notConnectedError } from "./connecting.ts";
 import { NO_KEY } from "./key-layout.ts";
+import { actReader, changesNothing, type Words } from "./sent-commands.ts";
+import { type Sent, watchSockets } from "./socket-watch.ts";
 
 const ASKS_FOR_SLOTS = /\r\ncluster\r\n\$\d\r\n(slots|shards|nodes)\r\n/i;
 /** RESP, or an inline command. */
@@ -24,8 +27,7 @@ export function otherStoreNeeded(sent: string): string | undefined {
     : "does not speak Redis, and the URLs that create() receives are Redis servers. For PostgreSQL, etcd and ZooKeeper, choose a client from `list --strategies`.";
 }
 
-/** The bytes of a connection that are examined: enough for a client's handshake. */
-export const SENT_MAX = 500;
+const KEYS_SHOWN_MAX = 6;
 
 /**
  * Runs `prepare` in a real worker, and watches what the module sends. A lock on files or on a database of its own sends
@@ -34,29 +36,81 @@ export const SENT_MAX = 500;
  * @throws UsageError if the lock is on another Redis server, or fails because it needs another store.
  */
 export async function explainOtherStore(
-  { strategy, nodes, keyPrefix }: WorkerInit,
+  init: WorkerInit,
   hints: readonly string[],
   prepare: () => Promise<PreparedLock>,
 ): Promise<PreparedLock> {
-  const traffic = new Map<Socket, Sent>();
+  const { strategy, keyPrefix } = init;
+  const traffic: Sent[] = [];
   const stopWatching = watchSockets(traffic);
   const prepared = await prepare()
     .finally(stopWatching)
     .catch((cause: unknown) => {
-      const reason = reasonOfFailure([...traffic.values()].map(({ bytes }) => bytes));
+      const reason = isRedis(init) ? reasonOfFailure(traffic.map(({ bytes }) => bytes)) : undefined;
       throw reason === undefined ? cause : new UsageError(`${strategy} ${reason}`, { cause });
     });
-  if (!isUnseen(prepared, keyPrefix)) return prepared;
-  const ours = await addressesOf(nodes);
-  const elsewhere = [...traffic.values()].filter(({ peer }) => peer === undefined || !ours.includes(peer));
-  if (elsewhere.some(({ bytes }) => IS_REDIS.test(bytes)))
-    throw notConnectedError(
-      strategy,
-      ["It sent its commands to another Redis server.", ...hints, CONNECT_ADVICE].join(" "),
+  // The first worker speaks for all, because only that worker searches the nodes.
+  if (init.runResources === undefined && !isUnseen(prepared, keyPrefix)) return prepared;
+  const ours = await labAddresses(init);
+  const elsewhere = traffic.filter(({ peer }) => peer === undefined || !ours.includes(peer));
+  const onRedis = elsewhere.filter(({ bytes }) => IS_REDIS.test(bytes));
+  const advice = (): string => [otherServerText(onRedis), ...hints, CONNECT_ADVICE].join(" ");
+  if (!isUnseen(prepared, keyPrefix)) {
+    if (!takesLock(onRedis.flatMap(({ commands }) => commands))) return prepared;
+    throw new UsageError(
+      `${strategy} took a lock outside the lab's servers, so the lab cannot test it. ${advice()}`,
     );
-  if (elsewhere.some(({ bytes }) => isRedisOverHttp(bytes)))
-    throw notConnectedError(strategy, [...hints, HTTP_ADVICE].join(" "));
+  }
+  if (onRedis.length > 0) throw notConnectedError(strategy, advice());
+  const onHttp = elsewhere.filter(({ bytes }) => isRedisOverHttp(bytes));
+  if (onHttp.length > 0)
+    throw notConnectedError(strategy, [otherServerText(onHttp), ...hints, HTTP_ADVICE].join(" "));
   return prepared;
+}
+
+/** Whether the commands create and delete the same key. A counter of fencing tokens is never deleted. */
+function takesLock(commands: readonly Words[]): boolean {
+  const created = commands.filter(actReader("create")).flatMap(keysNamedBy);
+  const deleted = commands.filter(actReader("delete")).flatMap(keysNamedBy);
+  return created.some((key) => key.includes(LAB_KEY_PREFIX) && deleted.includes(key));
+}
+
+/** It quotes only the keys of known commands, because any other argument may be a secret. */
+function otherServerText(connections: readonly Sent[]): string {
+  const writing = connections.filter(({ commands }) => !commands.every(changesNothing));
+  const used = writing.length > 0 ? writing : connections;
+  const peers = new Set(used.map(({ peer }) => peer ?? "a Unix socket"));
+  const known = used
+    .flatMap(({ commands }) => commands)
+    .filter(([name = ""]) => isScript(name) || actOf(name) !== "unknown");
+  // A fixed key comes first, because it may be one of the user's own.
+  const keys = [...new Set(known.flatMap(keysNamedBy))].sort(
+    (one, other) => Number(one.includes(LAB_KEY_PREFIX)) - Number(other.includes(LAB_KEY_PREFIX)),
+  );
+  const shown = keys.slice(0, KEYS_SHOWN_MAX).map((key) => JSON.stringify(key));
+  if (keys.length > shown.length) shown.push(`${keys.length - shown.length} more`);
+  return [
+    `It sent its commands to another Redis server, at ${listText([...peers])}.`,
+    "The lab had given it only random names to lock.",
+    ...(keys.length === 0
+      ? []
+      : [
+          `The first worker used ${keys.length === 1 ? "this key" : "these keys"} there: ${listText(shown)}.`,
+        ]),
+  ].join(" ");
+}
+
+/** A Sentinel's client also gets addresses in its options. The nodes of other systems do not speak Redis. */
+async function labAddresses({
+  nodes,
+  clientOptions = {},
+  relayedNodes = [],
+}: WorkerInit): Promise<readonly string[]> {
+  const redis = [...nodes, ...relayedNodes].filter(({ url }) => url.startsWith("redis"));
+  return [
+    ...(await addressesOf(redis)),
+    ...Object.values(clientOptions).flatMap((text) => text.split(/[,=]/)),
+  ];
 }
 
 /** On shared servers, which have a key prefix, a key that the lab cannot relate to the lock may be another application's. */
@@ -66,7 +120,7 @@ export function isUnseen({ isOffNodes, keyLayout }: PreparedLock, keyPrefix: str
 
 const REDIS_PORT = "6379";
 
-/** What `peerOf` can return for a connection to a node. */
+/** Each possible `peer` of a connection to a node. */
 export async function addressesOf(nodes: WorkerInit["nodes"]): Promise<readonly string[]> {
   const perNode = nodes.map(async ({ url }) => {
     const { hostname, port } = new URL(url);
@@ -74,38 +128,6 @@ export async function addressesOf(nodes: WorkerInit["nodes"]): Promise<readonly 
     return addresses.map(({ address }) => `${address}:${port === "" ? REDIS_PORT : port}`);
   });
   return (await Promise.all(perNode)).flat();
-}
-
-/** A Unix socket has no address. */
-function peerOf({ remoteAddress, remotePort }: Socket): string | undefined {
-  return remoteAddress === undefined ? undefined : [remoteAddress, remotePort].join(":");
-}
-
-/** The first bytes of a connection. */
-interface Sent {
-  bytes: string;
-  peer: string | undefined;
-}
-
-/** @returns the function that ends the watch. */
-function watchSockets(traffic: Map<Socket, Sent>): () => void {
-  Reflect.set(Socket.prototype, "write", function (this: Socket, ...given: unknown[]): unknown {
-    // Pipes, such as standard error, are sockets too. So one without a port counts only if it carries RESP.
-    const isConnection =
-      this.connecting || this.remotePort !== undefined || /^\*\d+\r\n/.test(String(given[0]));
-    if (isConnection && !traffic.has(this)) {
-      const first: Sent = { bytes: "", peer: peerOf(this) };
-      traffic.set(this, first);
-      this.once("connect", () => (first.peer = peerOf(this)));
-    }
-    const sent = traffic.get(this);
-    if (sent !== undefined && sent.bytes.length < SENT_MAX) sent.bytes += String(given[0]);
-    // oxlint-disable-next-line typescript/unbound-method -- It gets its receiver here.
-    const result: unknown = Reflect.apply(Duplex.prototype.write, this, given);
-    return result;
-  });
-  // Sockets inherit `write`, so deleting this one restores it.
-  return () => void Reflect.deleteProperty(Socket.prototype, "write");
 }
 
 /** A module that also reached a node as a Redis client failed for another reason. */

@@ -3,8 +3,11 @@ import { syncBuiltinESMExports } from "node:module";
 import { createConnection } from "node:net";
 import tls from "node:tls";
 
-/** From now on, `tls.connect` in this process opens a plain connection to each of these URLs, and TLS to all others. */
-export function skipTlsTo(urls: readonly string[]): void {
+/**
+ * From now on, `tls.connect` in this process opens a plain connection to each of these URLs, and TLS to all others.
+ * @param onSkipped receives the options of each such connection.
+ */
+export function skipTlsTo(urls: readonly string[], onSkipped?: (options: object) => void): void {
   const addresses = new Set(urls.map((url) => new URL(url).host));
   const { connect } = tls;
   Reflect.set(tls, "connect", (...given: unknown[]): unknown => {
@@ -16,6 +19,7 @@ export function skipTlsTo(urls: readonly string[]): void {
       const secure: unknown = Reflect.apply(connect, tls, given);
       return secure;
     }
+    onSkipped?.(options);
     const socket = Object.assign(createConnection({ host, port }), { authorized: true, encrypted: true });
     const listener = given.at(-1);
     if (typeof listener === "function")

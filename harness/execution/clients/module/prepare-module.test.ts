@@ -64,6 +64,19 @@ const refusalOf = async (module: string, change?: Partial<WorkerInit>): Promise<
 };
 
 describe("prepareModule", () => {
+  test("releases a lease whose extension has failed, before it asks again", async () => {
+    const refusal = await refusalOf(`
+      const held = new Set();
+      let calls = 0;
+      export const create = () => ({
+        acquire: async (name) => !held.has(name) && held.add(name) && name,
+        extend: async (name) => (calls++ === 0 ? Promise.reject(new Error("Command timed out")) : name),
+        release: async (name) => held.delete(name),
+      });`);
+
+    expect(refusal).toHaveProperty("startLocking");
+  });
+
   test.each(["return null", "throw new Error('Command timed out')"])(
     "accepts a lock that can only %s in its first 8 s, as on a busy machine",
     async (failure) => {

@@ -58,7 +58,8 @@ export async function preparedLock(
   );
   if (typeof keyLayout === "string") throw new UsageError(`${name}: ${keyLayout}`);
   return {
-    startLocking: (context) => new ModuleLock(lock, init, context),
+    startLocking: (context) =>
+      new ModuleLock(lock, { ...init, keyPrefix: init.keyPrefix + (context.namePrefix ?? "") }, context),
     keyLayout,
     isOffNodes,
     close: async () => {

@@ -15,22 +15,19 @@
  * A stand-in is empty, so a lock that needs its seeded counter cannot finish the warm-up. It may have shown enough:
  *
  *     SET NX               GET, and an error     the user's value
+ *     anything else        GET, and an error     the user's server, but only to read (read-only.ts)
  *
  * Where the commands do not decide it, the workers get the lab's value.
  */
-import { createHash } from "node:crypto";
-import {
-  actOf,
-  isKeyless,
-  isReading,
-  isScript,
-  meaningOf,
-} from "../../../evidence/commands/command-table.ts";
+import { actOf, isKeyless } from "../../../evidence/commands/command-table.ts";
+import { UsageError } from "../../../model/errors.ts";
 import { allEnded, Closers } from "../../infra/async.ts";
 import { LAB_KEY_PREFIX, type PreparedLock } from "../worker-lock.ts";
 import type { WorkerInit } from "../worker-protocol.ts";
 import { withReplacedText } from "./connecting.ts";
+import { isSingleServerError } from "./key-layout.ts";
 import { skipTlsTo } from "./plain-tls.ts";
+import { actReader, changesNothing, type Words } from "./sent-commands.ts";
 import { relayTo, standInFor } from "./stand-ins.ts";
 
 /** A command that names a key. */
@@ -42,9 +39,12 @@ interface Sent {
   readonly isOfRelease: boolean;
   /** It sets a key for a resource of the warm-up, in the way that a lock does. */
   readonly isClaim: boolean;
+  readonly mayWrite: boolean;
+  /** It reads a key that is not named after a resource of the warm-up. */
+  readonly readsSetting: boolean;
 }
 
-/** A warm-up repeats a failed acquire for a minute. The rehearsal waits only this long after the lock's first claim. */
+/** A warm-up repeats a failed acquire for a minute. The rehearsal waits only this long after a claim or a failure. */
 const GRANT_LIMIT_MS = 5000;
 
 /** Runs in the extra worker. Its stand-ins end with its process. */
@@ -53,47 +53,67 @@ export async function rehearse(
   variables: readonly string[],
   prepare: (init: WorkerInit) => Promise<PreparedLock>,
 ): Promise<PreparedLock> {
-  const closers = new Closers();
   const sent: Sent[] = [];
-  const isClaim = claimReader();
+  const isClaim = actReader("create");
   let isOfRelease = false;
   let hasGranted = false;
+  let acquireCount = 0;
   let onStuck: (result: PreparedLock) => void;
   const stuck = new Promise<PreparedLock>((resolve) => (onStuck = resolve));
-  const endIfStuck = (): void => {
-    const result = hasGranted ? undefined : resultWithoutGrant(variables, sent);
-    if (result !== undefined) onStuck(result);
+  const endIfStuck = (decide: () => PreparedLock | undefined): void => {
+    setTimeout(() => {
+      const result = hasGranted ? undefined : decide();
+      if (result !== undefined) onStuck(result);
+    }, GRANT_LIMIT_MS).unref();
   };
-  const partsFor = (variable?: string): Parameters<typeof standInFor>[1] => ({
-    nodes: init.nodes,
-    closers,
-    onCommand(words) {
-      const command = { variable, name: words[0] ?? "", isOfRelease, isClaim: isClaim(words) };
-      if (!isKeyless(command.name)) sent.push(command);
-      if (command.isClaim) setTimeout(endIfStuck, GRANT_LIMIT_MS).unref();
-    },
+  const relayed = await openStandIns(init, variables, (words, variable) => {
+    const [name = ""] = words;
+    const mayWrite = !changesNothing(words);
+    const readsSetting = !mayWrite && words.length > 1 && !words.join().includes(LAB_KEY_PREFIX);
+    const command = { variable, name, isOfRelease, isClaim: isClaim(words), mayWrite, readsSetting };
+    if (!isKeyless(name)) sent.push(command);
+    if (command.isClaim) endIfStuck(() => resultWithoutGrant(variables, sent));
   });
-  for (const variable of variables) replace(variable, await standInFor(variable, partsFor(variable)), init);
-  const nodes = await allEnded(
-    init.nodes.map(async (node) => ({ name: node.name, url: await relayTo(node, partsFor()) })),
-  );
   const finished = prepare({
-    ...init,
-    nodes,
-    keptVariables: variables,
+    ...relayed,
     onWarmUpCall(step) {
+      // A second acquire before any grant shows that the lock has failed, and is not only slow.
+      if (step === "acquire" && ++acquireCount === 2)
+        endIfStuck(() => resultWithoutGrant(variables, sent) ?? resultOfReader(variables, sent));
       if (step === "returned") hasGranted = true;
       else isOfRelease = step === "release";
     },
   }).then(
     (prepared) => ({ ...prepared, keptVariables: variables.filter((name) => isBesideLock(name, sent)) }),
     (cause: unknown) => {
-      const result = hasGranted ? undefined : resultWithoutGrant(variables, sent);
+      const mayLackData = cause instanceof UsageError && !isSingleServerError(cause);
+      const result =
+        (hasGranted ? undefined : resultWithoutGrant(variables, sent)) ??
+        (mayLackData ? resultOfReader(variables, sent) : undefined);
       if (result !== undefined) return result;
       throw withReplacedText(cause, usesOnlyUrls(sent) ? [] : variables);
     },
   );
   return await Promise.race([finished, stuck]);
+}
+
+/** Puts a stand-in behind each variable and each of `urls`. */
+async function openStandIns(
+  init: WorkerInit,
+  variables: readonly string[],
+  onCommand: (words: Words, variable?: string) => void,
+): Promise<WorkerInit> {
+  const parts = { nodes: init.nodes, closers: new Closers(), onCommand };
+  const relayedNodes = [...init.nodes];
+  for (const name of variables) {
+    const standIn = await standInFor(name, { ...parts, onCommand: (words) => onCommand(words, name) });
+    replace(name, standIn, init);
+    relayedNodes.push(...standIn.split(",").map((url) => ({ name, url })));
+  }
+  const nodes = await allEnded(
+    init.nodes.map(async (node) => ({ name: node.name, url: await relayTo(node, parts) })),
+  );
+  return { ...init, nodes, relayedNodes, keptVariables: variables };
 }
 
 const usesOnlyUrls = (sent: readonly Sent[]): boolean =>
@@ -105,18 +125,6 @@ function replace(variable: string, standIn: string, { adapterCommand }: WorkerIn
   const hasTls = isInProcess && process.env[variable]?.startsWith("rediss:") === true;
   if (isInProcess) skipTlsTo(standIn.split(","));
   process.env[variable] = hasTls ? standIn.replaceAll("redis://", "rediss://") : standIn;
-}
-
-/** A script counts if it sets a key with NX or PX. The reader remembers scripts, because EVALSHA has only a digest. */
-function claimReader(): (words: readonly string[]) => boolean {
-  const digests = new Set<string>();
-  return ([name = "", ...args]) => {
-    const script = /^script$/i.test(name) ? args[1] : isScript(name) ? args[0] : undefined;
-    const sets = script !== undefined && /["'](nx|px|setnx)["']/i.test(script);
-    if (sets) digests.add(createHash("sha1").update(script).digest("hex"));
-    if (!args.some((word) => word.includes(LAB_KEY_PREFIX))) return false;
-    return script === undefined ? meaningOf(name, args).act === "create" : sets || digests.has(script);
-  };
 }
 
 /**
@@ -131,19 +139,30 @@ function resultWithoutGrant(variables: readonly string[], sent: readonly Sent[])
     const own = sent.filter((command) => command.variable === variable);
     return own.length > 0 && !own.some(stores);
   });
-  if (keptVariables.length === 0) return undefined;
-  return {
-    keptVariables,
-    startLocking: () => {
-      throw new Error("The worker of a rehearsal takes no part in the run.");
-    },
-    close: () => Promise.resolve(),
-  };
+  return keptVariables.length === 0 ? undefined : { ...NO_LOCK, keptVariables };
 }
+
+/** The result for a lock that failed, and had only read from the stand-ins. */
+function resultOfReader(variables: readonly string[], sent: readonly Sent[]): PreparedLock | undefined {
+  if (sent.some(({ variable, mayWrite }) => variable !== undefined && mayWrite)) return undefined;
+  const readOnlyVariables = variables.filter((name) =>
+    sent.some(({ variable, readsSetting }) => variable === name && readsSetting),
+  );
+  return readOnlyVariables.length === 0
+    ? undefined
+    : { ...NO_LOCK, keptVariables: readOnlyVariables, readOnlyVariables };
+}
+
+const NO_LOCK: PreparedLock = {
+  startLocking: () => {
+    throw new Error("The worker of a rehearsal takes no part in the run.");
+  },
+  close: () => Promise.resolve(),
+};
 
 /** Whether the lock uses this variable, but not for its own key. No lock works with nothing but a counter that rises. */
 function isBesideLock(variable: string, sent: readonly Sent[]): boolean {
-  const writes = sent.filter(({ name }) => !isReading(actOf(name)));
+  const writes = sent.filter(({ mayWrite }) => mayWrite);
   const own = writes.filter((write) => write.variable === variable);
   if (own.length === 0 || own.some(({ isOfRelease }) => isOfRelease)) return false;
   const isCount = ({ name }: Sent): boolean => actOf(name) === "count";

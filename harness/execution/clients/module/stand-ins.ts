@@ -5,12 +5,12 @@ import { createServer, type Server, type Socket } from "node:net";
 import { text } from "node:stream/consumers";
 import { allEnded, type Closers } from "../../infra/async.ts";
 import { reservePorts } from "../../infra/port-reservation.ts";
-import { RespReader, respText } from "../../infra/resp/resp-reader.ts";
 import { addressOfNode, loginCommand, openSocket, urlOf } from "../../infra/resp/server-address.ts";
 import type { Member } from "../worker-protocol.ts";
+import { commandReader } from "./sent-commands.ts";
 import { LAB_URL, UpstashFetch } from "./upstash.ts";
 
-const HOST = "127.0.0.1";
+export const HOST = "127.0.0.1";
 
 interface StandInParts {
   readonly nodes: readonly Member[];
@@ -39,7 +39,11 @@ export async function relayTo(node: Member, { closers, onCommand }: StandInParts
   return urlOf({ ...plain, host: HOST, port: await listen(server, closers) });
 }
 
-async function upstashFor(node: Member, { closers, onCommand }: StandInParts): Promise<string> {
+/** @returns the address of an HTTP interface to the node, like that of Upstash. */
+export async function upstashFor(
+  node: Pick<Member, "url">,
+  { closers, onCommand }: Omit<StandInParts, "nodes">,
+): Promise<string> {
   const upstash = new UpstashFetch({
     connect: () => openSocket(addressOfNode(node)).setNoDelay(),
     login: loginCommand(addressOfNode(node)),
@@ -61,24 +65,12 @@ async function upstashFor(node: Member, { closers, onCommand }: StandInParts): P
   return `http://${HOST}:${await listen(server, closers)}`;
 }
 
-/** Bytes that are not RESP, such as an inline command, are reported as a command without a name. */
-function commandReader(onCommand: StandInParts["onCommand"]): (chunk: Buffer) => void {
-  const reader = new RespReader();
-  return (chunk) => {
-    try {
-      for (const sent of reader.read(chunk))
-        onCommand?.(sent.kind === "list" ? sent.items.map((item) => respText(item) ?? "") : []);
-    } catch {
-      onCommand?.([]);
-    }
-  };
-}
-
-async function listen(server: Server, closers: Closers): Promise<number> {
+/** @returns the port. */
+export async function listen(server: Server, closers: Closers): Promise<number> {
   const { ports, release } = await reservePorts(1);
   const [port = 0] = ports;
-  const sockets: Socket[] = [];
-  server.on("connection", (socket) => sockets.push(socket));
+  const sockets = new Set<Socket>();
+  server.on("connection", (socket) => sockets.add(socket.once("close", () => sockets.delete(socket))));
   closers.add(async () => {
     server.close();
     for (const socket of sockets) socket.destroy();

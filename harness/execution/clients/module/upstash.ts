@@ -25,6 +25,7 @@ export const UPSTASH_VARIABLES: Readonly<Record<string, string>> = {
 const NEEDS_CONNECTION = /^(multi|exec|discard|(un)?watch|select|p?subscribe|monitor)$/i;
 /** Upstash's own flag for scripts, which Redis refuses. It only lets other scripts run meanwhile. */
 const KEY_LOCKING = /^#!lua .*allow-key-locking.*/;
+const BATCH = /^\/+(pipeline|multi-exec)\b/;
 
 type Command = readonly string[];
 type Answer = { readonly result: unknown } | { readonly error: string };
@@ -82,8 +83,8 @@ export class UpstashFetch {
   }
 
   async #respond(path: string, { headers, body, signal }: Request): Promise<Response> {
-    const batch = /^\/+(pipeline|multi-exec)\b/.exec(path)?.[1];
-    const commands = commandsOf(batch === undefined ? path : undefined, body);
+    const batch = BATCH.exec(path)?.[1];
+    const commands = commandsOf(path, body);
     if (commands === undefined) return response({ error: "ERR failed to parse command" });
     for (const words of commands) this.#worker.onCommand?.(words);
     const refused = commands.find(([name = ""]) => NEEDS_CONNECTION.test(name))?.[0];
@@ -160,10 +161,10 @@ class Connection {
 
 /**
  * A command is a JSON array in the body, or else the path, as in `/set/orders/9f2c?EX=30`. A body then follows the path.
- * @param path `undefined` for a pipeline or a transaction, whose body is an array of commands.
+ * The body of a pipeline or a transaction is an array of commands.
  */
-function commandsOf(path: string | undefined, body: unknown): readonly Command[] | undefined {
-  const [route = "", query] = (path ?? "").split("?");
+export function commandsOf(path: string, body: unknown): readonly Command[] | undefined {
+  const [route = "", query] = (BATCH.test(path) ? "" : path).split("?");
   const words = route.split("/").filter(Boolean).map(decodeURIComponent);
   const options = [...new URLSearchParams(query)].filter(([name]) => name !== "_token").flat();
   const text = typeof body === "string" ? body : "";
@@ -174,7 +175,7 @@ function commandsOf(path: string | undefined, body: unknown): readonly Command[]
   } catch {
     return undefined;
   }
-  const commands = path === undefined ? json : [json];
+  const commands = BATCH.test(path) ? json : [json];
   if (!isFilled(commands) || !commands.every(isFilled)) return undefined;
   return commands.map((command) => command.map((word) => String(word).replace(KEY_LOCKING, "")));
 }

@@ -1,5 +1,10 @@
-/** Takes a few leases with a foreign lock before the run starts, which connects it and shows its keys. */
-import { type KeyLayout, LAB_KEY_PREFIX } from "../worker-lock.ts";
+/**
+ * Takes a few leases with a foreign lock before the run starts, which connects it and shows its keys.
+ *
+ * The lock may have bugs, and may be connected to the user's own server. A careless release of `orders` would delete
+ * the user's data of that name. So a lock gets only random throw-away names until the lab has seen it on the nodes.
+ */
+import { type KeyLayout, LAB_KEY_PREFIX, randomTag } from "../worker-lock.ts";
 import type { WorkerInit } from "../worker-protocol.ts";
 import { PATIENCE_MS } from "../../../model/patience.ts";
 import {
@@ -13,6 +18,7 @@ import {
   type Snapshot,
   usesKeyOf,
   type WatchedLease,
+  withoutCounters,
 } from "./key-layout.ts";
 import { acquireInTime, type ForeignLock, handleAfter, pause, within } from "./module-lock.ts";
 
@@ -33,6 +39,8 @@ interface Trial {
   readonly init: WorkerInit;
   /** Absent if the nodes cannot be read, or the lab knows the lock. Its `keyPrefix` is then taken as it is. */
   readonly readKeys: ReadKeys | undefined;
+  /** The first throw-away name, and the start of the others. */
+  readonly name: string;
   /** Collects the leases during which the nodes were read. */
   readonly watched: WatchedLease[];
 }
@@ -51,10 +59,20 @@ const BOUND_NAME =
 /** A lease that shows a mistake in the user's wrapper. */
 class WrapperError extends Error {}
 
-export async function warmUp(given: Omit<Trial, "watched">): Promise<WarmedUp> {
-  const trial: Trial = { ...given, watched: [] };
+export async function warmUp(given: Omit<Trial, "name" | "watched">): Promise<WarmedUp> {
+  const { isSimulated, keyPrefix, plan } = given.init;
+  // A simulated lock reaches no server, and a key prefix is random already.
+  const tag = isSimulated === true || keyPrefix !== "" ? "" : `${randomTag()}:`;
+  const trial: Trial = {
+    ...given,
+    name: `${keyPrefix}${LAB_KEY_PREFIX}warm-up:${tag}${plan.id}`,
+    watched: [],
+  };
   try {
-    const keyLayout = (await learnFromOwnResources(trial)) ?? (await learnFromRunResources(trial));
+    const named = await learnFromOwnResources(trial);
+    if (named === undefined && tag !== "" && (await isElsewhere(trial)))
+      return { keyLayout: NO_KEY, isOffNodes: true };
+    const keyLayout = named ?? (await learnFromRunResources(trial));
     return { keyLayout, isOffNodes: typeof keyLayout === "object" && isOffNodes(keyLayout, trial) };
   } catch (error) {
     const mistake = error instanceof WrapperError ? error.message : await wrongOrder(trial);
@@ -64,9 +82,9 @@ export async function warmUp(given: Omit<Trial, "watched">): Promise<WarmedUp> {
 }
 
 /** A `withLock` that failed may only take its arguments in another order. One call in that order decides it. */
-async function wrongOrder({ lock: { jobs }, init }: Trial): Promise<string | undefined> {
+async function wrongOrder({ lock: { jobs }, name }: Trial): Promise<string | undefined> {
   if (jobs === undefined) return undefined;
-  const resource = `${init.keyPrefix}${LAB_KEY_PREFIX}warm-up:${init.plan.id}:order`;
+  const resource = `${name}:order`;
   const trying = within(WARM_UP_TTL_MS, jobs.takesWorkLast(resource, WARM_UP_TTL_MS));
   if (!(await trying.catch(() => false))) return undefined;
   return (
@@ -81,6 +99,15 @@ function isOffNodes(layout: KeyLayout, { init, watched }: Trial): boolean {
   return watched.filter(showsLock).length < (layout === NO_KEY ? watched.length / 2 : 1);
 }
 
+/** No key has the resource's name, but the lock may still be on the nodes, under a digest or a constant. */
+async function isElsewhere(trial: Trial): Promise<boolean> {
+  if (!isOffNodes(NO_KEY, { ...trial, watched: trial.watched.map(withoutCounters) })) return false;
+  // A key that the release leaves to expire shows only when it is set again.
+  const watch = (): Promise<WatchedLease> =>
+    watchLease(trial, `${trial.name}:again`, { settleMs: PAUSE_MS }).then(withoutCounters);
+  return findRecurringKey(await watch(), await watch()) === undefined;
+}
+
 async function learnFromOwnResources(trial: Trial): Promise<Learned> {
   const { lock, init, readKeys } = trial;
   // A simulated process has no cold code, and an adapter has been warmed up.
@@ -92,7 +119,7 @@ async function learnFromOwnResources(trial: Trial): Promise<Learned> {
   let refusal: string | undefined;
   for (let round = 1; round <= ROUNDS; round++) {
     // A release that deletes nothing must not block the next round.
-    const resource = `${init.keyPrefix}${LAB_KEY_PREFIX}warm-up:${init.plan.id}${round > 1 ? `:${round}` : ""}`;
+    const resource = round > 1 ? `${trial.name}:${round}` : trial.name;
     const isKnown = layouts.length === neededCount;
     const lease = await watchLease(isKnown ? { ...trial, readKeys: undefined } : trial, resource, {
       isLong: round === ROUNDS && layouts.length === 0 && refusal === undefined,
@@ -138,13 +165,15 @@ interface Watch {
 /** On a busy machine, an extension or a release can time out, or come after the lease has expired. */
 async function watchLease(trial: Trial, resource: string, watch: Watch): Promise<WatchedLease> {
   const untilMs = performance.now() + (trial.init.isSimulated === true ? 0 : PATIENCE_MS);
-  for (;;) {
+  for (let failureCount = 1; ; failureCount++) {
     try {
       return await watchOneLease(trial, resource, watch);
     } catch (error) {
       const isMistake = error instanceof WrapperError || error instanceof TypeError;
       if (isMistake || performance.now() >= untilMs) throw error;
-      await pause(PAUSE_MS);
+      // If the release failed too, the key stays. A lock that waits for that key may count the wait against its new
+      // lease, and fail again. So after a second failure, the key gets time to expire.
+      await pause(failureCount > 1 ? WARM_UP_TTL_MS : PAUSE_MS);
     }
   }
 }
@@ -166,19 +195,19 @@ async function watchOneLease(
   const lease = await (isLong
     ? acquireFree(trial, { resource, ttlMs: LONG_TTL_MS, forMs: 0 }).catch(acquire)
     : acquire());
-  if (readKeys !== undefined) assertClock(lock, lease);
-  if (settleMs > 0) await pause(settleMs);
   const hint = (lock.keyPrefix ?? "") + resource;
-  const value = lock.value?.(lease);
-  const held = (await readKeys?.(hint)) ?? [];
-  if (lock.jobs !== undefined) assertMilliseconds(held);
-  if (lock.extend !== undefined) init.onWarmUpCall?.("extend");
-  const extended = await within(callLimitMs(init), Promise.resolve(lock.extend?.(lease, WARM_UP_TTL_MS)));
-  init.onWarmUpCall?.("returned");
-  init.onWarmUpCall?.("release");
-  await within(callLimitMs(init), Promise.resolve(lock.release(handleAfter(lease, extended)))).catch(
-    blameRelease,
+  const release = async (handle: unknown): Promise<unknown> =>
+    await within(callLimitMs(init), Promise.resolve(lock.release(handle)));
+  const { value, held, extended } = await useLease(trial, lease, { hint, settleMs }).catch(
+    async (error: unknown) => {
+      // The key would block the next attempt. The first error is the one to report.
+      init.onWarmUpCall?.("release");
+      await release(lease).catch(() => undefined);
+      throw error;
+    },
   );
+  init.onWarmUpCall?.("release");
+  await release(handleAfter(lease, extended)).catch(blameRelease);
   init.onWarmUpCall?.("returned");
   await pause(PAUSE_MS);
   const hasOthers = held.flat().some((key) => key.resource !== hint);
@@ -186,6 +215,23 @@ async function watchOneLease(
   const watched = { resource, value, hint, held, released };
   if (readKeys !== undefined) trial.watched.push(watched);
   return watched;
+}
+
+/** Reads the nodes while the lease is held, and then extends it. */
+async function useLease(
+  { lock, init, readKeys }: Trial,
+  lease: unknown,
+  { hint, settleMs }: Watch & Pick<WatchedLease, "hint">,
+): Promise<Pick<WatchedLease, "value" | "held"> & { readonly extended: unknown }> {
+  if (readKeys !== undefined) assertClock(lock, lease);
+  if (settleMs > 0) await pause(settleMs);
+  const value = lock.value?.(lease);
+  const held = (await readKeys?.(hint)) ?? [];
+  if (lock.jobs !== undefined) assertMilliseconds(held);
+  if (lock.extend !== undefined) init.onWarmUpCall?.("extend");
+  const extended = await within(callLimitMs(init), Promise.resolve(lock.extend?.(lease, WARM_UP_TTL_MS)));
+  init.onWarmUpCall?.("returned");
+  return { value, held, extended };
 }
 
 /** Keeps a TypeError as one, because `watchLease` does not try again after it. */

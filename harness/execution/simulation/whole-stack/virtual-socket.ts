@@ -1,7 +1,8 @@
 /** `net.Socket` on the simulated network. */
 import { Socket } from "node:net";
 import { Duplex } from "node:stream";
-import { otherStoreNeeded, SENT_MAX } from "../../clients/module/other-store.ts";
+import { otherStoreNeeded } from "../../clients/module/other-store.ts";
+import { SENT_MAX } from "../../clients/module/socket-watch.ts";
 import { UsageError } from "../../../model/errors.ts";
 import { currentProcess, escape, type Handle, OTHER_SERVER_ADVICE, VirtualTimer } from "./node-process.ts";
 import { type Stream, StreamLink } from "./sockets.ts";

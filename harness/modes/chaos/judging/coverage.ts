@@ -34,6 +34,19 @@ interface Start {
   readonly silence: string | undefined;
 }
 
+/** @param address another Redis server to which the service is connected. */
+export function locksElsewhereText(address: string | undefined): string {
+  return [
+    `${NO_LOCK}: the service probably locks elsewhere.`,
+    "It reported critical sections, but no instance sent a command to the lab's Redis.",
+    ...(address === undefined
+      ? []
+      : [`It is connected to another Redis server, at ${address}, so the lab stopped it.`]),
+    "Make the lock use REDIS_URL or REDIS_URLS, or pass the lab's address in the variables that your lock reads:",
+    "`--env 'REDIS_HOST=${CHAOS_REDIS_HOST}' --env 'REDIS_PORT=${CHAOS_REDIS_PORT}'`",
+  ].join(" ");
+}
+
 export function whyNoLock(leases: Leases, { command, lockKeys, hasLines, silence }: Start): string {
   const blocked = leases.blockedKey();
   if (blocked !== undefined) return blockedText(blocked);

@@ -55,6 +55,11 @@ export class Mismatches {
     this.#connected.add(instance);
   }
 
+  /** Whether no instance has reached the lab's servers, not even with a mismatch. */
+  areAllSilent(instances: readonly string[]): boolean {
+    return this.#sentences.size === 0 && !instances.some((id) => this.#connected.has(id));
+  }
+
   /** Names the instances that have sent no command yet, unless a mismatch explains that. */
   stillStarting(instances: readonly string[]): string | undefined {
     const silent = instances.filter((id) => !this.#connected.has(id));

@@ -111,6 +111,10 @@ export class Instances {
     return this.#options.image === undefined ? 10 : 100;
   }
 
+  pids(): readonly number[] {
+    return [...this.#running.values()].flatMap(({ service }) => service.pid ?? []);
+  }
+
   isRunning(id: string): boolean {
     return this.#running.get(id)?.service.isEnding === false;
   }

@@ -43,8 +43,7 @@ export class ServiceContainer implements Service {
   readonly #instance: string;
   readonly #started: Promise<Started>;
   readonly #remove: () => Promise<void>;
-  /** The id of its first process on this machine. */
-  #pid: number | undefined;
+  pid: number | undefined;
   #killed: Promise<void> | undefined;
   #isEnding = false;
 
@@ -61,7 +60,7 @@ export class ServiceContainer implements Service {
   }
 
   descendants(): readonly number[] {
-    return this.#pid === undefined ? [] : descendantsOf(this.#pid);
+    return this.pid === undefined ? [] : descendantsOf(this.pid);
   }
 
   pause(): Promise<void> {
@@ -107,8 +106,8 @@ export class ServiceContainer implements Service {
     image.engine.docker.modem.demuxStream(output, log, log);
     // A broken stream has nothing more to give.
     const drained = finished(output, { writable: false }).catch(() => undefined);
-    this.#pid = await startContainer(container, `${instance} from ${image.name}`);
-    onStarted(this.#pid);
+    this.pid = await startContainer(container, `${instance} from ${image.name}`);
+    onStarted(this.pid);
     return { container, ended: drained.then(() => exitCodeOf(container)) };
   }
 

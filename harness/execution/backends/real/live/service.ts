@@ -15,6 +15,8 @@ export interface Service {
   readonly exited: Promise<number | string>;
   /** True once the lab has begun to stop or kill it. */
   readonly isEnding: boolean;
+  /** The id of its first process, if that runs on this machine. */
+  readonly pid: number | undefined;
   /** The ids of the processes that it has started, directly or not. Empty without Linux's /proc. */
   descendants(): readonly number[];
   /** Stops all of its processes. */

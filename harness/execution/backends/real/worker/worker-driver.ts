@@ -171,6 +171,8 @@ export async function prepareLock(init: WorkerInit): Promise<PreparedLock> {
   const keyReader = isRedis(init) ? systemOf(init).keyReader?.(init) : undefined;
   if (!isForeignLock(init.strategy)) return await systemOf(init).prepareClient(init);
   if (init.rehearsedVariables === undefined) {
+    for (const variable of init.readOnlyVariables ?? [])
+      await (await import("../../../clients/module/read-only.ts")).allowOnlyReads(variable, init);
     const replaced = exportedVariables().filter((name) => init.keptVariables?.includes(name) !== true);
     return await prepareForeignLock(init, keyReader).catch((cause: unknown) => {
       throw withReplacedText(cause, replaced);
@@ -188,6 +190,5 @@ async function prepareForeignLock(init: WorkerInit, keyReader: ReadKeys | undefi
   }
   // Loaded only here: it takes as long as the rest of the worker, and every run starts several.
   const { prepareModule } = await import("../../../clients/module/prepare-module.ts");
-  const prepare = (): Promise<PreparedLock> => prepareModule(init, undefined, keyReader);
-  return await (isRedis(init) ? explainOtherStore(init, hints, prepare) : prepare());
+  return await explainOtherStore(init, hints, () => prepareModule(init, undefined, keyReader));
 }

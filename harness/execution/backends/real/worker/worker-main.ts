@@ -3,7 +3,7 @@
  * pipe, so that nothing it has stamped is lost when it is killed, and leaves when the lab's end of its
  * standard input closes.
  */
-import type { PreparedLock } from "../../../clients/worker-lock.ts";
+import type { PreparedLock, ReadyToLock } from "../../../clients/worker-lock.ts";
 import {
   CLOSE_FAILED,
   type FaultCause,
@@ -11,7 +11,9 @@ import {
   isWorkerInit,
   isWorkerWindDown,
   sendToLab,
+  type WorkerGo,
   type WorkerInit,
+  type WorkerReady,
 } from "../../../clients/worker-protocol.ts";
 import { onJsonLine } from "../../../infra/json-lines.ts";
 import { RunClock } from "../../../infra/run-clock.ts";
@@ -29,11 +31,11 @@ function main(): void {
       prepare(message)
         .then((prepared) => {
           ready = prepared;
-          sendToLab({ kind: "ready", keyLayout: prepared.keyLayout, keptVariables: prepared.keptVariables });
+          sendToLab({ kind: "ready", ...prepared.learned });
         })
         .catch(reportFailure);
     } else if (isWorkerGo(message)) {
-      ready?.start(BigInt(message.originNs), () => isWindingDown);
+      ready?.start(message, () => isWindingDown);
     } else if (isWorkerWindDown(message)) {
       isWindingDown = true;
     }
@@ -45,20 +47,31 @@ function main(): void {
   });
 }
 
-interface Ready extends Pick<PreparedLock, "keyLayout" | "keptVariables" | "close"> {
-  readonly start: (originNs: bigint, isWindingDown: () => boolean) => void;
+interface Ready extends Pick<PreparedLock, "close"> {
+  readonly learned: WorkerReady;
+  readonly start: (go: WorkerGo, isWindingDown: () => boolean) => void;
 }
 
 /** Does all slow setup before the run starts. */
 async function prepare(init: WorkerInit): Promise<Ready> {
   const { plan, counterUrl, resourcePort } = init;
-  const { startLocking, write, ...prepared } = await prepareLock(init);
+  const {
+    startLocking: startLock,
+    write,
+    close,
+    keyLayout,
+    isOffNodes = false,
+    keptVariables,
+    readOnlyVariables,
+  } = await prepareLock(init);
+  const learned = { keyLayout, isOffNodes, keptVariables, readOnlyVariables };
   const askResource: AskResource =
     write === undefined
       ? await connectToResource(resourcePort)
       : async ({ kind }) => ({ accepted: kind !== "write" || (await write()) });
-  const start: Ready["start"] = (originNs, isWindingDown) => {
-    const clock = new RunClock(originNs);
+  const start: Ready["start"] = ({ originNs, namePrefix }, isWindingDown) => {
+    const clock = new RunClock(BigInt(originNs));
+    const startLocking: ReadyToLock = (context) => startLock({ ...context, namePrefix });
     const note = (event: WorkerEvent, atMs = clock.nowMs()): void =>
       sendToLab({ kind: "event", atMs, event });
     const fencing = counterUrl !== undefined || !isRedis(init);
@@ -66,7 +79,7 @@ async function prepare(init: WorkerInit): Promise<Ready> {
       .then(() => sendToLab({ kind: "at-rest" }))
       .catch(reportFailure);
   };
-  return { ...prepared, start };
+  return { learned, close, start };
 }
 
 function reportFailure(fault: unknown): void {

@@ -2,11 +2,11 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import type { Readable, Writable } from "node:stream";
 import { isForeignLock } from "../../../../model/locks/libraries.ts";
-import type { KeyLayout } from "../../../clients/worker-lock.ts";
 import {
   isWorkerMessage,
   type WorkerGo,
   type WorkerInit,
+  type WorkerReady,
   type WorkerWindDown,
 } from "../../../clients/worker-protocol.ts";
 import type { ClockControl } from "../../../infra/clock/clock-control.ts";
@@ -45,13 +45,13 @@ export class WorkerProcess {
   readonly id: WorkerId;
   readonly pid: number;
   readonly clockControl: ClockControl | undefined;
-  /** The result of a rehearsal, once its worker is ready. */
-  keptVariables: readonly string[] = [];
+  /** See `LockContext`. It is set once all workers are ready. */
+  namePrefix = "";
   readonly #child: ChildProcess;
   readonly #input: Writable;
   readonly #goOn: Writable;
   readonly #exited: Promise<void>;
-  readonly #ready: Promise<KeyLayout | undefined>;
+  readonly #ready: Promise<WorkerReady>;
   #isBusy = false;
   #isStopped = false;
   #isEnding = false;
@@ -103,11 +103,11 @@ export class WorkerProcess {
   }
 
   /**
-   * Resolves when every node has answered this worker, to what its lock puts before a resource to name its key.
+   * Resolves when every node has answered this worker.
    *
    * @throws InfrastructureError, UsageError, UnsupportedError
    */
-  ready(): Promise<KeyLayout | undefined> {
+  ready(): Promise<WorkerReady> {
     return this.#ready;
   }
 
@@ -123,7 +123,7 @@ export class WorkerProcess {
 
   go(originNs: bigint): void {
     this.#isBusy = true;
-    const message: WorkerGo = { kind: "go", originNs: originNs.toString() };
+    const message: WorkerGo = { kind: "go", originNs: originNs.toString(), namePrefix: this.namePrefix };
     this.#input.write(jsonLine(message));
   }
 
@@ -160,10 +160,7 @@ export class WorkerProcess {
     clearTimeout(timer);
   }
 
-  #listen(
-    events: Readable,
-    { init, onEvent, onStep, onFault }: WorkerProcessOptions,
-  ): Promise<KeyLayout | undefined> {
+  #listen(events: Readable, { init, onEvent, onStep, onFault }: WorkerProcessOptions): Promise<WorkerReady> {
     return new Promise((resolve, reject) => {
       const fail = (fault: Error): void => {
         reject(fault);
@@ -179,10 +176,7 @@ export class WorkerProcess {
           void onStep(message.step).finally(() => this.#goOn.write("\n"));
         else if (message.kind === "at-rest") this.#isBusy = false;
         else clearTimeout(timer);
-        if (message.kind === "ready") {
-          this.keptVariables = message.keptVariables ?? [];
-          resolve(message.keyLayout);
-        }
+        if (message.kind === "ready") resolve(message);
         if (message.kind !== "fault") return;
         const { sentence, because } = message;
         fail(because === undefined ? failed(sentence) : new FAULTS[because](sentence));

@@ -1,0 +1,47 @@
+/** Reads the commands that a lock sends before the run, and says what they are for. */
+import { createHash } from "node:crypto";
+import { actOf, isReading, isScript, meaningOf } from "../../../evidence/commands/command-table.ts";
+import { RespReader, respText } from "../../infra/resp/resp-reader.ts";
+import { LAB_KEY_PREFIX } from "../worker-lock.ts";
+
+export type Words = readonly string[];
+
+/** Commands that the table lacks, and that change nothing but their own connection. */
+const HARMLESS =
+  /^(auth|hello|select|ping|echo|info|time|quit|multi|exec|discard|(un)?watch|p?(un)?subscribe|[hsz]scan|json\.m?get|(eval|evalsha|fcall)_ro)$/i;
+const HARMLESS_CLIENT = /^client (setinfo|setname|getname|id|info|tracking|maint_notifications)$/i;
+
+/** An unknown command, or a script, may write. */
+export function changesNothing([name = "", first = ""]: Words): boolean {
+  return isReading(actOf(name)) || HARMLESS.test(name) || HARMLESS_CLIENT.test(`${name} ${first}`);
+}
+
+/** Bytes that are not RESP, such as an inline command, are reported as a command without a name. */
+export function commandReader(onCommand: ((words: Words) => void) | undefined): (chunk: Buffer) => void {
+  const reader = new RespReader();
+  return (chunk) => {
+    try {
+      for (const sent of reader.read(chunk))
+        onCommand?.(sent.kind === "list" ? sent.items.map((item) => respText(item) ?? "") : []);
+    } catch {
+      onCommand?.([]);
+    }
+  };
+}
+
+const IN_SCRIPT = { create: /["'](nx|px|setnx)["']/i, delete: /["'](del|unlink)["']/i };
+
+/**
+ * Tells whether a command does this to a resource of the warm-up. The reader remembers scripts, because EVALSHA has
+ * only a digest.
+ */
+export function actReader(act: keyof typeof IN_SCRIPT): (words: Words) => boolean {
+  const digests = new Set<string>();
+  return ([name = "", ...args]) => {
+    const script = /^script$/i.test(name) ? args[1] : isScript(name) ? args[0] : undefined;
+    const acts = script !== undefined && IN_SCRIPT[act].test(script);
+    if (acts) digests.add(createHash("sha1").update(script).digest("hex"));
+    if (!args.some((word) => word.includes(LAB_KEY_PREFIX))) return false;
+    return script === undefined ? meaningOf(name, args).act === act : acts || digests.has(script);
+  };
+}

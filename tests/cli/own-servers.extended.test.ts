@@ -1,0 +1,241 @@
+/** The user's own Redis has data under the lab's resource names. No lock and no entry point may change it. */
+import { once } from "node:events";
+import { readFileSync } from "node:fs";
+import { connect, createServer } from "node:net";
+import { join } from "node:path";
+import { Redis } from "ioredis";
+import {
+  afterAll,
+  afterEach,
+  beforeAll,
+  beforeEach,
+  describe,
+  expect,
+  onTestFinished,
+  test,
+  vi,
+} from "vitest";
+import { upstashFor } from "../../harness/execution/clients/module/stand-ins.ts";
+import { Closers } from "../../harness/execution/infra/async.ts";
+import { useLab } from "../../harness/testkit/vitest.ts";
+import { useLockFolder } from "../execution/whole-stack/locks.fixture.ts";
+import { releaseTest, sample } from "../sample.ts";
+import { type RedisServers, startRedisServers } from "../servers/redis-servers.fixture.ts";
+import { redlockLab } from "./redlock-lab.fixture.ts";
+
+const { folder: cwd, write, lock: textbookLock } = useLockFolder();
+const NAMES = ["orders", "stock", "invoices", "redlock-lab:warm-up:W1", "warm-up:0:0"];
+const PASSWORD = "own-secret";
+const RUN = "run S25 --variant plain --nodes 1 --fail-on bug --backend local";
+
+let servers: RedisServers;
+let own: Redis;
+let url = "";
+
+beforeAll(async () => {
+  servers = await startRedisServers(1);
+  await servers.ask("A", "ACL", "SETUSER", "app", "on", `>${PASSWORD}`, "~*", "+@all");
+  url = `${servers.urls[0]!.replace("//", `//app:${PASSWORD}@`)}/2`;
+  own = new Redis(url);
+  vi.stubEnv("OWN_URL", url);
+});
+afterAll(async () => {
+  vi.unstubAllEnvs();
+  own.disconnect();
+  await servers.close();
+});
+beforeEach(async () => {
+  await own.flushall();
+  for (const name of NAMES) await own.rpush(name, "a", "b");
+});
+afterEach(async () => {
+  for (const name of NAMES)
+    expect([await own.lrange(name, 0, -1), await own.pttl(name)], name).toEqual([["a", "b"], -1]);
+});
+
+async function lab(command: string, last: readonly string[], env: Record<string, string> = {}) {
+  const { exitCode, out, err } = await redlockLab([...command.split(" "), ...last], { cwd, env });
+  return { exitCode, text: (out + err).replaceAll(/\s+/g, " ") };
+}
+
+const CONNECT = 'const own = new Redis(process.env.OWN_URL).on("error", () => {});';
+/** It also deletes a key that it did not get. */
+const CARELESS = write(
+  "careless.mjs",
+  `import { Redis } from "ioredis";
+   ${CONNECT}
+   export const acquire = async (key, px) => (await own.set(key, "x", "NX", "PX", px)) ? key : own.del(key).then(() => null);
+   export const release = (key) => own.del(key);
+   export const create = () => ({ acquire, release });`,
+);
+const ADAPTER = `node ${write(
+  "careless-adapter.mjs",
+  `import { createInterface } from "node:readline";
+   import { acquire, release } from ${JSON.stringify(CARELESS)};
+   const keys = new Map();
+   console.log(JSON.stringify({ type: "hello", protocol: 1, topology: "single" }));
+   for await (const line of createInterface({ input: process.stdin })) {
+     const { id, type, resource, ttlMs, lease } = JSON.parse(line);
+     keys.set(id, resource);
+     const isOk = type === "init" || (await (type === "acquire" ? acquire(resource, ttlMs) : release(keys.get(lease))));
+     console.log(JSON.stringify({ id, type: isOk ? "ok" : "refused" }));
+   }
+   process.exit();`,
+)}`;
+
+describe("a careless lock on the user's Redis", () => {
+  test.each([
+    [`${RUN} --strategy`, CARELESS],
+    [`${RUN} --exec`, ADAPTER],
+    ["explore --nodes 1 --backend local --strategy", CARELESS],
+    ["evaluate --nodes 1 --backend local --candidates single --faults none --strategy", CARELESS],
+  ])("is refused by %s", async (command, lock) => {
+    const { exitCode, text } = await lab(command, [lock]);
+
+    expect(exitCode, text).toBe(64);
+    expect(text).toContain(new URL(url).host);
+    expect(text).not.toContain(PASSWORD);
+  });
+
+  test.each(["redis", "sentinel"])("is refused by a replay on %s, which names its keys", async (system) => {
+    await lab("run S25 --variant plain --nodes 3 --out", [system]);
+    const plan = JSON.parse(
+      readFileSync(join(cwd, system, "S25-plain-1", "schedule.json"), "utf8"),
+    ) as object;
+    const schedule = write(`${system}.json`, JSON.stringify({ ...plan, system, strategy: CARELESS }));
+    const { exitCode, text } = await lab("replay --backend local", [schedule]);
+
+    expect(exitCode, text).toBe(64);
+    expect(text).toMatch(/"redlock-lab:warm-up:\w{8}:W1"/);
+  });
+
+  test("is refused by the kit", async () => {
+    const verdict = useLab({ backend: "local", nodes: 1, strategy: CARELESS }).then((one) => one.verdict());
+
+    await expect(verdict).rejects.toThrow(new URL(url).host);
+  });
+
+  test("is refused by conform", async () => {
+    expect(await lab("conform -- sh -c", [ADAPTER])).toMatchObject({ exitCode: 64 });
+  });
+
+  test("is refused if it also locks on the lab's server", async () => {
+    const top = `import * as careless from ${JSON.stringify(CARELESS)};`;
+    const lock = textbookLock({
+      top,
+      onAcquire: "await careless.acquire(key, 100); await careless.release(key);",
+    });
+
+    expect(await lab(`${RUN} --strategy`, [lock])).toEqual({
+      exitCode: 64,
+      text: expect.stringContaining(new URL(url).host),
+    });
+  });
+
+  test("is tested under random names if the lab cannot recognise its server", async () => {
+    const path = join(cwd, "own.sock");
+    const relay = createServer((client) => {
+      const upstream = connect(servers.server("A").port, "127.0.0.1");
+      for (const socket of [client, upstream]) socket.on("error", () => undefined);
+      client.pipe(upstream).pipe(client);
+    });
+    onTestFinished(() => void relay.close());
+    await once(relay.listen(path), "listening");
+
+    const { exitCode, text } = await lab(`${RUN} --exec`, [ADAPTER], { OWN_URL: `${path}?db=2` });
+
+    expect(exitCode, text).toBe(1);
+  });
+});
+
+describe("a lock that needs a setting from the user's server", () => {
+  const CHECK = 'if ((await own.llen("orders")) === 0) throw new Error("no setting");';
+  const OPEN = CONNECT.replace("OWN_URL", "REDIS_URL");
+  const top = `${OPEN} ${CHECK}`;
+
+  test.each(
+    sample(["reads it at its start", "writes later"], [
+      ["reads it at its start", { top }, 0, "No bug"],
+      ["reads it in each acquire", { top: OPEN, onAcquire: CHECK }, 0, "No bug"],
+      [
+        "writes later in the run",
+        { top, onAcquire: 'if (key === "orders") await own.del(key);' },
+        64,
+        "sent DEL",
+      ],
+      [
+        "writes in a transaction",
+        { top: `${top} await own.multi().llen("stock").del("stock").exec();` },
+        64,
+        "sent DEL",
+      ],
+    ] as const),
+  )("%s", async (_name, parts, exitCode, words) => {
+    const result = await lab(`${RUN} --strategy`, [textbookLock(parts)], { REDIS_URL: url });
+
+    expect(result).toEqual({ exitCode, text: expect.stringContaining(words) });
+  });
+
+  for (const [command, exitCode] of [
+    ["get", 0],
+    ["del", 64],
+  ] as const)
+    releaseTest(`on Upstash, and then sends ${command}`, async () => {
+      const closers = new Closers();
+      onTestFinished(() => closers.closeAll());
+      await servers.ask("A", "SET", "tenant", "acme");
+      const env = {
+        UPSTASH_REDIS_REST_URL: await upstashFor({ url }, { closers }),
+        UPSTASH_REDIS_REST_TOKEN: "x",
+      };
+      const lock = textbookLock({
+        top: `const own = (await import("@upstash/redis")).Redis.fromEnv();
+          if ((await own.get("tenant")) !== "acme") throw new Error("no setting");
+          await own.${command}("tenant");`,
+      });
+      const result = await lab(`${RUN} --strategy`, [lock], env);
+
+      expect(result.exitCode, result.text).toBe(exitCode);
+      expect(await servers.ask("A", "GET", "tenant")).toBe("acme");
+    });
+});
+
+describe("a service that sends the lab no command", () => {
+  const SERVICE = write(
+    "service.mjs",
+    `import { setTimeout as nap } from "node:timers/promises";
+     import { Redis } from "ioredis";
+     const [store, lockedMs] = process.argv.slice(2);
+     const upstash = store === "upstash" && (await import("@upstash/redis")).Redis.fromEnv();
+     const redis = upstash || new Redis(process.env.OWN_URL);
+     const say = (lock) => console.log(JSON.stringify({ lock, resource: "job", time: Date.now() }));
+     for (let round = 0; round < 2000; round++, await nap(20 * Math.random())) {
+       if (performance.now() < Number(lockedMs) && !(await redis.setnx("job", "x"))) continue;
+       say("enter"); await nap(50); say("leave");
+       await redis.del("job");
+     }`,
+  );
+  const CHAOS = "chaos --nodes 1 --instances 2 --fail-on bug --duration";
+
+  test("is stopped early if it locks on the user's Redis", async () => {
+    const { exitCode, text } = await lab(`${CHAOS} 10m -- node`, [SERVICE, "own", "Infinity"]);
+
+    expect(exitCode, text).toBe(2);
+    expect(text).toContain(new URL(url).host);
+    expect(text).toContain("--env 'REDIS_PORT=${CHAOS_REDIS_PORT}'");
+    expect(text).not.toContain("still be starting");
+  });
+
+  test("still fails if it has no lock", async () => {
+    const { exitCode, text } = await lab(`${CHAOS} 10m -- node`, [SERVICE, "own", "0"]);
+
+    expect(exitCode, text).toBe(1);
+  });
+
+  releaseTest("runs on with the lab's Upstash as its store, until its sections overlap", async () => {
+    const env = { UPSTASH_REDIS_REST_URL: "http://127.0.0.1:1" };
+    const { exitCode, text } = await lab(`${CHAOS} 15s -- node`, [SERVICE, "upstash", "12000"], env);
+
+    expect(exitCode, text).toBe(1);
+  });
+});
