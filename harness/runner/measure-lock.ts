@@ -10,6 +10,8 @@ import { isSingleServerError, keyOfResource, NO_KEY } from "../execution/clients
 import { withPromises } from "../model/locks/lock-promises.ts";
 import { actOf } from "../evidence/commands/command-table.ts";
 import { acquiresOf } from "../evidence/leases/calls.ts";
+import { renewalIn, renewalKindOf } from "../evidence/leases/self-renewals.ts";
+import { type Renewal, RENEWAL_TEXTS } from "../model/locks/renewal.ts";
 import { UnsupportedError } from "../model/errors.ts";
 import type { PlannedFault } from "../model/faults/fault.ts";
 import { eventsAmong, eventsOf, hasEvent } from "../model/history/events-of.ts";
@@ -32,6 +34,8 @@ interface MeasuredLock {
   readonly keyOutlivesLease?: true;
   /** Set if the holder deletes its key as soon as its work has begun. */
   readonly hasNoLease?: true;
+  /** Absent if the lease is endless, or too long to wait for on real servers. */
+  readonly renewal?: Renewal;
   /** All that was learned. */
   readonly sentence: string;
 }
@@ -43,7 +47,6 @@ export interface LockToMeasure {
   readonly nodeCount: number | undefined;
 }
 
-const RENEWS = "A live holder renews the lock";
 const TTLS_MS = [1_000, 5_000] as const;
 /** A lease may be this much longer than its TTL, and still fit the usual schedules. */
 const MARGIN_MS = 1_500;
@@ -103,21 +106,22 @@ function* measureOn(lock: LockToMeasure): Experiment<MeasuredLock> {
   const leaseMs = Math.min(shortMs, longMs);
   const keyOutlivesLease =
     shortMs >= LEASE_MIN_MS && (expirySetBy(survey, "W1") ?? 0) > 2 * shortMs + MARGIN_MS;
-  const renewal = yield* renewalText(lock, survey, shortMs);
+  const renewal = yield* measuringRenewal(lock, survey, shortMs);
   const facts = [
     keysText(survey),
     isFixed
       ? `A holder that dies blocks others for ${blockedText(leaseMs)}, whatever TTL the lab asks for`
       : blockingText(shortMs, longMs),
     ...(keyOutlivesLease ? ["The key itself lives longer than that"] : []),
-    ...renewal,
+    ...(renewal === undefined ? [] : [RENEWAL_TEXTS[renewal].slice(0, -1)]),
     ...(isScaled ? [`The lab scales its pauses and outages to a TTL of ${blockedText(leaseMs)}`] : []),
   ];
   return {
     ...nodes,
     ...(isScaled && { leaseMs, ...(isFixed && { isFixed }) }),
     ...(keyOutlivesLease && { keyOutlivesLease }),
-    sentence: `${MEASURED} ${facts.join(". ")}.${renewal.includes(RENEWS) ? silenceNote(lock, survey) : ""}`,
+    sentence: `${MEASURED} ${facts.join(". ")}.`,
+    ...(renewal && { renewal }),
   };
 }
 
@@ -248,22 +252,21 @@ function planOf(
   return plan;
 }
 
-/** Says nothing if the lease is endless, or too long to wait for on real servers. */
-function* renewalText(lock: LockToMeasure, survey: CompletedRun, leaseMs: number): Experiment<string[]> {
+function* measuringRenewal(
+  lock: LockToMeasure,
+  survey: CompletedRun,
+  leaseMs: number,
+): Experiment<Renewal | undefined> {
   const isSurveyed = leaseMs <= 1.05 * TTLS_MS[0];
-  if (!isSurveyed && (leaseMs === Infinity || !lock.backend.isDeterministic)) return [];
+  if (!isSurveyed && (leaseMs === Infinity || !lock.backend.isDeterministic)) return undefined;
   const run = isSurveyed ? survey : yield* outlast(lock, leaseMs);
   const [, rival] = eventsOf(run, "acquire-granted");
   const release = eventsOf(run, "release-invoked").find(({ worker }) => worker === "W1");
-  if (release === undefined) return [];
-  return [rival !== undefined && rival.seq < release.seq ? "A live holder does not renew the lock" : RENEWS];
-}
-
-/** A lease has no `deadlineMs` at all if the lock reports neither a deadline nor a loss. */
-function silenceNote({ strategy }: LockToMeasure, survey: CompletedRun): string {
-  if (eventsOf(survey, "acquire-granted").some(({ deadlineMs }) => deadlineMs !== undefined)) return "";
-  const lack = isLockPath(strategy) ? "has no signal" : "reports no loss to the lab";
-  return ` Note: this lock renews itself but ${lack}, so it cannot tell its holder that a renewal has failed.`;
+  if (release === undefined) return undefined;
+  // On a busy machine, the holder's writes tell more than the time at which the rival got in.
+  const hasSenders = eventsOf(run, "key-set").some(({ by }) => by?.worker !== undefined);
+  if (hasSenders && !lock.backend.isDeterministic) return renewalIn(run) ?? "none";
+  return rival !== undefined && rival.seq < release.seq ? "none" : renewalKindOf(run);
 }
 
 function keysText({ header, keyLayout = NO_KEY }: CompletedRun): string {

@@ -16,8 +16,8 @@ import { keysOf } from "../evidence/keys/key-lives.ts";
 import { type Call, callsOf, requestOf } from "../evidence/leases/calls.ts";
 import { type Hold, holdsOf } from "../evidence/leases/holds.ts";
 import { endOfRun, type SpanMs } from "../evidence/moment.ts";
-import { workerPauses } from "../evidence/outages.ts";
-import { RECONNECT_ALLOWANCE_MS } from "../evidence/reachability.ts";
+import { delaysFor, workerPauses } from "../evidence/outages.ts";
+import { RECONNECT_ALLOWANCE_MS, touches } from "../evidence/reachability.ts";
 import { stallsOf } from "../evidence/stalls.ts";
 import { eventsOf, hasEvent } from "../model/history/events-of.ts";
 import { hasCalls, hasCalmPeriod, type History } from "../model/history/history.ts";
@@ -182,7 +182,8 @@ function wasHeldUp({ worker, believedUntil: { atMs } }: Hold, history: History):
 
 /**
  * A lease without a deadline lasts until the lock reports its loss, and a stalled lock can report nothing. To lose its
- * key at all, such a lock must have missed its renewals, which takes an unbroken stall of about half the TTL.
+ * key at all, such a lock must have missed its renewals, which takes an unbroken stall of about half the TTL. If a fault
+ * took the renewals, a short stall at the end of the lease is enough to make the report late.
  */
 function lateReport(hold: Hold, { fromMs }: SpanMs, history: History): readonly Lateness[] {
   const { worker, grant, granted, believedUntil } = hold;
@@ -192,8 +193,16 @@ function lateReport(hold: Hold, { fromMs }: SpanMs, history: History): readonly 
   if (keys.length > 0 && !keys.some(({ end, toMs }) => end.kind === "expired" && toMs <= expiredMs))
     return [];
   const { ttlMs } = requestOf(history, grant);
-  const byMs = Math.max(ttlMs / 2, believedUntil.atMs - fromMs);
-  return [{ worker, fromMs: fromMs - ttlMs, toMs: believedUntil.atMs, byMs, unbroken: "own" }];
+  const late = {
+    worker,
+    toMs: believedUntil.atMs,
+    byMs: believedUntil.atMs - fromMs,
+    unbroken: "own",
+  } as const;
+  const lastTtl = { fromMs: fromMs - ttlMs, toMs: fromMs };
+  return delaysFor(history, worker).some((delay) => touches(delay, lastTtl))
+    ? [{ ...late, fromMs: fromMs - history.header.schedulingGraceMs }]
+    : [{ ...late, fromMs: lastTtl.fromMs, byMs: Math.max(ttlMs / 2, late.byMs) }];
 }
 
 /** The share of a service's critical sections that may be set aside in a run that passes. */

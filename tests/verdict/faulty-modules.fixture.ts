@@ -16,6 +16,9 @@ export const useSmallLocks = (): ((name: SmallLock) => string) =>
 export const useMisleadingLocks = (): ((name: MisleadingLock) => string) =>
   useModules("misleading-locks.fixture.ts", "misleadingLock");
 
+export const useRenewingLocks = (): ((name: string) => string) =>
+  useModules("renewing-lock.fixture.ts", "renewingLock");
+
 function useModules(fixture: string, factory: string): (name: string) => string {
   const folder = mkdtempSync(join(tmpdir(), "redlock-lab-faulty-"));
   afterAll(() => rmSync(folder, { recursive: true, force: true }));

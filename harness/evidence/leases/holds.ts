@@ -128,7 +128,8 @@ export class Hold {
         this.#raise({ from: at, to: this.#deadlineOf(event) });
         break;
       case "deadline-moved":
-        this.#moveDeadline(momentAt(event.deadlineMs));
+        if (event.isRenewal) this.#raise({ from: at, to: momentAt(event.deadlineMs) });
+        else this.#moveDeadline(momentAt(event.deadlineMs));
         break;
       case "release-invoked":
         this.#end(at, "released");

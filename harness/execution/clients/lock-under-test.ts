@@ -37,7 +37,7 @@ export interface LockUnderTest<Held = unknown> {
   extend?(held: Held, ttlMs: number): Promise<Held | null>;
   /** `false`, `0` or a rejection means that the release was not confirmed. */
   release(held: Held): Promise<unknown>;
-  /** The lease's deadline on `clock`, or `undefined` if it is unknown. The lab checks that the keys outlive it. */
+  /** The lease's deadline on `clock`, or `undefined` if it is unknown. The lab keeps asking while the lock is held. */
   validUntilMs?(held: Held): number | undefined;
   /** `wall` (default) is `Date.now()`, so a clock step moves the deadline. `monotonic` is `performance.now()`. */
   readonly clock?: "wall" | "monotonic";

@@ -162,8 +162,8 @@ export const WORKER_EVENTS = [
   }),
   // That function threw before it returned a promise. It did no work, so the attempt counts as failed, and has no hold.
   event("job-threw-at-once", { worker: name, caller: name, resource: text }),
-  // The holder's clock was disturbed, or it shortened its own lease.
-  event("deadline-moved", { ...inHold, deadlineMs: ms }),
+  // The holder's clock was disturbed, it shortened its own lease, or its lock renewed itself and reported a later deadline.
+  event("deadline-moved", { ...inHold, deadlineMs: ms, isRenewal: z.literal(true).exactOptional() }),
 ] as const;
 
 const count = z.int().min(0);

@@ -1,5 +1,6 @@
 /** The third-party lock libraries that the lab can call. They are loaded from the user's node_modules. */
 
+import type { Renewal } from "./renewal.ts";
 import { type LabSettings, majorityOf } from "../plan/lab-settings.ts";
 import type { Client } from "./client.ts";
 
@@ -18,6 +19,8 @@ export interface LockLibrary {
    * away. `bounded`: clients that give up after the node timeout and send nothing twice.
    */
   readonly clients: "default" | "bounded";
+  /** Set if it renews itself. The lab does not measure a library. */
+  readonly renewal?: Renewal;
   /** Exports by package name, for a simulated process. Real workers load the packages themselves. */
   readonly loaded?: Readonly<Record<string, unknown>>;
 }
@@ -57,6 +60,7 @@ const WITH_DEFAULTS = [
     name: "redis-semaphore",
     package: "redis-semaphore",
     major: 5,
+    renewal: "reported",
     install: ["redis-semaphore@5.8.0", CLIENT],
     summary:
       "redis-semaphore's RedlockMutex from your node_modules, which refreshes itself as it does by default.",

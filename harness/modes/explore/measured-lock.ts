@@ -1,5 +1,6 @@
 /** Measures a user's lock before a search, and says what was learned. */
 import type { Backend } from "../../execution/backends/backend.ts";
+import { lockLibraryOf } from "../../model/locks/libraries.ts";
 import type { Experiment } from "../../runner/experiment.ts";
 import { acceptedNodeCounts, servesSeveralResources } from "./schedules/accepted-workloads.ts";
 import { type GeneratorOptions, NODES_MAX } from "./schedules/generate-schedule.ts";
@@ -9,7 +10,7 @@ import type { ExploreParameters } from "./output/explore-report.ts";
 /** What the schedules of a lock must respect. */
 export type Measured = Pick<
   ExploreParameters,
-  "nodeCount" | "nodeCounts" | "leaseMs" | "keyOutlivesLease" | "severalResources"
+  "nodeCount" | "nodeCounts" | "leaseMs" | "keyOutlivesLease" | "severalResources" | "renewal"
 >;
 
 /** Finds the numbers of nodes and resources, and the lease length, that the schedules must have. */
@@ -19,7 +20,8 @@ export function* measuringForSearch(
   say: (sentence: string) => void,
 ): Experiment<Measured> {
   const { strategy, nodeCount } = options;
-  if (!needsMeasuring(strategy)) return {};
+  const renewal = lockLibraryOf(strategy)?.renewal;
+  if (!needsMeasuring(strategy)) return { ...(renewal && { renewal }) };
   const {
     sentence,
     isFixed: _,

@@ -50,6 +50,7 @@ import {
   withGoodClock,
 } from "./ratings.ts";
 import { lingeringRenewal, stoppedRenewal } from "./rules/renewals.ts";
+import { renewalMistake } from "./rules/renewed-deadlines.ts";
 import * as section from "../service/section-facts.ts";
 import { callMistake } from "./rules/unsupported-calls.ts";
 import * as changes from "./rules/wrong-changes.ts";
@@ -365,6 +366,7 @@ const ROWS = {
       of: ofMinority,
     },
     leadsTo: OF_LONG_LEASES,
+    loss: (loss, run) => renewalMistake("minority", loss, run),
     minority: (minority, run) => callMistake("unsupported", minority, run),
   },
   "expired-grant": {
@@ -396,7 +398,7 @@ const ROWS = {
   // Leases that outlive their keys.
   "unnoticed-expiry": {
     meaning: "A lock that renews itself lost its keys, and the holder went on.",
-    fix: "Report the lock as lost one TTL after the last confirmed renewal was sent",
+    fix: "Report the lock as lost one TTL after the last confirmed renewal was sent, less a drift allowance. A renewal is confirmed only if a majority of all nodes renewed the key; an error or a timeout does not count",
     // If the cause cites a grant, the lock itself claimed a lease beyond its key, which is a bug. A service shows only
     // that its work went on. Its lock may have reported the loss, so that is only a missing safeguard.
     severity: {
@@ -436,7 +438,7 @@ const ROWS = {
     fix: "Read the clock before sending the first command, and add the TTL minus drift to that time",
     explains: ["lease-outlives-keys", "unprotected-lease"],
     isShare: true,
-    loss: overrun.lateStart,
+    loss: (loss, run) => overrun.lateStart(loss, run) ?? renewalMistake("late-start", loss, run),
   },
   "lease-outlives-keys": {
     meaning:
@@ -447,7 +449,7 @@ const ROWS = {
       of: withGoodClock(),
     },
     explains: ["unprotected-lease"],
-    loss: overrun.overclaim,
+    loss: (loss, run) => overrun.overclaim(loss, run) ?? renewalMistake("overclaim", loss, run),
   },
   "undecided-vote": {
     meaning: "Every node has answered and the votes are split, but the call never returns.",

@@ -14,6 +14,7 @@ import { type Call, callerOf, callsOf, requestOf } from "../../evidence/leases/c
 import { type Hold, holdOfKey, holdsById, holdsOf } from "../../evidence/leases/holds.ts";
 import { ownedGrant } from "../../evidence/leases/inferred-leases.ts";
 import { noKeyOf } from "../../evidence/leases/inferred-owners.ts";
+import { reportedRenewals } from "../../evidence/leases/self-renewals.ts";
 import type { SpanMs } from "../../evidence/moment.ts";
 import { beganMs, linkOutages, nodeOutages, workerPauses } from "../../evidence/outages.ts";
 import { roundOf } from "../../evidence/rounds.ts";
@@ -191,8 +192,9 @@ export interface Loss {
    * - `suspension`: its machine was suspended.
    * - `deadline`: its deadline lay after the key's expiry.
    * - `silence`: its lease lasts until the lock reports a loss, and the lock did not report this one.
+   * - `renewal`: the lock renewed itself, and then reported a deadline after the expiry of its quorum.
    */
-  readonly outlivedBy?: "suspension" | "deadline" | "silence" | undefined;
+  readonly outlivedBy?: "suspension" | "deadline" | "silence" | "renewal" | undefined;
   /** The first grant with a deadline after the key's end. */
   readonly grant?: Grant | undefined;
   /** The command that set the key's expiry during that grant's call. */
@@ -218,11 +220,14 @@ export function lossOf(history: History, hold: Hold, lost: KeyLife): Loss {
 
 function whyOutlived(history: History, { hold, key, grant }: Loss): Loss["outlivedBy"] {
   if (eventsOf(history, "worker-suspended").some(({ worker }) => worker === hold.worker)) return "suspension";
-  if (grant === undefined || typeof grant.deadlineMs === "number") return "deadline";
-  // This lease has no deadline, and lasts until the lock reports a loss. While a quorum of its keys remains, there is
-  // no loss to report. So only an expiry that costs the quorum counts as silence.
-  const owned = grant.deadlineMs === null ? ownedGrant(history, hold.grant) : undefined;
-  return owned && key.toMs >= quorumExpiryMs(history, owned, "earliest") ? "silence" : undefined;
+  const isRenewed = reportedRenewals(history, hold).some(
+    ({ deadlineMs, seq }) => deadlineMs > key.toMs && seq < (grant?.seq ?? Infinity),
+  );
+  if (!isRenewed && (grant === undefined || typeof grant.deadlineMs === "number")) return "deadline";
+  // A lock that renews itself may let the keys of a minority expire. So only an expiry that costs the quorum counts.
+  const owned = isRenewed || grant?.deadlineMs === null ? ownedGrant(history, hold.grant) : undefined;
+  if (owned === undefined || key.toMs < quorumExpiryMs(history, owned, "earliest")) return undefined;
+  return isRenewed ? "renewal" : "silence";
 }
 
 export const lostText = ({ hold }: Loss): string => `lost ${hold.worker}'s key during the lease`;

@@ -1,4 +1,8 @@
-/** Polls a lock's deadline, which moves in run time when the clock that it is based on is stepped. */
+/**
+ * Follows the deadline of a lock while it is held. It moves for two reasons: the lock renews itself and reports a new
+ * one, or the clock that it is based on is stepped.
+ */
+import type { EventOf } from "../../../model/history/event.ts";
 import { deadlineOn, type RunClock } from "../../infra/run-clock.ts";
 import type { LockUnderTest } from "../lock-under-test.ts";
 
@@ -6,33 +10,48 @@ const POLL_MS = 20;
 /** The wall clock shows whole milliseconds, and is slewed all the time. */
 const STEP_MIN_MS = 5;
 
+/** The deadline is on the axis of the run. */
+export type DeadlineMove = Pick<EventOf<"deadline-moved">, "deadlineMs" | "isRenewal">;
+
 export class DeadlineWatch {
   readonly #clock: DeadlineClock;
-  readonly #onMoved: (deadlineMs: number) => void;
+  readonly #onMoved: (move: DeadlineMove) => void;
   #timer: NodeJS.Timeout | undefined;
 
-  /** @param onMoved gets the deadline on the axis of the run. */
-  constructor(clock: DeadlineClock, onMoved: (deadlineMs: number) => void) {
+  constructor(clock: DeadlineClock, onMoved: (move: DeadlineMove) => void) {
     this.#clock = clock;
     this.#onMoved = onMoved;
   }
 
   /**
-   * Watches this deadline from now on, and no other.
+   * Watches this lease from now on, and no other.
    *
-   * @returns it on the axis of the run.
+   * @param read asks the lock for its current deadline. With `undefined`, the last one stands.
+   * @returns the first deadline on the axis of the run.
    */
-  watch(validUntilMs: number): number {
+  watch(validUntilMs: number, read: () => number | undefined): number {
     this.stop();
-    const firstMs = this.#clock.toRunMs(validUntilMs);
-    let knownMs = firstMs;
-    this.#timer = setInterval(() => {
-      const deadlineMs = this.#clock.toRunMs(validUntilMs);
-      if (Math.abs(deadlineMs - knownMs) < STEP_MIN_MS) return;
-      knownMs = deadlineMs;
-      this.#onMoved(deadlineMs);
-    }, POLL_MS).unref();
-    return firstMs;
+    const clock = this.#clock;
+    let known = { validUntilMs, runMs: clock.toRunMs(validUntilMs) };
+    let lookedMs = clock.nowMs();
+    let isWithdrawn = false;
+    const look = (): void => {
+      const previousMs = lookedMs;
+      lookedMs = clock.nowMs();
+      const toldMs = read() ?? known.validUntilMs;
+      const runMs = clock.toRunMs(toldMs);
+      const isNew = Math.abs(toldMs - known.validUntilMs) >= STEP_MIN_MS;
+      if (!isNew && Math.abs(runMs - known.runMs) < STEP_MIN_MS) return;
+      const isRenewal = isNew && toldMs > known.validUntilMs && clock.leftMs(toldMs) >= STEP_MIN_MS;
+      if (isWithdrawn && !isRenewal) return;
+      isWithdrawn = isNew && clock.leftMs(toldMs) < STEP_MIN_MS;
+      // A lock may report a loss with a deadline of 0. Its holder still trusted the lease at the previous look.
+      const deadlineMs = isWithdrawn ? Math.min(known.runMs, previousMs) : runMs;
+      known = { validUntilMs: toldMs, runMs };
+      this.#onMoved({ deadlineMs, ...(isRenewal && { isRenewal }) });
+    };
+    this.#timer = setInterval(look, POLL_MS).unref();
+    return known.runMs;
   }
 
   stop(): void {
@@ -49,6 +68,11 @@ export class DeadlineClock {
   constructor(run: Pick<RunClock, "nowMs">, name: ClockName = "wall") {
     this.#run = run;
     this.#name = name;
+  }
+
+  /** The time of the run. */
+  nowMs(): number {
+    return this.#run.nowMs();
   }
 
   /** The remaining time on the lock's clock; negative after the deadline. */

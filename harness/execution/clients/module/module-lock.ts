@@ -16,7 +16,7 @@ import type {
   WorkerLock,
 } from "../worker-lock.ts";
 import type { WorkerInit } from "../worker-protocol.ts";
-import { DeadlineClock, DeadlineWatch, withHeartbeat } from "./deadline-watch.ts";
+import { DeadlineClock, type DeadlineMove, DeadlineWatch, withHeartbeat } from "./deadline-watch.ts";
 
 /** A user's lock, or the lab's wrapper around an adapter. */
 export interface ForeignLock<Lease = unknown> extends Omit<LockUnderTest<Lease>, "value"> {
@@ -61,6 +61,7 @@ export class ModuleLock implements WorkerLock {
   readonly #settings: Settings;
   #held: Held | undefined;
   #deadlineMs = -Infinity;
+  #isExtending = false;
   #hasThrownAtOnce = false;
 
   constructor(lock: ForeignLock, settings: Settings, context: LockContext) {
@@ -69,8 +70,9 @@ export class ModuleLock implements WorkerLock {
     this.#settings = settings;
     this.#context = context;
     this.#clock = new DeadlineClock(clock, lock.clock);
-    this.#watch = new DeadlineWatch(this.#clock, (deadlineMs) => {
-      if (this.#held !== undefined) this.#noteMoved(this.#held.hold, deadlineMs);
+    this.#watch = new DeadlineWatch(this.#clock, (move) => {
+      if (move.isRenewal) this.#deadlineMs = move.deadlineMs;
+      if (this.#held !== undefined) this.#noteMoved(this.#held.hold, move);
     });
   }
 
@@ -107,8 +109,10 @@ export class ModuleLock implements WorkerLock {
 
   async extend(ttlMs: number): Promise<Extended | Failed> {
     const { lock, hold } = this.#current();
+    this.#isExtending = true;
     const extending = outcomeOf(async () => await this.#lock.extend?.(lock, ttlMs));
     const { value: outcome, lastBeatMs } = await this.#watched(extending, ttlMs);
+    this.#isExtending = false;
     if (outcome.kind === "failed") {
       this.#errorNoter("extend", hold)(outcome);
       return { kind: "failed", code: codeOf(outcome.cause) };
@@ -117,7 +121,7 @@ export class ModuleLock implements WorkerLock {
     const beforeMs = this.#deadlineMs;
     const extended = this.#deadlineOf(validUntilOf(this.#lock, this.#held.lock));
     // The extension shortened the lease.
-    if (this.#deadlineMs < beforeMs) this.#noteMoved(hold, this.#deadlineMs);
+    if (this.#deadlineMs < beforeMs) this.#noteMoved(hold, { deadlineMs: this.#deadlineMs });
     return { kind: "extended", ...undecidedAt(lastBeatMs), ...extended };
   }
 
@@ -172,10 +176,21 @@ export class ModuleLock implements WorkerLock {
 
   #deadlineOf(validUntilMs: number | undefined): { readonly deadlineMs?: Deadline } {
     this.#watch.stop();
-    this.#deadlineMs = validUntilMs === undefined ? -Infinity : this.#watch.watch(validUntilMs);
+    this.#deadlineMs =
+      validUntilMs === undefined ? -Infinity : this.#watch.watch(validUntilMs, () => this.#toldDeadline());
     if (validUntilMs !== undefined) return { deadlineMs: this.#deadlineMs };
     const holdsUntilLost = this.#lock.holdsUntilLost?.(this.#held?.lock) ?? this.#lock.signal !== undefined;
     return holdsUntilLost ? { deadlineMs: null } : {};
+  }
+
+  /** During the lab's own extension, the handle may already be void: redlock 5 sets its deadline to 0. */
+  #toldDeadline(): number | undefined {
+    try {
+      return this.#isExtending ? undefined : validUntilOf(this.#lock, this.#current().lock);
+    } catch {
+      // A lock may forget a lease that is over, and then have no answer.
+      return undefined;
+    }
   }
 
   #watched<Value>(call: Promise<Value>, ttlMs: number): ReturnType<typeof withHeartbeat<Value>> {
@@ -197,9 +212,9 @@ export class ModuleLock implements WorkerLock {
     };
   }
 
-  #noteMoved(hold: HoldId, deadlineMs: number): void {
+  #noteMoved(hold: HoldId, move: DeadlineMove): void {
     const { note, worker } = this.#context;
-    note({ kind: "deadline-moved", worker, hold, deadlineMs });
+    note({ kind: "deadline-moved", worker, hold, ...move });
   }
 
   #noteLoss({ lock, hold }: Held): void {

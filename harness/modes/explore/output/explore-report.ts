@@ -2,6 +2,7 @@
 import { z } from "zod";
 import { BACKEND_NAMES } from "../../../execution/backends/backend.ts";
 import { UsageError } from "../../../model/errors.ts";
+import { RENEWALS } from "../../../model/locks/renewal.ts";
 import { allowanceOf } from "../../../model/plan/allowance.ts";
 import { PLAIN_ERRORS } from "../../../model/schema-errors.ts";
 import { type Finding, rankOf } from "../../../verdict/findings.ts";
@@ -39,6 +40,8 @@ const PARAMETERS = z.object({
   keyOutlivesLease: z.literal(true).exactOptional(),
   /** The lock was measured to keep two resources apart. */
   severalResources: z.literal(true).exactOptional(),
+  /** Whether the lock was measured to renew itself, and what it then tells its holder. */
+  renewal: z.enum(RENEWALS).exactOptional(),
   failOn: severity,
   first: z.literal(true).exactOptional(),
 });

@@ -14,6 +14,7 @@ import {
   textbookSettings,
 } from "../../../model/locks/libraries.ts";
 import { withPromises } from "../../../model/locks/lock-promises.ts";
+import type { Renewal } from "../../../model/locks/renewal.ts";
 import { faultDurationMs, type PlannedFault } from "../../../model/faults/fault.ts";
 import type { Trigger } from "../../../model/faults/trigger.ts";
 import {
@@ -65,6 +66,7 @@ export interface GeneratorOptions {
   /** Set for a lock whose leases have this length, whatever the TTL. */
   readonly leaseMs?: number;
   readonly keyOutlivesLease?: true;
+  readonly renewal?: Renewal;
 }
 
 export const NODES_MAX = 7;

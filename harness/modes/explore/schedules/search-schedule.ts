@@ -4,6 +4,7 @@
  * schedule replaces none, so a search of 50 schedules runs the first 50 of its seed, as any longer search does.
  */
 import { isForeignLock } from "../../../model/locks/libraries.ts";
+import { isRenewing } from "../../../model/locks/renewal.ts";
 import type { RunPlan } from "../../../model/plan/run-plan.ts";
 import { RandomStream } from "../../../model/random-stream.ts";
 import type { Severity } from "../../../model/severity.ts";
@@ -69,8 +70,9 @@ export function systematicDraftsFor(options: Omit<ScheduleOptions, "seed">): rea
   const { strategy, faultsMax, nodeCount = MEASURED_NODE_COUNT } = options;
   if (!isForeignLock(strategy)) return [];
   const hasSeveral = options.severalResources === true;
-  const key = `${nodeCount} ${hasSeveral}`;
-  const drafts = DRAFTS.get(key) ?? systematicDrafts(nodeCount, hasSeveral);
+  const renews = isRenewing(options.renewal);
+  const key = `${nodeCount} ${hasSeveral} ${renews}`;
+  const drafts = DRAFTS.get(key) ?? systematicDrafts(nodeCount, { hasSeveralResources: hasSeveral, renews });
   DRAFTS.set(key, drafts);
   return drafts.filter(({ faults }) => faults.length <= faultsMax);
 }

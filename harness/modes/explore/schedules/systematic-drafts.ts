@@ -20,6 +20,7 @@ import { RandomStream } from "../../../model/random-stream.ts";
 import { WORKER_DEFAULTS, type WorkerPlan } from "../../../model/workload/worker-plan.ts";
 import { FOREIGN_PATTERNS, SECOND_RESOURCE } from "../patterns/foreign-patterns.ts";
 import { after, type Draft, HOLDER, RIVAL, withPattern } from "../patterns/pattern.ts";
+import { renewalDrafts } from "./renewal-drafts.ts";
 
 const TTL_MS = 1_000;
 /** A reply this late misses the node timeout, but arrives within the lease. */
@@ -98,8 +99,16 @@ const LINK_FAULTS = [
   brokenConnection,
 ];
 
+interface Abilities {
+  readonly hasSeveralResources: boolean;
+  readonly renews: boolean;
+}
+
 /** The most telling drafts come first, because a short search has no room for all. */
-export function systematicDrafts(nodeCount: number, hasSeveralResources: boolean): readonly Draft[] {
+export function systematicDrafts(
+  nodeCount: number,
+  { hasSeveralResources, renews }: Abilities,
+): readonly Draft[] {
   const settings: LabSettings = {
     ...DEFAULT_SETTINGS,
     nodeCount,
@@ -131,6 +140,7 @@ export function systematicDrafts(nodeCount: number, hasSeveralResources: boolean
   return [
     ...disturbed([...CALLS.map(throwingIfLate), ...SECOND_COMMANDS], errors),
     ...(hasSeveralResources ? [100, 1_500].map((delayMs) => twoResources(settings, delayMs)) : []),
+    ...(renews ? renewalDrafts(nodeCount).values() : []),
     ...LINK_FAULTS.flatMap((disturb) => disturbed(CALLS, disturb)),
     ...disturbed([QUICK_RETURN], errors),
     ...troubledHolders(settings),

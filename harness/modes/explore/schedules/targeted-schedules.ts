@@ -5,12 +5,15 @@
 import type { Backend } from "../../../execution/backends/backend.ts";
 import { isForeignLock } from "../../../model/locks/libraries.ts";
 import { withPromises } from "../../../model/locks/lock-promises.ts";
+import { applied, granted, inOrder } from "../../../model/plan/builders.ts";
 import { firstOutside } from "../../../model/plan/envelope.ts";
 import { DEFAULT_SETTINGS, type LabSettings } from "../../../model/plan/lab-settings.ts";
 import { longestLifetimeMs, type RunPlan } from "../../../model/plan/run-plan.ts";
 import type { Scenario } from "../../../model/plan/scenario.ts";
 import { listRuns } from "../../../runner/run-list.ts";
-import type { GeneratorOptions } from "./generate-schedule.ts";
+import { HOLDER } from "../patterns/pattern.ts";
+import { type GeneratorOptions, planFrom } from "./generate-schedule.ts";
+import { renewalDrafts, RENEWALS_ON_SERVERS } from "./renewal-drafts.ts";
 import { fittedToLock } from "./scale-schedule.ts";
 
 /** Each breaks one assumption of Redlock, so it runs only if `allow` lifts that assumption. */
@@ -50,11 +53,32 @@ export function targetedSchedules(catalogue: Catalogue, options: GeneratorOption
   for (const nodeCount of nodeCountsOf(options)) {
     const plansOf = (names: readonly string[]): readonly RunPlan[] =>
       names.flatMap((name) => scheduleOf(name, catalogue, { ...options, nodeCount }) ?? []);
-    const essential = plansOf(ESSENTIAL);
-    if (essential.length > 0)
-      return { plans: [...essential, ...plansOf(RARER_BUGS)], essentialCount: essential.length };
+    const common = plansOf(ESSENTIAL);
+    if (common.length === 0) continue;
+    const essential = [...common, ...renewalSchedules(catalogue.backend, { ...options, nodeCount })];
+    return { plans: [...essential, ...plansOf(RARER_BUGS)], essentialCount: essential.length };
   }
   return { plans: [], essentialCount: 0 };
+}
+
+/** The catalogue's scenarios of renewal call `extend`, so a lock that renews itself needs schedules of its own. */
+function renewalSchedules(
+  backend: Backend,
+  options: GeneratorOptions & { readonly nodeCount: number },
+): readonly RunPlan[] {
+  const { renewal, leaseMs, nodeCount, seed, faultsMax } = options;
+  // The measurement does not wait for a long lease, so such a lock may renew too.
+  if (renewal === undefined ? leaseMs === undefined : renewal === "none") return [];
+  return [...renewalDrafts(nodeCount)]
+    .filter(([name, { faults }]) => RENEWALS_ON_SERVERS.includes(name) && faults.length <= faultsMax)
+    .map(([variant, draft]) => {
+      const staging = draft.faults.slice(-1).map(({ id }) => inOrder(granted(HOLDER), applied(id)));
+      return fittedToLock(
+        { ...planFrom(draft, seed, options), workers: draft.workers, variant, staging },
+        options,
+      );
+    })
+    .filter((plan) => backend.whyNot(plan) === undefined);
 }
 
 function nodeCountsOf({ nodeCount, nodeCounts }: GeneratorOptions): readonly number[] {

@@ -1,0 +1,106 @@
+/**
+ * The schedules for a lock that renews itself. A renewal can make each mistake that an acquire can, but the next good
+ * renewal covers it up. So these schedules let the lock renew, and then keep it from renewing until its keys expire:
+ *
+ *        0 ms   W1 acquires, and works for 2,600 ms. W2 keeps asking
+ *      950 ms   W1's requests no longer reach the nodes
+ *    1,950 ms   by now the keys have expired, and the lock must have told W1
+ */
+import type { Fault } from "../../../model/faults/fault.ts";
+import { type NamedFault, planSequence, planWorker, whenAllHold } from "../../../model/plan/builders.ts";
+import {
+  DEFAULT_SETTINGS,
+  type LabSettings,
+  majorityOf,
+  nodeNames,
+} from "../../../model/plan/lab-settings.ts";
+import { after, type Draft, HOLDER, RIVAL } from "../patterns/pattern.ts";
+
+const TTL_MS = 1_000;
+/** Any lock that renews has done so once by this time. */
+const RENEWED_MS = 950;
+const WORK_MS = 2_600;
+const NODE_TIMEOUT_MS = 300;
+/** Both exceed the drift allowance. The short delay is for a lock that has a shorter timeout of its own. */
+const REPLY_DELAYS_MS = { long: 200, short: 30 } as const;
+
+interface Outline {
+  readonly beforeAcquire?: readonly Fault[];
+  readonly afterGrant?: readonly Fault[];
+  readonly afterRenewal: readonly Fault[];
+}
+
+/** A search on real servers has time only for these. */
+export const RENEWALS_ON_SERVERS = ["renewal-cut-off", "renewal-bare-quorum", "renewal-slow-replies"];
+
+/** By name. A lock on fewer than three nodes has no node to spare, and so no schedule with a bare quorum. */
+export function renewalDrafts(nodeCount: number): ReadonlyMap<string, Draft> {
+  const quorum = majorityOf(nodeCount);
+  const settings = { ...DEFAULT_SETTINGS, nodeCount, quorum, ttlMs: TTL_MS, nodeTimeoutMs: NODE_TIMEOUT_MS };
+  const all = nodeNames(nodeCount);
+  const [voter, spare] = [all.slice(0, 1), all.slice(quorum)];
+  const fast = (node: string): Fault => ({ kind: "skew-clock", node, rate: 1 + 0.9 * settings.driftFactor });
+  const outlines: Readonly<Record<string, Outline>> = {
+    // A timeout, a closed connection or an error is taken for a vote.
+    "renewal-cut-off": { afterRenewal: [silenced(all)] },
+    "renewal-refused": { afterRenewal: [refused(all)] },
+    "renewal-errors": { afterRenewal: errors(all, WORK_MS - RENEWED_MS - 300) },
+    // The new deadline starts too late, or has no drift allowance.
+    "renewal-slow-replies": { afterGrant: [slow(all, REPLY_DELAYS_MS.long)], afterRenewal: [silenced(all)] },
+    "renewal-late-replies": { afterGrant: [slow(all, REPLY_DELAYS_MS.short)], afterRenewal: [silenced(all)] },
+    "renewal-drift": { afterGrant: all.slice(0, quorum).map(fast), afterRenewal: [silenced(all)] },
+    // The votes are miscounted. The spare nodes do not answer, or they answer that they have no key.
+    ...(spare.length > 0 && {
+      "renewal-bare-quorum": { beforeAcquire: [refused(spare)], afterRenewal: [refused(voter)] },
+      "renewal-missing-keys": { beforeAcquire: errors(spare, 100), afterRenewal: [silenced(voter)] },
+    }),
+  };
+  return new Map(Object.entries(outlines).map(([name, outline]) => [name, draftOf(outline, settings)]));
+}
+
+const LINK = { workers: [HOLDER], forMs: WORK_MS } as const;
+
+/** Replies still arrive. If one were lost, the keys would outlast the lease that the lock knows of, and hide its mistake. */
+const silenced = (nodes: readonly string[]): Fault => ({
+  kind: "cut-link",
+  ...LINK,
+  nodes,
+  how: "lose",
+  direction: "request",
+});
+const refused = (nodes: readonly string[]): Fault => ({ kind: "cut-link", ...LINK, nodes, how: "refuse" });
+const slow = (nodes: readonly string[], latencyMs: number): Fault => ({
+  kind: "slow-link",
+  ...LINK,
+  nodes,
+  direction: "reply",
+  latencyMs,
+});
+const errors = (nodes: readonly string[], forMs: number): readonly Fault[] =>
+  nodes.map((node) => ({ kind: "errors", node, reply: "READONLY", forMs }));
+
+function draftOf(
+  { beforeAcquire = [], afterGrant = [], afterRenewal }: Outline,
+  settings: LabSettings,
+): Draft {
+  const first = planSequence(beforeAcquire.map((fault, index): NamedFault => [`f${index + 1}`, fault]));
+  const later = [
+    ...afterGrant.map((fault) => ({ when: after("acquire-granted"), fault })),
+    ...afterRenewal.map((fault) => ({ when: after("acquire-granted", RENEWED_MS), fault })),
+  ];
+  return {
+    settings,
+    workers: [
+      planWorker(HOLDER, settings, { startWhen: whenAllHold(first), waitMs: TTL_MS, workMs: WORK_MS }),
+      planWorker(RIVAL, settings, {
+        startWhen: after("acquire-granted", RENEWED_MS),
+        waitMs: WORK_MS,
+        workMs: 700,
+      }),
+    ],
+    faults: [
+      ...first,
+      ...later.map((planned, index) => ({ id: `f${first.length + index + 1}`, ...planned })),
+    ],
+  };
+}
