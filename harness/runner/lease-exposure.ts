@@ -6,6 +6,7 @@
 import { knownOf } from "../evidence/known.ts";
 import type { Hold } from "../evidence/leases/holds.ts";
 import type { SpanMs } from "../evidence/moment.ts";
+import { keyLossOf } from "../model/faults/fault-catalogue.ts";
 import type { Fault } from "../model/faults/fault.ts";
 import type { NodeName } from "../model/history/event.ts";
 import { eventsAmong } from "../model/history/events-of.ts";
@@ -81,33 +82,9 @@ function writesOf({ hold, history }: Lease): readonly Write[] {
 function takesKey(fault: Fault, { hold, plan, history }: Lease): boolean {
   // A guarded node must not vote after it has lost its data. `danger` tests that on the votes, whenever the node is back.
   const isGuarded = history.header.longestLifetimeMs !== undefined && knownOf(history).hasVotes;
-  switch (fault.kind) {
-    case "crash-node":
-    case "lose-power": {
-      const { persistence } = plan.settings;
-      const isOnDisk = fault.kind === "crash-node" ? persistence !== "none" : persistence === "aof-always";
-      return (
-        !isGuarded && (!isOnDisk || fault.snapshotAgeMs !== undefined || fault.persistence !== undefined)
-      );
-    }
-    case "exchange-node":
-    case "flush-node":
-      return !isGuarded;
-    case "fail-over":
-    case "fail-back": {
-      const isHeld = plan.faults.some(
-        (one) => one.fault.kind === "hold-replication" && one.fault.node === fault.node,
-      );
-      const isBehind =
-        fault.kind === "fail-over" ? fault.outrunsReplication === true : fault.snapshotAgeMs !== undefined;
-      return !isGuarded && (isHeld || isBehind);
-    }
-    case "evict-key":
-    case "delete-key":
-      return fault.resource === hold.resource;
-    default:
-      return false;
-  }
+  const loss = keyLossOf(fault, plan);
+  if (loss === "named-key") return "resource" in fault && fault.resource === hold.resource;
+  return loss === "any-key" && !isGuarded;
 }
 
 /** How far the fault has put the node's clock ahead within the span. */

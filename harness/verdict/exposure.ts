@@ -9,17 +9,21 @@
  * The restart can defeat a lease, so it alone is counted as harmful. Harm without such a fault counts against all.
  */
 import { z } from "zod";
+import { renewalIn } from "../evidence/leases/self-renewals.ts";
 import type { CheckerId } from "../model/checker-name.ts";
-import { type Situation, situationOf, SITUATIONS } from "../model/faults/situations.ts";
+import { situationOf, SITUATIONS } from "../model/faults/situations.ts";
 import type { EventOf } from "../model/history/event.ts";
 import { eventsOf } from "../model/history/events-of.ts";
 import { hasCalls, type History } from "../model/history/history.ts";
+import { RENEWALS } from "../model/locks/renewal.ts";
 import type { DataOf } from "../model/plan/plan-schema.ts";
 import type { RunPlan } from "../model/plan/run-plan.ts";
 import type { Evidence } from "./checker.ts";
 import { checkActualOverlap } from "./exclusion/mutual-exclusion.ts";
+import { type Meeting, testedBy } from "./doses.ts";
+import { lateHolderIn } from "./late-holders.ts";
 import { lastingFaults, relevantFaults } from "./relevant-faults.ts";
-import type { CheckerResult } from "./run-result.ts";
+import type { CheckerResult, RunResult } from "./run-result.ts";
 
 const count = z.int().min(0);
 
@@ -28,6 +32,10 @@ export const EXPOSURE = z.object({
   situations: z.record(z.string(), z.object({ met: count, harmed: count })),
   /** The runs in which two critical sections overlapped. */
   overlapCount: count,
+  /** The runs in which a holder was late, by what had happened to it (late-holders.ts). */
+  lateHolders: z.record(z.string(), count).exactOptional(),
+  /** Set if the lock was seen to renew itself. */
+  renewal: z.enum(RENEWALS).exactOptional(),
   /** The least and the most. */
   nodeCounts: z.tuple([count, count]),
   ttlsMs: z.tuple([z.number(), z.number()]),
@@ -41,25 +49,26 @@ interface JudgedRun {
   readonly checkers: readonly Pick<CheckerResult, "checker" | "verdict">[];
 }
 
-interface Meeting {
-  readonly situation: Situation;
-  readonly fromMs: number;
-  readonly toMs: number;
-}
-
 export function exposureOf(judged: JudgedRun): Exposure {
   const run = withOverlaps(judged);
   const { header } = run.history;
   const meetings = meetingsOf(run);
-  const harmful = new Set(harmsOf(run).flatMap((harm) => blamedFor(harm, meetings, run.history)));
+  const blamed = new Set(harmsOf(run).flatMap((harm) => blamedFor(harm, meetings, run.history)));
+  const isSaved = isDataSaved({ header, checkers: run.checkers });
   const situations: Record<string, { met: number; harmed: number }> = {};
   for (const meeting of meetings) {
-    const counts = (situations[meeting.situation] ??= { met: 0, harmed: 0 });
+    const situation = blamed.has(meeting) ? meeting.situation : testedBy(meeting, meetings, run.history);
+    if (situation === undefined) continue;
+    const counts = (situations[situation] ??= { met: 0, harmed: 0 });
     counts.met += 1;
-    counts.harmed += Number(harmful.has(meeting));
+    counts.harmed += Number(blamed.has(meeting) && !isSaved);
   }
+  const late = evidenceOf(run, "actual").flatMap((overlap) => lateHolderIn(overlap, run.history) ?? []);
+  const renewal = renewalIn(run.history);
   return {
     situations,
+    ...(late.length > 0 && { lateHolders: Object.fromEntries(late.map((why) => [why, 1])) }),
+    ...(renewal && { renewal }),
     overlapCount: Number(evidenceOf(run, "actual").length > 0),
     nodeCounts: [header.nodes.length, header.nodes.length],
     ttlsMs: [header.ttlMs, header.ttlMs],
@@ -78,7 +87,18 @@ export function addExposures(left: Exposure | undefined, right: Exposure | undef
     Math.max(left[name][1], right[name][1]),
   ];
   const overlapCount = left.overlapCount + right.overlapCount;
-  return { situations, overlapCount, nodeCounts: range("nodeCounts"), ttlsMs: range("ttlsMs") };
+  const lateHolders = { ...left.lateHolders };
+  for (const [why, runCount] of Object.entries(right.lateHolders ?? {}))
+    lateHolders[why] = runCount + (lateHolders[why] ?? 0);
+  const renewal = RENEWALS.find((kind) => kind === left.renewal || kind === right.renewal);
+  return {
+    situations,
+    ...((left.lateHolders ?? right.lateHolders) && { lateHolders }),
+    ...(renewal && { renewal }),
+    overlapCount,
+    nodeCounts: range("nodeCounts"),
+    ttlsMs: range("ttlsMs"),
+  };
 }
 
 /** A search leaves out the checker of overlapping sections, because they cannot fail it. */
@@ -100,7 +120,9 @@ function meetingsOf({ history, plan }: JudgedRun): readonly Meeting[] {
     const situation = usual === "short-pause" && endsLease ? "long-pause" : usual;
     // `chaos` passes only if each chosen fault hit a holder, but it also pauses instances for its own ends.
     const hasMet = relevant.has(event.fault) || (!hasCalls(header) && situation !== "short-pause");
-    return situation !== undefined && hasMet ? [{ situation, ...span }] : [];
+    const { nodes, workers } = event;
+    const fault = plan?.faults.find(({ id }) => id === event.fault)?.fault;
+    return situation !== undefined && hasMet ? [{ situation, nodes, workers, fault, ...span }] : [];
   };
   const failedJobs = eventsOf(history, "job").filter(({ step }) => step === "threw");
   return [
@@ -112,7 +134,7 @@ function meetingsOf({ history, plan }: JudgedRun): readonly Meeting[] {
   ];
 }
 
-function evidenceOf({ checkers }: JudgedRun, name: CheckerId): readonly Evidence[] {
+function evidenceOf({ checkers }: Pick<JudgedRun, "checkers">, name: CheckerId): readonly Evidence[] {
   const verdict = checkers.find(({ checker }) => checker === name)?.verdict;
   return verdict?.kind === "invalid" ? verdict.evidence : [];
 }
@@ -124,13 +146,16 @@ interface Harm {
 }
 
 /** An overlap is no harm if fencing tokens or `--verify` show that the data is whole. */
-function harmsOf(run: JudgedRun): readonly Harm[] {
-  const { header } = run.history;
-  const stale = evidenceOf(run, "stale");
+export function isDataSaved(run: Pick<JudgedRun, "checkers"> & Pick<RunResult, "header">): boolean {
   const isVerified = run.checkers.some(
     ({ checker, verdict }) => checker === "service:verify" && verdict.kind === "valid",
   );
-  if (stale.length === 0 && (header.fencing || isVerified)) return [];
+  return evidenceOf(run, "stale").length === 0 && (run.header?.fencing === true || isVerified);
+}
+
+function harmsOf(run: JudgedRun): readonly Harm[] {
+  const { header } = run.history;
+  const stale = evidenceOf(run, "stale");
   const ofLeases = [...evidenceOf(run, "declared"), ...evidenceOf(run, "danger")];
   const defeated = hasCalls(header) && ofLeases.length === 0 ? "holder" : undefined;
   return [

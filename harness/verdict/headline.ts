@@ -2,6 +2,8 @@
 import { hasCalls } from "../model/history/history.ts";
 import { isForeignLock } from "../model/locks/libraries.ts";
 import { writeConflicts } from "../evidence/logs/fencing.ts";
+import { isKeyEvent } from "../evidence/keys/key-change.ts";
+import type { Evidence } from "./checker.ts";
 import { countText } from "../model/number-text.ts";
 import { areRelated } from "./causes/facts.ts";
 import { reportedWrites } from "./resource/reported-writes.ts";
@@ -200,9 +202,16 @@ export function harmOf(
   { code, seqs }: { readonly code: string; readonly seqs: readonly number[] },
 ): string {
   const { header, events } = run;
+  // A stale write at 1,600 ms is not the harm of a DEL at 1,618 ms.
+  const command = seqs.map((seq) => events[seq]).findLast(isKeyEvent);
+  const follows = (evidence: Evidence): boolean =>
+    command === undefined || evidence.seqs.includes(command.seq) || evidence.toMs > command.atMs;
   const [finding] = violationsOf(run).flatMap((one): readonly Violation[] => {
     const related =
-      header && one.evidence.find((evidence) => areRelated(seqs, evidence.seqs, { header, events }));
+      header &&
+      one.evidence.find(
+        (evidence) => follows(evidence) && areRelated(seqs, evidence.seqs, { header, events }),
+      );
     return related === undefined ? [] : [{ ...one, evidence: [related] }];
   });
   return ownHarmOf(code) ?? (finding === undefined ? headlineOf(run).text : violationText(finding, run));

@@ -4,35 +4,38 @@ import { Redis } from "ioredis";
 import type { LockUnderTest, WorkerUnderTest } from "../../harness/execution/clients/lock-under-test.ts";
 
 /** Names shared with a mutant mean the same bug. */
-export type Bug =
-  | "none"
-  | "no-validity-check"
-  | "start-after-quorum"
-  | "wall-clock"
-  | "drift-zero"
-  | "no-undo"
-  | "undo-only-yes-votes"
-  | "undo-without-kill"
-  | "plain-del"
-  | "get-then-del"
-  | "reused-token"
-  | "idempotent-without-refresh"
-  | "visible-quorum"
-  | "no-per-node-timeout"
-  | "vote-deadlock-on-even-n"
-  | "resend-on-reconnect"
-  | "any-extend"
-  | "extend-without-compare"
-  | "shortening-extend"
-  | "undo-lost-renewal"
-  | "sweep-won-round"
-  | "re-seed-by-plain-set"
-  | "uptime-quarantine"
-  | "no-quarantine"
-  | "bare-pexpire"
-  | "setnx-then-pexpire"
-  | "constant-value"
-  | "evalsha-only";
+export const BUGS = [
+  "none",
+  "no-validity-check",
+  "start-after-quorum",
+  "wall-clock",
+  "drift-zero",
+  "no-undo",
+  "undo-only-yes-votes",
+  "undo-without-kill",
+  "plain-del",
+  "get-then-del",
+  "reused-token",
+  "idempotent-without-refresh",
+  "visible-quorum",
+  "no-per-node-timeout",
+  "vote-deadlock-on-even-n",
+  "resend-on-reconnect",
+  "any-extend",
+  "extend-without-compare",
+  "shortening-extend",
+  "undo-lost-renewal",
+  "sweep-won-round",
+  "re-seed-by-plain-set",
+  "uptime-quarantine",
+  "no-quarantine",
+  "bare-pexpire",
+  "setnx-then-pexpire",
+  "constant-value",
+  "evalsha-only",
+] as const;
+
+export type Bug = (typeof BUGS)[number];
 
 interface Held {
   readonly resource: string;

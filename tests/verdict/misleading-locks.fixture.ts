@@ -192,6 +192,7 @@ const VARIANTS = {
 } satisfies Record<string, Variant>;
 
 export type MisleadingLock = keyof typeof VARIANTS;
+export const MISLEADING_LOCKS = Object.keys(VARIANTS) as MisleadingLock[];
 
 export function misleadingLock(name: MisleadingLock, { urls, nodeTimeoutMs }: WorkerUnderTest): Lock {
   const options = ["goes-on-after-error", "retry-finds-own-key", "keeps-after-failed-release"].includes(name)

@@ -369,6 +369,7 @@ const VARIANTS = {
 } satisfies Record<string, Variant>;
 
 export type SmallLock = keyof typeof VARIANTS;
+export const SMALL_LOCKS = Object.keys(VARIANTS) as SmallLock[];
 
 export function smallLock(name: SmallLock, { urls, nodeTimeoutMs }: WorkerUnderTest): Lock {
   const all = urls

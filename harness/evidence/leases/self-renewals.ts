@@ -20,11 +20,11 @@ export function renewalKindOf(history: History): Renewal {
 
 /** `undefined` if the history shows no renewal. Its holds may have been too short for one. */
 export function renewalIn(history: History): Renewal | undefined {
+  if (!hasCalls(history.header) || !holdsOf(history).some((hold) => renewedItself(history, hold)))
+    return undefined;
   // A write of a second caller in the holder's process would look like a renewal.
   const isAlone = eventsOf(history, "acquire-invoked").every(({ call, worker }) => callerOf(call) === worker);
-  const renews =
-    hasCalls(history.header) && isAlone && holdsOf(history).some((hold) => renewedItself(history, hold));
-  return renews ? renewalKindOf(history) : undefined;
+  return isAlone ? renewalKindOf(history) : undefined;
 }
 
 /** Whether the holder wrote to a quorum again during its lease, although its caller never extended it. */

@@ -7,6 +7,7 @@ import type { HistoryHeader } from "../history/history.ts";
 import { assumptionBrokenBy } from "../plan/envelope.ts";
 import { longestLifetimeMs, type RunPlan } from "../plan/run-plan.ts";
 import { isRedis } from "../system-name.ts";
+import { keyLossOf } from "./fault-catalogue.ts";
 import type { FaultKind, PlannedFault } from "./fault.ts";
 
 interface SituationEntry {
@@ -16,32 +17,36 @@ interface SituationEntry {
    * lease that is still running.
    */
   readonly defeats?: "holder" | "lease";
+  /** If it lasts for a TTL, it keeps a lock from renewing itself. */
+  readonly stopsRenewal?: true;
   /** A summary says so if it was not tested. */
   readonly isMain?: true;
 }
 
 /** In the order in which a summary lists them. */
 const TABLE = {
-  "slow-link": { words: "slow links", isMain: true },
-  "cut-link": { words: "cut links", isMain: true },
-  errors: { words: "errors from Redis", isMain: true },
-  "server-crash": { words: "server crashes", isMain: true },
+  "slow-link": { words: "slow links", stopsRenewal: true, isMain: true },
+  "cut-link": { words: "cut links", stopsRenewal: true, isMain: true },
+  errors: { words: "errors from Redis", stopsRenewal: true, isMain: true },
+  "server-crash": { words: "server crashes", stopsRenewal: true, isMain: true },
   "worker-crash": { words: "killed holders", isMain: true },
   "short-pause": { words: "short pauses" },
   "long-pause": { words: "pauses past the TTL", defeats: "holder", isMain: true },
+  "idle-pause": { words: "long pauses outside the critical section" },
   "failed-job": { words: "async jobs that throw" },
   "sudden-throw": { words: "jobs that throw synchronously" },
   "empty-restart": { words: "restarts that lose keys", defeats: "lease", isMain: true },
   failover: { words: "failovers", defeats: "lease", isMain: true },
-  "clock-jump": { words: "clock jumps", defeats: "lease", isMain: true },
+  "clock-jump": { words: "server clocks that jump ahead", defeats: "lease", isMain: true },
   drift: { words: "small clock drift" },
-  stall: { words: "stalled servers" },
+  stall: { words: "stalled servers", stopsRenewal: true },
   "lost-key": { words: "deleted or evicted keys", defeats: "lease" },
+  "spare-key": { words: "the loss of too few keys to free the lock" },
   "fast-clock": { words: "large clock drift", defeats: "lease" },
   "slow-write": { words: "delayed writes", defeats: "holder" },
-  "lossy-link": { words: "lost packets" },
+  "lossy-link": { words: "lost packets", stopsRenewal: true },
   "reset-link": { words: "reset connections" },
-  "clock-back": { words: "clocks set back" },
+  "clock-back": { words: "server clocks set back" },
   "client-clock": { words: "client clocks that jump", defeats: "lease" },
   suspension: { words: "suspended machines", defeats: "lease" },
   "replaced-server": { words: "replaced servers", defeats: "lease" },
@@ -116,10 +121,7 @@ function strongForm(planned: PlannedFault, plan: RunPlan): Situation | undefined
   if (fault.kind === "skew-clock" || fault.kind === "skew-worker-clock")
     return assumptionBrokenBy(planned, plan) === undefined ? undefined : "fast-clock";
   if (fault.kind !== "crash-node" && fault.kind !== "lose-power") return undefined;
-  const { persistence, ttlMs } = plan.settings;
-  const keepsKeys =
-    fault.snapshotAgeMs === undefined &&
-    (fault.kind === "crash-node" ? persistence !== "none" : persistence === "aof-always");
-  const longestMs = plan.workers.length === 0 ? ttlMs : longestLifetimeMs(plan);
+  const keepsKeys = keyLossOf(fault, plan) === "nothing";
+  const longestMs = plan.workers.length === 0 ? plan.settings.ttlMs : longestLifetimeMs(plan);
   return keepsKeys || (fault.downForMs ?? Infinity) >= longestMs ? undefined : "empty-restart";
 }

@@ -2,6 +2,7 @@
  * Checks a schedule against the envelope: the assumptions in docs/reference/guarantees.md, less those that are lifted. Both
  * generated and shrunk schedules must stay inside it.
  */
+import { keyLossOf } from "../faults/fault-catalogue.ts";
 import type { FaultOf, PlannedFault } from "../faults/fault.ts";
 import type { Trigger } from "../faults/trigger.ts";
 import { longestLifetimeMs, type RunPlan, usesFallback } from "./run-plan.ts";
@@ -99,9 +100,9 @@ function liftedByRestart(fault: FaultOf<"crash-node" | "lose-power">, plan: RunP
     const isOlder = snapshotAgeMs !== undefined || (isRestored && !isWitnessed(fault, plan));
     return mayBeDurable && isOlder && !isNoticed(fault, plan) ? "stale-disk" : undefined;
   }
+  if (keyLossOf(fault, plan) === "nothing") return undefined;
   if (snapshotAgeMs !== undefined) return "stale-disk";
-  if (kind === "crash-node") return modes.includes("none") ? "restart-empty" : undefined;
-  return modes.every((mode) => mode === "aof-always") ? undefined : "power-loss";
+  return kind === "crash-node" ? "restart-empty" : "power-loss";
 }
 
 /** Whether every client saw the node's weaker setting, because it stayed connected until a lock was granted. */

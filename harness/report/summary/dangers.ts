@@ -1,6 +1,10 @@
 /** The row "Still open" of a summary: what can break a lock that has passed, and why that is not its bug. */
+import { type Situation, SITUATION_NAMES, SITUATIONS } from "../../model/faults/situations.ts";
+import { groupBy } from "../../model/group-by.ts";
+import type { Renewal } from "../../model/locks/renewal.ts";
 import type { Severity } from "../../model/severity.ts";
 import type { CauseCode } from "../../verdict/causes/cause-table.ts";
+import type { Exposure } from "../../verdict/exposure.ts";
 
 /** The one name for the kind of a holder that outlasts its lock. */
 export const LEASE_LIMIT = "a limit of every lease";
@@ -16,13 +20,72 @@ export interface Danger {
 /** A holder outlasted its lock, and the record does not say why. */
 export const OUTLASTED: Danger = { code: "outlasted", severity: "limit", cause: "" };
 
-type Wording = Readonly<Partial<Record<CauseCode | "outlasted" | "slow-acquire", string>>>;
+/** The fault `delete-key`, which has no cause of its own. */
+export const KEY_DELETED: Danger = { code: "key-deleted", severity: "limit", cause: "" };
+
+type Code = CauseCode | "outlasted" | "long-work" | "key-deleted" | "ignored-signal" | "slow-acquire";
+type Wording = Readonly<Partial<Record<Code, string>>>;
+
+/**
+ * What makes a holder of this lock late, even if the lock is correct. Long work is safe under a lock that renews itself,
+ * unless the record shows that it stopped renewing.
+ */
+export function lateHoldersOf(
+  renewal: Renewal | undefined,
+  exposure: Exposure | undefined,
+): readonly Danger[] {
+  if (renewal !== "silent" && renewal !== "reported") return [OUTLASTED];
+  const hasStopped = exposure?.lateHolders?.["undisturbed"] !== undefined;
+  return ["paused", "cut-off", ...(hasStopped ? ["undisturbed"] : [])].map((why) => lateHolder(why, renewal));
+}
+
+/** @param why what had happened to the holder (verdict/late-holders.ts). */
+export function lateHolder(why: string, renewal: Renewal | undefined): Danger {
+  const danger = (code: Code): Danger => ({ ...OUTLASTED, code });
+  if (why === "paused") return danger("holder-paused");
+  if (renewal === "reported") return danger("ignored-signal");
+  return danger(why === "cut-off" && renewal === "silent" ? "holder-cut-off" : "long-work");
+}
+
+const OPENED: Readonly<Partial<Record<string, Situation>>> = {
+  outlasted: "long-pause",
+  "holder-paused": "long-pause",
+  "expired-early": "long-pause",
+  "holder-cut-off": "cut-link",
+  "late-write": "slow-write",
+  "restarted-empty": "empty-restart",
+  failover: "failover",
+  "key-removed": "lost-key",
+  "key-deleted": "lost-key",
+  "clock-jump": "clock-jump",
+  "clock-drift": "fast-clock",
+  "client-clock": "client-clock",
+  "expired-grant": "slow-link",
+  "volatile-counter": "lost-counter",
+} satisfies Partial<Record<Code, Situation>>;
+
+/** The situations that these dangers leave open. A summary does not call them survived. */
+export function openSituations(dangers: readonly Danger[], renewal?: Renewal): readonly Situation[] {
+  return [
+    ...dangers.flatMap(({ code }) => OPENED[code] ?? []),
+    ...SITUATION_NAMES.filter((name) => renewal === "silent" && SITUATIONS[name].stopsRenewal),
+  ];
+}
+
+const NEVER_TOLD =
+  "This lock renews itself, but never tells its holder that a renewal has failed. A slow or failing Redis is as bad as a cut link. To let the work stop in time, give the lock a signal.";
+
+/** For the row "Not tested". */
+export const untestedRenewals = (renewal: Renewal | undefined): readonly string[] =>
+  renewal === "hidden" ? ["renewals, because they never move validUntilMs"] : [];
 
 /** Only the resource can stop these holders. Each completes "Two holders if". */
 const LATE_HOLDERS: Wording = {
   outlasted: "one pauses or works past the TTL",
   "holder-paused": "one pauses past the TTL",
   "holder-cut-off": "one is cut off until its lock expires",
+  "long-work": "one works past the end of its lease",
+  "ignored-signal": "one works on after its lock has told it to stop",
   "expired-early": "a lock expires while its holder is paused or cut off",
   "late-write": "a write arrives after its lock has expired",
 };
@@ -31,6 +94,7 @@ const LOST_LOCKS: Wording = {
   "restarted-empty": "a restart loses a held key",
   failover: "a failover loses the key",
   "key-removed": "Redis evicts or flushes the key",
+  "key-deleted": "someone deletes the key",
   "clock-jump": "a server's clock jumps ahead",
   "clock-drift": "a server's clock runs fast",
   "client-clock": "a client's clock jumps",
@@ -39,7 +103,7 @@ const LOST_LOCKS: Wording = {
 };
 
 const DELAYS: Wording = {
-  "unbounded-wait": "a call hangs if Redis hangs",
+  "unbounded-wait": "a call waits for as long as Redis takes to answer",
   "slow-acquire": "an acquire waits for absent servers",
   "missing-release": "a failed release leaves the key until it expires",
   "missing-undo": "a failed acquire leaves a key until it expires",
@@ -60,27 +124,31 @@ export const givesTwoHolders = ({ code }: Pick<Danger, "code">): boolean =>
 export const isLateHolder = ({ code }: Pick<Danger, "code">): boolean =>
   wordsFor(LATE_HOLDERS, code) !== undefined;
 
+export const NOT_SEEN = "not seen here";
+
 interface Circumstances {
   /** Whether these causes did give two holders, such as `seen in 3 runs`. `undefined` if the record does not tell. */
   readonly seen?: (dangers: readonly Danger[]) => string | undefined;
   /** The resource checked fencing tokens, and no stale write got through. */
   readonly isFenced?: boolean;
+  readonly renewal?: Renewal | undefined;
 }
 
 /** A paragraph for each bug, one for late holders, and one for each milder kind. */
 export function dangerTexts(
   all: readonly Danger[],
-  { seen, isFenced = false }: Circumstances = {},
+  { seen, isFenced = false, renewal }: Circumstances = {},
 ): readonly string[] {
   const dangers = all.filter((one) => one === all.find(({ code }) => code === one.code));
-  const holders = (group: readonly Danger[], table: Wording, named = group): string => {
-    const conditions = named.map(({ code }) => wordsFor(table, code)).join(", or if ");
+  const conditions = (group: readonly Danger[], table: Wording): string => {
     const where = seen?.(group);
-    return `holders if ${conditions}${where === undefined ? "" : ` (${where})`}`;
+    return `${group.map(({ code }) => wordsFor(table, code)).join(", or if ")}${where === undefined ? "" : ` (${where})`}`;
   };
-  const allLate = dangers.filter((one) => one.severity !== "bug" && isLateHolder(one));
-  // The general words cover the exact ones.
-  const late = allLate.some(({ code }) => code === OUTLASTED.code) ? [OUTLASTED] : allLate;
+  const holders = (group: readonly Danger[], table: Wording): string => {
+    const alike = groupBy(group, (one) => (seen?.([one]) ?? NOT_SEEN) === NOT_SEEN);
+    return `holders if ${[...alike.values()].map((own) => conditions(own, table)).join(", or if ")}`;
+  };
+  const late = dangers.filter((one) => one.severity !== "bug" && isLateHolder(one));
   const fencing = isFenced ? "fencing tokens keep the data safe" : "only fencing tokens help";
   const kindText = (severity: keyof typeof HEADINGS): readonly string[] => {
     const own = dangers.filter((one) => one.severity === severity && !isLateHolder(one));
@@ -100,7 +168,8 @@ export function dangerTexts(
       ),
     ...(late.length === 0
       ? []
-      : [`Two ${holders(allLate, LATE_HOLDERS, late)}. That is no bug but ${LEASE_LIMIT}: ${fencing}.`]),
+      : [`Two ${holders(late, LATE_HOLDERS)}. That is no bug but ${LEASE_LIMIT}: ${fencing}.`]),
+    ...(renewal === "silent" ? [NEVER_TOLD] : []),
     ...kindText("safeguard"),
     ...kindText("limit"),
   ];

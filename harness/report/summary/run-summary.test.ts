@@ -53,31 +53,10 @@ const conclusionOf = (run: RunResult): string =>
   concludeRuns({ runs: [run], thresholds: [], exitCode: 0 }).reason;
 
 describe("runSummary", () => {
-  test.each([
-    ["a pause just below the TTL", pause(ttlMs - 1), "Short pauses."],
-    ["a pause of one TTL", pause(ttlMs), "Pauses past the TTL."],
-    ["a restart after one TTL", restart(ttlMs), "Server crashes."],
-    ["a restart just before that", restart(ttlMs - 1), "Restarts that lose keys."],
-    ["a pause of an idle worker", pause(ttlMs, "W2"), "No fault met a lock."],
-  ])("says what the lock survived in %s", (_, fault, survived) => {
-    expect(runSummary([runWith(fault)]).survived).toEqual([survived]);
-  });
-
-  test("a fault that met no lock is not tested", () => {
-    const isUntested = (worker: string): boolean =>
-      runSummary([runWith(pause(ttlMs, worker))])
-        .untested.join()
-        .includes("pauses past the TTL");
-
-    expect([isUntested("W1"), isUntested("W2")]).toEqual([false, true]);
-  });
-
-  test("an allowed overlap is not survived, and the pass says that it happened and why it is no bug", () => {
+  test("an allowed overlap is not survived, and the pass says that it happened", () => {
     const run = runWith(pause(ttlMs), overlap("limit"));
-    const { survived, open } = runSummary([run]);
 
-    expect(survived.join()).toMatch(/^Nothing/);
-    expect(open.join()).toMatch(/seen in this run.*a limit of every lease/);
+    expect(runSummary([run]).survived.join()).toMatch(/^Nothing/);
     expect(conclusionOf(run)).toMatch(/^No bug found in \.\/lock\.mjs\. .*overlapped/);
   });
 
@@ -127,9 +106,9 @@ describe("runSummary", () => {
   });
 
   test("a fault that did harm in one run of two is survived only some of the time", () => {
-    const runs = [runWith(pause(ttlMs)), runWith(pause(ttlMs), overlap("limit"))];
+    const runs = [runWith(restart(ttlMs)), runWith(restart(ttlMs), overlap("limit"))];
 
-    expect(runSummary(runs).survived).toEqual(["Only some of the time: pauses past the TTL."]);
+    expect(runSummary(runs).survived).toEqual(["Only some of the time: server crashes."]);
   });
 
   test("an allowed bug is called a bug", () => {

@@ -1,12 +1,15 @@
 /** The summary of a list of runs: scenarios, a chaos run, or the histories and logs that `check` has read. */
+import type { Situation } from "../../model/faults/situations.ts";
 import { eventsOf } from "../../model/history/events-of.ts";
 import { hasCalls } from "../../model/history/history.ts";
 import { listText } from "../../model/list-text.ts";
-import { isForeignLock } from "../../model/locks/libraries.ts";
+import { isForeignLock, lockLibraryOf } from "../../model/locks/libraries.ts";
+import { type Renewal, RENEWAL_TEXTS, RENEWALS } from "../../model/locks/renewal.ts";
 import { countText } from "../../model/number-text.ts";
 import { DEFAULT_SYSTEM, isRedis } from "../../model/system-name.ts";
 import { worstFirst } from "../../verdict/causes/cause.ts";
-import { addExposures, type Exposure, exposureOf } from "../../verdict/exposure.ts";
+import { isInjected } from "../../verdict/causes/facts.ts";
+import { addExposures, type Exposure, exposureOf, isDataSaved } from "../../verdict/exposure.ts";
 import { findingsOf } from "../../verdict/findings.ts";
 import {
   checkerGlossary,
@@ -23,7 +26,19 @@ import { WARNING } from "../../model/warning.ts";
 import { MEASURED, NOT_CHECKED } from "../../verdict/stall-notes.ts";
 import { violationsOf } from "../../verdict/violations.ts";
 import { firstSentence, truncate } from "../text.ts";
-import { type Danger, dangerTexts, givesTwoHolders, isLateHolder, OUTLASTED } from "./dangers.ts";
+import {
+  type Danger,
+  dangerTexts,
+  givesTwoHolders,
+  isLateHolder,
+  KEY_DELETED,
+  lateHolder,
+  lateHoldersOf,
+  NOT_SEEN,
+  openSituations,
+  OUTLASTED,
+  untestedRenewals,
+} from "./dangers.ts";
 import {
   beyondSimulation,
   lockText,
@@ -43,7 +58,7 @@ const TOUR_SCENARIOS_MIN = 12;
 const SERVICE_WIDTH_MAX = 60;
 const UNRECORDED = [UNRECORDED_FAULTS, "work that was not logged"];
 const LOST_KEY =
-  "Two holders if a restart or a failover loses the key, unless the lock guards against that. One run can miss it.";
+  "Two holders if a restart or a failover loses the key, unless the lock guards against that. It did no harm here, but one run can miss it.";
 
 const distinct = <Item>(items: readonly Item[]): readonly Item[] => [...new Set(items)];
 const isMutant = ({ plan }: RunResult): boolean => plan?.strategy.startsWith("mutant:") === true;
@@ -89,7 +104,7 @@ function outcomeRows(runs: Runs, exposure: Exposure | undefined): Pick<Summary, 
     brokenCount === 0 ||
     runs.some(({ plan }) => plan === undefined || isForeignLock(plan.strategy))
   )
-    return { survived: [survivedText(runs, exposure)], open: openTexts(runs, exposure) };
+    return ownRows(runs, exposure);
   const safeCount = runs.filter((run) => ["held", "contained"].includes(headlineOf(run).status)).length;
   return {
     survived: [`The faults of ${countText(safeCount, "run")}, with one holder or with the data safe.`],
@@ -193,20 +208,41 @@ function logText({ header, events, summary, checkers }: RunResult): string {
   return `A recording: ${countText(grants.length, "hold")} of ${resources}, by ${holders}. ${summary}${checked}`;
 }
 
-function survivedText(runs: Runs, exposure: Exposure | undefined): string {
+function ownRows(runs: Runs, exposure: Exposure | undefined): Pick<Summary, "survived" | "open"> {
+  const { texts, situations } = openOf(runs, exposure);
+  return { survived: [survivedText(runs, exposure, situations)], open: texts };
+}
+
+/** @param open the situations that the row "Still open" names. */
+function survivedText(runs: Runs, exposure: Exposure | undefined, open: readonly Situation[]): string {
   if (runs.every(isLog)) return "Only what happened in the recording. The lab injected no fault.";
-  const always = situationsText(
-    situationsIn(exposure, ({ harmed }) => harmed === 0),
+  const always = situationsIn(exposure, ({ harmed }, name) => harmed === 0 && !open.includes(name));
+  const sometimes = situationsIn(
     exposure,
+    ({ met, harmed }, name) => harmed > 0 && harmed < met && !open.includes(name),
   );
-  const sometimes = situationsText(situationsIn(exposure, ({ met, harmed }) => harmed > 0 && harmed < met));
+  const savedCount = runs.filter((run) => hasOverlap(run) && isDataSaved(run)).length;
   const sentences = [
-    ...(always === "" ? [] : [sentenceOf(always)]),
-    ...(sometimes === "" ? [] : [`Only some of the time: ${sometimes}.`]),
+    ...(always.length === 0 ? [] : [sentenceOf(situationsText(always, exposure))]),
+    ...(sometimes.length === 0 ? [] : [`Only some of the time: ${situationsText(sometimes)}.`]),
+    ...(savedCount === 0
+      ? []
+      : [`The data stayed correct in ${runsText(savedCount, runs.length)}, although work overlapped.`]),
   ];
   if (sentences.length > 0) return sentences.join(" ");
-  const met = situationsText(situationsIn(exposure, () => true));
-  return met === "" ? "No fault met a lock." : `Nothing: its only faults were ${met}.`;
+  if (situationsIn(exposure, () => true).length > 0) return 'Nothing for certain: see "Still open".';
+  return runs.some(({ events }) => events.some(({ kind }) => kind === "fault-applied"))
+    ? "No fault met a lock in a way that could have hurt it."
+    : "No fault met a lock.";
+}
+
+const runsText = (count: number, totalCount: number): string =>
+  totalCount === 1 ? "this run" : countText(count, "run");
+
+function renewalOf(runs: Runs, exposure: Exposure | undefined): Renewal | undefined {
+  const notes = notesAfter(MEASURED, runs);
+  const measured = RENEWALS.find((kind) => notes.some((note) => note.includes(RENEWAL_TEXTS[kind])));
+  return measured ?? lockLibraryOf(soleStrategyOf(runs) ?? "")?.renewal ?? exposure?.renewal;
 }
 
 const isViolated = (run: RunResult, name: string): boolean =>
@@ -215,46 +251,71 @@ const isViolated = (run: RunResult, name: string): boolean =>
 export const hasOverlap = (run: RunResult): boolean => hasTwoHolders(run) || isViolated(run, "actual");
 
 /** The causes of the run's allowed violations. If none is proven, the violations speak for themselves. */
-function dangersOf(run: RunResult): readonly Danger[] {
-  const findings = findingsOf(run);
+function dangersOf(run: RunResult, renewal: Renewal | undefined): readonly Danger[] {
   const violations = violationsOf(run);
+  const findings = findingsOf(run);
+  const lateHolders = findings.some(givesTwoHolders) ? undefined : runExposure(run)?.lateHolders;
+  const late = Object.keys(lateHolders ?? {}).map((why) => lateHolder(why, renewal));
+  const causes = [...findings, ...(hasDeletedKey(run) ? [KEY_DELETED] : []), ...late];
   const isExplained = (checker: string): boolean =>
-    checker === "actual" || checker === "stale" ? findings.some(givesTwoHolders) : findings.length > 0;
+    checker === "actual" || checker === "stale"
+      ? causes.some(givesTwoHolders)
+      : causes.some((one) => !late.includes(one));
   const unexplained = violations
     .filter(({ checker, evidence }) =>
       evidence[0].severity === "bug" ? findings.length === 0 : !isExplained(checker),
     )
     .map((violation): Danger => {
       const [{ code = violation.checker, severity = "bug" }] = violation.evidence;
-      const isLate = violation.checker === "actual" && severity === "limit" && findings.length === 0;
-      return isLate ? OUTLASTED : { code, severity, cause: lowerFirst(violationText(violation, run)) };
+      return { code, severity, cause: lowerFirst(violationText(violation, run)) };
     });
-  return [...findings, ...unexplained];
+  return [...causes, ...unexplained];
 }
 
-function openTexts(runs: Runs, exposure: Exposure | undefined): readonly string[] {
-  if (runs.every(isMutant)) return ["This lock is broken on purpose."];
-  const seen = runs.flatMap((run) => dangersOf(run).map((danger) => ({ ...danger, run })));
+/** Whether a violation cites a key that the lab deleted. */
+function hasDeletedKey(run: RunResult): boolean {
+  const { header, events, plan } = run;
+  const cited = violationsOf(run).flatMap(({ evidence }) => evidence.flatMap(({ seqs }) => seqs));
+  return (
+    header !== undefined &&
+    cited.some((seq) => isInjected(events[seq], { history: { header, events }, plan }))
+  );
+}
+
+function openOf(
+  runs: Runs,
+  exposure: Exposure | undefined,
+): { readonly texts: readonly string[]; readonly situations: readonly Situation[] } {
+  if (runs.every(isMutant)) return { texts: ["This lock is broken on purpose."], situations: [] };
+  const renewal = renewalOf(runs, exposure);
+  const late = lateHoldersOf(renewal, exposure);
+  const seen = runs.flatMap((run) => dangersOf(run, renewal).map((danger) => ({ ...danger, run })));
   // A lock in PostgreSQL can end with its transaction, and need not be a lease.
   const isLease = runs.some(({ header }) => header?.system !== "postgres");
-  const standing = isLease && !seen.some(isLateHolder) ? [OUTLASTED] : [];
-  const isHarmless = !runs.some((run) => hasOverlap(run) || isViolated(run, "stale"));
-  const where = (dangers: readonly Danger[]): string | undefined =>
-    isHarmless && dangers.every(isLateHolder)
-      ? "not seen here"
-      : seenText(
-          distinct(seen.filter(({ code }) => dangers.some((one) => one.code === code)).map(({ run }) => run)),
-          runs.length,
-        );
+  const standing = isLease ? late.filter((one) => one !== OUTLASTED || !seen.some(isLateHolder)) : [];
+  const where = (dangers: readonly Danger[]): string | undefined => {
+    const own = seen.filter(({ code }) => dangers.some((one) => one.code === code));
+    // An overlap whose cause the record does not show may have been a late holder's.
+    const isExplained = (run: RunResult): boolean =>
+      seen.some((one) => one.run === run && givesTwoHolders(one));
+    const isUnseen =
+      dangers.every(isLateHolder) &&
+      runs.filter((run) => hasOverlap(run) || isViolated(run, "stale")).every(isExplained);
+    return seenText(distinct(own.map(({ run }) => run)), runs.length) ?? (isUnseen ? NOT_SEEN : undefined);
+  };
   const isFenced = runs.every((run) => run.header?.fencing === true && !isViolated(run, "stale"));
   const lostKeys = situationsIn(
-    exposure,
+    runs.some(isService) && !isFenced ? exposure : undefined,
     ({ harmed }, name) => harmed === 0 && (name === "empty-restart" || name === "failover"),
   );
-  return [
-    ...dangerTexts([...worstFirst(seen), ...standing], { seen: where, isFenced }),
-    ...(runs.some(isService) && lostKeys.length > 0 && !isFenced ? [LOST_KEY] : []),
-  ];
+  const dangers = [...worstFirst(seen), ...standing];
+  return {
+    texts: [
+      ...dangerTexts(dangers, { seen: where, isFenced, renewal }),
+      ...(lostKeys.length > 0 ? [LOST_KEY] : []),
+    ],
+    situations: [...openSituations(dangers, renewal), ...lostKeys],
+  };
 }
 
 function seenText(runs: Runs, totalCount: number): string | undefined {
@@ -264,7 +325,7 @@ function seenText(runs: Runs, totalCount: number): string | undefined {
   const lostCount = runs.reduce((sum, run) => sum + lostUpdateCount(run), 0);
   const lost = `${countText(lostCount, "update")} ${lostCount === 1 ? "was" : "were"} lost`;
   const damage = damaged.length === 0 ? "" : `, and ${lostCount > 0 ? lost : "the data was damaged"}`;
-  return `seen in ${totalCount === 1 ? "this run" : countText(count, "run")}${damage}`;
+  return `seen in ${runsText(count, totalCount)}${damage}`;
 }
 
 function untestedItems(runs: Runs, exposure: Exposure | undefined): readonly string[] {
@@ -278,8 +339,14 @@ function untestedItems(runs: Runs, exposure: Exposure | undefined): readonly str
     return [...UNRECORDED, ...(checksData ? [] : ["lost updates"]), ...noted];
   }
   const hasRedis = runs.some(({ header }) => header !== undefined && isRedis(header));
+  const seen = openSituations(runs.flatMap((run) => dangersOf(run, undefined)));
   const unmet = unmetIn(exposure).filter(
-    (name) => (hasRedis || name !== "errors") && !noted.includes(situationsText([name])),
+    (name) =>
+      !seen.includes(name) && (hasRedis || name !== "errors") && !noted.includes(situationsText([name])),
   );
-  return [...(unmet.length === 0 ? [] : [situationsText(unmet, exposure)]), ...noted];
+  return [
+    ...(unmet.length === 0 ? [] : [situationsText(unmet, exposure)]),
+    ...untestedRenewals(renewalOf(runs, exposure)),
+    ...noted,
+  ];
 }

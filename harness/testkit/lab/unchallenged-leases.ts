@@ -5,9 +5,11 @@
  */
 import type { KeyLife } from "../../evidence/keys/key-life.ts";
 import { type Hold, holdsOf } from "../../evidence/leases/holds.ts";
+import { beganMs } from "../../evidence/outages.ts";
+import { keyLossOf } from "../../model/faults/fault-catalogue.ts";
 import { eventsAmong, eventsOf } from "../../model/history/events-of.ts";
 import type { History } from "../../model/history/history.ts";
-import type { LabSettings } from "../../model/plan/lab-settings.ts";
+import type { RunPlan } from "../../model/plan/run-plan.ts";
 import { formatMs } from "../../verdict/checker.ts";
 import type { RunResult } from "../../verdict/run-result.ts";
 import { membersOf } from "./members.ts";
@@ -18,7 +20,7 @@ export function unchallengedLease({ plan, header, events }: RunResult): string |
   const history = { header, events };
   const commands = eventsAmong(history, ["command-run", "side-command-run"]);
   for (const hold of eventsOf(history, "node-up").length === 0 ? [] : holdsOf(history)) {
-    const [fromMs, toMs] = [openFromMs(hold, history, plan.settings), hold.believedUntil.atMs];
+    const [fromMs, toMs] = [openFromMs(hold, history, plan), hold.believedUntil.atMs];
     if (fromMs >= toMs) continue;
     if (commands.some(({ worker, atMs }) => worker !== hold.worker && fromMs <= atMs && atMs < toMs))
       continue;
@@ -32,10 +34,19 @@ export function unchallengedLease({ plan, header, events }: RunResult): string |
 }
 
 /** When restarts had left a quorum of nodes up without the holder's member, or `Infinity`. */
-function openFromMs(hold: Hold, history: History, { persistence }: LabSettings): number {
-  const isLost = ({ end }: KeyLife): boolean =>
+function openFromMs(hold: Hold, history: History, plan: RunPlan): number {
+  const isLost = ({ node, end, toMs }: KeyLife): boolean =>
     end.kind === "node-down" &&
-    (persistence === "none" || (persistence === "aof-everysec" && end.cause === "power-loss"));
+    eventsOf(history, "fault-applied")
+      .filter(
+        (applied) =>
+          applied.nodes.includes(node) &&
+          beganMs(applied) <= toMs &&
+          applied.atMs >= hold.granted.atMs - history.header.ttlMs,
+      )
+      .some((applied) =>
+        plan.faults.some(({ id, fault }) => id === applied.fault && keyLossOf(fault, plan) === "any-key"),
+      );
   const members = membersOf(history, hold.grant);
   if (!members.some(isLost)) return Infinity;
   const freeMs = history.header.nodes.map((node) => {

@@ -464,8 +464,8 @@ const ROWS = {
       text: "bug if the lock promises time limits, otherwise safeguard",
       of: bugIfPromised("time-limits"),
     },
-    evidence: (evidence, { history }) => {
-      const cause = facts.longWaitText(history, evidence);
+    evidence: (evidence, run) => {
+      const cause = facts.longWaitText(run, evidence);
       return cause !== undefined && { cause, seqs: evidence.seqs.slice(0, 1) };
     },
   },

@@ -8,6 +8,7 @@ import { promisesFor } from "../../model/locks/lock-promises.ts";
 import { requestOf } from "../../evidence/leases/calls.ts";
 import type { Hold } from "../../evidence/leases/holds.ts";
 import { beganMs } from "../../evidence/outages.ts";
+import { keyLossOf } from "../../model/faults/fault-catalogue.ts";
 import type { Fault } from "../../model/faults/fault.ts";
 import type { EventOf, HistoryEvent } from "../../model/history/event.ts";
 import { eventsOf, hasEvent } from "../../model/history/events-of.ts";
@@ -126,8 +127,5 @@ export function losesCounter(holds: readonly Hold[], run: KnownRun): boolean {
     .some((fault) => fault.kind === "rewind-counter" || (isTextbook(run) && losesData(fault, plan)));
 }
 
-function losesData(fault: Fault, { settings: { persistence } }: RunPlan): boolean {
-  if (fault.kind === "crash-node") return persistence === "none" || fault.snapshotAgeMs !== undefined;
-  if (fault.kind === "lose-power") return persistence !== "aof-always" || fault.snapshotAgeMs !== undefined;
-  return ["flush-node", "exchange-node", "fail-over", "fail-back"].includes(fault.kind);
-}
+const losesData = (fault: Fault, plan: RunPlan): boolean =>
+  ["newest-writes", "any-key"].includes(keyLossOf(fault, plan));

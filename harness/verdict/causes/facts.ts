@@ -326,7 +326,10 @@ export function lateWriteOf(
 }
 
 /** Describes a call that waited for longer than two node timeouts, most of it for nodes that a fault had hit. */
-export function longWaitText(history: History, { code, seqs, fromMs, toMs }: Evidence): string | undefined {
+export function longWaitText(
+  { history, plan }: KnownRun,
+  { code, seqs, fromMs, toMs }: Evidence,
+): string | undefined {
   const { nodeTimeoutMs, schedulingGraceMs } = history.header;
   if (code !== "late-call" && code !== "hung-call" && code !== "slow-acquire") return undefined;
   const call = callsOf(history).find(({ invoked }) => invoked.seq === seqs[0]);
@@ -338,7 +341,18 @@ export function longWaitText(history: History, { code, seqs, fromMs, toMs }: Evi
   const links = linkOutages(history).filter((link) => link.workers.includes(call.worker) && coversMost(link));
   const down = nodeOutages(history).filter(coversMost);
   const nodes = new Set([...links.flatMap((link) => link.nodes), ...down.map(({ node }) => node)]);
-  if (nodes.size === 0) return undefined;
+  // A call that returned before any of these nodes could answer has a timeout. One of a whole TTL is as bad as none.
+  const mayHaveAnswered = (outage: SpanMs & { readonly fault?: string }): boolean => {
+    if (outage.toMs <= toMs || outage.fault === undefined) return outage.toMs <= toMs;
+    const fault = plan?.faults.find(({ id }) => id === outage.fault)?.fault;
+    if (fault?.kind === "slow-link") return fault.latencyMs - (fault.jitterMs ?? 0) <= toMs - fromMs;
+    return fault?.kind !== "cut-link";
+  };
+  const hasTimedOut =
+    call.returned !== undefined &&
+    toMs - fromMs < boundMs + history.header.ttlMs &&
+    ![...links, ...down].some(mayHaveAnswered);
+  if (nodes.size === 0 || hasTimedOut) return undefined;
   const slow = listText([...nodes].sort());
   return `${call.worker}'s ${call.kind} waited ${formatMs(toMs - fromMs)} ms with ${slow} slow or unreachable`;
 }

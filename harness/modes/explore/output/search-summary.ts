@@ -1,9 +1,18 @@
 /** The summary of a random or exhaustive search. */
 import { situationOfKind, SITUATIONS } from "../../../model/faults/situations.ts";
 import { listText } from "../../../model/list-text.ts";
+import type { Renewal } from "../../../model/locks/renewal.ts";
 import { countText } from "../../../model/number-text.ts";
 import { EXIT_CODES } from "../../../report/exit-code.ts";
-import { type Danger, dangerTexts, isLateHolder, OUTLASTED } from "../../../report/summary/dangers.ts";
+import {
+  type Danger,
+  dangerTexts,
+  isLateHolder,
+  lateHoldersOf,
+  openSituations,
+  OUTLASTED,
+  untestedRenewals,
+} from "../../../report/summary/dangers.ts";
 import {
   beyondSimulation,
   lockText,
@@ -34,10 +43,12 @@ function randomSummary(report: ExploreReport): Summary {
   const random = randomCount === undefined ? "" : `, ${randomCount} of them random,`;
   const schedules = `${countText(tally.scheduleCount, "schedule")} of faults${lifted}${random}`;
   const exposure = addExposures(tally.exposure, probed);
+  const open = openSituations(dangersOf(report), renewalOf(report));
   // Work that outlasts the TTL overlaps under any fault, so one harmless meeting is enough for an ordinary one.
   // A search does not judge what a late holder does to the data.
   const survived = situationsIn(exposure, ({ met, harmed }, name) => {
     const { defeats } = SITUATIONS[name];
+    if (open.includes(name)) return false;
     return defeats === undefined ? harmed < met : defeats === "lease" && harmed === 0;
   });
   return {
@@ -49,19 +60,31 @@ function randomSummary(report: ExploreReport): Summary {
     open: openTexts(report),
     untested: [
       ...(tally.exposure === undefined ? [] : [situationsText(unmetIn(exposure), exposure)].filter(Boolean)),
+      ...untestedRenewals(renewalOf(report)),
       ...(backend === "simulated" ? beyondSimulation(strategy) : serverItems(report)),
       ...(tally.scheduleCount < THOROUGH_SCHEDULES ? [`rare races (--schedules ${THOROUGH_SCHEDULES})`] : []),
     ],
   };
 }
 
-function openTexts({ tally, safeguards = [], question }: ExploreReport): readonly string[] {
+const renewalOf = ({ question, tally }: ExploreReport): Renewal | undefined =>
+  question.renewal ?? tally.exposure?.renewal;
+
+function dangersOf(report: ExploreReport): readonly Danger[] {
+  const missing = (report.safeguards ?? []).flatMap(({ cause }) => cause ?? []);
+  return [
+    ...lateHoldersOf(renewalOf(report), report.tally.exposure),
+    ...missing.filter((one) => !isLateHolder(one)),
+  ];
+}
+
+function openTexts(report: ExploreReport): readonly string[] {
+  const { tally, question } = report;
   const overlapCount = tally.exposure?.overlapCount ?? 0;
-  const missing = safeguards.flatMap(({ cause }): readonly Danger[] => (cause === undefined ? [] : [cause]));
   // Within the assumptions, a search passes only if no two leases overlap. So each overlap has a late holder.
   const isWithin = question.allow.length === 0;
   const seen = (dangers: readonly Danger[]): string | undefined =>
-    dangers.includes(OUTLASTED) && isWithin && overlapCount > 0
+    dangers.some(isLateHolder) && isWithin && overlapCount > 0
       ? `seen in ${countText(overlapCount, "schedule")}`
       : undefined;
   const allowed = situationsIn(
@@ -69,7 +92,7 @@ function openTexts({ tally, safeguards = [], question }: ExploreReport): readonl
     ({ harmed }, name) => !isWithin && harmed > 0 && SITUATIONS[name].defeats === "lease",
   );
   return [
-    ...dangerTexts([OUTLASTED, ...missing.filter((one) => !isLateHolder(one))], { seen }),
+    ...dangerTexts(dangersOf(report), { seen, renewal: renewalOf(report) }),
     ...(allowed.length === 0
       ? []
       : [`Two holders in schedules with ${situationsText(allowed)}. --fail-on allows that.`]),

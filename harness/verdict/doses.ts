@@ -1,0 +1,91 @@
+/**
+ * A lock has survived a fault only if that dose could have hurt some lock.
+ *
+ * For example, W1 has its key on all five nodes, and one of them restarts empty. No lock would have let a rival in, so the
+ * run says nothing about "restarts that lose keys". Nor does a long pause say anything if no rival entered during it.
+ */
+import { keysOf } from "../evidence/keys/key-lives.ts";
+import { type Hold, holdsOf } from "../evidence/leases/holds.ts";
+import type { SpanMs } from "../evidence/moment.ts";
+import { contains } from "../evidence/reachability.ts";
+import type { Fault } from "../model/faults/fault.ts";
+import { type Situation, SITUATIONS } from "../model/faults/situations.ts";
+import { hasCalls, type History } from "../model/history/history.ts";
+import { isRedis } from "../model/system-name.ts";
+
+/** A fault or a failed job that met a lock. */
+export interface Meeting extends SpanMs {
+  readonly situation: Situation;
+  readonly nodes?: readonly string[];
+  readonly workers?: readonly string[];
+  /** Absent if the history has no plan. */
+  readonly fault?: Fault | undefined;
+}
+
+/** What a meeting that did no harm has tested. `undefined`: nothing that a summary should list. */
+export function testedBy(meeting: Meeting, all: readonly Meeting[], history: History): Situation | undefined {
+  const { situation, nodes = [] } = meeting;
+  if (!isRedis(history.header)) return situation;
+  if (situation === "long-pause") return testedByPause(meeting, history);
+  if (SITUATIONS[situation].defeats === undefined) return situation;
+  if (nodes.length === 0) return isTiny(meeting, history) ? undefined : situation;
+  if (!hasCalls(history.header)) return situation;
+  const hit = holdsOf(history).filter((hold) => takesKey(meeting, hold, history));
+  if (hit.some((hold) => freesQuorum(hold, all, history))) return situation;
+  if (situation === "empty-restart") return "server-crash";
+  return hit.length > 0 ? "spare-key" : undefined;
+}
+
+function testedByPause(pause: Meeting, history: History): Situation | undefined {
+  const isPaused = ({ worker }: Hold): boolean => pause.workers?.includes(worker) === true;
+  const rivals = holdsOf(history).filter((hold) => !isPaused(hold) && contains(pause, hold.granted.atMs));
+  const interrupted = holdsOf(history).filter(
+    (hold) =>
+      isPaused(hold) &&
+      hold.granted.atMs <= pause.fromMs &&
+      pause.fromMs < (hold.actual.at(-1)?.to.atMs ?? 0),
+  );
+  if (interrupted.length === 0) return rivals.length > 0 ? "idle-pause" : undefined;
+  return rivals.some((rival) => interrupted.some(({ resource }) => resource === rival.resource))
+    ? "long-pause"
+    : undefined;
+}
+
+/** Whether a fault on a worker stayed within the drift allowance. */
+function isTiny({ fault }: Meeting, { header: { ttlMs, driftFactor } }: History): boolean {
+  if (fault?.kind === "jump-worker-clock") return Math.abs(fault.byMs) <= ttlMs * driftFactor;
+  if (fault?.kind === "suspend-worker") return fault.forMs <= ttlMs * driftFactor;
+  return fault?.kind === "slow-resource" && fault.latencyMs <= ttlMs * driftFactor;
+}
+
+/** Whether the fault's node was back without the holder's key before the lease ended. */
+function takesKey(meeting: Meeting, hold: Hold, history: History): boolean {
+  const { situation, nodes = [], fromMs, toMs } = meeting;
+  const endMs = hold.believedUntil.atMs;
+  if (SITUATIONS[situation].defeats !== "lease" || (situation === "empty-restart" ? toMs : fromMs) >= endMs)
+    return false;
+  const keys = keysOf(history, hold);
+  // If the lab cannot read the keys, only a fault that is sure to take one counts.
+  if (keys.length === 0) return hold.granted.atMs <= fromMs && isSure(meeting, history);
+  const lateMs = history.header.schedulingGraceMs;
+  return keys.some(
+    (key) =>
+      nodes.includes(key.node) &&
+      key.end.kind !== "expired" &&
+      fromMs - lateMs <= key.toMs &&
+      key.toMs < endMs,
+  );
+}
+
+const isSure = ({ fault }: Meeting, { header }: History): boolean =>
+  fault?.kind === "jump-clock" ? fault.byMs >= header.ttlMs : fault?.kind !== "skew-clock";
+
+/** Whether a quorum of nodes lacked the key: they lost it to a fault, or never had it. A restart guard may have saved the lock. */
+function freesQuorum(hold: Hold, all: readonly Meeting[], history: History): boolean {
+  const { nodes, quorum } = history.header;
+  const emptied = all.filter((one) => takesKey(one, hold, history)).flatMap((one) => one.nodes ?? []);
+  const keys = keysOf(history, hold);
+  const isFree = (node: string): boolean =>
+    emptied.includes(node) || (keys.length > 0 && keys.every((key) => key.node !== node));
+  return nodes.filter(isFree).length >= quorum;
+}

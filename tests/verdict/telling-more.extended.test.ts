@@ -1,0 +1,67 @@
+/**
+ * A module that tells the lab more never hides a bug. So if a search passes a lock, it must also pass that lock without
+ * `validUntilMs`, `signal` or `value`.
+ */
+import { writeFileSync } from "node:fs";
+import { expect, test } from "vitest";
+import { checkIndex } from "../../harness/modes/explore/schedules/search-schedule.ts";
+import { sample } from "../sample.ts";
+import { BUGS } from "./faulty-lock.fixture.ts";
+import {
+  useFaultyModules,
+  useMisleadingLocks,
+  useRenewingLocks,
+  useSmallLocks,
+} from "./faulty-modules.fixture.ts";
+import { MISLEADING_LOCKS } from "./misleading-locks.fixture.ts";
+import { SMALL_LOCKS } from "./small-locks.fixture.ts";
+
+const [faulty, renewing, small, misleading] = [
+  useFaultyModules(),
+  useRenewingLocks(),
+  useSmallLocks(),
+  useMisleadingLocks(),
+];
+const RENEWAL_BUGS = ["error-is-vote", "any-vote", "refusal-is-vote", "from-reply", "no-owner-check"];
+const INDICES = Array.from({ length: 60 }, (_, index) => index);
+
+type Row = [name: string, file: string, nodeCount: number];
+const LOCKS = [
+  ...RENEWAL_BUGS.map((bug): Row => [`renewing ${bug}`, renewing(`${bug}+deadline+signal+value`), 3]),
+  ...BUGS.map((bug): Row => [`faulty ${bug}`, faulty(bug), 3]),
+  ...SMALL_LOCKS.map((name): Row => [`small ${name}`, small(name), name.endsWith("quorum") ? 3 : 1]),
+  ...MISLEADING_LOCKS.map((name): Row => [`misleading ${name}`, misleading(name), 1]),
+];
+
+function without(hidden: readonly string[], file: string): string {
+  const wrapper = `${file}-${hidden.join("-")}.mjs`;
+  const code = `import { create as whole } from ${JSON.stringify(file)};
+    export const create = async (worker) => { const { ${[...hidden, "...rest"].join()} } = await whole(worker); return rest; };`;
+  writeFileSync(wrapper, code);
+  return wrapper;
+}
+
+test.each(sample(["renewing error-is-vote", "renewing from-reply", "faulty plain-del"], LOCKS))(
+  "%s",
+  (_name, file, nodeCount) => {
+    const fails = (...hidden: string[]) => {
+      const options = {
+        seed: "1",
+        allow: [],
+        faultsMax: 6,
+        nodeCount,
+        renewal: "reported",
+        strategy: without(hidden, file),
+      } as const;
+      return INDICES.some(
+        (index) => (checkIndex(index, options).finding?.kind ?? "unchecked") !== "unchecked",
+      );
+    };
+    const withLess = () =>
+      [["validUntilMs"], ["signal"], ["value"], ["validUntilMs", "signal", "value"]].filter((hidden) =>
+        fails(...hidden),
+      );
+
+    expect(fails() ? [] : withLess()).toEqual([]);
+  },
+);
