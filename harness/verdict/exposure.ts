@@ -11,6 +11,7 @@
 import { z } from "zod";
 import { renewalIn } from "../evidence/leases/self-renewals.ts";
 import type { CheckerId } from "../model/checker-name.ts";
+import { splitsVote } from "../model/faults/fault.ts";
 import { situationOf, SITUATIONS } from "../model/faults/situations.ts";
 import type { EventOf } from "../model/history/event.ts";
 import { eventsOf } from "../model/history/events-of.ts";
@@ -110,7 +111,7 @@ function withOverlaps(run: JudgedRun): JudgedRun {
 
 function meetingsOf({ history, plan }: JudgedRun): readonly Meeting[] {
   const { header } = history;
-  const applied = eventsOf(history, "fault-applied");
+  const applied = eventsOf(history, "fault-applied").filter(({ fault }) => !splitsVote(fault, plan));
   const relevant = relevantFaults(history, lastingFaults(plan));
   const expiries = applied.filter(({ faultKind }) => faultKind === "expire-early");
   const meetingOf = (event: EventOf<"fault-applied">): readonly Meeting[] => {

@@ -6,7 +6,7 @@ import type { EventOf, WorkerId } from "../model/history/event.ts";
 import { eventsOf } from "../model/history/events-of.ts";
 import type { History } from "../model/history/history.ts";
 import { holdsOf } from "../evidence/leases/holds.ts";
-import { isBefore } from "../evidence/moment.ts";
+import { isBefore, type RunMoment } from "../evidence/moment.ts";
 import { listText } from "../model/list-text.ts";
 import type { CoverageRequirements } from "../model/plan/run-plan.ts";
 import { unknown, VALID, type Verdict } from "./checker.ts";
@@ -55,18 +55,25 @@ function changesHolder(grants: readonly EventOf<"acquire-granted">[]): boolean {
   return false;
 }
 
-/** Whether an acquire failed without a reason while another worker held the resource. */
+/**
+ * Whether a worker asked in vain while another held the resource, although its lock gave no reason. Either its acquire
+ * failed during the lease, or it was still open, and a node ran one of its commands then.
+ */
 function hasUnreportedContention(history: History): boolean {
-  return acquiresOf(history).some(
-    ({ worker, resource, returned }) =>
-      returned?.code === "unexplained" &&
-      holdsOf(history).some(
-        (hold) =>
-          hold.resource === resource &&
-          hold.worker !== worker &&
-          isBefore(hold.granted, returned.moment) &&
-          isBefore(returned.moment, hold.believedUntil),
-      ),
+  return acquiresOf(history).some(({ worker, resource, invoked, returned }) =>
+    holdsOf(history).some((hold) => {
+      if (hold.resource !== resource || hold.worker === worker) return false;
+      const isInLease = (moment: RunMoment): boolean =>
+        isBefore(hold.granted, moment) && isBefore(moment, hold.believedUntil);
+      if (returned?.code === "unexplained" && isInLease(returned.moment)) return true;
+      return eventsOf(history, "command-run").some(
+        (command) =>
+          command.worker === worker &&
+          invoked.seq < command.seq &&
+          command.seq < (returned?.moment.seq ?? Infinity) &&
+          isInLease(command),
+      );
+    }),
   );
 }
 

@@ -33,11 +33,8 @@ export const BOUNDARIES: Readonly<Record<string, (dose: Dose) => readonly Inject
   "clock rate": (dose) =>
     NODES.map((node) => skewClock(node, { rate: dose.ttlMs / goneMs(dose), ...moment(dose) })),
   jump: (dose) => NODES.map((node) => jumpClock(node, { byMs: dose.ttlMs - goneMs(dose), ...moment(dose) })),
-  // The holder has a key on all five nodes, so a rival needs three that have forgotten it.
-  majority: (dose) =>
-    NODES.slice(0, dose.harmMs > 0 ? 3 : 2).map((node) =>
-      crashNode(node, { downForMs: leaseMsOf(dose.ttlMs) - Math.abs(dose.harmMs), ...moment(dose) }),
-    ),
+  // After a vote of 3 to 2, one node that forgets the key is enough.
+  minority: (dose) => [crashNode("E", { downForMs: goneMs(dose), ...moment(dose) })],
 };
 
 export function expectArithmetic(verdict: unknown, { harmMs }: Dose): void {

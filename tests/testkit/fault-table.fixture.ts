@@ -229,7 +229,7 @@ export async function verdictOf(options: LabOptions, faults: Case["faults"]): Pr
   const lab = await kit.useLab(options);
   lab.inject(...faults);
   const verdict = await lab.verdict();
-  expect(verdict.backend).toBe(options.backend ?? "simulated");
+  expect(verdict.backend).toBe(typeof options.backend === "string" ? options.backend : "simulated");
   return verdict;
 }
 

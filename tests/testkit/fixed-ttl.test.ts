@@ -45,7 +45,9 @@ test("an expiry that follows the TTL is a margin, and no part of the lease", asy
 
 test("real servers do not wait for a lease of minutes, and say so", async () => {
   const backend = { ...(await backendFor("simulated")), isDeterministic: false };
-  const verdict = await (await useLab({ ...lock("minutes"), backend })).verdict();
+  const lab = await useLab({ ...lock("minutes"), backend });
+  lab.inject({ kind: "pause-worker", worker: "W1", forMs: 10 });
+  const verdict = await lab.verdict();
 
   expect(verdict.reason).toMatch(/150 s.*backend: "simulated"/);
   expect(LAB_MATCHERS.toHoldMutualExclusion.call({}, verdict).pass).toBe(false);
@@ -60,4 +62,14 @@ test("generated faults know that the lock has no restart guard, and know its TTL
   expect(downtimesMs.length).toBeGreaterThan(0);
   expect(Math.min(...downtimesMs)).toBeGreaterThanOrEqual(5000);
   expect(generated.map(({ kind }) => kind)).not.toContain("flush-node");
+});
+
+test("without faults, the long holds of such a lease are simulated", async () => {
+  const backend = { ...(await backendFor("simulated")), isDeterministic: false };
+  const verdict = await (
+    await useLab({ ...lock("minutes"), backend, workload: { acquireCount: 2 } })
+  ).verdict();
+
+  expect(verdict).toHoldMutualExclusion();
+  expect(verdict.notes?.join()).toContain("simulated the holds");
 });

@@ -17,6 +17,16 @@ test("a late grant on live keys is a bug, but keeps mutual exclusion", async () 
   expect(verdict).not.toHaveNoBug();
 });
 
+test("a late grant with live keys on less than a quorum is harmful", async () => {
+  const { header, events } = runsOf(await verdictOf(LOCK, [holdSync("A", { forMs: 1000 })]))[1]!;
+  const kindOn = (nodes: string[], quorum: number) => {
+    const history = { header: { ...header!, nodes, quorum }, events };
+    return withoutHarmlessGrants(verdictFromEvidence(findFalseGrants(history)), history).kind;
+  };
+
+  expect([kindOn(["A"], 1), kindOn(["A", "B", "C"], 2)]).toEqual(["valid", "invalid"]);
+});
+
 test("a late grant on expired keys breaks mutual exclusion", async () => {
   const slow = slowLink("W1", "A", { direction: "reply", latencyMs: 1500, when: at(0) });
 
@@ -51,6 +61,16 @@ describe("a lock whose keys show no owner", () => {
       await verdictOf({ ...SORTED_SET, persistence: "aof-always" }, [restart(950)]),
     ).toHoldMutualExclusion();
   });
+
+  test.each([{ snapshotAgeMs: 1500 }, { persistence: "none" }] as const)(
+    "does not pass if that node loses the lock through %j",
+    async (how) => {
+      const fault = crashNode("A", { downForMs: 950, when: at(1850), ...how });
+      const verdict = await verdictOf({ ...SORTED_SET, persistence: "aof-always" }, [fault]);
+
+      expect(LAB_MATCHERS.toHoldMutualExclusion.call({}, verdict).pass).toBe(false);
+    },
+  );
 
   test("breaks mutual exclusion with a late grant on an expired key", async () => {
     const slow = slowLink("W1", "A", { direction: "reply", latencyMs: 1500, when: at(0) });

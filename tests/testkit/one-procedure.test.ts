@@ -3,13 +3,16 @@ import { describe, expect, test } from "vitest";
 import { createBackend } from "../../harness/execution/create-backend.ts";
 import type { RunPlan } from "../../harness/model/plan/run-plan.ts";
 import { checkSchedule } from "../../harness/modes/explore/check-schedule.ts";
+import { conduct } from "../../harness/runner/experiment.ts";
+import { judging, type PlanStandard } from "../../harness/runner/judge-plan.ts";
+import { checkerResults, invalid } from "../../harness/verdict/run-result.fixture.ts";
 import { runOne } from "../../harness/runner/run-one.ts";
 import { judge } from "../../harness/testkit/fast-check.ts";
 import { type Injection, planInjections } from "../../harness/testkit/lab/fault-functions.ts";
 import { type LabOptions, planLab } from "../../harness/testkit/lab/plan-lab.ts";
 import { at, crashWorker } from "../../harness/testkit/vitest.ts";
 import { ALL_CHECKERS } from "../../harness/verdict/all-checkers.ts";
-import { decisiveViolation, type Evaluation } from "../../harness/verdict/check-run.ts";
+import { decisiveViolation, evaluateVerdicts, type Evaluation } from "../../harness/verdict/check-run.ts";
 import { verdictOf } from "./fault-table.fixture.ts";
 
 interface Test {
@@ -65,4 +68,22 @@ describe.each(Object.entries(ENTRIES))("%s", (_name, judgedBy) => {
 
     expect(`${violation?.checker} ${violation?.evidence.code}`).toMatch(expected);
   });
+});
+
+test("a milder run with a rival does not replace a worse one", async () => {
+  const { plan } = testOf("unexpiring", "orders", HOLDER_DIES);
+  const backend = await createBackend("simulated", {});
+  const violated: string[] = [];
+  const standard: PlanStandard = (run) => {
+    violated.push(run.plan === plan ? "declared" : "settling");
+    return evaluateVerdicts(checkerResults({ [violated.at(-1)!]: invalid("it failed") }), {});
+  };
+
+  const { evaluation } = await conduct(judging(plan, { standard, backend }), {
+    backend,
+    signal: new AbortController().signal,
+  });
+
+  expect(violated).toEqual(["declared", "settling"]);
+  expect(evaluation.outcome).toBe("violated");
 });

@@ -1,6 +1,7 @@
 /** The table of faults on local servers. CI runs the commonest faults, and the release suite all that can run there. */
 import { describe, expect, test } from "vitest";
 import { FAULT_CATALOGUE } from "../../harness/model/faults/fault-catalogue.ts";
+import { crashNode } from "../../harness/testkit/vitest.ts";
 import { failingCauses } from "../../harness/verdict/findings.ts";
 import { IS_SAMPLED, releaseTest } from "../sample.ts";
 import { expectHarm, expectSurvival, faultTable, verdictOf } from "./fault-table.fixture.ts";
@@ -31,4 +32,12 @@ releaseTest("a story takes each node down before that node loses its key", async
   const losses = [...story.matchAll(/was lost on ([A-E])/g)];
   expect(losses).not.toEqual([]);
   for (const loss of losses) expect(story.slice(0, loss.index)).toContain(`takes ${loss[1]} down`);
+});
+
+test("a restart of one node breaks the lock after a split vote", async () => {
+  const verdict = await verdictOf({ ...LAB, ttlMs: 2000, workers: 2, restartGuard: false }, [
+    crashNode("E", { downForMs: 100 }),
+  ]);
+
+  expect(verdict).not.toHoldMutualExclusion();
 });

@@ -107,3 +107,9 @@ export function faultEvent(
   const forMs = faultDurationMs(fault);
   return { kind, ...named, faultKind: fault.kind, ...(forMs !== undefined && { forMs }) };
 }
+
+/** Whether the kit added this fault to split a vote. */
+export const splitsVote = (
+  id: string,
+  plan: { readonly faults: readonly PlannedFault[] } | undefined,
+): boolean => plan?.faults.some((planned) => planned.id === id && planned.splitsVote) === true;

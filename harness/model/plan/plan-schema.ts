@@ -418,6 +418,8 @@ const plannedFault = strictObject({
   id: slug,
   when: TRIGGER_SCHEMA,
   fault: FAULT_SCHEMA,
+  /** The kit added this delay to split a vote. Reports do not show it among the faults of the test. */
+  splitsVote: z.literal(true).optional(),
 });
 
 const CALLERS_MAX = 120;
@@ -507,9 +509,14 @@ export const WORKER_SCHEMA = strictObject({
   spareMs: wholeMs.optional(),
   /**
    * After the critical section, keep the lock until the deadline that it reports. If it reports none, keep it until
-   * `assumedMs` after its key was set, which is taken to be at most `replyMs` before the grant.
+   * `assumedMs` after its key was set, which is taken to be at most `replyMs` before the grant. With `renewedMs`, follow
+   * the lock's renewals until it reports a loss, for up to that long after its key was set.
    */
-  keepsLease: strictObject({ assumedMs: wholeMs, replyMs: wholeMs }).optional(),
+  keepsLease: strictObject({
+    assumedMs: wholeMs,
+    replyMs: wholeMs,
+    renewedMs: wholeMs.optional(),
+  }).optional(),
   /** Extend to this TTL before the write; 0 means no extension. */
   extendMs: wholeMs,
   /** Extend at this interval during the work instead, and give the job up after two failures in a row. */

@@ -37,7 +37,7 @@ export function* worker(plan: WorkerPlan, { fencing }: { readonly fencing: boole
     if (hold === undefined) continue;
     grantCount += 1;
     yield* useResource({ plan, calls, hold });
-    if (hold.assumedEndMs !== undefined) yield* keepToEnd(hold.assumedEndMs);
+    if (hold.assumedEndMs !== undefined) yield* keepToEnd(hold.assumedEndMs, plan);
     const isLast = grantCount === plan.grantsMax || cycle === plan.acquireCount;
     if (plan.handsOver === true && !isLast) before = hold;
     else yield* letGo({ plan, calls, hold });
@@ -88,13 +88,28 @@ function* take(attempt: {
   yield note(grantedEvent(answer, { worker, call, hold, resource }));
   if (keepsLease === undefined) return { id: hold, fencingToken: answer.fencingToken };
   const setMs = Math.max(askedMs, grantedMs - keepsLease.replyMs);
-  return { id: hold, fencingToken: answer.fencingToken, assumedEndMs: setMs + keepsLease.assumedMs };
+  return {
+    id: hold,
+    fencingToken: answer.fencingToken,
+    assumedEndMs: setMs + (keepsLease.renewedMs ?? keepsLease.assumedMs),
+  };
 }
 
-function* keepToEnd(assumedEndMs: number): WorkerProcedure {
-  const reportedMs = yield* remainingMs();
-  const leftMs = Math.floor(reportedMs < Infinity ? reportedMs : assumedEndMs - (yield* nowMs()));
-  if (leftMs > 0) yield sleep(leftMs);
+/** How often in one TTL a holder asks whether its renewing lock is lost. */
+const LOOKS_PER_TTL = 10;
+
+function* keepToEnd(assumedEndMs: number, { keepsLease, ttlMs }: WorkerPlan): WorkerProcedure {
+  if (keepsLease?.renewedMs === undefined) {
+    const reportedMs = yield* remainingMs();
+    const leftMs = Math.floor(reportedMs < Infinity ? reportedMs : assumedEndMs - (yield* nowMs()));
+    if (leftMs > 0) yield sleep(leftMs);
+    return;
+  }
+  for (;;) {
+    const leftMs = Math.floor(Math.min(yield* remainingMs(), assumedEndMs - (yield* nowMs())));
+    if (leftMs <= 0) return;
+    yield sleep(Math.min(leftMs, Math.ceil(ttlMs / LOOKS_PER_TTL)));
+  }
 }
 
 function* useResource({ plan, calls, hold }: InHold): WorkerProcedure {

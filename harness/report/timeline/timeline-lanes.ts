@@ -100,8 +100,8 @@ const CONFLICTS_MAX = 50;
 export function faultLane({ plan }: Pick<RunResult, "plan">, spans: RunSpans): Lane {
   const notes = spans.history.events.flatMap((event) => {
     if (event.kind !== "fault-applied") return [];
-    const fault = plan?.faults.find(({ id }) => id === event.fault)?.fault;
-    return [faultNote(event, fault, spans)];
+    const planned = plan?.faults.find(({ id }) => id === event.fault);
+    return planned?.splitsVote ? [] : [faultNote(event, planned?.fault, spans)];
   });
   return { label: "faults", notes };
 }

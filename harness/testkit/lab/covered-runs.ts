@@ -8,8 +8,7 @@ import { VALID } from "../../verdict/checker.ts";
 import type { RunResult } from "../../verdict/run-result.ts";
 import { checkVacuity, missingEvents } from "../../verdict/vacuity.ts";
 import { fixedTimeOf } from "./fault-times.ts";
-
-type Runs = readonly [RunResult, ...RunResult[]];
+import type { Runs } from "./workloads.ts";
 
 /**
  * Removes a run's doubts about a fault that it did not reach, and about a recovery that no worker stayed for, if a long

@@ -1,6 +1,7 @@
 import { faultDurationMs, type PlannedFault } from "../../model/faults/fault.ts";
 import type { HistoryEvent } from "../../model/history/event.ts";
 import { at } from "../../model/plan/builders.ts";
+import type { RunPlan } from "../../model/plan/run-plan.ts";
 
 /**
  * The time at which a fault begins, if the plan fixes it: directly, or through the start or end of such a fault.
@@ -28,4 +29,31 @@ export function withTimesOf(
     const began = events.find((event) => event.kind === "fault-applied" && event.fault === planned.id);
     return began === undefined ? planned : { ...planned, when: at(Math.round(began.atMs)) };
   });
+}
+
+interface Recorded {
+  readonly events: readonly HistoryEvent[];
+}
+
+/** One acquire takes a little longer than another. */
+const BLUR_MS = 10;
+
+/**
+ * Suppose that a test restarts A at W1's first grant, and B at 1,500 ms. If W1 acquired second, both restarts would fall
+ * into one lease, which the test did not ask for. This tells whether a run has two such faults closer than any usual run.
+ */
+export function bringsFaultsCloser(run: Recorded, usual: readonly Recorded[], { faults }: RunPlan): boolean {
+  const fixedMs = faults.flatMap((planned) => fixedTimeOf(planned, faults) ?? []);
+  return faults
+    .filter((planned) => fixedTimeOf(planned, faults) === undefined)
+    .some(({ id }) =>
+      fixedMs.some((atMs) => {
+        const distanceMs = ({ events }: Recorded): number =>
+          Math.abs(
+            (events.find((event) => event.kind === "fault-applied" && event.fault === id)?.atMs ?? Infinity) -
+              atMs,
+          );
+        return distanceMs(run) + BLUR_MS < Math.min(...usual.map(distanceMs));
+      }),
+    );
 }

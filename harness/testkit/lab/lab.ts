@@ -1,6 +1,7 @@
 /** A lab for one test. It collects faults until `verdict()` runs the schedule. */
 import pLimit from "p-limit";
 import type { Backend } from "../../execution/backends/backend.ts";
+import { createBackend } from "../../execution/create-backend.ts";
 import { InterruptedError, UsageError } from "../../model/errors.ts";
 import type { Fault, PlannedFault } from "../../model/faults/fault.ts";
 import type { RunPlan } from "../../model/plan/run-plan.ts";
@@ -17,9 +18,11 @@ import { withSharedCoverage } from "./covered-runs.ts";
 import { checkInjection, type Injection, planInjections } from "./fault-functions.ts";
 import { withoutHarmlessGrants } from "./harmless-grants.ts";
 import { jobWarningsOf, warn, warningsOf } from "./ignored-options.ts";
-import { measuringLease } from "./own-lease.ts";
+import { measuringLease, measuringRenewal } from "./own-lease.ts";
 import { type LabOptions, planLab } from "./plan-lab.ts";
-import { runWorkloads } from "./workloads.ts";
+import { runOnServers, runSimulated, type Simulation } from "./test-runs.ts";
+import type { AddedRun } from "./workload-search.ts";
+import { breaksExclusion, type Runs, type Workloads } from "./workloads.ts";
 
 export interface Lab {
   /**
@@ -62,14 +65,17 @@ const standard: PlanStandard = (run) => {
 
 /** A symbol survives a copy of the verdict, and stays out of its JSON. */
 const RUNS = Symbol("runs");
+const ADDED = Symbol("added runs");
 
 interface LabVerdict extends RunResult {
-  readonly [RUNS]?: readonly [RunResult, ...RunResult[]];
+  readonly [RUNS]?: Runs;
+  readonly [ADDED]?: readonly AddedRun[];
 }
 
-/** The runs behind a verdict. If there are several, the one with short holds is first. */
-export const runsOf = (verdict: LabVerdict): readonly [RunResult, ...RunResult[]] =>
-  verdict[RUNS] ?? [verdict];
+/** The usual runs behind a verdict. If there are several, the one with short holds is first. */
+export const runsOf = (verdict: LabVerdict): Runs => verdict[RUNS] ?? [verdict];
+
+export const addedRunsOf = (verdict: LabVerdict): readonly AddedRun[] => verdict[ADDED] ?? [];
 
 const WORST_LAST: readonly RunOutcome[] = ["matched", "not-reproduced", "inconclusive", "late", "violated"];
 
@@ -97,10 +103,7 @@ export class TestLab implements Lab {
     const injections = faults.map((fault) => ("kind" in fault ? { fault } : fault));
     for (const injection of injections) checkInjection(injection);
     const planned = planInjections(this.#faults, injections);
-    this.#checkPlan(
-      planned,
-      faults.some((fault) => "kind" in fault),
-    );
+    this.#checkPlan(planned, { mayBeGenerated: faults.some((fault) => "kind" in fault) });
     this.#faults = planned;
   };
 
@@ -119,8 +122,11 @@ export class TestLab implements Lab {
   }
 
   /** @param mayBeGenerated set if a fault came as plain data, as it does from `faults()`. */
-  #checkPlan(faults: readonly PlannedFault[], mayBeGenerated = false): void {
-    const { options, backend } = this.#parts;
+  #checkPlan(
+    faults: readonly PlannedFault[],
+    { mayBeGenerated = false, backend = this.#parts.backend } = {},
+  ): void {
+    const { options } = this.#parts;
     const plan = planLab({ options, faults, usual: backend.settings });
     if (backend.isDeterministic && !isSimulated(plan.strategy)) {
       throw new UsageError(`${plan.strategy} cannot be simulated. Pass \`backend: "local"\` to useLab.`);
@@ -137,28 +143,52 @@ export class TestLab implements Lab {
 
   async #runWorkloads(): Promise<LabVerdict> {
     const { options, backend } = this.#parts;
-    const lease = await this.#conduct(measuringLease(options, backend));
-    const plan = planLab({ options: lease.options, faults: this.#faults, usual: backend.settings });
+    const parts = await this.#prepare(backend);
+    const { plan, lease } = parts;
     warn(warningsOf(options, plan, backend));
-    // Local runs mostly wait, and each has its own servers. Containers are too heavy for that, and external servers are shared.
-    const limit = pLimit(options.backend === "local" ? 2 : 1);
-    const runs = await runWorkloads({
-      plan,
-      lease,
-      backend,
-      run: (one, kind) => limit(() => this.#run(one, kind)),
-    });
-    warn(jobWarningsOf(plan, runs[0].events));
-    const [short, ...long] = withSharedCoverage(runs);
-    const worst = [...long, short].reduce((worse, run) => (isWorse(run, worse) ? run : worse));
-    const notes = lease.note === undefined ? {} : { notes: [lease.note, ...(worst.notes ?? [])] };
-    return { ...worst, ...notes, [RUNS]: runs };
+    const { usual, added, ...runs } = backend.isDeterministic
+      ? await runSimulated(await this.#withRenewal(parts, backend))
+      : await runOnServers(parts, () => this.#simulation());
+    warn(jobWarningsOf(plan, usual[0].events));
+    const [short, ...long] = withSharedCoverage(usual);
+    const failed = added
+      .filter(({ checkers }) => checkers.some((name) => !(name in GUARANTEES)))
+      .map(({ run }) => run);
+    const all = [...long.filter((run) => run.backend === short.backend), short, ...long, ...failed];
+    const worst =
+      all.find(breaksExclusion) ?? all.reduce((worse, run) => (isWorse(run, worse) ? run : worse));
+    const notes = [lease.note ?? [], runs.notes, worst.notes ?? []].flat();
+    return { ...worst, ...(notes.length > 0 && { notes }), [RUNS]: usual, [ADDED]: added };
   }
 
-  async #run(requested: RunPlan, { needsDose }: { readonly needsDose: boolean }): Promise<RunResult> {
-    const { backend, title } = this.#parts;
+  async #prepare(backend: Backend): Promise<Workloads> {
+    const { options } = this.#parts;
+    const lease = await this.#conduct(measuringLease(options, backend), backend);
+    const plan = planLab({ options: lease.options, faults: this.#faults, usual: backend.settings });
+    // Local runs mostly wait, and each has its own servers. Containers are too heavy for that, and external servers are shared.
+    const limit = pLimit(options.backend === "local" ? 2 : 1);
+    return { plan, lease, backend, run: (one, kind) => limit(() => this.#run(one, { ...kind, backend })) };
+  }
+
+  async #withRenewal(parts: Workloads, backend: Backend): Promise<Simulation> {
+    return { ...parts, renewal: await this.#conduct(measuringRenewal(parts.plan, parts.lease), backend) };
+  }
+
+  /** @throws UsageError if the simulator cannot run this test of real servers. */
+  async #simulation(): Promise<Simulation> {
+    const { settings } = this.#parts.backend;
+    const backend = { ...(await createBackend("simulated", {})), ...(settings && { settings }) };
+    this.#checkPlan(this.#faults, { backend });
+    return await this.#withRenewal(await this.#prepare(backend), backend);
+  }
+
+  async #run(
+    requested: RunPlan,
+    { needsDose, backend }: { readonly needsDose: boolean; readonly backend: Backend },
+  ): Promise<RunResult> {
+    const { title } = this.#parts;
     const experiment = judging(requested, { standard, backend, needsDose });
-    const { plan, history, evaluation, earlier } = await this.#conduct(experiment);
+    const { plan, history, evaluation, earlier } = await this.#conduct(experiment, backend);
     const labels = { title, summary: "Defined by the test.", replay: "", digest: undefined };
     const result = resultFromHistory({ plan, history, evaluation, ...labels });
     if (earlier.length === 0) return result;
@@ -166,9 +196,9 @@ export class TestLab implements Lab {
     return { ...result, earlierAttempts: earlier, notes };
   }
 
-  async #conduct<Result>(experiment: Experiment<Result>): Promise<Result> {
+  async #conduct<Result>(experiment: Experiment<Result>, backend: Backend): Promise<Result> {
     const { signal } = this.#closing;
-    return await conduct(experiment, { backend: this.#parts.backend, signal }).catch((cause: unknown) => {
+    return await conduct(experiment, { backend, signal }).catch((cause: unknown) => {
       if (!signal.aborted) throw cause;
       throw new InterruptedError(
         "The test ended before the run finished. Await lab.verdict(), or raise the test timeout.",

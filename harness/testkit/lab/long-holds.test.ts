@@ -66,7 +66,7 @@ test.each([
 });
 
 test.each<LabOptions>([{ workload: { workMs: 100 } }, { workers: { W1: { lingerMs: 10 }, W2: {} } }])(
-  "a test with %j has only its own run",
+  "a test with %j has no long run",
   async (options) => {
     const plans = runsOf(await verdictOf(options, restarts())).map(({ plan }) => plan);
 
@@ -106,19 +106,21 @@ test("a test without faults holds a lease to its deadline, and leaves its sectio
 });
 
 describe("the lab moves a start, and keeps apart what the test keeps apart", () => {
+  // A rival then needs three nodes that have lost the key, however the vote went.
+  const FOUR_VOTES = { restartGuard: false, quorum: 4 };
   const crashes = (nodes: readonly string[], when?: Moment["when"]) =>
     nodes.map((node) => crashNode(node, { downForMs: 500, when }));
 
   test("two minorities in different leases are safe", async () => {
     const faults = [...crashes(["A", "B"]), ...crashes(["C", "D"], at(5000))];
 
-    expect(await verdictOf({ restartGuard: false }, faults)).toHoldMutualExclusion();
+    expect(await verdictOf(FOUR_VOTES, faults)).toHoldMutualExclusion();
   });
 
   test("two minorities in one lease are not", async () => {
     const faults = [...crashes(["A", "B"], at(4700)), ...crashes(["C", "D"], at(5000))];
 
-    expect(await verdictOf({ restartGuard: false }, faults)).not.toHoldMutualExclusion();
+    expect(await verdictOf(FOUR_VOTES, faults)).not.toHoldMutualExclusion();
   });
 
   const majority = (downForMs: number, when?: Moment["when"]) =>
@@ -139,7 +141,7 @@ describe("the lab moves a start, and keeps apart what the test keeps apart", () 
   test("two minorities in different leases are safe after an outage too", async () => {
     const faults = [...crashes(["A", "B"]), ...majority(1100, at(1500)), ...crashes(["C", "D"], at(5000))];
 
-    expect(await verdictOf({ restartGuard: false }, faults)).toHoldMutualExclusion();
+    expect(await verdictOf(FOUR_VOTES, faults)).toHoldMutualExclusion();
   });
 
   test.each([undefined, at(700)])("a fault meets the longest lease (%j)", async (when) => {

@@ -32,6 +32,9 @@ const HEAD_START_SHARE = 0.1;
 /** Longer than a rival's pause between two attempts, so that the lock changes hands. */
 const IDLE_MS = 1.5 * RETRY.retryCapMs;
 
+/** A fault in the first TTL has then cost the lock its keys, and a rival has had time to get in. */
+const RENEWED_TTLS = 3;
+
 export interface Start {
   /** When the first leader starts. */
   readonly fromMs: number;
@@ -39,27 +42,42 @@ export interface Start {
   readonly targets?: readonly PlannedFault[] | undefined;
   /** If the test sets the starts: the time of the first one, which is to move to `fromMs`. Default: 0. */
   readonly ownFromMs?: number | undefined;
+  /** The first leader. Default: the first worker that a fault waits for or hits. */
+  readonly first?: WorkerId | undefined;
+  /** A leader whose lock renews itself keeps it for `RENEWED_TTLS`, unless the lock reports a loss. */
+  readonly followsRenewals?: boolean;
 }
 
 /** @param plan the plan of the short run. */
 export function withLongHolds(plan: RunPlan, lease: OwnLease, start: Start): RunPlan {
   const chosen = workloadsOf(lease.options);
   const order = orderOf(plan, start);
-  const { countOf, leaseMs, ...turn } = turnsOf(plan, order, lease);
+  const { countOf, leaseMs, ...turn } = turnsOf(
+    plan,
+    order,
+    start.followsRenewals ? RENEWED_TTLS : lease.leaseShare,
+  );
   const isOwnStart = setsStart(lease.options);
   const delayMs = isOwnStart ? Math.max(0, start.fromMs - (start.ownFromMs ?? 0)) : 0;
   const workers = plan.workers.map((worker): WorkerPlan => {
     // A short wait would leave the holder without a rival.
     const { waitMs: _waitMs, ...own } = chosen.get(worker.id) ?? {};
     const holdMs = holdMsOf(worker, plan.faults, lease.reportsDeadline);
-    const workMs = order.leaders.includes(worker.id) ? holdMs : Math.min(holdMs, worker.workMs);
-    return {
-      ...worker,
-      ...turn,
+    const isLeader = order.leaders.includes(worker.id);
+    const workMs = isLeader ? holdMs : Math.min(holdMs, worker.workMs);
+    // The longer hold comes after the critical section. A job that ignored a loss would overlap under a correct lock.
+    const renewed = start.followsRenewals &&
+      (isLeader || isOwnStart) && { renewedMs: RENEWED_TTLS * worker.ttlMs };
+    const hold = {
       workMs,
       lingerMs: holdMs - workMs,
       spareMs: worker.ttlMs - holdMs,
-      keepsLease: assumedLease(worker, plan, lease),
+      keepsLease: { ...assumedLease(worker, plan, lease), ...renewed },
+    };
+    return {
+      ...worker,
+      ...turn,
+      ...(!setsHold(lease.options) && hold),
       ...own,
       startWhen: isOwnStart ? delayed(worker.startWhen, delayMs) : order.startOf(worker.id),
       acquireCount: Math.min(countOf(worker.id), own.acquireCount ?? Infinity),
@@ -122,7 +140,7 @@ interface Order {
 }
 
 /** The workers whose grants start a fault acquire one after the other. Had one of them come last, it would have no rival. */
-function orderOf(plan: RunPlan, { fromMs, targets }: Start): Order {
+function orderOf(plan: RunPlan, { fromMs, targets, first }: Start): Order {
   const headStartMs = Math.ceil(HEAD_START_SHARE * plan.settings.ttlMs);
   // Real servers need a moment to apply the faults at 0 ms, and the first acquire must not slip past them.
   const last = plan.faults.findLast(({ when }) => when.kind === "at" && when.atMs === 0);
@@ -131,7 +149,8 @@ function orderOf(plan: RunPlan, { fromMs, targets }: Start): Order {
     mustWait ? after(applied(last.id), headStartMs + fromMs + ms) : at(fromMs + ms);
   const grantees = [...new Set(plan.faults.flatMap(({ when }) => granteeOf(when) ?? []))];
   const targeted = (targets ?? plan.faults).flatMap(({ fault }) => faultTargets(fault).workers);
-  const leaders = grantees.length > 0 ? grantees : [...targeted, ...mostExposedFirst(plan)].slice(0, 1);
+  const candidates = [first ?? [], grantees, targeted, plan.workers.map(({ id }) => id)].flat();
+  const leaders = [...new Set([...candidates.slice(0, 1), ...grantees])];
   const startOf = (worker: WorkerId): Trigger => {
     const before = leaders.includes(worker) ? leaders[leaders.indexOf(worker) - 1] : leaders.at(-1);
     if (before === undefined) return startAfter(0);
@@ -139,13 +158,6 @@ function orderOf(plan: RunPlan, { fromMs, targets }: Start): Order {
     return grantees.length > 0 ? after(granted(before)) : startAfter(headStartMs);
   };
   return { leaders, skippedMs: targets === undefined ? 0 : fromMs, startOf };
-}
-
-/** A fault on a node does most harm to the longest lease. A worker that is to crash may never get one. */
-function mostExposedFirst({ workers, faults }: RunPlan): readonly WorkerId[] {
-  const leaseMsOf = ({ id, ttlMs }: WorkerPlan): number =>
-    faultsOn(id, faults).some(({ fault }) => fault.kind === "crash-worker") ? 0 : ttlMs;
-  return [...workers].sort((left, right) => leaseMsOf(right) - leaseMsOf(left)).map(({ id }) => id);
 }
 
 function granteeOf(when: Trigger): WorkerId | undefined {
@@ -161,7 +173,7 @@ interface Turns extends Pick<WorkerPlan, "waitMs" | "idleMs"> {
  * Enough turns to outlast the faults and a quarantine, even if the workers that a fault hits are down for the whole run.
  * On real servers each further turn costs a TTL, so the other workers share the turns that are needed.
  */
-function turnsOf(plan: RunPlan, { leaders, skippedMs }: Order, { leaseShare }: OwnLease): Turns {
+function turnsOf(plan: RunPlan, { leaders, skippedMs }: Order, leaseShare: number): Turns {
   const { faults, workers, settings } = plan;
   const leaseMs = Math.ceil(leaseShare * Math.max(...workers.map(({ ttlMs }) => ttlMs)));
   const lastsMs =

@@ -4,10 +4,12 @@
  * both keys get the same expiry, that expiry is the lock's own TTL, and the test runs with it.
  */
 import { acquiresOf } from "../../evidence/leases/calls.ts";
+import { renewalIn } from "../../evidence/leases/self-renewals.ts";
 import type { Backend, CompletedRun } from "../../execution/backends/backend.ts";
 import { isSimulated } from "../../execution/systems/registry.ts";
 import { eventsOf } from "../../model/history/events-of.ts";
 import { isForeignLock } from "../../model/locks/libraries.ts";
+import type { Renewal } from "../../model/locks/renewal.ts";
 import { after, at, planWorker } from "../../model/plan/builders.ts";
 import type { RunPlan } from "../../model/plan/run-plan.ts";
 import { TTL_MAX_MS } from "../../model/plan/settings-schema.ts";
@@ -66,6 +68,27 @@ export function* measuringLease(
   const note = `The test sets ttlMs to ${chosenMs.find((ms) => ms !== ownMs)}, but the lock's key expires after ${ownMs} ms whatever TTL it is asked for. The lab used ${ownMs} ms.`;
   const own = { options: withTtl(options, ownMs), keyShare: 1, leaseShare: 1 };
   return { ...measured, ...own, ...(chosenMs.length > 0 && { note }) };
+}
+
+/** Holds the lock for one lease, so it is for the simulator only. */
+export function* measuringRenewal(plan: RunPlan, { leaseShare }: OwnLease): Experiment<Renewal> {
+  if (!isForeignLock(plan.strategy)) return plan.workers.some(({ renews }) => renews) ? "reported" : "none";
+  const { resource, ttlMs } = plan.workers[0] ?? { ...WORKER_DEFAULTS, ...plan.settings };
+  const workMs = Math.ceil(leaseShare * ttlMs);
+  const holder = planWorker("W1", plan.settings, {
+    resource,
+    ttlMs,
+    workMs,
+    waitMs: PROBE_WAIT_MS,
+    startWhen: at(0),
+  });
+  const probe = {
+    ...probeOf(plan, resource, ttlMs),
+    workers: [holder],
+    faults: [],
+    limitMs: workMs + 2 * PROBE_WAIT_MS,
+  };
+  return renewalIn(yield* played(probe)) ?? "none";
 }
 
 /** W1 asks for the test's TTL, and then W2 for a very different one. */

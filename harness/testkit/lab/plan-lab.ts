@@ -156,7 +156,7 @@ export interface LabOptions extends Partial<Omit<LabSettings, "nodeCount">> {
   readonly workers?: number | Readonly<Record<WorkerId, Workload>> | undefined;
   /**
    * The workload of all workers. By default they compete for one resource with holds of 100 ms, and then in new runs
-   * in which they keep each lease to its end. With `workMs` or `lingerMs`, there is one run.
+   * in which they keep each lease to its end. The lab never changes a `workMs` or `lingerMs` that you set.
    */
   readonly workload?: Workload | undefined;
   /** The lock under test. Default: `redlock`, this package's coordinator. */

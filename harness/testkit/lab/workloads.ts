@@ -1,5 +1,5 @@
 /**
- * Chooses the runs of one test, so that a fault does its harm if it can do any.
+ * Chooses the *usual runs* of a test, which must all pass. more-workloads.ts adds others, which count only if they fail.
  *
  * - The *short run* has the test's own workload, or else holds of 100 ms. It has the most hand-overs.
  * - In a *long run*, each holder keeps its lease to the end (long-holds.ts).
@@ -39,8 +39,10 @@ export interface Workloads {
 /** How much earlier than a fault its holder asks, beyond the time that a probe has measured. */
 const LEAD_MS = { simulated: 6, real: 30 } as const;
 
+export type Runs = readonly [RunResult, ...RunResult[]];
+
 /** @returns all runs, the short one first. */
-export async function runWorkloads(parts: Workloads): Promise<readonly [RunResult, ...RunResult[]]> {
+export async function runWorkloads(parts: Workloads): Promise<Runs> {
   const { plan, lease } = parts;
   const isEnough = setsHold(lease.options) || lease.whyUntested !== undefined;
   // The long run decides how long the test takes, so its servers start first.
@@ -80,7 +82,8 @@ async function longRuns(parts: Workloads): Promise<readonly RunResult[]> {
   const runs = needsFirst ? [await runLong(parts, { fromMs: 0 })] : [];
   const first = isOwnStart || timesMs.includes(undefined) ? runs[0] : undefined;
   for (const atMs of fixedMs.sort((left, right) => left - right)) {
-    if (runs.some(breaksExclusion)) break;
+    // Real runs are slow. The simulator tells whether a later fault violates another checker (workload-search.ts).
+    if (!parts.backend.isDeterministic && runs.some(breaksExclusion)) break;
     if (first === undefined) runs.push(...(await runsMeeting(atMs, parts)));
     else if (!isOwnStart || isInUse(first, atMs, lease.options))
       runs.push(...(await runsMeetingAfter(first, atMs, parts)));
@@ -89,7 +92,7 @@ async function longRuns(parts: Workloads): Promise<readonly RunResult[]> {
 }
 
 /** A lesser violation, such as a slow release, does not make further runs needless: a matcher may ignore it. */
-const breaksExclusion = ({ checkers }: RunResult): boolean =>
+export const breaksExclusion = ({ checkers }: RunResult): boolean =>
   checkers.some(
     ({ checker, verdict }) => (checker === "declared" || checker === "danger") && verdict.kind === "invalid",
   );
@@ -114,7 +117,7 @@ function runLong({ plan, lease, backend, run }: Workloads, start: Start): Promis
   return run(withEarlierWrite(withLongHolds(plan, lease, start), backend), { needsDose: true });
 }
 
-const nearMsOf = ({ lease, backend }: Workloads): number =>
+export const nearMsOf = ({ lease, backend }: Workloads): number =>
   lease.acquireMs + LEAD_MS[backend.isDeterministic ? "simulated" : "real"];
 
 /**

@@ -13,9 +13,11 @@ import { checkThresholds } from "../../report/threshold.ts";
 import { timelineText } from "../../report/timeline/timeline.ts";
 import { checkRun, decisiveViolation, evaluateVerdicts } from "../../verdict/check-run.ts";
 import type { History } from "../../model/history/history.ts";
+import type { RunPlan } from "../../model/plan/run-plan.ts";
 import { withSharedCoverage } from "../lab/covered-runs.ts";
 import { withoutHarmlessGrants } from "../lab/harmless-grants.ts";
-import { isWorse, runsOf } from "../lab/lab.ts";
+import { addedRunsOf, isWorse, runsOf } from "../lab/lab.ts";
+import { splitVoteText } from "../lab/split-vote.ts";
 import { unlockedKey } from "../lab/unlocked-keys.ts";
 
 /** Required verdicts. Other checkers are ignored. */
@@ -40,6 +42,10 @@ export interface Limit extends Threshold {
   readonly unmeasured: string;
   /** Describes a breach that the measured times cannot show. */
   readonly breachIn?: (history: History) => string | undefined;
+  /** Says why times within the limit would prove nothing. */
+  readonly gapIn?: (history: History, plan: RunPlan) => string | undefined;
+  /** Sentences that follow the measured time. */
+  readonly detailIn?: (history: History) => readonly string[];
 }
 
 export interface Evaluation {
@@ -51,9 +57,10 @@ export interface Evaluation {
   readonly thresholds?: readonly ThresholdResult[];
 }
 
-/** The runs without their harmless late grants, which only `toHaveNoBug` reports. */
-export function exclusionRunsOf(verdict: RunResult): readonly RunResult[] {
-  return withSharedCoverage(runsOf(verdict)).map((run) => {
+/** The runs that count for these checkers, without their harmless late grants, which only `toHaveNoBug` reports. */
+export function exclusionRunsOf(verdict: RunResult, asked: readonly string[]): readonly RunResult[] {
+  const added = addedRunsOf(verdict).filter(({ checkers }) => checkers.some((name) => asked.includes(name)));
+  return [...added.map(({ run }) => run).reverse(), ...withSharedCoverage(runsOf(verdict))].map((run) => {
     const { header, events } = run;
     if (header === undefined) return run;
     const checkers = run.checkers.map((one) =>
@@ -68,18 +75,24 @@ export function exclusionRunsOf(verdict: RunResult): readonly RunResult[] {
 export function evaluate(requirement: Requirement, verdict: RunResult, isNot: boolean): Evaluation {
   // A long hold makes its rivals wait, so a limit is measured with short holds.
   if (requirement.limit !== undefined) return evaluateRun(requirement, runsOf(verdict)[0], isNot);
-  const runs = exclusionRunsOf(verdict);
   const required = isNot ? requirement.requiredIfNegated : requirement.required;
-  const evaluations = runs.map((run) => evaluateRun(requirement, run, isNot));
+  const evaluations = exclusionRunsOf(verdict, Object.keys(required)).map((run) =>
+    evaluateRun(requirement, run, isNot),
+  );
   return decisive(evaluations, Object.values(required).includes("invalid"));
 }
 
 export function evaluateBugs(verdict: RunResult, isNot: boolean): Evaluation {
   const evaluations = withSharedCoverage(runsOf(verdict)).map((run) => evaluateBugsOfRun(run, isNot));
-  return decisive(evaluations, isNot);
+  const added = addedRunsOf(verdict).flatMap(({ run, isUnconfirmed }): readonly Evaluation[] => {
+    const evaluation = evaluateBugsOfRun(run, isNot);
+    if (decisiveViolation(evaluation.run.checkers) === undefined) return [];
+    return [isUnconfirmed ? { isMet: false, run, reason: reasonOf(run) } : evaluation];
+  });
+  return decisive([...added, ...evaluations], isNot);
 }
 
-/** One run is enough to show a violation, but a guarantee must hold in every run. */
+/** One run is enough to show a violation, but a guarantee must hold in every run. Of equal runs, the last is shown. */
 function decisive(evaluations: readonly Evaluation[], seeksViolation: boolean): Evaluation {
   const deciding = evaluations.filter(({ isMet }) => isMet === seeksViolation);
   return (deciding.length > 0 ? deciding : evaluations).reduce((worst, next) =>
@@ -89,7 +102,8 @@ function decisive(evaluations: readonly Evaluation[], seeksViolation: boolean): 
 
 /** An inconclusive or aborted run meets neither a requirement nor its negation. */
 function evaluateRun(requirement: Requirement, run: RunResult, isNot: boolean): Evaluation {
-  const abort = run.header && findAbort({ header: run.header, events: run.events });
+  const history = run.header && { header: run.header, events: run.events };
+  const abort = history && findAbort(history);
   if (abort !== undefined) return { isMet: false, run, reason: abort.sentence };
   const required = isNot ? requirement.requiredIfNegated : requirement.required;
   const verdicts =
@@ -101,14 +115,21 @@ function evaluateRun(requirement: Requirement, run: RunResult, isNot: boolean): 
 
   const typo = run.plan && unlockedKey(run.plan);
   if (typo !== undefined) return { isMet: false, run: checked, reason: `the run is inconclusive: ${typo}` };
-  const breach = run.header && limit.breachIn?.({ header: run.header, events: run.events });
+  const breach = history && limit.breachIn?.(history);
   if (breach !== undefined) return { isMet: isNot, run: checked, reason: breach };
   const isShown = isMatched && Object.keys(required).length > 0;
   const thresholds = checkThresholds([{ name: limit.name, limitMs: limit.limitMs }], [run]);
   const [result] = thresholds;
   const isMet = isNot ? isShown || result?.outcome === "breached" : isMatched && result?.outcome === "kept";
   const measuredMs = result?.worst?.measuredMs;
-  const measurement = measuredMs === undefined ? limit.unmeasured : `${limit.measured} ${msText(measuredMs)}`;
+  const gap = history && run.plan && limit.gapIn?.(history, run.plan);
+  if (gap !== undefined && result?.outcome === "kept")
+    return { isMet: false, run: checked, reason: `the run is inconclusive: ${gap}` };
+  const details = (history && limit.detailIn?.(history)) ?? [];
+  const measurement =
+    measuredMs === undefined
+      ? limit.unmeasured
+      : [`${limit.measured} ${msText(measuredMs)}`, ...details].join(". ");
   return { isMet, run: checked, reason: isMatched || isNot ? measurement : reasonOf(checked), thresholds };
 }
 
@@ -190,6 +211,7 @@ const LEASE_CHECKERS: readonly CheckerName[] = ["declared", "danger"];
 export function failureText(goal: string, { run, reason }: Evaluation, replay: string): string {
   const parts = [
     asSentence(`Expected the run ${goal}, but ${reason}`),
+    splitVoteText(run) ?? "",
     causesText(run),
     failingCauses(run).flatMap(causeAndFix).join("\n"),
     timelineText(run),

@@ -5,6 +5,9 @@
  * A matcher that fails saves its run at once. If it waited, and tests ran concurrently, Vitest could not tell which test
  * the run belonged to.
  */
+import { holdsOf } from "../../evidence/leases/holds.ts";
+import type { History } from "../../model/history/history.ts";
+import { msText } from "../../report/text.ts";
 import { writePage } from "../../report/results/html-report.ts";
 import { runsPage } from "../../report/html/page.ts";
 import { writeRunFiles } from "../../report/results/run-files.ts";
@@ -24,7 +27,7 @@ import {
   failsOnReplay,
   failureText,
 } from "./expectations.ts";
-import { unservedAcquires } from "./unserved.ts";
+import { unmetFault, unservedAcquires } from "./unserved.ts";
 
 /** The checkers that can report a violation (docs/reference/checkers.md). */
 export type Violable = Exclude<CheckerName, "vacuity">;
@@ -57,7 +60,7 @@ export interface LabMatchers {
   toHaveNoBug: () => void;
   /** Asserts that a checker found a violation. For example, `stale` means that a stale write was accepted. */
   toViolate: (checker: Violable) => void;
-  /** Asserts that a worker acquired promptly, and within `withinMs`, after an outage or a holder's crash. */
+  /** Asserts that a worker acquired promptly, and within `withinMs`, after the end of an outage or of a dead holder's lease. */
   toRecover: (limit?: { readonly withinMs: number }) => void;
   /** Asserts a limit on the p99 latency of successful acquires, including waiting. It fails if none succeeds after the last fault began. */
   toAcquireWithin: (limit: { readonly p99Ms: number }) => void;
@@ -79,7 +82,7 @@ interface Outcome {
 export const LAB_MATCHERS = {
   toHoldMutualExclusion(this: Assertion, received: unknown): Outcome {
     // Whether a rival uses an unprotected lease is a matter of timing, so either violation meets `.not`.
-    const hasOverlap = exclusionRunsOf(runFrom(received))
+    const hasOverlap = exclusionRunsOf(runFrom(received), ["declared"])
       .flatMap(violationsOf)
       .some(({ checker }) => checker === "declared");
     return outcomeOf(this, received, {
@@ -114,6 +117,7 @@ export const LAB_MATCHERS = {
         name: "max-recovery-ms",
         limitMs: withinMs,
         measured: "it took",
+        detailIn: timesSinceCrashes,
         unmeasured: "there was no quorum loss or holder crash followed by an acquire",
       },
     });
@@ -130,10 +134,21 @@ export const LAB_MATCHERS = {
         measured: "the p99 acquire latency, including the wait for rivals, was",
         unmeasured: "no acquire succeeded",
         breachIn: unservedAcquires,
+        gapIn: unmetFault,
       },
     });
   },
 };
+
+/** No lock can be taken during a dead holder's lease, so the limit counts from its end. A user also waits for that lease. */
+function timesSinceCrashes(history: History): readonly string[] {
+  const holds = holdsOf(history);
+  return holds.flatMap(({ worker, resource, ending, believedUntil: { atMs } }) => {
+    const next = holds.find((hold) => hold.resource === resource && hold.granted.atMs > atMs);
+    if (ending !== "killed" || next === undefined) return [];
+    return `For a dead holder, that time counts from the end of its lease. From ${worker}'s crash to the next grant it took ${msText(next.granted.atMs - atMs)}`;
+  });
+}
 
 function requireLimit(limitMs: unknown, example: string): void {
   if (typeof limitMs === "number" && limitMs >= 0) return;

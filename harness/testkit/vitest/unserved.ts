@@ -8,6 +8,7 @@ import { workerDeaths } from "../../evidence/outages.ts";
 import { eventsOf } from "../../model/history/events-of.ts";
 import type { History } from "../../model/history/history.ts";
 import { countText } from "../../model/number-text.ts";
+import type { RunPlan } from "../../model/plan/run-plan.ts";
 import { msText } from "../../report/text.ts";
 
 /** Describes the outage, if acquires were open or made after the last fault began, and none succeeded. */
@@ -25,6 +26,22 @@ export function unservedAcquires(history: History): string | undefined {
   const failed = later.filter((call) => hasFailed(call, history));
   if (isServed || failed.length === 0) return undefined;
   return `no acquire succeeded after the fault ${fault.fault} began at ${msText(fault.atMs)}: ${countText(failed.length, "acquire")} failed or never returned`;
+}
+
+/** Describes a fault that never came, or an outage that came after the last acquire. */
+export function unmetFault(history: History, { faults }: RunPlan): string | undefined {
+  const unmet = faults.find(({ id }) => {
+    const applied = eventsOf(history, "fault-applied").find(({ fault }) => fault === id);
+    if (applied === undefined) return true;
+    return (
+      applied.nodes.length > 0 &&
+      acquiresOf(history).every(({ returned }) => (returned?.moment.seq ?? Infinity) < applied.seq)
+    );
+  });
+  return (
+    unmet &&
+    `the workers had made their last acquire before the fault ${unmet.id} came. Let them acquire more often, or start the fault earlier`
+  );
 }
 
 /** A dead worker's acquire cannot return, and a lock that is held must refuse. Neither is a failure. */

@@ -16,6 +16,7 @@ import { callerOf } from "../../../evidence/leases/calls.ts";
 import { type KeyWrite, roundOf, roundsOf } from "../../../evidence/rounds.ts";
 import { beganMs } from "../../../evidence/outages.ts";
 import type { HistoryEvent } from "../../../model/history/event.ts";
+import { splitsVote } from "../../../model/faults/fault.ts";
 import { eventsAmong, eventsOf } from "../../../model/history/events-of.ts";
 import { hasCalls, type History } from "../../../model/history/history.ts";
 import { formatMs } from "../../checker.ts";
@@ -150,7 +151,9 @@ function faultLines(run: KnownRun, steps: readonly Line[]): readonly Line[] {
   const firstMs = Math.min(...steps.map(({ atMs }) => atMs));
   const toMs = steps.length === 0 ? Infinity : Math.max(...steps.map(({ atMs }) => atMs));
   const healedMs = new Map(eventsOf(history, "fault-healed").map(({ fault, atMs }) => [fault, atMs]));
-  const all = eventsOf(history, "fault-applied").filter((applied) => beganMs(applied) <= toMs);
+  const all = eventsOf(history, "fault-applied").filter(
+    (applied) => beganMs(applied) <= toMs && !splitsVote(applied.fault, plan),
+  );
   const recent = all.filter(({ fault, faultKind, atMs }) => {
     // The delay only helps `chaos` to aim a pause. A pause that was over before the story was aimed at another hold.
     if (faultKind === "delay-replies") return false;

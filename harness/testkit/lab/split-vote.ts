@@ -1,0 +1,81 @@
+/**
+ * Lets the first holder win by a bare quorum, as happens when two clients ask at once. Suppose that W1 is to get A, B and C:
+ *
+ *     0 ms   W2 asks. Its requests to A, B and C are delayed, so it gets only D and E
+ *     2 ms   W1 asks, and gets A, B and C
+ *     4 ms   W2 is refused there, and frees D and E
+ *
+ * The delay covers only that one acquire, and never touches the holder.
+ */
+import { holdsOf } from "../../evidence/leases/holds.ts";
+import { keysOf } from "../../evidence/keys/key-lives.ts";
+import type { Backend } from "../../execution/backends/backend.ts";
+import { faultText } from "../../model/faults/fault-catalogue.ts";
+import type { Trigger } from "../../model/faults/trigger.ts";
+import type { NodeName, WorkerId } from "../../model/history/event.ts";
+import { eventsOf } from "../../model/history/events-of.ts";
+import { listText } from "../../model/list-text.ts";
+import { after, applied, at, granted } from "../../model/plan/builders.ts";
+import type { RunPlan } from "../../model/plan/run-plan.ts";
+import type { WorkerPlan } from "../../model/workload/worker-plan.ts";
+import type { RunResult } from "../../verdict/run-result.ts";
+
+const ID = "split-vote";
+const TIMES = { simulated: { gapMs: 2, delayMs: 4 }, real: { gapMs: 15, delayMs: 60 } } as const;
+
+type Place = Pick<Backend, "isDeterministic">;
+
+const timesOn = ({ isDeterministic }: Place): (typeof TIMES)[keyof typeof TIMES] =>
+  TIMES[isDeterministic ? "simulated" : "real"];
+
+/** How much later the holder gets its lock. */
+export const splitLeadMs = (backend: Place): number => timesOn(backend).gapMs;
+
+interface Split {
+  readonly holder: WorkerId;
+  readonly rival: WorkerId;
+  readonly voters: readonly NodeName[];
+}
+
+export function withSplitVote(plan: RunPlan, { holder, rival, voters }: Split, backend: Place): RunPlan {
+  const { startWhen: when = at(0), resource } = plan.workers.find(({ id }) => id === holder) ?? {};
+  const { gapMs, delayMs } = timesOn(backend);
+  const startOf = (worker: WorkerPlan): Trigger => {
+    if (worker.id === rival) return after(applied(ID));
+    if (worker.id === holder) return after({ kind: "acquire-invoked", worker: rival }, gapMs);
+    return worker.resource === resource ? after(granted(holder)) : worker.startWhen;
+  };
+  const fault = {
+    kind: "slow-link",
+    workers: [rival],
+    nodes: voters,
+    direction: "request",
+    latencyMs: delayMs,
+    forMs: 2 * delayMs,
+  } as const;
+  return {
+    ...plan,
+    workers: plan.workers.map((worker) => ({ ...worker, startWhen: startOf(worker) })),
+    faults: [...plan.faults, { id: ID, when, fault, splitsVote: true }],
+  };
+}
+
+/** Such as "W1 won the vote 3 to 2, and then A restarted." `undefined` unless the record shows a vote that the lab split. */
+export function splitVoteText({ plan, header, events }: RunResult): string | undefined {
+  if (header === undefined || plan?.faults.some(({ splitsVote }) => splitsVote) !== true) return undefined;
+  const history = { header, events };
+  const splitMs = eventsOf(history, "fault-applied").find(({ fault }) => fault === ID)?.atMs ?? Infinity;
+  const hold = holdsOf(history).find((one) => one.granted.atMs > splitMs);
+  if (hold === undefined) return undefined;
+  const count = new Set(keysOf(history, hold).map(({ node }) => node)).size;
+  if (count === 0 || count === header.nodes.length) return undefined;
+  const faults = eventsOf(history, "fault-applied")
+    .filter(({ atMs }) => hold.granted.atMs <= atMs && atMs < hold.believedUntil.atMs)
+    .flatMap((event) => plan.faults.find(({ id }) => id === event.fault)?.fault ?? []);
+  const restarted = faults.flatMap((fault) => ("downForMs" in fault ? fault.node : []));
+  const then =
+    restarted.length === faults.length
+      ? `${listText(restarted)} restarted`
+      : `these faults came: ${faults.map(faultText).join("; ")}`;
+  return `${hold.worker} won the vote ${count} to ${header.nodes.length - count}${faults.length === 0 ? "" : `, and then ${then}`}.`;
+}

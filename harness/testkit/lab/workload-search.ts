@@ -1,0 +1,123 @@
+/**
+ * Runs the workloads of more-workloads.ts. Such an *added run* counts only for the checkers that it violates, because most
+ * of them miss their fault, and would make a safe test inconclusive.
+ *
+ * The search is always simulated. A test on real servers then runs only the workload that it found.
+ */
+import { setImmediate as nextTurn } from "node:timers/promises";
+import type { CheckerId } from "../../model/checker-name.ts";
+import type { RunPlan } from "../../model/plan/run-plan.ts";
+import { ATTEMPTS_MAX } from "../../runner/attempts.ts";
+import { unknown } from "../../verdict/checker.ts";
+import type { RunResult } from "../../verdict/run-result.ts";
+import { violationsOf } from "../../verdict/violations.ts";
+import { bringsFaultsCloser, withTimesOf } from "./fault-times.ts";
+import { planVariation, type Variation } from "./more-workloads.ts";
+import { splitVoteText } from "./split-vote.ts";
+import { breaksExclusion, type Runs, type Workloads } from "./workloads.ts";
+
+export interface AddedRun {
+  readonly run: RunResult;
+  /** The checkers for which it counts. */
+  readonly checkers: readonly CheckerId[];
+  /** Real servers did not confirm this simulated run, so those checkers are undecided. */
+  readonly isUnconfirmed?: true;
+}
+
+export interface Found extends AddedRun {
+  readonly variation: Variation;
+  readonly faults: RunPlan["faults"];
+}
+
+/** The limits are counts, so that a seed gives the same verdict on every machine. */
+const RUNS_MAX = 48;
+const RUNS_PER_USUAL_RUN = 8;
+/** A large test gets as many events again as its usual runs had. */
+const EVENTS_MAX = 15_000;
+
+const EXCLUSION: readonly CheckerId[] = ["declared", "danger"];
+const HARMS: readonly CheckerId[] = [...EXCLUSION, "actual", "stale", "tokens"];
+
+/** A slow call or a leftover key counts only as a bug. Otherwise it may be the price of the workload that the lab chose. */
+const violatedIn = (run: RunResult): readonly CheckerId[] =>
+  violationsOf(run)
+    .filter(({ checker, evidence }) => HARMS.includes(checker) || evidence[0].severity === "bug")
+    .map(({ checker }) => checker);
+
+export async function addedRun(plan: RunPlan, parts: Workloads): Promise<AddedRun> {
+  const run = await parts.run(plan, { needsDose: false });
+  const vote = splitVoteText(run);
+  return {
+    run: vote === undefined ? run : { ...run, notes: [vote, ...(run.notes ?? [])] },
+    checkers: violatedIn(run),
+  };
+}
+
+/** @param usual the usual runs in the same simulation. */
+export async function searchWorkloads(
+  variations: readonly Variation[],
+  parts: Workloads,
+  usual: Runs,
+): Promise<{ readonly found: readonly Found[]; readonly triedCount: number }> {
+  const { plan } = parts;
+  const timed = withTimesOf((usual[1] ?? usual[0]).events, plan.faults);
+  const runsMax = Math.min(RUNS_MAX, RUNS_PER_USUAL_RUN * usual.length);
+  const eventsMax = Math.max(
+    EVENTS_MAX,
+    usual.reduce((sum, { events }) => sum + events.length, 0),
+  );
+  const found: Found[] = [];
+  let [triedCount, eventCount] = [0, 0];
+  for (const variation of variations.slice(0, runsMax)) {
+    if (eventCount > eventsMax) break;
+    // A fault that waits for a grant would follow a later start, so it keeps the time that it had in a usual run.
+    const faults = variation.atMs === 0 ? plan.faults : timed;
+    const added = await addedRun(planVariation(variation, { ...parts, plan: { ...plan, faults } }), parts);
+    if (added.checkers.length > 0 && !bringsFaultsCloser(added.run, usual, plan))
+      found.push({ ...added, variation, faults });
+    triedCount += 1;
+    eventCount += added.run.events.length;
+    // The simulator blocks this thread, in which other tests may be timing real faults.
+    await nextTurn();
+  }
+  return { found, triedCount };
+}
+
+/**
+ * Runs on real servers the worst workload that the simulator found, unless their usual runs have shown the same harm.
+ * What they do not confirm stays undecided.
+ */
+export async function confirmOnServers(
+  found: readonly Found[],
+  parts: Workloads,
+  usual: Runs,
+): Promise<readonly AddedRun[]> {
+  const confirmed: AddedRun[] = [];
+  const newsOf = ({ checkers }: AddedRun): readonly CheckerId[] => {
+    const runs = [...usual, ...confirmed.map(({ run }) => run)];
+    const known = [...runs.flatMap(violatedIn), ...(runs.some(breaksExclusion) ? EXCLUSION : [])];
+    return checkers.filter((checker) => !known.includes(checker));
+  };
+  const isUnsafe = (one: AddedRun): boolean => newsOf(one).some((checker) => EXCLUSION.includes(checker));
+  const ranked = found
+    .filter((one) => newsOf(one).length > 0)
+    .sort((left, right) => newsOf(right).length - newsOf(left).length);
+  const worst = ranked.find(isUnsafe) ?? ranked[0];
+  if (worst === undefined) return [];
+  const onServers = { ...parts, plan: { ...parts.plan, faults: worst.faults } };
+  for (let attempt = 1; attempt <= ATTEMPTS_MAX && (attempt === 1 || isUnsafe(worst)); attempt++) {
+    const plan = planVariation(worst.variation, onServers, attempt);
+    if (parts.backend.whyNot(plan) === undefined) confirmed.push(await addedRun(plan, parts));
+  }
+  const open = ranked.filter((one) => newsOf(one).length > 0).map((one) => unconfirmed(one.run, newsOf(one)));
+  return [...confirmed.filter(({ checkers }) => checkers.length > 0), ...open];
+}
+
+function unconfirmed(run: RunResult, names: readonly CheckerId[]): AddedRun {
+  const sentence = violationsOf(run).find(({ checker }) => names.includes(checker))?.evidence[0].sentence;
+  const reason = `the simulator found a violation that the real servers did not reproduce. In the simulated run, ${sentence}. To see it fail, use backend: "simulated"`;
+  const checkers = run.checkers.map((one) =>
+    one.verdict.kind === "invalid" ? { ...one, verdict: unknown(reason), met: false } : one,
+  );
+  return { run: { ...run, checkers, outcome: "inconclusive", reason }, checkers: names, isUnconfirmed: true };
+}
