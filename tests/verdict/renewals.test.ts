@@ -17,6 +17,7 @@ test.each([
   ["any-vote", "renewal-bare-quorum", "minority-extension"],
   ["refusal-is-vote", "renewal-missing-keys", "minority-extension"],
   ["from-reply", "renewal-slow-replies", "validity-from-replies"],
+  ["short-expiry", "renewal-slow-replies", "lease-outlives-keys"],
 ])("%s shows in %s", (bug, schedule, code) => {
   expect(codesOf(`${bug}+deadline`, schedule)).toEqual([code]);
   expect(codesOf(`${bug}+signal`, schedule)).toEqual(["unnoticed-expiry"]);

@@ -64,7 +64,9 @@ export async function renewingLock(
     const untilMs = leaseEnd(ttlMs);
     const { key, value } = held;
     const replies = await askAll((node) =>
-      bug === "no-owner-check" ? node.pexpire(key, ttlMs) : node.eval(RENEW, 1, key, value, ttlMs),
+      bug === "no-owner-check"
+        ? node.pexpire(key, ttlMs)
+        : node.eval(RENEW, 1, key, value, bug === "short-expiry" ? Math.ceil(0.8 * ttlMs) : ttlMs),
     );
     if (!held.isOver && performance.now() < held.untilMs && isRenewed(replies))
       trust(held, bug === "from-reply" ? leaseEnd(ttlMs) : untilMs);

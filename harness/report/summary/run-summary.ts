@@ -188,7 +188,9 @@ function serviceText(run: RunResult): string {
       : 0;
   const used: Exposure | undefined =
     exposure && usedCount > 0 ? { ...exposure, nodeCounts: [usedCount, usedCount] } : exposure;
-  const servers = serversText(used, {
+  // The TTL of a service is known only from its keys.
+  const hasKeys = run.events.some(({ kind }) => kind === "key-set" || kind === "key-changed");
+  const servers = serversText(hasKeys ? used : undefined, {
     backends: [backend],
     systems: [plan?.topology ?? DEFAULT_SYSTEM],
   });

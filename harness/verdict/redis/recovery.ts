@@ -350,7 +350,8 @@ function holderCrashes(holds: readonly Hold[]): readonly Disruption[] {
     .map((hold) => ({
       what: `the deadline of ${hold.worker}, which died holding the lock, passed`,
       resource: hold.resource,
-      sinceMs: hold.believedUntil.atMs,
+      // A holder can die in the instant of its grant, and that grant is no recovery.
+      sinceMs: hold.believedUntil.atMs + CONNECTED_MS,
       overAtMs: hold.lastDeadlineMs,
       needsReconnect: false,
     }));

@@ -10,7 +10,7 @@ import { DefiniteError, type ForeignLock, pause } from "../module/module-lock.ts
 import { isUnseen } from "../module/other-store.ts";
 import { assertFits, preparedLock, workerOf } from "../module/prepare-module.ts";
 import { WARM_UP_TTL_MS } from "../module/warm-up.ts";
-import { LAB_KEY_PREFIX, type PreparedLock } from "../worker-lock.ts";
+import { LAB_KEY_PREFIX, type PreparedLock, randomTag } from "../worker-lock.ts";
 import { sendToLab, type WorkerInit } from "../worker-protocol.ts";
 import { AdapterProcess, quote } from "./adapter-process.ts";
 import { findOtherRedis } from "./other-redis.ts";
@@ -42,7 +42,7 @@ export async function prepareAdapter(
   const lock = lockOf(adapter, await adapter.hello());
   assertFits(lock, init);
   await initialize(adapter, workerOf(init), init.plan.ttlMs);
-  const prefix = `${init.keyPrefix}${LAB_KEY_PREFIX}start-up:${init.plan.id}`;
+  const prefix = `${init.keyPrefix}${LAB_KEY_PREFIX}start-up:${randomTag()}:${init.plan.id}`;
   await warmUp(adapter, prefix);
   const prepared = await preparedLock(lock, init, readKeys);
   if (!isUnseen(prepared, init.keyPrefix)) return prepared;
@@ -50,6 +50,7 @@ export async function prepareAdapter(
   if (server === undefined) return prepared;
   const advice = [
     `It uses another Redis server, at ${server}.`,
+    `The lab asked it to lock only random names that contain "${LAB_KEY_PREFIX}", such as "${prefix}:0".`,
     ...hints,
     "Connect the lock to the urls of the init message.",
   ];

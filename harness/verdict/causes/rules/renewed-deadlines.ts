@@ -7,7 +7,7 @@
  */
 import { keysOf } from "../../../evidence/keys/key-lives.ts";
 import { writesOf } from "../../../evidence/keys/natural-expiry.ts";
-import { callerOf } from "../../../evidence/leases/calls.ts";
+import { callerOf, requestOf } from "../../../evidence/leases/calls.ts";
 import { reportedRenewals } from "../../../evidence/leases/self-renewals.ts";
 import { workerPauses } from "../../../evidence/outages.ts";
 import { eventsOf } from "../../../model/history/events-of.ts";
@@ -53,13 +53,17 @@ export function renewalMistake(asked: Mistake, loss: Loss, run: KnownRun): Obser
     return seen("minority", `although ${voters} had renewed the key: ${expiredText(loss)}`);
   }
   const vote = votes.length < quorum ? undefined : votes.find(({ node }) => node === key.node);
-  const expiresInMs = vote?.expiresInMs ?? 0;
+  // A renewal that sets too short an expiry would otherwise look as if it had started late.
+  const expiresInMs = Math.max(vote?.expiresInMs ?? 0, requestOf(history, hold.grant).ttlMs);
   const startedMs = report.deadlineMs - expiresInMs;
   const isLateStart =
     vote !== undefined && vote.atMs + driftFactor * expiresInMs < startedMs && startedMs <= report.atMs;
   return isLateStart && !mayHaveClockFault(hold.worker, report.atMs, run)
     ? seen("late-start", `and did not subtract its wait for the replies: ${expiredText(loss)}`)
-    : seen("overclaim", `but ${expiredText(loss)}`);
+    : seen(
+        "overclaim",
+        `but ${vote === undefined ? "" : `set an expiry of ${vote.expiresInMs} ms, so `}${expiredText(loss)}`,
+      );
 }
 
 /** A reply that was held up can confirm a renewal which ran before the previous report. */
