@@ -112,7 +112,13 @@ test("a deleted key is not taken for a late holder", async () => {
 });
 
 test("a lock that renews in silence is open to a cut link, and not to long work", async () => {
-  const cut: Fault = { kind: "cut-link", workers: ["W1"], nodes: [..."ABCDE"], how: "refuse", forMs: 2000 };
+  const cut: Fault = {
+    kind: "cut-link",
+    workers: ["W1"],
+    nodes: "ABCDE".split(""),
+    how: "refuse",
+    forMs: 2000,
+  };
   const { survived, open } = await rowsUnder([cut], { strategy: moduleOf("none"), workMs: 2500 });
 
   expect(survived).not.toContain("cut links");

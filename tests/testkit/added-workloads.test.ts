@@ -43,7 +43,7 @@ test("a killed bystander does not hide a restart", async () => {
 });
 
 test("a fault meets an acquire", async () => {
-  const slow = slowLink("W1", [..."ABCDE"], {
+  const slow = slowLink("W1", "ABCDE".split(""), {
     direction: "reply",
     latencyMs: 300,
     forMs: 400,
@@ -129,7 +129,7 @@ describe("on real servers", () => {
   );
 
   test("a violation that three attempts do not reproduce is inconclusive", async () => {
-    const { plans, backend } = await serversThat(withEach("slow-link", { nodes: [..."ABCDE"] }));
+    const { plans, backend } = await serversThat(withEach("slow-link", { nodes: "ABCDE".split("") }));
     const verdict = await verdictOf({ ...UNGUARDED, backend }, restarts("A", 300));
 
     expect(() => expect(verdict).toHoldMutualExclusion()).toThrow(

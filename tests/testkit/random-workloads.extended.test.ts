@@ -35,7 +35,7 @@ function diceOf(seed: string) {
   let count = 0;
   const below = (limit: number) =>
     createHash("sha256").update(`${seed}/${count++}`).digest().readUInt32BE() % limit;
-  const pick = <T>(...choices: T[]) => choices[below(choices.length)]!;
+  const pick = <T>(...choices: T[]) => choices[below(choices.length)] as T;
   const some = <T>([...left]: T[], length: number) =>
     Array.from({ length }, () => left.splice(below(left.length), 1)[0]!);
   return { below, pick, some };
@@ -44,7 +44,7 @@ type Dice = ReturnType<typeof diceOf>;
 
 /** One fault: on a worker, or alike on several nodes. Without `atMs`, it waits for a grant. */
 function randomFault({ below, pick, some }: Dice, nodeCount: number, nearMs: number) {
-  const all = [..."ABCDE"].slice(0, nodeCount);
+  const all = "ABCDE".split("").slice(0, nodeCount);
   const spare = Math.floor(nodeCount / 2);
   const nodes = some(
     all,

@@ -55,3 +55,6 @@ export async function pollUntil<Value>(
   }
   throw new InfrastructureError(`${failure} within ${limitMs / 1000} s${detail}.`);
 }
+
+/** Lets the event loop run once, also in a test that fakes the global timers. */
+export { setImmediate as nextTurn } from "node:timers/promises";

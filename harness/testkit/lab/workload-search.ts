@@ -4,7 +4,7 @@
  *
  * The search is always simulated. A test on real servers then runs only the workload that it found.
  */
-import { setImmediate as nextTurn } from "node:timers/promises";
+import { nextTurn } from "../../execution/infra/poll.ts";
 import type { CheckerId } from "../../model/checker-name.ts";
 import type { RunPlan } from "../../model/plan/run-plan.ts";
 import { ATTEMPTS_MAX } from "../../runner/attempts.ts";
