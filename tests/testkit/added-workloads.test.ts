@@ -4,7 +4,9 @@ import type { Backend } from "../../harness/execution/backends/backend.ts";
 import { createBackend } from "../../harness/execution/create-backend.ts";
 import type { RunPlan } from "../../harness/model/plan/run-plan.ts";
 import {
+  after,
   at,
+  healed,
   crashNode,
   crashWorker,
   cutLink,
@@ -34,6 +36,38 @@ test("a failure tells of the split vote, and hides the delay that split it", asy
 test("one clock that jumps ahead breaks even the guarded lock", async () => {
   expect(await verdictOf({}, [jumpClock("E", { byMs: 50 })])).not.toHoldMutualExclusion();
   expect(await verdictOf({}, [jumpClock("E", { byMs: 5 })])).toHoldMutualExclusion();
+});
+
+test.each([
+  [
+    "beside slow links",
+    {},
+    [slowLink(["W1", "W2", "W3"], "ABCDE".split(""), { direction: "request", latencyMs: 10, when: at(0) })],
+    at(700),
+  ],
+  ["beside a dead node", {}, [crashNode("A", { when: at(0) })], at(700)],
+  [
+    "after the first lease",
+    {},
+    [crashNode("A", { id: "first", downForMs: 1100 })],
+    after(healed("first"), 500),
+  ],
+  [
+    "if a bystander has its own start",
+    { workers: { W1: {}, W2: {}, W3: { startWhen: at(3000) } } },
+    [],
+    at(700),
+  ],
+  ["if a bystander has its own hold", { workers: { W1: {}, W2: { workMs: 50 } } }, [], undefined],
+])("the vote is also split %s", async (_name, options, others, when) => {
+  const verdictAt = (downForMs: number) =>
+    verdictOf({ ...UNGUARDED, ...options }, [
+      ...others,
+      ...["D", "E"].map((node) => crashNode(node, { downForMs, when })),
+    ]);
+
+  expect(await verdictAt(900)).not.toHoldMutualExclusion();
+  expect(await verdictAt(1010)).toHoldMutualExclusion();
 });
 
 test("a killed bystander does not hide a restart", async () => {

@@ -1,6 +1,7 @@
 import { faultDurationMs, type PlannedFault } from "../../model/faults/fault.ts";
 import type { HistoryEvent } from "../../model/history/event.ts";
 import { at } from "../../model/plan/builders.ts";
+import { CARRIED_NAMES } from "../../model/plan/plan-schema.ts";
 import type { RunPlan } from "../../model/plan/run-plan.ts";
 
 /**
@@ -28,6 +29,36 @@ export function withTimesOf(
     if (fixedTimeOf(planned, faults) !== undefined) return planned;
     const began = events.find((event) => event.kind === "fault-applied" && event.fault === planned.id);
     return began === undefined ? planned : { ...planned, when: at(Math.round(began.atMs)) };
+  });
+}
+
+/**
+ * The time at which a lease should begin, so that the fault meets it. A fault that waits for a first grant meets a lease by
+ * itself, and gets 0. If it comes only after that lease, or at a later grant, its time in a run counts.
+ */
+export function aimOf(
+  planned: PlannedFault,
+  { faults, settings: { ttlMs } }: RunPlan,
+  events: readonly HistoryEvent[],
+): number {
+  const { id, when } = planned;
+  const fixedMs = fixedTimeOf(planned, faults);
+  if (fixedMs !== undefined || when.kind !== "after") return fixedMs ?? 0;
+  const { event, nth = 1, delayMs = 0 } = when;
+  const beganMs = Math.round(
+    events.find((one) => one.kind === "fault-applied" && one.fault === id)?.atMs ?? 0,
+  );
+  if (event.kind === "acquire-granted" && delayMs < ttlMs)
+    return nth === 1 ? 0 : Math.max(0, beganMs - delayMs);
+  const followsWorker = CARRIED_NAMES[event.kind].includes("worker") && delayMs < ttlMs;
+  return followsWorker || beganMs < ttlMs ? 0 : beganMs;
+}
+
+/** The faults with a fixed time that are in force just before `atMs`. Those at 0 ms come before any worker. */
+export function inForceBefore(atMs: number, faults: readonly PlannedFault[]): readonly PlannedFault[] {
+  return faults.filter((planned) => {
+    const fromMs = fixedTimeOf(planned, faults) ?? Infinity;
+    return (fromMs === 0 || fromMs < atMs) && atMs <= fromMs + (faultDurationMs(planned.fault) ?? Infinity);
   });
 }
 

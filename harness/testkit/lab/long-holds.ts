@@ -23,7 +23,7 @@ import { after, applied, at, granted } from "../../model/plan/builders.ts";
 import type { RunPlan } from "../../model/plan/run-plan.ts";
 import { RETRY, type WorkerPlan } from "../../model/workload/worker-plan.ts";
 import type { OwnLease } from "./own-lease.ts";
-import { type LabOptions, recoveredByMs, workloadsOf } from "./plan-lab.ts";
+import { type LabOptions, recoveredByMs, type Workload, workloadsOf } from "./plan-lab.ts";
 
 /** The holder leaves its critical section after this share of the TTL, so that its write is in time on a busy machine. */
 const HOLD_SHARE = 0.8;
@@ -77,7 +77,7 @@ export function withLongHolds(plan: RunPlan, lease: OwnLease, start: Start): Run
     return {
       ...worker,
       ...turn,
-      ...(!setsHold(lease.options) && hold),
+      ...(!hasOwnHold(own) && hold),
       ...own,
       startWhen: isOwnStart ? delayed(worker.startWhen, delayMs) : order.startOf(worker.id),
       acquireCount: Math.min(countOf(worker.id), own.acquireCount ?? Infinity),
@@ -100,18 +100,17 @@ export function setsStart(options: LabOptions): boolean {
   return [...workloadsOf(options).values()].some(({ startWhen }) => startWhen !== undefined);
 }
 
-export function setsHold(options: LabOptions): boolean {
-  return [...workloadsOf(options).values()].some(
-    ({ workMs, lingerMs }) => (workMs ?? lingerMs) !== undefined,
-  );
-}
+export const hasOwnHold = ({ workMs, lingerMs }: Workload = {}): boolean =>
+  (workMs ?? lingerMs) !== undefined;
+
+export const setsHold = (options: LabOptions): boolean => [...workloadsOf(options).values()].some(hasOwnHold);
 
 /** The most that the slow links can add to a round trip. */
 export function linkDelayMs(faults: readonly PlannedFault[]): number {
   return oneWayMs(faults, "request") + oneWayMs(faults, "reply");
 }
 
-function oneWayMs(faults: readonly PlannedFault[], direction: "request" | "reply"): number {
+export function oneWayMs(faults: readonly PlannedFault[], direction: "request" | "reply"): number {
   const slow = faults.filter(({ fault }) => fault.kind === "slow-link" && fault.direction === direction);
   return Math.ceil(Math.max(0, ...slow.map(({ fault }) => delayMsOf(fault))));
 }
@@ -129,7 +128,7 @@ function assumedLease(
   };
 }
 
-const faultsOn = (worker: WorkerId, faults: readonly PlannedFault[]): readonly PlannedFault[] =>
+export const faultsOn = (worker: WorkerId, faults: readonly PlannedFault[]): readonly PlannedFault[] =>
   faults.filter(({ fault }) => faultTargets(fault).workers.includes(worker));
 
 interface Order {

@@ -11,21 +11,22 @@
  *     W1 asks just after 700 ms
  *     W1 acquired almost a TTL before                 the fault meets a release
  *
- * What the test sets itself stays as it is. With its own starts, only the longer hold of a renewing lock is left.
+ * What the test sets itself stays as it is. plan-variation.ts turns each of these *variations* into a plan.
  */
 import { faultTargets, type PlannedFault } from "../../model/faults/fault.ts";
 import { groupBy } from "../../model/group-by.ts";
-import type { NodeName, WorkerId } from "../../model/history/event.ts";
+import type { HistoryEvent, NodeName, WorkerId } from "../../model/history/event.ts";
 import { longestLifetimeMs, type RunPlan } from "../../model/plan/run-plan.ts";
-import { withEarlierWrite } from "./earlier-write.ts";
-import { fixedTimeOf } from "./fault-times.ts";
-import { setsHold, setsStart, withLongHolds } from "./long-holds.ts";
-import { splitLeadMs, withSplitVote } from "./split-vote.ts";
-import { nearMsOf, type Workloads } from "./workloads.ts";
+import { aimOf, fixedTimeOf, inForceBefore, withTimesOf } from "./fault-times.ts";
+import { setsStart } from "./long-holds.ts";
+import { type LabOptions, workloadsOf } from "./plan-lab.ts";
+import type { Workloads } from "./workloads.ts";
 
 export interface Variation {
-  /** The fixed time of the faults that it aims at. 0 stands for the faults that wait for a worker. */
+  /** The time of the faults that it aims at. 0 stands for those that wait for a first grant. */
   readonly atMs: number;
+  /** A fault that waits for a grant would follow a later start, so it then keeps the time that it had in a usual run. */
+  readonly faults: readonly PlannedFault[];
   readonly meets: "lease" | "request" | "acquire" | "release";
   readonly first?: WorkerId;
   /** Default: all nodes. */
@@ -33,32 +34,64 @@ export interface Variation {
   readonly followsRenewals: boolean;
 }
 
-/** The most telling come first, because the number of runs is limited. */
-export function variationsOf({ plan, lease }: Workloads, renews: boolean): readonly Variation[] {
-  const followsRenewals = renews && !setsHold(lease.options);
-  if (setsStart(lease.options)) return followsRenewals ? [{ atMs: 0, meets: "lease", followsRenewals }] : [];
-  const timeOf = (planned: PlannedFault): number => fixedTimeOf(planned, plan.faults) ?? 0;
+/**
+ * The most telling come first, because the number of runs is limited.
+ * @param events those of a usual long run.
+ */
+export function variationsOf(
+  { plan, lease }: Workloads,
+  followsRenewals: boolean,
+  events: readonly HistoryEvent[],
+): readonly Variation[] {
+  const timed = withTimesOf(events, plan.faults);
+  const timeOf = (planned: PlannedFault): number => aimOf(planned, plan, events);
   const timesMs = plan.faults.length === 0 ? [0] : [...new Set(plan.faults.map(timeOf))];
-  const aims = distinctWorkers(plan).flatMap((first) =>
-    timesMs.map((atMs) => ({ atMs, first, followsRenewals })),
+  const aims = firstHolders(plan, lease.options).flatMap((first) =>
+    timesMs.map(
+      (atMs): Variation => ({
+        atMs,
+        faults: atMs === 0 ? plan.faults : timed,
+        meets: "lease",
+        first,
+        followsRenewals,
+      }),
+    ),
   );
-  const inLeaseFrom = (atMs: number): readonly PlannedFault[] =>
-    plan.faults.filter(
-      (planned) => atMs <= timeOf(planned) && timeOf(planned) < atMs + longestLifetimeMs(plan),
+  const bare = aims.flatMap((aim) => {
+    const inLease = plan.faults.filter(
+      (one) => aim.atMs <= timeOf(one) && timeOf(one) < aim.atMs + longestLifetimeMs(plan),
     );
-  const bare = aims.flatMap((aim) =>
-    bareQuorums(inLeaseFrom(aim.atMs), plan).map((voters) => ({ ...aim, voters })),
-  );
-  const timed = aims.filter(({ atMs }) => atMs > 0);
+    return bareQuorums(aim, inLease, plan).map((voters) => ({ ...aim, voters }));
+  });
+  if (setsStart(lease.options))
+    return followsRenewals
+      ? [{ atMs: 0, faults: plan.faults, meets: "lease", followsRenewals }, ...bare]
+      : bare;
+  const fixedMs = plan.faults.map((planned) => fixedTimeOf(planned, plan.faults));
+  const meeting = (meets: Variation["meets"], among = aims): readonly Variation[] =>
+    among
+      .filter(({ atMs }) => atMs > 0 && fixedMs.includes(atMs))
+      .map((aim) => ({ ...aim, meets, followsRenewals: followsRenewals && meets !== "release" }));
   return [
-    ...[...bare, ...aims].map((aim): Variation => ({ ...aim, meets: "lease" })),
-    ...timed.map((aim): Variation => ({ ...aim, meets: "request" })),
-    ...timed.map((aim): Variation => ({ ...aim, meets: "acquire" })),
-    ...timed.map((aim): Variation => ({ ...aim, meets: "release", followsRenewals: false })),
+    ...bare,
+    ...aims,
+    ...meeting("request"),
+    ...meeting("acquire"),
+    ...meeting("release"),
+    ...meeting("acquire", bare),
   ];
 }
 
-function isNamed(worker: WorkerId, { faults }: RunPlan): boolean {
+/** The workers whose starts the lab may choose. If the test sets some starts, it may mean another worker to be done by then. */
+export function freeWorkers(options: LabOptions): readonly WorkerId[] {
+  return [...workloadsOf(options)]
+    .filter(
+      ([, own]) => !setsStart(options) || (own.startWhen ?? own.grantsMax ?? own.acquireCount) === undefined,
+    )
+    .map(([id]) => id);
+}
+
+export function isNamed(worker: WorkerId, { faults }: RunPlan): boolean {
   return faults.some(({ fault, when }) => {
     const awaited =
       when.kind === "after" ? [when.event.worker, when.since?.worker] : ["worker" in when && when.worker];
@@ -67,63 +100,38 @@ function isNamed(worker: WorkerId, { faults }: RunPlan): boolean {
 }
 
 /** Workers that no fault names, and that have equal options, count as one. */
-function distinctWorkers(plan: RunPlan): readonly WorkerId[] {
-  const alike = groupBy(plan.workers, ({ id, ...options }) =>
-    isNamed(id, plan) ? id : JSON.stringify(options),
-  );
-  return [...alike.values()].flatMap(([first]) => first?.id ?? []);
+function firstHolders(plan: RunPlan, options: LabOptions): readonly WorkerId[] {
+  const free = plan.workers.filter(({ id }) => freeWorkers(options).includes(id));
+  const alike = groupBy(free, ({ id, ...own }) => (isNamed(id, plan) ? id : JSON.stringify(own)));
+  return free.length < 2 ? [] : [...alike.values()].flatMap(([first]) => first?.id ?? []);
 }
 
-/** One quorum for each kind of fault among the targets. It has that fault's nodes, and then those of the other faults. */
+const OUTAGES: readonly string[] = ["crash-node", "lose-power", "stall-node", "errors", "cut-link"];
+
+/**
+ * One quorum for each kind of fault among the targets. It has that fault's nodes, and then those of the other faults. It
+ * leaves out the nodes that the holder cannot reach when it asks.
+ */
 function bareQuorums(
+  { atMs, first = "", faults }: Variation,
   targets: readonly PlannedFault[],
-  { nodes, settings, faults, workers }: RunPlan,
+  { nodes, settings: { quorum } }: RunPlan,
 ): readonly (readonly NodeName[])[] {
-  if (settings.quorum === nodes.length || workers.length < 2) return [];
   const nodesOf = (some: readonly PlannedFault[]): readonly NodeName[] =>
     some.flatMap(({ fault }) => faultTargets(fault).nodes);
-  if (nodesOf(faults).length === 0) return [];
-  const quorums = [
-    ...groupBy(targets, ({ fault }) => JSON.stringify({ ...fault, node: undefined })).values(),
-  ].map((alike) =>
-    [...new Set([...nodesOf([...alike, ...targets, ...faults]), ...nodes])].slice(0, settings.quorum).sort(),
+  const away = nodesOf(
+    inForceBefore(atMs, faults).filter(
+      ({ fault }) => OUTAGES.includes(fault.kind) && (!("workers" in fault) || fault.workers.includes(first)),
+    ),
+  );
+  const reachable = nodes.filter((node) => !away.includes(node));
+  if (reachable.length <= quorum || nodesOf(faults).length === 0) return [];
+  const kinds = groupBy(targets, ({ fault }) => JSON.stringify({ ...fault, node: undefined }));
+  const quorums = [...kinds.values()].map((alike) =>
+    [...new Set([...nodesOf([...alike, ...targets, ...faults]), ...nodes])]
+      .filter((node) => reachable.includes(node))
+      .slice(0, quorum)
+      .sort(),
   );
   return [...new Map(quorums.map((voters) => [voters.join(), voters])).values()];
-}
-
-const REQUEST_LEAD_MS = 0.2;
-const ACQUIRE_LAG_MS = 1;
-const RELEASE_LEAD_SHARE = 0.97;
-
-/** @param attempt counts from 1. On real servers, each further attempt leaves more time to acquire. */
-export function planVariation(variation: Variation, parts: Workloads, attempt = 1): RunPlan {
-  const { plan, lease, backend } = parts;
-  const { atMs, meets, first, voters, followsRenewals } = variation;
-  const { ttlMs = 0, workMs = 0, lingerMs = 0 } = plan.workers.find(({ id }) => id === first) ?? {};
-  const leadMs = {
-    lease: attempt * (nearMsOf(parts) + (voters === undefined ? 0 : splitLeadMs(backend))),
-    request: REQUEST_LEAD_MS,
-    acquire: -ACQUIRE_LAG_MS,
-    release: RELEASE_LEAD_SHARE * (setsHold(lease.options) ? workMs + lingerMs : ttlMs),
-  }[meets];
-  const start = {
-    fromMs: Math.max(0, atMs - leadMs),
-    targets: atMs > 0 ? [] : undefined,
-    first,
-    followsRenewals,
-  };
-  const long = withLongHolds(plan, lease, start);
-  const holder = long.workers.find(({ id }) => id === first);
-  if (holder === undefined) return long;
-  const rivals = long.workers.filter((one) => one !== holder && one.resource === holder.resource);
-  const rival = rivals.find(({ id }) => !isNamed(id, plan)) ?? rivals[0];
-  // Most of a run's cost is in the retries of its waiting workers. So one rival waits, and nobody takes a needless turn.
-  const turnCount = Math.max(1, ...plan.faults.map(({ when }) => (when.kind === "at" ? 1 : (when.nth ?? 1))));
-  const workers = long.workers
-    .filter((one) => one === holder || one === rival || isNamed(one.id, plan))
-    .map((one) => ({ ...one, acquireCount: Math.min(one.acquireCount, turnCount) }));
-  const brief = withEarlierWrite({ ...long, workers, demands: { contention: false, events: [] } }, backend);
-  return voters && rival
-    ? withSplitVote(brief, { holder: holder.id, rival: rival.id, voters }, backend)
-    : brief;
 }

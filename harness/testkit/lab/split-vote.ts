@@ -18,32 +18,45 @@ import { listText } from "../../model/list-text.ts";
 import { after, applied, at, granted } from "../../model/plan/builders.ts";
 import type { RunPlan } from "../../model/plan/run-plan.ts";
 import type { WorkerPlan } from "../../model/workload/worker-plan.ts";
+import { cite } from "../../verdict/causes/facts.ts";
 import type { RunResult } from "../../verdict/run-result.ts";
+import { violationsOf } from "../../verdict/violations.ts";
 
 const ID = "split-vote";
 const TIMES = { simulated: { gapMs: 2, delayMs: 4 }, real: { gapMs: 15, delayMs: 60 } } as const;
 
-type Place = Pick<Backend, "isDeterministic">;
+interface SplitTimes {
+  /** How much later the holder asks. */
+  readonly gapMs: number;
+  readonly delayMs: number;
+}
 
-const timesOn = ({ isDeterministic }: Place): (typeof TIMES)[keyof typeof TIMES] =>
-  TIMES[isDeterministic ? "simulated" : "real"];
+/** @param slowed how long the test's own slow links delay the requests of each worker. */
+export function splitTimes(
+  slowed: { readonly holderMs: number; readonly rivalMs: number },
+  { isDeterministic }: Pick<Backend, "isDeterministic">,
+): SplitTimes {
+  const { gapMs, delayMs } = TIMES[isDeterministic ? "simulated" : "real"];
+  return { gapMs: gapMs + slowed.rivalMs, delayMs: delayMs + slowed.rivalMs + slowed.holderMs };
+}
 
-/** How much later the holder gets its lock. */
-export const splitLeadMs = (backend: Place): number => timesOn(backend).gapMs;
-
-interface Split {
+interface Split extends SplitTimes {
   readonly holder: WorkerId;
   readonly rival: WorkerId;
+  /** These wait until the vote is over. */
+  readonly others: readonly WorkerId[];
   readonly voters: readonly NodeName[];
 }
 
-export function withSplitVote(plan: RunPlan, { holder, rival, voters }: Split, backend: Place): RunPlan {
-  const { startWhen: when = at(0), resource } = plan.workers.find(({ id }) => id === holder) ?? {};
-  const { gapMs, delayMs } = timesOn(backend);
+export function withSplitVote(
+  plan: RunPlan,
+  { holder, rival, others, voters, gapMs, delayMs }: Split,
+): RunPlan {
+  const when = plan.workers.find(({ id }) => id === holder)?.startWhen ?? at(0);
   const startOf = (worker: WorkerPlan): Trigger => {
     if (worker.id === rival) return after(applied(ID));
     if (worker.id === holder) return after({ kind: "acquire-invoked", worker: rival }, gapMs);
-    return worker.resource === resource ? after(granted(holder)) : worker.startWhen;
+    return others.includes(worker.id) ? after(granted(holder)) : worker.startWhen;
   };
   const fault = {
     kind: "slow-link",
@@ -60,13 +73,17 @@ export function withSplitVote(plan: RunPlan, { holder, rival, voters }: Split, b
   };
 }
 
-/** Such as "W1 won the vote 3 to 2, and then A restarted." `undefined` unless the record shows a vote that the lab split. */
-export function splitVoteText({ plan, header, events }: RunResult): string | undefined {
+/** Such as "W1 won the vote 3 to 2, and then A restarted." `undefined` unless a violation concerns that lease. */
+export function splitVoteText(run: RunResult): string | undefined {
+  const { plan, header, events } = run;
   if (header === undefined || plan?.faults.some(({ splitsVote }) => splitsVote) !== true) return undefined;
   const history = { header, events };
   const splitMs = eventsOf(history, "fault-applied").find(({ fault }) => fault === ID)?.atMs ?? Infinity;
   const hold = holdsOf(history).find((one) => one.granted.atMs > splitMs);
-  if (hold === undefined) return undefined;
+  const cited = violationsOf(run).flatMap(({ evidence: [first] }) =>
+    cite(history, first.seqs).holds.map(({ id }) => id),
+  );
+  if (hold === undefined || !cited.includes(hold.id)) return undefined;
   const count = new Set(keysOf(history, hold).map(({ node }) => node)).size;
   if (count === 0 || count === header.nodes.length) return undefined;
   const faults = eventsOf(history, "fault-applied")

@@ -1,13 +1,16 @@
 /** Decides where the runs of one test take place: its usual runs (workloads.ts), and the added ones (workload-search.ts). */
 import { UnsupportedError, UsageError } from "../../model/errors.ts";
+import { isForeignLock } from "../../model/locks/libraries.ts";
 import { type Renewal, RENEWAL_TEXTS } from "../../model/locks/renewal.ts";
 import { isRedis } from "../../model/system-name.ts";
 import { durationText } from "../../model/time-text.ts";
 import { bringsFaultsCloser } from "./fault-times.ts";
-import { setsHold } from "./long-holds.ts";
-import { planVariation, variationsOf } from "./more-workloads.ts";
+import { hasOwnHold, setsHold } from "./long-holds.ts";
+import { variationsOf } from "./more-workloads.ts";
+import { workloadsOf } from "./plan-lab.ts";
+import { planVariation } from "./plan-variation.ts";
 import { type AddedRun, addedRun, confirmOnServers, type Found, searchWorkloads } from "./workload-search.ts";
-import { type Runs, runWorkloads, type Workloads } from "./workloads.ts";
+import { longRuns, type Runs, runWorkloads, type Workloads } from "./workloads.ts";
 
 export interface TestRuns<Added = AddedRun> {
   readonly usual: Runs;
@@ -23,10 +26,14 @@ export interface Simulation extends Workloads {
 /** Three workers hold such a lease one after the other, which outlasts the timeout of a smoke test. */
 const LONG_TTL_MS = 5_000;
 
-export async function runSimulated(parts: Simulation): Promise<TestRuns<Found>> {
+export const runSimulated = async (parts: Simulation): Promise<TestRuns> =>
+  await withSearch(await runWorkloads(parts), parts);
+
+async function withSearch(usual: Runs, parts: Simulation): Promise<TestRuns<Found>> {
   const { renewal, lease } = parts;
-  const usual = await runWorkloads(parts);
-  const variations = lease.whyUntested === undefined ? variationsOf(parts, renewal === "reported") : [];
+  const renews = renewal === "reported" && ![...workloadsOf(lease.options).values()].every(hasOwnHold);
+  const variations =
+    lease.whyUntested === undefined ? variationsOf(parts, renews, (usual[1] ?? usual[0]).events) : [];
   const { found, triedCount } = await searchWorkloads(variations, parts, usual);
   const notes = [
     ...(renewal === "silent"
@@ -46,31 +53,42 @@ export async function runSimulated(parts: Simulation): Promise<TestRuns<Found>> 
 
 /** @param simulate prepares the same test in the simulator. It rejects if the lock cannot run there. */
 export async function runOnServers(parts: Workloads, simulate: () => Promise<Simulation>): Promise<TestRuns> {
-  if (!isRedis(parts.plan)) return { usual: await runWorkloads(parts), added: [], notes: [] };
-  const simulated = await simulate()
-    .then(async (place) => ({ place, ...(await runSimulated(place)) }))
-    .catch((error: unknown) => {
-      if (!(error instanceof UsageError || error instanceof UnsupportedError)) throw error;
-    });
-  if (simulated?.usual[0].events.some(({ kind }) => kind === "acquire-granted") !== true)
+  const { plan, lease } = parts;
+  const isAllOwn = [...workloadsOf(lease.options).values()].every(
+    (own) => hasOwnHold(own) && own.startWhen !== undefined,
+  );
+  if (!isRedis(plan) || isAllOwn) return { usual: await runWorkloads(parts), added: [], notes: [] };
+  const place = await simulate().catch(ifUnsimulated);
+  // A lock that needs the user's data may load in the simulator, and then never acquire.
+  if (place === undefined || (isForeignLock(plan.strategy) && place.lease.acquireMs === 0))
     return await runUnsimulated(parts);
-  const { place, added, notes } = simulated;
   const ttlMs = Math.max(...place.plan.workers.map((worker) => worker.ttlMs));
-  if (place.plan.faults.length === 0 && ttlMs >= LONG_TTL_MS && !setsHold(place.lease.options)) {
-    const note = `The test has no faults and a TTL of ${durationText(ttlMs)}, so only its short holds ran on real servers. The lab simulated the holds that last a whole TTL.`;
-    const short = await parts.run(parts.plan, { needsDose: false });
-    return { usual: [short, ...simulated.usual.slice(1)], added, notes: [note, ...notes] };
-  }
-  const usual = await runWorkloads(parts);
-  return {
-    usual,
-    added: parts.lease.whyUntested === undefined ? await confirmOnServers(added, parts, usual) : [],
-    notes,
-  };
+  const isSmokeTest = plan.faults.length === 0 && ttlMs >= LONG_TTL_MS && !setsHold(lease.options);
+  const long =
+    isSmokeTest && place.lease.whyUntested === undefined && (await longRuns(place).catch(ifUnsimulated));
+  const usual: Runs = long
+    ? [await parts.run(plan, { needsDose: false }), ...long]
+    : await runWorkloads(parts);
+  const { added = [], notes = [UNSIMULATED] } = (await withSearch(usual, place).catch(ifUnsimulated)) ?? {};
+  if (!long)
+    return {
+      usual,
+      added: lease.whyUntested === undefined ? await confirmOnServers(added, parts, usual) : [],
+      notes,
+    };
+  const note = `The test has no faults and a TTL of ${durationText(ttlMs)}, so only its short holds ran on real servers. The lab simulated the holds that last a whole TTL.`;
+  return { usual, added, notes: [note, ...notes] };
 }
 
+function ifUnsimulated(error: unknown): undefined {
+  if (!(error instanceof UsageError || error instanceof UnsupportedError)) throw error;
+}
+
+const UNSIMULATED =
+  "The lab cannot simulate this lock, so it did not search for the workload that these faults hurt most, and held no lease beyond its first TTL.";
+
 async function runUnsimulated(parts: Workloads): Promise<TestRuns> {
-  const plans = variationsOf(parts, false)
+  const plans = variationsOf(parts, false, [])
     .filter(({ voters }) => voters !== undefined && parts.lease.whyUntested === undefined)
     .slice(0, 1)
     .map((variation) => planVariation(variation, parts))
@@ -85,8 +103,6 @@ async function runUnsimulated(parts: Workloads): Promise<TestRuns> {
     added: added.filter(
       ({ run, checkers }) => checkers.length > 0 && !bringsFaultsCloser(run, usual, parts.plan),
     ),
-    notes: [
-      `The lab cannot simulate this lock, so it did not search for the workload that these faults hurt most.${also}`,
-    ],
+    notes: [UNSIMULATED + also],
   };
 }

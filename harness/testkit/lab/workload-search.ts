@@ -11,8 +11,10 @@ import { ATTEMPTS_MAX } from "../../runner/attempts.ts";
 import { unknown } from "../../verdict/checker.ts";
 import type { RunResult } from "../../verdict/run-result.ts";
 import { violationsOf } from "../../verdict/violations.ts";
-import { bringsFaultsCloser, withTimesOf } from "./fault-times.ts";
-import { planVariation, type Variation } from "./more-workloads.ts";
+import { bringsFaultsCloser } from "./fault-times.ts";
+import { setsHold } from "./long-holds.ts";
+import type { Variation } from "./more-workloads.ts";
+import { planVariation } from "./plan-variation.ts";
 import { splitVoteText } from "./split-vote.ts";
 import { breaksExclusion, type Runs, type Workloads } from "./workloads.ts";
 
@@ -26,12 +28,11 @@ export interface AddedRun {
 
 export interface Found extends AddedRun {
   readonly variation: Variation;
-  readonly faults: RunPlan["faults"];
 }
 
 /** The limits are counts, so that a seed gives the same verdict on every machine. */
 const RUNS_MAX = 48;
-const RUNS_PER_USUAL_RUN = 8;
+const RUNS_PER_TIME = 8;
 /** A large test gets as many events again as its usual runs had. */
 const EVENTS_MAX = 15_000;
 
@@ -47,21 +48,21 @@ const violatedIn = (run: RunResult): readonly CheckerId[] =>
 export async function addedRun(plan: RunPlan, parts: Workloads): Promise<AddedRun> {
   const run = await parts.run(plan, { needsDose: false });
   const vote = splitVoteText(run);
+  // The test's own job may be meant to run under renewals. It ignores a loss, so it would overlap under any correct lock.
+  const excused = setsHold(parts.lease.options) && !breaksExclusion(run) ? ["actual", "stale"] : [];
   return {
     run: vote === undefined ? run : { ...run, notes: [vote, ...(run.notes ?? [])] },
-    checkers: violatedIn(run),
+    checkers: violatedIn(run).filter((checker) => !excused.includes(checker)),
   };
 }
 
-/** @param usual the usual runs in the same simulation. */
 export async function searchWorkloads(
   variations: readonly Variation[],
   parts: Workloads,
   usual: Runs,
 ): Promise<{ readonly found: readonly Found[]; readonly triedCount: number }> {
   const { plan } = parts;
-  const timed = withTimesOf((usual[1] ?? usual[0]).events, plan.faults);
-  const runsMax = Math.min(RUNS_MAX, RUNS_PER_USUAL_RUN * usual.length);
+  const runsMax = Math.min(RUNS_MAX, RUNS_PER_TIME * (1 + new Set(variations.map(({ atMs }) => atMs)).size));
   const eventsMax = Math.max(
     EVENTS_MAX,
     usual.reduce((sum, { events }) => sum + events.length, 0),
@@ -70,11 +71,9 @@ export async function searchWorkloads(
   let [triedCount, eventCount] = [0, 0];
   for (const variation of variations.slice(0, runsMax)) {
     if (eventCount > eventsMax) break;
-    // A fault that waits for a grant would follow a later start, so it keeps the time that it had in a usual run.
-    const faults = variation.atMs === 0 ? plan.faults : timed;
-    const added = await addedRun(planVariation(variation, { ...parts, plan: { ...plan, faults } }), parts);
+    const added = await addedRun(planVariation(variation, parts), parts);
     if (added.checkers.length > 0 && !bringsFaultsCloser(added.run, usual, plan))
-      found.push({ ...added, variation, faults });
+      found.push({ ...added, variation });
     triedCount += 1;
     eventCount += added.run.events.length;
     // The simulator blocks this thread, in which other tests may be timing real faults.
@@ -104,9 +103,8 @@ export async function confirmOnServers(
     .sort((left, right) => newsOf(right).length - newsOf(left).length);
   const worst = ranked.find(isUnsafe) ?? ranked[0];
   if (worst === undefined) return [];
-  const onServers = { ...parts, plan: { ...parts.plan, faults: worst.faults } };
   for (let attempt = 1; attempt <= ATTEMPTS_MAX && (attempt === 1 || isUnsafe(worst)); attempt++) {
-    const plan = planVariation(worst.variation, onServers, attempt);
+    const plan = planVariation(worst.variation, parts, attempt);
     if (parts.backend.whyNot(plan) === undefined) confirmed.push(await addedRun(plan, parts));
   }
   const open = ranked.filter((one) => newsOf(one).length > 0).map((one) => unconfirmed(one.run, newsOf(one)));
@@ -115,7 +113,7 @@ export async function confirmOnServers(
 
 function unconfirmed(run: RunResult, names: readonly CheckerId[]): AddedRun {
   const sentence = violationsOf(run).find(({ checker }) => names.includes(checker))?.evidence[0].sentence;
-  const reason = `the simulator found a violation that the real servers did not reproduce. In the simulated run, ${sentence}. To see it fail, use backend: "simulated"`;
+  const reason = `the simulator found a violation that the real servers did not reproduce. In the simulated run, ${sentence}. ${[splitVoteText(run) ?? [], "To see it fail"].flat().join(" ")}, use backend: "simulated"`;
   const checkers = run.checkers.map((one) =>
     one.verdict.kind === "invalid" ? { ...one, verdict: unknown(reason), met: false } : one,
   );

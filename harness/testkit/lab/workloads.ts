@@ -73,7 +73,7 @@ function untested(run: RunResult, reason: string | undefined): RunResult {
   };
 }
 
-async function longRuns(parts: Workloads): Promise<readonly RunResult[]> {
+export async function longRuns(parts: Workloads): Promise<readonly RunResult[]> {
   const { plan, lease } = parts;
   const timesMs = plan.faults.map((planned) => fixedTimeOf(planned, plan.faults));
   const fixedMs = [...new Set(timesMs)].flatMap((ms) => (ms ? [ms] : []));

@@ -17,6 +17,7 @@ import {
   findingsIn,
   type Found,
 } from "./explore-report.ts";
+import { RENEWALS_ON_SERVERS } from "../schedules/renewal-drafts.ts";
 import { THOROUGH_SCHEDULES } from "./search-summary.ts";
 
 /** Unless `isVerbose`, a pass has only its summary, and a failure shows its findings alone. */
@@ -84,7 +85,8 @@ const wrap = (text: string): readonly string[] => wrapLines(text, WIDTH_DEFAULT)
 function subjectOf({ index, triesCount }: Found, { question, targeted }: ExploreReport): string {
   if (index >= question.schedules && triesCount === 0) return "A probe";
   const scenario = targeted?.scenarios[index];
-  return scenario === undefined ? `Schedule ${index}` : `Scenario ${scenario}`;
+  if (scenario === undefined) return `Schedule ${index}`;
+  return `${RENEWALS_ON_SERVERS.includes(scenario) ? "Schedule" : "Scenario"} ${scenario}`;
 }
 
 function safeguardLines(safeguards: readonly Found[]): readonly string[] {
