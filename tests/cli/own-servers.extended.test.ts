@@ -68,20 +68,37 @@ const CARELESS = write(
    export const release = (key) => own.del(key);
    export const create = () => ({ acquire, release });`,
 );
-const ADAPTER = `node ${write(
-  "careless-adapter.mjs",
+/** A correct lock on the lab's server, under a digest. It also takes the careless lock. */
+const ON_BOTH = write(
+  "both.mjs",
+  `import { createHash, randomUUID } from "node:crypto";
+   import { Redis } from "ioredis";
+   import * as careless from ${JSON.stringify(CARELESS)};
+   export const create = ({ urls }, node = new Redis(urls[0]).on("error", () => {})) => ({
+     async acquire(name, px) {
+       await careless.acquire(name, px).then(() => careless.release(name));
+       const lease = [createHash("sha1").update(name).digest("hex"), randomUUID()];
+       return (await node.set(...lease, "NX", "PX", px)) && lease;
+     },
+     release: (lease) => node.eval("return redis.call('get', KEYS[1]) == ARGV[1] and redis.call('del', KEYS[1]) or 0", 1, ...lease),
+   });`,
+);
+const ADAPT = `node ${write(
+  "adapter.mjs",
   `import { createInterface } from "node:readline";
-   import { acquire, release } from ${JSON.stringify(CARELESS)};
-   const keys = new Map();
+   const { create } = await import(process.argv[2]);
+   const leases = new Map();
+   let lock;
    console.log(JSON.stringify({ type: "hello", protocol: 1, topology: "single" }));
    for await (const line of createInterface({ input: process.stdin })) {
-     const { id, type, resource, ttlMs, lease } = JSON.parse(line);
-     keys.set(id, resource);
-     const isOk = type === "init" || (await (type === "acquire" ? acquire(resource, ttlMs) : release(keys.get(lease))));
-     console.log(JSON.stringify({ id, type: isOk ? "ok" : "refused" }));
+     const { id, type, resource, ttlMs, lease, urls } = JSON.parse(line);
+     lock ??= create({ urls });
+     leases.set(id, type === "init" || (await (type === "acquire" ? lock.acquire(resource, ttlMs) : lock.release(leases.get(lease)))));
+     console.log(JSON.stringify({ id, type: leases.get(id) ? "ok" : "refused" }));
    }
    process.exit();`,
 )}`;
+const ADAPTER = `${ADAPT} ${CARELESS}`;
 
 describe("a careless lock on the user's Redis", () => {
   test.each([
@@ -97,16 +114,23 @@ describe("a careless lock on the user's Redis", () => {
     expect(text).not.toContain(PASSWORD);
   });
 
-  test.each(["redis", "sentinel"])("is refused by a replay on %s, which names its keys", async (system) => {
-    await lab("run S25 --variant plain --nodes 3 --out", [system]);
+  test.each(
+    sample(["redis module"], [
+      ["redis", "module"],
+      ["sentinel", "module"],
+      ["sentinel", "adapter"],
+    ] as const),
+  )("is refused by a replay on %s, which names the keys of the %s", async (system, kind) => {
+    const [strategy, ...exec] = kind === "module" ? [CARELESS] : ["exec", "--exec", ADAPTER];
+    await lab("run S25 --variant plain --nodes 3 --out", [system + kind]);
     const plan = JSON.parse(
-      readFileSync(join(cwd, system, "S25-plain-1", "schedule.json"), "utf8"),
+      readFileSync(join(cwd, system + kind, "S25-plain-1", "schedule.json"), "utf8"),
     ) as object;
-    const schedule = write(`${system}.json`, JSON.stringify({ ...plan, system, strategy: CARELESS }));
-    const { exitCode, text } = await lab("replay --backend local", [schedule]);
+    const schedule = write(`${system}.json`, JSON.stringify({ ...plan, system, strategy }));
+    const { exitCode, text } = await lab("replay --backend local", [schedule, ...exec]);
 
     expect(exitCode, text).toBe(64);
-    expect(text).toMatch(/"redlock-lab:warm-up:\w{8}:W1"/);
+    expect(text).toMatch(/"redlock-lab:\w+-up:\w{8}:W1/);
   });
 
   test("is refused by the kit", async () => {
@@ -119,20 +143,18 @@ describe("a careless lock on the user's Redis", () => {
     expect(await lab("conform -- sh -c", [ADAPTER])).toMatchObject({ exitCode: 64 });
   });
 
-  test("is refused if it also locks on the lab's server", async () => {
-    const top = `import * as careless from ${JSON.stringify(CARELESS)};`;
-    const lock = textbookLock({
-      top,
-      onAcquire: "await careless.acquire(key, 100); await careless.release(key);",
-    });
+  test.each(
+    sample(["--strategy"], [
+      ["--strategy", ON_BOTH],
+      ["--exec", `${ADAPT} ${ON_BOTH}`],
+    ] as const),
+  )("is tested under random names if it also locks on the lab's server: %s", async (flag, lock) => {
+    const { exitCode, text } = await lab(RUN, [flag, lock]);
 
-    expect(await lab(`${RUN} --strategy`, [lock])).toEqual({
-      exitCode: 64,
-      text: expect.stringContaining(new URL(url).host),
-    });
+    expect(exitCode, text).toBe(0);
   });
 
-  test("is tested under random names if the lab cannot recognise its server", async () => {
+  releaseTest("is tested under random names if the lab cannot recognise its server", async () => {
     const path = join(cwd, "own.sock");
     const relay = createServer((client) => {
       const upstream = connect(servers.server("A").port, "127.0.0.1");
@@ -154,7 +176,7 @@ describe("a lock that needs a setting from the user's server", () => {
   const top = `${OPEN} ${CHECK}`;
 
   test.each(
-    sample(["reads it at its start", "writes later"], [
+    sample(["writes later"], [
       ["reads it at its start", { top }, 0, "No bug"],
       ["reads it in each acquire", { top: OPEN, onAcquire: CHECK }, 0, "No bug"],
       [
@@ -223,10 +245,25 @@ describe("a service that sends the lab no command", () => {
     expect(exitCode, text).toBe(2);
     expect(text).toContain(new URL(url).host);
     expect(text).toContain("--env 'REDIS_PORT=${CHAOS_REDIS_PORT}'");
-    expect(text).not.toContain("still be starting");
+    expect(text).not.toMatch(/still be starting|TTL of/);
   });
 
-  test("still fails if it has no lock", async () => {
+  releaseTest("runs on if it only counts on the user's Redis, until its sections overlap", async () => {
+    const late = write(
+      "late.mjs",
+      `import { setTimeout as nap } from "node:timers/promises";
+       import { Redis } from "ioredis";
+       ${CONNECT}
+       const say = (lock) => console.log(JSON.stringify({ lock, resource: "job", time: Date.now() }));
+       if ((await own.incr("instances")) > 1) await nap(12_000);
+       for (let round = 0; round < 2000; round++) { say("enter"); await own.incr("jobs"); await nap(50); say("leave"); }`,
+    );
+    const { exitCode, text } = await lab(`${CHAOS} 16s -- node`, [late]);
+
+    expect(exitCode, text).toBe(1);
+  });
+
+  releaseTest("still fails if it has no lock", async () => {
     const { exitCode, text } = await lab(`${CHAOS} 10m -- node`, [SERVICE, "own", "0"]);
 
     expect(exitCode, text).toBe(1);

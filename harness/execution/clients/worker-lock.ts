@@ -35,7 +35,7 @@ export interface WorkerLock {
 export interface LockContext {
   readonly worker: WorkerId;
   readonly clock: RunClock;
-  /** Put before each resource of a user's lock, if the lab has not seen where that lock stores it. */
+  /** Put before each resource of a user's lock, if that lock could store it among the user's own data. */
   readonly namePrefix?: string;
   /** Resources that each acquire locks together with the requested one. */
   readonly alsoLocks?: readonly string[];
@@ -66,6 +66,8 @@ export interface KeyLayout {
 export interface PreparedLock {
   /** Whether the warm-up of a user's lock found no sign of that lock on the nodes. */
   readonly isOffNodes?: boolean;
+  /** See `LockContext`. The first worker chooses it for all. */
+  readonly namePrefix?: string;
   /** Default: that of the other workers, or the resource's name. */
   readonly keyLayout?: KeyLayout | undefined;
   /** Set by a rehearsal: the exported variables that the lock uses for something other than its key. */

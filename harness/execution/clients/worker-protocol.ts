@@ -64,6 +64,8 @@ export interface WorkerInit {
   readonly readOnlyVariables?: readonly string[] | undefined;
   /** A simulated worker needs to connect, but has no cold code to warm up. */
   readonly isSimulated?: boolean;
+  /** Whether the lock has so far used a server outside the lab, where it could change the user's data. */
+  readonly mayWriteElsewhere?: () => Promise<boolean>;
   /** Told when a call of the warm-up begins, and when it has succeeded. Only a simulation and a rehearsal set it. */
   readonly onWarmUpCall?: (step: "acquire" | "extend" | "release" | "returned") => void;
 }
@@ -113,7 +115,7 @@ export interface WorkerGo {
 /** What a worker has learned about its lock before the run. */
 export type WorkerReady = Pick<
   PreparedLock,
-  "keyLayout" | "isOffNodes" | "keptVariables" | "readOnlyVariables"
+  "keyLayout" | "namePrefix" | "keptVariables" | "readOnlyVariables"
 >;
 
 /** The run has reached its time limit. The worker completes its calls and holds, but begins no further acquire. */

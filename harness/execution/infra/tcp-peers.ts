@@ -58,10 +58,11 @@ function newPeersOf(pid: number, seen: Set<string>): readonly string[] {
   return serversIn(tables, sockets);
 }
 
-/** The servers to which the leader of a process group, or a descendant, is connected now. It pauses no process. */
+/** The servers to which the leader of a process group, or a descendant, is connected now. This process is left out. */
 export function peersOf(leader: number): readonly string[] {
   if (process.platform !== "linux") return peersByLsof(leader);
-  return serversIn(tablesOf(leader), [leader, ...descendantsOf(leader)].flatMap(socketsOf));
+  const pids = [leader, ...descendantsOf(leader)].filter((pid) => pid !== process.pid);
+  return serversIn(tablesOf(leader), pids.flatMap(socketsOf));
 }
 
 const tablesOf = (pid: number): readonly string[] =>

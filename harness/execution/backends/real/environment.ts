@@ -2,7 +2,7 @@
 import { join } from "node:path";
 import { exportedVariables } from "../../clients/module/connecting.ts";
 import { agreedLayout, NO_KEY } from "../../clients/module/key-layout.ts";
-import { type KeyLayout, randomTag } from "../../clients/worker-lock.ts";
+import type { KeyLayout } from "../../clients/worker-lock.ts";
 import {
   type WatchedStep,
   type WorkerInit,
@@ -16,7 +16,6 @@ import type { Step } from "../../../model/faults/trigger.ts";
 import type { ReadChecked, WorkerEvent, WorkerId, WriteChecked } from "../../../model/history/event.ts";
 import { isForeignLock } from "../../../model/locks/libraries.ts";
 import type { RunPlan } from "../../../model/plan/run-plan.ts";
-import { isRedis } from "../../../model/system-name.ts";
 import { ProtectedResource } from "../../../model/workload/protected-resource.ts";
 import type { Cluster, RunContext } from "../../systems/system.ts";
 import { ResourceServer } from "./resource/resource-server.ts";
@@ -67,28 +66,14 @@ export async function openEnvironment(options: EnvironmentOptions): Promise<Envi
     ),
   );
   const workers = started.map(({ worker }) => worker);
-  const namePrefix = needsThrowAwayNames(options.plan, servers, started) ? `lab-${randomTag()}-` : "";
+  const namePrefix = started[0]?.namePrefix ?? "";
   for (const worker of workers) worker.namePrefix = namePrefix;
   const layout = agreedLayout(started.map(({ keyLayout }) => keyLayout));
   const keyLayout =
-    layout.keyPrefix === NO_KEY.keyPrefix ? layout : { ...layout, keyPrefix: layout.keyPrefix + namePrefix };
+    layout.keyPrefix === NO_KEY.keyPrefix || layout.keys !== undefined
+      ? layout
+      : { ...layout, keyPrefix: layout.keyPrefix + namePrefix };
   return { ...servers, keyLayout, resource, workers };
-}
-
-/**
- * A lock that the lab has not seen on the nodes may be in files, or on a Redis that the lab cannot recognise. The user
- * may have data named `orders` there, so the names stay random for the whole run. The lab reads only the nodes of plain
- * Redis. On shared servers, every name is random already.
- */
-function needsThrowAwayNames(
-  plan: RunPlan,
-  { cluster }: Servers,
-  [first]: readonly StartedWorker[],
-): boolean {
-  if (first === undefined || !isForeignLock(plan.strategy)) return false;
-  return (
-    cluster.connectionOf(first.worker.id).keyPrefix === "" && (first.isOffNodes === true || !isRedis(plan))
-  );
 }
 
 /** The results of this process's rehearsals, so that a lock needs only one for all of its runs. */

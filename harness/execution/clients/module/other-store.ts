@@ -1,6 +1,12 @@
 /** Recognises, by what it sends, a lock module that needs something other than the lab's Redis servers. */
 import { lookup } from "node:dns/promises";
-import { actOf, isScript, keysNamedBy } from "../../../evidence/commands/command-table.ts";
+import {
+  actOf,
+  isKeyless,
+  isScript,
+  isWrite,
+  keysNamedBy,
+} from "../../../evidence/commands/command-table.ts";
 import { UsageError } from "../../../model/errors.ts";
 import { listText } from "../../../model/list-text.ts";
 import { isRedis } from "../../../model/system-name.ts";
@@ -38,12 +44,17 @@ const KEYS_SHOWN_MAX = 6;
 export async function explainOtherStore(
   init: WorkerInit,
   hints: readonly string[],
-  prepare: () => Promise<PreparedLock>,
+  prepare: (init: WorkerInit) => Promise<PreparedLock>,
 ): Promise<PreparedLock> {
   const { strategy, keyPrefix } = init;
   const traffic: Sent[] = [];
   const stopWatching = watchSockets(traffic);
-  const prepared = await prepare()
+  const sentElsewhere = async (): Promise<readonly Sent[]> => {
+    const ours = await labAddresses(init);
+    return traffic.filter(({ peer }) => peer === undefined || !ours.includes(peer));
+  };
+  const mayWriteElsewhere = async (): Promise<boolean> => (await sentElsewhere()).some(mayChangeData);
+  const prepared = await prepare({ ...init, mayWriteElsewhere })
     .finally(stopWatching)
     .catch((cause: unknown) => {
       const reason = isRedis(init) ? reasonOfFailure(traffic.map(({ bytes }) => bytes)) : undefined;
@@ -51,12 +62,13 @@ export async function explainOtherStore(
     });
   // The first worker speaks for all, because only that worker searches the nodes.
   if (init.runResources === undefined && !isUnseen(prepared, keyPrefix)) return prepared;
-  const ours = await labAddresses(init);
-  const elsewhere = traffic.filter(({ peer }) => peer === undefined || !ours.includes(peer));
+  const elsewhere = await sentElsewhere();
   const onRedis = elsewhere.filter(({ bytes }) => IS_REDIS.test(bytes));
   const advice = (): string => [otherServerText(onRedis), ...hints, CONNECT_ADVICE].join(" ");
   if (!isUnseen(prepared, keyPrefix)) {
-    if (!takesLock(onRedis.flatMap(({ commands }) => commands))) return prepared;
+    // Under Sentinel the lab does not read the nodes, so only the commands show whether the lock uses them.
+    const usesNodes = isRedis(init) || traffic.some((sent) => !onRedis.includes(sent) && mayLock(sent));
+    if (usesNodes || !takesLock(onRedis.flatMap(({ commands }) => commands))) return prepared;
     throw new UsageError(
       `${strategy} took a lock outside the lab's servers, so the lab cannot test it. ${advice()}`,
     );
@@ -66,6 +78,21 @@ export async function explainOtherStore(
   if (onHttp.length > 0)
     throw notConnectedError(strategy, [otherServerText(onHttp), ...hints, HTTP_ADVICE].join(" "));
   return prepared;
+}
+
+const mayLock = ({ bytes, commands }: Sent): boolean =>
+  !IS_REDIS.test(bytes) || commands.some(([name = ""]) => isWrite(name) || isScript(name));
+
+/**
+ * A connection that only reads settings or counts tokens needs the run's own names, because its keys may be seeded.
+ * An idle connection has not shown its purpose: the lock may use it after a refusal or a fault.
+ */
+function mayChangeData({ bytes, commands }: Sent): boolean {
+  if (!IS_REDIS.test(bytes)) return isRedisOverHttp(bytes);
+  const keyed = commands.filter(([name = ""]) => !isKeyless(name));
+  const countsTokens = ([name, key = ""]: Words): boolean =>
+    actOf(name) === "count" && !key.startsWith(LAB_KEY_PREFIX);
+  return keyed.length === 0 || !keyed.every((words) => changesNothing(words) || countsTokens(words));
 }
 
 /** Whether the commands create and delete the same key. A counter of fencing tokens is never deleted. */
@@ -101,7 +128,7 @@ function otherServerText(connections: readonly Sent[]): string {
 }
 
 /** A Sentinel's client also gets addresses in its options. The nodes of other systems do not speak Redis. */
-async function labAddresses({
+export async function labAddresses({
   nodes,
   clientOptions = {},
   relayedNodes = [],
@@ -121,7 +148,7 @@ export function isUnseen({ isOffNodes, keyLayout }: PreparedLock, keyPrefix: str
 const REDIS_PORT = "6379";
 
 /** Each possible `peer` of a connection to a node. */
-export async function addressesOf(nodes: WorkerInit["nodes"]): Promise<readonly string[]> {
+async function addressesOf(nodes: WorkerInit["nodes"]): Promise<readonly string[]> {
   const perNode = nodes.map(async ({ url }) => {
     const { hostname, port } = new URL(url);
     const addresses = await lookup(hostname.replace(/^\[|\]$/g, ""), { all: true });

@@ -53,7 +53,7 @@ export async function preparedLock(
 ): Promise<PreparedLock> {
   const name = lock.isRemote === true ? "The adapter" : init.strategy;
   const how = lock.jobs === undefined ? "" : ` when the lab calls ${lock.jobs.signature}`;
-  const { keyLayout, isOffNodes } = await explained(name, `it cannot lock a free resource${how}`, () =>
+  const { keyLayout, ...learned } = await explained(name, `it cannot lock a free resource${how}`, () =>
     warmUp({ lock, init, readKeys }),
   );
   if (typeof keyLayout === "string") throw new UsageError(`${name}: ${keyLayout}`);
@@ -61,7 +61,7 @@ export async function preparedLock(
     startLocking: (context) =>
       new ModuleLock(lock, { ...init, keyPrefix: init.keyPrefix + (context.namePrefix ?? "") }, context),
     keyLayout,
-    isOffNodes,
+    ...learned,
     close: async () => {
       await lock.close?.();
     },

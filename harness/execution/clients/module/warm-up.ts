@@ -3,10 +3,13 @@
  *
  * The lock may have bugs, and may be connected to the user's own server. A careless release of `orders` would delete
  * the user's data of that name. So a lock gets only random throw-away names until the lab has seen it on the nodes.
+ * If the lab has not seen it there, or the lock also uses another server, the run's names get a random prefix.
  */
 import { type KeyLayout, LAB_KEY_PREFIX, randomTag } from "../worker-lock.ts";
 import type { WorkerInit } from "../worker-protocol.ts";
+import { isForeignLock } from "../../../model/locks/libraries.ts";
 import { PATIENCE_MS } from "../../../model/patience.ts";
+import { isRedis } from "../../../model/system-name.ts";
 import {
   agreedLayout,
   findNamedKey,
@@ -50,6 +53,8 @@ interface WarmedUp {
   readonly keyLayout: Learned;
   /** Whether this worker searched the nodes, and found no sign of the lock. */
   readonly isOffNodes: boolean;
+  /** See `LockContext`. */
+  readonly namePrefix?: string;
 }
 
 const BOUND_NAME =
@@ -60,7 +65,7 @@ const BOUND_NAME =
 class WrapperError extends Error {}
 
 export async function warmUp(given: Omit<Trial, "name" | "watched">): Promise<WarmedUp> {
-  const { isSimulated, keyPrefix, plan } = given.init;
+  const { isSimulated, keyPrefix, plan, strategy, runResources, mayWriteElsewhere } = given.init;
   // A simulated lock reaches no server, and a key prefix is random already.
   const tag = isSimulated === true || keyPrefix !== "" ? "" : `${randomTag()}:`;
   const trial: Trial = {
@@ -70,10 +75,17 @@ export async function warmUp(given: Omit<Trial, "name" | "watched">): Promise<Wa
   };
   try {
     const named = await learnFromOwnResources(trial);
+    // A lock that escapes its names leaves letters and digits unchanged.
+    const random =
+      tag !== "" && runResources !== undefined && isForeignLock(strategy) ? `lab${randomTag()}` : "";
     if (named === undefined && tag !== "" && (await isElsewhere(trial)))
-      return { keyLayout: NO_KEY, isOffNodes: true };
-    const keyLayout = named ?? (await learnFromRunResources(trial));
-    return { keyLayout, isOffNodes: typeof keyLayout === "object" && isOffNodes(keyLayout, trial) };
+      return { keyLayout: NO_KEY, isOffNodes: true, namePrefix: random };
+    // The lab reads only the nodes of plain Redis.
+    const namePrefix =
+      random !== "" && (!isRedis(given.init) || (await mayWriteElsewhere?.()) === true) ? random : "";
+    const keyLayout = named ?? (await learnFromRunResources(trial, namePrefix));
+    const isOff = typeof keyLayout === "object" && isOffNodes(keyLayout, trial);
+    return { keyLayout, isOffNodes: isOff, namePrefix: isOff ? random : namePrefix };
   } catch (error) {
     const mistake = error instanceof WrapperError ? error.message : await wrongOrder(trial);
     if (mistake === undefined) throw error;
@@ -139,17 +151,18 @@ async function learnFromOwnResources(trial: Trial): Promise<Learned> {
 }
 
 /** A key that does not contain its resource's name, such as a digest or a constant, is found by locking that resource. */
-async function learnFromRunResources(trial: Trial): Promise<Learned> {
+async function learnFromRunResources(trial: Trial, namePrefix: string): Promise<Learned> {
   const { init } = trial;
   if (init.runResources === undefined) return undefined;
   // On shared servers, the key could be another application's.
   if (init.keyPrefix !== "") return NO_KEY;
   let layout: KeyLayout = NO_KEY;
   for (const resource of init.runResources) {
-    const watch = (): Promise<WatchedLease> => watchLease(trial, resource, { settleMs: PAUSE_MS });
+    const watch = (): Promise<WatchedLease> =>
+      watchLease(trial, namePrefix + resource, { settleMs: PAUSE_MS });
     const found = findRecurringKey(await watch(), await watch());
     if (typeof found === "string") return found;
-    const key = found?.keys?.[resource];
+    const key = found?.keys?.[namePrefix + resource];
     if (found === undefined || key === undefined || Object.values(layout.keys ?? {}).includes(key))
       return NO_KEY;
     layout = { ...found, keys: { ...layout.keys, [resource]: key } };

@@ -13,7 +13,7 @@ import { WARM_UP_TTL_MS } from "../module/warm-up.ts";
 import { LAB_KEY_PREFIX, type PreparedLock, randomTag } from "../worker-lock.ts";
 import { sendToLab, type WorkerInit } from "../worker-protocol.ts";
 import { AdapterProcess, quote } from "./adapter-process.ts";
-import { findOtherRedis } from "./other-redis.ts";
+import { findOtherRedis, hasOtherServer, isUnderSentinel } from "./other-redis.ts";
 import { type Hello, PROTOCOL_VERSION, type Reply } from "./protocol.ts";
 
 const WARM_UP_CYCLES = 3;
@@ -44,9 +44,14 @@ export async function prepareAdapter(
   await initialize(adapter, workerOf(init), init.plan.ttlMs);
   const prefix = `${init.keyPrefix}${LAB_KEY_PREFIX}start-up:${randomTag()}:${init.plan.id}`;
   await warmUp(adapter, prefix);
-  const prepared = await preparedLock(lock, init, readKeys);
-  if (!isUnseen(prepared, init.keyPrefix)) return prepared;
-  const server = await findOtherRedis(init.nodes, (round) => warmUp(adapter, `${prefix}:again-${round}`));
+  const prepared = await preparedLock(
+    lock,
+    { ...init, mayWriteElsewhere: () => hasOtherServer(init) },
+    readKeys,
+  );
+  const isFirst = init.runResources !== undefined;
+  if (!isUnseen(prepared, init.keyPrefix) && !(isFirst && isUnderSentinel(init))) return prepared;
+  const server = await findOtherRedis(init, (round) => warmUp(adapter, `${prefix}:again-${round}`));
   if (server === undefined) return prepared;
   const advice = [
     `It uses another Redis server, at ${server}.`,

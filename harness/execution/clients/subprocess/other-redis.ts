@@ -3,24 +3,39 @@
  * traffic, so it sends a PING to each server that the adapter uses.
  */
 import { isRedisServer } from "../../infra/resp/is-redis.ts";
-import { peersUsedFor } from "../../infra/tcp-peers.ts";
-import { addressesOf } from "../module/other-store.ts";
+import { peersOf, peersUsedFor } from "../../infra/tcp-peers.ts";
+import { labAddresses } from "../module/other-store.ts";
 import type { WorkerInit } from "../worker-protocol.ts";
+
+const addressOf = (peer: string): string => peer.replace(/[[\]]/g, "");
+
+/** Whether the adapter is now connected to any server outside the lab. */
+export async function hasOtherServer(init: WorkerInit): Promise<boolean> {
+  const ours = await labAddresses(init);
+  return peersOf(process.pid).some((peer) => !ours.includes(addressOf(peer)));
+}
+
+/** The lab does not read the nodes under Sentinel. An adapter that connects to one of them is taken to lock there. */
+export const isUnderSentinel = ({ clientOptions }: WorkerInit): boolean =>
+  clientOptions?.["sentinels"] !== undefined;
 
 /**
  * @param useLock takes and releases a few locks.
  * @returns the address of a Redis server that the adapter uses, and that is not one of the nodes.
  */
 export async function findOtherRedis(
-  nodes: WorkerInit["nodes"],
+  init: WorkerInit,
   useLock: (round: number) => Promise<void>,
 ): Promise<string | undefined> {
-  const examined = [...(await addressesOf(nodes))];
+  const ours = await labAddresses(init);
+  const examined = new Set(ours);
+  let found: string | undefined;
   for await (const peer of peersUsedFor(useLock)) {
-    const address = peer.replace(/[[\]]/g, "");
-    if (examined.includes(address)) continue;
-    if (await isRedisServer(peer)) return peer;
-    examined.push(address);
+    const address = addressOf(peer);
+    if (isUnderSentinel(init) && ours.includes(address)) return undefined;
+    if (!examined.has(address) && (await isRedisServer(peer))) found ??= peer;
+    if (found !== undefined && !isUnderSentinel(init)) break;
+    examined.add(address);
   }
-  return undefined;
+  return found;
 }

@@ -1,18 +1,30 @@
-/** Asks an unknown server whether it is Redis, with a PING. */
+/** Asks an unknown server whether it is Redis, and for its statistics. */
 import { connect, type Socket } from "node:net";
+import { text } from "node:stream/consumers";
 import { connect as connectTls } from "node:tls";
 
 const REPLY_LIMIT_MS = 3_000;
 
 /** @param peer `host:port`, as in a URL. */
 export async function isRedisServer(peer: string): Promise<boolean> {
-  const { hostname, port } = new URL(`tcp://${peer}`);
-  const address = { host: hostname.replace(/[[\]]/g, ""), port: Number(port) };
+  const address = addressOf(peer);
   // The certificate need not be verified, because a PING holds no secret.
   return (
     (await answersPing(connect(address))) ||
     answersPing(connectTls({ ...address, rejectUnauthorized: false }))
   );
+}
+
+/** The reply to INFO. It has no statistics if the server needs a password or TLS. */
+export function infoOf(peer: string): Promise<string> {
+  const socket = connect({ ...addressOf(peer), signal: AbortSignal.timeout(REPLY_LIMIT_MS) });
+  socket.write("INFO all\r\nQUIT\r\n");
+  return text(socket).catch(() => "");
+}
+
+function addressOf(peer: string): { readonly host: string; readonly port: number } {
+  const { hostname, port } = new URL(`tcp://${peer}`);
+  return { host: hostname.replace(/[[\]]/g, ""), port: Number(port) };
 }
 
 /** An error such as NOAUTH is also an answer of Redis. */

@@ -190,5 +190,5 @@ async function prepareForeignLock(init: WorkerInit, keyReader: ReadKeys | undefi
   }
   // Loaded only here: it takes as long as the rest of the worker, and every run starts several.
   const { prepareModule } = await import("../../../clients/module/prepare-module.ts");
-  return await explainOtherStore(init, hints, () => prepareModule(init, undefined, keyReader));
+  return await explainOtherStore(init, hints, (watched) => prepareModule(watched, undefined, keyReader));
 }

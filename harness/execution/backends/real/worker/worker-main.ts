@@ -60,11 +60,11 @@ async function prepare(init: WorkerInit): Promise<Ready> {
     write,
     close,
     keyLayout,
-    isOffNodes = false,
+    namePrefix: chosenPrefix = "",
     keptVariables,
     readOnlyVariables,
   } = await prepareLock(init);
-  const learned = { keyLayout, isOffNodes, keptVariables, readOnlyVariables };
+  const learned = { keyLayout, namePrefix: chosenPrefix, keptVariables, readOnlyVariables };
   const askResource: AskResource =
     write === undefined
       ? await connectToResource(resourcePort)
