@@ -14,7 +14,7 @@ import { LAB_KEY_PREFIX, type PreparedLock } from "../worker-lock.ts";
 import type { WorkerInit } from "../worker-protocol.ts";
 import { CONNECT_ADVICE, HTTP_ADVICE, isRedisOverHttp, notConnectedError } from "./connecting.ts";
 import { NO_KEY } from "./key-layout.ts";
-import { actReader, changesNothing, type Words } from "./sent-commands.ts";
+import { actReader, changesNothing, counterReader, type Words } from "./sent-commands.ts";
 import { type Sent, watchSockets } from "./socket-watch.ts";
 
 const ASKS_FOR_SLOTS = /\r\ncluster\r\n\$\d\r\n(slots|shards|nodes)\r\n/i;
@@ -90,8 +90,7 @@ const mayLock = ({ bytes, commands }: Sent): boolean =>
 function mayChangeData({ bytes, commands }: Sent): boolean {
   if (!IS_REDIS.test(bytes)) return isRedisOverHttp(bytes);
   const keyed = commands.filter(([name = ""]) => !isKeyless(name));
-  const countsTokens = ([name, key = ""]: Words): boolean =>
-    actOf(name) === "count" && !key.startsWith(LAB_KEY_PREFIX);
+  const countsTokens = counterReader(commands);
   return keyed.length === 0 || !keyed.every((words) => changesNothing(words) || countsTokens(words));
 }
 

@@ -1,6 +1,12 @@
 /** Reads the commands that a lock sends before the run, and says what they are for. */
 import { createHash } from "node:crypto";
-import { actOf, isReading, isScript, meaningOf } from "../../../evidence/commands/command-table.ts";
+import {
+  actOf,
+  isReading,
+  isScript,
+  keysNamedBy,
+  meaningOf,
+} from "../../../evidence/commands/command-table.ts";
 import { RespReader, respText } from "../../infra/resp/resp-reader.ts";
 import { LAB_KEY_PREFIX } from "../worker-lock.ts";
 
@@ -8,7 +14,7 @@ export type Words = readonly string[];
 
 /** Commands that the table lacks, and that change nothing but their own connection. */
 const HARMLESS =
-  /^(auth|hello|select|ping|echo|info|time|quit|multi|exec|discard|(un)?watch|p?(un)?subscribe|[hsz]scan|json\.m?get|(eval|evalsha|fcall)_ro)$/i;
+  /^(auth|hello|select|ping|echo|info|time|quit|multi|exec|discard|(un)?watch|p?(un)?subscribe|[hsz]scan|getbit|smismember|sinter|sunion|zmscore|xlen|x(rev)?range|json\.m?get|(eval|evalsha|fcall)_ro)$/i;
 const HARMLESS_CLIENT = /^client (setinfo|setname|getname|id|info|tracking|maint_notifications)$/i;
 
 /** An unknown command, or a script, may write. */
@@ -29,6 +35,24 @@ export function commandReader(onCommand: ((words: Words) => void) | undefined): 
   };
 }
 
+const scriptOf = ([name = "", ...args]: Words): string | undefined =>
+  /^script$/i.test(name) ? args[1] : isScript(name) ? args[0] : undefined;
+const digestOf = (script: string): string => createHash("sha1").update(script).digest("hex");
+
+/** Tells whether one of these commands only counts, in a key that has a prefix of the lock's own. */
+export function counterReader(commands: readonly Words[]): (words: Words) => boolean {
+  const scripts = commands
+    .flatMap((words) => scriptOf(words) ?? [])
+    .filter((script) => {
+      const acts = [...script.matchAll(/\.p?call\b(?:\s*\(\s*["'](\w+))?/g)].map(([, name]) => actOf(name));
+      return acts.length > 0 && acts.every((act) => act === "count" || isReading(act));
+    });
+  const counting = new Set<string | undefined>([...scripts, ...scripts.map(digestOf)]);
+  return (words) =>
+    (actOf(words[0]) === "count" || counting.has(scriptOf(words))) &&
+    !keysNamedBy(words).some((key) => key.startsWith(LAB_KEY_PREFIX));
+}
+
 const IN_SCRIPT = { create: /["'](nx|px|setnx)["']/i, delete: /["'](del|unlink)["']/i };
 
 /**
@@ -38,9 +62,9 @@ const IN_SCRIPT = { create: /["'](nx|px|setnx)["']/i, delete: /["'](del|unlink)[
 export function actReader(act: keyof typeof IN_SCRIPT): (words: Words) => boolean {
   const digests = new Set<string>();
   return ([name = "", ...args]) => {
-    const script = /^script$/i.test(name) ? args[1] : isScript(name) ? args[0] : undefined;
+    const script = scriptOf([name, ...args]);
     const acts = script !== undefined && IN_SCRIPT[act].test(script);
-    if (acts) digests.add(createHash("sha1").update(script).digest("hex"));
+    if (acts) digests.add(digestOf(script));
     if (!args.some((word) => word.includes(LAB_KEY_PREFIX))) return false;
     return script === undefined ? meaningOf(name, args).act === act : acts || digests.has(script);
   };
