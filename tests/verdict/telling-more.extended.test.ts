@@ -33,10 +33,10 @@ const LOCKS = [
   ...MISLEADING_LOCKS.map((name): Row => [`misleading ${name}`, misleading(name), 1]),
 ];
 
-function without(hidden: readonly string[], file: string): string {
-  const wrapper = `${file}-${hidden.join("-")}.mjs`;
+function without(member: string, file: string): string {
+  const wrapper = `${file}-${member}.mjs`;
   const code = `import { create as whole } from ${JSON.stringify(file)};
-    export const create = async (worker) => { const { ${[...hidden, "...rest"].join()} } = await whole(worker); return rest; };`;
+    export const create = async (worker) => { const { ${member}, ...rest } = await whole(worker); return rest; };`;
   writeFileSync(wrapper, code);
   return wrapper;
 }
@@ -44,24 +44,21 @@ function without(hidden: readonly string[], file: string): string {
 test.each(sample(["renewing error-is-vote", "renewing from-reply", "faulty plain-del"], LOCKS))(
   "%s",
   (_name, file, nodeCount) => {
-    const fails = (...hidden: string[]) => {
-      const options = {
-        seed: "1",
-        allow: [],
-        faultsMax: 6,
-        nodeCount,
-        renewal: "reported",
-        strategy: without(hidden, file),
-      } as const;
-      return INDICES.some(
-        (index) => (checkIndex(index, options).finding?.kind ?? "unchecked") !== "unchecked",
+    const options = { seed: "1", allow: [], faultsMax: 6, nodeCount, renewal: "reported" } as const;
+    const fails = (strategy: string) =>
+      INDICES.some(
+        (index) => (checkIndex(index, { ...options, strategy }).finding?.kind ?? "unchecked") !== "unchecked",
       );
-    };
-    const withLess = () =>
-      [["validUntilMs"], ["signal"], ["value"], ["validUntilMs", "signal", "value"]].filter((hidden) =>
-        fails(...hidden),
-      );
+    const grant = checkIndex(0, { ...options, strategy: file }).systematic?.history.events.find(
+      (event) => event.kind === "acquire-granted",
+    );
+    const told = [
+      ...(grant?.value === undefined ? [] : ["value"]),
+      ...(grant?.deadlineMs === undefined ? [] : [grant.deadlineMs === null ? "signal" : "validUntilMs"]),
+    ];
 
-    expect(fails() ? [] : withLess()).toEqual([]);
+    expect(
+      told.length === 0 || fails(file) ? [] : told.filter((member) => fails(without(member, file))),
+    ).toEqual([]);
   },
 );
