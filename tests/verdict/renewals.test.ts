@@ -3,6 +3,7 @@ import { expect, test } from "vitest";
 import { checkSchedule } from "../../harness/modes/explore/check-schedule.ts";
 import { planFrom } from "../../harness/modes/explore/schedules/generate-schedule.ts";
 import { renewalDrafts } from "../../harness/modes/explore/schedules/renewal-drafts.ts";
+import { safeguardProbes } from "../../harness/modes/explore/schedules/safeguard-probes.ts";
 import { useRenewingLocks } from "./faulty-modules.fixture.ts";
 
 const moduleOf = useRenewingLocks();
@@ -25,4 +26,14 @@ test.each([
 
 test.each(["none", "none+signal", "none+deadline"])("the correct lock %s passes every schedule", (lock) => {
   expect([...DRAFTS.keys()].filter((schedule) => check(lock, schedule).finding !== undefined)).toEqual([]);
+});
+
+test.each([
+  ["long-timeout", []],
+  ["no-timeout", ["unbounded-wait"]],
+])("only a lock without a timeout is told to add one (%s)", (lock, codes) => {
+  const { plan } = safeguardProbes({ strategy: moduleOf(lock), seed: "1" }).at(-1)!;
+  const { causes } = checkSchedule(plan, "safeguard");
+
+  expect(causes.filter(({ isProven }) => isProven).map(({ code }) => code)).toEqual(codes);
 });

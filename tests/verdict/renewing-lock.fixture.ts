@@ -32,8 +32,12 @@ export async function renewingLock(
   { urls, nodeTimeoutMs }: WorkerUnderTest,
 ): Promise<LockUnderTest<Held>> {
   const [bug, ...members] = name.split("+");
+  const commandTimeout = (bug === "long-timeout" ? 3 : 1) * nodeTimeoutMs;
   const nodes = urls.map((url) =>
-    new Redis(url, { ...CLIENT, commandTimeout: nodeTimeoutMs }).on("error", () => undefined),
+    new Redis(url, { ...CLIENT, ...(bug !== "no-timeout" && { commandTimeout }) }).on(
+      "error",
+      () => undefined,
+    ),
   );
   await Promise.all(nodes.map((node) => new Promise((done) => node.once("ready", done).once("error", done))));
   const askAll = (ask: (node: Redis) => Promise<unknown>) =>

@@ -77,7 +77,7 @@ export function withheldUpstash(
   const names = URL_VARIABLES.filter((name) => (own[name] ?? "") !== "" && !passed.includes(name));
   const note =
     `${WARNING} The lab replaced your ${listText(names)}, so that the service cannot lock on your own Upstash database. ` +
-    "Its requests go to an empty Redis that gets no faults, so a lock there is not tested. " +
+    "The service's Upstash requests go to an empty Redis that gets no faults, so a lock there is not tested. " +
     `If the service needs your data, and does not lock there, add ${names.map((name) => `--env ${name}`).join(" ")}.`;
   return { names, notes: names.length === 0 ? [] : [note] };
 }

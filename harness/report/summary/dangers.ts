@@ -73,7 +73,7 @@ export function openSituations(dangers: readonly Danger[], renewal?: Renewal): r
 }
 
 const NEVER_TOLD =
-  "This lock renews itself, but never tells its holder that a renewal has failed. A slow or failing Redis is as bad as a cut link. To let the work stop in time, give the lock a signal.";
+  "This lock renews itself, but never tells its holder that a renewal has failed. That can also happen if Redis is slow, is down or answers with errors. Give the work an AbortSignal that aborts before the key expires, and show it to the lab as `signal`.";
 
 /** For the row "Not tested". */
 export const untestedRenewals = (renewal: Renewal | undefined): readonly string[] =>

@@ -232,7 +232,8 @@ function survivedText(runs: Runs, exposure: Exposure | undefined, open: readonly
       : [`The data stayed correct in ${runsText(savedCount, runs.length)}, although work overlapped.`]),
   ];
   if (sentences.length > 0) return sentences.join(" ");
-  if (situationsIn(exposure, () => true).length > 0) return 'Nothing for certain: see "Still open".';
+  if (situationsIn(exposure, () => true).length > 0)
+    return "Nothing: each fault that met a lock can break it.";
   return runs.some(({ events }) => events.some(({ kind }) => kind === "fault-applied"))
     ? "No fault met a lock in a way that could have hurt it."
     : "No fault met a lock.";

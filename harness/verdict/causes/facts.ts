@@ -346,7 +346,7 @@ export function longWaitText(
     if (outage.toMs <= toMs || outage.fault === undefined) return outage.toMs <= toMs;
     const fault = plan?.faults.find(({ id }) => id === outage.fault)?.fault;
     if (fault?.kind === "slow-link") return fault.latencyMs - (fault.jitterMs ?? 0) <= toMs - fromMs;
-    return fault?.kind !== "cut-link";
+    return fault?.kind !== "cut-link" && fault?.kind !== "errors";
   };
   const hasTimedOut =
     call.returned !== undefined &&

@@ -36,7 +36,7 @@ export async function allowOnlyReads(
   const admits = (words: Words): boolean => {
     if (changesNothing(words)) return true;
     const name = words[0]?.toUpperCase() ?? "an unknown command";
-    const sentence = `${situation} So the lab let it read from your server. It then sent ${name}, which could change your data, and the lab did not pass that on. ${REMEDY}`;
+    const sentence = `${situation} The lab therefore passed on its reads, and nothing else, to your server. Your lock then sent ${name}, which could change your data, so the lab blocked that command. ${REMEDY}`;
     sendToLab({ kind: "fault", because: "misuse", sentence });
     return false;
   };
@@ -44,7 +44,7 @@ export async function allowOnlyReads(
   const urls = variable === "REDIS_URLS" ? value.split(",") : [value];
   if (!urls.every((url) => /^\s*(redis|http)s?:\/\//.test(url) && URL.canParse(url)))
     throw new UsageError(
-      `${situation} The lab cannot let it read from your server, because your value is not the URL of a host. ${REMEDY}`,
+      `${situation} The lab cannot let it read from your server, because your value does not have the form redis://host:port. ${REMEDY}`,
     );
   const open = variable.startsWith("REDIS_") ? redisRelay : upstashRelay;
   process.env[variable] = (await allEnded(urls.map((url) => open(url, { admits, isInProcess })))).join();

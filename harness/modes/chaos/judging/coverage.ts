@@ -41,7 +41,7 @@ export function locksElsewhereText(address: string | undefined): string {
     "It reported critical sections, but no instance sent a command to the lab's Redis.",
     ...(address === undefined
       ? []
-      : [`It is connected to another Redis server, at ${address}, so the lab stopped it.`]),
+      : [`It is connected to another Redis server, at ${address}, so the lab stopped the service.`]),
     "Make the lock use REDIS_URL or REDIS_URLS, or pass the lab's address in the variables that your lock reads:",
     "`--env 'REDIS_HOST=${CHAOS_REDIS_HOST}' --env 'REDIS_PORT=${CHAOS_REDIS_PORT}'`",
   ].join(" ");
