@@ -100,7 +100,7 @@ function Help(): VNode {
         Workers are the clients that compete for the lock. A worker asks the nodes to store its key. If enough
         vote for it, it has a lease: the time in which it believes it holds the lock. It then works and writes
         to the resource. A write is stale if a later holder got there first. A key is grey if its owner is
-        unknown, as after a failed attempt.
+        unknown.
       </p>
       <p>
         Hover, tap or use the arrow keys for details. Drag to pan. To zoom, pinch, scroll with Ctrl, or press

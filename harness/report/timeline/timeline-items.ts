@@ -119,7 +119,9 @@ export function addNodes({ history, owners, outages }: RunSpans, add: Add): void
   for (const key of keyLives(history)) {
     const { node, resource, value, fromMs, toMs, end } = key;
     if (!isGuardKey(resource)) {
-      const worker = owners.has(value) ? (sendersOf(history, key)[0] ?? owners.get(value)) : undefined;
+      // A service also sets keys that are no locks, so there a key needs a hold to get an owner.
+      const isLock = hasCalls(history.header) || owners.has(value);
+      const worker = isLock ? (sendersOf(history, key)[0] ?? owners.get(value)) : undefined;
       const whose = worker === undefined ? "a key with no known holder" : `${worker}'s key`;
       const detail = `Node ${node} stored ${whose} for ${resource} until ${KEY_ENDS[end.kind]}`;
       const label = worker ?? (hasCalls(history.header) ? "no known holder" : resource);
