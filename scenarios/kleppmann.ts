@@ -29,7 +29,8 @@ export const KLEPPMANN_CASES: readonly ArticleCase[] = [
     scenario: "S01",
     failingVariant: "plain",
     mitigatedVariant: "fenced",
-    mitigation: "No lease can stop a paused client. The resource must check fencing tokens.",
+    mitigation:
+      "No lease can stop a paused client. Give each holder a rising number, its token, and make the storage reject older tokens.",
   },
   {
     claim: "The network delays the holder's write beyond the lease.",

@@ -22,6 +22,7 @@ const opened: OpenPage[] = [];
 beforeAll(async () => {
   for (const command of [
     "run kleppmann --out results",
+    "run kleppmann --ttl-ms 2000 --out other-ttl",
     "run S01 S07 --variant plain,fenced --out list",
     "evaluate --candidates single,redlock-3 --trials 1 --out evaluation",
   ]) {
@@ -45,8 +46,41 @@ async function open(address: string, screen?: Screen): Promise<Page> {
 
 const overflowOf = (page: Page) => page.evaluate(() => document.documentElement.scrollWidth - innerWidth);
 
-test("Kleppmann's cases are in the article's order, each failure beside its fix", async () => {
+test.each([
+  { width: 1280, height: 720 },
+  { width: 390, height: 720 },
+])("at $width px, each case opens with its failure, its fix and its timeline", async (screen) => {
+  const page = await open("results", screen);
+  expect(await page.locator("main").innerText()).not.toMatch(/Passed|Survived|Still open/);
+  for (const step of TOUR) {
+    await page.locator(".tour-steps a", { hasText: step.name }).click();
+    for (const variant of [step.failingVariant, step.mitigatedVariant]) {
+      if (variant === step.mitigatedVariant) await page.getByRole("switch").press("Space");
+      const { y, height } = (await page
+        .locator(`[data-run="${step.scenario}-${variant}-1"] .plot`)
+        .boundingBox())!;
+      expect(y + (screen.width > 900 ? height : 0)).toBeLessThan(screen.height);
+      expect(await overflowOf(page)).toBe(0);
+    }
+    const text = await page.locator(".tour").textContent();
+    for (const part of [step.failure, step.fixed, step.argument, step.answer]) expect(text).toContain(part);
+    expect(await page.locator(":focus").getAttribute("role")).toBe("switch");
+  }
+});
+
+test("the table opens a case, and the way back from its details leads to that case", async () => {
   const page = await open("results");
+  await page.getByRole("link", { name: "1 holder" }).first().click();
+  await page.locator('[data-run="S14-guarded-1"] > a').click();
+  await page.locator('.comparison [data-run="S14-plain-1"]').waitFor();
+  await page.getByRole("link", { name: "Overview" }).click();
+
+  await expect.poll(() => page.locator(":focus").getAttribute("href")).toBe("#S14-guarded-1");
+  expect(await page.getByRole("switch").isChecked()).toBe(true);
+});
+
+test("with other settings, the cases are in the article's order, each failure beside its fix", async () => {
+  const page = await open("other-ttl");
   expect(await page.locator(`a[href="${ARTICLE_URL}"]`).count()).toBe(1);
   expect(await page.locator(".case h2").allTextContents()).toEqual(
     KLEPPMANN_CASES.map(({ claim }, index) => `Case ${index + 1}. ${claim}`),

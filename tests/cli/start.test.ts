@@ -49,5 +49,7 @@ test("a case that the real servers cannot run is simulated, and marked", async (
   expect(out).toMatch(/Paused holder +data damaged/);
   expect(out).toMatch(/\* Simulated\. .*clock faults need Linux/);
   expect(out).not.toContain("skipped");
+  expect(out).toMatch(/evaluate --from.*file:.*lab playground\n.*explore --strategy \S+\n$/s);
+  expect(out).not.toMatch(/stored run|Extra servers/);
   expect(out.split("\n").filter((line) => line.length > 80 && !/file:|npx/.test(line))).toEqual([]);
 });

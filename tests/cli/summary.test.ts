@@ -31,7 +31,7 @@ function pageIn(folder: string): Page {
 
 test.each([
   "run S19",
-  "run kleppmann",
+  "run kleppmann --strategy redlock",
   "explore --schedules 10 --threads 1",
   "check capture.txt",
   "check app.log",
@@ -44,6 +44,18 @@ test.each([
   expect(labelsIn(out)).toEqual(LABELS);
   expect(labelsIn(readFileSync(env.GITHUB_STEP_SUMMARY, "utf8"))).toEqual(LABELS);
   expect(pageIn(folder).summary?.flatMap(([label]) => label || [])).toEqual(LABELS);
+});
+
+test("for the lab's own algorithm, a headline and the table of cases replace the summary", async () => {
+  const folder = mkdtempSync(join(cwd, "out-"));
+  const { out } = await inProcess(["run", "kleppmann", "--out", folder], { cwd });
+  const { tour, summary, verdicts } = pageIn(folder);
+  await inProcess(["report", folder], { cwd });
+
+  expect(out).toContain(`Passed (exit code 0): ${tour!.headline}`);
+  expect([labelsIn(out), summary, verdicts]).toEqual([[], [], []]);
+  expect(out.match(/^\d .*/gm)!.map((row) => row.split(/ {2,}/))).toEqual(tour!.overview.rows);
+  expect(pageIn(folder)).toMatchObject({ tour, summary, verdicts });
 });
 
 test.each([

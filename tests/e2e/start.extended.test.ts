@@ -12,8 +12,9 @@ test("npm start shows each case of the article and its fix on real servers, on o
   expect(out).toContain("on five real Redis masters");
   expect(lines.filter((line) => / {2}(1 holder|(2 holders, )?data safe)$/.test(line))).toHaveLength(7);
   expect(lines.length).toBeLessThanOrEqual(40);
-  expect(lines.slice(0, -1).filter(({ length }) => length > 80)).toEqual([]);
-  expect(lines.at(-1)).toMatch(/file:.*index\.html$/);
+  expect(lines.slice(-24).filter((line) => /^\d /.test(line))).toHaveLength(7);
+  expect(lines.filter((line) => line.length > 80 && !line.includes("file:"))).toEqual([]);
+  expect(lines.at(-5)).toMatch(/file:.*index\.html$/);
 });
 
 test("if the servers do not start, npm start gives the reason and ends with its exit code", async () => {

@@ -5,6 +5,7 @@ import { useLayoutEffect, useMemo, useState } from "preact/hooks";
 import type { Job } from "../../harness/modes/playground/jobs.ts";
 import { formatRoute, parseRoute, type Route, select, START } from "../../harness/modes/playground/route.ts";
 import "../shared/base.css";
+import "../shared/tour.css";
 import { HistoryView, useFileDrop } from "./history-view.tsx";
 import "./playground.css";
 import { ScenarioView } from "./scenario-view.tsx";

@@ -63,9 +63,9 @@ export function ScenarioView(props: ViewProps): JSX.Element {
         <br />
         <b>With this variant's defaults:</b> {route.variant.summary}
       </p>
-      <div class="pg-columns">
+      <div class="split">
         <Settings {...props} setup={setup} />
-        <div class="pg-stage pg-tunable">
+        <div class="stage pg-tunable">
           {experiment && <Result job={experiment} />}
           {problem && (
             <div class="pg-alert">

@@ -8,12 +8,15 @@ import type { Page } from "../../harness/report/html/page.ts";
 import { Command } from "../shared/run.tsx";
 import { CaptureSection } from "./capture.tsx";
 import { cellDetail, EvaluationOverview } from "./evaluation.tsx";
+import { TourOverview, tourPlaceOf } from "./recorded-tour.tsx";
 import { runDetail, RunsOverview } from "./runs.tsx";
 import { Table } from "./table.tsx";
 import "./report.css";
 
-/** Returns the fragment. On the way back, focus returns to the link that was followed. */
-function useFragment(): string {
+const isOverview = (fragment: string): boolean => fragment === "" || tourPlaceOf(fragment) !== undefined;
+
+/** Returns the fragment, and that of the overview to go back to. On the way back, focus returns to the link that was followed. */
+function useFragment(): readonly [string, string] {
   const [[fragment, previous], setFragments] = useState<readonly [string, string?]>([location.hash]);
   useLayoutEffect(() => {
     const follow = (): void => setFragments(([current]) => [location.hash, current]);
@@ -22,16 +25,42 @@ function useFragment(): string {
   }, []);
   useLayoutEffect(() => {
     if (previous === undefined) return;
-    if (fragment !== "") scrollTo(0, 0);
-    [...document.querySelectorAll("a")]
-      .find(({ hash }) => hash === (fragment === "" ? previous : ""))
-      ?.focus();
+    if (!isOverview(fragment)) {
+      scrollTo(0, 0);
+      document.querySelector<HTMLElement>(".detail a")?.focus();
+    } else if (!isOverview(previous)) {
+      [...document.querySelectorAll("a")].find(({ hash }) => hash === previous)?.focus();
+    }
   }, [fragment, previous]);
-  return fragment;
+  return [fragment, [fragment, previous ?? ""].find(isOverview) ?? ""];
+}
+
+function Overview({ page, fragment }: { readonly page: CapturePage; readonly fragment: string }): VNode {
+  if (page.tour !== undefined)
+    return (
+      <TourOverview
+        page={page}
+        tour={page.tour}
+        place={tourPlaceOf(fragment) ?? { step: 1, isFixed: false }}
+      />
+    );
+  return (
+    <>
+      <header class="masthead">
+        <p class="eyebrow">Redlock lab</p>
+        <h1>{page.title}</h1>
+        <p class="muted">{page.facts.join(" · ")}</p>
+      </header>
+      <RunsOverview page={page} />
+      {page.captures?.map((capture) => (
+        <CaptureSection capture={capture} />
+      ))}
+    </>
+  );
 }
 
 function Report({ page }: { readonly page: CapturePage | EvaluationPage }): VNode {
-  const fragment = useFragment();
+  const [fragment, overview] = useFragment();
   const isEvaluation = "candidates" in page;
   const detail = isEvaluation ? cellDetail(page, fragment) : runDetail(page, fragment);
   return (
@@ -39,22 +68,14 @@ function Report({ page }: { readonly page: CapturePage | EvaluationPage }): VNod
       {detail && (
         <div key={fragment} class="detail">
           <nav>
-            <a href="#">← Overview</a>
+            <a href={overview || "#"}>← Overview</a>
           </nav>
           {detail}
         </div>
       )}
       {/* Stays mounted, so that it keeps its filter. */}
       <div class="overview" hidden={detail !== undefined}>
-        {!isEvaluation && (
-          <header class="masthead">
-            <p class="eyebrow">Redlock lab</p>
-            <h1>{page.title}</h1>
-            <p class="muted">{page.facts.join(" · ")}</p>
-          </header>
-        )}
-        {isEvaluation ? <EvaluationOverview page={page} /> : <RunsOverview page={page} />}
-        {!isEvaluation && page.captures?.map((capture) => <CaptureSection capture={capture} />)}
+        {isEvaluation ? <EvaluationOverview page={page} /> : <Overview page={page} fragment={overview} />}
         {page.tables.map((table) => (
           <Table {...table} />
         ))}

@@ -37,11 +37,24 @@ function fragmentsOf(runs: Runs): ReadonlyMap<RunView, string> {
   );
 }
 
-export function RunsOverview({ page: { verdicts, summary = [], runs } }: { readonly page: Page }): VNode {
+export function RunsOverview({ page }: { readonly page: Page }): VNode {
+  const { runs } = page;
   const lead =
     runs.find(({ isUnexpected, headline }) => isUnexpected || headline.status === "broken") ?? runs[0];
   const isOneScenario = runs.every(({ scenario }) => scenario === lead?.scenario);
   const pairs = articlePairsOf(runs);
+  return (
+    <>
+      <Verdicts page={page} />
+      <ShortSummary page={page} />
+      {lead && isOneScenario && <Comparison run={lead} runs={runs} />}
+      {pairs.length > 0 && <Article pairs={pairs} fragments={fragmentsOf(runs)} />}
+      {runs.length > Math.max(1, 2 * pairs.length) && <RunList runs={runs} />}
+    </>
+  );
+}
+
+export function Verdicts({ page: { verdicts } }: { readonly page: Page }): VNode {
   return (
     <>
       {verdicts.map(({ status, text }) => (
@@ -49,20 +62,21 @@ export function RunsOverview({ page: { verdicts, summary = [], runs } }: { reado
           <Marked status={status}>{withCode(text)}</Marked>
         </p>
       ))}
-      {summary.length > 0 && (
-        <dl class="card short-summary">
-          {summary.map(([label, text]) => (
-            <>
-              {label !== "" && <dt>{label}</dt>}
-              <dd>{withCode(text)}</dd>
-            </>
-          ))}
-        </dl>
-      )}
-      {lead && isOneScenario && <Comparison run={lead} runs={runs} />}
-      {pairs.length > 0 && <Article pairs={pairs} fragments={fragmentsOf(runs)} />}
-      {runs.length > Math.max(1, 2 * pairs.length) && <RunList runs={runs} />}
     </>
+  );
+}
+
+export function ShortSummary({ page: { summary = [] } }: { readonly page: Page }): VNode | null {
+  if (summary.length === 0) return null;
+  return (
+    <dl class="card short-summary">
+      {summary.map(([label, text]) => (
+        <>
+          {label !== "" && <dt>{label}</dt>}
+          <dd>{withCode(text)}</dd>
+        </>
+      ))}
+    </dl>
   );
 }
 
@@ -89,6 +103,7 @@ interface ArticleProps {
   readonly fragments: ReadonlyMap<RunView, string>;
 }
 
+/** The cases for a lock or for settings that the tour's text does not describe. */
 function Article({ pairs, fragments }: ArticleProps): VNode {
   const isMixed = new Set(pairs.flatMap(({ failure, fix }) => [failure.backend, fix.backend])).size > 1;
   const side = (label: string, run: RunView, text: string): VNode => (
@@ -163,7 +178,7 @@ function byScenario(runs: Runs): ReadonlyMap<string, readonly [RunView, ...RunVi
   return groups;
 }
 
-function RunList({ runs }: { readonly runs: Runs }): VNode {
+export function RunList({ runs }: { readonly runs: Runs }): VNode {
   const [query, setQuery] = useState("");
   const [filter, setFilter] = useState("All results");
   const [limit, setLimit] = useState(ROWS_AT_ONCE);
@@ -314,6 +329,14 @@ export function RunCard({
     <article class="card run" data-run={run.id}>
       <header>{children}</header>
       <Outcome run={run} />
+      <RunEvidence run={run} />
+    </article>
+  );
+}
+
+export function RunEvidence({ run }: { readonly run: RunView }): VNode {
+  return (
+    <>
       <div>
         {run.notice !== undefined && <p class="note">{run.notice}</p>}
         <Timeline data={run.timeline} />
@@ -331,6 +354,6 @@ export function RunCard({
         )}
         <small>{run.facts.join(" · ")}</small>
       </footer>
-    </article>
+    </>
   );
 }

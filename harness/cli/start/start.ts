@@ -1,6 +1,7 @@
 /**
  * `npm start`: a newcomer's first look at the lab, in three parts. It shows Kleppmann's paused holder in simulation,
  * runs the seven cases of his article on real servers, and prints the answer of the shipped evaluation.
+ * It ends with what to do next. The seven cases must then still be on the screen.
  */
 import { existsSync } from "node:fs";
 import { join, resolve } from "node:path";
@@ -9,7 +10,6 @@ import { KLEPPMANN_CASES } from "../../../scenarios/kleppmann.ts";
 import type { Scenario } from "../../model/plan/scenario.ts";
 import type { BackendName } from "../../execution/backends/backend.ts";
 import { decisionOf, QUESTION } from "../../modes/evaluate/answer/decision.ts";
-import { decisionLines } from "../../modes/evaluate/output/render.ts";
 import { resultsOf } from "../../modes/evaluate/pricing/results.ts";
 import { packageFile } from "../../execution/infra/paths.ts";
 import { comparisonLines } from "../../report/article/article-report.ts";
@@ -62,10 +62,8 @@ export async function start(
   print(...comparisonLines(article.runs, WIDTH_DEFAULT, backend), "", ...shippedAnswer(strong));
 
   if (problem !== undefined)
-    print("", "The cases were only simulated, because the servers are missing. To get them:", problem, "");
-  const page = resolve(folder, "index.html");
-  if (existsSync(page))
-    print(`Open this page for each case's timeline: ${plainText(pathToFileURL(page).href)}`);
+    print("", "The cases were only simulated, because the servers are missing. To get them:", problem);
+  print("", ...nextSteps(resolve(folder, "index.html")));
   const exitCode = mostSevere([paused.exitCode, article.exitCode]);
   const runs = [...paused.runs, ...article.runs];
   if (exitCode !== EXIT_CODES.ok) print(conclusionLine(concludeRuns({ runs, thresholds: [], exitCode })));
@@ -125,10 +123,19 @@ function shippedAnswer(strong: (text: string) => string): readonly string[] {
   const decision = decisionOf(resultsOf(evaluation).candidates, evaluation.parameters);
   return [
     ...wrapLines(`${QUESTION} ${decision.headline}`, WIDTH_DEFAULT).map(strong),
-    ...decision.lead.flatMap((text) => wrapLines(text, WIDTH_DEFAULT)),
-    // The whole output must fit on one screen. The command below also prints the rows on operating the servers.
-    ...decisionLines({ ...decision, operations: [] }),
-    "This is a stored run on real servers. Put your own prices in this file, and run:",
+    "That uses example prices. Put your own into this file, and run:",
     "  npx --no-install redlock-lab evaluate --from --profile examples/profile.json",
+  ];
+}
+
+function nextSteps(page: string): readonly string[] {
+  return [
+    ...(existsSync(page)
+      ? ["See each case's timeline, and switch on its fix:", `  ${plainText(pathToFileURL(page).href)}`]
+      : []),
+    "Change the faults and settings in your browser:",
+    "  npx --no-install redlock-lab playground",
+    "Test your own lock (put its file in place of this example, which has a bug):",
+    "  npx --no-install redlock-lab explore --strategy ./examples/first-lock/lock.mjs",
   ];
 }

@@ -10,9 +10,10 @@ import {
   type Selection,
   type Values,
 } from "./controls.ts";
+import { tourFragment, type TourPlace } from "./tour.ts";
 
 export type Route =
-  | { readonly view: "tour"; readonly step: number; readonly isFixed: boolean }
+  | ({ readonly view: "tour" } & TourPlace)
   | ({ readonly view: "scenario" } & Selection)
   | { readonly view: "history" };
 
@@ -26,7 +27,7 @@ export const START: Route = { view: "tour", step: 1, isFixed: false };
 
 export function formatRoute(route: Route): string {
   if (route.view === "history") return "#history";
-  if (route.view === "tour") return `#case=${route.step}${route.isFixed ? "&fix=on" : ""}`;
+  if (route.view === "tour") return tourFragment(route);
   const query = new URLSearchParams({ scenario: route.scenario.id, variant: route.variant.name });
   for (const control of CONTROLS) {
     const value = route.changes[control];

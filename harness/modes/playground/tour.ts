@@ -20,7 +20,7 @@ const LESSONS: Readonly<Record<string, Lesson>> = {
     argument:
       "A process can stop at any moment, for garbage collection or a page fault, and its lock expires meanwhile. Checking the time before the write does not help, because the pause can follow the check.",
     failure:
-      "W1 takes the lock and is paused. Its keys expire, so W2 takes the lock and writes. W1 wakes up and overwrites W2's data.",
+      "Client W1 takes the lock and is paused. Its keys expire, so W2 takes the lock and writes. W1 wakes up and overwrites W2's data.",
     answer:
       "This affects every lock that expires, not only Redlock. A resource that can check tokens could also do a check-and-set on the lock's random value.",
     fix: "Check fencing tokens",
@@ -135,3 +135,12 @@ export const TOUR: readonly TourStep[] = KLEPPMANN_CASES.map((articleCase) => {
   if (lesson === undefined) throw new Error(`The tour has no lesson for ${articleCase.scenario}.`);
   return { ...articleCase, ...lesson };
 });
+
+/** A case, counted from 1, and the position of its switch. */
+export interface TourPlace {
+  readonly step: number;
+  readonly isFixed: boolean;
+}
+
+export const tourFragment = ({ step, isFixed }: TourPlace): string =>
+  `#case=${step}${isFixed ? "&fix=on" : ""}`;

@@ -1,7 +1,6 @@
 /** The table of Kleppmann's seven cases, which `npm start` and `run kleppmann` share. It must fit on one screen. */
-import { type ArticleCase, KLEPPMANN_CASES } from "../../../scenarios/kleppmann.ts";
+import type { ArticleCase } from "../../../scenarios/kleppmann.ts";
 import { groupBy } from "../../model/group-by.ts";
-import { listText } from "../../model/list-text.ts";
 import { countText } from "../../model/number-text.ts";
 import { lockLibraryOf } from "../../model/locks/libraries.ts";
 import { headlineOf, isFailed } from "../../verdict/headline.ts";
@@ -15,7 +14,8 @@ import { lockText, sentenceOf, type Summary } from "../summary/summary.ts";
 import { textTable } from "../table.ts";
 import { type Layout, plainText, wrapLines } from "../text.ts";
 import { summariseVariants } from "../variants.ts";
-import { type CaseResult, caseResults, otherFindings, seenIn } from "./case-results.ts";
+import { type CaseResult, caseResults, casesText, otherFindings } from "./case-results.ts";
+import { fixResults } from "./fix-results.ts";
 
 type Lines = readonly string[];
 type Runs = readonly RunResult[];
@@ -47,25 +47,36 @@ const WEAKNESSES: Readonly<Record<ArticleCase["weakness"], string>> = {
   lock: "GAP IN THIS LOCK",
 };
 
+export interface ComparisonTable {
+  readonly head: Lines;
+  readonly rows: readonly Lines[];
+  readonly notes: Lines;
+}
+
 /**
  * Our own algorithm, without and with each fix.
  * @param backend a case that had to run elsewhere is marked, and its first note says why.
  */
-export function comparisonLines(runs: Runs, width: number, backend?: string): Lines {
+export function comparisonTable(runs: Runs, backend?: string): ComparisonTable {
   const moved = runs.filter((run) => backend !== undefined && run.backend !== backend);
-  const rows = KLEPPMANN_CASES.map((one, index) => [
-    `${index + 1} ${one.name}${moved.some(({ scenario }) => scenario === one.scenario) ? "*" : ""}`,
-    seenIn(runs, one, one.failingVariant).text,
+  const rows = fixResults(runs).map((one) => [
+    `${one.number} ${one.name}${moved.some(({ scenario }) => scenario === one.scenario) ? "*" : ""}`,
+    one.bare.text,
     FIXES[one.remedy].name,
-    seenIn(runs, one, one.mitigatedVariant).text,
+    one.fixed.text,
   ]);
   const notes = [
-    ...new Set(moved.map((run) => `* ${run.notes?.[0]}`)),
+    ...new Set(moved.map((run) => `* ${run.notes?.[0] ?? `Backend ${run.backend}.`}`)),
     "In case 4, our restart guard delays the server's votes. In cases 6 and 7, we removed " +
       "the time check that the algorithm requires. Some libraries lack it.",
   ];
+  return { head: ["Case", "Without the fix", "Fix", "With the fix"], rows, notes };
+}
+
+export function comparisonLines(runs: Runs, width: number, backend?: string): Lines {
+  const { head, rows, notes } = comparisonTable(runs, backend);
   return [
-    ...textTable([["Case", "Without the fix", "Fix", "With the fix"], ...rows], { width }),
+    ...textTable([head, ...rows], { width }),
     ...notes.flatMap((note) => wrapLines(note, width)),
     ...summariseVariants(runs).flatMap(({ run }) => problemLines(run, width)),
   ];
@@ -118,15 +129,6 @@ function verdictAndFix({ standing, weakness, remedy, hasHung }: CaseResult): Lin
 const isGap = ({ standing, weakness }: CaseResult): boolean =>
   standing === "defect" || (standing === "harmed" && weakness === "lock");
 
-/** `case 1`, `cases 6 and 7`, `cases 1 to 5`. */
-function casesText(cases: readonly CaseResult[]): string {
-  const numbers = cases.map(({ number }) => number);
-  const [first, last] = [Math.min(...numbers), Math.max(...numbers)];
-  if (first === last) return `case ${first}`;
-  const isRange = numbers.length > 2 && last - first + 1 === numbers.length;
-  return `cases ${isRange ? `${first} to ${last}` : listText(numbers.map(String))}`;
-}
-
 const hungCases = (results: readonly CaseResult[]): readonly CaseResult[] =>
   results.filter(({ hasHung }) => hasHung === true);
 
@@ -157,40 +159,28 @@ function findingNotes(runs: Runs, results: readonly CaseResult[]): Lines {
   ];
 }
 
-/** The summary goes by cases, as the table does. A case has several runs. */
+/** The summary goes by cases, as the table does. For our own algorithm it would only repeat the table. */
 export function articleSummary(runs: Runs, article: "lock" | "fixes"): Summary {
   const { tested, warnings = [] } = runSummary(
     runs,
     `Kleppmann's seven cases (${countText(runs.length, "run")})`,
   );
+  if (article === "fixes") return { tested: [], survived: [], open: [], untested: [], warnings };
   if (runs.some(isFailed)) return { tested, survived: [], open: [], untested: [], warnings };
-  const withVariant = (variant: "failingVariant" | "mitigatedVariant"): readonly CaseResult[] =>
-    KLEPPMANN_CASES.map((one, at) => ({ ...one, ...seenIn(runs, one, one[variant]), number: at + 1 }));
-  const [bare, fixed] =
-    article === "lock"
-      ? [caseResults(runs), []]
-      : [withVariant("failingVariant"), withVariant("mitigatedVariant")];
-  const among = (results: readonly CaseResult[], standings: readonly string[], rest = ""): Lines => {
+  const results = caseResults(runs);
+  const among = (standings: readonly string[], rest = ""): Lines => {
     const cases = results.filter(({ standing }) => standings.includes(standing));
     return cases.length === 0 ? [] : [`${casesText(cases)}${rest}`];
   };
   const row = (parts: Lines): Lines => (parts.length === 0 ? [] : [sentenceOf(parts.join("; "))]);
   return {
     tested,
-    survived: row([
-      ...among(bare, ["held"]),
-      ...among(bare, ["fenced"], ", if your storage checks the tokens"),
-      ...among(fixed, ["held", "fenced"], ", each with its fix"),
-    ]),
+    survived: row([...among(["held"]), ...among(["fenced"], ", if your storage checks the tokens")]),
     open: row([
-      ...among(
-        bare,
-        ["harmed", "defect"],
-        article === "lock" ? " gave two holders or damaged data" : " without the fix",
-      ),
-      ...among(bare, ["fenced"], " can damage any data that no token protects"),
+      ...among(["harmed", "defect"], " gave two holders or damaged data"),
+      ...among(["fenced"], " can damage any data that no token protects"),
     ]),
-    untested: [...among(bare, ["untested", "undecided"]), "other faults (explore)", ...simulationItems(runs)],
+    untested: [...among(["untested", "undecided"]), "other faults (explore)", ...simulationItems(runs)],
     warnings,
   };
 }

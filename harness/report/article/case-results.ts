@@ -7,6 +7,7 @@
  */
 import { type ArticleCase, KLEPPMANN_CASES } from "../../../scenarios/kleppmann.ts";
 import type { EventKind } from "../../model/history/event.ts";
+import { listText } from "../../model/list-text.ts";
 import { isForeignLock } from "../../model/locks/libraries.ts";
 import { matchesPattern } from "../../model/faults/trigger.ts";
 import { worstFirst } from "../../verdict/causes/cause.ts";
@@ -41,6 +42,15 @@ export interface CaseResult extends ArticleCase, Seen {
 
 export function caseResults(runs: readonly RunResult[]): readonly CaseResult[] {
   return KLEPPMANN_CASES.map((one, index) => ({ ...one, ...resultIn(one, runs), number: index + 1 }));
+}
+
+/** `case 1`, `cases 6 and 7`, `cases 1 to 5`. */
+export function casesText(cases: readonly { readonly number: number }[]): string {
+  const numbers = cases.map(({ number }) => number);
+  const [first, last] = [Math.min(...numbers), Math.max(...numbers)];
+  if (first === last) return `case ${first}`;
+  const isRange = numbers.length > 2 && last - first + 1 === numbers.length;
+  return `cases ${isRange ? `${first} to ${last}` : listText(numbers.map(String))}`;
 }
 
 function resultIn(articleCase: ArticleCase, all: readonly RunResult[]): Seen {

@@ -1,4 +1,6 @@
 import { expect, test } from "vitest";
+import { KLEPPMANN_CASES } from "../../../scenarios/kleppmann.ts";
+import type { RunResult } from "../../verdict/run-result.ts";
 import { simulate } from "../../execution/simulation/engine/simulated-run.ts";
 import { type Section, sectionHistory } from "../../evidence/logs/section-history.ts";
 import { at } from "../../model/plan/builders.ts";
@@ -162,4 +164,63 @@ test("other resources do not cover the one with a finding", () => {
   const lane = { items: [{ label: "order:19" }] };
 
   expect(timeline).toMatchObject({ lanes: [lane, lane], hiddenResourceCount: 19 });
+});
+
+test("the key of a failed acquire belongs to its sender, if the sender was recorded", () => {
+  const run = simulatedRun("S06", "patient");
+  const unsigned = JSON.parse(
+    JSON.stringify(run.events, (name, value: unknown) =>
+      name === "by" || name === "owner" ? undefined : value,
+    ),
+  ) as RunResult["events"];
+  const labelsOf = (events: RunResult["events"]) =>
+    runViewOf({ ...run, events })
+      .timeline!.lanes.find(({ name }) => name === "A")!
+      .items.flatMap(({ kind, label }) => (kind === "key" ? label : []));
+
+  expect(labelsOf(run.events)).toEqual(["W1", "W2"]);
+  expect(labelsOf(unsigned)).toEqual(["no known holder", "W2"]);
+});
+
+const article = KLEPPMANN_CASES.flatMap(({ scenario, failingVariant, mitigatedVariant }) =>
+  [failingVariant, mitigatedVariant].map((variant) => simulatedRun(scenario, variant)),
+);
+const undecided = (scenario: string, variant: string) =>
+  article.map((run) =>
+    run.scenario === scenario && run.variant === variant
+      ? runResult({
+          scenario,
+          variant,
+          backend: run.backend,
+          plan: run.plan,
+          header: undefined,
+          outcome: "inconclusive",
+        })
+      : run,
+  );
+
+test.each([
+  [/^All seven .* in simulation\. Each fix kept/, article],
+  [/^All seven .* on real servers\./, article.map((run) => ({ ...run, backend: "local" }))],
+  [/partly in simulation/, article.with(0, { ...article[0]!, backend: "local" })],
+  [/but not case 3\./, undecided("S07", "plain")],
+  [/not shown to work in case 4\.$/, undecided("S14", "guarded")],
+  [/not shown to work in case 1\.$/, [...article, { ...article[0]!, variant: "fenced", repetition: 2 }]],
+])("the tour's headline claims only what the runs show: %s", (headline, runs) => {
+  expect(runsPage({ runs }).tour?.headline).toMatch(headline);
+});
+
+test("a tour that did not pass keeps its conclusion", () => {
+  expect(runsPage({ runs: undecided("S14", "guarded"), exitCode: 3 }).verdicts).toHaveLength(1);
+});
+
+test.each([
+  ["a missing run", article.slice(1)],
+  ["a user's lock", article.map((run) => ({ ...run, plan: { ...run.plan!, strategy: "./lock.mjs" } }))],
+  ["another quorum", article.map((run) => ({ ...run, header: { ...run.header!, quorum: 4 } }))],
+])("with %s, the page has its summary and no tour", (_, runs) => {
+  const { tour, summary } = runsPage({ runs });
+
+  expect(tour).toBeUndefined();
+  expect(summary).not.toEqual([]);
 });

@@ -2,12 +2,14 @@
 import { KLEPPMANN_CASES } from "../../../scenarios/kleppmann.ts";
 import { countText } from "../../model/number-text.ts";
 import { type Headline, isFailed } from "../../verdict/headline.ts";
+import { articleSummary } from "../article/article-report.ts";
 import { concludeRuns, type Conclusion, conclusionLine } from "../conclusion.ts";
-import { resultWord } from "../exit-code.ts";
+import { EXIT_CODES, resultWord } from "../exit-code.ts";
 import type { LabReport, RunResult } from "../../verdict/run-result.ts";
 import { runSummary } from "../summary/run-summary.ts";
 import { type SummaryRow, summaryRows } from "../summary/summary.ts";
 import { thresholdSentence } from "../threshold.ts";
+import { type RecordedTour, recordedTourOf } from "./recorded-tour.ts";
 import { type RunView, runViewOf } from "./run-view.ts";
 import { EVENTS_MAX } from "./timeline-data.ts";
 
@@ -23,6 +25,7 @@ export interface Page {
   /** The overall results, most important first. */
   readonly verdicts: readonly Headline[];
   readonly summary?: readonly SummaryRow[];
+  readonly tour?: RecordedTour;
   readonly facts: readonly string[];
   readonly commands: readonly string[];
   readonly tables: readonly TableView[];
@@ -72,16 +75,20 @@ export function runsPage(report: Partial<LabReport> & { readonly runs: readonly 
   const statuses = { kept: "held", breached: "broken", unmeasured: "unknown" } as const;
   const [lock, ...otherLocks] = new Set(runs.flatMap(({ plan }) => plan?.strategy ?? []));
   const skipped = runs.filter(({ outcome }) => outcome === "skipped").length;
+  const tour = recordedTourOf(runs);
+  // The tour has its own headline. A green "Passed" above seven failures would read as "the lock is safe".
+  const isConcluded = exitCode !== undefined && (tour === undefined || exitCode !== EXIT_CODES.ok);
   return {
     title: titleOf(runs),
+    ...(tour && { tour }),
     verdicts: [
-      ...(exitCode === undefined ? [] : [conclusionHeadline(concludeRuns({ runs, thresholds, exitCode }))]),
+      ...(isConcluded ? [conclusionHeadline(concludeRuns({ runs, thresholds, exitCode }))] : []),
       ...thresholds.map((own) => ({
         status: statuses[own.outcome],
         text: `Limit ${own.outcome}: ${thresholdSentence(own)}`,
       })),
     ],
-    summary: summaryRows(runSummary(runs)),
+    summary: summaryRows(tour === undefined ? runSummary(runs) : articleSummary(runs, "fixes")),
     facts: [
       countText(runs.length, "run"),
       ...(skipped > 0 ? [`${skipped} skipped`] : []),

@@ -30,6 +30,7 @@ export function writePage(folder: string, page: Page): string {
     style: webAsset("report.css"),
     data: gzipSync(JSON.stringify(page)).toString("base64"),
     fallback: [
+      ...(page.tour === undefined ? [] : [page.tour.headline]),
       ...page.verdicts.map(({ text }) => text),
       page.facts.join(" · "),
       "The full report needs JavaScript. If it does not appear, download this file and open it in a current browser.",

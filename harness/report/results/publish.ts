@@ -90,6 +90,7 @@ function reportText({ text, verdict }: CommandResult, layout: Layout, { quiet }:
 
 function markdownOf(verdict: CiReport & Conclusion): string {
   const rows = summaryRows(verdict.summary);
+  if (rows.length === 0) return concludedMarkdown(verdict, verdict.details);
   return concludedMarkdown(verdict, [{ kind: "table", head: ["Summary", ""], rows }, ...verdict.details]);
 }
 

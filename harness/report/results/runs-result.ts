@@ -1,9 +1,11 @@
 /** The result of a command whose report is a list of runs: `run`, `replay`, `chaos`, and `merge` for their shards. */
 import { type LabReport, RUN_FILES } from "../../verdict/run-result.ts";
 import { articleSummary, lockConclusion } from "../article/article-report.ts";
+import { coversCases, fixesHeadline } from "../article/fix-results.ts";
 import { runCases } from "../ci/run-cases.ts";
 import { summaryBlocks } from "../ci/summary-markdown.ts";
 import { concludeRuns } from "../conclusion.ts";
+import { EXIT_CODES } from "../exit-code.ts";
 import { runsPage } from "../html/page.ts";
 import { withNamesake } from "../summary/namesake.ts";
 import { runSummary, soleStrategyOf } from "../summary/run-summary.ts";
@@ -27,7 +29,7 @@ export function runsResult(
     text: (layout) => runsText(report, { ...layout, ...options }),
     page: () => runsPage(report),
     verdict: {
-      reason: options.article === "lock" ? lockConclusion(report) : concludeRuns(report).reason,
+      reason: reasonOf(report, options.article),
       startedAt,
       summary: withNamesake(
         options.article === undefined ? runSummary(runs) : articleSummary(runs, options.article),
@@ -38,6 +40,12 @@ export function runsResult(
       cases: runCases(report, folder.path),
     },
   };
+}
+
+function reasonOf(report: LabReport, article: ReportLayout["article"]): string {
+  if (article === "lock") return lockConclusion(report);
+  const isTold = article === "fixes" && report.exitCode === EXIT_CODES.ok && coversCases(report.runs);
+  return isTold ? fixesHeadline(report.runs) : concludeRuns(report).reason;
 }
 
 export function runsText({ runs, thresholds }: LabReport, layout: Layout & Partial<ReportLayout>): string {

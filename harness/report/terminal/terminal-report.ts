@@ -49,7 +49,10 @@ export function terminalReport(runs: readonly RunResult[], layout: ReportLayout)
   if (article === undefined || (quiet && !verbose)) return runsReport(runs, layout);
   const table = article === "lock" ? lockLines(runs, layout) : comparisonLines(runs, width);
   if (verbose) return paragraphs([[runsReport(runs, layout)], table]);
-  const hint = article === "lock" ? lockLegend(table) : "To test your own lock, add --strategy or --exec. ";
+  const hint =
+    article === "lock"
+      ? lockLegend(table)
+      : "This is the lab's own Redlock. To test your own lock, add --strategy or --exec. ";
   return [...table, ...wrapLines(`${hint}For timelines, add --verbose.`, width).map(palette.faint)].join(
     "\n",
   );
