@@ -36,7 +36,7 @@ const HARMS: Readonly<Partial<Record<string, string>>> = {
   "wrong-expiry": "A key has the wrong expiry",
   "missing-release": "A key was not released",
   "no-recovery": "The lock stayed blocked",
-  "hung-call": "A call never returned",
+  "hung-call": "A call was still open when the run ended",
   "aborted-run": "A process crashed or did not stop",
 };
 

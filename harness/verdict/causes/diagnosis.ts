@@ -38,6 +38,7 @@ import {
   type Loss,
   lossOf,
   minorityOf,
+  refusedGrant,
   rivalOf,
 } from "./facts.ts";
 import { diagnoseSections } from "../service/section-causes.ts";
@@ -99,9 +100,9 @@ function keyCauses(run: KnownRun): readonly Found[] {
   // Two callers use the same owner value, so a value does not show whose key it is. Only evidence that does not depend
   // on values can be trusted.
   if (shared !== undefined) {
-    const overwrite = repeated === undefined ? sharedOverwrite(run) : undefined;
+    const entry = repeated === undefined ? (sharedOverwrite(run) ?? ignoredRefusal(run)) : undefined;
     // Two holders were already in, so what their releases then did proves no second cause.
-    if (overwrite !== undefined) return [overwrite];
+    if (entry !== undefined) return [entry];
     const others = causesIn(
       hygiene.filter((evidence) => !dependsOnValue(history, evidence)),
       run,
@@ -125,6 +126,11 @@ function keyCauses(run: KnownRun): readonly Found[] {
   );
   return [...unsafe, ...causesIn([...findFailedProbe(history), ...slow], run)];
 }
+
+const ignoredRefusal = (run: KnownRun): Found =>
+  grantsOf(run.history)
+    .map((grant) => causeOf("minority", refusedGrant(run.history, grant), run))
+    .find(Boolean);
 
 function dependsOnValue(history: History, { code, seqs }: Evidence): boolean {
   const event = history.events[seqs.at(-1) ?? -1];

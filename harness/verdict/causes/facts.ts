@@ -9,7 +9,12 @@ import {
 } from "../../evidence/keys/key-change.ts";
 import type { KeyLife } from "../../evidence/keys/key-life.ts";
 import { keyLives, keysOf } from "../../evidence/keys/key-lives.ts";
-import { EXPIRY_PRECISION_MS, quorumExpiryMs, writesOf } from "../../evidence/keys/natural-expiry.ts";
+import {
+  EXPIRY_PRECISION_MS,
+  mayBeSetBy,
+  quorumExpiryMs,
+  writesOf,
+} from "../../evidence/keys/natural-expiry.ts";
 import { type Call, callerOf, callsOf, requestOf } from "../../evidence/leases/calls.ts";
 import { type Hold, holdOfKey, holdsById, holdsOf } from "../../evidence/leases/holds.ts";
 import { ownedGrant } from "../../evidence/leases/inferred-leases.ts";
@@ -17,6 +22,7 @@ import { noKeyOf } from "../../evidence/leases/inferred-owners.ts";
 import { reportedRenewals } from "../../evidence/leases/self-renewals.ts";
 import type { SpanMs } from "../../evidence/moment.ts";
 import { beganMs, linkOutages, nodeOutages, workerPauses } from "../../evidence/outages.ts";
+import { refusalsOf } from "../../evidence/refusals.ts";
 import { roundOf } from "../../evidence/rounds.ts";
 import type { EventOf, HistoryEvent, NodeName } from "../../model/history/event.ts";
 import { eventsOf } from "../../model/history/events-of.ts";
@@ -142,11 +148,31 @@ export function minorityOf(history: History, grant: Grant): Minority | undefined
   if (grant.kind === "acquire-granted" && hold?.value === noKeyOf(grant.hold))
     return { grant, voters: [], seqs };
   if (isInherited(history, grant)) return undefined;
+  const refused = refusedGrant(history, grant);
+  if (refused !== undefined) return refused;
   const voters =
     grant.votes?.filter(({ kind }) => kind === "granted").map(({ node }) => node) ??
     (keysOf(history, hold).length === 0 ? undefined : possibleVoters(history, grant));
   if (voters === undefined || voters.length >= history.header.quorum) return undefined;
   return voters.length > 0 || claimsMoreTime(history, grant) ? { grant, voters, seqs } : undefined;
+}
+
+/** An acquire that succeeded, although the nodes that refused its last attempt left it without a quorum. */
+export function refusedGrant(history: History, grant: Grant): Minority | undefined {
+  const hold = holdsById(history).get(grant.hold);
+  if (grant.kind !== "acquire-granted" || grant.votes !== undefined || hold === undefined) return undefined;
+  const refusals = refusalsOf(history, hold);
+  if (refusals.length === 0) return undefined;
+  // The lock may store another value than it reports. So without keys, any node that its process wrote to may have voted.
+  const askedMs = requestOf(history, grant).atMs - history.header.nodeStampUncertaintyMs;
+  const written = (keysOf(history, hold).length > 0 ? [] : keyLives(history))
+    .filter((key) => key.resource === hold.resource && mayBeSetBy(history, key, hold.worker))
+    .filter(
+      ({ fromMs, toMs }) => toMs >= askedMs && fromMs <= grant.atMs + history.header.nodeStampUncertaintyMs,
+    );
+  const possible = [...possibleVoters(history, grant), ...written.map(({ node }) => node)];
+  const voters = history.header.nodes.filter((node) => possible.includes(node) && !refusals.includes(node));
+  return voters.length < history.header.quorum ? { grant, voters, seqs: [grant.seq] } : undefined;
 }
 
 /**
@@ -179,6 +205,7 @@ export function isLate(kind: Grant["kind"], evidence: Facts["evidence"], { histo
   const [grant] = evidence.events;
   if (grant?.kind !== kind || (evidence.code !== "late-grant" && evidence.code !== "late-extension"))
     return false;
+  if (refusedGrant(history, grant) !== undefined) return false;
   return (grant.votes?.filter((vote) => vote.kind === "granted").length ?? Infinity) >= history.header.quorum;
 }
 

@@ -5,6 +5,8 @@ import { eventsAmong, eventsOf } from "../../model/history/events-of.ts";
 import { type History, type HistoryHeader, oncePerHistory } from "../../model/history/history.ts";
 import { endOfRun, isBefore, type RunMoment, momentOf } from "../../evidence/moment.ts";
 import { workerDeaths, type WorkerPause, workerPauses, delaysFor } from "../../evidence/outages.ts";
+import { retriesOf, retriesRenewal } from "../../evidence/retries.ts";
+import { sentAtMs } from "../../evidence/rounds.ts";
 import { PROBE } from "../../model/plan/promises.ts";
 import type { CoverageRequirements, RunPlan } from "../../model/plan/run-plan.ts";
 import { type Evidence, formatMs, unknown, VALID, type Verdict, verdictFromEvidence } from "../checker.ts";
@@ -39,8 +41,8 @@ export function checkSettling(
     const isRetry = call.kind === "release" && jobStep(history, call.hold, "ran-again") !== undefined;
     if (isRetry && call.returned !== undefined) continue;
     const evaluated = evaluate(call, history, turnPauseMs(call, plan));
-    if (hasHung(call, history)) late.unshift(evidenceOf(evaluated, "hung-call"));
-    else if (evaluated.tookMs > evaluated.boundMs) late.push(evidenceOf(evaluated, "late-call"));
+    if (hasHung(call, history)) late.unshift(evidenceOf(evaluated, "hung-call", history));
+    else if (evaluated.tookMs > evaluated.boundMs) late.push(evidenceOf(evaluated, "late-call", history));
     else if (call.returned === undefined) open ??= evaluated;
   }
   const slow = findSlowAcquires(history, demands);
@@ -161,13 +163,21 @@ function remainingMs({ invoked, returned }: Call, deadlines: readonly KnownDeadl
   return known.reduce((longestMs, { deadlineMs }) => Math.max(longestMs, deadlineMs - invoked.atMs), 0);
 }
 
-function evidenceOf({ call, endMs, tookMs, boundMs }: TimedCall, code: string): Evidence {
-  const ending = call.returned === undefined ? "was still open after" : "returned after";
+function endingText({ call, endMs, tookMs }: TimedCall, history: History): string {
+  const took = `${formatMs(tookMs)} ms`;
+  if (call.returned !== undefined) return `returned after ${took}`;
+  const first = retriesOf(history, call, endMs).find((round) => round.call === call);
+  if (first === undefined || retriesRenewal(history, call)) return `was still open after ${took}`;
+  return `had been retrying for ${formatMs(endMs - sentAtMs(first.commands[0]))} ms when the run ended`;
+}
+
+function evidenceOf(timed: TimedCall, code: string, history: History): Evidence {
+  const { call, endMs, boundMs } = timed;
   return {
     code,
     sentence:
-      `${callerOf(call.id)}'s ${call.kind} (${call.id}), called at ${formatMs(call.invoked.atMs)} ms, ${ending} ` +
-      `${formatMs(tookMs)} ms; the limit is ${formatMs(boundMs)} ms`,
+      `${callerOf(call.id)}'s ${call.kind} (${call.id}), called at ${formatMs(call.invoked.atMs)} ms, ` +
+      `${endingText(timed, history)}; the limit is ${formatMs(boundMs)} ms`,
     fromMs: call.invoked.atMs,
     toMs: endMs,
     seqs: call.returned === undefined ? [call.invoked.seq] : [call.invoked.seq, call.returned.moment.seq],

@@ -38,7 +38,7 @@ test.each([
 
 test.each([
   ["renewal", "await renewing; await ifOwner('del');", "Stop renewing once a renewal is refused"],
-  ["release", "while (!(await ifOwner('del'))) await nap(100);", "Limit the retries of the release"],
+  ["release", "while (!(await ifOwner('del'))) await nap(100);", "Do not retry after a refusal"],
 ])("a %s that is retried for ever is not told about waitMs", (what, release, fix) => {
   const plan = planFor(`const owner = crypto.randomUUID();
     const ifOwner = (...words) => redis.eval(IF_OWNER, 1, key, owner, ...words);

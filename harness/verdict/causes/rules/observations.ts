@@ -5,10 +5,11 @@
 import { touches } from "../../../evidence/reachability.ts";
 import { livesOf } from "../../../evidence/keys/key-lives.ts";
 import { writesOf } from "../../../evidence/keys/natural-expiry.ts";
-import { type Call, callerOf, callsOf } from "../../../evidence/leases/calls.ts";
+import { callerOf, callsOf } from "../../../evidence/leases/calls.ts";
 import { type Hold, holdsWithValue } from "../../../evidence/leases/holds.ts";
 import { delaysFor } from "../../../evidence/outages.ts";
-import { isRead, refusersOf, roundOf, roundsIn, roundsOf, sentAtMs } from "../../../evidence/rounds.ts";
+import { retriesOf, retriesRenewal } from "../../../evidence/retries.ts";
+import { refusersOf, roundOf, roundsIn, roundsOf, sentAtMs } from "../../../evidence/rounds.ts";
 import { type Answered, type FailureKind, failureOf } from "../../../model/history/event.ts";
 import { eventsOf } from "../../../model/history/events-of.ts";
 import type { History } from "../../../model/history/history.ts";
@@ -176,22 +177,17 @@ export function lateCallFix(
   const late = roundsIn(history, call).filter(
     ({ commands }) => sentAtMs(commands[0]) > Math.max(dueMs, (dueMs + toMs) / 2),
   );
-  if (late.length <= 1) return NO_FIX;
-  if (call.kind === "acquire") return "Limit the retries of an acquire, so that it gives up in time";
-  return retriesRenewal(history, call)
-    ? `Stop renewing once a renewal is refused, because the lock is then lost. Limit the retries of a renewal, and do not let the ${CALL_NOUNS[call.kind]} wait for them`
-    : `Limit the retries of the ${CALL_NOUNS[call.kind]}, and of any renewal that it waits for. Do not retry after a refusal, because the lock is then lost`;
-}
-
-/** Whether the lock's own timer was already repeating a command that changed nothing when this call began. */
-function retriesRenewal(history: History, { worker, invoked }: Call): boolean {
-  const last = roundsOf(history)
-    .filter((round) => round.worker === worker && sentAtMs(round.commands[0]) < invoked.atMs)
-    .slice(-2);
-  return (
-    last.length === 2 &&
-    last.every((round) => round.calls?.length === 0 && round.writes.length === 0 && !isRead(round))
-  );
+  const retries = retriesOf(history, call, toMs);
+  if (late.length <= 1 && (call.returned !== undefined || retries.length === 0)) return NO_FIX;
+  // The retries may have a limit that the run did not reach, so no fix says that they lack one.
+  if (call.kind === "acquire") return "Stop retrying an acquire sooner, so that it gives up in time";
+  const noun = CALL_NOUNS[call.kind];
+  if (retriesRenewal(history, call))
+    return `Stop renewing once a renewal is refused, because the lock is then lost. Do not let the ${noun} wait for the retries of a renewal`;
+  const { nodes, quorum } = history.header;
+  return retries.slice(0, -1).some((round) => refusersOf(round).length > nodes.length - quorum)
+    ? `Do not retry after a refusal, because the lock is then lost. Let the ${noun} end at the first refusal`
+    : `Stop retrying sooner, in the ${noun} and in any renewal that it waits for. The key expires by itself`;
 }
 
 const ABORT_FIXES: Readonly<Record<FailureKind, string>> = {

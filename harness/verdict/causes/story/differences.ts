@@ -198,7 +198,7 @@ function freeText(history: History, call: Call): string {
 
 function samenessText(call: Call, all: readonly OnNode[]): string | undefined {
   if (hasSucceeded(call)) return undefined;
-  const end = call.returned === undefined ? "never returned" : "failed";
+  const end = call.returned === undefined ? "had not returned when the run ended" : "failed";
   return `${callerOf(call.id)}'s ${call.kind} ${end}, although ${nodesText(all)} last ran the same commands for it as for a healthy one`;
 }
 
