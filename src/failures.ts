@@ -6,7 +6,7 @@ import type { Ending } from "./core/lease.ts";
 import { SILENT } from "./core/round.ts";
 import type { ResumeOutcome } from "./core/transfer.ts";
 import { causeText, RedlockError, type RedlockErrorCode } from "./errors.ts";
-import type { Refusal, Target, Vote } from "./ports/command.ts";
+import { isCrossSlot, type Refusal, type Target, type Vote } from "./ports/command.ts";
 
 /** An acquire or a resume was not granted. */
 export function acquireError(
@@ -172,6 +172,8 @@ const FOR_DEVELOPMENT = '. For development only, restartGuard: "off" skips the w
 
 function whyUnavailable(votes: readonly Vote[], veto: string | undefined): string {
   if (veto !== undefined) return veto;
+  if (2 * votes.filter(isCrossSlot).length >= Math.max(1, votes.length))
+    return "too many nodes reject these keys";
   const { leftMs, choices } = quarantineIn(votes);
   if (leftMs !== undefined)
     return `${QUARANTINED}; waitMs above ${String(leftMs)} waits for them, and so does redlock.ready()${choices === "" ? FOR_DEVELOPMENT : choices}`;

@@ -162,7 +162,8 @@ export class Redlock implements AsyncDisposable {
    * of more than 1.5 s causes one warning.
    *
    * @throws RedlockError `unavailable` after `waitMs`, `misuse` at once if waiting cannot help, or `aborted`. An
-   *   address that leads to a replica is `misuse` after `waitMs`, or after 10 s without that option.
+   *   address that leads to a replica is `misuse` after `waitMs`, or after 10 s without that option. A sharded server
+   *   that needs a `keyPrefix` with a hash tag is `unavailable` at once.
    */
   async ready(options: ReadyOptions = {}): Promise<void> {
     assertReadyOptions(options);

@@ -1,5 +1,5 @@
 /** Waits until a quorum of nodes can vote. Asking is also what starts the quarantine of a new node. */
-import type { GuardTerms, LockCommand } from "../ports/command.ts";
+import { type GuardTerms, isCrossSlot, type LockCommand } from "../ports/command.ts";
 import type { Procedure } from "../ports/effect.ts";
 import { generateValue, now, sleepUntil } from "./effects.ts";
 import { GUARD_KEY } from "./guard/guard-record.ts";
@@ -44,7 +44,8 @@ export function* awaitQuorum(
     if (round.hasConflict || round.nodeCount - round.neverCount < rules.quorum)
       return { kind: "misuse", round };
     const nowMs = yield* now();
-    if (nowMs >= giveUpAtMs) return { kind: "unavailable", round };
+    const possibleCount = round.nodeCount - round.neverCount - round.votes.filter(isCrossSlot).length;
+    if (nowMs >= giveUpAtMs || possibleCount < rules.quorum) return { kind: "unavailable", round };
     yield sleepUntil(Math.min(nowMs + POLL_INTERVAL_MS, giveUpAtMs));
   }
 }

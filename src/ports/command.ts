@@ -187,3 +187,8 @@ export type Vote =
       readonly code?: string;
       readonly roundTripMs?: number;
     };
+
+/** Whether a sharded server has refused keys of different slots. It will refuse the same keys every time. */
+export function isCrossSlot(vote: Vote): boolean {
+  return vote.kind === "unknown" && vote.code === "CROSSSLOT";
+}

@@ -3,6 +3,7 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { Redis } from "ioredis";
 import { describe, expect, onTestFinished, test } from "vitest";
+import { reservePorts } from "../../harness/execution/infra/port-reservation.ts";
 import DropIn from "../../src/drop-in.ts";
 import { mentioning } from "../../src/message-facts.fixture.ts";
 import { createNodes, Redlock, RedlockError } from "../../src/index.ts";
@@ -114,6 +115,30 @@ describe("an acquire on one node", () => {
     const [message = ""] = await Promise.all(acquireOnEach(""));
     const [, prefix = ""] = /CROSSSLOT.*keyPrefix.*"(.*)"/.exec(message) ?? [];
     expect(await Promise.all(acquireOnEach(prefix))).toContain("granted");
+  });
+
+  test("CROSSSLOT: ready() fails at once, unless the other nodes can become a quorum", async () => {
+    const bus = await reservePorts(1);
+    onTestFinished(() => bus.release());
+    const sharded = await room.start(["--cluster-enabled", "yes", "--cluster-port", bus.ports.join()]);
+    await sharded.ask("CLUSTER", "ADDSLOTSRANGE", "0", "16383");
+    await expect.poll(() => sharded.ask("CLUSTER", "INFO")).toContain("cluster_state:ok");
+    const readyOn = (urls: string[], keyPrefix = "") => {
+      const redlock = new Redlock(createNodes(urls, { keyPrefix }), {
+        nodeTimeoutMs: NODE_TIMEOUT_MS,
+        restartGuard: { maxTtlMs: 300 },
+        startUpProbe: "off",
+      });
+      opened.push(redlock);
+      return redlock.ready({ waitMs: 3_600_000 });
+    };
+    await expect(readyOn([sharded.url])).rejects.toMatchObject({
+      code: "unavailable",
+      votes: [{ code: "CROSSSLOT" }],
+      message: mentioning('createNodes(addresses, { keyPrefix: "{locks}:" })'),
+    });
+    await readyOn([sharded.url], "{locks}:");
+    await readyOn([sharded, await room.start(), await room.start()].map(({ url }) => url));
   });
 
   test("MOVED and CLUSTERDOWN: Redis Cluster servers listed as separate nodes", async () => {
