@@ -2,6 +2,9 @@
 //
 // They serve loaders that cannot require an ES module, such as Jest 29. Node and bundlers match the `module-sync` and
 // `module` export conditions first, so `import` and `require` give them the same classes.
+//
+// A file tracer, such as Vercel's, may decide `module-sync` otherwise than the Node that later runs the traced files.
+// So the two targets, ENTRY.sync.js and ENTRY.cjs, name each other, and a tracer that finds one deploys both.
 import { readFileSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { build } from "esbuild";
@@ -47,6 +50,13 @@ await build({
   logLevel: "warning",
 });
 
+/** @param {string} file */
+function tracerHint(file) {
+  return `// Never called. It makes file tracers deploy the file that Node may load in place of this one.
+function alsoDeploy() { return import("./${file}"); }
+`;
+}
+
 // The declarations are re-exported, not copied: TypeScript treats two copies of a class with private fields as unrelated.
 const IGNORE = "// @ts-ignore Only the types come from the ES module.";
 for (const entry of entries) {
@@ -59,10 +69,11 @@ for (const entry of entries) {
 Object.defineProperty(exports, "__esModule", { value: true });
 const entry = require("./coordinator.cjs")["${entry}"]();
 Object.assign(exports, entry);
-${defaultExport}`,
+${defaultExport}${tracerHint(`${entry}.sync.js`)}`,
   );
   const lines = (hasDefault ? ["*", "{ default }"] : ["*"]).map(
-    (names) => `${IGNORE}\nexport ${names} from "./${entry}.js";\n`,
+    (names) => `export ${names} from "./${entry}.js";\n`,
   );
-  writeFileSync(join(folder, `${entry}.d.cts`), lines.join(""));
+  writeFileSync(join(folder, `${entry}.sync.js`), lines.join("") + tracerHint(`${entry}.cjs`));
+  writeFileSync(join(folder, `${entry}.d.cts`), lines.map((line) => `${IGNORE}\n${line}`).join(""));
 }
