@@ -5,6 +5,7 @@
  */
 import type { Redis } from "ioredis";
 import { type DeleteCommand, resourcesOf } from "../ports/command.ts";
+import { unref } from "../runtime/global-timers.ts";
 import type { CommandWriter } from "./commands/writer.ts";
 import { endClient } from "./connection/client.ts";
 import { failureText, isServerError, isTransientError } from "./server-errors.ts";
@@ -100,7 +101,7 @@ export class ReleaseChannel {
       this.#noteFailure(failure);
       if (!isTransient(failure) || this.#isClosed) return;
       clearTimeout(this.#pause);
-      this.#pause = setTimeout(() => this.#subscribeAll(client), PAUSE_MS).unref();
+      this.#pause = unref(setTimeout(() => this.#subscribeAll(client), PAUSE_MS));
     });
   }
 

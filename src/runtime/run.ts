@@ -13,6 +13,7 @@ import type {
   Waiter,
 } from "../ports/effect.ts";
 import type { LockNode } from "../ports/node.ts";
+import { queueRealMicrotask } from "./real-timers.ts";
 import { nextCheckMs, noteCheck } from "./grace.ts";
 import type { SetMember } from "./intrusive-set.ts";
 
@@ -304,9 +305,6 @@ async function nextToken(source: TokenSource, resource: string): Promise<Resumpt
   }
 }
 
-// Captured at load: a callback lost with a test's fake timers would freeze the clock.
-const { queueMicrotask: afterThisCode } = globalThis;
-
 /**
  * Timestamps replies that arrive together with one clock reading. One per reply cost a busy process a tenth of its
  * time.
@@ -322,7 +320,8 @@ export class ArrivalClock implements MonotonicClock {
   nowMs(): number {
     if (this.#latestMs === undefined) {
       this.#latestMs = this.#clock.nowMs();
-      afterThisCode(this.#forget);
+      // A callback lost with a test's fake timers would freeze the clock.
+      queueRealMicrotask(this.#forget);
     }
     return this.#latestMs;
   }

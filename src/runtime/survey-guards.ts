@@ -4,6 +4,7 @@ import { verdictFrom } from "../core/guard/guard-survey.ts";
 import { majorityOf } from "../core/rules.ts";
 import type { GuardTerms, GuardVerdict } from "../ports/command.ts";
 import type { GuardReport, LockNode } from "../ports/node.ts";
+import { afterInput } from "./global-timers.ts";
 
 /** How long a silent node is awaited, if the answers so far do not decide. */
 const LIMIT_MS = 1000;
@@ -34,7 +35,7 @@ export function surveyGuards(
       decide();
     };
     // After a pause of this process, replies that have arrived are read first.
-    const timer = setTimeout(() => setImmediate(endGrace), graceMs);
+    const timer = setTimeout(() => afterInput(endGrace), graceMs);
     for (const node of nodes) {
       void (node.readGuard?.(LIMIT_MS) ?? Promise.resolve(NO_GUARD)).then((report) => {
         // A user who may not read the guard would otherwise never get a verdict.

@@ -6,8 +6,9 @@ import { uptime } from "node:os";
 import { SuspendWatch } from "../core/suspend-watch.ts";
 import type { Entropy, MonotonicClock, Timers } from "../ports/effect.ts";
 import type { LockNode } from "../ports/node.ts";
+import { afterInput, unref } from "./global-timers.ts";
 import { IntrusiveSet, type SetMember } from "./intrusive-set.ts";
-import { clearRealTimeout, setRealTimeout, TIMER_MAX_MS } from "./real-timers.ts";
+import { clearRealTimeout, setRealTimeout, TIMER_MAX_MS, unfaked } from "./real-timers.ts";
 import type { World } from "./run.ts";
 
 const NANOS_PER_MILLI = 1e6;
@@ -42,21 +43,21 @@ class SystemClock implements MonotonicClock {
   }
 }
 
-const MACHINE_HRTIME = process.hrtime;
+const MACHINE_HRTIME = unfaked(process, "hrtime");
 
 /** Whether a test controls time. The fake timers of Jest, Vitest and Sinon mark each function that they replace. */
 export function isClockFaked(): boolean {
   return "clock" in process.hrtime;
 }
 
-function readMonotonicMs(): number {
-  const [seconds, nanos] = process.hrtime();
+function readMonotonicMs(hrtime: NodeJS.HRTime = process.hrtime): number {
+  const [seconds, nanos] = hrtime();
   return seconds * MILLIS_PER_SECOND + nanos / NANOS_PER_MILLI;
 }
 
 function watchMachine(): SuspendWatch {
   return new SuspendWatch({
-    monotonicMs: readMonotonicMs,
+    monotonicMs: () => readMonotonicMs(MACHINE_HRTIME),
     wallMs: () => Date.now(),
     bootMs: () => uptime() * MILLIS_PER_SECOND,
   });
@@ -227,8 +228,7 @@ function setTimer(
   { callback, keepAlive }: Pick<Wait, "callback" | "keepAlive">,
 ): NodeJS.Timeout {
   const handle = set(callback, Math.min(Math.max(Math.ceil(delayMs), 0), TIMER_MAX_MS));
-  if (!keepAlive) handle.unref();
-  return handle;
+  return keepAlive ? handle : unref(handle);
 }
 
 export const systemTimers: Timers = new SystemTimers();
@@ -240,17 +240,21 @@ export function systemWorld(nodes: readonly LockNode[]): World {
     clock: systemClock,
     timers: systemTimers,
     entropy: systemEntropy,
-    // Looked up on each call, so that tests can fake it.
-    afterArrivals: (callback) => {
-      setImmediate(callback);
-    },
+    afterArrivals: afterInput,
     captureScope,
   };
 }
 
+/** Carries only a context. `jest --detectOpenHandles` reports every live resource, unless its `hasRef` returns false. */
+class ContextScope extends AsyncResource {
+  hasRef(): boolean {
+    return false;
+  }
+}
+
 /** Captures the current asynchronous context. */
 export function captureScope(): AsyncResource {
-  return new AsyncResource("Redlock");
+  return new ContextScope("Redlock");
 }
 
 /** Binds a callback to the current asynchronous context. Shared timers and connections would give it another caller's. */

@@ -1,14 +1,18 @@
 /** Tests that both packages must pass: every coordinator entry point works in a CommonJS project. */
-import { mkdir } from "node:fs/promises";
+import { mkdir, mkdtemp, rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { startRedisServers } from "../servers/redis-servers.fixture.ts";
+import { timerTestsFor } from "./jest-timers.fixture.ts";
 import type { PackedProject } from "./packed-project.fixture.ts";
 import { sample } from "../sample.ts";
 
 /** Older than the repository's own, as in an existing application. */
 const TOOLS = [
   "jest@29.7.0",
+  "jest-environment-jsdom@29.7.0",
+  "@vercel/nft@0.30.0",
   "typescript@5.4.5",
   "@types/node@20.14.15",
   "ioredis@5.4.1",
@@ -58,7 +62,33 @@ export function describeCommonJs(name: string, project: () => PackedProject): vo
       },
     );
 
-    test("Jest 29 loads every entry point, and takes locks", async () => {
+    test("every entry point loads from its traced files, however the tracer and Node decide module-sync", async () => {
+      await project().write(
+        "app/handler.js",
+        ["", "/drop-in", "/redlock-5", "/opentelemetry"]
+          .map((entry) => `require("${name}${entry}");`)
+          .join(""),
+      );
+      await project().write(
+        "app/deploy.js",
+        `const [condition, folder] = process.argv.slice(2);
+         require("@vercel/nft").nodeFileTrace(["app/handler.js"], { conditions: ["node", condition] }).then(({ fileList }) => {
+           for (const file of fileList) require("node:fs").cpSync(file, folder + "/" + file);
+         });`,
+      );
+      for (const condition of ["any", "module-sync"]) {
+        const folder = await mkdtemp(join(tmpdir(), "redlock-lab-traced-"));
+        onTestFinished(() => rm(folder, { recursive: true }));
+        expect(await project().run("node", "app/deploy.js", condition, folder)).toMatchObject({ code: 0 });
+        for (const flag of ["--conditions=any", "--no-experimental-require-module"])
+          expect(await project().run("node", flag, join(folder, "app/handler.js"))).toMatchObject({
+            code: 0,
+            stderr: "",
+          });
+      }
+    });
+
+    test("Jest 29 loads every entry point, takes locks with any timers, and finds no open handle", async () => {
       const servers = await startRedisServers(1);
       onTestFinished(() => servers.close());
       await project().write(
@@ -67,6 +97,7 @@ export function describeCommonJs(name: string, project: () => PackedProject): vo
          const main = require("${name}");
          const { default: DropIn } = require("${name}/drop-in");
          const compat = require("${name}/redlock-5");
+         setInterval(() => main, 60000).unref(); // Jest reports only what is still reachable.
          test("locks", async () => {
            expect(typeof require("${name}/opentelemetry").recordMetrics).toBe("function");
            const client = new Redis("${servers.urls.join()}");
@@ -95,15 +126,18 @@ export function describeCommonJs(name: string, project: () => PackedProject): vo
            expect(jest.isMockFunction(new Mocked([]).acquire)).toBe(true);
          });`,
       );
+      for (const environment of ["node", "jsdom"] as const)
+        await project().write(`app/${environment}.test.js`, timerTestsFor(name, environment));
       const cache = join(project().folder, "jest-cache");
       const ran = await project().run(
         "node_modules/.bin/jest",
         "--rootDir=app",
         `--cacheDirectory=${cache}`,
+        "--detectOpenHandles",
         "--json",
       );
       expect(ran.code, ran.stderr).toBe(0);
-      expect(JSON.parse(ran.stdout)).toMatchObject({ numPassedTests: 4 });
+      expect(JSON.parse(ran.stdout)).toMatchObject({ numPassedTests: 24, openHandles: [] });
     });
 
     test.each(

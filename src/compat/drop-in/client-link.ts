@@ -21,6 +21,7 @@ import {
 import type { GuardReport, LockNode, NodeReport, ServerClaims } from "../../ports/node.ts";
 import { endpointsFrom } from "../../redis/address/node-list.ts";
 import { isServerError } from "../../redis/server-errors.ts";
+import { afterInput, unref } from "../../runtime/global-timers.ts";
 import { clearRealTimeout, nextRealTick, setRealTimeout } from "../../runtime/real-timers.ts";
 import { emitWarning, inThisContext, systemTimers } from "../../runtime/system.ts";
 import { CLOSED_POLL_MS, isClientClosed } from "../quit-client.ts";
@@ -180,9 +181,11 @@ export class ClientLink {
       (failure: unknown) =>
         void (this.#whyNoDedicated = `The restart guard could not be loaded: ${String(failure)}`),
     );
-    this.#closedPoll = setInterval(() => {
-      if (this.isClosed) void this.closeDedicated();
-    }, CLOSED_POLL_MS).unref();
+    this.#closedPoll = unref(
+      setInterval(() => {
+        if (this.isClosed) void this.closeDedicated();
+      }, CLOSED_POLL_MS),
+    );
   }
 
   async closeDedicated(): Promise<void> {
@@ -369,7 +372,7 @@ function isReadOnly(reply: ClientReply): boolean {
 function whenLate(callback: () => void, limitMs = SPARE_AFTER_MS): () => void {
   return systemTimers.after(
     limitMs,
-    inThisContext(() => setImmediate(callback)),
+    inThisContext(() => afterInput(callback)),
     { keepAlive: false },
   );
 }

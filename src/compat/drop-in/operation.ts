@@ -13,6 +13,7 @@ import type { Procedure } from "../../ports/effect.ts";
 import type { LockNode, ServerClaims } from "../../ports/node.ts";
 import { assertNames } from "../../redis/address/endpoint.ts";
 import { defaultNodeName } from "../../redis/address/node-list.ts";
+import { afterInput } from "../../runtime/global-timers.ts";
 import { type Abort, Driver, whenAborted } from "../../runtime/driver.ts";
 import { surveyGuards } from "../../runtime/survey-guards.ts";
 import { inThisContext, systemClock, systemTimers, systemWorld } from "../../runtime/system.ts";
@@ -260,7 +261,7 @@ export class Operation {
         vote(client, new Error(`The server did not answer within ${nodeTimeoutMs} ms.`));
     };
     // Replies that arrived during a process pause are read first.
-    const onDue = inThisContext(() => setImmediate(timeOut));
+    const onDue = inThisContext(() => afterInput(timeOut));
     const cancelTimeout = systemTimers.after(nodeTimeoutMs, onDue, { keepAlive: true });
     return this.#run(procedure, this.#abort, (client, command, reply) => {
       if (command.kind === kind) vote(client, reply.error ?? errorOf(reply, keys.length));

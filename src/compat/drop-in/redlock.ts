@@ -7,6 +7,7 @@ import { Lease } from "../../core/lease.ts";
 import type { Held } from "../../core/release.ts";
 import { Round } from "../../core/round.ts";
 import { misuse } from "../../errors.ts";
+import { afterInput } from "../../runtime/global-timers.ts";
 import { inThisContext, systemClock, systemTimers } from "../../runtime/system.ts";
 import { RefreshingController, ValiditySignal } from "../../validity-signal.ts";
 import { quitClient } from "../quit-client.ts";
@@ -239,7 +240,7 @@ function keepAlive(first: Lock, duration: number, settings: Settings): RedlockAb
   new ValiditySignal(lease, world).signal.addEventListener("abort", () => {
     cancelTimer?.();
     // The extension that found the loss rejects in this same turn of the event loop, and it has the votes.
-    if (lease.ending === "lost") setImmediate(abort);
+    if (lease.ending === "lost") afterInput(abort);
     else if (lease.ending !== "released") abort();
   });
   schedule(first);

@@ -7,6 +7,7 @@ import { isDurableGuard, type Server } from "../../core/gate/server.ts";
 import { GUARD_KEY } from "../../core/guard/guard-record.ts";
 import { failureText, isCommandDenied, isServerError, isTransientError } from "../server-errors.ts";
 import { infoFieldsFrom, modeIn, replicationFrom, runIdIn, uptimeMsIn } from "../server-info.ts";
+import { unref } from "../../runtime/global-timers.ts";
 
 /** The result of a handshake: the facts for the gate, and those for warnings and cleanup. */
 export interface ServerConnection extends Server {
@@ -145,9 +146,9 @@ export function handshakeOnConnect(client: Redis, hooks: HandshakeHooks): Handsh
     }
     onDeferred(result.cause);
     const redial = (): void => client.disconnect(true);
-    pause = (
-      result.redials === true ? setTimeout(redial, REDIAL_PAUSE_MS) : setTimeout(repeat, PAUSE_MS)
-    ).unref();
+    pause = unref(
+      result.redials === true ? setTimeout(redial, REDIAL_PAUSE_MS) : setTimeout(repeat, PAUSE_MS),
+    );
   };
   const repeat = (): void => {
     clearTimeout(pause);

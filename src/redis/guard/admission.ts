@@ -18,6 +18,7 @@ import { GUARD_KEY } from "../../core/guard/guard-record.ts";
 import type { GuardTerms, NodeReply } from "../../ports/command.ts";
 import type { GuardReset, NodeLook, ServerClaim, ServerClaims } from "../../ports/node.ts";
 import type { ConfirmReply } from "../commands/exchange.ts";
+import { unref } from "../../runtime/global-timers.ts";
 import type { FactFinder } from "./fact-finder.ts";
 import type { GuardWarnings } from "./guard-warnings.ts";
 import { type GuardWriter, keyOf } from "./guard-writer.ts";
@@ -104,7 +105,7 @@ export class NodeAdmission {
     if (reply.kind !== "unknown" || reply.isFinal === true || !isOpenOn(connection)) return;
     const again = (): void => void this.admitIdle(terms, connection, Math.min(2 * pauseMs, LONGEST_PAUSE_MS));
     clearTimeout(this.#pause);
-    this.#pause = setTimeout(again, pauseMs).unref();
+    this.#pause = unref(setTimeout(again, pauseMs));
   }
 
   /** Runs the step for a command that the node may not grant. @returns its vote by `untilMs`, which is never a grant. */
