@@ -7,6 +7,8 @@ import { isBuiltin } from "node:module";
 import { dirname, extname } from "node:path";
 import { compileFunction } from "node:vm";
 import { build, type Plugin, transform } from "esbuild";
+import { optionalTypes, withOptionalTypes } from "./type-imports.ts";
+import { tsconfigTextOf, withDecoratorMetadata } from "./typescript.ts";
 
 /** What a bundle needs from the process that evaluates it. */
 interface Modules {
@@ -25,6 +27,8 @@ export type Instrument = (path: string, source: string) => string | Promise<stri
 interface Loader {
   readonly modules: Modules;
   readonly onBundle?: (name: string, source: string) => void;
+  /** Called for each file that gets decorator metadata. */
+  readonly onMetadata?: () => void;
   /** The imports that are left to `require` even if they are ES modules, so that processes can share them. */
   readonly sharedImports?: RegExp;
 }
@@ -49,9 +53,10 @@ export async function bundleModule(file: string, loader: Loader, instrument?: In
     supported: { "dynamic-import": false, "import-meta": false },
     logLevel: "silent",
     plugins: [
+      optionalTypes,
       ...(loader.sharedImports ? [leftToRequire(loader.sharedImports)] : []),
       runTimeImports,
-      sources(instrument),
+      sources(loader, instrument),
     ],
   });
   const body = `"use strict"; return (async () => {${outputFiles.map(({ text }) => text).join("")}\n})();`;
@@ -120,7 +125,7 @@ const runTimeImports: Plugin = {
   },
 };
 
-function sources(instrument?: Instrument): Plugin {
+function sources({ onMetadata }: Loader, instrument?: Instrument): Plugin {
   return {
     name: "sources",
     setup(bundler) {
@@ -129,9 +134,12 @@ function sources(instrument?: Instrument): Plugin {
         const loader = extname(path).endsWith("ts") ? "ts" : "js";
         if (path.endsWith(".node") || (/\.c?js$/.test(path) && compileCommonJs(path, original) !== undefined))
           return { contents: `module.exports = ${requireOf(path)}(${JSON.stringify(path)});` };
-        const contents = (await instrument?.(path, original)) ?? original;
+        const source = (await instrument?.(path, original)) ?? original;
+        const compiled = loader === "ts" ? withDecoratorMetadata(path, source) : undefined;
+        if (compiled !== undefined) onMetadata?.();
+        const contents = compiled === undefined ? source : withOptionalTypes(compiled);
         if (!/import\.meta|__dirname|__filename|\bimport\s*\(/.test(contents)) return { contents, loader };
-        return { contents: await located(path, contents, loader) };
+        return { contents: await located(path, contents, loader), loader };
       });
     },
   };
@@ -145,6 +153,7 @@ async function located(path: string, source: string, loader: "js" | "ts"): Promi
   const { code } = await transform(source, {
     loader,
     sourcefile: path,
+    ...(loader === "ts" && { tsconfigRaw: tsconfigTextOf(path) }),
     supported: { "dynamic-import": false },
     banner: `var __labMeta = __labModules.metaOf(${JSON.stringify(path)});`,
     define: {

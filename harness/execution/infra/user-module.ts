@@ -4,7 +4,9 @@ import { createRequire } from "node:module";
 import { dirname, extname, resolve } from "node:path";
 import { pathToFileURL } from "node:url";
 import { UsageError } from "../../model/errors.ts";
+import type { Bundle } from "./bundle.ts";
 import { packageRoot } from "./paths.ts";
+import { compilerOptionsOf, missingMetadataAdvice } from "./typescript.ts";
 
 const TYPESCRIPT = [".ts", ".mts", ".cts"];
 const JAVASCRIPT = [".js", ".mjs", ".cjs"];
@@ -47,9 +49,12 @@ export function userFile(path: string, what: string): string {
 
 async function load(file: string): Promise<unknown> {
   const url = pathToFileURL(file).href;
-  if (TYPESCRIPT.includes(extname(file)) || /\.[cm]?ts["'`]/.test(readFileSync(file, "utf8")))
-    await allowTypeScript();
+  if (usesTypeScript(file)) await allowTypeScript();
   return await import(url);
+}
+
+function usesTypeScript(file: string): boolean {
+  return TYPESCRIPT.includes(extname(file)) || /\.[cm]?ts["'`]/.test(readFileSync(file, "utf8"));
 }
 
 async function allowTypeScript(): Promise<void> {
@@ -63,6 +68,22 @@ async function allowTypeScript(): Promise<void> {
 
 /** Loads a module as the simulator does, which also accepts code that is written for a bundler. */
 export async function loadBundled(path: string): Promise<readonly object[]> {
+  return withDefaults(await (await bundled(path))());
+}
+
+/** tsx writes no decorator metadata. @returns the module as a bundle if it gets some there, and otherwise `undefined`. */
+export async function loadWithMetadata(path: string): Promise<readonly object[] | undefined> {
+  if (!usesTypeScript(path)) return undefined;
+  // A wrapper may lie outside the folder of the application's tsconfig.
+  const named = readFileSync(path, "utf8").match(/(?<=["'`])\.\.?\/[^"'`\n]*/g) ?? [];
+  const files = [path, ...named.map((name) => resolve(dirname(path), name))];
+  if (!files.some((file) => compilerOptionsOf(file).emitDecoratorMetadata === true)) return undefined;
+  let fileCount = 0;
+  const bundle = await bundled(path, () => void (fileCount += 1));
+  return fileCount === 0 ? undefined : withDefaults(await bundle());
+}
+
+async function bundled(path: string, onMetadata = (): void => undefined): Promise<Bundle> {
   const [{ bundleModule }] = await Promise.all([import("./bundle.ts"), allowTypeScript()]);
   const metaOf = (filename: string): object => ({
     url: pathToFileURL(filename).href,
@@ -70,7 +91,7 @@ export async function loadBundled(path: string): Promise<readonly object[]> {
     dirname: dirname(filename),
   });
   const modules = { globals: globalThis, createRequire, builtin: createRequire(import.meta.url), metaOf };
-  return withDefaults(await (await bundleModule(resolve(path), { modules }))());
+  return await bundleModule(resolve(path), { modules, onMetadata });
 }
 
 /** A module namespace, followed by its nested default exports. */
@@ -90,7 +111,8 @@ export function reasonOf(cause: unknown): string {
   if (needsBun(reason))
     return "Bun's Redis client is not supported, because the lab runs on Node.js. To test the lock, give it a client of ioredis or node-redis.";
   const name = missingPackage(reason);
-  if (name === undefined) return reason;
+  const advice = missingMetadataAdvice();
+  if (name === undefined) return advice === undefined ? reason : `${reason.replace(/\.$/, "")}. ${advice}`;
   const remedy =
     name === OURS
       ? `; install this copy of the lab in its folder: npm install --ignore-scripts "${packageRoot()}"`

@@ -1,5 +1,5 @@
 /** From the name of a strategy to the `create` of a lock: a library of the user's, or a module of the user's own. */
-import { loadBundled, loadUserModule, userFile } from "../../infra/user-module.ts";
+import { loadBundled, loadUserModule, loadWithMetadata, userFile } from "../../infra/user-module.ts";
 import { UsageError } from "../../../model/errors.ts";
 import {
   adapterClientOf,
@@ -28,6 +28,9 @@ export function assertLockIsThere(strategy: string): void {
 export async function loadLock(strategy: string): Promise<CreateLock> {
   const library = lockLibraryOf(strategy);
   if (library !== undefined) return createFromLibrary(library);
+  // An application that fails as a bundle may still work through tsx.
+  const decorated = await loadWithMetadata(userFile(strategy, LOCK)).catch(() => undefined);
+  if (decorated !== undefined) return exportedCreate(decorated, strategy);
   const exported = await loadUserModule(strategy, LOCK).catch((failure: unknown) =>
     // If both fail, the error of Node.js is the one that the user can reproduce.
     loadBundled(strategy).catch(() => {
