@@ -2,7 +2,7 @@
 import { Command } from "commander";
 import { withoutVariableValues } from "../modes/chaos/service-variables.ts";
 import type { CommandContext } from "../modes/context.ts";
-import { withoutPasswords } from "../report/failure.ts";
+import { withoutPasswords } from "../model/passwords.ts";
 import { plainText } from "../report/text.ts";
 import { shellWord } from "../runner/replay-command.ts";
 import { refuseExtraArguments, separatorHint } from "./options/missing-flag.ts";

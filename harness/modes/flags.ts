@@ -3,7 +3,7 @@ import type { BackendName } from "../execution/backends/backend.ts";
 import type { ExternalOptions } from "../execution/backends/external/external-cluster.ts";
 import type { ImageOptions } from "../execution/create-backend.ts";
 import { UsageError } from "../model/errors.ts";
-import { withoutPasswords } from "../report/failure.ts";
+import { withoutPasswords } from "../model/passwords.ts";
 
 export interface ExternalFlags {
   /** A number, or the nodes' addresses. */

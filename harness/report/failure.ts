@@ -1,5 +1,7 @@
-/** Turns an error into a one-line message and an exit code. */
+/** Turns an error into a message and an exit code. The message is one line, unless it quotes a user's program. */
 import { AdapterError, InfrastructureError, InterruptedError, UsageError } from "../model/errors.ts";
+import { withoutPasswords } from "../model/passwords.ts";
+import { PRINTED } from "../model/printed-output.ts";
 import { EXIT_CODES } from "./exit-code.ts";
 import { plainText, truncate } from "./text.ts";
 
@@ -9,11 +11,10 @@ export interface Failure {
 }
 
 export function failureFrom(cause: unknown): Failure {
-  if (cause instanceof AdapterError) {
-    const lines = withoutPasswords(cause.message).split("\n").map(plainText);
-    return { message: lines.join("\n"), exitCode: EXIT_CODES.usage };
-  }
-  const message = oneLine(cause instanceof Error ? cause.message : String(cause));
+  if (cause instanceof AdapterError)
+    return { message: plainLines(cause.message), exitCode: EXIT_CODES.usage };
+  const [own = "", printed] = (cause instanceof Error ? cause.message : String(cause)).split(PRINTED);
+  const message = oneLine(own) + (printed === undefined ? "" : PRINTED + plainLines(printed));
   if (cause instanceof UsageError) return { message, exitCode: EXIT_CODES.usage };
   if (cause instanceof InfrastructureError) return { message, exitCode: EXIT_CODES.infrastructure };
   if (cause instanceof InterruptedError) return { message, exitCode: EXIT_CODES.interrupted };
@@ -23,15 +24,12 @@ export function failureFrom(cause: unknown): Failure {
   };
 }
 
-const MESSAGE_LENGTH_MAX = 600;
+function plainLines(text: string): string {
+  return withoutPasswords(text).split("\n").map(plainText).join("\n");
+}
+
+const MESSAGE_LENGTH_MAX = 900;
 
 export function oneLine(text: string): string {
   return truncate(plainText(text).replaceAll(/\s+/g, " ").trim(), MESSAGE_LENGTH_MAX);
-}
-
-/** The password part of a URL. */
-const PASSWORD = /(:\/\/[^:@/,\s]*):[^@,\s]*@/g;
-
-export function withoutPasswords(text: string): string {
-  return text.replaceAll(PASSWORD, "$1:***@");
 }

@@ -2,6 +2,7 @@
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
+import { writeDecoratedApp } from "../execution/whole-stack/applications.fixture.ts";
 import { useLockFolder } from "../execution/whole-stack/locks.fixture.ts";
 import { redlockLab } from "./redlock-lab.fixture.ts";
 import { sample } from "../sample.ts";
@@ -43,6 +44,23 @@ describe.concurrent.each(sample(["simulated"], ["simulated", "local"]))("on %s",
 
     expect(exitCode, out + err).toBe(0);
   });
+
+  test("an application gets its decorator metadata", async () => {
+    const { exitCode, out, err } = await run(writeDecoratedApp({ folder, lock, write }, backend), backend);
+
+    expect(exitCode, out + err).toBe(0);
+  });
+
+  test.each(["process.exit(1)", 'throw new Error("bad settings")'])(
+    "the user reads what an application printed before %s",
+    async (end) => {
+      const top = `console.log("\\x1b[31mSet REGION.\\nCACHE is redis://:secret@cache"); ${end};`;
+      const { exitCode, out, err } = await run(lock({ top }, `${backend}-ends-${end.length}.mjs`), backend);
+
+      expect(out + err).toMatch(/ Set REGION\.\s+CACHE is redis:\/\/:\*\*\*@cache/);
+      expect(exitCode).toBeGreaterThanOrEqual(64);
+    },
+  );
 
   test.each([
     ["needs a Redis Cluster", CLUSTER],

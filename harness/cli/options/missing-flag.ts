@@ -6,7 +6,7 @@ import { BACKEND_NAMES } from "../../execution/backends/backend.ts";
 import { UsageError } from "../../model/errors.ts";
 import { ALLOWANCE_NAMES } from "../../model/plan/allowance.ts";
 import { shellWord } from "../../runner/replay-command.ts";
-import { withoutPasswords } from "../../report/failure.ts";
+import { withoutPasswords } from "../../model/passwords.ts";
 
 const oneOf = (names: readonly string[]): RegExp => new RegExp(`^(${names.join("|")})$`);
 

@@ -35,6 +35,8 @@ export interface Backend {
   readonly isDeterministic: boolean;
   /** Default settings of this backend. Scenarios and options override them. */
   readonly settings?: Partial<LabSettings>;
+  /** Returns advice if something that the user can change has slowed the last runs. */
+  readonly whySlow?: () => string | undefined;
   /** Returns the reason why the plan cannot run here, or `undefined` if it can. */
   readonly whyNot: (plan: RunPlan) => string | undefined;
   /**

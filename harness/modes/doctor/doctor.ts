@@ -21,7 +21,7 @@ import { DEFAULT_SETTINGS } from "../../model/plan/lab-settings.ts";
 import { textTable } from "../../report/table.ts";
 import { jsonText, paragraphs, WIDTH_DEFAULT, wrapLines } from "../../report/text.ts";
 import type { DoctorOptions } from "../context.ts";
-import { withoutPasswords } from "../../report/failure.ts";
+import { withoutPasswords } from "../../model/passwords.ts";
 import { externalOptionsFrom } from "../flags.ts";
 
 const ALL_FOUND = 0;

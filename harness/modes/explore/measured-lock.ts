@@ -29,6 +29,8 @@ export function* measuringForSearch(
     ...measured
   } = yield* measuring({ backend, strategy, nodeCount });
   say(sentence);
+  const whySlow = backend.whySlow?.();
+  if (whySlow !== undefined) say(whySlow);
   const hasSeveral =
     backend.isDeterministic && (yield* servesSeveralResources({ ...options, ...measured }, backend));
   if (backend.isDeterministic && !hasSeveral && hasNoLease !== true)

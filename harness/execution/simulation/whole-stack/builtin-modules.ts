@@ -7,8 +7,9 @@ import { randomBytes } from "node:crypto";
 import fs from "node:fs";
 import { createRequire } from "node:module";
 import { promisify } from "node:util";
-import { orCallback, unsupported } from "./node-api.ts";
-import { currentProcess, escape, OTHER_SERVER_ADVICE } from "./node-process.ts";
+import { IdleResolver, IdleUdpSocket, sending } from "./idle-clients.ts";
+import { orCallback, print, unsupported } from "./node-api.ts";
+import { currentProcess, escape, OTHER_SERVER_ADVICE, outsideTurn } from "./node-process.ts";
 import { connect, HOST, isLocalHost, VirtualSocket } from "./virtual-socket.ts";
 
 /** The modules of the process that asks. */
@@ -17,7 +18,22 @@ interface Importer {
   builtin(name: string): unknown;
 }
 
-const requireReal = createRequire(import.meta.url);
+const nodeRequire = createRequire(import.meta.url);
+
+/**
+ * Under Yarn's Plug'n'Play, `require` and file reads run Yarn's code, which closes its archives on a timer.
+ * It must get the real clock and the real timers.
+ */
+const requireReal = (name: string): unknown => outsideTurn((): unknown => nodeRequire(name));
+
+function realRead(name: string): (...given: unknown[]) => unknown {
+  const read = (...given: unknown[]): unknown =>
+    outsideTurn((): unknown => {
+      const readSync: unknown = Reflect.get(fs, `${name}Sync`);
+      return typeof readSync === "function" ? Reflect.apply(readSync, fs, given) : undefined;
+    });
+  return name === "realpath" ? Object.assign(read, { native: read }) : read;
+}
 
 /** Modules that are pure, or that `installVirtualApi` has patched. */
 const SUPPORTED =
@@ -31,10 +47,13 @@ const SUPPORTED_FUNCTIONS: Readonly<Record<string, RegExp>> = {
   async_hooks: /^AsyncResource$/,
   crypto:
     /^(random(UUID|Bytes|Int|Fill|FillSync)|getRandomValues|create(Hash|Hmac|Cipheriv|Decipheriv|SecretKey)|hash|Hash|Hmac|get(Hashes|Ciphers|Fips)|(pbkdf2|scrypt|hkdf)Sync|timingSafeEqual)$/,
-  fs: new RegExp(`^((${FILE_READS.join("|")}|exists)Sync|Dirent|Stats)$`),
+  fs: /^(Dirent|Stats)$/,
+  http: /^(Agent|Server|createServer|validateHeader.*)$/,
+  https: /^(Agent|Server|createServer)$/,
   module: /^isBuiltin$/,
-  net: /^(isIP|getDefault|BlockList|SocketAddress)/,
+  net: /^(isIP|getDefault|BlockList|SocketAddress|Server|createServer)/,
   os: /^(?!freemem|loadavg|setPriority)/,
+  tls: /^(createSecureContext|getCiphers|getCACertificates)$/,
   tty: /^isatty$/,
   v8: /^(de)?serialize$/,
   zlib: /Sync$|^crc32$/,
@@ -82,20 +101,19 @@ class TrackedStorage extends AsyncLocalStorage<unknown> {
 
 /** The callback forms of the reads. Each takes one turn of the event loop and no time. */
 const reads = FILE_READS.map((name) => {
-  const read = orCallback((...given: unknown[]): unknown => {
-    const readSync: unknown = Reflect.get(fs, `${name}Sync`);
-    return typeof readSync === "function" ? Reflect.apply(readSync, fs, given) : undefined;
-  });
+  const read = orCallback(realRead(name));
   return [name, name === "realpath" ? Object.assign(read, { native: read }) : read] as const;
 });
 
-function exists(path: string, callback: (isThere: boolean) => void): void {
-  setImmediate(callback, fs.existsSync(path));
+function exists(path: string, callback: (isThere: unknown) => void): void {
+  setImmediate(callback, realRead("exists")(path));
 }
 
 /** Loggers write to standard output by its descriptor. */
-function discardOutput(descriptor: number, data: string | Buffer): number {
-  return descriptor === 1 || descriptor === 2 ? Buffer.byteLength(data) : escape("it writes to a file");
+function writeOutput(descriptor: number, data: string | Buffer): number {
+  if (descriptor !== 1 && descriptor !== 2) escape("it writes to a file");
+  print(data);
+  return Buffer.byteLength(data);
 }
 
 function resolveHost(host: string, options?: { readonly all?: boolean }): unknown {
@@ -118,15 +136,19 @@ const lookupAsync = promisify(orCallback(resolveHost));
 const REPLACEMENTS: Readonly<Record<string, object>> = {
   async_hooks: { AsyncLocalStorage: TrackedStorage },
   crypto: { pseudoRandomBytes: (...given: Parameters<typeof randomBytes>) => randomBytes(...given) },
-  dns: { lookup: Object.assign(lookup, { [promisify.custom]: lookupAsync }) },
-  "dns/promises": { lookup: lookupAsync },
+  dgram: { Socket: IdleUdpSocket, createSocket: () => new IdleUdpSocket() },
+  dns: { Resolver: IdleResolver, lookup: Object.assign(lookup, { [promisify.custom]: lookupAsync }) },
+  "dns/promises": { Resolver: IdleResolver, lookup: lookupAsync },
   fs: {
     ...Object.fromEntries(reads),
-    exists: Object.assign(exists, { [promisify.custom]: promisify(orCallback(fs.existsSync)) }),
-    write: orCallback(discardOutput),
-    writeSync: discardOutput,
+    ...Object.fromEntries([...FILE_READS, "exists"].map((name) => [`${name}Sync`, realRead(name)])),
+    exists: Object.assign(exists, { [promisify.custom]: promisify(orCallback(realRead("exists"))) }),
+    write: orCallback(writeOutput),
+    writeSync: writeOutput,
   },
   "fs/promises": Object.fromEntries(reads.map(([name, read]) => [name, promisify(read)])),
+  http: { request: sending("request of node:http"), get: sending("get of node:http") },
+  https: { request: sending("request of node:https"), get: sending("get of node:https") },
   net: { Socket: VirtualSocket, Stream: VirtualSocket, connect, createConnection: connect },
   tls: { connect: unsupported("connect of node:tls", `Turn TLS off for the test. ${OTHER_SERVER_ADVICE}`) },
   worker_threads: { isMainThread: true, threadId: 0, parentPort: null, workerData: null },

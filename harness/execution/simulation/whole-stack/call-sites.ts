@@ -5,13 +5,17 @@
  * all ES modules of a lock are one bundle, so a frame would name the bundle and not the library's own file.
  */
 import { existsSync } from "node:fs";
-import { resolve } from "node:path";
-import { pathToFileURL } from "node:url";
+import { relative, resolve } from "node:path";
+import { fileURLToPath, pathToFileURL } from "node:url";
 
 type Formatter = (error: Error, sites: NodeJS.CallSite[]) => unknown;
 
 /** The default of Node.js. */
 const FRAMES_MAX = 10;
+/** Enough to get through a client library to the application. */
+const CALLER_FRAMES_MAX = 40;
+/** The simulator's own frames stand between a virtual function and the code that has called it. */
+const OWN_FOLDER = new URL(".", import.meta.url).href;
 const READS_STACKS = /\.stack\b|\bprepareStackTrace\b|[{,]\s*stack\s*[,}]/;
 
 /** The files of each bundle, by the line at which they begin. */
@@ -37,17 +41,35 @@ export function noteBundle(name: string, source: string): void {
   noteSource(source);
 }
 
-/** The file of each frame of the present stack, innermost first. */
+/** The file of each frame of the present stack, innermost first, without those of Node.js and the simulator. */
 export function callerFiles(): readonly string[] {
   const { stackTraceLimit } = Error;
   const format: unknown = Reflect.get(Error, "prepareStackTrace");
   let files: readonly string[] = [];
-  Error.stackTraceLimit = FRAMES_MAX;
+  Error.stackTraceLimit = CALLER_FRAMES_MAX;
   Error.prepareStackTrace = (_, sites) => (files = sites.map((site) => inOwnFile(site).getFileName() ?? ""));
   // V8 formats the stack when it is first read.
   Reflect.get(new Error(), "stack");
   Object.assign(Error, { stackTraceLimit, prepareStackTrace: format });
-  return files;
+  return files.filter((one) => one !== "" && !one.startsWith(OWN_FOLDER) && !one.startsWith("node:"));
+}
+
+export function packageOfFile(file: string): string | undefined {
+  return /.*node_modules\/((?:@[^/]+\/)?[^/]+)/.exec(file.replaceAll("\\", "/"))?.[1];
+}
+
+/** Names the file that has made the present call. For a package, it also names the application's file behind that. */
+export function callerSentence(): string | undefined {
+  const files = callerFiles()
+    .map((file) => (file.startsWith("file:") ? fileURLToPath(file) : file))
+    .filter((file) => !file.endsWith(" (bundled)"));
+  const [first] = files;
+  if (first === undefined) return undefined;
+  const name = packageOfFile(first);
+  if (name === undefined) return `The call is in ${relative(".", first)}`;
+  const own = files.find((file) => packageOfFile(file) === undefined);
+  const user = own === undefined ? "" : `, and came from ${relative(".", own)}`;
+  return `The call is in the package ${name} (${relative(".", first)})${user}`;
 }
 
 /** A library saves `Error.prepareStackTrace`, sets its own, and restores the saved one. Each gets corrected frames. */

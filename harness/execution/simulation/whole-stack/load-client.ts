@@ -113,7 +113,9 @@ async function loadForeign(
       onBundle: noteBundle,
       sharedImports: SHARED_IMPORTS,
     };
-    const bundle = await bundleModule(userFile(strategy, "lock"), host, instrument).catch(fail);
+    const timed: Instrument = async (path, source) =>
+      `${(await instrument?.(path, source)) ?? source}\n;__labModules.evaluated(${JSON.stringify(path)});`;
+    const bundle = await bundleModule(userFile(strategy, "lock"), host, timed).catch(fail);
     return async () => exportedCreate(withDefaults(await bundle().catch(fail)), strategy);
   }
   const files = { ioredis: userPackage(library, "ioredis").file, own: userPackage(library).file };

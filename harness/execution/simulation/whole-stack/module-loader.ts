@@ -9,8 +9,10 @@ import { dirname, extname, join } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { transformSync } from "esbuild";
 import { type Code, compileCommonJs } from "../../infra/bundle.ts";
+import { tsconfigTextOf, withDecoratorMetadata } from "../../infra/typescript.ts";
 import { builtinModule } from "./builtin-modules.ts";
 import { noteSource } from "./call-sites.ts";
+import { ImportCosts } from "./import-costs.ts";
 import { escape, type NodeProcess, outsideTurn, runningProcess } from "./node-process.ts";
 import { privateGlobals } from "./private-globals.ts";
 
@@ -26,6 +28,7 @@ type Require = ((specifier: string) => unknown) & { readonly resolve: (specifier
 export class ModuleLoader {
   /** Called for every module that is loaded, as a sign of life. */
   readonly onLoad: () => void;
+  readonly costs = new ImportCosts();
   readonly #byProcess = new WeakMap<NodeProcess, Modules>();
   readonly #shared = new Modules(this);
   /** The methods of the shared exports, as they were loaded. */
@@ -130,6 +133,11 @@ export class Modules {
     return this.#builtins.get(name);
   }
 
+  /** Call when the last line of a file has run. */
+  evaluated(file: string): void {
+    this.#loader.costs.charge(file);
+  }
+
   evaluate(file: string): unknown {
     const known = this.#cache[file];
     if (known !== undefined) return known.exports;
@@ -165,6 +173,7 @@ export class Modules {
       throw error;
     }
     module.loaded = true;
+    this.evaluated(file);
     return module.exports;
   }
 }
@@ -236,8 +245,10 @@ const compiled = memoized((file): { readonly code: Code; readonly usesMeta: bool
 
 function toCommonJs(sourcefile: string, source: string, isTyped: boolean): string {
   try {
-    return transformSync(source, {
+    const decorated = isTyped ? withDecoratorMetadata(sourcefile, source) : undefined;
+    return transformSync(decorated ?? source, {
       sourcefile,
+      ...(isTyped && { tsconfigRaw: tsconfigTextOf(sourcefile) }),
       loader: isTyped ? "ts" : "js",
       format: "cjs",
       target: `node${process.versions.node}`,

@@ -10,6 +10,8 @@ import timerPromises from "node:timers/promises";
 import { inspect, promisify } from "node:util";
 import { HTTP_ADVICE, isRedisOverHttp } from "../../clients/module/connecting.ts";
 import { UpstashFetch } from "../../clients/module/upstash.ts";
+import { UsageError } from "../../../model/errors.ts";
+import { callerSentence } from "./call-sites.ts";
 import { currentProcess, escape, runningProcess, type TimerKind, VirtualTimer } from "./node-process.ts";
 
 type AnyFunction = (...given: never[]) => unknown;
@@ -243,6 +245,21 @@ export function orCallback(compute: AnyFunction): AnyFunction {
   };
 }
 
+function refuseExit(): never {
+  const node = currentProcess();
+  const advice =
+    "If a setting is missing, set it and run the lab again. Otherwise make the lock throw an error instead.";
+  const sentences = ["Your application called process.exit", callerSentence() ?? [], advice].flat();
+  const error = new UsageError(sentences.join(". ") + node.output.quote);
+  node.fail(error);
+  throw error;
+}
+
+/** Keeps what the running process writes to standard output or standard error. */
+export function print(data: unknown): void {
+  runningProcess()?.output.add(String(data instanceof Uint8Array ? Buffer.from(data) : data));
+}
+
 /** Real listeners would outlive the run, and no signal is ever delivered. Only those for rejections have an effect. */
 function installListeners(): void {
   const forRejections =
@@ -254,10 +271,6 @@ function installListeners(): void {
     };
   const add = forRejections((listeners, listener) => listeners.add(listener));
   const remove = forRejections((listeners, listener) => listeners.delete(listener));
-  const refuseExit = unsupported(
-    "process.exit",
-    "Make the lock throw an error instead. If it exits because a setting is missing, set that.",
-  );
   redirect(process, {
     on: add,
     addListener: add,
@@ -288,12 +301,13 @@ function installProcess(builtinModule: (name: string) => unknown): void {
     emitWarning: () => undefined,
   });
   refuse(process, "process.", ["kill", "dlopen"]);
-  const discard = (...given: unknown[]): boolean => {
+  const write = (...given: unknown[]): boolean => {
+    print(given[0]);
     const callback = given.at(-1);
     if (typeof callback === "function") process.nextTick(callback);
     return true;
   };
-  for (const output of [process.stdout, process.stderr]) redirect(output, { write: discard });
+  for (const output of [process.stdout, process.stderr]) redirect(output, { write });
   // The same history on every machine.
   for (const name of ["pid", "platform"] as const) {
     const real = process[name];

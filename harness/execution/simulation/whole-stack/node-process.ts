@@ -5,12 +5,14 @@
 import { AsyncResource } from "node:async_hooks";
 import { CONNECT_ADVICE } from "../../clients/module/connecting.ts";
 import { UsageError } from "../../../model/errors.ts";
+import { PrintedOutput } from "../../../model/printed-output.ts";
 import type { RandomStream } from "../../../model/random-stream.ts";
 import { UpstashFetch } from "../../clients/module/upstash.ts";
 import type { Callback, EventQueue } from "../engine/event-queue.ts";
 import type { FaultyLink } from "../engine/network/link.ts";
 import type { Sleeper, VirtualProcess } from "../engine/process/virtual-process.ts";
 import { ProcessFailure } from "../engine/simulated-run.ts";
+import { callerSentence } from "./call-sites.ts";
 import { packageOfRejection, traced } from "./timer-origins.ts";
 import { withRef } from "./with-ref.ts";
 
@@ -88,7 +90,11 @@ export function currentProcess(): NodeProcess {
 
 /** Ends the run, even if the lock catches the error. */
 export function escape(reason: string, advice?: string): never {
-  const error = new EscapeError(reason, advice);
+  const caller = callerSentence();
+  const error = new EscapeError(
+    caller === undefined ? reason : `${reason.replace(/\.$/, "")}. ${caller}`,
+    advice,
+  );
   (running ?? interrupted)?.fail(error);
   throw error;
 }
@@ -97,6 +103,7 @@ export class NodeProcess {
   readonly parts: NodeProcessParts;
   readonly pid: number;
   readonly platform = "linux";
+  readonly output = new PrintedOutput();
   readonly handles = new Set<Handle>();
   /** The instances of AsyncLocalStorage in use. Node.js retains them until they are disabled. */
   readonly storages = new Set<{ disable(): void }>();

@@ -79,7 +79,10 @@ export class StackWorker implements SimulatedWorker {
         Promise.resolve(members.map(({ parts }) => parts.node.server.findKeys())),
       ).then(
         (client) => (this.client = client),
-        (error: unknown) => this.node.fail(error instanceof Error ? error : new Error(String(error))),
+        (error: unknown) => {
+          if (error instanceof UsageError) error.message += this.node.output.quote;
+          this.node.fail(error instanceof Error ? error : new Error(String(error)));
+        },
       );
     });
   }

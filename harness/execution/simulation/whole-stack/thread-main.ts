@@ -44,13 +44,17 @@ async function loadStack(strategy: string): Promise<LoadedStack> {
     const loader = new ModuleLoader(() => Atomics.load(signals, TURNS) > 0 && onTurn());
     const [prepareClient, lua] = await Promise.all([loadStrategy(strategy, loader, hooks), loadLua()]);
     hooks.onLua?.(lua);
+    const isForeign = isForeignLock(strategy);
     return {
       prepareClient,
       lua,
-      onTurn,
+      onTurn: () => {
+        onTurn();
+        if (isForeign) loader.costs.restart();
+      },
       onExecuted: hooks.onExecuted,
       loader,
-      isWarm: !isForeignLock(strategy),
+      isWarm: !isForeign,
     };
   } finally {
     await stop();
@@ -74,11 +78,16 @@ function runWarm(plan: RunPlan, stack: LoadedStack): SimulationResult {
   return run(plan, stack);
 }
 
-function run(plan: RunPlan, stack: Stack): SimulationResult {
+function run(plan: RunPlan, stack: LoadedStack): SimulationResult {
   let environment: StackEnvironment | undefined;
   onTurn();
   try {
-    const result = simulateIn(plan, (parts) => (environment = new StackEnvironment(parts, stack)));
+    const result = simulateIn(plan, (parts) => {
+      environment = new StackEnvironment(parts, stack);
+      stack.loader.costs.restart();
+      return environment;
+    });
+    stack.loader.costs.endRun(plan.workers.length);
     if (environment?.escape !== undefined) throw environment.escape;
     return result;
   } catch (error) {
@@ -123,7 +132,10 @@ function serve(request: Request): void {
   const before = process.getActiveResourcesInfo();
   let answer: Answer;
   try {
-    answer = { result: withTimerOrigins(() => runWarm(request, stack)) };
+    answer = {
+      result: withTimerOrigins(() => runWarm(request, stack)),
+      slowImports: stack.loader.costs.advice,
+    };
   } catch (error) {
     answer = failure(error);
   }

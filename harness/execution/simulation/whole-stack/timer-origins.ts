@@ -4,11 +4,9 @@
  */
 import { AsyncLocalStorage } from "node:async_hooks";
 import { promiseHooks } from "node:v8";
-import { callerFiles } from "./call-sites.ts";
+import { callerFiles, packageOfFile } from "./call-sites.ts";
 
 const origin = new AsyncLocalStorage<string | undefined>();
-/** The simulator's own frames stand between a timer and the code that has asked for it. */
-const OWN_FOLDER = new URL(".", import.meta.url).href;
 const creators = new WeakMap<object, string>();
 let isTracing = false;
 let hasRejected = false;
@@ -40,10 +38,7 @@ export function traced(callback: () => void): () => void {
 }
 
 function callingPackage(): string | undefined {
-  const file = callerFiles().find(
-    (one) => one !== "" && !one.startsWith(OWN_FOLDER) && !one.startsWith("node:"),
-  );
-  const name = /.*node_modules\/((?:@[^/]+\/)?[^/]+)/.exec(file?.replaceAll("\\", "/") ?? "")?.[1];
+  const name = packageOfFile(callerFiles()[0] ?? "");
   return name === "redlock-lab" ? undefined : name;
 }
 

@@ -40,6 +40,7 @@ export type Request = RunPlan | "report";
 
 export interface Answer {
   readonly result?: SimulationResult;
+  readonly slowImports?: string | undefined;
   readonly report?: unknown;
   readonly error?: Pick<Error, "name" | "message">;
   /** The thread has real work pending, and must not be used again. */
@@ -55,6 +56,8 @@ const TURN_LIMIT_MS = 10_000;
 const LOAD_LIMIT_MS = 120_000;
 
 export class WholeStack {
+  /** For the lock of the last run: says which import costs most, if its imports are slow. */
+  slowImports: string | undefined;
   readonly #options: WholeStackOptions;
   #thread: Thread | undefined;
 
@@ -71,7 +74,8 @@ export class WholeStack {
     if (!isWholeStack(plan.strategy)) return simulate(plan);
     const reason = whyNotOnWholeStack(plan);
     if (reason !== undefined) throw new UsageError(`${plan.strategy} cannot run this schedule: ${reason}`);
-    const { result } = this.#ask(plan);
+    const { result, slowImports } = this.#ask(plan);
+    this.slowImports = slowImports;
     if (result === undefined) throw new Error("the simulation thread sent no result");
     return result;
   };
@@ -133,8 +137,10 @@ export class WholeStack {
   }
 }
 
+const usual = new WholeStack();
+
 /** `simulate` for every strategy. The thread starts on first use and does not keep the process alive. */
-export const simulateAny = new WholeStack().simulate;
+export const simulateAny = usual.simulate;
 
 function whyNotAsProcedures({ strategy, workers }: RunPlan): string | undefined {
   return workers.some(({ client }) => client !== undefined)
@@ -151,6 +157,7 @@ export function createSimulatedBackend(): Backend {
   const backend = createProcedureBackend(simulateAny);
   return {
     ...backend,
+    whySlow: () => usual.slowImports,
     whyNot: (plan) =>
       backend.whyNot(plan) ??
       (isWholeStack(plan.strategy) ? whyNotOnWholeStack(plan) : whyNotAsProcedures(plan)),

@@ -1,7 +1,7 @@
 /** The lab's end of one worker process. */
 import { type ChildProcess, spawn } from "node:child_process";
 import type { Readable, Writable } from "node:stream";
-import { isForeignLock } from "../../../../model/locks/libraries.ts";
+import { isForeignLock, isLockPath } from "../../../../model/locks/libraries.ts";
 import {
   isWorkerMessage,
   type WorkerGo,
@@ -16,6 +16,7 @@ import { bundledFile } from "../../../infra/paths.ts";
 import { type ProcessLedger, RUN_LABEL, signalGroup } from "../../../infra/supervisor/supervised.ts";
 import { AdapterError, InfrastructureError, UnsupportedError, UsageError } from "../../../../model/errors.ts";
 import { PATIENCE_MS } from "../../../../model/patience.ts";
+import { PrintedOutput } from "../../../../model/printed-output.ts";
 import type { Step } from "../../../../model/faults/trigger.ts";
 import type { WorkerEvent, WorkerId } from "../../../../model/history/event.ts";
 
@@ -52,6 +53,7 @@ export class WorkerProcess {
   readonly #goOn: Writable;
   readonly #exited: Promise<void>;
   readonly #ready: Promise<WorkerReady>;
+  readonly #output = new PrintedOutput();
   #isBusy = false;
   #isStopped = false;
   #isEnding = false;
@@ -64,12 +66,12 @@ export class WorkerProcess {
     // Its own process group: faults also reach its adapter, and a terminal's Ctrl-C reaches only the lab.
     this.#child = spawn(process.execPath, [bundledFile(ENTRY)], {
       detached: true,
-      stdio: ["pipe", "ignore", "pipe", "pipe", "pipe"],
+      stdio: ["pipe", isLockPath(init.strategy) ? "pipe" : "ignore", "pipe", "pipe", "pipe"],
       env: { ...environmentFor(init), ...wallClock?.environment, [RUN_LABEL]: options.runLabel },
     });
     // A failed spawn shows as a missing pid below. A failed signal means that the process is gone.
     this.#child.on("error", () => undefined);
-    const [input, , errors, events, goOn] = this.#child.stdio;
+    const [input, output, errors, events, goOn] = this.#child.stdio;
     if (
       this.#child.pid === undefined ||
       !isWritable(input) ||
@@ -87,7 +89,9 @@ export class WorkerProcess {
     // Writes to a killed worker fail; that is expected.
     input.on("error", () => undefined);
     goOn.on("error", () => undefined);
+    output?.setEncoding("utf8").on("data", this.#output.add);
     errors.setEncoding("utf8").on("data", (text: string) => {
+      this.#output.add(text);
       this.#stderr = (this.#stderr + text).slice(-STDERR_KEPT_CHARS);
     });
     ledger.watchProcess(this.pid);
@@ -166,7 +170,8 @@ export class WorkerProcess {
         reject(fault);
         onFault(fault);
       };
-      const failed = (why: string): Error => new InfrastructureError(`Worker ${this.id} failed: ${why}.`);
+      const failed = (why: string): Error =>
+        new InfrastructureError(`Worker ${this.id} failed: ${why}.${this.#output.quote}`);
       const limitMs = init.adapterCommand === undefined ? READY_TIMEOUT_MS : ADAPTER_READY_TIMEOUT_MS;
       const timer = setTimeout(() => fail(failed("it was not ready in time")), limitMs);
       onJsonLine(events, (message) => {
@@ -179,11 +184,12 @@ export class WorkerProcess {
         if (message.kind === "ready") resolve(message);
         if (message.kind !== "fault") return;
         const { sentence, because } = message;
-        fail(because === undefined ? failed(sentence) : new FAULTS[because](sentence));
+        const quote = because === "misuse" && isLockPath(init.strategy) ? this.#output.quote : "";
+        fail(because === undefined ? failed(sentence) : new FAULTS[because](sentence + quote));
       });
       void this.#exited.then(() => {
         clearTimeout(timer);
-        if (!this.#isEnding) fail(failed(`it exited unexpectedly${lastLine(this.#stderr)}`));
+        if (!this.#isEnding) fail(failed("it exited unexpectedly"));
       });
     });
   }
@@ -194,11 +200,6 @@ function environmentFor({ strategy, nodes, counterUrl }: WorkerInit): NodeJS.Pro
   const usesTls =
     nodes.some(({ tlsHost }) => tlsHost !== undefined) || counterUrl?.startsWith("rediss:") === true;
   return usesTls || isForeignLock(strategy) ? process.env : withoutExtraCertificates(process.env);
-}
-
-function lastLine(text: string): string {
-  const line = text.trim().split("\n").at(-1) ?? "";
-  return line === "" ? "" : ` (${line})`;
 }
 
 function isReadable(stream: unknown): stream is Readable {

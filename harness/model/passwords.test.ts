@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { withoutPasswords } from "./failure.ts";
+import { withoutPasswords } from "./passwords.ts";
 
 describe("withoutPasswords", () => {
   test("hides the password of every address, and nothing else", () => {

@@ -1,0 +1,54 @@
+/**
+ * A logger may import a cloud SDK or a StatsD client, which builds an HTTP agent or a UDP socket as it loads.
+ * Building one is harmless. The run ends only when something would leave the simulation.
+ */
+import dns from "node:dns";
+import { EventEmitter } from "node:events";
+import http from "node:http";
+import https from "node:https";
+import net from "node:net";
+import { unsupported } from "./node-api.ts";
+import { HOST } from "./virtual-socket.ts";
+import { withRef } from "./with-ref.ts";
+
+const ADVICE =
+  "If the lock does not need this traffic, turn it off for the test. Otherwise use run --backend local.";
+
+/** Stands in for a function that sends something. */
+export const sending = (name: string): (() => never) => unsupported(name, ADVICE);
+
+// Agents and servers are the real classes, because packages extend them. Only these methods open a socket.
+Object.assign(http.Agent.prototype, { createConnection: sending("a connection of an HTTP agent") });
+Object.assign(https.Agent.prototype, { createConnection: sending("a connection of an HTTPS agent") });
+Object.assign(net.Server.prototype, { listen: sending("listen of a server") });
+
+export class IdleUdpSocket extends withRef(EventEmitter) {
+  readonly send = sending("send of a UDP socket");
+  readonly sendto = this.send;
+  readonly bind = this.#step("listening");
+  /** UDP has no handshake, so this sends nothing. */
+  readonly connect = this.#step("connect");
+  readonly close = this.#step("close");
+  readonly address = (): net.AddressInfo => ({ address: HOST, family: "IPv4", port: 0 });
+
+  #step(event: string): (...given: unknown[]) => this {
+    return (...given) => {
+      const callback = given.at(-1);
+      if (typeof callback === "function") this.once(event, () => void Reflect.apply(callback, this, []));
+      process.nextTick(() => this.emit(event));
+      return this;
+    };
+  }
+}
+
+for (const name of ["disconnect", "setBroadcast", "setTTL", "setRecvBufferSize", "setSendBufferSize"])
+  Reflect.set(IdleUdpSocket.prototype, name, () => undefined);
+
+export class IdleResolver {
+  readonly setServers = (): void => undefined;
+  readonly getServers = (): string[] => [];
+  readonly cancel = (): void => undefined;
+}
+
+for (const name of Object.keys(dns).filter((one) => /^(resolve|reverse)/.test(one)))
+  Reflect.set(IdleResolver.prototype, name, sending(`${name} of a DNS resolver`));

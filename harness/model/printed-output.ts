@@ -1,0 +1,25 @@
+/** An application that lacks a setting often prints its name, and then exits or throws. The lab's error quotes that text. */
+import { withoutPasswords } from "./passwords.ts";
+
+const KEPT_CHARS = 4000;
+const LINES_MAX = 30;
+const COLOUR = /\p{Cc}\[[\d;]*m/gu;
+
+/** In an error's message, what follows this is the application's own text, whose lines must stay apart. */
+export const PRINTED = "\nBefore that, it printed:\n";
+
+export class PrintedOutput {
+  #text = "";
+
+  readonly add = (text: string): void => {
+    this.#text = (this.#text + text).slice(-KEPT_CHARS);
+  };
+
+  /** The last lines, to end a message with. Empty if nothing was printed. */
+  get quote(): string {
+    const lines = withoutPasswords(this.#text.replaceAll(COLOUR, ""))
+      .split(/\r?\n/)
+      .filter((line) => line.trim() !== "");
+    return lines.length === 0 ? "" : `${PRINTED}  ${lines.slice(-LINES_MAX).join("\n  ")}`;
+  }
+}
