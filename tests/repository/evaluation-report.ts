@@ -34,7 +34,11 @@ export function pricedWithExample(stored: Evaluation): Evaluation {
 export function shippedFiles(evaluation: Evaluation, readme: string): Readonly<Record<string, string>> {
   if (!README_PART.test(readme)) throw new Error("README.md lacks the comments that mark its table.");
   const decision = decisionOf(resultsOf(evaluation).candidates, evaluation.parameters);
-  const answer = paragraphs([...answerMarkdown(decision), tableMarkdown(decision)]);
+  const figures = decision.figures.filter(([label]) => !label.endsWith(" cost"));
+  const answer = paragraphs([
+    ...answerMarkdown(decision),
+    tableMarkdown({ ...decision, figures, operations: [] }),
+  ]);
   return {
     "reports/evaluation.json": evaluationJson(evaluation),
     "reports/evaluation.md": evaluationMarkdown(evaluation),

@@ -30,6 +30,11 @@ const LEASE_LABELS = [
   ["holdMs", "Seconds of work under the lock"],
 ] as const;
 
+const FAULT_LABELS: Readonly<Record<string, string>> = {
+  "two-servers-lost": "Two servers fail together",
+  "empty-restart": "An empty restart, or a planned Redis failover",
+};
+
 const NEEDS: readonly (readonly [need: Need, label: string])[] = [
   ["unstated", "What is the lock for?"],
   ["efficiency", "A duplicate only wastes work"],
@@ -71,9 +76,7 @@ export function Numbers({ initial, onChange }: Props): VNode {
             .filter((fault) => fault !== "none")
             .map((fault) => (
               <NumberInput
-                label={
-                  capital(faultsText([fault])) + (fault === "empty-restart" ? " or planned failover" : "")
-                }
+                label={FAULT_LABELS[fault] ?? capital(faultsText([fault]))}
                 field={`faultsPerYear.${faultName(fault)}`}
                 unit={1}
                 initial={initial.faultsPerYear?.[fault]}

@@ -319,6 +319,22 @@ export const CANDIDATES: readonly Candidate[] = [
   },
 ];
 
+/**
+ * Redlock competes with its restart guard, so ZooKeeper competes with its own. No other column has such a setting:
+ * one Redis grants nothing while its guard waits, and Sentinel can lose a lock in a failover even with WAIT.
+ */
+export const SAFE_RESTART = {
+  plain: "zookeeper",
+  guarded: "zookeeper-guarded",
+  condition: "empty servers cannot vote",
+  advice: "To turn on ZooKeeper's restart guard, set zookeeper.db.autocreate=false.",
+} as const;
+
+/** These candidates, and the same systems with their safe way of restarting. */
+export function withSafeRestart(names: readonly string[]): readonly string[] {
+  return names.includes(SAFE_RESTART.plain) ? [...names, SAFE_RESTART.guarded] : names;
+}
+
 export const CANDIDATE_NAMES: readonly string[] = CANDIDATES.map(({ name }) => name);
 
 /** The user's lock comes first, so that it wins a tie. */

@@ -10,6 +10,7 @@ import {
   totalOf,
 } from "../pricing/comparison.ts";
 import type { CandidateResult } from "../pricing/results.ts";
+import { fiveServersText } from "./five-servers.ts";
 import { needOf } from "./opening.ts";
 import { money } from "./phrases.ts";
 
@@ -31,16 +32,19 @@ function selfHostedText(choice: Column, comparison: Comparison, others: Candidat
     ...comparison.columns.filter((own) => own !== choice),
     ...asColumns(others.filter(isSentinel), comparison),
   ];
-  const { choice: winner } = choose({ ...comparison, columns });
+  const selfHosted = choose({ ...comparison, columns });
+  const winner = selfHosted.choice;
   const isPriced = (own: Column): boolean => qualifies(own) && !Number.isNaN(totalOf(own, parameters));
   const need = "If you host Redis yourself, a failover needs Sentinel on three servers.";
   if (isOpen || winner === undefined || !isPriced(winner)) return [need];
   const sentinel = columns.find(isSentinel);
-  if (sentinel === undefined) return [`${need} That was not compared. Of the others, ${winner.title} wins.`];
+  const wins = ["wins.", ...fiveServersText(selfHosted)].join(" ");
+  if (sentinel === undefined)
+    return [`${need} That was not compared. Of the others, ${winner.title} ${wins}`];
   const price = isPriced(sentinel)
     ? `costs ${money(totalOf(sentinel, parameters), parameters)}`
     : "is ruled out";
-  return [`${need} That ${price}, ${winner === sentinel ? "and still" : `so ${winner.title}`} wins.`];
+  return [`${need} That ${price}, ${winner === sentinel ? "and still" : `so ${winner.title}`} ${wins}`];
 }
 
 /** For example, the clients of a cache can go on without the lock, and then need no replica. */
@@ -61,11 +65,14 @@ function cheaperSettingText(choice: Column, comparison: Comparison, others: Cand
   if (setting === undefined) return [];
   const isLessSafe = riskCount(setting, parameters) > riskCount(choice, parameters);
   const price = money(totalOf(setting, parameters), parameters);
+  const when = needOf(parameters) === "fenceable" ? "once the resource checks tokens, " : "";
   if (setting.failsOpen === true)
     return [
-      `Cheaper but less safe: use one Redis, and let clients work without the lock while it is down. That costs ${price} a year, including the duplicates.`,
+      `Cheaper but less safe: ${when}use one Redis, and let clients work without the lock while it is down. That costs ${price} a year, including the duplicates.`,
     ];
-  return [`Cheaper${isLessSafe ? " but less safe" : ", on your servers"}: ${setting.title}, for ${price}.`];
+  return [
+    `If you can change your set-up, ${setting.title} costs only ${price} on your present servers${isLessSafe ? ", but is less safe" : ""}.`,
+  ];
 }
 
 /** The total with the downtime of the column's best or worst trials. NaN if the trials give no range. */

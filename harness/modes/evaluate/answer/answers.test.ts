@@ -84,7 +84,7 @@ test("at the same cost, restart protection wins over the Redlock that the team r
 test("a resource without protection or a price for damage gets the cheapest lock, and hears of the safest", () => {
   expect(decide({ resource: "neither" })).toMatchObject({
     comparison: { choice: { name: "replicated" } },
-    caveats: [expect.stringMatching(/cost alone.*safest is Redlock on five/)],
+    caveats: [expect.stringMatching(/leaves out damage.*in this table, the safest is Redlock on five/)],
     headline: PROTECTIONS.neither,
   });
 });
@@ -226,7 +226,7 @@ test.each([
 
   expect(parseFloat(acquire![3]!)).toBeCloseTo(resultOf("redlock-5").performance!.p50Ms, 1);
   expect(restart).toEqual(["0 s", "30 s (failover)", ...restarts]);
-  expect(locking).toEqual(["stops", "stops", "goes on", "goes on"]);
+  expect(locking).toEqual(["yes", "until failover", "no", "no"]);
   expect(risks[0]!.cells[3]!.text).toContain(wait);
 });
 
@@ -269,11 +269,10 @@ test("without prices, the headline and the table say that a limit ruled out the 
 
 test("the answer names the costs that its table leaves out", () => {
   const faultsPerYear = { "holder-paused": 2, "clock-jump": 0 };
-  const damageOf = (changes: Partial<Parameters>) =>
-    decide({ costPerIncident: 80, ...changes }).figures[4]![0];
+  const damageOf = (changes: Partial<Parameters>) => decide({ costPerIncident: 80, ...changes }).caveats[0];
 
-  expect(damageOf({})).toBe("Damage, crashes only");
-  expect(damageOf({ faultsPerYear })).toBe("Damage, crashes and paused holders only");
+  expect(damageOf({})).toBe("The damage counts only crashes.");
+  expect(damageOf({ faultsPerYear })).toBe("The damage counts only crashes and paused holders.");
   expect(decide({ alreadyRuns: ["redlock-5"] }).caveats.join()).toContain("servers cost 3,000");
 });
 

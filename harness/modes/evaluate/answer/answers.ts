@@ -11,6 +11,7 @@ import type { CandidateResult } from "../pricing/results.ts";
 import { alternativesOf } from "./alternatives.ts";
 import { caveatsOf, tiedRival } from "./caveats.ts";
 import { CONDITIONS, requestedCases, searchText } from "./decision.ts";
+import { isRedlockOnFive } from "./five-servers.ts";
 import { breakEvenText, headlineOf, savingWithoutRedlock } from "./headline.ts";
 import { needOf, openingOf, PROTECTIONS, TRANSACTION } from "./opening.ts";
 import { faultsText, sentence } from "./phrases.ts";
@@ -81,7 +82,9 @@ export function conclusionsOf(all: Candidates, parameters: Parameters): Conclusi
       text:
         needOf(parameters) === "transactional"
           ? TRANSACTION
-          : [...openingOf(locks), ...alternativesOf(locks, all), ...caveatsOf(locks)].join(" "),
+          : [...openingOf(locks, needOf(parameters), alternativesOf(locks, all)), ...caveatsOf(locks)].join(
+              " ",
+            ),
     },
     fiveVersusOne: gainsOfMoreServers(all),
     switching: own === undefined ? [] : [searchText(own), brokenText(own), headlineOf(locks)],
@@ -140,15 +143,14 @@ function nextCommand(parameters: Parameters): string {
 /** Answers "Is Redlock worth five servers?". */
 function verdictOf(locks: Comparison): string {
   const { choice, columns, parameters, isOpen } = locks;
-  const isFive = ({ name, servers }: CandidateResult): boolean => isRedlock(name) && servers === 5;
   if (parameters.resource === "transactional") return "No: one database needs no separate lock.";
-  if (!columns.some(isFive)) return "Not measured: add redlock-5 to --candidates.";
+  if (!columns.some(isRedlockOnFive)) return "Not measured: add redlock-5 to --candidates.";
   if (choice === undefined) return "Undecided.";
   if (isOpen) return "It depends on a number that is missing.";
   if (savingWithoutRedlock(locks) !== undefined) return headlineOf(locks);
-  const { fault } = columns.find(isFive)?.perYear.assumed ?? {};
+  const { fault } = columns.find(isRedlockOnFive)?.perYear.assumed ?? {};
   if (fault !== undefined) return `Not measured under ${faultsText([fault])}.`;
-  if (!isFive(choice))
+  if (!isRedlockOnFive(choice))
     return isRedlock(choice.name) ? "Three servers are enough." : "No, not with these numbers.";
   return columns.some(({ name }) => name === "redlock-3")
     ? "Yes, with these numbers."

@@ -83,7 +83,7 @@ function reasonsOf(
 
 /** Under fencing a second holder does no damage, so its price is not asked for. */
 function safestText(choice: Column, comparison: Comparison): readonly string[] {
-  const { forCase, parameters, isOpen } = comparison;
+  const { forCase, parameters } = comparison;
   if (parameters.costPerIncident !== undefined) return [];
   const isUnprotected = forCase === "neither" || parameters.resource === "neither";
   const couldDecide =
@@ -96,9 +96,12 @@ function safestText(choice: Column, comparison: Comparison): readonly string[] {
   const largest = Math.max(...tied.filter(({ name }) => isRedlock(name)).map(({ servers }) => servers));
   const columns = tied.filter(({ design, servers }) => design !== "independent" || servers >= largest);
   const { choice: safest = choice } = choose({ ...comparison, columns });
-  const ground = isOpen ? "The advice leaves out damage" : "The advice goes by cost alone";
-  const verdict = safest === choice ? "No column is safer" : `The safest is ${safest.title}`;
-  return [`${ground}. You have not priced a second holder (costPerIncident). ${verdict}.`];
+  const among =
+    rivals.length < comparison.columns.length ? "in this table that are not ruled out" : "in this table";
+  const verdict = safest === choice ? `none is safer than ${choice.title}` : `the safest is ${safest.title}`;
+  return [
+    `The advice leaves out damage, because you gave no costPerIncident. Of the locks ${among}, ${verdict}.`,
+  ];
 }
 
 function newSystemText(comparison: Comparison): readonly string[] {

@@ -12,7 +12,7 @@ import type { CandidateResult } from "../pricing/results.ts";
 import { alternativesOf } from "./alternatives.ts";
 import { leftOut } from "./assumptions.ts";
 import { caveatsOf } from "./caveats.ts";
-import { costRows, operationRows, type Row } from "./figures.ts";
+import { costRows, countedDamageText, operationRows, type Row } from "./figures.ts";
 import { breakEvenText, headlineOf, redlockServersText } from "./headline.ts";
 import { needOf, openingOf, PROTECTIONS } from "./opening.ts";
 import { capital } from "./phrases.ts";
@@ -37,7 +37,7 @@ export interface Decision {
 
 export const QUESTION = "Is Redlock worth five servers?";
 export const RISKS_HEADING = "Two holders after";
-export const UPKEEP = "A server's price should include the work of running it: docs/guides/operating.md";
+export const UPKEEP = "A server's price should include the work of upgrading and watching it.";
 
 export const CONDITIONS: Readonly<Record<Case, string>> = {
   transactional: "If all effects are in one database",
@@ -52,19 +52,20 @@ export function decisionOf(candidates: readonly CandidateResult[], parameters: P
   const own = candidates.find(({ name }) => name === OWN_LOCK);
   const replay = own?.search?.bugs[0]?.replay;
   const need = needOf(parameters);
-  const [headline, ...lead] = openingOf(comparison);
+  const [headline, ...lead] = openingOf(comparison, need, alternativesOf(comparison, candidates));
   const [breakEven] = breakEvensOf("costPerMinuteDown", comparison);
   return {
     comparison,
     bug: own && replay !== undefined ? { text: searchText(own), replay } : undefined,
     headline,
-    lead: need === "transactional" ? lead : [...lead, ...alternativesOf(comparison, candidates)],
+    lead,
     headings: columns.map(({ title }) => capital(title)),
     figures: costRows(comparison),
     operations: operationRows(comparison),
     risks: safetyRows(comparison, candidates),
     breakEven: breakEven === undefined ? "" : breakEvenText(breakEven, comparison),
     caveats: [
+      ...countedDamageText(comparison),
       ...(own && replay === undefined ? [searchText(own)] : []),
       ...redlockServersText(comparison),
       ...caveatsOf(comparison),

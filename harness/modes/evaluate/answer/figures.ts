@@ -19,11 +19,15 @@ import { downtimeText, duration, figure, priceText, stopText } from "./phrases.t
 /** A label, and one cell for each column. */
 export type Row = readonly [label: string, ...cells: string[]];
 
-const COST_LABELS: Readonly<Record<Exclude<Price, "costPerIncident">, string>> = {
+const COST_LABELS: Readonly<Record<Price, string>> = {
   costPerServerPerYear: "Extra server cost",
   costPerMinuteDown: "Downtime cost",
+  costPerIncident: "Damage cost",
   costPerNewSystemPerYear: "New system cost",
 };
+
+/** The first rows count the servers and the downtime. The others are money. */
+export const AMOUNT_ROWS = 2;
 
 /** A row is left out if the profile lacks its numbers. */
 export function costRows({ columns, parameters }: Comparison): readonly Row[] {
@@ -31,8 +35,6 @@ export function costRows({ columns, parameters }: Comparison): readonly Row[] {
   const counted = countedPrices(parameters);
   const given = counted.filter((price) => parameters[price] !== undefined);
   const hasDowntime = columns.some(({ amounts }) => amounts.costPerMinuteDown >= 0);
-  const labelOf = (price: Price): string =>
-    price === "costPerIncident" ? damageLabel(parameters) : COST_LABELS[price];
   const total = row(`Total ${parameters.currency ?? "cost"} a year`, (own) =>
     qualifies(own) ? priceText(totalOf(own, parameters)) : "ruled out",
   );
@@ -41,7 +43,7 @@ export function costRows({ columns, parameters }: Comparison): readonly Row[] {
     hasDowntime
       ? row("Downtime a year", ({ perYear }) => downtimeText(perYear))
       : row("Stop on a crash", (own) => stopText(own, "server-killed")),
-    ...given.map((price) => row(labelOf(price), (own) => priceText(costOf(own, price, parameters)))),
+    ...given.map((price) => row(COST_LABELS[price], (own) => priceText(costOf(own, price, parameters)))),
     ...(given.length === counted.length ? [total] : []),
     ...(given.length === counted.length || columns.every(qualifies)
       ? []
@@ -49,10 +51,12 @@ export function costRows({ columns, parameters }: Comparison): readonly Row[] {
   ];
 }
 
-/** A fault without a rate costs nothing here, so the label names the others. Otherwise a 0 would read as "safe". */
-function damageLabel({ faultsPerYear = {} }: Parameters): string {
+/** A fault without a rate costs nothing here, so this names the others. Otherwise a 0 would read as "safe". */
+export function countedDamageText({ columns, parameters }: Comparison): readonly string[] {
+  const { faultsPerYear = {}, costPerIncident } = parameters;
+  if (costPerIncident === undefined || columns.length === 0) return [];
   const rated = FAULT_NAMES.filter((fault) => (faultsPerYear[fault] ?? 0) > 0);
-  return `Damage, ${listText([...new Set(["crashes", ...rated.map(pluralOf)])])} only`;
+  return [`The damage counts only ${listText([...new Set(["crashes", ...rated.map(pluralOf)])])}.`];
 }
 
 function pluralOf(fault: FaultName): string {
@@ -71,8 +75,8 @@ export function operationRows({ columns, parameters }: Comparison): readonly Row
       parameters.backend === "simulated" ? "Acquire, simulated" : "Time to acquire",
       ...columns.map(({ performance }) => (performance ? `${figure(performance.p50Ms)} ms` : "not measured")),
     ],
-    ["Rolling restart waits", ...columns.map((own) => rollingRestartText(own, parameters))],
-    ["Locking in a restart", ...columns.map(lockingText)],
+    ["Waiting time to restart all servers", ...columns.map((own) => rollingRestartText(own, parameters))],
+    ["A restart stops locking", ...columns.map(lockingText)],
   ];
 }
 
@@ -90,7 +94,8 @@ function rollingRestartText(column: Column, parameters: Parameters): string {
 
 /** One server is away at a time, as in the trials of a server crash. */
 function lockingText(column: Column): string {
-  if (column.failsOpen === true) return "is skipped";
-  if (column.servers === 1 || hasFollowers(column) || needsRepair(column) === true) return "stops";
-  return needsRepair(column) === undefined ? "not measured" : "goes on";
+  if (column.failsOpen === true) return "yes, but work goes on";
+  if (hasFollowers(column) && needsRepair(column) !== true) return "until failover";
+  if (column.servers === 1 || needsRepair(column) === true) return "yes";
+  return needsRepair(column) === undefined ? "not measured" : "no";
 }

@@ -5,6 +5,7 @@ import { extraServersOf, isRedlock } from "../candidates.ts";
 import type { BreakEven } from "../pricing/break-evens.ts";
 import { choose, type Column, type Comparison, qualifies, totalOf } from "../pricing/comparison.ts";
 import { missingNumbers } from "../pricing/costs.ts";
+import { fiveServersText } from "./five-servers.ts";
 import { money, sentence } from "./phrases.ts";
 
 /** @param condition qualifies the advice, and starts with "if". */
@@ -21,8 +22,8 @@ export function headlineOf(comparison: Comparison, condition?: string): string {
   if (isOpen) return `${advice}: ${openReason(choice, columns)}.`;
   const others = columns.filter((own) => own !== choice && qualifies(own));
   // A team that is told to switch wants to know what staying costs.
-  const present = choice.isRunning ? undefined : others.find(({ isRunning }) => isRunning);
-  const next = present ?? choose({ ...comparison, columns: others }).choice;
+  const present = choice.isRunning ? [] : others.filter(({ isRunning }) => isRunning);
+  const next = choose({ ...comparison, columns: present.length > 0 ? present : others }).choice;
   if (next === undefined)
     return `${advice}: no other lock ${columns.length > 1 ? "qualifies" : "was compared"}.`;
   if (Number.isNaN(totalOf(choice, parameters) + totalOf(next, parameters)))
@@ -97,6 +98,7 @@ export function redlockServersText(comparison: Comparison): readonly string[] {
         ? [`Your Redlock servers cost ${money(cost, parameters)} a year, which the table leaves out.`]
         : []),
       ...missingText(atFullPrice(comparison)),
+      ...fiveServersText(atFullPrice(comparison)),
     ];
   if (choice.design === "independent" && choice.servers >= running.servers)
     return ["You would save nothing by giving up your Redlock servers."];

@@ -4,10 +4,12 @@
  * A second run of a settlement batch pays everybody twice, and no lock can rule that out. So that team reads first what
  * protects its data, and only then which lock is cheapest. If a second holder only wastes work, the lock comes first.
  */
+import { SAFE_RESTART } from "../candidates.ts";
 import type { Parameters } from "../evaluation.ts";
 import type { Case } from "../pricing/assessment.ts";
-import type { Comparison } from "../pricing/comparison.ts";
-import { headlineOf } from "./headline.ts";
+import { choose, type Comparison, costOf, qualifies } from "../pricing/comparison.ts";
+import { fiveServersText } from "./five-servers.ts";
+import { headlineOf, savingWithoutRedlock } from "./headline.ts";
 
 /** What the lock is for. `correctness` has no resource, and `unstated` has no purpose either. */
 export type Need = Case | "correctness" | "unstated";
@@ -33,18 +35,62 @@ export function needOf({ purpose, resource, hasNamedPurpose }: Parameters): Need
   return resource ?? (hasNamedPurpose === true ? "correctness" : "unstated");
 }
 
-export function openingOf(comparison: Comparison, need: Need = needOf(comparison.parameters)): Opening {
+/** @param alternatives have the prices of the table, so they come before any advice for afterwards. */
+export function openingOf(comparison: Comparison, need: Need, alternatives: readonly string[] = []): Opening {
   const { choice, parameters } = comparison;
-  if (need === "unstated") return [headlineOf(comparison, "if a rare second holder is acceptable")];
+  if (need === "unstated")
+    return [
+      headlineOf(comparison, "if a rare second holder is acceptable"),
+      ...notesOn(comparison),
+      ...alternatives,
+    ];
   if (need === "transactional")
     return choice === undefined
       ? [TRANSACTION]
       : [TRANSACTION, `You need none of the locks below. Among them, ${choice.title} would win.`];
+  if (need === "efficiency") {
+    const database =
+      parameters.resource === "transactional"
+        ? ["With a transaction in your database, you would need no separate lock."]
+        : [];
+    return [headlineOf(comparison), ...notesOn(comparison), ...database, ...alternatives];
+  }
+  if (choice === undefined) return [PROTECTIONS[need], ...adviceAfter("As for the lock:", comparison)];
+  const countsDamage =
+    parameters.costPerIncident !== undefined &&
+    comparison.columns.some((own) => qualifies(own) && costOf(own, "costPerIncident", parameters) !== 0);
+  // Clients may skip the lock only after the data is protected.
+  return countsDamage && choice.failsOpen !== true
+    ? [
+        PROTECTIONS[need],
+        ...adviceAfter("Until then,", comparison),
+        ...alternatives,
+        ...afterwardsText(comparison),
+      ]
+    : [PROTECTIONS[need], ...adviceAfter("With that in place,", comparison), ...alternatives];
+}
+
+/** The totals count the damage to unprotected data. This applies the rule again without that row. */
+function afterwardsText(comparison: Comparison): readonly string[] {
+  const harmless = choose({ ...comparison, parameters: { ...comparison.parameters, costPerIncident: 0 } });
+  const advice = adviceAfter("Once a second holder costs you nothing,", harmless);
+  if (harmless.choice !== comparison.choice) return advice;
+  if (harmless.isOpen) return [];
+  // A team can keep its Redlock in both cases, and yet need those servers only for now.
+  return savingWithoutRedlock(harmless) === savingWithoutRedlock(comparison)
+    ? ["Protecting the data does not change which lock is cheapest."]
+    : advice.slice(0, 1);
+}
+
+function adviceAfter(link: string, comparison: Comparison): readonly string[] {
   const lock = headlineOf(comparison);
-  if (need === "efficiency")
-    return parameters.resource === "transactional"
-      ? [lock, "With a transaction in your database, you would need no separate lock."]
-      : [lock];
-  const link = choice === undefined ? "As for the lock:" : "With that in place,";
-  return [PROTECTIONS[need], `${link} ${lock.charAt(0).toLowerCase()}${lock.slice(1)}`];
+  return [`${link} ${lock.charAt(0).toLowerCase()}${lock.slice(1)}`, ...notesOn(comparison)];
+}
+
+/** What a team must know before it follows the advice. */
+function notesOn(comparison: Comparison): readonly string[] {
+  const { choice, parameters } = comparison;
+  const needsSetting =
+    choice?.name === SAFE_RESTART.guarded && parameters.alreadyRuns?.includes(choice.name) !== true;
+  return needsSetting ? [SAFE_RESTART.advice] : fiveServersText(comparison);
 }

@@ -5,7 +5,7 @@
  * that. With a hold of seconds it does break. So a cell never says how often: it says whether any trial broke the lock,
  * and the worst-case trial holds the lock through the fault.
  */
-import { hasFollowers, OWN_LOCK } from "../candidates.ts";
+import { hasFollowers, OWN_LOCK, SAFE_RESTART } from "../candidates.ts";
 import type { Parameters } from "../evaluation.ts";
 import { causesFailover, FAULT_TEXTS, type FaultName } from "../fault-list.ts";
 import { unsafeFaults } from "../pricing/cell.ts";
@@ -17,7 +17,15 @@ import { duration } from "./phrases.ts";
 /** Several faults break a lock in the same way. Any other fault stands for itself. */
 type Mechanism = "lost-data" | "failover" | FaultName;
 
-type Risk = "no" | "no-failover" | "needs-delay" | "yes" | "unreplicated" | "bare-majority" | "unknown";
+type Risk =
+  | "no"
+  | "no-failover"
+  | "needs-delay"
+  | "needs-setting"
+  | "yes"
+  | "unreplicated"
+  | "bare-majority"
+  | "unknown";
 
 export interface SafetyRow {
   readonly mechanism: Mechanism;
@@ -67,6 +75,7 @@ function riskOf(lock: CandidateResult, mechanism: Mechanism, all: Locks): Risk {
   );
   const hasHeld = cells.every(({ safety }) => safety === "held") && search?.bugs[0] === undefined;
   if (!brokeAnother || !hasHeld) return "unknown";
+  if (mechanism === "lost-data" && name === SAFE_RESTART.guarded) return "needs-setting";
   const delaysRestarts = settings.restartGuard === true || delaysEmptyRestart === true;
   return mechanism === "lost-data" && delaysRestarts ? "needs-delay" : "no";
 }
@@ -82,8 +91,9 @@ function riskText(risk: Risk, lock: CandidateResult, parameters: Parameters): st
     "no-failover": "no failover",
     // Our coordinator waits for its maximum TTL. With another client, the operator delays the restart.
     "needs-delay": `no, if restarts wait ${duration(Math.max(ttlMs, guardWaitMs(lock, ttlMs)))}`,
+    "needs-setting": `no, if ${SAFE_RESTART.condition}`,
     unreplicated: "if replica lags",
-    "bare-majority": `yes, if the vote was ${lock.copies} to ${lock.servers - lock.copies}`,
+    "bare-majority": `if the key is on only ${lock.copies} servers`,
   };
   return texts[risk] ?? risk;
 }

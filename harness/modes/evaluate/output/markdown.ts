@@ -89,7 +89,7 @@ function runSection(evaluation: Evaluation): readonly Lines[] {
     ),
     [
       "The stops and the timelines are in the page, `index.html`. To write that page for the run that ships with the lab, use `npx --no-install redlock-lab evaluate --from --profile FILE`.",
-      "`evaluation.json` has every trial. The method and its limits are in docs/internals/evaluation.md.",
+      '`evaluation.json` has every trial. The method and its limits are in the manual of redlock-lab, under "How candidates are evaluated".',
     ],
   ];
 }

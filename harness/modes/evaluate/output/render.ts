@@ -7,17 +7,20 @@ import { groupBy } from "../../../model/group-by.ts";
 import { conclusionsOf } from "../answer/answers.ts";
 import { assumptionsOf, inputsOf } from "../answer/assumptions.ts";
 import { type Decision, decisionOf, RISKS_HEADING, UPKEEP } from "../answer/decision.ts";
+import { AMOUNT_ROWS } from "../answer/figures.ts";
 import { faultsText, namesText } from "../answer/phrases.ts";
 import { hasFollowers } from "../candidates.ts";
 import type { Evaluation, Trial } from "../evaluation.ts";
 import { FAULT_NAMES } from "../fault-list.ts";
+import { isPriced } from "../pricing/costs.ts";
 import { type CandidateResult, resultsOf } from "../pricing/results.ts";
 import { listTrials } from "../trials/trial-plans.ts";
 import { designTables } from "./tables.ts";
 
 /**
- * `quiet` leaves out the break-even and the pointer to the guide, and so does `normal` if they do not fit on the screen.
- * If the answer is still too long, it loses its empty lines, and then the rows on operating the servers.
+ * `quiet` leaves out the break-even and the note on a server's price, and so does `normal` if they do not fit on the screen.
+ * If the answer is still too long, it loses its empty lines, then the rows on operating the servers, and then the
+ * amounts whose costs the table adds up.
  * `verbose` adds all designs and the assumptions.
  */
 export type Detail = "quiet" | "normal" | "verbose";
@@ -72,13 +75,16 @@ export function evaluationText(evaluation: Evaluation, detail: Detail = "normal"
   const whole = paragraphs(blocksWith(breakEven, UPKEEP));
   if (detail === "verbose") return paragraphs([[whole], ...detailLines(evaluation, candidates)]);
   const bare = blocksWith("", "");
+  const costs = isPriced(evaluation.parameters) ? decision.figures.slice(AMOUNT_ROWS) : decision.figures;
   const longestFirst = [
     ...(detail === "normal" ? [whole, paragraphs(blocksWith(breakEven, ""))] : []),
     paragraphs(bare),
     bare.flat().join("\n"),
-    blocksWith("", "", { ...decision, operations: [] })
-      .flat()
-      .join("\n"),
+    ...[decision.figures, costs].map((figures) =>
+      blocksWith("", "", { ...decision, figures, operations: [] })
+        .flat()
+        .join("\n"),
+    ),
   ];
   // No caveat is ever left out, so an answer with many columns or gaps may still not fit.
   return longestFirst.find((text) => text.split("\n").length <= LINES_MAX) ?? paragraphs(bare);

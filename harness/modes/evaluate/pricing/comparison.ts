@@ -7,7 +7,14 @@
  * A missing number is not zero. Without the failover time, the replica costs 1,200 USD or more, so either could win.
  * Of the columns that could win, the choice is then the one that the team runs, or else the one with the fewest servers.
  */
-import { CANDIDATES, extraServersOf, isNewSystem, OWN_LOCK } from "../candidates.ts";
+import {
+  CANDIDATES,
+  extraServersOf,
+  isNewSystem,
+  OWN_LOCK,
+  SAFE_RESTART,
+  withSafeRestart,
+} from "../candidates.ts";
 import type { Parameters } from "../evaluation.ts";
 import { assess, type Assessment, type Case, missesRecoveryLimit, needsRepair } from "./assessment.ts";
 import { riskyFaults } from "./cell.ts";
@@ -56,12 +63,21 @@ export function compare(all: readonly CandidateResult[], forCase: Case, paramete
   const wanted = [
     OWN_LOCK,
     ...(forCase === "transactional" || namesCandidates(parameters) ? parameters.candidates : USUAL_COLUMNS),
-    ...(parameters.alreadyRuns ?? []),
+    ...withSafeRestart(parameters.alreadyRuns ?? []),
   ];
   const columns = measuredFor(all, forCase)
     .filter(({ name }) => wanted.includes(name))
     .map((result) => columnOf(result, forCase, parameters));
-  return choose({ forCase, parameters, columns: forCase === "transactional" ? suitable(columns) : columns });
+  const shown = forCase === "transactional" ? suitable(columns) : guardedOnly(columns, parameters);
+  return choose({ forCase, parameters, columns: shown });
+}
+
+/** The set-up without its guard stays if the user chose the columns, or if the guarded one is ruled out. */
+function guardedOnly(columns: readonly Column[], parameters: Parameters): readonly Column[] {
+  const hasGuarded = columns.some((own) => own.name === SAFE_RESTART.guarded && qualifies(own));
+  return hasGuarded && !namesCandidates(parameters)
+    ? columns.filter(({ name }) => name !== SAFE_RESTART.plain)
+    : columns;
 }
 
 /** Files before 0.8.0 do not record it. A run with the default candidates has every design on plain Redis. */
@@ -102,7 +118,8 @@ function columnOf(result: CandidateResult, forCase: Case, parameters: Parameters
       costPerNewSystemPerYear: Number(isNewSystem(result, alreadyRuns)),
     },
     exclusion: exclusionOf(assessed, forCase, parameters),
-    isRunning: result.name === OWN_LOCK ? extraServers === 0 : alreadyRuns.includes(result.name),
+    isRunning:
+      result.name === OWN_LOCK ? extraServers === 0 : withSafeRestart(alreadyRuns).includes(result.name),
   };
 }
 

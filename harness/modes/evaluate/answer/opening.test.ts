@@ -1,0 +1,148 @@
+/** A team that does what the answer says must find that the table agrees. */
+import { fc, test } from "@fast-check/vitest";
+import { describe, expect } from "vitest";
+import type { Parameters } from "../evaluation.ts";
+import { evaluationMarkdown } from "../output/markdown.ts";
+import { evaluationText } from "../output/render.ts";
+import { resultsOf } from "../pricing/results.ts";
+import { anyProfile } from "../profiles.fixture.ts";
+import { candidates, choiceOf, EXAMPLE, SHIPPED } from "../shipped-run.fixture.ts";
+import { repriced } from "../stored-prices.ts";
+import { decisionOf } from "./decision.ts";
+
+const decide = (changes: Partial<Parameters>) => decisionOf(candidates, { ...EXAMPLE, ...changes });
+const leadOf = (changes: Partial<Parameters>) => decide(changes).lead.join(" ");
+const numberOf = (text: string) => Number(text.replaceAll(",", ""));
+const anyTeam = fc
+  .tuple(
+    anyProfile,
+    fc.subarray(["single", "replicated", "sentinel", "redlock-3", "zookeeper"], { maxLength: 2 }),
+  )
+  .map(
+    ([numbers, alreadyRuns]): Parameters => ({
+      ...numbers,
+      failoverMs: numbers.failoverMs ?? 30_000,
+      alreadyRuns,
+      resource: "neither",
+    }),
+  );
+
+describe("if three servers win", () => {
+  const winnerAt = (rate: number, team: Parameters) =>
+    choiceOf("neither", { ...team, faultsPerYear: { ...team.faultsPerYear, "two-servers-lost": rate } })!
+      .name;
+  const rateIn = (text: string) => {
+    const [, years, times = ""] = /at least (?:once in (\S+) years|(\S+) (?:times )?a year)/.exec(text)!;
+    return years === undefined ? ({ once: 1, twice: 2 }[times] ?? numberOf(times)) : 1 / numberOf(years);
+  };
+
+  test.prop([anyTeam.filter((team) => choiceOf("neither", team)!.name === "redlock-3")], { numRuns: 40 })(
+    "five win from the printed rate of double failures, and not one digit below it",
+    (team) => {
+      const text = decide(team).lead[1]!;
+      const rate = text.includes("would not win") ? undefined : rateIn(text);
+
+      expect(winnerAt(rate === undefined ? 360 : rate / 1.101, team)).not.toBe("redlock-5");
+      for (const above of rate === undefined ? [] : [rate, 1.01 * rate])
+        expect(winnerAt(above, team)).toBe("redlock-5");
+    },
+  );
+
+  test("the rate is where the saved downtime pays for two servers", () => {
+    const team = { ...EXAMPLE, costPerMinuteDown: 1000 };
+    const rate = rateIn(leadOf(team));
+
+    // Two servers cost 1,200. They save 87 for overlapping crashes, and 30.5 minutes for each double failure.
+    expect(1 / rate).toBeCloseTo(Math.floor(30_500 / (1200 - 87)));
+    expect(winnerAt(0.95 * rate, team)).toBe("redlock-3");
+  });
+
+  test("only without managed Redis, or only if the team's five servers cost money, the rate is given too", () => {
+    expect(leadOf({})).toMatch(/three servers wins\. Five servers beat three if/);
+    expect(decide({ alreadyRuns: ["redlock-5"], costPerMinuteDown: 1000 }).caveats.join()).toContain(
+      "once in 27 years",
+    );
+  });
+
+  test("no rate is given without the trials for it", () => {
+    const parameters: Parameters = { ...EXAMPLE, costPerMinuteDown: 1000, faults: ["server-killed"] };
+    const { lead } = decisionOf(resultsOf({ ...SHIPPED, parameters }).candidates, parameters);
+
+    expect(lead).toEqual([expect.stringContaining("measure the fault two-servers-lost")]);
+    expect(leadOf({ candidates: ["single", "redlock-3"] })).toContain("add redlock-5");
+  });
+});
+
+test.prop([anyTeam], { numRuns: 60 })(
+  "the lock for now has the lowest total, and the lock for afterwards has the lowest without the damage",
+  (team) => {
+    const { lead, figures, comparison } = decide(team);
+    const row = (start: string) =>
+      figures
+        .find(([label]) => label.startsWith(start))
+        ?.slice(1)
+        .map(numberOf) ?? [];
+    const [totals, damages] = [row("Total"), row("Damage")];
+    const harmless = totals.map((total, index) => total - (damages[index] ?? 0));
+    const advised = (text: string) =>
+      comparison.columns.findIndex(({ title }) => new RegExp(`, (use|keep) ${title}(:| if)`).test(text));
+    const now = lead[0]!;
+
+    expect(now.startsWith("Until then")).toBe(damages.some((damage) => damage > 0));
+    expect(totals[advised(now)]).toBe(Math.min(...totals));
+    expect(harmless[advised(lead.find((text) => text.startsWith("Once")) ?? now)]).toBeCloseTo(
+      Math.min(...harmless),
+      1,
+    );
+  },
+);
+
+test("clients are never told to skip the lock until the data is protected", () => {
+  const numbers = { costPerIncident: 0.001, costPerMinuteDown: 1 };
+
+  expect(
+    leadOf({ ...numbers, resource: "fenceable", candidates: ["single-fail-open", "redlock-3"] }),
+  ).toMatch(/^With that in place, use one Redis that clients skip/);
+});
+
+describe("a team that runs ZooKeeper", () => {
+  const parameters: Parameters = {
+    ...EXAMPLE,
+    resource: "neither",
+    costPerIncident: 20_000,
+    alreadyRuns: ["single", "zookeeper"],
+    faultsPerYear: { "holder-paused": 2, "clock-jump": 0.5, "empty-restart": 2 },
+  };
+
+  test("keeps it, and reads what makes its restarts safe", () => {
+    const { lead, risks, headings } = decide(parameters);
+
+    expect(lead.join(" ")).toMatch(/^Until then, keep ZooKeeper.*autocreate=false/);
+    expect(headings).toHaveLength(5);
+    expect(risks[0]!.cells.at(-1)!.risk).toBe("needs-setting");
+    expect(evaluationText({ ...SHIPPED, parameters }).split("\n").length).toBeLessThanOrEqual(31);
+  });
+
+  test("gets no credit for a guard that was not measured", () => {
+    const { risks, headings } = decisionOf(
+      candidates.filter(({ name }) => name !== "zookeeper-guarded"),
+      parameters,
+    );
+
+    expect([headings.at(-1), risks[0]!.cells.at(-1)!.risk]).toEqual(["ZooKeeper", "yes"]);
+  });
+
+  test("sees it with and without the guard if it names the candidates", () => {
+    const named = repriced(SHIPPED.parameters, { candidates: ["redlock-3", "zookeeper"] }, () => undefined);
+
+    expect(decide(named).comparison.columns.map(({ name }) => name)).toEqual([
+      "redlock-3",
+      "zookeeper",
+      "zookeeper-guarded",
+    ]);
+  });
+});
+
+test("a forwarded report names no file of the manual", () => {
+  expect(evaluationMarkdown(SHIPPED)).not.toContain("docs/");
+});
