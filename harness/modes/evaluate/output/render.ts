@@ -91,7 +91,7 @@ export function evaluationText(evaluation: Evaluation, detail: Detail = "normal"
 }
 
 /** The table. `textTable` wraps only one column, and here every cell may need two lines. */
-export function decisionLines({ headings, figures, operations, risks }: Decision): readonly string[] {
+function decisionLines({ headings, figures, operations, risks }: Decision): readonly string[] {
   const rows = [
     ["", ...headings],
     ...figures,
