@@ -99,3 +99,12 @@ test("a package manager that patches require and fs, as Yarn does, never sees a 
 
   expect(own.report()).toEqual([process.pid]);
 });
+
+test("an import may compile WebAssembly and ask for the terminal's size, as AdonisJS does", () => {
+  const top = `const bytes = Uint8Array.of(0, 97, 115, 109, 1, 0, 0, 0);
+    if (!process.stdout.columns || !process.stdout.rows) throw new Error("no size");
+    Object.keys((await WebAssembly.compile(bytes).then(WebAssembly.instantiate)).exports);
+    Object.keys((await WebAssembly.instantiate(bytes)).instance.exports);`;
+
+  expect(grants(lock({ top }, "lexer.mjs"))).toBe(true);
+});

@@ -26,14 +26,28 @@ export function installVirtualApi(builtinModule: (name: string) => unknown): voi
   refuse(globalThis, "", ["WebSocket", "MessageChannel", "BroadcastChannel"]);
   redirect(globalThis, { fetch: answerFetch });
   refuse(Atomics, "the real timer Atomics.", ["wait", "waitAsync"]);
-  refuse(WebAssembly, "WebAssembly.", ["compile", "instantiate"]);
+  redirect(WebAssembly, { compile, instantiate });
   const subtle = Object.keys(Reflect.getPrototypeOf(crypto.subtle) ?? {});
   refuse(crypto.subtle, "crypto.subtle.", subtle);
   redirect(crypto.subtle, { digest });
   syncBuiltinESMExports();
 }
 
-declare const WebAssembly: object;
+declare const WebAssembly: {
+  readonly Module: new (bytes: unknown) => object;
+  readonly Instance: new (module: object, imports: unknown) => object;
+};
+
+/** The real function compiles on another thread, in real time. */
+function compile(bytes: unknown): Promise<object> {
+  return immediate().then(() => new WebAssembly.Module(bytes));
+}
+
+async function instantiate(source: unknown, imports: unknown): Promise<object> {
+  const module = source instanceof WebAssembly.Module ? source : await compile(source);
+  const instance = new WebAssembly.Instance(module, imports);
+  return module === source ? instance : { module, instance };
+}
 
 async function digest(algorithm: string | { name: string }, data: ArrayBuffer | DataView): Promise<unknown> {
   const hash = nodeCrypto.createHash(typeof algorithm === "string" ? algorithm : algorithm.name);
@@ -308,6 +322,8 @@ function installProcess(builtinModule: (name: string) => unknown): void {
     return true;
   };
   for (const output of [process.stdout, process.stderr]) redirect(output, { write });
+  // Without a size, a library that formats output would open the terminal or start a program to find one.
+  Object.assign(process.stdout, { columns: 80, rows: 24 });
   // The same history on every machine.
   for (const name of ["pid", "platform"] as const) {
     const real = process[name];
