@@ -32,6 +32,6 @@ if (problem === undefined) {
   process.exit(EXIT_INFRASTRUCTURE);
 }
 // A simulated evaluation compares only Redis, so its answer would differ from the README's.
-console.log("From the stored run on real servers, priced with the placeholders in examples/profile.json:\n");
+console.log("The decision, with the example prices in examples/profile.json:\n");
 lab("evaluate", "--from", "--profile", "examples/profile.json", "--quiet");
 if (problem !== undefined) console.log(`\nThe scenarios above were simulated. ${notice}`);

@@ -25,7 +25,7 @@ export function TourOverview({ page, tour, place }: TourProps): VNode {
       <header class="tour-headline">
         <p class="eyebrow">Redlock lab · {page.title}</p>
         <h1>{tour.headline}</h1>
-        <small>For cases 6 and 7, we removed a check that Redlock has.</small>
+        <small>For cases 6 and 7, we removed Redlock's time check.</small>
       </header>
       <Verdicts page={page} />
       <CaseTabs current={place.step} />

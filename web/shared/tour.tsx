@@ -47,7 +47,7 @@ export function FixSwitch({ step, isFixed, onChange }: SwitchProps): JSX.Element
       />
       <span>
         <strong>
-          Fix {isFixed ? "on" : "off"}: {step.fix.toLowerCase()}
+          The fix: {step.fix.toLowerCase()} ({isFixed ? "on" : "off"})
         </strong>
         <span class="muted">{isFixed ? step.fixed : step.mitigation}</span>
       </span>

@@ -10,6 +10,7 @@ import { KLEPPMANN_CASES } from "../../../scenarios/kleppmann.ts";
 import type { Scenario } from "../../model/plan/scenario.ts";
 import type { BackendName } from "../../execution/backends/backend.ts";
 import { decisionOf, QUESTION } from "../../modes/evaluate/answer/decision.ts";
+import { isRedlockOnFive } from "../../modes/evaluate/answer/five-servers.ts";
 import { resultsOf } from "../../modes/evaluate/pricing/results.ts";
 import { packageFile } from "../../execution/infra/paths.ts";
 import { comparisonLines } from "../../report/article/article-report.ts";
@@ -121,9 +122,11 @@ async function waitingFor<Value>(
 function shippedAnswer(strong: (text: string) => string): readonly string[] {
   const evaluation = readEvaluation(packageFile(SHIPPED_RUN));
   const decision = decisionOf(resultsOf(evaluation).candidates, evaluation.parameters);
+  const { choice } = decision.comparison;
+  const answer = choice !== undefined && isRedlockOnFive(choice) ? "Yes." : "Not in our example.";
   return [
-    ...wrapLines(`${QUESTION} ${decision.headline}`, WIDTH_DEFAULT).map(strong),
-    "That uses example prices. Put your own into this file, and run:",
+    ...wrapLines(`${QUESTION} ${answer} ${decision.headline}`, WIDTH_DEFAULT).map(strong),
+    "Those are example costs of servers and downtime. Edit the profile, and run:",
     "  npx --no-install redlock-lab evaluate --from --profile examples/profile.json",
   ];
 }

@@ -327,7 +327,7 @@ export const SAFE_RESTART = {
   plain: "zookeeper",
   guarded: "zookeeper-guarded",
   condition: "empty servers cannot vote",
-  advice: "To turn on ZooKeeper's restart guard, set zookeeper.db.autocreate=false.",
+  advice: "ZooKeeper's guard is off by default, so set zookeeper.db.autocreate=false.",
 } as const;
 
 /** These candidates, and the same systems with their safe way of restarting. */

@@ -67,7 +67,7 @@ export function comparisonTable(runs: Runs, backend?: string): ComparisonTable {
   ]);
   const notes = [
     ...new Set(moved.map((run) => `* ${run.notes?.[0] ?? `Backend ${run.backend}.`}`)),
-    "In case 4, our restart guard delays the server's votes. In cases 6 and 7, we removed " +
+    "With fix 4, a restarted server grants no lock at first. In cases 6 and 7, we removed " +
       "the time check that the algorithm requires. Some libraries lack it.",
   ];
   return { head: ["Case", "Without the fix", "Fix", "With the fix"], rows, notes };

@@ -70,9 +70,18 @@ function cheaperSettingText(choice: Column, comparison: Comparison, others: Cand
     return [
       `Cheaper but less safe: ${when}use one Redis, and let clients work without the lock while it is down. That costs ${price} a year, including the duplicates.`,
     ];
+  const advice =
+    choice.amounts.costPerServerPerYear > 0 ? "Before you add servers, consider" : "Also consider";
   return [
-    `If you can change your set-up, ${setting.title} costs only ${price} on your present servers${isLessSafe ? ", but is less safe" : ""}.`,
+    `${advice} ${setting.title}, which is not in the table. It costs only ${price} a year on your present servers${isLessSafe ? ", but is less safe" : ""}.${conditionText(setting)}`,
   ];
+}
+
+/** The price depends on these two settings, and the title does not name both. */
+function conditionText({ delaysEmptyRestart }: Column): string {
+  return delaysEmptyRestart === true
+    ? " It needs appendfsync always, and a server that lost its data must stay down for one TTL."
+    : "";
 }
 
 /** The total with the downtime of the column's best or worst trials. NaN if the trials give no range. */

@@ -100,7 +100,7 @@ function safestText(choice: Column, comparison: Comparison): readonly string[] {
     rivals.length < comparison.columns.length ? "in this table that are not ruled out" : "in this table";
   const verdict = safest === choice ? `none is safer than ${choice.title}` : `the safest is ${safest.title}`;
   return [
-    `The advice leaves out damage, because you gave no costPerIncident. Of the locks ${among}, ${verdict}.`,
+    `The advice leaves out damage, because the profile has no costPerIncident. Of the locks ${among}, ${verdict}.`,
   ];
 }
 

@@ -15,10 +15,11 @@ const FAULT = "two-servers-lost";
 const DAILY = 365;
 /** The numbers from 0.1 to nearly a billion that have two significant digits. */
 const ROUND = Array.from({ length: 900 }, (_, at) => Number(`${10 + (at % 90)}e${Math.floor(at / 90) - 2}`));
-/** Yearly rates in rising order: first "once in N years", and then "N times a year". */
+/** Yearly rates in rising order: "once in N years", "once in N months", and then "N times a year". */
 const RATES = [
   ...ROUND.flatMap((years) => (years >= 2 ? 1 / years : [])).toReversed(),
-  ...ROUND.filter((times) => times > 0.5 && times < DAILY),
+  ...Array.from({ length: 11 }, (_, at) => 12 / (23 - at)),
+  ...ROUND.filter((times) => times >= 1 && times < DAILY),
 ];
 
 export function isRedlockOnFive({ name, servers }: Pick<Column, "name" | "servers">): boolean {
@@ -35,13 +36,16 @@ export function fiveServersText(comparison: Comparison): readonly string[] {
   if (cellOf(choice, FAULT) === undefined)
     return [`To see when five servers win, measure the fault ${FAULT}.`];
   const rate = lowestWinningRate(comparison);
-  if (rate !== undefined)
-    return [`Five servers beat three if two fail together at least ${frequencyText(rate)}.`];
+  if (rate !== undefined) return [`Five servers beat three if two fail together at least ${rateText(rate)}.`];
   const daily = atRate(DAILY, comparison);
   return daily.isOpen ||
     daily.columns.some((own) => qualifies(own) && Number.isNaN(totalOf(own, daily.parameters)))
     ? ["These numbers and trials do not show when five servers would win."]
     : ["Five servers would not win even if two failed together on most days."];
+}
+
+function rateText(perYear: number): string {
+  return perYear > 0.5 && perYear < 1 ? `once in ${Math.round(12 / perYear)} months` : frequencyText(perYear);
 }
 
 function lowestWinningRate(comparison: Comparison): number | undefined {

@@ -32,6 +32,8 @@ describe("if three servers win", () => {
     choiceOf("neither", { ...team, faultsPerYear: { ...team.faultsPerYear, "two-servers-lost": rate } })!
       .name;
   const rateIn = (text: string) => {
+    const months = /once in (\d+) months/.exec(text)?.[1];
+    if (months !== undefined) return 12 / Number(months);
     const [, years, times = ""] = /at least (?:once in (\S+) years|(\S+) (?:times )?a year)/.exec(text)!;
     return years === undefined ? ({ once: 1, twice: 2 }[times] ?? numberOf(times)) : 1 / numberOf(years);
   };
@@ -103,6 +105,20 @@ test("clients are never told to skip the lock until the data is protected", () =
   expect(
     leadOf({ ...numbers, resource: "fenceable", candidates: ["single-fail-open", "redlock-3"] }),
   ).toMatch(/^With that in place, use one Redis that clients skip/);
+});
+
+test("a cheaper setting comes before new servers, with the condition of its price", () => {
+  const team: Partial<Parameters> = {
+    resource: "neither",
+    costPerIncident: 20_000,
+    alreadyRuns: ["single"],
+    faultsPerYear: { "empty-restart": 2 },
+  };
+
+  expect(leadOf({ ...team, costPerMinuteDown: 2 })).toMatch(
+    /use Redlock.*Before you add servers, consider one Redis with fsync.*stay down for one TTL/,
+  );
+  expect(leadOf({ ...team, costPerMinuteDown: 200 })).not.toContain("consider");
 });
 
 describe("a team that runs ZooKeeper", () => {

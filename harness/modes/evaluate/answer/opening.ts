@@ -27,7 +27,7 @@ export const PROTECTIONS = {
   neither:
     "No lock stops a paused holder, so make a second run harmless: use an idempotency key, or record each job under a unique key and skip a repeat.",
   correctness: `No lock stops a paused holder, so protect the data with ${REMEDIES}. Give --resource to see which.`,
-  unstated: `If a second holder is not acceptable, protect the data with ${REMEDIES}.`,
+  unstated: `No lock rules out a second holder. If one is not acceptable, protect the data with ${REMEDIES}.`,
 } as const;
 
 export function needOf({ purpose, resource, hasNamedPurpose }: Parameters): Need {
@@ -75,10 +75,10 @@ function afterwardsText(comparison: Comparison): readonly string[] {
   const harmless = choose({ ...comparison, parameters: { ...comparison.parameters, costPerIncident: 0 } });
   const advice = adviceAfter("Once a second holder costs you nothing,", harmless);
   if (harmless.choice !== comparison.choice) return advice;
-  if (harmless.isOpen) return [];
+  if (harmless.choice === undefined || harmless.isOpen) return [];
   // A team can keep its Redlock in both cases, and yet need those servers only for now.
   return savingWithoutRedlock(harmless) === savingWithoutRedlock(comparison)
-    ? ["Protecting the data does not change which lock is cheapest."]
+    ? [`After you protect the data, ${harmless.choice.title} still wins.`]
     : advice.slice(0, 1);
 }
 

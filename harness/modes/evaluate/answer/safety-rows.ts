@@ -5,6 +5,7 @@
  * that. With a hold of seconds it does break. So a cell never says how often: it says whether any trial broke the lock,
  * and the worst-case trial holds the lock through the fault.
  */
+import { countText } from "../../../model/number-text.ts";
 import { hasFollowers, OWN_LOCK, SAFE_RESTART } from "../candidates.ts";
 import type { Parameters } from "../evaluation.ts";
 import { causesFailover, FAULT_TEXTS, type FaultName } from "../fault-list.ts";
@@ -93,7 +94,7 @@ function riskText(risk: Risk, lock: CandidateResult, parameters: Parameters): st
     "needs-delay": `no, if restarts wait ${duration(Math.max(ttlMs, guardWaitMs(lock, ttlMs)))}`,
     "needs-setting": `no, if ${SAFE_RESTART.condition}`,
     unreplicated: "if replica lags",
-    "bare-majority": `if the key is on only ${lock.copies} servers`,
+    "bare-majority": `if locking failed on ${countText(lock.servers - lock.copies, "server")}`,
   };
   return texts[risk] ?? risk;
 }
