@@ -31,7 +31,7 @@ const MEANINGS: Readonly<Record<string, string>> = {
   CROSSSLOT:
     "the server is sharded, and the keys of the lock and the restart guard are in different slots. " +
     'Use a keyPrefix with a hash tag in all processes: new Redlock(createNodes(addresses, { keyPrefix: "{locks}:" })). ' +
-    "With /drop-in or /redlock-5, or if your Redis client has a prefix of its own, pass a separate client that has this keyPrefix",
+    "If you give Redlock a Redis client in place of addresses, create a separate client that has this keyPrefix",
   CLUSTERDOWN: "its Redis Cluster is down",
   MASTERDOWN: "it is a replica that has lost its master; a node must be a master",
   NOREPLICAS: "it rejects writes while it has too few replicas (min-replicas-to-write)",

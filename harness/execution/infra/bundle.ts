@@ -134,15 +134,21 @@ function sources({ onMetadata }: Loader, instrument?: Instrument): Plugin {
         const loader = extname(path).endsWith("ts") ? "ts" : "js";
         if (path.endsWith(".node") || (/\.c?js$/.test(path) && compileCommonJs(path, original) !== undefined))
           return { contents: `module.exports = ${requireOf(path)}(${JSON.stringify(path)});` };
-        const source = (await instrument?.(path, original)) ?? original;
-        const compiled = loader === "ts" ? withDecoratorMetadata(path, source) : undefined;
+        const compiled = loader === "ts" ? withDecoratorMetadata(path, original) : undefined;
         if (compiled !== undefined) onMetadata?.();
-        const contents = compiled === undefined ? source : withOptionalTypes(compiled);
-        if (!/import\.meta|__dirname|__filename|\bimport\s*\(/.test(contents)) return { contents, loader };
+        const source = compiled === undefined ? original : await named(withOptionalTypes(compiled));
+        const contents = (await instrument?.(path, source)) ?? source;
+        if (!/import\.meta|__dirname|__filename|require\.resolve|\bimport\s*\(/.test(contents))
+          return { contents, loader };
         return { contents: await located(path, contents, loader), loader };
       });
     },
   };
+}
+
+/** A compiler writes `let Store = class Store`, which a bundle would call `Store2`. NestJS makes tokens from such names. */
+async function named(source: string): Promise<string> {
+  return (await transform(source, { keepNames: true })).code;
 }
 
 /** `import()` as esbuild rewrites it. */
@@ -155,9 +161,10 @@ async function located(path: string, source: string, loader: "js" | "ts"): Promi
     sourcefile: path,
     ...(loader === "ts" && { tsconfigRaw: tsconfigTextOf(path) }),
     supported: { "dynamic-import": false },
-    banner: `var __labMeta = __labModules.metaOf(${JSON.stringify(path)});`,
+    banner: `var __labMeta = __labModules.metaOf(${JSON.stringify(path)}), __labResolve = ${requireOf(path)}.resolve;`,
     define: {
       "import.meta": "__labMeta",
+      "require.resolve": "__labResolve",
       __filename: JSON.stringify(path),
       __dirname: JSON.stringify(dirname(path)),
     },

@@ -1,14 +1,16 @@
 /**
- * Take `import { Options } from "./options"` and `constructor(options: Options)`. A compiler that sees only this file
+ * Take `import { Options } from "./options"` and `constructor(options: Options)`. SWC sees only this file, so it
  * cannot tell whether `Options` is a class or an interface. Its decorator metadata asks at run time, so the import stays.
  * For an interface, the bundler would then miss the export, or even the whole module. Here, both become optional.
+ * TypeScript needs this only for a type that it has not found.
  */
 import type { Plugin } from "esbuild";
 
 const MAYBE_TYPES = "maybe-types";
 const IMPORT = /^import (?:([\w$]+),? )?(?:\{([^}]*)\} )?from ["']([^"']+)["'];/gm;
 /** As TypeScript and SWC write it. */
-const TYPE_TEST = /typeof ([\w$]+) (?:!== "undefined" &&|=== "undefined" \? Object :) \1(?![\w$])/g;
+const TYPE_TEST =
+  /typeof ([\w$]+) (?:!== "undefined" &&|=== "undefined"(?: \|\| typeof [\w$.]+ === "undefined")* \? Object :) \1((?:\.[\w$]+)*)(?![\w$])/g;
 
 /** The result must be loaded as TypeScript, which drops the imports that are now unused. */
 export function withOptionalTypes(compiled: string): string {
@@ -24,9 +26,9 @@ export function withOptionalTypes(compiled: string): string {
       ? statement
       : `${statement} import * as ${namespace} from "${MAYBE_TYPES}:${path ?? ""}";`;
   });
-  return imported.replace(TYPE_TEST, (test, name: string) => {
+  return imported.replace(TYPE_TEST, (test, name: string, rest: string) => {
     const member = members.get(name);
-    return member === undefined ? test : `(${member} ?? Object)`;
+    return member === undefined ? test : `(${member}${rest.replaceAll(".", "?.")} ?? Object)`;
   });
 }
 

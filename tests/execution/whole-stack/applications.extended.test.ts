@@ -75,7 +75,7 @@ test("the slowest import is named, and only if it is slow", () => {
     return stack.slowImports;
   };
 
-  expect(adviceFor("heavy", 60_000)).toContain("The slowest is heavy (");
+  expect(adviceFor("heavy", 60_000)).toContain("The slowest is the package heavy (");
   expect(adviceFor("light", 1)).toBeUndefined();
 });
 

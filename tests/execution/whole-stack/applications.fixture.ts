@@ -9,16 +9,21 @@ export function writeDecoratedApp({ folder, lock, write }: LockFolder, name: str
   const compilerOptions = { experimentalDecorators: true, emitDecoratorMetadata: true };
   write(`${name}/base.json`, JSON.stringify({ compilerOptions }));
   write(`${name}/tsconfig.json`, '{ "extends": "./base.json", /* a comment */ }');
-  write(`${name}/store.ts`, "export class Store {} export interface Options { ttl: number }");
+  write(`${name}/store.ts`, "export class Store {} export enum Kind { Paid = 'paid' }");
+  write(
+    `${name}/database.ts`,
+    "export interface Options { ttl: number }; throw new Error('only a type is needed');",
+  );
   write(`${name}/only-types.d.ts`, "export default interface Shape {}");
   const top = `
     import "reflect-metadata";
-    import { Options, Store as Kept } from "./store";
+    import { Kind, Store as Kept } from "./store";
+    import { Options } from "./database";
     import Shape from "./only-types";
     const mark = (..._: unknown[]) => {};
-    @mark class Billing { url = import.meta.url; constructor(store: Kept, @mark options: Options, @mark shape: Shape) {} }
-    const [store, options] = Reflect.getMetadata("design:paramtypes", Billing);
-    if (store !== Kept || options !== Object) throw new Error("wrong metadata");`;
+    @mark class Billing { static script = require.resolve("./base.json"); constructor(store: Kept, @mark options: Options, kind: Kind, shape: Shape) {} }
+    const [store, options, kind] = Reflect.getMetadata("design:paramtypes", Billing);
+    if (store !== Kept || options !== Object || kind !== String || Billing.name !== "Billing") throw new Error("wrong metadata");`;
   lock({ top }, `${name}/billing.ts`);
   return write(`${name}.mjs`, `export { create } from "./${name}/billing.ts";`);
 }

@@ -131,6 +131,7 @@ function lookup(host: string, ...rest: readonly unknown[]): void {
   setImmediate(() => void Reflect.apply(callback, undefined, all ? [null, found] : [null, HOST, 4]));
 }
 
+const request = sending("sends an HTTP request");
 const lookupAsync = promisify(orCallback(resolveHost));
 
 const REPLACEMENTS: Readonly<Record<string, object>> = {
@@ -147,8 +148,8 @@ const REPLACEMENTS: Readonly<Record<string, object>> = {
     writeSync: writeOutput,
   },
   "fs/promises": Object.fromEntries(reads.map(([name, read]) => [name, promisify(read)])),
-  http: { request: sending("request of node:http"), get: sending("get of node:http") },
-  https: { request: sending("request of node:https"), get: sending("get of node:https") },
+  http: { request, get: request },
+  https: { request, get: request },
   net: { Socket: VirtualSocket, Stream: VirtualSocket, connect, createConnection: connect },
   tls: { connect: unsupported("connect of node:tls", `Turn TLS off for the test. ${OTHER_SERVER_ADVICE}`) },
   worker_threads: { isMainThread: true, threadId: 0, parentPort: null, workerData: null },

@@ -7,23 +7,23 @@ import { EventEmitter } from "node:events";
 import http from "node:http";
 import https from "node:https";
 import net from "node:net";
-import { unsupported } from "./node-api.ts";
+import { escape } from "./node-process.ts";
 import { HOST } from "./virtual-socket.ts";
 import { withRef } from "./with-ref.ts";
 
 const ADVICE =
-  "If the lock does not need this traffic, turn it off for the test. Otherwise use run --backend local.";
+  "If the lock does not need this traffic, turn it off for the test. Otherwise run the same command with --backend local.";
 
 /** Stands in for a function that sends something. */
-export const sending = (name: string): (() => never) => unsupported(name, ADVICE);
+export const sending = (act: string) => (): never => escape(`it ${act}`, ADVICE);
 
 // Agents and servers are the real classes, because packages extend them. Only these methods open a socket.
-Object.assign(http.Agent.prototype, { createConnection: sending("a connection of an HTTP agent") });
-Object.assign(https.Agent.prototype, { createConnection: sending("a connection of an HTTPS agent") });
-Object.assign(net.Server.prototype, { listen: sending("listen of a server") });
+Object.assign(http.Agent.prototype, { createConnection: sending("opens an HTTP connection") });
+Object.assign(https.Agent.prototype, { createConnection: sending("opens an HTTPS connection") });
+Object.assign(net.Server.prototype, { listen: sending("listens on a port") });
 
 export class IdleUdpSocket extends withRef(EventEmitter) {
-  readonly send = sending("send of a UDP socket");
+  readonly send = sending("sends a UDP packet");
   readonly sendto = this.send;
   readonly bind = this.#step("listening");
   /** UDP has no handshake, so this sends nothing. */
@@ -51,4 +51,4 @@ export class IdleResolver {
 }
 
 for (const name of Object.keys(dns).filter((one) => /^(resolve|reverse)/.test(one)))
-  Reflect.set(IdleResolver.prototype, name, sending(`${name} of a DNS resolver`));
+  Reflect.set(IdleResolver.prototype, name, sending("sends a DNS query"));

@@ -41,7 +41,8 @@ export class ImportCosts {
     if (workerMs >= this.#workerMs) return;
     const msByImport = new Map<string, number>();
     for (const [file, ms] of files) {
-      const name = packageOfFile(file) ?? relative(".", file);
+      const owner = packageOfFile(file);
+      const name = owner === undefined ? `the file ${relative(".", file)}` : `the package ${owner}`;
       msByImport.set(name, (msByImport.get(name) ?? 0) + ms / workerCount);
     }
     const [[name, ms] = ["", 0]] = [...msByImport].sort(([, one], [, other]) => other - one);
@@ -53,7 +54,7 @@ export class ImportCosts {
   get advice(): string | undefined {
     if (this.#runCount < RUNS_MIN || this.#workerMs < SLOW_MS) return undefined;
     return (
-      `Your module and its imports take ${Math.round(this.#workerMs)} ms to load, and every worker of every schedule loads them again. ` +
+      `The search will be slow: your module and its imports take ${Math.round(this.#workerMs)} ms to load, and every worker of every schedule loads them again. ` +
       `The slowest is ${this.#costliest}. For a faster search, load only what the lock needs.`
     );
   }

@@ -262,7 +262,7 @@ export function orCallback(compute: AnyFunction): AnyFunction {
 function refuseExit(): never {
   const node = currentProcess();
   const advice =
-    "If a setting is missing, set it and run the lab again. Otherwise make the lock throw an error instead.";
+    "If a setting is missing, set it and run the lab again. The lab cannot test a lock whose process ends itself.";
   const sentences = ["Your application called process.exit", callerSentence() ?? [], advice].flat();
   const error = new UsageError(sentences.join(". ") + node.output.quote);
   node.fail(error);
