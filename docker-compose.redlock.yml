@@ -1,11 +1,11 @@
-# Five independent Redis masters with Toxiproxy in front, on 127.0.0.1 only: for a lock under development, and for the laboratory.
+# Five independent Redis masters with Toxiproxy in front, on 127.0.0.1 only. Use them to develop a lock, or to run the lab.
 #
 #   docker compose -f docker-compose.redlock.yml up -d        # or docker-compose, 1.29 and newer
 #   npx --no-install redlock-lab run S19 S20 --backend external --toxiproxy http://127.0.0.1:8474 --nodes \
 #     redis://127.0.0.1:6381,redis://127.0.0.1:6382,redis://127.0.0.1:6383,redis://127.0.0.1:6384,redis://127.0.0.1:6385
 #   docker compose -f docker-compose.redlock.yml down -v
 #
-# By hand: a way to the first master that can be slowed, cut and closed, on port 19001.
+# To inject faults yourself, create a proxy. This one listens on port 19001 and leads to the first master:
 #   curl -d '{"name": "a", "listen": "0.0.0.0:19001", "upstream": "127.0.0.1:6381"}' http://127.0.0.1:8474/proxies
 #
 # Variables: APPENDFSYNC (always, everysec, no), REDIS_IMAGE, TOXIPROXY_IMAGE. If you cannot pull images, build substitutes
@@ -14,7 +14,7 @@
 
 x-node: &node
   image: ${REDIS_IMAGE:-redis:8.4.0-bookworm}
-  # All share one network place, so that Toxiproxy knows the masters under the addresses that you use.
+  # All containers share one network namespace, so Toxiproxy reaches the masters at the same addresses as you do.
   network_mode: service:fencing
   entrypoint:
     &redis [
@@ -39,7 +39,7 @@ x-often: &often
   retries: 30
 
 services:
-  # Counts fencing tokens on port 6380, and holds the network place of the others.
+  # Counts fencing tokens on port 6380. The other containers join its network namespace, so it publishes all ports.
   fencing:
     image: ${REDIS_IMAGE:-redis:8.4.0-bookworm}
     entrypoint: *redis
@@ -74,7 +74,7 @@ services:
   toxiproxy:
     image: ${TOXIPROXY_IMAGE:-ghcr.io/shopify/toxiproxy:2.12.0}
     network_mode: service:fencing
-    # So that `up -d` comes back when all of them answer.
+    # Makes `up -d` wait until all masters are healthy.
     depends_on:
       redis-a: { condition: service_healthy }
       redis-b: { condition: service_healthy }
