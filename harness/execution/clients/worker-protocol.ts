@@ -1,4 +1,5 @@
 /** The JSON Lines protocol between the lab and its workers. */
+import type { DecoratedFiles } from "../infra/decorated-files.ts";
 import { readSync, writeSync } from "node:fs";
 import { jsonLine } from "../infra/json-lines.ts";
 import type { Step } from "../../model/faults/trigger.ts";
@@ -31,6 +32,7 @@ export interface WorkerInit {
   readonly clientOptions?: Readonly<Record<string, string>>;
   /** How it locks; `redlock`: by the coordinator as it is shipped. */
   readonly strategy: string;
+  readonly decoratedFiles?: DecoratedFiles | undefined;
   /** The value of `--exec`. */
   readonly adapterCommand?: string | undefined;
   /** The random share of a retry pause. The coordinator uses 1. */

@@ -24,11 +24,13 @@ export type Bundle = (state?: { readonly register: unknown }) => Promise<unknown
 /** Rewrites a source file before it is bundled. */
 export type Instrument = (path: string, source: string) => string | Promise<string>;
 
+export type Decorate = typeof withDecoratorMetadata;
+
 interface Loader {
   readonly modules: Modules;
   readonly onBundle?: (name: string, source: string) => void;
-  /** Called for each file that gets decorator metadata. */
-  readonly onMetadata?: () => void;
+  /** Replaces `withDecoratorMetadata`. */
+  readonly decorate?: Decorate | undefined;
   /** The imports that are left to `require` even if they are ES modules, so that processes can share them. */
   readonly sharedImports?: RegExp;
 }
@@ -125,7 +127,7 @@ const runTimeImports: Plugin = {
   },
 };
 
-function sources({ onMetadata }: Loader, instrument?: Instrument): Plugin {
+function sources({ decorate = withDecoratorMetadata }: Loader, instrument?: Instrument): Plugin {
   return {
     name: "sources",
     setup(bundler) {
@@ -134,8 +136,7 @@ function sources({ onMetadata }: Loader, instrument?: Instrument): Plugin {
         const loader = extname(path).endsWith("ts") ? "ts" : "js";
         if (path.endsWith(".node") || (/\.c?js$/.test(path) && compileCommonJs(path, original) !== undefined))
           return { contents: `module.exports = ${requireOf(path)}(${JSON.stringify(path)});` };
-        const compiled = loader === "ts" ? withDecoratorMetadata(path, original) : undefined;
-        if (compiled !== undefined) onMetadata?.();
+        const compiled = loader === "ts" ? decorate(path, original) : undefined;
         const source = compiled === undefined ? original : await named(withOptionalTypes(compiled));
         const contents = (await instrument?.(path, source)) ?? source;
         if (!/import\.meta|__dirname|__filename|require\.resolve|\bimport\s*\(/.test(contents))

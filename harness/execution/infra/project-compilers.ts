@@ -18,6 +18,8 @@ const programs = new Map<string, TypeScript.Program>();
 
 /** @returns JavaScript, or `undefined` if the project has no suitable compiler. */
 export function compileInProject(file: string, source: string, tsconfig: TsConfigResult): string | undefined {
+  const hasChanged = (sourceFiles.get(file)?.text ?? source).trim() !== source.trim();
+  if (hasChanged) for (const cache of [sourceFiles, programs]) cache.clear();
   const ts = installed("typescript", file);
   // TypeScript 7 lacks this function.
   if (typeof ts?.createProgram === "function") return emit(ts, file, tsconfig);

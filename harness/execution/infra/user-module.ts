@@ -4,9 +4,9 @@ import { createRequire } from "node:module";
 import { dirname, extname, resolve } from "node:path";
 import { pathToFileURL } from "node:url";
 import { UsageError } from "../../model/errors.ts";
-import type { Bundle } from "./bundle.ts";
+import type { Bundle, Decorate } from "./bundle.ts";
 import { packageRoot } from "./paths.ts";
-import { compilerOptionsOf, missingMetadataAdvice } from "./typescript.ts";
+import { missingMetadataAdvice } from "./typescript.ts";
 
 const TYPESCRIPT = [".ts", ".mts", ".cts"];
 const JAVASCRIPT = [".js", ".mjs", ".cjs"];
@@ -53,7 +53,7 @@ async function load(file: string): Promise<unknown> {
   return await import(url);
 }
 
-function usesTypeScript(file: string): boolean {
+export function usesTypeScript(file: string): boolean {
   return TYPESCRIPT.includes(extname(file)) || /\.[cm]?ts["'`]/.test(readFileSync(file, "utf8"));
 }
 
@@ -67,31 +67,20 @@ async function allowTypeScript(): Promise<void> {
 }
 
 /** Loads a module as the simulator does, which also accepts code that is written for a bundler. */
-export async function loadBundled(path: string): Promise<readonly object[]> {
-  return withDefaults(await (await bundled(path))());
+export async function loadBundled(path: string, decorate?: Decorate): Promise<readonly object[]> {
+  await allowTypeScript();
+  return withDefaults(await (await bundled(path, decorate))());
 }
 
-/** tsx writes no decorator metadata. @returns the module as a bundle if it gets some there, and otherwise `undefined`. */
-export async function loadWithMetadata(path: string): Promise<readonly object[] | undefined> {
-  if (!usesTypeScript(path)) return undefined;
-  // A wrapper may lie outside the folder of the application's tsconfig.
-  const named = readFileSync(path, "utf8").match(/(?<=["'`])\.\.?\/[^"'`\n]*/g) ?? [];
-  const files = [path, ...named.map((name) => resolve(dirname(path), name))];
-  if (!files.some((file) => compilerOptionsOf(file).emitDecoratorMetadata === true)) return undefined;
-  let fileCount = 0;
-  const bundle = await bundled(path, () => void (fileCount += 1));
-  return fileCount === 0 ? undefined : withDefaults(await bundle());
-}
-
-async function bundled(path: string, onMetadata = (): void => undefined): Promise<Bundle> {
-  const [{ bundleModule }] = await Promise.all([import("./bundle.ts"), allowTypeScript()]);
+export async function bundled(path: string, decorate?: Decorate): Promise<Bundle> {
+  const { bundleModule } = await import("./bundle.ts");
   const metaOf = (filename: string): object => ({
     url: pathToFileURL(filename).href,
     filename,
     dirname: dirname(filename),
   });
   const modules = { globals: globalThis, createRequire, builtin: createRequire(import.meta.url), metaOf };
-  return await bundleModule(resolve(path), { modules, onMetadata });
+  return await bundleModule(resolve(path), { modules, decorate });
 }
 
 /** A module namespace, followed by its nested default exports. */

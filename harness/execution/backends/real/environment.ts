@@ -11,10 +11,11 @@ import {
 } from "../../clients/worker-protocol.ts";
 import { allEnded } from "../../infra/async.ts";
 import { ClockControl } from "../../infra/clock/clock-control.ts";
+import { decoratedFilesOf } from "../../infra/decorated-files.ts";
 import type { LinkFaults } from "../../infra/proxy/link-faults.ts";
 import type { Step } from "../../../model/faults/trigger.ts";
 import type { ReadChecked, WorkerEvent, WorkerId, WriteChecked } from "../../../model/history/event.ts";
-import { isForeignLock } from "../../../model/locks/libraries.ts";
+import { isForeignLock, isLockPath } from "../../../model/locks/libraries.ts";
 import type { RunPlan } from "../../../model/plan/run-plan.ts";
 import { ProtectedResource } from "../../../model/workload/protected-resource.ts";
 import type { Cluster, RunContext } from "../../systems/system.ts";
@@ -129,9 +130,12 @@ async function startWorker(
   { cluster, shimPath }: Servers,
   { plan, ...variables }: Variables & Pick<WorkerInit, "plan" | "rehearsedVariables">,
 ): Promise<StartedWorker> {
+  const { strategy } = options.plan;
+  const decoratedFiles = isLockPath(strategy) ? await decoratedFilesOf(strategy) : undefined;
   const connection = cluster.connectionOf(plan.id);
   const worker = new WorkerProcess({
     init: {
+      decoratedFiles,
       adapterCommand: options.adapterCommand,
       ...connection,
       ...workerSettings(options.plan, plan, connection.nodes),

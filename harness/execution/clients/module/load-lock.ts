@@ -1,11 +1,6 @@
 /** From the name of a strategy to the `create` of a lock: a library of the user's, or a module of the user's own. */
-import {
-  loadBundled,
-  loadFailure,
-  loadUserModule,
-  loadWithMetadata,
-  userFile,
-} from "../../infra/user-module.ts";
+import { type DecoratedFiles, reusing } from "../../infra/decorated-files.ts";
+import { loadBundled, loadFailure, loadUserModule, userFile } from "../../infra/user-module.ts";
 import { UsageError } from "../../../model/errors.ts";
 import {
   adapterClientOf,
@@ -31,15 +26,17 @@ export function assertLockIsThere(strategy: string): void {
 }
 
 /** @throws UsageError */
-export async function loadLock(strategy: string): Promise<CreateLock> {
+export async function loadLock(strategy: string, files?: DecoratedFiles): Promise<CreateLock> {
   const library = lockLibraryOf(strategy);
   if (library !== undefined) return createFromLibrary(library);
   // An application that fails as a bundle may still work through tsx. If it does not, the lab quotes this output.
-  const decorated = await loadWithMetadata(userFile(strategy, LOCK)).catch((failure: unknown) => {
-    process.stderr.write(
-      `With decorator metadata, ${loadFailure(strategy, failure).message}\nThe lab tried again without it.\n`,
-    );
-  });
+  const decorated =
+    files &&
+    (await loadBundled(strategy, reusing(files)).catch((failure: unknown) => {
+      process.stderr.write(
+        `With decorator metadata, ${loadFailure(strategy, failure).message}\nThe lab tried again without it.\n`,
+      );
+    }));
   if (decorated !== undefined) return exportedCreate(decorated, strategy);
   const exported = await loadUserModule(strategy, LOCK).catch((failure: unknown) =>
     // If both fail, the error of Node.js is the one that the user can reproduce.

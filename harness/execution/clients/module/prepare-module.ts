@@ -26,7 +26,7 @@ export async function prepareModule(
   readKeys?: ReadKeys,
 ): Promise<PreparedLock> {
   const { strategy } = init;
-  const create = builtIn ?? (await loadLock(strategy));
+  const create = builtIn ?? (await loadLock(strategy, init.decoratedFiles));
   const made = await explained(strategy, "create failed", async () =>
     within(callLimitMs(init), Promise.resolve(create(workerOf(init)))),
   );
