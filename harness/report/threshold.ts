@@ -1,4 +1,8 @@
-/** Measures runs against `--max-p99-ms` and `--max-recovery-ms`. */
+/**
+ * Measures runs against `--max-p99-ms` and `--max-recovery-ms`.
+ *
+ * Each variant gets one figure, from all of its repetitions and merged shards. The slowest variant is compared with the limit.
+ */
 import { countText } from "../model/number-text.ts";
 import { quantile } from "../model/quantile.ts";
 import { recoveryTimesMs } from "../verdict/redis/recovery.ts";

@@ -1,17 +1,19 @@
-/** Runs every command of the pipelines in docs/guides/ci.md, for every shard. */
+/** Runs every command of the pipelines in examples/ci, for every shard. */
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { parse } from "yaml";
 import { markLines } from "../../harness/modes/logs/log.fixture.ts";
+import { MY_LOCK } from "./my-lock.fixture.ts";
 import { redlockLab } from "./redlock-lab.fixture.ts";
 
 const repository = join(import.meta.dirname, "..", "..");
 const guide = readFileSync(join(repository, "docs", "guides", "ci.md"), "utf8");
-const [github, gitlab] = [...guide.matchAll(/^```yaml\n([^]*?)^```$/gm)].map(
-  ([, text = ""]) => parse(text) as Record<string, unknown>,
+const pipelines = ["github.yml", "gitlab.yml"].map((name) =>
+  readFileSync(join(repository, "examples", "ci", name), "utf8"),
 );
+const [github, gitlab] = pipelines.map((text) => parse(text) as Record<string, unknown>);
 
 interface GithubJob {
   readonly strategy?: { readonly matrix: { readonly shard: readonly number[] } };
@@ -70,13 +72,18 @@ beforeAll(() => {
   mkdirSync(join(cwd, "node_modules"));
   symlinkSync(repository, join(cwd, "node_modules", "redlock-lab"));
   symlinkSync(join(repository, "node_modules", "ioredis"), join(cwd, "node_modules", "ioredis"));
-  const lockGuide = readFileSync(join(repository, "docs", "guides", "testing-your-lock.md"), "utf8");
-  writeFileSync(join(cwd, "my-lock.ts"), /^\/\/ my-lock\.ts\n[^]*?(?=^```)/m.exec(lockGuide)?.[0] ?? "");
+  writeFileSync(join(cwd, "my-lock.ts"), MY_LOCK);
   writeFileSync(join(cwd, "logs", "app.log"), markLines("a+1 a-5 b+6 b-9"));
 });
 afterAll(() => rmSync(cwd, { recursive: true, force: true }));
 
 describe("docs/guides/ci.md", () => {
+  test("shows a part of each pipeline", () => {
+    const shown = guide.match(/(?<=^```yaml\n)[^`]+/gm) ?? [];
+
+    expect(shown.map((text, at) => pipelines[at]?.includes(text))).toEqual([true, true]);
+  });
+
   test("both files run the same commands", () => {
     expect(ours(gitlabCommands())).toEqual(ours(githubCommands()));
     expect(ours(githubCommands())).toHaveLength(8);

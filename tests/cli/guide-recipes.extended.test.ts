@@ -1,9 +1,10 @@
-/** Each recipe of docs/guides/testing-your-lock.md passes the guide's locks, and fails them once they have a plain DEL. */
+/** Each recipe of docs/guides/testing-your-lock.md passes two correct locks, and fails them once they have a plain DEL. */
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, describe, expect, test } from "vitest";
 import { packageFile, packageRoot } from "../../harness/execution/infra/paths.ts";
+import { MY_LOCK } from "./my-lock.fixture.ts";
 import { redlockLab, spawnNode } from "./redlock-lab.fixture.ts";
 import { sample } from "../sample.ts";
 
@@ -26,7 +27,7 @@ afterAll(() => rmSync(root, { recursive: true }));
 function project(hasBug: boolean): string {
   const cwd = mkdtempSync(join(root, "project-"));
   const save = (name: string, from?: RegExp, to = "") => {
-    const code = block(`// ${name}\n`);
+    const code = name === "my-lock.ts" ? MY_LOCK : block(`// ${name}\n`);
     writeFileSync(join(cwd, name), hasBug && from ? edited(code, from, to) : code);
   };
   writeFileSync(join(cwd, "package.json"), '{ "type": "module" }');

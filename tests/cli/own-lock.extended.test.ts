@@ -5,11 +5,11 @@ import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { WARM_UP_TTL_MS } from "../../harness/execution/clients/module/warm-up.ts";
 import { openRedlock5Folder } from "../peers/library-folder.fixture.ts";
+import { MY_LOCK } from "./my-lock.fixture.ts";
 import { redlockLab } from "./redlock-lab.fixture.ts";
 import { releaseTest } from "../sample.ts";
 
 const repository = join(import.meta.dirname, "..", "..");
-const guide = readFileSync(join(repository, "docs", "guides", "testing-your-lock.md"), "utf8");
 const reference = readFileSync(join(repository, "docs", "reference", "cli.md"), "utf8");
 
 let cwd = "";
@@ -29,26 +29,23 @@ function runWithLock(name: string, module: string, ...more: readonly string[]) {
 }
 
 describe("a user's lock", () => {
-  test("passes as written in docs/guides/testing-your-lock.md", async () => {
-    const [, module = ""] = /^```ts\n([^]*?)^```$/m.exec(guide) ?? [];
-    const { exitCode, out, err } = await runWithLock("my-lock.ts", module, "--out", "recorded");
+  test("passes if it is correct", async () => {
+    const { exitCode, out, err } = await runWithLock("my-lock.ts", MY_LOCK, "--out", "recorded");
 
     expect({ exitCode, err }, out.slice(-3000)).toEqual({ exitCode: 0, err: "" });
     expect(out).toMatch(/^Passed .*No bug found in .*Mutual exclusion held/m);
   });
 
   releaseTest("passes with an undeclared key prefix and suffix", async () => {
-    const [, plain = ""] = /^```ts\n([^]*?)^```$/m.exec(guide) ?? [];
-    const module = plain.replace("const held =", 'resource = "lock:{" + resource + "}:owner"; const held =');
+    const module = MY_LOCK.replace("const held =", 'resource = "lock:{" + resource + "}:owner"; const held =');
     const { exitCode, out } = await runWithLock("tagged.ts", module);
 
-    expect(module).not.toBe(plain);
+    expect(module).not.toBe(MY_LOCK);
     expect(exitCode, out.slice(-3000)).toBe(0);
   });
 
   test("with a bare DEL is caught on real servers without a deadline or a value", async () => {
-    const [, plain = ""] = /^```ts\n([^]*?)^```$/m.exec(guide) ?? [];
-    const module = plain
+    const module = MY_LOCK
       .replace("node.eval(RELEASE, 1, resource, value)", "node.del(resource)")
       .replace(
         /validUntilMs: \(held\)[^]*held.value,/,

@@ -7,6 +7,7 @@ import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { facts } from "../../src/message-facts.fixture.ts";
+import { MY_LOCK } from "../cli/my-lock.fixture.ts";
 import { eventually } from "../cli/redlock-lab.fixture.ts";
 import { installExample, type PackedProject } from "./packed-project.fixture.ts";
 
@@ -62,17 +63,16 @@ describe("the example project", () => {
 
 describe("docs/guides/testing-your-lock.md", () => {
   test("shows tests that pass", async () => {
-    const [lock = "", ...examples] = await codeIn("guides/testing-your-lock.md");
+    const examples = await codeIn("guides/testing-your-lock.md");
     const blocks = examples.filter((code) => code.includes('from "vitest"'));
     const [withLock = "", appLock = ""] = await codeIn("guides/testing-your-lock.md", "js");
-    await project.write("my-lock.ts", lock);
     await project.write("with-lock.mjs", withLock);
     await project.write("app-lock.mjs", appLock);
     for (const [index, code] of blocks.entries()) await project.write(`tests/guide-${index}.test.ts`, code);
 
     const { code, stdout, stderr } = await runTests("tests/guide-");
 
-    expect(blocks.length).toBe(4);
+    expect(blocks.length).toBe(3);
     expect(code, `${stdout}${stderr}`).toBe(0);
     expect(stdout).toMatch(new RegExp(`Test Files +${blocks.length} passed`));
   });
@@ -166,8 +166,7 @@ describe("on real servers", () => {
 
 describe("a user's lock", () => {
   test("is tested in real workers and in simulation", async () => {
-    const [lock = ""] = await codeIn("guides/testing-your-lock.md");
-    await project.write("my-lock.ts", lock);
+    await project.write("my-lock.ts", MY_LOCK);
     await project.write(
       "tests/own.test.ts",
       `import { pause, useLab } from "redlock-lab/vitest";

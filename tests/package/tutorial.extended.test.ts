@@ -63,6 +63,9 @@ test("the tutorial leads from an empty folder to a failing and then a passing pi
     }
   }
 
-  expect(outputs.at(-2)).toContain("Failed (exit code 1)");
-  expect(outputs.at(-1)).toContain("30 schedules");
+  const [failing, passing, , onServers] = outputs.slice(-4);
+  expect(failing).toContain("unchecked-delete");
+  expect(passing).toContain("30 schedules");
+  expect(passing).not.toMatch(/was\s+damaged/);
+  expect(onServers).toMatch(/real\s+Redis/);
 }, 900_000);

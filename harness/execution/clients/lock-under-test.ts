@@ -3,7 +3,7 @@
  * CreateLock`, which each worker process calls once. See docs/guides/testing-your-lock.md.
  */
 
-/** The argument of `create`. */
+/** The argument of `create`. Every worker of every schedule loads the module again, so that no two share its state. */
 export interface WorkerUnderTest {
   /** One address for each node, as this worker reaches it: `redis://127.0.0.1:20011`. */
   readonly urls: readonly string[];
@@ -25,6 +25,11 @@ export type CreateLock<Held = unknown> = (
 /**
  * The lock under test. `Held` is the result of `acquire`, passed back unchanged. Only `acquire` and `release`
  * are required: the lab infers the owner and the lease from the commands that the nodes run.
+ *
+ * After `SET orders 9f2c PX 1000 NX`, the owner is `9f2c`, and the lease lasts 1000 ms less the drift allowance. A lost key
+ * never shortens that lease, because the holder still believes in it.
+ *
+ * The lab cannot pause this lock between two of its steps. It skips a variant that needs that, or delays the replies instead.
  */
 export interface LockUnderTest<Held = unknown> {
   /**
@@ -58,6 +63,7 @@ export interface LockUnderTest<Held = unknown> {
 /**
  * The other shape that `create` can return: one function that takes the lock, runs `work`, and releases the lock.
  * `Held` is the first argument that it passes to `work`, if any. The optional members receive that value.
+ * If the object also has `acquire` and `release`, the lab ignores `withLock`.
  * @example
  * export const create = (): WithLockUnderTest => ({ withLock });
  */
@@ -65,6 +71,7 @@ export interface WithLockUnderTest<Held = unknown> extends Omit<LockUnderTest<He
   /**
    * The lock counts as refused if this returns without calling `work`.
    * In some schedules, `work` throws. The function may then rethrow, wrap or swallow that error.
+   * It may also retry `work`, but only while it holds the lock. The lab checks the release only if the keys show their owner.
    * @param ttlMs is passed only if the function has a third parameter without a default value.
    */
   withLock(resource: string, work: (held?: Held) => Promise<void>, ttlMs: number): unknown;

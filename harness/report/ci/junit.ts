@@ -1,4 +1,9 @@
-/** Writes JUnit XML that Jenkins, GitLab and GitHub's actions all accept. */
+/**
+ * Writes JUnit XML that Jenkins, GitLab and GitHub's actions all accept.
+ *
+ * It follows the Jenkins xUnit schema. A run's seed, replay command and coverage are properties of its test suite.
+ * They also appear in the output of the test case, as lines such as `[[PROPERTY|seed=7]]`.
+ */
 import junitReportBuilder from "junit-report-builder";
 import type { Builder, TestCase as XmlCase, TestSuite } from "junit-report-builder";
 import { groupBy } from "../../model/group-by.ts";

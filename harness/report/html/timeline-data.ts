@@ -1,4 +1,9 @@
-/** Turns a history into the lanes that the timeline component draws. */
+/**
+ * Turns a history into the lanes that the timeline component draws.
+ *
+ * The axis shows true time, so a clock fault does not distort it. A node's vote is drawn at the time when the call returned,
+ * and only for the call's last round. The timeline of `chaos` shows no leases, votes, key owners or rejected writes.
+ */
 import { NOT_WAITED_FOR, type Vote } from "../../../src/internal.ts";
 import { keysOf } from "../../evidence/keys/key-lives.ts";
 import { firstIndex } from "../../model/binary-search.ts";

@@ -3,6 +3,7 @@
  * of them miss their fault, and would make a safe test inconclusive.
  *
  * The search is always simulated. A test on real servers then runs only the workload that it found.
+ * If the servers do not reproduce that failure, the test is inconclusive.
  */
 import { nextTurn } from "../../execution/infra/poll.ts";
 import type { CheckerId } from "../../model/checker-name.ts";

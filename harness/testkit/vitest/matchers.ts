@@ -51,6 +51,8 @@ export interface LabMatchers {
   /**
    * Asserts that no leases overlapped and that no other client could have acquired during one. To detect
    * work after the deadline, which no lock can prevent, use `toViolate("actual")` or `toViolate("stale")`.
+   * An acquire that returns after its own deadline passes if its keys are still on a quorum; `toHaveNoBug` reports that bug.
+   * If the lab cannot see those keys, the run is inconclusive.
    */
   toHoldMutualExclusion: () => void;
   /**
@@ -62,7 +64,10 @@ export interface LabMatchers {
   toViolate: (checker: Violable) => void;
   /** Asserts that a worker acquired promptly, and within `withinMs`, after the end of an outage or of a dead holder's lease. */
   toRecover: (limit?: { readonly withinMs: number }) => void;
-  /** Asserts a limit on the p99 latency of successful acquires, including waiting. It fails if none succeeds after the last fault began. */
+  /**
+   * Asserts a limit on the p99 latency of successful acquires, including waiting. It fails if none succeeds after the last fault began.
+   * A refusal while another worker holds the lock is no failure. The run is inconclusive if the workers finished before a fault came.
+   */
   toAcquireWithin: (limit: { readonly p99Ms: number }) => void;
 }
 

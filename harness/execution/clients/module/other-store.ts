@@ -1,4 +1,8 @@
-/** Recognises, by what it sends, a lock module that needs something other than the lab's Redis servers. */
+/**
+ * Recognises, by what it sends, a lock module that needs something other than the lab's Redis servers.
+ *
+ * A native add-on does not use the sockets of Node.js, so a Redis client of that kind counts as another store too.
+ */
 import { lookup } from "node:dns/promises";
 import {
   actOf,

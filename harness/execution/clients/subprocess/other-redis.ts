@@ -1,6 +1,9 @@
 /**
  * Tells an adapter on the wrong Redis server from an adapter on another store. The lab does not see an adapter's
  * traffic, so it sends a PING to each server that the adapter uses.
+ *
+ * A script that calls `redis-cli` opens a connection for each command, so the lab must catch one while it is open. On Linux,
+ * it takes and releases locks for up to about 5 s, and pauses the adapter briefly to list its connections.
  */
 import { isRedisServer } from "../../infra/resp/is-redis.ts";
 import { peersOf, peersUsedFor } from "../../infra/tcp-peers.ts";
