@@ -134,6 +134,9 @@ export class Lock implements AsyncDisposable {
    * Aborts at the deadline, or earlier if the lock ends. Its `reason` is a `RedlockError` with code
    * `expired`, `lost` or `aborted` (released or transferred). `aborted`, `reason` and `throwIfAborted()` read the clock, so they are
    * correct after synchronous work. Its timer does not keep the process alive.
+   *
+   * While the event loop is blocked, the `abort` event and a signal from `AbortSignal.any` are delayed until you read one
+   * of those three. If you freeze this signal, a signal from `AbortSignal.any` never aborts.
    */
   get signal(): AbortSignal {
     return this.#validity.signal;

@@ -77,6 +77,17 @@ type Call = Pick<AcquireRequest, "ttlMs" | "skipsPause"> & { readonly options: A
 
 /**
  * Acquires locks on a quorum of independent Redis masters. `await using` closes it at the end of the block.
+ *
+ * These cases add to the time bounds of docs/reference/guarantees.md:
+ * - The first `acquire`, `release`, `resume` or `ready` takes one node timeout for the start-up probe. It takes 1 s more
+ *   while no quorum is connected, and up to 4 s more with `firstUse: "trust"`.
+ * - If that probe has found a replica, a call takes one node timeout to probe again.
+ * - The first failure with `misuse` takes 1 s to probe the silent nodes again.
+ * - An acquire waits for the round of another local caller that is acquiring the same resource.
+ * - An acquire may pause for up to 120 ms for `turnTaking`.
+ * - An `acquire` that fails as `contended` takes one reply timeout to read the key, and another if the key has a label.
+ * - A paused process or a blocked event loop adds that time, and up to one reply timeout for each round. `extend` still
+ *   ends at the lock's deadline.
  * @example
  * const redlock = new Redlock(["redis://10.0.0.1", "redis://10.0.0.2", "redis://10.0.0.3"]);
  * await redlock.ready();
@@ -314,7 +325,8 @@ export class Redlock implements AsyncDisposable {
    * Takes over a lock that `lock.transfer()` gave up, with a fresh value, deadline and fencing token. Each string resumes
    * at most once. It makes one attempt, and a failed attempt may destroy the lock.
    * @param ttlMs replaces the time that the keys have left, even if it is shorter.
-   * @throws RedlockError `lost` if the lock has expired, was resumed or released, or the token source failed.
+   * @throws RedlockError `lost` if the lock has expired, was resumed or released, or the token source failed. A string
+   *   from other servers or another key prefix is `lost` too.
    *   `unavailable` if too few nodes answered: it is safe to call again. `misuse` for a malformed string; otherwise as `acquire` does.
    */
   resume(

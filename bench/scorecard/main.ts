@@ -1,4 +1,23 @@
-/** `npm run scorecard`: runs the lab against every library and writes a report. See docs/track-record.md#the-scorecard. */
+/**
+ * `npm run scorecard`: runs the lab against every library and writes a report. The report is not published, because it
+ * changes with the checkers. docs/track-record.md#the-scorecard has the limits of the results.
+ *
+ * Every library runs the scenarios of suite.ts. The npm libraries run in simulation, and also get a search with
+ * `explore`. The other libraries run on real servers, through their adapters.
+ *
+ * - Every Redis client gets the node timeout of the scenario, and sends no command twice. node-mutex has no timeout to
+ *   set. The settings are in corpus/setup.mjs and examples/adapters/README.md.
+ * - Slow calls are not scored, because their duration depends on those settings.
+ * - Harm counts for a cause only if the run has no other bug, because the other bug could have done the harm.
+ *
+ * corpus.ts has three kinds of data to compare the lab with:
+ *
+ * - Pairs of versions, before and after the fix of a reported bug. The lab must name the bug in the old version only.
+ *   `npm run test:release` runs the pairs that the lab can tell apart.
+ * - The bugs that a language model predicted from a library's source. If the lab and such a model-labelled prediction
+ *   differ, the command exits with 2 until a review of the histories is recorded.
+ * - The first result for each library that was kept out of the lab's tuning. Only that first try is a blind test.
+ */
 import { execFileSync } from "node:child_process";
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { availableParallelism } from "node:os";

@@ -58,8 +58,10 @@ export interface FencedWrite {
 
 /**
  * Checks the token before a write. A holder passes until a greater token has passed. The fence's row stays locked until
- * the transaction ends, which serializes writers.
- * @param client the client of the writing transaction, at `read committed` or stricter.
+ * the transaction ends, which serializes writers. Set `idle_in_transaction_session_timeout`, or a paused holder blocks
+ * the next one. `lock_timeout` does not help, because it only makes the next holder give up.
+ * @param client the client of the writing transaction, at `read committed` or stricter. A wrapper around `pg` is checked
+ *   for a transaction only if it has `getTransactionStatus()`, which must return `"T"` inside and `"I"` outside.
  * @returns false if the token is stale: roll the transaction back.
  * @throws RedlockError `misuse` for a pool, a `pg` client outside a transaction, a missing token, or an empty resource
  *   or holder.

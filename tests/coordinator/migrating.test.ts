@@ -6,7 +6,6 @@ import { Redis } from "ioredis";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import * as dropIn from "../../src/drop-in.ts";
 import * as coordinator from "../../src/index.ts";
-import * as redlock5 from "../../src/redlock-5.ts";
 import { type Cluster, openCluster } from "../peers/cluster.fixture.ts";
 import { paceClock } from "../paced-clock.fixture.ts";
 
@@ -14,7 +13,6 @@ const guide = readFileSync(join(import.meta.dirname, "..", "..", "docs", "guides
 
 const MODULES: Readonly<Record<string, Readonly<Record<string, unknown>>>> = {
   "@redlock-lab/coordinator": coordinator,
-  "@redlock-lab/coordinator/redlock-5": redlock5,
   "@redlock-lab/coordinator/drop-in": dropIn,
 };
 
@@ -61,7 +59,6 @@ async function run(code: string, scope: Readonly<Record<string, unknown>>): Prom
 test("there are snippets for every library", () => {
   expect(snippets.map(({ heading }) => heading)).toEqual([
     "## redlock 5",
-    "### The /redlock-5 entry",
     "## The main API",
     "## redlock 4",
     "## redlock-universal",

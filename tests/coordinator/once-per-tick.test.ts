@@ -1,4 +1,4 @@
-/** The guide's recipe for a cron job, run as it is printed. */
+/** The recipe for a cron job, with a clock of the test's choice. */
 import { readFileSync } from "node:fs";
 import { expect, onTestFinished, test } from "vitest";
 import { Redlock } from "../../src/index.ts";
@@ -6,15 +6,15 @@ import { askAll, restart, startServers, urlsOf } from "./deployment.fixture.ts";
 
 type Recipe = (redlock: Redlock, name: string, job: () => Promise<void>) => Promise<boolean>;
 
-const guide = readFileSync(new URL("../../docs/guides/using-the-coordinator.md", import.meta.url), "utf8");
-const code = /```js\n(const MINUTE_MS[^]*?)```/.exec(guide)?.[1] ?? "";
+const file = readFileSync(new URL("../../examples/recipes/once-per-tick.mjs", import.meta.url), "utf8");
+const code = file.replace("export ", "");
 const MINUTE_MS = 60_000;
 
 /** One host's run of the recipe, with a wall clock that shows `clockMs`. It waits for no other host's lock. */
 async function runOnHost(urls: readonly string[], clockMs: number, runs: number[]): Promise<unknown> {
   const redlock = new Redlock(urls, { nodeTimeoutMs: 20_000, restartGuard: { firstUse: "trust" } });
   onTestFinished(() => redlock.close());
-  // oxlint-disable-next-line typescript/no-implied-eval -- The code is the guide's.
+  // oxlint-disable-next-line typescript/no-implied-eval -- The code is the example's.
   const load = new Function("Date", `${code.replace("waitMs: 5_000", "waitMs: 300")}; return oncePerTick`);
   const recipe = Reflect.apply(load, undefined, [{ now: () => clockMs }]) as Recipe;
   const job = (): Promise<void> => Promise.resolve(void runs.push(clockMs));

@@ -22,6 +22,21 @@ function codeBelow(file: string, line: string): string {
   return code;
 }
 
+/** Below these headings, the guide shows only what replaces the matching lines of its first example. */
+const REPLACED_LINES: Readonly<Record<string, RegExp>> = {
+  "### With node-redis": /^import \{ Redis \}[^]*?^const client .*/m,
+  "## Five masters": /^const redlock .*/m,
+};
+
+function programBelow(file: string, heading: string): string {
+  const code = codeBelow(file, heading);
+  const replaced = REPLACED_LINES[heading];
+  if (replaced === undefined) return code;
+  const first = codeBelow(file, "## Start with your Redis");
+  expect(first).toMatch(replaced);
+  return first.replace(replaced, () => code);
+}
+
 /** Addresses in it become those of the servers, in their order. */
 function startSnippet(code: string, before: string, redis: RedisServers) {
   const urls = redis.urls.values();
@@ -59,7 +74,7 @@ test.concurrent.for([
     const redis = await startRedisServers(6);
     context.onTestFinished(redis.close);
     const { ended } = startSnippet(
-      codeBelow(file, heading),
+      programBelow(file, heading),
       `const ${work} = () => Promise.resolve();`,
       redis,
     );

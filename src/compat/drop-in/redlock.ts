@@ -74,6 +74,19 @@ export class Lock {
 
 /**
  * Takes locks on a majority of its clients. Emits `error` for every vote against; listening is optional.
+ *
+ * Besides the differences from redlock 5 in docs/reference/coordinator.md, it has these smaller ones:
+ * - A failed attempt deletes its keys at once, so it cannot block its own retry.
+ * - `signal.aborted` reads the clock, so it is true after synchronous work that has outlasted the lock.
+ * - If a reply is lost and ioredis resends the command, the call still returns the real result.
+ * - An extension works on a server whose memory is full.
+ * - An extension restores a key that a minority has lost, unless you have a custom `acquireScript`.
+ * - Extending or releasing a lost lock rejects after one attempt.
+ * - If `retryCount` is -1 or above 10,000, `attempts` keeps the latest 100.
+ * - If `retryCount` is -1, a call rejects once the clients are closed, and a release in an outage rejects after one TTL.
+ * - The reason for a failure, such as `CROSSSLOT` or `WRONGPASS`, is also in `error.code` and `error.cause`.
+ * - An extension or release that gets `READONLY`, or no answer for 250 ms, is also sent through a short-lived duplicate
+ *   of your client, because the server may have failed over. A custom script is not.
  * @example
  * const redlock = new Redlock([clientA, clientB, clientC], { retryCount: 5 });
  * await redlock.using(["orders"], 5000, (signal) => updateOrders(signal));

@@ -5,6 +5,14 @@
  * `--replicaof`. The old master has all its replicas again, but lacks that lock. So after a replica has been away, only a
  * later confirmation by the Sentinels restores this proof. The same holds if the client has not looked for so long that a
  * promoted replica could have served its quarantine.
+ *
+ * The proof is also missing in these cases, which matters only while most Sentinels are down:
+ * - The Sentinels remember a replica that is gone.
+ * - The maximum TTL is below 2 s. One acknowledgement a second may be too seldom to rule out such a short quarantine.
+ * - The master has no replica, but had one within `repl-backlog-ttl`. A backup with `redis-cli --rdb` looks the same.
+ * - A healthy replica shows a `lag` of 2 for a moment. The next attempt succeeds.
+ *
+ * It trusts the master's `lag`. That is too low if the last acknowledgement was delayed, or the clock has jumped backward.
  */
 import type { SentinelView } from "./sentinel-view.ts";
 import type { Replica, Replication } from "./server.ts";

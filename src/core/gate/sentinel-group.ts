@@ -15,6 +15,13 @@
  *
  * If a partition leaves S1 alone, and S5 starts beside it, those two must not make a majority. So a new Sentinel becomes a
  * member only when it has met two others.
+ * In a group of three, one new or reset Sentinel therefore does not mislead a client that has heard all three. The
+ * exception is a new Sentinel with the host name of one that still runs on the other side.
+ *
+ * Dead peers count until SENTINEL RESET. If three Sentinels remember two, a new client needs three answers. A running
+ * client may count them too: one silent Sentinel and a lagging replica then fail its acquires for about a second.
+ *
+ * For the first 5 s of a partition, a new client that does not list every Sentinel cannot tell the partition from NAT.
  */
 
 /** A vote needs a poll, and answers to questions, from at most this long before its command. */

@@ -1,4 +1,9 @@
-/** Decides what `redlock.reconfigure()` changes, from the guard keys of all nodes. */
+/**
+ * Decides what `redlock.reconfigure()` changes, from the guard keys of all nodes.
+ *
+ * Suppose that A, B and C have the correct guard, and D and E a wrong one. Only D and E are then quarantined. But if their
+ * guards name the list D, E and F, those two could have granted a lock, so all five nodes are quarantined.
+ */
 import type { GuardTerms } from "../../ports/command.ts";
 import type { GuardState } from "../../ports/node.ts";
 import { isDurableGuard } from "../gate/server.ts";

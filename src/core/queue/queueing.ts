@@ -24,6 +24,7 @@ const STEP_BACK_SHARE = 1 / 4;
  *
  * A caller that times out in the queue awaits the head's current attempt, for one round at most, and shares its
  * failure if that applies. Otherwise it makes one attempt if it is now the head, or fails as `contended`.
+ * Sharing the failure keeps an outage from being reported as contention.
  */
 export function* acquireQueued(
   request: AcquireRequest,

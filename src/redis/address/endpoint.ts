@@ -61,7 +61,10 @@ export interface NodeOptions {
   /** The ACL user; default: the server's `default` user. */
   readonly username?: string;
   readonly password?: string;
-  /** Called before every connection, for rotated passwords and IAM tokens. It must finish within `connectTimeoutMs`. */
+  /**
+   * Called before every connection, for rotated passwords and IAM tokens. It must finish within `connectTimeoutMs`. If it
+   * returns `undefined`, the configured login is used. It runs in the asynchronous context in which you passed it.
+   */
   readonly credentials?: CredentialsProvider;
   /**
    * TLS settings (`ca`, `cert`, `key`, `servername`, …) for `rediss://` addresses, Sentinel and Cluster. Without

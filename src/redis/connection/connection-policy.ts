@@ -33,7 +33,8 @@ const IDLE_LONGEST_MS = 2000 - LONGEST_MS;
 
 /**
  * Reconnect backoff. It resets only after a connection has lasted, because a proxy without a backend or a full server
- * closes connections at once.
+ * closes connections at once. A pause lasts up to 100 ms, or up to 2 s while the client is idle. After a failed login,
+ * `loginPauseMs` applies instead, which is up to 4 s.
  */
 export class ReconnectPauses {
   #pauseMs = FIRST_MS;
