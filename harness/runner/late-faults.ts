@@ -10,6 +10,9 @@
  * - Faults on nodes would have left a lease without protection (lease-exposure.ts).
  * - A fault on a worker or its links would have held back a step that the run got through (missed-races.ts).
  * - The fault would have met a holder, but that worker started late, or another one overtook it.
+ *
+ * So a delay does not matter if the keys are on disk, the pause is too short to outlast the lease, the release is one
+ * script that compares the owner, or the worker still reaches a quorum.
  */
 import { callsOf } from "../evidence/leases/calls.ts";
 import { type Hold, holdsOf } from "../evidence/leases/holds.ts";

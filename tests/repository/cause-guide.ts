@@ -48,11 +48,7 @@ export function causeGuide(): string {
     "",
     "## The field `kind`",
     "",
-    "In JSON, a cause has a `kind` beside its `severity`. Use `severity`, because `--fail-on` goes by it. `kind` is the same for every lock. It is `limit`",
-    "if the cause also defeats a client that follows the published Redlock algorithm, and otherwise `bug`. For example, `restarted-empty` has the kind",
-    "`limit`. Its severity is `safeguard`, because a restart guard would prevent the harm.",
-    "",
-    `These causes have the kind \`limit\`: ${codesOf(({ kind }) => kind === "limit")}.`,
+    "In JSON, a cause has a `kind` beside its `severity`. Use `severity`, because `--fail-on` goes by it.",
     "",
   ].join("\n");
 }

@@ -9,7 +9,7 @@ const written = readFileSync(new URL("../../docs/reference/faults.md", import.me
 
 describe("docs/reference/faults.md", () => {
   test("is what npm run docs:faults writes", () => {
-    expect(written).toBe(faultGuide(SCENARIOS));
+    expect(written).toBe(faultGuide());
   });
 
   test("has every field that a scenario sets", () => {
@@ -25,11 +25,5 @@ describe("docs/reference/faults.md", () => {
 
   test("has every fault", () => {
     for (const kind of Object.keys(FAULT_CATALOGUE)) expect(written).toContain(`| \`${kind}\` |`);
-  });
-
-  test("names the variants that real servers cannot run, and no others", () => {
-    expect(written).toContain("| S02 | plain | timers first after a pause |");
-    expect(written).not.toContain("| S01 |");
-    expect(written).toMatch(/^`external` runs .*S06, S19/m);
   });
 });

@@ -1,4 +1,4 @@
-/** docs/reference/formats.md names everything that a history may hold, and its example is one. */
+/** docs/reference/formats.md names what a user writes into a history, and the schema explains what only the lab writes. */
 import { readFileSync } from "node:fs";
 import { describe, expect, test } from "vitest";
 import { CHECKER_NAMES } from "../../harness/model/checker-name.ts";
@@ -7,18 +7,25 @@ import { parseHistory } from "../../harness/model/history/jsonl.ts";
 
 const text = readFileSync(new URL("../../docs/reference/formats.md", import.meta.url), "utf8");
 const isNamed = (name: string): boolean => text.includes(`\`${name}\``);
+const schema = readFileSync(new URL("../../harness/model/history/event-schema.ts", import.meta.url), "utf8");
+/** Whether a comment in the schema stands above the field, or names it. */
+const isCommented = (name: string): boolean =>
+  new RegExp(`\\*/\\n *(const )?${name}\\b|\`${name}\``).test(schema);
 
 describe("docs/reference/formats.md", () => {
-  test("names each kind of event and each of its fields", () => {
-    const names = EVENT_SCHEMA.options.flatMap(({ shape }) => [shape.kind.value, ...Object.keys(shape)]);
+  test("names each kind of event, each checker, and each required field of the header", () => {
+    const kinds = EVENT_SCHEMA.options.map(({ shape }) => shape.kind.value);
+    const required = Object.entries(HEADER_SCHEMA.shape).flatMap(([name, { type }]) =>
+      type === "optional" ? [] : name,
+    );
 
-    expect(names.filter((name) => !isNamed(name))).toEqual([]);
+    expect([...kinds, ...CHECKER_NAMES, ...required].filter((name) => !isNamed(name))).toEqual([]);
   });
 
-  test("names each field of the header, and each checker", () => {
-    const names = [...Object.keys(HEADER_SCHEMA.shape), ...CHECKER_NAMES];
+  test("names each field that has no comment in the schema", () => {
+    const names = [HEADER_SCHEMA, ...EVENT_SCHEMA.options].flatMap(({ shape }) => Object.keys(shape));
 
-    expect(names.filter((name) => !isNamed(name))).toEqual([]);
+    expect(names.filter((name) => !isNamed(name) && !isCommented(name))).toEqual([]);
   });
 
   test("its example is a history", () => {

@@ -4,5 +4,5 @@ import { SCENARIOS } from "../../scenarios/index.ts";
 import { faultGuide } from "./fault-guide.ts";
 import { scenarioGuide } from "./scenario-guide.ts";
 
-writeFileSync(new URL("../../docs/reference/faults.md", import.meta.url), faultGuide(SCENARIOS));
+writeFileSync(new URL("../../docs/reference/faults.md", import.meta.url), faultGuide());
 writeFileSync(new URL("../../docs/reference/scenarios.md", import.meta.url), scenarioGuide(SCENARIOS));

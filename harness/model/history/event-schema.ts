@@ -44,6 +44,7 @@ const votes = z
         kind: z.literal("unknown"),
         node: name,
         cause: text,
+        /** The server's error code, such as `READONLY`. */
         code: name.exactOptional(),
         roundTripMs: ms.exactOptional(),
       }),
@@ -61,7 +62,13 @@ const server = name.exactOptional();
 /** `database` is absent for database 0. */
 const place = { node: name, server, resource: text, database: z.int().min(1).exactOptional() };
 const key = { ...place, value: text };
-const fault = { fault: name, nodes: names, workers: names };
+const fault = {
+  /** The id of the planned fault. */
+  fault: name,
+  /** If both `nodes` and `workers` have entries, the fault is on the links between them. */
+  nodes: names,
+  workers: names,
+};
 
 /** An event of this kind with these fields, beside those that every event has. */
 function event<Kind extends string, Fields extends z.ZodRawShape>(kind: Kind, fields: Fields) {
@@ -94,7 +101,10 @@ export const WORKER_EVENTS = [
     /** The lock's own estimate, read right after the call returned. */
     remainingMs: ms.exactOptional(),
     fencingToken: token.exactOptional(),
-    /** For locks without vote times: a time at which the worker was running and the call was still open. */
+    /**
+     * For locks without vote times: a time at which the worker was running and the call was still open. It exposes a
+     * grant that was decided after its own deadline.
+     */
     undecidedAtMs: ms.exactOptional(),
     /** When the successful attempt began, if the lab retried the lock. */
     attemptedAtMs: ms.exactOptional(),
@@ -114,6 +124,7 @@ export const WORKER_EVENTS = [
     ...inCall,
     hold: name,
     deadlineMs: ms.nullable().exactOptional(),
+    /** As in `acquire-granted`. */
     undecidedAtMs: ms.exactOptional(),
     votes,
   }),
@@ -150,6 +161,7 @@ export const WORKER_EVENTS = [
     worker: name,
     /** `W1`, or `W1.2` for the second caller in W1's process. */
     caller: name,
+    /** The method that threw. */
     method: z.enum(["acquire", "extend", "release"]),
     /** The start of the message. */
     error: text,
@@ -163,7 +175,12 @@ export const WORKER_EVENTS = [
   // That function threw before it returned a promise. It did no work, so the attempt counts as failed, and has no hold.
   event("job-threw-at-once", { worker: name, caller: name, resource: text }),
   // The holder's clock was disturbed, it shortened its own lease, or its lock renewed itself and reported a later deadline.
-  event("deadline-moved", { ...inHold, deadlineMs: ms, isRenewal: z.literal(true).exactOptional() }),
+  event("deadline-moved", {
+    ...inHold,
+    deadlineMs: ms,
+    /** A lock that renews itself reported this later deadline. */
+    isRenewal: z.literal(true).exactOptional(),
+  }),
 ] as const;
 
 const count = z.int().min(0);
@@ -177,6 +194,7 @@ export const SHOP_TOTALS_SCHEMA = strictObject({
 const RESOURCE_EVENTS = [
   // The final rows in PostgreSQL. `fenced` is absent for clients that take no separate lock.
   event("rows-counted", {
+    /** The copy of the tables that checks no fencing token. */
     unfenced: SHOP_TOTALS_SCHEMA,
     fenced: SHOP_TOTALS_SCHEMA.exactOptional(),
     /** A third copy, fenced with tokens that the database itself issues. */
@@ -204,7 +222,7 @@ const RESOURCE_EVENTS = [
 
 /** The command that changed a key. Absent for evicted and recovered keys, and in the histories of older releases. */
 const by = strictObject({
-  /** `lab`: a fault. `unknown`: a connection that the lab cannot attribute. */
+  /** `lab`: a fault. `unknown`: a TLS link, or a connection that bypasses the lab's proxies. */
   sender: z.enum(["worker", "lab", "unknown"]),
   /** Present exactly if the sender is a worker or a service's instance. */
   worker: name.exactOptional(),
@@ -218,6 +236,7 @@ const by = strictObject({
   condition: name.exactOptional(),
   /** Equal for the changes of one command, script or transaction on this node. */
   step: count,
+  /** Present if the command was part of a script or a transaction. */
   within: z.enum(["script", "transaction"]).exactOptional(),
   /**
    * How the sender read this key before changing it: in the same script, under WATCH, or with a separate command,
@@ -234,6 +253,7 @@ const by = strictObject({
 export const NODE_EVENTS = [
   event("key-set", {
     ...key,
+    /** `null` if the key has no expiry. */
     expiresInMs: ms.nullable(),
     cause: z.enum(["command", "recovered"]),
     /** The worker whose command set a lock's key. Simulation only. */
@@ -261,6 +281,7 @@ export const NODE_EVENTS = [
     ...place,
     /** `members`: it is a set, sorted set or list. `unknown`: the lab cannot tell what the write did. */
     to: z.enum(["members", "unknown"]),
+    /** With `members`: those that the write `added` and `removed`. */
     added: z.array(text).readonly().exactOptional(),
     removed: z.array(text).readonly().exactOptional(),
     expiresInMs: ms.nullable().exactOptional(),
@@ -271,9 +292,23 @@ export const NODE_EVENTS = [
   event("node-up", { node: name }),
   event("node-stalled", { node: name }),
   event("node-resumed", { node: name }),
-  event("clock-jumped", { node: name, byMs: ms }),
-  event("clock-rate-set", { node: name, rate: ms }),
-  event("key-found", { ...key, expiresInMs: ms.nullable(), isCollection: z.literal(true).exactOptional() }),
+  event("clock-jumped", {
+    node: name,
+    /** Negative for a jump backward. */
+    byMs: ms,
+  }),
+  event("clock-rate-set", {
+    node: name,
+    /** At 1.05, the clock runs 5% fast. */
+    rate: ms,
+  }),
+  // A key was left at the end of the run. The restart guard's keys may remain too; they show when a node could not vote.
+  event("key-found", {
+    ...key,
+    expiresInMs: ms.nullable(),
+    /** The key is a set, sorted set or list. */
+    isCollection: z.literal(true).exactOptional(),
+  }),
 ] as const;
 
 /** A command and its reply. Its arguments are not stored. */
@@ -281,6 +316,7 @@ const answered = {
   /** In upper case. A script is one command, such as `EVAL`. */
   command: name,
   condition: name.exactOptional(),
+  /** The command only reads, as GET does. */
   isRead: z.literal(true).exactOptional(),
   /** The kind of reply. This field and those below are observed only in simulation: MONITOR does not show them. */
   reply: z.enum(["OK", "nil", "0", "1", "number", "text", "list", "error"]).exactOptional(),
@@ -292,7 +328,7 @@ const answered = {
   key: text.exactOptional(),
 };
 
-/** `ran` has the first commands that a script ran. */
+/** `ran` has the first 24 commands that a script ran. */
 const withScript = { ...answered, ran: z.array(strictObject(answered)).readonly().exactOptional() };
 
 const sent = {
@@ -302,6 +338,7 @@ const sent = {
   within: z.literal("transaction").exactOptional(),
   /** As in the `by` of the key events that it caused. Absent if the node rejected the command. */
   step: count.exactOptional(),
+  /** When the worker sent the command. This field and those below are observed only in simulation. */
   sentAtMs: duration.exactOptional(),
   /** For a command outside any call: when the node had given the last reply that the worker had read by then. */
   heardUntilMs: ms.exactOptional(),
@@ -357,9 +394,15 @@ export const EVENT_SCHEMA = z.discriminatedUnion("kind", [
     lostMs: duration,
     longestMs: duration,
   }),
-  event("servers-measured", { processes: count, memoryBytes: count }),
+  event("servers-measured", {
+    /** The number of server processes, which together use `memoryBytes`. */
+    processes: count,
+    memoryBytes: count,
+  }),
+  // The timeline of the scenario was done, or reached its `limitMs`.
   event("story-ended", { cause: z.enum(["done", "limit"]) }),
   event("run-ended", {
+    /** Present if the simulation was aborted. */
     error: z.string().exactOptional(),
     /** How a simulated process failed. Absent up to 0.7.0. */
     failure: z.enum(["rejection", "exception", "leak", "other"]).exactOptional(),
@@ -385,7 +428,7 @@ export const HEADER_SCHEMA = strictObject({
   workers: names,
   /** The system that stores the lock. Default: `redis`. */
   system: name.exactOptional(),
-  /** Always present for Redis, as is `driftFactor`. */
+  /** Always present for Redis, as is `driftFactor`. For other systems, the defaults are a majority and 0. */
   quorum: z.int().min(1).exactOptional(),
   ttlMs: duration,
   nodeTimeoutMs: duration,
@@ -402,7 +445,7 @@ export const HEADER_SCHEMA = strictObject({
   opaqueKeys: z.literal(true).exactOptional(),
   /** The lock was measured to let a rival in long before its key expires, so the expiry is not its lease. */
   keyOutlivesLease: z.literal(true).exactOptional(),
-  /** What one node ran for each call of a user's lock before the run began, with no fault and no rival. */
+  /** What one node ran for each call of a user's lock before the run began, with no fault and no rival. Simulation only. */
   healthyCalls: strictObject({
     acquire: healthyCall,
     extend: healthyCall,
@@ -410,7 +453,10 @@ export const HEADER_SCHEMA = strictObject({
   }).exactOptional(),
   /** The error bound of node timestamps; 0 in simulation. */
   nodeStampUncertaintyMs: duration,
-  /** The error bound of worker timestamps; absent if all workers share a clock. */
+  /**
+   * The error bound of worker timestamps; absent if all workers share a clock. Overlaps, and tokens or writes in the
+   * wrong order, count only beyond twice this bound. A note reports a smaller overlap.
+   */
   workerStampUncertaintyMs: duration.exactOptional(),
   /** How late a healthy process may be scheduled; 0 in simulation. */
   schedulingGraceMs: duration,
@@ -418,7 +464,13 @@ export const HEADER_SCHEMA = strictObject({
   unwatched: names.exactOptional(),
   /** When the calm period of a chaos run began, or the run's end if it needed none. Absent up to 0.5.0. */
   calmFromMs: duration.exactOptional(),
-  /** `sections`: only critical sections were observed; the acquire events are derived from them. */
+  /**
+   * `sections`: only enter and leave lines were observed, and the acquire events are derived from them. The `token` of a
+   * line becomes `fencingToken`, and `fencing` says that every overlap was fenced. In a `chaos` run:
+   * - `value` names the lease behind a section.
+   * - `votes` is present if the section had no lease, or an invalid lease.
+   * - `worker-finished` means that an instance exited, or that the lab stopped it.
+   */
   evidence: z.literal("sections").exactOptional(),
 })
   .superRefine((header, context) => {

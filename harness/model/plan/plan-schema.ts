@@ -155,7 +155,7 @@ const restart = {
   downForMs: ms.optional(),
   /** Restarts from the data that it had this long before it went down. */
   snapshotAgeMs: ms.optional(),
-  /** Restarts with this persistence. An append-only file that is switched off stays on the disk. */
+  /** Restarts with this persistence. An append-only file that is switched off stays on the disk, and is loaded once it is on again. */
   persistence: SETTINGS_SCHEMA.shape.persistence.optional(),
 };
 
@@ -172,7 +172,8 @@ export const FAULT_SCHEMA = z.discriminatedUnion("kind", [
   strictObject({
     /**
      * Pauses the process (SIGSTOP). `resumeWith` picks what it handles first afterwards; default: random. `caller` is a
-     * blocked event loop: the pause was the caller's work, so the caller goes on before any timer or reply.
+     * blocked event loop: the pause was the caller's work, so the caller goes on before any timer or reply. For a
+     * built-in strategy, `caller` acts like `replies`.
      */
     kind: z.literal("pause-worker"),
     worker: name,
@@ -195,7 +196,7 @@ export const FAULT_SCHEMA = z.discriminatedUnion("kind", [
     peers,
     sentinels,
     how: z.enum(["refuse", "lose"]),
-    /** With `refuse`: the address leads to the first node that the worker still reaches, as after a DNS mistake. */
+    /** With `refuse`: the address leads to the first node that the worker still reaches, as after a DNS mistake. Whole-stack simulation only. */
     misroutes: z.boolean().optional(),
     direction: direction.optional(),
     forMs,
@@ -241,6 +242,7 @@ export const FAULT_SCHEMA = z.discriminatedUnion("kind", [
     /** Makes the node answer with an error. It keeps its data. With `OOM` and `READONLY`, it still answers reads. */
     kind: z.literal("errors"),
     node: name,
+    /** With `OOM`, the node still deletes and extends keys, except in a script with `#!lua` or, on Redis 7.0, in a transaction. */
     reply: z.enum(ERROR_REPLIES),
     forMs,
   }),
@@ -339,7 +341,8 @@ export const FAULT_SCHEMA = z.discriminatedUnion("kind", [
     replica: replica.optional(),
     /**
      * The trigger is meant to fire before a write reaches the replica. That takes microseconds on one machine, so real
-     * backends hold replication to `replica` (default: 1) from the start.
+     * backends hold replication to `replica` (default: 1) from the start. In simulation, a built-in strategy that sends
+     * WAIT still gets its write to the replica.
      */
     outrunsReplication: z.boolean().optional(),
     /**
@@ -397,7 +400,7 @@ export const FAULT_SCHEMA = z.discriminatedUnion("kind", [
   strictObject({
     /**
      * Behind a proxy: closes the open connections, and leads new ones to the replica or to an unrelated master. At the
-     * end, connections to the replica stay open.
+     * end, connections to the replica stay open, and those to the other master are closed.
      */
     kind: z.literal("redirect-address"),
     node: name,

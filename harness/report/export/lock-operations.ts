@@ -1,6 +1,7 @@
 /**
  * Maps a history to mutex operations for checkers without a notion of expiry. Each non-empty lease becomes an
  * acquire, effective no later than its return, and a release, effective no earlier than the end of the lease.
+ * An extension that revives an expired lease is a new acquire. A grant that returned after its deadline was never held.
  */
 import { callsOf } from "../../evidence/leases/calls.ts";
 import type { HoldId, WorkerId } from "../../model/history/event.ts";

@@ -18,11 +18,15 @@ export interface Cause {
 }
 
 export interface RatedCause extends Omit<Cause, "lateness"> {
-  /** `bug`: the lock's code or configuration. `limit`: a fault that a textbook Redlock client does not survive. */
+  /**
+   * `bug`: the lock's code or configuration. `limit`: a fault that a textbook Redlock client does not survive. It is the
+   * same for every lock, and `--fail-on` does not go by it. For example, `restarted-empty` has the kind `limit`. Its
+   * severity is `safeguard`, because a restart guard would prevent the harm.
+   */
   readonly kind: "bug" | "limit";
   /** The kind of evidence that it is for this lock, given what the lock promises. */
   readonly severity: Severity;
-  /** Empty if the record does not show what the lock lacks. */
+  /** Empty if the record does not show what the lock lacks, because wrong advice costs more time than none. */
   readonly fix: string;
 }
 

@@ -1,4 +1,10 @@
-/** The `settling` checker: every call returns within its bound, not counting time that its process was paused. */
+/**
+ * The `settling` checker: every call returns within its bound, not counting time that its process was paused.
+ *
+ * One *retry* is the longest pause between two attempts plus the node timeout, such as 200 + 50 ms. An acquire may take
+ * its `waitMs` plus one retry, an extension the remaining validity plus one retry, and a release the node timeout.
+ * Each bound also has `schedulingGraceMs`.
+ */
 import { acquiresOf, type Call, callerOf, callsOf } from "../../evidence/leases/calls.ts";
 import type { HoldId } from "../../model/history/event.ts";
 import { eventsAmong, eventsOf } from "../../model/history/events-of.ts";
@@ -71,7 +77,7 @@ function hasHung(call: Call, history: History): boolean {
   return !isHeldUp && dueMs < endOfRun(history.events).atMs;
 }
 
-/** Evidence that the simulation hit a bound or threw. */
+/** Evidence that the simulation threw, or hit its bound on steps or on pending events. */
 export function findAbort(history: History): Evidence | undefined {
   const [end] = eventsOf(history, "run-ended");
   if (end?.error === undefined) return undefined;

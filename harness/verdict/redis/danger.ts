@@ -4,6 +4,9 @@
  * For example, W1 holds A, B and C of five nodes, and C restarts empty. C, D and E would now grant the lock to anyone.
  * That is a violation even if no other client asks. In general, more than N - quorum nodes must block other clients
  * throughout a lease. Counting the vote of a quarantined node is a violation too.
+ *
+ * A node blocks other clients if it has the holder's key, or if it cannot vote. On real servers, the checker sees a
+ * restarted node's keys only once that node is up.
  */
 import { listText } from "../../model/list-text.ts";
 import {

@@ -75,7 +75,10 @@ function isLabSegment({ header, events }: Segment): boolean {
   );
 }
 
-/** The lab numbers its events, and ends every history with `run-ended`. A user's own history need not have that event. */
+/**
+ * The lab numbers its events, and ends every history with `run-ended`. Without that event the file was cut short: its
+ * violations are reported, but it never passes, even with `--only`. A user's own history need not have that event.
+ */
 function isCutShort(segment: Segment): boolean {
   return (
     isLabSegment(segment) && segment.isNumbered && !segment.events.some(({ kind }) => kind === "run-ended")
