@@ -1,4 +1,4 @@
-/** Mutual exclusion of leases and of critical sections. */
+/** Mutual exclusion of leases and of critical sections. A section lasts until its worker leaves or dies, or the run ends. */
 import { hasEvent } from "../../model/history/events-of.ts";
 import { hasOneOrder, type History, workersApartMs } from "../../model/history/history.ts";
 import { type Hold, holdsOf } from "../../evidence/leases/holds.ts";
