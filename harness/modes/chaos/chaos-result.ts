@@ -1,4 +1,9 @@
-/** `redlock-lab chaos`: injects faults under a user's service, and reports like `run`. */
+/**
+ * `redlock-lab chaos`: injects faults under a user's service, and reports like `run`.
+ *
+ * In the JSON, `service` is the command or the image, and the `notes` on what a pass did not test begin with
+ * `Not checked:`. The results include the first 100 faults.
+ */
 import { readdirSync, renameSync, rmSync } from "node:fs";
 import { basename, join } from "node:path";
 import type { ServiceImage } from "../../execution/backends/real/live/service-container.ts";

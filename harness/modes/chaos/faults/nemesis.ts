@@ -7,6 +7,10 @@
  *
  * If `restart` is among the faults, a long outage of the nodes comes last. Clients back off after it, which would
  * disturb any fault that followed. It is skipped if the run has already proved a bug.
+ *
+ * With Sentinel or Cluster, a node is a primary and its replica, which a report calls A1 and A2. A restart takes both
+ * down, and link faults also hit the traffic to the Sentinels. The lab orders each promotion itself, because a busy
+ * machine would otherwise cause failovers during other faults.
  */
 import { countText } from "../../../model/number-text.ts";
 import { timeText } from "../../../model/time-text.ts";

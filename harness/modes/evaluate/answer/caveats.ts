@@ -3,6 +3,9 @@
  *
  * For example, the trials give the damage of a fault as a range, and the table has its upper end. This file applies the
  * rule again with the lower end, and says so only if the winner changes.
+ *
+ * For numbers that the profile lacks, it tries a longer TTL and hold, a failover of 30 s, and one fault a year of each
+ * kind that can do priced damage.
  */
 import { faultName } from "../../../model/faults/fault-names.ts";
 import { groupBy } from "../../../model/group-by.ts";

@@ -35,6 +35,20 @@ const COLUMN_WIDTH_MAX = 24;
 
 const wrap = (text: string): readonly string[] => wrapLines(text, WIDTH_DEFAULT);
 
+/**
+ * The text of evaluation.json. It has the stored fields of ../evaluation.ts, and these derived ones:
+ *
+ * - `verdict`, `answers` and `switching` are the conclusions (../answer/answers.ts). The four answers are
+ *   `transactional`, `fenceable`, `neither` and `efficiency`. Each has its `breakEvens`, its `unpriced` faults and, for
+ *   a tie, `tiedWith`. The transactional answer names the cheapest database technique that lost no commit.
+ * - `recommendation.redlock` is `do-not-use` for a transactional resource. Otherwise it is `undecided` if a missing
+ *   number could decide, or if Redlock won for correctness and neither etcd nor ZooKeeper was measured.
+ * - `candidates` has the cells, and the yearly figures in `perYear`, whose `downtimeRange` is in seconds. Its
+ *   `verdict`, `damagedFenced` and `incidentsFenced` describe the `fenced` copy of the tables. They cannot be compared
+ *   for locks with `hasTokens: false`, whose tokens come from a counter that no fault touches.
+ *
+ * If `parameters.method` is 1 or missing, there are no controls. The answers are then undecided until `--resume`.
+ */
 export function evaluationJson(evaluation: Evaluation): string {
   const results = resultsOf(evaluation);
   const { trials, ...head } = evaluation;
@@ -86,6 +100,7 @@ export function evaluationText(evaluation: Evaluation, detail: Detail = "normal"
         .join("\n"),
     ),
   ];
+  // To fit on one screen, the table loses its rows on operations, and then the amounts above the costs.
   // No caveat is ever left out, so an answer with many columns or gaps may still not fit.
   return longestFirst.find((text) => text.split("\n").length <= LINES_MAX) ?? paragraphs(bare);
 }

@@ -155,6 +155,7 @@ export function qualifies({ exclusion }: Column): boolean {
   return exclusion === undefined;
 }
 
+/** At equal cost, fewer extra servers win. Next comes a lock that works during a repair, then the safer one. */
 export function choose(table: CostTable): Comparison {
   const { parameters } = table;
   const isTie = (one: Column, other: Column): boolean =>
