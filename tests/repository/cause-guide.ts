@@ -46,10 +46,6 @@ export function causeGuide(): string {
     "- In a service, a [fenced overlap](logs.md#fencing) is a limit, unless its cause is a bug.",
     `- Fencing does excuse the bugs whose only harm is a late holder: ${codesOf(({ isLateness }) => isLateness === true)}.`,
     "",
-    "## The field `kind`",
-    "",
-    "In JSON, a cause has a `kind` beside its `severity`. Use `severity`, because `--fail-on` goes by it.",
-    "",
   ].join("\n");
 }
 
