@@ -17,6 +17,7 @@ const votes = z
       strictObject({
         kind: z.literal("granted"),
         node: name,
+        /** The client guards this node from its own memory, and not with a guard on the server. */
         guardedBy: z.literal("process").exactOptional(),
         roundTripMs: ms,
       }),
@@ -30,6 +31,7 @@ const votes = z
         kind: z.literal("refused"),
         node: name,
         reason: z.literal("quarantined"),
+        /** The time until the quarantine ends. */
         leftMs: duration,
         roundTripMs: ms,
       }),
@@ -37,6 +39,7 @@ const votes = z
         kind: z.literal("refused"),
         node: name,
         reason: z.literal("mismatched"),
+        /** What the node's guard has in place of this client's configuration. */
         found: text,
         roundTripMs: ms,
       }),

@@ -32,7 +32,10 @@ const HEAD_START_SHARE = 0.1;
 /** Longer than a rival's pause between two attempts, so that the lock changes hands. */
 const IDLE_MS = 1.5 * RETRY.retryCapMs;
 
-/** A fault in the first TTL has then cost the lock its keys, and a rival has had time to get in. */
+/**
+ * The holder of a lock that renews itself keeps it for up to this many TTLs. A fault in the first TTL has then cost the
+ * lock its keys, and a rival has had time to get in.
+ */
 const RENEWED_TTLS = 3;
 
 export interface Start {

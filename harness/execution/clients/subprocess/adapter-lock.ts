@@ -124,6 +124,7 @@ function lockOf(adapter: AdapterProcess, hello: Hello): ForeignLock<AdapterLease
   };
 }
 
+/** A refused acquire is recorded as `contended`, a definite error as `unavailable`, and any other as `unexplained`. */
 function grantOf(reply: Reply): Grant | null {
   if (reply.type === "error") throw new (reply.definite ? DefiniteError : Error)(reply.message);
   return reply.type === "ok" ? reply : null;

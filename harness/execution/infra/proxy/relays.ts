@@ -27,7 +27,10 @@ export interface Relay {
   readonly tls?: Pick<Certificate, "cert" | "key"> | undefined;
   /** The ports to replace in replies. */
   readonly ports?: PortMap | undefined;
-  /** Leaves each connection logged in, so that a client may send the password but need not. */
+  /**
+   * Leaves each connection logged in, so that a client may send the password but need not. Sentinels are common both
+   * with and without a password.
+   */
   readonly lendsLogin?: boolean;
   /** Called once for each kind of mismatch that a connection shows. */
   readonly onMismatch?: ((mismatch: Mismatch) => void) | undefined;

@@ -92,7 +92,10 @@ function rollingRestartText(column: Column, parameters: Parameters): string {
   return waitMs > 0 ? duration(waitMs) : "0 s";
 }
 
-/** One server is away at a time, as in the trials of a server crash. */
+/**
+ * One server is away at a time, as in the trials of a server crash. So a restart does not stop locking if work went on
+ * in those trials, without a failover.
+ */
 function lockingText(column: Column): string {
   if (column.failsOpen === true) return "yes, but work goes on";
   if (hasFollowers(column) && needsRepair(column) !== true) return "until failover";
