@@ -33,8 +33,8 @@ const HEAD_START_SHARE = 0.1;
 const IDLE_MS = 1.5 * RETRY.retryCapMs;
 
 /**
- * The holder of a lock that renews itself keeps it for up to this many TTLs. A fault in the first TTL has then cost the
- * lock its keys, and a rival has had time to get in.
+ * The holder of a lock that renews itself keeps it for up to this many TTLs. A fault in the first TTL has then cost
+ * the lock its keys, and a rival has had time to get in.
  */
 const RENEWED_TTLS = 3;
 
