@@ -37,7 +37,10 @@ describe("a user's lock", () => {
   });
 
   releaseTest("passes with an undeclared key prefix and suffix", async () => {
-    const module = MY_LOCK.replace("const held =", 'resource = "lock:{" + resource + "}:owner"; const held =');
+    const module = MY_LOCK.replace(
+      "const held =",
+      'resource = "lock:{" + resource + "}:owner"; const held =',
+    );
     const { exitCode, out } = await runWithLock("tagged.ts", module);
 
     expect(module).not.toBe(MY_LOCK);
@@ -45,12 +48,10 @@ describe("a user's lock", () => {
   });
 
   test("with a bare DEL is caught on real servers without a deadline or a value", async () => {
-    const module = MY_LOCK
-      .replace("node.eval(RELEASE, 1, resource, value)", "node.del(resource)")
-      .replace(
-        /validUntilMs: \(held\)[^]*held.value,/,
-        'close: () => Promise.reject(new Error("still busy")),',
-      );
+    const module = MY_LOCK.replace("node.eval(RELEASE, 1, resource, value)", "node.del(resource)").replace(
+      /validUntilMs: \(held\)[^]*held.value,/,
+      'close: () => Promise.reject(new Error("still busy")),',
+    );
     const { exitCode, out } = await runWithLock("bare.ts", module, "--json");
 
     expect(exitCode).toBe(1);

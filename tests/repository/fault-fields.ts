@@ -22,13 +22,10 @@ const MEANINGS: Readonly<Record<string, string>> = {
   share: "The fraction of the messages that is dropped. At 0.1, one message in ten is dropped.",
   resumeWith:
     "What the process handles first after the pause: its `timers` or the nodes' `replies`. If you omit it, the choice is random. Only the simulator can choose. `caller` models a caller whose own work blocks the event loop.",
-  snapshotAgeMs:
-    "The node comes back with the data that it had this long before the fault.",
-  persistence:
-    "The node's persistence from this restart on.",
+  snapshotAgeMs: "The node comes back with the data that it had this long before the fault.",
+  persistence: "The node's persistence from this restart on.",
   replica: "The number of the replica, counted from 1. `fail-over` and `fail-back` use the first by default.",
-  outrunsReplication:
-    "The master dies before its last write reaches the replica.",
+  outrunsReplication: "The master dies before its last write reaches the replica.",
   reply:
     "With `OOM`, the node is full, but it usually still deletes and extends keys. With `READONLY`, the node has become a replica. With `LOADING`, `BUSY` and `NOAUTH`, it rejects reads too.",
   sentinels:
