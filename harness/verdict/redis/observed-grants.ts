@@ -10,6 +10,7 @@ import { type History, oncePerHistory } from "../../model/history/history.ts";
 import { type Hold, holdOfKey, holdsById, holdsOf } from "../../evidence/leases/holds.ts";
 import { ownedGrant } from "../../evidence/leases/inferred-leases.ts";
 import { knownOf } from "../../evidence/known.ts";
+import { clockLagMs } from "../../evidence/keys/clock-lag.ts";
 import type { KeyLife, LifeEnd } from "../../evidence/keys/key-life.ts";
 import { keyLives, keysOf, livesOf } from "../../evidence/keys/key-lives.ts";
 import {
@@ -167,13 +168,13 @@ export function possibleVoters(history: History, grant: Grant): readonly NodeNam
   const toMs = grant.atMs + nodeStampUncertaintyMs;
   const neededMs =
     grant.deadlineMs === undefined ? request.atMs + TTL_SHARE_MIN * request.ttlMs : (grant.deadlineMs ?? 0);
+  const expiryMs = (write: EventOf<"key-set" | "key-raised">): number =>
+    write.atMs + (write.expiresInMs ?? Infinity) + clockLagMs(history, write, { fromMs, toMs });
   const voted = (key: KeyLife): boolean =>
     grant.kind === "acquire-granted" ||
-    // An extension need not change a key that already lives long enough.
+    // An extension need not change a key that already lives long enough by its node's clock.
     writesOf(history, key).some(
-      ({ atMs, expiresInMs }) =>
-        atMs <= toMs &&
-        (atMs >= fromMs || key.toMs >= neededMs || atMs + (expiresInMs ?? Infinity) >= neededMs),
+      (write) => write.atMs <= toMs && (write.atMs >= fromMs || key.toMs >= neededMs || expiryMs(write) >= neededMs),
     );
   const seen = keysOf(history, holdsById(history).get(grant.hold)).filter(
     (key) => key.fromMs <= toMs && key.toMs >= fromMs && voted(key),
