@@ -174,7 +174,8 @@ export function possibleVoters(history: History, grant: Grant): readonly NodeNam
     grant.kind === "acquire-granted" ||
     // An extension need not change a key that already lives long enough by its node's clock.
     writesOf(history, key).some(
-      (write) => write.atMs <= toMs && (write.atMs >= fromMs || key.toMs >= neededMs || expiryMs(write) >= neededMs),
+      (write) =>
+        write.atMs <= toMs && (write.atMs >= fromMs || key.toMs >= neededMs || expiryMs(write) >= neededMs),
     );
   const seen = keysOf(history, holdsById(history).get(grant.hold)).filter(
     (key) => key.fromMs <= toMs && key.toMs >= fromMs && voted(key),

@@ -222,6 +222,30 @@ const failback: Incident = (service) => {
   ];
 };
 
+/** The failback is over between two polls, and closes no connection. Only the Sentinels' epoch shows it. */
+const unseenFailback: Incident = (service) => {
+  const { random } = service;
+  const forMs = between(random, 6_000, 10_000);
+  const common = { ...FAULTS.failover(service), keepsConnections: true, spreadMs: 0, forMs };
+  return [
+    { atMs: 0, fault: { ...common, skipsDemotion: false } },
+    { atMs: between(random, 30, 150), fault: { ...common, skipsDemotion: true } },
+  ];
+};
+
+/** The Sentinels' answers are on their way during a failover, so they still name the old master when they arrive. */
+const lateAnswers: Incident = (service) => {
+  const { random, workers } = service;
+  const forMs = between(random, 6_000, 10_000);
+  const failover = { ...FAULTS.failover(service), forMs };
+  const link = { workers, nodes: [failover.node], sentinels: allSentinels(service) };
+  const latencyMs = between(random, 1_000, 3_000);
+  return [
+    { atMs: 0, fault: { kind: "slow-link", ...link, direction: "reply", latencyMs, forMs } },
+    { atMs: between(random, 300, 1_000), fault: failover },
+  ];
+};
+
 /** One Sentinel stays silent, while the clients lose their connections to the master again and again. */
 const silentSentinel: Incident = (service) => {
   const { random, workers } = service;
@@ -331,7 +355,8 @@ export function incidentOf(service: Service): readonly TimedFault[] {
     if (random.boolean()) return pick(random, rollout, rollout, lostPod)(service);
     if (random.fork("overlap").boolean()) return overlappingRollout(service);
   }
-  if (behind !== "sentinel" || random.boolean()) return [];
+  if (behind !== "sentinel") return [];
+  if (random.boolean()) return [unseenFailback, lateAnswers][random.fork("rare").below(8)]?.(service) ?? [];
   return pick(
     random,
     partition,
