@@ -2,6 +2,7 @@
 import type { EventOf } from "../../model/history/event.ts";
 import { eventsAmong } from "../../model/history/events-of.ts";
 import type { History } from "../../model/history/history.ts";
+import type { SpanMs } from "../moment.ts";
 import { NodeClock } from "./node-clock.ts";
 
 /**
@@ -11,7 +12,7 @@ import { NodeClock } from "./node-clock.ts";
 export function clockLagMs(
   history: History,
   write: EventOf<"key-set" | "key-raised">,
-  { fromMs, toMs }: { readonly fromMs: number; readonly toMs: number },
+  { fromMs, toMs }: SpanMs,
 ): number {
   const changes = eventsAmong(history, ["clock-jumped", "clock-rate-set"]).filter(
     ({ node }) => node === write.node,

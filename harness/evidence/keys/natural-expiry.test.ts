@@ -10,7 +10,15 @@ test("a key that a node reloads from its disk does not prolong an inferred lease
     [600, { kind: "node-up", node: "A" }],
     [600, { ...key, cause: "recovered" }],
   ]);
-  const grant = { worker: "W1", resource: "orders", value: "one", invokedMs: 8, grantedMs: 12, ttlMs: 1000 };
+  const grant = {
+    worker: "W1",
+    resource: "orders",
+    value: "one",
+    extensions: [],
+    invokedMs: 8,
+    grantedMs: 12,
+    ttlMs: 1000,
+  };
 
   expect(quorumExpiryMs(history, grant, "earliest")).toBeLessThanOrEqual(1010);
 });

@@ -4,6 +4,8 @@
  */
 import type { EventOf } from "../../model/history/event.ts";
 import type { History } from "../../model/history/history.ts";
+import type { SpanMs } from "../moment.ts";
+import { clockLagMs } from "./clock-lag.ts";
 import type { KeyLife } from "./key-life.ts";
 import { livesOf } from "./key-lives.ts";
 
@@ -19,6 +21,8 @@ export interface OwnedGrant {
    * that.
    */
   readonly ttlMs: number;
+  /** Its successful extensions, each from its call to its return. */
+  readonly extensions: readonly (SpanMs & { readonly ttlMs: number })[];
 }
 
 export const EXPIRY_PRECISION_MS = 2;
@@ -85,7 +89,7 @@ export function quorumExpiryMs(history: History, grant: OwnedGrant, bound: "earl
   const spans = keysSince(history, grant).map((key) => ({
     node: key.node,
     fromMs: key.fromMs - nodeStampUncertaintyMs,
-    toMs: expiryMs(history, key, bound === "earliest" ? grant.ttlMs : undefined),
+    toMs: bound === "earliest" ? earliestEndMs(history, key, grant) : latestEndMs(history, key),
   }));
   const countNodes = (among: typeof spans): number => new Set(among.map(({ node }) => node)).size;
   const set = spans.filter(({ fromMs }) => fromMs <= grant.grantedMs);
@@ -118,16 +122,28 @@ function lastRenewalOf(history: History, key: KeyLife): EventOf<"key-set" | "key
 }
 
 /**
- * When one key expires, with a margin for drift. A lock may set no expiry and keep its deadline in the value instead,
- * so a key without an expiry counts as lasting one TTL.
- * @param earliestTtlMs if set, the result is the earliest possible end of a lease of at most this length. Otherwise it
- * is the latest possible end of the key.
+ * The earliest possible end of the lease that one key supports. A lock may set no expiry and keep its deadline in the
+ * value instead, so a key without an expiry counts as lasting one TTL.
  */
-function expiryMs(history: History, key: KeyLife, earliestTtlMs: number | undefined): number {
-  const { driftFactor, nodeStampUncertaintyMs, ttlMs } = history.header;
-  const write = earliestTtlMs === undefined ? writesOf(history, key).at(-1) : lastRenewalOf(history, key);
-  const lifetimeMs = Math.min(write?.expiresInMs ?? ttlMs, earliestTtlMs ?? Infinity);
-  const marginMs = Math.ceil(lifetimeMs * driftFactor) + EXPIRY_PRECISION_MS + nodeStampUncertaintyMs;
+function earliestEndMs(history: History, key: KeyLife, grant: OwnedGrant): number {
+  const write = lastRenewalOf(history, key);
+  const lifetimeMs = Math.min(write?.expiresInMs ?? history.header.ttlMs, grant.ttlMs);
   const nominalMs = (write?.atMs ?? key.fromMs) + lifetimeMs;
-  return earliestTtlMs !== undefined ? nominalMs - marginMs : Math.max(nominalMs, key.toMs) + marginMs;
+  // After the node's clock was set back, an extension may skip the key. Its caller then relies on the gained time.
+  const extendedMs = grant.extensions.flatMap((call) =>
+    write !== undefined && write.atMs < call.fromMs && call.fromMs <= key.toMs
+      ? Math.min(nominalMs + clockLagMs(history, write, call), call.fromMs + Math.min(call.ttlMs, lifetimeMs))
+      : [],
+  );
+  return Math.max(nominalMs, ...extendedMs) - marginMs(history, lifetimeMs);
 }
+
+/** The latest possible end of one key. */
+function latestEndMs(history: History, key: KeyLife): number {
+  const write = writesOf(history, key).at(-1);
+  const lifetimeMs = write?.expiresInMs ?? history.header.ttlMs;
+  return Math.max((write?.atMs ?? key.fromMs) + lifetimeMs, key.toMs) + marginMs(history, lifetimeMs);
+}
+
+const marginMs = ({ header }: History, lifetimeMs: number): number =>
+  Math.ceil(lifetimeMs * header.driftFactor) + EXPIRY_PRECISION_MS + header.nodeStampUncertaintyMs;

@@ -58,10 +58,14 @@ export function inferLease(history: History, grant: Grant): InferredLease | unde
 export function ownedGrant(history: History, grant: Grant): OwnedGrant | undefined {
   if (history.header.opaqueKeys === true) return undefined;
   const { worker, resource, hold, atMs, value = ownersOf(history).get(hold) } = grant;
-  const requests = [grant, ...(extensionsOf(history).get(hold) ?? [])].map((one) => requestOf(history, one));
-  const ttlMs = Math.max(...requests.map((request) => request.ttlMs));
-  const invokedMs = requestOf(history, grant).atMs;
-  return value === undefined ? undefined : { worker, resource, value, invokedMs, grantedMs: atMs, ttlMs };
+  if (value === undefined) return undefined;
+  const extensions = (extensionsOf(history).get(hold) ?? []).map((extension) => {
+    const request = requestOf(history, extension);
+    return { fromMs: request.atMs, toMs: extension.atMs, ttlMs: request.ttlMs };
+  });
+  const acquire = requestOf(history, grant);
+  const ttlMs = Math.max(acquire.ttlMs, ...extensions.map((extension) => extension.ttlMs));
+  return { worker, resource, value, invokedMs: acquire.atMs, grantedMs: atMs, ttlMs, extensions };
 }
 
 /**

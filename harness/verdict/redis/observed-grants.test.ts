@@ -1,24 +1,25 @@
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { type At, historyOf, hold, settled } from "../../model/history/history.fixture.ts";
+import { checkDanger } from "./danger.ts";
 import { findUnsupportedGrants } from "./observed-grants.ts";
 
 const jump = (atMs: number, byMs: number): At => [atMs, { kind: "clock-jumped", node: "A", byMs }];
 const skew = (atMs: number, rate: number): At => [atMs, { kind: "clock-rate-set", node: "A", rate }];
 
 /**
- * A lock that reports neither votes nor deadlines sets its keys at 10 ms, for 1000 ms. It extends from 410 to 420 ms,
- * and releases at 430 ms. B and C renew their keys, so the quorum depends on A, whose key must have 900 ms left.
+ * A lock that reports neither votes nor deadlines sets its keys at 10 ms, for 1000 ms. It extends from 410 to 420 ms.
+ * B and C renew their keys, so the quorum depends on A, whose key must have 900 ms left.
  */
-function codesAfter(...faults: readonly At[]) {
+function extendedHold(release: number, faults: readonly At[]) {
   const call = { worker: "W1", call: "W1#2", hold: "W1/1" };
   const renewal = { kind: "key-raised", resource: "orders", value: "v-W1/1", expiresInMs: 1000 } as const;
-  const held = hold("W1/1", { at: 12, release: 430 }).map(([atMs, body]): At => {
+  const held = hold("W1/1", { at: 12, release }).map(([atMs, body]): At => {
     if (body.kind !== "acquire-granted") return [atMs, body];
     const { kind, worker, resource } = body;
     return [atMs, { kind, worker, resource, call: body.call, hold: body.hold, value: renewal.value }];
   });
-  const history = historyOf([
+  return historyOf([
     ...held,
     ...faults,
     [410, { kind: "extend-invoked", ...call, ttlMs: 1000 }],
@@ -26,8 +27,17 @@ function codesAfter(...faults: readonly At[]) {
     [420, { kind: "extend-granted", ...call }],
     ...settled(3000),
   ]);
-  return findUnsupportedGrants(history).map(({ code }) => code);
 }
+
+const codesAfter = (...faults: readonly At[]) =>
+  findUnsupportedGrants(extendedHold(430, faults)).map(({ code }) => code);
+
+test.each([
+  [1390, "invalid"],
+  [1410, "valid"],
+])("an extension that skips a key lasts for its TTL: losing that key at %i ms is %s", (atMs, kind) => {
+  expect(checkDanger(extendedHold(2000, [jump(100, -800), jump(atMs, 800)])).kind).toBe(kind);
+});
 
 describe("an extension that leaves a key unchanged has that node's vote only if the key has enough time left", () => {
   test.each([

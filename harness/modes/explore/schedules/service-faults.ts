@@ -356,6 +356,7 @@ export function incidentOf(service: Service): readonly TimedFault[] {
     if (random.fork("overlap").boolean()) return overlappingRollout(service);
   }
   if (behind !== "sentinel") return [];
+  // Six of these eight draws give no incident.
   if (random.boolean()) return [unseenFailback, lateAnswers][random.fork("rare").below(8)]?.(service) ?? [];
   return pick(
     random,
