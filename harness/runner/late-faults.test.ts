@@ -1,4 +1,5 @@
 /** The simulator stands in for a busy machine: it runs other timings than the plan that is judged. */
+import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import type { Backend } from "../execution/backends/backend.ts";
 import { simulate } from "../execution/simulation/engine/simulated-run.ts";
@@ -10,6 +11,7 @@ import { DEFAULT_SETTINGS, type LabSettings } from "../model/plan/lab-settings.t
 import type { RunPlan } from "../model/plan/run-plan.ts";
 import type { WorkerPlan } from "../model/workload/worker-plan.ts";
 import { ALL_CHECKERS } from "../verdict/all-checkers.ts";
+import { checkDanger } from "../verdict/redis/danger.ts";
 import { lateFault } from "./late-faults.ts";
 import { type Execution, runOne } from "./run-one.ts";
 import { planWith } from "./runner.fixture.ts";
@@ -57,6 +59,20 @@ const rolling = (firstMs: number): PlannedFault[] => [
   ...restarts("A", firstMs),
   ...restarts("BC", 300, after({ kind: "fault-healed", fault: "crash-node-A" })),
 ];
+/** W1 sets its keys soon after 100 ms. The lag begins at `atMs`, and the loss comes within W1's lease. */
+const lagging = (nodes: string, atMs: number, replica = 1): PlannedFault[] => [
+  ...on(nodes, (node) => ({ kind: "hold-replication", node, replica }), at(atMs)),
+  ...on(nodes, (node) => ({ kind: "fail-over", node }), at(400)),
+];
+const unsynced = (kind: "lose-power" | "crash-node", atMs: number): PlannedFault[] => [
+  ...on("ABC", (node) => ({ kind: "hold-sync", node }), at(atMs)),
+  ...on("ABC", (node) => ({ kind, node, downForMs: 10 }), at(2500)),
+];
+const REPLICATED = { settings: { replicaCount: 2 }, holder: { startWhen: at(100) } };
+const ON_DISK: Setup = {
+  settings: { persistence: "aof-everysec", ttlMs: 4000 },
+  holder: { startWhen: at(100), workMs: 3500 },
+};
 
 describe("lateFault", () => {
   test.each<Row>([
@@ -68,6 +84,13 @@ describe("lateFault", () => {
     ],
     ["a restart at the very end of the lease is a little late", restarts("ABC", 920), restarts("ABC", 960)],
     ["a rolling restart inherits a delay", rolling(300), rolling(800)],
+    ["replication stops after the key was copied", lagging("ABC", 0), lagging("ABC", 150), REPLICATED],
+    [
+      "the disks stop after the key was stored",
+      unsynced("lose-power", 0),
+      unsynced("lose-power", 2300),
+      ON_DISK,
+    ],
     ["a flush comes after the release", flushes(), flushes(inLease(1000))],
     ["a jump comes after the release", jumps(300), jumps(300, inLease(960))],
     ["fast clocks have too little of the lease left", skews(1.1), skews(1.1, inLease(700))],
@@ -100,6 +123,16 @@ describe("lateFault", () => {
       restarts("ABC", 500),
       restarts("ABC", 1100),
       { settings: { restartGuard: true } },
+    ],
+    ["replication stops late, but before the key", lagging("ABC", 0), lagging("ABC", 90), REPLICATED],
+    ["replication was to stop after the key anyway", lagging("ABC", 150), lagging("ABC", 300), REPLICATED],
+    ["replication stops late on a minority", lagging("AB", 0), lagging("AB", 150), REPLICATED],
+    ["the late replica is not promoted", lagging("ABC", 0, 2), lagging("ABC", 150, 2), REPLICATED],
+    [
+      "the disks stop late, but keep their power",
+      unsynced("crash-node", 0),
+      unsynced("crash-node", 2300),
+      ON_DISK,
     ],
     ["a late jump is too small to end the lease", jumps(5), jumps(5, inLease(960))],
     ["late fast clocks are within the allowance", skews(1.005), skews(1.005, inLease(700))],
@@ -270,4 +303,22 @@ describe("W1 and W2 start together, and W1 is slower every time", () => {
 
     expect(lateFault(paused, simulate(paused))).toBeUndefined();
   });
+});
+
+test("a safe run with late replication faults is doubted exactly if the planned run is unsafe", () => {
+  // A key that is set in the same few milliseconds may or may not reach the replica.
+  const time = fc.oneof(fc.integer({ min: 0, max: 95 }), fc.integer({ min: 115, max: 390 }));
+  const times = fc.array(fc.tuple(time, time), { minLength: 5, maxLength: 5 });
+  const isSafe = (faults: PlannedFault[]) =>
+    checkDanger(simulate(planOf(faults, REPLICATED))).kind === "valid";
+  fc.assert(
+    fc.property(times, (pairs) => {
+      const faultsAt = (choose: typeof Math.min) =>
+        pairs.flatMap((pair, index) => lagging(ALL[index]!, choose(...pair)));
+      const [planned, actual] = [faultsAt(Math.min), faultsAt(Math.max)];
+      fc.pre(isSafe(actual));
+
+      expect(doubtAbout(planned, actual, REPLICATED) === undefined).toBe(isSafe(planned));
+    }),
+  );
 });

@@ -8,6 +8,7 @@
  * The size of a delay does not decide. What decides is whether the fault would have met something if it had been on time:
  *
  * - Faults on nodes would have left a lease without protection (lease-exposure.ts).
+ * - A fault would have kept a key from a replica or a disk (missed-lag.ts).
  * - A fault on a worker or its links would have held back a step that the run got through (missed-races.ts).
  * - The fault would have met a holder, but that worker started late, or another one overtook it.
  *
@@ -32,6 +33,7 @@ import {
   withoutInheritedDelays,
 } from "./fault-timings.ts";
 import { exposedMs } from "./lease-exposure.ts";
+import { missedKey } from "./missed-lag.ts";
 import { missedBy } from "./missed-races.ts";
 
 /** Describes the first fault whose delay could have changed the result. */
@@ -42,7 +44,7 @@ export function lateFault(plan: RunPlan, history: History): string | undefined {
     ...missedHolders(run),
     ...run.timings.flatMap((timing) => missedStart(timing, run) ?? []),
     ...run.timings.flatMap((timing) => {
-      const what = missedBy(timing, run);
+      const what = missedBy(timing, run) ?? missedKey(timing, run);
       return what === undefined ? [] : `${lateStartText(timing)}, so it missed ${what}.`;
     }),
   ];
