@@ -43,8 +43,8 @@ export interface Row {
 }
 
 /** W1 holds the lock from 300 to 1,200 ms. W2 waits for it from 700 ms on. */
-const HOLDER = { startWhen: at(300), workMs: 900, waitMs: 3000, acquireCount: 1 };
-const RIVAL = { startWhen: at(700), workMs: 50, waitMs: 3000, acquireCount: 1 };
+const HOLDER = { workMs: 900, waitMs: 3000, acquireCount: 1 };
+const RIVAL = { workMs: 50, waitMs: 3000, acquireCount: 1 };
 const LAB = { nodes: 2, ttlMs: 2000, nodeTimeoutMs: 300, restartGuard: false, limitMs: 8000 };
 const START = at(0);
 const HELD = after(granted("W1"), 100);
@@ -187,7 +187,13 @@ const SITUATIONS: Readonly<Record<string, Situation>> = {
   "fail-back.replica": { faults: [LAG] },
   "fail-back.snapshotAgeMs": { options: { replicaCount: 0 } },
   "back-up-node": { options: { restartGuard: true } },
-  "hold-replication": { ...REPLICATED, when: START, faults: [[after(granted("W1"), 600), FAIL_OVER[1]]] },
+  "hold-replication": {
+    when: START,
+    // W1 must keep its key until the failover is over.
+    holder: { workMs: 3000 },
+    options: { replicaCount: 2, ttlMs: 4000 },
+    faults: [[after(granted("W1"), 600), FAIL_OVER[1]]],
+  },
   "hold-replication.forMs": { values: [3000, 100] },
   "hold-sentinels": { ...SENTINEL_LINK, when: START, fields: { sentinels: [2, 3] } },
   "hold-sentinels.areReplaced": REPLACED,
@@ -197,6 +203,7 @@ const SITUATIONS: Readonly<Record<string, Situation>> = {
   "pause-worker.resumeWith caller": { when: HELD, faults: [], fields: { forMs: 100 } },
   "skew-worker-clock.forMs": { fields: { rate: 0.5 } },
   fencing: OVERRUN,
+  ttlMs: OVERRUN,
   nodes: { values: [2, 3] },
   workers: { values: [1, 2] },
   quorum: { options: { nodes: 3 }, faults: [[START, { kind: "stall-node", node: "C", forMs: 1400 }]] },
@@ -238,6 +245,7 @@ const SITUATIONS: Readonly<Record<string, Situation>> = {
   },
   restartGuard: { faults: CRASH_BOTH },
   "workload.waitMs": { faults: [[START, { kind: "stall-node", node: "A", forMs: 1000 }]] },
+  "workload.ttlMs": OVERRUN,
   "workload.idleMs": TWICE,
   "workload.grantsMax": TWICE,
   "workload.handsOver": TWICE,
@@ -329,7 +337,13 @@ function planOf(
   side: Situation,
   { backend, strategy }: Engine,
 ): { plan: RunPlan; warnings: readonly string[] } {
-  const workers = { W1: defined({ ...HOLDER, ...side.holder }), W2: { ...RIVAL, ...side.rival } };
+  // On real servers, a fault at the start can take longer than 300 ms. So the workers count their start from it.
+  const waits = side.deployment === undefined && side.faults?.some(([when]) => when === START) === true;
+  const start = (ms: number): Trigger => (waits ? after({ kind: "fault-applied" }, ms) : at(ms));
+  const workers = {
+    W1: defined({ ...HOLDER, startWhen: start(300), ...side.holder }),
+    W2: { ...RIVAL, startWhen: start(700), ...side.rival },
+  };
   const options = {
     ...LAB,
     strategy: strategy === "redlock" ? (side.procedures ?? strategy) : strategy,
