@@ -67,11 +67,13 @@ const sharesEngine = suite !== "core" && spawnSync("docker", ["info"], { timeout
 
 /**
  * These run last, one at a time. The catalogue needs a verdict from each of its runs, and on a saturated machine some
- * would be inconclusive. The test of stalls saturates the machine on purpose.
+ * would be inconclusive. The test of stalls saturates the machine on purpose. The test of every field compares the
+ * times of two runs, which a saturated machine can shift by more than the field does.
  */
 const SERIAL_TESTS = [
   "tests/e2e/catalogue.extended.test.ts",
   "tests/execution/local/stalls.test.ts",
+  "tests/testkit/every-field.release.test.ts",
   ...(sharesEngine ? DOCKER_TESTS : []),
 ];
 

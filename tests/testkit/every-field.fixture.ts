@@ -333,13 +333,16 @@ export interface Engine {
 const defined = (fields: Fields): Fields =>
   Object.fromEntries(Object.entries(fields).filter(([, value]) => value !== undefined));
 
+/** On real servers, a fault at 0 ms can take effect after 300 ms. So the workers and the events count their time from it. */
+const startsWithFault = ({ deployment, faults = [] }: Situation): boolean =>
+  deployment === undefined && faults.some(([when]) => when === START);
+
 function planOf(
   side: Situation,
   { backend, strategy }: Engine,
 ): { plan: RunPlan; warnings: readonly string[] } {
-  // On real servers, a fault at the start can take longer than 300 ms. So the workers count their start from it.
-  const waits = side.deployment === undefined && side.faults?.some(([when]) => when === START) === true;
-  const start = (ms: number): Trigger => (waits ? after({ kind: "fault-applied" }, ms) : at(ms));
+  const start = (ms: number): Trigger =>
+    startsWithFault(side) ? after({ kind: "fault-applied" }, ms) : at(ms);
   const workers = {
     W1: defined({ ...HOLDER, startWhen: start(300), ...side.holder }),
     W2: { ...RIVAL, startWhen: start(700), ...side.rival },
@@ -375,7 +378,12 @@ export async function runRow(
 ): Promise<"refused" | "warned" | readonly [Events, Events]> {
   const play = async (plan: RunPlan): Promise<Events> => {
     const { events } = await engine.backend.play(plan, { signal: new AbortController().signal });
-    return events.filter(({ kind }) => !kind.startsWith("fault-"));
+    const zeroMs = startsWithFault(sides[0])
+      ? (events.find(({ kind }) => kind === "fault-applied")?.atMs ?? 0)
+      : 0;
+    return events
+      .filter(({ kind }) => !kind.startsWith("fault-"))
+      .map((event) => ({ ...event, atMs: event.atMs - zeroMs }));
   };
   try {
     const [first, second] = [planOf(sides[0], engine), planOf(sides[1], engine)];
