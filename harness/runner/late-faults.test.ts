@@ -322,3 +322,10 @@ test("a safe run with late replication faults is doubted exactly if the planned 
     }),
   );
 });
+
+test("if the key reached the replica first, the advice is a later start, and not a longer TTL", () => {
+  const doubt = doubtAbout(lagging("ABC", 0), lagging("ABC", 150), REPLICATED);
+
+  expect(doubt).toMatch(/W1's key.*start the workers later/);
+  expect(doubt).not.toContain("TTL");
+});

@@ -44,11 +44,18 @@ export function lateFault(plan: RunPlan, history: History): string | undefined {
     ...missedHolders(run),
     ...run.timings.flatMap((timing) => missedStart(timing, run) ?? []),
     ...run.timings.flatMap((timing) => {
-      const what = missedBy(timing, run) ?? missedKey(timing, run);
+      const what = missedBy(timing, run);
       return what === undefined ? [] : `${lateStartText(timing)}, so it missed ${what}.`;
     }),
   ];
-  return missed && `${missed} Simulate the run, or use a longer TTL or a less busy machine.`;
+  if (missed !== undefined) return `${missed} Simulate the run, or use a longer TTL or a less busy machine.`;
+  // This race is between the fault and the acquire, so a longer TTL would not help.
+  return run.timings.flatMap((timing) => {
+    const key = missedKey(timing, run);
+    return key === undefined
+      ? []
+      : `${lateStartText(timing)}, so it missed ${key}. Simulate the run, or start the workers later.`;
+  })[0];
 }
 
 /** The times at which the fault was not as planned. */
