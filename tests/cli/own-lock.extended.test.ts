@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSyn
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { WARM_UP_TTL_MS } from "../../harness/execution/clients/module/warm-up.ts";
+import { WARM_UP_TTL_MS } from "../../harness/execution/clients/module/warm-up-lease.ts";
 import { openRedlock5Folder } from "../peers/library-folder.fixture.ts";
 import { MY_LOCK } from "./my-lock.fixture.ts";
 import { redlockLab } from "./redlock-lab.fixture.ts";

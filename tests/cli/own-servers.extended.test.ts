@@ -130,7 +130,7 @@ describe("a careless lock on the user's Redis", () => {
     const { exitCode, text } = await lab("replay --backend local", [schedule, ...exec]);
 
     expect(exitCode, text).toBe(64);
-    expect(text).toMatch(/"redlock-lab:\w+-up:\w{8}:W1/);
+    expect(text).toMatch(/"redlock-lab:[\da-f]{8}\b/);
   });
 
   test("is refused by the kit", async () => {

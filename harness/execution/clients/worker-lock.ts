@@ -35,8 +35,8 @@ export interface WorkerLock {
 export interface LockContext {
   readonly worker: WorkerId;
   readonly clock: RunClock;
-  /** Put before each resource of a user's lock, if that lock could store it among the user's own data. */
-  readonly namePrefix?: string;
+  /** Default: plain. */
+  readonly names?: RunNames;
   /** Resources that each acquire locks together with the requested one. */
   readonly alsoLocks?: readonly string[];
   /** The locks that any worker of the run has transferred. Only the simulator shares them. */
@@ -66,8 +66,8 @@ export interface KeyLayout {
 export interface PreparedLock {
   /** Whether the warm-up of a user's lock found no sign of that lock on the nodes. */
   readonly isOffNodes?: boolean;
-  /** See `LockContext`. The first worker chooses it for all. */
-  readonly namePrefix?: string;
+  /** The first worker chooses them for all. */
+  readonly names?: RunNames | undefined;
   /** Default: that of the other workers, or the resource's name. */
   readonly keyLayout?: KeyLayout | undefined;
   /** Set by a rehearsal: the exported variables that the lock uses for something other than its key. */
@@ -86,3 +86,20 @@ export const LAB_KEY_PREFIX = "redlock-lab:";
 
 /** Makes a name that none of the user's data has. It is short, because some stores limit the length of a name. */
 export const randomTag = (): string => crypto.randomUUID().slice(0, 8);
+
+/** A resource for a warm-up on real servers. */
+export const throwAwayName = (): string => LAB_KEY_PREFIX + randomTag();
+
+/** What a user's lock gets for the resource `orders`. */
+export type RunNames =
+  | { readonly kind: "plain" }
+  /** `lab9f2c41d7orders`, because the lock could store the name among the user's own data. */
+  | { readonly kind: "random"; readonly prefix: string };
+
+export const PLAIN_NAMES: RunNames = { kind: "plain" };
+
+/** A lock that escapes its names leaves letters and digits unchanged. */
+export const randomNames = (): RunNames => ({ kind: "random", prefix: `lab${randomTag()}` });
+
+export const prefixOf = (names: RunNames = PLAIN_NAMES): string =>
+  names.kind === "random" ? names.prefix : "";

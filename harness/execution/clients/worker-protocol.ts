@@ -10,7 +10,7 @@ import { isRedis, systemField } from "../../model/system-name.ts";
 import { resourcesOf } from "../../model/workload/callers.ts";
 import type { WorkerPlan } from "../../model/workload/worker-plan.ts";
 import { isForeignLock } from "../../model/locks/libraries.ts";
-import type { PreparedLock } from "./worker-lock.ts";
+import type { PreparedLock, RunNames } from "./worker-lock.ts";
 
 /** A node as one worker reaches it, through its own proxies. */
 export interface Member {
@@ -110,15 +110,11 @@ export interface WatchedStep {
 export interface WorkerGo {
   readonly kind: "go";
   readonly originNs: string;
-  /** See `LockContext`. */
-  readonly namePrefix: string;
+  readonly names: RunNames;
 }
 
 /** What a worker has learned about its lock before the run. */
-export type WorkerReady = Pick<
-  PreparedLock,
-  "keyLayout" | "namePrefix" | "keptVariables" | "readOnlyVariables"
->;
+export type WorkerReady = Pick<PreparedLock, "keyLayout" | "names" | "keptVariables" | "readOnlyVariables">;
 
 /** The run has reached its time limit. The worker completes its calls and holds, but begins no further acquire. */
 export interface WorkerWindDown {

@@ -2,7 +2,7 @@
 import { join } from "node:path";
 import { exportedVariables } from "../../clients/module/connecting.ts";
 import { agreedLayout, NO_KEY } from "../../clients/module/key-layout.ts";
-import type { KeyLayout } from "../../clients/worker-lock.ts";
+import { type KeyLayout, PLAIN_NAMES, prefixOf } from "../../clients/worker-lock.ts";
 import {
   type WatchedStep,
   type WorkerInit,
@@ -34,6 +34,8 @@ export interface EnvironmentOptions extends RunContext {
   /** Rejects with an InfrastructureError if something does not start. */
   readonly openServers: (context: RunContext) => Promise<Servers>;
   readonly adapterCommand?: string | undefined;
+  /** Rejects if the run is interrupted. A warm-up that fails would otherwise keep trying for a minute. */
+  readonly interrupted: Promise<never>;
   readonly onWorkerEvent: (event: WorkerEvent, atMs: number) => void;
   /** Does what is to happen right before a worker takes this step. */
   readonly onWorkerStep: (worker: WorkerId, step: Step) => Promise<void>;
@@ -67,13 +69,13 @@ export async function openEnvironment(options: EnvironmentOptions): Promise<Envi
     ),
   );
   const workers = started.map(({ worker }) => worker);
-  const namePrefix = started[0]?.namePrefix ?? "";
-  for (const worker of workers) worker.namePrefix = namePrefix;
+  const names = started[0]?.names ?? PLAIN_NAMES;
+  for (const worker of workers) worker.names = names;
   const layout = agreedLayout(started.map(({ keyLayout }) => keyLayout));
   const keyLayout =
     layout.keyPrefix === NO_KEY.keyPrefix || layout.keys !== undefined
       ? layout
-      : { ...layout, keyPrefix: layout.keyPrefix + namePrefix };
+      : { ...layout, keyPrefix: layout.keyPrefix + prefixOf(names) };
   return { ...servers, keyLayout, resource, workers };
 }
 
@@ -153,7 +155,7 @@ async function startWorker(
     onFault: options.onWorkerFault,
   });
   options.closers.add(() => worker.end(WORKER_GRACE_MS));
-  return { worker, ...(await worker.ready()) };
+  return { worker, ...(await Promise.race([worker.ready(), options.interrupted])) };
 }
 
 /** Only a worker whose clock will be stepped runs with the shim. */

@@ -207,16 +207,24 @@ class RealRun {
 
   async #open(context: RunContext): Promise<Environment> {
     this.#throwIfStopped();
-    const environment = await openEnvironment({
+    const { signal } = this.#options;
+    let interrupt = (): void => undefined;
+    const interrupted = new Promise<never>((_resolve, reject) => {
+      interrupt = () => reject(new InterruptedError("The run was interrupted."));
+    });
+    // Nothing waits for this promise while the servers start.
+    interrupted.catch(() => undefined);
+    signal.addEventListener("abort", interrupt);
+    return await openEnvironment({
       ...context,
+      interrupted,
       openServers: this.#options.openServers,
       adapterCommand: this.#options.adapterCommand,
       onWorkerEvent: (event, atMs) => this.#recorder.record(event, atMs),
       onWorkerStep: (worker, step) => this.#loop?.observeStep(worker, step) ?? Promise.resolve(),
       onChecked: (checked) => this.#record(checked),
       onWorkerFault: (fault) => this.#fail(fault),
-    });
-    return environment;
+    }).finally(() => signal.removeEventListener("abort", interrupt));
   }
 
   async #runLoop(

@@ -107,6 +107,14 @@ describe("prepareModule", () => {
     await lock.close();
   });
 
+  test("a lock that limits its names to 22 characters is accepted, whatever its worker is called", async () => {
+    const module =
+      "export const create = () => ({ acquire: async (name) => name.length <= 22, release() {} });";
+    const plan = planWorker("rehearsal", DEFAULT_SETTINGS, { startWhen: at(0) });
+
+    expect(await refusalOf(module, { plan })).toHaveProperty("startLocking");
+  });
+
   test("a lock whose calls time out for the first half minute is accepted", async () => {
     const module = `
       const timingOutUntil = (untilMs) => async () => {

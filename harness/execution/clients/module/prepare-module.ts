@@ -5,13 +5,14 @@ import { messageFromIssues, PLAIN_ERRORS } from "../../../model/schema-errors.ts
 import { hasRivalCallers } from "../../../model/workload/callers.ts";
 import { isLockPath } from "../../../model/locks/libraries.ts";
 import type { CreateLock, LockUnderTest, WithLockUnderTest, WorkerUnderTest } from "../lock-under-test.ts";
-import type { PreparedLock } from "../worker-lock.ts";
+import { prefixOf, type PreparedLock } from "../worker-lock.ts";
 import type { WorkerInit } from "../worker-protocol.ts";
 import type { ReadKeys } from "./key-layout.ts";
 import { loadLock } from "./load-lock.ts";
 import { type ForeignLock, ModuleLock, within } from "./module-lock.ts";
 import { reasonOf } from "../../infra/user-module.ts";
-import { callLimitMs, warmUp } from "./warm-up.ts";
+import { callLimitMs } from "./warm-up-lease.ts";
+import { warmUp } from "./warm-up.ts";
 import { fromWithLock, isWithLock } from "./with-lock.ts";
 
 /**
@@ -53,15 +54,16 @@ export async function preparedLock(
 ): Promise<PreparedLock> {
   const name = lock.isRemote === true ? "The adapter" : init.strategy;
   const how = lock.jobs === undefined ? "" : ` when the lab calls ${lock.jobs.signature}`;
-  const { keyLayout, ...learned } = await explained(name, `it cannot lock a free resource${how}`, () =>
+  const warmed = await explained(name, `it cannot lock a free resource${how}`, () =>
     warmUp({ lock, init, readKeys }),
   );
-  if (typeof keyLayout === "string") throw new UsageError(`${name}: ${keyLayout}`);
+  if (warmed.kind === "refused") throw new UsageError(`${name}: ${warmed.reason}`);
   return {
     startLocking: (context) =>
-      new ModuleLock(lock, { ...init, keyPrefix: init.keyPrefix + (context.namePrefix ?? "") }, context),
-    keyLayout,
-    ...learned,
+      new ModuleLock(lock, { ...init, keyPrefix: init.keyPrefix + prefixOf(context.names) }, context),
+    keyLayout: warmed.keyLayout,
+    isOffNodes: warmed.kind === "off-nodes",
+    names: warmed.kind === "connected" ? undefined : warmed.names,
     close: async () => {
       await lock.close?.();
     },

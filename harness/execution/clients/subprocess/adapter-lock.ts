@@ -9,8 +9,8 @@ import type { ReadKeys } from "../module/key-layout.ts";
 import { DefiniteError, type ForeignLock, pause } from "../module/module-lock.ts";
 import { isUnseen } from "../module/other-store.ts";
 import { assertFits, preparedLock, workerOf } from "../module/prepare-module.ts";
-import { WARM_UP_TTL_MS } from "../module/warm-up.ts";
-import { LAB_KEY_PREFIX, type PreparedLock, randomTag } from "../worker-lock.ts";
+import { WARM_UP_TTL_MS } from "../module/warm-up-lease.ts";
+import { LAB_KEY_PREFIX, type PreparedLock, throwAwayName } from "../worker-lock.ts";
 import { sendToLab, type WorkerInit } from "../worker-protocol.ts";
 import { AdapterProcess, quote } from "./adapter-process.ts";
 import { findOtherRedis, hasOtherServer, isUnderSentinel } from "./other-redis.ts";
@@ -42,7 +42,7 @@ export async function prepareAdapter(
   const lock = lockOf(adapter, await adapter.hello());
   assertFits(lock, init);
   await initialize(adapter, workerOf(init), init.plan.ttlMs);
-  const prefix = `${init.keyPrefix}${LAB_KEY_PREFIX}start-up:${randomTag()}:${init.plan.id}`;
+  const prefix = init.keyPrefix + throwAwayName();
   await warmUp(adapter, prefix);
   const prepared = await preparedLock(
     lock,
@@ -51,7 +51,7 @@ export async function prepareAdapter(
   );
   const isFirst = init.runResources !== undefined;
   if (!isUnseen(prepared, init.keyPrefix) && !(isFirst && isUnderSentinel(init))) return prepared;
-  const server = await findOtherRedis(init, (round) => warmUp(adapter, `${prefix}:again-${round}`));
+  const server = await findOtherRedis(init, (round) => warmUp(adapter, `${prefix}:${round}`));
   if (server === undefined) return prepared;
   const advice = [
     `It uses another Redis server, at ${server}.`,

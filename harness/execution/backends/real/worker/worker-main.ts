@@ -60,18 +60,18 @@ async function prepare(init: WorkerInit): Promise<Ready> {
     write,
     close,
     keyLayout,
-    namePrefix: chosenPrefix = "",
+    names: chosenNames,
     keptVariables,
     readOnlyVariables,
   } = await prepareLock(init);
-  const learned = { keyLayout, namePrefix: chosenPrefix, keptVariables, readOnlyVariables };
+  const learned = { keyLayout, names: chosenNames, keptVariables, readOnlyVariables };
   const askResource: AskResource =
     write === undefined
       ? await connectToResource(resourcePort)
       : async ({ kind }) => ({ accepted: kind !== "write" || (await write()) });
-  const start: Ready["start"] = ({ originNs, namePrefix }, isWindingDown) => {
+  const start: Ready["start"] = ({ originNs, names }, isWindingDown) => {
     const clock = new RunClock(BigInt(originNs));
-    const startLocking: ReadyToLock = (context) => startLock({ ...context, namePrefix });
+    const startLocking: ReadyToLock = (context) => startLock({ ...context, names });
     const note = (event: WorkerEvent, atMs = clock.nowMs()): void =>
       sendToLab({ kind: "event", atMs, event });
     const fencing = counterUrl !== undefined || !isRedis(init);

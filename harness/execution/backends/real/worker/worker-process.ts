@@ -2,6 +2,7 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import type { Readable, Writable } from "node:stream";
 import { isForeignLock, isLockPath } from "../../../../model/locks/libraries.ts";
+import { PLAIN_NAMES } from "../../../clients/worker-lock.ts";
 import {
   isWorkerMessage,
   type WorkerGo,
@@ -46,8 +47,8 @@ export class WorkerProcess {
   readonly id: WorkerId;
   readonly pid: number;
   readonly clockControl: ClockControl | undefined;
-  /** See `LockContext`. It is set once all workers are ready. */
-  namePrefix = "";
+  /** They are set once all workers are ready. */
+  names = PLAIN_NAMES;
   readonly #child: ChildProcess;
   readonly #input: Writable;
   readonly #goOn: Writable;
@@ -127,7 +128,7 @@ export class WorkerProcess {
 
   go(originNs: bigint): void {
     this.#isBusy = true;
-    const message: WorkerGo = { kind: "go", originNs: originNs.toString(), namePrefix: this.namePrefix };
+    const message: WorkerGo = { kind: "go", originNs: originNs.toString(), names: this.names };
     this.#input.write(jsonLine(message));
   }
 

@@ -1,0 +1,170 @@
+/** One lease of a warm-up: acquire, read the nodes, extend, release, and read the nodes again. */
+import { PATIENCE_MS } from "../../../model/patience.ts";
+import type { WorkerInit } from "../worker-protocol.ts";
+import type { ReadKeys, Snapshot, WatchedLease } from "./key-layout.ts";
+import { acquireInTime, type ForeignLock, handleAfter, pause, within } from "./module-lock.ts";
+
+export const WARM_UP_TTL_MS = 2_000;
+/** Long enough to see a key that is set for a thousandth of the TTL. */
+const LONG_TTL_MS = 200_000;
+export const PAUSE_MS = 20;
+/** Each call has its own limit, because a lock may wait for seconds before it asks. */
+const SIMULATED_CALL_LIMIT_MS = 8_000;
+/** If one key stands for all resources, the workers compete for it. A slow lock needs several attempts to win. */
+const ATTEMPTS_MIN = 8;
+const DAY_MS = 86_400_000;
+
+/** The lock that is warmed up. */
+export interface Subject {
+  readonly lock: ForeignLock;
+  readonly init: WorkerInit;
+  /** Absent if the nodes cannot be read, or the lab knows the lock. Its `keyPrefix` is then taken as it is. */
+  readonly readKeys: ReadKeys | undefined;
+}
+
+/** A lease has shown a mistake in the user's wrapper. */
+export class WrapperError extends Error {}
+
+interface Watch {
+  /** Asks for a much longer TTL. */
+  readonly isLong?: boolean;
+  /** The pause between the grant and the first read of the nodes. */
+  readonly settleMs: number;
+}
+
+/** On a busy machine, an extension or a release can time out, or come after the lease has expired. */
+export async function watchLease(subject: Subject, resource: string, watch: Watch): Promise<WatchedLease> {
+  const untilMs = performance.now() + (subject.init.isSimulated === true ? 0 : PATIENCE_MS);
+  for (let failureCount = 1; ; failureCount++) {
+    try {
+      return await watchOneLease(subject, resource, watch);
+    } catch (error) {
+      const isMistake = error instanceof WrapperError || error instanceof TypeError;
+      if (isMistake || performance.now() >= untilMs) throw error;
+      // If the release failed too, the key stays. A lock that waits for that key may count the wait against its new
+      // lease, and fail again. So after a second failure, the key gets time to expire.
+      await pause(failureCount > 1 ? WARM_UP_TTL_MS : PAUSE_MS);
+    }
+  }
+}
+
+async function watchOneLease(
+  subject: Subject,
+  resource: string,
+  { isLong = false, settleMs }: Watch,
+): Promise<WatchedLease> {
+  const { lock, init, readKeys } = subject;
+  const acquire = (): Promise<unknown> =>
+    acquireFree(subject, {
+      resource,
+      ttlMs: WARM_UP_TTL_MS,
+      // On a busy machine, a new client's handshake can time out several times.
+      forMs: init.isSimulated === true ? 0 : PATIENCE_MS,
+    });
+  // A lock may refuse the long TTL.
+  const lease = await (isLong
+    ? acquireFree(subject, { resource, ttlMs: LONG_TTL_MS, forMs: 0 }).catch(acquire)
+    : acquire());
+  const hint = (lock.keyPrefix ?? "") + resource;
+  const release = async (handle: unknown): Promise<unknown> =>
+    await within(callLimitMs(init), Promise.resolve(lock.release(handle)));
+  const { value, held, extended } = await useLease(subject, lease, { hint, settleMs }).catch(
+    async (error: unknown) => {
+      // The key would block the next attempt. The first error is the one to report.
+      init.onWarmUpCall?.("release");
+      await release(lease).catch(() => undefined);
+      throw error;
+    },
+  );
+  init.onWarmUpCall?.("release");
+  await release(handleAfter(lease, extended)).catch(blameRelease);
+  init.onWarmUpCall?.("returned");
+  await pause(PAUSE_MS);
+  const hasOthers = held.flat().some((key) => key.resource !== hint);
+  const released = (hasOthers ? await readKeys?.(hint) : undefined) ?? [];
+  return { resource, value, hint, held, released };
+}
+
+/** Reads the nodes while the lease is held, and then extends it. */
+async function useLease(
+  { lock, init, readKeys }: Subject,
+  lease: unknown,
+  { hint, settleMs }: Watch & Pick<WatchedLease, "hint">,
+): Promise<Pick<WatchedLease, "value" | "held"> & { readonly extended: unknown }> {
+  if (readKeys !== undefined) assertClock(lock, lease);
+  if (settleMs > 0) await pause(settleMs);
+  const value = lock.value?.(lease);
+  const held = (await readKeys?.(hint)) ?? [];
+  if (lock.jobs !== undefined) assertMilliseconds(held);
+  if (lock.extend !== undefined) init.onWarmUpCall?.("extend");
+  const extended = await within(callLimitMs(init), Promise.resolve(lock.extend?.(lease, WARM_UP_TTL_MS)));
+  init.onWarmUpCall?.("returned");
+  return { value, held, extended };
+}
+
+/** Keeps a TypeError as one, because `watchLease` does not try again after it. */
+function blameRelease(cause: unknown): never {
+  const message = `acquire succeeded, but release failed: ${cause instanceof Error ? cause.message : String(cause)}`;
+  throw cause instanceof TypeError ? new TypeError(message, { cause }) : new Error(message, { cause });
+}
+
+export const callLimitMs = ({ isSimulated }: WorkerInit): number =>
+  isSimulated === true ? SIMULATED_CALL_LIMIT_MS : PATIENCE_MS;
+
+/** Keeps trying for at least `forMs`. */
+async function acquireFree(
+  { lock, init }: Subject,
+  { resource, ttlMs, forMs }: { readonly resource: string; readonly ttlMs: number; readonly forMs: number },
+): Promise<unknown> {
+  const untilMs = performance.now() + forMs;
+  // The key of an earlier lease may have to expire first.
+  const request = { resource, ttlMs, waitMs: 1.5 * WARM_UP_TTL_MS };
+  let attemptCount = 0;
+  const count = (): void => {
+    attemptCount += 1;
+    init.onWarmUpCall?.("acquire");
+  };
+  for (;;) {
+    count();
+    const outcome = await within(callLimitMs(init), acquireInTime(lock, request, count));
+    if (outcome.kind === "held") {
+      init.onWarmUpCall?.("returned");
+      return outcome.held;
+    }
+    if (performance.now() < untilMs || (outcome.code === "contended" && attemptCount < ATTEMPTS_MIN))
+      continue;
+    const remedy = forMs > 0 ? ". If its commands time out on a busy machine, raise --node-timeout-ms." : "";
+    const { cause = `acquire returned null, false or 0${remedy}` } = outcome;
+    throw withCommand(cause instanceof Error ? cause : new Error(String(cause)));
+  }
+}
+
+/** ioredis says which command a server has refused. Its arguments may be secret. */
+function withCommand(error: Error): Error {
+  const command: unknown = Reflect.get(error, "command");
+  if (error.name !== "ReplyError" || typeof command !== "object" || command === null) return error;
+  const name = String(Reflect.get(command, "name")).toUpperCase();
+  const advice = `A healthy Redis gave this answer to the lock's ${name}, so check how the lock passes that command's arguments to its client.`;
+  return new Error(`${error.message.replace(/\.$/, "")}. ${advice}`, { cause: error });
+}
+
+/** The lab cannot tell a parameter in seconds from a lock that uses the wrong unit, so it accuses neither. */
+function assertMilliseconds(held: Snapshot): void {
+  const seconds = held.flat().map(({ expiresInMs }) => (expiresInMs ?? 0) / 1000);
+  if (!seconds.some((left) => left <= WARM_UP_TTL_MS && left > 0.99 * WARM_UP_TTL_MS)) return;
+  throw new WrapperError(
+    `the lab passed withLock a TTL of ${WARM_UP_TTL_MS} milliseconds as its third argument, and it set an expiry of ${WARM_UP_TTL_MS} seconds. ` +
+      "If that parameter is in seconds, pass your own TTL: `withLock: (name, work) => withLock(name, work, 30)`. If it is in milliseconds, the lock uses the wrong unit.",
+  );
+}
+
+/** Detects a deadline that is a duration, in seconds, or on the other clock. */
+function assertClock(lock: ForeignLock, lease: unknown): void {
+  const untilMs = lock.validUntilMs?.(lease);
+  if (untilMs === undefined) return;
+  const leftMs = untilMs - Date.now();
+  if (lock.clock === "monotonic" ? Math.abs(leftMs) >= DAY_MS : leftMs >= -DAY_MS) return;
+  throw new WrapperError(
+    `validUntilMs returned ${untilMs} for a new lease. Return a time like Date.now(), or like performance.now() with clock: "monotonic".`,
+  );
+}
