@@ -1,7 +1,7 @@
 /** A lock finds the lab's servers through the environment. One that does not use them never passes. */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { readFileSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import { createServer, type Socket } from "node:net";
 import { createServer as createTlsServer } from "node:tls";
 import { describe, expect, onTestFinished, test } from "vitest";
@@ -10,7 +10,7 @@ import { packageFile } from "../../harness/execution/infra/paths.ts";
 import { reservePorts } from "../../harness/execution/infra/port-reservation.ts";
 import { useLockFolder } from "../execution/whole-stack/locks.fixture.ts";
 import { makeCertificate, type SelfSignedCertificate } from "../servers/self-signed-certificate.fixture.ts";
-import { redlockLab } from "./redlock-lab.fixture.ts";
+import { CLI_SCRIPT, eventually, redlockLab, spawnNode } from "./redlock-lab.fixture.ts";
 import { releaseTest, sample } from "../sample.ts";
 
 const { folder: cwd, write, lock: textbookLock } = useLockFolder();
@@ -280,6 +280,19 @@ describe("the lab refuses", () => {
     expect({ exitCode, err }).toEqual({ exitCode: 64, err: expect.stringContaining(advice) });
     expect(err).not.toContain("--backend");
   });
+});
+
+test("Ctrl-C ends a warm-up that keeps failing, and does not wait for its error", async () => {
+  const source = `import { writeFileSync } from "node:fs";
+    setTimeout(() => writeFileSync("waited", ""), 50_000);
+    export const create = () => ({ acquire() { writeFileSync("asked", ""); throw new Error("bad name"); }, release() {} });`;
+  const command = "run S25 --nodes 1 --backend local --strategy".split(" ");
+  const lab = spawnNode([CLI_SCRIPT, ...command, write("failing.mjs", source)], { cwd });
+  expect(await eventually(() => existsSync(`${cwd}/asked`))).toBe(true);
+  lab.child.kill("SIGINT");
+
+  expect(await lab.ended, lab.text()).toBe(130);
+  expect(existsSync(`${cwd}/waited`)).toBe(false);
 });
 
 test("an adapter that keeps its lock in files still runs, although a neighbour keeps connecting to a Redis server", async () => {

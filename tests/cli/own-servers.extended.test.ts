@@ -1,8 +1,9 @@
 /** The user's own Redis has data under the lab's resource names. No lock and no entry point may change it. */
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
-import { connect, createServer } from "node:net";
+import { connect, createServer, type Socket } from "node:net";
 import { join } from "node:path";
+import { createServer as createTlsServer } from "node:tls";
 import { Redis } from "ioredis";
 import {
   afterAll,
@@ -15,12 +16,13 @@ import {
   test,
   vi,
 } from "vitest";
-import { upstashFor } from "../../harness/execution/clients/module/stand-ins.ts";
+import { listen, upstashFor } from "../../harness/execution/clients/module/stand-ins.ts";
 import { Closers } from "../../harness/execution/infra/async.ts";
-import { useLab } from "../../harness/testkit/vitest.ts";
+import { crashNode, useLab } from "../../harness/testkit/vitest.ts";
 import { useLockFolder } from "../execution/whole-stack/locks.fixture.ts";
 import { releaseTest, sample } from "../sample.ts";
 import { type RedisServers, startRedisServers } from "../servers/redis-servers.fixture.ts";
+import { makeCertificate } from "../servers/self-signed-certificate.fixture.ts";
 import { redlockLab } from "./redlock-lab.fixture.ts";
 
 const { folder: cwd, write, lock: textbookLock } = useLockFolder();
@@ -56,6 +58,12 @@ afterEach(async () => {
 async function lab(command: string, last: readonly string[], env: Record<string, string> = {}) {
   const { exitCode, out, err } = await redlockLab([...command.split(" "), ...last], { cwd, env });
   return { exitCode, text: (out + err).replaceAll(/\s+/g, " ") };
+}
+
+function passOn(client: Socket): void {
+  const upstream = connect(servers.server("A").port, "127.0.0.1");
+  for (const socket of [client, upstream]) socket.on("error", () => undefined);
+  client.pipe(upstream).pipe(client);
 }
 
 const CONNECT = 'const own = new Redis(process.env.OWN_URL).on("error", () => {});';
@@ -156,17 +164,104 @@ describe("a careless lock on the user's Redis", () => {
 
   releaseTest("is tested under random names if the lab cannot recognise its server", async () => {
     const path = join(cwd, "own.sock");
-    const relay = createServer((client) => {
-      const upstream = connect(servers.server("A").port, "127.0.0.1");
-      for (const socket of [client, upstream]) socket.on("error", () => undefined);
-      client.pipe(upstream).pipe(client);
-    });
+    const relay = createServer(passOn);
     onTestFinished(() => void relay.close());
     await once(relay.listen(path), "listening");
 
     const { exitCode, text } = await lab(`${RUN} --exec`, [ADAPTER], { OWN_URL: `${path}?db=2` });
 
     expect(exitCode, text).toBe(1);
+  });
+});
+
+describe("a connection to the user's Redis that opens after the warm-up", () => {
+  const closers = new Closers();
+  const env = { OWN_PORT: "", OWN_TLS_PORT: "", OWN_CA: "", OWN_HTTP: "", OWN_PATH: join(cwd, "late.sock") };
+  beforeAll(async () => {
+    const { key, certificate: cert } = makeCertificate();
+    const relay = createServer(passOn);
+    await once(relay.listen(env.OWN_PATH), "listening");
+    closers.add(() => void relay.close());
+    env.OWN_PORT = new URL(url).port;
+    env.OWN_TLS_PORT = String(await listen(createTlsServer({ key, cert }, passOn), closers));
+    env.OWN_CA = cert;
+    env.OWN_HTTP = await upstashFor({ url }, { closers });
+  });
+  afterAll(() => closers.closeAll());
+
+  const top = `import net from "node:net";
+    const { env } = process, host = "127.0.0.1", port = Number(env.OWN_PORT);
+    const open = (options) => new Redis({ host, port, ...options });`;
+  const lateLock = (send: string, imports = "") =>
+    textbookLock({ top: imports + top, onAcquire: `if (key.endsWith("orders")) { ${send}; }` });
+
+  test.each(
+    sample(["a transaction over TLS"], [
+      [
+        "a transaction over TLS",
+        "await open({ port: env.OWN_TLS_PORT, tls: { ca: env.OWN_CA } }).multi().get(key).set(key, 1).exec()",
+        "",
+      ],
+      [
+        "a pipeline over a Unix socket",
+        "await open({ path: env.OWN_PATH }).pipeline().get(key).set(key, 1).exec()",
+        "",
+      ],
+      ["a script", `await open().eval("redis.call('set', ARGV[1], 1)", 0, key)`, ""],
+      ["a count with a key prefix", 'await open({ keyPrefix: "app:" }).incr(key)', ""],
+      [
+        "node-redis",
+        'await (await createClient({ socket: { host, port } }).connect()).set(key, "1")',
+        'import { createClient } from "redis-5";',
+      ],
+      ["iovalkey", "await new Valkey(port, host).set(key, 1)", 'import Valkey from "iovalkey";'],
+      [
+        "Upstash",
+        'await new Upstash({ url: env.OWN_HTTP, token: "x" }).set(key, 1)',
+        'import { Redis as Upstash } from "@upstash/redis";',
+      ],
+      [
+        "an inline command before the socket connects",
+        'net.connect(port, host).end("SET " + key + " 1\\r\\n")',
+        "",
+      ],
+    ] as const),
+  )("writes only under random names: %s", async (_name, send, imports) => {
+    const { exitCode, text } = await lab(`${RUN} --strategy`, [lateLock(send, imports)], env);
+
+    expect(exitCode, text).toBe(0);
+    expect(text).toContain("also writes to another Redis server");
+    const keys = (await own.eval("redis.call('select', 0) return redis.call('keys', '*')", 0)) as string[];
+    expect([...new Set(keys.map((key) => key.replace(/^(app:)?lab[\da-f]{8}/, "random ")))]).toEqual([
+      "random orders",
+    ]);
+  });
+
+  releaseTest("keeps the run's names if it only reads", async () => {
+    const lock = lateLock('if ((await open({ db: 2 }).llen(key)) !== 2) throw new Error("no setting")');
+    const { exitCode, text } = await lab(`${RUN} --strategy`, [lock], env);
+
+    expect(exitCode, text).toBe(0);
+  });
+
+  releaseTest("is refused if it keeps the plain name in the repeated run", async () => {
+    const result = await lab(`${RUN} --strategy`, [lateLock('await open({ db: 2 }).del("orders")')], env);
+
+    expect(result).toEqual({ exitCode: 64, text: expect.stringContaining('write the key "orders"') });
+  });
+
+  test("deletes nothing as the standby of a crashed node", async () => {
+    const strategy = textbookLock({
+      top: "const standby = new Redis(process.env.OWN_URL, { lazyConnect: true });",
+      send: '(words[1].endsWith("orders") && node.status !== "ready" ? standby : node).call(...words)',
+      remove: 'send(node, "DEL", held.key)',
+    });
+    await own.config("RESETSTAT");
+    const kit = await useLab({ backend: "local", nodes: 1, strategy });
+    kit.inject(crashNode("A", { downForMs: 1500 }));
+    await kit.verdict();
+
+    expect(await own.info("commandstats")).toContain("cmdstat_del");
   });
 });
 

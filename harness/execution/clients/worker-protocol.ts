@@ -68,6 +68,10 @@ export interface WorkerInit {
   readonly isSimulated?: boolean;
   /** Whether the lock has so far used a server outside the lab, where it could change the user's data. */
   readonly mayWriteElsewhere?: () => Promise<boolean>;
+  /** Random names, if the lock has tried to write outside the lab in an earlier run. */
+  readonly requiredNames?: RunNames | undefined;
+  /** Told before the warm-up gives the lock a name that the user's data may have. */
+  readonly onPlainNames?: () => void;
   /** Told when a call of the warm-up begins, and when it has succeeded. Only a simulation and a rehearsal set it. */
   readonly onWarmUpCall?: (step: "acquire" | "extend" | "release" | "returned") => void;
 }
@@ -129,6 +133,8 @@ export type WorkerMessage =
   | { readonly kind: "before-step"; readonly step: Step }
   /** Every caller of the worker has finished, or has wound down. */
   | { readonly kind: "at-rest" }
+  /** The lock was about to write to another Redis under plain names, so the worker has killed itself. */
+  | { readonly kind: "write-stopped"; readonly peer: string }
   /** The worker failed. Without `because`, this is an infrastructure error. */
   | { readonly kind: "fault"; readonly sentence: string; readonly because?: FaultCause };
 
@@ -157,6 +163,7 @@ export function isWorkerMessage(message: unknown): message is WorkerMessage {
     message.kind === "before-step" ||
     message.kind === "event" ||
     message.kind === "at-rest" ||
+    message.kind === "write-stopped" ||
     message.kind === "fault"
   );
 }

@@ -30,7 +30,7 @@ export interface Servers {
   readonly shimPath?: string | undefined;
 }
 
-export interface EnvironmentOptions extends RunContext {
+export interface EnvironmentOptions extends RunContext, Pick<WorkerInit, "requiredNames"> {
   /** Rejects with an InfrastructureError if something does not start. */
   readonly openServers: (context: RunContext) => Promise<Servers>;
   readonly adapterCommand?: string | undefined;
@@ -69,7 +69,7 @@ export async function openEnvironment(options: EnvironmentOptions): Promise<Envi
     ),
   );
   const workers = started.map(({ worker }) => worker);
-  const names = started[0]?.names ?? PLAIN_NAMES;
+  const names = options.requiredNames ?? started[0]?.names ?? PLAIN_NAMES;
   for (const worker of workers) worker.names = names;
   const layout = agreedLayout(started.map(({ keyLayout }) => keyLayout));
   const keyLayout =
@@ -139,6 +139,7 @@ async function startWorker(
     init: {
       decoratedFiles,
       adapterCommand: options.adapterCommand,
+      requiredNames: options.requiredNames,
       ...connection,
       ...workerSettings(options.plan, plan, connection.nodes),
       ...variables,

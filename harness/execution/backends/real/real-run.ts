@@ -2,6 +2,7 @@
 import { randomUUID } from "node:crypto";
 import { setTimeout as delay } from "node:timers/promises";
 import { isForeignLock } from "../../../model/locks/libraries.ts";
+import { randomNames } from "../../clients/worker-lock.ts";
 import { CLOSE_FAILED } from "../../clients/worker-protocol.ts";
 import { allEnded, Closers } from "../../infra/async.ts";
 import { reservePorts } from "../../infra/port-reservation.ts";
@@ -25,7 +26,7 @@ import { ClusterNode } from "./cluster-node.ts";
 import { openEnvironment, type Environment, type EnvironmentOptions, type Servers } from "./environment.ts";
 import { FaultInjector } from "./fault-injector.ts";
 import { RunLoop } from "./run-loop.ts";
-import type { WorkerProcess } from "./worker/worker-process.ts";
+import { StoppedWriteError, type WorkerProcess } from "./worker/worker-process.ts";
 
 /** A backend's means of starting servers. */
 export interface ServerHost extends Pick<EnvironmentOptions, "openServers" | "supervisor" | "startLimit"> {
@@ -37,7 +38,9 @@ export interface ServerBackend extends Backend {
   readonly host: () => Promise<ServerHost>;
 }
 
-export interface RealRunOptions extends ServerHost, Pick<EnvironmentOptions, "plan" | "adapterCommand"> {
+export interface RealRunOptions
+  extends ServerHost,
+    Pick<EnvironmentOptions, "plan" | "adapterCommand" | "requiredNames"> {
   /** The backend's name. */
   readonly backend: string;
   readonly signal: AbortSignal;
@@ -51,15 +54,37 @@ const NODE_STAMP_UNCERTAINTY_MS = 2;
 /** How late a process may be scheduled where two cores serve a dozen of them. */
 const SCHEDULING_GRACE_MS = 500;
 
+/** The locks that have tried to write outside the lab, each with a note. Their later runs start with random names. */
+const writingElsewhere = new Map<string, string>();
+
 /** @throws InfrastructureError | InterruptedError */
 export async function runOnServers(options: RealRunOptions): Promise<CompletedRun> {
+  const lock = JSON.stringify([process.cwd(), options.plan.strategy]);
+  let note = writingElsewhere.get(lock);
+  if (note === undefined) {
+    try {
+      return await runOnce(options);
+    } catch (error) {
+      if (!(error instanceof StoppedWriteError)) throw error;
+      note = `${error.message} The lab therefore gave it random names, which your data does not have. No fault reached that server.`;
+      writingElsewhere.set(lock, note);
+    }
+  }
+  const run = await runOnce({ ...options, requiredNames: randomNames() });
+  return { ...run, notes: [note, ...(run.notes ?? [])] };
+}
+
+async function runOnce(options: RealRunOptions): Promise<CompletedRun> {
   const closers = new Closers();
   const run = new RealRun(options, closers);
-  const completed = await run.execute().finally(() => closers.closeAll());
+  const [outcome] = await Promise.allSettled([run.execute().finally(() => closers.closeAll())]);
   const { fault } = run;
+  // That worker has killed itself, which may have caused further errors.
+  if (fault instanceof StoppedWriteError) throw fault;
+  if (outcome.status === "rejected") throw outcome.reason;
   return fault?.message.startsWith(CLOSE_FAILED) === true
-    ? { ...completed, notes: [fault.message] }
-    : completed;
+    ? { ...outcome.value, notes: [fault.message] }
+    : outcome.value;
 }
 
 /** Reserves the label, ports and folder of a run. */
@@ -218,6 +243,7 @@ class RealRun {
     return await openEnvironment({
       ...context,
       interrupted,
+      requiredNames: this.#options.requiredNames,
       openServers: this.#options.openServers,
       adapterCommand: this.#options.adapterCommand,
       onWorkerEvent: (event, atMs) => this.#recorder.record(event, atMs),

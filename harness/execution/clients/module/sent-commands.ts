@@ -1,4 +1,4 @@
-/** Reads the commands that a lock sends before the run, and says what they are for. */
+/** Reads the commands that a lock sends, and says what they are for. */
 import { createHash } from "node:crypto";
 import {
   actOf,
@@ -14,12 +14,20 @@ export type Words = readonly string[];
 
 /** Commands that the table lacks, and that change nothing but their own connection. */
 const HARMLESS =
-  /^(auth|hello|select|ping|echo|info|time|quit|multi|exec|discard|(un)?watch|p?(un)?subscribe|[hsz]scan|getbit|smismember|sinter|sunion|zmscore|xlen|x(rev)?range|json\.m?get|(eval|evalsha|fcall)_ro)$/i;
+  /^(auth|hello|select|ping|echo|info|time|quit|multi|exec|discard|(un)?watch|p?(un)?subscribe)$/i;
+/** Reads that the table lacks. PFCOUNT is none, because it stores its result in the key. */
+const OTHER_READS =
+  /^([hsz]scan|getbit|bit(count|pos)|hstrlen|hrandfield|[sz]randmember|smismember|[sz](inter(card)?|union|diff)|zmscore|zlexcount|z(rev)?rangebylex|x(len|read|pending|(rev)?range)|geo(dist|hash|pos|search)|json\.m?get|(eval|evalsha|fcall|sort|bitfield)_ro)$/i;
 const HARMLESS_CLIENT = /^client (setinfo|setname|getname|id|info|tracking|maint_notifications)$/i;
 
 /** An unknown command, or a script, may write. */
 export function changesNothing([name = "", first = ""]: Words): boolean {
-  return isReading(actOf(name)) || HARMLESS.test(name) || HARMLESS_CLIENT.test(`${name} ${first}`);
+  return (
+    isReading(actOf(name)) ||
+    OTHER_READS.test(name) ||
+    HARMLESS.test(name) ||
+    HARMLESS_CLIENT.test(`${name} ${first}`)
+  );
 }
 
 /** Bytes that are not RESP, such as an inline command, are reported as a command without a name. */
@@ -39,17 +47,25 @@ const scriptOf = ([name = "", ...args]: Words): string | undefined =>
   /^script$/i.test(name) ? args[1] : isScript(name) ? args[0] : undefined;
 const digestOf = (script: string): string => createHash("sha1").update(script).digest("hex");
 
+/** One form for EVAL and EVALSHA, because a client changes between them. */
+export function withDigest([name = "", first = "", ...rest]: Words): Words {
+  return /^eval$/i.test(name) ? ["evalsha", digestOf(first), ...rest] : [name.toLowerCase(), first, ...rest];
+}
+
+/** A counter of tokens never falls. */
+const countsUp = (name = ""): boolean => actOf(name) === "count" && !/^decr/i.test(name);
+
 /** Tells whether one of these commands only counts, in a key that has a prefix of the lock's own. */
 export function counterReader(commands: readonly Words[]): (words: Words) => boolean {
   const scripts = commands
     .flatMap((words) => scriptOf(words) ?? [])
     .filter((script) => {
-      const acts = [...script.matchAll(/\.p?call\b(?:\s*\(\s*["'](\w+))?/g)].map(([, name]) => actOf(name));
-      return acts.length > 0 && acts.every((act) => act === "count" || isReading(act));
+      const names = [...script.matchAll(/\.p?call\b(?:\s*\(\s*["'](\w+))?/g)].map(([, name]) => name);
+      return names.length > 0 && names.every((name) => countsUp(name) || isReading(actOf(name)));
     });
   const counting = new Set<string | undefined>([...scripts, ...scripts.map(digestOf)]);
   return (words) =>
-    (actOf(words[0]) === "count" || counting.has(scriptOf(words))) &&
+    (countsUp(words[0]) || counting.has(scriptOf(words))) &&
     !keysNamedBy(words).some((key) => key.startsWith(LAB_KEY_PREFIX));
 }
 

@@ -44,6 +44,6 @@ function recorderOf(socket: Socket, traffic: Sent[]): (chunk: unknown) => void {
   };
 }
 
-function peerOf({ remoteAddress, remotePort }: Socket): string | undefined {
+export function peerOf({ remoteAddress, remotePort }: Socket): string | undefined {
   return remoteAddress === undefined ? undefined : [remoteAddress, remotePort].join(":");
 }

@@ -9,7 +9,8 @@
  *     a digest, or a constant key    unnamed        locks each resource of the run, to find its key
  *     no sign of a lock              elsewhere      gives the run random names
  *
- * The run also gets random names if the lock is on the nodes, but may write to another server too.
+ * The run also gets random names if the lock is on the nodes, but may write to another server too. If a module
+ * shows that only later, write-guard.ts stops it.
  */
 import { isForeignLock } from "../../../model/locks/libraries.ts";
 import { isRedis } from "../../../model/system-name.ts";
@@ -162,17 +163,18 @@ async function runRound(trial: Trial, round: number, key: "unseen" | "seen" | "k
 }
 
 /** Whether a user's lock gets a resource such as `orders` without a key prefix, and can reach the user's servers. */
-const canNameUserData = (init: WorkerInit): boolean =>
+export const canNameUserData = (init: WorkerInit): boolean =>
   serversOf(init) === "private" && isForeignLock(init.strategy);
 
 /** The names for a lock that may write outside the nodes. */
 function safeNames({ init }: Trial): RunNames {
-  return canNameUserData(init) ? randomNames() : PLAIN_NAMES;
+  return canNameUserData(init) ? (init.requiredNames ?? randomNames()) : PLAIN_NAMES;
 }
 
 async function namesOnNodes(trial: Trial): Promise<RunNames> {
   const { init } = trial;
   if (!canNameUserData(init)) return PLAIN_NAMES;
+  if (init.requiredNames !== undefined) return init.requiredNames;
   // The lab reads only the nodes of plain Redis, so on other systems it has not seen where the lock is.
   return !isRedis(init) || (await init.mayWriteElsewhere?.()) === true ? randomNames() : PLAIN_NAMES;
 }
@@ -181,6 +183,7 @@ async function namesOnNodes(trial: Trial): Promise<RunNames> {
 async function findKeysOf(resources: readonly string[], names: RunNames, trial: Trial): Promise<KeyLayout> {
   // The key could be another application's.
   if (trial.servers === "shared") return NO_KEY;
+  if (names.kind === "plain") trial.init.onPlainNames?.();
   let layout: KeyLayout = NO_KEY;
   for (const resource of resources) {
     const name = prefixOf(names) + resource;

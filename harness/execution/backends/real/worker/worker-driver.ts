@@ -190,5 +190,8 @@ async function prepareForeignLock(init: WorkerInit, keyReader: ReadKeys | undefi
   }
   // Loaded only here: it takes as long as the rest of the worker, and every run starts several.
   const { prepareModule } = await import("../../../clients/module/prepare-module.ts");
-  return await explainOtherStore(init, hints, (watched) => prepareModule(watched, undefined, keyReader));
+  const { guardWrites } = await import("../../../clients/module/write-guard.ts");
+  return await guardWrites(init, (guarded) =>
+    explainOtherStore(guarded, hints, (watched) => prepareModule(watched, undefined, keyReader)),
+  );
 }

@@ -29,6 +29,13 @@ const STDERR_KEPT_CHARS = 2000;
 
 const FAULTS = { misuse: UsageError, adapter: AdapterError, unplayable: UnsupportedError } as const;
 
+/** The lock was about to write to a Redis outside the lab. See clients/module/write-guard.ts. */
+export class StoppedWriteError extends Error {
+  constructor(peer: string) {
+    super(`The lock also writes to another Redis server, at ${peer}.`);
+  }
+}
+
 export interface WorkerProcessOptions {
   readonly init: WorkerInit;
   readonly wallClock?:
@@ -183,6 +190,7 @@ export class WorkerProcess {
         else if (message.kind === "at-rest") this.#isBusy = false;
         else clearTimeout(timer);
         if (message.kind === "ready") resolve(message);
+        if (message.kind === "write-stopped") fail(new StoppedWriteError(message.peer));
         if (message.kind !== "fault") return;
         const { sentence, because } = message;
         const quote = because === "misuse" && isLockPath(init.strategy) ? this.#output.quote : "";

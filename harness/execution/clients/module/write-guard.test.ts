@@ -1,0 +1,42 @@
+import { createHash } from "node:crypto";
+import { expect, test } from "vitest";
+import { throwAwayName } from "../worker-lock.ts";
+import { WriteGuard } from "./write-guard.ts";
+
+const NAME = `${throwAwayName()}:2`;
+const COUNT = "return(redis.call('incr',KEYS[1]))";
+const sha1 = (text: string) => createHash("sha1").update(text).digest("hex");
+
+test.each([
+  ["ping", "get ttl:orders", "send"],
+  ["ping", "del orders", "repeat"],
+  ["ping", `del ${sha1("orders")}`, "repeat"],
+  ["ping", "xadd orders * a b", "repeat"],
+  ["ping", "incr token:orders", "repeat"],
+  ["incr tokens", "incr tokens", "send"],
+  [`incr token:${NAME}`, "incr token:orders", "send"],
+  [`incr token:${NAME}`, "incr waiting:orders", "repeat"],
+  [`incr token:${NAME}`, "del token:orders", "repeat"],
+  [`decr stock:${NAME}`, "decr stock:orders", "repeat"],
+  [`incr ${NAME}`, "incr orders", "repeat"],
+  [`set last:${NAME} 1`, "set last:orders 1", "repeat"],
+  [`eval ${COUNT} 1 token:${NAME}`, `evalsha ${sha1(COUNT)} 1 token:orders`, "send"],
+  [`eval ${COUNT} 1 token:${NAME}`, `evalsha ${sha1("other")} 1 token:orders`, "repeat"],
+])("case %#: a command under plain names is judged by what the warm-up sent", (before, command, kind) => {
+  const guard = new WriteGuard(["orders"]);
+  expect(guard.decide(before.split(" "))).toEqual({ kind: "send" });
+  guard.notePlainNames();
+
+  expect(guard.decide(command.split(" ")), command).toEqual({ kind });
+});
+
+test.each([
+  ["del lock:lab9f2c41d7orders", "send"],
+  ["del lock:redlock-lab:mf3k2a1b-9c0d1e2f:orders", "send"],
+  ["del orders:lab9f2c41d7orders", "send"],
+  ["incr token:orders", "send"],
+  ["incr orders", "refuse"],
+  ["del other lock:orders", "refuse"],
+])("%s under random names: %s", (command, kind) => {
+  expect(new WriteGuard(["orders"]).decide(command.split(" "))).toMatchObject({ kind });
+});
