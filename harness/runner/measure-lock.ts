@@ -11,7 +11,7 @@ import { withPromises } from "../model/locks/lock-promises.ts";
 import { actOf } from "../evidence/commands/command-table.ts";
 import { acquiresOf } from "../evidence/leases/calls.ts";
 import { renewalIn, renewalKindOf } from "../evidence/leases/self-renewals.ts";
-import { type Renewal, RENEWAL_TEXTS } from "../model/locks/renewal.ts";
+import { type Renewal, RENEWAL_TEXTS, SLIDING_DEADLINE } from "../model/locks/renewal.ts";
 import { UnsupportedError } from "../model/errors.ts";
 import type { PlannedFault } from "../model/faults/fault.ts";
 import { eventsAmong, eventsOf, hasEvent } from "../model/history/events-of.ts";
@@ -114,6 +114,7 @@ function* measureOn(lock: LockToMeasure): Experiment<MeasuredLock> {
       : blockingText(shortMs, longMs),
     ...(keyOutlivesLease ? ["The key itself lives longer than that"] : []),
     ...(renewal === undefined ? [] : [RENEWAL_TEXTS[renewal].slice(0, -1)]),
+    ...(hasEvent(survey, "deadline-slides") ? [SLIDING_DEADLINE.slice(0, -1)] : []),
     ...(isScaled ? [`The lab scales its pauses and outages to a TTL of ${blockedText(leaseMs)}`] : []),
   ];
   return {

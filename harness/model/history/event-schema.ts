@@ -177,6 +177,8 @@ export const WORKER_EVENTS = [
   }),
   // That function threw before it returned a promise. It did no work, so the attempt counts as failed, and has no hold.
   event("job-threw-at-once", { worker: name, caller: name, resource: text }),
+  // The lock's wrapper computes its deadline anew at each call. The lab keeps the first deadline of this lease.
+  event("deadline-slides", inHold),
   // The holder's clock was disturbed, it shortened its own lease, or its lock renewed itself and reported a later deadline.
   event("deadline-moved", {
     ...inHold,

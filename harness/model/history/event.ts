@@ -40,6 +40,7 @@ export const isDetail = (kind: EventKind): boolean =>
   kind === "command-run" ||
   kind === "side-command-run" ||
   kind === "lock-threw" ||
+  kind === "deadline-slides" ||
   kind === "job" ||
   kind === "job-threw-at-once";
 

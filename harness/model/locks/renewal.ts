@@ -21,3 +21,7 @@ export const RENEWAL_TEXTS: Readonly<Record<Renewal, string>> = {
     "A live holder renews the lock, but validUntilMs never moves, so the lab checks only the first TTL of each hold. Return the current deadline, or in an adapter send null.",
   none: "A live holder does not renew the lock.",
 };
+
+/** What the lab says about a history that has the event `deadline-slides`. */
+export const SLIDING_DEADLINE =
+  "validUntilMs returns a later time at each call. That is no renewal, so the lab uses the first deadline of each lease. In your wrapper, compute the deadline when the lock is granted or renewed, and store it.";

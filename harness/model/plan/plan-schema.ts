@@ -42,6 +42,7 @@ export const CARRIED_NAMES: Readonly<Record<EventKind, readonly CarriedName[]>> 
   "read-judged": OF_WORKER,
   "worker-suspended": OF_WORKER,
   "deadline-moved": OF_WORKER,
+  "deadline-slides": OF_WORKER,
   "key-set": OF_NODE,
   "key-raised": OF_NODE,
   "key-deleted": OF_NODE,

@@ -20,6 +20,7 @@ import { withoutHarmlessGrants } from "./harmless-grants.ts";
 import { jobWarningsOf, warn, warningsOf } from "./ignored-options.ts";
 import { measuringLease, measuringRenewal } from "./own-lease.ts";
 import { type LabOptions, planLab } from "./plan-lab.ts";
+import { SLIDING_DEADLINE } from "../../model/locks/renewal.ts";
 import { runOnServers, runSimulated, type Simulation } from "./test-runs.ts";
 import type { AddedRun } from "./workload-search.ts";
 import { breaksExclusion, type Runs, type Workloads } from "./workloads.ts";
@@ -157,7 +158,8 @@ export class TestLab implements Lab {
     const all = [...long.filter((run) => run.backend === short.backend), short, ...long, ...failed];
     const worst =
       all.find(breaksExclusion) ?? all.reduce((worse, run) => (isWorse(run, worse) ? run : worse));
-    const notes = [lease.note ?? [], runs.notes, worst.notes ?? []].flat();
+    const slides = usual.some(({ events }) => events.some(({ kind }) => kind === "deadline-slides"));
+    const notes = [lease.note ?? [], slides ? SLIDING_DEADLINE : [], runs.notes, worst.notes ?? []].flat();
     return { ...worst, ...(notes.length > 0 && { notes }), [RUNS]: usual, [ADDED]: added };
   }
 

@@ -1,6 +1,10 @@
 /**
  * Follows the deadline of a lock while it is held. It moves for two reasons: the lock renews itself and reports a new
  * one, or the clock that it is based on is stepped.
+ *
+ * A wrapper may also return `Date.now() + held.validity`. Such a deadline *slides*: the time that is left never falls.
+ * That is no renewal, so the first deadline stands. The lock's commands cannot show the difference: a client without a
+ * connection sends none, and a lock that moves its deadline all the same has a bug.
  */
 import type { EventOf } from "../../../model/history/event.ts";
 import { deadlineOn, type RunClock } from "../../infra/run-clock.ts";
@@ -9,6 +13,9 @@ import type { LockUnderTest } from "../lock-under-test.ts";
 const POLL_MS = 20;
 /** The wall clock shows whole milliseconds, and is slewed all the time. */
 const STEP_MIN_MS = 5;
+/** A lock may renew itself just before each of two looks. A third look, out of step with them, rules that out. */
+const RECHECK_MS = 7;
+const CLOCK_GRAIN_MS = 1;
 
 /** The deadline is on the axis of the run. */
 export type DeadlineMove = Pick<EventOf<"deadline-moved">, "deadlineMs" | "isRenewal">;
@@ -16,9 +23,14 @@ export type DeadlineMove = Pick<EventOf<"deadline-moved">, "deadlineMs" | "isRen
 export class DeadlineWatch {
   readonly #clock: DeadlineClock;
   readonly #onMoved: (move: DeadlineMove) => void;
+  readonly #onSliding: () => void;
   #timer: NodeJS.Timeout | undefined;
+  #recheck: NodeJS.Timeout | undefined;
+  /** The latest deadline that counts, on the lock's clock. It is finite once the deadline has been seen to slide. */
+  #limitMs = Infinity;
 
-  constructor(clock: DeadlineClock, onMoved: (move: DeadlineMove) => void) {
+  constructor(clock: DeadlineClock, onMoved: (move: DeadlineMove) => void, onSliding: () => void) {
+    this.#onSliding = onSliding;
     this.#clock = clock;
     this.#onMoved = onMoved;
   }
@@ -35,10 +47,19 @@ export class DeadlineWatch {
     let known = { validUntilMs, runMs: clock.toRunMs(validUntilMs) };
     let lookedMs = clock.nowMs();
     let isWithdrawn = false;
+    const slide = new SlideTest(clock.reading(read));
     const look = (): void => {
       const previousMs = lookedMs;
       lookedMs = clock.nowMs();
-      const toldMs = read() ?? known.validUntilMs;
+      const reading = clock.reading(read);
+      const motion = slide.add(reading);
+      if (motion === "suspect") {
+        clearTimeout(this.#recheck);
+        this.#recheck = setTimeout(look, RECHECK_MS).unref();
+        return;
+      }
+      if (motion === "sliding") this.#limitTo(known.validUntilMs);
+      const toldMs = this.limited(reading?.validUntilMs ?? known.validUntilMs);
       const runMs = clock.toRunMs(toldMs);
       const isNew = Math.abs(toldMs - known.validUntilMs) >= STEP_MIN_MS;
       if (!isNew && Math.abs(runMs - known.runMs) < STEP_MIN_MS) return;
@@ -54,10 +75,58 @@ export class DeadlineWatch {
     return known.runMs;
   }
 
+  /** The deadline that counts if the lock reports this one. */
+  limited(validUntilMs: number): number {
+    return Math.min(validUntilMs, this.#limitMs);
+  }
+
   stop(): void {
     clearInterval(this.#timer);
+    clearTimeout(this.#recheck);
+    this.#limitMs = Infinity;
+  }
+
+  #limitTo(validUntilMs: number): void {
+    if (this.#limitMs === Infinity) this.#onSliding();
+    this.#limitMs = validUntilMs;
   }
 }
+
+/** One answer of the lock. The process may stall during the call, so the time left is a range. */
+interface Reading {
+  readonly validUntilMs: number;
+  readonly leftMinMs: number;
+  readonly leftMaxMs: number;
+}
+
+/** A deadline slides if it moves twice in a row, and the same time is left after each move. */
+class SlideTest {
+  #last: Reading | undefined;
+  #motion: "steady" | "suspect" | "sliding" = "steady";
+
+  constructor(first: Reading | undefined) {
+    this.#last = first;
+  }
+
+  add(next: Reading | undefined): "steady" | "suspect" | "sliding" {
+    const last = this.#last;
+    if (this.#motion === "sliding" || next === undefined) return this.#motion;
+    if (last === undefined || !hasSameTimeLeft(last, next)) {
+      this.#motion = "steady";
+      this.#last = next;
+    } else if (Math.abs(next.validUntilMs - last.validUntilMs) >= STEP_MIN_MS) {
+      this.#motion = this.#motion === "steady" ? "suspect" : "sliding";
+      this.#last = next;
+    }
+    return this.#motion;
+  }
+}
+
+/** A correct `Date.now() + remainingMs()` also has the same time left once its lease is over, namely none. */
+const hasSameTimeLeft = (last: Reading, next: Reading): boolean =>
+  next.leftMinMs >= STEP_MIN_MS &&
+  next.leftMinMs <= last.leftMaxMs + CLOCK_GRAIN_MS &&
+  last.leftMinMs <= next.leftMaxMs + CLOCK_GRAIN_MS;
 
 type ClockName = NonNullable<LockUnderTest["clock"]>;
 
@@ -77,7 +146,19 @@ export class DeadlineClock {
 
   /** The remaining time on the lock's clock; negative after the deadline. */
   leftMs(validUntilMs: number): number {
-    return validUntilMs - (this.#name === "wall" ? Date.now() : performance.now());
+    return validUntilMs - this.#lockNowMs();
+  }
+
+  /** Asks the lock for its deadline. */
+  reading(read: () => number | undefined): Reading | undefined {
+    const beforeMs = this.#lockNowMs();
+    const validUntilMs = read();
+    if (validUntilMs === undefined) return undefined;
+    return { validUntilMs, leftMinMs: this.leftMs(validUntilMs), leftMaxMs: validUntilMs - beforeMs };
+  }
+
+  #lockNowMs(): number {
+    return this.#name === "wall" ? Date.now() : performance.now();
   }
 
   /** Uses the current offset of the lock's clock. */

@@ -167,6 +167,40 @@ describe("ModuleLock: its deadline", () => {
     expect(noted).toEqual([]);
   });
 
+  test.each([
+    ["wall", () => Date.now() + 1000],
+    ["monotonic", () => performance.now() + 1000],
+  ] as const)(
+    "stays if the wrapper adds the validity to the %s clock at each call",
+    async (clock, validUntilMs) => {
+      const { trial, noted } = worker({ clock, validUntilMs });
+      await trial.acquire(REQUEST);
+      await vi.advanceTimersByTimeAsync(600);
+
+      expect(noted).toEqual([{ kind: "deadline-slides", worker: "W1", hold: "W1/1" }]);
+      expect(trial.remainingMs()).toBe(400);
+    },
+  );
+
+  test.each([10, 19, 20, 40, 300])("moves with a renewal every %i ms", async (everyMs) => {
+    const { trial, noted } = worker({
+      validUntilMs: () => Date.now() - ((Date.now() - 100_000) % everyMs) + 1000,
+    });
+    await trial.acquire(REQUEST);
+    await vi.advanceTimersByTimeAsync(1510);
+
+    expect(noted.at(-1)).toMatchObject({ kind: "deadline-moved", isRenewal: true });
+    expect(trial.remainingMs()).toBeGreaterThan(900);
+  });
+
+  test("does not slide if the wrapper adds the time that is left now", async () => {
+    const { trial, noted } = worker({ validUntilMs: () => Date.now() + Math.max(0, 101_000 - Date.now()) });
+    await trial.acquire(REQUEST);
+    await vi.advanceTimersByTimeAsync(1500);
+
+    expect(noted.map(({ kind }) => kind)).not.toContain("deadline-slides");
+  });
+
   test("is no longer watched after the release", async () => {
     const { trial, noted } = worker(onWall);
     await trial.acquire(REQUEST);

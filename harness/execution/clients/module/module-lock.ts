@@ -70,10 +70,14 @@ export class ModuleLock implements WorkerLock {
     this.#settings = settings;
     this.#context = context;
     this.#clock = new DeadlineClock(clock, lock.clock);
-    this.#watch = new DeadlineWatch(this.#clock, (move) => {
-      if (move.isRenewal) this.#deadlineMs = move.deadlineMs;
-      if (this.#held !== undefined) this.#noteMoved(this.#held.hold, move);
-    });
+    this.#watch = new DeadlineWatch(
+      this.#clock,
+      (move) => {
+        if (move.isRenewal) this.#deadlineMs = move.deadlineMs;
+        if (this.#held !== undefined) this.#noteMoved(this.#held.hold, move);
+      },
+      () => context.note({ kind: "deadline-slides", worker: context.worker, hold: this.#current().hold }),
+    );
   }
 
   async acquire(request: AcquireRequest): Promise<Granted | Failed> {
@@ -135,7 +139,9 @@ export class ModuleLock implements WorkerLock {
     const { lock } = this.#current();
     if (this.#lock.signal?.(lock).aborted === true) return 0;
     const validUntilMs = validUntilOf(this.#lock, lock);
-    return validUntilMs === undefined ? Infinity : Math.max(0, this.#clock.leftMs(validUntilMs));
+    return validUntilMs === undefined
+      ? Infinity
+      : Math.max(0, this.#clock.leftMs(this.#watch.limited(validUntilMs)));
   }
 
   async release(): Promise<Released> {
