@@ -51,12 +51,12 @@ test("separates holders, and reads times, tokens and versions", () => {
 });
 
 test.each([
-  line("leave"),
-  line("enter") + line("enter"),
-  '{"lock":"enter"}\n',
-  "{'lock': 'enter', 'resource': 'a\n",
-])("reports %j", (text) => {
-  expect(follow(text).problem).toBeDefined();
+  [line("leave"), /^W1 left \S+ without entering/],
+  [line("enter") + line("enter"), /^W1 entered \S+ twice/],
+  ['{"lock":"enter"}\n', /^W1 .* without "resource"/],
+  ["{'lock': 'enter', 'resource': 'a\n", /^W1 .* not valid JSON/],
+])("reports %j", (text, problem) => {
+  expect(follow(text).problem).toMatch(problem);
 });
 
 test.each<[string, (iso: string) => string]>([
