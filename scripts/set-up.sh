@@ -19,7 +19,7 @@ usage() {
   echo "Usage: set-up.sh [--other-servers | NAME...]
 
 Installs redis-server, toxiproxy-server and a C compiler if they are missing.
-On Debian 12, Ubuntu 24.04 and their successors, this needs no root. Elsewhere, it may ask for Redis 7 or micromamba.
+On Debian 12, Ubuntu 24.04 and their successors, this needs no root. Elsewhere, it may ask for Redis 7 and Go, or for micromamba.
 Set REDIS_SERVER or TOXIPROXY_SERVER to use your own programs.
 
   NAME             also install this into $cache/servers/NAME:
@@ -117,7 +117,8 @@ warn_if_old_redis() {
 
 find_redis() {
   local candidate
-  for candidate in "$(command -v redis-server || true)" /opt/homebrew/bin/redis-server "$cache/redis-server" "$cache/servers/redis/bin/redis-server"; do
+  for candidate in "$(command -v redis-server || true)" /opt/homebrew/bin/redis-server "$cache/redis-server" "$cache/servers/redis/bin/redis-server" \
+    "$(command -v valkey-server || true)"; do
     if [ -x "$candidate" ] && is_new_enough_redis "$candidate"; then
       printf '%s' "$candidate"
       return
@@ -171,7 +172,11 @@ start_toxiproxy_build() {
     flags+=("-gcflags=$package=-dwarf=false")
   done
   find_certificates
-  bring_server go || fail "building toxiproxy-server needs Go. To use an existing build instead, set TOXIPROXY_SERVER."
+  if ! bring_server go; then
+    # The set-up goes on, because many tests need only Redis.
+    warn "building toxiproxy-server needs Go. To use an existing build instead, set TOXIPROXY_SERVER."
+    return
+  fi
   say "toxiproxy-server $TOXIPROXY_VERSION: building it into $cache (about a minute)"
   open_work_folder
   env -u GOROOT -u GOOS -u GOARCH -u GOFLAGS GOTOOLCHAIN=local CGO_ENABLED=0 GOGC=400 \
@@ -184,6 +189,7 @@ start_toxiproxy_build() {
 
 finish_toxiproxy_build() {
   local code=0
+  [ -n "$builder" ] || exit "$EXIT_INFRASTRUCTURE"
   wait "$builder" || code=$?
   builder=
   if [ "$code" != 0 ]; then
@@ -249,7 +255,7 @@ else
     redis=$(find_redis)
   fi
   if [ -z "$compiler" ] && bring_server compiler; then compiler=$(find_compiler); fi
-  say "C compiler: ${compiler:-none, so clock and power-loss faults are unavailable and their tests fail}"
+  say "C compiler: ${compiler:-none, so clock and power-loss faults are unavailable}"
 fi
 
 if [ -z "$toxiproxy" ]; then

@@ -358,7 +358,8 @@ test("the manual's readiness probe passes only while a node votes", async () => 
   const guide = readFileSync(join(import.meta.dirname, "../../docs/reference/lock-servers.md"), "utf8");
   const [, probe = ""] = /## Kubernetes.*?```sh\n(.*?)```/s.exec(guide) ?? [];
   const node = await startServer();
-  const cli = join(dirname(requireProgram(await findRedisServer()).path), "redis-cli");
+  const { path } = requireProgram(await findRedisServer());
+  const cli = join(dirname(path), path.endsWith("valkey-server") ? "valkey-cli" : "redis-cli");
   const isReady = () =>
     spawnSync("sh", ["-c", probe.replaceAll("redis-cli", `"${cli}" -p ${node.port}`)]).status === 0;
   const seen = [isReady()];

@@ -174,6 +174,22 @@ describe("scripts/set-up.sh", () => {
     expect(existsSync(inCache("servers/spin/bin/spin"))).toBe(true);
   });
 
+  test("uses Valkey if there is no Redis", LINUX_SOURCES, () => {
+    machine("Linux", 1000);
+    rmSync(fakeServers().redis);
+    const valkey = fakeProgram("valkey-server", "echo 'Valkey server v=8.1.1 sha=0'");
+
+    expect(setUp()).toMatchObject({ status: 0, stdout: expect.stringContaining(`8.1.1: ${valkey}`) });
+  });
+
+  test("installs Redis although there is no Go", LINUX_SOURCES, () => {
+    fakeInstallers();
+    fakeProgram("go", "exit 1");
+
+    expect(setUp()).toMatchObject({ status: 70, stderr: expect.stringContaining("needs Go") });
+    expect(existsSync(inCache("servers/redis/bin/redis-server"))).toBe(true);
+  });
+
   test("says that Redis 6 is too old, and names a source of a newer one", LINUX_SOURCES, () => {
     machine("Linux", 1000);
     fakeServers();

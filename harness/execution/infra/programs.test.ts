@@ -45,6 +45,14 @@ describe("findRedisServer", () => {
     });
   });
 
+  test("uses Valkey only if there is no Redis", async () => {
+    const valkey = fakeProgram("bin/valkey-server", "Valkey server v=8.1.1");
+    expect(await findRedisServer(machine())).toMatchObject({ path: valkey, version: "8.1.1" });
+
+    const redis = fakeProgram(".cache/redlock-lab/servers/redis/bin/redis-server", "Redis server v=7.0.15");
+    expect(await findRedisServer(machine())).toMatchObject({ path: redis });
+  });
+
   test("prefers the one that REDIS_SERVER names, whatever its version", async () => {
     fakeProgram("bin/redis-server", "Redis server v=7.0.15");
     const path = fakeProgram("own/server", "Redis server v=6.2.1");

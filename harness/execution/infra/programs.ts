@@ -71,6 +71,7 @@ export function findRedisServer(search: ProgramSearch = ownSearch()): Promise<Pr
       ...search.usualFolders.map((folder) => join(folder, "redis-server")),
       join(cacheFolder(search), "redis-server"),
       join(cacheFolder(search), "servers", "redis", "bin", "redis-server"),
+      ...onPath("valkey-server", search),
     ],
     versionArguments: ["--version"],
     parseVersion: (output) => /\bv=([\d.]+)/.exec(output)?.[1],
