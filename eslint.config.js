@@ -5,7 +5,7 @@ import jsdoc from "eslint-plugin-jsdoc";
 import tseslint from "typescript-eslint";
 
 const TESTS = ["**/*.test.ts", "**/*.fixture.ts", "tests/**/*.ts"];
-const CONFIGURATION = ["vitest.config.ts"];
+const CONFIGURATION = ["vitest.config.ts", "tests/suite-runner.ts"];
 
 /** Whoever decides gives the same answer for the same input, on every machine and in a simulation. */
 const DETERMINISTIC = [

@@ -1,8 +1,10 @@
 import { spawnSync } from "node:child_process";
-import { readdirSync } from "node:fs";
+import { readdirSync, readFileSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { join } from "node:path";
-import { defineConfig } from "vitest/config";
+import { defineConfig, type TestProjectInlineConfiguration } from "vitest/config";
+import { builtProduct } from "./tests/built-product.ts";
+import { findMissingPrograms } from "./tests/missing-programs.ts";
 import { OTHER_SERVERS } from "./tests/servers/other-servers.ts";
 import { progressReporter } from "./tests/progress-reporter.ts";
 import { skipReporter } from "./tests/skip-reporter.ts";
@@ -17,17 +19,26 @@ if (suite === "core") delete process.env["NODE_EXTRA_CA_CERTS"];
 // On GitHub, the lab would add its annotations to the output that the tests compare, and its findings to the job's summary.
 delete process.env["GITHUB_ACTIONS"];
 
+const TEST_FILES = ["src", "harness", "scenarios", "tests"]
+  .flatMap((folder) =>
+    readdirSync(join(import.meta.dirname, folder), { recursive: true, encoding: "utf8" }).map((file) =>
+      join(folder, file),
+    ),
+  )
+  .filter((file) => file.endsWith(".test.ts") && !file.includes("node_modules"));
+
+const textOf = (file: string): string => readFileSync(join(import.meta.dirname, file), "utf8");
+
+const isSelected = (file: string): boolean =>
+  suite === undefined ||
+  isInSuite(file, suite) ||
+  (isInSuite(file, "core") && /\btags: .*"extended"/.test(textOf(file)));
+
 /** Build output, and the files of the suite that is not selected. Projects only decide how a file is scheduled. */
-const EXCLUDED = [
-  "**/{dist,node_modules}/**",
-  ...["src", "harness", "scenarios", "tests"]
-    .flatMap((folder) =>
-      readdirSync(join(import.meta.dirname, folder), { recursive: true, encoding: "utf8" }).map((file) =>
-        join(folder, file),
-      ),
-    )
-    .filter((file) => suite !== undefined && file.endsWith(".test.ts") && !isInSuite(file, suite)),
-];
+const EXCLUDED = ["**/{dist,node_modules}/**", ...TEST_FILES.filter((file) => !isSelected(file))];
+
+/** Only `npm test` skips the tests that need these. .ci/run counts a skipped test as a failure. */
+const missing = suite === "core" ? await findMissingPrograms() : [];
 
 /** Where .ci/run reads the numbers of a run. */
 const reportFile =
@@ -39,18 +50,10 @@ const SERVER_COMPATIBILITY_TESTS = [
   `tests/execution/contract/${suite === "extended" ? "redis-node" : "{redis-node,resp-front,simulated-node}"}.test.ts`,
 ];
 
-/** These mock modules, so they cannot share loaded modules with other files. */
-const ISOLATED_UNIT_TESTS = [
-  "src/runtime/system.test.ts",
-  "harness/modes/explore/threads/thread-pool.test.ts",
-];
+/** These mock or reload modules. So Vitest must load the sources, and anew for each file. */
+const MOCKING_TESTS = TEST_FILES.filter((file) => /\bvi\.(mock|doMock|resetModules)\(/.test(textOf(file)));
 
-const TESTS_WITHOUT_SERVERS = [
-  "tests/{frozen,report,repository,verdict}/**/*.test.ts",
-  "tests/{execution/determinism,execution/whole-stack,modes/capture,modes/explore}/**/*.test.ts",
-  "tests/cli/{check,evaluate,released,replay}.test.ts",
-  "tests/cli/{explore,playground,report}.extended.test.ts",
-];
+const LONG_TESTS = "tests/**/*.{extended,release}.test.ts";
 
 /** These install packages or load users' modules, which differs between versions of Node.js. */
 const LOADING_TESTS = ["tests/package/**/*.test.ts", "tests/cli/loading-locks.extended.test.ts"];
@@ -77,16 +80,28 @@ const SERIAL_TESTS = [
   ...(sharesEngine ? DOCKER_TESTS : []),
 ];
 
-/** Generous limits: they only delay a failure, and a busy machine must not cause one. */
-const LIMITS = { expect: { poll: { timeout: 60_000 } }, testTimeout: 240_000, hookTimeout: 120_000 };
+const COMMON = {
+  // Generous limits: they only delay a failure, and a busy machine must not cause one.
+  expect: { poll: { timeout: 60_000 } },
+  testTimeout: 240_000,
+  hookTimeout: 120_000,
+  // Many tests provoke warnings. Listeners still get them, but Node.js does not print them.
+  execArgv: ["--disable-warning=RedlockWarning", "--disable-warning=RedlockLabWarning"],
+  tags: [{ name: "extended" }],
+};
 
-/** Many tests provoke the coordinator's warnings. Listeners still get them, but Node.js does not print them. */
-const QUIET = { execArgv: ["--disable-warning=RedlockWarning"] };
+/** The repeats on other servers and clients do without this, because they run whole files. */
+const SUITE_RUNNER = {
+  runner: "tests/suite-runner.ts",
+  provide: { missingReasons: missing.map(({ reason }) => reason) },
+};
+
+/** Most files are short, so loading and warming up the product would be much of their time. */
+const SHARED_PROCESS = { isolate: false, setupFiles: ["tests/shared-globals.ts"] };
 
 /** Many of these files wait for servers, so one worker per core would leave the machine idle. */
 const PARALLEL = {
-  ...LIMITS,
-  ...QUIET,
+  ...COMMON,
   maxWorkers: Math.min(availableParallelism() * 2, availableParallelism() + 2),
   sequence: { groupOrder: 1 },
 };
@@ -101,84 +116,64 @@ const OLDEST_IOREDIS = {
   },
 };
 
+/** A suite loads the product from dist/. A plain `vitest` loads the sources, which watch mode and coverage need. */
+function project(test: NonNullable<TestProjectInlineConfiguration["test"]>): TestProjectInlineConfiguration {
+  return { plugins: suite === undefined ? [] : [builtProduct], test: { ...test, ...SUITE_RUNNER } };
+}
+
 export default defineConfig({
   test: {
-    reporters: ["minimal", "json", progressReporter(), skipReporter],
+    reporters: ["minimal", "json", progressReporter(), skipReporter(missing)],
+    globalSetup: "tests/fresh-build.ts",
     outputFile: { json: reportFile },
     sequence: { sequencer: SlowFirst },
     // CI runs the sources through Vitest three times. With this cache, it compiles them once.
     experimental: { fsModuleCache: true },
     projects: [
-      {
-        test: {
-          name: "unit",
-          include: ["{src,harness,scenarios}/**/*.test.ts"],
-          exclude: [...EXCLUDED, ...ISOLATED_UNIT_TESTS],
-          // Pure code has no state to share: a module is loaded once, not once for each file.
-          isolate: false,
-          setupFiles: ["tests/shared-globals.ts"],
-          maxWorkers: "100%",
-          sequence: { groupOrder: 0 },
-          ...LIMITS,
-          ...QUIET,
-        },
-      },
-      {
-        test: {
-          name: "unit-alone",
-          include: ISOLATED_UNIT_TESTS,
-          exclude: EXCLUDED,
-          maxWorkers: "100%",
-          sequence: { groupOrder: 0 },
-          ...LIMITS,
-        },
-      },
-      {
-        test: {
-          name: "simulated",
-          include: TESTS_WITHOUT_SERVERS,
-          exclude: EXCLUDED,
-          // The core suite's files are short, so loading and warming up the simulator is much of their time.
-          isolate: suite !== "core",
-          ...PARALLEL,
-        },
-      },
-      {
-        test: {
-          name: "servers",
-          include: ["tests/**/*.test.ts"],
-          exclude: [...EXCLUDED, ...TESTS_WITHOUT_SERVERS, ...LOADING_TESTS, ...SERIAL_TESTS],
-          ...PARALLEL,
-        },
-      },
-      {
-        test: {
-          name: "loading",
-          include: LOADING_TESTS,
-          exclude: [...EXCLUDED, ...PACKED_LAB_TESTS],
-          ...PARALLEL,
-        },
-      },
-      {
-        test: {
-          name: "loading-packed",
-          include: PACKED_LAB_TESTS,
-          exclude: EXCLUDED,
-          globalSetup: "tests/package/pack-lab.ts",
-          ...PARALLEL,
-        },
-      },
-      {
-        test: {
-          name: "e2e",
-          include: SERIAL_TESTS,
-          exclude: EXCLUDED,
-          fileParallelism: false,
-          sequence: { groupOrder: 2 },
-          ...LIMITS,
-          ...QUIET,
-        },
-      },
+      project({
+        name: "unit",
+        include: ["{src,harness,scenarios}/**/*.test.ts"],
+        exclude: [...EXCLUDED, ...MOCKING_TESTS],
+        maxWorkers: "100%",
+        sequence: { groupOrder: 0 },
+        ...SHARED_PROCESS,
+        ...COMMON,
+      }),
+      { test: { name: "mocking", include: MOCKING_TESTS, exclude: EXCLUDED, ...PARALLEL, ...SUITE_RUNNER } },
+      project({
+        name: "integration",
+        include: ["tests/**/*.test.ts"],
+        exclude: [...EXCLUDED, ...MOCKING_TESTS, ...LOADING_TESTS, ...SERIAL_TESTS, LONG_TESTS],
+        ...SHARED_PROCESS,
+        ...PARALLEL,
+      }),
+      project({
+        name: "integration-long",
+        include: [LONG_TESTS],
+        exclude: [...EXCLUDED, ...MOCKING_TESTS, ...LOADING_TESTS, ...SERIAL_TESTS],
+        ...PARALLEL,
+      }),
+      project({
+        name: "loading",
+        include: LOADING_TESTS,
+        exclude: [...EXCLUDED, ...PACKED_LAB_TESTS],
+        ...PARALLEL,
+      }),
+      project({
+        name: "loading-packed",
+        include: PACKED_LAB_TESTS,
+        exclude: EXCLUDED,
+        globalSetup: "tests/package/pack-lab.ts",
+        ...PARALLEL,
+      }),
+      project({
+        name: "e2e",
+        include: SERIAL_TESTS,
+        exclude: EXCLUDED,
+        fileParallelism: false,
+        sequence: { groupOrder: 2 },
+        ...COMMON,
+      }),
       ...(suite === "extended" || suite === "release" ? [OLDEST_IOREDIS] : []),
       ...OTHER_SERVERS.filter(({ name }) => suite !== "core" && name.startsWith("valkey")).map(
         ({ name, path }) => ({

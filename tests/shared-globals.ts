@@ -1,4 +1,4 @@
-/** Unit test files share one process. This fails the file that leaves a fake clock or timer for the next one. */
+/** Many test files share one process. This fails the file that leaves a fake clock or timer for the next one. */
 import { afterAll, expect, vi } from "vitest";
 
 const timeGlobals = () => ({ setTimeout, clearTimeout, setImmediate, Date, hrtime: process.hrtime });

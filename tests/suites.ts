@@ -1,6 +1,7 @@
 /**
  * The name of a test file decides its suite. `npm test` runs the core suite, which is quick and needs only Redis,
- * Toxiproxy and a C compiler. `npm run test:extended` runs the files named `*.extended.test.ts`.
+ * Toxiproxy and a C compiler. `npm run test:extended` runs the files named `*.extended.test.ts`,
+ * and takes from the core files each test that has the option `{ tags: "extended" }`.
  * `npm run test:release` runs those with all their cases (see sample.ts), and the files named `*.release.test.ts`.
  */
 const SUITES = ["core", "extended", "release"] as const;

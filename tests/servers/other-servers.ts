@@ -45,7 +45,7 @@ export function optionalProgram(name: ServerName): string {
  * The program of a server.
  *
  * @param path of a server other than the lab's own.
- * @throws InfrastructureError with one sentence where it is not there: tests fail then, they do not skip.
+ * @throws InfrastructureError if it is missing.
  */
 export async function requireServer(path?: string): Promise<FoundProgram> {
   const search = ownSearch();

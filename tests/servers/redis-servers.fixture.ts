@@ -21,7 +21,7 @@ export interface RedisServers {
 
 /**
  * @param program the path of a server other than the lab's own.
- * @throws InfrastructureError when there is no such server: the test fails, it does not skip.
+ * @throws InfrastructureError when there is no such server.
  */
 export async function startRedisServers(count: number, program?: string): Promise<RedisServers> {
   const { path } = await requireServer(program);

@@ -3,12 +3,12 @@ import { describe, expect, test } from "vitest";
 import { shownAt } from "../../../harness/execution/infra/clock/node-clock.ts";
 import type { RedisProcess } from "../../../harness/execution/systems/redis/server/redis-process.ts";
 import { needsLinux } from "../../platform.ts";
-import { useRig } from "./lab-rig.fixture.ts";
+import { shim, useRig } from "./lab-rig.fixture.ts";
 
 const rig = useRig();
 
 async function startNode() {
-  const node = await rig.startedNode();
+  const node = await rig.startedNode({ shimPath: await shim() });
   const control = node.clockControl!;
   return { node, control, redis: await rig.client(node.port) };
 }

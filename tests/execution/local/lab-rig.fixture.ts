@@ -26,7 +26,7 @@ import { PATIENCE_MS } from "../../../harness/model/patience.ts";
 
 export const NO_LEDGER = { watchProcess: () => undefined, forgetProcess: () => undefined };
 
-const HAS_SHIM = process.platform === "linux";
+const HAS_SHIM = process.platform === "linux" && (await findCompiler()).kind === "found";
 
 type Close = () => unknown;
 

@@ -4,7 +4,7 @@ import { NodeObserver } from "../../../harness/execution/systems/redis/observer/
 import type { RedisProcessOptions } from "../../../harness/execution/systems/redis/server/redis-process.ts";
 import { DELETE_SCRIPT, EXTEND_SCRIPT } from "../../../src/redis/commands/scripts.ts";
 import { needsLinux } from "../../platform.ts";
-import { afterPatience, useRig } from "./lab-rig.fixture.ts";
+import { afterPatience, shim, useRig } from "./lab-rig.fixture.ts";
 
 const rig = useRig();
 
@@ -134,7 +134,7 @@ describe("NodeObserver", () => {
     "timestamps lie within the command's round trip, on a clock %s",
     needsLinux("the clock shim"),
     async (_name, byMs) => {
-      const { node, observer, events, redis, nowMs } = await watchNode();
+      const { node, observer, events, redis, nowMs } = await watchNode({ shimPath: await shim() });
       if (byMs !== undefined) node.clockControl!.jump(byMs);
       node.clockControl!.setRate(1.1);
       const spans: [number, number][] = [];
@@ -158,7 +158,7 @@ describe("NodeObserver", () => {
     "keeps the order of lines that it reads late, after the clock stepped back",
     needsLinux("the clock shim"),
     async () => {
-      const { node, events, redis } = await watchNode();
+      const { node, events, redis } = await watchNode({ shimPath: await shim() });
       const block = (ms: number) => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
       void redis.set("orders", "v1", "PX", 600_000);
       block(500);

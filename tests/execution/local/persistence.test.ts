@@ -1,7 +1,7 @@
 import { spawnSync } from "node:child_process";
 import { existsSync, readFileSync } from "node:fs";
 import { setTimeout as delay } from "node:timers/promises";
-import { describe, expect, test } from "vitest";
+import { beforeAll, describe, expect, test } from "vitest";
 import { facts } from "../../../src/message-facts.fixture.ts";
 import type { Persistence } from "../../../harness/model/plan/lab-settings.ts";
 import type { RedisProcess } from "../../../harness/execution/systems/redis/server/redis-process.ts";
@@ -50,6 +50,8 @@ describe("SIGKILL", () => {
 });
 
 describe("a power loss", needsLinux("the clock shim"), () => {
+  beforeAll(shim);
+
   test("under aof-always loses nothing that was acknowledged, also while syncs are held back", async () => {
     const { node, redis } = await startNode("aof-always");
     node.clockControl!.holdSync(true);

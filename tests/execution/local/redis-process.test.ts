@@ -5,7 +5,7 @@ import { describe, expect, test } from "vitest";
 import { processStartTime } from "../../../harness/execution/infra/supervisor/supervised.ts";
 import { InfrastructureError } from "../../../harness/model/errors.ts";
 import { needsLinux } from "../../platform.ts";
-import { useRig, within } from "./lab-rig.fixture.ts";
+import { shim, useRig, within } from "./lab-rig.fixture.ts";
 
 const rig = useRig();
 
@@ -49,7 +49,7 @@ describe("a redis-server that cannot start", () => {
   });
 
   test("reports a missing control file of the clock shim", needsLinux("the clock shim"), async () => {
-    const node = await rig.node();
+    const node = await rig.node({ shimPath: await shim() });
     await writeFile(node.clockControl!.path, "");
     expect(await message(node.start())).toMatch("did not start");
   });

@@ -1,0 +1,11 @@
+/** Tests load modules and start processes from dist/, so Vitest builds it first if a source has changed. */
+import { execFileSync } from "node:child_process";
+import type { TestProject } from "vitest/node";
+
+export function setup(project: TestProject): void {
+  const build = (): void => {
+    execFileSync(process.execPath, ["scripts/build.js", "--if-stale"], { cwd: project.config.root });
+  };
+  build();
+  project.onTestsRerun(build);
+}
