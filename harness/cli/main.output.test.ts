@@ -40,7 +40,7 @@ test.each([
   ["--help", 40],
   ["run --help", 100],
   ["explore --help", 100],
-])("%s prints at most %i lines", async (command, linesMax) => {
+])("%s prints at most %i lines", { tags: "extended" }, async (command, linesMax) => {
   expect((await linesOf(command)).length).toBeLessThanOrEqual(linesMax);
 });
 

@@ -23,6 +23,7 @@ const freshOut = () => join(folder, `out-${(count += 1)}`);
 describe("main", () => {
   test.each([[["--help"]], [["run", "--help"]], [["list", "--help"]], [["help"]], [["--version"]]])(
     "%j exits 0",
+    { tags: "extended" },
     async (argv) => {
       const context = fakeContext();
 

@@ -305,7 +305,9 @@ describe("W1 and W2 start together, and W1 is slower every time", () => {
   });
 });
 
-test("a safe run with late replication faults is doubted exactly if the planned run is unsafe", () => {
+test("a safe run with late replication faults is doubted exactly if the planned run is unsafe", {
+  tags: "extended",
+}, () => {
   // A key that is set in the same few milliseconds may or may not reach the replica.
   const time = fc.oneof(fc.integer({ min: 0, max: 95 }), fc.integer({ min: 115, max: 390 }));
   const times = fc.array(fc.tuple(time, time), { minLength: 5, maxLength: 5 });

@@ -102,7 +102,7 @@ describe("redlock-lab check", () => {
     "cat bad.jsonl | lab check /dev/stdin",
     "cat bad.jsonl | lab check",
     "cat logs/*.gz | lab check -",
-  ])("%s", (line) => {
+  ])("%s", { tags: "extended" }, (line) => {
     const script = line.replace("lab", '"$0" "$1"');
     const { status, stdout } = spawnSync("sh", ["-c", script, process.execPath, CLI_SCRIPT], {
       cwd,

@@ -32,7 +32,9 @@ test("options override the profile, and the report fits 80 columns", () => {
   });
 });
 
-test("--rtt-ms slows the measured acquires, and --hold-ms the measured sections", async () => {
+test("--rtt-ms slows the measured acquires, and --hold-ms the measured sections", {
+  tags: "extended",
+}, async () => {
   await lab(`${SLICE} --rtt-ms 20 --hold-ms 1s --out slow`);
   const [usual, slow] = [stored("whole").candidates[0]!, stored("slow").candidates[0]!];
 
@@ -41,7 +43,7 @@ test("--rtt-ms slows the measured acquires, and --hold-ms the measured sections"
   expect(slow.contention!.commitsPerSecond).toBeLessThanOrEqual(1);
 });
 
-test("merged shards equal the whole, and the run of a bad cell replays", async () => {
+test("merged shards equal the whole, and the run of a bad cell replays", { tags: "extended" }, async () => {
   expect((await lab(`${SLICE} --shard 1/2 --out a`)).out).toMatch(/\(\d\snot\srun\)/);
   await lab(`${SLICE} --shard 2/2 --out b`);
   expect((await lab("merge a --out merged")).exitCode).toBe(64);
@@ -55,7 +57,7 @@ test("merged shards equal the whole, and the run of a bad cell replays", async (
   expect(out).toMatch(/unfenced copy.*without fencing: 1 lost.*with fencing: 0 lost/s);
 });
 
-test("the replay of a repeated token reports no lost update", async () => {
+test("the replay of a repeated token reports no lost update", { tags: "extended" }, async () => {
   await lab("evaluate --candidates redlock-5-fsync --faults empty-restart --trials 1 --out token");
   const { verdict, folder } = stored("token").candidates[0]!.cells[0]!;
   expect(verdict).toBe("token-regression");
@@ -91,7 +93,9 @@ test("a profile may have comments, trailing commas, units and any spelling of a 
   });
 });
 
-test("the example profile prices stored trials without running them again", async () => {
+test("the example profile prices stored trials without running them again", {
+  tags: "extended",
+}, async () => {
   const slice = "evaluate --candidates single,redlock-3 --faults restart --trials 1 --out priced";
   expect((await lab(slice)).out).toMatch(/^Use one Redis/);
   cpSync(EXAMPLE, join(cwd, "example.json"));
@@ -126,7 +130,7 @@ test("--from prices the shipped real run with a profile, and runs nothing", asyn
   expect(stored("two")).toMatchObject({ verdict: expect.stringMatching(/^Not measured against three/) });
 });
 
-test("--verbose adds the designs that are not in the table", async () => {
+test("--verbose adds the designs that are not in the table", { tags: "extended" }, async () => {
   const design = "ZooKeeper with a restart guard";
 
   expect((await lab("evaluate --from --out brief")).out).not.toContain(design);

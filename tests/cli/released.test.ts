@@ -39,7 +39,7 @@ test.each(RUNS)("%s replays with the same digest and verdicts", async (name) => 
   expect(runs.map(verdictsOf)).toMatchObject([verdictsOf(recorded(name))]);
 });
 
-test("a run of an earlier coordinator replays with the same verdicts, and says that its history differs", async () => {
+test("a run of an earlier coordinator replays with the same verdicts, and says that its history differs", { tags: "extended" }, async () => {
   const { runs } = (await lab("replay", [COORDINATOR_RUN])) as LabReport;
 
   expect(runs.map(verdictsOf)).toMatchObject([verdictsOf(recorded(COORDINATOR_RUN))]);
@@ -53,7 +53,7 @@ test("histories check with the same verdicts", async () => {
   expect(runs.map(verdictsOf)).toMatchObject(names.map(recorded).map(verdictsOf));
 });
 
-test("a counterexample that depended on the earlier handshake's timing does not pass silently", async () => {
+test("a counterexample that depended on the earlier handshake's timing does not pass silently", { tags: "extended" }, async () => {
   const { exitCode, out } = await inProcess(["replay", pathOf("3ac8e8d/explore-clock-jump-1")], { cwd });
 
   expect(exitCode, out).toBe(1);

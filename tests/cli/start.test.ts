@@ -21,7 +21,7 @@ test("without servers, it simulates the cases and says how to get the servers", 
   expect(existsSync(fileURLToPath(/file:\S+/.exec(out)![0]))).toBe(true);
 });
 
-test("a case that the real servers cannot run is simulated, and marked", async () => {
+test("a case that the real servers cannot run is simulated, and marked", { tags: "extended" }, async () => {
   const load = (path: string): unknown => createRequire(import.meta.url)(`../../dist/harness/cli/${path}.js`);
   const { lab } = (load("process-context") as typeof ProcessContext).processContext();
   const simulated = await lab.createBackend("simulated", {});

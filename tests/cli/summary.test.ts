@@ -35,18 +35,24 @@ test.each([
   "explore --schedules 10 --threads 1",
   "check capture.txt",
   "check app.log",
-])("%s answers the four questions in the same order in each report", async (command) => {
-  const folder = mkdtempSync(join(cwd, "out-"));
-  const env = { GITHUB_ACTIONS: "true", GITHUB_STEP_SUMMARY: `${folder}.md` };
-  const { exitCode, out } = await inProcess([...command.split(" "), "--out", folder], { cwd, env });
+])(
+  "%s answers the four questions in the same order in each report",
+  { tags: "extended" },
+  async (command) => {
+    const folder = mkdtempSync(join(cwd, "out-"));
+    const env = { GITHUB_ACTIONS: "true", GITHUB_STEP_SUMMARY: `${folder}.md` };
+    const { exitCode, out } = await inProcess([...command.split(" "), "--out", folder], { cwd, env });
 
-  expect(exitCode, out).toBe(0);
-  expect(labelsIn(out)).toEqual(LABELS);
-  expect(labelsIn(readFileSync(env.GITHUB_STEP_SUMMARY, "utf8"))).toEqual(LABELS);
-  expect(pageIn(folder).summary?.flatMap(([label]) => label || [])).toEqual(LABELS);
-});
+    expect(exitCode, out).toBe(0);
+    expect(labelsIn(out)).toEqual(LABELS);
+    expect(labelsIn(readFileSync(env.GITHUB_STEP_SUMMARY, "utf8"))).toEqual(LABELS);
+    expect(pageIn(folder).summary?.flatMap(([label]) => label || [])).toEqual(LABELS);
+  },
+);
 
-test("for the lab's own algorithm, a headline and the table of cases replace the summary", async () => {
+test("for the lab's own algorithm, a headline and the table of cases replace the summary", {
+  tags: "extended",
+}, async () => {
   const folder = mkdtempSync(join(cwd, "out-"));
   const { out } = await inProcess(["run", "kleppmann", "--out", folder], { cwd });
   const { tour, summary, verdicts } = pageIn(folder);

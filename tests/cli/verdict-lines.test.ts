@@ -43,26 +43,30 @@ test.each([
   ["check late.txt", 1, /^Failed .*outlasted its lock/],
   ["check good.txt idle.txt", 2, /^Inconclusive .*No lock was found.*idle\.txt.*1 passed/],
   ["check good.txt --out good.txt/page", 64, /^Could not run .*could not be written/],
-])("%s opens and closes with the reason for exit code %i", async (command, code, line) => {
-  const summary = join(mkdtempSync(join(cwd, "step-")), "summary.md");
-  const env = { GITHUB_ACTIONS: "true", GITHUB_STEP_SUMMARY: summary };
-  const { exitCode, out } = await inProcess(command.split(" "), { cwd, env });
-  const lines = out
-    .replace(/^(Starting|At this pace).*/, "")
-    .trim()
-    .split("\n");
-  const markdown = readFileSync(summary, "utf8").trim().split("\n");
+])(
+  "%s opens and closes with the reason for exit code %i",
+  { tags: "extended" },
+  async (command, code, line) => {
+    const summary = join(mkdtempSync(join(cwd, "step-")), "summary.md");
+    const env = { GITHUB_ACTIONS: "true", GITHUB_STEP_SUMMARY: summary };
+    const { exitCode, out } = await inProcess(command.split(" "), { cwd, env });
+    const lines = out
+      .replace(/^(Starting|At this pace).*/, "")
+      .trim()
+      .split("\n");
+    const markdown = readFileSync(summary, "utf8").trim().split("\n");
 
-  expect(exitCode).toBe(code);
-  expect(lines[0]).toMatch(line);
-  expect(lines[0]).toContain(`(exit code ${code})`);
-  expect([lines.at(-1), markdown[0], markdown.at(-1)]).toEqual([
-    lines[0],
-    `**${lines[0]}**`,
-    `**${lines[0]}**`,
-  ]);
-  expect(out).not.toMatch(/unexpected|not expected/i);
-});
+    expect(exitCode).toBe(code);
+    expect(lines[0]).toMatch(line);
+    expect(lines[0]).toContain(`(exit code ${code})`);
+    expect([lines.at(-1), markdown[0], markdown.at(-1)]).toEqual([
+      lines[0],
+      `**${lines[0]}**`,
+      `**${lines[0]}**`,
+    ]);
+    expect(out).not.toMatch(/unexpected|not expected/i);
+  },
+);
 
 test("only a run without fencing is advised to add it", async () => {
   const { out } = await inProcess("run S07 --variant plain,fenced --json".split(" "), { cwd });

@@ -84,7 +84,7 @@ describe("a durable node that takes time to load its AOF", () => {
     expect(refusal.votes).toMatchObject([{ reason: "quarantined" }]);
   });
 
-  test("is not won by a rival that has been asking all along", async () => {
+  test("is not won by a rival that has been asking all along", { tags: "extended" }, async () => {
     const { open, holder, restore } = await holdAfterBackup();
     const rival = open();
     await rival.ready();
@@ -203,6 +203,7 @@ describe("a client without durable", () => {
 describe("two names that reach one server", () => {
   test.each([TRUST, "off"] as const)(
     "count once, until the address is corrected (guard: %j)",
+    { tags: "extended" },
     async (restartGuard) => {
       const servers = await startServers(3);
       const [first, second] = [await proxyTo(servers[0]), await proxyTo(servers[1])];
@@ -228,7 +229,7 @@ describe("two names that reach one server", () => {
     },
   );
 
-  test("both vote again if the wrong one had connected first", async () => {
+  test("both vote again if the wrong one had connected first", { tags: "extended" }, async () => {
     const servers = await startServers(2);
     const [first, second] = [await proxyTo(servers[0]), await proxyTo(servers[1])];
     const client = openClient([first.url, second.url], TRUST);
@@ -329,7 +330,9 @@ describe("an idle client", () => {
   });
 });
 
-test("renewing locks survive a rolling restart of three nodes, also those taken during it", async () => {
+test("renewing locks survive a rolling restart of three nodes, also those taken during it", {
+  tags: "extended",
+}, async () => {
   const ttlMs = 3000;
   const servers = await startServers(3);
   const client = openClient(urlsOf(servers), { ...TRUST, maxTtlMs: ttlMs });

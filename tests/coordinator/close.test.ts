@@ -121,20 +121,24 @@ describe("close", () => {
     },
   );
 
-  test.each(["running", "stalled"])("under fake timers, with a release on a %s server", async (state) => {
-    const redlock = new Redlock([server.url], { restartGuard: "off" });
-    const lock = await redlock.acquire("orders", LONG_MS, WAIT);
-    if (state === "stalled") server.stall();
-    // Jest also fakes `nextTick`: see tests/package.
-    vi.useFakeTimers({
-      toFake: ["setTimeout", "clearTimeout", "setImmediate", "queueMicrotask", "hrtime"],
-    });
-    void lock.release();
-    const closing = redlock.close().then(() => "closed");
-    const outcome = await Promise.race([closing, once(AbortSignal.timeout(PATIENCE_MS), "abort")]);
-    vi.useRealTimers();
-    expect(outcome).toBe("closed");
-  });
+  test.each(["running", "stalled"])(
+    "under fake timers, with a release on a %s server",
+    { tags: "extended" },
+    async (state) => {
+      const redlock = new Redlock([server.url], { restartGuard: "off" });
+      const lock = await redlock.acquire("orders", LONG_MS, WAIT);
+      if (state === "stalled") server.stall();
+      // Jest also fakes `nextTick`: see tests/package.
+      vi.useFakeTimers({
+        toFake: ["setTimeout", "clearTimeout", "setImmediate", "queueMicrotask", "hrtime"],
+      });
+      void lock.release();
+      const closing = redlock.close().then(() => "closed");
+      const outcome = await Promise.race([closing, once(AbortSignal.timeout(PATIENCE_MS), "abort")]);
+      vi.useRealTimers();
+      expect(outcome).toBe("closed");
+    },
+  );
 
   test("while an unreachable node is being probed again", async () => {
     const before = resources();

@@ -51,7 +51,7 @@ describe("a distant server", () => {
     expect(lock.votes).toMatchObject([{ reason: "held" }, { kind: "granted" }, { kind: "granted" }]);
   });
 
-  test("confirms a release and a hand-off, and shows the holder's label", async () => {
+  test("confirms a release and a hand-off, and shows the holder's label", { tags: "extended" }, async () => {
     const server = await startServer();
     paceClock([server]);
     const urls = [(await proxyTo(server, 100)).url];

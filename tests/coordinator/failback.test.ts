@@ -56,6 +56,7 @@ test("a node that failed over and back does not complete a second quorum", async
 
 test.each([{}, { batching: true }, { keyPrefix: "app:" }])(
   "each failback under a live connection costs one quarantine: %j",
+  { tags: "extended" },
   async (options) => {
     const node = await startServer();
     await cutReplica(node);
@@ -95,7 +96,7 @@ test("a replica that is attached later costs no quarantine, and its failback is 
 test.each([
   ["scripts", ["~*", "+@all", "-eval"]],
   ["the replication key", ["~orders", "~redlock:guard", "~redlock:quarantine", "~warm", "+@all"]],
-])("a user without %s excludes the node on the client side", async (_what, acl) => {
+])("a user without %s excludes the node on the client side", { tags: "extended" }, async (_what, acl) => {
   const node = await startServer();
   await node.ask("ACL", "SETUSER", "app", "on", ">secret", ...acl);
   await cutReplica(node);

@@ -117,7 +117,9 @@ describe("an acquire on one node", () => {
     expect(await Promise.all(acquireOnEach(prefix))).toContain("granted");
   });
 
-  test("CROSSSLOT: ready() fails at once, unless the other nodes can become a quorum", async () => {
+  test("CROSSSLOT: ready() fails at once, unless the other nodes can become a quorum", {
+    tags: "extended",
+  }, async () => {
     const bus = await reservePorts(1);
     onTestFinished(() => bus.release());
     const sharded = await room.start(["--cluster-enabled", "yes", "--cluster-port", bus.ports.join()]);
@@ -141,7 +143,9 @@ describe("an acquire on one node", () => {
     await readyOn([sharded, await room.start(), await room.start()].map(({ url }) => url));
   });
 
-  test("MOVED and CLUSTERDOWN: Redis Cluster servers listed as separate nodes", async () => {
+  test("MOVED and CLUSTERDOWN: Redis Cluster servers listed as separate nodes", {
+    tags: "extended",
+  }, async () => {
     const servers = await room.startCluster();
     const causes = await Promise.all(servers.map((server) => causeOn(server)));
     expect(causes.filter((cause) => cause.startsWith("MOVED: it belongs to a Redis Cluster"))).toHaveLength(

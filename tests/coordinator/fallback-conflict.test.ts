@@ -6,7 +6,9 @@ import { LONG_MS, openClient, startServers, urlsOf, WAIT } from "./deployment.fi
 const TTL_MS = 1000;
 const GUARD = { maxTtlMs: TTL_MS };
 
-test("a client without scripts gets no lock beside a holder with another node list", async () => {
+test("a client without scripts gets no lock beside a holder with another node list", {
+  tags: "extended",
+}, async () => {
   const urls = urlsOf(await startServers(3));
   await openClient(urls.slice(0, 1), { firstUse: "trust" }).acquire("orders", LONG_MS);
   const rival = openClient(createNodes(urls, { scripts: "never" }), GUARD);

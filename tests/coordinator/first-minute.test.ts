@@ -117,7 +117,7 @@ describe("during an outage", () => {
     return { proxy, redlock, pausesMs };
   }
 
-  test("an idle client backs off, but its next call reconnects and locks", async () => {
+  test("an idle client backs off, but its next call reconnects and locks", { tags: "extended" }, async () => {
     const { proxy, redlock, pausesMs } = await cutOff(async (one) =>
       (await one.acquire("a", 30_000)).release(),
     );
@@ -137,28 +137,32 @@ describe("during an outage", () => {
   });
 });
 
-test.each([1, 5])("a waiter sends at most 50 commands a second to %i nodes together", async (nodeCount) => {
-  const servers = await startServers(nodeCount);
-  const options = { nodeTimeoutMs: 5000, restartGuard: { firstUse: "trust" } } as const;
-  await askAll(servers, "SET", "stock", "another holder", "PX", String(LONG_MS));
-  const redlock = open(urlsOf(servers), options);
-  await redlock.ready();
-  const waiting = redlock.acquire(["a", "b", "stock"], 1000, { waitMs: LONG_MS });
-  // The first attempts come before the measurement. A stall during it only lowers the rate.
-  await catchUp(redlock);
-  await delay(500);
-  await catchUp(redlock);
-  const startedAtMs = performance.now();
-  await askAll(servers, "CONFIG", "RESETSTAT");
-  await delay(1000);
-  const calls = String(await askAll(servers, "INFO", "commandstats")).matchAll(
-    /cmdstat_(?!config)\w+:calls=(\d+)/g,
-  );
-  const count = [...calls].reduce((sum, [, one]) => sum + Number(one), 0);
-  expect((1000 * count) / (performance.now() - startedAtMs)).toBeLessThan(50);
-  await askAll(servers, "DEL", "stock");
-  expect((await waiting).resources).toContain("stock");
-});
+test.each([1, 5])(
+  "a waiter sends at most 50 commands a second to %i nodes together",
+  { tags: "extended" },
+  async (nodeCount) => {
+    const servers = await startServers(nodeCount);
+    const options = { nodeTimeoutMs: 5000, restartGuard: { firstUse: "trust" } } as const;
+    await askAll(servers, "SET", "stock", "another holder", "PX", String(LONG_MS));
+    const redlock = open(urlsOf(servers), options);
+    await redlock.ready();
+    const waiting = redlock.acquire(["a", "b", "stock"], 1000, { waitMs: LONG_MS });
+    // The first attempts come before the measurement. A stall during it only lowers the rate.
+    await catchUp(redlock);
+    await delay(500);
+    await catchUp(redlock);
+    const startedAtMs = performance.now();
+    await askAll(servers, "CONFIG", "RESETSTAT");
+    await delay(1000);
+    const calls = String(await askAll(servers, "INFO", "commandstats")).matchAll(
+      /cmdstat_(?!config)\w+:calls=(\d+)/g,
+    );
+    const count = [...calls].reduce((sum, [, one]) => sum + Number(one), 0);
+    expect((1000 * count) / (performance.now() - startedAtMs)).toBeLessThan(50);
+    await askAll(servers, "DEL", "stock");
+    expect((await waiting).resources).toContain("stock");
+  },
+);
 
 describe("the guide's settings", () => {
   test("one Redis: the first job after a restart waits one quarantine", async () => {
@@ -199,13 +203,17 @@ test("the first acquire on a new server names the setting for development", asyn
 test.each([
   ["scripts are", ["-@all", "+@connection", "+set", "+get", "+info"], /scripts are denied.*\+eval/],
   ["DEL is", ["-del"], /NOPERM.*\+del/],
-])("if %s denied, one warning says why keys stay after a release", async (_, rules, expected) => {
-  const server = await startServer();
-  await server.ask("ACL", "SETUSER", "default", ...rules);
-  const redlock = open([server.url], { ...UNGUARDED, nodeTimeoutMs: NODE_TIMEOUT_MS });
-  const warnings = warningsOf(redlock);
+])(
+  "if %s denied, one warning says why keys stay after a release",
+  { tags: "extended" },
+  async (_, rules, expected) => {
+    const server = await startServer();
+    await server.ask("ACL", "SETUSER", "default", ...rules);
+    const redlock = open([server.url], { ...UNGUARDED, nodeTimeoutMs: NODE_TIMEOUT_MS });
+    const warnings = warningsOf(redlock);
 
-  for (const name of ["orders", "invoices"]) await redlock.using(name, LONG_MS, () => undefined);
+    for (const name of ["orders", "invoices"]) await redlock.using(name, LONG_MS, () => undefined);
 
-  expect(warnings).toEqual([expect.stringMatching(expected)]);
-});
+    expect(warnings).toEqual([expect.stringMatching(expected)]);
+  },
+);

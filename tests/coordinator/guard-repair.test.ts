@@ -251,6 +251,7 @@ describe("reconfigure", () => {
 
   test.each(["once", "twice"])(
     "called %s waits out a lowered maximum TTL, although the nodes restart",
+    { tags: "extended" },
     async (calls) => {
       const { servers, urls, client: old } = await deploy({ maxTtlMs: 3000 });
       const held = await old.acquire("orders", 3000);

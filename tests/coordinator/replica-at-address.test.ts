@@ -66,7 +66,9 @@ test("an idle client leaves a master that is demoted under its connection", asyn
   await expect.poll(() => replica.ask("EXISTS", "redlock:quarantine"), PATIENT).toBe(1);
 });
 
-test("an idle client without PING leaves a replica that is promoted and demoted under its connection", async () => {
+test("an idle client without PING leaves a replica that is promoted and demoted under its connection", {
+  tags: "extended",
+}, async () => {
   const { master, replica, proxy, first } = await startDeployment();
   await first.close();
   await replica.ask("ACL", "SETUSER", "default", "-ping");
@@ -85,7 +87,9 @@ test("an idle client without PING leaves a replica that is promoted and demoted 
   await expect.poll(() => clientCountOf(replica), PATIENT).toBe(0);
 });
 
-test("a client leaves a demoted master that answers with a quarantine instead of READONLY", async () => {
+test("a client leaves a demoted master that answers with a quarantine instead of READONLY", {
+  tags: "extended",
+}, async () => {
   const { master, replica, proxy, first } = await startDeployment();
   await first.close();
   // With this timeout, no heartbeat is sent during the test.

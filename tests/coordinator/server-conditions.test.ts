@@ -174,14 +174,20 @@ describe.concurrent.each(ENTRIES)("$name", ({ open, reasonOf }) => {
     return using;
   };
 
-  test.for(Object.entries(SURVIVED))("keeps its lock through %s", async ([, begin], context) => {
-    const setup = await startBehindProxy(context);
-    const using = await connect([setup.proxy.url], context);
-    const job = () => Promise.all([begin(setup), delay(TTL_MS + 200)]).then(() => "done");
-    context.expect(await using(job)).toBe("done");
-  });
+  test.for(Object.entries(SURVIVED))(
+    "keeps its lock through %s",
+    { tags: "extended" },
+    async ([, begin], context) => {
+      const setup = await startBehindProxy(context);
+      const using = await connect([setup.proxy.url], context);
+      const job = () => Promise.all([begin(setup), delay(TTL_MS + 200)]).then(() => "done");
+      context.expect(await using(job)).toBe("done");
+    },
+  );
 
-  test("restores one lost key of several, and then survives another node's death", async (context) => {
+  test("restores one lost key of several, and then survives another node's death", {
+    tags: "extended",
+  }, async (context) => {
     const servers = await Promise.all([startServer(context), startServer(context), startServer(context)]);
     const [first, second] = servers;
     const hasKey = async () => (await first.ask("EXISTS", "b")) === 1;
@@ -211,7 +217,7 @@ describe.concurrent.each(ENTRIES)("$name", ({ open, reasonOf }) => {
     },
   );
 
-  test.for(REFUSED)("names %s", async ([code, start], context) => {
+  test.for(REFUSED)("names %s", { tags: "extended" }, async ([code, start], context) => {
     const using = open([(await start(context)).url], context, { ...RETRYING, waitMs: 0, retryCount: 0 });
     await context.expect.poll(() => using(async () => "granted").catch(reasonOf)).toContain(code);
   });

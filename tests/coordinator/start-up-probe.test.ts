@@ -62,7 +62,9 @@ describe("the start-up probe", () => {
     await (await redlock.acquire("orders", LONG_MS)).release();
   });
 
-  test("a node rebuilt as a replica during an outage has no vote, and blocks no acquire", async () => {
+  test("a node rebuilt as a replica during an outage has no vote, and blocks no acquire", {
+    tags: "extended",
+  }, async () => {
     const [first, second, third] = await startThree();
     await third.kill();
     const { redlock, reported } = watched([first.url, second.url, third.url]);
@@ -126,7 +128,9 @@ describe("the start-up probe", () => {
     );
   });
 
-  test("servers of one Redis Cluster are refused as nodes; the cluster as one node is not", async () => {
+  test("servers of one Redis Cluster are refused as nodes; the cluster as one node is not", {
+    tags: "extended",
+  }, async () => {
     const servers = await room.startCluster();
     const { redlock } = watched(servers.map(({ url }) => url));
     expect(await codesOf(redlock)).toEqual(["cluster-server A", "cluster-server B", "cluster-server C"]);

@@ -111,7 +111,9 @@ test("a deleted key is not taken for a late holder", async () => {
   expect(open).toMatch(/past the TTL \(not seen here\).*someone deletes the key \(seen in this run/);
 });
 
-test("a lock that renews in silence is open to a cut link, and not to long work", async () => {
+test("a lock that renews in silence is open to a cut link, and not to long work", {
+  tags: "extended",
+}, async () => {
   const cut: Fault = {
     kind: "cut-link",
     workers: ["W1"],
@@ -126,7 +128,7 @@ test("a lock that renews in silence is open to a cut link, and not to long work"
   expect(open).not.toContain("works past the TTL");
 });
 
-test("a stale write is not the harm of a DEL that came after it", async () => {
+test("a stale write is not the harm of a DEL that came after it", { tags: "extended" }, async () => {
   const [result] = await run(named("S01"), {
     variants: ["plain"],
     strategy: moduleOf("blind-release"),
@@ -150,7 +152,9 @@ const OPEN_AS = {
   "delayed writes": "a write arrives",
 };
 
-test("in no scenario is a situation both survived and open, or both seen and not tested", async () => {
+test("in no scenario is a situation both survived and open, or both seen and not tested", {
+  tags: "extended",
+}, async () => {
   const runs = await run(SCENARIOS);
   const groups = [
     ...runs.map((one) => [one]),

@@ -21,7 +21,8 @@ test("every test file runs in the core or the release suite, and in neither twic
 
   const filesOf = (lines: readonly string[]) => lines.map((line) => line.replace(/^\[.*?\] /, "")).toSorted();
   const isCore = (file: string): boolean => !/\.(extended|release)\./.test(file);
-  const hasTags = (file: string): boolean => /\btags: /.test(readFileSync(packageFile(file), "utf8"));
+  const hasTags = (file: string): boolean =>
+    /\btags: .*"extended"/.test(readFileSync(packageFile(file), "utf8"));
 
   expect(filesOf(core)).toEqual(all.filter(isCore).toSorted());
   expect(filesOf(release)).toEqual(all.filter((file) => !isCore(file) || hasTags(file)).toSorted());

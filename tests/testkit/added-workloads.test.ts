@@ -59,7 +59,7 @@ test.each([
     at(700),
   ],
   ["if a bystander has its own hold", { workers: { W1: {}, W2: { workMs: 50 } } }, [], undefined],
-])("the vote is also split %s", async (_name, options, others, when) => {
+])("the vote is also split %s", { tags: "extended" }, async (_name, options, others, when) => {
   const verdictAt = (downForMs: number) =>
     verdictOf({ ...UNGUARDED, ...options }, [
       ...others,
@@ -115,16 +115,20 @@ describe("a lock that renews itself", () => {
   const lock = (name: string) => ({ strategy: moduleOf(name), nodes: 1 });
   const cut = [cutLink("W1", "A", { forMs: 3000, how: "lose" })];
 
-  test.each(["signal", "deadline"])("must tell a holder that is cut off through its %s", async (member) => {
-    const correct = await verdictOf(lock(`none+${member}`), cut);
+  test.each(["signal", "deadline"])(
+    "must tell a holder that is cut off through its %s",
+    { tags: "extended" },
+    async (member) => {
+      const correct = await verdictOf(lock(`none+${member}`), cut);
 
-    expect(correct).toHoldMutualExclusion();
-    expect(correct).not.toViolate("actual");
-    expect(await verdictOf(lock(`none+${member}`), [pause("W1", { forMs: 2500 })])).toHoldMutualExclusion();
-    expect(await verdictOf(lock(`error-is-vote+${member}`), cut)).not.toHoldMutualExclusion();
-  });
+      expect(correct).toHoldMutualExclusion();
+      expect(correct).not.toViolate("actual");
+      expect(await verdictOf(lock(`none+${member}`), [pause("W1", { forMs: 2500 })])).toHoldMutualExclusion();
+      expect(await verdictOf(lock(`error-is-vote+${member}`), cut)).not.toHoldMutualExclusion();
+    },
+  );
 
-  test("passes with a note if it has neither", async () => {
+  test("passes with a note if it has neither", { tags: "extended" }, async () => {
     const verdict = await verdictOf(lock("none"), cut);
 
     expect(verdict).toHoldMutualExclusion();

@@ -28,7 +28,7 @@ function messageOf(assertion: () => void): string {
   return expect.unreachable("The assertion passed.");
 }
 
-test("a violation has a replay that fails for the same reason", async () => {
+test("a violation has a replay that fails for the same reason", { tags: "extended" }, async () => {
   const verdict = await verdictOf({ restartGuard: false }, RESTARTS);
 
   const message = messageOf(() => expect(verdict).toHoldMutualExclusion());
@@ -39,7 +39,7 @@ test("a violation has a replay that fails for the same reason", async () => {
   for (const text of [message, out]) expect(text).toMatch(/Cause.*: node A restarted/);
 });
 
-test("a failure without a violation has neither a replay nor a fix", async () => {
+test("a failure without a violation has neither a replay nor a fix", { tags: "extended" }, async () => {
   const verdict = await verdictOf({}, [pause("W1", { forMs: 3000 }), ...RESTARTS]);
   const alone = await verdictOf({ workers: 1 }, RESTARTS);
   expect(verdict).toViolate("stale");

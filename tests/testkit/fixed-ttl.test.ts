@@ -15,6 +15,7 @@ const lock = (resource: string) => ({
 
 test.each([skewClock("A", { rate: 2 }), crashNode("A", { downForMs: 1500 })])(
   "$fault.kind harms a lease that is longer than the lab's TTL",
+  { tags: "extended" },
   async (fault) => {
     expect(await verdictOf(lock("long"), [fault])).not.toHoldMutualExclusion();
   },

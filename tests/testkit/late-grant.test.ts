@@ -9,7 +9,7 @@ import { verdictOf } from "./fault-table.fixture.ts";
 
 const LOCK = { strategy: `${import.meta.dirname}/late-grant-lock.fixture.ts`, nodes: 1 };
 
-test("a late grant on live keys is a bug, but keeps mutual exclusion", async () => {
+test("a late grant on live keys is a bug, but keeps mutual exclusion", { tags: "extended" }, async () => {
   const verdict = await verdictOf(LOCK, [holdSync("A", { forMs: 1000 })]);
 
   expect(verdict).toHoldMutualExclusion();
@@ -33,7 +33,7 @@ test("a late grant on expired keys breaks mutual exclusion", async () => {
   expect(await verdictOf(LOCK, [slow])).not.toHoldMutualExclusion();
 });
 
-test("a late grant on live keys does not spare a fault its run", async () => {
+test("a late grant on live keys does not spare a fault its run", { tags: "extended" }, async () => {
   const faults = [pause("W1", { forMs: 10 }), crashNode("A", { downForMs: 700, when: at(1850) })];
 
   expect(await verdictOf(LOCK, faults)).not.toHoldMutualExclusion();
@@ -46,15 +46,19 @@ describe("a lock whose keys show no owner", () => {
   test.each([
     ["alone", []],
     ["after a fault at a grant", [pause("W1", { forMs: 10 })]],
-  ])("keeps mutual exclusion only through a restart that outlasts its lease, %s", async (_name, earlier) => {
-    const safe = await verdictOf(SORTED_SET, [...earlier, restart(1010)]);
+  ])(
+    "keeps mutual exclusion only through a restart that outlasts its lease, %s",
+    { tags: "extended" },
+    async (_name, earlier) => {
+      const safe = await verdictOf(SORTED_SET, [...earlier, restart(1010)]);
 
-    expect(safe).toHoldMutualExclusion();
-    expect(safe).not.toHaveNoBug();
-    expect(await verdictOf(SORTED_SET, [...earlier, restart(200)])).not.toHoldMutualExclusion();
-    const slightlyShort = await verdictOf(SORTED_SET, [...earlier, restart(950)]);
-    expect(() => expect(slightlyShort).toHoldMutualExclusion()).toThrow("No rival reached a node");
-  });
+      expect(safe).toHoldMutualExclusion();
+      expect(safe).not.toHaveNoBug();
+      expect(await verdictOf(SORTED_SET, [...earlier, restart(200)])).not.toHoldMutualExclusion();
+      const slightlyShort = await verdictOf(SORTED_SET, [...earlier, restart(950)]);
+      expect(() => expect(slightlyShort).toHoldMutualExclusion()).toThrow("No rival reached a node");
+    },
+  );
 
   test("keeps mutual exclusion through a short restart of a node that saves every write", async () => {
     expect(

@@ -19,14 +19,18 @@ test.each([
   ["refusal-is-vote", "renewal-missing-keys", "minority-extension"],
   ["from-reply", "renewal-slow-replies", "validity-from-replies"],
   ["short-expiry", "renewal-slow-replies", "lease-outlives-keys"],
-])("%s shows in %s", (bug, schedule, code) => {
+])("%s shows in %s", { tags: "extended" }, (bug, schedule, code) => {
   expect(codesOf(`${bug}+deadline`, schedule)).toEqual([code]);
   expect(codesOf(`${bug}+signal`, schedule)).toEqual(["unnoticed-expiry"]);
 });
 
-test.each(["none", "none+signal", "none+deadline"])("the correct lock %s passes every schedule", (lock) => {
-  expect([...DRAFTS.keys()].filter((schedule) => check(lock, schedule).finding !== undefined)).toEqual([]);
-});
+test.each(["none", "none+signal", "none+deadline"])(
+  "the correct lock %s passes every schedule",
+  { tags: "extended" },
+  (lock) => {
+    expect([...DRAFTS.keys()].filter((schedule) => check(lock, schedule).finding !== undefined)).toEqual([]);
+  },
+);
 
 test.each([
   ["long-timeout", []],

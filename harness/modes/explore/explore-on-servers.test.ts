@@ -52,7 +52,7 @@ describe("exploreOnServers", () => {
     expect(failed).toEqual([]);
   });
 
-  test("the lowest failing index wins at any concurrency", async () => {
+  test("the lowest failing index wins at any concurrency", { tags: "extended" }, async () => {
     const one = await search(servers().backend, { scheduleCount: ENOUGH });
     const four = await search(servers().backend, { scheduleCount: ENOUGH, concurrency: 4 });
 

@@ -90,7 +90,9 @@ test("a long history keeps every write near a finding, and declares what it omit
   expect(opening.toMs - opening.fromMs).toBeLessThan(endMs / 10);
 });
 
-test("an unexpected result comes first and keeps its timeline when the page is full", () => {
+test("an unexpected result comes first and keeps its timeline when the page is full", {
+  tags: "extended",
+}, () => {
   const expected = Array.from({ length: 15 }, (_, index) => ({
     ...long,
     checkers: [],

@@ -40,7 +40,7 @@ describe("a fault meets a long hold", () => {
       "together with a pause",
       [pause("W1", { forMs: 400 }), ...NODES.map((node) => jumpClock(node, { byMs: 500 }))],
     ],
-  ])("%s", async (_name, faults) => {
+  ])("%s", { tags: "extended" }, async (_name, faults) => {
     expect(await verdictOf({ restartGuard: false }, faults)).not.toHoldMutualExclusion();
   });
 
@@ -117,7 +117,7 @@ describe("the lab moves a start, and keeps apart what the test keeps apart", () 
     expect(await verdictOf(FOUR_VOTES, faults)).toHoldMutualExclusion();
   });
 
-  test("two minorities in one lease are not", async () => {
+  test("two minorities in one lease are not", { tags: "extended" }, async () => {
     const faults = [...crashes(["A", "B"], at(4700)), ...crashes(["C", "D"], at(5000))];
 
     expect(await verdictOf(FOUR_VOTES, faults)).not.toHoldMutualExclusion();
@@ -128,6 +128,7 @@ describe("the lab moves a start, and keeps apart what the test keeps apart", () 
 
   test.each([0, 500])(
     "a fault meets a new lease although an outage at %d ms times the grants",
+    { tags: "extended" },
     async (atMs) => {
       const earlier = [pause("W1", { forMs: 10 }), ...majority(1100, at(atMs))];
       const verdictAt = (downForMs: number) =>
@@ -179,15 +180,19 @@ describe("a test with its own workload", () => {
     ["one grant each", { workload: { grantsMax: 1 } }, []],
     ["one grant each and a pause", { workload: { grantsMax: 1 } }, [briefPause]],
     ["one acquire each", { workload: { acquireCount: 1 } }, [pause("W1", { forMs: 10, when: at(99) })]],
-  ])("passes a safe downtime and fails a harmful one: %s", async (_name, options, earlier) => {
-    const verdictAt = (downForMs: number) =>
-      verdictOf({ restartGuard: false, ...options }, [...earlier, ...majority(downForMs, 2600)]);
-    const safe = await verdictAt(1010);
+  ])(
+    "passes a safe downtime and fails a harmful one: %s",
+    { tags: "extended" },
+    async (_name, options, earlier) => {
+      const verdictAt = (downForMs: number) =>
+        verdictOf({ restartGuard: false, ...options }, [...earlier, ...majority(downForMs, 2600)]);
+      const safe = await verdictAt(1010);
 
-    expect(safe).toHoldMutualExclusion();
-    expect(safe).toHaveNoBug();
-    expect(await verdictAt(950)).not.toHoldMutualExclusion();
-  });
+      expect(safe).toHoldMutualExclusion();
+      expect(safe).toHaveNoBug();
+      expect(await verdictAt(950)).not.toHoldMutualExclusion();
+    },
+  );
 
   test("keeps a restart between two holders", async () => {
     const workers = { W1: { grantsMax: 1 }, W2: { grantsMax: 1, startWhen: at(2000) } };
@@ -210,6 +215,7 @@ describe("a test with its own workload", () => {
 
   test.each<LabOptions>([{ workers: { W1: {}, W2: { ttlMs: 5000 } } }, { workers: 2 }])(
     "has time to finish after a long outage: %j",
+    { tags: "extended" },
     async (options) => {
       expect(await verdictOf({ restartGuard: false, ...options }, majority(5050, 700))).toHaveNoBug();
     },

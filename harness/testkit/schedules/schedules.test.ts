@@ -18,7 +18,7 @@ describe("schedules", () => {
     );
   });
 
-  test("no schedule breaks the lock while its assumptions hold", () => {
+  test("no schedule breaks the lock while its assumptions hold", { tags: "extended" }, () => {
     fc.assert(
       fc.property(schedules(), (schedule) => {
         expect(judge(schedule)).toHoldMutualExclusion();
@@ -82,7 +82,7 @@ describe("judge", () => {
 });
 
 describe("faults", () => {
-  test("any single one can be injected, and breaks nothing", async () => {
+  test("any single one can be injected, and breaks nothing", { tags: "extended" }, async () => {
     const cluster = { nodes: 3, workers: 2, ttlMs: 300 };
     await fc.assert(
       fc.asyncProperty(faults(cluster), async (fault) => {

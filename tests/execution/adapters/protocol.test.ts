@@ -48,7 +48,7 @@ test.each([
   await expect(acquire(script)).rejects.toThrow(new RegExp(`${cause}.*my-log`, "s"));
 });
 
-test("a hang is reported with the unfinished line", async () => {
+test("a hang is reported with the unfinished line", { tags: "extended" }, async () => {
   await expect(acquire(onRequest("printf half"), 2000)).rejects.toThrow(/acquire within 2 s.*half.*my-log/s);
 });
 
@@ -65,18 +65,24 @@ test.each([
   [{}, "S14", true],
   [{}, "S14 --variant guarded", false],
   [{ restartGuard: true }, "S14", false],
-])("with %j in hello, run %s skips the guarded variant: %s", async (features, args, isSkipped) => {
-  const context = fakeContext([], { scenarios: SCENARIOS });
-  const exec = `${say({ ...HELLO, ...features })}; read request`;
-  await main(
-    ["run", ...args.split(" "), "--backend", "local", "--exec", exec, "--out", temporaryFolder()],
-    context,
-  );
+])(
+  "with %j in hello, run %s skips the guarded variant: %s",
+  { tags: "extended" },
+  async (features, args, isSkipped) => {
+    const context = fakeContext([], { scenarios: SCENARIOS });
+    const exec = `${say({ ...HELLO, ...features })}; read request`;
+    await main(
+      ["run", ...args.split(" "), "--backend", "local", "--exec", exec, "--out", temporaryFolder()],
+      context,
+    );
 
-  expect(context.requests.flatMap(listRuns).find(({ variant }) => variant.name === "guarded")).toMatchObject({
-    whyNot: isSkipped ? expect.stringContaining("restartGuard") : undefined,
-  });
-});
+    expect(
+      context.requests.flatMap(listRuns).find(({ variant }) => variant.name === "guarded"),
+    ).toMatchObject({
+      whyNot: isSkipped ? expect.stringContaining("restartGuard") : undefined,
+    });
+  },
+);
 
 test("the adapter's messages in docs/reference/protocol.md are valid", () => {
   const lines =

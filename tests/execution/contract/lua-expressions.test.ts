@@ -153,10 +153,14 @@ describe("simulated Lua", needsLinux("the clock shim"), () => {
     return all.filter((one) => JSON.stringify(one.real) !== JSON.stringify(one.simulated));
   }
 
-  test.each(Object.entries(EXPRESSIONS))("%s agrees with a real server", async (_name, expressions) => {
-    const differing = await differences(fc.sample(expressions, { seed: SEED, numRuns: RUNS }), describing);
-    expect(differing.slice(0, 5).map((one) => JSON.stringify(one))).toEqual([]);
-  });
+  test.each(Object.entries(EXPRESSIONS))(
+    "%s agrees with a real server",
+    { tags: "extended" },
+    async (_name, expressions) => {
+      const differing = await differences(fc.sample(expressions, { seed: SEED, numRuns: RUNS }), describing);
+      expect(differing.slice(0, 5).map((one) => JSON.stringify(one))).toEqual([]);
+    },
+  );
 
   test("returned numbers agree with a real server", async () => {
     const scripts = fc.sample(bounded, { seed: SEED, numRuns: RUNS });

@@ -17,6 +17,10 @@ import { simulatedSide } from "./simulated-side.ts";
 /** On Redis 7, and on other servers. */
 const SEQUENCES = { exact: 600, other: 150 };
 const RESTART_SEQUENCES = { exact: 60, other: 12 };
+const PARTS = [
+  { name: "a sample", share: 0.1, tags: [] },
+  { name: "more sequences", share: 0.9, tags: ["extended"] },
+];
 
 const number = (value: number) => ({ kind: "number", value });
 
@@ -34,11 +38,15 @@ afterAll(async () => {
 });
 
 describe("the simulated node and real Redis", needsLinux("the clock shim"), () => {
-  test("give the same replies to the same commands at the same times", () =>
-    fc.assert(contract.commands, { numRuns: countOf(SEQUENCES) }));
+  for (const { name, share, tags } of PARTS) {
+    test(`give the same replies to the same commands at the same times (${name})`, { tags }, () =>
+      fc.assert(contract.commands, { numRuns: Math.round(share * countOf(SEQUENCES)) }),
+    );
 
-  test("keep the same data across kills and power losses", () =>
-    fc.assert(contract.restarts, { numRuns: countOf(RESTART_SEQUENCES) }));
+    test(`keep the same data across kills and power losses (${name})`, { tags }, () =>
+      fc.assert(contract.restarts, { numRuns: Math.round(share * countOf(RESTART_SEQUENCES)) }),
+    );
+  }
 
   test("sync pending writes before a key that expires at the same second boundary", async () => {
     // If that second's writes are lost, their order is lost too.

@@ -38,6 +38,7 @@ describe("an outside client", () => {
 
   test.each(["none", "aof-always"] as const)(
     "replaces a node with persistence %s by an empty server",
+    { tags: "extended" },
     async (persistence) => {
       const { all } = await runOnServers({
         settings: { persistence },
@@ -54,7 +55,7 @@ describe("an outside client", () => {
 });
 
 describe("a node that goes down and comes back", () => {
-  test("can be flushed and replaced at any moment during the outage", async () => {
+  test("can be flushed and replaced at any moment during the outage", { tags: "extended" }, async () => {
     const emptied = [0, 3, 10, 30, 60, 90].map((delayMs) => ({
       id: `empty-${delayMs}`,
       fault: { kind: "flush-node", ...ON_A } as const,
@@ -76,7 +77,9 @@ describe("a node that goes down and comes back", () => {
 });
 
 describe("a reset of all links", () => {
-  test("closes connections but loses no lock, and later commands use new ones", async () => {
+  test("closes connections but loses no lock, and later commands use new ones", {
+    tags: "extended",
+  }, async () => {
     const { all } = await runOnServers({
       settings: ALL_NODES,
       // The worker reconnects while it works.
@@ -92,7 +95,7 @@ describe("a reset of all links", () => {
     expect(all("key-found")).toEqual([]);
   });
 
-  test("does not cancel commands in flight, which still run on the node", async () => {
+  test("does not cancel commands in flight, which still run on the node", { tags: "extended" }, async () => {
     const { all } = await runOnServers({
       settings: { nodeTimeoutMs: 300, endsConnections: false },
       faults: [
@@ -127,7 +130,9 @@ describe("a reset of all links", () => {
 });
 
 describe("the protected resource", () => {
-  test("is slow for one worker until it is healed, and checks writes on arrival", async () => {
+  test("is slow for one worker until it is healed, and checks writes on arrival", {
+    tags: "extended",
+  }, async () => {
     const { all } = await runOnServers({
       workers: [{ id: "W1", workMs: 50, acquireCount: 2, grantsMax: 2 }],
       faults: [
@@ -144,7 +149,9 @@ describe("the protected resource", () => {
     expect(tookMs[1]).toBeLessThan(1995);
   });
 
-  test("is read before it is written to, and records what each write was based on", async () => {
+  test("is read before it is written to, and records what each write was based on", {
+    tags: "extended",
+  }, async () => {
     const reads = { readsFirst: true, workMs: 20 };
     const { all } = await runOnServers({
       workers: [
@@ -163,7 +170,7 @@ describe("the protected resource", () => {
     ]);
   });
 
-  test("refuses the write of a worker whose stamp is gone", async () => {
+  test("refuses the write of a worker whose stamp is gone", { tags: "extended" }, async () => {
     const { all } = await runOnServers({
       settings: ALL_NODES,
       workers: [
@@ -190,7 +197,7 @@ describe("the protected resource", () => {
 });
 
 describe("workers with their own node lists", () => {
-  test("know only their own nodes, under the shared names", async () => {
+  test("know only their own nodes, under the shared names", { tags: "extended" }, async () => {
     const { all } = await runOnServers({ workers: [{ id: "W1", membership: ["C", "D", "E"] }] });
 
     expect(all("acquire-granted")[0]?.votes?.map(({ node }) => node)).toEqual(["C", "D", "E"]);

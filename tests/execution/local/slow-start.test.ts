@@ -36,7 +36,9 @@ function observerOf(node: RedisProcess): NodeObserver {
 }
 
 // One test, so that the six seconds pass only once.
-test("the lab waits for servers that need six seconds to start or to answer", async () => {
+test("the lab waits for servers that need six seconds to start or to answer", {
+  tags: "extended",
+}, async () => {
   const slowNode = await rig.node({ program: await slowed(await redisServer()) });
   const slowToxiproxy = await slowed(requireProgram(await findToxiproxyServer()).path);
   const node = await rig.startedNode();

@@ -4,7 +4,9 @@ import { runOnServers } from "./run-on-servers.fixture.ts";
 
 const PAUSE = { kind: "pause-worker", worker: "W1", forMs: 2000 } as const;
 
-test("a worker is paused between its commands and their replies, which wait for it", async () => {
+test("a worker is paused between its commands and their replies, which wait for it", {
+  tags: "extended",
+}, async () => {
   const { all } = await runOnServers({
     settings: { nodeTimeoutMs: 30_000, ttlMs: 60_000 },
     faults: [{ id: "pause", when: { kind: "before-effect", worker: "W1", effect: "receive" }, fault: PAUSE }],

@@ -73,7 +73,9 @@ async function expectGone(pids: readonly number[]): Promise<void> {
 }
 
 describe("the lab's supervisor", () => {
-  test("of a killed lab ends its processes, even stopped and unregistered ones, and removes its folder", async () => {
+  test("of a killed lab ends its processes, even stopped and unregistered ones, and removes its folder", {
+    tags: "extended",
+  }, async () => {
     const lab = await startLab();
     expect(running([...lab.pids, lab.supervisor])).toHaveLength(process.platform === "linux" ? 4 : 3);
     lab.child.kill("SIGKILL");

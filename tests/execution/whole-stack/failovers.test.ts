@@ -93,6 +93,7 @@ describe("behind Sentinel", () => {
     ["are silent", { kind: "cut-link", ...ALL_SENTINELS, how: "lose", forMs: 9000 }],
   ])(
     "a client that pauses across a failover gets no lock from the old master, if its Sentinel connections %s",
+    { tags: "extended" },
     (_what, fault) => {
       const sleeper = worker("W1", 0, { acquireCount: 2, idleMs: 1000, waitMs: 400 });
       const { W1, W2 } = outcomesOf(
@@ -251,6 +252,7 @@ describe("with Sentinels as teams deploy them", () => {
 
   test.each([1, 2, 3])(
     "three rollouts and then a partition that leaves Sentinel %i with the master give no second holder",
+    { tags: "extended" },
     (near) => {
       const far = [1, 2, 3].filter((sentinel) => sentinel !== near);
       const rollouts = Array.from(

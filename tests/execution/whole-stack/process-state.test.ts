@@ -86,7 +86,7 @@ test.each<[string, string[], Parameters<typeof lockWith>[0]]>([
     [],
     { ...OWN_TIMER, granted: `${OWN_TIMER.granted}; setTimeout(() => clearInterval(held.timer), 1.5 * ms)` },
   ],
-])("a lock with %s has the causes %j", (_name, codes, parts) => {
+])("a lock with %s has the causes %j", { tags: "extended" }, (_name, codes, parts) => {
   const { causes = {} } = exploreBlock(FIRST, {
     ...SEARCH,
     severalResources: true,

@@ -8,7 +8,9 @@ function play(name: string) {
   return checkSchedule(planFromJson(JSON.parse(readFileSync(file, "utf8")), file.pathname));
 }
 
-test("a call that ends an idle pause gets the vote of a server that has restarted meanwhile", () => {
+test("a call that ends an idle pause gets the vote of a server that has restarted meanwhile", {
+  tags: "extended",
+}, () => {
   const { finding, history } = play("call-ends-idle-pause");
 
   expect(history.events).toContainEqual(expect.objectContaining({ kind: "acquire-granted", worker: "W2" }));

@@ -104,7 +104,9 @@ const SORTED_SET = lock(
 );
 
 describe("a lock that stays blocked", { timeout: 120_000 }, () => {
-  test("after a restart shows the restart, however long ago, and that no script was loaded again", () => {
+  test("after a restart shows the restart, however long ago, and that no script was loaded again", {
+    tags: "extended",
+  }, () => {
     const strategy = lock(
       `async acquire(key, ttlMs, _, id = crypto.randomUUID()) {
         sha ??= await redis.script("LOAD", "return redis.call('set', KEYS[1], ARGV[1], 'NX', 'PX', ARGV[2])");

@@ -54,7 +54,7 @@ function expired(first: Partial<ReportedSection> = {}, second: Partial<ReportedS
 }
 
 describe("timing", () => {
-  test("a correct service passes however late its lines are printed or read", () => {
+  test("a correct service passes however late its lines are printed or read", { tags: "extended" }, () => {
     const delay = fc.oneof({ arbitrary: fc.constant(0), weight: 12 }, fc.nat(10), fc.nat(500));
     const turn = fc.record({
       worker: fc.constantFrom("W1", "W2", "W3"),

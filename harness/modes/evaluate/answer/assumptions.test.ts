@@ -97,10 +97,14 @@ test.each<[string, object, object]>([
   ],
   ["costPerIncident", { ttlMs: "60s" }, { costPerMinuteDown: 5000 }],
   ["costPerNewSystemPerYear", { alreadyRuns: ["postgres-advisory"] }, { alreadyRuns: ["single"] }],
-])("%s is asked for only if it could change the winner", (field, deciding, settling) => {
-  expect(textOf({ ...TEAM, ...deciding })).toContain(field);
-  expect(textOf({ ...TEAM, ...deciding, ...settling })).not.toContain(field);
-});
+])(
+  "%s is asked for only if it could change the winner",
+  { tags: "extended" },
+  (field, deciding, settling) => {
+    expect(textOf({ ...TEAM, ...deciding })).toContain(field);
+    expect(textOf({ ...TEAM, ...deciding, ...settling })).not.toContain(field);
+  },
+);
 
 test("the stored parameters say whether the purpose was given, and a new profile replaces that", () => {
   const given = priced({ purpose: "correctness" });
@@ -260,7 +264,7 @@ test.each([
       resource: "neither",
     },
   },
-])("the $team team gets $choice, on one screen", ({ choice, says, numbers }) => {
+])("the $team team gets $choice, on one screen", { tags: "extended" }, ({ choice, says, numbers }) => {
   const { comparison, headline, lead } = decisionOf(candidates, priced(numbers));
   const lines = screenOf(numbers).split("\n");
 

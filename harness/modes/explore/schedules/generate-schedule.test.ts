@@ -62,7 +62,7 @@ describe("generateSchedule", () => {
     expect(variant(ALLOWANCE_NAMES)).toBe("10-assumptions-lifted");
   });
 
-  test("generates every allowed fault, and quorums above the majority", () => {
+  test("generates every allowed fault, and quorums above the majority", { tags: "extended" }, () => {
     const plans = Array.from({ length: 2000 }, (_, at) => generateSchedule(at, GENERATOR));
     const generated = new Set(plans.flatMap(({ faults }) => faults.map(({ fault }) => fault.kind)));
     const absent = Object.keys(FAULT_CATALOGUE).filter((kind) => !new Set<string>(generated).has(kind));

@@ -42,7 +42,7 @@ function faultsOnHolders(plan: RunPlan): readonly string[] {
 }
 
 describe("targetedSchedules", () => {
-  test("catches 22 of the 25 mutants", () => {
+  test("catches 22 of the 25 mutants", { tags: "extended" }, () => {
     const mutants = STRATEGIES.map(({ name }) => name).filter((name) => name.startsWith("mutant:"));
     const missed = mutants.filter((strategy) => !fixedFor({ strategy }).plans.some(fails));
 

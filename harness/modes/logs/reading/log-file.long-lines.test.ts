@@ -11,7 +11,7 @@ function logOf(start: string, piece: string): LogFile {
   return log;
 }
 
-test("a line is refused at the first character above the limit", () => {
+test("a line is refused at the first character above the limit", { tags: "extended" }, () => {
   const log = logOf("started\n", PIECE);
 
   expect(() => log.write("x")).toThrow(/app.log: line 2 .* 16 million/);
