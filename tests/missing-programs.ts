@@ -27,7 +27,7 @@ const PACKAGE_MANAGERS = [
   { path: "/usr/bin/dnf", install: "dnf install", redis: "valkey", go: "golang", cc: "gcc" },
   { path: "/usr/bin/zypper", install: "zypper install", redis: "valkey", go: "go", cc: "gcc" },
   { path: "/usr/bin/pacman", install: "pacman -S", redis: "valkey", go: "go", cc: "gcc" },
-  { path: "/sbin/apk", install: "apk add", redis: "redis", go: "go", cc: "gcc musl-dev" },
+  { path: "/etc/apk", install: "apk add", redis: "redis", go: "go", cc: "gcc musl-dev" },
 ] as const;
 
 interface Machine {

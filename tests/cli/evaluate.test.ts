@@ -104,7 +104,9 @@ test("the example profile prices stored trials without running them again", {
   expect(out).toMatch(/use Redlock on three servers.*costs\sunder\s10\sUSD\./s);
 });
 
-test("--from prices the shipped real run with a profile, and runs nothing", async () => {
+test("--from prices the shipped real run with a profile, and runs nothing", {
+  tags: "extended",
+}, async () => {
   writeFileSync(join(cwd, "dear.json"), readFileSync(EXAMPLE, "utf8").replace('Down": 50', 'Down": 5e7'));
   const { exitCode, out, err } = await lab(
     "evaluate --from --profile dear.json --ttl-ms 9s --workers 3 --out shipped",

@@ -191,7 +191,7 @@ describe("close", () => {
   });
 });
 
-describe("close after a release that met an outage", () => {
+describe("close after a release that met an outage", { tags: "extended" }, () => {
   async function releaseWithout(downCount: number, nodeCount: number) {
     const servers = await startServers(nodeCount);
     const routes = await Promise.all(servers.map((one) => proxyTo(one)));

@@ -26,7 +26,7 @@ async function openDefault(urls: readonly string[]): Promise<Redlock> {
 }
 
 describe("a distant server", () => {
-  test("completes the quorum while a near one is quarantined", async () => {
+  test("completes the quorum while a near one is quarantined", { tags: "extended" }, async () => {
     const servers = await startServers(3);
     paceClock(servers);
     const client = await openDefault(urlsOf(servers).with(2, (await proxyTo(servers[2], 60)).url));

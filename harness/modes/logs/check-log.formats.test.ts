@@ -286,7 +286,7 @@ test.each([
   "GET /door?lock=enter 200",
   "Starting up, time",
   "x".repeat(5e6),
-])("unrelated line %# does not change a result", (line) => {
+])("unrelated line %# does not change a result", { tags: "extended" }, (line) => {
   expect(check({ log: `${line}\n${markLines(CLEAN)}` }).outcome).toBe("matched");
   expect(check({ log: `${line}\n${markLines(OVERLAP)}` }).outcome).toBe("violated");
 });

@@ -79,7 +79,7 @@ const steps = fc.array(
   { maxLength: 12, size: "max" },
 );
 
-test("a running client recovers, if at least three Sentinels remain", () => {
+test("a running client recovers, if at least three Sentinels remain", { tags: "extended" }, () => {
   const property = fc.property(steps, (history) => {
     const deployment = new Deployment();
     deployment.add(3);

@@ -229,7 +229,7 @@ describe("behind Sentinel", () => {
   });
 });
 
-describe("with Sentinels as teams deploy them", () => {
+describe("with Sentinels as teams deploy them", { tags: "extended" }, () => {
   type Timed = readonly [number, Fault];
   const ONE_NAME = { ...SENTINEL, sentinelList: "one-name" } as const;
   const replace = (sentinel: number): Fault => ({

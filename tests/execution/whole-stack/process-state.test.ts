@@ -96,7 +96,9 @@ test.each<[string, string[], Parameters<typeof lockWith>[0]]>([
   expect(Object.keys(causes)).toEqual(codes);
 });
 
-test("a quarantine that starts when an idle process next asks is not taken for a blocked lock", () => {
+test("a quarantine that starts when an idle process next asks is not taken for a blocked lock", {
+  tags: "extended",
+}, () => {
   const strategy = moduleWith("none");
   // Two of four nodes restart after W2's last call, and the TTL is 2 s.
   const { finding, history } = checkIndex(411, {

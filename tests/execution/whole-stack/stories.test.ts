@@ -103,7 +103,7 @@ const SORTED_SET = lock(
   release: ({ key, id }) => redis.zrem(key, id)`,
 );
 
-describe("a lock that stays blocked", { timeout: 120_000 }, () => {
+describe("a lock that stays blocked", { tags: "extended", timeout: 120_000 }, () => {
   test("after a restart shows the restart, however long ago, and that no script was loaded again", {
     tags: "extended",
   }, () => {
@@ -250,7 +250,7 @@ test.each([
   [false, "signal: () => new AbortController().signal"],
 ])(
   "a lock that renews itself gets a note (%s) with the member: %s",
-  { timeout: 120_000 },
+  { tags: "extended", timeout: 120_000 },
   async (hasNote, member) => {
     const strategy = lock(
       `async acquire(key, ttlMs) {
@@ -273,7 +273,7 @@ test.each([
   },
 );
 
-describe("a finding agrees with its record", { timeout: 120_000 }, () => {
+describe("a finding agrees with its record", { tags: "extended", timeout: 120_000 }, () => {
   test("if an extension set the key again that the release then removes", () => {
     const strategy = lock(`extend: ({ key, id }, ttlMs) => take(key, ttlMs, id).then(() => true)`);
     const text = findingOf(planOf(strategy, { W1: { workMs: 400, extendMs: 300 } }));

@@ -115,7 +115,7 @@ describe("work that outlasts the TTL", () => {
     });
   });
 
-  test("counts every late section of a long run", () => {
+  test("counts every late section of a long run", { tags: "extended" }, () => {
     const service = new Service();
     const stalls = Array.from({ length: 300 }, (_, turn) => {
       const atMs = 30_000 + 2100 * turn;
