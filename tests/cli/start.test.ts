@@ -1,3 +1,4 @@
+import { spawnSync } from "node:child_process";
 import { existsSync, mkdtempSync, rmSync } from "node:fs";
 import { createRequire } from "node:module";
 import { tmpdir } from "node:os";
@@ -16,7 +17,8 @@ test("without servers, it simulates the cases and says how to get the servers", 
   expect(exitCode, out).toBe(0);
   expect(out).toMatch(/W1 wakes up.*rejects W1's token 1,.*cases, in simulation.*Is Redlock worth/s);
   expect(out).toMatch(/Clock jump +2 holders, data damaged +Fencing tokens +2 holders, data safe/);
-  expect(out).toMatch(/only simulated.*\n.*REDIS_SERVER names/);
+  const hasBash = spawnSync("bash", ["--version"]).status === 0;
+  expect(/only simulated.*\n(.*)/.exec(out)?.[1]).toContain(hasBash ? "REDIS_SERVER names" : "needs Bash");
   expect(out).not.toContain("five real");
   expect(existsSync(fileURLToPath(/file:\S+/.exec(out)![0]))).toBe(true);
 });

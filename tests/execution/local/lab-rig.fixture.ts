@@ -79,7 +79,7 @@ export function useRig() {
   const toxiproxy = async (options: Partial<ToxiproxyServerOptions> = {}) => {
     const [port] = await ports(1);
     const server = await ToxiproxyServer.start({
-      program: requireProgram(await findToxiproxyServer()).path,
+      program: options.program ?? requireProgram(await findToxiproxyServer()).path,
       port,
       folder: await folder(),
       runLabel: "test",
