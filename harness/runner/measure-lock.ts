@@ -9,6 +9,8 @@ import { adapterClientOf, isLockPath } from "../model/locks/libraries.ts";
 import { isSingleServerError, keyOfResource, NO_KEY } from "../execution/clients/module/key-layout.ts";
 import { withPromises } from "../model/locks/lock-promises.ts";
 import { actOf } from "../evidence/commands/command-table.ts";
+import { keysOf } from "../evidence/keys/key-lives.ts";
+import { holdsOf } from "../evidence/leases/holds.ts";
 import { acquiresOf } from "../evidence/leases/calls.ts";
 import { renewalIn, renewalKindOf } from "../evidence/leases/self-renewals.ts";
 import { type Renewal, RENEWAL_TEXTS, SLIDING_DEADLINE } from "../model/locks/renewal.ts";
@@ -106,7 +108,8 @@ function* measureOn(lock: LockToMeasure): Experiment<MeasuredLock> {
   const leaseMs = Math.min(shortMs, longMs);
   const keyOutlivesLease =
     shortMs >= LEASE_MIN_MS && (expirySetBy(survey, "W1") ?? 0) > 2 * shortMs + MARGIN_MS;
-  const renewal = yield* measuringRenewal(lock, survey, shortMs);
+  const longHold = yield* holdingPastLease(lock, survey, shortMs);
+  const renewal = longHold && renewalShownBy(longHold, lock);
   const facts = [
     keysText(survey),
     isFixed
@@ -115,6 +118,7 @@ function* measureOn(lock: LockToMeasure): Experiment<MeasuredLock> {
     ...(keyOutlivesLease ? ["The key itself lives longer than that"] : []),
     ...(renewal === undefined ? [] : [RENEWAL_TEXTS[renewal].slice(0, -1)]),
     ...(hasEvent(survey, "deadline-slides") ? [SLIDING_DEADLINE.slice(0, -1)] : []),
+    ...(longHold !== undefined && renewal === "none" ? lateCommandTexts(longHold) : []),
     ...(isScaled ? [`The lab scales its pauses and outages to a TTL of ${blockedText(leaseMs)}`] : []),
   ];
   return {
@@ -253,14 +257,34 @@ function planOf(
   return plan;
 }
 
-function* measuringRenewal(
+/** A run in which W1 works for longer than its lease. There is none if real servers would take too long. */
+function* holdingPastLease(
   lock: LockToMeasure,
   survey: CompletedRun,
   leaseMs: number,
-): Experiment<Renewal | undefined> {
+): Experiment<CompletedRun | undefined> {
   const isSurveyed = leaseMs <= 1.05 * TTLS_MS[0];
   if (!isSurveyed && (leaseMs === Infinity || !lock.backend.isDeterministic)) return undefined;
-  const run = isSurveyed ? survey : yield* outlast(lock, leaseMs);
+  return isSurveyed ? survey : yield* outlast(lock, leaseMs);
+}
+
+/** A timer whose interval is the TTL comes too late to renew. But a timer that releases looks the same, so this is only a note. */
+function lateCommandTexts(run: CompletedRun): readonly string[] {
+  const [hold] = holdsOf(run);
+  const expiredMs = Math.min(...keysOf(run, hold).map(({ toMs }) => toMs));
+  const leftMs = (hold?.actual.at(-1)?.to.atMs ?? 0) - run.header.nodeStampUncertaintyMs;
+  const isLate = eventsOf(run, "command-run").some(
+    ({ worker, atMs, isRead }) =>
+      worker === hold?.worker && isRead !== true && expiredMs < atMs && atMs < leftMs,
+  );
+  return isLate
+    ? [
+        "It sent a command just after its key had expired. If that is meant to renew the key, send it after a third of the TTL",
+      ]
+    : [];
+}
+
+function renewalShownBy(run: CompletedRun, lock: LockToMeasure): Renewal | undefined {
   const [, rival] = eventsOf(run, "acquire-granted");
   const release = eventsOf(run, "release-invoked").find(({ worker }) => worker === "W1");
   if (release === undefined) return undefined;

@@ -10,6 +10,7 @@
  */
 import { z } from "zod";
 import { renewalIn } from "../evidence/leases/self-renewals.ts";
+import { unloadedScripts } from "../evidence/lost-scripts.ts";
 import type { CheckerId } from "../model/checker-name.ts";
 import { splitsVote } from "../model/faults/fault.ts";
 import { situationOf, SITUATIONS } from "../model/faults/situations.ts";
@@ -62,7 +63,12 @@ export function exposureOf(judged: JudgedRun): Exposure {
     if (situation === undefined) continue;
     const counts = (situations[situation] ??= { met: 0, harmed: 0 });
     counts.met += 1;
-    counts.harmed += Number(blamed.has(meeting) && !isSaved);
+    // Flushed scripts harm only a lock that does not send them again, whether or not any work overlaps.
+    const isHarmed =
+      situation === "lost-scripts"
+        ? unloadedScripts(run.history).length > 0
+        : blamed.has(meeting) && !isSaved;
+    counts.harmed += Number(isHarmed);
   }
   const late = evidenceOf(run, "actual").flatMap((overlap) => lateHolderIn(overlap, run.history) ?? []);
   const renewal = renewalIn(run.history);

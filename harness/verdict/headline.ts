@@ -35,6 +35,8 @@ const HARMS: Readonly<Partial<Record<string, string>>> = {
   "unexpiring-key": "A key never expires",
   "wrong-expiry": "A key has the wrong expiry",
   "missing-release": "A key was not released",
+  "scriptless-release": "A key was not released",
+  "missing-undo": "A failed acquire left its key",
   "no-recovery": "The lock stayed blocked",
   "hung-call": "A call was still open when the run ended",
   "aborted-run": "A process crashed or did not stop",

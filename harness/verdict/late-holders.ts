@@ -28,5 +28,7 @@ export function lateHolderIn(overlap: Evidence, history: History): LateHolder | 
     .filter(({ faultKind }) => faultKind === "errors")
     .map(({ atMs, forMs = Infinity }) => ({ fromMs: atMs, toMs: atMs + forMs }));
   if ([...outagesFor(history, worker), ...errors].some(isInLastTtl)) return "cut-off";
-  return eventsOf(history, "fault-applied").some(({ atMs }) => atMs <= endMs) ? "other" : "undisturbed";
+  return eventsOf(history, "fault-applied").some(({ atMs }) => atMs <= overlap.fromMs)
+    ? "other"
+    : "undisturbed";
 }

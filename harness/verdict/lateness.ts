@@ -107,6 +107,15 @@ export function latenessOf(evidence: Evidence, { history, plan }: KnownRun): rea
     case "lease-overlap":
     case "unprotected-lease":
       return holds.flatMap((hold) => lateReport(hold, evidence, history));
+    case "unbacked-lease":
+      // A stalled process cannot abort its signal.
+      return holds
+        .filter(({ grant }) => grant.deadlineMs === null)
+        .map(({ worker }) => {
+          const { fromMs, toMs } = evidence;
+          const graceMs = history.header.schedulingGraceMs;
+          return { worker, fromMs: fromMs - graceMs, toMs, byMs: toMs - fromMs - graceMs };
+        });
     default:
       return [];
   }

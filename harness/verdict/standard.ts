@@ -5,6 +5,7 @@
  * schedule lists what its lock promises instead. `--fail-on` overrides both, and decides by severity alone.
  */
 import type { CheckerId } from "../model/checker-name.ts";
+import { isTestOf } from "../model/faults/fault.ts";
 import { eventsOf, hasEvent } from "../model/history/events-of.ts";
 import { type History, hasCalls } from "../model/history/history.ts";
 import { firstOutside } from "../model/plan/envelope.ts";
@@ -61,6 +62,9 @@ export function standardFor(checker: CheckerId, terms: Terms): Standard {
       // A chaos run stops when it finds a key that never expires. Its other faults were never tried, so it must not
       // pass.
       if (code === "unexpiring-key" && !hasCalls(history.header)) return true;
+      // The lab has deleted the lock's key, and whatever else that key stored. So it judges only what the holder claims.
+      if (isTestOf("lost-key", plan))
+        return severity === "bug" && (checker === "declared" || checker === "danger");
       if (failOn !== undefined) return isAtLeast(severity, failOn);
       if (stated !== undefined || plan?.promises === undefined) return expected === "valid";
       return breaksPromise(checker, severity, { history, plan });

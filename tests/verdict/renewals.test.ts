@@ -36,7 +36,9 @@ test.each([
   ["long-timeout", []],
   ["no-timeout", ["unbounded-wait"]],
 ])("only a lock without a timeout is told to add one (%s)", (lock, codes) => {
-  const { plan } = safeguardProbes({ strategy: moduleOf(lock), seed: "1" }).at(-1)!;
+  const { plan } = safeguardProbes({ strategy: moduleOf(lock), seed: "1" }).find((probe) =>
+    probe.codes.includes("unbounded-wait"),
+  )!;
   const { causes } = checkSchedule(plan, "safeguard");
 
   expect(causes.filter(({ isProven }) => isProven).map(({ code }) => code)).toEqual(codes);

@@ -29,12 +29,23 @@ export function renewalIn(history: History): Renewal | undefined {
 
 /** Whether the holder wrote to a quorum again during its lease, although its caller never extended it. */
 function renewedItself(history: History, hold: Hold): boolean {
-  const { id, worker, resource, votes, granted, believedUntil } = hold;
-  if (votes !== undefined || eventsOf(history, "extend-invoked").some((call) => call.hold === id))
+  if (hold.votes !== undefined || eventsOf(history, "extend-invoked").some((call) => call.hold === hold.id))
     return false;
-  const { quorum, nodeStampUncertaintyMs: marginMs } = history.header;
-  const writes = eventsAmong(history, ["key-set", "key-raised", "key-changed"])
-    .filter((write) => write.by?.worker === worker && write.resource === resource)
-    .filter(({ atMs }) => granted.atMs + marginMs < atMs && atMs < believedUntil.atMs - marginMs);
+  const { quorum, nodeStampUncertaintyMs } = history.header;
+  const writes = holderWrites(history, hold).filter(
+    ({ atMs }) => atMs < hold.believedUntil.atMs - nodeStampUncertaintyMs,
+  );
   return new Set(writes.map(({ node }) => node)).size >= quorum;
+}
+
+/** What the holder's process wrote to the lock's keys between the grant and the release. */
+export function holderWrites(
+  history: History,
+  { id, worker, resource, granted }: Hold,
+): readonly EventOf<"key-set" | "key-raised" | "key-changed">[] {
+  const marginMs = history.header.nodeStampUncertaintyMs;
+  const releasedMs = eventsOf(history, "release-invoked").find(({ hold }) => hold === id)?.atMs ?? Infinity;
+  return eventsAmong(history, ["key-set", "key-raised", "key-changed"])
+    .filter((write) => write.by?.worker === worker && write.resource === resource)
+    .filter(({ atMs }) => granted.atMs + marginMs < atMs && atMs < releasedMs - marginMs);
 }

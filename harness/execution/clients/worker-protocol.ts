@@ -66,6 +66,8 @@ export interface WorkerInit {
   readonly readOnlyVariables?: readonly string[] | undefined;
   /** A simulated worker needs to connect, but has no cold code to warm up. */
   readonly isSimulated?: boolean;
+  /** The run tests the first call of this simulated worker's lock. */
+  readonly skipsWarmUp?: boolean;
   /** Whether the lock has so far used a server outside the lab, where it could change the user's data. */
   readonly mayWriteElsewhere?: () => Promise<boolean>;
   /** Random names, if the lock has tried to write outside the lab in an earlier run. */

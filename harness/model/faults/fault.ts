@@ -113,3 +113,9 @@ export const splitsVote = (
   id: string,
   plan: { readonly faults: readonly PlannedFault[] } | undefined,
 ): boolean => plan?.faults.some((planned) => planned.id === id && planned.splitsVote) === true;
+
+/** Whether the search made this plan to test that step of a lock. */
+export const isTestOf = (
+  step: NonNullable<PlannedFault["tests"]>,
+  plan: { readonly faults: readonly PlannedFault[] } | undefined,
+): boolean => plan?.faults.some(({ tests }) => tests === step) === true;

@@ -12,6 +12,8 @@ import type { Allowance } from "./allowance.ts";
 /** The first fault that lies outside; `undefined` for a schedule within the envelope. */
 export function firstOutside(plan: RunPlan, allow: readonly Allowance[]): PlannedFault | undefined {
   return plan.faults.find((planned) => {
+    // Such a fault is never a reason to fail a lock, so it needs no allowance.
+    if (planned.tests === "lost-key") return false;
     const needed = assumptionBrokenBy(planned, plan);
     return needed !== undefined && !allow.includes(needed);
   });

@@ -424,6 +424,13 @@ const plannedFault = strictObject({
   fault: FAULT_SCHEMA,
   /** The kit added this delay to split a vote. Reports do not show it among the faults of the test. */
   splitsVote: z.literal(true).optional(),
+  /**
+   * The search added this fault to test one step of a user's lock.
+   * - `first-call`: the simulated worker whose event triggers the fault has no warm-up.
+   * - `lost-key`: the fault breaks an assumption on purpose, so only a bug fails the run.
+   * - `undo`: the fault delays only replies, so a failed acquire can delete its key.
+   */
+  tests: z.enum(["first-call", "lost-key", "undo"]).optional(),
 });
 
 const CALLERS_MAX = 120;

@@ -14,7 +14,7 @@ import { lastingFaults, relevantFaults } from "../../verdict/relevant-faults.ts"
 import { isForeignLock } from "../../model/locks/libraries.ts";
 import { withPromises } from "../../model/locks/lock-promises.ts";
 import type { CheckerId } from "../../model/checker-name.ts";
-import type { FaultKind } from "../../model/faults/fault.ts";
+import { type FaultKind, isTestOf } from "../../model/faults/fault.ts";
 import { eventsOf, hasEvent } from "../../model/history/events-of.ts";
 import type { History } from "../../model/history/history.ts";
 import type { RunPlan } from "../../model/plan/run-plan.ts";
@@ -82,6 +82,8 @@ function findingsOf(evaluation: Evaluation, history: History, plan: RunPlan): Fi
   const isVacuous = stallDoubt !== undefined || lacksCoverage(evaluation);
   const violation = decisiveViolation(checkers);
   if (violation === undefined) {
+    // Whatever else this run shows follows from the lab's own deletion.
+    if (isTestOf("lost-key", plan)) return { finding: undefined, causes: [], isVacuous, evaluation };
     const allowed = failOn === undefined ? [] : evidenceKinds({ checkers });
     const decided = checkers.filter(({ checker }) => setAside.every((one) => one.checker !== checker));
     const [doubt] = [...leadsOf(history), ...undecided(decided, history)];

@@ -1,6 +1,6 @@
 /** Explores a block of schedule indices and counts its coverage. Deterministic. */
 import { isForeignLock } from "../../model/locks/libraries.ts";
-import type { FaultKind } from "../../model/faults/fault.ts";
+import { type FaultKind, isTestOf } from "../../model/faults/fault.ts";
 import { isDetail } from "../../model/history/event.ts";
 import { eventsOf } from "../../model/history/events-of.ts";
 import type { Severity } from "../../model/severity.ts";
@@ -164,10 +164,10 @@ export function tallyOf(
   };
 }
 
-/** A schedule without contention has tested nothing. */
+/** A schedule without contention has tested nothing. Nor does a lock survive a lost key because no rival asked. */
 export function scheduleExposure({ history, plan, evaluation, isVacuous }: CheckedSchedule): Exposure {
   const exposure = exposureOf({ history, plan, checkers: evaluation.checkers });
-  return isVacuous ? { ...exposure, situations: {} } : exposure;
+  return isVacuous || isTestOf("lost-key", plan) ? { ...exposure, situations: {} } : exposure;
 }
 
 /** Sums two tallies, keeping the lower failing index. */

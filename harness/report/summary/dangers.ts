@@ -1,7 +1,7 @@
 /** The row "Still open" of a summary: what can break a lock that has passed, and why that is not its bug. */
 import { type Situation, SITUATION_NAMES, SITUATIONS } from "../../model/faults/situations.ts";
 import { groupBy } from "../../model/group-by.ts";
-import type { Renewal } from "../../model/locks/renewal.ts";
+import { isRenewing, type Renewal } from "../../model/locks/renewal.ts";
 import type { Severity } from "../../model/severity.ts";
 import type { CauseCode } from "../../verdict/causes/cause-table.ts";
 import type { Exposure } from "../../verdict/exposure.ts";
@@ -23,6 +23,9 @@ export const OUTLASTED: Danger = { code: "outlasted", severity: "limit", cause: 
 /** The fault `delete-key`, which has no cause of its own. */
 export const KEY_DELETED: Danger = { code: "key-deleted", severity: "limit", cause: "" };
 
+/** The lock renews itself, but let the lease of an undisturbed holder end. It may limit each hold on purpose. */
+export const RENEWALS_STOPPED: Danger = { code: "stopped-renewal", severity: "safeguard", cause: "" };
+
 type Code = CauseCode | "outlasted" | "long-work" | "key-deleted" | "ignored-signal" | "slow-acquire";
 type Wording = Readonly<Partial<Record<Code, string>>>;
 
@@ -34,15 +37,17 @@ export function lateHoldersOf(
   renewal: Renewal | undefined,
   exposure: Exposure | undefined,
 ): readonly Danger[] {
-  if (renewal !== "silent" && renewal !== "reported") return [OUTLASTED];
-  const hasStopped = exposure?.lateHolders?.["undisturbed"] !== undefined;
-  return ["paused", "cut-off", ...(hasStopped ? ["undisturbed"] : [])].map((why) => lateHolder(why, renewal));
+  if (!isRenewing(renewal)) return [OUTLASTED];
+  const stopped = exposure?.lateHolders?.["undisturbed"] === undefined ? [] : [RENEWALS_STOPPED];
+  if (renewal === "hidden") return [OUTLASTED, ...stopped];
+  return [lateHolder("paused", renewal), lateHolder("cut-off", renewal), ...stopped];
 }
 
 /** @param why what had happened to the holder (verdict/late-holders.ts). */
 export function lateHolder(why: string, renewal: Renewal | undefined): Danger {
   const danger = (code: Code): Danger => ({ ...OUTLASTED, code });
   if (why === "paused") return danger("holder-paused");
+  if (why === "undisturbed" && isRenewing(renewal)) return RENEWALS_STOPPED;
   if (renewal === "reported") return danger("ignored-signal");
   return danger(why === "cut-off" && renewal === "silent" ? "holder-cut-off" : "long-work");
 }
@@ -91,6 +96,7 @@ const LATE_HOLDERS: Wording = {
 };
 
 const LOST_LOCKS: Wording = {
+  "stopped-renewal": "the renewals stop during the work, as they did without any fault",
   "restarted-empty": "a restart loses a held key",
   failover: "a failover loses the key",
   "key-removed": "Redis evicts or flushes the key",

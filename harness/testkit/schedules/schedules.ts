@@ -20,6 +20,7 @@ import {
 import { smallerSchedules } from "../../modes/explore/shrinking/shrink-schedule.ts";
 import { UsageError } from "../../model/errors.ts";
 import type { Trigger } from "../../model/faults/trigger.ts";
+import { isTestOf } from "../../model/faults/fault.ts";
 import type { RunPlan } from "../../model/plan/run-plan.ts";
 import { NODE_COUNT_MAX } from "../../model/plan/settings-schema.ts";
 import { assertSimulated } from "../../execution/systems/registry.ts";
@@ -114,6 +115,8 @@ class ForeignSchedules extends Schedules {
   }
 
   #isFair(plan: RunPlan): boolean {
+    // A property may assert mutual exclusion, which no lock keeps after its keys are deleted.
+    if (isTestOf("lost-key", plan)) return false;
     return this.generation.allow.length > 0 || !needsSafeguard(plan);
   }
 

@@ -21,12 +21,15 @@ import { changeOf, endingOf, isKeyEvent } from "../../evidence/keys/key-change.t
 import { writesOf } from "../../evidence/keys/natural-expiry.ts";
 import { knownOf } from "../../evidence/known.ts";
 import { type Hold, holdsByValue } from "../../evidence/leases/holds.ts";
+import { renewalIn } from "../../evidence/leases/self-renewals.ts";
+import { isTestOf } from "../../model/faults/fault.ts";
 import { eventsAmong, eventsOf } from "../../model/history/events-of.ts";
 import type { History } from "../../model/history/history.ts";
 import type { Allowance } from "../../model/plan/allowance.ts";
 import type { LockPromise } from "../../model/plan/promises.ts";
 import { type Severity, worstOf } from "../../model/severity.ts";
 import { type Evidence, formatMs } from "../checker.ts";
+import { lateHolderIn } from "../late-holders.ts";
 import { findDangers } from "../redis/danger.ts";
 import { neverReleases } from "../redis/hygiene.ts";
 import * as claims from "./claims.ts";
@@ -41,6 +44,7 @@ import * as seen from "./rules/observations.ts";
 import * as overrun from "./rules/overrun.ts";
 import {
   bugIfPromised,
+  lacksDeadline,
   limitUnder,
   lostDataUnder,
   lostServerUnder,
@@ -49,7 +53,7 @@ import {
   type Rating,
   withGoodClock,
 } from "./ratings.ts";
-import { lingeringRenewal, stoppedRenewal } from "./rules/renewals.ts";
+import { ignoredRefusal, lingeringRenewal, stoppedRenewal } from "./rules/renewals.ts";
 import { renewalMistake } from "./rules/renewed-deadlines.ts";
 import * as section from "../service/section-facts.ts";
 import { callMistake } from "./rules/unsupported-calls.ts";
@@ -290,7 +294,7 @@ const ROWS = {
   },
   "stopped-renewal": {
     meaning:
-      "The lock renews itself, but lets a key expire when its process uses a second resource, or when a minority of the nodes fails.",
+      "The lock renews itself, but lets a key expire after a long wait, when its process uses a second resource, or when a minority of the nodes fails.",
     fix: "Give each lease its own renewal timer and owner value, and keep renewing for as long as a majority of the nodes confirms",
     evidence: stoppedRenewal,
   },
@@ -320,6 +324,7 @@ const ROWS = {
     },
     evidence: ({ code, sentence, seqs, events: [key], holds: [hold] }, { history }) => {
       if (key?.kind === "job-threw-at-once") return { cause: sentence, seqs, fix: seen.CALL_IN_TRY };
+      if (code === "scriptless-release") return { cause: sentence, seqs, fix: seen.FALL_BACK_TO_EVAL };
       if (code === "missing-release") return { cause: sentence, seqs, ...seen.releaseFix(history, hold?.id) };
       if (code !== "leftover-key" || key?.kind !== "key-found" || !holdsByValue(history).has(key.value))
         return undefined;
@@ -366,6 +371,7 @@ const ROWS = {
       of: ofMinority,
     },
     leadsTo: OF_LONG_LEASES,
+    evidence: (evidence, run) => !evidence.holds.some(lacksDeadline) && ignoredRefusal(evidence, run),
     loss: (loss, run) => renewalMistake("minority", loss, run),
     minority: (minority, run) => callMistake("unsupported", minority, run),
   },
@@ -407,6 +413,10 @@ const ROWS = {
         events.some(({ kind }) => kind === "acquire-granted") ? "bug" : "safeguard",
       ),
     },
+    evidence: (evidence, run) =>
+      evidence.code === "unbacked-lease" &&
+      evidence.holds.some(lacksDeadline) &&
+      (ignoredRefusal(evidence, run) ?? evidence.sentence),
     loss: overrun.unnoticedExpiry,
     lapse: (lapse) =>
       section.isCutOff(lapse) &&
@@ -449,7 +459,14 @@ const ROWS = {
       of: withGoodClock(),
     },
     explains: ["unprotected-lease"],
+    evidence: ({ code, sentence }) => code === "unbacked-lease" && sentence,
     loss: (loss, run) => overrun.overclaim(loss, run) ?? renewalMistake("overclaim", loss, run),
+  },
+  "cached-error": {
+    meaning: "One command failed, and the process keeps that error. It never locks again.",
+    fix: "Do not keep a rejected promise, such as that of SCRIPT LOAD or of a connection. Clear it in a catch, so that the next call tries again",
+    explains: ["no-recovery"],
+    evidence: seen.cachedError,
   },
   "undecided-vote": {
     meaning: "Every node has answered and the votes are split, but the call never returns.",
@@ -818,16 +835,23 @@ const ofWrite: Rating<Symptom> = (symptom, run) => {
 export const SYMPTOMS: Readonly<Partial<Record<string, SymptomRow>>> = {
   "lease-overlap": OF_LEASES,
   "unprotected-lease": OF_LEASES,
-  "no-quorum": OF_LEASES,
+  "no-quorum": {
+    // A deleted key explains an unprotected lease, but not an extension that succeeded without that key.
+    severity: (symptom, run) => (isTestOf("lost-key", run.plan) ? "bug" : OF_LEASES.severity(symptom, run)),
+  },
   "late-grant": { severity: ofLateGrant },
   "section-overlap": {
     // If a worker released the lock before the overlap began and went on working, that is its own bug. Otherwise the
     // overlap is as severe as whatever left the leases unprotected. If they were protected, a holder outlived its
-    // lease, which no lock can prevent.
-    severity: ({ holds, fromMs, ofLeases }) =>
-      holds.some(({ ending, believedUntil }) => ending === "released" && believedUntil.atMs <= fromMs)
-        ? "bug"
-        : (ofLeases() ?? "limit"),
+    // lease, which no lock can prevent. But a lock that renews itself could have kept an undisturbed holder's lease.
+    severity: (overlap, { history }) => {
+      const { holds, fromMs, ofLeases } = overlap;
+      if (holds.some(({ ending, believedUntil }) => ending === "released" && believedUntil.atMs <= fromMs))
+        return "bug";
+      const hasStoppedRenewing =
+        lateHolderIn(overlap, history) === "undisturbed" && renewalIn(history) !== undefined;
+      return ofLeases() ?? (hasStoppedRenewing ? "safeguard" : "limit");
+    },
   },
   "stale-write": {
     severity: ofWrite,
@@ -843,6 +867,8 @@ export const SYMPTOMS: Readonly<Partial<Record<string, SymptomRow>>> = {
   "overwritten-key": { severity: ofChange },
   "early-delete": { severity: ofChange },
   "leftover-key": broken("cleanup"),
+  "missing-undo": broken("cleanup"),
+  "scriptless-release": broken("cleanup"),
   "reused-value": broken("cleanup"),
   "late-call": { ...broken("time-limits"), fix: seen.lateCallFix },
   "slow-acquire": broken("time-limits"),

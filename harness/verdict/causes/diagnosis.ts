@@ -92,7 +92,7 @@ function callCauses(run: KnownRun): readonly Found[] {
 
 function keyCauses(run: KnownRun): readonly Found[] {
   const { history, plan } = run;
-  const hygiene = evidenceOf(ALL_CHECKERS.hygiene, history);
+  const hygiene = evidenceOf(ALL_CHECKERS.hygiene, history, plan);
   const repeated = holdsOf(history)
     .map((hold) => lostCounter(hold, run))
     .find(Boolean);
@@ -138,8 +138,8 @@ function dependsOnValue(history: History, { code, seqs }: Evidence): boolean {
   return code !== "unexpiring-key";
 }
 
-function evidenceOf(check: Checker, history: History): readonly Evidence[] {
-  const verdict = check(history, { contention: false, events: [] });
+function evidenceOf(check: Checker, history: History, plan?: RunPlan): readonly Evidence[] {
+  const verdict = check(history, { contention: false, events: [] }, plan);
   return verdict.kind === "invalid" ? verdict.evidence : [];
 }
 

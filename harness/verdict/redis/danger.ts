@@ -29,7 +29,8 @@ import type { SpanMs } from "../../evidence/moment.ts";
 import { eventsOf, hasEvent } from "../../model/history/events-of.ts";
 import { explainLostSupport } from "./lost-support.ts";
 import { findGrantsByHalf, findUnsupportedGrants } from "./observed-grants.ts";
-import { findStoppedRenewals } from "./stopped-renewals.ts";
+import { findStoppedRenewals, findUnrenewedHolds } from "./stopped-renewals.ts";
+import { findUnbackedLeases } from "./unbacked-leases.ts";
 import {
   heldThroughoutCount,
   type HoldSupport,
@@ -56,6 +57,8 @@ export function checkDanger(history: History): Verdict {
     ...findUnsupportedGrants(history),
     ...findGrantsByHalf(history),
     ...findStoppedRenewals(history),
+    ...findUnrenewedHolds(history),
+    ...findUnbackedLeases(history),
   ];
   const [unproven] = evidence.length === 0 ? certainDangersOf(history, holds) : [];
   return unproven === undefined ? verdictFromEvidence(evidence) : unprovenDanger(unproven);

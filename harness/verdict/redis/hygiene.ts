@@ -26,6 +26,7 @@ import {
   unknownCommandText,
 } from "../../evidence/keys/key-change.ts";
 import type { RunPlan } from "../../model/plan/run-plan.ts";
+import { findMissingUndos, findScriptlessReleases } from "./abandoned-keys.ts";
 import { findDangers } from "./danger.ts";
 import { transfersOf } from "../../evidence/leases/transfers.ts";
 import { ownersOf, wasCutOff } from "../../evidence/keys/key-owners.ts";
@@ -38,6 +39,8 @@ export function checkHygiene(history: History, _demands?: unknown, plan?: RunPla
     ...findWrongUnits(history),
     ...findWrongChanges(history),
     ...findKeysOfFailedJobs(history),
+    ...findScriptlessReleases(history),
+    ...findMissingUndos(history, plan),
     ...findLeaks(history, plan),
     ...findIdleRelease(history),
   ];

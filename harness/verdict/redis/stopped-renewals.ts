@@ -1,17 +1,19 @@
 /**
  * Finds a lock that stops renewing a lease for no good reason, so that its keys expire while the holder still works.
- * The lab knows two such reasons:
+ * The lab knows three such reasons:
  * - The process uses another resource. For example, a lock keeps its renewal timer in one field. W1 takes `orders` and
  *   then `invoices`, which replaces the timer.
  * - A minority of the nodes fails. For example, a renewal awaits Promise.all, and gives up at the first error.
+ * - The renewal never starts. For example, a lock counts its wait against its lease, and takes that lease for expired.
  *
  * A lock that reports neither a deadline nor a loss may let any lease expire, and may limit its renewals. So an expiry
  * counts only if no fault had touched the holder or a quorum of its keys, and the same run shows that the lock keeps
  * such a lease alive for longer.
  */
 import type { KeyLife } from "../../evidence/keys/key-life.ts";
-import { acquiresOf, callerOf, requestOf } from "../../evidence/leases/calls.ts";
+import { acquiresOf, callerOf, callsOf, requestOf } from "../../evidence/leases/calls.ts";
 import { type Hold, holdsOf } from "../../evidence/leases/holds.ts";
+import { holderWrites } from "../../evidence/leases/self-renewals.ts";
 import { beganMs } from "../../evidence/outages.ts";
 import type { EventOf } from "../../model/history/event.ts";
 import { eventsOf } from "../../model/history/events-of.ts";
@@ -50,6 +52,60 @@ export function findStoppedRenewals(history: History): readonly Evidence[] {
     ];
     return { code: "stopped-renewal", sentence, fromMs, toMs, seqs };
   });
+}
+
+/**
+ * Finds a holder whose key was never renewed, although nothing had disturbed it. A lock may stop renewing some time after
+ * the call. So the run must show another hold that was still renewed equally long after its own call.
+ */
+export function findUnrenewedHolds(history: History): readonly Evidence[] {
+  const holds = holdsOf(history).filter(({ votes }) => votes === undefined);
+  return holds.flatMap((hold) => {
+    const request = requestOf(history, hold.grant);
+    const left = hold.actual.at(-1)?.to ?? hold.granted;
+    const keys = healthyKeys(history, hold, []);
+    const expiredMs = Math.max(...keys.map(({ toMs }) => toMs));
+    const hasExpired =
+      keys.length >= history.header.quorum && keys.every(({ end }) => end.kind === "expired");
+    if (!hasExpired || left.atMs <= expiredMs || !isUndisturbed(history, hold, expiredMs)) return [];
+    // A slow node may store the acquire's key after the grant, and that is no renewal.
+    const laterSeqs = keys.flatMap(({ seqs }) => seqs.slice(1));
+    if (holderWrites(history, hold).some(({ seq }) => laterSeqs.includes(seq))) return [];
+
+    const renewed = holds.find(
+      (one) =>
+        requestOf(history, one.grant).ttlMs === request.ttlMs &&
+        renewedForMs(history, one) >= expiredMs - request.atMs,
+    );
+    if (renewed === undefined || renewed === hold || hasStalled(history, hold)) return [];
+    const sentence =
+      `${callerOf(hold.id)} got the lock after a wait of ${formatMs(hold.granted.atMs - request.atMs)} ms, and its key was never renewed. ` +
+      `The key expired at ${formatMs(expiredMs)} ms, during the work and without any fault. ` +
+      `The lock does renew: it still renewed ${callerOf(renewed.id)}'s key ${formatMs(renewedForMs(history, renewed))} ms after ${callerOf(renewed.id)} had asked for the lock`;
+    const call = acquiresOf(history).find(({ id }) => id === hold.call);
+    const rival = holds.find(
+      ({ resource, granted }) =>
+        resource === hold.resource && expiredMs < granted.atMs && granted.atMs < left.atMs,
+    );
+    const moments = [call?.invoked ?? [], hold.granted, rival?.granted ?? left].flat();
+    const seqs = [...moments.map(({ seq }) => seq), ...keys.flatMap((key) => key.seqs)];
+    return { code: "stopped-renewal", sentence, fromMs: expiredMs, toMs: left.atMs, seqs };
+  });
+}
+
+/** How long after its call the lock last renewed this hold by itself. It is negative if the lock never did. */
+function renewedForMs(history: History, hold: Hold): number {
+  const last = holderWrites(history, hold).findLast(({ atMs }) => isUndisturbed(history, hold, atMs));
+  return (last?.atMs ?? -Infinity) - requestOf(history, hold.grant).atMs;
+}
+
+/** Whether no fault, no extension and no other caller of its process had touched the holder by this time. */
+function isUndisturbed(history: History, { id, worker }: Hold, untilMs: number): boolean {
+  const hadFault = eventsOf(history, "fault-applied").some(
+    (fault) => beganMs(fault) <= untilMs && (fault.workers.length === 0 || fault.workers.includes(worker)),
+  );
+  const calls = callsOf(history).filter((call) => call.worker === worker && call.invoked.atMs <= untilMs);
+  return !hadFault && calls.every((call) => call.kind !== "extend" && callerOf(call.id) === callerOf(id));
 }
 
 /** The lease's keys on the nodes that none of these faults has touched. A fault without nodes hits a process. */

@@ -77,6 +77,7 @@ const BOUND_NAME =
 /** @throws the lock's own error, if it cannot lock a free resource. */
 export async function warmUp(subject: Subject): Promise<WarmedUp> {
   const { keyPrefix, plan, runResources } = subject.init;
+  if (subject.init.skipsWarmUp === true) return { kind: "connected", keyLayout: undefined };
   const servers = serversOf(subject.init);
   const name = servers === "private" ? throwAwayName() : `${keyPrefix}${LAB_KEY_PREFIX}warm-up:${plan.id}`;
   const trial: Trial = { ...subject, servers, name, watched: [] };

@@ -8,7 +8,7 @@ import { UsageError } from "../../../model/errors.ts";
 import type { EventBody, NodeName } from "../../../model/history/event.ts";
 import { placeOf, storedName } from "../../../evidence/commands/key-space.ts";
 import { isGuardKey } from "../../../evidence/keys/guard-silences.ts";
-import { deniedCommandsOf } from "../../../model/plan/run-plan.ts";
+import { deniedCommandsOf, type RunPlan } from "../../../model/plan/run-plan.ts";
 import type { RandomStream } from "../../../model/random-stream.ts";
 import { resourcesOf } from "../../../model/workload/callers.ts";
 import { ProtectedResource } from "../../../model/workload/protected-resource.ts";
@@ -265,6 +265,7 @@ export class StackEnvironment implements Environment {
     const counter = members[plan.nodes.length];
     const init = {
       isSimulated: true,
+      skipsWarmUp: skipsWarmUp(worker, plan),
       onWarmUpCall: this.#healthy.watch(worker.id),
       watchedSteps: [],
       keyPrefix: "",
@@ -353,6 +354,14 @@ export class StackEnvironment implements Environment {
       server.answer({ kind: "write", resource, value: String(Math.max(0, Number(value) - lostCount)) });
     }
   }
+}
+
+/** The first worker always warms up, because that shows the lab the lock's keys. */
+function skipsWarmUp({ id }: WorkerPlan, { workers, faults }: RunPlan): boolean {
+  if (id === workers[0]?.id) return false;
+  return faults.some(
+    ({ tests, when }) => tests === "first-call" && when.kind === "after" && when.event.worker === id,
+  );
 }
 
 function memberOf({ node: { name }, ports: [port = 0], sentinels }: Endpoint): Member {

@@ -17,7 +17,7 @@ import {
   findingsIn,
   type Found,
 } from "./explore-report.ts";
-import { RENEWALS_ON_SERVERS } from "../schedules/renewal-drafts.ts";
+import { DRAFTS_ON_SERVERS } from "../schedules/targeted-schedules.ts";
 import { THOROUGH_SCHEDULES } from "./search-summary.ts";
 
 /** Unless `isVerbose`, a pass has only its summary, and a failure shows its findings alone. */
@@ -86,7 +86,7 @@ function subjectOf({ index, triesCount }: Found, { question, targeted }: Explore
   if (index >= question.schedules && triesCount === 0) return "A probe";
   const scenario = targeted?.scenarios[index];
   if (scenario === undefined) return `Schedule ${index}`;
-  return `${RENEWALS_ON_SERVERS.includes(scenario) ? "Schedule" : "Scenario"} ${scenario}`;
+  return `${DRAFTS_ON_SERVERS.includes(scenario) ? "Schedule" : "Scenario"} ${scenario}`;
 }
 
 function safeguardLines(safeguards: readonly Found[]): readonly string[] {

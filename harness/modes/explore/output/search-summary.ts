@@ -11,6 +11,7 @@ import {
   lateHoldersOf,
   openSituations,
   OUTLASTED,
+  RENEWALS_STOPPED,
   untestedRenewals,
 } from "../../../report/summary/dangers.ts";
 import {
@@ -49,6 +50,7 @@ function randomSummary(report: ExploreReport): Summary {
   const survived = situationsIn(exposure, ({ met, harmed }, name) => {
     const { defeats } = SITUATIONS[name];
     if (open.includes(name)) return false;
+    if (name === "lost-scripts") return harmed === 0;
     return defeats === undefined ? harmed < met : defeats === "lease" && harmed === 0;
   });
   return {
@@ -83,9 +85,11 @@ function openTexts(report: ExploreReport): readonly string[] {
   const overlapCount = tally.exposure?.overlapCount ?? 0;
   // Within the assumptions, a search passes only if no two leases overlap. So each overlap has a late holder.
   const isWithin = question.allow.length === 0;
+  const hasStopped = dangersOf(report).includes(RENEWALS_STOPPED);
+  const lateCount = overlapCount - (hasStopped ? (tally.exposure?.lateHolders?.["undisturbed"] ?? 0) : 0);
   const seen = (dangers: readonly Danger[]): string | undefined =>
-    dangers.some(isLateHolder) && isWithin && overlapCount > 0
-      ? `seen in ${countText(overlapCount, "schedule")}`
+    dangers.some(isLateHolder) && isWithin && lateCount > 0
+      ? `seen in ${countText(lateCount, "schedule")}`
       : undefined;
   const allowed = situationsIn(
     tally.exposure,

@@ -17,9 +17,11 @@ export interface Probe {
   readonly plan: RunPlan;
   /** The causes that show a missing safeguard. */
   readonly codes: readonly CauseCode[];
+  /** If set, a cause counts only with evidence of this code. A lock may also keep a key on purpose. */
+  readonly evidence?: string | undefined;
 }
 
-interface Outline extends Pick<Probe, "codes"> {
+interface Outline extends Pick<Probe, "codes" | "evidence"> {
   readonly name: string;
   readonly holderWorkMs: number;
   readonly faults: readonly Omit<PlannedFault, "id">[];
@@ -70,6 +72,33 @@ function outlines(nodes: readonly string[]): readonly Outline[] {
   ];
 }
 
+/** After each of these faults, the lock should delete its key. */
+function cleanUpOutlines(nodes: readonly string[]): readonly Outline[] {
+  const link = {
+    workers: ["W1"],
+    nodes,
+    direction: "reply",
+    latencyMs: 0.3 * TTL_MS,
+    forMs: TTL_MS / 2,
+  } as const;
+  return [
+    {
+      name: "timed-out-acquire",
+      codes: ["missing-undo"],
+      evidence: "missing-undo",
+      holderWorkMs: 50,
+      faults: [{ when: at(0), fault: { kind: "slow-link", ...link }, tests: "undo" }],
+    },
+    {
+      name: "flushed-scripts",
+      codes: ["missing-release"],
+      evidence: "scriptless-release",
+      holderWorkMs: 300,
+      faults: nodes.map((node) => ({ when: AFTER_GRANT, fault: { kind: "flush-scripts", node } })),
+    },
+  ];
+}
+
 export function safeguardProbes({
   strategy,
   seed,
@@ -89,24 +118,26 @@ export function safeguardProbes({
     persistence: "none",
     restartGuard: false,
   };
-  return outlines(nodes).map(({ name, codes, holderWorkMs, faults }) => {
-    const plan = withPromises({
-      version: 1,
-      scenario: "explore",
-      variant: name,
-      seed,
-      nodes,
-      strategy,
-      settings,
-      workers: [
-        planWorker("W1", settings, { startWhen: at(10), workMs: holderWorkMs }),
-        planWorker("W2", settings, { startWhen: at(TTL_MS / 4), waitMs: 2 * TTL_MS }),
-      ],
-      faults: faults.map((fault, index) => ({ id: `f${index + 1}`, ...fault })),
-      staging: [],
-      demands: { contention: true, events: [] },
-      limitMs: 5 * TTL_MS,
-    });
-    return { codes, plan: fittedToLock(plan, measured) };
-  });
+  return [...outlines(nodes), ...cleanUpOutlines(nodes)].map(
+    ({ name, codes, evidence, holderWorkMs, faults }) => {
+      const plan = withPromises({
+        version: 1,
+        scenario: "explore",
+        variant: name,
+        seed,
+        nodes,
+        strategy,
+        settings,
+        workers: [
+          planWorker("W1", settings, { startWhen: at(10), workMs: holderWorkMs }),
+          planWorker("W2", settings, { startWhen: at(TTL_MS / 4), waitMs: 2 * TTL_MS }),
+        ],
+        faults: faults.map((fault, index) => ({ id: `f${index + 1}`, ...fault })),
+        staging: [],
+        demands: { contention: true, events: [] },
+        limitMs: 5 * TTL_MS,
+      });
+      return { codes, evidence, plan: fittedToLock(plan, measured) };
+    },
+  );
 }

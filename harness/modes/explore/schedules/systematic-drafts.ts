@@ -21,6 +21,7 @@ import { WORKER_DEFAULTS, type WorkerPlan } from "../../../model/workload/worker
 import { FOREIGN_PATTERNS, SECOND_RESOURCE } from "../patterns/foreign-patterns.ts";
 import { after, type Draft, HOLDER, RIVAL, withPattern } from "../patterns/pattern.ts";
 import { renewalDrafts } from "./renewal-drafts.ts";
+import { stepDrafts } from "./step-drafts.ts";
 
 const TTL_MS = 1_000;
 /** A reply this late misses the node timeout, but arrives within the lease. */
@@ -83,6 +84,7 @@ type Disturbance = (nodes: readonly string[], forMs: number) => readonly Fault[]
 
 const errors: Disturbance = (nodes, forMs) =>
   nodes.map((node) => ({ kind: "errors", node, reply: "READONLY", forMs }));
+const flushedScripts: Disturbance = (nodes) => nodes.map((node) => ({ kind: "flush-scripts", node }));
 const brokenConnection: Disturbance = (nodes, forMs) => [
   { kind: "cut-link", workers: [HOLDER], nodes, how: "refuse", forMs },
 ];
@@ -149,6 +151,8 @@ export function systematicDrafts(
     // The release after an error can also come after the lease.
     { settings, workers: holderAndRival(settings, { jobThrows: true, workMs: LONG_MS }), faults: [] },
     suddenThrow(settings),
+    ...stepDrafts(nodeCount, renews).values(),
+    ...disturbed(CALLS, flushedScripts),
     ...inMinority([...CALLS, ...SECOND_COMMANDS, QUICK_RETURN, AFTER_ERROR], errors),
     ...LINK_FAULTS.flatMap((disturb) => inMinority(CALLS, disturb)),
   ];

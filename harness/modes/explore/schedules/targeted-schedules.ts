@@ -11,10 +11,11 @@ import { DEFAULT_SETTINGS, type LabSettings } from "../../../model/plan/lab-sett
 import { longestLifetimeMs, type RunPlan } from "../../../model/plan/run-plan.ts";
 import type { Scenario } from "../../../model/plan/scenario.ts";
 import { listRuns } from "../../../runner/run-list.ts";
-import { HOLDER } from "../patterns/pattern.ts";
+import { type Draft, HOLDER } from "../patterns/pattern.ts";
 import { type GeneratorOptions, planFrom } from "./generate-schedule.ts";
 import { renewalDrafts, RENEWALS_ON_SERVERS } from "./renewal-drafts.ts";
 import { fittedToLock } from "./scale-schedule.ts";
+import { stepDrafts, STEPS_ON_SERVERS } from "./step-drafts.ts";
 
 /** Each breaks one assumption of Redlock, so it runs only if `allow` lifts that assumption. */
 const BEYOND = [
@@ -56,21 +57,39 @@ export function targetedSchedules(catalogue: Catalogue, options: GeneratorOption
     const common = plansOf(ESSENTIAL);
     if (common.length === 0) continue;
     const essential = [...common, ...renewalSchedules(catalogue.backend, { ...options, nodeCount })];
-    return { plans: [...essential, ...plansOf(RARER_BUGS)], essentialCount: essential.length };
+    const steps = stepSchedules(catalogue.backend, { ...options, nodeCount });
+    return { plans: [...essential, ...steps, ...plansOf(RARER_BUGS)], essentialCount: essential.length };
   }
   return { plans: [], essentialCount: 0 };
 }
 
+type SizedOptions = GeneratorOptions & { readonly nodeCount: number };
+
+/** The measurement does not wait for a long lease, so such a lock may renew too. */
+const mayRenew = ({ renewal, leaseMs }: GeneratorOptions): boolean =>
+  renewal === undefined ? leaseMs !== undefined : renewal !== "none";
+
 /** The catalogue's scenarios of renewal call `extend`, so a lock that renews itself needs schedules of its own. */
-function renewalSchedules(
+function renewalSchedules(backend: Backend, options: SizedOptions): readonly RunPlan[] {
+  return mayRenew(options) ? plansFrom(renewalDrafts(options.nodeCount), backend, options) : [];
+}
+
+function stepSchedules(backend: Backend, options: SizedOptions): readonly RunPlan[] {
+  if (!isForeignLock(options.strategy)) return [];
+  return plansFrom(stepDrafts(options.nodeCount, mayRenew(options)), backend, options);
+}
+
+/** The names of the fixed schedules that are no scenarios. */
+export const DRAFTS_ON_SERVERS = [...RENEWALS_ON_SERVERS, ...STEPS_ON_SERVERS];
+
+function plansFrom(
+  drafts: ReadonlyMap<string, Draft>,
   backend: Backend,
-  options: GeneratorOptions & { readonly nodeCount: number },
+  options: GeneratorOptions,
 ): readonly RunPlan[] {
-  const { renewal, leaseMs, nodeCount, seed, faultsMax } = options;
-  // The measurement does not wait for a long lease, so such a lock may renew too.
-  if (renewal === undefined ? leaseMs === undefined : renewal === "none") return [];
-  return [...renewalDrafts(nodeCount)]
-    .filter(([name, { faults }]) => RENEWALS_ON_SERVERS.includes(name) && faults.length <= faultsMax)
+  const { seed, faultsMax } = options;
+  return [...drafts]
+    .filter(([name, { faults }]) => DRAFTS_ON_SERVERS.includes(name) && faults.length <= faultsMax)
     .map(([variant, draft]) => {
       const staging = draft.faults.slice(-1).map(({ id }) => inOrder(granted(HOLDER), applied(id)));
       return fittedToLock(
@@ -89,11 +108,7 @@ function nodeCountsOf({ nodeCount, nodeCounts }: GeneratorOptions): readonly num
   );
 }
 
-function scheduleOf(
-  name: string,
-  catalogue: Catalogue,
-  options: GeneratorOptions & { readonly nodeCount: number },
-): RunPlan | undefined {
+function scheduleOf(name: string, catalogue: Catalogue, options: SizedOptions): RunPlan | undefined {
   const { strategy, allow, faultsMax, nodeCount, leaseMs, keyOutlivesLease } = options;
   const planWith = (settings: Partial<LabSettings>): RunPlan | undefined =>
     planOf(name, catalogue, { ...options, overrides: { nodeCount, ...settings } });

@@ -8,6 +8,7 @@ import { historyDigest } from "../../../model/history/digest.ts";
 import { isAtLeast } from "../../../model/severity.ts";
 import { withoutSymptoms, worstFirst } from "../../../verdict/causes/cause.ts";
 import { addExposures, type Exposure } from "../../../verdict/exposure.ts";
+import { violationsOf } from "../../../verdict/violations.ts";
 import {
   type ExploreParameters,
   type ExploreReport,
@@ -87,9 +88,11 @@ async function probeSafeguards(
   const probes = await allEnded(
     safeguardProbes(question).map(async (one) => ({ ...one, checked: await probe(one.plan) })),
   );
-  for (const [place, { plan, codes, checked }] of probes.entries()) {
+  for (const [place, { plan, codes, evidence, checked }] of probes.entries()) {
     const finding = checked?.finding;
     if (checked === undefined || finding === undefined) continue;
+    const seen = violationsOf(checked.evaluation).flatMap((violation) => violation.evidence);
+    if (evidence !== undefined && !seen.some(({ code }) => code === evidence)) continue;
     for (const code of codes) {
       const shown = describeFailure({ plan, checked, triesCount: 0 }, finding, {
         allow: [],

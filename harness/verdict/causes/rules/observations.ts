@@ -11,7 +11,8 @@ import { delaysFor } from "../../../evidence/outages.ts";
 import { retriesOf, retriesRenewal } from "../../../evidence/retries.ts";
 import { refusersOf, roundOf, roundsIn, roundsOf, sentAtMs } from "../../../evidence/rounds.ts";
 import { type Answered, type FailureKind, failureOf } from "../../../model/history/event.ts";
-import { eventsOf } from "../../../model/history/events-of.ts";
+import { ERROR_REPLIES } from "../../../model/plan/plan-schema.ts";
+import { eventsAmong, eventsOf } from "../../../model/history/events-of.ts";
 import type { History } from "../../../model/history/history.ts";
 import { jobStep } from "../../redis/failed-jobs.ts";
 import { isFenced, type KnownRun } from "../claims.ts";
@@ -72,9 +73,10 @@ export function sharedOwner(
 
 /** A key that no caller was granted. It is blamed on a failed attempt unless the history shows another sender. */
 export function leftoverAttempt(
-  { code, events: [key] }: Facts["evidence"],
+  { code, sentence, events: [key] }: Facts["evidence"],
   { history }: KnownRun,
 ): string | false {
+  if (code === "missing-undo") return sentence;
   if (code !== "leftover-key" || key?.kind !== "key-found") return false;
   const life = livesOf(history, key.value).findLast(({ node }) => node === key.node);
   const [set] = life === undefined ? [] : writesOf(history, life);
@@ -92,6 +94,8 @@ export function skipsRelease(history: History, hold: string | undefined): boolea
   return roundsIn(history, call).every(({ commands }) => sentAtMs(commands[0]) < thrown.atMs);
 }
 
+export const FALL_BACK_TO_EVAL = "Fall back to EVAL if EVALSHA answers NOSCRIPT";
+
 export const CALL_IN_TRY =
   "Call the job inside a `try`, and release in its `finally` block: `try { return await fn(); } finally { await release(); }`. If `fn` itself throws, `fn().finally(release)` never releases";
 
@@ -105,7 +109,7 @@ export function releaseFix(history: History, hold: string | undefined): Pick<Obs
     };
   const commands = roundsIn(history, call).flatMap((round) => round.commands);
   if (commands.length === 0) return { fix: "Send the release for the key that acquire set, and await it" };
-  if (commands.at(-1)?.error === "NOSCRIPT") return { fix: "Fall back to EVAL if EVALSHA answers NOSCRIPT" };
+  if (commands.at(-1)?.error === "NOSCRIPT") return { fix: FALL_BACK_TO_EVAL };
   if (history.header.nodes.some((node) => commands.every((command) => command.node !== node)))
     return { fix: "Send the release to every node, also to those that did not confirm the acquire" };
   // The release found the key and sent no write, or its conditional delete was refused.
@@ -137,6 +141,25 @@ export function orphanRenewal(evidence: Facts["evidence"], { history }: KnownRun
     return { cause, seqs: [set.seq, last.seq, ...evidence.seqs] };
   }
   return undefined;
+}
+
+/** A process that no longer acquires, sends nothing, and throws the very error of a call that failed long before. */
+export function cachedError({ code, seqs }: Facts["evidence"], { history }: KnownRun): Observed | undefined {
+  const call = callsOf(history).find(({ invoked }) => invoked.seq === seqs[0]);
+  if (code !== "no-recovery" || call === undefined || roundsOf(history)[0]?.commands[0].calls === undefined)
+    return undefined;
+  const sent = eventsAmong(history, ["command-run", "side-command-run"]).filter(
+    ({ worker }) => worker === call.worker,
+  );
+  const errors = eventsOf(history, "lock-threw").filter(({ worker }) => worker === call.worker);
+  const last = errors.find(({ seq }) => seq > call.invoked.seq);
+  const first = errors.find(({ seq, error }) => seq < call.invoked.seq && error === last?.error);
+  if (first === undefined || sent.some(({ seq }) => seq > call.invoked.seq)) return undefined;
+  if (!ERROR_REPLIES.some((reply) => first.error.includes(reply))) return undefined;
+  return {
+    cause: `${first.caller}'s ${first.method} failed with "${first.error}". Long after that fault, its process still throws this error, without sending a command`,
+    seqs,
+  };
 }
 
 /** A call that never returned, although every node had answered its last command and no fault held up a reply. */

@@ -5,7 +5,7 @@ import { keysOf } from "../../../evidence/keys/key-lives.ts";
 import { writesOf } from "../../../evidence/keys/natural-expiry.ts";
 import { type Call, callerOf, callsOf } from "../../../evidence/leases/calls.ts";
 import { holdsById } from "../../../evidence/leases/holds.ts";
-import { roundsIn } from "../../../evidence/rounds.ts";
+import { roundsIn, roundsOf } from "../../../evidence/rounds.ts";
 import type { Answered } from "../../../model/history/event.ts";
 import { eventsOf } from "../../../model/history/events-of.ts";
 import type { History } from "../../../model/history/history.ts";
@@ -14,6 +14,7 @@ import { keysAtThrow } from "../../redis/failed-jobs.ts";
 import type { KnownRun } from "../claims.ts";
 import { blockersOf, type Facts, renewalAfterRelease } from "../facts.ts";
 import { onNodes } from "../places.ts";
+import { repliesText } from "../replies.ts";
 import { CALL_IN_TRY, type Observed, skipsRelease } from "./observations.ts";
 
 /** A key that kept a waiter out, because its holder went on renewing it after the release. */
@@ -86,10 +87,43 @@ const RENEW_EACH_LEASE =
   "Keep the renewal timer and the owner value in each lease's own handle, and not in a field that all resources share";
 const COUNT_RENEWAL_VOTES =
   "Keep renewing for as long as a majority of the nodes confirms. Count an error or a timeout as one lost vote: give each command a timeout, and use Promise.allSettled, not Promise.all";
+const RENEW_AFTER_WAIT =
+  "Start the renewal for every lease. Count the lease from just before the attempt that succeeded, and not from the first attempt. If a library does the counting, turn its retries off, and retry the whole call yourself";
 
-/** A renewal stopped under a fault of a minority, or else because the process used a second resource. */
+/** The cited events tell the three reasons of stopped-renewals.ts apart: the call, a fault of a minority, or neither. */
 export function stoppedRenewal({ code, sentence, seqs, events }: Facts["evidence"]): Observed | false {
   if (code !== "stopped-renewal") return false;
+  if (events[0]?.kind === "acquire-invoked") return { cause: sentence, seqs, fix: RENEW_AFTER_WAIT };
   const hadFault = events.some(({ kind }) => kind === "fault-applied");
   return { cause: sentence, seqs, fix: hadFault ? COUNT_RENEWAL_VOTES : RENEW_EACH_LEASE };
+}
+
+/** The keys were gone, the nodes answered a renewal, and the lock still claimed more time than its own writes allow. */
+export function ignoredRefusal(evidence: Facts["evidence"], { history }: KnownRun): Observed | undefined {
+  const {
+    code,
+    sentence,
+    seqs,
+    events,
+    holds: [hold],
+    fromMs,
+  } = evidence;
+  if (code !== "unbacked-lease" || hold === undefined) return undefined;
+  const goneMs = Math.max(...events.map(({ atMs }) => atMs));
+  const renewal = roundsOf(history)
+    .filter(
+      ({ worker, call, writes }) => worker === hold.worker && call?.kind !== "acquire" && writes.length === 0,
+    )
+    .find(
+      ({ commands: [{ resource, atMs, reply }] }) =>
+        resource === hold.resource && goneMs < atMs && atMs < fromMs && reply !== "error",
+    );
+  if (renewal === undefined) return undefined;
+  const confirmed =
+    history.header.nodes.length === 1 ? "its reply says" : "a majority of all configured nodes say";
+  return {
+    cause: `at ${formatMs(renewal.commands[0].atMs)} ms, ${repliesText(renewal)}, and renewed nothing. ${sentence}`,
+    seqs,
+    fix: `Count a renewal only if ${confirmed} that the key got its new expiry. A reply of 0 or nil is a no. End the lease one TTL after the last confirmed renewal was sent, less a drift allowance`,
+  };
 }

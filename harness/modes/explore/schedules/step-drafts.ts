@@ -1,0 +1,144 @@
+/**
+ * Schedules for the steps of a lock's life that random faults seldom meet, such as a process's first call or a long wait.
+ * Each needs workers of its own, so they are not rows of the table in systematic-drafts.ts.
+ */
+import type { Fault, PlannedFault } from "../../../model/faults/fault.ts";
+import { at, planSequence, planWorker, whenAllHold } from "../../../model/plan/builders.ts";
+import { DEFAULT_SETTINGS, majorityOf, nodeNames } from "../../../model/plan/lab-settings.ts";
+import { WORKER_DEFAULTS, type WorkerPlan } from "../../../model/workload/worker-plan.ts";
+import { after, type Draft, HOLDER, RIVAL } from "../patterns/pattern.ts";
+
+const TTL_MS = 1_000;
+const NODE_TIMEOUT_MS = 300;
+const { resource } = WORKER_DEFAULTS;
+
+type Nodes = readonly string[];
+
+interface Outline {
+  /** This fault is in force before the workers start. */
+  readonly atStart?: Fault;
+  /** W1, W2 and so on. */
+  readonly workers: readonly Partial<WorkerPlan>[];
+  readonly faults: readonly Omit<PlannedFault, "id">[];
+}
+
+/** Real servers cannot answer LOADING on demand, and real processes do not start in the same millisecond. */
+export const STEPS_ON_SERVERS = [
+  "long-wait",
+  "key-gone-at-extension",
+  "key-gone-at-renewal",
+  "second-caller",
+  "slow-acquire",
+];
+
+/** By name. */
+export function stepDrafts(nodeCount: number, renews: boolean): ReadonlyMap<string, Draft> {
+  const nodes = nodeNames(nodeCount);
+  const outlines: Readonly<Record<string, Outline>> = {
+    ...(renews && { "long-wait": LONG_WAIT, "key-gone-at-renewal": keyGone(nodes, { workMs: 2_500 }) }),
+    "key-gone-at-extension": keyGone(nodes, { workMs: 600, extendMs: TTL_MS, lingerMs: 900 }),
+    "first-call-loading": firstCall(nodes, "LOADING"),
+    "first-call-busy": firstCall(nodes, "BUSY"),
+    "first-call-noauth": firstCall(nodes, "NOAUTH"),
+    "second-caller": SECOND_CALLER,
+    "same-millisecond": sameMillisecond(nodes, 10),
+    "same-millisecond-late": sameMillisecond(nodes, 1_100),
+    // The shorter delays are for a lock that has a short timeout of its own.
+    "slow-acquire": slowAcquire(nodes, 200),
+    "slow-acquire-80": slowAcquire(nodes, 80),
+    "slow-acquire-30": slowAcquire(nodes, 30),
+  };
+  return new Map(Object.entries(outlines).map(([name, outline]) => [name, draftOf(outline, nodeCount)]));
+}
+
+/**
+ * W2 waits for over a TTL, and then works for three. W3 gets in if W2's lock is not renewed. W1 did not wait, and shows
+ * how long after its call the lock still renews.
+ */
+const LONG_WAIT: Outline = {
+  workers: [
+    { workMs: 3_600 },
+    { startWhen: after("acquire-granted", 2_500), waitMs: 3 * TTL_MS, workMs: 3 * TTL_MS },
+    { startWhen: after("acquire-granted", 2_500, RIVAL), waitMs: 2 * TTL_MS },
+  ],
+  faults: [],
+};
+
+/** No lock can keep a rival out once its keys are deleted. So W2 asks afterwards, and only W1's claims are judged. */
+const keyGone = (nodes: Nodes, holder: Partial<WorkerPlan>): Outline => ({
+  workers: [holder, { startWhen: after("release-invoked", 100) }],
+  faults: nodes.map((node) => ({
+    when: after("acquire-granted", 100),
+    fault: { kind: "delete-key", node, resource },
+    tests: "lost-key",
+  })),
+});
+
+/**
+ * A lock may load its scripts in its first call, and keep the result even if that is an error. READONLY would let the
+ * scripts load. The call is W2's, because the lab learns the lock's keys from W1's warm-up.
+ */
+const firstCall = (nodes: Nodes, reply: "LOADING" | "BUSY" | "NOAUTH"): Outline => ({
+  workers: [{}, { startWhen: after("release-invoked", 100) }],
+  faults: nodes.map((node) => ({
+    when: after("acquire-invoked", 0, RIVAL),
+    fault: { kind: "errors", node, reply, forMs: 300 },
+    tests: "first-call",
+  })),
+});
+
+const PAUSE_PAST_TTL = {
+  when: after("acquire-granted", 20),
+  fault: { kind: "pause-worker", worker: HOLDER, forMs: 1_300 },
+} as const;
+
+/**
+ * W1's key expires during a pause, and another caller in its process takes the lock. W1's release must leave that key
+ * alone. A rival that waited during the pause would take the lock first, so W2 asks late.
+ */
+const SECOND_CALLER: Outline = {
+  workers: [
+    { workMs: 1_800, client: { callers: [{ delayMs: 1_500, resources: [resource] }] } },
+    { startWhen: after("release-invoked", 100), waitMs: 3 * TTL_MS },
+  ],
+  faults: [PAUSE_PAST_TTL],
+};
+
+/**
+ * If the owner value is the time, both workers have the same one. After a short delay, W2's undo then deletes W1's key.
+ * After a long one, W2 gets the expired lock, and W1's release deletes W2's key.
+ */
+const sameMillisecond = (nodes: Nodes, latencyMs: number): Outline => ({
+  atStart: { kind: "slow-link", workers: [RIVAL], nodes, direction: "request", latencyMs, forMs: 1_200 },
+  workers: [{ workMs: 500 }, { workMs: 700 }],
+  faults: latencyMs > TTL_MS ? [PAUSE_PAST_TTL] : [],
+});
+
+/** A lease that counts from the reply ends too late. A renewal would correct that, so the link is cut before the first. */
+function slowAcquire(nodes: Nodes, latencyMs: number): Outline {
+  const link = { workers: [HOLDER], nodes, forMs: 1_600 };
+  return {
+    atStart: { kind: "slow-link", ...link, direction: "reply", latencyMs },
+    workers: [{ workMs: 1_500 }, { startWhen: after("acquire-granted", 500) }],
+    faults: [
+      {
+        when: after("acquire-granted"),
+        fault: { kind: "cut-link", ...link, how: "lose", direction: "request" },
+      },
+    ],
+  };
+}
+
+function draftOf({ atStart, workers, faults }: Outline, nodeCount: number): Draft {
+  const quorum = majorityOf(nodeCount);
+  const settings = { ...DEFAULT_SETTINGS, nodeCount, quorum, ttlMs: TTL_MS, nodeTimeoutMs: NODE_TIMEOUT_MS };
+  const first = planSequence(atStart === undefined ? [] : [["f0", atStart]]);
+  const startWhen = atStart === undefined ? at(0) : whenAllHold(first);
+  return {
+    settings,
+    workers: workers.map((worker, index) =>
+      planWorker(`W${index + 1}`, settings, { startWhen, waitMs: 2 * TTL_MS, ...worker }),
+    ),
+    faults: [...first, ...faults.map((planned, index) => ({ id: `f${index + 1}`, ...planned }))],
+  };
+}
