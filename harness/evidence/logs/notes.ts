@@ -20,6 +20,8 @@ export const LIST_DOUBT =
 
 const GAPS = {
   damaged: "Skipped a truncated or malformed lock line; restore or remove it",
+  "long-lock-line":
+    "Skipped a line of more than 16 million characters that may hold a lock record; shorten it, or put each record on its own line",
   wrapped:
     "A logger wrapped a lock record over several lines; turn its wrapping off, or give it a wider console (for Python's rich, set COLUMNS=1000)",
   "extra-marker": "Skipped enter and leave lines beside full events; check them in a file of their own",
@@ -70,6 +72,7 @@ const GAPS = {
 
 const REMARKS = {
   "other-line": "Skipped a line without a lock record",
+  "long-line": "Skipped a line of more than 16 million characters that shows no lock record",
   "cut-line": "Skipped a truncated last line that shows no lock record",
   "empty-file": "A file has no lock records",
   nul: "Skipped NUL bytes; copytruncate leaves them and can lose lines",

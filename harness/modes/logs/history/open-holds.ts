@@ -19,7 +19,7 @@ interface OpenHold {
 export function closeOpenHolds(events: readonly LoggedEvent[], notes: Notes): readonly LoggedEvent[] {
   const hasLostLines = notes
     .list()
-    .some(({ code }) => ["damaged", "cut-archive", "missing-seq"].includes(code));
+    .some(({ code }) => ["damaged", "long-lock-line", "cut-archive", "missing-seq"].includes(code));
   const holds = openHolds(events, notes);
   const lastGrants = new Map([...holds.values()].map(({ resource }) => [resource, 0]));
   for (const event of events) {

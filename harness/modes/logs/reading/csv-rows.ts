@@ -27,6 +27,10 @@ export class CsvRows {
     this.#chosen = chosenColumns;
   }
 
+  get hasTable(): boolean {
+    return this.#table !== undefined;
+  }
+
   /** Returns false if the line is not part of a table. */
   take(text: string, line: number): boolean {
     if (this.#pending.length === 0) {

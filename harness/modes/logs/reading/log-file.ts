@@ -12,7 +12,7 @@ import { UsageError } from "../../../model/errors.ts";
 import { EVENT_SCHEMA, HEADER_SCHEMA } from "../../../model/history/event-schema.ts";
 import type { HistoryHeader } from "../../../model/history/history.ts";
 import { eventFrom, headerFrom } from "../../../model/history/jsonl.ts";
-import { type Frame, Frames, LINE_CHARACTERS_MAX } from "./frames.ts";
+import { type Frame, Frames } from "./frames.ts";
 import { Headings } from "./headings.ts";
 import { parseLogLine } from "../../../evidence/logs/log-line.ts";
 import { type Fields, type LogRecord, markersOf } from "../../../evidence/logs/log-record.ts";
@@ -133,11 +133,6 @@ export class LogFile implements Place {
     const text = decoded.includes("\0") ? decoded.replaceAll(/\0+/g, "") : decoded;
     if (text.length < decoded.length) this.notes.add("nul", this.file);
     this.#frames.write(text);
-    // An unrelated file in a folder of logs must not stop the check.
-    if (this.#frames.openLength > LINE_CHARACTERS_MAX && (this.isSuspect || this.hasRecords))
-      throw new UsageError(
-        `${this.file}: line ${this.#frames.lineCount + 1} has more than ${LINE_CHARACTERS_MAX / 1e6} million characters, which is the limit for a line or a JSON record. Put each record on its own line, or remove that line.`,
-      );
   }
 
   /** Reads the rest, and puts a newest-first export in order. */
@@ -165,6 +160,8 @@ export class LogFile implements Place {
 
   #take({ content, line, flaw }: Frame): void {
     this.line = line;
+    if (flaw === "long-lock-line") this.#damagedLines.push(line);
+    if (flaw === "long-lock-line" || flaw === "long-line") this.notes.add(flaw, this);
     // This also removes a byte order mark, which `cat` leaves in the middle of a file.
     const frame = typeof content === "string" ? content.trim() : content;
     const text = typeof frame === "string" ? frame : "";

@@ -9,6 +9,9 @@ interface Bracket {
   lastComma: number | undefined;
 }
 
+/** Bounds the memory for a line of brackets that never close. */
+const DEPTH_MAX = 10_000;
+
 export class OpenDocument {
   text = "";
   /**
@@ -56,13 +59,25 @@ export class OpenDocument {
     return this.#remove(array.start + 1, array.lastComma + 1).slice(0, -1) + closers.reverse().join("");
   }
 
+  /** Returns the unfinished line, and forgets its brackets. */
+  removeLastLine(): string {
+    const { text } = this;
+    const start = text.lastIndexOf("\n") + 1;
+    this.clear();
+    this.add(text.slice(0, start));
+    return text.slice(start);
+  }
+
   clear(): void {
+    this.#closedAt = 0;
+    this.#quote = undefined;
+    this.#isEscaped = false;
     this.text = "";
     this.#open.length = 0;
   }
 
   #follow(character: string | undefined, at: number): void {
-    if (character === "{" || character === "[")
+    if ((character === "{" || character === "[") && this.#open.length < DEPTH_MAX)
       this.#open.push({ closer: character === "{" ? "}" : "]", start: at, lastComma: undefined });
     const inner = this.#open[this.#open.length - 1];
     if (inner === undefined) return;
