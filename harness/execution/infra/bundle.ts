@@ -7,7 +7,7 @@ import { isBuiltin } from "node:module";
 import { dirname, extname } from "node:path";
 import { compileFunction } from "node:vm";
 import { build, type Plugin, transform } from "esbuild";
-import { optionalTypes, withOptionalTypes } from "./type-imports.ts";
+import { buildWithTypes, withLazyTypes } from "./type-imports.ts";
 import { tsconfigTextOf, withDecoratorMetadata } from "./typescript.ts";
 
 /** What a bundle needs from the process that evaluates it. */
@@ -40,28 +40,30 @@ const RUN_TIME = "run-time";
 
 export async function bundleModule(file: string, loader: Loader, instrument?: Instrument): Promise<Bundle> {
   const contents = `import * as all from ${JSON.stringify(file)}; __labExport(all);`;
-  const { outputFiles } = await build({
-    stdin: { contents, resolveDir: dirname(file) },
-    // The comment before each file has its path from this folder.
-    absWorkingDir: process.cwd(),
-    bundle: true,
-    write: false,
-    platform: "node",
-    // As in Node.js: builds for bundlers, under the condition "module", are not used.
-    conditions: [],
-    // Only this format allows top-level await. No import or export statement remains in the output.
-    format: "esm",
-    target: `node${process.versions.node}`,
-    supported: { "dynamic-import": false, "import-meta": false },
-    logLevel: "silent",
-    plugins: [
-      optionalTypes,
-      ...(loader.sharedImports ? [leftToRequire(loader.sharedImports)] : []),
-      runTimeImports,
-      sources(loader, instrument),
-    ],
-  });
-  const body = `"use strict"; return (async () => {${outputFiles.map(({ text }) => text).join("")}\n})();`;
+  const code = await buildWithTypes((types) =>
+    build({
+      stdin: { contents, resolveDir: dirname(file) },
+      // The comment before each file has its path from this folder.
+      absWorkingDir: process.cwd(),
+      bundle: true,
+      write: false,
+      platform: "node",
+      // As in Node.js: builds for bundlers, under the condition "module", are not used.
+      conditions: [],
+      // Only this format allows top-level await. No import or export statement remains in the output.
+      format: "esm",
+      target: `node${process.versions.node}`,
+      supported: { "dynamic-import": false, "import-meta": false },
+      logLevel: "silent",
+      plugins: [
+        types,
+        ...(loader.sharedImports ? [leftToRequire(loader.sharedImports)] : []),
+        runTimeImports,
+        sources(loader, instrument),
+      ],
+    }).then(({ outputFiles }) => outputFiles.map(({ text }) => text).join("")),
+  );
+  const body = `"use strict"; return (async () => {${code}\n})();`;
   const parameters = ["__labExport", "__labState", "__labModules", "require", "globalThis", "global"];
   const filename = `${file} (bundled)`;
   const evaluate = compileFunction(body, parameters, { filename });
@@ -137,7 +139,7 @@ function sources({ decorate = withDecoratorMetadata }: Loader, instrument?: Inst
         if (path.endsWith(".node") || (/\.c?js$/.test(path) && compileCommonJs(path, original) !== undefined))
           return { contents: `module.exports = ${requireOf(path)}(${JSON.stringify(path)});` };
         const compiled = loader === "ts" ? decorate(path, original) : undefined;
-        const source = compiled === undefined ? original : await named(withOptionalTypes(compiled));
+        const source = compiled === undefined ? original : await named(withLazyTypes(compiled, "bundle"));
         const contents = (await instrument?.(path, source)) ?? source;
         if (!/import\.meta|__dirname|__filename|require\.resolve|\bimport\s*\(/.test(contents))
           return { contents, loader };

@@ -4,20 +4,18 @@
  * NestJS injects `constructor(store: Store)` by the parameter's type, which `emitDecoratorMetadata` records. esbuild
  * ignores that option. So a file with decorators first goes through the project's own TypeScript or SWC.
  */
+import { existsSync, readFileSync } from "node:fs";
 import { dirname, join, relative, resolve } from "node:path";
-import {
-  createFilesMatcher,
-  getTsconfig,
-  parseTsconfig,
-  type TsConfigJson,
-  type TsConfigResult,
-} from "get-tsconfig";
+import { createFilesMatcher, parseTsconfig, type TsConfigJson, type TsConfigResult } from "get-tsconfig";
+import stripJsonComments from "strip-json-comments";
 import { compileInProject } from "./project-compilers.ts";
 
 /** Leaves out the tags of doc comments and the scopes of packages. A false match costs only time. */
 const DECORATOR = /^(?![ \t]*(?:\*|\/\/))(?:.*[\s(,{;])?@[\w$]/m;
 
-const readFiles = new Map<string, unknown>();
+const EXTENDS_MAX = 8;
+
+const readFiles = new Map<string, string>();
 let fileWithoutMetadata: string | undefined;
 
 export function compilerOptionsOf(file: string): TsConfigJson.CompilerOptions {
@@ -27,23 +25,53 @@ export function compilerOptionsOf(file: string): TsConfigJson.CompilerOptions {
 /** As in esbuild, no tsconfig applies inside node_modules. */
 function tsconfigOf(file: string): TsConfigResult | undefined {
   if (file.includes("node_modules")) return undefined;
-  try {
-    const nearest = getTsconfig(dirname(file), "tsconfig.json", readFiles);
-    if (nearest === null) return undefined;
-    const including = [nearest, ...referencesOf(nearest)].find((one) => createFilesMatcher(one)(file));
-    return including ?? nearest;
-  } catch {
-    // It may extend a package that is not installed. Most files compile without it.
-    return undefined;
-  }
+  const nearest = nearestTo(dirname(file));
+  if (nearest === undefined) return undefined;
+  const includesFile = (one: TsConfigResult): unknown => unlessInvalid(() => createFilesMatcher(one)(file));
+  return [nearest, ...referencesOf(nearest)].find(includesFile) ?? nearest;
+}
+
+function nearestTo(folder: string): TsConfigResult | undefined {
+  const path = resolve(folder, "tsconfig.json");
+  if (existsSync(path)) return readTsconfig(path);
+  return dirname(folder) === folder ? undefined : nearestTo(dirname(folder));
 }
 
 /** In an Nx workspace, tsconfig.json only refers to the files that have the options. */
 function referencesOf({ path: from, config }: TsConfigResult): TsConfigResult[] {
-  return (config.references ?? []).map(({ path: name }) => {
-    const path = resolve(dirname(from), name.endsWith(".json") ? name : join(name, "tsconfig.json"));
-    return { path, config: parseTsconfig(path) };
-  });
+  return (config.references ?? []).flatMap(
+    ({ path: name }) =>
+      readTsconfig(resolve(dirname(from), name.endsWith(".json") ? name : join(name, "tsconfig.json"))) ?? [],
+  );
+}
+
+/** @returns `undefined` if the file is missing or invalid. An image often leaves out the tsconfig of the tests. */
+function readTsconfig(path: string, depth = 0): TsConfigResult | undefined {
+  const config =
+    unlessInvalid(() => parseTsconfig(path, readFiles)) ??
+    unlessInvalid(() => withoutMissingBases(path, depth));
+  return config && { path, config };
+}
+
+/** A tsconfig may extend a package that is not installed. The options in the project's own files still apply. */
+function withoutMissingBases(path: string, depth: number): TsConfigResult["config"] {
+  const text = stripJsonComments(readFileSync(path, "utf8").trim(), { trailingCommas: true });
+  // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- The compiler checks the options.
+  const { extends: bases = [], ...own } = JSON.parse(text) as TsConfigJson;
+  const compilerOptions = {};
+  for (const name of depth < EXTENDS_MAX ? [bases].flat() : []) {
+    const base = readTsconfig(resolve(dirname(path), name.replace(/(\.json)?$/, ".json")), depth + 1);
+    Object.assign(compilerOptions, base?.config.compilerOptions);
+  }
+  return { ...own, compilerOptions: { ...compilerOptions, ...own.compilerOptions } };
+}
+
+function unlessInvalid<Value>(read: () => Value): Value | undefined {
+  try {
+    return read();
+  } catch {
+    return undefined;
+  }
 }
 
 /** For esbuild's `transform`, which reads no tsconfig itself. */

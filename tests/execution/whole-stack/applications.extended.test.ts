@@ -22,6 +22,18 @@ test("the project's TypeScript writes the decorator metadata, also beside import
   expect(grants(writeDecoratedApp(locks, "nest"))).toBe(true);
 });
 
+test.each([
+  ["awaits", "await 0;", 'new (Reflect.getMetadata("design:paramtypes", Locks)[0])().check();'],
+  ["lacks-a-file", 'import "./generated";', ""],
+])("a lock loads if the file of a parameter's type %s", (name, start, use) => {
+  writeDecoratedApp(locks, name);
+  write(`${name}/late.ts`, `${start} export class Late { check() {} }`);
+  const top = `import "reflect-metadata"; import { Late } from "./late";
+    const mark = () => {}; @mark class Locks { constructor(late: Late) {} } ${use}`;
+
+  expect(grants(lock({ top }, `${name}/lock.ts`))).toBe(true);
+});
+
 test("without a compiler for the metadata, the error advises the compiled output", () => {
   const own = new WholeStack();
   onTestFinished(() => own.close());

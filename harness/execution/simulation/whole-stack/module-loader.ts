@@ -9,6 +9,7 @@ import { dirname, extname, join } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { transformSync } from "esbuild";
 import { type Code, compileCommonJs } from "../../infra/bundle.ts";
+import { withLazyTypes } from "../../infra/type-imports.ts";
 import { tsconfigTextOf, withDecoratorMetadata } from "../../infra/typescript.ts";
 import { builtinModule } from "./builtin-modules.ts";
 import { noteSource } from "./call-sites.ts";
@@ -246,7 +247,7 @@ const compiled = memoized((file): { readonly code: Code; readonly usesMeta: bool
 function toCommonJs(sourcefile: string, source: string, isTyped: boolean): string {
   try {
     const decorated = isTyped ? withDecoratorMetadata(sourcefile, source) : undefined;
-    return transformSync(decorated ?? source, {
+    return transformSync(decorated === undefined ? source : withLazyTypes(decorated, "commonjs"), {
       sourcefile,
       ...(isTyped && { tsconfigRaw: tsconfigTextOf(sourcefile) }),
       loader: isTyped ? "ts" : "js",
