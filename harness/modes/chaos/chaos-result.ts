@@ -22,7 +22,7 @@ import { runFolder, type RunResult } from "../../verdict/run-result.ts";
 import { plainText } from "../../report/text.ts";
 import type { CommandContext, Invocation } from "../context.ts";
 import type { ChaosSettings } from "./options.ts";
-import { serviceVariables, withheldUpstash } from "./service-variables.ts";
+import { serviceVariables, replacedVariables } from "./service-variables.ts";
 
 export type ChaosOptions = Omit<ChaosSettings, "nodes"> &
   OutputOptions & {
@@ -56,7 +56,7 @@ export async function chaosResult(
   const settings = { ...options, nodes: nodeCountOf(options, options.nodes, "--nodes") };
   const { image, env } = await serviceOf(service, options, context);
   // A container inherits no variables.
-  const withheld = withheldUpstash(options.env ?? [], image === undefined ? context.env : {});
+  const withheld = replacedVariables(options.env ?? [], image === undefined ? context.env : {});
   const notes = [
     ...(image === undefined && isDockerRun(service) ? [DOCKER_RUN_NOTE] : []),
     ...withheld.notes,

@@ -49,6 +49,7 @@ import { join } from "node:path";
 import { listText } from "../../model/list-text.ts";
 import { countText } from "../../model/number-text.ts";
 import { timeText } from "../../model/time-text.ts";
+import { WARNING } from "../../model/warning.ts";
 import { median } from "../../model/quantile.ts";
 import type { Backend } from "../../execution/backends/backend.ts";
 import { LiveCluster } from "../../execution/backends/real/live/live-cluster.ts";
@@ -66,7 +67,7 @@ import type { AimParts } from "./faults/aim.ts";
 import { keepCalm } from "./faults/calm.ts";
 import { afterEarlyExpiry } from "./judging/caveats.ts";
 import { Commands } from "./watching/commands.ts";
-import { locksElsewhereText, whyNoLock } from "./judging/coverage.ts";
+import { locksElsewhereText, otherServerText, whyNoLock } from "./judging/coverage.ts";
 import { EarlyExpiry } from "./faults/early-expiry.ts";
 import { affects, backOffMs } from "./watching/fault-period.ts";
 import { Injections } from "./faults/injections.ts";
@@ -79,7 +80,7 @@ import {
 } from "./watching/instances.ts";
 import { isGranted, type TimedEvent, ttlOf } from "./watching/leases.ts";
 import { OtherServer } from "./watching/other-server.ts";
-import { upstashValues } from "./service-variables.ts";
+import { upstashValues } from "../../execution/backends/real/live/exported-upstash.ts";
 import { upstashFor } from "../../execution/clients/module/stand-ins.ts";
 import { JobQueue } from "./judging/job-queue.ts";
 import { Mismatches } from "./judging/mismatches.ts";
@@ -177,6 +178,7 @@ class ChaosRun {
   readonly #events: TimedEvent[] = [];
   readonly #gaps: string[] = [];
   readonly #epochMs: number;
+  #otherServers: readonly string[] = [];
   #calmFromMs: number | undefined;
 
   constructor(request: ChaosRequest, cluster: LiveCluster, closers: Closers) {
@@ -281,7 +283,9 @@ class ChaosRun {
       const hasLocked = this.#commands.leases.recent().length > 0;
       const hasStarted = hasLocked || this.#instances.hasLines();
       if (this.#instances.crash !== undefined && !hasStarted)
-        throw new InfrastructureError(this.mismatches.before(cause.message));
+        throw new InfrastructureError(
+          [...this.#otherServerNotes(), this.mismatches.before(cause.message)].join(" "),
+        );
       const starting =
         this.#instances.crash === undefined && hasLocked
           ? this.mismatches.stillStarting(this.#cluster.instances)
@@ -318,22 +322,33 @@ class ChaosRun {
     this.#progress.say(
       `Started ${settings.instances} instances. Waiting up to ${timeText(settings.timeout)} for the first lock.`,
     );
-    await instances.until(settings.timeout, () => targets.recent()[0] ?? (instances.hasLines() || undefined));
+    const other = new OtherServer(this.#cluster, instances, (address) =>
+      this.#progress.say(`${WARNING} ${otherServerText([address])}`),
+    );
+    this.#otherServers = other.addresses;
+    const firstLock = (): object | undefined => {
+      const [lease] = targets.recent();
+      if (lease === undefined) other.look();
+      return lease;
+    };
+    await instances.until(settings.timeout, () => firstLock() ?? (instances.hasLines() || undefined));
     // A service that prints lines but takes no lock still runs for the duration, because its sections may overlap.
     const limitMs = instances.hasLines() ? settings.duration : 0;
-    const other = new OtherServer(this.#cluster, instances);
     const isElsewhere = (): boolean =>
       instances.hasLines() && this.mismatches.areAllSilent(this.#cluster.instances);
     const found = await instances.waitFor(
       { what: "a lock behind the enter lines", limitMs },
-      () => targets.recent().at(0) ?? (isElsewhere() && other.shouldStop() ? "elsewhere" : undefined),
+      () => firstLock() ?? (isElsewhere() && other.shouldStop() ? "elsewhere" : undefined),
     );
     if (typeof found === "object") return;
     if (isElsewhere())
-      throw new IncompleteRunError(this.mismatches.before(locksElsewhereText(other.address)));
+      throw new IncompleteRunError(
+        this.mismatches.before(locksElsewhereText(other.addresses, found === "elsewhere")),
+      );
     const why = whyNoLock(leases, {
       command,
       lockKeys: settings.lockKey,
+      others: other.addresses,
       hasLines: instances.hasLines(),
       silence: this.mismatches.stillStarting(this.#cluster.instances),
     });
@@ -435,8 +450,18 @@ class ChaosRun {
       plan: this.#plan(),
       summary,
       durationMs: record.endMs,
-      notes: [...this.#runNotes(), ...notes],
+      notes: [
+        ...(result.outcome === "inconclusive" ? this.#otherServerNotes(result.reason) : []),
+        ...this.#runNotes(),
+        ...notes,
+      ],
     };
+  }
+
+  /** Names the other Redis servers that the reason leaves out. */
+  #otherServerNotes(reason = ""): readonly string[] {
+    const unnamed = this.#otherServers.filter((address) => !reason.includes(address));
+    return unnamed.length === 0 ? [] : [`${WARNING} ${otherServerText(unnamed)}`];
   }
 
   #countsText({ leases, sections }: ChaosRecord): string {

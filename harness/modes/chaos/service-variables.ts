@@ -1,6 +1,6 @@
 /** The variables of `--env`. Their values are often secrets, so no message and no result may contain one. */
 import { type Setup, variableNames } from "../../execution/backends/real/live/setup.ts";
-import { URL_VARIABLES } from "../../execution/clients/module/upstash.ts";
+import { upstashWarnings, withheldUpstash } from "../../execution/backends/real/live/exported-upstash.ts";
 import type { ServiceOptions } from "./watching/instances.ts";
 import { UsageError } from "../../model/errors.ts";
 import { listText } from "../../model/list-text.ts";
@@ -64,35 +64,14 @@ export function serviceVariables(
     );
 }
 
-/**
- * An exported Upstash address may name a production database, and a service would lock there. So the service gets an
- * address of the lab, unless `--env` names the variable. To unset it would not do: the service could then load
- * the real address from its `.env` file.
- */
-export function withheldUpstash(
+/** The exported Upstash addresses that `--env` does not pass on, with the warning about them. */
+export function replacedVariables(
   variables: readonly string[],
   own: Readonly<Record<string, string | undefined>>,
 ): { readonly names: readonly string[]; readonly notes: readonly string[] } {
-  const passed = variables.map(variableName);
-  const names = URL_VARIABLES.filter((name) => (own[name] ?? "") !== "" && !passed.includes(name));
-  const note =
-    `${WARNING} The lab replaced your ${listText(names)}, so that the service cannot lock on your own Upstash database. ` +
-    "The service's Upstash requests go to an empty Redis that gets no faults, so a lock there is not tested. " +
-    `If the service needs your data, and does not lock there, add ${names.map((name) => `--env ${name}`).join(" ")}.`;
-  return { names, notes: names.length === 0 ? [] : [note] };
-}
-
-/** The user's token is replaced with its address. */
-export function upstashValues(names: readonly string[], url: string): Variables {
-  return Object.fromEntries(
-    names.flatMap(
-      (name) =>
-        [
-          [name, url],
-          [name.replace(/URL$/, "TOKEN"), "redlock-lab"],
-        ] as const,
-    ),
-  );
+  const names = withheldUpstash(variables.map(variableName), own);
+  const warnings = upstashWarnings(names, `add ${names.map((name) => `--env ${name}`).join(" ")}`);
+  return { names, notes: warnings.map((warning) => `${WARNING} ${warning}`) };
 }
 
 function checkReferences(

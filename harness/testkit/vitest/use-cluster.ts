@@ -2,6 +2,11 @@
 import { z } from "zod";
 import type { Backend } from "../../execution/backends/backend.ts";
 import { ignoredFieldWarnings } from "../../execution/backends/ignored-fields.ts";
+import {
+  upstashValues,
+  upstashWarnings,
+  withheldUpstash,
+} from "../../execution/backends/real/live/exported-upstash.ts";
 import type { LiveCluster } from "../../execution/backends/real/live/live-cluster.ts";
 import { outputOf } from "../../execution/backends/real/live/service.ts";
 import { nodeCountOf, TOPOLOGIES } from "../../execution/backends/real/live/setup.ts";
@@ -109,10 +114,11 @@ async function openCluster(
   if (topology !== "masters" && (replicaCount ?? 1) !== 1)
     throw new UsageError(`The ${topology} topology has one replica. Remove the option replicaCount.`);
   const { LiveCluster } = await import("../../execution/backends/real/live/live-cluster.ts");
+  const { upstashFor } = await import("../../execution/clients/module/stand-ins.ts");
   const options = { ...data, nodeCount, replicaCount: replicaCount ?? 0, instanceCount: data.instances };
-  const cluster = new TestCluster(
-    await LiveCluster.open({ ...options, backend: await backendFor(backend) }, closers),
-  );
+  const live = await LiveCluster.open({ ...options, backend: await backendFor(backend) }, closers);
+  // `spawn` cannot wait for this server, and the test may set an Upstash variable just before it.
+  const cluster = new TestCluster(live, await upstashFor({ url: live.dataUrl }, { closers }));
   closers.add(() => cluster.close());
   return cluster;
 }
@@ -120,6 +126,7 @@ async function openCluster(
 class TestCluster implements Cluster {
   readonly dataUrl: string;
   readonly #live: LiveCluster;
+  readonly #upstashUrl: string;
   readonly #queue = new SerialQueue();
   /** A healed fault keeps its id, so that healing it again is harmless. */
   readonly #faults = new Map<string, PlannedFault | undefined>();
@@ -128,19 +135,20 @@ class TestCluster implements Cluster {
   #count = 0;
   #isClosed = false;
 
-  constructor(live: LiveCluster) {
+  constructor(live: LiveCluster, upstashUrl: string) {
+    this.#upstashUrl = upstashUrl;
     this.#live = live;
     this.dataUrl = live.dataUrl;
   }
 
   readonly urls: Cluster["urls"] = (instance) => this.#live.urls(instance);
 
-  readonly env: Cluster["env"] = (instance) => this.#live.env(instance);
+  readonly env: Cluster["env"] = (instance) => this.#withUpstash(this.#live.env(instance));
 
   readonly spawn: Cluster["spawn"] = (instance, command, env = {}) => {
     this.#assertOpen();
     const logFile = `${this.#live.folder}/service-${++this.#count}.log`;
-    const service = this.#live.spawn(instance, { command, env, logFile });
+    const service = this.#live.spawn(instance, { command, env: this.#withUpstash(env), logFile });
     return { pid: service.pid, exited: service.exited, output: () => outputOf(logFile, OUTPUT_BYTES_MAX) };
   };
 
@@ -188,6 +196,12 @@ class TestCluster implements Cluster {
     await this.#queue.take(() => Promise.resolve());
     for (const timer of this.#timers) clearTimeout(timer);
     if (this.#timerFailures.length > 0) throw this.#timerFailures[0];
+  }
+
+  #withUpstash(env: Record<string, string>): Record<string, string> {
+    const names = withheldUpstash(Object.keys(env), process.env);
+    warn(upstashWarnings(names, "pass your address in the third argument of spawn()"));
+    return { ...upstashValues(names, this.#upstashUrl), ...env };
   }
 
   #expire(id: string): void {

@@ -1,5 +1,5 @@
 import { readFileSync } from "node:fs";
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { UsageError } from "../../../harness/model/errors.ts";
 import { PATIENCE_MS } from "../../../harness/model/patience.ts";
 import { askRedis } from "../../../harness/execution/infra/resp/ask-redis.ts";
@@ -103,4 +103,20 @@ test("rejects what it cannot do", async () => {
   }
   await expect(cluster.heal("unknown")).rejects.toThrow(UsageError);
   expect(() => cluster.urls("W2")).toThrow(UsageError);
+});
+
+test("a service gets the lab's Upstash instead of an exported one, unless the test passes an address", async () => {
+  const cluster = await useCluster({ nodes: 1, instances: 1 });
+  const own = "http://127.0.0.1:1";
+  onTestFinished(() => void vi.unstubAllEnvs());
+  for (const prefix of ["UPSTASH_REDIS_REST", "KV_REST_API"])
+    vi.stubEnv(`${prefix}_URL`, own).stubEnv(`${prefix}_TOKEN`, "secret");
+  const echo = "echo $UPSTASH_REDIS_REST_URL $UPSTASH_REDIS_REST_TOKEN $KV_REST_API_URL $KV_REST_API_TOKEN";
+  const service = cluster.spawn("W1", ["sh", "-c", echo], { KV_REST_API_URL: own });
+  await service.exited;
+  const url = cluster.env("W1")["UPSTASH_REDIS_REST_URL"]!;
+
+  expect(service.output()).toBe(`${url} redlock-lab ${own} secret\n`);
+  const reply = await fetch(url, { method: "POST", body: '["incr","hits"]' });
+  expect(await reply.json()).toEqual({ result: 1 });
 });

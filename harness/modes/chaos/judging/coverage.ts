@@ -12,6 +12,9 @@ import type { ChaosRecord } from "../watching/record.ts";
 const NO_LOCK = "No lock appeared on the nodes";
 const USE_OUR_NODES =
   "A lock is a key that is set conditionally, and then expires or is deleted by its creator. Make the service lock on the lab's servers, for example through REDIS_URL or REDIS_URLS.";
+const PASS_OUR_ADDRESS =
+  "Make the lock use REDIS_URL or REDIS_URLS, or pass the lab's address in the variables that your lock reads: " +
+  "`--env 'REDIS_HOST=${CHAOS_REDIS_HOST}' --env 'REDIS_PORT=${CHAOS_REDIS_PORT}'`";
 const WITH_LOAD = `sh -c 'while sleep 0.1; do curl -s -o /dev/null -X POST "http://127.0.0.1:$PORT/orders/1"; done & exec "$@"' sh`;
 const MAKE_THEM_MEET = "To make them meet, give all instances the same few resources.";
 const NAMES_MAX = 5;
@@ -32,22 +35,30 @@ interface Start {
   readonly hasLines: boolean;
   /** Names the instances that have sent no command, if there are any. */
   readonly silence: string | undefined;
+  /** The other Redis servers to which the service is connected. */
+  readonly others?: readonly string[];
 }
 
-/** @param address another Redis server to which the service is connected. */
-export function locksElsewhereText(address: string | undefined): string {
+export const otherServerText = (addresses: readonly string[]): string =>
+  `The service is connected to another Redis server, at ${listText(addresses)}. Its commands can change your data there, and a lock there is not tested.`;
+
+/** For a service that reported critical sections, and sent the lab no command. */
+export function locksElsewhereText(addresses: readonly string[], wasStopped: boolean): string {
   return [
-    `${NO_LOCK}: the service probably locks elsewhere.`,
+    `${NO_LOCK}: the service ${wasStopped ? "probably locks elsewhere" : "locks elsewhere, or has no lock"}.`,
     "It reported critical sections, but no instance sent a command to the lab's Redis.",
-    ...(address === undefined
-      ? []
-      : [`It is connected to another Redis server, at ${address}, so the lab stopped the service.`]),
-    "Make the lock use REDIS_URL or REDIS_URLS, or pass the lab's address in the variables that your lock reads:",
-    "`--env 'REDIS_HOST=${CHAOS_REDIS_HOST}' --env 'REDIS_PORT=${CHAOS_REDIS_PORT}'`",
+    ...(addresses.length === 0 ? [] : [otherServerText(addresses)]),
+    ...(wasStopped
+      ? ["So the lab stopped the service. If it keeps only data there, give it CHAOS_DATA_URL for that data."]
+      : []),
+    PASS_OUR_ADDRESS,
   ].join(" ");
 }
 
-export function whyNoLock(leases: Leases, { command, lockKeys, hasLines, silence }: Start): string {
+export function whyNoLock(
+  leases: Leases,
+  { command, lockKeys, hasLines, silence, others = [] }: Start,
+): string {
   const blocked = leases.blockedKey();
   if (blocked !== undefined) return blockedText(blocked);
   const keys =
@@ -55,10 +66,19 @@ export function whyNoLock(leases: Leases, { command, lockKeys, hasLines, silence
       ? "If its lock is of another kind, name the key with --lock-key."
       : `No key matched --lock-key ${lockKeys.join(", ")}.`;
   const service = command.map(shellWord).join(" ") || "YOUR_COMMAND";
+  const load = `put this after --, with your own path: \`${WITH_LOAD} ${service}\``;
+  if (others.length > 0)
+    return [
+      `${NO_LOCK}, but the service is connected to another Redis server, at ${listText(others)}.`,
+      PASS_OUR_ADDRESS,
+      "If that server has only your data, the service may need a longer --timeout.",
+      ...(hasLines ? [] : [`If it locks only during HTTP requests, ${load}`]),
+      keys,
+    ].join(" ");
   return [
     hasLines
       ? `${NO_LOCK}.`
-      : `${NO_LOCK}: an HTTP service needs requests, and the lab sends none. To send them, put this after --, with your own path: \`${WITH_LOAD} ${service}\``,
+      : `${NO_LOCK}: an HTTP service needs requests, and the lab sends none. To send them, ${load}`,
     ...(silence === undefined ? [] : [silence]),
     USE_OUR_NODES,
     keys,

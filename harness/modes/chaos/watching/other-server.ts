@@ -1,15 +1,16 @@
 /**
- * Notices a service that probably locks on the user's own Redis, so that the run can stop early.
+ * Notices a Redis server that the service uses, and that is not the lab's. Until the first lock appears, the lab looks at
+ * the service's connections, and names each such server at once.
  *
- * Such a service reports critical sections, and sends the lab's servers no command. But so does a service that has no
- * lock, or keeps it in files. Those must run on, because their sections may yet overlap. So the lab also looks for a
- * connection to another Redis server. That server may hold only the service's data. So the run also goes on while
- * sections end, and the server's statistics show that nobody takes or releases a lock there.
+ * A service that locks there reports critical sections, and sends the lab's servers no command. The lab stops it early.
+ * But a service without a lock may keep only its cache there. It must run on, because its sections may yet overlap.
+ * The server's statistics tell the two apart (lock-counts.ts).
  */
 import type { LiveCluster } from "../../../execution/backends/real/live/live-cluster.ts";
 import { infoOf, isRedisServer } from "../../../execution/infra/resp/is-redis.ts";
 import { peersOf } from "../../../execution/infra/tcp-peers.ts";
 import type { Instances } from "./instances.ts";
+import { mayLockThere } from "./lock-counts.ts";
 
 /** The other Redis may hold only the data of a service without a lock. Its instances get this long to overlap. */
 const TOGETHER_MS = 3000;
@@ -18,67 +19,66 @@ const WAIT_MAX_MS = 10_000;
 const LOOK_EVERY_MS = 100;
 const PEERS_MAX = 64;
 const INFO_EVERY_MS = 500;
-/** The counts in INFO of which a lock changes at least one. INFO does not tell SET from SET NX, but it counts expiries. */
-const LOCK_COUNTS =
-  /^cmdstat_\w*(del|unlink|rem|pop|nx|getset|decr|expire|eval|fcall|exec)\w*:calls=\d+|^expired_keys:\d+|expires=[1-9]\d*/gm;
+/** Most services have locked by then, and their servers need no PING. */
+const FIRST_LOOK_MS = 1000;
 
 export class OtherServer {
-  /** `host:port`, once the lab has found a server that may have the lock. */
-  address: string | undefined;
+  /** `host:port` of each Redis server that the lab has found. */
+  readonly addresses: string[] = [];
+  readonly #cluster: LiveCluster;
   readonly #instances: Instances;
-  readonly #ours: readonly string[];
+  readonly #onFound: (address: string) => void;
   readonly #asked = new Set<string>();
-  /** The first `LOCK_COUNTS` of each Redis server. */
-  readonly #counts = new Map<string, string | undefined>();
+  /** Each server's first reply to INFO, and the number of sections that had ended by then. */
+  readonly #first = new Map<string, { readonly info: string; readonly endedCount: number }>();
+  #mayHaveLock = false;
   #infoAtMs = 0;
-  #stopAtMs = performance.now() + WAIT_MAX_MS;
-  // The lab may read an enter line just before it sees the command that took the lock.
-  #lookAtMs = performance.now() + TOGETHER_MS / 3;
+  #stopAtMs = Infinity;
+  #lookAtMs = performance.now() + FIRST_LOOK_MS;
 
-  constructor(cluster: LiveCluster, instances: Instances) {
+  constructor(cluster: LiveCluster, instances: Instances, onFound: (address: string) => void) {
+    this.#cluster = cluster;
     this.#instances = instances;
-    this.#ours = cluster.instances.flatMap((id) => {
-      const env = cluster.env(id);
-      return [
-        `127.0.0.1:${env["PORT"]}`,
-        ...(Object.values(env)
-          .join()
-          .match(/127\.0\.0\.1:\d+/g) ?? []),
-      ];
-    });
+    this.#onFound = onFound;
   }
 
-  /** Call it often, while no instance has reached the lab's servers. */
+  /** Call it often, while the service reports sections and no instance has reached the lab's servers. */
   shouldStop(): boolean {
     const nowMs = performance.now();
-    if (this.#instances.logs.every(({ sections, openSections }) => sections.length + openSections.length > 0))
-      this.#stopAtMs = Math.min(this.#stopAtMs, nowMs + TOGETHER_MS);
-    if (this.address === undefined && nowMs >= this.#lookAtMs) this.#look();
-    if (this.address === undefined && nowMs >= this.#infoAtMs) {
+    const haveAllEntered = this.#instances.logs.every(
+      (log) => log.sections.length + log.openSections.length > 0,
+    );
+    this.#stopAtMs = Math.min(this.#stopAtMs, nowMs + (haveAllEntered ? TOGETHER_MS : WAIT_MAX_MS));
+    if (nowMs >= this.#infoAtMs) {
       this.#infoAtMs = nowMs + INFO_EVERY_MS;
-      for (const peer of this.#counts.keys()) void this.#compareCounts(peer);
+      for (const peer of this.addresses) void this.#compareCounts(peer);
     }
-    return this.address !== undefined && nowMs >= this.#stopAtMs;
+    return this.#mayHaveLock;
   }
 
   async #compareCounts(peer: string): Promise<void> {
     const info = await infoOf(peer);
-    const counts = (info.match(LOCK_COUNTS) ?? []).toSorted().join();
-    const first = this.#counts.get(peer) ?? counts;
-    this.#counts.set(peer, first);
+    const endedCount = this.#instances.logs.reduce((sum, { sections }) => sum + sections.length, 0);
+    const first = this.#first.get(peer) ?? { info, endedCount };
+    this.#first.set(peer, first);
+    if (performance.now() < this.#stopAtMs) return;
+    const period = { before: first.info, after: info, sectionCount: endedCount - first.endedCount };
     // One long hold changes no count.
-    const isHeld =
-      performance.now() >= this.#stopAtMs &&
-      this.#instances.logs.every(({ sections }) => sections.length === 0);
-    if (!info.includes("cmdstat_") || counts !== first || isHeld) this.address ??= peer;
+    this.#mayHaveLock ||= endedCount === 0 || mayLockThere(period);
   }
 
-  #look(): void {
+  /** Call it often, until the first lock appears. */
+  look(): void {
     const startMs = performance.now();
+    if (startMs < this.#lookAtMs) return;
     for (const peer of this.#instances.pids().flatMap(peersOf)) {
-      if (this.#ours.includes(peer) || this.#asked.has(peer) || this.#asked.size >= PEERS_MAX) continue;
+      if (this.#cluster.listensAt(peer) || this.#asked.has(peer) || this.#asked.size >= PEERS_MAX) continue;
       this.#asked.add(peer);
-      void isRedisServer(peer).then((isRedis) => isRedis && this.#counts.set(peer, undefined));
+      void isRedisServer(peer).then((isRedis) => {
+        if (!isRedis) return;
+        this.addresses.push(peer);
+        this.#onFound(peer);
+      });
     }
     // The lab reads no lines during a look, so looks get only a small share of the time.
     this.#lookAtMs = startMs + Math.max(LOOK_EVERY_MS, 20 * (performance.now() - startMs));

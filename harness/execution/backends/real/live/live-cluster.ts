@@ -5,7 +5,7 @@ import { allEnded, type Closers } from "../../../infra/async.ts";
 import { reservePorts } from "../../../infra/port-reservation.ts";
 import { commandRedis } from "../../../infra/resp/ask-redis.ts";
 import type { RespValue } from "../../../infra/resp/resp-reader.ts";
-import { onThisMachine } from "../../../infra/resp/server-address.ts";
+import { addressText, onThisMachine } from "../../../infra/resp/server-address.ts";
 import { RunClock } from "../../../infra/run-clock.ts";
 import type { StallWatch } from "../../../infra/stalls/stall-watch.ts";
 import { UsageError } from "../../../../model/errors.ts";
@@ -147,6 +147,19 @@ export class LiveCluster {
         ? {}
         : { CHAOS_INSTANCE: instance, PORT: String(servicePorts[this.instances.indexOf(instance)]) }),
     };
+  }
+
+  /** Whether `host:port` is one of these servers, a proxy or an instance. */
+  listensAt(address: string): boolean {
+    const {
+      context: { ports },
+      servicePorts,
+    } = this.#parts;
+    return [
+      ...servicePorts,
+      ...ports.routes.flatMap(({ port, relayPort = port }) => [port, relayPort]),
+      ...ports.listeners.map(({ server, channel }) => ports.serverPort(server, channel)),
+    ].some((port) => address === addressText(onThisMachine(port)));
   }
 
   /** Starts a process. Worker faults on `instance` then act on it. */
