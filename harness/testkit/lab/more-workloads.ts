@@ -68,9 +68,16 @@ export function variationsOf(
       ? [{ atMs: 0, faults: plan.faults, meets: "lease", followsRenewals }, ...bare]
       : bare;
   const fixedMs = plan.faults.map((planned) => fixedTimeOf(planned, plan.faults));
+  // A fault on another worker cannot meet the holder's acquire, so that run would only repeat the one that meets its lease.
+  const reachesHolder = ({ atMs, first = "" }: Variation): boolean =>
+    plan.faults.some(({ fault }, index) => {
+      const { workers } = faultTargets(fault);
+      return fixedMs[index] === atMs && (workers.length === 0 || workers.includes(first));
+    });
   const meeting = (meets: Variation["meets"], among = aims): readonly Variation[] =>
     among
       .filter(({ atMs }) => atMs > 0 && fixedMs.includes(atMs))
+      .filter((aim) => meets === "release" || reachesHolder(aim))
       .map((aim) => ({ ...aim, meets, followsRenewals: followsRenewals && meets !== "release" }));
   return [
     ...bare,

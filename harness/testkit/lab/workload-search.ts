@@ -7,15 +7,17 @@
  */
 import { nextTurn } from "../../execution/infra/poll.ts";
 import type { CheckerId } from "../../model/checker-name.ts";
+import { isForeignLock } from "../../model/locks/libraries.ts";
 import type { RunPlan } from "../../model/plan/run-plan.ts";
 import { ATTEMPTS_MAX } from "../../runner/attempts.ts";
 import { unknown } from "../../verdict/checker.ts";
 import type { RunResult } from "../../verdict/run-result.ts";
 import { violationsOf } from "../../verdict/violations.ts";
 import { bringsFaultsCloser } from "./fault-times.ts";
-import { setsHold } from "./long-holds.ts";
+import { setsHold, setsStart } from "./long-holds.ts";
 import type { Variation } from "./more-workloads.ts";
 import { planVariation } from "./plan-variation.ts";
+import { passesScreening, screeningPlan } from "./screening.ts";
 import { splitVoteText } from "./split-vote.ts";
 import { breaksExclusion, type Runs, type Workloads } from "./workloads.ts";
 
@@ -72,7 +74,7 @@ export async function searchWorkloads(
   let [triedCount, eventCount] = [0, 0];
   for (const variation of variations.slice(0, runsMax)) {
     if (eventCount > eventsMax) break;
-    const added = await addedRun(planVariation(variation, parts), parts);
+    const added = await tried(variation, parts);
     if (added.checkers.length > 0 && !bringsFaultsCloser(added.run, usual, plan))
       found.push({ ...added, variation });
     triedCount += 1;
@@ -81,6 +83,21 @@ export async function searchWorkloads(
     await nextTurn();
   }
   return { found, triedCount };
+}
+
+async function tried(variation: Variation, parts: Workloads): Promise<AddedRun> {
+  const plan = planVariation(variation, parts);
+  const { first, followsRenewals } = variation;
+  if (
+    first !== undefined &&
+    followsRenewals &&
+    isForeignLock(plan.strategy) &&
+    !setsStart(parts.lease.options)
+  ) {
+    const run = await parts.run(screeningPlan(plan, first), { needsDose: false });
+    if (passesScreening(run)) return { run, checkers: [] };
+  }
+  return await addedRun(plan, parts);
 }
 
 /**
