@@ -118,6 +118,8 @@ const EXIT_DELAY_MS = 5000;
 const SHELL_FAILURE = 126;
 /** An instance that has sent nothing this long after the first lock misses faults, which the user should know. */
 const START_LAG_MS = 3000;
+/** Each later check of a run without a lock comes after a longer wait, because it has more to read. */
+const FIRST_CHECK_MS = 3000;
 
 /** @throws InfrastructureError, UsageError or InterruptedError, after cleaning up. */
 export async function runChaos(request: ChaosRequest): Promise<ChaosOutcome> {
@@ -336,9 +338,11 @@ class ChaosRun {
     const limitMs = instances.hasLines() ? settings.duration : 0;
     const isElsewhere = (): boolean =>
       instances.hasLines() && this.mismatches.areAllSilent(this.#cluster.instances);
-    const found = await instances.waitFor(
-      { what: "a lock behind the enter lines", limitMs },
-      () => firstLock() ?? (isElsewhere() && other.shouldStop() ? "elsewhere" : undefined),
+    const found = await this.#progress.during({ what: "a lock behind the enter lines", limitMs }, () =>
+      this.#untilBug(
+        limitMs,
+        () => firstLock() ?? (isElsewhere() && other.shouldStop() ? "elsewhere" : undefined),
+      ),
     );
     if (typeof found === "object") return;
     if (isElsewhere())
@@ -353,6 +357,17 @@ class ChaosRun {
       silence: this.mismatches.stillStarting(this.#cluster.instances),
     });
     throw new IncompleteRunError(this.mismatches.before(`${why} ${instances.logEnd()}`));
+  }
+
+  /** Like `Instances.until`. A service that uses another Redis also need not run on once its lines have shown a bug. */
+  async #untilBug<Value>(limitMs: number, probe: () => Value | undefined): Promise<Value | undefined> {
+    const untilMs = performance.now() + limitMs;
+    for (let stepMs = FIRST_CHECK_MS; ; stepMs *= 1.5) {
+      const value = await this.#instances.until(Math.min(stepMs, untilMs - performance.now()), probe);
+      if (value !== undefined || performance.now() >= untilMs) return value;
+      if (this.#otherServers.length === 0) continue;
+      if (evaluateChaos(await this.#recordSoFar()).outcome === "violated") return probe();
+    }
   }
 
   async #injectAndRecover(): Promise<void> {

@@ -34,7 +34,7 @@ test.each([
   ["after an overlap", `${markLines("a+0 b+2 a-5 b-9")}BODY`, "violated", /line 5/],
   ["that ends in a record", `${FIRST}BODY lock=enter resource=orders\n${SECOND}`, "inconclusive", /may hold/],
   ["that is a lock's row", `${TABLE}enter,orders,c,1,BODY\n`, "inconclusive", /may hold/],
-])("a line above the limit %s is skipped", (_name, text, outcome, note) => {
+])("a line above the limit %s is skipped", { tags: "extended" }, (_name, text, outcome, note) => {
   expect(check(text, 18)).toEqual({ outcome, note: expect.stringMatching(note), markCount: 4 });
 });
 
