@@ -13,8 +13,9 @@ import type { LockUnderTest } from "../lock-under-test.ts";
 const POLL_MS = 20;
 /** The wall clock shows whole milliseconds, and is slewed all the time. */
 const STEP_MIN_MS = 5;
-/** A lock may renew itself just before each of two looks. A third look, out of step with them, rules that out. */
-const RECHECK_MS = 7;
+/** A lock may renew itself just before each of two looks. Several quick looks then find its deadline standing still. */
+const RECHECK_MS = 1;
+const RECHECKS = 7;
 const CLOCK_GRAIN_MS = 1;
 
 /** The deadline is on the axis of the run. */
@@ -99,28 +100,38 @@ interface Reading {
   readonly leftMaxMs: number;
 }
 
-/** A deadline slides if it moves twice in a row, and the same time is left after each move. */
+/** The last two are final. A `stored` deadline has stood still while the clock went on. */
+type Motion = "unknown" | "suspect" | "stored" | "sliding";
+
+/** A deadline slides if it never stands still, and the same time is left at several looks in a row. */
 class SlideTest {
   #last: Reading | undefined;
-  #motion: "steady" | "suspect" | "sliding" = "steady";
+  /** The first of the looks that found the same time left. Small differences must not add up. */
+  #first: Reading | undefined;
+  #sameCount = 0;
+  #motion: Motion = "unknown";
 
   constructor(first: Reading | undefined) {
     this.#last = first;
   }
 
-  add(next: Reading | undefined): "steady" | "suspect" | "sliding" {
+  add(next: Reading | undefined): Motion {
+    if (this.#motion === "stored" || this.#motion === "sliding") return this.#motion;
     const last = this.#last;
-    if (this.#motion === "sliding" || next === undefined) return this.#motion;
-    if (last === undefined || !hasSameTimeLeft(last, next)) {
-      this.#motion = "steady";
-      this.#last = next;
-    } else if (Math.abs(next.validUntilMs - last.validUntilMs) >= STEP_MIN_MS) {
-      this.#motion = this.#motion === "steady" ? "suspect" : "sliding";
-      this.#last = next;
-    }
+    this.#last = next;
+    if (last === undefined || next === undefined) return "unknown";
+    this.#sameCount = hasSameTimeLeft(this.#first ?? last, next) ? this.#sameCount + 1 : 0;
+    this.#first = this.#sameCount === 0 ? undefined : (this.#first ?? last);
+    if (standsStill(last, next)) this.#motion = "stored";
+    else if (this.#sameCount > RECHECKS) this.#motion = "sliding";
+    else this.#motion = this.#sameCount > 0 ? "suspect" : "unknown";
     return this.#motion;
   }
 }
+
+/** A wrapper may round its sum, so a shorter standstill proves nothing. */
+const standsStill = (last: Reading, next: Reading): boolean =>
+  next.validUntilMs === last.validUntilMs && last.leftMinMs - next.leftMaxMs >= CLOCK_GRAIN_MS;
 
 /** A correct `Date.now() + remainingMs()` also has the same time left once its lease is over, namely none. */
 const hasSameTimeLeft = (last: Reading, next: Reading): boolean =>

@@ -182,7 +182,7 @@ describe("ModuleLock: its deadline", () => {
     },
   );
 
-  test.each([10, 19, 20, 40, 300])("moves with a renewal every %i ms", async (everyMs) => {
+  test.each([2, 3, 5, 7, 10, 19, 20, 40, 300])("moves with a renewal every %i ms", async (everyMs) => {
     const { trial, noted } = worker({
       validUntilMs: () => Date.now() - ((Date.now() - 100_000) % everyMs) + 1000,
     });
