@@ -54,11 +54,14 @@ export function withDigest([name = "", first = "", ...rest]: Words): Words {
 
 /** A counter of tokens never falls. */
 const countsUp = (name = ""): boolean => actOf(name) === "count" && !/^decr/i.test(name);
+/** INCRBY counts down with such an argument. */
+const NEGATIVE = { word: /^-[\d.]+$/, inScript: /incrby[^)]*,\s*["']?-(?!-)/i };
 
 /** Tells whether one of these commands only counts, in a key that has a prefix of the lock's own. */
 export function counterReader(commands: readonly Words[]): (words: Words) => boolean {
   const scripts = commands
     .flatMap((words) => scriptOf(words) ?? [])
+    .filter((script) => !NEGATIVE.inScript.test(script))
     .filter((script) => {
       const names = [...script.matchAll(/\.p?call\b(?:\s*\(\s*["'](\w+))?/g)].map(([, name]) => name);
       return names.length > 0 && names.every((name) => countsUp(name) || isReading(actOf(name)));
@@ -66,6 +69,7 @@ export function counterReader(commands: readonly Words[]): (words: Words) => boo
   const counting = new Set<string | undefined>([...scripts, ...scripts.map(digestOf)]);
   return (words) =>
     (countsUp(words[0]) || counting.has(scriptOf(words))) &&
+    !words.some((word) => NEGATIVE.word.test(word)) &&
     !keysNamedBy(words).some((key) => key.startsWith(LAB_KEY_PREFIX));
 }
 

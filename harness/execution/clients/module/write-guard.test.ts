@@ -5,6 +5,7 @@ import { WriteGuard } from "./write-guard.ts";
 
 const NAME = `${throwAwayName()}:2`;
 const COUNT = "return(redis.call('incr',KEYS[1]))";
+const TAKE = "return(redis.call('incrby',KEYS[1],-1))";
 const sha1 = (text: string) => createHash("sha1").update(text).digest("hex");
 
 test.each([
@@ -18,6 +19,20 @@ test.each([
   [`incr token:${NAME}`, "incr waiting:orders", "repeat"],
   [`incr token:${NAME}`, "del token:orders", "repeat"],
   [`decr stock:${NAME}`, "decr stock:orders", "repeat"],
+  [`incrby stock:${NAME} -1`, "incrby stock:orders -1", "repeat"],
+  [`hincrby stock ${NAME} -1`, "hincrby stock orders -1", "repeat"],
+  [`eval ${TAKE} 1 stock:${NAME}`, `eval ${TAKE} 1 stock:orders`, "repeat"],
+  [`incrby token:${NAME} 1`, "incrby token:orders 1", "send"],
+  ["ping", "config get maxmemory-policy", "send"],
+  ["ping", "config set maxmemory 1", "repeat"],
+  ["ping", `script load ${COUNT}`, "send"],
+  ["ping", "script flush", "repeat"],
+  ["ping", "wait 1 50", "send"],
+  ["ping", "CLUSTER SLOTS", "send"],
+  ["ping", "cluster reset", "repeat"],
+  ["ping", "sentinel get-master-addr-by-name main", "send"],
+  ["ping", "sentinel failover main", "repeat"],
+  ["ping", "publish released orders", "repeat"],
   [`incr ${NAME}`, "incr orders", "repeat"],
   [`set last:${NAME} 1`, "set last:orders 1", "repeat"],
   [`eval ${COUNT} 1 token:${NAME}`, `evalsha ${sha1(COUNT)} 1 token:orders`, "send"],

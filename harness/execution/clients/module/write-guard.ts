@@ -63,6 +63,9 @@ function stop(message: WorkerMessage): void {
 
 type Decision = { readonly kind: "send" | "repeat" } | { readonly kind: "refuse"; readonly key: string };
 
+/** A lock that only reads or counts may also send these. Relays block them, because a reply may name the server behind the relay. */
+const TOUCHES_NO_KEY =
+  /^(command|role|readonly|wait(aof)?|pubsub|config get|script (load|exists)|cluster (info|slots|shards|nodes)|sentinel (get-master-addr-by-name|masters?|sentinels|replicas|slaves))( |$)/i;
 const THROW_AWAY_NAME = new RegExp(String.raw`${LAB_KEY_PREFIX}[\da-f]{8}(:\d\b)?`, "g");
 /** A warm-up sends far fewer. A count that is not remembered only repeats the run. */
 const COUNTS_MAX = 100;
@@ -83,7 +86,7 @@ export class WriteGuard {
   }
 
   decide(words: Words): Decision {
-    if (changesNothing(words)) return { kind: "send" };
+    if (changesNothing(words) || TOUCHES_NO_KEY.test(words.slice(0, 2).join(" "))) return { kind: "send" };
     if (this.#names === "plain") return { kind: this.#isKnownCount(words) ? "send" : "repeat" };
     const keys = keysNamedBy(words);
     const isBare = keys.some((key) => this.#resources.includes(key));
