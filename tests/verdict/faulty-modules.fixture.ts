@@ -2,6 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll } from "vitest";
+import type { Member } from "./family.fixture.ts";
 import type { Bug } from "./faulty-lock.fixture.ts";
 import type { MisleadingLock } from "./misleading-locks.fixture.ts";
 import type { SmallLock } from "./small-locks.fixture.ts";
@@ -19,15 +20,19 @@ export const useMisleadingLocks = (): ((name: MisleadingLock) => string) =>
 export const useRenewingLocks = (): ((name: string) => string) =>
   useModules("renewing-lock.fixture.ts", "renewingLock");
 
-function useModules(fixture: string, factory: string): (name: string) => string {
+export const useFamily = (): ((member: Member) => string) =>
+  useModules("family-lock.fixture.ts", "familyLock");
+
+function useModules(fixture: string, factory: string): (lock: string | Member) => string {
   const folder = mkdtempSync(join(tmpdir(), "redlock-lab-faulty-"));
   afterAll(() => rmSync(folder, { recursive: true, force: true }));
   const source = JSON.stringify(join(import.meta.dirname, fixture));
-  return (name) => {
+  return (lock) => {
+    const name = typeof lock === "string" ? lock : Object.values(lock).join("+");
     const file = join(folder, `${name}.mts`);
     writeFileSync(
       file,
-      `import { ${factory} } from ${source};\nexport const create = (worker) => ${factory}("${name}", worker);\n`,
+      `import { ${factory} } from ${source};\nexport const create = (worker) => ${factory}(${JSON.stringify(lock)}, worker);\n`,
     );
     return file;
   };

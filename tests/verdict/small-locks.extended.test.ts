@@ -67,7 +67,7 @@ function causesOf(name: SmallLock) {
 
 test.each<SmallLock>(
   sample(
-    ["plain", "quorum", "watchdog", "json-owner", "reentrant"],
+    ["plain", "quorum", "json-owner", "reentrant"],
     [
       "plain",
       "quorum",
@@ -94,28 +94,15 @@ test.each<SmallLock>(
 
 test.each<[SmallLock, string[]]>(
   sample(
-    [
-      "shared-owner",
-      "late-token",
-      "bare-del",
-      "get-then-del",
-      "no-expiry",
-      "exists-then-set",
-      "no-release",
-      "fails-open",
-      "lingering-watchdog",
-    ],
+    ["shared-owner", "late-token", "bare-del", "no-expiry", "no-release", "fails-open"],
     [
       ["shared-owner", ["shared-owner"]],
-      ["process-owner", ["shared-owner"]],
       ["late-token", ["unordered-tokens"]],
       ["bare-del", ["unchecked-delete"]],
       ["two-bugs", ["unchecked-delete", "wrong-expiry"]],
-      ["get-then-del", ["get-then-del"]],
       ["no-expiry", ["no-expiry"]],
       ["short-expiry", ["wrong-expiry"]],
       ["constant-value", ["constant-value"]],
-      ["exists-then-set", ["overwrite"]],
       ["seconds-as-ms", ["wrong-expiry"]],
       ["rounded-down", ["wrong-expiry"]],
       ["no-release", ["missing-release"]],
@@ -123,13 +110,10 @@ test.each<[SmallLock, string[]]>(
       ["long-expiry", ["wrong-expiry"]],
       ["numbered-overwrite", ["overwrite"]],
       ["retaking-extension", ["retaken-key"]],
-      ["retaking-renewal", ["retaken-key"]],
-      ["ignored-extension", ["minority-extension"]],
       ["fails-open", ["minority-grant"]],
       ["random-token", ["unordered-tokens"]],
       ["unchecked-quorum", ["expired-grant"]],
       ["incr-then-expire", ["set-then-expire", "unchecked-delete"]],
-      ["lingering-watchdog", ["renewal-after-release"]],
       ["racing-sorted-set", ["lease-overlap"]],
       ["unheard-leader", ["missing-signal"]],
     ],

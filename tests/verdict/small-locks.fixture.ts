@@ -40,12 +40,12 @@ const extendBy = (redis: Redis, script: string): Partial<Lock> => ({
 });
 
 /** Renews in the background until the release. */
-function renewing(redis: Redis, base: Lock, script: string): Lock {
+function renewing(redis: Redis, base: Lock): Lock {
   return {
     async acquire(key, ttlMs, options) {
       const held = await base.acquire(key, ttlMs, options);
       if (held === null) return null;
-      const renew = () => redis.eval(script, 1, key, held.value, ttlMs).catch(() => 0);
+      const renew = () => redis.eval(EXPIRE, 1, key, held.value, ttlMs).catch(() => 0);
       return Object.assign(held, { timer: setInterval(() => void renew(), ttlMs / 3) });
     },
     release: (held) => (clearInterval(held.timer), base.release(held)),
@@ -130,7 +130,7 @@ const VARIANTS = {
     },
   }),
   watchdog,
-  "silent-renewal": (redis, base) => renewing(redis, base, EXPIRE),
+  "silent-renewal": renewing,
   /** Renews in two rounds, and reports a loss only when the server answers that the key is gone. */
   "trusting-watchdog": (redis, base): Partial<Lock> => ({
     async acquire(key, ttlMs, options) {
@@ -193,14 +193,6 @@ const VARIANTS = {
     acquire: (key, ttlMs) => take(redis, attempt(key, ttlMs), Math.ceil(ttlMs / 1000)),
   }),
   "constant-value": (redis) => ({ acquire: (key, ttlMs) => take(redis, attempt(key, ttlMs, "1"), ttlMs) }),
-  "exists-then-set": (redis) => ({
-    async acquire(key, ttlMs) {
-      const held = attempt(key, ttlMs);
-      return (await redis.exists(key)) > 0
-        ? null
-        : await redis.set(key, held.value, "PX", ttlMs).then(() => held);
-    },
-  }),
   "rounded-up": (redis) => ({
     acquire: (key, ttlMs) => take(redis, attempt(key, ttlMs), 1000 * Math.ceil(ttlMs / 1000 + 1)),
   }),
@@ -249,18 +241,11 @@ const VARIANTS = {
     release: ({ key }) => redis.del(key),
     ...extendBy(redis, EXPIRE.replace("pexpire", "expire")),
   }),
-  "get-then-del": (redis) => ({
-    release: async ({ key, value }) => (await redis.get(key)) === value && redis.del(key),
-  }),
   "no-expiry": (redis) => ({ acquire: acquireBy(redis, `return redis.call("setnx", KEYS[1], ARGV[1])`) }),
   "short-expiry": (redis) => ({
     acquire: (key, ttlMs) => take(redis, attempt(key, ttlMs), Math.ceil(ttlMs / 2)),
   }),
   "retaking-extension": (redis) => extendBy(redis, SET_OR_RENEW),
-  "retaking-renewal": (redis, base) => renewing(redis, base, SET_OR_RENEW),
-  "ignored-extension": (redis) => ({
-    extend: (held, ttlMs) => redis.eval(EXPIRE, 1, held.key, held.value, ttlMs).then(() => held),
-  }),
   "fails-open": (_redis, base) => ({
     acquire: (key, ttlMs, options) =>
       Promise.race([
@@ -286,28 +271,11 @@ const VARIANTS = {
     },
     fencingToken: ({ token }) => token!,
   }),
-  "process-owner": (redis) => ({
-    acquire: acquireBy(
-      redis,
-      `return redis.call("set", KEYS[1], ARGV[1], "PX", ARGV[2], "NX")`,
-      randomUUID(),
-    ),
-  }),
   "unchecked-quorum": onQuorum(false),
   "incr-then-expire": (redis) => ({
     acquire: async (key, ttlMs) =>
       (await redis.incr(key)) === 1 ? await redis.pexpire(key, ttlMs).then(() => attempt(key, ttlMs)) : null,
     release: ({ key }) => redis.del(key),
-  }),
-  /** Stops renewing only after a release that succeeded. */
-  "lingering-watchdog": (redis, base, all) => ({
-    ...watchdog(redis, base, all),
-    async release(held) {
-      const late = new Promise((_, reject) => setTimeout(reject, 100, new Error("timed out")));
-      const isOffline = redis.status !== "ready";
-      await (isOffline ? late : Promise.race([base.release(held), late]));
-      clearInterval(held.timer);
-    },
   }),
   /** A release leaves the word `free`, which an acquire may replace. */
   "release-note": (redis) => ({

@@ -1,0 +1,51 @@
+/** Whatever a lock's design, the search finds its bug and shows no other cause. To try other designs, change the seeds. */
+import { expect, test } from "vitest";
+import { EMPTY_TALLY, exploreSteps, hasSettled } from "../../harness/modes/explore/explore-range.ts";
+import type { ScheduleOptions } from "../../harness/modes/explore/schedules/search-schedule.ts";
+import { withoutSymptoms } from "../../harness/verdict/causes/cause.ts";
+import { sample } from "../sample.ts";
+import { measure, missingCleanUps } from "./family-search.fixture.ts";
+import { drawMember, type Trait, TRAITS } from "./family.fixture.ts";
+import { useFamily } from "./faulty-modules.fixture.ts";
+import { unrecordedInSearch } from "./recorded-claims.fixture.ts";
+
+const SEEDS = ["1", "2"];
+/** Further designs that have neither a bug nor an oddity. */
+const CONTROL_SEEDS = ["3", "4", "5", "6"];
+/** This includes every systematic schedule. */
+const SCHEDULE_COUNT = 100;
+const IN_CI = ["correct 3", "check-then-set 1", "get-then-del 1", "stop-after-release 1"];
+
+const moduleOf = useFamily();
+
+const draw = (trait: Trait, seed: string) => [trait, seed, drawMember(trait, seed)] as const;
+const DRAWS = [
+  ...SEEDS.flatMap((seed) => Object.keys(TRAITS).map((trait) => draw(trait as Trait, seed))),
+  ...CONTROL_SEEDS.map((seed) => draw("correct", seed)),
+];
+
+function search(options: ScheduleOptions) {
+  let last = EMPTY_TALLY;
+  for (const { tally } of exploreSteps({ fromIndex: 0, toIndex: SCHEDULE_COUNT }, options)) {
+    last = tally;
+    if (hasSettled(tally, tally.scheduleCount)) break;
+  }
+  return last.causes ?? {};
+}
+
+test.each(sample(IN_CI, DRAWS))("%s, seed %s: %j", (trait, seed, member) => {
+  const { causes: right = [], lacks } = TRAITS[trait];
+  const { options } = measure({ strategy: moduleOf(member), nodeCount: member.nodes, seed });
+  const sightings = search(options);
+  const shown = withoutSymptoms(Object.entries(sightings).map(([code, sighting]) => ({ code, ...sighting })));
+  const wrong = shown.filter(({ code }) => !right.some((one) => one === code));
+
+  expect(wrong, `shown: ${shown.map(({ code }) => code).join(", ")}`).toEqual([]);
+  expect(
+    shown.some(({ severity }) => severity === "bug"),
+    "a bug is found",
+  ).toBe(right.length > 0);
+  expect(unrecordedInSearch(sightings, options)).toEqual([]);
+  if (right.length === 0)
+    expect(missingCleanUps(options).map(({ code }) => code)).toEqual(lacks ? [lacks] : []);
+});

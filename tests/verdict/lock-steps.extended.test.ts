@@ -1,0 +1,180 @@
+/** Each schedule for a step of a lock finds its bug by itself, and passes the same lock without that bug. */
+import { describe, expect, test } from "vitest";
+import { createSimulatedBackend } from "../../harness/execution/simulation/whole-stack/whole-stack.ts";
+import { checkSchedule } from "../../harness/modes/explore/check-schedule.ts";
+import { scheduleExposure, tallyOf } from "../../harness/modes/explore/explore-range.ts";
+import type { ExploreReport } from "../../harness/modes/explore/output/explore-report.ts";
+import { searchSummary } from "../../harness/modes/explore/output/search-summary.ts";
+import type { Draft } from "../../harness/modes/explore/patterns/pattern.ts";
+import { planFrom } from "../../harness/modes/explore/schedules/generate-schedule.ts";
+import { systematicDraftsFor } from "../../harness/modes/explore/schedules/search-schedule.ts";
+import { stepDrafts, STEPS_ON_SERVERS } from "../../harness/modes/explore/schedules/step-drafts.ts";
+import { withSurvivorProbes } from "../../harness/modes/explore/schedules/survivor-probes.ts";
+import { targetedSchedules } from "../../harness/modes/explore/schedules/targeted-schedules.ts";
+import { addExposures } from "../../harness/verdict/exposure.ts";
+import { SCENARIOS } from "../../scenarios/index.ts";
+import { measure, missingCleanUps } from "./family-search.fixture.ts";
+import type { Design, Member, Trait } from "./family.fixture.ts";
+import { useFamily } from "./faulty-modules.fixture.ts";
+import { unrecordedClaims } from "./recorded-claims.fixture.ts";
+
+const moduleOf = useFamily();
+
+const PLAIN: Member = {
+  trait: "correct",
+  nodes: 1,
+  api: "pair",
+  renew: "none",
+  tells: "none",
+  release: "lua",
+  retry: "none",
+  ttlMs: "asked",
+  timeouts: false,
+};
+const WAITS = { renew: "timer", retry: "patient" } as const;
+const WATCHDOG = { renew: "timer", tells: "signal" } as const;
+const EXTENDS = { renew: "extend", tells: "deadline" } as const;
+const SHA = { release: "sha" } as const;
+
+type Lock = Partial<Member>;
+
+const optionsFor = (lock: Lock) => ({
+  seed: "1",
+  allow: [],
+  faultsMax: 6,
+  strategy: moduleOf({ ...PLAIN, ...lock }),
+  nodeCount: lock.nodes ?? 1,
+});
+const run = (draft: Draft, lock: Lock) =>
+  checkSchedule(withSurvivorProbes(planFrom(draft, "1", optionsFor(lock))));
+const runStep = (name: string, lock: Lock) => run(stepDrafts(lock.nodes ?? 1, true).get(name)!, lock);
+
+test.each<[string, Trait, Partial<Design>, string, RegExp]>([
+  ["first-call-loading", "first-call", SHA, "cached-error", /rejected promise/],
+  ["first-call-busy", "first-call", SHA, "cached-error", /rejected promise/],
+  ["first-call-noauth", "first-call", SHA, "cached-error", /rejected promise/],
+  ["long-wait", "no-renewal-after-wait", WAITS, "stopped-renewal", /first attempt/],
+  ["long-wait", "no-renewal-after-wait", { ...WAITS, tells: "signal" }, "stopped-renewal", /first attempt/],
+  ["key-gone-at-extension", "renew-zero-is-ok", EXTENDS, "minority-extension", /reply 0/],
+  ["key-gone-at-renewal", "renew-zero-is-ok", WATCHDOG, "unnoticed-expiry", /reply of 0/],
+  [
+    "key-gone-at-renewal",
+    "renew-zero-is-ok",
+    { nodes: 3, renew: "timer", tells: "deadline" },
+    "minority-extension",
+    /majority/,
+  ],
+  ["second-caller", "owner-in-map", {}, "live-key-deleted", /handle/],
+  ["same-millisecond", "owner-is-time", { nodes: 3 }, "constant-value", /random/],
+  ["same-millisecond-late", "owner-is-time", {}, "constant-value", /random/],
+  ["slow-acquire", "deadline-from-reply", WATCHDOG, "unnoticed-expiry", /sent|before/],
+  [
+    "slow-acquire-80",
+    "deadline-from-reply",
+    { ...WATCHDOG, ttlMs: 1_000, timeouts: true },
+    "unnoticed-expiry",
+    /sent|before/,
+  ],
+  ["slow-acquire-30", "deadline-from-reply", { tells: "deadline" }, "validity-from-replies", /before/],
+])("%s finds %s in %j", (step, trait, design, code, fix) => {
+  const { causes, history } = runStep(step, { ...design, trait });
+  const twin = runStep(step, { ...design, trait: trait === "first-call" ? "lazy-load" : "correct" });
+
+  expect(twin.finding).toBeUndefined();
+  expect(causes).toMatchObject([{ code, severity: "bug", fix: expect.stringMatching(fix) }]);
+  expect(unrecordedClaims(history, causes)).toEqual([]);
+});
+
+test.each<[string, Trait, Partial<Design>]>([
+  ["long-wait", "cap", WAITS],
+  ["long-wait", "cap-from-call", WAITS],
+  ["slow-acquire", "slow-renewer", WAITS],
+  ["key-gone-at-renewal", "correct", WAITS],
+  ["key-gone-at-extension", "extend-void", EXTENDS],
+  ["key-gone-at-extension", "extend-retakes-in-lease", EXTENDS],
+])("%s passes the lock %s", (step, trait, design) => {
+  expect(runStep(step, { ...design, trait }).finding).toBeUndefined();
+});
+
+test.each<[Trait, Partial<Design>, string, RegExp]>([
+  ["no-undo", { timeouts: true }, "missing-undo", /Undo a failed attempt/],
+  ["no-script-fallback", SHA, "missing-release", /NOSCRIPT/],
+])("a probe finds that %s leaves its key", (trait, design, code, fix) => {
+  expect(missingCleanUps(optionsFor({ ...design, trait }))).toMatchObject([
+    { code, severity: "safeguard", fix: expect.stringMatching(fix) },
+  ]);
+  expect(missingCleanUps(optionsFor(design))).toEqual([]);
+});
+
+test("a release may keep its key on purpose", () => {
+  expect(missingCleanUps(optionsFor({ ...SHA, trait: "at-least" }))).toEqual([]);
+});
+
+test("a search has the schedule of each step", () => {
+  const options = { ...optionsFor(WATCHDOG), renewal: "reported" } as const;
+  const { plans } = targetedSchedules({ scenarios: SCENARIOS, backend: createSimulatedBackend() }, options);
+
+  expect(systematicDraftsFor(options)).toEqual(expect.arrayContaining([...stepDrafts(1, true).values()]));
+  expect(plans.map(({ variant }) => variant)).toEqual(expect.arrayContaining(STEPS_ON_SERVERS));
+});
+
+test.each<[Trait, Design["renew"], boolean]>([
+  ["interval-is-ttl", "timer", true],
+  ["correct", "timer", false],
+  ["correct", "none", false],
+])("%s with the renewal %s gets a note about a late command: %s", (trait, renew, hasNote) => {
+  const { notes } = measure(optionsFor({ trait, renew }));
+
+  expect(notes.join(" ").includes("just after its key had expired")).toBe(hasNote);
+});
+
+describe("the summary", () => {
+  /** As after a search that has passed these schedules. */
+  function summaryOf(drafts: readonly Draft[], lock: Lock) {
+    const question = measure(optionsFor(lock)).options;
+    const runs = drafts.map((draft) => run(draft, lock));
+    expect(runs.flatMap(({ finding }) => finding ?? [])).toEqual([]);
+    const exposure = runs.map(scheduleExposure).reduce(addExposures, undefined);
+    const tally = { ...tallyOf(0, runs[0]!, question), exposure };
+    return searchSummary({ exitCode: 0, question, tally } as unknown as ExploreReport);
+  }
+
+  test("says that a lock survived flushed scripts only if it sent them again", () => {
+    const flushes = systematicDraftsFor(optionsFor(SHA)).filter(
+      ({ faults }) => faults[0]?.fault.kind === "flush-scripts",
+    );
+    const survived = (trait: Trait) => summaryOf(flushes, { ...SHA, trait }).survived.join(" ");
+
+    expect(survived("correct")).toMatch(/flushed scripts/i);
+    expect(survived("no-script-fallback")).not.toMatch(/flushed scripts/i);
+  });
+
+  test("calls stopped renewals a missing safeguard, and no limit of every lease", () => {
+    const longWait = stepDrafts(1, true).get("long-wait")!;
+    const open = (trait: Trait) => summaryOf([longWait], { ...WAITS, trait }).open;
+    const capped = open("cap");
+
+    expect(capped.find((line) => line.includes("safeguard"))).toContain("renewals stop");
+    expect(capped.find((line) => line.includes("limit of every lease"))).not.toMatch(
+      /seen in|renewals stop|works past/,
+    );
+    expect(open("correct").join(" ")).not.toContain("renewals stop");
+  });
+
+  test("gives no credit for a key that the lab deleted while no rival asked", () => {
+    expect(scheduleExposure(runStep("key-gone-at-renewal", WATCHDOG)).situations).toEqual({});
+  });
+});
+
+test.each<[Lock, boolean]>([
+  [{ ...WAITS, trait: "cap" }, true],
+  [{ ...WAITS, renew: "none" }, false],
+])("an overlap of an undisturbed holder of %j fails --fail-on safeguard: %s", (lock, fails) => {
+  const plan = planFrom(stepDrafts(1, true).get("long-wait")!, "1", optionsFor(lock));
+  const { evaluation } = checkSchedule(plan, "safeguard");
+
+  expect(evaluation.checkers.find(({ checker }) => checker === "actual")).toMatchObject({
+    verdict: { kind: "invalid" },
+    met: !fails,
+  });
+});
