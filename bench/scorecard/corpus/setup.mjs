@@ -18,6 +18,10 @@ export const ioredis = (worker, url = worker.urls[0]) =>
   new Redis(url, ioredisOptions(worker)).on("error", ignore);
 export const ioredisForEachNode = (worker) => worker.urls.map((url) => ioredis(worker, url));
 
+/** Returns integer replies as strings, as an application with large counters needs. */
+export const ioredisWithStringNumbers = (worker, url = worker.urls[0]) =>
+  new Redis(url, { ...ioredisOptions(worker), stringNumbers: true }).on("error", ignore);
+
 /** node-redis has no timeout for a command that it has sent, so this adds one. */
 export async function nodeRedis(createClient, { urls, nodeTimeoutMs }) {
   const options = { url: urls[0], disableOfflineQueue: true, socket: { reconnectStrategy: () => DELAY_MS } };
