@@ -9,7 +9,7 @@ import { packageFile } from "../../harness/execution/infra/paths.ts";
 import { EXIT_CODES } from "../../harness/report/exit-code.ts";
 import { openRig } from "../rig/rig.ts";
 
-const SCRIPTS = ["redlock", "redis-semaphore", "redis-lock"];
+const SCRIPTS = ["redlock", "redlock-wait", "redis-semaphore", "redis-lock"];
 const SERVER_COUNT = 3;
 /** npm ignores SIGTERM while a download hangs. */
 const IN_LIBRARIES = {

@@ -12,6 +12,7 @@ import {
   test,
   vi,
 } from "vitest";
+import { packageFile } from "../../harness/execution/infra/paths.ts";
 import Redlock, { ExecutionError, Lock, ResourceLockedError } from "../../src/drop-in.ts";
 import { Redlock as Coordinator } from "../../src/index.ts";
 import {
@@ -64,6 +65,14 @@ beforeEach(async () => {
 });
 afterEach(() => {
   for (const server of servers) server.resume();
+});
+
+test("`using` renews after a wait of over one TTL, in the steps that give redlock 5 two holders", async () => {
+  const { workAfterLongWait } = (await import(packageFile("bench/track-record/libraries/long-wait.mjs"))) as {
+    readonly workAfterLongWait: (library: typeof Redlock, clients: readonly Redis[]) => Promise<unknown>;
+  };
+
+  expect(await workAfterLongWait(Redlock, [a])).toEqual({ hasTwoHolders: false, isAborted: false });
 });
 
 describe("defaults", () => {
