@@ -32,7 +32,8 @@ export interface Library {
 
 let installed: Promise<unknown> | undefined;
 
-function wrapped(name: string, wrapper: string, commands: readonly LabCommand[]): Library {
+/** A library of the corpus. `wrapper` is the path of its module there, without the extension. */
+export function wrapped(name: string, wrapper: string, commands: readonly LabCommand[]): Library {
   const select = async (): Promise<readonly string[]> => {
     // npm ignores SIGTERM while a download hangs.
     const options = { cwd: packageFile(CORPUS), timeout: INSTALL_LIMIT_MS, killSignal: "SIGKILL" } as const;
