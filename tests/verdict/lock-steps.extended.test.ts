@@ -154,11 +154,11 @@ describe("the summary", () => {
     const open = (trait: Trait) => summaryOf([longWait], { ...WAITS, trait }).open;
     const capped = open("cap");
 
-    expect(capped.find((line) => line.includes("safeguard"))).toContain("renewals stop");
+    expect(capped.find((line) => line.includes("safeguard"))).toContain("stops renewing");
     expect(capped.find((line) => line.includes("limit of every lease"))).not.toMatch(
-      /seen in|renewals stop|works past/,
+      /seen in|stops renewing|works past/,
     );
-    expect(open("correct").join(" ")).not.toContain("renewals stop");
+    expect(open("correct").join(" ")).not.toContain("stops renewing");
   });
 
   test("gives no credit for a key that the lab deleted while no rival asked", () => {

@@ -78,7 +78,7 @@ export function openSituations(dangers: readonly Danger[], renewal?: Renewal): r
 }
 
 const NEVER_TOLD =
-  "This lock renews itself, but never tells its holder that a renewal has failed. That can also happen if Redis is slow, is down or answers with errors. Give the work an AbortSignal that aborts before the key expires, and show it to the lab as `signal`.";
+  "This lock renews itself, but never tells its holder that a renewal has failed. A renewal can also fail if Redis is slow, is down or answers with errors. Give the work an AbortSignal that aborts before the key expires, and show it to the lab as `signal`.";
 
 /** For the row "Not tested". */
 export const untestedRenewals = (renewal: Renewal | undefined): readonly string[] =>
@@ -96,7 +96,7 @@ const LATE_HOLDERS: Wording = {
 };
 
 const LOST_LOCKS: Wording = {
-  "stopped-renewal": "the renewals stop during the work, as they did without any fault",
+  "stopped-renewal": "the lock stops renewing during a long job",
   "restarted-empty": "a restart loses a held key",
   failover: "a failover loses the key",
   "key-removed": "Redis evicts or flushes the key",

@@ -81,7 +81,7 @@ export function findUnrenewedHolds(history: History): readonly Evidence[] {
     const sentence =
       `${callerOf(hold.id)} got the lock after a wait of ${formatMs(hold.granted.atMs - request.atMs)} ms, and its key was never renewed. ` +
       `The key expired at ${formatMs(expiredMs)} ms, during the work and without any fault. ` +
-      `The lock does renew: it still renewed ${callerOf(renewed.id)}'s key ${formatMs(renewedForMs(history, renewed))} ms after ${callerOf(renewed.id)} had asked for the lock`;
+      `For another holder in this run, the lock kept renewing for ${formatMs(renewedForMs(history, renewed))} ms`;
     const call = acquiresOf(history).find(({ id }) => id === hold.call);
     const rival = holds.find(
       ({ resource, granted }) =>
