@@ -1,4 +1,4 @@
-/** Finds the scripts that a lock called by their hash after a SCRIPT FLUSH, and never sent again. */
+/** Finds the scripts that a lock called by their hash after a SCRIPT FLUSH, and then gave up on. */
 import { eventsAmong, eventsOf } from "../model/history/events-of.ts";
 import { type History, oncePerHistory } from "../model/history/history.ts";
 import { isScript } from "./commands/command-table.ts";
@@ -10,7 +10,9 @@ export const unloadedScripts = oncePerHistory((history): readonly CommandRun[] =
   if (faults.length === 0 || faults.some(({ faultKind }) => faultKind !== "flush-scripts")) return [];
   const scripts = eventsOf(history, "command-run").filter(({ command }) => isScript(command));
   return scripts.filter((script) => {
-    const own = scripts.filter(({ worker, node }) => worker === script.worker && node === script.node);
+    const own = eventsOf(history, "command-run").filter(
+      ({ worker, node }) => worker === script.worker && node === script.node,
+    );
     if (script.reply === undefined) return script === own.at(-1) && failedAfterFlush(history, script);
     // A release may return before it sends the script again, so a command outside any call counts too.
     const isRetry = ({ seq, error, calls = [] }: CommandRun): boolean =>

@@ -54,6 +54,15 @@ export function refusalsOf(history: History, hold: Hold): readonly NodeName[] {
   });
 }
 
+/** Whether the acquire only tried to create the key, and succeeded before any node had said yes. */
+export function isUnconfirmed(history: History, hold: Hold): boolean {
+  const call = callsOf(history).find(({ id }) => id === hold.call);
+  const commands = (call === undefined ? [] : roundsIn(history, call)).flatMap((round) => round.commands);
+  const isUnanswered = ({ calls, reply, atMs }: CommandRun): boolean =>
+    calls !== undefined && (reply === "error" || atMs > hold.granted.atMs);
+  return commands.length > 0 && commands.every((command) => onlyCreates(command) && isUnanswered(command));
+}
+
 /** Whether the command tries to create the key, and does not look at its value. */
 const onlyCreates = (command: CommandRun): boolean =>
   (command.ran ?? [command]).every((step) => step.condition === "NX" || step.command === "SETNX") &&

@@ -37,6 +37,7 @@ const HARMS: Readonly<Partial<Record<string, string>>> = {
   "missing-release": "A key was not released",
   "scriptless-release": "A key was not released",
   "missing-undo": "A failed acquire left its key",
+  "late-attempt": "An acquire that had given up took the key",
   "no-recovery": "The lock stayed blocked",
   "hung-call": "A call was still open when the run ended",
   "aborted-run": "A process crashed or did not stop",

@@ -2,7 +2,7 @@
 import { expect, test } from "vitest";
 import { EMPTY_TALLY, exploreSteps, hasSettled } from "../../harness/modes/explore/explore-range.ts";
 import type { ScheduleOptions } from "../../harness/modes/explore/schedules/search-schedule.ts";
-import { withoutSymptoms } from "../../harness/verdict/causes/cause.ts";
+import { leadsTo, withoutSymptoms } from "../../harness/verdict/causes/cause.ts";
 import { sample } from "../sample.ts";
 import { measure, missingCleanUps } from "./family-search.fixture.ts";
 import { drawMember, type Trait, TRAITS } from "./family.fixture.ts";
@@ -37,7 +37,9 @@ test.each(sample(IN_CI, DRAWS))("%s, seed %s: %j", (trait, seed, member) => {
   const { causes: right = [], lacks } = TRAITS[trait];
   const { options } = measure({ strategy: moduleOf(member), nodeCount: member.nodes, seed });
   const sightings = search(options);
-  const shown = withoutSymptoms(Object.entries(sightings).map(([code, sighting]) => ({ code, ...sighting })));
+  const all = withoutSymptoms(Object.entries(sightings).map(([code, sighting]) => ({ code, ...sighting })));
+  // As in the terminal, a cause stands for those that it leads to.
+  const shown = all.filter(({ code }) => !all.some((other) => leadsTo(other.code, code)));
   const wrong = shown.filter(({ code }) => !right.some((one) => one === code));
 
   expect(wrong, `shown: ${shown.map(({ code }) => code).join(", ")}`).toEqual([]);

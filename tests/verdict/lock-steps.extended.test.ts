@@ -11,6 +11,8 @@ import { systematicDraftsFor } from "../../harness/modes/explore/schedules/searc
 import { stepDrafts, STEPS_ON_SERVERS } from "../../harness/modes/explore/schedules/step-drafts.ts";
 import { withSurvivorProbes } from "../../harness/modes/explore/schedules/survivor-probes.ts";
 import { targetedSchedules } from "../../harness/modes/explore/schedules/targeted-schedules.ts";
+import { safeguardProbes } from "../../harness/modes/explore/schedules/safeguard-probes.ts";
+import { after, at, granted, planWorker } from "../../harness/model/plan/builders.ts";
 import { addExposures } from "../../harness/verdict/exposure.ts";
 import { SCENARIOS } from "../../scenarios/index.ts";
 import { measure, missingCleanUps } from "./family-search.fixture.ts";
@@ -66,14 +68,18 @@ test.each<[string, Trait, Partial<Design>, string, RegExp]>([
   ],
   ["second-caller", "owner-in-map", {}, "live-key-deleted", /handle/],
   ["same-millisecond", "owner-is-time", { nodes: 3 }, "constant-value", /random/],
+  ["same-millisecond", "owner-is-time", { nodes: 3, release: "watch" }, "constant-value", /random/],
+  ["second-caller", "keeps-polling", { retry: "fixed" }, "late-attempt", /retry loop/],
+  ["long-wait", "renew-too-short", { renew: "timer" }, "wrong-expiry", /right unit/],
+  ["long-wait", "renew-too-short", { renew: "timer", tells: "deadline" }, "wrong-expiry", /right unit/],
   ["same-millisecond-late", "owner-is-time", {}, "constant-value", /random/],
-  ["slow-acquire", "deadline-from-reply", WATCHDOG, "unnoticed-expiry", /sent|before/],
+  ["slow-acquire", "deadline-from-reply", WATCHDOG, "unnoticed-expiry", /before the acquire/],
   [
     "slow-acquire-80",
     "deadline-from-reply",
     { ...WATCHDOG, ttlMs: 1_000, timeouts: true },
     "unnoticed-expiry",
-    /sent|before/,
+    /before the acquire/,
   ],
   ["slow-acquire-30", "deadline-from-reply", { tells: "deadline" }, "validity-from-replies", /before/],
 ])("%s finds %s in %j", (step, trait, design, code, fix) => {
@@ -170,11 +176,50 @@ test.each<[Lock, boolean]>([
   [{ ...WAITS, trait: "cap" }, true],
   [{ ...WAITS, renew: "none" }, false],
 ])("an overlap of an undisturbed holder of %j fails --fail-on safeguard: %s", (lock, fails) => {
-  const plan = planFrom(stepDrafts(1, true).get("long-wait")!, "1", optionsFor(lock));
+  const plan = withSurvivorProbes(planFrom(stepDrafts(1, true).get("long-wait")!, "1", optionsFor(lock)));
   const { evaluation } = checkSchedule(plan, "safeguard");
 
   expect(evaluation.checkers.find(({ checker }) => checker === "actual")).toMatchObject({
     verdict: { kind: "invalid" },
     met: !fails,
   });
+});
+
+test.each([true, false])(
+  "a lock that retries is told to add timeouts only if it has none (%s)",
+  (timeouts) => {
+    const probes = safeguardProbes(optionsFor({ timeouts, retry: "backoff", ttlMs: "asked" }));
+    const { plan } = probes.find(({ codes }) => codes.includes("unbounded-wait"))!;
+
+    expect(checkSchedule(plan, "safeguard").causes.some(({ code }) => code === "unbounded-wait")).toBe(
+      !timeouts,
+    );
+  },
+);
+
+test("a grant without a yes is the cause, and not the late release that follows it", () => {
+  const { settings } = stepDrafts(1, false).get("second-caller")!;
+  const link = { workers: ["W1"], nodes: ["A"], direction: "request", latencyMs: 600, forMs: 600 } as const;
+  const draft: Draft = {
+    settings,
+    workers: [planWorker("W1", settings, { startWhen: at(0), acquireCount: 2, grantsMax: 0, workMs: 300 })],
+    faults: [{ id: "f1", when: after(granted("W1")), fault: { kind: "slow-link", ...link } }],
+  };
+  const design = { ttlMs: 1_000, timeouts: true, tells: "deadline" } as const;
+
+  expect(run(draft, design).causes).toEqual([]);
+  expect(run(draft, { ...design, trait: "error-is-vote" }).causes).toMatchObject([
+    { code: "minority-grant" },
+  ]);
+});
+
+test("a fix does not give the quorum of a shrunk plan", () => {
+  const lock = { nodes: 3, timeouts: true, trait: "quorum-of-answers" } as const;
+  const cut = systematicDraftsFor(optionsFor(lock)).find(
+    ({ faults: [first] }) => first?.fault.kind === "cut-link" && first.fault.nodes.length === 2,
+  )!;
+
+  expect(run(cut, lock).causes).toMatchObject([
+    { code: "minority-grant", fix: expect.stringContaining("more than half of all configured nodes") },
+  ]);
 });

@@ -3,6 +3,7 @@ import type { EventOf } from "../../model/history/event.ts";
 import { eventsAmong, eventsOf } from "../../model/history/events-of.ts";
 import { hasCalls, type History } from "../../model/history/history.ts";
 import type { Renewal } from "../../model/locks/renewal.ts";
+import { isOfSurvivorProbe } from "../../model/workload/callers.ts";
 import { callerOf } from "./calls.ts";
 import { type Hold, holdsOf } from "./holds.ts";
 
@@ -22,8 +23,10 @@ export function renewalKindOf(history: History): Renewal {
 export function renewalIn(history: History): Renewal | undefined {
   if (!hasCalls(history.header) || !holdsOf(history).some((hold) => renewedItself(history, hold)))
     return undefined;
-  // A write of a second caller in the holder's process would look like a renewal.
-  const isAlone = eventsOf(history, "acquire-invoked").every(({ call, worker }) => callerOf(call) === worker);
+  // A write of a second caller in the holder's process would look like a renewal. A probe asks only at the end.
+  const isAlone = eventsOf(history, "acquire-invoked").every(
+    ({ call, worker }) => callerOf(call) === worker || isOfSurvivorProbe(call),
+  );
   return isAlone ? renewalKindOf(history) : undefined;
 }
 

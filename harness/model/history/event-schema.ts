@@ -329,6 +329,8 @@ const answered = {
   number: z.int().exactOptional(),
   /** The first word of an error, such as `NOSCRIPT`. */
   error: name.exactOptional(),
+  /** A SET was refused, and the key already had the very value that it offered. */
+  hasSameValue: z.literal(true).exactOptional(),
   /** Its first key, unless that is the lock's key. */
   key: text.exactOptional(),
 };

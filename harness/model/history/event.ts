@@ -32,7 +32,7 @@ export type DownCause = EventOf<"node-down">["cause"];
 /** A command and its reply, with the commands that it ran if it is a script. */
 export type Answered = Pick<
   EventOf<"command-run">,
-  "command" | "condition" | "isRead" | "reply" | "number" | "error" | "key" | "ran"
+  "command" | "condition" | "isRead" | "hasSameValue" | "reply" | "number" | "error" | "key" | "ran"
 >;
 
 /** Whether the event only shows what a user's lock did inside. Such an event changes no key and no lease. */

@@ -40,6 +40,7 @@ import * as expiries from "./rules/expiries.ts";
 import * as facts from "./facts.ts";
 import type { Facts } from "./facts.ts";
 import { mistakeIn } from "./mistake.ts";
+import { longWaitText } from "./rules/long-waits.ts";
 import * as seen from "./rules/observations.ts";
 import * as overrun from "./rules/overrun.ts";
 import {
@@ -258,6 +259,7 @@ const ROWS = {
         "The expiry is changed without an atomic check of the owner. If a holder is late, it changes the key of the next holder",
     },
     explains: ["separate-check"],
+    leadsTo: ["minority-extension"],
     change: changes.uncheckedExtension,
     minority: (minority, run) => callMistake("misdirected", minority, run),
     evidence: (evidence, run) =>
@@ -284,6 +286,8 @@ const ROWS = {
   "live-key-deleted": {
     meaning: "The lock deleted a key on behalf of its owner, while the lease was still running.",
     fix: "Keep each value in its own handle, delete it only after its lease has ended, and never use it for a second attempt",
+    // If a lock deletes its key at once, the lab cannot measure its lease.
+    leadsTo: ["expired-grant", "wrong-expiry"],
     change: changes.ownDelete,
   },
   "retaken-key": {
@@ -310,6 +314,12 @@ const ROWS = {
     explains: ["no-recovery", "hung-call"],
     evidence: seen.orphanRenewal,
   },
+  "late-attempt": {
+    meaning: "An acquire gave up, but its retries went on, and took the key for nobody.",
+    fix: "Check the deadline in the retry loop, before each attempt. A timeout or Promise.race does not stop that loop. Delete the key of an attempt that succeeds too late",
+    explains: ["no-recovery", "hung-call"],
+    evidence: ({ code, sentence }) => code === "late-attempt" && sentence,
+  },
   "missing-release": {
     meaning: "A key remained after its lease was released, or after the job of a `withLock` had thrown.",
     fix: "Send the release to every node with the key and value of its acquire, and fall back to EVAL after NOSCRIPT",
@@ -334,7 +344,7 @@ const ROWS = {
   },
   "missing-undo": {
     meaning: "A failed attempt left its key on a node.",
-    fix: "Undo a failed attempt on every node, including those that did not answer, and again after a broken connection",
+    fix: "Undo a failed attempt: send the release with its owner value to each node that you asked, even after a timeout or a broken connection",
     severity: {
       text: "bug if the lock promises to clean up, otherwise safeguard",
       of: bugIfPromised("cleanup"),
@@ -482,7 +492,7 @@ const ROWS = {
       of: bugIfPromised("time-limits"),
     },
     evidence: (evidence, run) => {
-      const cause = facts.longWaitText(run, evidence);
+      const cause = longWaitText(run, evidence);
       return cause !== undefined && { cause, seqs: evidence.seqs.slice(0, 1) };
     },
   },

@@ -20,9 +20,8 @@ import { type Hold, holdOfKey, holdsById, holdsOf } from "../../evidence/leases/
 import { ownedGrant } from "../../evidence/leases/inferred-leases.ts";
 import { noKeyOf } from "../../evidence/leases/inferred-owners.ts";
 import { reportedRenewals } from "../../evidence/leases/self-renewals.ts";
-import type { SpanMs } from "../../evidence/moment.ts";
-import { beganMs, linkOutages, nodeOutages, workerPauses } from "../../evidence/outages.ts";
-import { refusalsOf } from "../../evidence/refusals.ts";
+import { beganMs, workerPauses } from "../../evidence/outages.ts";
+import { isUnconfirmed, refusalsOf } from "../../evidence/refusals.ts";
 import { roundOf } from "../../evidence/rounds.ts";
 import type { EventOf, HistoryEvent, NodeName } from "../../model/history/event.ts";
 import { eventsOf } from "../../model/history/events-of.ts";
@@ -161,6 +160,7 @@ export function minorityOf(history: History, grant: Grant): Minority | undefined
 export function refusedGrant(history: History, grant: Grant): Minority | undefined {
   const hold = holdsById(history).get(grant.hold);
   if (grant.kind !== "acquire-granted" || grant.votes !== undefined || hold === undefined) return undefined;
+  if (isUnconfirmed(history, hold)) return { grant, voters: [], seqs: [grant.seq] };
   const refusals = refusalsOf(history, hold);
   if (refusals.length === 0) return undefined;
   // The lock may store another value than it reports. So without keys, any node that its process wrote to may have voted.
@@ -350,38 +350,6 @@ export function lateWriteOf(
   return write.atMs < end.atMs
     ? undefined
     : { hold, endMs: end.atMs, lateMs: write.atMs - end.atMs, seqs: [hold.granted.seq, write.seq] };
-}
-
-/** Describes a call that waited for longer than two node timeouts, most of it for nodes that a fault had hit. */
-export function longWaitText(
-  { history, plan }: KnownRun,
-  { code, seqs, fromMs, toMs }: Evidence,
-): string | undefined {
-  const { nodeTimeoutMs, schedulingGraceMs } = history.header;
-  if (code !== "late-call" && code !== "hung-call" && code !== "slow-acquire") return undefined;
-  const call = callsOf(history).find(({ invoked }) => invoked.seq === seqs[0]);
-  // Even a lock with timeouts may need two of them: one for its last attempt, and one to undo that attempt.
-  const boundMs = (call?.kind === "acquire" ? call.waitMs : 0) + 2 * nodeTimeoutMs + schedulingGraceMs;
-  if (call === undefined || toMs - fromMs <= boundMs) return undefined;
-  const coversMost = (outage: SpanMs): boolean =>
-    Math.min(toMs, outage.toMs) - Math.max(fromMs, outage.fromMs) > (toMs - fromMs) / 2;
-  const links = linkOutages(history).filter((link) => link.workers.includes(call.worker) && coversMost(link));
-  const down = nodeOutages(history).filter(coversMost);
-  const nodes = new Set([...links.flatMap((link) => link.nodes), ...down.map(({ node }) => node)]);
-  // A call that returned before any of these nodes could answer has a timeout. One of a whole TTL is as bad as none.
-  const mayHaveAnswered = (outage: SpanMs & { readonly fault?: string }): boolean => {
-    if (outage.toMs <= toMs || outage.fault === undefined) return outage.toMs <= toMs;
-    const fault = plan?.faults.find(({ id }) => id === outage.fault)?.fault;
-    if (fault?.kind === "slow-link") return fault.latencyMs - (fault.jitterMs ?? 0) <= toMs - fromMs;
-    return fault?.kind !== "cut-link" && fault?.kind !== "errors";
-  };
-  const hasTimedOut =
-    call.returned !== undefined &&
-    toMs - fromMs < boundMs + history.header.ttlMs &&
-    ![...links, ...down].some(mayHaveAnswered);
-  if (nodes.size === 0 || hasTimedOut) return undefined;
-  const slow = listText([...nodes].sort());
-  return `${call.worker}'s ${call.kind} waited ${formatMs(toMs - fromMs)} ms with ${slow} slow or unreachable`;
 }
 
 // Keys that kept a waiter out.

@@ -3,10 +3,11 @@ import type { KeyLife } from "../../evidence/keys/key-life.ts";
 import { keyLives } from "../../evidence/keys/key-lives.ts";
 import { sendersOf, writesOf } from "../../evidence/keys/natural-expiry.ts";
 import { acquiresOf, callerOf, callsOf } from "../../evidence/leases/calls.ts";
-import { holdsById } from "../../evidence/leases/holds.ts";
+import { holdsById, holdsWithValue } from "../../evidence/leases/holds.ts";
 import { unloadedScripts } from "../../evidence/lost-scripts.ts";
 import { roundOf, roundsOf, sentAtMs } from "../../evidence/rounds.ts";
 import { isTestOf } from "../../model/faults/fault.ts";
+import { eventsOf } from "../../model/history/events-of.ts";
 import type { History } from "../../model/history/history.ts";
 import type { RunPlan } from "../../model/plan/run-plan.ts";
 import { type Evidence, formatMs } from "../checker.ts";
@@ -50,7 +51,7 @@ export function findMissingUndos(history: History, plan: RunPlan | undefined): r
       .filter(({ fromMs, toMs }) => invoked.atMs <= fromMs && fromMs <= failed.atMs && failed.atMs < toMs)
       .find((one) => !mayHaveTriedUndo(history, one));
     if (key === undefined) return [];
-    const sentence = `${callerOf(id)}'s acquire failed at ${formatMs(failed.atMs)} ms, although it had set its key. Nothing deleted that key, so it stayed until ${formatMs(key.toMs)} ms`;
+    const sentence = `${callerOf(id)}'s acquire gave up at ${formatMs(failed.atMs)} ms, while its reply was delayed. But its command had set the key. Nothing deleted that key, so it stayed until ${formatMs(key.toMs)} ms`;
     return {
       code: "missing-undo",
       sentence,
@@ -69,4 +70,50 @@ function mayHaveTriedUndo(history: History, key: KeyLife): boolean {
   return roundsOf(history)
     .filter(({ worker, name }) => worker === attempt.worker && name !== attempt.name)
     .some(({ commands }) => commands.some(({ node, atMs }) => node === key.node && atMs > key.fromMs));
+}
+
+/**
+ * An acquire has given up, but its loop goes on, and takes the key for nobody. After a fault, a client may also send a
+ * queued command late, so only a worker that no fault has touched is judged.
+ */
+export function findLateAttempts(history: History): readonly Evidence[] {
+  const faults = eventsOf(history, "fault-applied");
+  return keyLives(history).flatMap((key) => {
+    const late = key.end.kind === "expired" ? lateAttemptOn(history, key) : undefined;
+    if (late === undefined) return [];
+    const { worker, ...evidence } = late;
+    return faults.some(({ workers }) => workers.length === 0 || workers.includes(worker)) ? [] : evidence;
+  });
+}
+
+/** The evidence, if no caller was granted this key, and its worker sent the command after its acquire had failed. */
+function lateAttemptOn(history: History, key: KeyLife): (Evidence & { readonly worker: string }) | undefined {
+  if (holdsWithValue(history, key.value).length > 0) return undefined;
+  const [set, ...later] = writesOf(history, key);
+  const command = roundOf(history, set)?.commands[0];
+  if (set === undefined || later.length > 0 || command?.calls?.length !== 0) return undefined;
+  const { worker } = command;
+  const calls = callsOf(history).filter(
+    (call) => call.worker === worker && call.invoked.atMs < sentAtMs(command),
+  );
+  const last = calls.at(-1);
+  const failed =
+    last?.kind === "acquire" && last.returned?.code !== undefined ? last.returned.moment : undefined;
+  // Another caller of the process may hold the lock, and renew it with a new value.
+  if (
+    failed === undefined ||
+    failed.atMs >= sentAtMs(command) ||
+    calls.some(({ id }) => callerOf(id) !== worker)
+  )
+    return undefined;
+  const sentence = `${worker}'s acquire had given up at ${formatMs(failed.atMs)} ms, but it went on trying, and took the key at ${formatMs(set.atMs)} ms. No caller got that lock, so nobody released it`;
+  return {
+    code: "late-attempt",
+    property: "liveness",
+    worker,
+    sentence,
+    fromMs: set.atMs,
+    toMs: key.toMs,
+    seqs: [failed.seq, set.seq],
+  };
 }

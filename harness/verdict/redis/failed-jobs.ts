@@ -10,6 +10,7 @@ import type { EventOf, HoldId } from "../../model/history/event.ts";
 import { eventsAmong, eventsOf } from "../../model/history/events-of.ts";
 import type { History } from "../../model/history/history.ts";
 import { type Evidence, formatMs } from "../checker.ts";
+import { ownKeysOf } from "./observed-grants.ts";
 
 type Job = EventOf<"job">;
 type Thrown = EventOf<"job" | "job-threw-at-once">;
@@ -30,8 +31,10 @@ function afterRejections(history: History): readonly Evidence[] {
     const thrown = jobStep(history, end.hold, "threw");
     const hold = thrown && holdsById(history).get(end.hold);
     if (thrown === undefined || hold?.ending !== "released") return [];
-    const keys = keysOf(history, hold).filter(
+    // A lock may store one value for every holder, so a later key with this value is another holder's.
+    const keys = ownKeysOf(history, hold).filter(
       (key) =>
+        key.fromMs <= thrown.atMs &&
         key.toMs > end.atMs + nodeTimeoutMs + schedulingGraceMs &&
         isLeftToExpire(history, key, thrown) &&
         !wasDisturbed(history, key, thrown),

@@ -26,7 +26,7 @@ import {
   unknownCommandText,
 } from "../../evidence/keys/key-change.ts";
 import type { RunPlan } from "../../model/plan/run-plan.ts";
-import { findMissingUndos, findScriptlessReleases } from "./abandoned-keys.ts";
+import { findLateAttempts, findMissingUndos, findScriptlessReleases } from "./abandoned-keys.ts";
 import { findDangers } from "./danger.ts";
 import { transfersOf } from "../../evidence/leases/transfers.ts";
 import { ownersOf, wasCutOff } from "../../evidence/keys/key-owners.ts";
@@ -41,6 +41,7 @@ export function checkHygiene(history: History, _demands?: unknown, plan?: RunPla
     ...findKeysOfFailedJobs(history),
     ...findScriptlessReleases(history),
     ...findMissingUndos(history, plan),
+    ...findLateAttempts(history),
     ...findLeaks(history, plan),
     ...findIdleRelease(history),
   ];

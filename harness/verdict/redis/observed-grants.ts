@@ -9,6 +9,7 @@ import { eventsAmong, eventsOf } from "../../model/history/events-of.ts";
 import { type History, oncePerHistory } from "../../model/history/history.ts";
 import { type Hold, holdOfKey, holdsById, holdsOf } from "../../evidence/leases/holds.ts";
 import { ownedGrant } from "../../evidence/leases/inferred-leases.ts";
+import { holderWrites } from "../../evidence/leases/self-renewals.ts";
 import { knownOf } from "../../evidence/known.ts";
 import { clockLagMs } from "../../evidence/keys/clock-lag.ts";
 import type { KeyLife, LifeEnd } from "../../evidence/keys/key-life.ts";
@@ -193,11 +194,11 @@ export function possibleVoters(history: History, grant: Grant): readonly NodeNam
 }
 
 /**
- * Whether no fault came before the grant. A lock may set an absolute expiry, which a delay or a clock fault makes look
+ * Whether no fault came before the event. A lock may set an absolute expiry, which a delay or a clock fault makes look
  * too short.
  */
-function isUndisturbed(history: History, grant: Grant): boolean {
-  return eventsOf(history, "fault-applied").every((fault) => beganMs(fault) > grant.atMs);
+function isUndisturbed(history: History, { atMs }: { readonly atMs: number }): boolean {
+  return eventsOf(history, "fault-applied").every((fault) => beganMs(fault) > atMs);
 }
 
 function expiriesSetBy(history: History, grant: Grant, hold: Hold): readonly number[] {
@@ -259,8 +260,44 @@ export function findWrongUnits(history: History): readonly Evidence[] {
       return shortMs !== undefined && isUndisturbed(history, grant) ? wrongExpiry(grant, ttlMs, shortMs) : [];
     }),
   );
-  if (history.header.keyOutlivesLease === true) return short;
-  return [...findLongExpiries(history, TTL_FACTOR_MAX * longestTtlOf(history)), ...short];
+  const long = history.header.keyOutlivesLease
+    ? []
+    : findLongExpiries(history, TTL_FACTOR_MAX * longestTtlOf(history));
+  return [...long, ...short, ...observedHolds(history).flatMap((hold) => findShortRenewal(history, hold))];
+}
+
+/** A renewal that passes seconds to PEXPIRE ends the lease that it should prolong. */
+function findShortRenewal(history: History, hold: Hold): readonly Evidence[] {
+  const { ttlMs } = requestOf(history, hold.grant);
+  const toldMs = eventsOf(history, "belief-ended").find((ended) => ended.hold === hold.id)?.atMs ?? Infinity;
+  for (const key of keysOf(history, hold)) {
+    const [before, last] = writesOf(history, key).slice(-2);
+    if (
+      before === undefined ||
+      typeof last?.expiresInMs !== "number" ||
+      last.expiresInMs >= ttlMs * WRONG_UNIT_SHARE
+    )
+      continue;
+    const leftMs = before.atMs + (before.expiresInMs ?? 0) - last.atMs;
+    const isRenewal =
+      last.atMs < toldMs &&
+      holderWrites(history, hold).includes(last) &&
+      roundOf(history, last)?.calls?.length === 0;
+    const isRelative = last.by?.command === "PEXPIRE" || isUndisturbed(history, last);
+    // A lock that limits each hold may rightly set the little time that is left.
+    if (!isRenewal || !isRelative || leftMs < (1 - TTL_SHARE_MIN) * ttlMs) continue;
+    const sentence = `${callerOf(hold.id)}'s renewal set an expiry of only ${formatMs(last.expiresInMs)} ms, although the TTL is ${formatMs(ttlMs)} ms`;
+    return [
+      {
+        code: "wrong-expiry",
+        sentence,
+        fromMs: last.atMs,
+        toMs: key.toMs,
+        seqs: [hold.granted.seq, last.seq],
+      },
+    ];
+  }
+  return [];
 }
 
 /**

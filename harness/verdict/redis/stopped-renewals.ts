@@ -68,9 +68,7 @@ export function findUnrenewedHolds(history: History): readonly Evidence[] {
     const hasExpired =
       keys.length >= history.header.quorum && keys.every(({ end }) => end.kind === "expired");
     if (!hasExpired || left.atMs <= expiredMs || !isUndisturbed(history, hold, expiredMs)) return [];
-    // A slow node may store the acquire's key after the grant, and that is no renewal.
-    const laterSeqs = keys.flatMap(({ seqs }) => seqs.slice(1));
-    if (holderWrites(history, hold).some(({ seq }) => laterSeqs.includes(seq))) return [];
+    if (renewalsOf(history, hold).length > 0) return [];
 
     const renewed = holds.find(
       (one) =>
@@ -78,9 +76,11 @@ export function findUnrenewedHolds(history: History): readonly Evidence[] {
         renewedForMs(history, one) >= expiredMs - request.atMs,
     );
     if (renewed === undefined || renewed === hold || hasStalled(history, hold)) return [];
+    const told =
+      hold.ending === "lost" ? `. Its signal did abort, at ${formatMs(hold.believedUntil.atMs)} ms` : "";
     const sentence =
       `${callerOf(hold.id)} got the lock after a wait of ${formatMs(hold.granted.atMs - request.atMs)} ms, and its key was never renewed. ` +
-      `The key expired at ${formatMs(expiredMs)} ms, during the work and without any fault. ` +
+      `The key expired at ${formatMs(expiredMs)} ms, during the work and without any fault${told}. ` +
       `For another holder in this run, the lock kept renewing for ${formatMs(renewedForMs(history, renewed))} ms`;
     const call = acquiresOf(history).find(({ id }) => id === hold.call);
     const rival = holds.find(
@@ -93,9 +93,15 @@ export function findUnrenewedHolds(history: History): readonly Evidence[] {
   });
 }
 
+/** The holder's writes to a key that it already had. A write that creates a key may be a late attempt to acquire. */
+function renewalsOf(history: History, hold: Hold): ReturnType<typeof holderWrites> {
+  const laterSeqs = ownKeysOf(history, hold).flatMap(({ seqs }) => seqs.slice(1));
+  return holderWrites(history, hold).filter(({ seq }) => laterSeqs.includes(seq));
+}
+
 /** How long after its call the lock last renewed this hold by itself. It is negative if the lock never did. */
 function renewedForMs(history: History, hold: Hold): number {
-  const last = holderWrites(history, hold).findLast(({ atMs }) => isUndisturbed(history, hold, atMs));
+  const last = renewalsOf(history, hold).findLast(({ atMs }) => isUndisturbed(history, hold, atMs));
   return (last?.atMs ?? -Infinity) - requestOf(history, hold.grant).atMs;
 }
 

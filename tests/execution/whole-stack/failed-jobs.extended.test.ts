@@ -1,6 +1,7 @@
 /** The first schedules of a search take a `withLock` down its error paths. */
 import { expect, test } from "vitest";
 import { createSimulatedBackend } from "../../../harness/execution/simulation/whole-stack/whole-stack.ts";
+import { after, at, granted, planWorker } from "../../../harness/model/plan/builders.ts";
 import { eventsOf } from "../../../harness/model/history/events-of.ts";
 import { checkSchedule } from "../../../harness/modes/explore/check-schedule.ts";
 import {
@@ -184,4 +185,25 @@ test("a summary claims a synchronous throw only if a job threw that way", () => 
   expect(situationsText(unmetIn(early))).toContain("jobs that throw synchronously");
   expect(situationsText(situationsIn(both, () => true))).toContain("jobs that throw synchronously");
   expect(situationsText(unmetIn(both))).not.toContain("jobs");
+});
+
+test.each([
+  ["await fn().finally(release);", false],
+  ["await fn(); await release();", true],
+])("with one owner value for all, only the holder's own key counts as unreleased: %s", (body, isAccused) => {
+  const plan = {
+    ...scheduleFor(body),
+    strategy: lockWith(body, "key, fn, crypto = { randomUUID: () => '*' }"),
+  };
+  const workers = [
+    planWorker("W1", plan.settings, { startWhen: at(0), jobThrows: true }),
+    planWorker("W2", plan.settings, {
+      startWhen: after(granted("W1"), 1_000),
+      waitMs: 20_000,
+      workMs: 12_000,
+    }),
+  ];
+  const { causes } = checkSchedule({ ...plan, workers, faults: [] });
+
+  expect(causes.some(({ code }) => code === "missing-release")).toBe(isAccused);
 });

@@ -94,12 +94,13 @@ const PAUSE_PAST_TTL = {
 
 /**
  * W1's key expires during a pause, and another caller in its process takes the lock. W1's release must leave that key
- * alone. A rival that waited during the pause would take the lock first, so W2 asks late.
+ * alone. A rival that waited during the pause would take the lock first, so W2 asks late. It asks only once,
+ * which also shows whether its lock stops trying after it has given up.
  */
 const SECOND_CALLER: Outline = {
   workers: [
     { workMs: 1_800, client: { callers: [{ delayMs: 1_500, resources: [resource] }] } },
-    { startWhen: after("release-invoked", 100), waitMs: 3 * TTL_MS },
+    { startWhen: after("release-invoked", 100), waitMs: 0 },
   ],
   faults: [PAUSE_PAST_TTL],
 };

@@ -208,10 +208,25 @@ export function unnoticedExpiry(loss: Loss, { history }: KnownRun): Observed | u
     cause: `${expiredText(loss)}, and the lock did not report the loss in time`,
     seqs: loss.seqs,
   };
+  if (isTimedFromReply(history, loss))
+    return {
+      cause: `${callerOf(loss.hold.id)}'s acquire returned ${formatMs(loss.hold.granted.atMs - loss.key.fromMs)} ms after it had set its key. ${seen.cause}`,
+      seqs: loss.seqs,
+      fix: "Read the clock before the acquire sends its command, and not after the reply. Abort the signal one TTL after that time, less a drift allowance",
+    };
   const isUndisturbed = eventsOf(history, "fault-applied").every((fault) => beganMs(fault) > loss.key.toMs);
   const fix =
     "No fault had occurred, so renew the key well before it expires. Also report the lock as lost one TTL after the last confirmed renewal was sent";
   return isUndisturbed ? { ...seen, fix } : seen;
+}
+
+/** Whether the key was never renewed, and the signal was late by no more than the acquire had waited for its reply. */
+function isTimedFromReply(history: History, { hold, key }: Loss): boolean {
+  const waitedMs = hold.granted.atMs - key.fromMs;
+  const isSlow =
+    waitedMs > (key.toMs - key.fromMs) * history.header.driftFactor && hold.granted.atMs < key.toMs;
+  const isExplained = hold.ending === "lost" && hold.believedUntil.atMs - key.toMs <= waitedMs;
+  return isSlow && isExplained && writesOf(history, key).length === 1;
 }
 
 /** The expiry that the key had before its last write, if that write lowered it. */

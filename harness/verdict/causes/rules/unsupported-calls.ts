@@ -171,12 +171,13 @@ function idleCall(
 
 /** The replies do not show whether the lock asks for too few votes or counts a no as a yes, so the fix covers both. */
 function miscounted(success: Success, round: Round): Explained {
-  const { nodes, quorum } = success.history.header;
+  const { nodes } = success.history.header;
   const answered = round.commands.filter(({ atMs }) => atMs <= success.grant.atMs);
   const silent = nodes.filter((node) => answered.every((command) => command.node !== node));
   const refusal = answered.find(({ node }) => refusersOf(round).includes(node));
+  // The search chooses and shrinks the number of nodes, so this run's quorum may be too small for the user's servers.
   const needed =
-    nodes.length === 1 ? "the reply says" : `at least ${quorum} of the ${nodes.length} nodes say`;
+    nodes.length === 1 ? "the reply says" : "more than half of all configured nodes, such as 3 of 5, say";
   const refusalText = refusal === undefined ? "" : `, and so is the reply ${replyText(refusal)}`;
   const [first, ...others] = answered;
   const replies = [

@@ -18,7 +18,9 @@ import { sendersOf, writesOf } from "../../../evidence/keys/natural-expiry.ts";
 import { hasSameOwner } from "../../../evidence/leases/inferred-owners.ts";
 import { holdsOf, holdsWithValue } from "../../../evidence/leases/holds.ts";
 import { isRead, roundOf, roundsIn, sentAtMs } from "../../../evidence/rounds.ts";
+import { isUnconfirmed } from "../../../evidence/refusals.ts";
 import { beganMs } from "../../../evidence/outages.ts";
+import type { Answered } from "../../../model/history/event.ts";
 import { hasCalls, type History } from "../../../model/history/history.ts";
 import { eventsOf } from "../../../model/history/events-of.ts";
 import { formatMs } from "../../checker.ts";
@@ -133,6 +135,12 @@ export function uncheckedDelete(change: KeyChange, { history }: KnownRun): Obser
 export function hasBorrowedValue(history: History, { event, value, sender = "" }: KeyChange): boolean {
   const call = roundOf(history, event)?.call;
   if (call === undefined) return false;
+  // The attempt had tried to store this very value, so the value is its own.
+  const before = roundsIn(history, call)
+    .flatMap(({ commands }) => commands)
+    .filter(({ seq }) => seq < event.seq);
+  if (before.flatMap((one): readonly Answered[] => one.ran ?? [one]).some(({ hasSameValue }) => hasSameValue))
+    return false;
   const hasStored = livesOf(history, value).some((key) => sendersOf(history, key).includes(sender));
   return (
     (call.kind === "acquire" || !hasStored) &&
@@ -185,7 +193,7 @@ export const isOwnDelete = (change: KeyChange): boolean =>
   (change.check === "value" || (change.check === "atomic" && change.whose === "own"));
 
 /**
- * W1 sends its delete, and a fault delays it. W1's next acquire succeeds without a command, and the delete then removes
+ * W1 sends its delete, and a fault delays it. W1's next acquire succeeds without a yes, and the delete then removes
  * the key. The mistake is that grant, and not the delete.
  */
 export function grantFromMemory(history: History, { event, hold }: KeyChange): Minority | undefined {
@@ -193,7 +201,9 @@ export function grantFromMemory(history: History, { event, hold }: KeyChange): M
   const acquire = callsOf(history).find(({ id }) => id === hold?.call);
   if (hold === undefined || acquire === undefined || sent?.calls === undefined) return undefined;
   const isFromMemory = sentAtMs(sent) <= hold.granted.atMs && roundsIn(history, acquire).length === 0;
-  return isFromMemory ? { grant: hold.grant, voters: [], seqs: [hold.granted.seq, event.seq] } : undefined;
+  return isFromMemory || isUnconfirmed(history, hold)
+    ? { grant: hold.grant, voters: [], seqs: [hold.granted.seq, event.seq] }
+    : undefined;
 }
 
 /** A late undo, a shared variable and a reused value all send the same delete. The row's fix covers each of them. */

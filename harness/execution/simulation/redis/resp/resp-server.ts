@@ -15,7 +15,7 @@ import {
 } from "../../../../evidence/commands/command-table.ts";
 import { type Args, type Command, wrongArity } from "../../../../evidence/commands/command.ts";
 import { Database } from "../../../../evidence/commands/database.ts";
-import { placeOf } from "../../../../evidence/commands/key-space.ts";
+import { placeOf, storedName } from "../../../../evidence/commands/key-space.ts";
 import type { Answered, EventOf } from "../../../../model/history/event.ts";
 import { RandomStream } from "../../../../model/random-stream.ts";
 import { type Needs, needsOf, rejectionOf } from "../error-replies.ts";
@@ -104,6 +104,7 @@ const KEYSPACE_EVENTS = "AKE";
 const SWEEP_INTERVAL_MS = 100;
 
 interface Outcome {
+  readonly hasSameValue?: boolean;
   /** Absent while the command blocks. */
   readonly reply?: Reply;
   readonly running?: ChangeLog["running"];
@@ -392,7 +393,11 @@ export class RespServer {
       });
       if (wait !== undefined) onWait?.(wait);
       if (name === "exec") this.#begin(executed(command, call));
-      this.#report(command, call, { reply, running: this.#log.running, watchedKeys });
+      const isRefusedSet = (name === "set" && reply === null) || (name === "setnx" && reply === 0);
+      const hasSameValue =
+        isRefusedSet &&
+        server.node.keys.stored(storedName(selection.database, args[0] ?? ""))?.value === args[1];
+      this.#report(command, call, { reply, running: this.#log.running, watchedKeys, hasSameValue });
       return reply;
     } catch (error) {
       if (!(error instanceof CommandError)) throw error;
@@ -411,7 +416,7 @@ export class RespServer {
   #report(
     command: Args,
     { session: { sender }, isFromScript }: Pick<Call, "session" | "isFromScript">,
-    { reply, running, watchedKeys }: Outcome,
+    { reply, running, watchedKeys, hasSameValue }: Outcome,
   ): void {
     const { onCommand } = this.#options;
     const { worker } = sender;
@@ -426,6 +431,7 @@ export class RespServer {
       key === undefined ? {} : { key },
       reply === undefined ? {} : replyKind(reply),
     );
+    if (hasSameValue === true) Object.assign(answered, { hasSameValue });
     if (isFromScript) {
       if (this.#ran.length < SCRIPT_COMMANDS_MAX) this.#ran.push(answered);
       return;

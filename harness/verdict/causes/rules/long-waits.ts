@@ -1,0 +1,76 @@
+/** Tells a call that has no timeout from one that is slow because it retries. */
+import { type Call, callerOf, callsOf } from "../../../evidence/leases/calls.ts";
+import type { SpanMs } from "../../../evidence/moment.ts";
+import { type LinkOutage, linkOutages, nodeOutages } from "../../../evidence/outages.ts";
+import { sentAtMs } from "../../../evidence/rounds.ts";
+import { eventsOf } from "../../../model/history/events-of.ts";
+import { listText } from "../../../model/list-text.ts";
+import { type Evidence, formatMs } from "../../checker.ts";
+import type { KnownRun } from "../claims.ts";
+
+/** A call that was waiting for a reply goes on within this time of its arrival. */
+const REACTION_MS = 10;
+
+/** Describes a call that waited for longer than two node timeouts, most of it for nodes that a fault had hit. */
+export function longWaitText(
+  { history, plan }: KnownRun,
+  { code, seqs, fromMs, toMs }: Evidence,
+): string | undefined {
+  const { nodeTimeoutMs, schedulingGraceMs } = history.header;
+  if (code !== "late-call" && code !== "hung-call" && code !== "slow-acquire") return undefined;
+  const call = callsOf(history).find(({ invoked }) => invoked.seq === seqs[0]);
+  // Even a lock with timeouts may need two of them: one for its last attempt, and one to undo that attempt.
+  const boundMs = (call?.kind === "acquire" ? call.waitMs : 0) + 2 * nodeTimeoutMs + schedulingGraceMs;
+  if (call === undefined || toMs - fromMs <= boundMs) return undefined;
+  const coversMost = (outage: SpanMs): boolean =>
+    Math.min(toMs, outage.toMs) - Math.max(fromMs, outage.fromMs) > (toMs - fromMs) / 2;
+  const links = linkOutages(history).filter((link) => link.workers.includes(call.worker) && coversMost(link));
+  const down = nodeOutages(history).filter(coversMost);
+  const nodes = new Set([...links.flatMap((link) => link.nodes), ...down.map(({ node }) => node)]);
+  // The lab repeats an acquire that throws, so the first error is when the lock itself gave up.
+  const threw = eventsOf(history, "lock-threw").find(
+    ({ caller, atMs }) => caller === callerOf(call.id) && fromMs < atMs && atMs <= toMs,
+  );
+  const endMs = threw?.atMs ?? toMs;
+  // A call that returned before any of these nodes could answer has a timeout. One of a whole TTL is as bad as none.
+  const mayHaveAnswered = (outage: SpanMs & { readonly fault?: string }): boolean => {
+    if (outage.toMs <= endMs || outage.fault === undefined) return outage.toMs <= endMs;
+    const fault = plan?.faults.find(({ id }) => id === outage.fault)?.fault;
+    if (fault?.kind === "slow-link") return fault.latencyMs - (fault.jitterMs ?? 0) <= endMs - fromMs;
+    return fault?.kind !== "cut-link" && fault?.kind !== "errors";
+  };
+  const hasTimedOut =
+    call.returned !== undefined &&
+    toMs - fromMs < boundMs + history.header.ttlMs &&
+    ![...links, ...down].some(mayHaveAnswered);
+  const hasRetried =
+    down.length === 0 && links.every((link) => retriedWithoutWaiting(call, link, { history, plan }));
+  if (nodes.size === 0 || hasTimedOut || hasRetried) return undefined;
+  const slow = listText([...nodes].sort());
+  return `${call.worker}'s ${call.kind} waited ${formatMs(toMs - fromMs)} ms with ${slow} slow or unreachable`;
+}
+
+/**
+ * Whether the call kept sending commands while its replies were delayed, and none of its long silences ended when a
+ * reply arrived. Each command then timed out, and the silences were pauses between retries.
+ */
+function retriedWithoutWaiting(call: Call, link: LinkOutage, { history, plan }: KnownRun): boolean {
+  const fault = plan?.faults.find(({ id }) => id === link.fault)?.fault;
+  if (fault?.kind !== "slow-link" || fault.direction !== "reply" || call.returned === undefined) return false;
+  const { nodeTimeoutMs, nodeStampUncertaintyMs } = history.header;
+  const endMs = call.returned.moment.atMs;
+  const sentMs = eventsOf(history, "command-run")
+    .filter(({ worker, node }) => worker === call.worker && link.nodes.includes(node))
+    .map(sentAtMs)
+    .filter((atMs) => call.invoked.atMs - nodeStampUncertaintyMs <= atMs && atMs <= endMs);
+  const marginMs = REACTION_MS + nodeStampUncertaintyMs + (fault.jitterMs ?? 0);
+  const silences = sentMs.map((fromMs, index) => ({ fromMs, toMs: sentMs[index + 1] ?? endMs }));
+  const replyMs = ({ fromMs }: SpanMs): number => Math.min(fromMs + fault.latencyMs, link.toMs);
+  const hasGivenUp = silences.some(
+    (one) => one.fromMs + marginMs < one.toMs && one.toMs < replyMs(one) - marginMs,
+  );
+  const hasWaited = silences.some(
+    (one) => one.toMs - one.fromMs > 2 * nodeTimeoutMs && Math.abs(one.toMs - replyMs(one)) <= marginMs,
+  );
+  return hasGivenUp && !hasWaited;
+}
