@@ -158,8 +158,10 @@ describe("a careless lock on the user's Redis", () => {
     ] as const),
   )("is tested under random names if it also locks on the lab's server: %s", async (flag, lock) => {
     const { exitCode, text } = await lab(RUN, [flag, lock]);
+    const note = `outside the lab, at ${new URL(url).host}. The lab therefore gave it random names`;
 
     expect(exitCode, text).toBe(0);
+    expect(text.replaceAll(/\s+/g, " ").split(note), text).toHaveLength(2);
   });
 
   releaseTest("is tested under random names if the lab cannot recognise its server", async () => {

@@ -94,12 +94,19 @@ export const throwAwayName = (): string => LAB_KEY_PREFIX + randomTag();
 export type RunNames =
   | { readonly kind: "plain" }
   /** `lab9f2c41d7orders`, because the lock could store the name among the user's own data. */
-  | { readonly kind: "random"; readonly prefix: string };
+  | { readonly kind: "random"; readonly prefix: string; readonly otherServers?: readonly string[] };
 
 export const PLAIN_NAMES: RunNames = { kind: "plain" };
 
-/** A lock that escapes its names leaves letters and digits unchanged. */
-export const randomNames = (): RunNames => ({ kind: "random", prefix: `lab${randomTag()}` });
+/**
+ * A lock that escapes its names leaves letters and digits unchanged.
+ * @param otherServers the servers outside the lab that the warm-up has shown.
+ */
+export const randomNames = (otherServers?: readonly string[]): RunNames => ({
+  kind: "random",
+  prefix: `lab${randomTag()}`,
+  ...(otherServers && { otherServers }),
+});
 
 export const prefixOf = (names: RunNames = PLAIN_NAMES): string =>
   names.kind === "random" ? names.prefix : "";

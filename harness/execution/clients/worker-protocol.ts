@@ -68,8 +68,8 @@ export interface WorkerInit {
   readonly isSimulated?: boolean;
   /** The run tests the first call of this simulated worker's lock. */
   readonly skipsWarmUp?: boolean;
-  /** Whether the lock has so far used a server outside the lab, where it could change the user's data. */
-  readonly mayWriteElsewhere?: () => Promise<boolean>;
+  /** The servers outside the lab that the lock has used so far, and where it could change the user's data. */
+  readonly otherServers?: () => Promise<readonly string[]>;
   /** Random names, if the lock has tried to write outside the lab in an earlier run. */
   readonly requiredNames?: RunNames | undefined;
   /** Told before the warm-up gives the lock a name that the user's data may have. */

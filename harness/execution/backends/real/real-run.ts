@@ -1,8 +1,9 @@
 /** One run on real servers, from an empty folder to a history, with nothing left behind. */
 import { randomUUID } from "node:crypto";
 import { setTimeout as delay } from "node:timers/promises";
+import { listText } from "../../../model/list-text.ts";
 import { isForeignLock } from "../../../model/locks/libraries.ts";
-import { randomNames } from "../../clients/worker-lock.ts";
+import { randomNames, type RunNames } from "../../clients/worker-lock.ts";
 import { CLOSE_FAILED } from "../../clients/worker-protocol.ts";
 import { allEnded, Closers } from "../../infra/async.ts";
 import { reservePorts } from "../../infra/port-reservation.ts";
@@ -54,6 +55,9 @@ const NODE_STAMP_UNCERTAINTY_MS = 2;
 /** How late a process may be scheduled where two cores serve a dozen of them. */
 const SCHEDULING_GRACE_MS = 500;
 
+const RANDOM_NAMES =
+  "The lab therefore gave it random names, which your data does not have. No fault reached that server.";
+
 /** The locks that have tried to write outside the lab, each with a note. Their later runs start with random names. */
 const writingElsewhere = new Map<string, string>();
 
@@ -66,7 +70,7 @@ export async function runOnServers(options: RealRunOptions): Promise<CompletedRu
       return await runOnce(options);
     } catch (error) {
       if (!(error instanceof StoppedWriteError)) throw error;
-      note = `${error.message} The lab therefore gave it random names, which your data does not have. No fault reached that server.`;
+      note = `${error.message} ${RANDOM_NAMES}`;
       writingElsewhere.set(lock, note);
     }
   }
@@ -83,8 +87,18 @@ async function runOnce(options: RealRunOptions): Promise<CompletedRun> {
   if (fault instanceof StoppedWriteError) throw fault;
   if (outcome.status === "rejected") throw outcome.reason;
   return fault?.message.startsWith(CLOSE_FAILED) === true
-    ? { ...outcome.value, notes: [fault.message] }
+    ? { ...outcome.value, notes: [...(outcome.value.notes ?? []), fault.message] }
     : outcome.value;
+}
+
+/** Tells the user if the warm-up has shown a server outside the lab. */
+function notesOnNames(names: RunNames | undefined): Pick<CompletedRun, "notes"> {
+  if (names?.kind !== "random" || names.otherServers === undefined) return {};
+  return {
+    notes: [
+      `The lock also uses a server outside the lab, at ${listText(names.otherServers)}. ${RANDOM_NAMES}`,
+    ],
+  };
 }
 
 /** Reserves the label, ports and folder of a run. */
@@ -186,7 +200,13 @@ class RealRun {
     const isForeign = isForeignLock(this.#options.plan.strategy);
     const { keyLayout } = environment;
     const run = isForeign
-      ? { header, events: withStableOwners({ header, events }), keyLayout, longestStallMs }
+      ? {
+          header,
+          events: withStableOwners({ header, events }),
+          keyLayout,
+          longestStallMs,
+          ...notesOnNames(environment.workers[0]?.names),
+        }
       : { header, events, longestStallMs };
     if (this.#options.adapterCommand === undefined) return run;
     return { ...run, adapterStderr: new Map(environment.workers.map(({ id, stderr }) => [id, stderr])) };

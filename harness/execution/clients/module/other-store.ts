@@ -57,8 +57,9 @@ export async function explainOtherStore(
     const ours = await labAddresses(init);
     return traffic.filter(({ peer }) => peer === undefined || !ours.includes(peer));
   };
-  const mayWriteElsewhere = async (): Promise<boolean> => (await sentElsewhere()).some(mayChangeData);
-  const prepared = await prepare({ ...init, mayWriteElsewhere })
+  const otherServers = async (): Promise<readonly string[]> =>
+    (await sentElsewhere()).filter(mayChangeData).map(addressText);
+  const prepared = await prepare({ ...init, otherServers })
     .finally(stopWatching)
     .catch((cause: unknown) => {
       const reason = isRedis(init) ? reasonOfFailure(traffic.map(({ bytes }) => bytes)) : undefined;
@@ -83,6 +84,8 @@ export async function explainOtherStore(
     throw notConnectedError(strategy, [otherServerText(onHttp), ...hints, HTTP_ADVICE].join(" "));
   return prepared;
 }
+
+const addressText = ({ peer }: Sent): string => peer ?? "a Unix socket";
 
 const mayLock = ({ bytes, commands }: Sent): boolean =>
   !IS_REDIS.test(bytes) || commands.some(([name = ""]) => isWrite(name) || isScript(name));
@@ -109,7 +112,7 @@ function takesLock(commands: readonly Words[]): boolean {
 function otherServerText(connections: readonly Sent[]): string {
   const writing = connections.filter(({ commands }) => !commands.every(changesNothing));
   const used = writing.length > 0 ? writing : connections;
-  const peers = new Set(used.map(({ peer }) => peer ?? "a Unix socket"));
+  const peers = new Set(used.map(addressText));
   const known = used
     .flatMap(({ commands }) => commands)
     .filter(([name = ""]) => isScript(name) || actOf(name) !== "unknown");

@@ -177,7 +177,9 @@ async function namesOnNodes(trial: Trial): Promise<RunNames> {
   if (!canNameUserData(init)) return PLAIN_NAMES;
   if (init.requiredNames !== undefined) return init.requiredNames;
   // The lab reads only the nodes of plain Redis, so on other systems it has not seen where the lock is.
-  return !isRedis(init) || (await init.mayWriteElsewhere?.()) === true ? randomNames() : PLAIN_NAMES;
+  if (!isRedis(init)) return randomNames();
+  const servers = [...new Set(await init.otherServers?.())].sort();
+  return servers.length > 0 ? randomNames(servers) : PLAIN_NAMES;
 }
 
 /** A key that does not contain its resource's name, such as a digest or a constant, is found by locking that resource. */

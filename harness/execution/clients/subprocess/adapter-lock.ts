@@ -13,7 +13,7 @@ import { WARM_UP_TTL_MS } from "../module/warm-up-lease.ts";
 import { LAB_KEY_PREFIX, type PreparedLock, throwAwayName } from "../worker-lock.ts";
 import { sendToLab, type WorkerInit } from "../worker-protocol.ts";
 import { AdapterProcess, quote } from "./adapter-process.ts";
-import { findOtherRedis, hasOtherServer, isUnderSentinel } from "./other-redis.ts";
+import { findOtherRedis, otherServersOf, isUnderSentinel } from "./other-redis.ts";
 import { type Hello, PROTOCOL_VERSION, type Reply } from "./protocol.ts";
 
 const WARM_UP_CYCLES = 3;
@@ -44,11 +44,7 @@ export async function prepareAdapter(
   await initialize(adapter, workerOf(init), init.plan.ttlMs);
   const prefix = init.keyPrefix + throwAwayName();
   await warmUp(adapter, prefix);
-  const prepared = await preparedLock(
-    lock,
-    { ...init, mayWriteElsewhere: () => hasOtherServer(init) },
-    readKeys,
-  );
+  const prepared = await preparedLock(lock, { ...init, otherServers: () => otherServersOf(init) }, readKeys);
   const isFirst = init.runResources !== undefined;
   if (!isUnseen(prepared, init.keyPrefix) && !(isFirst && isUnderSentinel(init))) return prepared;
   const server = await findOtherRedis(init, (round) => warmUp(adapter, `${prefix}:${round}`));

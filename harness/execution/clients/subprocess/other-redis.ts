@@ -12,10 +12,10 @@ import type { WorkerInit } from "../worker-protocol.ts";
 
 const addressOf = (peer: string): string => peer.replace(/[[\]]/g, "");
 
-/** Whether the adapter is now connected to any server outside the lab. */
-export async function hasOtherServer(init: WorkerInit): Promise<boolean> {
+/** The servers outside the lab to which the adapter is now connected. */
+export async function otherServersOf(init: WorkerInit): Promise<readonly string[]> {
   const ours = await labAddresses(init);
-  return peersOf(process.pid).some((peer) => !ours.includes(addressOf(peer)));
+  return peersOf(process.pid).filter((peer) => !ours.includes(addressOf(peer)));
 }
 
 /** The lab does not read the nodes under Sentinel. An adapter that connects to one of them is taken to lock there. */
