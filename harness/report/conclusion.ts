@@ -101,8 +101,7 @@ function cleanText(all: readonly RunResult[]): string | undefined {
 function passText(run: RunResult): string {
   const { status, text, passedAs } = resultOf(run);
   const clean = cleanText([run]);
-  const warningCount = (run.notes ?? []).filter((note) => note.startsWith(WARNING)).length;
-  const warnings = warningCount === 0 ? [] : [`The run has ${countText(warningCount, "warning")}.`];
+  const warnings = (run.notes ?? []).filter((note) => note.startsWith(WARNING)).map(firstSentence);
   if (clean === undefined) {
     const harm = status === "broken" ? `${capitalised(whyTolerated(run))} this harm: ${text}.` : `${text}.`;
     return [harm, ...warnings].join(" ");

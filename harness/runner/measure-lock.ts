@@ -12,8 +12,15 @@ import { actOf } from "../evidence/commands/command-table.ts";
 import { keysOf } from "../evidence/keys/key-lives.ts";
 import { holdsOf } from "../evidence/leases/holds.ts";
 import { acquiresOf } from "../evidence/leases/calls.ts";
+import { renewalGapIn } from "../evidence/leases/renewal-gap.ts";
 import { renewalIn, renewalKindOf } from "../evidence/leases/self-renewals.ts";
-import { type Renewal, RENEWAL_TEXTS, SLIDING_DEADLINE } from "../model/locks/renewal.ts";
+import {
+  isRenewing,
+  type Renewal,
+  type RenewalGap,
+  RENEWAL_TEXTS,
+  SLIDING_DEADLINE,
+} from "../model/locks/renewal.ts";
 import { UnsupportedError } from "../model/errors.ts";
 import type { PlannedFault } from "../model/faults/fault.ts";
 import { eventsAmong, eventsOf, hasEvent } from "../model/history/events-of.ts";
@@ -38,6 +45,7 @@ interface MeasuredLock {
   readonly hasNoLease?: true;
   /** Absent if the lease is endless, or too long to wait for on real servers. */
   readonly renewal?: Renewal;
+  readonly renewalGap?: RenewalGap;
   /** All that was learned. */
   readonly sentence: string;
 }
@@ -69,10 +77,16 @@ export function needsMeasuring(strategy: string): boolean {
 
 /** @throws UsageError if the lock cannot be used. */
 export function measureLock(lock: LockToMeasure & ExperimentPlace): Promise<MeasuredLock> {
-  return conduct(measuring(lock), lock);
+  return conduct(measuringAll(lock), lock);
 }
 
-export function* measuring(lock: LockToMeasure): Experiment<MeasuredLock> {
+/** For a search, which times the renewals in its own schedules. */
+export function* measuring(lock: LockToMeasure): Experiment<Omit<MeasuredLock, "renewalGap">> {
+  const { renewalGap: _, ...measured } = yield* measuringAll(lock);
+  return measured;
+}
+
+function* measuringAll(lock: LockToMeasure): Experiment<MeasuredLock> {
   const nodeCount = lock.nodeCount ?? adapterClientOf(lock.strategy)?.nodeCount;
   try {
     return yield* measureOn({ ...lock, nodeCount });
@@ -126,8 +140,16 @@ function* measureOn(lock: LockToMeasure): Experiment<MeasuredLock> {
     ...(isScaled && { leaseMs, ...(isFixed && { isFixed }) }),
     ...(keyOutlivesLease && { keyOutlivesLease }),
     sentence: `${MEASURED} ${facts.join(". ")}.`,
-    ...(renewal && { renewal }),
+    ...renewalFields(renewal, keyOutlivesLease ? undefined : longHold),
   };
+}
+
+function renewalFields(
+  renewal: Renewal | undefined,
+  longHold: CompletedRun | undefined,
+): Pick<MeasuredLock, "renewal" | "renewalGap"> {
+  const renewalGap = longHold && isRenewing(renewal) ? renewalGapIn(longHold) : undefined;
+  return { ...(renewal && { renewal }), ...(renewalGap && { renewalGap }) };
 }
 
 function deletesEarly(survey: CompletedRun): boolean {
@@ -271,12 +293,22 @@ function* holdingPastLease(
 /** A timer whose interval is the TTL comes too late to renew. But a timer that releases looks the same, so this is only a note. */
 function lateCommandTexts(run: CompletedRun): readonly string[] {
   const [hold] = holdsOf(run);
-  const expiredMs = Math.min(...keysOf(run, hold).map(({ toMs }) => toMs));
-  const leftMs = (hold?.actual.at(-1)?.to.atMs ?? 0) - run.header.nodeStampUncertaintyMs;
-  const isLate = eventsOf(run, "command-run").some(
-    ({ worker, atMs, isRead }) =>
-      worker === hold?.worker && isRead !== true && expiredMs < atMs && atMs < leftMs,
+  if (hold === undefined) return [];
+  const keys = keysOf(run, hold);
+  const marginMs = run.header.nodeStampUncertaintyMs;
+  const expiredMs = Math.min(...keys.map(({ toMs }) => toMs));
+  // The acquire may reach the slower nodes after the grant.
+  const acquiredMs = Math.max(
+    hold.granted.atMs,
+    ...keys.map(({ fromMs }) => fromMs).filter((ms) => ms < expiredMs),
   );
+  const leftMs = hold.actual.at(-1)?.to.atMs ?? 0;
+  const commands = eventsOf(run, "command-run").filter(
+    ({ worker, atMs }) => worker === hold.worker && acquiredMs + marginMs < atMs && atMs < leftMs - marginMs,
+  );
+  // If a command came in time and renewed nothing, a shorter interval would not help.
+  const isLate =
+    commands.every(({ atMs }) => expiredMs < atMs) && commands.some(({ isRead }) => isRead !== true);
   return isLate
     ? [
         "It sent a command just after its key had expired. If that is meant to renew the key, send it after a third of the TTL",

@@ -57,9 +57,10 @@ export async function runAll(request: LabRequest, checkers: Checkers): Promise<r
     ...(lock?.keyOutlivesLease && { keyOutlivesLease: lock.keyOutlivesLease }),
   };
   const runs = await runListed({ ...request, measured, overrides: { ...measured, ...overrides } }, checkers);
-  return runs.map((run) =>
-    lock === undefined ? run : { ...run, notes: [lock.sentence, ...(run.notes ?? [])] },
-  );
+  if (lock === undefined) return runs;
+  const { sentence, renewal, renewalGap } = lock;
+  const renewing = { ...(renewal && { renewal }), ...(renewalGap && { renewalGap }) };
+  return runs.map((run) => ({ ...run, ...renewing, notes: [sentence, ...(run.notes ?? [])] }));
 }
 
 interface MeasuredRequest extends LabRequest {

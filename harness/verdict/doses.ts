@@ -4,6 +4,7 @@
  * For example, W1 has its key on all five nodes, and one of them restarts empty. No lock would have let a rival in, so the
  * run says nothing about "restarts that lose keys". Nor does a long pause say anything if no rival entered during it.
  */
+import type { KeyLife } from "../evidence/keys/key-life.ts";
 import { keysOf } from "../evidence/keys/key-lives.ts";
 import { type Hold, holdsOf } from "../evidence/leases/holds.ts";
 import type { SpanMs } from "../evidence/moment.ts";
@@ -71,10 +72,21 @@ function takesKey(meeting: Meeting, hold: Hold, history: History): boolean {
   return keys.some(
     (key) =>
       nodes.includes(key.node) &&
-      key.end.kind !== "expired" &&
+      isEndedBy(meeting, key, history) &&
       fromMs - lateMs <= key.toMs &&
       key.toMs < endMs,
   );
+}
+
+/** Whether the key ended in the way in which this fault ends a key. Another fault on the same node may have taken it. */
+function isEndedBy({ situation, toMs }: Meeting, { end, fromMs }: KeyLife, { header }: History): boolean {
+  const isJumped = end.kind === "expired-by-jump" && end.byMs > header.ttlMs * header.driftFactor;
+  if (situation === "fast-clock")
+    return end.kind === "expired-by-rate" || (end.kind === "expired-by-jump" && !isJumped);
+  if (fromMs > toMs + header.schedulingGraceMs) return false;
+  if (situation === "clock-jump") return isJumped;
+  if (situation === "lost-key") return ["flushed", "evicted", "deleted"].includes(end.kind);
+  return end.kind === "node-down";
 }
 
 const isSure = ({ fault }: Meeting, { header }: History): boolean =>

@@ -9,6 +9,7 @@
  * The restart can defeat a lease, so it alone is counted as harmful. Harm without such a fault counts against all.
  */
 import { z } from "zod";
+import { renewalGapIn, tightestGap } from "../evidence/leases/renewal-gap.ts";
 import { renewalIn } from "../evidence/leases/self-renewals.ts";
 import { unloadedScripts } from "../evidence/lost-scripts.ts";
 import type { CheckerId } from "../model/checker-name.ts";
@@ -38,6 +39,8 @@ export const EXPOSURE = z.object({
   lateHolders: z.record(z.string(), count).exactOptional(),
   /** Set if the lock was seen to renew itself. */
   renewal: z.enum(RENEWALS).exactOptional(),
+  /** The renewal that came closest to the expiry, without a fault. */
+  renewalGap: z.object({ ttlMs: z.number(), intervalMs: z.number() }).exactOptional(),
   /** The least and the most. */
   nodeCounts: z.tuple([count, count]),
   ttlsMs: z.tuple([z.number(), z.number()]),
@@ -72,10 +75,12 @@ export function exposureOf(judged: JudgedRun): Exposure {
   }
   const late = evidenceOf(run, "actual").flatMap((overlap) => lateHolderIn(overlap, run.history) ?? []);
   const renewal = renewalIn(run.history);
+  const renewalGap = renewal && renewalGapIn(run.history);
   return {
     situations,
     ...(late.length > 0 && { lateHolders: Object.fromEntries(late.map((why) => [why, 1])) }),
     ...(renewal && { renewal }),
+    ...(renewalGap && { renewalGap }),
     overlapCount: Number(evidenceOf(run, "actual").length > 0),
     nodeCounts: [header.nodes.length, header.nodes.length],
     ttlsMs: [header.ttlMs, header.ttlMs],
@@ -98,10 +103,12 @@ export function addExposures(left: Exposure | undefined, right: Exposure | undef
   for (const [why, runCount] of Object.entries(right.lateHolders ?? {}))
     lateHolders[why] = runCount + (lateHolders[why] ?? 0);
   const renewal = RENEWALS.find((kind) => kind === left.renewal || kind === right.renewal);
+  const renewalGap = tightestGap([left.renewalGap, right.renewalGap]);
   return {
     situations,
     ...((left.lateHolders ?? right.lateHolders) && { lateHolders }),
     ...(renewal && { renewal }),
+    ...(renewalGap && { renewalGap }),
     overlapCount,
     nodeCounts: range("nodeCounts"),
     ttlsMs: range("ttlsMs"),
@@ -188,6 +195,10 @@ function blamedFor(
     const { defeats } = SITUATIONS[situation];
     return defeats !== undefined && defeats === (defeated ?? defeats);
   });
-  if (able.length > 0) return able;
+  // A jump of 1 ms beside a flush took no key, so the harm does not make that jump a tested one.
+  const effective = able.filter(
+    (one) => SITUATIONS[one.situation].defeats !== "lease" || testedBy(one, all, history) !== undefined,
+  );
+  if (able.length > 0) return effective.length > 0 ? effective : able;
   return meetings.filter(({ situation }) => SITUATIONS[situation].defeats === undefined);
 }

@@ -3,6 +3,7 @@ import type { Evidence, Verdict } from "./checker.ts";
 import type { CheckerId } from "../model/checker-name.ts";
 import type { HistoryEvent } from "../model/history/event.ts";
 import type { History, HistoryHeader } from "../model/history/history.ts";
+import type { Renewal, RenewalGap } from "../model/locks/renewal.ts";
 import type { RunPlan } from "../model/plan/run-plan.ts";
 import type { Expectation } from "../model/plan/scenario.ts";
 import type { Severity } from "../model/severity.ts";
@@ -61,6 +62,10 @@ export interface RunResult {
   readonly setAside?: readonly SetAside[];
   /** The input that was skipped and the assumptions made in reading a log. */
   readonly notes?: readonly string[];
+  /** Whether a user's lock was measured to renew itself. Absent up to 0.10.0. */
+  readonly renewal?: Renewal;
+  /** How often it was measured to renew itself. */
+  readonly renewalGap?: RenewalGap;
   readonly durationMs: number;
   /** Command line that repeats this run. */
   readonly replay: string;

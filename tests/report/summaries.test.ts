@@ -66,25 +66,37 @@ async function rowsUnder(
 
 const restarts = (nodes: string, fields = {}) =>
   [...nodes].map((node): Fault => ({ kind: "crash-node", node, downForMs: 100, ...fields }));
+const flushes = ["A", "B", "C"].map((node): Fault => ({ kind: "flush-node", node }));
+const TINY_JUMP: Fault = { kind: "jump-clock", node: "A", byMs: 1 };
 const pause = (forMs: number): Fault[] => [{ kind: "pause-worker", worker: "W1", forMs }];
 
 test.each<[string, Fault[], string]>([
   ["two empty restarts", restarts("AB"), "server crashes."],
   ["three empty restarts", restarts("ABC"), "restarts that lose keys."],
   ["three restarts after a TTL", restarts("ABC", { downForMs: 1000 }), "server crashes."],
-  [
-    "a jump of 1 ms",
-    [{ kind: "jump-clock", node: "A", byMs: 1 }],
-    "no fault met a lock in a way that could have hurt it.",
-  ],
+  ["a jump of 1 ms", [TINY_JUMP], "no fault met a lock in a way that could have hurt it."],
   [
     "one clock that jumps far",
     [{ kind: "jump-clock", node: "A", byMs: 2000 }],
     "the loss of too few keys to free the lock.",
   ],
+  ["a jump of 1 ms and three flushes", [TINY_JUMP, ...flushes], "deleted or evicted keys."],
+  ["a jump of 1 ms and three restarts", [TINY_JUMP, ...restarts("ABC")], "restarts that lose keys."],
+  [
+    "restarts of flushed nodes",
+    [...flushes, ...restarts("ABC")],
+    "server crashes and deleted or evicted keys.",
+  ],
   ["a short pause", pause(100), "short pauses."],
 ])("says what the guarded lock survived in %s", async (_name, faults, survived) => {
   expect(await rowsUnder(faults, { overrides: { restartGuard: true } })).toMatchObject({ survived });
+});
+
+test("the harm of a flush does not make a tiny jump a tested one", async () => {
+  const { open, untested } = await rowsUnder([TINY_JUMP, ...flushes], { overrides: { restartGuard: false } });
+
+  expect(open).toContain("flushes the key (seen");
+  expect(untested).toContain("server clocks that jump ahead");
 });
 
 test("a long pause is tested only if a rival enters during it", async () => {
@@ -125,6 +137,7 @@ test("a lock that renews in silence is open to a cut link, and not to long work"
 
   expect(survived).not.toContain("cut links");
   expect(open).toMatch(/cut off until its lock expires.*never tells its holder/);
+  expect(open).toMatch(/pauses for more than 0\.6\d s.*a TTL of 1 s every 0\.3\d s/);
   expect(open).not.toContain("works past the TTL");
 });
 

@@ -9,10 +9,16 @@ export const RENEWALS = ["reported", "silent", "hidden", "none"] as const;
 
 export type Renewal = (typeof RENEWALS)[number];
 
+/** A key had this TTL, and its holder renewed it `intervalMs` later. */
+export interface RenewalGap {
+  readonly ttlMs: number;
+  readonly intervalMs: number;
+}
+
 export const isRenewing = (renewal: Renewal | undefined): boolean =>
   renewal !== undefined && renewal !== "none";
 
-/** What the lab says after it has measured a lock. Summaries search a run's notes for these sentences. */
+/** What the lab says after it has measured a lock. A result up to 0.10.0 has only this sentence, and no `renewal`. */
 export const RENEWAL_TEXTS: Readonly<Record<Renewal, string>> = {
   reported: "A live holder renews the lock.",
   silent:

@@ -1,7 +1,7 @@
 /** The row "Still open" of a summary: what can break a lock that has passed, and why that is not its bug. */
 import { type Situation, SITUATION_NAMES, SITUATIONS } from "../../model/faults/situations.ts";
 import { groupBy } from "../../model/group-by.ts";
-import { isRenewing, type Renewal } from "../../model/locks/renewal.ts";
+import { isRenewing, type Renewal, type RenewalGap } from "../../model/locks/renewal.ts";
 import type { Severity } from "../../model/severity.ts";
 import type { CauseCode } from "../../verdict/causes/cause-table.ts";
 import type { Exposure } from "../../verdict/exposure.ts";
@@ -26,7 +26,14 @@ export const KEY_DELETED: Danger = { code: "key-deleted", severity: "limit", cau
 /** The lock renews itself, but let the lease of an undisturbed holder end. It may limit each hold on purpose. */
 export const RENEWALS_STOPPED: Danger = { code: "stopped-renewal", severity: "safeguard", cause: "" };
 
-type Code = CauseCode | "outlasted" | "long-work" | "key-deleted" | "ignored-signal" | "slow-acquire";
+type Code =
+  | CauseCode
+  | "outlasted"
+  | "long-work"
+  | "key-deleted"
+  | "ignored-signal"
+  | "slow-acquire"
+  | "scriptless-release";
 type Wording = Readonly<Partial<Record<Code, string>>>;
 
 /**
@@ -112,6 +119,7 @@ const DELAYS: Wording = {
   "unbounded-wait": "a call waits for as long as Redis takes to answer",
   "slow-acquire": "an acquire waits for absent servers",
   "missing-release": "a failed release leaves the key until it expires",
+  "scriptless-release": "releases fail after Redis has lost its scripts, so the key stays until it expires",
   "missing-undo": "a failed acquire leaves a key until it expires",
 };
 
@@ -138,12 +146,32 @@ interface Circumstances {
   /** The resource checked fencing tokens, and no stale write got through. */
   readonly isFenced?: boolean;
   readonly renewal?: Renewal | undefined;
+  readonly renewalGap?: RenewalGap | undefined;
+}
+
+const secondsText = (ms: number): string => `${Math.max(0, Math.round(ms / 10)) / 100} s`;
+
+/** A lock that renews itself has less than one TTL left just before each renewal, so a shorter pause is enough. */
+function pauseTexts({ renewal, renewalGap }: Circumstances): {
+  readonly words?: Wording;
+  readonly reason?: string;
+} {
+  if (!isRenewing(renewal)) return {};
+  if (renewalGap === undefined)
+    return { words: { "holder-paused": "one pauses for the TTL minus the time between renewals" } };
+  const { ttlMs } = renewalGap;
+  const intervalMs = Math.round(renewalGap.intervalMs / 10) * 10;
+  const pause = secondsText(ttlMs - intervalMs);
+  return {
+    words: { "holder-paused": `one pauses for more than ${pause}` },
+    reason: ` The lock renews a TTL of ${secondsText(ttlMs)} every ${secondsText(intervalMs)}, so its key may have only ${pause} left.`,
+  };
 }
 
 /** A paragraph for each bug, one for late holders, and one for each milder kind. */
 export function dangerTexts(
   all: readonly Danger[],
-  { seen, isFenced = false, renewal }: Circumstances = {},
+  { seen, isFenced = false, renewal, renewalGap }: Circumstances = {},
 ): readonly string[] {
   const dangers = all.filter((one) => one === all.find(({ code }) => code === one.code));
   const conditions = (group: readonly Danger[], table: Wording): string => {
@@ -155,6 +183,9 @@ export function dangerTexts(
     return `holders if ${[...alike.values()].map((own) => conditions(own, table)).join(", or if ")}`;
   };
   const late = dangers.filter((one) => one.severity !== "bug" && isLateHolder(one));
+  const { words, reason = "" } = late.some(({ code }) => code === "holder-paused")
+    ? pauseTexts({ renewal, renewalGap })
+    : {};
   const fencing = isFenced ? "fencing tokens keep the data safe" : "only fencing tokens help";
   const kindText = (severity: keyof typeof HEADINGS): readonly string[] => {
     const own = dangers.filter((one) => one.severity === severity && !isLateHolder(one));
@@ -174,7 +205,9 @@ export function dangerTexts(
       ),
     ...(late.length === 0
       ? []
-      : [`Two ${holders(late, LATE_HOLDERS)}. That is no bug but ${LEASE_LIMIT}: ${fencing}.`]),
+      : [
+          `Two ${holders(late, { ...LATE_HOLDERS, ...words })}. That is no bug but ${LEASE_LIMIT}: ${fencing}.${reason}`,
+        ]),
     ...(renewal === "silent" ? [NEVER_TOLD] : []),
     ...kindText("safeguard"),
     ...kindText("limit"),

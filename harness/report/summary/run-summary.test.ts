@@ -1,6 +1,7 @@
 import { describe, expect, test } from "vitest";
 import type { Fault } from "../../model/faults/fault.ts";
 import type { EventBody } from "../../model/history/event.ts";
+import { RENEWAL_TEXTS } from "../../model/locks/renewal.ts";
 import { at } from "../../model/plan/builders.ts";
 import type { Severity } from "../../model/severity.ts";
 import {
@@ -134,6 +135,26 @@ describe("runSummary", () => {
 
     expect(runSummary([run]).untested).toContain("a long outage");
     expect(runSummary([run]).warnings).toEqual(["5 locks leaked. Release them."]);
-    expect(conclusionOf(run)).toContain("1 warning");
+    expect(conclusionOf(run)).toMatch(/^No bug found.* Warning: 5 locks leaked\.$/);
+  });
+
+  test("reads the kind of renewal from the notes only if the result has no field for it", () => {
+    const notes = [`${MEASURED} ${RENEWAL_TEXTS.silent}`];
+    const isSilent = (fields: Partial<RunResult>) =>
+      runSummary([runWith(pause(10), fields)])
+        .open.join()
+        .includes("never tells");
+
+    expect(isSilent({ renewal: "silent" })).toBe(true);
+    expect(isSilent({ notes })).toBe(true);
+    expect(isSilent({ notes, renewal: "none" })).toBe(false);
+  });
+
+  test.each<[Partial<RunResult>, string]>([
+    [{ renewal: "reported", renewalGap: { ttlMs: 30_000, intervalMs: 10_002 } }, "for more than 20 s"],
+    [{ renewal: "reported" }, "for the TTL minus the time between renewals"],
+    [{ renewal: "none" }, "or works past the TTL"],
+  ])("with %j, a rival can enter if the holder pauses %s", (fields, words) => {
+    expect(runSummary([runWith(pause(10), fields)]).open[0]).toContain(`one pauses ${words}`);
   });
 });

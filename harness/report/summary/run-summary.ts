@@ -244,7 +244,9 @@ const runsText = (count: number, totalCount: number): string =>
 
 function renewalOf(runs: Runs, exposure: Exposure | undefined): Renewal | undefined {
   const notes = notesAfter(MEASURED, runs);
-  const measured = RENEWALS.find((kind) => notes.some((note) => note.includes(RENEWAL_TEXTS[kind])));
+  const measured =
+    runs.find(({ renewal }) => renewal !== undefined)?.renewal ??
+    RENEWALS.find((kind) => notes.some((note) => note.includes(RENEWAL_TEXTS[kind])));
   return measured ?? lockLibraryOf(soleStrategyOf(runs) ?? "")?.renewal ?? exposure?.renewal;
 }
 
@@ -312,9 +314,10 @@ function openOf(
     ({ harmed }, name) => harmed === 0 && (name === "empty-restart" || name === "failover"),
   );
   const dangers = [...worstFirst(seen), ...standing];
+  const renewalGap = exposure?.renewalGap ?? runs[0]?.renewalGap;
   return {
     texts: [
-      ...dangerTexts(dangers, { seen: where, isFenced, renewal }),
+      ...dangerTexts(dangers, { seen: where, isFenced, renewal, renewalGap }),
       ...(lostKeys.length > 0 ? [LOST_KEY] : []),
     ],
     situations: [...openSituations(dangers, renewal), ...lostKeys],

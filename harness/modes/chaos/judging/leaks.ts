@@ -30,8 +30,8 @@ export function leakWarnings(record: ChaosRecord, locks: readonly ServiceLease[]
     if (first === undefined) return [];
     const blockedMs = leaks.reduce((ms, leak) => ms + leak.blockedMs, 0);
     return (
-      `${WARNING} The service did not release ${countText(leaks.length, "lock")} on ${keysText(leaks.map(({ lease }) => lease))}, ` +
-      `although no fault was in the way and it released ${released.length} of the others. That kept every instance out for ${timeText(blockedMs)}. ` +
+      `${WARNING} The service did not release ${countText(leaks.length, "lock")} on ${keysText(leaks.map(({ lease }) => lease))}. ` +
+      `That kept every instance out for ${timeText(blockedMs)}. No fault was in the way, and the service released ${released.length} of the others. ` +
       `${first.lease.worker} took the first at ${Math.round(first.lease.fromMs)} ms. ` +
       "Unless the service keeps the key on purpose, release it on every path, also after an error."
     );

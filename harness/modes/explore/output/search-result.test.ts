@@ -67,6 +67,24 @@ describe("a search that found nothing", () => {
     expect(summary.untested[0]).toMatch(/^slow links, .*failovers/);
   });
 
+  test.each([
+    ["missing-undo", 0, "Flushed scripts.", "a failed acquire leaves a key"],
+    ["unbounded-wait", 0, "Flushed scripts.", "a call waits"],
+    ["missing-release", 1, "Slow links.", "releases fail after Redis has lost its scripts"],
+  ])("has not survived the fault that showed %s", (code, harmed, survived, open) => {
+    const situations = { "slow-link": { met: 1, harmed: 0 }, "lost-scripts": { met: 1, harmed } };
+    const probed = { situations, overlapCount: 0, nodeCounts: [1, 1], ttlsMs: [1000, 1000] } as const;
+    const { summary } = verdictOf({
+      ...CLEAN,
+      tally: { ...CLEAN.tally, exposure: { ...probed, situations: {} } },
+      probed,
+      safeguards: [{ ...FOUND.found!, cause: { code, cause: "", fix: "", severity: "safeguard" } }],
+    });
+
+    expect(summary.survived).toEqual([survived]);
+    expect(summary.open.join()).toContain(open);
+  });
+
   test("says in plain words what real servers left out", () => {
     const { summary } = verdictOf({
       ...CLEAN,

@@ -30,6 +30,9 @@ import type { ExhaustiveReport, ExploreReport } from "./explore-report.ts";
 /** The default in simulation. */
 export const THOROUGH_SCHEDULES = 1000;
 
+/** The probes for these safeguards use a slow link. In other runs, other faults can show them too. */
+const SHOWN_BY_SLOW_LINK = new Set(["missing-undo", "unbounded-wait"]);
+
 export function searchSummary(report: ExploreReport | ExhaustiveReport): Summary {
   const summary = "bounds" in report ? exhaustiveSummary(report) : randomSummary(report);
   return report.exitCode === EXIT_CODES.ok ? summary : { ...summary, survived: [], open: [], untested: [] };
@@ -44,12 +47,14 @@ function randomSummary(report: ExploreReport): Summary {
   const random = randomCount === undefined ? "" : `, ${randomCount} of them random,`;
   const schedules = `${countText(tally.scheduleCount, "schedule")} of faults${lifted}${random}`;
   const exposure = addExposures(tally.exposure, probed);
-  const open = openSituations(dangersOf(report), renewalOf(report));
+  const dangers = dangersOf(report);
+  const open = openSituations(dangers, renewalOf(report));
   // Work that outlasts the TTL overlaps under any fault, so one harmless meeting is enough for an ordinary one.
   // A search does not judge what a late holder does to the data.
   const survived = situationsIn(exposure, ({ met, harmed }, name) => {
     const { defeats } = SITUATIONS[name];
     if (open.includes(name)) return false;
+    if (name === "slow-link" && dangers.some(({ code }) => SHOWN_BY_SLOW_LINK.has(code))) return false;
     if (name === "lost-scripts") return harmed === 0;
     return defeats === undefined ? harmed < met : defeats === "lease" && harmed === 0;
   });
@@ -73,7 +78,12 @@ const renewalOf = ({ question, tally }: ExploreReport): Renewal | undefined =>
   question.renewal ?? tally.exposure?.renewal;
 
 function dangersOf(report: ExploreReport): readonly Danger[] {
-  const missing = (report.safeguards ?? []).flatMap(({ cause }) => cause ?? []);
+  const needsScripts = (report.probed?.situations["lost-scripts"]?.harmed ?? 0) > 0;
+  const missing = (report.safeguards ?? [])
+    .flatMap(({ cause }) => cause ?? [])
+    .map((cause) =>
+      needsScripts && cause.code === "missing-release" ? { ...cause, code: "scriptless-release" } : cause,
+    );
   return [
     ...lateHoldersOf(renewalOf(report), report.tally.exposure),
     ...missing.filter((one) => !isLateHolder(one)),
@@ -96,7 +106,11 @@ function openTexts(report: ExploreReport): readonly string[] {
     ({ harmed }, name) => !isWithin && harmed > 0 && SITUATIONS[name].defeats === "lease",
   );
   return [
-    ...dangerTexts(dangersOf(report), { seen, renewal: renewalOf(report) }),
+    ...dangerTexts(dangersOf(report), {
+      seen,
+      renewal: renewalOf(report),
+      renewalGap: tally.exposure?.renewalGap ?? report.probed?.renewalGap,
+    }),
     ...(allowed.length === 0
       ? []
       : [`Two holders in schedules with ${situationsText(allowed)}. --fail-on allows that.`]),
