@@ -4,13 +4,14 @@ import { lockLibraryOf } from "../../model/locks/libraries.ts";
 import type { Experiment } from "../../runner/experiment.ts";
 import { acceptedNodeCounts, servesSeveralResources } from "./schedules/accepted-workloads.ts";
 import { type GeneratorOptions, NODES_MAX } from "./schedules/generate-schedule.ts";
-import { measuring, needsMeasuring } from "../../runner/measure-lock.ts";
+import { measuringWithinTtls } from "./schedules/measure-within-ttls.ts";
+import { needsMeasuring } from "../../runner/measure-lock.ts";
 import type { ExploreParameters } from "./output/explore-report.ts";
 
 /** What the schedules of a lock must respect. */
 export type Measured = Pick<
   ExploreParameters,
-  "nodeCount" | "nodeCounts" | "leaseMs" | "keyOutlivesLease" | "severalResources" | "renewal"
+  "nodeCount" | "nodeCounts" | "leaseMs" | "ttlRange" | "keyOutlivesLease" | "severalResources" | "renewal"
 >;
 
 /** Finds the numbers of nodes and resources, and the lease length, that the schedules must have. */
@@ -22,12 +23,7 @@ export function* measuringForSearch(
   const { strategy, nodeCount } = options;
   const renewal = lockLibraryOf(strategy)?.renewal;
   if (!needsMeasuring(strategy)) return { ...(renewal && { renewal }) };
-  const {
-    sentence,
-    isFixed: _,
-    hasNoLease,
-    ...measured
-  } = yield* measuring({ backend, strategy, nodeCount });
+  const { sentence, isFixed: _, hasNoLease, ...measured } = yield* measuringWithinTtls(options, backend);
   say(sentence);
   const whySlow = backend.whySlow?.();
   if (whySlow !== undefined) say(whySlow);

@@ -2,17 +2,23 @@
  * The `recovery` checker. After an outage, once leftover keys are gone and clients have reconnected, a worker must
  * acquire within one retry delay and one round per contender. Applies only if a worker that could succeed tried.
  */
-import { type AcquireCall, acquiresOf, partsOf } from "../../evidence/leases/calls.ts";
+import { type AcquireCall, acquiresOf, partsOf, requestOf } from "../../evidence/leases/calls.ts";
 import { faultDurationMs } from "../../model/faults/fault.ts";
 import type { WorkerId } from "../../model/history/event.ts";
-import { eventsOf } from "../../model/history/events-of.ts";
+import { eventsAmong, eventsOf } from "../../model/history/events-of.ts";
 import type { History } from "../../model/history/history.ts";
 import { type Hold, holdsOf } from "../../evidence/leases/holds.ts";
 import { hasForeignGuard } from "../../evidence/keys/guard-silences.ts";
 import type { KeyLife } from "../../evidence/keys/key-life.ts";
 import { keyLives } from "../../evidence/keys/key-lives.ts";
 import { endOfRun, type SpanMs } from "../../evidence/moment.ts";
-import { linkOutages, unreachableNodes, workerDeaths, workerPauses } from "../../evidence/outages.ts";
+import {
+  beganMs,
+  linkOutages,
+  unreachableNodes,
+  workerDeaths,
+  workerPauses,
+} from "../../evidence/outages.ts";
 import { listText } from "../../model/list-text.ts";
 import { type Evidence, formatMs, unknown, type Verdict, verdictFromEvidence } from "../checker.ts";
 import { PROBE } from "../../model/plan/promises.ts";
@@ -49,10 +55,9 @@ export function checkRecovery(history: History, _demands?: CoverageRequirements,
   const timelineEndMs = (eventsOf(history, "story-ended")[0] ?? endOfRun(history.events)).atMs;
   const needsProbe = plan?.promises?.includes("availability") === true;
   const failedProbe = needsProbe ? findFailedProbe(history, plan) : [];
+  const doubt = needsProbe ? doubtAboutProbe(history) : undefined;
   const verdictFrom = (evidence: readonly Evidence[]): Verdict =>
-    evidence.length === 0 && needsProbe && failedBeforeRepair(history)
-      ? unknown(`${PROBE} failed while a node still had the guard of another node list`)
-      : verdictFromEvidence(evidence);
+    evidence.length === 0 && doubt !== undefined ? unknown(doubt) : verdictFromEvidence(evidence);
   const disruptions = disruptionsOf(history, holdsOf(history), timelineEndMs);
   if (disruptions.length === 0) return verdictFrom(failedProbe);
   const facts = factsOf(history, timelineEndMs);
@@ -79,9 +84,39 @@ function failedBeforeRepair(history: History): boolean {
   return hasForeignGuard(history, probe.invoked.atMs);
 }
 
+/** Why the probe's failure says nothing about recovery. */
+function doubtAboutProbe(history: History): string | undefined {
+  if (failedBeforeRepair(history))
+    return `${PROBE} failed while a node still had the guard of another node list`;
+  const probe = lastProbeOf(history);
+  const error = probe && errorWithoutFault(probe, history);
+  return error && `acquire threw ${JSON.stringify(error)} even on a free lock and healthy nodes`;
+}
+
+/**
+ * The call's error, if it needs no fault: the lock threw it before the first fault and the first key, and never granted
+ * this call's TTL. For example, the TTL is below the lock's minimum.
+ */
+function errorWithoutFault({ id, returned }: AcquireCall, history: History): string | undefined {
+  const failure = history.events[returned?.moment.seq ?? -1];
+  if (failure?.kind !== "acquire-failed" || failure.error === undefined) return undefined;
+  const untouchedUntilMs = Math.min(
+    eventsAmong(history, ["key-set", "acquire-granted"])[0]?.atMs ?? Infinity,
+    ...eventsOf(history, "fault-applied").map(beganMs),
+  );
+  const isEarly = eventsAmong(history, ["lock-threw", "acquire-failed"]).some(
+    ({ error, atMs }) => error === failure.error && atMs < untouchedUntilMs,
+  );
+  const ttlMs = eventsOf(history, "acquire-invoked").find(({ call }) => call === id)?.ttlMs;
+  const isGranted = eventsOf(history, "acquire-granted").some(
+    (grant) => requestOf(history, grant).ttlMs === ttlMs,
+  );
+  return isEarly && !isGranted ? failure.error : undefined;
+}
+
 export function findFailedProbe(history: History, plan?: RunPlan): readonly Evidence[] {
   const probe = lastProbeOf(history);
-  if (probe?.returned === undefined || failedBeforeRepair(history)) return [];
+  if (probe?.returned === undefined || doubtAboutProbe(history) !== undefined) return [];
   if (probe.returned.code === undefined) return findBlockedSurvivors(history, plan);
   const { invoked, returned } = probe;
   const [fromMs, toMs] = [invoked.atMs, returned.moment.atMs];
@@ -110,6 +145,7 @@ function findBlockedSurvivors(history: History, plan: RunPlan | undefined): read
       ...unreachableNodes(history),
       ...disconnectedSpans(worker, history),
     ];
+    if (errorWithoutFault(call, history) !== undefined) return [];
     if (obstacles.some((obstacle) => touches(obstacle, span))) return [];
     const sentence =
       `all faults had healed and a new process could acquire, but ${worker} no longer could: ` +
@@ -183,7 +219,8 @@ function evaluate(disruption: Disruption, facts: Facts): Outcome {
     ({ resource, granted }) => resource === disruption.resource && granted.atMs >= disruption.sinceMs,
   );
   if (grant !== undefined && grant.granted.atMs <= window.toMs) return { kind: "recovered" };
-  const tries = window.toMs > facts.timelineEndMs ? [] : eligibleCalls(disruption.resource, window, facts);
+  const calls = window.toMs > facts.timelineEndMs ? [] : eligibleCalls(disruption.resource, window, facts);
+  const tries = calls.filter((call) => errorWithoutFault(call, facts.history) === undefined);
   const overAtMs = endOfStrandedKeys(disruption, window, facts);
   if (overAtMs > window.fromMs) {
     const what = "a key that a fault had stranded was gone";

@@ -36,6 +36,8 @@ const PARAMETERS = z.object({
   nodeCounts: z.array(count).readonly().exactOptional(),
   /** The measured lease of a lock that does not follow the TTL. */
   leaseMs: count.exactOptional(),
+  /** The TTLs of the schedules, if the lock was measured to refuse others. */
+  ttlRange: z.object({ minMs: count, maxMs: count, stepMs: count }).exactOptional(),
   /** The lock was measured to let a rival in long before its key expires. */
   keyOutlivesLease: z.literal(true).exactOptional(),
   /** The lock was measured to keep two resources apart. */

@@ -12,6 +12,7 @@ import type { WorkerPlan } from "../../../model/workload/worker-plan.ts";
 import { type Experiment, played } from "../../../runner/experiment.ts";
 import { SECOND_RESOURCE } from "../patterns/foreign-patterns.ts";
 import { generateSchedule, type GeneratorOptions, NODES_MAX } from "./generate-schedule.ts";
+import { withinTtls } from "./scale-schedule.ts";
 
 /** The lock was measured on this many nodes. */
 export const MEASURED_NODE_COUNT = 3;
@@ -64,7 +65,7 @@ function grantsBeforeRelease(run: History | undefined): readonly EventOf<"acquir
 }
 
 /** @returns `undefined` if the backend or the lock refuses the run. */
-function* playHealthy(
+export function* playHealthy(
   outlines: readonly Partial<WorkerPlan>[],
   options: GeneratorOptions,
   backend: Backend,
@@ -75,7 +76,7 @@ function* playHealthy(
   const workers = outlines.map((outline, index) =>
     planWorker(`W${index + 1}`, settings, { startWhen: at(0), waitMs: 1_500, workMs: 0, ...outline }),
   );
-  const healthy = { ...plan, settings, workers };
+  const healthy = withinTtls({ ...plan, settings, workers }, options.ttlRange);
   if (backend.whyNot(healthy) !== undefined) return undefined;
   try {
     return yield* played(healthy);

@@ -47,7 +47,7 @@ import {
 } from "./generate-faults.ts";
 import { after, type Draft } from "../patterns/pattern.ts";
 import { withAnyPattern } from "../patterns/patterns.ts";
-import { fittedToLock } from "./scale-schedule.ts";
+import { fittedToLock, type TtlRange } from "./scale-schedule.ts";
 import { serviceDraft } from "./service-draft.ts";
 import { withSpreadFault } from "../patterns/spread-fault.ts";
 
@@ -65,6 +65,8 @@ export interface GeneratorOptions {
   readonly failOn?: Severity | undefined;
   /** Set for a lock whose leases have this length, whatever the TTL. */
   readonly leaseMs?: number;
+  /** Set for a lock that refuses other TTLs. */
+  readonly ttlRange?: TtlRange;
   readonly keyOutlivesLease?: true;
   readonly renewal?: Renewal;
 }

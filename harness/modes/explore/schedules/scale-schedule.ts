@@ -1,4 +1,4 @@
-/** Adapts a schedule to a lock that gives leases of one length, whatever TTL it is asked for. */
+/** Adapts a schedule to a lock that refuses some TTLs, or gives leases of one length whatever TTL it is asked for. */
 import { planFromJson } from "../../../model/plan/plan-from-json.ts";
 import type { RunPlan } from "../../../model/plan/run-plan.ts";
 
@@ -6,28 +6,56 @@ import type { RunPlan } from "../../../model/plan/run-plan.ts";
 const ROUND_TRIPS_MS = 10;
 const TTL_FIELDS = new Set(["ttlMs", "extendMs"]);
 
-/** Adds what was measured about the lock to a schedule. */
-export function fittedToLock(
-  plan: RunPlan,
-  { leaseMs, keyOutlivesLease }: { readonly leaseMs?: number; readonly keyOutlivesLease?: true },
-): RunPlan {
-  return scaledToLease(
-    keyOutlivesLease ? { ...plan, settings: { ...plan.settings, keyOutlivesLease } } : plan,
-    leaseMs,
-  );
+/** The multiples of `stepMs` from `minMs` to `maxMs`. */
+export interface TtlRange {
+  readonly minMs: number;
+  readonly maxMs: number;
+  readonly stepMs: number;
 }
 
-/** Every TTL becomes `leaseMs`, and the other times keep their proportion to it. */
-function scaledToLease(plan: RunPlan, leaseMs: number | undefined): RunPlan {
-  if (leaseMs === undefined) return plan;
-  const factor = leaseMs / plan.settings.ttlMs;
-  const scaled = JSON.stringify(plan, (field, value: unknown) => {
+interface LockFacts {
+  readonly leaseMs?: number;
+  readonly keyOutlivesLease?: true;
+  readonly ttlRange?: TtlRange;
+}
+
+/** Adds what was measured about the lock to a schedule. */
+export function fittedToLock(plan: RunPlan, { leaseMs, keyOutlivesLease, ttlRange }: LockFacts): RunPlan {
+  const marked = keyOutlivesLease ? { ...plan, settings: { ...plan.settings, keyOutlivesLease } } : plan;
+  if (leaseMs === undefined) return withinTtls(marked, ttlRange);
+  return scaled(marked, leaseMs / plan.settings.ttlMs, () => leaseMs);
+}
+
+/** The next TTL upwards that is in the range, or else the range's maximum. */
+export const acceptedTtlMs = (ttlMs: number, { minMs, maxMs, stepMs }: TtlRange): number =>
+  Math.min(maxMs, Math.max(minMs, Math.ceil(ttlMs / stepMs) * stepMs));
+
+/**
+ * With a minimum of 600 ms, TTLs of 300 and 1,900 ms become 600 and 3,800 ms, and all other times double too. So
+ * unequal TTLs stay unequal. No TTL grows more than the other times, so an outage of one TTL still outlasts every key.
+ */
+export function withinTtls(plan: RunPlan, range: TtlRange | undefined): RunPlan {
+  if (range === undefined) return plan;
+  const factors = plan.workers
+    .flatMap(({ ttlMs, extendMs }) => (extendMs > 0 ? [ttlMs, extendMs] : ttlMs))
+    .map((ttlMs) => acceptedTtlMs(ttlMs, range) / ttlMs);
+  if (factors.every((one) => one === 1)) return plan;
+  const factor = Math.max(...factors);
+  return scaled(plan, factor, (ttlMs) => {
+    const scaledMs = Math.round(ttlMs * factor);
+    return acceptedTtlMs(scaledMs - (scaledMs % range.stepMs), range);
+  });
+}
+
+/** Replaces each TTL, and multiplies the other times by `factor`. */
+function scaled(plan: RunPlan, factor: number, ttlFor: (ttlMs: number) => number): RunPlan {
+  const json = JSON.stringify(plan, (field, value: unknown) => {
     if (typeof value !== "number" || !field.endsWith("Ms") || value === 0) return value;
-    if (TTL_FIELDS.has(field)) return leaseMs;
+    if (TTL_FIELDS.has(field)) return ttlFor(value);
     if (field === "restartAfterMs") return value;
     // The lock has as long as ever to answer, to reconnect and to recover.
     const keepsLength = factor < 1 && ["nodeTimeoutMs", "waitMs", "limitMs"].includes(field);
     return keepsLength || Math.abs(value) <= ROUND_TRIPS_MS ? value : Math.ceil(value * factor);
   });
-  return planFromJson(JSON.parse(scaled), "The scaled schedule");
+  return planFromJson(JSON.parse(json), "The scaled schedule");
 }

@@ -14,7 +14,7 @@ import { listRuns } from "../../../runner/run-list.ts";
 import { type Draft, HOLDER } from "../patterns/pattern.ts";
 import { type GeneratorOptions, planFrom } from "./generate-schedule.ts";
 import { renewalDrafts, RENEWALS_ON_SERVERS } from "./renewal-drafts.ts";
-import { fittedToLock } from "./scale-schedule.ts";
+import { fittedToLock, withinTtls } from "./scale-schedule.ts";
 import { stepDrafts, STEPS_ON_SERVERS } from "./step-drafts.ts";
 
 /** Each breaks one assumption of Redlock, so it runs only if `allow` lifts that assumption. */
@@ -124,7 +124,11 @@ function scheduleOf(name: string, catalogue: Catalogue, options: SizedOptions): 
   if (plan === undefined || plan.faults.length > faultsMax || firstOutside(plan, allow) !== undefined)
     return undefined;
   if (longestLifetimeMs(plan) > (leaseMs ?? Infinity)) return undefined;
-  const schedule = withPromises({ ...plan, scenario: "explore", variant: plan.scenario });
+  const schedule = withPromises({
+    ...withinTtls(plan, options.ttlRange),
+    scenario: "explore",
+    variant: plan.scenario,
+  });
   if (name === SKEW) return withShorterWork(schedule);
   return name === COMMON_BUGS[0] && isForeignLock(strategy) ? withFailingJob(schedule) : schedule;
 }

@@ -1,0 +1,70 @@
+/**
+ * A lock may refuse some TTLs. For example, redlock 5's `using` throws below 600 ms, and `SET EX` takes only whole
+ * seconds. That is no bug, so these runs on healthy nodes find the TTLs that the schedules may ask for.
+ */
+import type { Backend } from "../../../execution/backends/backend.ts";
+import { WARM_UP_TTL_MS } from "../../../execution/clients/module/warm-up-lease.ts";
+import { eventsOf } from "../../../model/history/events-of.ts";
+import { durationText } from "../../../model/time-text.ts";
+import type { Experiment } from "../../../runner/experiment.ts";
+import { playHealthy } from "./accepted-workloads.ts";
+import type { GeneratorOptions } from "./generate-schedule.ts";
+import type { TtlRange } from "./scale-schedule.ts";
+
+/** The shortest TTL of a generated schedule, and one that leaves room for stretched schedules. */
+const SHORTEST_MS = 300;
+const LONGEST_MS = 10_000;
+const SECOND_MS = 1_000;
+/** The minimum is found to this precision. */
+const GRAIN_MS = 100;
+/** Time for a few attempts, so that one timeout on a busy machine does not count as a refusal. */
+const WAIT_MS = 500;
+
+type Accepts = (ttlMs: number) => Experiment<boolean>;
+
+/**
+ * @param grantedMs TTLs that the lock has granted already. They need no run.
+ * @returns `undefined` if the lock accepts every TTL that was tried, or none.
+ */
+export function* acceptedTtls(
+  options: GeneratorOptions,
+  backend: Backend,
+  grantedMs: readonly number[],
+): Experiment<{ readonly ttlRange: TtlRange; readonly sentence: string } | undefined> {
+  let refusal: string | undefined;
+  function* accepts(ttlMs: number): Experiment<boolean> {
+    if (grantedMs.includes(ttlMs)) return true;
+    const run = yield* playHealthy([{ ttlMs, waitMs: WAIT_MS }], options, backend);
+    const failure = run && eventsOf(run, "acquire-failed")[0];
+    if (failure === undefined) return true;
+    refusal ??=
+      durationText(ttlMs) + (failure.error === undefined ? "" : ` (${JSON.stringify(failure.error)})`);
+    return false;
+  }
+  const takesShort = yield* accepts(SHORTEST_MS);
+  const takesLong = yield* accepts(LONGEST_MS);
+  if (takesShort && takesLong) return undefined;
+  // If the lock now refuses the TTL of its warm-up too, the TTL is not the reason.
+  if (grantedMs.length === 0 && !(yield* accepts(WARM_UP_TTL_MS))) return undefined;
+  const stepMs = takesShort || (yield* accepts(WARM_UP_TTL_MS - GRAIN_MS)) ? 1 : SECOND_MS;
+  const minMs = takesShort
+    ? SHORTEST_MS
+    : yield* lastAccepted(accepts, SHORTEST_MS, Math.max(stepMs, GRAIN_MS));
+  const maxMs = takesLong ? LONGEST_MS : yield* lastAccepted(accepts, LONGEST_MS, SECOND_MS);
+  const range = `${stepMs === 1 ? "TTLs" : "whole seconds"} from ${durationText(minMs)} to ${durationText(maxMs)}`;
+  return {
+    ttlRange: { minMs, maxMs, stepMs },
+    sentence: `The lock refused a TTL of ${refusal} on healthy nodes, so the schedules use ${range}.`,
+  };
+}
+
+/** Bisects between the TTL of the warm-up, which every lock accepts, and a refused one. */
+function* lastAccepted(accepts: Accepts, refusedMs: number, grainMs: number): Experiment<number> {
+  let [goodMs, badMs] = [WARM_UP_TTL_MS, refusedMs];
+  while (Math.abs(goodMs - badMs) > grainMs) {
+    const ttlMs = Math.round((goodMs + badMs) / 2 / grainMs) * grainMs;
+    if (yield* accepts(ttlMs)) goodMs = ttlMs;
+    else badMs = ttlMs;
+  }
+  return goodMs;
+}
