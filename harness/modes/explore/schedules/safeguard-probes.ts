@@ -106,7 +106,7 @@ export function safeguardProbes({
   ...measured
 }: Pick<
   GeneratorOptions,
-  "strategy" | "seed" | "nodeCount" | "leaseMs" | "keyOutlivesLease"
+  "strategy" | "seed" | "nodeCount" | "leaseMs" | "keyOutlivesLease" | "ttlRange"
 >): readonly Probe[] {
   const nodes = nodeNames(nodeCount ?? 3);
   const settings: LabSettings = {
