@@ -223,3 +223,19 @@ test("a fix does not give the quorum of a shrunk plan", () => {
     { code: "minority-grant", fix: expect.stringContaining("more than half of all configured nodes") },
   ]);
 });
+
+test("a timer that releases after one TTL is not early because its own clock runs fast", () => {
+  const { settings } = stepDrafts(1, false).get("second-caller")!;
+  const draft: Draft = {
+    settings,
+    workers: [planWorker("W1", settings, { startWhen: at(1), workMs: 1_200 })],
+    faults: [
+      { id: "f1", when: at(0), fault: { kind: "skew-worker-clock", worker: "W1", rate: 1.05, forMs: 2_000 } },
+    ],
+  };
+
+  expect(run(draft, { trait: "auto-release" }).causes).toEqual([]);
+  expect(run(draft, { trait: "no-await", api: "withLock" }).causes).toMatchObject([
+    { code: "live-key-deleted" },
+  ]);
+});

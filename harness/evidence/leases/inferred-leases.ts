@@ -6,6 +6,7 @@ import { type History, hasCalls, oncePerHistory } from "../../model/history/hist
 import { EXPIRY_PRECISION_MS, type OwnedGrant, quorumExpiryMs } from "../keys/natural-expiry.ts";
 import type { SpanMs } from "../moment.ts";
 import { workerPauses } from "../outages.ts";
+import { roundOf } from "../rounds.ts";
 import { acquiresOf, requestOf } from "./calls.ts";
 import { inferOwners } from "./inferred-owners.ts";
 
@@ -44,11 +45,26 @@ export function inferLease(history: History, grant: Grant): InferredLease | unde
     expiryMs:
       isOpaque || (owned && header.keyOutlivesLease)
         ? requestedEndMs(history, grant)
-        : owned && quorumExpiryMs(history, owned, "earliest"),
+        : owned && Math.min(quorumExpiryMs(history, owned, "earliest"), skewedReleaseMs(history, owned)),
     unableToReport: (grant.deadlineMs === null ? workerPauses(history) : [])
       .filter(({ worker }) => worker === grant.worker)
       .map(({ fromMs, toMs }) => ({ fromMs, toMs: toMs + graceMs })),
   };
+}
+
+/**
+ * A lock may release itself from a timer after one TTL. If its clock runs fast, that timer fires early, but the TTL is
+ * then over for the holder too. So under such a fault, the lease ends at that release. Otherwise this is `Infinity`.
+ */
+function skewedReleaseMs(history: History, { worker, resource, value, grantedMs }: OwnedGrant): number {
+  const skew = eventsOf(history, "fault-applied").find(
+    ({ faultKind, workers }) => faultKind === "skew-worker-clock" && workers.includes(worker),
+  );
+  if (skew === undefined) return Infinity;
+  const release = eventsOf(history, "key-deleted")
+    .filter((one) => one.by?.worker === worker && one.resource === resource && one.claimedValue === value)
+    .find((one) => one.atMs > Math.max(grantedMs, skew.atMs) && roundOf(history, one)?.calls?.length === 0);
+  return (release?.atMs ?? Infinity) - EXPIRY_PRECISION_MS;
 }
 
 /**

@@ -455,7 +455,7 @@ const ROWS = {
   },
   "validity-from-replies": {
     meaning: "The lease is counted from the replies, and not from before the command was sent.",
-    fix: "Read the clock before sending the first command, and add the TTL minus drift to that time",
+    fix: "Read the clock before each attempt sends its first command, and add the TTL minus drift to that time",
     explains: ["lease-outlives-keys", "unprotected-lease"],
     isShare: true,
     loss: (loss, run) => overrun.lateStart(loss, run) ?? renewalMistake("late-start", loss, run),

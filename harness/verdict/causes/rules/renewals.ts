@@ -88,7 +88,7 @@ const RENEW_EACH_LEASE =
 const COUNT_RENEWAL_VOTES =
   "Keep renewing for as long as a majority of the nodes confirms. Count an error or a timeout as one lost vote: give each command a timeout, and use Promise.allSettled, not Promise.all";
 const RENEW_AFTER_WAIT =
-  "Start the renewal for every lease. Count the lease from just before the attempt that succeeded, and not from the first attempt. If a library does the counting, turn its retries off, and retry the whole call yourself";
+  "Count the lease from just before the attempt that succeeded, and not from the first attempt. Renew it however long the wait was. If a library does the counting, turn its retries off, and retry the whole call yourself";
 
 /** The cited events tell the three reasons of stopped-renewals.ts apart: the call, a fault of a minority, or neither. */
 export function stoppedRenewal({ code, sentence, seqs, events }: Facts["evidence"]): Observed | false {
