@@ -11,7 +11,7 @@ import type { KeyLife } from "./keys/key-life.ts";
 import { keyLives } from "./keys/key-lives.ts";
 import { writesOf } from "./keys/natural-expiry.ts";
 import { callsOf } from "./leases/calls.ts";
-import type { Hold } from "./leases/holds.ts";
+import { type Hold, holdsWithValue } from "./leases/holds.ts";
 import { type CommandRun, type Round, roundOf, roundsIn } from "./rounds.ts";
 
 /** The nodes on which the acquire's last command met another caller's key, and on which the acquire had no key. */
@@ -60,7 +60,24 @@ export function isUnconfirmed(history: History, hold: Hold): boolean {
   const commands = (call === undefined ? [] : roundsIn(history, call)).flatMap((round) => round.commands);
   const isUnanswered = ({ calls, reply, atMs }: CommandRun): boolean =>
     calls !== undefined && (reply === "error" || atMs > hold.granted.atMs);
-  return commands.length > 0 && commands.every((command) => onlyCreates(command) && isUnanswered(command));
+  const hasNoYes =
+    commands.length > 0 && commands.every((command) => onlyCreates(command) && isUnanswered(command));
+  return hasNoYes && !reusesLease(history, hold, commands);
+}
+
+/** A clock that counts whole milliseconds can make two readings of one deadline differ by this much. */
+const TICK_MS = 1;
+
+/**
+ * A lock may hand out a lease that its process already has, and that needs no new yes. The acquire then offers the value
+ * of that lease, or reports no later deadline.
+ */
+function reusesLease(history: History, hold: Hold, commands: readonly CommandRun[]): boolean {
+  const hasOffered = commands.some((one) => (one.ran ?? [one]).some(({ hasSameValue }) => hasSameValue));
+  const deadlineMs = hold.grant.deadlineMs ?? Infinity;
+  return holdsWithValue(history, hold.value)
+    .filter(({ worker, granted }) => worker === hold.worker && granted.seq < hold.granted.seq)
+    .some(({ lastDeadlineMs }) => hasOffered || deadlineMs <= lastDeadlineMs + TICK_MS);
 }
 
 /** Whether the command tries to create the key, and does not look at its value. */

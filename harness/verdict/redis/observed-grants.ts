@@ -269,7 +269,11 @@ export function findWrongUnits(history: History): readonly Evidence[] {
 /** A renewal that passes seconds to PEXPIRE ends the lease that it should prolong. */
 function findShortRenewal(history: History, hold: Hold): readonly Evidence[] {
   const { ttlMs } = requestOf(history, hold.grant);
-  const toldMs = eventsOf(history, "belief-ended").find((ended) => ended.hold === hold.id)?.atMs ?? Infinity;
+  // The key need not outlast the end that the lock has reported, by a signal or by a deadline.
+  const toldMs = Math.min(
+    eventsOf(history, "belief-ended").find((ended) => ended.hold === hold.id)?.atMs ?? Infinity,
+    typeof hold.grant.deadlineMs === "number" ? hold.lastDeadlineMs : Infinity,
+  );
   for (const key of keysOf(history, hold)) {
     const [before, last] = writesOf(history, key).slice(-2);
     if (
@@ -280,7 +284,7 @@ function findShortRenewal(history: History, hold: Hold): readonly Evidence[] {
       continue;
     const leftMs = before.atMs + (before.expiresInMs ?? 0) - last.atMs;
     const isRenewal =
-      last.atMs < toldMs &&
+      last.atMs + last.expiresInMs < toldMs &&
       holderWrites(history, hold).includes(last) &&
       roundOf(history, last)?.calls?.length === 0;
     const isRelative = last.by?.command === "PEXPIRE" || isUndisturbed(history, last);
