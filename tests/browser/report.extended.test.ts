@@ -179,7 +179,7 @@ test("the answers of an evaluation follow the reader's numbers", async () => {
   await page.getByText("Servers that you already run").click();
   const running = page.getByRole("checkbox", { name: "Redlock on three servers" });
   await running.check();
-  await expect.poll(headline).toMatch(/^(Use|Keep) Redlock on three servers/);
+  await expect.poll(headline).toMatch(/^Save .*keep Redlock on three servers/);
   await running.uncheck();
   await page.getByLabel("Your case").selectOption("A second holder does damage");
   await expect.poll(headline).toMatch(/^No lock stops a paused holder/);
@@ -192,6 +192,7 @@ test("the decision on the shipped run prints on one sheet, with its chart and as
   await redlockLab(["evaluate", "--from", "--profile", profile, "--out", "shipped"], { cwd });
   const page = await open("shipped");
   await page.locator("#costs .own-point").waitFor();
+  expect(await page.locator("#worth").textContent()).toMatch(/^No,/);
   await page.addStyleTag({
     content: ".overview > :not(#decision) { display: none } .sheet { break-after: auto }",
   });
@@ -216,7 +217,7 @@ test("the shipped page asks for a missing TTL, and no cell of a matrix overflows
   expect(overflowing).toBe(0);
   expect(await decision()).toContain("Give ttlMs");
   await page.getByLabel("TTL").fill("90");
-  await expect.poll(decision).toContain("Use Redlock on three servers");
+  await expect.poll(decision).toContain("Use managed Redis with a restart guard");
   expect(await decision()).not.toContain("Give ttlMs");
   await page.getByLabel("Seconds of work").fill("2");
   await page.getByLabel("Locks per day").fill("10");

@@ -19,8 +19,9 @@ const parts = (folders.length === 0 ? ["reports"] : folders).map((path) => ({
   ...readEvaluation(path),
 }));
 
-// The folders may differ only in their candidates and in their number of random trials.
+// The folders may differ only in their candidates, their number of random trials and their version, which each execution records.
 const shared = {
+  labVersion: parts[0]!.parameters.labVersion,
   candidates: parts.flatMap(({ parameters }) => parameters.candidates),
   trials: Math.min(...parts.map(({ parameters }) => parameters.trials)),
 };
@@ -38,7 +39,11 @@ const evaluation = pricedWithExample(
     executions: [
       ...new Map(parts.flatMap(({ executions }) => executions).map((own) => [own.startedAt, own])).values(),
     ],
-    trials: parts.flatMap(({ trials }) => trials),
+    // Every folder has the controls. The last trial with an id counts, so those of the first folder stay.
+    trials: [
+      ...parts.flatMap(({ trials }) => trials),
+      ...first.trials.filter(({ timing }) => timing === "control"),
+    ],
   }),
 );
 

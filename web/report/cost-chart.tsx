@@ -73,7 +73,9 @@ function unitOf({ currency }: Partial<Pick<Plot, "currency">>): string {
 function plotOf(comparison: Comparison, width: number): Plot | undefined {
   const { columns, parameters, choice } = comparison;
   const flips = flipsOf("costPerMinuteDown", comparison).filter(({ value }) => value < PRICE_MAX);
-  const series = columns.filter(qualifies).map((option, index) => ({
+  // At another price, a setting can win that the table does not show.
+  const drawn = new Set([...columns.filter(qualifies), ...flips.flatMap(({ under, over }) => [under, over])]);
+  const series = [...drawn].map((option, index) => ({
     option,
     colour: COLOURS[index % COLOURS.length],
     costAt: (costPerMinuteDown: number) =>

@@ -8,6 +8,7 @@ import {
   QUESTION,
   RISKS_HEADING,
   UPKEEP,
+  verdictOf,
 } from "../../harness/modes/evaluate/answer/decision.ts";
 import type { Row } from "../../harness/modes/evaluate/answer/figures.ts";
 import type { Parameters } from "../../harness/modes/evaluate/evaluation.ts";
@@ -60,7 +61,9 @@ function Sheet({
   return (
     <section class="sheet" id="decision">
       <header class="masthead" aria-live="polite">
-        <p class="eyebrow">{QUESTION}</p>
+        <p class="eyebrow">
+          {QUESTION} <strong id="worth">{verdictOf(comparison)}</strong>
+        </p>
         {bug && (
           <div class="verdict broken">
             <p>{bug.text}</p>

@@ -1,6 +1,6 @@
 /** The locks, and the ways to do without one, that `evaluate` compares. */
 import { type LabSettings, majorityOf } from "../../model/plan/lab-settings.ts";
-import type { FaultName } from "./fault-list.ts";
+import { causesFailover, type FaultName } from "./fault-list.ts";
 
 export interface Candidate {
   /** The id, for flags and JSON. */
@@ -185,6 +185,20 @@ export const CANDIDATES: readonly Candidate[] = [
     outsideAssumptions: [...LOST_PRIMARY, ...WALL_CLOCK_LEASE],
   },
   {
+    name: "replicated-guarded",
+    title: "managed Redis with a restart guard",
+    summary:
+      "The coordinator on a primary and an asynchronous replica behind one address, with its restart guard",
+    operations:
+      "No eviction, no clock steps; one maximum TTL for all clients. Every failover ends the held locks, and starts a quarantine.",
+    ...coordinator(1),
+    design: "primary-replica",
+    servers: 2,
+    settings: { ...coordinator(1).settings, replicaCount: 1 },
+    isManaged: true,
+    outsideAssumptions: ["isolated-leader", ...WALL_CLOCK_LEASE],
+  },
+  {
     name: "sentinel",
     title: "Redis Sentinel",
     summary: "A primary, two replicas and three Sentinels, with appendfsync everysec",
@@ -319,22 +333,6 @@ export const CANDIDATES: readonly Candidate[] = [
   },
 ];
 
-/**
- * Redlock competes with its restart guard, so ZooKeeper competes with its own. No other column has such a setting:
- * one Redis grants nothing while its guard waits, and Sentinel can lose a lock in a failover even with WAIT.
- */
-export const SAFE_RESTART = {
-  plain: "zookeeper",
-  guarded: "zookeeper-guarded",
-  condition: "empty servers cannot vote",
-  advice: "ZooKeeper's guard is off by default, so set zookeeper.db.autocreate=false.",
-} as const;
-
-/** These candidates, and the same systems with their safe way of restarting. */
-export function withSafeRestart(names: readonly string[]): readonly string[] {
-  return names.includes(SAFE_RESTART.plain) ? [...names, SAFE_RESTART.guarded] : names;
-}
-
 export const CANDIDATE_NAMES: readonly string[] = CANDIDATES.map(({ name }) => name);
 
 /** The user's lock comes first, so that it wins a tie. */
@@ -400,6 +398,12 @@ export function restartedCount({ servers }: Candidate, fault: FaultName): number
     "power-loss": servers,
   };
   return counts[fault] ?? 0;
+}
+
+/** Whether no lock is granted without a restarted server. To the restart guard, a promoted replica is one too. */
+export function needsRestartedServer(candidate: Candidate, fault: FaultName): boolean {
+  if (candidate.isManaged === true && causesFailover(fault)) return true;
+  return restartedCount(candidate, fault) > candidate.servers - candidate.copies;
 }
 
 /** The addresses that its clients know. */

@@ -2,7 +2,7 @@
 import { dirname } from "node:path";
 import type { CommandResult } from "../../report/results/publish.ts";
 import { ResultsFolder } from "../../report/results/results-folder.ts";
-import { candidatesOf, withSafeRestart } from "./candidates.ts";
+import { candidatesOf } from "./candidates.ts";
 import { LEASE_FIELDS, type Parameters, parametersFrom, SET_UP_FIELDS, settingText } from "./evaluation.ts";
 import { packageFile } from "../../execution/infra/paths.ts";
 import { UsageError } from "../../model/errors.ts";
@@ -79,8 +79,5 @@ export function repriced(
   const running = candidatesOf(stored)
     .filter(({ name, design }) => design !== "database" && priced.alreadyRuns?.includes(name) === true)
     .map(({ name }) => name);
-  const measured = withSafeRestart([...priced.candidates, ...running]).filter((name) =>
-    stored.candidates.includes(name),
-  );
-  return parametersFrom({ ...priced, candidates: [...priced.candidates, ...measured] });
+  return parametersFrom({ ...priced, candidates: [...priced.candidates, ...running] });
 }

@@ -1,95 +1,94 @@
-/** The measured locks that are no columns, but that a reader of the answer must know of. The HTML report bundles this file. */
-import { extraServersOf } from "../candidates.ts";
+/** The locks that did not win, but that a reader of the answer must know of. The HTML report bundles this file. */
 import {
   choose,
   type Column,
-  compare,
+  columnOf,
   type Comparison,
+  hasUnpricedStop,
+  measuredFor,
   qualifies,
-  riskCount,
   totalOf,
 } from "../pricing/comparison.ts";
 import type { CandidateResult } from "../pricing/results.ts";
-import { fiveServersText } from "./five-servers.ts";
-import { needOf } from "./opening.ts";
-import { money } from "./phrases.ts";
+import { SETTING_CONDITIONS, settingsOf } from "../settings.ts";
+import { lowDamageText } from "./caveats.ts";
+import { keepsServers } from "./headline.ts";
+import { needOf, notesOn } from "./opening.ts";
+import { capital, money } from "./phrases.ts";
 
-type Candidates = readonly CandidateResult[];
+const SENTINELS = settingsOf("sentinel");
 
-export function alternativesOf(comparison: Comparison, all: Candidates): readonly string[] {
-  const { choice, columns } = comparison;
+export function alternativesOf(comparison: Comparison, all: readonly CandidateResult[]): readonly string[] {
+  const { choice, options, forCase, parameters } = comparison;
   if (choice === undefined || choice.design === "database") return [];
-  const others = all.filter(({ name }) => !columns.some((column) => column.name === name));
-  return [...selfHostedText(choice, comparison, others), ...cheaperSettingText(choice, comparison, others)];
+  const others = (names: readonly string[]): readonly Column[] =>
+    measuredFor(all, forCase)
+      .filter(({ name }) => names.includes(name) && parameters.candidates.includes(name))
+      .filter(({ name }) => !options.some((own) => own.name === name))
+      .map((own) => columnOf(own, forCase, parameters));
+  return [
+    ...lowDamageText(comparison),
+    ...selfHostedText(choice, comparison, others(SENTINELS)),
+    ...unpricedSettingText(choice, comparison),
+    ...others(["single-fail-open"]).flatMap((own) => skippingText(own, comparison)),
+  ];
 }
 
 /** Two servers are enough for a failover only if a provider promotes the replica. Sentinel needs three. */
-function selfHostedText(choice: Column, comparison: Comparison, others: Candidates): readonly string[] {
-  const { parameters, isOpen } = comparison;
-  if (choice.isManaged !== true || choice.isRunning) return [];
-  const isSentinel = ({ name }: CandidateResult): boolean => name === "sentinel";
-  const columns = [
-    ...comparison.columns.filter((own) => own !== choice),
-    ...asColumns(others.filter(isSentinel), comparison),
-  ];
-  const selfHosted = choose({ ...comparison, columns });
+function selfHostedText(
+  choice: Column,
+  comparison: Comparison,
+  sentinels: readonly Column[],
+): readonly string[] {
+  const { parameters, isOpen, groups } = comparison;
+  if (choice.isManaged !== true || keepsServers(choice, comparison)) return [];
+  const options = [...comparison.options.filter(({ isManaged }) => isManaged !== true), ...sentinels];
+  const selfHosted = choose({ ...comparison, groups: [...groups, SENTINELS], options });
   const winner = selfHosted.choice;
-  const isPriced = (own: Column): boolean => qualifies(own) && !Number.isNaN(totalOf(own, parameters));
-  const need = "If you host Redis yourself, a failover needs Sentinel on three servers.";
-  if (isOpen || winner === undefined || !isPriced(winner)) return [need];
-  const sentinel = columns.find(isSentinel);
-  const wins = ["wins.", ...fiveServersText(selfHosted)].join(" ");
-  if (sentinel === undefined)
-    return [`${need} That was not compared. Of the others, ${winner.title} ${wins}`];
-  const price = isPriced(sentinel)
-    ? `costs ${money(totalOf(sentinel, parameters), parameters)}`
-    : "is ruled out";
-  return [`${need} That ${price}, ${winner === sentinel ? "and still" : `so ${winner.title}`} ${wins}`];
-}
-
-/** For example, the clients of a cache can go on without the lock, and then need no replica. */
-function cheaperSettingText(choice: Column, comparison: Comparison, others: Candidates): readonly string[] {
-  const { parameters } = comparison;
-  // Going on without the lock is safe only if the team has said that a duplicate is harmless, or is rejected.
-  const maySkipLock = ["efficiency", "fenceable"].includes(needOf(parameters));
-  const settings = others.filter(
-    (own) => extraServersOf(own, parameters.alreadyRuns) === 0 && (maySkipLock || own.failsOpen !== true),
-  );
-  const cheaper = asColumns(settings, comparison).filter(
-    (own) =>
-      totalOf(own, parameters) < totalOf(choice, parameters) &&
-      // A saving that other trials could undo is no reason to change a setting.
-      !(totalAt("high", own, comparison) >= totalAt("low", choice, comparison)),
-  );
-  const { choice: setting } = choose({ ...comparison, columns: cheaper });
-  if (setting === undefined) return [];
-  const isLessSafe = riskCount(setting, parameters) > riskCount(choice, parameters);
-  const price = money(totalOf(setting, parameters), parameters);
-  const when = needOf(parameters) === "fenceable" ? "once the resource checks tokens, " : "";
-  if (setting.failsOpen === true)
-    return [
-      `Cheaper but less safe: ${when}use one Redis, and let clients work without the lock while it is down. That costs ${price} a year, including the duplicates.`,
-    ];
-  const advice =
-    choice.amounts.costPerServerPerYear > 0 ? "Before you add servers, consider" : "Also consider";
+  const priceOf = (own: Column): number => (qualifies(own) ? totalOf(own, parameters) : NaN);
+  if (isOpen || winner === undefined || Number.isNaN(priceOf(winner)))
+    return ["If you host Redis yourself, a failover needs Sentinel on three servers."];
+  const sentinel = [winner, ...selfHosted.columns].find(({ name }) => SENTINELS.includes(name));
+  const priceText = (own: Column): string =>
+    Number.isNaN(priceOf(own)) ? "is ruled out" : `costs ${money(priceOf(own), parameters)}`;
   return [
-    `${advice} ${setting.title}, which is not in the table. It costs only ${price} a year on your present servers${isLessSafe ? ", but is less safe" : ""}.${conditionText(setting)}`,
+    [
+      `If you cannot use a managed service, the next best is ${winner.title}.`,
+      `Your own failover needs Sentinel on three servers, which ${sentinel ? priceText(sentinel) : "was not compared"}.`,
+      ...notesOn(selfHosted),
+    ].join(" "),
   ];
 }
 
-/** The price depends on these two settings, and the title does not name both. */
-function conditionText({ delaysEmptyRestart }: Column): string {
-  return delaysEmptyRestart === true
-    ? " It needs appendfsync always, and a server that lost its data must stay down for one TTL."
-    : "";
+/** A setting that saves damage by stopping all locking cannot win until that stop has a price. */
+function unpricedSettingText(
+  choice: Column,
+  { options, columns, parameters }: Comparison,
+): readonly string[] {
+  const savesDamage = ({ name, amounts }: Column): boolean =>
+    columns.some(
+      (own) => settingsOf(name).includes(own.name) && amounts.costPerIncident < own.amounts.costPerIncident,
+    );
+  const setting = options
+    .filter((own) => qualifies(own) && hasUnpricedStop(own, parameters) && savesDamage(own))
+    .filter(({ amounts }) => amounts.costPerServerPerYear <= choice.amounts.costPerServerPerYear)
+    .toSorted((left, right) => right.amounts.costPerServerPerYear - left.amounts.costPerServerPerYear)
+    .at(-1);
+  if (setting === undefined) return [];
+  return [
+    `${capital(setting.title)} may cost less: it prevents some second holders, but adds downtime. To compare it, give costPerMinuteDown. ${SETTING_CONDITIONS[setting.name] ?? ""}`,
+  ];
 }
 
-/** The total with the downtime of the column's best or worst trials. NaN if the trials give no range. */
-function totalAt(end: "low" | "high", column: Column, { parameters }: Comparison): number {
-  const costPerMinuteDown = (column.perYear.downtimeRange?.[end] ?? NaN) / 60;
-  return totalOf({ ...column, amounts: { ...column.amounts, costPerMinuteDown } }, parameters);
-}
-
-function asColumns(candidates: Candidates, { forCase, parameters }: Comparison): readonly Column[] {
-  return compare(candidates, forCase, { ...parameters, hasNamedCandidates: true }).columns;
+/** For example, the clients of a cache can go on without the lock, and then need no replica. Only the team can decide that. */
+function skippingText(skipping: Column, { choice = skipping, parameters }: Comparison): readonly string[] {
+  const need = needOf(parameters);
+  const total = totalOf(skipping, parameters);
+  const isCheaper = qualifies(skipping) && total < totalOf(choice, parameters);
+  if (!isCheaper || (need !== "efficiency" && need !== "fenceable")) return [];
+  const when =
+    need === "fenceable" ? "once the resource checks tokens" : "if duplicates do not hold up other work";
+  return [
+    `Cheaper but less safe: ${when}, use one Redis, and let clients work without the lock while it is down. That costs ${money(total, parameters)} a year, including the duplicates.`,
+  ];
 }

@@ -116,7 +116,7 @@ describe("the answer opens", () => {
   test.each<Partial<Parameters>>([{}, { repairMs: undefined }, { alreadyRuns: ["redlock-5"] }])(
     "with the cheapest lock and its condition if nobody said what it is for: %o",
     (changes) => {
-      expect(decide(changes).headline).toMatch(/^(Use|Keep) .*if a rare second holder is acceptable/);
+      expect(decide(changes).headline).toMatch(/^(Use|Keep|Save) .*if a rare second holder is acceptable/);
     },
   );
 });
@@ -166,9 +166,11 @@ describe("locks that are no columns", () => {
   const CACHE = { alreadyRuns: ["single"], costPerIncident: 0.001, locksPerDay: 1000 };
 
   test("a team that does not run managed Redis yet hears what hosting Redis itself costs", () => {
-    expect(leadOf({})).toMatch(/needs Sentinel.*costs 1,904, so Redlock on three servers wins/);
-    expect(leadOf({ candidates: ["replicated", "redlock-5", "sentinel"] })).toMatch(/1,904, and still wins/);
-    expect(leadOf({ candidates: ["replicated", "redlock-3"] })).toMatch(/not compared.*Redlock on three/);
+    expect(leadOf({})).toMatch(/next best is Redlock on three.*needs Sentinel.*costs 1,904/);
+    expect(leadOf({ candidates: ["replicated", "redlock-5", "sentinel"] })).toMatch(
+      /next best is Redis Sentinel.*1,904/,
+    );
+    expect(leadOf({ candidates: ["replicated", "redlock-3"] })).toMatch(/Redlock on three.*not compared/);
     expect(leadOf({ failoverMs: undefined })).toMatch(/needs Sentinel on three servers\.$/);
     expect(leadOf({ alreadyRuns: ["replicated"] })).toBe("");
     expect(leadOf({ costPerMinuteDown: 1 })).toBe("");
@@ -181,7 +183,7 @@ describe("locks that are no columns", () => {
     expect(lead.at(-1)).toMatch(/less safe: .*without the lock/);
   });
 
-  test("a setting is not named if its saving is within the spread of the trials", () => {
+  test("a setting is not chosen if its saving is within the spread of the trials", () => {
     const team = {
       alreadyRuns: ["redlock-5"],
       costPerMinuteDown: 2000,
@@ -190,13 +192,12 @@ describe("locks that are no columns", () => {
     const fsync = decide({ ...team, candidates: ["redlock-5", "redlock-5-fsync"], hasNamedCandidates: true });
 
     expect(fsync.comparison.choice!.name).toBe("redlock-5-fsync");
-    expect(leadOf(team)).toBe("");
+    expect(decide(team).comparison.choice!.name).toBe("redlock-5");
   });
 
   test.each<Partial<Parameters>>([
     { purpose: "efficiency", costPerIncident: 1000 },
     { purpose: "efficiency", costPerIncident: undefined },
-    { purpose: "efficiency", alreadyRuns: [] },
     { purpose: "efficiency", resource: "neither" },
     { costPerMinuteDown: 1, costPerIncident: 0 },
   ])("going on without the lock is not named if it is dearer or may be unsafe: %o", (changes) => {
@@ -205,7 +206,7 @@ describe("locks that are no columns", () => {
 });
 
 test.each([
-  { failoverMs: 30_000, costPerIncident: 1000, name: "redlock-3", isExplained: true },
+  { failoverMs: 30_000, costPerIncident: 1000, name: "replicated-guarded", isExplained: true },
   { failoverMs: 31_000, costPerIncident: 1000, name: "replicated", isExplained: true },
   { failoverMs: 30_000, costPerIncident: 1, name: "replicated", isExplained: false },
   { failoverMs: 31_000, costPerIncident: 1, name: "replicated", isExplained: false },

@@ -10,9 +10,8 @@ import { isPriced, unpricedFaults } from "../pricing/costs.ts";
 import type { CandidateResult } from "../pricing/results.ts";
 import { alternativesOf } from "./alternatives.ts";
 import { caveatsOf, tiedRival } from "./caveats.ts";
-import { CONDITIONS, requestedCases, searchText } from "./decision.ts";
-import { isRedlockOnFive } from "./five-servers.ts";
-import { breakEvenText, headlineOf, savingWithoutRedlock } from "./headline.ts";
+import { CONDITIONS, requestedCases, searchText, verdictOf } from "./decision.ts";
+import { breakEvenText, headlineOf } from "./headline.ts";
 import { needOf, openingOf, PROTECTIONS, TRANSACTION } from "./opening.ts";
 import { faultsText, sentence } from "./phrases.ts";
 
@@ -138,23 +137,6 @@ function nextCommand(parameters: Parameters): string {
   const { backend, own } = parameters;
   if (own !== undefined && backend === "simulated") return `explore --strategy ${own.strategy}`;
   return backend !== "simulated" && isPriced(parameters) ? "chaos --help" : "evaluate --from --profile FILE";
-}
-
-/** Answers "Is Redlock worth five servers?". */
-function verdictOf(locks: Comparison): string {
-  const { choice, columns, parameters, isOpen } = locks;
-  if (parameters.resource === "transactional") return "No: one database needs no separate lock.";
-  if (!columns.some(isRedlockOnFive)) return "Not measured: add redlock-5 to --candidates.";
-  if (choice === undefined) return "Undecided.";
-  if (isOpen) return "It depends on a number that is missing.";
-  if (savingWithoutRedlock(locks) !== undefined) return headlineOf(locks);
-  const { fault } = columns.find(isRedlockOnFive)?.perYear.assumed ?? {};
-  if (fault !== undefined) return `Not measured under ${faultsText([fault])}.`;
-  if (!isRedlockOnFive(choice))
-    return isRedlock(choice.name) ? "Three servers are enough." : "No, not with these numbers.";
-  return columns.some(({ name }) => name === "redlock-3")
-    ? "Yes, with these numbers."
-    : "Not measured against three: add redlock-3 to --candidates.";
 }
 
 /** Redlock for correctness needs a consensus lock beside it in the report. Any choice must rest on prices or on a limit. */

@@ -159,8 +159,8 @@ test.each([
 test.each([
   {
     team: "newsletter",
-    choice: "single",
-    says: "keep one Redis",
+    choice: "single-guarded",
+    says: "keep your server",
     numbers: {
       ttlMs: "30m",
       holdMs: "12m",
@@ -195,7 +195,7 @@ test.each([
   {
     team: "has-redlock",
     choice: "redlock-5",
-    says: "another use; otherwise managed Redis with a replica saves 4,440",
+    says: "Save 4,440 USD a year: use managed Redis with a replica",
     numbers: {
       ttlMs: "15s",
       holdMs: 500,

@@ -14,18 +14,21 @@ import { isRedlock } from "../candidates.ts";
 import type { Parameters } from "../evaluation.ts";
 import { breakEvensOf } from "../pricing/break-evens.ts";
 import {
+  cheapest,
   choose,
   type Column,
   compare,
   type Comparison,
   type Exclusion,
+  isAsGood,
   qualifies,
   riskCount,
   totalOf,
 } from "../pricing/comparison.ts";
 import { estimate, unpricedFaults } from "../pricing/costs.ts";
 import { failsOverAfterLease, teamLease, withLease } from "../pricing/team-lease.ts";
-import { breakEvenText, missingText } from "./headline.ts";
+import { settingsOf } from "../settings.ts";
+import { breakEvenText, missingText, rivalTitle } from "./headline.ts";
 import { duration, faultsText, money, namesText, sentence } from "./phrases.ts";
 
 /** A value for a number that the profile lacks. The condition opens a sentence. */
@@ -47,7 +50,7 @@ export function caveatsOf(comparison: Comparison): readonly string[] {
     : [
         ...newSystemText(comparison),
         ...expiryText(comparison),
-        ...rangeTexts(comparison),
+        ...tieText(comparison),
         ...guessTexts(choice, comparison),
       ];
   return [...excluded, ...safestText(choice, comparison), ...doubts];
@@ -98,7 +101,7 @@ function safestText(choice: Column, comparison: Comparison): readonly string[] {
   // The same faults break Redlock at any size, but a larger one has more votes to spare.
   const largest = Math.max(...tied.filter(({ name }) => isRedlock(name)).map(({ servers }) => servers));
   const columns = tied.filter(({ design, servers }) => design !== "independent" || servers >= largest);
-  const { choice: safest = choice } = choose({ ...comparison, columns });
+  const safest = cheapest(columns, parameters) ?? choice;
   const among =
     rivals.length < comparison.columns.length ? "in this table that are not ruled out" : "in this table";
   const verdict = safest === choice ? `none is safer than ${choice.title}` : `the safest is ${safest.title}`;
@@ -135,34 +138,37 @@ function expiryText(comparison: Comparison): readonly string[] {
   const ttl = duration(teamLease(parameters).ttlMs);
   return [
     hasExpired
-      ? `The replica wins only because the lock (${ttl}) expires before it takes over.`
+      ? `The lock (${ttl}) expires before the replica takes over. Otherwise ${rival.title} would win.`
       : sentence(
           `${rival.title} wins if your TTL is under ${duration(backMs)}, because the lock then expires before the replica takes over`,
         ),
   ];
 }
 
-function rangeTexts(comparison: Comparison): readonly string[] {
+/** The table has the upper end of the damage. Empty if the same lock wins at the lower end. */
+export function lowDamageText(comparison: Comparison): readonly string[] {
+  const { parameters, isOpen } = comparison;
   const lucky = rivalWith(comparison, ({ perYear }) => ({ costPerIncident: perYear.incidents?.low ?? NaN }));
-  const tied = tiedRival(comparison);
+  if (isOpen || lucky === undefined) return [];
   const ground =
-    comparison.parameters.locksPerDay === undefined
-      ? ", for a lock that is always held (give locksPerDay)"
-      : "";
+    parameters.locksPerDay === undefined ? ", for a lock that is always held (give locksPerDay)" : "";
+  const total = totalOf(lucky, parameters);
+  const wins = Number.isNaN(total) ? "may win" : `wins with ${money(total, parameters)}`;
   return [
-    ...(lucky
-      ? [
-          `The damage is a high estimate${ground}. At the low one, ${lucky.title} wins with ${money(totalOf(lucky, comparison.parameters), comparison.parameters)}.`,
-        ]
-      : []),
-    ...(tied ? [`The trials leave the downtime uncertain, so ${tied.title} may cost less.`] : []),
+    `The damage is a high estimate${ground}. At the low one, ${rivalTitle(lucky, comparison)} ${wins}.`,
   ];
+}
+
+function tieText(comparison: Comparison): readonly string[] {
+  const tied = tiedRival(comparison);
+  return tied ? [`The trials leave the downtime uncertain, so ${tied.title} may cost less.`] : [];
 }
 
 /** The column that would win if it repeated its best trials, and the choice its worst. */
 export function tiedRival(comparison: Comparison): Column | undefined {
   if (comparison.isOpen) return undefined;
-  return rivalWith(comparison, (own) => {
+  // Two settings of the same servers are often that close, and either will do.
+  return rivalWith({ ...comparison, options: comparison.columns }, (own) => {
     const { downtimeRange: { low = NaN, high = NaN } = {}, assumed } = own.perYear;
     return { costPerMinuteDown: (own === comparison.choice ? high : low - (assumed?.seconds ?? 0)) / 60 };
   });
@@ -173,19 +179,24 @@ function rivalWith(
   comparison: Comparison,
   amountsOf: (column: Column) => Partial<Column["amounts"]>,
 ): Column | undefined {
-  const columns = comparison.columns.map((own) => ({
+  const options = comparison.options.map((own) => ({
     ...own,
     amounts: { ...own.amounts, ...amountsOf(own) },
   }));
-  const { choice } = choose({ ...comparison, columns });
-  return choice?.name === comparison.choice?.name ? undefined : choice;
+  const { choice } = choose({ ...comparison, options });
+  const before = options.find(({ name }) => name === comparison.choice?.name);
+  return isAsGood({ before, choice }, comparison.parameters) ? undefined : choice;
 }
 
 /** Names at most one guess of each kind. */
-function guessTexts(choice: Column, { columns, forCase, parameters }: Comparison): readonly string[] {
+function guessTexts(choice: Column, { options, forCase, parameters }: Comparison): readonly string[] {
   const textOf = ([condition, changed]: Guess): readonly string[] => {
-    const winner = compare(columns, forCase, changed).choice ?? choice;
-    return winner.name === choice.name ? [] : [`${condition}, ${winner.title} wins.`];
+    const winner = compare(options, forCase, changed).choice ?? choice;
+    // Equally safe settings of the same servers differ too little to ask for a number.
+    const isAlike =
+      settingsOf(choice.name).includes(winner.name) &&
+      riskCount(winner, changed) === riskCount(choice, changed);
+    return isAlike ? [] : [`${condition}, ${winner.title} wins.`];
   };
   return [leaseGuesses(parameters), failoverGuesses(parameters), rateGuesses(choice, parameters)].flatMap(
     (guesses) => guesses.flatMap(textOf).slice(0, 1),

@@ -3,7 +3,7 @@
  * Markdown report, the README and the page all show this. The HTML report bundles this file.
  */
 import { countText } from "../../../model/number-text.ts";
-import { OWN_LOCK } from "../candidates.ts";
+import { isRedlock, OWN_LOCK } from "../candidates.ts";
 import type { Parameters } from "../evaluation.ts";
 import { type Case, CASES } from "../pricing/assessment.ts";
 import { breakEvensOf } from "../pricing/break-evens.ts";
@@ -13,9 +13,16 @@ import { alternativesOf } from "./alternatives.ts";
 import { leftOut } from "./assumptions.ts";
 import { caveatsOf } from "./caveats.ts";
 import { costRows, countedDamageText, operationRows, type Row } from "./figures.ts";
-import { breakEvenText, headlineOf, redlockServersText } from "./headline.ts";
+import { isRedlockOnFive } from "./five-servers.ts";
+import {
+  atFullPrice,
+  breakEvenText,
+  headlineOf,
+  redlockServersText,
+  savingWithoutRedlock,
+} from "./headline.ts";
 import { needOf, openingOf, PROTECTIONS } from "./opening.ts";
-import { capital } from "./phrases.ts";
+import { capital, faultsText } from "./phrases.ts";
 import { type SafetyRow, safetyRows } from "./safety-rows.ts";
 
 export interface Decision {
@@ -76,6 +83,25 @@ export function decisionOf(candidates: readonly CandidateResult[], parameters: P
   };
 }
 
+/** Answers "Is Redlock worth five servers?". */
+export function verdictOf(locks: Comparison): string {
+  const { choice, columns, parameters, isOpen } = locks;
+  if (parameters.resource === "transactional") return "No: one database needs no separate lock.";
+  if (!columns.some(isRedlockOnFive)) return "Not measured: add redlock-5 to --candidates.";
+  if (choice === undefined) return "Undecided.";
+  if (isOpen || (isRedlockOnFive(choice) && atFullPrice(locks).isOpen))
+    return "It depends on a number that is missing.";
+  if (isRedlockOnFive(choice) && savingWithoutRedlock(locks) !== undefined)
+    return "No, unless your servers have another use.";
+  const { fault } = columns.find(isRedlockOnFive)?.perYear.assumed ?? {};
+  if (fault !== undefined) return `Not measured under ${faultsText([fault])}.`;
+  if (!isRedlockOnFive(choice))
+    return isRedlock(choice.name) ? "No: three servers are enough." : "No, not with these numbers.";
+  return columns.some(({ name }) => name === "redlock-3")
+    ? "Yes, with these numbers."
+    : "Not measured against three: add redlock-3 to --candidates.";
+}
+
 /** The cases that the user asked about. */
 export function requestedCases({ purpose, resource }: Parameters): readonly Case[] {
   if (purpose === "efficiency") return ["efficiency"];
@@ -83,10 +109,10 @@ export function requestedCases({ purpose, resource }: Parameters): readonly Case
 }
 
 /** The cases share a winner, unless only some of them rule out a column, such as a lock that fails open. */
-function otherCaseTexts({ columns, parameters, choice, forCase }: Comparison): readonly string[] {
+function otherCaseTexts({ options, parameters, choice, forCase }: Comparison): readonly string[] {
   return requestedCases(parameters)
     .filter((other) => other !== forCase && other !== "transactional")
-    .map((other) => compare(columns, other, parameters))
+    .map((other) => compare(options, other, parameters))
     .filter((other) => other.choice?.name !== choice?.name)
     .map((other) => `${CONDITIONS[other.forCase]}: ${headlineOf(other)}`);
 }

@@ -84,12 +84,12 @@ export function operationRows({ columns, parameters }: Comparison): readonly Row
 function rollingRestartText(column: Column, parameters: Parameters): string {
   const { servers, design, name } = column;
   if (name === OWN_LOCK) return "unknown";
-  if (hasFollowers(column)) {
-    const failoverMs = design === "primary-replica" ? parameters.failoverMs : undefined;
-    return failoverMs === undefined ? "one failover" : `${duration(failoverMs)} (failover)`;
-  }
-  const waitMs = servers * guardWaitMs(column, teamLease(parameters).ttlMs);
-  return waitMs > 0 ? duration(waitMs) : "0 s";
+  const waitMs = guardWaitMs(column, teamLease(parameters).ttlMs);
+  if (!hasFollowers(column)) return waitMs > 0 ? duration(servers * waitMs) : "0 s";
+  const failoverMs = design === "primary-replica" ? parameters.failoverMs : undefined;
+  if (waitMs > 0)
+    return failoverMs === undefined ? `failover + ${duration(waitMs)}` : duration(failoverMs + waitMs);
+  return failoverMs === undefined ? "one failover" : `${duration(failoverMs)} (failover)`;
 }
 
 /**
@@ -98,7 +98,8 @@ function rollingRestartText(column: Column, parameters: Parameters): string {
  */
 function lockingText(column: Column): string {
   if (column.failsOpen === true) return "yes, but work goes on";
-  if (hasFollowers(column) && needsRepair(column) !== true) return "until failover";
+  if (hasFollowers(column) && needsRepair(column) !== true)
+    return column.settings.restartGuard === true ? "yes" : "until failover";
   if (column.servers === 1 || needsRepair(column) === true) return "yes";
   return needsRepair(column) === undefined ? "not measured" : "no";
 }

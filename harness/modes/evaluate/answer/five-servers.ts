@@ -36,12 +36,21 @@ export function fiveServersText(comparison: Comparison): readonly string[] {
   if (cellOf(choice, FAULT) === undefined)
     return [`To see when five servers win, measure the fault ${FAULT}.`];
   const rate = lowestWinningRate(comparison);
+  if (rate !== undefined && rate > possibleRate(choice, comparison))
+    return ["Five servers do not pay, even if your servers always fail in pairs."];
   if (rate !== undefined) return [`Five servers beat three if two fail together at least ${rateText(rate)}.`];
   const daily = atRate(DAILY, comparison);
   return daily.isOpen ||
     daily.columns.some((own) => qualifies(own) && Number.isNaN(totalOf(own, daily.parameters)))
     ? ["These numbers and trials do not show when five servers would win."]
-    : ["Five servers would not win even if two failed together on most days."];
+    : ["Five servers do not pay, even if two fail together on most days."];
+}
+
+/** The double failures that the profile gives, and those that its crashes would be if they all came in pairs. */
+function possibleRate({ servers }: Column, { parameters }: Comparison): number {
+  const { faultsPerServerPerYear = Infinity, faultsPerYear = {} } = parameters;
+  const crashes = servers * faultsPerServerPerYear + (faultsPerYear["server-killed"] ?? 0);
+  return (faultsPerYear[FAULT] ?? 0) + crashes / 2;
 }
 
 function rateText(perYear: number): string {
@@ -61,15 +70,16 @@ function lowestWinningRate(comparison: Comparison): number | undefined {
 }
 
 /** The same columns, each with the servers that it already pays for. */
-function atRate(rate: number, { forCase, columns, parameters: before }: Comparison): Comparison {
+function atRate(rate: number, { forCase, groups, options, parameters: before }: Comparison): Comparison {
   const parameters = { ...before, faultsPerYear: { ...before.faultsPerYear, [FAULT]: rate } };
-  const repriced = columns.map((own) => {
-    const { downtimeSeconds = NaN, incidents } = estimate(own, {
+  const repriced = options.map((own) => {
+    const perYear = estimate(own, {
       ...parameters,
       isFenced: forCase === "fenceable",
     });
+    const { downtimeSeconds = NaN, incidents } = perYear;
     const changed = { costPerMinuteDown: downtimeSeconds / 60, costPerIncident: incidents?.high ?? NaN };
-    return { ...own, amounts: { ...own.amounts, ...changed } };
+    return { ...own, perYear, amounts: { ...own.amounts, ...changed } };
   });
-  return choose({ forCase, parameters, columns: repriced });
+  return choose({ forCase, parameters, groups, options: repriced });
 }

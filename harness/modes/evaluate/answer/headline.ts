@@ -3,32 +3,49 @@ import { listText } from "../../../model/list-text.ts";
 import { countText } from "../../../model/number-text.ts";
 import { extraServersOf, isRedlock } from "../candidates.ts";
 import type { BreakEven } from "../pricing/break-evens.ts";
-import { choose, type Column, type Comparison, qualifies, totalOf } from "../pricing/comparison.ts";
+import { cheapest, choose, type Column, type Comparison, qualifies, totalOf } from "../pricing/comparison.ts";
 import { missingNumbers } from "../pricing/costs.ts";
+import { SETTING_CONDITIONS, settingsOf } from "../settings.ts";
 import { fiveServersText } from "./five-servers.ts";
-import { money, sentence } from "./phrases.ts";
+import { capital, money, sentence } from "./phrases.ts";
 
 /** @param condition qualifies the advice, and starts with "if". */
 export function headlineOf(comparison: Comparison, condition?: string): string {
-  const { choice, columns, parameters, isOpen } = comparison;
+  const { choice, columns, options, parameters, isOpen } = comparison;
   if (choice === undefined) return withoutChoice(comparison);
-  const lock = `${choice.isRunning ? "Keep" : "Use"} ${choice.title}`;
+  const lock = `${verbOf(choice, comparison)} ${choice.title}`;
   const saving = savingWithoutRedlock(comparison);
   if (saving !== undefined) {
     const both = condition === undefined ? "" : ` Choose either only ${condition}.`;
-    return `${lock} if those servers have another use; otherwise ${saving}.${both}`;
+    return `${saving}; if those servers have another use, ${lock}.${both}`;
   }
-  const advice = [lock, isOpen && "for now", condition].filter(Boolean).join(" ");
+  const advice = [capital(lock), isOpen && "for now", condition].filter(Boolean).join(" ");
   if (isOpen) return `${advice}: ${openReason(choice, columns)}.`;
   const others = columns.filter((own) => own !== choice && qualifies(own));
   // A team that is told to switch wants to know what staying costs.
-  const present = choice.isRunning ? [] : others.filter(({ isRunning }) => isRunning);
-  const next = choose({ ...comparison, columns: present.length > 0 ? present : others }).choice;
+  const present = choice.isRunning ? [] : options.filter((own) => own.isRunning && qualifies(own));
+  const next = cheapest(present.length > 0 ? present : others, parameters);
   if (next === undefined)
     return `${advice}: no other lock ${columns.length > 1 ? "qualifies" : "was compared"}.`;
   if (Number.isNaN(totalOf(choice, parameters) + totalOf(next, parameters)))
     return `${advice}: no missing number could make another lock cheaper.`;
-  return `${advice}: it costs ${totalText(choice, comparison)} a year, against ${totalText(next, comparison)} for ${next.title}.`;
+  return `${advice}: it costs ${totalText(choice, comparison)} a year, against ${totalText(next, comparison)} for ${rivalTitle(next, comparison)}.`;
+}
+
+function verbOf(choice: Column, comparison: Comparison): string {
+  if (choice.isRunning) return "keep";
+  if (!keepsServers(choice, comparison)) return "use";
+  return `keep your ${choice.servers === 1 ? "server" : "servers"}, and use`;
+}
+
+/** Whether the team runs this lock, or another setting of its servers. */
+export function keepsServers({ name }: Column, { parameters }: Comparison): boolean {
+  return settingsOf(name).some((own) => parameters.alreadyRuns?.includes(own));
+}
+
+/** The table may show another setting of the team's lock, and then has no column with this title. */
+export function rivalTitle({ name, title, isRunning }: Column, { columns }: Comparison): string {
+  return isRunning && !columns.some((own) => own.name === name) ? `${title} as you run it` : title;
 }
 
 function openReason({ isRunning, amounts }: Column, columns: readonly Column[]): string {
@@ -56,13 +73,13 @@ function withoutChoice({ columns, parameters }: Comparison): string {
 }
 
 /** The team's Redlock servers count as free, but may exist only for the lock. This is the table at their full price. */
-function atFullPrice(comparison: Comparison): Comparison {
-  const columns = comparison.columns.map((own) => ({
+export function atFullPrice(comparison: Comparison): Comparison {
+  const options = comparison.options.map((own) => ({
     ...own,
     isRunning: own.isRunning && !isRedlock(own.name),
     amounts: { ...own.amounts, costPerServerPerYear: extraServersWithoutRedlock(own, comparison) },
   }));
-  return choose({ ...comparison, columns });
+  return choose({ ...comparison, options });
 }
 
 function extraServersWithoutRedlock(column: Column, { parameters }: Comparison): number {
@@ -74,21 +91,21 @@ function extraServersWithoutRedlock(column: Column, { parameters }: Comparison):
 export function savingWithoutRedlock(comparison: Comparison): string | undefined {
   const { choice, parameters } = comparison;
   if (parameters.alreadyRuns?.some(isRedlock) !== true) return undefined;
-  const { columns, choice: other } = atFullPrice(comparison);
-  const kept = columns.find(({ name }) => name === choice?.name);
+  const { options, choice: other } = atFullPrice(comparison);
+  const kept = options.find(({ name }) => name === choice?.name);
   if (kept === undefined || other === undefined) return undefined;
   const servers = kept.amounts.costPerServerPerYear - other.amounts.costPerServerPerYear;
   if (servers <= 0) return undefined;
   const saved = totalOf(kept, parameters) - totalOf(other, parameters);
   return Number.isNaN(saved)
-    ? `${other.title} saves ${countText(servers, "server")}, but its downtime may cost more`
-    : `${other.title} saves ${money(saved, parameters)} a year`;
+    ? `You can retire ${countText(servers, "server")} with ${other.title}, but its downtime may cost more`
+    : `Save ${money(saved, parameters)} a year: use ${other.title}, and retire the spare Redlock servers`;
 }
 
 /** For a team that runs Redlock: what its servers cost, or what it would save without them. */
 export function redlockServersText(comparison: Comparison): readonly string[] {
-  const { choice, columns, parameters, isOpen } = comparison;
-  const running = columns.findLast(({ name, isRunning }) => isRunning && isRedlock(name));
+  const { choice, options, parameters, isOpen } = comparison;
+  const running = options.findLast(({ name, isRunning }) => isRunning && isRedlock(name));
   if (running === undefined || choice === undefined || isOpen) return [];
   const price = parameters.costPerServerPerYear ?? NaN;
   const cost = running.servers * price;
@@ -97,6 +114,7 @@ export function redlockServersText(comparison: Comparison): readonly string[] {
       ...(cost > 0
         ? [`Your Redlock servers cost ${money(cost, parameters)} a year, which the table leaves out.`]
         : []),
+      ...conditionText(atFullPrice(comparison)),
       ...missingText(atFullPrice(comparison)),
       ...fiveServersText(atFullPrice(comparison)),
     ];
@@ -108,6 +126,12 @@ export function redlockServersText(comparison: Comparison): readonly string[] {
   return saved > 0
     ? [`Giving up ${spare} Redlock servers then saves ${money(saved, parameters)} a year.`]
     : [];
+}
+
+/** What the team must set up, if the choice is a setting that it does not run yet. */
+export function conditionText({ choice }: Comparison): readonly string[] {
+  const condition = choice?.isRunning === false ? SETTING_CONDITIONS[choice.name] : undefined;
+  return condition === undefined ? [] : [condition];
 }
 
 /** Names the numbers that could change the choice. */
@@ -130,6 +154,8 @@ const PRICED: Readonly<Record<BreakEven["of"], string>> = {
   costPerNewSystemPerYear: "a year of a new system (costPerNewSystemPerYear)",
 };
 
-export function breakEvenText({ of, side, rounded, choice }: BreakEven, { parameters }: Comparison): string {
-  return sentence(`${choice.title} wins if ${PRICED[of]} costs ${side} ${money(rounded, parameters)}`);
+export function breakEvenText({ of, side, rounded, choice }: BreakEven, comparison: Comparison): string {
+  return sentence(
+    `${rivalTitle(choice, comparison)} wins if ${PRICED[of]} costs ${side} ${money(rounded, comparison.parameters)}`,
+  );
 }

@@ -4,6 +4,7 @@ import { describe, expect } from "vitest";
 import type { Parameters } from "../evaluation.ts";
 import { evaluationMarkdown } from "../output/markdown.ts";
 import { evaluationText } from "../output/render.ts";
+import { type Comparison, costOf, rivalsOf, totalOf } from "../pricing/comparison.ts";
 import { resultsOf } from "../pricing/results.ts";
 import { anyProfile } from "../profiles.fixture.ts";
 import { candidates, choiceOf, EXAMPLE, SHIPPED } from "../shipped-run.fixture.ts";
@@ -42,11 +43,13 @@ describe("if three servers win", () => {
     "five win from the printed rate of double failures, and not one digit below it",
     (team) => {
       const text = decide(team).lead[1]!;
-      const rate = text.includes("would not win") ? undefined : rateIn(text);
+      const rate = text.includes("do not pay") ? undefined : rateIn(text);
+      const inPairs = 1.5 * team.faultsPerServerPerYear! + (team.faultsPerYear?.["two-servers-lost"] ?? 0);
+      const losing = rate ?? (text.includes("in pairs") ? inPairs : 396);
 
-      expect(winnerAt(rate === undefined ? 360 : rate / 1.101, team)).not.toBe("redlock-5");
+      expect(winnerAt(losing / 1.101, team)).not.toMatch(/^redlock-5/);
       for (const above of rate === undefined ? [] : [rate, 1.01 * rate])
-        expect(winnerAt(above, team)).toBe("redlock-5");
+        expect(winnerAt(above, team)).toMatch(/^redlock-5/);
     },
   );
 
@@ -60,7 +63,7 @@ describe("if three servers win", () => {
   });
 
   test("only without managed Redis, or only if the team's five servers cost money, the rate is given too", () => {
-    expect(leadOf({})).toMatch(/three servers wins\. Five servers beat three if/);
+    expect(leadOf({})).toMatch(/next best is Redlock on three.*Five servers beat three if/);
     expect(decide({ alreadyRuns: ["redlock-5"], costPerMinuteDown: 1000 }).caveats.join()).toContain(
       "once in 27 years",
     );
@@ -78,24 +81,20 @@ describe("if three servers win", () => {
 test.prop([anyTeam], { numRuns: 60 })(
   "the lock for now has the lowest total, and the lock for afterwards has the lowest without the damage",
   (team) => {
-    const { lead, figures, comparison } = decide(team);
-    const row = (start: string) =>
-      figures
-        .find(([label]) => label.startsWith(start))
-        ?.slice(1)
-        .map(numberOf) ?? [];
-    const [totals, damages] = [row("Total"), row("Damage")];
-    const harmless = totals.map((total, index) => total - (damages[index] ?? 0));
+    const { lead, comparison } = decide(team);
+    const harmless = decide({ ...team, costPerIncident: 0 }).comparison;
     const advised = (text: string) =>
-      comparison.columns.findIndex(({ title }) => new RegExp(`, (use|keep) ${title}(:| if)`).test(text));
+      comparison.options.find(({ title }) => new RegExp(`(, |and )(use|keep) ${title}[:.]`).test(text))!;
+    const lowest = ({ columns, parameters }: Comparison) =>
+      Math.min(...columns.map((own) => totalOf(own, parameters)));
     const now = lead[0]!;
+    const later = lead.find((text) => text.startsWith("Once")) ?? now;
 
-    expect(now.startsWith("Until then")).toBe(damages.some((damage) => damage > 0));
-    expect(totals[advised(now)]).toBe(Math.min(...totals));
-    expect(harmless[advised(lead.find((text) => text.startsWith("Once")) ?? now)]).toBeCloseTo(
-      Math.min(...harmless),
-      1,
+    expect(now.startsWith("Until then")).toBe(
+      rivalsOf(comparison).some((own) => costOf(own, "costPerIncident", team) > 0),
     );
+    expect(totalOf(advised(now), team)).toBeCloseTo(lowest(comparison), 1);
+    expect(totalOf(advised(later), harmless.parameters)).toBeLessThan(lowest(harmless) + 0.05);
   },
 );
 
@@ -105,20 +104,6 @@ test("clients are never told to skip the lock until the data is protected", () =
   expect(
     leadOf({ ...numbers, resource: "fenceable", candidates: ["single-fail-open", "redlock-3"] }),
   ).toMatch(/^With that in place, use one Redis that clients skip/);
-});
-
-test("a cheaper setting comes before new servers, with the condition of its price", () => {
-  const team: Partial<Parameters> = {
-    resource: "neither",
-    costPerIncident: 20_000,
-    alreadyRuns: ["single"],
-    faultsPerYear: { "empty-restart": 2 },
-  };
-
-  expect(leadOf({ ...team, costPerMinuteDown: 2 })).toMatch(
-    /use Redlock.*Before you add servers, consider one Redis with fsync.*stay down for one TTL/,
-  );
-  expect(leadOf({ ...team, costPerMinuteDown: 200 })).not.toContain("consider");
 });
 
 describe("a team that runs ZooKeeper", () => {
@@ -133,7 +118,7 @@ describe("a team that runs ZooKeeper", () => {
   test("keeps it, and reads what makes its restarts safe", () => {
     const { lead, risks, headings } = decide(parameters);
 
-    expect(lead.join(" ")).toMatch(/^Until then, keep ZooKeeper.*autocreate=false/);
+    expect(lead.join(" ")).toMatch(/^Until then, keep your servers, and use ZooKeeper.*autocreate=false/);
     expect(headings).toHaveLength(5);
     expect(risks[0]!.cells.at(-1)!.risk).toBe("needs-setting");
     expect(evaluationText({ ...SHIPPED, parameters }).split("\n").length).toBeLessThanOrEqual(31);
@@ -148,14 +133,10 @@ describe("a team that runs ZooKeeper", () => {
     expect([headings.at(-1), risks[0]!.cells.at(-1)!.risk]).toEqual(["ZooKeeper", "yes"]);
   });
 
-  test("sees it with and without the guard if it names the candidates", () => {
+  test("gets no guard that it left out when it names the candidates", () => {
     const named = repriced(SHIPPED.parameters, { candidates: ["redlock-3", "zookeeper"] }, () => undefined);
 
-    expect(decide(named).comparison.columns.map(({ name }) => name)).toEqual([
-      "redlock-3",
-      "zookeeper",
-      "zookeeper-guarded",
-    ]);
+    expect(decide(named).comparison.columns.map(({ name }) => name)).toEqual(["redlock-3", "zookeeper"]);
   });
 });
 

@@ -4,12 +4,11 @@
  * A second run of a settlement batch pays everybody twice, and no lock can rule that out. So that team reads first what
  * protects its data, and only then which lock is cheapest. If a second holder only wastes work, the lock comes first.
  */
-import { SAFE_RESTART } from "../candidates.ts";
 import type { Parameters } from "../evaluation.ts";
 import type { Case } from "../pricing/assessment.ts";
-import { choose, type Comparison, costOf, qualifies } from "../pricing/comparison.ts";
+import { choose, type Comparison, costOf, isAsGood, rivalsOf } from "../pricing/comparison.ts";
 import { fiveServersText } from "./five-servers.ts";
-import { headlineOf, savingWithoutRedlock } from "./headline.ts";
+import { conditionText, headlineOf, savingWithoutRedlock } from "./headline.ts";
 
 /** What the lock is for. `correctness` has no resource, and `unstated` has no purpose either. */
 export type Need = Case | "correctness" | "unstated";
@@ -58,7 +57,7 @@ export function openingOf(comparison: Comparison, need: Need, alternatives: read
   if (choice === undefined) return [PROTECTIONS[need], ...adviceAfter("As for the lock:", comparison)];
   const countsDamage =
     parameters.costPerIncident !== undefined &&
-    comparison.columns.some((own) => qualifies(own) && costOf(own, "costPerIncident", parameters) !== 0);
+    rivalsOf(comparison).some((own) => costOf(own, "costPerIncident", parameters) !== 0);
   // Clients may skip the lock only after the data is protected.
   return countsDamage && choice.failsOpen !== true
     ? [
@@ -74,11 +73,11 @@ export function openingOf(comparison: Comparison, need: Need, alternatives: read
 function afterwardsText(comparison: Comparison): readonly string[] {
   const harmless = choose({ ...comparison, parameters: { ...comparison.parameters, costPerIncident: 0 } });
   const advice = adviceAfter("Once a second holder costs you nothing,", harmless);
-  if (harmless.choice !== comparison.choice) return advice;
-  if (harmless.choice === undefined || harmless.isOpen) return [];
+  if (!isAsGood({ before: comparison.choice, choice: harmless.choice }, harmless.parameters)) return advice;
+  if (comparison.choice === undefined || harmless.isOpen) return [];
   // A team can keep its Redlock in both cases, and yet need those servers only for now.
   return savingWithoutRedlock(harmless) === savingWithoutRedlock(comparison)
-    ? [`After you protect the data, ${harmless.choice.title} still wins.`]
+    ? [`After you protect the data, ${comparison.choice.title} still wins.`]
     : advice.slice(0, 1);
 }
 
@@ -88,9 +87,6 @@ function adviceAfter(link: string, comparison: Comparison): readonly string[] {
 }
 
 /** What a team must know before it follows the advice. */
-function notesOn(comparison: Comparison): readonly string[] {
-  const { choice, parameters } = comparison;
-  const needsSetting =
-    choice?.name === SAFE_RESTART.guarded && parameters.alreadyRuns?.includes(choice.name) !== true;
-  return needsSetting ? [SAFE_RESTART.advice] : fiveServersText(comparison);
+export function notesOn(comparison: Comparison): readonly string[] {
+  return [...conditionText(comparison), ...fiveServersText(comparison)];
 }

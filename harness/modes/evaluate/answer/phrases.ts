@@ -104,12 +104,13 @@ export function outageText(cell: Pick<Cell, "availability"> | undefined): string
 
 /** The stop under a fault, with the provider's failover and the follower's crash if they add to it. */
 export function stopText(
-  { isManaged, cells }: Candidate & { readonly cells: readonly Cell[] },
+  { isManaged, settings, cells }: Candidate & { readonly cells: readonly Cell[] },
   fault: FaultName,
 ): string {
   const cell = cells.find((own) => own.fault === fault);
   const isFailover = isManaged === true && causesFailover(fault) && cell?.availability?.needsRepair === false;
-  const leader = isFailover ? "until failover" : outageText(cell);
+  const failover = settings.restartGuard === true ? `failover + ${outageText(cell)}` : "until failover";
+  const leader = isFailover ? failover : outageText(cell);
   const follower = cell?.followerAvailability;
   if (follower === undefined || (!follower.needsRepair && follower.recoveryMs !== null)) return leader;
   return `${leader}; standby: ${outageText({ availability: follower })}`;

@@ -5,8 +5,7 @@
  * that. With a hold of seconds it does break. So a cell never says how often: it says whether any trial broke the lock,
  * and the worst-case trial holds the lock through the fault.
  */
-import { countText } from "../../../model/number-text.ts";
-import { hasFollowers, OWN_LOCK, SAFE_RESTART } from "../candidates.ts";
+import { hasFollowers, OWN_LOCK } from "../candidates.ts";
 import type { Parameters } from "../evaluation.ts";
 import { causesFailover, FAULT_TEXTS, type FaultName } from "../fault-list.ts";
 import { unsafeFaults } from "../pricing/cell.ts";
@@ -23,6 +22,7 @@ type Risk =
   | "no-failover"
   | "needs-delay"
   | "needs-setting"
+  | "needs-one-primary"
   | "yes"
   | "unreplicated"
   | "bare-majority"
@@ -63,7 +63,7 @@ export function safetyRows({ columns, parameters }: Comparison, all: Locks): rea
 
 /** The lock has only the cells of this mechanism. */
 function riskOf(lock: CandidateResult, mechanism: Mechanism, all: Locks): Risk {
-  const { cells, design, servers, name, search, settings, delaysEmptyRestart } = lock;
+  const { cells, design, servers, name, search } = lock;
   if (mechanism === "failover" && !hasFollowers(lock)) return "no-failover";
   if (unsafeFaults(lock).length > 0) {
     if (mechanism === "failover" && design === "primary-replica") return "unreplicated";
@@ -75,8 +75,16 @@ function riskOf(lock: CandidateResult, mechanism: Mechanism, all: Locks): Risk {
     ({ fault, brokeControl }) => brokeControl || all.some((other) => unsafeFaults(other).includes(fault)),
   );
   const hasHeld = cells.every(({ safety }) => safety === "held") && search?.bugs[0] === undefined;
-  if (!brokeAnother || !hasHeld) return "unknown";
-  if (mechanism === "lost-data" && name === SAFE_RESTART.guarded) return "needs-setting";
+  return brokeAnother && hasHeld ? conditionOf(lock, mechanism) : "unknown";
+}
+
+/** What a lock that held in the trials relies on. */
+function conditionOf(
+  { name, isManaged, settings, delaysEmptyRestart }: CandidateResult,
+  mechanism: Mechanism,
+): Risk {
+  if (mechanism === "failover" && isManaged === true) return "needs-one-primary";
+  if (mechanism === "lost-data" && name === "zookeeper-guarded") return "needs-setting";
   const delaysRestarts = settings.restartGuard === true || delaysEmptyRestart === true;
   return mechanism === "lost-data" && delaysRestarts ? "needs-delay" : "no";
 }
@@ -92,9 +100,10 @@ function riskText(risk: Risk, lock: CandidateResult, parameters: Parameters): st
     "no-failover": "no failover",
     // Our coordinator waits for its maximum TTL. With another client, the operator delays the restart.
     "needs-delay": `no, if restarts wait ${duration(Math.max(ttlMs, guardWaitMs(lock, ttlMs)))}`,
-    "needs-setting": `no, if ${SAFE_RESTART.condition}`,
+    "needs-setting": "no, if empty servers cannot vote",
+    "needs-one-primary": "no, if the old primary stops",
     unreplicated: "if replica lags",
-    "bare-majority": `if locking failed on ${countText(lock.servers - lock.copies, "server")}`,
+    "bare-majority": `if the lock is on only ${lock.copies} servers`,
   };
   return texts[risk] ?? risk;
 }

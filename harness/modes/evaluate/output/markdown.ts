@@ -2,7 +2,7 @@
 import { countText } from "../../../model/number-text.ts";
 import { markdownTable } from "../../../report/table.ts";
 import { markdownCode, markdownText, paragraphs, plainText } from "../../../report/text.ts";
-import { type Decision, decisionOf, RISKS_HEADING, UPKEEP } from "../answer/decision.ts";
+import { type Decision, decisionOf, QUESTION, RISKS_HEADING, UPKEEP, verdictOf } from "../answer/decision.ts";
 import type { Evaluation } from "../evaluation.ts";
 import { faultLabel } from "../fault-list.ts";
 import { capital, safetyText } from "../answer/phrases.ts";
@@ -19,6 +19,7 @@ export function evaluationMarkdown(evaluation: Evaluation): string {
   const document = paragraphs([
     ["# Lock evaluation"],
     ...answerMarkdown(decision),
+    [`${QUESTION} ${verdictOf(decision.comparison)}`],
     inputsOf(evaluation.parameters),
     tableMarkdown(decision),
     [decision.breakEven, ...decision.caveats, UPKEEP]
@@ -69,7 +70,7 @@ function matrixSection({ parameters }: Evaluation, candidates: readonly Candidat
     ["## Can two workers hold the lock?"],
     [
       `Each cell is the worst result of one deliberately timed trial and at least ${countText(parameters.trials, "random trial")}. "Held" means that no trial found two holders or wrong data. It is not a proof.`,
-      "The lab promotes a replica at once, so its server crash also stands for a planned failover.",
+      "The lab promotes a replica at once, so its server crash also stands for a planned failover. On managed Redis, it also moves all clients away from an isolated primary.",
     ],
     markdownTable(["Candidate", ...parameters.faults.map((fault) => capital(faultLabel(fault)))], rows),
   ];

@@ -49,7 +49,7 @@ function figuresOf(results: Candidates, { currency }: Parameters): readonly Figu
       ? ["Downtime", ({ perYear }) => downtimeText(perYear)]
       : ["Stop after a crash", (result) => stopText(result, "server-killed")],
     ...(has("totalCost") ? [cost] : []),
-    ["Latency", ({ performance }) => `${figure(performance?.p50Ms)} ms`],
+    ["Latency", ({ performance }) => (performance ? `${figure(performance.p50Ms)} ms` : "?")],
     ["Broken by", brokenText],
   ];
 }

@@ -5,7 +5,7 @@
  * third line is lower there.
  */
 import type { Parameters } from "../evaluation.ts";
-import { type Column, type Comparison, countedPrices, type Price, qualifies } from "./comparison.ts";
+import { choose, type Column, type Comparison, countedPrices, type Price, rivalsOf } from "./comparison.ts";
 import { sum } from "./statistics.ts";
 
 export interface BreakEven {
@@ -42,13 +42,25 @@ export function breakEvensOf(of: Price, comparison: Comparison): readonly BreakE
     .map((flip) => {
       const side = flip.under === choice ? "over" : "under";
       return { of, side, value: flip.value, rounded: roundedPrice(flip, side, flips), choice: flip[side] };
-    });
+    })
+    .filter((breakEven) => holds(breakEven, comparison));
+}
+
+/** At that price, a setting of the team's own servers may join the rivals, and be cheaper still. */
+function holds({ of, rounded, choice }: BreakEven, comparison: Comparison): boolean {
+  const parameters = { ...comparison.parameters, [of]: rounded };
+  const winner = choose({ ...comparison, parameters }).choice ?? choice;
+  return exactCost(choice, parameters) <= exactCost(winner, parameters) + AMOUNT_MIN;
 }
 
 /** Every change of the choice as one price rises. Empty if another number is missing. */
-export function flipsOf(price: Price, { columns, parameters, choice }: Comparison): readonly Flip[] {
+export function flipsOf(price: Price, comparison: Comparison): readonly Flip[] {
+  const { parameters, choice } = comparison;
+  // A setting that saves damage or downtime competes as soon as that has any price.
+  const priced = (parameters[price] ?? 0) > 0 ? parameters : { ...parameters, [price]: Number.MIN_VALUE };
+  const rivals = rivalsOf({ ...comparison, parameters: priced });
   // Of two equal lines, the first counts.
-  const lines = [...new Set([choice ?? [], columns.filter(qualifies)].flat())].map((column) => ({
+  const lines = [...new Set([choice ?? [], rivals].flat())].map((column) => ({
     column,
     base: exactCost(column, { ...parameters, [price]: 0 }),
     slope: column.amounts[price],

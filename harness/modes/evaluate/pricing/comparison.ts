@@ -6,15 +6,11 @@
  *
  * A missing number is not zero. Without the failover time, the replica costs 1,200 USD or more, so either could win.
  * Of the columns that could win, the choice is then the one that the team runs, or else the one with the fewest servers.
+ *
+ * A column shows the cheapest setting of its servers. If lost data is costly, one Redis therefore competes with fsync.
  */
-import {
-  CANDIDATES,
-  extraServersOf,
-  isNewSystem,
-  OWN_LOCK,
-  SAFE_RESTART,
-  withSafeRestart,
-} from "../candidates.ts";
+import { CANDIDATES, extraServersOf, isNewSystem, needsRestartedServer, OWN_LOCK } from "../candidates.ts";
+import { settingsOf } from "../settings.ts";
 import type { Parameters } from "../evaluation.ts";
 import { assess, type Assessment, type Case, missesRecoveryLimit, needsRepair } from "./assessment.ts";
 import { riskyFaults } from "./cell.ts";
@@ -44,10 +40,15 @@ export interface Column extends CandidateResult, Assessment {
 interface CostTable {
   readonly forCase: Case;
   readonly parameters: Parameters;
-  readonly columns: readonly Column[];
+  /** For each column, the names of the settings that it may show. */
+  readonly groups: readonly (readonly string[])[];
+  /** Those settings, and any other lock that the team's servers can run. */
+  readonly options: readonly Column[];
 }
 
 export interface Comparison extends CostTable {
+  /** The options that the table shows. The choice is one of them. */
+  readonly columns: readonly Column[];
   /** Undefined if no column qualifies. */
   readonly choice: Column | undefined;
   /** Whether another column could cost less, at some value of a missing number. */
@@ -55,36 +56,38 @@ export interface Comparison extends CostTable {
 }
 
 const USUAL_COLUMNS = ["single", "replicated", "redlock-3", "redlock-5"];
+/** Less downtime a year than this is no reason to change a setting. */
+const SAVED_SECONDS_MIN = 1;
 const WASTE_MAX = 0.1;
 /** Costs are whole, unless a server costs less than this. The profile then counts in thousands, for example. */
 const WHOLE_FROM = 100;
 
 export function compare(all: readonly CandidateResult[], forCase: Case, parameters: Parameters): Comparison {
-  const wanted = [
-    OWN_LOCK,
-    ...(forCase === "transactional" || namesCandidates(parameters) ? parameters.candidates : USUAL_COLUMNS),
-    ...withSafeRestart(parameters.alreadyRuns ?? []),
-  ];
-  const columns = measuredFor(all, forCase)
-    .filter(({ name }) => wanted.includes(name))
+  const { candidates, alreadyRuns = [] } = parameters;
+  const isNamed = forCase === "transactional" || namesCandidates(parameters);
+  const groups = [OWN_LOCK, ...(isNamed ? candidates : USUAL_COLUMNS), ...alreadyRuns].map((name) =>
+    isNamed ? [name] : settingsOf(name),
+  );
+  const isAtHand = (own: CandidateResult): boolean =>
+    !isNamed && own.failsOpen !== true && extraServersOf(own, alreadyRuns) === 0;
+  const options = measuredFor(all, forCase)
+    .filter((own) => groups.flat().includes(own.name) || isAtHand(own))
     .map((result) => columnOf(result, forCase, parameters));
-  const shown = forCase === "transactional" ? suitable(columns) : guardedOnly(columns, parameters);
-  return choose({ forCase, parameters, columns: shown });
+  return choose({
+    forCase,
+    parameters,
+    groups,
+    options: forCase === "transactional" ? suitable(options) : options,
+  });
 }
 
-/** The set-up without its guard stays if the user chose the columns, or if the guarded one is ruled out. */
-function guardedOnly(columns: readonly Column[], parameters: Parameters): readonly Column[] {
-  const hasGuarded = columns.some((own) => own.name === SAFE_RESTART.guarded && qualifies(own));
-  return hasGuarded && !namesCandidates(parameters)
-    ? columns.filter(({ name }) => name !== SAFE_RESTART.plain)
-    : columns;
-}
-
-/** Files before 0.8.0 do not record it. A run with the default candidates has every design on plain Redis. */
+/** Files before 0.8.0 do not record it. Their default candidates were all designs on plain Redis, except a later one. */
 function namesCandidates({ hasNamedCandidates, candidates }: Parameters): boolean {
   return (
     hasNamedCandidates ??
-    CANDIDATES.some(({ name, system }) => system === "redis" && !candidates.includes(name))
+    CANDIDATES.some(
+      ({ name, system }) => system === "redis" && name !== "replicated-guarded" && !candidates.includes(name),
+    )
   );
 }
 
@@ -102,7 +105,7 @@ export function lockCaseOf({ purpose, resource }: Parameters): Case {
   return resource === "neither" ? resource : "fenceable";
 }
 
-function columnOf(result: CandidateResult, forCase: Case, parameters: Parameters): Column {
+export function columnOf(result: CandidateResult, forCase: Case, parameters: Parameters): Column {
   const { alreadyRuns = [], faultsPerServerPerYear, repairMs } = parameters;
   const perYear = estimate(result, { ...parameters, isFenced: forCase === "fenceable" });
   const assessed = { ...result, ...assess(result, forCase, parameters), perYear };
@@ -118,8 +121,7 @@ function columnOf(result: CandidateResult, forCase: Case, parameters: Parameters
       costPerNewSystemPerYear: Number(isNewSystem(result, alreadyRuns)),
     },
     exclusion: exclusionOf(assessed, forCase, parameters),
-    isRunning:
-      result.name === OWN_LOCK ? extraServers === 0 : withSafeRestart(alreadyRuns).includes(result.name),
+    isRunning: result.name === OWN_LOCK ? extraServers === 0 : alreadyRuns.includes(result.name),
   };
 }
 
@@ -155,12 +157,75 @@ export function qualifies({ exclusion }: Column): boolean {
   return exclusion === undefined;
 }
 
-/** At equal cost, fewer extra servers win. Next comes a lock that works during a repair, then the safer one. */
 export function choose(table: CostTable): Comparison {
-  const { parameters } = table;
+  const { parameters, groups, options } = table;
+  const rivals = rivalsOf(table);
+  const choice = cheapest(rivals, parameters);
+  const isOpen =
+    choice !== undefined &&
+    rivals.some((from) => from !== choice && leastSaving({ from, to: choice }, parameters) < 0);
+  const shown = groups.map((names) => {
+    const settings = rivals.filter(({ name }) => names.includes(name));
+    return (
+      settings.find((own) => own === choice) ??
+      cheapest(settings, parameters) ??
+      presentSetting(names, options)
+    );
+  });
+  return {
+    ...table,
+    columns: options.filter((own) => own === choice || shown.includes(own)),
+    choice,
+    isOpen,
+  };
+}
+
+/**
+ * The options that can win: each column's present setting, and those that improve on it. If the cheapest of these needs
+ * new servers, every cheaper lock on the team's own servers joins them.
+ */
+export function rivalsOf({ groups, options, parameters }: CostTable): readonly Column[] {
+  const qualified = options.filter(qualifies);
+  const usual = qualified.filter((own) => {
+    const present = presentSetting(groups.find((names) => names.includes(own.name)) ?? [], qualified);
+    return present !== undefined && (own === present || improves({ from: present, to: own }, parameters));
+  });
+  const best = cheapest(usual, parameters);
+  if (best === undefined || best.amounts.costPerServerPerYear === 0) return usual;
+  return qualified.filter(
+    (own) =>
+      usual.includes(own) ||
+      (own.amounts.costPerServerPerYear === 0 && totalOf(own, parameters) < totalOf(best, parameters)),
+  );
+}
+
+/** The setting that the team runs, or else the usual one. */
+function presentSetting(names: readonly string[], options: readonly Column[]): Column | undefined {
+  const settings = options.filter(({ name }) => names.includes(name));
+  return settings.findLast(({ isRunning }) => isRunning) ?? settings[0];
+}
+
+/** A setting must be as safe, and save damage or downtime. A saving that other trials could undo does not count. */
+function improves({ from, to }: Record<"from" | "to", Column>, parameters: Parameters): boolean {
+  if (hasUnpricedStop(to, parameters) || riskCount(to, parameters) > riskCount(from, parameters))
+    return false;
+  const savedSeconds = (from.perYear.downtimeRange?.low ?? NaN) - (to.perYear.downtimeRange?.high ?? NaN);
+  return (
+    ((parameters.costPerIncident ?? 0) > 0 && to.amounts.costPerIncident < from.amounts.costPerIncident) ||
+    ((parameters.costPerMinuteDown ?? 0) > 0 && savedSeconds >= SAVED_SECONDS_MIN)
+  );
+}
+
+/** Whether nobody can lock while it keeps an empty server out, and the team has not said what that costs. */
+export function hasUnpricedStop(column: Column, { costPerMinuteDown }: Parameters): boolean {
+  const waits = column.settings.restartGuard === true || column.delaysEmptyRestart === true;
+  return costPerMinuteDown === undefined && waits && needsRestartedServer(column, "empty-restart");
+}
+
+/** At equal cost, fewer extra servers win. Next comes a lock that works during a repair, then the safer one. */
+export function cheapest(rivals: readonly Column[], parameters: Parameters): Column | undefined {
   const isTie = (one: Column, other: Column): boolean =>
     totalOf(one, parameters) === totalOf(other, parameters);
-  const rivals = table.columns.filter(qualifies);
   const [choice] = rivals
     .filter((own) => !rivals.some((other) => leastSaving({ from: own, to: other }, parameters) > 0))
     .toSorted(
@@ -171,10 +236,20 @@ export function choose(table: CostTable): Comparison {
         (isTie(left, right) ? riskCount(left, parameters) - riskCount(right, parameters) : 0) ||
         Number(right.isRunning) - Number(left.isRunning),
     );
-  const isOpen =
-    choice !== undefined &&
-    rivals.some((from) => from !== choice && leastSaving({ from, to: choice }, parameters) < 0);
-  return { ...table, choice, isOpen };
+  return choice;
+}
+
+/** With other numbers, a team need not undo a setting that costs no more than the new choice on the same servers. */
+export function isAsGood(
+  { before, choice }: Record<"before" | "choice", Column | undefined>,
+  parameters: Parameters,
+): boolean {
+  if (before === choice) return true;
+  if (before === undefined || choice === undefined) return false;
+  return (
+    settingsOf(before.name).includes(choice.name) &&
+    totalOf(before, parameters) <= totalOf(choice, parameters)
+  );
 }
 
 /** What a move between two columns saves, whatever the missing numbers are. */

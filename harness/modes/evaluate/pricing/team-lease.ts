@@ -5,7 +5,7 @@
  * 60 s would wait 58 s longer. This file has the effects that follow from the design in that way. All other figures
  * stay as they were measured.
  */
-import { type Candidate, CANDIDATES, restartedCount } from "../candidates.ts";
+import { type Candidate, CANDIDATES, needsRestartedServer } from "../candidates.ts";
 import { riskyFaults, type Stop, type Tried } from "./cell.ts";
 import type { Parameters } from "../evaluation.ts";
 import { causesFailover, type FaultName, hitsHolder } from "../fault-list.ts";
@@ -39,8 +39,8 @@ export function withLease(parameters: Parameters, changes: Partial<Lease>): Para
 export function teamStopMs(candidate: Candidate, stop: Stopped, parameters: Parameters): number {
   const { fault, stoppedMs, needsRepair, isFollower = false } = stop;
   if (causesFailover(fault) && !needsRepair && !isFollower && failsOverAsTeam(candidate, parameters))
-    return parameters.failoverMs ?? NaN;
-  if (stoppedMs === 0) return 0;
+    return (parameters.failoverMs ?? NaN) + guardWaitMs(candidate, teamLease(parameters).ttlMs);
+  if (stoppedMs === 0 || isFollower) return stoppedMs;
   const addedMs =
     waitMs(candidate, fault, teamLease(parameters).ttlMs) - waitMs(candidate, fault, parameters.ttlMs);
   return Math.max(0, stoppedMs + addedMs);
@@ -66,8 +66,7 @@ export function guardWaitMs({ settings }: Candidate, ttlMs: number): number {
 function waitMs(candidate: Candidate, fault: FaultName, ttlMs: number): number {
   // The holder cannot release its lock, so the others wait until it expires.
   if (hitsHolder(fault) || fault === "minority-partition") return ttlMs;
-  const needsRestartedServer = restartedCount(candidate, fault) > candidate.servers - candidate.copies;
-  if (!needsRestartedServer) return 0;
+  if (!needsRestartedServer(candidate, fault)) return 0;
   const isDelayed = fault === "empty-restart" && candidate.delaysEmptyRestart === true;
   return isDelayed ? ttlMs : guardWaitMs(candidate, ttlMs);
 }

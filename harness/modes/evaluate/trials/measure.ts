@@ -9,7 +9,7 @@ import { type ShopTotals, shopTotals } from "../../../model/workload/shop.ts";
 import { excuseAmong } from "../../../verdict/lateness.ts";
 import { unmetConditions } from "../../../runner/preconditions.ts";
 import type { Contention, Measurement, Trial, Unlocked } from "../evaluation.ts";
-import { hitsHolder, REPAIRED } from "../fault-list.ts";
+import { causesFailover, hitsHolder, REPAIRED } from "../fault-list.ts";
 import { HOLDER, RIVAL } from "./faults.ts";
 import { renewalMs } from "./renewal.ts";
 import { isSampled, isTimed, outageMs, paceMs, TESTED, type TrialSpec, windowMs } from "./trial-plans.ts";
@@ -149,7 +149,11 @@ function availability(spec: TrialSpec, history: History): Measurement["availabil
     if (toMs - fromMs > normalMs) outages.push({ fromMs, toMs });
     fromMs = Math.max(fromMs, inWindow(work.toMs));
   }
-  const repairAtMs = REPAIRED.includes(spec.fault) ? outageMs(spec.parameters.ttlMs) : undefined;
+  // The lab replaces a managed primary and repairs nothing, so a long stop is the restart guard's wait.
+  const isReplaced =
+    spec.candidate.isManaged === true && causesFailover(spec.fault) && spec.timing !== "follower";
+  const repairAtMs =
+    REPAIRED.includes(spec.fault) && !isReplaced ? outageMs(spec.parameters.ttlMs) : undefined;
   const unlocked = spec.candidate.failsOpen === true ? unlockedWork(history, startMs + endMs) : undefined;
   return { windowMs: endMs, repairAtMs, outages, unlocked };
 }

@@ -40,6 +40,7 @@ import {
   controlOf,
   hasFollowers,
   isReplicated,
+  needsRestartedServer,
   nodeCountOf,
   OWN_LOCK,
   restartedCount,
@@ -157,7 +158,7 @@ export function windowMs(spec: TrialSpec): number {
     "empty-restart": candidate.delaysEmptyRestart === true ? beyondLeaseMs(ttlMs) : 0,
   };
   const faultMs = REPAIRED.includes(fault) ? outageMs(ttlMs) : (spans[fault] ?? 0);
-  const isStopped = restartedCount(candidate, fault) > candidate.servers - candidate.copies;
+  const isStopped = needsRestartedServer(candidate, fault);
   const startUpMs = restartedCount(candidate, fault) > 0 ? restartMs(candidate, isStopped) : 0;
   const marginMs = Math.max(RECOVERY_MARGIN_MS, 3 * holdMs, Math.round(ttlMs / 4));
   return faultMs + startUpMs + (isStopped ? quarantineMs(candidate, ttlMs) : 0) + ttlMs + marginMs;
