@@ -86,7 +86,9 @@ describe("a nightly job on one Redis that often restarts empty", () => {
     const { text, headings } = answerFor({ ...team, costPerMinuteDown: undefined });
 
     expect(headings[0]).toBe("One Redis");
-    expect(text).toMatch(/One Redis with fsync may cost less.*give costPerMinuteDown/);
+    expect(text).toMatch(
+      /^Keep one Redis for now.*One Redis with fsync may cost less.*give costPerMinuteDown/,
+    );
   });
 
   test("gets only a lock that it listed, and no rate for five servers that its own rates rule out", () => {

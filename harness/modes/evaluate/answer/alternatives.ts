@@ -74,7 +74,7 @@ function unpricedSettingText(
     .filter(({ amounts }) => amounts.costPerServerPerYear <= choice.amounts.costPerServerPerYear)
     .toSorted((left, right) => right.amounts.costPerServerPerYear - left.amounts.costPerServerPerYear)
     .at(-1);
-  if (setting === undefined) return [];
+  if (setting === undefined || (parameters.costPerIncident ?? 0) === 0) return [];
   return [
     `${capital(setting.title)} may cost less: it prevents some second holders, but adds downtime. To compare it, give costPerMinuteDown. ${SETTING_CONDITIONS[setting.name] ?? ""}`,
   ];

@@ -245,8 +245,8 @@ test.each([
   },
   {
     team: "token-refresh",
-    choice: "replicated",
-    says: "costs about 117 USD",
+    choice: "replicated-guarded",
+    says: "costs 100 USD a year, against about 117 USD",
     numbers: {
       ttlMs: "30s",
       holdMs: 800,

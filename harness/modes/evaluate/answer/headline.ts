@@ -98,7 +98,7 @@ export function savingWithoutRedlock(comparison: Comparison): string | undefined
   if (servers <= 0) return undefined;
   const saved = totalOf(kept, parameters) - totalOf(other, parameters);
   return Number.isNaN(saved)
-    ? `You can retire ${countText(servers, "server")} with ${other.title}, but its downtime may cost more`
+    ? `You can retire ${countText(servers, "server")} if you use ${other.title}, but its downtime may cost more`
     : `Save ${money(saved, parameters)} a year: use ${other.title}, and retire the spare Redlock servers`;
 }
 

@@ -19,8 +19,8 @@ import { designTables } from "./tables.ts";
 
 /**
  * `quiet` leaves out the break-even and the note on a server's price, and so does `normal` if they do not fit on the screen.
- * If the answer is still too long, it loses its empty lines, then the rows on operating the servers, and then the
- * amounts whose costs the table adds up.
+ * If the answer is still too long, it loses its empty lines, then the rows on operating the servers, then the
+ * amounts whose costs the table adds up, and then those costs.
  * `verbose` adds all designs and the assumptions.
  */
 export type Detail = "quiet" | "normal" | "verbose";
@@ -89,18 +89,19 @@ export function evaluationText(evaluation: Evaluation, detail: Detail = "normal"
   const whole = paragraphs(blocksWith(breakEven, UPKEEP));
   if (detail === "verbose") return paragraphs([[whole], ...detailLines(evaluation, candidates)]);
   const bare = blocksWith("", "");
-  const costs = isPriced(evaluation.parameters) ? decision.figures.slice(AMOUNT_ROWS) : decision.figures;
+  const sums = isPriced(evaluation.parameters)
+    ? [AMOUNT_ROWS, -1].map((from) => decision.figures.slice(from))
+    : [];
   const longestFirst = [
     ...(detail === "normal" ? [whole, paragraphs(blocksWith(breakEven, ""))] : []),
     paragraphs(bare),
     bare.flat().join("\n"),
-    ...[decision.figures, costs].map((figures) =>
+    ...[decision.figures, ...sums].map((figures) =>
       blocksWith("", "", { ...decision, figures, operations: [] })
         .flat()
         .join("\n"),
     ),
   ];
-  // To fit on one screen, the table loses its rows on operations, and then the amounts above the costs.
   // No caveat is ever left out, so an answer with many columns or gaps may still not fit.
   return longestFirst.find((text) => text.split("\n").length <= LINES_MAX) ?? paragraphs(bare);
 }

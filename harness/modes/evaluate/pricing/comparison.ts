@@ -160,7 +160,7 @@ export function qualifies({ exclusion }: Column): boolean {
 export function choose(table: CostTable): Comparison {
   const { parameters, groups, options } = table;
   const rivals = rivalsOf(table);
-  const choice = cheapest(rivals, parameters);
+  const choice = choiceAmong(rivals, table);
   const isOpen =
     choice !== undefined &&
     rivals.some((from) => from !== choice && leastSaving({ from, to: choice }, parameters) < 0);
@@ -180,6 +180,20 @@ export function choose(table: CostTable): Comparison {
   };
 }
 
+/** The team buys no servers while a setting of its own could cost less, at some price of downtime. */
+function choiceAmong(rivals: readonly Column[], { options, parameters }: CostTable): Column | undefined {
+  const best = cheapest(rivals, parameters);
+  if (best === undefined || needsNoServer(best)) return best;
+  const mayWin = options
+    .filter((own) => qualifies(own) && needsNoServer(own) && hasUnpricedStop(own, parameters))
+    .some((from) => leastSaving({ from, to: best }, parameters) < 0);
+  return (mayWin ? cheapest(rivals.filter(needsNoServer), parameters) : undefined) ?? best;
+}
+
+function needsNoServer({ amounts }: Column): boolean {
+  return amounts.costPerServerPerYear === 0;
+}
+
 /**
  * The options that can win: each column's present setting, and those that improve on it. If the cheapest of these needs
  * new servers, every cheaper lock on the team's own servers joins them.
@@ -191,11 +205,10 @@ export function rivalsOf({ groups, options, parameters }: CostTable): readonly C
     return present !== undefined && (own === present || improves({ from: present, to: own }, parameters));
   });
   const best = cheapest(usual, parameters);
-  if (best === undefined || best.amounts.costPerServerPerYear === 0) return usual;
+  if (best === undefined || needsNoServer(best)) return usual;
   return qualified.filter(
     (own) =>
-      usual.includes(own) ||
-      (own.amounts.costPerServerPerYear === 0 && totalOf(own, parameters) < totalOf(best, parameters)),
+      usual.includes(own) || (needsNoServer(own) && totalOf(own, parameters) < totalOf(best, parameters)),
   );
 }
 
