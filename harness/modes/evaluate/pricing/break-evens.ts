@@ -39,7 +39,7 @@ export function breakEvensOf(of: Price, comparison: Comparison): readonly BreakE
   return flips
     .filter(({ under, over }) => under === choice || over === choice)
     .toSorted((left, right) => distance(left) - distance(right))
-    .map((flip) => {
+    .map((flip): BreakEven => {
       const side = flip.under === choice ? "over" : "under";
       return { of, side, value: flip.value, rounded: roundedPrice(flip, side, flips), choice: flip[side] };
     })
