@@ -162,6 +162,14 @@ describe("a managed replica", () => {
     expect(unsafeFaults(resultOf("replicated"))).toEqual(["server-killed"]);
   });
 
+  test("with the restart guard has one holder, and waits for the guard instead of a repair", async () => {
+    const changes = { candidates: ["replicated-guarded"] };
+    const [cell] = results(changes, await run({ ...PARAMETERS, ...changes }))[0]!.cells;
+
+    expect(cell).toMatchObject({ safety: "held", availability: { needsRepair: false } });
+    expect(cell!.availability!.stoppedMs).toBeCloseTo(30_000, -3);
+  });
+
   test("is down for the profile's failover time when its primary crashes", () => {
     const downtime = (failoverMs: number) =>
       estimate(resultOf("replicated"), { ...PARAMETERS, ...PRICES, failoverMs }).downtimeSeconds!;
