@@ -147,3 +147,34 @@ test("a team that does not need its five servers first reads what retiring them 
   expect(text).toMatch(/^Save 2,899 a year/);
   expect(verdictOf(comparison)).toMatch(/^No/);
 });
+
+describe("a team whose servers restart empty", () => {
+  const team: Partial<Parameters> = { resource: "neither", faultsPerYear: { "empty-restart": 6 } };
+
+  test("reads the guard's condition with the advice to retire its Redlock servers", () => {
+    expect(
+      answerFor({ ...team, alreadyRuns: ["redlock-5", "replicated"], costPerIncident: 20_000 }).text,
+    ).toMatch(/use managed Redis with a restart guard, and retire.*must stop the old primary/);
+  });
+
+  test("hears of ZooKeeper's guard although damage has no price, unless it runs the guard", () => {
+    expect(answerFor({ ...team, alreadyRuns: ["zookeeper"] }).text).toContain("autocreate=false");
+    expect(answerFor({ ...team, alreadyRuns: ["zookeeper-guarded"] }).text).not.toContain("autocreate");
+  });
+
+  test("is warned if the cheapest lock drops its guard", () => {
+    const prices = {
+      ...team,
+      repairMs: 900_000,
+      faultsPerServerPerYear: 1,
+      costPerServerPerYear: 1500,
+      costPerMinuteDown: 100,
+      pricedFor: { ttlMs: 60_000, holdMs: 100 },
+    };
+
+    expect(answerFor({ ...prices, alreadyRuns: ["single-guarded"] }).text).toMatch(
+      /use one Redis:.*less safe/,
+    );
+    expect(answerFor({ ...prices, alreadyRuns: ["single"] }).text).not.toContain("less safe");
+  });
+});

@@ -7,6 +7,7 @@ import {
   hasUnpricedStop,
   measuredFor,
   qualifies,
+  riskCount,
   totalOf,
 } from "../pricing/comparison.ts";
 import type { CandidateResult } from "../pricing/results.ts";
@@ -27,11 +28,23 @@ export function alternativesOf(comparison: Comparison, all: readonly CandidateRe
       .filter(({ name }) => !options.some((own) => own.name === name))
       .map((own) => columnOf(own, forCase, parameters));
   return [
+    ...saferSettingText(choice, comparison),
     ...lowDamageText(comparison),
     ...selfHostedText(choice, comparison, others(SENTINELS)),
     ...unpricedSettingText(choice, comparison),
     ...others(["single-fail-open"]).flatMap((own) => skippingText(own, comparison)),
   ];
+}
+
+/** The sum leaves out damage that has no price or no rate. It can then drop the team's defence, or miss a free one. */
+function saferSettingText(choice: Column, { options, parameters }: Comparison): readonly string[] {
+  const safer = options
+    .filter((own) => qualifies(own) && settingsOf(choice.name).includes(own.name))
+    .filter((own) => riskCount(own, parameters) < riskCount(choice, parameters));
+  if (!choice.isRunning && safer.some(({ isRunning }) => isRunning))
+    return ["That is less safe than the setting that you run."];
+  // Only ZooKeeper's guard needs neither another client nor slower writes.
+  return safer.flatMap(({ name }) => (name === "zookeeper-guarded" ? (SETTING_CONDITIONS[name] ?? []) : []));
 }
 
 /** Two servers are enough for a failover only if a provider promotes the replica. Sentinel needs three. */

@@ -114,7 +114,6 @@ export function redlockServersText(comparison: Comparison): readonly string[] {
       ...(cost > 0
         ? [`Your Redlock servers cost ${money(cost, parameters)} a year, which the table leaves out.`]
         : []),
-      ...conditionText(atFullPrice(comparison)),
       ...missingText(atFullPrice(comparison)),
       ...fiveServersText(atFullPrice(comparison)),
     ];
@@ -128,10 +127,13 @@ export function redlockServersText(comparison: Comparison): readonly string[] {
     : [];
 }
 
-/** What the team must set up, if the choice is a setting that it does not run yet. */
-export function conditionText({ choice }: Comparison): readonly string[] {
-  const condition = choice?.isRunning === false ? SETTING_CONDITIONS[choice.name] : undefined;
-  return condition === undefined ? [] : [condition];
+/** What the team must set up, for each setting in the headline that it does not run yet. */
+export function conditionText(comparison: Comparison): readonly string[] {
+  const retired = savingWithoutRedlock(comparison) === undefined ? [] : [atFullPrice(comparison)];
+  const conditions = [...retired, comparison].flatMap(({ choice }) =>
+    choice?.isRunning === false ? (SETTING_CONDITIONS[choice.name] ?? []) : [],
+  );
+  return [...new Set(conditions)];
 }
 
 /** Names the numbers that could change the choice. */

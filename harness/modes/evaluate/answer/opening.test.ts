@@ -42,7 +42,7 @@ describe("if three servers win", () => {
   test.prop([anyTeam.filter((team) => choiceOf("neither", team)!.name === "redlock-3")], { numRuns: 40 })(
     "five win from the printed rate of double failures, and not one digit below it",
     (team) => {
-      const text = decide(team).lead[1]!;
+      const text = decide(team).lead.find((own) => own.startsWith("Five servers"))!;
       const rate = text.includes("do not pay") ? undefined : rateIn(text);
       const inPairs = 1.5 * team.faultsPerServerPerYear! + (team.faultsPerYear?.["two-servers-lost"] ?? 0);
       const losing = rate ?? (text.includes("in pairs") ? inPairs : 396);
