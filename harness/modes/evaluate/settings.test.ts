@@ -66,7 +66,7 @@ describe("a nightly job on one Redis that often restarts empty", () => {
 
     expect(text).toMatch(/^Keep your server, and use one Redis with fsync.*down for one TTL/);
     expect(answerFor({ ...team, costPerMinuteDown: 10 }).text).toContain(
-      "At the low one, one Redis as you run it wins",
+      "At the low estimate, one Redis as you run it wins",
     );
     expect(headings).toHaveLength(4);
   });

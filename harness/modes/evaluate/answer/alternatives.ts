@@ -67,7 +67,7 @@ function selfHostedText(
   return [
     [
       `If you cannot use a managed service, the next best is ${winner.title}.`,
-      `Your own failover needs Sentinel on three servers, which ${sentinel ? priceText(sentinel) : "was not compared"}.`,
+      `Self-hosted failover needs Sentinel on three servers, which ${sentinel ? priceText(sentinel) : "was not compared"}.`,
       ...notesOn(selfHosted),
     ].join(" "),
   ];

@@ -155,7 +155,7 @@ export function lowDamageText(comparison: Comparison): readonly string[] {
   const total = totalOf(lucky, parameters);
   const wins = Number.isNaN(total) ? "may win" : `wins with ${money(total, parameters)}`;
   return [
-    `The damage is a high estimate${ground}. At the low one, ${rivalTitle(lucky, comparison)} ${wins}.`,
+    `The damage is a high estimate${ground}. At the low estimate, ${rivalTitle(lucky, comparison)} ${wins}.`,
   ];
 }
 
