@@ -2,7 +2,7 @@
 import { accessSync, constants, statSync } from "node:fs";
 import { dirname, resolve } from "node:path";
 import { parseArgs } from "node:util";
-import { UsageError } from "../../harness/model/errors.ts";
+import { messageOf, UsageError } from "../../harness/model/errors.ts";
 
 export interface BenchPlan {
   readonly parts: readonly string[];
@@ -63,7 +63,7 @@ function parse(args: readonly string[]) {
       },
     }).values;
   } catch (error) {
-    const [sentence = ""] = (error instanceof Error ? error.message : String(error)).split(". ");
+    const [sentence = ""] = messageOf(error).split(". ");
     throw new UsageError(`${sentence.replace(/\.$/, "")}; --help lists the options.`);
   }
 }

@@ -1,5 +1,6 @@
 /** Measures one part after the other; what fails in one of them is a row, and the others go on. */
 import { askRedis } from "../../harness/execution/infra/resp/ask-redis.ts";
+import { messageOf } from "../../harness/model/errors.ts";
 import { openRig, type Rig } from "../rig/rig.ts";
 import type { Bench, Part } from "./part.ts";
 import type { AnyRow, FailedRow } from "./row.ts";
@@ -59,7 +60,7 @@ async function runPart(
   } catch (error) {
     if (signal.aborted) return [];
     const failed = failures();
-    const failure = error instanceof Error ? error.message : String(error);
+    const failure = messageOf(error);
     return failed.length > 0 ? failed : [{ figure: name, subject: "the benchmark", failure }];
   } finally {
     signal.removeEventListener("abort", closeAll);

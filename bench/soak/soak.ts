@@ -1,4 +1,5 @@
 /** Rounds of locking under faults, each followed by an idle check for leaks. */
+import { messageOf } from "../../harness/model/errors.ts";
 import { RandomStream } from "../../harness/model/random-stream.ts";
 import type { Rig } from "../rig/rig.ts";
 import { connectionsLeft, keysLeft, memoryGrowthOf } from "./leaks.ts";
@@ -52,7 +53,7 @@ export async function soak(rig: Rig, plan: SoakPlan, interrupted: AbortSignal): 
     for (const worker of workers) tallies.noteEnded(await worker.end());
     tallies.noteLeft("connections", await connectionsLeft(rig));
   } catch (error) {
-    tallies.problems.add(error instanceof Error ? error.message : String(error));
+    tallies.problems.add(messageOf(error));
   } finally {
     for (const worker of workers) worker.kill();
   }

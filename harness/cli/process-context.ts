@@ -1,7 +1,7 @@
 /** The CLI context of the real process. */
 import { isatty, type WriteStream } from "node:tty";
 import { createBackend } from "../execution/create-backend.ts";
-import { reasonOf } from "../report/results/file-errors.ts";
+import { writeErrorText } from "../report/results/file-errors.ts";
 import { packageVersion } from "../execution/infra/paths.ts";
 import { EXIT_CODES, mostSevere } from "../report/exit-code.ts";
 import type { CommandContext } from "../modes/context.ts";
@@ -55,7 +55,7 @@ function outputTo(stream: NodeJS.WriteStream & { fd: 1 | 2 }, onLost: (reason: s
     // A closed pipe (`| head`) is not an error.
     if (wasGone || error.code === "EPIPE") return;
     endWith(EXIT_CODES.infrastructure);
-    onLost(reasonOf(error));
+    onLost(writeErrorText(error));
   });
   return {
     write: (text) => {

@@ -2,7 +2,7 @@
 import { existsSync } from "node:fs";
 import { type ArticleCase, KLEPPMANN_CASES } from "../../scenarios/kleppmann.ts";
 import { loadUserModule } from "../execution/infra/user-module.ts";
-import { UsageError } from "../model/errors.ts";
+import { messageOf, UsageError } from "../model/errors.ts";
 import { defineScenario } from "../model/plan/define-scenario.ts";
 import type { Scenario } from "../model/plan/scenario.ts";
 import type { Selection } from "../modes/run/run.ts";
@@ -121,7 +121,7 @@ function checked(candidate: Scenario, path: string): Scenario {
   try {
     return defineScenario(candidate);
   } catch (cause) {
-    throw new UsageError(`${path}: ${cause instanceof Error ? cause.message : String(cause)}`, { cause });
+    throw new UsageError(`${path}: ${messageOf(cause)}`, { cause });
   }
 }
 

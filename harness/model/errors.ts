@@ -31,3 +31,12 @@ export function revivedError({ name, message }: Pick<Error, "name" | "message">)
   const known = [UsageError, InfrastructureError, UnsupportedError].map((Class) => new Class(message));
   return known.find((error) => error.name === name) ?? new Error(message);
 }
+
+/** The message of a thrown value, which need not be an `Error`. */
+export function messageOf(thrown: unknown): string {
+  return thrown instanceof Error ? thrown.message : String(thrown);
+}
+
+export function toError(thrown: unknown): Error {
+  return thrown instanceof Error ? thrown : new Error(String(thrown));
+}

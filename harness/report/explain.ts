@@ -90,7 +90,7 @@ function actualSentence(finding: Violation, spans: RunSpans): string | undefined
   const rivals = rivalsIn(finding, spans);
   const late = rivals?.find(({ believedUntil }) => believedUntil.atMs <= finding.evidence[0].fromMs);
   const other = rivals?.find((hold) => hold !== late);
-  const inside = late === undefined || other === undefined ? undefined : meetingOf(late, other);
+  const inside = late === undefined || other === undefined ? undefined : entryOrderText(late, other);
   if (late === undefined || inside === undefined) return undefined;
   const refused = writesOf(spans).find(({ hold, accepted }) => hold === late.id && !accepted);
   const why = whyLate(late, refused, spans);
@@ -98,7 +98,7 @@ function actualSentence(finding: Violation, spans: RunSpans): string | undefined
 }
 
 /** The late holder may have entered first or second. */
-function meetingOf(late: Hold, other: Hold): string | undefined {
+function entryOrderText(late: Hold, other: Hold): string | undefined {
   const [lateStay, otherStay] = [late.actual[0], other.actual[0]];
   if (lateStay === undefined || otherStay === undefined) return undefined;
   return lateStay.from.atMs < otherStay.from.atMs

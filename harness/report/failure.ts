@@ -1,5 +1,11 @@
 /** Turns an error into a message and an exit code. The message is one line, unless it quotes a user's program. */
-import { AdapterError, InfrastructureError, InterruptedError, UsageError } from "../model/errors.ts";
+import {
+  AdapterError,
+  InfrastructureError,
+  InterruptedError,
+  messageOf,
+  UsageError,
+} from "../model/errors.ts";
 import { withoutPasswords } from "../model/passwords.ts";
 import { PRINTED } from "../model/printed-output.ts";
 import { EXIT_CODES } from "./exit-code.ts";
@@ -13,7 +19,7 @@ export interface Failure {
 export function failureFrom(cause: unknown): Failure {
   if (cause instanceof AdapterError)
     return { message: plainLines(cause.message), exitCode: EXIT_CODES.usage };
-  const [own = "", printed] = (cause instanceof Error ? cause.message : String(cause)).split(PRINTED);
+  const [own = "", printed] = messageOf(cause).split(PRINTED);
   const message = oneLine(own) + (printed === undefined ? "" : PRINTED + plainLines(printed));
   if (cause instanceof UsageError) return { message, exitCode: EXIT_CODES.usage };
   if (cause instanceof InfrastructureError) return { message, exitCode: EXIT_CODES.infrastructure };

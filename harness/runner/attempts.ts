@@ -12,7 +12,7 @@ import { RECONNECT_ALLOWANCE_MS, touches } from "../evidence/reachability.ts";
 import { stallsOf } from "../evidence/stalls.ts";
 import { eventsOf } from "../model/history/events-of.ts";
 import type { History } from "../model/history/history.ts";
-import { decisiveViolation, type Evaluation } from "../verdict/check-run.ts";
+import { decisiveViolation, type RunEvaluation } from "../verdict/check-run.ts";
 import { formatMs } from "../verdict/checker.ts";
 import { excuseAmong, lostRounds } from "../verdict/lateness.ts";
 import type { EarlierAttempt } from "../verdict/run-result.ts";
@@ -81,7 +81,7 @@ const DISTURBING_MS = 20;
  */
 export function whyRepeat(
   history: History,
-  evaluation: Evaluation,
+  evaluation: RunEvaluation,
   unmet: readonly string[],
 ): string | undefined {
   const { outcome, checkers, stallDoubt } = evaluation;

@@ -4,9 +4,9 @@ import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { exportedVariables } from "../execution/clients/module/connecting.ts";
 import { standInFor } from "../execution/clients/module/stand-ins.ts";
-import { initialize, warmUp } from "../execution/clients/subprocess/adapter-lock.ts";
+import { initialize, warmUpAdapter } from "../execution/clients/subprocess/adapter-lock.ts";
 import { AdapterProcess, quote } from "../execution/clients/subprocess/adapter-process.ts";
-import type { Hello, Reply, Request } from "../execution/clients/subprocess/protocol.ts";
+import type { Hello, Reply, AdapterRequest } from "../execution/clients/subprocess/protocol.ts";
 import { randomTag } from "../execution/clients/worker-lock.ts";
 import { allEnded, Closers } from "../execution/infra/async.ts";
 import { reservePorts } from "../execution/infra/port-reservation.ts";
@@ -30,7 +30,7 @@ const EXTEND_AFTER_MS = 200;
 const RESOURCE = `lab-${randomTag()}-orders`;
 const ACQUIRE = { type: "acquire", resource: RESOURCE, ttlMs: TTL_MS, waitMs: 0 } as const;
 
-type Grant = Extract<Reply, { readonly type: "ok" }>;
+type OkReply = Extract<Reply, { readonly type: "ok" }>;
 
 interface ConformanceOptions {
   /** The time limit for each message. */
@@ -76,7 +76,7 @@ export async function checkConformance(
       ),
     );
     onStep("ok", "init");
-    await allEnded([holder, rival].map((each, index) => warmUp(each, `${RESOURCE}:warm-up:${index}`)));
+    await allEnded([holder, rival].map((each, index) => warmUpAdapter(each, `${RESOURCE}:warm-up:${index}`)));
     const session = { hello, holder, rival, servers, onStep };
     await checkFailures(session, await checkLocking(session));
     await allEnded([holder.end(), rival.end()]);
@@ -110,7 +110,7 @@ async function startServers(
 }
 
 /** Returns a lease that the holder still has. */
-async function checkLocking(session: Session): Promise<Grant> {
+async function checkLocking(session: Session): Promise<OkReply> {
   const { hello, holder, rival, onStep } = session;
   const first = await expectOk(holder, ACQUIRE, "the resource is free");
   onStep("ok", "acquire a free resource");
@@ -149,7 +149,7 @@ async function readKeys(
   return await allEnded(servers.map(({ address }) => scanKeys(address, { keys: [], limitMs: PATIENCE_MS })));
 }
 
-async function checkKeys({ holder, servers, onStep }: Session, grant: Grant): Promise<void> {
+async function checkKeys({ holder, servers, onStep }: Session, grant: OkReply): Promise<void> {
   const { value } = grant;
   if (typeof value !== "string") {
     onStep("skipped", "key and value: without a value, runs infer the owner from the commands");
@@ -167,7 +167,7 @@ async function checkKeys({ holder, servers, onStep }: Session, grant: Grant): Pr
   onStep("ok", "key and value match the servers");
 }
 
-async function checkExtension({ holder, servers }: Session, { id: lease }: Grant): Promise<void> {
+async function checkExtension({ holder, servers }: Session, { id: lease }: OkReply): Promise<void> {
   // A collection may keep each member's deadline in its score.
   const readExpiries = async (): Promise<readonly number[]> =>
     (await readKeys(servers)).map(({ shownNs, keys }) => {
@@ -194,7 +194,7 @@ async function checkExtension({ holder, servers }: Session, { id: lease }: Grant
 /** Libraries throw in these cases, and the adapter must turn that into a reply. */
 async function checkFailures(
   { hello, holder, rival, servers, onStep }: Session,
-  { id: lease }: Grant,
+  { id: lease }: OkReply,
 ): Promise<void> {
   await allEnded(servers.map(({ address }) => commandRedis(address, ["FLUSHALL"])));
   if (hello.extend) await holder.ask({ type: "extend", lease, ttlMs: TTL_MS });
@@ -207,7 +207,7 @@ async function checkFailures(
   onStep("ok", "reply while the servers are down");
 }
 
-async function expectOk(adapter: AdapterProcess, request: Request, because: string): Promise<Grant> {
+async function expectOk(adapter: AdapterProcess, request: AdapterRequest, because: string): Promise<OkReply> {
   const reply = await adapter.ask(request);
   if (reply.type !== "ok")
     throw await wrongReply(adapter, [request, reply], `expected ok, because ${because}`);
@@ -223,7 +223,7 @@ async function expectOk(adapter: AdapterProcess, request: Request, because: stri
 
 function wrongReply(
   adapter: AdapterProcess,
-  [request, reply]: readonly [Request, Reply],
+  [request, reply]: readonly [AdapterRequest, Reply],
   problem: string,
 ): Promise<Error> {
   return adapter.fail(

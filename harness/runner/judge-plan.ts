@@ -5,7 +5,7 @@
  * 1. It runs the plan, and checks the history by the standard.
  * 2. On real servers, it repeats a run whose record shows why it decides nothing: a process stalled (attempts.ts), or a
  *    fault came too late to test the lock (late-faults.ts). If the last attempt is no better, it does not pass.
- * 3. If the history leaves a doubt that a rival can decide, it judges the plan again with that rival (rivals.ts).
+ * 3. If the history leaves a question that a rival can answer, it judges the plan again with that rival (rivals.ts).
  *
  * For example, a lock keeps its holder in a sorted set, which expires after a quarter of the lease. The lab cannot read
  * that key, and nobody else asks in time, so the first run shows nothing wrong. A rival that asks throughout the lease
@@ -13,7 +13,7 @@
  */
 import type { Backend, CompletedRun } from "../execution/backends/backend.ts";
 import type { RunPlan } from "../model/plan/run-plan.ts";
-import { decisiveViolation, type Evaluation, type RunToCheck } from "../verdict/check-run.ts";
+import { decisiveViolation, type RunEvaluation, type RunToCheck } from "../verdict/check-run.ts";
 import { unknown } from "../verdict/checker.ts";
 import { leadsOf } from "../verdict/leads.ts";
 import type { EarlierAttempt } from "../verdict/run-result.ts";
@@ -29,7 +29,7 @@ import { withRivals } from "./rivals.ts";
  */
 export type PlanStandard = (
   run: Pick<RunToCheck, "history" | "observed" | "gap"> & { readonly plan: RunPlan },
-) => Evaluation;
+) => RunEvaluation;
 
 export interface Judge {
   readonly standard: PlanStandard;
@@ -37,12 +37,12 @@ export interface Judge {
   /** Called before each repeat. */
   readonly onRetry?: ((why: string) => void) | undefined;
   /** Default: true. `false` accepts late faults, because another run of the same test checks them. */
-  readonly needsDose?: boolean;
+  readonly needsTimelyFaults?: boolean;
 }
 
 interface CheckedRun {
   readonly history: CompletedRun;
-  readonly evaluation: Evaluation;
+  readonly evaluation: RunEvaluation;
   /** One sentence for each precondition that the run did not meet. */
   readonly unmet: readonly string[];
   /** Set if the run decides nothing, and another attempt might. */
@@ -67,23 +67,23 @@ export function* judging(plan: RunPlan, judge: Judge): Experiment<JudgedPlan> {
   }
   const { last, earlier } = yield* attempting(attempt, { isDeterministic, onRetry });
   const first = { ...last, plan, earlier };
-  const doubt = doubtIn(first);
-  const next = doubt && withRivals(plan, first.history);
-  if (doubt === undefined || next === undefined || backend.whyNot(next) !== undefined) return first;
+  const rivalReason = rivalReasonOf(first);
+  const next = rivalReason && withRivals(plan, first.history);
+  if (rivalReason === undefined || next === undefined || backend.whyNot(next) !== undefined) return first;
   const again = yield* judging(next, judge);
-  return replaces(again, first, doubt) ? again : first;
+  return replaces(again, first, rivalReason) ? again : first;
 }
 
 function checked(
   plan: RunPlan,
   history: CompletedRun,
-  { standard, backend, needsDose = true }: Judge,
+  { standard, backend, needsTimelyFaults = true }: Judge,
 ): CheckedRun {
   const evaluation = standard({ history, plan });
   const unmet = unmetConditions(history, plan.staging);
   // A simulated run has exact timings, and would only repeat itself.
   if (backend.isDeterministic) return { history, evaluation, unmet, whyRepeat: undefined };
-  const missed = needsDose && !isBroken(evaluation) ? lateFault(plan, history) : undefined;
+  const missed = needsTimelyFaults && !isBroken(evaluation) ? lateFault(plan, history) : undefined;
   if (missed === undefined)
     return { history, evaluation, unmet, whyRepeat: whyRepeat(history, evaluation, unmet) };
   // Another violation stands, but the run still cannot show that mutual exclusion held.
@@ -93,16 +93,16 @@ function checked(
 }
 
 /** Whether mutual exclusion failed. No fault could then have done more, however late it was. */
-const isBroken = ({ checkers }: Evaluation): boolean =>
+const isBroken = ({ checkers }: RunEvaluation): boolean =>
   checkers.some(
     ({ checker, verdict, met }) =>
       verdict.kind === "invalid" && (checker === "declared" || (checker === "danger" && !met)),
   );
 
 /** `unreadable-keys`: nothing looks wrong, but the lock's keys cannot show whether they protected its leases. */
-type Doubt = "lead" | "unreadable-keys";
+type RivalReason = "lead" | "unreadable-keys";
 
-function doubtIn({ history, evaluation, whyRepeat: disturbance }: CheckedRun): Doubt | undefined {
+function rivalReasonOf({ history, evaluation, whyRepeat: disturbance }: CheckedRun): RivalReason | undefined {
   const isUndecided = harmOf(evaluation) === 0 && disturbance === undefined;
   const leads = evaluation.outcome === "matched" ? [] : leadsOf(history);
   // A key without a TTL is worth a rival even if the run has gone wrong in another way, because it may be the cause.
@@ -115,25 +115,25 @@ function doubtIn({ history, evaluation, whyRepeat: disturbance }: CheckedRun): D
  * Whether the run with rivals counts in place of the first. Rivals delay the other workers and change their story, so it
  * counts only if it adds something.
  */
-function replaces(again: CheckedRun, first: CheckedRun, doubt: Doubt): boolean {
+function replaces(again: CheckedRun, first: CheckedRun, rivalReason: RivalReason): boolean {
   const harm = harmOf(again.evaluation);
   if (harm < harmOf(first.evaluation)) return false;
   if (harm === UNSAFE) return true;
   // A rival cannot make up for an expected violation that did not occur.
-  if (doubt === "lead") return harm > 0 || first.evaluation.outcome !== "not-reproduced";
+  if (rivalReason === "lead") return harm > 0 || first.evaluation.outcome !== "not-reproduced";
   if (first.evaluation.outcome !== "matched") return false;
-  // The rivals were disturbed, and so the doubt remains. Or they were the only contention.
+  // The rivals were disturbed, and so the question stays open. Or they were the only contention.
   return (again.whyRepeat !== undefined && again.unmet.length === 0) || isVacuous(first.evaluation);
 }
 
 const UNSAFE = 2;
 
-function harmOf({ checkers }: Evaluation): number {
+function harmOf({ checkers }: RunEvaluation): number {
   const kind = decisiveViolation(checkers)?.kind;
   if (kind === undefined) return 0;
   return kind === "unsafe" ? UNSAFE : 1;
 }
 
 /** Whether the run tested nothing: it had no contention, or it missed what its plan demands. */
-export const isVacuous = ({ checkers }: Evaluation): boolean =>
+export const isVacuous = ({ checkers }: RunEvaluation): boolean =>
   checkers.some(({ checker, verdict }) => checker === "vacuity" && verdict.kind !== "valid");

@@ -1,4 +1,4 @@
-/** Adds rivals to a plan whose run left a doubt. If one gets in during a lease, the callers have seen the harm. */
+/** Adds rivals to a plan whose run may have left a lease unprotected. If one gets in during a lease, the callers have seen the harm. */
 import type { SpanMs } from "../evidence/moment.ts";
 import { holdsOf } from "../evidence/leases/holds.ts";
 import type { Trigger } from "../model/faults/trigger.ts";
@@ -10,7 +10,7 @@ import type { RunPlan } from "../model/plan/run-plan.ts";
 import { isOfSurvivorProbe, probeWaitMs } from "../model/workload/callers.ts";
 import { type Lead, leadsOf } from "../verdict/leads.ts";
 
-interface Doubt extends SpanMs {
+interface SuspectSpan extends SpanMs {
   readonly resource: string;
   readonly code?: Lead["code"];
 }
@@ -24,13 +24,13 @@ const ATTEMPTS_MAX = 500;
 export function withRivals(plan: RunPlan, history: History): RunPlan | undefined {
   const sent = plan.workers.filter(({ id }) => id.startsWith(RIVAL));
   const leads = leadsOf(history).filter(({ needsRival }) => needsRival);
-  const doubts = [...(sent.length === 0 ? uncheckedLeases(history) : []), ...leads];
+  const spans = [...(sent.length === 0 ? uncheckedLeases(history) : []), ...leads];
   // Some locks judge a holder's age by the asking caller's TTL.
   const ttlMs = Math.max(...plan.workers.map((worker) => worker.ttlMs));
   let { limitMs } = plan;
-  const rivals = doubts
+  const rivals = spans
     .slice(0, Math.max(0, RIVALS_MAX - sent.length))
-    .map(({ resource, fromMs, toMs, code }: Doubt, index) => {
+    .map(({ resource, fromMs, toMs, code }: SuspectSpan, index) => {
       // This rival comes after the run's end, and a lock may need several attempts to take an old key over.
       const waitMs = code === "untested-key" ? probeWaitMs(ttlMs) : 0;
       if (waitMs > 0) limitMs = Math.max(limitMs, Math.ceil(toMs) + 2 * waitMs);
@@ -51,17 +51,17 @@ export function withRivals(plan: RunPlan, history: History): RunPlan | undefined
   return rivals.length === 0 ? undefined : { ...plan, workers: [...plan.workers, ...rivals], limitMs };
 }
 
-/** If the keys say nothing, each resource is in doubt from its first lease to the end of its last. */
-function uncheckedLeases(history: History): readonly Doubt[] {
-  const doubts = new Map<string, Doubt>();
+/** If the keys say nothing, each resource is suspect from its first lease to the end of its last. */
+function uncheckedLeases(history: History): readonly SuspectSpan[] {
+  const spans = new Map<string, SuspectSpan>();
   for (const { id, resource, worker, granted: from, believedUntil } of history.header.opaqueKeys
     ? holdsOf(history)
     : []) {
-    const { fromMs = from.atMs, toMs = 0 } = doubts.get(resource) ?? {};
+    const { fromMs = from.atMs, toMs = 0 } = spans.get(resource) ?? {};
     if (worker !== PROBE && !isOfSurvivorProbe(id))
-      doubts.set(resource, { resource, fromMs, toMs: Math.max(toMs, believedUntil.atMs) });
+      spans.set(resource, { resource, fromMs, toMs: Math.max(toMs, believedUntil.atMs) });
   }
-  return [...doubts.values()];
+  return [...spans.values()];
 }
 
 /** Shrinking may have removed earlier rivals. */

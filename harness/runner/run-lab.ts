@@ -1,7 +1,7 @@
 /** Executes and checks the requested runs. */
 import pLimit from "p-limit";
 import type { Checkers } from "../verdict/checker.ts";
-import { InterruptedError, UnsupportedError, UsageError } from "../model/errors.ts";
+import { InterruptedError, messageOf, UnsupportedError, UsageError } from "../model/errors.ts";
 import { otherQuorum } from "../model/plan/resolve-plan.ts";
 import { longestLifetimeMs } from "../model/plan/run-plan.ts";
 import { isRedis } from "../model/system-name.ts";
@@ -143,7 +143,7 @@ async function runOrExplain(
     if (cause instanceof UsageError) throw cause;
     if (cause instanceof UnsupportedError)
       return notRun(isRequired ? "inconclusive" : "skipped", cause.message);
-    return notRun("infrastructure", cause instanceof Error ? cause.message : String(cause));
+    return notRun("infrastructure", messageOf(cause));
   }
 }
 

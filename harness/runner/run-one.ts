@@ -13,7 +13,7 @@ import type { Expectations } from "../model/plan/scenario.ts";
 import type { Severity } from "../model/severity.ts";
 import type { RunResult } from "../verdict/run-result.ts";
 import { findLongExpiries } from "../verdict/redis/observed-grants.ts";
-import { checkRun, type Evaluation } from "../verdict/check-run.ts";
+import { checkRun, type RunEvaluation } from "../verdict/check-run.ts";
 import { ATTEMPTS_MAX, repeatNotes, unexplainedError } from "./attempts.ts";
 import { conduct, type Experiment } from "./experiment.ts";
 import { type Judge, type JudgedPlan, judging, type PlanStandard } from "./judge-plan.ts";
@@ -50,7 +50,7 @@ export type Execution = Pick<
   | "setAside"
   | "failOn"
 > &
-  Pick<Evaluation, "leads"> & {
+  Pick<RunEvaluation, "leads"> & {
     /** Set if it differs from the requested one. */
     readonly plan?: RunPlan;
   };
@@ -117,7 +117,7 @@ function standardOf({ plan: requested, expect, failOn, checkers }: RunRequest): 
 }
 
 /** A safety violation, a crash or a hung call stands even if the preconditions were not met. */
-function concluded(judged: JudgedPlan): Evaluation {
+function concluded(judged: JudgedPlan): RunEvaluation {
   const { plan, history, evaluation: checked, unmet, whyRepeat: doubt, earlier } = judged;
   const misses = [
     ...earlier.map((one) => (one.history ? unmetConditions(one.history, plan.staging) : [])),
@@ -135,7 +135,11 @@ function concluded(judged: JudgedPlan): Evaluation {
   return error === undefined ? evaluation : { ...evaluation, reason: `${error} ${evaluation.reason}` };
 }
 
-function notesOn(run: CompletedRun, { outcome }: Evaluation, failures: readonly string[]): readonly string[] {
+function notesOn(
+  run: CompletedRun,
+  { outcome }: RunEvaluation,
+  failures: readonly string[],
+): readonly string[] {
   const isVague = failures.length > 0 || outcome === "inconclusive";
   return [
     ...(outcome === "matched" ? [] : slowAdapterNotes(run)),
@@ -144,7 +148,7 @@ function notesOn(run: CompletedRun, { outcome }: Evaluation, failures: readonly 
   ];
 }
 
-function preconditionsUnmet(evaluation: Evaluation, misses: readonly string[]): Evaluation {
+function preconditionsUnmet(evaluation: RunEvaluation, misses: readonly string[]): RunEvaluation {
   const tries = misses.length === 1 ? "" : ` in ${misses.length} attempts`;
   return {
     ...evaluation,
@@ -175,7 +179,7 @@ export function slowAdapterNotes(run: CompletedRun): readonly string[] {
 const HANGS_AFTER_MS = 3_000;
 
 /** True if `settling` failed unexpectedly and a running worker's call hung. */
-function isHanging(history: History, { checkers }: Pick<Evaluation, "checkers">): boolean {
+function isHanging(history: History, { checkers }: Pick<RunEvaluation, "checkers">): boolean {
   const settling = checkers.find(({ checker }) => checker === "settling");
   if (settling?.verdict.kind !== "invalid" || settling.met) return false;
   const endMs = endOfRun(history.events).atMs;

@@ -5,15 +5,15 @@ import type { EventOf } from "../model/history/event.ts";
 import { type At, historyOf, hold, settled } from "../model/history/history.fixture.ts";
 import { ALL_CHECKERS } from "./all-checkers.ts";
 
-type Grant = EventOf<"acquire-granted">;
+type AcquireGranted = EventOf<"acquire-granted">;
 
 const NO_REQUIREMENTS = { contention: false, events: [] };
 
 /** The same events from a lock that keeps these fields to itself. */
-function unreported(events: readonly At[], ...fields: readonly (keyof Grant)[]): readonly At[] {
+function unreported(events: readonly At[], ...fields: readonly (keyof AcquireGranted)[]): readonly At[] {
   return events.map(([atMs, body]): At => {
     if (body.kind !== "acquire-granted") return [atMs, body];
-    const reported = Object.entries(body).filter(([name]) => !fields.includes(name as keyof Grant));
+    const reported = Object.entries(body).filter(([name]) => !fields.includes(name as keyof AcquireGranted));
     return [atMs, Object.fromEntries(reported) as unknown as At[1]];
   });
 }

@@ -41,6 +41,7 @@
  * votes and deadlines. A *foreign lock* is any lock that is not ours, and may report neither. A *service* is a program
  * that only prints a line when it enters or leaves a section, so its history has no calls (see ../modes/chaos/chaos-run.ts).
  */
+import { messageOf } from "../model/errors.ts";
 import {
   type Checkers,
   crashed,
@@ -66,7 +67,7 @@ import type { RunPlan, CoverageRequirements } from "../model/plan/run-plan.ts";
 import type { Expectation, Expectations } from "../model/plan/scenario.ts";
 import type { CheckerResult, RunOutcome, RunResult } from "./run-result.ts";
 import { addedCheckers, ALL_CHECKERS, checkerOf } from "./all-checkers.ts";
-import { type OpenDoubt, openDoubts } from "./service/calm-period.ts";
+import { type UndecidedOverrun, undecidedOverruns } from "./service/calm-period.ts";
 import { classify } from "./causes/classify.ts";
 import { cite } from "./causes/facts.ts";
 import { type Lead, leadsOf } from "./leads.ts";
@@ -74,7 +75,8 @@ import { excuseFor, latenessOf, whyTooLittleRemains } from "./lateness.ts";
 import { type Excused, stallNotes } from "./stall-notes.ts";
 import { isAboutSpeed, isHeldTo, standardFor, type Terms } from "./standard.ts";
 
-export interface Evaluation extends Pick<RunResult, "checkers" | "reason" | "failOn" | "setAside" | "notes"> {
+export interface RunEvaluation
+  extends Pick<RunResult, "checkers" | "reason" | "failOn" | "setAside" | "notes"> {
   readonly outcome: Exclude<RunOutcome, "infrastructure" | "skipped">;
   /** Suspicions that no rival has tested. They keep a run from passing. Absent if there are none. */
   readonly leads?: readonly Lead[];
@@ -100,7 +102,7 @@ export interface RunToCheck extends Terms {
 
 const CONTENTION: CoverageRequirements = { contention: true, events: [] };
 
-export function checkRun(run: RunToCheck): Evaluation {
+export function checkRun(run: RunToCheck): RunEvaluation {
   const { history, observed = {}, failOn, only = [] } = run;
   const judged = checkersFor(run).map((name) => resultOf(name, observed[name] ?? runChecker(name, run), run));
   const checkers = judged.map(({ result }) => result);
@@ -116,30 +118,30 @@ export function checkRun(run: RunToCheck): Evaluation {
   };
   const late =
     decisiveViolation(checkers) === undefined && run.gap === undefined
-      ? doubtAbout(excused, history)
+      ? whyInconclusive(excused, history)
       : undefined;
   if (late !== undefined) return { ...results, ...late, outcome: "inconclusive", stallDoubt: late.reason };
-  const doubt =
+  const whyUndecided =
     run.gap ?? hiddenBug(checkers, run) ?? leads.map(({ sentence, fix }) => `${sentence}. ${fix}.`)[0];
-  if (doubt !== undefined && outcome !== "violated")
-    return { ...results, outcome: "inconclusive", reason: doubt };
+  if (whyUndecided !== undefined && outcome !== "violated")
+    return { ...results, outcome: "inconclusive", reason: whyUndecided };
   const failsByOption = failOn !== undefined && decisiveViolation(checkers) !== undefined;
   return { ...results, outcome, reason: failsByOption ? `${reason} (--fail-on ${failOn})` : reason };
 }
 
 /** Why the run cannot pass without the evidence that was set aside, if it cannot. */
-function doubtAbout(
+function whyInconclusive(
   excused: readonly Excused[],
   history: History,
-): OpenDoubt | { reason: string } | undefined {
+): UndecidedOverrun | { reason: string } | undefined {
   const decisive = excused.filter(({ matters }) => matters);
   if (!hasCalmPeriod(history)) {
     const reason = whyTooLittleRemains(decisive, history);
     return reason === undefined ? undefined : { reason };
   }
-  // Each checker's doubts are tested alone, because `check` runs only some of the checkers again.
+  // Each checker's overruns are tested alone, because `check` runs only some of the checkers again.
   return [...groupBy(decisive, ({ checker }) => checker).values()]
-    .flatMap((own) => openDoubts(own, history))
+    .flatMap((own) => undecidedOverruns(own, history))
     .sort((left, right) => left.calmShare - right.calmShare)[0];
 }
 
@@ -164,7 +166,7 @@ function runChecker(checker: CheckerId, run: RunToCheck): Verdict {
     const check = isCheckerName(checker) ? checkers[checker] : checkerOf(checker);
     return withOwnQuorums((history) => check(history, demands, plan), run);
   } catch (cause) {
-    return crashed(`the checker failed: ${cause instanceof Error ? cause.message : String(cause)}`);
+    return crashed(`the checker failed: ${messageOf(cause)}`);
   }
 }
 
@@ -216,10 +218,10 @@ function resultOf(checker: CheckerId, verdict: Verdict, run: RunToCheck): Judged
     excuse === undefined ? [] : { ...excuse, checker, evidence, matters: isFailing || isMissing },
   );
   if (standing.length === 0) {
-    const doubt = hasCalmPeriod(run.history)
-      ? doubtAbout(excused, run.history)?.reason
+    const whyUndecided = hasCalmPeriod(run.history)
+      ? whyInconclusive(excused, run.history)?.reason
       : whyTooLittleRemains(excused, run.history);
-    const reached = { checker, verdict: doubt === undefined ? VALID : unknown(doubt) };
+    const reached = { checker, verdict: whyUndecided === undefined ? VALID : unknown(whyUndecided) };
     return { excused, result: compare(reached, excused.some(({ matters }) => matters) ? expected : "any") };
   }
   const failing = standing.filter(({ isFailing }) => isFailing);
@@ -263,7 +265,7 @@ function hiddenBug(results: readonly CheckerResult[], run: RunToCheck): string |
 type Reached = Pick<CheckerResult, "checker" | "verdict">;
 
 /** Compares the verdicts of a checked run with other expectations. */
-export function evaluateVerdicts(verdicts: readonly Reached[], expect: Expectations): Evaluation {
+export function evaluateVerdicts(verdicts: readonly Reached[], expect: Expectations): RunEvaluation {
   const checkers = verdicts.map((reached) => compare(reached, expect[reached.checker] ?? "valid"));
   return { checkers, ...conclude(checkers) };
 }
@@ -303,7 +305,7 @@ export function decisiveViolation(results: readonly CheckerResult[]): Failure | 
 function conclude(
   results: readonly CheckerResult[],
   isAllowing = false,
-): Pick<Evaluation, "outcome" | "reason"> {
+): Pick<RunEvaluation, "outcome" | "reason"> {
   const violation = decisiveViolation(results);
   if (violation !== undefined) {
     const { checker, kind, evidence } = violation;
@@ -372,7 +374,7 @@ export interface Recorded
   /** The plan that ran. Its preconditions are assumed to be met. */
   readonly plan: RunPlan;
   /** Set if the history has been checked already. */
-  readonly evaluation?: Evaluation;
+  readonly evaluation?: RunEvaluation;
 }
 
 export function resultFromHistory(recorded: Recorded): RunResult {

@@ -23,7 +23,7 @@ import type { DataOf } from "../model/plan/plan-schema.ts";
 import type { RunPlan } from "../model/plan/run-plan.ts";
 import type { Evidence } from "./checker.ts";
 import { checkActualOverlap } from "./exclusion/mutual-exclusion.ts";
-import { type Meeting, testedBy } from "./doses.ts";
+import { type Incident, testedBy } from "./tested-situations.ts";
 import { lateHolderIn } from "./late-holders.ts";
 import { lastingFaults, relevantFaults } from "./relevant-faults.ts";
 import type { CheckerResult, RunResult } from "./run-result.ts";
@@ -57,12 +57,12 @@ interface JudgedRun {
 export function exposureOf(judged: JudgedRun): Exposure {
   const run = withOverlaps(judged);
   const { header } = run.history;
-  const meetings = meetingsOf(run);
-  const blamed = new Set(harmsOf(run).flatMap((harm) => blamedFor(harm, meetings, run.history)));
+  const incidents = incidentsOf(run);
+  const blamed = new Set(harmsOf(run).flatMap((harm) => blamedFor(harm, incidents, run.history)));
   const isSaved = isDataSaved({ header, checkers: run.checkers });
   const situations: Record<string, { met: number; harmed: number }> = {};
-  for (const meeting of meetings) {
-    const situation = blamed.has(meeting) ? meeting.situation : testedBy(meeting, meetings, run.history);
+  for (const incident of incidents) {
+    const situation = blamed.has(incident) ? incident.situation : testedBy(incident, incidents, run.history);
     if (situation === undefined) continue;
     const counts = (situations[situation] ??= { met: 0, harmed: 0 });
     counts.met += 1;
@@ -70,10 +70,10 @@ export function exposureOf(judged: JudgedRun): Exposure {
     const isHarmed =
       situation === "lost-scripts"
         ? unloadedScripts(run.history).length > 0
-        : blamed.has(meeting) && !isSaved;
+        : blamed.has(incident) && !isSaved;
     counts.harmed += Number(isHarmed);
   }
-  const late = evidenceOf(run, "actual").flatMap((overlap) => lateHolderIn(overlap, run.history) ?? []);
+  const late = checkerEvidence(run, "actual").flatMap((overlap) => lateHolderIn(overlap, run.history) ?? []);
   const renewal = renewalIn(run.history);
   const renewalGap = renewal && renewalGapIn(run.history);
   return {
@@ -81,7 +81,7 @@ export function exposureOf(judged: JudgedRun): Exposure {
     ...(late.length > 0 && { lateHolders: Object.fromEntries(late.map((why) => [why, 1])) }),
     ...(renewal && { renewal }),
     ...(renewalGap && { renewalGap }),
-    overlapCount: Number(evidenceOf(run, "actual").length > 0),
+    overlapCount: Number(checkerEvidence(run, "actual").length > 0),
     nodeCounts: [header.nodes.length, header.nodes.length],
     ttlsMs: [header.ttlMs, header.ttlMs],
   };
@@ -122,12 +122,12 @@ function withOverlaps(run: JudgedRun): JudgedRun {
   return { ...run, checkers: [...run.checkers, actual] };
 }
 
-function meetingsOf({ history, plan }: JudgedRun): readonly Meeting[] {
+function incidentsOf({ history, plan }: JudgedRun): readonly Incident[] {
   const { header } = history;
   const applied = eventsOf(history, "fault-applied").filter(({ fault }) => !splitsVote(fault, plan));
   const relevant = relevantFaults(history, lastingFaults(plan));
   const expiries = applied.filter(({ faultKind }) => faultKind === "expire-early");
-  const meetingOf = (event: EventOf<"fault-applied">): readonly Meeting[] => {
+  const incidentOf = (event: EventOf<"fault-applied">): readonly Incident[] => {
     const usual = situationOf(event, { header, plan });
     const span = { fromMs: event.atMs, toMs: event.atMs + (event.forMs ?? 0) };
     const endsLease = expiries.some(({ atMs }) => span.fromMs <= atMs && atMs <= span.toMs);
@@ -140,7 +140,7 @@ function meetingsOf({ history, plan }: JudgedRun): readonly Meeting[] {
   };
   const failedJobs = eventsOf(history, "job").filter(({ step }) => step === "threw");
   return [
-    ...applied.flatMap(meetingOf),
+    ...applied.flatMap(incidentOf),
     ...failedJobs.map(({ atMs }) => ({ situation: "failed-job", fromMs: atMs, toMs: atMs }) as const),
     ...eventsOf(history, "job-threw-at-once").map(
       ({ atMs }) => ({ situation: "sudden-throw", fromMs: atMs, toMs: atMs }) as const,
@@ -148,7 +148,7 @@ function meetingsOf({ history, plan }: JudgedRun): readonly Meeting[] {
   ];
 }
 
-function evidenceOf({ checkers }: Pick<JudgedRun, "checkers">, name: CheckerId): readonly Evidence[] {
+function checkerEvidence({ checkers }: Pick<JudgedRun, "checkers">, name: CheckerId): readonly Evidence[] {
   const verdict = checkers.find(({ checker }) => checker === name)?.verdict;
   return verdict?.kind === "invalid" ? verdict.evidence : [];
 }
@@ -164,34 +164,34 @@ export function isDataSaved(run: Pick<JudgedRun, "checkers"> & Pick<RunResult, "
   const isVerified = run.checkers.some(
     ({ checker, verdict }) => checker === "service:verify" && verdict.kind === "valid",
   );
-  return evidenceOf(run, "stale").length === 0 && (run.header?.fencing === true || isVerified);
+  return checkerEvidence(run, "stale").length === 0 && (run.header?.fencing === true || isVerified);
 }
 
 function harmsOf(run: JudgedRun): readonly Harm[] {
   const { header } = run.history;
-  const stale = evidenceOf(run, "stale");
-  const ofLeases = [...evidenceOf(run, "declared"), ...evidenceOf(run, "danger")];
+  const stale = checkerEvidence(run, "stale");
+  const ofLeases = [...checkerEvidence(run, "declared"), ...checkerEvidence(run, "danger")];
   const defeated = hasCalls(header) && ofLeases.length === 0 ? "holder" : undefined;
   return [
     ...ofLeases.map((evidence) => ({ evidence, defeated: "lease" }) as const),
-    ...[...evidenceOf(run, "actual"), ...stale].map((evidence) => ({ evidence, defeated }) as const),
+    ...[...checkerEvidence(run, "actual"), ...stale].map((evidence) => ({ evidence, defeated }) as const),
   ];
 }
 
 /** A service meets one fault after another, so only those during the cited holds can have done the harm. */
 function blamedFor(
   { evidence, defeated }: Harm,
-  all: readonly Meeting[],
+  all: readonly Incident[],
   history: History,
-): readonly Meeting[] {
+): readonly Incident[] {
   const fromMs = Math.min(
     evidence.fromMs,
     ...evidence.seqs.map((seq) => history.events[seq]?.atMs ?? Infinity),
   );
-  const meetings = hasCalls(history.header)
+  const incidents = hasCalls(history.header)
     ? all
     : all.filter((one) => one.fromMs <= evidence.toMs && fromMs <= one.toMs);
-  const able = meetings.filter(({ situation }) => {
+  const able = incidents.filter(({ situation }) => {
     const { defeats } = SITUATIONS[situation];
     return defeats !== undefined && defeats === (defeated ?? defeats);
   });
@@ -200,5 +200,5 @@ function blamedFor(
     (one) => SITUATIONS[one.situation].defeats !== "lease" || testedBy(one, all, history) !== undefined,
   );
   if (able.length > 0) return effective.length > 0 ? effective : able;
-  return meetings.filter(({ situation }) => SITUATIONS[situation].defeats === undefined);
+  return incidents.filter(({ situation }) => SITUATIONS[situation].defeats === undefined);
 }

@@ -19,7 +19,7 @@ import { type History, hasCalls } from "../model/history/history.ts";
 import { findMalformation } from "../model/history/malformation.ts";
 import { CAUSES } from "./causes/cause-table.ts";
 import { formatMs } from "./checker.ts";
-import { findDoubtfulSpans } from "./redis/danger.ts";
+import { findUncertainSpans } from "./redis/danger.ts";
 import { isLuckyExtension, remainingLocks } from "./redis/hygiene.ts";
 import { findUnheardLosses } from "./redis/observed-grants.ts";
 import { isUntested, overdueFromMs } from "./redis/unexpiring-keys.ts";
@@ -40,7 +40,7 @@ export interface Lead extends SpanMs, Pick<Hold, "worker" | "resource"> {
 export function leadsOf(history: History): readonly Lead[] {
   if (!hasCalls(history.header) || findMalformation(history) !== undefined || knownOf(history).hasVotes)
     return [];
-  const unread = findDoubtfulSpans(history).filter((span) => !wasRefused(history, span));
+  const unread = findUncertainSpans(history).filter((span) => !wasRefused(history, span));
   return [
     ...unread.map(
       ({ hold: { worker, resource, granted }, fromMs, toMs }): Lead => ({

@@ -12,7 +12,7 @@ import { type Injection, planInjections } from "../../harness/testkit/lab/fault-
 import { type LabOptions, planLab } from "../../harness/testkit/lab/plan-lab.ts";
 import { at, crashWorker } from "../../harness/testkit/vitest.ts";
 import { ALL_CHECKERS } from "../../harness/verdict/all-checkers.ts";
-import { decisiveViolation, evaluateVerdicts, type Evaluation } from "../../harness/verdict/check-run.ts";
+import { decisiveViolation, evaluateVerdicts, type RunEvaluation } from "../../harness/verdict/check-run.ts";
 import { verdictOf } from "./fault-table.fixture.ts";
 
 interface Test {
@@ -32,7 +32,7 @@ function testOf(lock: string, resource: string, faults: readonly Injection[]): T
   return { options, faults, plan: planLab({ options, faults: planInjections([], faults) }) };
 }
 
-type Judged = Pick<Evaluation, "checkers"> & { readonly outcome: string };
+type Judged = Pick<RunEvaluation, "checkers"> & { readonly outcome: string };
 
 const ENTRIES: Record<string, (given: Test) => Judged | Promise<Judged>> = {
   run: async ({ plan }) =>

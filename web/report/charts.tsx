@@ -3,7 +3,7 @@ import { scaleLinear } from "d3-scale";
 import { area, curveStepAfter } from "d3-shape";
 import type { VNode } from "preact";
 import { useRef } from "preact/hooks";
-import type { CandidateView, Step } from "../../harness/modes/evaluate/output/page.ts";
+import type { CandidateView, CurvePoint } from "../../harness/modes/evaluate/output/page.ts";
 import { capital, outageText } from "../../harness/modes/evaluate/answer/phrases.ts";
 import { type Scale, TimeAxis, useWidth } from "../shared/axis.tsx";
 
@@ -95,7 +95,7 @@ export function AvailabilityChart({
     const endMs = steps.at(-1)?.[0] ?? 0;
     if (availability === undefined) return { name, endMs };
     const draw = (x: Scale): VNode => {
-      const shape = area<Step>(
+      const shape = area<CurvePoint>(
         ([atMs]) => x(atMs),
         y(0),
         ([, share]) => y(share),

@@ -1,5 +1,6 @@
 import { InvalidArgumentError, Option } from "commander";
 import { TOPOLOGIES } from "../../execution/backends/real/live/setup.ts";
+import { MINUTE_MS } from "../../model/time-units.ts";
 import type { ChaosOptions } from "../../modes/chaos/chaos-result.ts";
 import { CHAOS_FAULTS, type ChaosFault } from "../../modes/chaos/options.ts";
 import { faultName, findFault } from "../../model/faults/fault-names.ts";
@@ -22,7 +23,6 @@ import { choiceOption, commaList, durationOption, numberOption } from "../option
 import type { Subcommand } from "../subcommand.ts";
 
 const FAULT_CHOICES = CHAOS_FAULTS.map(faultName).join(", ");
-const MINUTE_MS = 60_000;
 const TIME = { min: 1000, max: 30 * MINUTE_MS };
 
 const CHAOS_HELP = `

@@ -3,6 +3,7 @@ import { SECONDS } from "../../model/parse-number.ts";
 import {
   EXHAUSTIVE_DEFAULTS,
   type ExploreOptions,
+  FAULTS_MAX_LIMIT,
   FAULTS_MAX_DEFAULT,
   RANDOM_ON_SERVERS,
   SCHEDULES_DEFAULT,
@@ -41,7 +42,6 @@ import type { Subcommand } from "../subcommand.ts";
 const THREADS_MAX = 256;
 const CONCURRENCY_MAX = 16;
 const SCHEDULES_MAX = 1_000_000_000;
-const FAULTS_MAX = 20;
 
 const EXAMPLES = `
 Examples:
@@ -94,7 +94,7 @@ export const EXPLORE: Subcommand<ExploreOptions> = {
       nodesOption(`number of masters, 1 to ${NODES_MAX} (default: each that the lock accepts)`),
       numberOption("--faults-max <n>", `maximum faults per schedule (default: ${FAULTS_MAX_DEFAULT})`, {
         min: 0,
-        max: FAULTS_MAX,
+        max: FAULTS_MAX_LIMIT,
       }),
       new Option("--first", "stop at the first finding in your own lock, instead of reporting every cause"),
     ],

@@ -1,5 +1,6 @@
 /** Parsers for option values. */
 import { InvalidArgumentError, Option } from "commander";
+import { messageOf } from "../../model/errors.ts";
 import {
   COUNT,
   MILLISECONDS,
@@ -38,7 +39,7 @@ export function parsed<Value>(text: string, parse: (text: string) => Value): Val
   try {
     return parse(text);
   } catch (cause) {
-    throw new InvalidArgumentError(cause instanceof Error ? cause.message : String(cause));
+    throw new InvalidArgumentError(messageOf(cause));
   }
 }
 

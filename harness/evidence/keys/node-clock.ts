@@ -2,13 +2,13 @@
  * Converts between the time of the run and one node's wall clock, which decides when that node's keys expire. A fault
  * can step that clock or change its rate.
  */
+import { NS_PER_MS } from "../../model/time-units.ts";
 
 /**
  * A rate is stored in whole parts per billion, to avoid floating-point error. At a rate of 1.15, 100 ms must give
  * exactly 115 ms, but `100 * 1.15` is 114.99999999999999.
  */
 const RATE_ONE_PPB = 1_000_000_000;
-const NS_PER_MS = 1_000_000;
 /** A multiple of an eighth of a millisecond is exact in binary, so it needs no rounding. */
 const EXACT_PER_MS = 8;
 

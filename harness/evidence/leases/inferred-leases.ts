@@ -10,7 +10,7 @@ import { roundOf } from "../rounds.ts";
 import { acquiresOf, requestOf } from "./calls.ts";
 import { inferOwners } from "./inferred-owners.ts";
 
-type Grant = EventOf<"acquire-granted">;
+type AcquireGranted = EventOf<"acquire-granted">;
 
 export interface InferredLease {
   readonly value: string | undefined;
@@ -29,7 +29,7 @@ const extensionsOf = oncePerHistory((history) =>
 );
 
 /** `undefined` if the lock reports all that is needed, or if no keys were observed. */
-export function inferLease(history: History, grant: Grant): InferredLease | undefined {
+export function inferLease(history: History, grant: AcquireGranted): InferredLease | undefined {
   const { header } = history;
   const isOpaque = header.opaqueKeys === true;
   if (grant.votes !== undefined || !hasCalls(header) || !(isOpaque || hasEvent(history, "key-set")))
@@ -71,7 +71,7 @@ function skewedReleaseMs(history: History, { worker, resource, value, grantedMs 
  * The grant with its reported or inferred owner value. `undefined` if that is unknown, or if the lock's keys name no
  * owner.
  */
-export function ownedGrant(history: History, grant: Grant): OwnedGrant | undefined {
+export function ownedGrant(history: History, grant: AcquireGranted): OwnedGrant | undefined {
   if (history.header.opaqueKeys === true) return undefined;
   const { worker, resource, hold, atMs, value = ownersOf(history).get(hold) } = grant;
   if (value === undefined) return undefined;
@@ -88,7 +88,7 @@ export function ownedGrant(history: History, grant: Grant): OwnedGrant | undefin
  * The end of a lease, computed from the calls alone. It lies one TTL, less the drift allowance, after the earliest time
  * at which the last successful call can have taken effect.
  */
-function requestedEndMs(history: History, grant: Grant): number {
+function requestedEndMs(history: History, grant: AcquireGranted): number {
   const extension = extensionsOf(history).get(grant.hold)?.at(-1);
   const { atMs, ttlMs } = requestOf(history, extension ?? grant);
   const fromMs =
@@ -100,7 +100,7 @@ function requestedEndMs(history: History, grant: Grant): number {
  * When a waiting acquire added its member to a collection, as a semaphore does when it gets a permit. The result is 0
  * if that is unknown, for example because two callers of the process were waiting at once.
  */
-function addedAtMs(history: History, grant: Grant): number {
+function addedAtMs(history: History, grant: AcquireGranted): number {
   const askedMs = requestOf(history, grant).atMs;
   const calls = acquiresOf(history).filter(
     ({ worker, invoked, returned }) =>

@@ -24,11 +24,11 @@ import { EXPIRY_PRECISION_MS, sendersOf, writesOf } from "../keys/natural-expiry
 import type { SpanMs } from "../moment.ts";
 import { linkOutages, workerPauses } from "../outages.ts";
 
-type Grant = EventOf<"acquire-granted">;
+type AcquireGranted = EventOf<"acquire-granted">;
 
 interface Search {
   readonly history: History;
-  readonly grant: Grant;
+  readonly grant: AcquireGranted;
   readonly invokedMs: number;
   /** The owners that are known so far. */
   readonly owners: ReadonlyMap<HoldId, string>;
@@ -105,7 +105,7 @@ function ownerOf(search: Search): string | undefined {
 }
 
 /** Whether all candidates had expired before the grant. It then makes no difference which caller had which key. */
-const haveExpired = (candidates: readonly Candidate[], grant: Grant): boolean =>
+const haveExpired = (candidates: readonly Candidate[], grant: AcquireGranted): boolean =>
   candidates.flat().every(({ end, toMs }) => end.kind === "expired" && toMs <= grant.atMs);
 
 /**
@@ -200,7 +200,7 @@ const wasSetWhileRunning: Rule = (keys, { history, grant }) =>
 
 const livesAtGrant: Rule = (keys, { grant }) => keys.some(({ toMs }) => toMs > grant.atMs);
 
-function releaseOf(history: History, { hold }: Grant): Call | undefined {
+function releaseOf(history: History, { hold }: AcquireGranted): Call | undefined {
   return callsOf(history).find((call) => call.kind === "release" && call.hold === hold);
 }
 
@@ -244,7 +244,7 @@ export function callersAt(
   return [...new Set(calls.map(({ worker }) => worker))];
 }
 
-type Entrant = Pick<Grant, "worker" | "resource">;
+type Entrant = Pick<AcquireGranted, "worker" | "resource">;
 
 /**
  * Whether the instance behind a service's section may have owned this key.

@@ -19,7 +19,7 @@ import {
   joinedFields,
   type LogRecord,
   markersOf,
-  resourcesOf,
+  loggedResources,
 } from "./log-record.ts";
 
 export interface ParsedLine {
@@ -212,7 +212,7 @@ function noteUnknownWord(fields: Fields, context: Context, found: ParsedLine): v
   const word = key === undefined ? undefined : fields[key];
   if (key === undefined || typeof word !== "string") return;
   const resource = fields[`${key.slice(0, -"lock".length)}resource`];
-  if (resource !== undefined || resourcesOf([fields, ...context]).length > 0) found.unknownWord = word;
+  if (resource !== undefined || loggedResources([fields, ...context]).length > 0) found.unknownWord = word;
 }
 
 /**

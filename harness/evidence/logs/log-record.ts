@@ -31,14 +31,14 @@ export function markersOf({ fields, context }: LogRecord): readonly Marker[] {
   if (lock === undefined) return [];
   const { token, wrote } = fencingIn(fields);
   const holder = nameIn(layers, ["holder"]);
-  return resourcesOf(layers).map((resource) => ({ lock, resource, holder, token, wrote }));
+  return loggedResources(layers).map((resource) => ({ lock, resource, holder, token, wrote }));
 }
 
 /**
  * The resources that a record names. A logger may put the fields of a request, such as Java's MDC, in a nested object
  * beside the message. So nested objects are searched if no layer names a resource itself.
  */
-export function resourcesOf(layers: Context): readonly string[] {
+export function loggedResources(layers: Context): readonly string[] {
   return resourcesIn(layers) ?? resourcesIn(layers.flatMap(childrenOf)) ?? [];
 }
 

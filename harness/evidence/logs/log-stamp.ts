@@ -255,8 +255,8 @@ function bestTime(offers: Offers): StampTime | undefined {
   const logged = others.find((time) => time.depth === offers.loggerDepth && grade(time) === 0);
   const isCertain = logged?.writer === "logger" && logged.depth > best.depth && !agree(best, logged);
   const rival = isCertain ? logged : others.find((time) => grade(time) === 0);
-  const isDoubtful = rival !== undefined || grade(best) === 1;
-  return { ms, form, written, date, field, writer, doubt: isDoubtful ? { rival, isCertain } : undefined };
+  const isUncertain = rival !== undefined || grade(best) === 1;
+  return { ms, form, written, date, field, writer, doubt: isUncertain ? { rival, isCertain } : undefined };
 }
 
 function agree(one: LogTime, other: LogTime): boolean {

@@ -1,5 +1,6 @@
 /* eslint-disable no-restricted-globals -- Date only converts here: it reads neither the clock nor the local zone. */
 /** Reads the time formats of loggers and collectors. */
+import { DAY_MS } from "../../model/time-units.ts";
 import { isFields } from "./log-record.ts";
 
 export interface LogTime {
@@ -19,8 +20,6 @@ export interface NumericDate {
   /** Added to the time, this reads an ambiguous date month first. */
   readonly shiftMs: number;
 }
-
-export const DAY_MS = 86_400_000;
 
 const DATE_TIME =
   /(\d{4}[-/.]\d\d[-/.]\d\d)[T ](\d\d?):(\d\d):(\d\d)(?:[.,:](\d+))?(?:\s?([AP])M\b)?(?: ?(?:UTC|GMT)?([+-])(\d\d):?(\d\d)?\b| ?(Z|UTC|GMT)\b)?/i;

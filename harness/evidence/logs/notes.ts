@@ -15,7 +15,7 @@ export interface LogNote {
   readonly text: string;
 }
 
-export const LIST_DOUBT =
+export const AMBIGUOUS_LIST_NOTE =
   'Sections overlap if their lists hold several resources, and the log does not show whether a list is one name or several; log one name as a string, and several as "resources"';
 
 const GAPS = {
@@ -46,7 +46,7 @@ const GAPS = {
     'Skipped a line whose "lock" is neither "enter" nor "leave"; use those words for a section, and another field for other events',
   "joined-resources":
     'A resource looks like several names joined by commas; log them as a list in "resources"',
-  "resource-list": LIST_DOUBT,
+  "resource-list": AMBIGUOUS_LIST_NOTE,
   "mixed-zones":
     "Times without a zone may not be in the zone of the others; log the UTC offset, or give --timezone",
   "clock-change": "A local time falls into a daylight saving change, so it is ambiguous; log the UTC offset",

@@ -78,7 +78,7 @@ export function splitLists<Line extends Pick<Interval, "resource">>(lines: Line[
  * `splitLists` may have left whole a list that is really several resources. If that would hide an overlap, this names
  * the two sections' resources, so that the report can state the doubt.
  */
-export function doubtfulLists(sections: readonly Interval[], apartMs = 0): string | undefined {
+export function ambiguousLists(sections: readonly Interval[], apartMs = 0): string | undefined {
   const parts = (sections.some(isList) ? sections : []).flatMap(({ resource: name, fromMs, toMs }) =>
     [...new Set(partsOf(name))].map((resource) => ({ name, resource, fromMs, toMs })),
   );
@@ -91,6 +91,6 @@ export function checkJoinedNames(lines: readonly { readonly resource: string }[]
   const joined = lines.filter(({ resource }) => resource.includes(","));
   if (joined.length === 0) return;
   const names = new Set(lines.map(({ resource }) => resource));
-  const doubtful = joined.find(({ resource }) => resource.split(",").some((part) => names.has(part.trim())));
-  if (doubtful !== undefined) notes.add("joined-resources", doubtful.resource);
+  const ambiguous = joined.find(({ resource }) => resource.split(",").some((part) => names.has(part.trim())));
+  if (ambiguous !== undefined) notes.add("joined-resources", ambiguous.resource);
 }

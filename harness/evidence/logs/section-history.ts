@@ -13,10 +13,10 @@ export interface Section extends Interval, Fencing {
    */
   readonly isUntimed?: boolean;
   /** The lease that the nodes granted for it: `null` if they granted none, and absent if that is unknown. */
-  readonly grant?: Grant | null | undefined;
+  readonly grant?: SectionGrant | null | undefined;
 }
 
-export interface Grant {
+export interface SectionGrant {
   readonly value: string;
   readonly fromMs: number;
   readonly ttlMs: number;

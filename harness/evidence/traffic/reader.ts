@@ -31,7 +31,7 @@ export interface SentCommand {
   readonly args: Args;
 }
 
-export interface Call extends Meaning {
+export interface RedisCall extends Meaning {
   /** In lower case. */
   readonly name: string;
   readonly args: Args;
@@ -39,14 +39,14 @@ export interface Call extends Meaning {
 }
 
 /** One command of a client, or one script with its calls so far. */
-export interface Request {
+export interface ClientRequest {
   /** EVAL, EVALSHA or FCALL, if it is a script. */
-  readonly script: Call | undefined;
+  readonly script: RedisCall | undefined;
   /** The arguments of the script that may be the caller's owner value. */
   readonly claims: Args;
   /** One of its calls may have shown an owner. Until then it has compared nothing, whatever its arguments are. */
   mayKnowOwner: boolean;
-  readonly calls: Call[];
+  readonly calls: RedisCall[];
   /** Connections are numbered in the order of their first commands. */
   readonly connection: string;
   readonly isInTransaction: boolean;
@@ -58,7 +58,7 @@ export interface Request {
 export interface KeyUse {
   readonly database: number;
   readonly key: string;
-  readonly calls: Call[];
+  readonly calls: RedisCall[];
   readonly acts: Set<Act>;
   /** It runs in a transaction that watches the key. */
   readonly isWatched: boolean;
@@ -99,7 +99,7 @@ export class TrafficReader {
   }
 
   /** The request to which the latest command belongs. */
-  get request(): Request {
+  get request(): ClientRequest {
     return this.#request;
   }
 
@@ -116,7 +116,7 @@ export class TrafficReader {
 
   read({ client, sender, database, args: words }: SentCommand): void {
     const [name, args] = [words[0]?.toLowerCase() ?? "", words.slice(1)];
-    const call: Call = { name, args, database, ...meaningOf(name, args) };
+    const call: RedisCall = { name, args, database, ...meaningOf(name, args) };
     if (client !== undefined) this.#begin(`${client}`, call);
     this.#process = sender && (sender.worker ?? this.#connection.id);
     if (call === this.#request.script) return;
@@ -132,7 +132,7 @@ export class TrafficReader {
     this.#separateReads.delete(`${this.#process} ${name}`);
   }
 
-  #begin(client: string, call: Call): void {
+  #begin(client: string, call: RedisCall): void {
     const open = (): Connection => ({
       id: String(++this.#connectionCount),
       isInTransaction: false,
@@ -148,7 +148,7 @@ export class TrafficReader {
     this.#request = requestOn(this.#connection, isScript(call.name) ? call : undefined);
   }
 
-  #useKey(key: string, call: Call): void {
+  #useKey(key: string, call: RedisCall): void {
     const { uses, script, claims, isInTransaction } = this.#request;
     const { database, act } = call;
     const name = storedName(database, this.#decode(key));
@@ -189,7 +189,7 @@ export class TrafficReader {
     return readWith === undefined ? {} : { read: isWatched ? "watched" : "separately", readWith };
   }
 
-  #noteRead(name: string, call: Call): void {
+  #noteRead(name: string, call: RedisCall): void {
     const { watched } = this.#connection;
     if (watched.has(name)) watched.set(name, moreTelling(watched.get(name), call));
     if (this.#process === undefined) return;
@@ -198,18 +198,18 @@ export class TrafficReader {
   }
 }
 
-const moreTelling = (earlier: string | undefined, call: Call): string =>
+const moreTelling = (earlier: string | undefined, call: RedisCall): string =>
   earlier !== undefined && READS.indexOf(actOf(earlier)) < READS.indexOf(call.act)
     ? earlier
     : call.name.toUpperCase();
 
 /** A lock may keep its owner in a second key, or in the name of one. A counter of statistics shows no owner. */
-function mayShowOwner({ act, presents, returnsValue, args: [key = ""] }: Call, claims: Args): boolean {
+function mayShowOwner({ act, presents, returnsValue, args: [key = ""] }: RedisCall, claims: Args): boolean {
   if (act === "read" || act === "unknown" || presents !== undefined || returnsValue === true) return true;
   return claims.some((claim) => claim.length < key.length && key.includes(claim) && isId(claim));
 }
 
-function requestOn({ id, isInTransaction }: Connection, script: Call | undefined): Request {
+function requestOn({ id, isInTransaction }: Connection, script: RedisCall | undefined): ClientRequest {
   const [, keyCount, ...args] = script?.args ?? [];
   // Most locks pass their owner value in ARGV. Some pass it as a further key, so the keys after the first count too.
   const claims = [...args.slice(Number(keyCount)), ...args.slice(1, Number(keyCount))];

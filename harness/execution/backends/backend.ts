@@ -45,3 +45,7 @@ export interface Backend {
    */
   readonly play: (plan: RunPlan, context: RunContext) => Promise<CompletedRun>;
 }
+
+/** How long the final key scan waits for deletes in flight. */
+export const SETTLE_LIMIT_MS = 1500;
+export const SETTLE_POLL_MS = 20;

@@ -2,7 +2,7 @@
 import type { DecoratedFiles } from "../infra/decorated-files.ts";
 import { readSync, writeSync } from "node:fs";
 import { jsonLine } from "../infra/json-lines.ts";
-import type { Step } from "../../model/faults/trigger.ts";
+import type { CoordinatorStep } from "../../model/faults/trigger.ts";
 import type { NodeName, WorkerEvent } from "../../model/history/event.ts";
 import { majorityOf, type TokenSourceKind } from "../../model/plan/lab-settings.ts";
 import { longestLifetimeMs, type RunPlan } from "../../model/plan/run-plan.ts";
@@ -108,7 +108,7 @@ export function workerSettings(
 }
 
 export interface WatchedStep {
-  readonly step: Step;
+  readonly step: CoordinatorStep;
   readonly count: number;
 }
 
@@ -132,7 +132,7 @@ export type WorkerMessage =
   | ({ readonly kind: "ready" } & WorkerReady)
   | { readonly kind: "event"; readonly atMs: number; readonly event: WorkerEvent }
   /** The worker is blocked before a watched step until the lab sends it a byte. */
-  | { readonly kind: "before-step"; readonly step: Step }
+  | { readonly kind: "before-step"; readonly step: CoordinatorStep }
   /** Every caller of the worker has finished, or has wound down. */
   | { readonly kind: "at-rest" }
   /** The lock was about to write to another Redis under plain names, so the worker has killed itself. */
@@ -189,7 +189,7 @@ export function sendToLab(message: WorkerMessage): void {
 }
 
 /** Blocks the whole process until the lab has performed the actions planned before this step. */
-export function blockBefore(step: Step): void {
+export function blockBefore(step: CoordinatorStep): void {
   sendToLab({ kind: "before-step", step });
   if (readSync(GO_ON_FD, Buffer.alloc(1)) === 0) process.exit(0);
 }

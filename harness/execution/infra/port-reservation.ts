@@ -7,6 +7,7 @@ import { createSocket, type Socket } from "node:dgram";
 import { readFileSync } from "node:fs";
 import { createServer } from "node:net";
 import { InfrastructureError, UsageError } from "../../model/errors.ts";
+import { LOCALHOST, PORT_MAX } from "../../model/network.ts";
 
 export interface PortReservation {
   readonly ports: readonly number[];
@@ -24,9 +25,7 @@ interface HeldPort {
   readonly socket: Socket;
 }
 
-const HOST = "127.0.0.1";
 const PORT_MIN = 1024;
-const PORT_MAX = 65_535;
 const PREFERRED_LOW = 20_000;
 const RANGE_WIDTH_MIN = 500;
 const EPHEMERAL_FILE = "/proc/sys/net/ipv4/ip_local_port_range";
@@ -91,7 +90,7 @@ async function holdFreePorts(count: number): Promise<readonly HeldPort[]> {
   if (held.length === count) return held;
   await releaseAll(held);
   throw new InfrastructureError(
-    `Only ${String(held.length)} of ${String(count)} ports are free on ${HOST} between ${String(low)} and ${String(high)}; end programs that listen there.`,
+    `Only ${String(held.length)} of ${String(count)} ports are free on ${LOCALHOST} between ${String(low)} and ${String(high)}; end programs that listen there.`,
   );
 }
 
@@ -107,7 +106,7 @@ async function holdBlock(base: number, count: number): Promise<readonly HeldPort
     if (one === undefined) {
       await releaseAll(held);
       throw new InfrastructureError(
-        `Port ${String(port)} on ${HOST} is taken; stop the program that uses it, or choose other ports (--port-base).`,
+        `Port ${String(port)} on ${LOCALHOST} is taken; stop the program that uses it, or choose other ports (--port-base).`,
       );
     }
     held.push(one);
@@ -131,7 +130,7 @@ function bindUdp(port: number): Promise<Socket | undefined> {
       socket.close();
       resolve(undefined);
     });
-    socket.bind({ port, address: HOST, exclusive: true }, () => {
+    socket.bind({ port, address: LOCALHOST, exclusive: true }, () => {
       socket.unref();
       resolve(socket);
     });
@@ -144,7 +143,7 @@ function canListen(port: number): Promise<boolean> {
     server.once("error", () => {
       resolve(false);
     });
-    server.listen({ port, host: HOST, exclusive: true }, () => {
+    server.listen({ port, host: LOCALHOST, exclusive: true }, () => {
       server.close(() => {
         resolve(true);
       });

@@ -58,7 +58,8 @@ interface Sought {
 /** Without this, etcd 3.4 refuses to start on arm64. */
 export const ETCD_ENVIRONMENT = process.arch === "arm64" ? { ETCD_UNSUPPORTED_ARCH: "arm64" } : {};
 
-const REDIS_MAJOR_MIN = 7;
+/** The observer reads a command's effect from the notices right before it: an order that Redis has since version 7. */
+export const REDIS_MAJOR_MIN = 7;
 const TOXIPROXY_MINOR_MIN = 12;
 
 /** Power loss truncates the append-only file, which must have the Redis 7 layout. */

@@ -2,7 +2,7 @@
  * The run's time axis: milliseconds since its origin on the host's monotonic clock, which all processes of
  * the host share.
  */
-const NANOS_PER_MILLI = 1e6;
+import { NS_PER_MS } from "../../model/time-units.ts";
 
 export class RunClock {
   readonly originNs: bigint;
@@ -16,12 +16,12 @@ export class RunClock {
   }
 
   fromNs(atNs: bigint): number {
-    return Number(atNs - this.originNs) / NANOS_PER_MILLI;
+    return Number(atNs - this.originNs) / NS_PER_MS;
   }
 
   /** From milliseconds on the clock of `process.hrtime`. */
   fromMonotonicMs(atMs: number): number {
-    return atMs - Number(this.originNs) / NANOS_PER_MILLI;
+    return atMs - Number(this.originNs) / NS_PER_MS;
   }
 }
 

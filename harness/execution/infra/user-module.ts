@@ -3,7 +3,7 @@ import { existsSync, readFileSync, statSync } from "node:fs";
 import { createRequire } from "node:module";
 import { dirname, extname, resolve } from "node:path";
 import { pathToFileURL } from "node:url";
-import { UsageError } from "../../model/errors.ts";
+import { messageOf, UsageError } from "../../model/errors.ts";
 import type { Bundle, Decorate } from "./bundle.ts";
 import { packageRoot } from "./paths.ts";
 import { missingMetadataAdvice } from "./typescript.ts";
@@ -29,7 +29,7 @@ export async function loadUserModule(path: string, what: string): Promise<readon
 }
 
 export function loadFailure(path: string, cause: unknown): UsageError {
-  return new UsageError(`${path} cannot be loaded: ${reasonOf(cause)}`, { cause });
+  return new UsageError(`${path} cannot be loaded: ${moduleErrorText(cause)}`, { cause });
 }
 
 /**
@@ -95,7 +95,7 @@ export function withDefaults(loaded: unknown): readonly object[] {
 }
 
 /** The error of a user's module, with the remedy if it lacks a package or needs Bun. */
-export function reasonOf(cause: unknown): string {
+export function moduleErrorText(cause: unknown): string {
   const reason = messageOf(cause);
   if (needsBun(reason))
     return "Bun's Redis client is not supported, because the lab runs on Node.js. To test the lock, give it a client of ioredis or node-redis.";
@@ -112,8 +112,6 @@ export function reasonOf(cause: unknown): string {
 /** Whether no backend could load the module, so that it is no use to try another. */
 export const lacksImport = (cause: unknown): boolean =>
   needsBun(messageOf(cause)) || missingPackage(messageOf(cause)) !== undefined;
-
-const messageOf = (cause: unknown): string => (cause instanceof Error ? cause.message : String(cause));
 
 const needsBun = (reason: string): boolean =>
   missingPackage(reason) === "bun" || reason.includes("Bun is not defined");

@@ -2,7 +2,7 @@
 import { pollUntil } from "../infra/poll.ts";
 import type { NodeName } from "../../model/history/event.ts";
 import type { ManagedServer } from "./managed-server.ts";
-import type { Cluster, RunContext } from "./system.ts";
+import type { Cluster, SystemContext } from "./system.ts";
 
 const REQUEST_LIMIT_MIN_MS = 500;
 
@@ -19,7 +19,7 @@ interface Members {
 }
 
 export function consensusCluster(
-  { ports }: RunContext,
+  { ports }: SystemContext,
   { nodes, scheme, isLeader }: Members,
 ): Cluster & Required<Pick<Cluster, "leader">> {
   // A deposed leader claims the role until it times out, so two claims decide nothing.

@@ -14,7 +14,7 @@ import { text } from "node:stream/consumers";
 import { promisify } from "node:util";
 import { FOLDER_PREFIX } from "../infra/paths.ts";
 import type { ServerCommand } from "../infra/server-process.ts";
-import { InfrastructureError } from "../../model/errors.ts";
+import { InfrastructureError, messageOf } from "../../model/errors.ts";
 import type { RunPlan } from "../../model/plan/run-plan.ts";
 
 interface Keeper {
@@ -139,7 +139,7 @@ async function tryMount(): Promise<string | undefined> {
     await run(program, ...args);
     return undefined;
   } catch (cause) {
-    return `${reason} (${cause instanceof Error ? cause.message : String(cause)}).`;
+    return `${reason} (${messageOf(cause)}).`;
   } finally {
     await disk.close();
     await rm(parent, { recursive: true, force: true });

@@ -10,13 +10,13 @@ import { ServerProcess } from "../infra/server-process.ts";
 import { RUN_LABEL } from "../infra/supervisor/supervised.ts";
 import { InfrastructureError, UnsupportedError } from "../../model/errors.ts";
 import { DiskImage, losesPower, whyNoDiskImages } from "./disk-image.ts";
-import type { DockerContext, LocalContext, NodeServer, RunContext } from "./system.ts";
+import type { DockerContext, LocalContext, NodeServer, SystemContext } from "./system.ts";
 
 export interface ServerSpec {
   /** A node or service of the run. */
   readonly name: string;
   /** Called before every start. It may write configuration files. */
-  readonly command: (place: ServerPlace) => Command | Promise<Command>;
+  readonly command: (place: ServerPlace) => LaunchCommand | Promise<LaunchCommand>;
   /** A probe with its own time limit. A rejection means "not yet". */
   readonly answers: (limitMs: number) => Promise<boolean>;
   /** Preloads the clock shim into a local process. The program must read the time through the C library. */
@@ -31,7 +31,7 @@ export interface ServerPlace {
   readonly isEmpty: boolean;
 }
 
-export interface Command {
+export interface LaunchCommand {
   readonly program: string;
   readonly args: readonly string[];
   readonly environment?: Readonly<Record<string, string>>;
@@ -52,7 +52,7 @@ interface Launcher {
   readonly clockControl?: ClockControl | undefined;
   /** Holds the server's folder if the plan has a power loss. */
   readonly disk?: DiskImage | undefined;
-  readonly launch: (command: Command, folder: string) => Instance | Promise<Instance>;
+  readonly launch: (command: LaunchCommand, folder: string) => Instance | Promise<Instance>;
 }
 
 export class ManagedServer implements NodeServer {
@@ -64,7 +64,7 @@ export class ManagedServer implements NodeServer {
   #instance: Instance | undefined;
   #isEmpty = true;
 
-  constructor(spec: ServerSpec, launcher: Launcher, { folder }: Pick<RunContext, "folder">) {
+  constructor(spec: ServerSpec, launcher: Launcher, { folder }: Pick<SystemContext, "folder">) {
     this.name = spec.name;
     this.clockControl = launcher.clockControl;
     this.#spec = spec;
@@ -148,7 +148,7 @@ export async function inProcesses(context: LocalContext): Promise<CreateServer> 
     const own = { [RUN_LABEL]: runLabel, ...(hasClock ? clockControl?.environment(shimPath) : {}) };
     const disk = losesPower(plan) ? new DiskImage(path) : undefined;
     let isClosed = false;
-    const launch = async (command: Command, folder: string): Promise<Instance> => {
+    const launch = async (command: LaunchCommand, folder: string): Promise<Instance> => {
       const environment = { ...command.environment, ...own };
       const plain = { ...command, folder, environment, logPath: `${path}.log` };
       const placed = (await disk?.enter(plain)) ?? plain;
@@ -197,7 +197,7 @@ export async function inContainers(context: DockerContext, image: string): Promi
   let starts = 0;
   return (spec) => {
     const launch = async (
-      { program, args, environment = {} }: Command,
+      { program, args, environment = {} }: LaunchCommand,
       folder: string,
     ): Promise<Instance> => {
       const container = await createContainer(engine.docker, {

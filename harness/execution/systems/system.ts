@@ -48,7 +48,7 @@ export interface System {
 }
 
 /** The resources of one run. */
-export interface RunContext {
+export interface SystemContext {
   readonly plan: RunPlan;
   readonly supervisor: Supervisor;
   readonly runLabel: string;
@@ -72,7 +72,7 @@ export interface Access {
   readonly onMismatch?: ((mismatch: Mismatch, instance: WorkerId) => void) | undefined;
 }
 
-interface StartContext extends RunContext {
+interface StartContext extends SystemContext {
   /** The host on which servers reach their links to other servers, at `ports.linkPort`. */
   readonly proxyHost: string;
   /** Resolves when the proxies listen. They start in parallel with the servers. */

@@ -5,7 +5,7 @@
 import { type EventKind, type HistoryEvent, isDetail, type WorkerId } from "../history/event.ts";
 import type { WorkerPlan } from "../workload/worker-plan.ts";
 import { faultDurationMs, type PlannedFault } from "./fault.ts";
-import { type EventPattern, matchesPattern, type Step, type Trigger } from "./trigger.ts";
+import { type EventPattern, matchesPattern, type CoordinatorStep, type Trigger } from "./trigger.ts";
 
 // Triggers are indexed by event kind, because most events match none.
 
@@ -63,7 +63,7 @@ class WaitingActions {
   }
 
   /** Takes those whose time comes right before this step of the worker. */
-  takeFiredBefore(worker: WorkerId, effect: Step): readonly Waiting[] {
+  takeFiredBefore(worker: WorkerId, effect: CoordinatorStep): readonly Waiting[] {
     const fired = this.#forEffect.filter(
       (waiting) =>
         waiting.trigger.kind === "before-effect" &&
@@ -194,7 +194,7 @@ export class FaultScheduler {
   }
 
   /** Takes note that a worker is about to take a step; needed where `watchesEffects`. */
-  observeEffect(worker: WorkerId, effect: Step, nowMs: number): void {
+  observeEffect(worker: WorkerId, effect: CoordinatorStep, nowMs: number): void {
     this.#scheduleAll(this.#waiting.takeFiredBefore(worker, effect), nowMs);
   }
 

@@ -5,7 +5,7 @@ import type { DataOf, TIMELINE_SCHEMA, TRIGGER_SCHEMA } from "../plan/plan-schem
 
 export type Trigger = DataOf<typeof TRIGGER_SCHEMA>;
 /** An effect of the coordinator, or the return from a call to it. */
-export type Step = Exclude<Effect, SendAll>["kind"] | "return";
+export type CoordinatorStep = Exclude<Effect, SendAll>["kind"] | "return";
 /** Matches events by kind and, optionally, by worker, node or fault. */
 export type EventPattern = Extract<Trigger, { kind: "after" }>["event"];
 

@@ -1,5 +1,6 @@
 /** A history as a file: JSON Lines, the header first and then one line for each event. */
 import type { z } from "zod";
+import { messageOf } from "../errors.ts";
 import { PLAIN_ERRORS } from "../schema-errors.ts";
 import { EVENT_KINDS, EVENT_SCHEMA, HEADER_SCHEMA } from "./event-schema.ts";
 import type { HistoryEvent } from "./event.ts";
@@ -65,7 +66,7 @@ function parseLine<Value>(line: string, from: (json: unknown) => ParsedLine<Valu
   } catch (error) {
     return {
       kind: "refused",
-      problem: `not JSON: ${error instanceof Error ? error.message : String(error)}`,
+      problem: `not JSON: ${messageOf(error)}`,
     };
   }
 }

@@ -1,5 +1,5 @@
 /** From a scenario, a variant and the command line to the plan that decides a run. */
-import { UnfitSettingsError, UsageError } from "../errors.ts";
+import { messageOf, UnfitSettingsError, UsageError } from "../errors.ts";
 import { systemField } from "../system-name.ts";
 import { DEFAULT_SETTINGS, type LabSettings, majorityOf, nodeNames } from "./lab-settings.ts";
 import type { RunPlan, Timeline } from "./run-plan.ts";
@@ -102,7 +102,7 @@ function callTimeline(scenario: string, buildTimeline: Scenario["story"], settin
     return buildTimeline(settings);
   } catch (cause) {
     if (cause instanceof UsageError) throw cause;
-    const reason = cause instanceof Error ? cause.message : String(cause);
+    const reason = messageOf(cause);
     throw new UsageError(`Scenario ${scenario}: its timeline failed: ${reason}`, { cause });
   }
 }

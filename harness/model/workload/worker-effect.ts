@@ -178,3 +178,6 @@ export function* release(): WorkerProcedure<ResumptionOf<"released">> {
 function wrongAnswer(asked: WorkerEffect["kind"], answer: WorkerResumption): Error {
   return new Error(`A driver answered "${asked}" with "${answer.kind}".`);
 }
+
+/** Resumes a worker or a coordinator procedure after an effect that has no result. */
+export const DONE = { kind: "done" } as const;

@@ -3,6 +3,7 @@ import { groupBy } from "../../model/group-by.ts";
 import { listText } from "../../model/list-text.ts";
 import { countText } from "../../model/number-text.ts";
 import { durationText } from "../../model/time-text.ts";
+import { DAY_MS } from "../../model/time-units.ts";
 import { type Block, textBlock } from "../../report/blocks.ts";
 import { judgedCase } from "../../report/ci/run-cases.ts";
 import type { TestCase } from "../../report/ci/test-case.ts";
@@ -53,7 +54,6 @@ const LEGEND =
   "Refused is the share of acquire attempts that found the lock taken. Median and Longest are hold times. The last column compares each release or renewal with the expiry.";
 const ROWS_MAX = 30;
 const FINDINGS_MAX = 20;
-const DAY_MS = 86_400_000;
 const STATUSES = { matched: "held", violated: "broken", inconclusive: "unknown" } as const;
 const LEVEL_WORDS = { harm: "Failed", undecided: "Undecided", bug: "Bug", warning: "Warning" } as const;
 const LIMITS =

@@ -15,7 +15,7 @@ import { type ChaosOutcome, type ChaosRequest, runChaos } from "./chaos-run.ts";
 import { attempt, makeFolder } from "../../report/results/run-files.ts";
 import { connectToEngine } from "../../execution/infra/docker/engine.ts";
 import { findImage } from "../../execution/infra/docker/images.ts";
-import { InfrastructureError, InterruptedError, UsageError } from "../../model/errors.ts";
+import { InfrastructureError, InterruptedError, messageOf, UsageError } from "../../model/errors.ts";
 import { repeatNotes, withAttempts } from "../../runner/attempts.ts";
 import { shellWord } from "../../runner/replay-command.ts";
 import { runFolder, type RunResult } from "../../verdict/run-result.ts";
@@ -166,7 +166,7 @@ async function outcomeOf(request: ChaosRequest): Promise<ChaosOutcome | undefine
   } catch (cause) {
     if (cause instanceof InterruptedError) return undefined;
     if (cause instanceof UsageError) throw cause;
-    const reason = cause instanceof Error ? cause.message : String(cause);
+    const reason = messageOf(cause);
     return {
       outcome: "infrastructure",
       reason,

@@ -53,7 +53,7 @@ import { WARNING } from "../../model/warning.ts";
 import { median } from "../../model/quantile.ts";
 import type { Backend } from "../../execution/backends/backend.ts";
 import { LiveCluster } from "../../execution/backends/real/live/live-cluster.ts";
-import type { Evaluation } from "../../verdict/check-run.ts";
+import type { RunEvaluation } from "../../verdict/check-run.ts";
 import { unknown, VALID, type Verdict, verdictFromEvidence } from "../../verdict/checker.ts";
 import { Closers } from "../../execution/infra/async.ts";
 import type { MeasuredStalls } from "../../execution/infra/stalls/stall-watch.ts";
@@ -106,7 +106,7 @@ export type ChaosOutcome = Pick<
   RunResult,
   "outcome" | "reason" | "checkers" | "header" | "events" | "plan" | "summary" | "durationMs" | "notes"
 > &
-  Pick<Evaluation, "stallDoubt">;
+  Pick<RunEvaluation, "stallDoubt">;
 
 /** Further rounds of faults are skipped after this many key events, to bound memory. */
 const KEY_EVENTS_MAX = 500_000;
@@ -400,7 +400,7 @@ class ChaosRun {
   async #keepCalm(): Promise<void> {
     if (!this.#instances.hasLines()) return;
     const { settings, say } = this.#request;
-    const judge = async (calmFromMs: number): Promise<Evaluation> =>
+    const judge = async (calmFromMs: number): Promise<RunEvaluation> =>
       evaluateChaos({ ...(await this.#recordSoFar()), calmFromMs });
     const isFull = (): boolean => this.#commands.keyEvents.length > 2 * KEY_EVENTS_MAX;
     this.#calmFromMs = await keepCalm({ ...this.#aimParts, settings, say, judge, isFull });

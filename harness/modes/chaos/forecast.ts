@@ -10,7 +10,7 @@ import type { ChaosFault, ChaosSettings } from "./options.ts";
 import type { Pace } from "./faults/pace.ts";
 
 /** A fault of the first round, all later rounds, the long outage, or the wait for every instance to lock again. */
-export type Step = ChaosFault | "repeats" | "outage" | "recovery";
+export type ForecastStep = ChaosFault | "repeats" | "outage" | "recovery";
 
 /** What the nemesis knows now. */
 export interface Outlook {
@@ -36,10 +36,10 @@ const SLOW_MS = 10_000;
 
 export class Forecast {
   readonly #parts: ForecastParts;
-  readonly #pending: Set<Step>;
+  readonly #pending: Set<ForecastStep>;
   /** How much longer than its estimate each finished fault took. */
   readonly #overrunsMs: number[] = [];
-  #current: { readonly step: Step; readonly fromMs: number } | undefined;
+  #current: { readonly step: ForecastStep; readonly fromMs: number } | undefined;
 
   constructor(parts: ForecastParts) {
     const { faults } = parts.settings;
@@ -62,7 +62,7 @@ export class Forecast {
   }
 
   /** Ends the current step, and begins this one. */
-  begin(step: Step): void {
+  begin(step: ForecastStep): void {
     const nowMs = this.#parts.nowMs();
     const ended = this.#current;
     if (ended !== undefined && isFault(ended.step))
@@ -89,7 +89,7 @@ export class Forecast {
     const { outlook, nowMs } = this.#parts;
     const sum = (all: readonly number[]): number => all.reduce((total, ms) => total + ms, 0);
     const overrunMs = Math.max(0, sum(this.#overrunsMs) / Math.max(1, this.#overrunsMs.length));
-    const restOf = (step: Step): number => {
+    const restOf = (step: ForecastStep): number => {
       if (this.#pending.has(step)) return this.#lengthMs(step) + (isFault(step) ? overrunMs : 0);
       return this.#current?.step === step
         ? Math.max(0, this.#current.fromMs + this.#lengthMs(step) - nowMs())
@@ -109,7 +109,7 @@ export class Forecast {
     return settings.faultDuration === undefined ? pace.firstLengthMs("partition", ttlMs) - ttlMs : 0;
   }
 
-  #lengthMs(step: Step): number {
+  #lengthMs(step: ForecastStep): number {
     const { settings, pace, outlook } = this.#parts;
     if (step === "repeats") return 0;
     if (step === "recovery") return settings.instances * pace.ms;
@@ -130,5 +130,5 @@ export class Forecast {
   }
 }
 
-const isFault = (step: Step): step is ChaosFault =>
+const isFault = (step: ForecastStep): step is ChaosFault =>
   step !== "repeats" && step !== "outage" && step !== "recovery";

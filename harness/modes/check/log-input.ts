@@ -5,7 +5,7 @@ import { pipeline } from "node:stream/promises";
 import { getHeapStatistics, setFlagsFromString } from "node:v8";
 import { createGunzip } from "node:zlib";
 import { z } from "zod";
-import { reasonOf } from "../../report/results/file-errors.ts";
+import { writeErrorText } from "../../report/results/file-errors.ts";
 import { UsageError } from "../../model/errors.ts";
 import type { Capture } from "../capture/replay/capture.ts";
 import { LogFile } from "../logs/reading/log-file.ts";
@@ -104,7 +104,7 @@ export async function readInputs(
     } catch (cause) {
       if (cause instanceof UsageError) throw cause;
       const isCut = cause instanceof Error && "code" in cause && String(cause.code).startsWith("Z_");
-      if (!isCut) throw new UsageError(`${file} cannot be read: ${reasonOf(cause)}.`, { cause });
+      if (!isCut) throw new UsageError(`${file} cannot be read: ${writeErrorText(cause)}.`, { cause });
       sink.isCut = true;
     }
     if (sink.end() === "log") logs.push(log);

@@ -49,7 +49,7 @@ type Deployment = Omit<Candidate, "name" | "title" | "summary" | "operations">;
 const ANY_LEASE: readonly FaultName[] = ["holder-paused"];
 /** Redis times its keys by the wall clock, and PostgreSQL its idle sessions. */
 const WALL_CLOCK_LEASE: readonly FaultName[] = ["clock-jump", ...ANY_LEASE];
-const QUICK_RESTARTS: readonly FaultName[] = ["empty-restart", "power-loss", "majority-lost"];
+export const QUICK_RESTARTS: readonly FaultName[] = ["empty-restart", "power-loss", "majority-lost"];
 const LOST_PRIMARY: readonly FaultName[] = [
   "server-killed",
   "two-servers-lost",

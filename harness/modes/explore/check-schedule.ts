@@ -22,7 +22,7 @@ import type { Severity } from "../../model/severity.ts";
 import { failingCauses, fromEvidence, type Finding } from "../../verdict/findings.ts";
 import { evidenceKinds } from "../../verdict/violations.ts";
 import type { CheckerResult } from "../../verdict/run-result.ts";
-import { checkRun, decisiveViolation, type Evaluation, type Failure } from "../../verdict/check-run.ts";
+import { checkRun, decisiveViolation, type RunEvaluation, type Failure } from "../../verdict/check-run.ts";
 
 export interface CheckedSchedule {
   /** The schedule that ran, with the rivals that were sent. */
@@ -33,7 +33,7 @@ export interface CheckedSchedule {
   readonly causes: readonly Finding[];
   /** Whether the run tested nothing: it had no contention, or a stall spoiled it. */
   readonly isVacuous: boolean;
-  readonly evaluation: Evaluation;
+  readonly evaluation: RunEvaluation;
   /** The kinds of evidence that `failOn` allowed. */
   readonly allowed?: readonly string[];
   /** The faults that were applied. */
@@ -77,7 +77,7 @@ export function findIn(history: History, plan: RunPlan, failOn: Severity | undef
   return findingsOf(searchStandard(failOn)({ history, plan }), history, plan);
 }
 
-function findingsOf(evaluation: Evaluation, history: History, plan: RunPlan): Findings {
+function findingsOf(evaluation: RunEvaluation, history: History, plan: RunPlan): Findings {
   const { checkers, stallDoubt, failOn, setAside = [] } = evaluation;
   const isVacuous = stallDoubt !== undefined || lacksCoverage(evaluation);
   const violation = decisiveViolation(checkers);
@@ -86,9 +86,10 @@ function findingsOf(evaluation: Evaluation, history: History, plan: RunPlan): Fi
     if (isTestOf("lost-key", plan)) return { finding: undefined, causes: [], isVacuous, evaluation };
     const allowed = failOn === undefined ? [] : evidenceKinds({ checkers });
     const decided = checkers.filter(({ checker }) => setAside.every((one) => one.checker !== checker));
-    const [doubt] = [...leadsOf(history), ...undecided(decided, history)];
-    if (doubt === undefined) return { finding: undefined, causes: [], isVacuous, allowed, evaluation };
-    const { checker = "danger", code, sentence, fromMs, toMs, seqs, fix }: Doubt = doubt;
+    const [firstUndecided] = [...leadsOf(history), ...undecided(decided, history)];
+    if (firstUndecided === undefined)
+      return { finding: undefined, causes: [], isVacuous, allowed, evaluation };
+    const { checker = "danger", code, sentence, fromMs, toMs, seqs, fix }: UndecidedFinding = firstUndecided;
     const evidence = { code, sentence, fromMs, toMs, seqs };
     const causes = [{ ...fromEvidence(evidence, { history, plan }), fix }];
     return { finding: { kind: "unchecked", checker, evidence }, causes, isVacuous, allowed, evaluation };
@@ -110,12 +111,16 @@ function withTtls(cause: Finding, history: History): Finding {
 }
 
 /** A lead, or a checker that gave no verdict. */
-type Doubt = Evidence & { readonly code: string; readonly fix: string; readonly checker?: CheckerId };
+type UndecidedFinding = Evidence & {
+  readonly code: string;
+  readonly fix: string;
+  readonly checker?: CheckerId;
+};
 
 const NO_VERDICT_FIX = "Give the wrapper a validUntilMs function, which tells the lab when a lease ends";
 
 /** Any other unknown verdict is no finding, because other schedules can supply the evidence. */
-function undecided(results: readonly CheckerResult[], history: History): readonly Doubt[] {
+function undecided(results: readonly CheckerResult[], history: History): readonly UndecidedFinding[] {
   return results.flatMap(({ checker, verdict }) => {
     if (verdict.kind !== "unknown") return [];
     const { isCrash = false } = verdict;

@@ -43,6 +43,7 @@ export const RANDOM_ON_SERVERS = 10;
 export const WHOLE_STACK_SCHEDULES = 1_000;
 
 export const FAULTS_MAX_DEFAULT = 6;
+export const FAULTS_MAX_LIMIT = 20;
 
 /** The default bounds take about a minute on two cores. The time limit allows for slower machines. */
 export const EXHAUSTIVE_DEFAULTS = { faults: 1, messages: 2, seconds: 300 } as const;

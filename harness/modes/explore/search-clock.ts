@@ -1,6 +1,6 @@
 /** The time limit of a search. */
+import { SECOND_MS } from "../../model/time-units.ts";
 
-const MS_PER_SECOND = 1000;
 /** A finding that is not shrunk at all is hard to read, so shrinking may take this long after the search has stopped. */
 const SHRINKING_GRACE_MS = 5_000;
 
@@ -11,7 +11,7 @@ export class SearchClock {
 
   constructor(seconds: number | undefined, nowMs: () => number) {
     this.#nowMs = nowMs;
-    this.#endMs = nowMs() + (seconds ?? Infinity) * MS_PER_SECOND;
+    this.#endMs = nowMs() + (seconds ?? Infinity) * SECOND_MS;
   }
 
   /** Runs the search with a signal that aborts at the limit or on Ctrl-C. `isCut`: the limit was reached first. */

@@ -23,7 +23,7 @@ import { filesText, type Log } from "./history/read-log.ts";
 import type { Severity } from "../../model/severity.ts";
 import { unexpectedViolations } from "../../verdict/violations.ts";
 import type { CheckerResult, RunResult } from "../../verdict/run-result.ts";
-import { checkRun, type Evaluation, type RunToCheck } from "../../verdict/check-run.ts";
+import { checkRun, type RunEvaluation, type RunToCheck } from "../../verdict/check-run.ts";
 import { labCommand } from "../../runner/replay-command.ts";
 
 export interface LogCheck {
@@ -107,7 +107,7 @@ function commandOf(files: readonly string[], { only = [], failOn }: LogCheck): s
 }
 
 /** A log without contention usually names its hosts in a field that was not recognised. */
-function reasonOf({ outcome, reason }: Evaluation, notes: readonly LogNote[]): string {
+function reasonOf({ outcome, reason }: RunEvaluation, notes: readonly LogNote[]): string {
   const isUnexplained = outcome === "inconclusive" && !notes.some(({ isGap }) => isGap);
   return (isUnexplained ? notes.find(({ code }) => code === "one-holder")?.text : undefined) ?? reason;
 }
@@ -141,7 +141,7 @@ function checkPartial(
   run: RunToCheck,
   only: readonly CheckerId[],
   clockDoubt: string | undefined,
-): Evaluation {
+): RunEvaluation {
   const verdicts = checkRun(run).checkers.map(({ checker, verdict }) => {
     if (clockDoubt !== undefined && verdict.kind === "invalid")
       return [checker, unknown(clockDoubt)] as const;

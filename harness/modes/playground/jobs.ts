@@ -6,7 +6,7 @@
  * turns it into a plan. A job simulates and judges the plan, and the page draws the two holders on its timeline.
  */
 import { simulate } from "../../execution/simulation/engine/simulated-run.ts";
-import { UsageError } from "../../model/errors.ts";
+import { messageOf, UsageError } from "../../model/errors.ts";
 import { historyDigest } from "../../model/history/digest.ts";
 import { formatHistory } from "../../model/history/jsonl.ts";
 import { LogFile } from "../logs/reading/log-file.ts";
@@ -38,7 +38,7 @@ export async function runJob(job: Job): Promise<JobResult> {
   try {
     return "files" in job ? await checkFiles(job.files) : runExperiment(job);
   } catch (cause) {
-    return { error: cause instanceof Error ? cause.message : String(cause) };
+    return { error: messageOf(cause) };
   }
 }
 

@@ -3,8 +3,9 @@ import { once } from "node:events";
 import { writeFileSync } from "node:fs";
 import { createServer, type RequestListener, type Server } from "node:http";
 import { join } from "node:path";
+import { LOCALHOST } from "../../model/network.ts";
 import { isReplaceable, webAsset } from "../../report/results/html-report.ts";
-import { reasonOf } from "../../report/results/file-errors.ts";
+import { writeErrorText } from "../../report/results/file-errors.ts";
 import { attempt, makeFolder } from "../../report/results/run-files.ts";
 import { InfrastructureError, UsageError } from "../../model/errors.ts";
 import { htmlDocument } from "../../report/html/document.ts";
@@ -15,7 +16,6 @@ export interface PlaygroundOptions {
   readonly port?: number;
 }
 
-const HOST = "127.0.0.1";
 const DEFAULT_PORTS = Array.from({ length: 20 }, (_, index) => 8379 + index);
 
 export async function servePlayground(
@@ -40,7 +40,7 @@ export async function servePlayground(
   const server = createServer(servePage(page));
   const bound = await listen(server, port === undefined ? DEFAULT_PORTS : [port]);
   const stopListening = context.onInterrupt(() => server.close().closeAllConnections());
-  context.out.write(`Playground: http://${HOST}:${bound}/\nPress Ctrl-C to stop.\n`);
+  context.out.write(`Playground: http://${LOCALHOST}:${bound}/\nPress Ctrl-C to stop.\n`);
   await once(server, "close");
   stopListening();
 }
@@ -75,10 +75,10 @@ async function listen(server: Server, ports: readonly number[]): Promise<number>
   let failure = "";
   for (const port of ports) {
     try {
-      await once(server.listen(port, HOST), "listening");
+      await once(server.listen(port, LOCALHOST), "listening");
       return port;
     } catch (cause) {
-      failure = `${HOST}:${port}: ${reasonOf(cause).replace("EADDRINUSE", "the port is in use")}`;
+      failure = `${LOCALHOST}:${port}: ${writeErrorText(cause).replace("EADDRINUSE", "the port is in use")}`;
     }
   }
   throw new InfrastructureError(`The playground cannot listen on ${failure}. Choose another with --port.`);

@@ -12,7 +12,7 @@ const REASONS: Readonly<Record<string, string>> = {
 };
 
 /** Describes a write error. */
-export function reasonOf(cause: unknown): string {
+export function writeErrorText(cause: unknown): string {
   if (!(cause instanceof Error)) return String(cause);
   const code = "code" in cause ? String(cause.code) : "";
   return REASONS[code] ?? (code === "" ? cause.message : code);

@@ -3,6 +3,7 @@
  * exit code and prints it.
  */
 import { appendFileSync, statSync } from "node:fs";
+import { messageOf } from "../../model/errors.ts";
 import type { Block } from "../blocks.ts";
 import { cutMarkdown, githubAnnotations } from "../ci/github.ts";
 import { junitXml } from "../ci/junit.ts";
@@ -124,8 +125,6 @@ function reportToGithub(verdict: CiReport & Conclusion, { env, err }: Terminal, 
     // Without a blank line, this summary would continue the last paragraph of an earlier command.
     appendFileSync(file, cutMarkdown(before === 0 ? summary : `\n${summary}`, SUMMARY_BYTES_MAX - before));
   } catch (cause) {
-    err.write(
-      `redlock-lab: the step summary cannot be written: ${cause instanceof Error ? cause.message : String(cause)}\n`,
-    );
+    err.write(`redlock-lab: the step summary cannot be written: ${messageOf(cause)}\n`);
   }
 }

@@ -10,7 +10,7 @@ import {
   statSync,
 } from "node:fs";
 import { join, resolve } from "node:path";
-import { reasonOf } from "./file-errors.ts";
+import { writeErrorText } from "./file-errors.ts";
 import { UsageError } from "../../model/errors.ts";
 import { RUN_FILES } from "../../verdict/run-result.ts";
 
@@ -49,7 +49,7 @@ export function reading<Result>(path: string, read: () => Result): Result {
     return read();
   } catch (cause) {
     if (cause instanceof UsageError) throw cause;
-    throw new UsageError(`${path} cannot be read: ${reasonOf(cause)}.`, { cause });
+    throw new UsageError(`${path} cannot be read: ${writeErrorText(cause)}.`, { cause });
   }
 }
 

@@ -5,7 +5,7 @@ import { UsageError } from "../../model/errors.ts";
 import { formatHistory } from "../../model/history/jsonl.ts";
 import { runJson } from "./json.ts";
 import { attemptFile, type EarlierAttempt, RUN_FILES, type RunResult } from "../../verdict/run-result.ts";
-import { reasonOf } from "./file-errors.ts";
+import { writeErrorText } from "./file-errors.ts";
 
 // The files of one run: its result, its history and its schedule, in a folder of their own.
 
@@ -61,6 +61,6 @@ export function attempt<Result>(path: string, write: () => Result): Result {
   try {
     return write();
   } catch (cause) {
-    throw new UsageError(`${path} cannot be written: ${reasonOf(cause)}.`, { cause });
+    throw new UsageError(`${path} cannot be written: ${writeErrorText(cause)}.`, { cause });
   }
 }

@@ -26,7 +26,7 @@ export interface Note extends Mark {
   readonly lasts?: { readonly untilMs: number; readonly healed: boolean };
 }
 
-export interface Lane {
+export interface CanvasLane {
   readonly label: string;
   /** Drawn in this order. */
   readonly bars?: readonly Bar[];
@@ -58,7 +58,7 @@ interface NoteRow {
 const NOTE_ROWS_MAX = 8;
 
 /** The rows of a lane, at least one. */
-export function drawLane(lane: Lane, canvas: Canvas): readonly Row[] {
+export function drawLane(lane: CanvasLane, canvas: Canvas): readonly Row[] {
   const row = emptyRow(canvas);
   for (const bar of lane.bars ?? []) drawBar(row, bar, canvas);
   for (const mark of lane.marks ?? []) drawMark(row, mark, canvas);

@@ -8,11 +8,11 @@ import { type Violation, staleWriteSeqs } from "../../verdict/violations.ts";
 import type { RunResult } from "../../verdict/run-result.ts";
 import type { SpanMs } from "../../evidence/moment.ts";
 import type { RunSpans } from "./run-spans.ts";
-import type { Bar, Lane, Mark, Note } from "./timeline-canvas.ts";
+import type { Bar, CanvasLane, Mark, Note } from "./timeline-canvas.ts";
 import { addNodes, addWorkers, type Item, type ItemKind } from "./timeline-items.ts";
 
 /** Two rows per worker: its lease, if known, and its critical section. A log may hold far more than the window. */
-export function workerLanes(all: RunSpans, { fromMs, toMs }: SpanMs): readonly Lane[] {
+export function workerLanes(all: RunSpans, { fromMs, toMs }: SpanMs): readonly CanvasLane[] {
   const { workers } = all.history.header;
   const holds = all.holds.filter(
     ({ granted, believedUntil, actual }) =>
@@ -72,7 +72,7 @@ function deathMarks(worker: WorkerId, { deaths }: RunSpans): readonly Mark[] {
 }
 
 /** One row per node: keys, outages and clock jumps. */
-export function nodeLanes(spans: RunSpans): readonly Lane[] {
+export function nodeLanes(spans: RunSpans): readonly CanvasLane[] {
   const { header } = spans.history;
   const { nodes } = header;
   // Without owners, successive keys would merge into one line.
@@ -97,7 +97,7 @@ function clockMarks(node: NodeName, { history }: RunSpans): readonly Mark[] {
 /** Enough to see where; all of them are in the result. */
 const CONFLICTS_MAX = 50;
 
-export function faultLane({ plan }: Pick<RunResult, "plan">, spans: RunSpans): Lane {
+export function faultLane({ plan }: Pick<RunResult, "plan">, spans: RunSpans): CanvasLane {
   const notes = spans.history.events.flatMap((event) => {
     if (event.kind !== "fault-applied") return [];
     const planned = plan?.faults.find(({ id }) => id === event.fault);
@@ -126,7 +126,7 @@ function faultNote(
 export function resourceLanes(
   { checkers }: Pick<RunResult, "checkers">,
   { history }: RunSpans,
-): readonly Lane[] {
+): readonly CanvasLane[] {
   const writes = history.events.filter((event) => event.kind === "write-judged");
   const stale = staleWriteSeqs({ checkers, events: history.events });
   return [...new Set(writes.map(({ resource }) => resource))].map((resource) => ({
@@ -147,8 +147,8 @@ export function resourceLanes(
 const CONFLICT_LABELS = { declared: "two leases", actual: "two working", danger: "quorum free" } as const;
 
 /** One lane for each violation that spans an interval. */
-export function conflictLanes(findings: readonly Violation[]): readonly Lane[] {
-  return findings.flatMap(({ checker, evidence }): readonly Lane[] => {
+export function conflictLanes(findings: readonly Violation[]): readonly CanvasLane[] {
+  return findings.flatMap(({ checker, evidence }): readonly CanvasLane[] => {
     if (checker !== "declared" && checker !== "actual" && checker !== "danger") return [];
     const bars = evidence
       .slice(0, CONFLICTS_MAX)

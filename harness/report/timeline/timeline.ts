@@ -11,7 +11,7 @@ import {
   type Canvas,
   columnAt,
   drawLane,
-  type Lane,
+  type CanvasLane,
   legendLines,
   plainGlyphs,
   rowText,
@@ -63,7 +63,7 @@ export function timelineText(run: RunResult, options: TimelineOptions = {}): str
 }
 
 function laneLines(
-  lane: Lane,
+  lane: CanvasLane,
   canvas: Canvas,
   { palette, indent, width }: { readonly palette: Palette; readonly indent: number; readonly width: number },
 ): readonly string[] {

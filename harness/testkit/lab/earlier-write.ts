@@ -7,12 +7,12 @@ import type { Backend } from "../../execution/backends/backend.ts";
 import type { Trigger } from "../../model/faults/trigger.ts";
 import { planWorker } from "../../model/plan/builders.ts";
 import type { RunPlan } from "../../model/plan/run-plan.ts";
+import { SECOND_MS } from "../../model/time-units.ts";
 
 const NEIGHBOUR = "neighbour";
 /** Enough for the neighbour to acquire and release. */
 const AHEAD_MS = { simulated: 20, real: 50 } as const;
 const WORK_MS = 6;
-const SECOND_MS = 1_000;
 
 /** Returns the plan unchanged if no power loss depends on the time of a sync. */
 export function withEarlierWrite(

@@ -186,10 +186,10 @@ export class TestLab implements Lab {
 
   async #run(
     requested: RunPlan,
-    { needsDose, backend }: { readonly needsDose: boolean; readonly backend: Backend },
+    { needsTimelyFaults, backend }: { readonly needsTimelyFaults: boolean; readonly backend: Backend },
   ): Promise<RunResult> {
     const { title } = this.#parts;
-    const experiment = judging(requested, { standard, backend, needsDose });
+    const experiment = judging(requested, { standard, backend, needsTimelyFaults });
     const { plan, history, evaluation, earlier } = await this.#conduct(experiment, backend);
     const labels = { title, summary: "Defined by the test.", replay: "", digest: undefined };
     const result = resultFromHistory({ plan, history, evaluation, ...labels });

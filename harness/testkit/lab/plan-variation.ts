@@ -1,10 +1,10 @@
-/** Turns a variation of the workload (more-workloads.ts) into a plan, with the timing that its backend needs. */
+/** Turns a variation of the workload (workload-variations.ts) into a plan, with the timing that its backend needs. */
 import type { RunPlan } from "../../model/plan/run-plan.ts";
 import { RETRY, type WorkerPlan } from "../../model/workload/worker-plan.ts";
 import { withEarlierWrite } from "./earlier-write.ts";
 import { inForceBefore } from "./fault-times.ts";
 import { faultsOn, hasOwnHold, linkDelayMs, oneWayMs, setsStart, withLongHolds } from "./long-holds.ts";
-import { freeWorkers, isNamed, type Variation } from "./more-workloads.ts";
+import { freeWorkers, isNamed, type Variation } from "./workload-variations.ts";
 import { workloadsOf } from "./plan-lab.ts";
 import { splitTimes, withSplitVote } from "./split-vote.ts";
 import { nearMsOf, type Workloads } from "./workloads.ts";

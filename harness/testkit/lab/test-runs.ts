@@ -6,7 +6,7 @@ import { isRedis } from "../../model/system-name.ts";
 import { durationText } from "../../model/time-text.ts";
 import { bringsFaultsCloser } from "./fault-times.ts";
 import { hasOwnHold, setsHold } from "./long-holds.ts";
-import { variationsOf } from "./more-workloads.ts";
+import { variationsOf } from "./workload-variations.ts";
 import { workloadsOf } from "./plan-lab.ts";
 import { planVariation } from "./plan-variation.ts";
 import { type AddedRun, addedRun, confirmOnServers, type Found, searchWorkloads } from "./workload-search.ts";
@@ -67,7 +67,7 @@ export async function runOnServers(parts: Workloads, simulate: () => Promise<Sim
   const long =
     isSmokeTest && place.lease.whyUntested === undefined && (await longRuns(place).catch(ifUnsimulated));
   const usual: Runs = long
-    ? [await parts.run(plan, { needsDose: false }), ...long]
+    ? [await parts.run(plan, { needsTimelyFaults: false }), ...long]
     : await runWorkloads(parts);
   const { added = [], notes = [UNSIMULATED] } = (await withSearch(usual, place).catch(ifUnsimulated)) ?? {};
   if (!long)

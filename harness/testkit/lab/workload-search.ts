@@ -1,5 +1,5 @@
 /**
- * Runs the workloads of more-workloads.ts. Such an *added run* counts only for the checkers that it violates, because most
+ * Runs the workloads of workload-variations.ts. Such an *added run* counts only for the checkers that it violates, because most
  * of them miss their fault, and would make a safe test inconclusive.
  *
  * The search is always simulated. A test on real servers then runs only the workload that it found.
@@ -15,7 +15,7 @@ import type { RunResult } from "../../verdict/run-result.ts";
 import { violationsOf } from "../../verdict/violations.ts";
 import { bringsFaultsCloser } from "./fault-times.ts";
 import { setsHold, setsStart } from "./long-holds.ts";
-import type { Variation } from "./more-workloads.ts";
+import type { Variation } from "./workload-variations.ts";
 import { planVariation } from "./plan-variation.ts";
 import { passesScreening, screeningPlan } from "./screening.ts";
 import { splitVoteText } from "./split-vote.ts";
@@ -49,7 +49,7 @@ const violatedIn = (run: RunResult): readonly CheckerId[] =>
     .map(({ checker }) => checker);
 
 export async function addedRun(plan: RunPlan, parts: Workloads): Promise<AddedRun> {
-  const run = await parts.run(plan, { needsDose: false });
+  const run = await parts.run(plan, { needsTimelyFaults: false });
   const vote = splitVoteText(run);
   // The test's own job may be meant to run under renewals. It ignores a loss, so it would overlap under any correct lock.
   const excused = setsHold(parts.lease.options) && !breaksExclusion(run) ? ["actual", "stale"] : [];
@@ -94,7 +94,7 @@ async function tried(variation: Variation, parts: Workloads): Promise<AddedRun> 
     isForeignLock(plan.strategy) &&
     !setsStart(parts.lease.options)
   ) {
-    const run = await parts.run(screeningPlan(plan, first), { needsDose: false });
+    const run = await parts.run(screeningPlan(plan, first), { needsTimelyFaults: false });
     if (passesScreening(run)) return { run, checkers: [] };
   }
   return await addedRun(plan, parts);

@@ -1,5 +1,5 @@
 /**
- * Chooses the *usual runs* of a test, which must all pass. more-workloads.ts adds others, which count only if they fail.
+ * Chooses the *usual runs* of a test, which must all pass. workload-variations.ts adds others, which count only if they fail.
  *
  * - The *short run* has the test's own workload, or else holds of 100 ms. It has the most hand-overs.
  * - In a *long run*, each holder keeps its lease to the end (long-holds.ts).
@@ -33,7 +33,7 @@ export interface Workloads {
   readonly lease: OwnLease;
   readonly backend: Pick<Backend, "isDeterministic" | "whyNot">;
   /** Judges a plan. Calls may overlap. */
-  readonly run: (plan: RunPlan, kind: { readonly needsDose: boolean }) => Promise<RunResult>;
+  readonly run: (plan: RunPlan, kind: { readonly needsTimelyFaults: boolean }) => Promise<RunResult>;
 }
 
 /** How much earlier than a fault its holder asks, beyond the time that a probe has measured. */
@@ -48,7 +48,7 @@ export async function runWorkloads(parts: Workloads): Promise<Runs> {
   // The long run decides how long the test takes, so its servers start first.
   const long = isEnough ? Promise.resolve([]) : longRuns(parts);
   // A late fault may well miss a short hold. That does not matter if it meets a long one.
-  const short = parts.run(plan, { needsDose: setsHold(lease.options) });
+  const short = parts.run(plan, { needsTimelyFaults: setsHold(lease.options) });
   // If one run fails, the other must still stop its servers before the test goes on.
   await Promise.allSettled([short, long]);
   const typo = unlockedKey(plan);
@@ -84,9 +84,9 @@ export async function longRuns(parts: Workloads): Promise<readonly RunResult[]> 
   for (const atMs of fixedMs.sort((left, right) => left - right)) {
     // Real runs are slow. The simulator tells whether a later fault violates another checker (workload-search.ts).
     if (!parts.backend.isDeterministic && runs.some(breaksExclusion)) break;
-    if (first === undefined) runs.push(...(await runsMeeting(atMs, parts)));
+    if (first === undefined) runs.push(...(await runsHoldingAt(atMs, parts)));
     else if (!isOwnStart || isInUse(first, atMs, lease.options))
-      runs.push(...(await runsMeetingAfter(first, atMs, parts)));
+      runs.push(...(await runsHoldingAfter(first, atMs, parts)));
   }
   return runs;
 }
@@ -114,7 +114,7 @@ function isInUse({ header, events }: RunResult, atMs: number, options: LabOption
 }
 
 function runLong({ plan, lease, backend, run }: Workloads, start: Start): Promise<RunResult> {
-  return run(withEarlierWrite(withLongHolds(plan, lease, start), backend), { needsDose: true });
+  return run(withEarlierWrite(withLongHolds(plan, lease, start), backend), { needsTimelyFaults: true });
 }
 
 export const nearMsOf = ({ lease, backend }: Workloads): number =>
@@ -125,7 +125,7 @@ export const nearMsOf = ({ lease, backend }: Workloads): number =>
  * All faults of the plan have fixed times.
  * @param ownFromMs the first start, if the test sets the starts.
  */
-async function runsMeeting(atMs: number, parts: Workloads, ownFromMs = 0): Promise<RunResult[]> {
+async function runsHoldingAt(atMs: number, parts: Workloads, ownFromMs = 0): Promise<RunResult[]> {
   const { faults } = parts.plan;
   const nearMs = nearMsOf(parts);
   const slowMs = 2 * nearMs + linkDelayMs(faults);
@@ -161,7 +161,7 @@ function mayBlock(faults: RunPlan["faults"], fromMs: number, toMs: number): bool
  * Then each fault keeps the time that it had in the first run, and the workers are free to start just before `atMs`.
  * @param first the long run without a delay.
  */
-async function runsMeetingAfter(first: RunResult, atMs: number, parts: Workloads): Promise<RunResult[]> {
+async function runsHoldingAfter(first: RunResult, atMs: number, parts: Workloads): Promise<RunResult[]> {
   const nearMs = nearMsOf(parts);
   const fromMs = Math.floor(atMs - (lastLeaseStartMs(first, atMs) ?? atMs) - nearMs);
   if (fromMs <= 0) return [];
@@ -169,7 +169,7 @@ async function runsMeetingAfter(first: RunResult, atMs: number, parts: Workloads
   if (breaksExclusion(run) || leaseAgeMs(run, atMs) <= 1.5 * nearMs) return [run];
   const plan = { ...parts.plan, faults: withTimesOf(first.events, parts.plan.faults) };
   const ownFromMs = Math.floor(first.events.find(({ kind }) => kind === "worker-started")?.atMs ?? 0);
-  return [run, ...(await runsMeeting(atMs, { ...parts, plan }, ownFromMs))];
+  return [run, ...(await runsHoldingAt(atMs, { ...parts, plan }, ownFromMs))];
 }
 
 const leaseAgeMs = (run: RunResult, atMs: number): number =>

@@ -11,6 +11,7 @@ import type { FaultSpelling } from "../../model/faults/fault-names.ts";
 import { listText } from "../../model/list-text.ts";
 import { type Allowance, allowanceOf, mayBeGuarded } from "../../model/plan/allowance.ts";
 import { type Measured, measuringForSearch } from "../../modes/explore/measured-lock.ts";
+import { FAULTS_MAX_DEFAULT, FAULTS_MAX_LIMIT } from "../../modes/explore/options.ts";
 import { draftOf, planFrom } from "../../modes/explore/schedules/generate-schedule.ts";
 import {
   generatedSchedule,
@@ -45,8 +46,6 @@ type Generation = Required<{
   readonly [Name in Exclude<keyof ScheduleOptions, "nodes" | "allow">]: NonNullable<ScheduleOptions[Name]>;
 }> & { readonly allow: readonly Allowance[]; readonly nodeCount?: number };
 
-const FAULTS_MAX_DEFAULT = 6;
-const FAULTS_MAX = 20;
 const SEEDS_MAX = 2 ** 31 - 1;
 
 /**
@@ -59,8 +58,8 @@ export function schedules(options: ScheduleOptions = {}): AnyArbitrary<RunPlan> 
   const { faultsMax = FAULTS_MAX_DEFAULT, strategy = "redlock", nodes } = options;
   const allow = (options.allow ?? []).map(allowanceOf);
   assertSimulated(strategy);
-  if (!Number.isInteger(faultsMax) || faultsMax < 0 || faultsMax > FAULTS_MAX) {
-    throw new UsageError(`faultsMax must be an integer from 0 to ${FAULTS_MAX}, not ${faultsMax}.`);
+  if (!Number.isInteger(faultsMax) || faultsMax < 0 || faultsMax > FAULTS_MAX_LIMIT) {
+    throw new UsageError(`faultsMax must be an integer from 0 to ${FAULTS_MAX_LIMIT}, not ${faultsMax}.`);
   }
   if (nodes !== undefined && !(Number.isInteger(nodes) && nodes >= 1 && nodes <= NODE_COUNT_MAX))
     throw new UsageError(`nodes must be an integer from 1 to ${NODE_COUNT_MAX}, not ${nodes}.`);

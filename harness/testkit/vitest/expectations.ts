@@ -48,7 +48,7 @@ export interface Limit extends Threshold {
   readonly detailIn?: (history: History) => readonly string[];
 }
 
-export interface Evaluation {
+export interface ExpectationResult {
   readonly isMet: boolean;
   /** The run, evaluated against the matcher's expectations. */
   readonly run: RunResult;
@@ -72,7 +72,7 @@ export function exclusionRunsOf(verdict: RunResult, asked: readonly string[]): r
   });
 }
 
-export function evaluate(requirement: Requirement, verdict: RunResult, isNot: boolean): Evaluation {
+export function evaluate(requirement: Requirement, verdict: RunResult, isNot: boolean): ExpectationResult {
   // A long hold makes its rivals wait, so a limit is measured with short holds.
   if (requirement.limit !== undefined) return evaluateRun(requirement, runsOf(verdict)[0], isNot);
   const required = isNot ? requirement.requiredIfNegated : requirement.required;
@@ -82,9 +82,9 @@ export function evaluate(requirement: Requirement, verdict: RunResult, isNot: bo
   return decisive(evaluations, Object.values(required).includes("invalid"));
 }
 
-export function evaluateBugs(verdict: RunResult, isNot: boolean): Evaluation {
+export function evaluateBugs(verdict: RunResult, isNot: boolean): ExpectationResult {
   const evaluations = withSharedCoverage(runsOf(verdict)).map((run) => evaluateBugsOfRun(run, isNot));
-  const added = addedRunsOf(verdict).flatMap(({ run, isUnconfirmed }): readonly Evaluation[] => {
+  const added = addedRunsOf(verdict).flatMap(({ run, isUnconfirmed }): readonly ExpectationResult[] => {
     const evaluation = evaluateBugsOfRun(run, isNot);
     if (decisiveViolation(evaluation.run.checkers) === undefined) return [];
     return [isUnconfirmed ? { isMet: false, run, reason: reasonOf(run) } : evaluation];
@@ -93,7 +93,7 @@ export function evaluateBugs(verdict: RunResult, isNot: boolean): Evaluation {
 }
 
 /** One run is enough to show a violation, but a guarantee must hold in every run. Of equal runs, the last is shown. */
-function decisive(evaluations: readonly Evaluation[], seeksViolation: boolean): Evaluation {
+function decisive(evaluations: readonly ExpectationResult[], seeksViolation: boolean): ExpectationResult {
   const deciding = evaluations.filter(({ isMet }) => isMet === seeksViolation);
   return (deciding.length > 0 ? deciding : evaluations).reduce((worst, next) =>
     isWorse(worst.run, next.run) ? worst : next,
@@ -101,7 +101,7 @@ function decisive(evaluations: readonly Evaluation[], seeksViolation: boolean): 
 }
 
 /** An inconclusive or aborted run meets neither a requirement nor its negation. */
-function evaluateRun(requirement: Requirement, run: RunResult, isNot: boolean): Evaluation {
+function evaluateRun(requirement: Requirement, run: RunResult, isNot: boolean): ExpectationResult {
   const history = run.header && { header: run.header, events: run.events };
   const abort = history && findAbort(history);
   if (abort !== undefined) return { isMet: false, run, reason: abort.sentence };
@@ -134,7 +134,7 @@ function evaluateRun(requirement: Requirement, run: RunResult, isNot: boolean): 
 }
 
 /** `judge` has held a generated schedule to the standard of `explore`. A lab's run is checked again, for bugs alone. */
-function evaluateBugsOfRun(given: RunResult, isNot: boolean): Evaluation {
+function evaluateBugsOfRun(given: RunResult, isNot: boolean): ExpectationResult {
   const { plan, header, events } = given;
   const isJudged = header === undefined || plan?.promises !== undefined;
   const vacuity = vacuityOf(given);
@@ -208,7 +208,7 @@ const LEASE_CHECKERS: readonly CheckerName[] = ["declared", "danger"];
  * @param goal completes "Expected the run", for example `to recover`.
  * @param replay the replay command, or the reason why the run was not saved.
  */
-export function failureText(goal: string, { run, reason }: Evaluation, replay: string): string {
+export function failureText(goal: string, { run, reason }: ExpectationResult, replay: string): string {
   const parts = [
     asSentence(`Expected the run ${goal}, but ${reason}`),
     splitVoteText(run) ?? "",

@@ -21,7 +21,7 @@ import { labCommand } from "../../runner/replay-command.ts";
 import {
   evaluate,
   evaluateBugs,
-  type Evaluation,
+  type ExpectationResult,
   exclusionRunsOf,
   type Requirement,
   failsOnReplay,
@@ -164,7 +164,7 @@ function outcomeOf(test: Assertion, received: unknown, requirement: Requirement)
   return outcomeFrom(test, requirement.goal, evaluate(requirement, runFrom(received), test.isNot === true));
 }
 
-function outcomeFrom(test: Assertion, what: string, evaluation: Evaluation): Outcome {
+function outcomeFrom(test: Assertion, what: string, evaluation: ExpectationResult): Outcome {
   const { isNot = false, testPath: file = "", currentTestName: name = "" } = test;
   const goal = `${isNot ? "not " : ""}to ${what}`;
   return {
@@ -194,7 +194,7 @@ const RESULTS = "redlock-lab-results";
  * @param name the folder; an earlier run of the same test is overwritten.
  * @returns the path of the report and any replay command, or the reason why the run was not saved.
  */
-function saveRun({ run, thresholds = [] }: Evaluation, name: string): string {
+function saveRun({ run, thresholds = [] }: ExpectationResult, name: string): string {
   const folder = `${RESULTS}/${name}`;
   const replay = labCommand("replay", folder, "--backend", run.backend);
   const { header, events } = run;

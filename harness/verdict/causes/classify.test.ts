@@ -24,11 +24,11 @@ const runs = await runLab({
 });
 const nameOf = ({ scenario, variant }: RunResult) => `${scenario} ${variant}`;
 const runOf = (name: string) => runs.find((run) => nameOf(run) === name)!;
-const evidenceOf = ({ checkers }: Pick<RunResult, "checkers">) =>
+const allEvidence = ({ checkers }: Pick<RunResult, "checkers">) =>
   checkers.flatMap(({ verdict }) => (verdict.kind === "invalid" ? verdict.evidence : []));
 const kindsOf = (run: Pick<RunResult, "checkers">) =>
-  Object.fromEntries(evidenceOf(run).map(({ code, severity }) => [code!, severity] as const));
-const hasBug = (run: RunResult) => evidenceOf(run).some(({ severity }) => severity === "bug");
+  Object.fromEntries(allEvidence(run).map(({ code, severity }) => [code!, severity] as const));
+const hasBug = (run: RunResult) => allEvidence(run).some(({ severity }) => severity === "bug");
 const isMutant = ({ plan }: RunResult) => plan!.strategy.startsWith("mutant:");
 
 test.each([
@@ -50,7 +50,7 @@ test("a correct client shows no bug, except a node list mismatch that no guard c
 });
 
 test("a mutant shows a bug, unless the fault exceeds what any client survives", () => {
-  const others = runs.filter((run) => isMutant(run) && !hasBug(run) && evidenceOf(run).length > 0);
+  const others = runs.filter((run) => isMutant(run) && !hasBug(run) && allEvidence(run).length > 0);
 
   expect(others.map(nameOf)).toEqual(["S04 running-clock", "S11 drift-zero"]);
 });

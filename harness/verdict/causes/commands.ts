@@ -13,7 +13,7 @@ import { keyText } from "./facts.ts";
 type Write = KeyEvent | EventOf<"key-changed">;
 
 /** One command of one sender, on all the nodes where it had the same effect. */
-export interface Command {
+export interface ObservedCommand {
   readonly sender: string;
   /** Such as `SET NX` or `DEL in a script`. */
   readonly name: string;
@@ -27,7 +27,7 @@ const COMMANDS_MAX = 6;
  * The commands behind these events, in order of time. If there are too many, the cited commands are kept first, and
  * then the latest.
  */
-export function commandsBehind(history: History, seqs: readonly number[]): readonly Command[] {
+export function commandsBehind(history: History, seqs: readonly number[]): readonly ObservedCommand[] {
   const cited = seqs.flatMap((seq) => history.events[seq] ?? []);
   const ofKeys = cited
     .flatMap((event) => keysAt(history, event))
@@ -41,7 +41,8 @@ export function commandsBehind(history: History, seqs: readonly number[]): reado
     .filter(isKeyEvent)
     .filter(({ atMs }) => atMs >= fromMs)
     .filter((event) => event.kind === "key-raised" || event.cause === "command");
-  const isCited = (command: Command): number => Number(command.events.some((one) => cited.includes(one)));
+  const isCited = (command: ObservedCommand): number =>
+    Number(command.events.some((one) => cited.includes(one)));
   const all = grouped(history, [...events, ...unreadWrites(history, cited)]);
   const kept = all.toSorted((left, right) => isCited(left) - isCited(right)).slice(-COMMANDS_MAX);
   return all.filter((command) => kept.includes(command));
@@ -86,8 +87,8 @@ function unreadWrites(history: History, cited: readonly HistoryEvent[]): readonl
   return eventsOf(history, "key-changed").filter(({ atMs }) => fromMs <= atMs && atMs <= toMs);
 }
 
-function grouped(history: History, events: readonly Write[]): readonly Command[] {
-  const commands: Command[] = [];
+function grouped(history: History, events: readonly Write[]): readonly ObservedCommand[] {
+  const commands: ObservedCommand[] = [];
   for (const event of events.toSorted((left, right) => left.seq - right.seq)) {
     const command = commandOf(history, event);
     const same = commands.findLast(
@@ -102,7 +103,7 @@ function grouped(history: History, events: readonly Write[]): readonly Command[]
   return commands;
 }
 
-function commandOf(history: History, event: Write): Command {
+function commandOf(history: History, event: Write): ObservedCommand {
   const { by } = event;
   const how = by?.within === undefined ? "" : ` in a ${by.within}`;
   const read = by?.read === "separately" ? " after a separate read" : "";

@@ -72,7 +72,7 @@ function diagnoseCalls(run: KnownRun): readonly RatedCause[] {
   const causes = [
     ...(knownOf(history).hasReadableKeys ? keyCauses(run) : []),
     ...(history.header.opaqueKeys === true ? callCauses(run) : []),
-    ...causesIn(evidenceOf(ALL_CHECKERS.stale, history), run),
+    ...causesIn(evidenceFoundBy(ALL_CHECKERS.stale, history), run),
   ];
   return worstFirst(withoutSymptoms(causes.flatMap((cause) => (cause ? rated(cause, run) : []))));
 }
@@ -84,7 +84,7 @@ function callCauses(run: KnownRun): readonly Found[] {
   return [
     ...holdsOf(history).flatMap((hold) => leaseCauses(hold, run)),
     ...causesIn(
-      [...checkers.flatMap((check) => evidenceOf(check, history)), ...findFailedProbe(history)],
+      [...checkers.flatMap((check) => evidenceFoundBy(check, history)), ...findFailedProbe(history)],
       run,
     ),
   ];
@@ -92,7 +92,7 @@ function callCauses(run: KnownRun): readonly Found[] {
 
 function keyCauses(run: KnownRun): readonly Found[] {
   const { history, plan } = run;
-  const hygiene = evidenceOf(ALL_CHECKERS.hygiene, history, plan);
+  const hygiene = evidenceFoundBy(ALL_CHECKERS.hygiene, history, plan);
   const repeated = holdsOf(history)
     .map((hold) => lostCounter(hold, run))
     .find(Boolean);
@@ -115,13 +115,13 @@ function keyCauses(run: KnownRun): readonly Found[] {
     ...grantsOf(history).map((grant) => causeOf("minority", minorityOf(history, grant), run)),
     ...causesIn([...findFalseGrants(history), ...findLateExtensions(history), ...hygiene], run),
     ...causesIn(findUnlockedReruns(history), run),
-    ...causesIn(evidenceOf(ALL_CHECKERS.danger, history), run),
-    ...causesIn(evidenceOf(ALL_CHECKERS.tokens, history), run),
+    ...causesIn(evidenceFoundBy(ALL_CHECKERS.danger, history), run),
+    ...causesIn(evidenceFoundBy(ALL_CHECKERS.tokens, history), run),
   ];
   // A generated schedule that shows a safety violation was shrunk to keep that violation. Its slow calls are beside the
   // point, unless a key blocks them for ever.
   const isUnsafe = plan?.promises !== undefined && unsafe.some(Boolean);
-  const slow = evidenceOf(ALL_CHECKERS.settling, history).filter(
+  const slow = evidenceFoundBy(ALL_CHECKERS.settling, history).filter(
     (evidence) => !isUnsafe || blockersOf(history, evidence).length > 0,
   );
   return [...unsafe, ...causesIn([...findFailedProbe(history), ...slow], run)];
@@ -138,7 +138,7 @@ function dependsOnValue(history: History, { code, seqs }: Evidence): boolean {
   return code !== "unexpiring-key";
 }
 
-function evidenceOf(check: Checker, history: History, plan?: RunPlan): readonly Evidence[] {
+function evidenceFoundBy(check: Checker, history: History, plan?: RunPlan): readonly Evidence[] {
   const verdict = check(history, { contention: false, events: [] }, plan);
   return verdict.kind === "invalid" ? verdict.evidence : [];
 }

@@ -30,7 +30,7 @@ import { listText } from "../../model/list-text.ts";
 import { type Allowance, ALLOWANCES } from "../../model/plan/allowance.ts";
 import { isRedis } from "../../model/system-name.ts";
 import { type Evidence, formatMs } from "../checker.ts";
-import { type Grant, grantsByHold, lapseOf, possibleVoters } from "../redis/observed-grants.ts";
+import { type LeaseGranted, grantsByHold, lapseOf, possibleVoters } from "../redis/observed-grants.ts";
 import { assumptionOf, type Cited, type KnownRun } from "./claims.ts";
 import { onNodes } from "./places.ts";
 import { kindOfFault } from "./story/fault-sentence.ts";
@@ -136,12 +136,12 @@ const faultsNear = (history: History, event: KeyEvent): readonly EventOf<"fault-
 // Votes.
 
 export interface Minority {
-  readonly grant: Grant;
+  readonly grant: LeaseGranted;
   readonly voters: readonly NodeName[];
   readonly seqs: readonly number[];
 }
 
-export function minorityOf(history: History, grant: Grant): Minority | undefined {
+export function minorityOf(history: History, grant: LeaseGranted): Minority | undefined {
   const hold = holdsById(history).get(grant.hold);
   const seqs = [grant.seq];
   if (grant.kind === "acquire-granted" && hold?.value === noKeyOf(grant.hold))
@@ -157,7 +157,7 @@ export function minorityOf(history: History, grant: Grant): Minority | undefined
 }
 
 /** An acquire that succeeded, although the nodes that refused its last attempt left it without a quorum. */
-export function refusedGrant(history: History, grant: Grant): Minority | undefined {
+export function refusedGrant(history: History, grant: LeaseGranted): Minority | undefined {
   const hold = holdsById(history).get(grant.hold);
   if (grant.kind !== "acquire-granted" || grant.votes !== undefined || hold === undefined) return undefined;
   if (isUnconfirmed(history, hold)) return { grant, voters: [], seqs: [grant.seq] };
@@ -179,14 +179,14 @@ export function refusedGrant(history: History, grant: Grant): Minority | undefin
  * Whether this is an extension of a lease whose acquire had no quorum. The nodes then lack the key whatever the
  * extension does. Only votes that the lock itself reports can show a mistake of such an extension.
  */
-export function isInherited(history: History, grant: Grant): boolean {
+export function isInherited(history: History, grant: LeaseGranted): boolean {
   const hold = holdsById(history).get(grant.hold);
   if (grant.kind === "acquire-granted" || grant.votes !== undefined || hold === undefined) return false;
   return minorityOf(history, hold.grant) !== undefined;
 }
 
 /** Whether an extension moved the lock's own deadline on, in a history that records what each call sent. */
-function claimsMoreTime(history: History, { kind, hold, seq, deadlineMs }: Grant): boolean {
+function claimsMoreTime(history: History, { kind, hold, seq, deadlineMs }: LeaseGranted): boolean {
   if (kind !== "extend-granted" || typeof deadlineMs !== "number") return false;
   const earlier = (grantsByHold(history).get(hold) ?? []).filter((grant) => grant.seq < seq);
   return (
@@ -201,7 +201,11 @@ export const votesText = ({ grant, voters }: Minority, { history: { header } }: 
     : `with ${voters.length} of ${header.nodes.length} nodes (${listText(voters)}); the quorum is ${header.quorum}`;
 
 /** Whether the evidence is about a call of this kind that had its quorum, but too late. */
-export function isLate(kind: Grant["kind"], evidence: Facts["evidence"], { history }: KnownRun): boolean {
+export function isLate(
+  kind: LeaseGranted["kind"],
+  evidence: Facts["evidence"],
+  { history }: KnownRun,
+): boolean {
   const [grant] = evidence.events;
   if (grant?.kind !== kind || (evidence.code !== "late-grant" && evidence.code !== "late-extension"))
     return false;
@@ -223,7 +227,7 @@ export interface Loss {
    */
   readonly outlivedBy?: "suspension" | "deadline" | "silence" | "renewal" | undefined;
   /** The first grant with a deadline after the key's end. */
-  readonly grant?: Grant | undefined;
+  readonly grant?: LeaseGranted | undefined;
   /** The command that set the key's expiry during that grant's call. */
   readonly vote?: EventOf<"key-set" | "key-raised"> | undefined;
   readonly seqs: readonly number[];

@@ -49,7 +49,7 @@ function withoutQuorum(event: GrantEvent, votes: readonly Vote[], quorum: number
   const who = granted.length === 0 ? "no node" : `${listText(granted)} only`;
   const what = event.kind === "acquire-granted" ? "was granted" : "was extended";
   const sentence = `${what} by ${who} at ${formatMs(event.atMs)} ms; the quorum is ${quorum}`;
-  return evidenceOf(event, sentence, "no-quorum");
+  return falseGrantEvidence(event, sentence, "no-quorum");
 }
 
 /** A client cannot prevent returning after the deadline, but it must not then claim remaining validity. */
@@ -57,7 +57,9 @@ function claimsExpiredValidity(event: EventOf<"acquire-granted">): readonly Evid
   const { atMs, deadlineMs, remainingMs = 0 } = event;
   if (remainingMs <= ROUNDING_MS) return [];
   const claim = `claimed ${formatMs(remainingMs)} ms of validity at ${formatMs(atMs)} ms`;
-  return [evidenceOf(event, `${claim}, although its deadline was ${formatMs(Number(deadlineMs))} ms`)];
+  return [
+    falseGrantEvidence(event, `${claim}, although its deadline was ${formatMs(Number(deadlineMs))} ms`),
+  ];
 }
 
 /** A late return is the client's fault if the deciding vote itself arrived after the deadline. */
@@ -66,7 +68,7 @@ function decidedTooLate(event: EventOf<"acquire-granted">, history: History): re
   const { undecidedAtMs = 0, deadlineMs } = event;
   if (undecidedAtMs >= (deadlineMs ?? Infinity)) {
     const ended = `although its lease ended at ${formatMs(Number(deadlineMs))} ms`;
-    return [evidenceOf(event, `was granted after ${formatMs(undecidedAtMs)} ms, ${ended}`)];
+    return [falseGrantEvidence(event, `was granted after ${formatMs(undecidedAtMs)} ms, ${ended}`)];
   }
   const asked = eventsOf(history, "acquire-invoked")
     .filter(({ call }) => call === event.call)
@@ -79,7 +81,7 @@ function decidedTooLate(event: EventOf<"acquire-granted">, history: History): re
     .slice(header.quorum - 1);
   if (decisiveMs < validityMs) return [];
   const late = `${formatMs(decisiveMs)} ms after the request; a lock is valid for ${formatMs(validityMs)} ms at most`;
-  return [evidenceOf(event, `got its quorum ${late}`)];
+  return [falseGrantEvidence(event, `got its quorum ${late}`)];
 }
 
 /** Redlock's validity, restated here so that a bug in the coordinator's arithmetic cannot hide itself. */
@@ -88,7 +90,11 @@ function validityOf(ttlMs: number, driftFactor: number): number {
   return ttlMs - Math.ceil(ttlMs * driftFactor) - expiryPrecisionMs;
 }
 
-function evidenceOf({ worker, hold, atMs, seq }: GrantEvent, what: string, code = "late-grant"): Evidence {
+function falseGrantEvidence(
+  { worker, hold, atMs, seq }: GrantEvent,
+  what: string,
+  code = "late-grant",
+): Evidence {
   return { code, sentence: `${worker} (${hold}) ${what}`, fromMs: atMs, toMs: atMs, seqs: [seq] };
 }
 

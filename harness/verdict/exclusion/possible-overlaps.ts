@@ -18,7 +18,7 @@ export function possibleOverlapCount(history: History): number {
   const holds = holdsOf(history);
   const rowsByResource = groupBy(holds.keys(), (row) => holds[row]?.resource);
   let count = 0;
-  for (const rows of rowsByResource.values()) count += meetingCount(rows, spans);
+  for (const rows of rowsByResource.values()) count += overlappingCount(rows, spans);
   return count;
 }
 
@@ -59,7 +59,7 @@ function take(map: Map<string, number>, key: string): number | undefined {
 }
 
 /** Number of rows that overlap another. */
-function meetingCount(rows: readonly number[], spans: Spans): number {
+function overlappingCount(rows: readonly number[], spans: Spans): number {
   const fromMs = (row = -1): number => spans.fromMs[row] ?? Infinity;
   const inOrder = rows.toSorted((left, right) => fromMs(left) - fromMs(right));
   let overMs = -Infinity;

@@ -47,8 +47,9 @@ export function checkSettling(
     const isRetry = call.kind === "release" && jobStep(history, call.hold, "ran-again") !== undefined;
     if (isRetry && call.returned !== undefined) continue;
     const evaluated = evaluate(call, history, turnPauseMs(call, plan));
-    if (hasHung(call, history)) late.unshift(evidenceOf(evaluated, "hung-call", history));
-    else if (evaluated.tookMs > evaluated.boundMs) late.push(evidenceOf(evaluated, "late-call", history));
+    if (hasHung(call, history)) late.unshift(slowCallEvidence(evaluated, "hung-call", history));
+    else if (evaluated.tookMs > evaluated.boundMs)
+      late.push(slowCallEvidence(evaluated, "late-call", history));
     else if (call.returned === undefined) open ??= evaluated;
   }
   const slow = findSlowAcquires(history, demands);
@@ -177,7 +178,7 @@ function endingText({ call, endMs, tookMs }: TimedCall, history: History): strin
   return `had been retrying for ${formatMs(endMs - sentAtMs(first.commands[0]))} ms when the run ended`;
 }
 
-function evidenceOf(timed: TimedCall, code: string, history: History): Evidence {
+function slowCallEvidence(timed: TimedCall, code: string, history: History): Evidence {
   const { call, endMs, boundMs } = timed;
   return {
     code,

@@ -73,7 +73,7 @@ export function findDangers(history: History, holds: readonly Hold[]): readonly 
   return certainDangersOf(history, holds)
     .filter(({ fromMs, toMs }) => toMs - fromMs > history.header.nodeStampUncertaintyMs)
     .slice(0, EVIDENCE_MAX)
-    .map((danger) => evidenceOf(danger, history));
+    .map((danger) => dangerEvidence(danger, history));
 }
 
 const certainDangersOf = (history: History, holds: readonly Hold[]): readonly Danger[] =>
@@ -83,7 +83,7 @@ const certainDangersOf = (history: History, holds: readonly Hold[]): readonly Da
  * The spans in which a lease seems unprotected, but may be protected by keys that the lab cannot read. They become
  * leads.
  */
-export const findDoubtfulSpans = (history: History): readonly (SpanMs & { readonly hold: Hold })[] =>
+export const findUncertainSpans = (history: History): readonly (SpanMs & { readonly hold: Hold })[] =>
   dangersOf(history, holdsOf(history))
     .filter((danger) => restsOnValues(history, danger))
     .map(({ support: { hold }, fromMs, toMs }) => ({ hold, fromMs, toMs }));
@@ -183,7 +183,7 @@ function dangersIn(support: HoldSupport, blockersMax: number): readonly Danger[]
   return dangers;
 }
 
-function evidenceOf(danger: Danger, history: History): Evidence {
+function dangerEvidence(danger: Danger, history: History): Evidence {
   const { nodes, quorum } = history.header;
   const { support, steps, fromMs, toMs } = danger;
   const { hold } = support;

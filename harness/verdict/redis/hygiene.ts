@@ -86,22 +86,22 @@ function wrongTouch(history: History, change: KeyChange): Evidence | undefined {
   const { hasVotes } = knownOf(history);
   const claimedValue = "claimedValue" in event ? event.claimedValue : "";
   const forOther = `on behalf of ${ownerOf(history, claimedValue)}`;
-  if (check === "other-value" && hasVotes) return evidenceOf("foreign-change", change, forOther);
+  if (check === "other-value" && hasVotes) return keyChangeEvidence("foreign-change", change, forOther);
   if (hold === undefined || !isLeased(history, hold, event)) return undefined;
   const isEarlier = event.atMs < hold.granted.atMs;
   const lease = isEarlier
     ? `; the same value was granted at ${formatMs(hold.granted.atMs)} ms`
     : `, although the lease ran until ${formatMs(hold.believedUntil.atMs)} ms`;
-  if (check === "other-value") return evidenceOf("foreign-change", change, `${forOther}${lease}`);
+  if (check === "other-value") return keyChangeEvidence("foreign-change", change, `${forOther}${lease}`);
   if (isLuckyExtension(history, change) || (check === "unknown" && change.whose === "own")) return undefined;
   if (check !== "value" && !(check === "atomic" && change.whose === "own"))
-    return evidenceOf("foreign-change", change, `without a value check${lease}`);
+    return keyChangeEvidence("foreign-change", change, `without a value check${lease}`);
   if (did === "extended" || isRewritten(history, change.key)) return undefined;
   // The delete came before the grant. A library may undo one attempt and use the same value for the next, which is
   // harmless. So a foreign lock is blamed only if such a delete really left the lease unprotected.
   if (isEarlier && !hasVotes && !wasUndone(history, hold, event)) return undefined;
   const code = event.seq < hold.granted.seq ? "reused-value" : "early-delete";
-  return evidenceOf(code, change, `with the owner's value${lease}`);
+  return keyChangeEvidence(code, change, `with the owner's value${lease}`);
 }
 
 /** Whether this delete removed a vote of the attempt that won, and the lease was then unprotected. */
@@ -132,7 +132,11 @@ function wrongOverwrite(history: History, key: KeyLife): Evidence | undefined {
   const isBlind = change.check === "none" && !isByOwner(change);
   const isAllowed = isRewritten(history, key) || !(isInLease || isBlind);
   if (isAllowed && !knownOf(history).hasVotes) return undefined;
-  const evidence = evidenceOf("overwritten-key", change, `with one of ${ownerOf(history, key.end.byValue)}`);
+  const evidence = keyChangeEvidence(
+    "overwritten-key",
+    change,
+    `with one of ${ownerOf(history, key.end.byValue)}`,
+  );
   return { ...evidence, seqs: key.seqs };
 }
 
@@ -145,7 +149,11 @@ function isLeased({ header }: History, { believedUntil }: Hold, event: KeyEvent)
 
 const DONE = { removed: "deleted", replaced: "overwritten", extended: "extended" } as const;
 
-function evidenceOf(code: string, { event, did, hold, value, seqs }: KeyChange, how: string): Evidence {
+function keyChangeEvidence(
+  code: string,
+  { event, did, hold, value, seqs }: KeyChange,
+  how: string,
+): Evidence {
   const { node, atMs, by } = event;
   const owner = hold === undefined ? `value ${value}` : `${hold.worker} (${hold.id})`;
   const command = by === undefined ? "" : ` by ${commandText(event)}`;

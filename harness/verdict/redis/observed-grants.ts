@@ -25,7 +25,7 @@ import { isRewrite } from "../../evidence/keys/key-change.ts";
 import { beganMs, linkOutages } from "../../evidence/outages.ts";
 import { longestTtlOf } from "../../evidence/keys/key-owners.ts";
 
-export type Grant = EventOf<"acquire-granted" | "extend-granted">;
+export type LeaseGranted = EventOf<"acquire-granted" | "extend-granted">;
 
 /**
  * An expiry of at least this share of the requested TTL is accepted, because a lock may round the TTL or subtract a
@@ -114,7 +114,7 @@ export function findGrantsByHalf(history: History): readonly Evidence[] {
     const { grant } = hold;
     const voters = possibleVoters(history, grant);
     if (2 * voters.length !== nodes.length || mayHaveOtherVoters(history, hold, voters)) return [];
-    return evidenceOf(
+    return grantEvidence(
       "no-quorum",
       grant,
       `was granted at ${formatMs(grant.atMs)} ms by only ${listText(voters)}`,
@@ -135,7 +135,11 @@ function mayHaveOtherVoters(history: History, hold: Hold, voters: readonly NodeN
   );
 }
 
-function evidenceOf(code: string, { worker, hold, atMs, seq }: Grant, what: string): readonly Evidence[] {
+function grantEvidence(
+  code: string,
+  { worker, hold, atMs, seq }: LeaseGranted,
+  what: string,
+): readonly Evidence[] {
   return [{ code, sentence: `${worker} (${hold}) ${what}`, fromMs: atMs, toMs: atMs, seqs: [seq] }];
 }
 
@@ -143,18 +147,18 @@ function findLateGrant(history: History, grant: EventOf<"acquire-granted">): rea
   const owned = ownedGrant(history, grant);
   if (owned === undefined || quorumExpiryMs(history, owned, "latest") >= (grant.undecidedAtMs ?? 0))
     return [];
-  return evidenceOf(
+  return grantEvidence(
     "late-grant",
     grant,
     `was granted at ${formatMs(grant.atMs)} ms, after its key had expired`,
   );
 }
 
-function findMinority(history: History, grant: Grant): readonly Evidence[] {
+function findMinority(history: History, grant: LeaseGranted): readonly Evidence[] {
   const voters = possibleVoters(history, grant);
   if (voters.length >= history.header.quorum) return [];
   const by = voters.length === 0 ? "no node" : `only ${listText(voters)}`;
-  return evidenceOf(
+  return grantEvidence(
     "no-quorum",
     grant,
     `was extended at ${formatMs(grant.atMs)} ms, but ${by} renewed its key`,
@@ -162,7 +166,7 @@ function findMinority(history: History, grant: Grant): readonly Evidence[] {
 }
 
 /** Every node that may have voted for the grant. */
-export function possibleVoters(history: History, grant: Grant): readonly NodeName[] {
+export function possibleVoters(history: History, grant: LeaseGranted): readonly NodeName[] {
   const { nodes, quorum, nodeStampUncertaintyMs, schedulingGraceMs } = history.header;
   const request = requestOf(history, grant);
   const fromMs = request.atMs - nodeStampUncertaintyMs;
@@ -201,7 +205,7 @@ function isUndisturbed(history: History, { atMs }: { readonly atMs: number }): b
   return eventsOf(history, "fault-applied").every((fault) => beganMs(fault) > atMs);
 }
 
-function expiriesSetBy(history: History, grant: Grant, hold: Hold): readonly number[] {
+function expiriesSetBy(history: History, grant: LeaseGranted, hold: Hold): readonly number[] {
   const marginMs = history.header.nodeStampUncertaintyMs;
   const fromMs = requestOf(history, grant).atMs - marginMs;
   return keysOf(history, hold).flatMap(
@@ -211,10 +215,10 @@ function expiriesSetBy(history: History, grant: Grant, hold: Hold): readonly num
   );
 }
 
-function wrongExpiry(grant: Grant, ttlMs: number, expiresInMs: number): readonly Evidence[] {
+function wrongExpiry(grant: LeaseGranted, ttlMs: number, expiresInMs: number): readonly Evidence[] {
   const call = grant.kind === "acquire-granted" ? "acquire" : "extension";
   const asked = `asked for a TTL of ${formatMs(ttlMs)} ms`;
-  return evidenceOf(
+  return grantEvidence(
     "wrong-expiry",
     grant,
     `${asked}, but its ${call} set an expiry of ${formatMs(expiresInMs)} ms`,
@@ -225,7 +229,7 @@ function wrongExpiry(grant: Grant, ttlMs: number, expiresInMs: number): readonly
  * Finds a call that set a shorter expiry than the requested TTL. It counts only if the lease then really expired early,
  * because a short expiry does no harm if the lock renews it in time.
  */
-function findShortExpiry(history: History, grant: Grant, hold: Hold): readonly Evidence[] {
+function findShortExpiry(history: History, grant: LeaseGranted, hold: Hold): readonly Evidence[] {
   const { atMs, ttlMs } = requestOf(history, grant);
   const longestMs = Math.max(...expiriesSetBy(history, grant, hold));
   const isShort = longestMs >= 0 && grant.atMs - atMs + longestMs < TTL_SHARE_MIN * ttlMs;

@@ -32,7 +32,7 @@ export function checkProgress(history: History): Verdict {
         .map((span) => ({ call, span }))
         .filter((opportunity) => hasTimeEnough(opportunity, history))
         .slice(0, 1)
-        .map(evidenceOf),
+        .map(noProgressEvidence),
     ),
   );
 }
@@ -108,7 +108,7 @@ function endOfTimeline({ events }: History): number {
   return (events.find(({ kind }) => kind === "story-ended") ?? endOfRun(events)).atMs;
 }
 
-function evidenceOf({ call, span: { fromMs, toMs } }: Opportunity): Evidence {
+function noProgressEvidence({ call, span: { fromMs, toMs } }: Opportunity): Evidence {
   const ending = call.returned?.code === undefined ? "was still open" : `failed (${call.returned.code})`;
   return {
     code: "no-progress",

@@ -55,7 +55,7 @@ export function checkRecovery(history: History, _demands?: CoverageRequirements,
   const timelineEndMs = (eventsOf(history, "story-ended")[0] ?? endOfRun(history.events)).atMs;
   const needsProbe = plan?.promises?.includes("availability") === true;
   const failedProbe = needsProbe ? findFailedProbe(history, plan) : [];
-  const doubt = needsProbe ? doubtAboutProbe(history) : undefined;
+  const doubt = needsProbe ? whyProbeIsInconclusive(history) : undefined;
   const verdictFrom = (evidence: readonly Evidence[]): Verdict =>
     evidence.length === 0 && doubt !== undefined ? unknown(doubt) : verdictFromEvidence(evidence);
   const disruptions = disruptionsOf(history, holdsOf(history), timelineEndMs);
@@ -85,7 +85,7 @@ function failedBeforeRepair(history: History): boolean {
 }
 
 /** Why the probe's failure says nothing about recovery. */
-function doubtAboutProbe(history: History): string | undefined {
+function whyProbeIsInconclusive(history: History): string | undefined {
   if (failedBeforeRepair(history))
     return `${PROBE} failed while a node still had the guard of another node list`;
   const probe = lastProbeOf(history);
@@ -116,7 +116,7 @@ function errorWithoutFault({ id, returned }: AcquireCall, history: History): str
 
 export function findFailedProbe(history: History, plan?: RunPlan): readonly Evidence[] {
   const probe = lastProbeOf(history);
-  if (probe?.returned === undefined || doubtAboutProbe(history) !== undefined) return [];
+  if (probe?.returned === undefined || whyProbeIsInconclusive(history) !== undefined) return [];
   if (probe.returned.code === undefined) return findBlockedSurvivors(history, plan);
   const { invoked, returned } = probe;
   const [fromMs, toMs] = [invoked.atMs, returned.moment.atMs];
@@ -228,7 +228,7 @@ function evaluate(disruption: Disruption, facts: Facts): Outcome {
     if (tries.length > 0 || outcome.kind === "recovered") return outcome;
   }
   if (tries.length === 0) return { kind: window.wasHeld ? "nothing-to-recover" : "untried" };
-  return { kind: "late", evidence: evidenceOf(disruption, window, tries) };
+  return { kind: "late", evidence: noRecoveryEvidence(disruption, window, tries) };
 }
 
 /**
@@ -323,7 +323,7 @@ function spanOf({ invoked, returned }: AcquireCall): SpanMs {
   return { fromMs: invoked.atMs, toMs: returned?.moment.atMs ?? Infinity };
 }
 
-function evidenceOf(disruption: Disruption, window: Window, tries: readonly AcquireCall[]): Evidence {
+function noRecoveryEvidence(disruption: Disruption, window: Window, tries: readonly AcquireCall[]): Evidence {
   const workers = [...new Set(tries.map(({ worker }) => worker))];
   return {
     code: "late-recovery",

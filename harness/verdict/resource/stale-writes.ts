@@ -73,17 +73,17 @@ function evaluate(accepted: Accepted, newest: Newest, apartMs: number): readonly
   if (isBefore(rank, newestRank) && (apartMs === 0 || newestRank.atMs - rank.atMs > apartMs)) {
     const wasRead = newest.byRank.access.kind === "read-judged";
     const before = wasRead ? "been read by the newer holder" : "accepted a write from the newer holder";
-    return [evidenceOf(accepted, newest.byRank, `the resource had ${before}`)];
+    return [staleWriteEvidence(accepted, newest.byRank, `the resource had ${before}`)];
   }
   const { byToken } = newest;
   const shown = tokenShown(accepted);
   if (byToken === undefined || shown === undefined) return [];
   const order = compareTokens(shown.token, byToken.token);
   if (order < 0)
-    return [evidenceOf(accepted, byToken, `it carried token ${shown.token}, older than that of`)];
+    return [staleWriteEvidence(accepted, byToken, `it carried token ${shown.token}, older than that of`)];
   return order > 0 || accepted.hold.id === byToken.hold.id
     ? []
-    : [evidenceOf(accepted, byToken, `it carried token ${shown.token}, the same as that of`)];
+    : [staleWriteEvidence(accepted, byToken, `it carried token ${shown.token}, the same as that of`)];
 }
 
 function advance(newest: Newest, accepted: Accepted): void {
@@ -110,7 +110,7 @@ function compareTokens(left: string, right: string): number {
   return isSmaller ? -1 : 1;
 }
 
-function evidenceOf(stale: Accepted, newer: Accepted, because: string): Evidence {
+function staleWriteEvidence(stale: Accepted, newer: Accepted, because: string): Evidence {
   const { access: write, hold } = stale;
   const atMs = newer.access.atMs;
   return {

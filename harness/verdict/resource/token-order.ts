@@ -97,7 +97,7 @@ function laterBy(ms: number, moment: RunMoment): RunMoment {
 function repetitionOf(pair: TokenPair, resource: string): Evidence {
   const { earlier, later } = pair;
   const both = `${nameOf(earlier)}, granted ${resource} at ${formatMs(earlier.hold.granted.atMs)} ms, and ${nameOf(later)}`;
-  return evidenceOf(
+  return tokenOrderEvidence(
     pair,
     `${both}, granted it at ${formatMs(later.hold.granted.atMs)} ms, have the same token, ${later.token}`,
   );
@@ -106,7 +106,7 @@ function repetitionOf(pair: TokenPair, resource: string): Evidence {
 function fallOf(pair: TokenPair, resource: string): Evidence {
   const { earlier, later } = pair;
   const before = `although ${nameOf(earlier)} had token ${earlier.token} until ${formatMs(earlier.to.atMs)} ms`;
-  return evidenceOf(
+  return tokenOrderEvidence(
     pair,
     `${nameOf(later)} was granted ${resource} at ${formatMs(later.from.atMs)} ms with token ${later.token}, ${before}`,
   );
@@ -116,7 +116,7 @@ function nameOf({ hold }: TokenHold): string {
   return `${hold.worker} (${hold.id})`;
 }
 
-function evidenceOf({ earlier, later }: TokenPair, sentence: string): Evidence {
+function tokenOrderEvidence({ earlier, later }: TokenPair, sentence: string): Evidence {
   return {
     code: earlier.token === later.token ? "repeated-token" : "falling-token",
     sentence,

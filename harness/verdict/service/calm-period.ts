@@ -1,5 +1,5 @@
 /**
- * Tests a doubt about a service's overrun. An *overrun* is a critical section that outlasted its lease.
+ * Decides whether a stall explains a service's overrun. An *overrun* is a critical section that outlasted its lease.
  *
  * For example, W1 is 500 ms late, and was stalled for 600 ms. The stall may have made it late. But W1 may also have been
  * waiting for a slow remote call, which takes as long on any machine. So the lab lets the service go on without faults.
@@ -15,9 +15,9 @@ import { isLongerThanTtl, isOverrun } from "./section-causes.ts";
 import { formatMs } from "../checker.ts";
 import { type Excuse, isDuring } from "../lateness.ts";
 
-export interface OpenDoubt {
+export interface UndecidedOverrun {
   readonly reason: string;
-  /** How much of the calm period that this doubt needs has passed. From 1 on, waiting longer is of no use. */
+  /** How much of the calm period that this overrun needs has passed. From 1 on, waiting longer is of no use. */
   readonly calmShare: number;
 }
 
@@ -25,13 +25,15 @@ export interface OpenDoubt {
 const RECURRENCES_EXPECTED = 3;
 const SECTIONS_MIN = 30;
 
-/** The doubts that the calm period has not cleared. There is at most one for each late instance. */
-export function openDoubts(excuses: readonly Excuse[], history: History): readonly OpenDoubt[] {
-  return [...groupBy(excuses, ({ worker }) => worker).values()].flatMap((own) => doubtOf(own, history) ?? []);
+/** The overruns that the calm period has not cleared. There is at most one for each late instance. */
+export function undecidedOverruns(excuses: readonly Excuse[], history: History): readonly UndecidedOverrun[] {
+  return [...groupBy(excuses, ({ worker }) => worker).values()].flatMap(
+    (own) => undecidedOverrunOf(own, history) ?? [],
+  );
 }
 
 /** @param excuses those of one instance. */
-function doubtOf(excuses: readonly Excuse[], history: History): OpenDoubt | undefined {
+function undecidedOverrunOf(excuses: readonly Excuse[], history: History): UndecidedOverrun | undefined {
   const [first] = excuses;
   if (first === undefined) return undefined;
   const { worker, toMs, because } = first;
@@ -47,7 +49,7 @@ function doubtOf(excuses: readonly Excuse[], history: History): OpenDoubt | unde
     sectionCount: own.length - calmCount,
     overrunCount: late.filter((hold) => !isCalm(hold)).length,
   });
-  const open = (why: string): OpenDoubt => ({
+  const open = (why: string): UndecidedOverrun => ({
     reason: `${worker} still worked at ${formatMs(toMs)} ms, after its lease had ended. It may only have been held up: ${because}. ${why}`,
     calmShare: calmCount / neededCount,
   });

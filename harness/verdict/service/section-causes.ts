@@ -96,19 +96,21 @@ const hasLeases = oncePerHistory(
  */
 export function checkSectionLeases(checker: string, history: History): Verdict | undefined {
   if (!hasLeases(history)) return undefined;
-  const evidenceOf = (code: string, { cause, seqs, lateness }: Cause): Evidence => {
+  const causeEvidence = (code: string, { cause, seqs, lateness }: Cause): Evidence => {
     const atMs = history.events[seqs.at(code === "foreign-change" ? -1 : 0) ?? 0]?.atMs ?? 0;
     return { code, sentence: cause, fromMs: atMs, toMs: atMs, seqs, ...(lateness && { lateness }) };
   };
   const evidence = [
     ...(checker === "actual" ? overlapsOf(history).map((overlap) => overlap.evidence) : []),
     ...(checker === "stale" ? conflictingWrites(history) : []),
-    ...(checker === "declared" ? unlockedSections(history).map((one) => evidenceOf("no-quorum", one)) : []),
-    ...(checker === "hygiene"
-      ? uncheckedCommands(history).map((one) => evidenceOf("foreign-change", one))
+    ...(checker === "declared"
+      ? unlockedSections(history).map((one) => causeEvidence("no-quorum", one))
       : []),
-    ...(checker === "hygiene" ? stuckKeys(history).map((one) => evidenceOf("unexpiring-key", one)) : []),
-    ...(checker === "hygiene" ? unprotectedWork(history).map((one) => evidenceOf(one.code, one)) : []),
+    ...(checker === "hygiene"
+      ? uncheckedCommands(history).map((one) => causeEvidence("foreign-change", one))
+      : []),
+    ...(checker === "hygiene" ? stuckKeys(history).map((one) => causeEvidence("unexpiring-key", one)) : []),
+    ...(checker === "hygiene" ? unprotectedWork(history).map((one) => causeEvidence(one.code, one)) : []),
   ];
   // `checkRun` must see all that a stall excuses, to tell whether enough remains. So the limit does not apply to that.
   const excused = new Set(evidence.filter((one) => isExcused(history, one)));

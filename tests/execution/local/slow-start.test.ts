@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { expect, test } from "vitest";
 import { lockNodesAt } from "../../../harness/execution/clients/coordinator/lock-nodes.ts";
-import { warmUp } from "../../../harness/execution/clients/coordinator/warm-up.ts";
+import { warmUpCoordinator } from "../../../harness/execution/clients/coordinator/warm-up.ts";
 import { findToxiproxyServer, requireProgram } from "../../../harness/execution/infra/programs.ts";
 import { urlOf } from "../../../harness/execution/infra/resp/server-address.ts";
 import { NodeObserver } from "../../../harness/execution/systems/redis/observer/node-observer.ts";
@@ -57,7 +57,7 @@ test("the lab waits for servers that need six seconds to start or to answer", {
     watch: observerOf(node).watch(),
     catchUp: watching.catchUp(),
     findKeys: watching.findKeys(),
-    warmUp: warmUp(redlock, { workerId: "W1" }, undefined),
+    warmUp: warmUpCoordinator(redlock, { workerId: "W1" }, undefined),
   };
   const outcomes = Promise.all(
     Object.entries(waits).map(async ([name, wait]) => [name, await wait.catch(String)] as const),

@@ -3,6 +3,7 @@
  * servers through extra proxies that faults do not touch.
  */
 import { setTimeout as delay } from "node:timers/promises";
+import { ALL_INTERFACES } from "../../../model/network.ts";
 import { allEnded } from "../../infra/async.ts";
 import type { Docker } from "../../infra/docker/engine.ts";
 import {
@@ -19,13 +20,12 @@ import { InfrastructureError } from "../../../model/errors.ts";
 import { probeLimitMs } from "../../infra/poll.ts";
 import { PATIENCE_MS } from "../../../model/patience.ts";
 import { startSystem } from "../../systems/start-system.ts";
-import type { DockerContext, RunContext } from "../../systems/system.ts";
+import type { DockerContext, SystemContext } from "../../systems/system.ts";
 import type { Servers } from "../real/environment.ts";
 import { linkRelays } from "../real/link-relays.ts";
 
-type DockerServersOptions = RunContext & Pick<DockerContext, "engine" | "images" | "shim">;
+type DockerServersOptions = SystemContext & Pick<DockerContext, "engine" | "images" | "shim">;
 
-const ALL_INTERFACES = "0.0.0.0";
 const PROXY_HOST = "toxiproxy";
 
 const hostOf = (server: string): string => `node-${server.toLowerCase()}`;

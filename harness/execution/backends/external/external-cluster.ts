@@ -3,6 +3,7 @@ import { RedlockError } from "../../../../src/index.ts";
 import { readAddress } from "../../../../src/internal.ts";
 import { UsageError } from "../../../model/errors.ts";
 import type { NodeName } from "../../../model/history/event.ts";
+import { ALL_INTERFACES, PORT_MAX } from "../../../model/network.ts";
 import { addressText, type ServerAddress } from "../../infra/resp/server-address.ts";
 
 export interface ExternalOptions {
@@ -48,8 +49,6 @@ export interface ExternalCluster {
 /** Room for nine workers on five nodes. The compose file publishes them. */
 const PORTS_DEFAULT = { firstPort: 19_001, lastPort: 19_045 };
 const LISTEN = /^(?:(.+):)?(\d{1,5})-(\d{1,5})$/;
-const PORT_MAX = 65_535;
-const ALL_INTERFACES = "0.0.0.0";
 
 /** @throws UsageError */
 export function parseExternalCluster(options: ExternalOptions): ExternalCluster {

@@ -1,4 +1,5 @@
 /** Prepares external servers for one run. It starts nothing and reverts every change. */
+import { NS_PER_MS } from "../../../model/time-units.ts";
 import { allEnded } from "../../infra/async.ts";
 import { type NodeClock, startNodeClock } from "../../infra/clock/node-clock.ts";
 import { compiledFile } from "../../infra/paths.ts";
@@ -10,7 +11,7 @@ import type { RunPlan } from "../../../model/plan/run-plan.ts";
 import type { RedisServers } from "../../systems/redis/cluster.ts";
 import { onThisMachine, type ServerAddress, urlOf } from "../../infra/resp/server-address.ts";
 import type { RedisServer } from "../../systems/redis/server/redis-server.ts";
-import type { RunContext } from "../../systems/system.ts";
+import type { SystemContext } from "../../systems/system.ts";
 import { type ExternalCluster, type ExternalMember, membersOf } from "./external-cluster.ts";
 import { enterServer } from "./lab-keys.ts";
 import { keyPrefixOf, runLabel, type RunLabel } from "./lab-label.ts";
@@ -18,7 +19,7 @@ import { leaveCluster, type LeftCluster } from "./leave-cluster.ts";
 import { type LinkPorts, openLinks, type OpenLinks } from "./open-links.ts";
 import { type Ask, withSession } from "./redis-session.ts";
 
-export interface ExternalServersOptions extends Pick<RunContext, "supervisor" | "closers" | "runLabel"> {
+export interface ExternalServersOptions extends Pick<SystemContext, "supervisor" | "closers" | "runLabel"> {
   readonly plan: Pick<RunPlan, "nodes"> & {
     readonly workers: readonly { readonly id: string }[];
   };
@@ -66,7 +67,7 @@ export async function openExternalServers(options: ExternalServersOptions): Prom
 /** Puts a relay in front of each proxy, which may run on another machine. The senders on a TLS link stay unknown. */
 export async function withRelays(
   servers: ExternalServers,
-  { plan, closers }: RunContext,
+  { plan, closers }: SystemContext,
 ): Promise<ExternalServers> {
   const plain = plan.workers
     .flatMap(({ id: worker }) =>
@@ -191,7 +192,6 @@ interface MeasuredClock {
 }
 
 const QUESTIONS = 8;
-const NS_PER_MS = 1e6;
 
 async function measureClock(ask: Ask): Promise<MeasuredClock> {
   const readings = [];

@@ -2,8 +2,9 @@
 import { randomUUID } from "node:crypto";
 import { factsFromAnswers, checkNodes, type NodeFacts } from "../../../../src/internal.ts";
 import { allEnded, Closers } from "../../infra/async.ts";
+import { REDIS_MAJOR_MIN } from "../../infra/programs.ts";
 import type { Supervisor } from "../../infra/supervisor/supervisor.ts";
-import { InfrastructureError, UsageError } from "../../../model/errors.ts";
+import { InfrastructureError, messageOf, UsageError } from "../../../model/errors.ts";
 import { PATIENCE_MS } from "../../../model/patience.ts";
 import { nodeNames } from "../../../model/plan/lab-settings.ts";
 import { NodeObserver } from "../../systems/redis/observer/node-observer.ts";
@@ -27,8 +28,6 @@ export interface ExaminedNode {
   readonly labKeys: readonly string[];
 }
 
-/** The observer reads a command's effect from the notices right before it: an order that Redis has since version 7. */
-const REDIS_MAJOR_MIN = 7;
 const KEY_SHOWN_CHARACTERS = 40;
 
 /** @throws InfrastructureError if a server does not answer. */
@@ -152,7 +151,7 @@ async function passThrough(
   const link = servers.linkTo(WORKER.id, node);
   const upstream = cluster.nodes[servers.nodes.findIndex(({ name }) => name === node)]?.upstream ?? "";
   const info = await askRedis(link, ["INFO", "server"], { limitMs: PATIENCE_MS }).catch((cause: unknown) => {
-    const why = cause instanceof Error ? cause.message : String(cause);
+    const why = messageOf(cause);
     throw new UnreachedProxy(
       `Cannot connect through Toxiproxy to ${upstream} (${why}): its ports must be reachable from here (--toxiproxy-listen), and it may know the node by another name (--toxiproxy-upstreams).`,
       { cause },

@@ -1,7 +1,7 @@
 /** Sends several commands to an external server on one short-lived connection. */
 import { Redis } from "ioredis";
 import { CONNECTION_OPTIONS } from "../../../../src/internal.ts";
-import { InfrastructureError, UsageError } from "../../../model/errors.ts";
+import { InfrastructureError, toError, UsageError } from "../../../model/errors.ts";
 import { PATIENCE_MS } from "../../../model/patience.ts";
 import { isDenied } from "../../infra/resp/ask-redis.ts";
 import { addressText, type ServerAddress, tlsIdentity } from "../../infra/resp/server-address.ts";
@@ -37,7 +37,7 @@ export async function withSession<Result>(
     await client.connect();
   } catch (cause) {
     client.disconnect();
-    const { message } = why ?? (cause instanceof Error ? cause : new Error(String(cause)));
+    const { message } = why ?? toError(cause);
     if (isDenied(message)) throw new UsageError(`${where} ${noEntry(message)}.`, { cause });
     throw new InfrastructureError(`${where} does not answer: ${message}.`, { cause });
   }
@@ -62,7 +62,7 @@ function noEntry(message: string): string {
 
 /** A server that refuses says so; all else is none, or none of Redis. */
 function whatCameOf(command: string, cause: unknown): string {
-  const { name, message } = cause instanceof Error ? cause : new Error(String(cause));
+  const { name, message } = toError(cause);
   if (/^(NOAUTH|WRONGPASS)\b/.test(message)) return noEntry(message);
   if (name === "ReplyError") return `refuses ${command} for this user: ${message.replace(/\.$/, "")}`;
   if (message.startsWith("Unknown RESP type")) return "is not a Redis server";

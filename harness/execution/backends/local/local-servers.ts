@@ -2,6 +2,7 @@
  * Starts the servers and proxies of one local run. These types lead to the optional `testcontainers`, so no public
  * declaration may import this file.
  */
+import { LOCALHOST } from "../../../model/network.ts";
 import { allEnded } from "../../infra/async.ts";
 import { buildClockShim } from "../../infra/clock/clock-shim.ts";
 import { cacheFolder } from "../../infra/paths.ts";
@@ -10,11 +11,9 @@ import { LinkFaults } from "../../infra/proxy/link-faults.ts";
 import { openRelays } from "../../infra/proxy/relays.ts";
 import { ToxiproxyServer } from "../../infra/proxy/toxiproxy-server.ts";
 import { startSystem } from "../../systems/start-system.ts";
-import type { RunContext } from "../../systems/system.ts";
+import type { SystemContext } from "../../systems/system.ts";
 import type { Servers } from "../real/environment.ts";
 import { linkRelays } from "../real/link-relays.ts";
-
-const HOST = "127.0.0.1";
 
 export interface RunPrograms {
   readonly toxiproxy: string;
@@ -31,18 +30,18 @@ export async function findRunPrograms(compiler: string | undefined): Promise<Run
 }
 
 export async function openServers(
-  context: RunContext,
+  context: SystemContext,
   { toxiproxy, shimPath }: RunPrograms,
 ): Promise<Servers> {
   const linksOpen = openLinks(context, toxiproxy);
-  const starting = startSystem({ ...context, proxyHost: HOST, linksOpen, shimPath });
+  const starting = startSystem({ ...context, proxyHost: LOCALHOST, linksOpen, shimPath });
   // Behind the proxies, so that a worker meets each fault as Toxiproxy makes it.
   const relays = linkRelays(context, "behind");
   await allEnded<unknown>([starting, linksOpen, openRelays(relays, context.closers)]);
   return { cluster: await starting, links: await linksOpen, shimPath };
 }
 
-async function openLinks(context: RunContext, program: string): Promise<LinkFaults> {
+async function openLinks(context: SystemContext, program: string): Promise<LinkFaults> {
   const { supervisor, runLabel, folder, startLimit, closers, ports } = context;
   const toxiproxy = await startLimit(() =>
     ToxiproxyServer.start({ program, port: ports.toxiproxyPort, folder, runLabel, ledger: supervisor }),
@@ -53,8 +52,8 @@ async function openLinks(context: RunContext, program: string): Promise<LinkFaul
     ports.routes.map((route) =>
       links.open({
         ...route,
-        listen: `${HOST}:${route.port}`,
-        upstream: `${HOST}:${route.relayPort ?? ports.serverPort(route.node, route.channel)}`,
+        listen: `${LOCALHOST}:${route.port}`,
+        upstream: `${LOCALHOST}:${route.relayPort ?? ports.serverPort(route.node, route.channel)}`,
       }),
     ),
   );

@@ -1,5 +1,6 @@
 /** Starts the servers, links, protected resource and workers of one run, and waits until all are connected. */
 import { join } from "node:path";
+import { toError } from "../../../model/errors.ts";
 import { exportedVariables } from "../../clients/module/connecting.ts";
 import { agreedLayout, NO_KEY } from "../../clients/module/key-layout.ts";
 import { type KeyLayout, PLAIN_NAMES, prefixOf } from "../../clients/worker-lock.ts";
@@ -13,12 +14,12 @@ import { allEnded } from "../../infra/async.ts";
 import { ClockControl } from "../../infra/clock/clock-control.ts";
 import { decoratedFilesOf } from "../../infra/decorated-files.ts";
 import type { LinkFaults } from "../../infra/proxy/link-faults.ts";
-import type { Step } from "../../../model/faults/trigger.ts";
+import type { CoordinatorStep } from "../../../model/faults/trigger.ts";
 import type { ReadChecked, WorkerEvent, WorkerId, WriteChecked } from "../../../model/history/event.ts";
 import { isForeignLock, isLockPath } from "../../../model/locks/libraries.ts";
 import type { RunPlan } from "../../../model/plan/run-plan.ts";
 import { ProtectedResource } from "../../../model/workload/protected-resource.ts";
-import type { Cluster, RunContext } from "../../systems/system.ts";
+import type { Cluster, SystemContext } from "../../systems/system.ts";
 import { ResourceServer } from "./resource/resource-server.ts";
 import { WorkerProcess, type WorkerProcessOptions } from "./worker/worker-process.ts";
 
@@ -30,15 +31,15 @@ export interface Servers {
   readonly shimPath?: string | undefined;
 }
 
-export interface EnvironmentOptions extends RunContext, Pick<WorkerInit, "requiredNames"> {
+export interface EnvironmentOptions extends SystemContext, Pick<WorkerInit, "requiredNames"> {
   /** Rejects with an InfrastructureError if something does not start. */
-  readonly openServers: (context: RunContext) => Promise<Servers>;
+  readonly openServers: (context: SystemContext) => Promise<Servers>;
   readonly adapterCommand?: string | undefined;
   /** Rejects if the run is interrupted. A warm-up that fails would otherwise keep trying for a minute. */
   readonly interrupted: Promise<never>;
   readonly onWorkerEvent: (event: WorkerEvent, atMs: number) => void;
   /** Does what is to happen right before a worker takes this step. */
-  readonly onWorkerStep: (worker: WorkerId, step: Step) => Promise<void>;
+  readonly onWorkerStep: (worker: WorkerId, step: CoordinatorStep) => Promise<void>;
   readonly onChecked: (checked: WriteChecked | ReadChecked) => void;
   readonly onWorkerFault: (fault: Error) => void;
 }
@@ -119,7 +120,7 @@ async function openResource(
       try {
         await shop?.apply?.(checked);
       } catch (error) {
-        onWorkerFault(error instanceof Error ? error : new Error(String(error)));
+        onWorkerFault(toError(error));
       }
     },
   });
@@ -161,7 +162,7 @@ async function startWorker(
 
 /** Only a worker whose clock will be stepped runs with the shim. */
 function wallClockOf(
-  { plan, folder, closers }: RunContext,
+  { plan, folder, closers }: SystemContext,
   worker: WorkerId,
   shimPath: string | undefined,
 ): WorkerProcessOptions["wallClock"] {
@@ -178,7 +179,7 @@ function watchedStepsOf(
   { faults, workers }: Pick<RunPlan, "faults" | "workers">,
   worker: WorkerId,
 ): readonly WatchedStep[] {
-  const counts = new Map<Step, number>();
+  const counts = new Map<CoordinatorStep, number>();
   for (const trigger of [...faults.map(({ when }) => when), ...workers.map(({ startWhen }) => startWhen)]) {
     if (trigger.kind !== "before-effect" || trigger.worker !== worker) continue;
     counts.set(trigger.effect, Math.max(counts.get(trigger.effect) ?? 0, trigger.nth ?? 1));

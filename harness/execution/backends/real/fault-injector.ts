@@ -22,13 +22,13 @@ import { FaultsInForce } from "../../../model/faults/faults-in-force.ts";
 import type { NodeName, WorkerId } from "../../../model/history/event.ts";
 import type { Cluster, FaultContext } from "../../systems/system.ts";
 import type { ClusterNode } from "./cluster-node.ts";
-import type { Service } from "./live/service.ts";
+import type { RunningService } from "./live/service.ts";
 import type { ServiceProcess } from "./live/service-process.ts";
 import type { ResourceServer } from "./resource/resource-server.ts";
 import type { WorkerProcess } from "./worker/worker-process.ts";
 
 /** The part of a process that faults act on. A user's service needs no start message and has no clock shim. */
-type Target = Pick<Service, "pause" | "resume" | "kill"> &
+type Target = Pick<RunningService, "pause" | "resume" | "kill"> &
   Partial<Pick<WorkerProcess, "go" | "clockControl"> & Pick<ServiceProcess, "stoppedAtNs">>;
 
 interface FaultTargets extends FaultContext {

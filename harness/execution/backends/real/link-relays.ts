@@ -3,7 +3,7 @@ import type { Relay } from "../../infra/proxy/relays.ts";
 import { onThisMachine } from "../../infra/resp/server-address.ts";
 import type { NodeName, WorkerId } from "../../../model/history/event.ts";
 import { systemOf } from "../../systems/registry.ts";
-import type { RunContext } from "../../systems/system.ts";
+import type { SystemContext } from "../../systems/system.ts";
 
 export interface RelayPlace {
   /** Undefined for a route that bypasses the links. */
@@ -16,7 +16,7 @@ export interface RelayPlace {
   readonly portOf: (channel: string) => number;
 }
 
-export function linkRelays(context: RunContext, side: "behind" | "in-front"): readonly Relay[] {
+export function linkRelays(context: SystemContext, side: "behind" | "in-front"): readonly Relay[] {
   const { ports } = context;
   return ports.routes.flatMap(({ from: worker, node, channel, port, relayPort }) => {
     if (relayPort === undefined) return [];
@@ -29,7 +29,7 @@ export function linkRelays(context: RunContext, side: "behind" | "in-front"): re
   });
 }
 
-export function relayAt({ plan, ports, access }: RunContext, place: RelayPlace): Relay {
+export function relayAt({ plan, ports, access }: SystemContext, place: RelayPlace): Relay {
   const { worker, node, channel = "", port, toPort, portOf } = place;
   const { clientChannels, sentinelChannels = [], announcesPorts } = systemOf(plan).topology;
   const onMismatch = access?.onMismatch;

@@ -20,9 +20,9 @@ import { longestLifetimeMs } from "../../../model/plan/run-plan.ts";
 import { systemField } from "../../../model/system-name.ts";
 import { RETRY } from "../../../model/workload/worker-plan.ts";
 import { systemOf } from "../../systems/registry.ts";
-import type { ObserverContext, RunContext } from "../../systems/system.ts";
+import type { ObserverContext, SystemContext } from "../../systems/system.ts";
 import { planPorts, portCount } from "../../systems/topology.ts";
-import type { Backend, CompletedRun } from "../backend.ts";
+import { type Backend, type CompletedRun, SETTLE_LIMIT_MS, SETTLE_POLL_MS } from "../backend.ts";
 import { ClusterNode } from "./cluster-node.ts";
 import { openEnvironment, type Environment, type EnvironmentOptions, type Servers } from "./environment.ts";
 import { FaultInjector } from "./fault-injector.ts";
@@ -47,9 +47,6 @@ export interface RealRunOptions
   readonly signal: AbortSignal;
 }
 
-/** How long the final inspection waits for deletes in flight. */
-const SETTLE_LIMIT_MS = 1500;
-const SETTLE_POLL_MS = 20;
 /** How far the stamp of a node event may be from the truth; measured at 0.1 ms, and 1 ms on a busy machine. */
 const NODE_STAMP_UNCERTAINTY_MS = 2;
 /** How late a process may be scheduled where two cores serve a dozen of them. */
@@ -103,9 +100,9 @@ function notesOnNames(names: RunNames | undefined): Pick<CompletedRun, "notes"> 
 
 /** Reserves the label, ports and folder of a run. */
 export async function openRunContext(
-  { plan, supervisor, startLimit, portBase }: ServerHost & Pick<RunContext, "plan">,
+  { plan, supervisor, startLimit, portBase }: ServerHost & Pick<SystemContext, "plan">,
   closers: Closers,
-): Promise<RunContext & { readonly stalls: StallWatch }> {
+): Promise<SystemContext & { readonly stalls: StallWatch }> {
   const { topology } = systemOf(plan);
   const runLabel = randomUUID();
   supervisor.watchRun(runLabel);
@@ -128,7 +125,7 @@ export async function openRunContext(
 /** Starts an observer on every node, if the system has one. */
 export async function watchNodes(
   { cluster, links }: Servers,
-  { plan, closers }: Pick<RunContext, "plan" | "closers">,
+  { plan, closers }: Pick<SystemContext, "plan" | "closers">,
   context: ObserverContext,
 ): Promise<readonly ClusterNode[]> {
   const workers = plan.workers.map(({ id }) => id);
@@ -250,7 +247,7 @@ class RealRun {
     this.#record({ kind: "rows-counted", ...(await shop.count()) });
   }
 
-  async #open(context: RunContext): Promise<Environment> {
+  async #open(context: SystemContext): Promise<Environment> {
     this.#throwIfStopped();
     const { signal } = this.#options;
     let interrupt = (): void => undefined;

@@ -1,8 +1,8 @@
 /** Feeds events to the fault scheduler and performs the actions that become due. */
-import { InterruptedError } from "../../../model/errors.ts";
+import { InterruptedError, toError } from "../../../model/errors.ts";
 import { type Action, FaultScheduler } from "../../../model/faults/fault-scheduler.ts";
 import { isLinkFault } from "../../../model/faults/fault.ts";
-import type { Step } from "../../../model/faults/trigger.ts";
+import type { CoordinatorStep } from "../../../model/faults/trigger.ts";
 import type { HistoryEvent, WorkerId } from "../../../model/history/event.ts";
 import type { RunPlan } from "../../../model/plan/run-plan.ts";
 
@@ -37,7 +37,7 @@ export class RunLoop {
   }
 
   /** Resolves when the actions planned before this step are done. The worker blocks until then. */
-  async observeStep(worker: WorkerId, step: Step): Promise<void> {
+  async observeStep(worker: WorkerId, step: CoordinatorStep): Promise<void> {
     this.#scheduler.observeEffect(worker, step, this.#options.nowMs());
     if (this.#end !== undefined) this.#step();
     await Promise.allSettled(this.#performing);
@@ -89,7 +89,7 @@ export class RunLoop {
 
   #perform(action: Action): void {
     const done = this.#inTurn(action).catch((reason: unknown) => {
-      this.#failure ??= reason instanceof Error ? reason : new Error(String(reason));
+      this.#failure ??= toError(reason);
       this.#end?.reject(this.#failure);
     });
     this.#performing.add(done);

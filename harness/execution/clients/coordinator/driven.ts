@@ -7,8 +7,9 @@ import type {
   Resumption,
   TokenSource,
 } from "../../../../src/internal.ts";
+import { DONE } from "../../../model/workload/worker-effect.ts";
 import { blockBefore, type WatchedStep } from "../worker-protocol.ts";
-import type { Step } from "../../../model/faults/trigger.ts";
+import type { CoordinatorStep } from "../../../model/faults/trigger.ts";
 import {
   type LabCommand,
   type LabEffect,
@@ -29,7 +30,6 @@ export interface DrivenWorld {
 type SendEffect = Extract<LabEffect, { readonly kind: "send" }>;
 type SettleEffect = Extract<LabEffect, { readonly kind: "settle" }>;
 
-const DONE: Resumption = { kind: "done" };
 const END_OF_TICK: TokenSource = {
   next: () => new Promise((resolve) => setImmediate(() => resolve(0n))),
 };
@@ -129,7 +129,7 @@ export class WatchedSteps {
   }
 
   /** Whether the lab has to be asked before this one; each one counts. */
-  take(step: string): step is Step {
+  take(step: string): step is CoordinatorStep {
     const leftCount = this.#leftCounts.get(step) ?? 0;
     if (leftCount === 0) return false;
     this.#leftCounts.set(step, leftCount - 1);

@@ -16,6 +16,7 @@ import {
   replyFromWire,
   type SentCommand,
 } from "../../../../src/internal.ts";
+import { SECOND_MS } from "../../../model/time-units.ts";
 import { LAB_KEY_PREFIX } from "../worker-lock.ts";
 import type { Member } from "../worker-protocol.ts";
 import { tlsIdentity } from "../../infra/resp/server-address.ts";
@@ -40,8 +41,6 @@ local count = tonumber(redis.call('GET', KEYS[1]) or '0')
 if count >= tonumber(ARGV[1]) then return count end
 redis.call('SET', KEYS[1], ARGV[1])
 return tonumber(ARGV[1])`;
-
-const MS_PER_SECOND = 1000;
 
 export class LabNode {
   /** Receives the coordinator's own commands. */
@@ -133,7 +132,7 @@ export class LabNode {
     const info = await this.#client.info("server");
     const [runId, uptimeS] = [fieldOf(info, "run_id"), Number(fieldOf(info, "uptime_in_seconds"))];
     if (recordFromText((await this.#client.get(GUARD_KEY)) ?? "")?.runId !== runId) {
-      const leftMs = guard.longestLifetimeMs - uptimeS * MS_PER_SECOND;
+      const leftMs = guard.longestLifetimeMs - uptimeS * SECOND_MS;
       if (leftMs > 0) await this.#client.set(QUARANTINE_KEY, runId, "PX", leftMs);
       await this.#client.set(GUARD_KEY, recordText({ runId, terms: guard, durability: "volatile" }));
     }

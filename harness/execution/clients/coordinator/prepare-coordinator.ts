@@ -21,7 +21,7 @@ import { CoordinatorLock, type Take } from "./coordinator-lock.ts";
 import { lockNodesAt } from "./lock-nodes.ts";
 import { openScope } from "./open-scope.ts";
 import { TransferQueue } from "./transfer-queue.ts";
-import { warmUp, warmUpOptions } from "./warm-up.ts";
+import { warmUpCoordinator, warmUpOptions } from "./warm-up.ts";
 
 /** @throws Error when some node has not answered within a minute. */
 export async function prepareCoordinator(init: WorkerInit): Promise<PreparedLock> {
@@ -61,7 +61,7 @@ function connect(init: WorkerInit): PreparedLock & { readonly warm: () => Promis
   let closeTimer: NodeJS.Timeout | undefined;
   return {
     warm: () =>
-      warmUp(warming, { workerId: plan.id, ...init }, tokens).catch((cause: unknown) => {
+      warmUpCoordinator(warming, { workerId: plan.id, ...init }, tokens).catch((cause: unknown) => {
         throw explained(cause, init);
       }),
     startLocking: (context) => {

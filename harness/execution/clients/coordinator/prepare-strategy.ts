@@ -12,7 +12,7 @@ import { WatchedSteps } from "./driven.ts";
 import { LabNode } from "./lab-node.ts";
 import { nodeCounters } from "./node-counters.ts";
 import { StrategyLock } from "./strategy-lock.ts";
-import { warmUp, warmUpOptions } from "./warm-up.ts";
+import { warmUpCoordinator, warmUpOptions } from "./warm-up.ts";
 
 const WALL_CLOCK: MonotonicClock = { nowMs: () => Date.now() };
 
@@ -32,7 +32,7 @@ export async function prepareStrategy(init: WorkerInit): Promise<ReadyToLock> {
   };
   const tokens = tokensOf(init, nodes);
   // The coordinator itself talks to every node first, on the same connections.
-  await warmUp(
+  await warmUpCoordinator(
     new Redlock(members, warmUpOptions(options, init)),
     { workerId: plan.id, longestLifetimeMs },
     tokens,

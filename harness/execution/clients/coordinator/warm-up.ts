@@ -37,7 +37,7 @@ export function warmUpOptions(options: RedlockOptions, { plan, deployment }: Wor
 }
 
 /** @throws Error when some node has not answered within a minute. */
-export async function warmUp(
+export async function warmUpCoordinator(
   redlock: Redlock,
   { workerId, longestLifetimeMs = TTL_MAX_MS, isSimulated, deployment }: WarmUp,
   tokens: TokenSource | undefined,

@@ -10,9 +10,9 @@ import type { WorkerInit } from "../worker-protocol.ts";
 import type { ReadKeys } from "./key-layout.ts";
 import { loadLock } from "./load-lock.ts";
 import { type ForeignLock, ModuleLock, within } from "./module-lock.ts";
-import { reasonOf } from "../../infra/user-module.ts";
+import { moduleErrorText } from "../../infra/user-module.ts";
 import { callLimitMs } from "./warm-up-lease.ts";
-import { warmUp } from "./warm-up.ts";
+import { warmUpModule } from "./warm-up.ts";
 import { fromWithLock, isWithLock } from "./with-lock.ts";
 
 /**
@@ -55,7 +55,7 @@ export async function preparedLock(
   const name = lock.isRemote === true ? "The adapter" : init.strategy;
   const how = lock.jobs === undefined ? "" : ` when the lab calls ${lock.jobs.signature}`;
   const warmed = await explained(name, `it cannot lock a free resource${how}`, () =>
-    warmUp({ lock, init, readKeys }),
+    warmUpModule({ lock, init, readKeys }),
   );
   if (warmed.kind === "refused") throw new UsageError(`${name}: ${warmed.reason}`);
   return {
@@ -92,7 +92,7 @@ async function explained<Value>(name: string, what: string, call: () => Promise<
   try {
     return await call();
   } catch (cause) {
-    throw new UsageError(`${name}: ${what}: ${reasonOf(cause)}`, { cause });
+    throw new UsageError(`${name}: ${what}: ${moduleErrorText(cause)}`, { cause });
   }
 }
 

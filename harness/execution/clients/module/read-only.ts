@@ -7,13 +7,14 @@ import { createConnection, createServer } from "node:net";
 import { text } from "node:stream/consumers";
 import { connect as connectTls } from "node:tls";
 import { UsageError } from "../../../model/errors.ts";
+import { LOCALHOST } from "../../../model/network.ts";
 import { allEnded, Closers } from "../../infra/async.ts";
 import { respCommand } from "../../infra/resp/resp-reader.ts";
 import { addressOfNode, tlsIdentity } from "../../infra/resp/server-address.ts";
 import { sendToLab, type WorkerInit } from "../worker-protocol.ts";
 import { skipTlsTo } from "./plain-tls.ts";
 import { changesNothing, commandReader, type Words } from "./sent-commands.ts";
-import { HOST, listen } from "./stand-ins.ts";
+import { listen } from "./stand-ins.ts";
 import { commandsOf } from "./upstash.ts";
 
 const REDIS_PORT = 6379;
@@ -76,7 +77,7 @@ async function redisRelay(url: string, { admits, isInProcess }: Gate): Promise<s
       .on("error", () => undefined)
       .on("close", () => upstream.destroy());
   });
-  relayed.host = `${HOST}:${await listen(server, new Closers())}`;
+  relayed.host = `${LOCALHOST}:${await listen(server, new Closers())}`;
   if (isInProcess) skipTlsTo([relayed.href], (options) => (tlsOptions = options));
   else relayed.protocol = "redis:";
   return relayed.href;
@@ -101,5 +102,5 @@ async function upstashRelay(base: string, { admits }: Gate): Promise<string> {
       })
       .catch(() => response.destroy());
   });
-  return `http://${HOST}:${await listen(server, new Closers())}`;
+  return `http://${LOCALHOST}:${await listen(server, new Closers())}`;
 }

@@ -3,14 +3,13 @@ import { once } from "node:events";
 import { createServer as createHttpServer } from "node:http";
 import { createServer, type Server, type Socket } from "node:net";
 import { text } from "node:stream/consumers";
+import { LOCALHOST } from "../../../model/network.ts";
 import { allEnded, type Closers } from "../../infra/async.ts";
 import { reservePorts } from "../../infra/port-reservation.ts";
 import { addressOfNode, loginCommand, openSocket, urlOf } from "../../infra/resp/server-address.ts";
 import type { Member } from "../worker-protocol.ts";
 import { commandReader } from "./sent-commands.ts";
 import { LAB_URL, UpstashFetch } from "./upstash.ts";
-
-export const HOST = "127.0.0.1";
 
 interface StandInParts {
   readonly nodes: readonly Member[];
@@ -36,7 +35,7 @@ export async function relayTo(node: Member, { closers, onCommand }: StandInParts
     client.on("error", () => upstream.destroy());
     upstream.on("error", () => client.destroy());
   });
-  return urlOf({ ...plain, host: HOST, port: await listen(server, closers) });
+  return urlOf({ ...plain, host: LOCALHOST, port: await listen(server, closers) });
 }
 
 /** @returns the address of an HTTP interface to the node, like that of Upstash. */
@@ -62,7 +61,7 @@ export async function upstashFor(
       })
       .catch(() => response.destroy());
   });
-  return `http://${HOST}:${await listen(server, closers)}`;
+  return `http://${LOCALHOST}:${await listen(server, closers)}`;
 }
 
 /** @returns the port. */
@@ -76,6 +75,6 @@ export async function listen(server: Server, closers: Closers): Promise<number> 
     for (const socket of sockets) socket.destroy();
     await release();
   });
-  await once(server.listen(port, HOST), "listening");
+  await once(server.listen(port, LOCALHOST), "listening");
   return port;
 }

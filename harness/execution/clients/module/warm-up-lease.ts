@@ -1,5 +1,7 @@
 /** One lease of a warm-up: acquire, read the nodes, extend, release, and read the nodes again. */
+import { messageOf, toError } from "../../../model/errors.ts";
 import { PATIENCE_MS } from "../../../model/patience.ts";
+import { DAY_MS } from "../../../model/time-units.ts";
 import type { WorkerInit } from "../worker-protocol.ts";
 import type { ReadKeys, Snapshot, WatchedLease } from "./key-layout.ts";
 import { acquireInTime, type ForeignLock, handleAfter, pause, within } from "./module-lock.ts";
@@ -12,7 +14,6 @@ export const PAUSE_MS = 20;
 const SIMULATED_CALL_LIMIT_MS = 8_000;
 /** If one key stands for all resources, the workers compete for it. A slow lock needs several attempts to win. */
 const ATTEMPTS_MIN = 8;
-const DAY_MS = 86_400_000;
 
 /** The lock that is warmed up. */
 export interface Subject {
@@ -104,7 +105,7 @@ async function useLease(
 
 /** Keeps a TypeError as one, because `watchLease` does not try again after it. */
 function blameRelease(cause: unknown): never {
-  const message = `acquire succeeded, but release failed: ${cause instanceof Error ? cause.message : String(cause)}`;
+  const message = `acquire succeeded, but release failed: ${messageOf(cause)}`;
   throw cause instanceof TypeError ? new TypeError(message, { cause }) : new Error(message, { cause });
 }
 
@@ -135,7 +136,7 @@ async function acquireFree(
       continue;
     const remedy = forMs > 0 ? ". If its commands time out on a busy machine, raise --node-timeout-ms." : "";
     const { cause = `acquire returned null, false or 0${remedy}` } = outcome;
-    throw withCommand(cause instanceof Error ? cause : new Error(String(cause)));
+    throw withCommand(toError(cause));
   }
 }
 

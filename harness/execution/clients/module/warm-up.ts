@@ -75,7 +75,7 @@ const BOUND_NAME =
   'so the workers would not compete. For a leader election, pass your lock one constant name, such as "leader".';
 
 /** @throws the lock's own error, if it cannot lock a free resource. */
-export async function warmUp(subject: Subject): Promise<WarmedUp> {
+export async function warmUpModule(subject: Subject): Promise<WarmedUp> {
   const { keyPrefix, plan, runResources } = subject.init;
   if (subject.init.skipsWarmUp === true) return { kind: "connected", keyLayout: undefined };
   const servers = serversOf(subject.init);

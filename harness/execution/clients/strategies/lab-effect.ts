@@ -14,6 +14,7 @@ import {
   type SendAll,
   sendOf,
 } from "../../../../src/internal.ts";
+import { DONE } from "../../../model/workload/worker-effect.ts";
 
 export type LabEffect =
   | Exclude<Effect, { readonly kind: "send" | "detach" }>
@@ -34,8 +35,6 @@ export type LabEffect =
     };
 
 export type LabProcedure<Result> = Generator<LabEffect, Result, Resumption>;
-
-const DONE: Resumption = { kind: "done" };
 
 /** Splits a broadcast into single sends, so that each can be intercepted. */
 export function* sendingSingly<Result>(procedure: LabProcedure<Result>): LabProcedure<Result> {

@@ -19,7 +19,7 @@ import type { Client } from "../../../model/locks/client.ts";
 import type { LabProcedure } from "./lab-effect.ts";
 
 /** One call into the coordinator. */
-export interface Call<Outcome> {
+export interface CoordinatorCall<Outcome> {
   readonly rules: Rules;
   /** The shipped procedure of the call, under these rules. */
   readonly shipped: (rules: Rules) => Procedure<Outcome>;
@@ -28,7 +28,7 @@ export interface Call<Outcome> {
   readonly memory: StrategyMemory;
 }
 
-export interface ReleaseCall extends Call<ReleaseOutcome> {
+export interface ReleaseCall extends CoordinatorCall<ReleaseOutcome> {
   readonly held: Held;
   /** Releases the call's lock, or `held` if given. */
   readonly shipped: (rules: Rules, held?: Held) => Procedure<ReleaseOutcome>;
@@ -48,10 +48,10 @@ export interface Strategy extends Client {
   /** The rules of all calls. */
   readonly rules?: (rules: Rules) => Rules;
   readonly acquire?: (
-    call: Call<AcquireOutcome> & { readonly request: AcquireRequest },
+    call: CoordinatorCall<AcquireOutcome> & { readonly request: AcquireRequest },
   ) => LabProcedure<AcquireOutcome>;
   readonly extend?: (
-    call: Call<ExtendOutcome> & { readonly lease: Lease; readonly ttlMs: number },
+    call: CoordinatorCall<ExtendOutcome> & { readonly lease: Lease; readonly ttlMs: number },
   ) => LabProcedure<ExtendOutcome>;
   readonly release?: (call: ReleaseCall) => LabProcedure<ReleaseOutcome>;
 }
@@ -69,7 +69,7 @@ export function callsOf(strategy: Strategy, given: Rules, visibleCount: () => nu
   const rules = strategy.rules?.(given) ?? given;
   const memory: StrategyMemory = { latestRound: undefined };
   const waiters = new Waiters();
-  const call = <Outcome>(shipped: Call<Outcome>["shipped"]): Call<Outcome> => ({
+  const call = <Outcome>(shipped: CoordinatorCall<Outcome>["shipped"]): CoordinatorCall<Outcome> => ({
     rules,
     shipped,
     visibleCount: visibleCount(),

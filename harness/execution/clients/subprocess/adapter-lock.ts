@@ -43,11 +43,11 @@ export async function prepareAdapter(
   assertFits(lock, init);
   await initialize(adapter, workerOf(init), init.plan.ttlMs);
   const prefix = init.keyPrefix + throwAwayName();
-  await warmUp(adapter, prefix);
+  await warmUpAdapter(adapter, prefix);
   const prepared = await preparedLock(lock, { ...init, otherServers: () => otherServersOf(init) }, readKeys);
   const isFirst = init.runResources !== undefined;
   if (!isUnseen(prepared, init.keyPrefix) && !(isFirst && isUnderSentinel(init))) return prepared;
-  const server = await findOtherRedis(init, (round) => warmUp(adapter, `${prefix}:${round}`));
+  const server = await findOtherRedis(init, (round) => warmUpAdapter(adapter, `${prefix}:${round}`));
   if (server === undefined) return prepared;
   const advice = [
     `It uses another Redis server, at ${server}.`,
@@ -76,7 +76,7 @@ export async function initialize(
 }
 
 /** Loads code and opens connections before the run's clock starts. A cold runtime may miss its timeouts at first. */
-export async function warmUp(adapter: AdapterProcess, prefix: string): Promise<void> {
+export async function warmUpAdapter(adapter: AdapterProcess, prefix: string): Promise<void> {
   const { extend, restartGuard } = await adapter.hello();
   const untilMs = performance.now() + (restartGuard ? QUARANTINE_LIMIT_MS : PATIENCE_MS);
   const ttlMs = WARM_UP_TTL_MS;
@@ -93,8 +93,8 @@ export async function warmUp(adapter: AdapterProcess, prefix: string): Promise<v
   }
 }
 
-type Grant = Extract<Reply, { readonly type: "ok" }>;
-type AdapterLease = Grant & { readonly loss: AbortSignal };
+type OkReply = Extract<Reply, { readonly type: "ok" }>;
+type AdapterLease = OkReply & { readonly loss: AbortSignal };
 
 function lockOf(adapter: AdapterProcess, hello: Hello): ForeignLock<AdapterLease> {
   const extend = async (lease: AdapterLease, ttlMs: number): Promise<AdapterLease | null> => {
@@ -121,7 +121,7 @@ function lockOf(adapter: AdapterProcess, hello: Hello): ForeignLock<AdapterLease
 }
 
 /** A refused acquire is recorded as `contended`, a definite error as `unavailable`, and any other as `unexplained`. */
-function grantOf(reply: Reply): Grant | null {
+function grantOf(reply: Reply): OkReply | null {
   if (reply.type === "error") throw new (reply.definite ? DefiniteError : Error)(reply.message);
   return reply.type === "ok" ? reply : null;
 }

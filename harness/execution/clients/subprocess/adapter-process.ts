@@ -13,7 +13,7 @@ import {
   type Message,
   parseMessage,
   type Reply,
-  type Request,
+  type AdapterRequest,
   whyNotAnswer,
 } from "./protocol.ts";
 
@@ -39,7 +39,10 @@ export class AdapterProcess {
   readonly #limitMs: number;
   readonly #handshake: Promise<Hello>;
   readonly #closed: Promise<unknown>;
-  readonly #open = new Map<number, { readonly request: Request; readonly resolve: (reply: Reply) => void }>();
+  readonly #open = new Map<
+    number,
+    { readonly request: AdapterRequest; readonly resolve: (reply: Reply) => void }
+  >();
   readonly #leases = new Map<number, AbortController>();
   #onHello: (hello: Hello) => void = () => undefined;
   #onFailure: (error: AdapterError) => void = () => undefined;
@@ -104,7 +107,7 @@ export class AdapterProcess {
   }
 
   /** Has no time limit: during a run, the checkers decide whether a call took too long. */
-  send(request: Request): Promise<Reply> {
+  send(request: AdapterRequest): Promise<Reply> {
     const id = ++this.#lastId;
     if (request.type === "acquire") this.#leases.set(id, new AbortController());
     if (request.type === "release") this.#leases.delete(request.lease);
@@ -115,7 +118,7 @@ export class AdapterProcess {
   }
 
   /** `send` with a time limit. @throws AdapterError */
-  ask(request: Request): Promise<Reply> {
+  ask(request: AdapterRequest): Promise<Reply> {
     const remedy = "Check that the call cannot block, and that each reply ends its line and is flushed.";
     return this.#within(this.send(request), `answer ${request.type}`, remedy);
   }

@@ -4,7 +4,7 @@ import type { WorkerUnderTest } from "../lock-under-test.ts";
 
 export const PROTOCOL_VERSION = 1;
 
-export type Request =
+export type AdapterRequest =
   | ({ readonly type: "init"; readonly protocol: number; readonly ttlMs: number } & WorkerUnderTest)
   | { readonly type: "acquire"; readonly resource: string; readonly ttlMs: number; readonly waitMs: number }
   | { readonly type: "extend"; readonly lease: number; readonly ttlMs: number }
@@ -69,7 +69,7 @@ function parseJson(line: string): unknown {
 }
 
 /** The reason why a well-formed reply does not answer this request, if any. */
-export function whyNotAnswer(reply: Reply, { type }: Request, hello: Hello): string | undefined {
+export function whyNotAnswer(reply: Reply, { type }: AdapterRequest, hello: Hello): string | undefined {
   if (reply.type !== "ok" || type === "init" || type === "release") return undefined;
   const lacksToken = type === "acquire" && hello.fencing && (reply.token ?? null) === null;
   return lacksToken ? "token: is required, because hello announced fencing" : undefined;

@@ -4,7 +4,7 @@ import { createHash, randomUUID } from "node:crypto";
 import { existsSync } from "node:fs";
 import { readFile, rename, rm } from "node:fs/promises";
 import { join } from "node:path";
-import { InfrastructureError } from "../../../model/errors.ts";
+import { InfrastructureError, messageOf } from "../../../model/errors.ts";
 import { PATIENCE_MS } from "../../../model/patience.ts";
 import { makeCacheFolder, packageFile } from "../paths.ts";
 
@@ -74,6 +74,6 @@ function compile(compiler: string, args: readonly string[]): Promise<void> {
 }
 
 function firstLine(error: unknown): string {
-  const message = error instanceof Error ? error.message : String(error);
+  const message = messageOf(error);
   return (message.split("\n")[0] ?? message).replace(/\.$/, "");
 }

@@ -2,7 +2,7 @@
 import { accessSync, constants, existsSync } from "node:fs";
 import { release } from "node:os";
 import { setTimeout as delay } from "node:timers/promises";
-import { InfrastructureError } from "../../../model/errors.ts";
+import { InfrastructureError, messageOf } from "../../../model/errors.ts";
 import { PATIENCE_MS } from "../../../model/patience.ts";
 
 type Testcontainers = typeof import("testcontainers");
@@ -133,7 +133,7 @@ function fieldOf(subject: unknown, name: string): string | undefined {
 
 /** The engine's error message without the client's wrapping. */
 export function engineMessage(cause: unknown): string {
-  const text = cause instanceof Error ? cause.message : String(cause);
+  const text = messageOf(cause);
   // "(HTTP code 404) no such container - No such image: …"
   const words = /^\(HTTP code \d+\) .*? - (.*)$/s.exec(text)?.[1] ?? text;
   return words.trim().replace(/\.$/, "");

@@ -1,6 +1,7 @@
 /** The images of a run: found in the engine, or pulled. */
 import { join, relative } from "node:path";
 import { InfrastructureError } from "../../../model/errors.ts";
+import { HTTP_NOT_FOUND } from "../../../model/network.ts";
 import { packageRoot } from "../paths.ts";
 import type { OptionalServer } from "../programs.ts";
 import { type Engine, engineMessage } from "./engine.ts";
@@ -81,8 +82,6 @@ function labelsOf({ Labels: labels }: { readonly Labels: Readonly<Record<string,
   return labels ?? {};
 }
 
-const NOT_FOUND = 404;
-
 function isMissing(cause: unknown): boolean {
-  return cause instanceof Error && "statusCode" in cause && cause.statusCode === NOT_FOUND;
+  return cause instanceof Error && "statusCode" in cause && cause.statusCode === HTTP_NOT_FOUND;
 }

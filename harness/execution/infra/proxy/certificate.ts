@@ -3,6 +3,7 @@
 import "reflect-metadata";
 import { KeyObject, randomUUID, webcrypto } from "node:crypto";
 import * as x509 from "@peculiar/x509";
+import { DAY_MS } from "../../../model/time-units.ts";
 
 /** All in PEM format. */
 export interface Certificate {
@@ -14,7 +15,6 @@ export interface Certificate {
 }
 
 const ALGORITHM = { name: "ECDSA", namedCurve: "P-256", hash: "SHA-256" };
-const DAY_MS = 86_400_000;
 
 /**
  * A self-signed server certificate would be simpler, but strict clients such as Python 3.13 and rustls reject it. They

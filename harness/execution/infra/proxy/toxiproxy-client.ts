@@ -1,6 +1,7 @@
 /** `toxiproxy-node-client` with timeouts and the calls that it lacks. */
 import { type Bandwidth, type Latency, type Proxy, type Timeout, Toxiproxy } from "toxiproxy-node-client";
-import { InfrastructureError } from "../../../model/errors.ts";
+import { InfrastructureError, messageOf } from "../../../model/errors.ts";
+import { HTTP_NOT_FOUND, LOCALHOST } from "../../../model/network.ts";
 import { PATIENCE_MS } from "../../../model/patience.ts";
 import type { LinkDirection } from "../../../model/faults/fault.ts";
 import { type HttpAnswer, type HttpRequest, httpRequest } from "../http-request.ts";
@@ -42,9 +43,6 @@ type ToxiproxyPlace = { readonly port: number } | { readonly url: string };
 
 type ToxicAttributes = Bandwidth | Latency | Timeout;
 
-const HOST = "127.0.0.1";
-const NOT_FOUND = 404;
-
 export class ToxiproxyClient {
   /** The address of Toxiproxy's API. */
   readonly #url: string;
@@ -54,7 +52,7 @@ export class ToxiproxyClient {
 
   /** @param where a port of this machine, or a `url` without a slash at its end. */
   constructor({ limitMs = PATIENCE_MS, ...where }: ToxiproxyPlace & { readonly limitMs?: number }) {
-    this.#url = "url" in where ? where.url : `http://${HOST}:${where.port}`;
+    this.#url = "url" in where ? where.url : `http://${LOCALHOST}:${where.port}`;
     this.#http = new ToxiproxyHttp({ limitMs });
     this.#client = limitedClient(this.#url, this.#http);
   }
@@ -127,7 +125,7 @@ export class ToxiproxyClient {
       const toxics = toxicNames(await this.#http.request("GET", `${this.#proxyUrl(name)}/toxics`));
       return { name, isEnabled: enabled, toxics };
     } catch (error) {
-      if (error instanceof ToxiproxyError && error.status === NOT_FOUND) return undefined;
+      if (error instanceof ToxiproxyError && error.status === HTTP_NOT_FOUND) return undefined;
       throw error;
     }
   }
@@ -136,7 +134,7 @@ export class ToxiproxyClient {
     try {
       await this.#http.request("DELETE", url);
     } catch (error) {
-      if (!(error instanceof ToxiproxyError && error.status === NOT_FOUND)) throw error;
+      if (!(error instanceof ToxiproxyError && error.status === HTTP_NOT_FOUND)) throw error;
     }
   }
 
@@ -241,5 +239,5 @@ function parseAnswer(text: string): unknown {
 function failureText(cause: unknown): string {
   // A host with several addresses fails with one error for each, and no message of its own.
   if (cause instanceof AggregateError) return cause.errors.map(failureText).join(", ");
-  return cause instanceof Error ? cause.message : String(cause);
+  return messageOf(cause);
 }

@@ -1,5 +1,5 @@
 /** One question to one server on a connection of its own, with a time limit. */
-import { InfrastructureError } from "../../../model/errors.ts";
+import { InfrastructureError, toError } from "../../../model/errors.ts";
 import { PATIENCE_MS } from "../../../model/patience.ts";
 import { respCommand, RespReader, type RespValue } from "./resp-reader.ts";
 import { senderMark } from "./sender-mark.ts";
@@ -52,7 +52,7 @@ export function askRedis(
       try {
         for (const value of reader.read(chunk)) take(value);
       } catch (error) {
-        settle(error instanceof Error ? error : new Error(String(error)));
+        settle(toError(error));
       }
     });
     socket.write([...opening, args].map(respCommand).join(""));

@@ -3,6 +3,7 @@
  * waited for a CPU, and whether a process is stopped. The wait includes the time for which a cgroup was throttled.
  */
 import { closeSync, openSync, readdirSync, readFileSync, readSync, writeFileSync } from "node:fs";
+import { NS_PER_MS } from "../../../model/time-units.ts";
 
 /** What happened in a tree since the sample before. */
 export interface Sample {
@@ -37,7 +38,6 @@ interface OpenThread {
  * Most threads of a server never run, so those are read no more often either.
  */
 const LIST_EVERY_MS = 200;
-const NANOS_PER_MILLI = 1e6;
 const buffer = Buffer.alloc(256);
 
 export class ProcessTree {
@@ -150,7 +150,7 @@ export function timesIn(file: number): Omit<ThreadTimes, "thread"> | undefined {
   const [ran, waited] = textIn(file)?.split(" ") ?? [];
   return waited === undefined
     ? undefined
-    : { ranMs: Number(ran) / NANOS_PER_MILLI, waitedMs: Number(waited) / NANOS_PER_MILLI };
+    : { ranMs: Number(ran) / NS_PER_MS, waitedMs: Number(waited) / NS_PER_MS };
 }
 
 /** Whether this system counts the waits. Without that part of the kernel, the file is missing or holds zeros. */

@@ -13,10 +13,10 @@ import type { Environment } from "./fault-injector.ts";
 import { Replication } from "./replication.ts";
 import { TokenCounter } from "./token-source.ts";
 import { VirtualNode } from "./virtual-node.ts";
-import { type RunContext, VirtualWorker } from "./virtual-worker.ts";
+import { type SimulationContext, VirtualWorker } from "./virtual-worker.ts";
 
 export interface EnvironmentParts
-  extends Pick<RunContext, "queue" | "record" | "script" | "beforeEffect" | "runDueActions"> {
+  extends Pick<SimulationContext, "queue" | "record" | "script" | "beforeEffect" | "runDueActions"> {
   readonly plan: RunPlan;
   readonly random: RandomStream;
   /** The initial wall clock of all nodes in a whole-stack run. */

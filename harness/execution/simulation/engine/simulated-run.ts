@@ -6,7 +6,7 @@
  * event, because an event can trigger an action.
  */
 import { isForeignLock } from "../../../model/locks/libraries.ts";
-import { InfrastructureError, UnsupportedError, UsageError } from "../../../model/errors.ts";
+import { InfrastructureError, messageOf, UnsupportedError, UsageError } from "../../../model/errors.ts";
 import { FaultScheduler } from "../../../model/faults/fault-scheduler.ts";
 import type {
   EventBody,
@@ -24,7 +24,7 @@ import { RandomStream } from "../../../model/random-stream.ts";
 import { isRedis } from "../../../model/system-name.ts";
 import { RETRY } from "../../../model/workload/worker-plan.ts";
 import type { LabEffect } from "../../clients/strategies/lab-effect.ts";
-import type { Backend, CompletedRun } from "../../backends/backend.ts";
+import { type Backend, type CompletedRun, SETTLE_LIMIT_MS, SETTLE_POLL_MS } from "../../backends/backend.ts";
 import { createEnvironment, type EnvironmentParts } from "./environment.ts";
 import { EventQueue } from "./event-queue.ts";
 import { FaultInjector, type Environment } from "./fault-injector.ts";
@@ -37,11 +37,8 @@ const POLLING_FROM_MS = 60_000;
 const POLLING_STEPS_PER_MS = 2;
 /** Limit on chained fault actions in one instant. */
 const ACTION_PASSES_MAX = 1_000;
-/** Time that the final key scan waits for in-flight deletes. */
-const SETTLE_LIMIT_MS = 1500;
 /** How long after the TTL a lock's timer may still send a release. */
 const WATCH_MARGIN_MS = 60_000;
-const SETTLE_POLL_MS = 20;
 /** Adding the origin to a due time and subtracting it again can give slightly less, which must still be due. */
 const ROUNDING_MS = 1e-7;
 /** Virtual time begins with the Unix epoch. */
@@ -137,7 +134,7 @@ class SimulatedRun {
     } catch (error) {
       if (!isFinding(error, this.#plan)) throw error;
       if (!this.#isOver) this.#endTimeline("limit");
-      const message = error instanceof Error ? error.message : String(error);
+      const message = messageOf(error);
       record({ kind: "run-ended", error: message, ...(error instanceof ProcessFailure && error.facts) });
     }
     const header = headerOf(this.#plan, this.#environment);

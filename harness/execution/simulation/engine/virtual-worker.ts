@@ -25,7 +25,7 @@ import { type IssueToken, type TokenCounter, tokenSourceOf } from "./token-sourc
 import type { VirtualNode } from "./virtual-node.ts";
 
 /** Context shared by all workers of a run. */
-export interface RunContext {
+export interface SimulationContext {
   readonly settings: LabSettings;
   readonly queue: EventQueue;
   readonly record: (body: EventBody) => void;
@@ -56,7 +56,7 @@ export class VirtualWorker implements WorkerContext {
   readonly beforeEffect: WorkerContext["beforeEffect"];
   readonly runDueActions: () => void;
   readonly record: (body: EventBody) => void;
-  readonly #context: RunContext;
+  readonly #context: SimulationContext;
   readonly #random: RandomStream;
   readonly #backoff: RandomStream;
   readonly #quorum: number;
@@ -64,7 +64,7 @@ export class VirtualWorker implements WorkerContext {
   #replicaChannel: ServiceChannel | undefined;
   #valueCount = 0;
 
-  constructor({ plan, rules, random }: Own, context: RunContext) {
+  constructor({ plan, rules, random }: Own, context: SimulationContext) {
     const { queue, nodes, script, strategy, settings, beforeEffect } = context;
     const { id, membership } = plan;
     const process = new VirtualProcess({ id, queue, random });

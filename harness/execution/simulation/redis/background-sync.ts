@@ -6,8 +6,7 @@
  * The model is lazy: callers pass the time before each change, and overdue syncs run then.
  */
 import type { StoredKey } from "../../../evidence/commands/key-space.ts";
-
-const MS_PER_SECOND = 1_000;
+import { SECOND_MS } from "../../../model/time-units.ts";
 
 export class BackgroundSync {
   readonly #stored: (resource: string) => StoredKey | undefined;
@@ -95,5 +94,5 @@ export class BackgroundSync {
 }
 
 function secondOf(wallMs: number): number {
-  return Math.floor(wallMs / MS_PER_SECOND);
+  return Math.floor(wallMs / SECOND_MS);
 }

@@ -1,6 +1,6 @@
 /** The replication ID and backlog of a server process, which Redis changes without a restart. */
+import { SECOND_MS } from "../../../model/time-units.ts";
 
-const MS_PER_SECOND = 1_000;
 const DEFAULT_BACKLOG_TTL_S = 3_600;
 
 interface ReplicationInfo {
@@ -46,7 +46,7 @@ export class ReplicationState {
   attachBriefly(): void {
     if (this.#replicaCount > 0) return;
     if (!this.read().hasBacklog) this.#changeId(false);
-    this.#backlogEndsAtMs = this.#nowMs() + this.backlogTtlS * MS_PER_SECOND;
+    this.#backlogEndsAtMs = this.#nowMs() + this.backlogTtlS * SECOND_MS;
   }
 
   promote(): void {

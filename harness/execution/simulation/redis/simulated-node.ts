@@ -11,6 +11,7 @@ import type { NodeEvent, NodeName } from "../../../model/history/event.ts";
 import { isGuardKey } from "../../../evidence/keys/guard-silences.ts";
 import { NodeClock } from "../../../evidence/keys/node-clock.ts";
 import type { Persistence } from "../../../model/plan/lab-settings.ts";
+import { NS_PER_MS, SECOND_MS } from "../../../model/time-units.ts";
 import type { KeyCommand, LabReply } from "../../clients/strategies/lab-effect.ts";
 import { BackgroundSync } from "./background-sync.ts";
 import { CommandCauses, type Origin } from "./command-causes.ts";
@@ -402,7 +403,7 @@ export class SimulatedNode {
         return replyFromWire(command.kind, this.#commands.guard(command, wallMs));
       case "guarded-by-uptime": {
         const { command: asked } = command;
-        const uptimeMs = this.#uptimeS(wallMs) * MS_PER_SECOND;
+        const uptimeMs = this.#uptimeS(wallMs) * SECOND_MS;
         return replyFromWire(asked.kind, this.#commands.lockByUptime(asked, wallMs, uptimeMs));
       }
       case "increment":
@@ -517,15 +518,13 @@ export class Counters {
   }
 }
 
-export const MS_PER_SECOND = 1_000;
-const NS_PER_MS = 1_000_000;
 const NS_PER_MICRO = 1_000;
 const MICROS_PER_SECOND = 1_000_000;
 const RUN_ID_LENGTH = 40;
 const HEX = 16;
 
 export function wholeSeconds(wallMs: number): number {
-  return Math.floor(wallMs / MS_PER_SECOND);
+  return Math.floor(wallMs / SECOND_MS);
 }
 
 /** TIME: seconds since the Unix epoch and the microseconds within. */

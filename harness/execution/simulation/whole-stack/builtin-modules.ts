@@ -7,10 +7,11 @@ import { randomBytes } from "node:crypto";
 import fs from "node:fs";
 import { createRequire } from "node:module";
 import { promisify } from "node:util";
+import { LOCALHOST } from "../../../model/network.ts";
 import { IdleResolver, IdleUdpSocket, sending } from "./idle-clients.ts";
 import { orCallback, print, unsupported } from "./node-api.ts";
 import { currentProcess, escape, OTHER_SERVER_ADVICE, outsideTurn } from "./node-process.ts";
-import { connect, HOST, isLocalHost, VirtualSocket } from "./virtual-socket.ts";
+import { connect, isLocalHost, VirtualSocket } from "./virtual-socket.ts";
 
 /** The modules of the process that asks. */
 interface Importer {
@@ -118,7 +119,7 @@ function writeOutput(descriptor: number, data: string | Buffer): number {
 
 function resolveHost(host: string, options?: { readonly all?: boolean }): unknown {
   if (!isLocalHost(host)) escape(`it looks up ${host}`, OTHER_SERVER_ADVICE);
-  const found = { address: HOST, family: 4 };
+  const found = { address: LOCALHOST, family: 4 };
   return options?.all === true ? [found] : found;
 }
 
@@ -128,7 +129,7 @@ function lookup(host: string, ...rest: readonly unknown[]): void {
   const found = resolveHost(host, { all });
   if (typeof callback !== "function")
     throw new TypeError('The "callback" argument must be of type function.');
-  setImmediate(() => void Reflect.apply(callback, undefined, all ? [null, found] : [null, HOST, 4]));
+  setImmediate(() => void Reflect.apply(callback, undefined, all ? [null, found] : [null, LOCALHOST, 4]));
 }
 
 const request = sending("sends an HTTP request");

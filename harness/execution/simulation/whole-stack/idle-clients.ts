@@ -7,8 +7,8 @@ import { EventEmitter } from "node:events";
 import http from "node:http";
 import https from "node:https";
 import net from "node:net";
+import { LOCALHOST } from "../../../model/network.ts";
 import { escape } from "./node-process.ts";
-import { HOST } from "./virtual-socket.ts";
 import { withRef } from "./with-ref.ts";
 
 const ADVICE =
@@ -29,7 +29,7 @@ export class IdleUdpSocket extends withRef(EventEmitter) {
   /** UDP has no handshake, so this sends nothing. */
   readonly connect = this.#step("connect");
   readonly close = this.#step("close");
-  readonly address = (): net.AddressInfo => ({ address: HOST, family: "IPv4", port: 0 });
+  readonly address = (): net.AddressInfo => ({ address: LOCALHOST, family: "IPv4", port: 0 });
 
   #step(event: string): (...given: unknown[]) => this {
     return (...given) => {

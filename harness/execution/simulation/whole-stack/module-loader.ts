@@ -8,6 +8,7 @@ import { createRequire, isBuiltin } from "node:module";
 import { dirname, extname, join } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { transformSync } from "esbuild";
+import { toError } from "../../../model/errors.ts";
 import { type Code, compileCommonJs } from "../../infra/bundle.ts";
 import { withLazyTypes } from "../../infra/type-imports.ts";
 import { tsconfigTextOf, withDecoratorMetadata } from "../../infra/typescript.ts";
@@ -205,7 +206,7 @@ const resolverOf = memoized((parent) => {
     try {
       return resolve(specifier);
     } catch (error) {
-      return error instanceof Error ? error : new Error(String(error));
+      return toError(error);
     }
   });
 });

@@ -2,7 +2,7 @@
 import type { LinkFault } from "../../../model/faults/fault.ts";
 import type { RespServer, Sending } from "../redis/resp/resp-server.ts";
 import type { Callback, QueueEvent } from "../engine/event-queue.ts";
-import { Lane } from "../engine/network/connection.ts";
+import { OneWayChannel } from "../engine/network/connection.ts";
 import { FaultyLink, type LinkParts } from "../engine/network/link.ts";
 import type { NodeEnd, VirtualNode } from "../engine/virtual-node.ts";
 
@@ -75,10 +75,10 @@ export class StreamLink extends FaultyLink {
 }
 
 class Segment implements QueueEvent {
-  readonly lane: Lane;
+  readonly lane: OneWayChannel;
   readonly fire: Callback;
 
-  constructor(lane: Lane, fire: Callback) {
+  constructor(lane: OneWayChannel, fire: Callback) {
     this.lane = lane;
     this.fire = fire;
   }
@@ -89,8 +89,8 @@ export class Stream implements NodeEnd {
   readonly #link: StreamLink;
   readonly #socket: ClientEnd;
   readonly #node: Listener["node"];
-  readonly #requests: Lane;
-  readonly #replies: Lane;
+  readonly #requests: OneWayChannel;
+  readonly #replies: OneWayChannel;
   readonly #server: ReturnType<RespServer["connect"]>;
   #isClientOpen = true;
   #isServerOpen = true;
@@ -102,8 +102,8 @@ export class Stream implements NodeEnd {
     this.#node = node;
     this.#link = link;
     this.#socket = socket;
-    this.#requests = new Lane(queue, link.request);
-    this.#replies = new Lane(queue, link.reply);
+    this.#requests = new OneWayChannel(queue, link.request);
+    this.#replies = new OneWayChannel(queue, link.reply);
     this.#server = server.connect({
       worker: process.id,
       write: (bytes) => this.#reply(bytes),

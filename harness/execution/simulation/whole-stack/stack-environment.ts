@@ -1,5 +1,7 @@
 /** The environment of a whole-stack run: nodes that speak RESP, and workers that connect before the timeline starts. */
 import { isForeignLock } from "../../../model/locks/libraries.ts";
+import { LOCALHOST } from "../../../model/network.ts";
+import { SECOND_MS } from "../../../model/time-units.ts";
 import { CONNECT_ADVICE, notConnectedError } from "../../clients/module/connecting.ts";
 import { agreedLayout, keyOfResource, NO_KEY } from "../../clients/module/key-layout.ts";
 import { type KeyLayout, LAB_KEY_PREFIX } from "../../clients/worker-lock.ts";
@@ -36,7 +38,6 @@ import type { SentinelSet } from "./groups/sentinel-set.ts";
 import { ServerGroup } from "./groups/server-group.ts";
 import { type Listener, StreamLink } from "./sockets.ts";
 import { StackWorker } from "./stack-worker.ts";
-import { HOST } from "./virtual-socket.ts";
 
 export interface Stack extends Pick<Hooks, "onExecuted"> {
   readonly lua: Awaited<ReturnType<typeof loadLua>>;
@@ -56,7 +57,6 @@ interface Endpoint {
 
 /** 2030-01-01. Workers and nodes start with the same wall clock, so absolute expiry times work. */
 const EPOCH_MS = 1_893_456_000_000;
-const SECOND_MS = 1_000;
 const FIRST_PORT = 7_001;
 /** A warm-up takes several leases, and each has a limit of its own. */
 const SET_UP_LIMIT_MS = 120_000;
@@ -365,7 +365,7 @@ function skipsWarmUp({ id }: WorkerPlan, { workers, faults }: RunPlan): boolean 
 }
 
 function memberOf({ node: { name }, ports: [port = 0], sentinels }: Endpoint): Member {
-  const urlOf = (at: number): string => `redis://${HOST}:${at}`;
+  const urlOf = (at: number): string => `redis://${LOCALHOST}:${at}`;
   const found = sentinels && { sentinels: sentinels.listedPorts.map(urlOf) };
   return { name, url: urlOf(port), ...found };
 }

@@ -6,7 +6,7 @@ import { isWithLock } from "../../clients/module/with-lock.ts";
 import type { LockContext } from "../../clients/worker-lock.ts";
 import type { WorkerInit } from "../../clients/worker-protocol.ts";
 import { RunClock } from "../../infra/run-clock.ts";
-import { UsageError } from "../../../model/errors.ts";
+import { toError, UsageError } from "../../../model/errors.ts";
 import type { EventBody, HoldId, WorkerEvent } from "../../../model/history/event.ts";
 import { hasRivalCallers } from "../../../model/workload/callers.ts";
 import type { ProtectedResource } from "../../../model/workload/protected-resource.ts";
@@ -81,7 +81,7 @@ export class StackWorker implements SimulatedWorker {
         (client) => (this.client = client),
         (error: unknown) => {
           if (error instanceof UsageError) error.message += this.node.output.quote;
-          this.node.fail(error instanceof Error ? error : new Error(String(error)));
+          this.node.fail(toError(error));
         },
       );
     });

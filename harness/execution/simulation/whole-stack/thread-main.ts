@@ -1,6 +1,7 @@
 /** The thread in which whole-stack runs execute. It answers one request at a time. */
 import { pathToFileURL } from "node:url";
 import { workerData } from "node:worker_threads";
+import { toError } from "../../../model/errors.ts";
 import { isForeignLock } from "../../../model/locks/libraries.ts";
 import type { RunPlan } from "../../../model/plan/run-plan.ts";
 import { type SimulationResult, simulateIn } from "../engine/simulated-run.ts";
@@ -10,7 +11,7 @@ import { installVirtualApi } from "./node-api.ts";
 import { EscapeError } from "./node-process.ts";
 import { type Stack, StackEnvironment } from "./stack-environment.ts";
 import { withTimerOrigins } from "./timer-origins.ts";
-import { ANSWERED, type Answer, type Request, type ThreadData, TURNS } from "./whole-stack.ts";
+import { ANSWERED, type Answer, type ThreadRequest, type ThreadData, TURNS } from "./whole-stack.ts";
 
 // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- Only WholeStack starts this thread.
 const { port, signals, hooksFile } = workerData as ThreadData;
@@ -109,12 +110,12 @@ function sendError(error: unknown): void {
 }
 
 function failure(error: unknown): Answer {
-  const { name, message } = error instanceof Error ? error : new Error(String(error));
+  const { name, message } = toError(error);
   return { error: { name, message } };
 }
 
 /** Runs are started from a macrotask, because they drain the microtask queue themselves. */
-function serve(request: Request): void {
+function serve(request: ThreadRequest): void {
   if (request === "report") {
     loadHooks()
       .then(({ report }) => send({ report: report?.() }))

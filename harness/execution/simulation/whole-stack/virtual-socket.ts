@@ -1,6 +1,7 @@
 /** `net.Socket` on the simulated network. */
 import { Socket } from "node:net";
 import { Duplex } from "node:stream";
+import { LOCALHOST } from "../../../model/network.ts";
 import { otherStoreNeeded } from "../../clients/module/other-store.ts";
 import { SENT_MAX } from "../../clients/module/socket-watch.ts";
 import { UsageError } from "../../../model/errors.ts";
@@ -8,11 +9,10 @@ import { currentProcess, escape, type Handle, OTHER_SERVER_ADVICE, VirtualTimer 
 import { type Stream, StreamLink } from "./sockets.ts";
 import { withRef } from "./with-ref.ts";
 
-export const HOST = "127.0.0.1";
 const FIRST_LOCAL_PORT = 40_000;
 
 export function isLocalHost(host: unknown): boolean {
-  return host === HOST || host === "localhost";
+  return host === LOCALHOST || host === "localhost";
 }
 
 interface SocketOptions {
@@ -56,7 +56,7 @@ export class VirtualSocket extends withRef(Duplex) implements Handle {
         ? target
         : { port: target, host: rest.find((one) => typeof one === "string") };
     const { port, path } = address;
-    const host = address.host ?? HOST;
+    const host = address.host ?? LOCALHOST;
     const link = isLocalHost(host) ? this.#owner.parts.linkTo(Number(port)) : undefined;
     if (!(link instanceof StreamLink)) {
       const place = typeof path === "string" ? path : [host, port].map(String).join(":");
@@ -88,7 +88,7 @@ export class VirtualSocket extends withRef(Duplex) implements Handle {
   }
 
   get remoteAddress(): string | undefined {
-    return this.pending ? undefined : HOST;
+    return this.pending ? undefined : LOCALHOST;
   }
 
   get remoteFamily(): string | undefined {
@@ -112,7 +112,7 @@ export class VirtualSocket extends withRef(Duplex) implements Handle {
   }
 
   address(): object {
-    return this.pending ? {} : { address: HOST, family: this.localFamily, port: this.localPort };
+    return this.pending ? {} : { address: LOCALHOST, family: this.localFamily, port: this.localPort };
   }
 
   destroySoon(): void {
@@ -133,8 +133,8 @@ export class VirtualSocket extends withRef(Duplex) implements Handle {
       this.connecting = false;
       if (stream === undefined) {
         const port = this.#ports?.remote;
-        const error = new Error(`connect ECONNREFUSED ${HOST}:${String(port)}`);
-        const facts = { errno: -111, code: "ECONNREFUSED", syscall: "connect", address: HOST, port };
+        const error = new Error(`connect ECONNREFUSED ${LOCALHOST}:${String(port)}`);
+        const facts = { errno: -111, code: "ECONNREFUSED", syscall: "connect", address: LOCALHOST, port };
         this.destroy(Object.assign(error, facts));
         return;
       }

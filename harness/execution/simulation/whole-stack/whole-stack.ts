@@ -36,7 +36,7 @@ export interface ThreadData {
 export const ANSWERED = 0;
 export const TURNS = 1;
 
-export type Request = RunPlan | "report";
+export type ThreadRequest = RunPlan | "report";
 
 export interface Answer {
   readonly result?: SimulationResult;
@@ -90,7 +90,7 @@ export class WholeStack {
     this.#thread = undefined;
   }
 
-  #ask(request: Request): Answer {
+  #ask(request: ThreadRequest): Answer {
     const { port, signals } = (this.#thread ??= this.#start());
     signals.fill(0);
     port.postMessage(request);

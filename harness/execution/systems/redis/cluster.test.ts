@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
 import { at, planWorker } from "../../../model/plan/builders.ts";
 import { DEFAULT_SETTINGS } from "../../../model/plan/lab-settings.ts";
-import { resourcesOf } from "./cluster.ts";
+import { resourcesWithKeys } from "./cluster.ts";
 
 const worker = (id: string, resource: string) =>
   planWorker(id, DEFAULT_SETTINGS, { startWhen: at(0), resource });
@@ -11,7 +11,7 @@ describe("resourcesOf", () => {
     const workers = [worker("W1", "orders"), worker("W2", "orders"), worker("W3", "bills")];
     const fault = { kind: "delete-key", node: "A", resource: "stock" } as const;
 
-    expect(resourcesOf({ workers, faults: [{ id: "lost", when: at(0), fault }] })).toEqual([
+    expect(resourcesWithKeys({ workers, faults: [{ id: "lost", when: at(0), fault }] })).toEqual([
       "orders",
       "bills",
       "stock",

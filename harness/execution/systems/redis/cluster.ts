@@ -13,7 +13,7 @@ import type { NodeName, WorkerId } from "../../../model/history/event.ts";
 import { isGuardKey } from "../../../evidence/keys/guard-silences.ts";
 import { longestLifetimeMs, type RunPlan } from "../../../model/plan/run-plan.ts";
 import { callersOf } from "../../../model/workload/callers.ts";
-import type { Cluster, FaultContext, Observer, ObserverContext, RunContext } from "../system.ts";
+import type { Cluster, FaultContext, Observer, ObserverContext, SystemContext } from "../system.ts";
 import { lockNodesAt } from "../../clients/coordinator/lock-nodes.ts";
 import { NodeObserver } from "./observer/node-observer.ts";
 import { Senders } from "./observer/senders.ts";
@@ -38,7 +38,7 @@ export interface RedisServers {
 }
 
 export async function openRedisCluster(
-  { plan, closers }: Pick<RunContext, "plan" | "closers">,
+  { plan, closers }: Pick<SystemContext, "plan" | "closers">,
   servers: RedisServers,
 ): Promise<Cluster> {
   const { nodes, keyPrefix } = servers;
@@ -195,7 +195,7 @@ export function observeServer(
   { originNs, record, onCommand, keyLayout }: ObserverContext,
   { node, plan, keyPrefix, senders }: Observed,
 ): Observer {
-  const resources = resourcesOf(plan);
+  const resources = resourcesWithKeys(plan);
   // A foreign lock may keep other keys, such as a token counter, which are not leaked locks.
   const isForeign = isForeignLock(plan.strategy);
   const prefix = keyLayout.keyPrefix + keyPrefix;
@@ -235,7 +235,10 @@ export function observeServer(
 }
 
 /** Every resource that may have a key during the run, except the lab's own keys. */
-export function resourcesOf({ workers, faults }: Pick<RunPlan, "workers" | "faults">): readonly string[] {
+export function resourcesWithKeys({
+  workers,
+  faults,
+}: Pick<RunPlan, "workers" | "faults">): readonly string[] {
   const named = faults.flatMap(({ fault }) => ("resource" in fault ? [fault.resource] : []));
   return [
     ...new Set([

@@ -2,7 +2,7 @@
 import { allEnded } from "../../infra/async.ts";
 import { findRedisServer, requireProgram } from "../../infra/programs.ts";
 import { deniedCommandsOf } from "../../../model/plan/run-plan.ts";
-import type { Cluster, DockerContext, LocalContext, RunContext } from "../system.ts";
+import type { Cluster, DockerContext, LocalContext, SystemContext } from "../system.ts";
 import { openRedisCluster } from "./cluster.ts";
 import { onThisMachine, urlOf } from "../../infra/resp/server-address.ts";
 import { RedisContainer, type RedisContainerOptions } from "./server/redis-container.ts";
@@ -79,11 +79,11 @@ export async function startContainers(context: DockerContext): Promise<Cluster> 
 }
 
 /** The masters, then their replicas. */
-function serverNames({ plan: { nodes, settings } }: RunContext): readonly string[] {
+function serverNames({ plan: { nodes, settings } }: SystemContext): readonly string[] {
   return [...nodes, ...nodes.flatMap((node) => replicaNames(node, settings.replicaCount))];
 }
 
-function specOf({ plan, ports, access }: RunContext, name: string): RedisSpec {
+function specOf({ plan, ports, access }: SystemContext, name: string): RedisSpec {
   const { settings } = plan;
   const password = name === COUNTER ? undefined : access?.password;
   const login = password === undefined ? [] : ["--masterauth", password];
@@ -98,7 +98,7 @@ function specOf({ plan, ports, access }: RunContext, name: string): RedisSpec {
 }
 
 async function clusterOf(
-  { plan, ports, closers }: RunContext,
+  { plan, ports, closers }: SystemContext,
   servers: readonly OwnedRedisServer[],
 ): Promise<Cluster> {
   // A slow disk would time out the votes of a scenario. Only an evaluation measures the cost of fsync.

@@ -6,7 +6,6 @@
 import type { NodeName } from "../../../model/history/event.ts";
 import type { PortPlan } from "../topology.ts";
 
-export const HOST = "127.0.0.1";
 export const CHANNELS = ["redis", "sentinel"] as const;
 export type Channel = (typeof CHANNELS)[number];
 

@@ -1,6 +1,7 @@
 /** Configures and starts the Redis servers and Sentinels of a run. The first node starts as the primary. */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { LOCALHOST } from "../../../model/network.ts";
 import {
   askSentinel,
   awaitPeers,
@@ -14,8 +15,8 @@ import { UnsupportedError } from "../../../model/errors.ts";
 import type { NodeName, WorkerId } from "../../../model/history/event.ts";
 import type { OwnedRedisServer, RedisServer, RedisSpec } from "../redis/server/redis-server.ts";
 import { awaitReplication, REPLICATION_ARGUMENTS } from "../redis/server/replication.ts";
-import type { Cluster, DockerContext, LocalContext, NodeServer, RunContext } from "../system.ts";
-import { announcedPort, type Channel, endpointsOf, HOST, routedPort } from "./addresses.ts";
+import type { Cluster, DockerContext, LocalContext, NodeServer, SystemContext } from "../system.ts";
+import { announcedPort, type Channel, endpointsOf, routedPort } from "./addresses.ts";
 import { agreedPort, type PrimaryView } from "./primary.ts";
 
 type CreateRedis = (node: NodeName, spec: RedisSpec) => OwnedRedisServer;
@@ -58,7 +59,7 @@ export async function startCluster(
 }
 
 /** The servers rewrite their configuration files, so roles and epochs survive a restart. */
-function createMachine(context: RunContext, node: NodeName, create: CreateRedis): Machine {
+function createMachine(context: SystemContext, node: NodeName, create: CreateRedis): Machine {
   const { plan, ports, folder } = context;
   const configured = (spec: RedisSpec, lines: readonly string[]): OwnedRedisServer => {
     const server = create(node, { ...spec, configFile: CONFIG_FILE });
@@ -76,21 +77,21 @@ function createMachine(context: RunContext, node: NodeName, create: CreateRedis)
   };
 }
 
-function redisConfig({ ports }: RunContext, node: NodeName): readonly string[] {
+function redisConfig({ ports }: SystemContext, node: NodeName): readonly string[] {
   const primaryPort = announcedPort(ports, { node: FIRST_PRIMARY, channel: "redis" });
   return [
-    `replica-announce-ip ${HOST}`,
+    `replica-announce-ip ${LOCALHOST}`,
     `replica-announce-port ${announcedPort(ports, { node, channel: "redis" })}`,
     // Bounds the time for which an isolated primary grants locks. Replicas report once a second.
     "min-replicas-to-write 1",
     "min-replicas-max-lag 2",
-    ...(node === FIRST_PRIMARY ? [] : [`replicaof ${HOST} ${primaryPort}`]),
+    ...(node === FIRST_PRIMARY ? [] : [`replicaof ${LOCALHOST} ${primaryPort}`]),
   ];
 }
 
-function watchConfig({ plan: { nodes }, ports }: RunContext, self: NodeName): readonly string[] {
+function watchConfig({ plan: { nodes }, ports }: SystemContext, self: NodeName): readonly string[] {
   return sentinelConfig(announcedPort(ports, { node: self, channel: "sentinel" }), {
-    host: HOST,
+    host: LOCALHOST,
     serverPorts: nodes.map((node) => announcedPort(ports, { node, channel: "redis" })),
     sentinelPorts: nodes.map((node) => announcedPort(ports, { node, channel: "sentinel" })),
     settings: { "down-after-milliseconds": 500, "failover-timeout": 2000 },
@@ -98,7 +99,7 @@ function watchConfig({ plan: { nodes }, ports }: RunContext, self: NodeName): re
 }
 
 async function agreedPrimary(
-  { ports }: RunContext,
+  { ports }: SystemContext,
   machines: readonly Machine[],
   limitMs: number,
 ): Promise<NodeName | undefined> {
@@ -138,18 +139,19 @@ function nodeOf({ redis, sentinel }: Machine): NodeServer {
 }
 
 function connectionOf(
-  { plan: { nodes }, ports }: RunContext,
+  { plan: { nodes }, ports }: SystemContext,
   worker: WorkerId,
 ): ReturnType<Cluster["connectionOf"]> {
   const addressMap = endpointsOf(nodes).map(
-    (endpoint) => `${HOST}:${announcedPort(ports, endpoint)}=${HOST}:${routedPort(ports, worker, endpoint)}`,
+    (endpoint) =>
+      `${LOCALHOST}:${announcedPort(ports, endpoint)}=${LOCALHOST}:${routedPort(ports, worker, endpoint)}`,
   );
   return {
     keyPrefix: "",
-    nodes: nodes.map((name) => ({ name, url: `redis://${HOST}:${ports.linkPort(worker, name)}` })),
+    nodes: nodes.map((name) => ({ name, url: `redis://${LOCALHOST}:${ports.linkPort(worker, name)}` })),
     clientOptions: {
       masterName: MASTER_NAME,
-      sentinels: nodes.map((node) => `${HOST}:${ports.linkPort(worker, node, "sentinel")}`).join(","),
+      sentinels: nodes.map((node) => `${LOCALHOST}:${ports.linkPort(worker, node, "sentinel")}`).join(","),
       addressMap: addressMap.join(","),
     },
   };

@@ -3,6 +3,7 @@ import { once } from "node:events";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { connect, createServer, type Socket } from "node:net";
 import { join } from "node:path";
+import { LOCALHOST } from "../../../model/network.ts";
 import { allEnded } from "../../infra/async.ts";
 import { createContainer, startContainer } from "../../infra/docker/run-container.ts";
 import { nodeAddress, whyNoSentinelAddresses } from "../../infra/loopback.ts";
@@ -10,7 +11,7 @@ import { InfrastructureError } from "../../../model/errors.ts";
 import type { NodeName } from "../../../model/history/event.ts";
 import { redisContainer, redisProcesses } from "../redis/start-servers.ts";
 import type { Cluster, DockerContext, LocalContext } from "../system.ts";
-import { announcedPort, type Endpoint, endpointsOf, HOST, routedPort } from "./addresses.ts";
+import { announcedPort, type Endpoint, endpointsOf, routedPort } from "./addresses.ts";
 import { startCluster } from "./cluster.ts";
 
 /** Each node connects from its own loopback address, by which the routers recognize it. */
@@ -46,7 +47,7 @@ async function openRouter(context: LocalContext, endpoint: Endpoint): Promise<vo
       inbound.destroy();
       return;
     }
-    const outbound = connect(routedPort(ports, from, endpoint), HOST);
+    const outbound = connect(routedPort(ports, from, endpoint), LOCALHOST);
     forward(inbound, outbound);
     forward(outbound, inbound);
   });
@@ -55,7 +56,7 @@ async function openRouter(context: LocalContext, endpoint: Endpoint): Promise<vo
     for (const socket of sockets) socket.destroy();
   });
   const port = announcedPort(ports, endpoint);
-  await once(router.listen(port, HOST), "listening").catch((cause: unknown) => {
+  await once(router.listen(port, LOCALHOST), "listening").catch((cause: unknown) => {
     throw new InfrastructureError(`Cannot listen on port ${port}. Try another --port-base.`, { cause });
   });
 }
@@ -75,8 +76,8 @@ async function startRouterContainer(context: DockerContext, node: NodeName): Pro
   const folder = join(context.folder, name);
   const proxies = endpointsOf(plan.nodes).map((endpoint) => ({
     name: `${endpoint.node}-${endpoint.channel}`,
-    listen: `${HOST}:${announcedPort(ports, endpoint)}`,
-    upstream: `${endpoint.node === node ? HOST : proxyHost}:${routedPort(ports, node, endpoint)}`,
+    listen: `${LOCALHOST}:${announcedPort(ports, endpoint)}`,
+    upstream: `${endpoint.node === node ? LOCALHOST : proxyHost}:${routedPort(ports, node, endpoint)}`,
     enabled: true,
   }));
   mkdirSync(folder);
@@ -87,7 +88,7 @@ async function startRouterContainer(context: DockerContext, node: NodeName): Pro
     network,
     image: context.images.toxiproxy,
     user: engine.user,
-    command: [`-host=${HOST}`, `-port=${ports.toxiproxyPort}`, "-config=/config/proxies.json"],
+    command: [`-host=${LOCALHOST}`, `-port=${ports.toxiproxyPort}`, "-config=/config/proxies.json"],
     aliases: [context.hostOf(node)],
     mounts: [{ source: folder, at: "/config" }],
     isUnprivileged: true,

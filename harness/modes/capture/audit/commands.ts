@@ -6,7 +6,7 @@ import type { ForcedUnlock, Intrusion, KindRecord, CapturedLine, Tally } from ".
 import type { Check } from "../../../evidence/traffic/change.ts";
 import { CAUSES, type CauseCode } from "../../../verdict/causes/cause-table.ts";
 import { type Draft, merged, told, who } from "./finding.ts";
-import { senderDoubt } from "./late-holders.ts";
+import { whySenderIsUncertain } from "./late-holders.ts";
 
 /** Why a command hit another holder's key, by its check. */
 const REASONS: Readonly<Partial<Record<Check, string>>> = {
@@ -51,7 +51,7 @@ export function commandFindings(record: KindRecord): readonly Draft[] {
   ];
 }
 
-const FORCED_DOUBTS = {
+const FORCED_UNLOCK_CAVEATS = {
   grant: "The capture has no replies, and does not show whether that holder's attempt was granted",
   sender: "The delete came from the holder's address, so the holder may have sent it",
 };
@@ -63,7 +63,7 @@ function forcedFinding({ count, first }: Tally<ForcedUnlock>, { kindName }: Kind
     `${who(removal)} removed ${kindName} with ${removal.command}, while ${holder} held it`,
     `That holder presented its owner value ${durationText(at.atMs - removal.atMs)} later${doubt ? "" : ", so it was still working"}`,
     ...(rival === undefined ? [] : [`In that time, ${who(rival)} took the lock`]),
-    ...(doubt === undefined ? [] : [FORCED_DOUBTS[doubt]]),
+    ...(doubt === undefined ? [] : [FORCED_UNLOCK_CAVEATS[doubt]]),
   ];
   return {
     code: "forced-unlock",
@@ -103,14 +103,14 @@ function riskFinding(
 }
 
 function intrusionFinding({ count, first }: Tally<Intrusion>, record: KindRecord): Draft | undefined {
-  const { at, check, did, victim, own, basis, isDoubtful } = first;
+  const { at, check, did, victim, own, basis, isUncertain } = first;
   const code = mistakeIn(first);
   if (code === undefined) return undefined;
   // A few such commands show only that the replay has missed a grant.
   if (basis === "refusal" && (count < 2 || 2 * count < record.refusedCount)) return undefined;
-  const doubt = isDoubtful
+  const doubt = isUncertain
     ? "The capture has no replies, so it cannot show that this client was wrong to do so"
-    : addressDoubt(first, record);
+    : whyAddressIsUncertain(first, record);
   const owner = who(victim) === who(at) ? "another caller on the same host" : who(victim);
   const refusal = basis === "refusal" || basis === "second-delete" ? AFTER_REFUSAL[basis] : undefined;
   const because = refusal?.because ?? REASONS[check] ?? "It did not check whose key it was";
@@ -132,9 +132,9 @@ function intrusionFinding({ count, first }: Tally<Intrusion>, record: KindRecord
   };
 }
 
-function addressDoubt({ basis, own }: Intrusion, record: KindRecord): string | undefined {
+function whyAddressIsUncertain({ basis, own }: Intrusion, record: KindRecord): string | undefined {
   if (basis === "refusal" || own === undefined) return undefined;
-  return senderDoubt(basis === "second-delete" ? "host" : basis, record);
+  return whySenderIsUncertain(basis === "second-delete" ? "host" : basis, record);
 }
 
 /** A thread may use its own id for all its holds. So an id counts as a constant only if several hosts use it. */

@@ -55,7 +55,7 @@ export function lateHoldersOf(record: KindRecord): readonly LateHolder[] {
         const act = actOf(lateCommand.act, record);
         // A thread may use one id for all its attempts. Once it has asked again, a check is about that attempt.
         if (act === undefined || (act === "check" && hold.askedAgainMs <= lateCommand.at.atMs)) return [];
-        const commandDoubt = commandDoubtOf({ lateCommand, act }, record);
+        const commandDoubt = whyCommandIsUncertain({ lateCommand, act }, record);
         return {
           hold,
           lateCommand,
@@ -63,8 +63,8 @@ export function lateHoldersOf(record: KindRecord): readonly LateHolder[] {
           commandDoubt,
           doubt:
             commandDoubt ??
-            reconnectDoubtOf({ hold, lateCommand, act }, record) ??
-            rivalDoubtOf(hold, lateCommand, record),
+            whyMayHaveReconnected({ hold, lateCommand, act }, record) ??
+            whyRivalIsUncertain(hold, lateCommand, record),
         };
       })
       .sort((left, right) => rank(left) - rank(right))
@@ -89,7 +89,7 @@ function actOf(
   return role === "acquire" ? undefined : role;
 }
 
-function commandDoubtOf(
+function whyCommandIsUncertain(
   { lateCommand, act }: Pick<LateHolder, "lateCommand" | "act">,
   record: KindRecord,
 ): string | undefined {
@@ -97,15 +97,15 @@ function commandDoubtOf(
     return "The capture does not show what that script is for, so it may only ask whether the lock is held";
   if (act === "read")
     return "Holders of this lock send GET before they release, but the capture does not show that this GET began a release";
-  if (lateCommand.isDoubtful && lateCommand.basis === "surplus")
+  if (lateCommand.isUncertain && lateCommand.basis === "surplus")
     return "That delete names no owner, so it may repeat an earlier one, and the first holder may have crashed";
-  if (lateCommand.isDoubtful)
+  if (lateCommand.isUncertain)
     return "The capture has no replies, and that command may belong to another attempt";
-  return senderDoubt(lateCommand.basis, record);
+  return whySenderIsUncertain(lateCommand.basis, record);
 }
 
 /** A client that has lost its connection keeps a timely release in its queue, and sends it on the next connection. */
-function reconnectDoubtOf(
+function whyMayHaveReconnected(
   { hold, lateCommand, act }: Pick<LateHolder, "hold" | "lateCommand" | "act">,
   { releases }: KindRecord,
 ): string | undefined {
@@ -116,7 +116,11 @@ function reconnectDoubtOf(
     : undefined;
 }
 
-function rivalDoubtOf(hold: CapturedHold, lateCommand: LateCommand, record: KindRecord): string | undefined {
+function whyRivalIsUncertain(
+  hold: CapturedHold,
+  lateCommand: LateCommand,
+  record: KindRecord,
+): string | undefined {
   const rollbackMs = ROLLBACKS_PER_HOLD * (record.rollbacks.medianMs ?? -1);
   const rivals = hold.rivals.slice(0, lateCommand.rivalCount);
   if (rivals.length > 0 && rivals.every(({ begun, releasedMs }) => releasedMs - begun.atMs <= rollbackMs))
@@ -125,7 +129,7 @@ function rivalDoubtOf(hold: CapturedHold, lateCommand: LateCommand, record: Kind
 }
 
 /** Why the address of a command without an owner value may not show whose it is. */
-export function senderDoubt(basis: Basis, record: KindRecord): string | undefined {
+export function whySenderIsUncertain(basis: Basis, record: KindRecord): string | undefined {
   const { releases, strayCount, isPassedOn, unexplained } = record;
   const { sameConnection, otherConnection } = releases;
   if (basis === "value") return undefined;
@@ -156,7 +160,7 @@ export function overrunsOf(all: readonly LateHolder[], { kindName: key }: KindRe
 export function lateFindings(late: readonly Overrun[]): readonly Draft[] {
   const withRival = late
     .filter(({ rival }) => rival !== undefined)
-    .map((one) => ({ ...one, doubt: one.doubt ?? crossingDoubt(one) }));
+    .map((one) => ({ ...one, doubt: one.doubt ?? whyOrderIsUncertain(one) }));
   const groups = [
     {
       holders: withRival.filter(({ doubt }) => doubt === undefined),
@@ -182,7 +186,7 @@ export function lateFindings(late: readonly Overrun[]): readonly Draft[] {
 }
 
 /** After a pause, a server runs the waiting commands in any order. So a timely release may follow a rival's acquire. */
-function crossingDoubt({ at, rival }: Overrun): string | undefined {
+function whyOrderIsUncertain({ at, rival }: Overrun): string | undefined {
   return rival !== undefined && at.atMs - rival.atMs < CROSSING_MS
     ? "Both commands ran almost at once, so the holder may have stopped in time, while the server or the network was slow"
     : undefined;

@@ -113,7 +113,7 @@ function followAttempt(state: KeyState, use: Use): void {
     const isClose = state.held.stored.expiresAtMs - at.atMs < STAMP_LAG_MS;
     attempt.isInDoubt = isClose || !isCertain;
     state.refuse(attempt);
-    if (isClose) state.doubtUntilMs = stored.expiresAtMs;
+    if (isClose) state.uncertainUntilMs = stored.expiresAtMs;
     if (use.acts.has("expire")) followExpiryAfterRefusal(state, use, attempt);
     else if (isCompleted) grantAfterAll(state, use, attempt);
   }
@@ -157,7 +157,7 @@ function followExpiryAfterRefusal(state: KeyState, use: Use, attempt: Attempt): 
   if (held?.hold.isCertain === true && isHabit) {
     const change = { at: use.at, did: "extended", whose: "other", check: "none" } as const;
     const parties = { victim: held.hold.begun, own: attempt.at };
-    count(record.intrusions, "refusal", { ...change, ...parties, basis: "refusal", isDoubtful: false });
+    count(record.intrusions, "refusal", { ...change, ...parties, basis: "refusal", isUncertain: false });
     state.prolong(use, replay(use, held.stored));
   } else {
     grantAfterAll(state, use, attempt);
@@ -324,7 +324,7 @@ function followScript(state: KeyState, use: Use, script: Script): void {
     const lateMs = use.at.atMs - actor.hold.expiresMs;
     const act = use.acts.has("delete") ? "release" : "renewal";
     if (held === undefined || lateMs > STAMP_LAG_MS)
-      state.noteLateCommand({ ...actor, isDoubtful: held !== undefined }, use, act);
+      state.noteLateCommand({ ...actor, isUncertain: held !== undefined }, use, act);
     else state.lapsed = state.lapsed.filter((hold) => hold !== actor.hold);
     state.discard(use);
     adopt(state, use, actor.hold.value);
@@ -433,13 +433,13 @@ function followBlindAcquire(state: KeyState, use: Use): void {
   else if (held.hold.value === attempt.value && isId(attempt.value)) return state.changeByHolder(use);
   else {
     // A lock without a TTL may be taken over on purpose, when the deadline in its value has passed.
-    const isDoubtful = !held.hold.hasTtl;
+    const isUncertain = !held.hold.hasTtl;
     const intrusion = {
       ...capturedChangeOf(use, held.hold, "other"),
       victim: held.hold.begun,
       own: undefined,
     };
-    count(state.record.intrusions, `acquire ${isDoubtful}`, { ...intrusion, basis: "host", isDoubtful });
+    count(state.record.intrusions, `acquire ${isUncertain}`, { ...intrusion, basis: "host", isUncertain });
     held.hold.removedMs = at.atMs;
     state.lapse(held.hold);
   }
@@ -457,8 +457,8 @@ function followStray(state: KeyState, use: Use, { isExplained }: { readonly isEx
   if (late !== undefined) {
     // There is another explanation: that holder crashed, and a later holder sent its own delete twice.
     const last = state.lastPassedOn;
-    const isDoubtful = last?.client === use.at.client && last.line > late.begun.line;
-    return state.noteLateCommand({ hold: late, basis: "surplus", isDoubtful }, use, "release");
+    const isUncertain = last?.client === use.at.client && last.line > late.begun.line;
+    return state.noteLateCommand({ hold: late, basis: "surplus", isUncertain }, use, "release");
   }
   if (!isExplained && state.isKnown(use.at)) record.strayCount += 1;
   if (held === undefined && use.acts.has("delete") && state.isKnown(use.at)) noteDeleteOfFreeKey(state, use);
@@ -489,10 +489,10 @@ function intrude(state: KeyState, use: Use, actor: Actor): void {
   const { at, acts } = use;
   const after = replay(use, held.stored);
   const { basis, hold } = actor;
-  const isDoubtful = hasOtherExplanation(state, actor, use);
+  const isUncertain = hasOtherExplanation(state, actor, use);
   const change = capturedChangeOf(use, held.hold, "other");
-  const intrusion = { ...change, victim: held.hold.begun, own: hold.begun, basis, isDoubtful };
-  count(state.record.intrusions, `${change.did} ${change.check} ${basis} ${isDoubtful}`, intrusion);
+  const intrusion = { ...change, victim: held.hold.begun, own: hold.begun, basis, isUncertain };
+  count(state.record.intrusions, `${change.did} ${change.check} ${basis} ${isUncertain}`, intrusion);
   if (change.check === "get") state.record.readCount -= 1;
   state.noteLateCommand(actor, use, acts.has("delete") ? "release" : "renewal");
   if (after !== undefined) return state.prolong(use, after);

@@ -34,7 +34,7 @@ import { detached } from "../../../evidence/traffic/monitor-line.ts";
 import { Recent } from "../../../evidence/traffic/recent.ts";
 import type { SpanMs } from "../../../evidence/moment.ts";
 import { Scripts } from "./scripts.ts";
-import { type Gap, type Step, Steps } from "./steps.ts";
+import { type Gap, type ReplayStep, Steps } from "./steps.ts";
 import type { VoteLog } from "./vote-log.ts";
 
 export interface CaptureOptions {
@@ -113,7 +113,7 @@ export class Capture {
       record.kindName = record.addressPrefix.restore(names.get(kind) ?? kind.name);
   }
 
-  #take(step: Step): void {
+  #take(step: ReplayStep): void {
     const { atMs, request } = step;
     if (this.#seenFromMs !== undefined) this.durationMs += atMs - this.#latestMs;
     this.#seenFromMs ??= atMs;
@@ -126,7 +126,7 @@ export class Capture {
     if (++this.#stepCount % STEPS_PER_SWEEP === 0) this.#sweep();
   }
 
-  #use(ofKey: KeyUse, step: Step): void {
+  #use(ofKey: KeyUse, step: ReplayStep): void {
     const { keys, kinds, fields } = this.#databaseOf(ofKey.database);
     const { id, use, isData } = fields.subjectOf(ofKey, step.request);
     const known = keys.get(id);
@@ -150,7 +150,7 @@ export class Capture {
   }
 
   /** GET, a plain SET and DEL may be a lock without NX, or a cache. Such keys are not followed, but they are listed. */
-  #noteBlindHold({ key, database, acts, calls }: KeyUse, { client }: Step): void {
+  #noteBlindHold({ key, database, acts, calls }: KeyUse, { client }: ReplayStep): void {
     if (
       acts.has("write") &&
       this.#earlyReads.get(readableName(key)) &&
@@ -210,7 +210,7 @@ export class Capture {
     return record;
   }
 
-  #placed(use: KeyUse, step: Step): Use {
+  #placed(use: KeyUse, step: ReplayStep): Use {
     const { request } = step;
     return {
       request,
@@ -232,7 +232,7 @@ export class Capture {
     return database;
   }
 
-  #lose(step: Step, only: number | undefined): void {
+  #lose(step: ReplayStep, only: number | undefined): void {
     for (const [index, { keys }] of this.#databases)
       for (const key of index === (only ?? index) ? keys.values() : []) key.lose(lineOf(step));
   }
@@ -303,6 +303,6 @@ function isFull(record: KindRecord, { atMs }: CapturedLine): boolean {
   return true;
 }
 
-function lineOf({ line, atMs, client, request }: Step): CapturedLine {
+function lineOf({ line, atMs, client, request }: ReplayStep): CapturedLine {
   return { line, atMs, client, command: (request.script ?? request.calls[0])?.name.toUpperCase() ?? "" };
 }

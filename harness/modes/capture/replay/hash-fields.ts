@@ -2,7 +2,7 @@
  * Some services keep many locks in one hash: `HSETNX locks sync 1` takes the lock `sync`, and `HDEL locks sync` releases
  * it. So a field that a plain HSETNX creates is followed as a key of its own, named `locks field sync`.
  */
-import type { Call, KeyUse, Request } from "../../../evidence/traffic/reader.ts";
+import type { RedisCall, KeyUse, ClientRequest } from "../../../evidence/traffic/reader.ts";
 import { Recent } from "../../../evidence/traffic/recent.ts";
 import { detached } from "../../../evidence/traffic/monitor-line.ts";
 
@@ -25,7 +25,7 @@ export class HashFields {
   /** The field that was last created in each hash. A command on the whole key, such as PEXPIRE, is taken to be for it. */
   readonly #hashes = new Recent<{ field: string; hasOtherFields: boolean }>();
 
-  subjectOf(use: KeyUse, { script }: Request): Subject {
+  subjectOf(use: KeyUse, { script }: ClientRequest): Subject {
     const { key, acts } = use;
     const field = use.calls.find(namesField)?.args[1];
     let hash = this.#hashes.get(key);
@@ -42,5 +42,5 @@ export class HashFields {
   }
 }
 
-const namesField = ({ name, act }: Call): boolean =>
+const namesField = ({ name, act }: RedisCall): boolean =>
   name.startsWith("h") && act !== "unknown" && act !== "expire";

@@ -88,7 +88,7 @@ export class KeyState {
   /** The capture shows nothing before this time. Cleared by the first attempt, or once the state of the key is known. */
   seenFromMs: number | undefined;
   /** Until this time, the server may have a key that the replay lacks. */
-  doubtUntilMs = -Infinity;
+  uncertainUntilMs = -Infinity;
 
   constructor(options: Pick<KeyState, "votes" | "record" | "refusedIds"> & { seenFromMs: number }) {
     this.refusedIds = options.refusedIds;
@@ -250,7 +250,11 @@ export class KeyState {
   }
 
   /** A holder was seen after the end of its hold. */
-  noteLateCommand(actor: Actor & { readonly isDoubtful?: boolean }, use: Use, act: LateCommand["act"]): void {
+  noteLateCommand(
+    actor: Actor & { readonly isUncertain?: boolean },
+    use: Use,
+    act: LateCommand["act"],
+  ): void {
     const { hold, basis } = actor;
     // After two acquires and then two plain DELs, one DEL was late, but which? Take the earliest that may be this hold's.
     const at = basis === "count" || basis === "surplus" ? (hold.suspect ?? use.at) : use.at;
@@ -261,10 +265,10 @@ export class KeyState {
     // This lock has always released on the connection that acquired, so another connection suggests another caller.
     const isOtherCaller =
       basis === "count" && this.record.releases.otherConnection === 0 && use.at.client !== hold.begun.client;
-    const isDoubtful = actor.isDoubtful === true || isOtherCaller || hasOtherExplanation(this, actor, use);
+    const isUncertain = actor.isUncertain === true || isOtherCaller || hasOtherExplanation(this, actor, use);
     if (earlier !== undefined) earlier.repeated = at;
     else if (hold.lateCommands.length < LATE_COMMANDS_MAX)
-      hold.lateCommands.push({ at, last: use.at, act, basis, rivalCount, isDoubtful });
+      hold.lateCommands.push({ at, last: use.at, act, basis, rivalCount, isUncertain });
     if (!isRelease(act)) return;
     this.released.push({ value: hold.value });
     this.#settle(hold);
@@ -337,7 +341,7 @@ export class KeyState {
 
   /** Whether nobody holds the key, and no attempt is in doubt. Without a TTL, doubt never ends, so it is ignored. */
   isIdle(atMs: number): boolean {
-    return this.held === undefined && (atMs > this.doubtUntilMs || this.doubtUntilMs === Infinity);
+    return this.held === undefined && (atMs > this.uncertainUntilMs || this.uncertainUntilMs === Infinity);
   }
 
   /** Whether a holder that has lost the key may still send a command. */
@@ -351,21 +355,21 @@ export class KeyState {
    * An attempt in that time may have got the opposite answer, so it extends the doubt by its own TTL.
    */
   weighAttempt({ at, stored }: Attempt): boolean {
-    if (this.seenFromMs !== undefined) this.doubtUntilMs = this.seenFromMs + stored.expiresAtMs - at.atMs;
+    if (this.seenFromMs !== undefined) this.uncertainUntilMs = this.seenFromMs + stored.expiresAtMs - at.atMs;
     this.seenFromMs = undefined;
-    if (at.atMs > this.doubtUntilMs) return true;
-    this.doubtUntilMs = Math.max(this.doubtUntilMs, stored.expiresAtMs);
+    if (at.atMs > this.uncertainUntilMs) return true;
+    this.uncertainUntilMs = Math.max(this.uncertainUntilMs, stored.expiresAtMs);
     return false;
   }
 
   /** Whether the replay knows the state of the key at this line. */
   isKnown({ atMs }: CapturedLine): boolean {
-    return this.seenFromMs === undefined && atMs > this.doubtUntilMs;
+    return this.seenFromMs === undefined && atMs > this.uncertainUntilMs;
   }
 
   setKnown(): void {
     this.seenFromMs = undefined;
-    this.doubtUntilMs = -Infinity;
+    this.uncertainUntilMs = -Infinity;
   }
 }
 

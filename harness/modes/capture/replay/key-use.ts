@@ -8,11 +8,11 @@ import { type Change, checkOf } from "../../../evidence/traffic/change.ts";
 import { type CapturedChange, type CapturedHold, type CapturedLine, hostOf } from "./kind-record.ts";
 import { detached } from "../../../evidence/traffic/monitor-line.ts";
 import type { Script } from "./scripts.ts";
-import type { KeyUse, Request } from "../../../evidence/traffic/reader.ts";
+import type { KeyUse, ClientRequest } from "../../../evidence/traffic/reader.ts";
 
 /** The use of a key that is followed. */
 export interface Use extends KeyUse {
-  readonly request: Request;
+  readonly request: ClientRequest;
   readonly at: CapturedLine;
   readonly script: Script | undefined;
 }

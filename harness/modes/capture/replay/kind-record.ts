@@ -26,10 +26,10 @@ export interface CapturedLine {
  *
  * Only a lapsed hold can be late: its key is gone, but its holder may still be at work.
  */
-export interface CapturedHold extends Grant, WhileHeld, AfterEnd {}
+export interface CapturedHold extends HoldStart, WhileHeld, AfterEnd {}
 
 /** How a hold began. */
-interface Grant {
+interface HoldStart {
   /** Its acquire. If the hold `isPartial`, this is the first renewal that the capture shows. */
   readonly begun: CapturedLine;
   readonly isPartial: boolean;
@@ -100,7 +100,7 @@ export interface LateCommand {
   /** The number of the hold's rivals at that time. */
   readonly rivalCount: number;
   /** Another attempt explains the command as well, or the script found a key that the replay had let expire. */
-  readonly isDoubtful: boolean;
+  readonly isUncertain: boolean;
 }
 
 export const isRelease = (act: LateCommand["act"]): boolean =>
@@ -119,7 +119,7 @@ export interface Intrusion extends CapturedChange {
   readonly own: CapturedLine | undefined;
   /** `refusal`: the sender's attempt had just been refused. `second-delete`: see stray-deletes.ts. */
   readonly basis: Basis | "refusal" | "second-delete";
-  readonly isDoubtful: boolean;
+  readonly isUncertain: boolean;
 }
 
 /** A delete without the owner value ended a hold, and the holder presented that value afterwards. */

@@ -7,7 +7,7 @@
  */
 import { actOf, isReading, isKeyless } from "../../../evidence/commands/command-table.ts";
 import { detached, unquote } from "../../../evidence/traffic/monitor-line.ts";
-import type { Call } from "../../../evidence/traffic/reader.ts";
+import type { RedisCall } from "../../../evidence/traffic/reader.ts";
 
 /** A `query` changes nothing. A script is `unknown` if it never had an effect, or had effects of opposite kinds. */
 export type Role = "acquire" | "release" | "renewal" | "query" | "unknown";
@@ -55,7 +55,7 @@ export class Scripts {
   }
 
   /** @param call EVAL, EVALSHA or FCALL. */
-  of({ name, args: [first = ""] }: Call): Script {
+  of({ name, args: [first = ""] }: RedisCall): Script {
     if (name === "eval" || name === "eval_ro") return this.withText(first);
     return this.#entry(name.startsWith("evalsha") ? first.toLowerCase() : first);
   }

@@ -4,18 +4,18 @@
  * Redis 6 to 8 and Valkey show a script's line first, and then its calls as `lua` lines. They show MULTI when it
  * arrives, and the commands of the transaction only when EXEC runs them.
  */
-import { type Request, TrafficReader } from "../../../evidence/traffic/reader.ts";
+import { type ClientRequest, TrafficReader } from "../../../evidence/traffic/reader.ts";
 import { unwrapped } from "./line-wrapping.ts";
 import { detached, type MonitorLine, parseMonitorLine } from "../../../evidence/traffic/monitor-line.ts";
 
-export interface Step {
+export interface ReplayStep {
   readonly line: number;
   /** The server's wall clock, which is also the clock that expires its keys. */
   readonly atMs: number;
   /** The address of the connection. All clients of a Unix socket share one. */
   readonly client: string;
   /** Its arguments keep the escapes of MONITOR, because decoding could make two binary values equal. */
-  readonly request: Request;
+  readonly request: ClientRequest;
 }
 
 /**
@@ -32,7 +32,7 @@ export interface Gap {
 }
 
 interface Listener {
-  readonly onStep: (step: Step) => void;
+  readonly onStep: (step: ReplayStep) => void;
   readonly onGap: (gap: Gap) => void;
 }
 
@@ -61,7 +61,7 @@ export class Steps {
   commandCount = 0;
   readonly #listener: Listener;
   readonly #reader = new TrafficReader();
-  #script: Step | undefined;
+  #script: ReplayStep | undefined;
   /** A file that was cut from a longer one may begin with the last calls of a script. */
   #hasClient = false;
   #hasCalls = false;
@@ -129,12 +129,12 @@ export class Steps {
     return line;
   }
 
-  #begin({ database, args }: MonitorLine, { client, atMs }: Pick<Step, "client" | "atMs">): void {
+  #begin({ database, args }: MonitorLine, { client, atMs }: Pick<ReplayStep, "client" | "atMs">): void {
     this.#endScript();
     this.#hasClient = true;
     // The reader keeps watched keys until their EXEC, which may never come.
     this.#reader.read({ client, database, args: /^watch$/i.test(args[0] ?? "") ? args.map(detached) : args });
-    const step: Step = { line: this.#line, atMs, client, request: this.#reader.request };
+    const step: ReplayStep = { line: this.#line, atMs, client, request: this.#reader.request };
     if (step.request.script === undefined) this.#listener.onStep(step);
     else this.#script = step;
     if (this.#script !== undefined && Number(args[2]) > 0)

@@ -37,7 +37,7 @@ export class StrayDeletes {
   awaits({ client, atMs }: CapturedLine): boolean {
     return this.#suspects.some(
       ({ intrusion, untilMs }) =>
-        !intrusion.isDoubtful && intrusion.victim.client === client && atMs <= untilMs,
+        !intrusion.isUncertain && intrusion.victim.client === client && atMs <= untilMs,
     );
   }
 
@@ -54,7 +54,7 @@ export class StrayDeletes {
       victim: victim.begun,
       own: refusal,
       basis: "second-delete",
-      isDoubtful: !victim.isCertain || refusal === undefined || !(isOtherHost || isOtherConnection),
+      isUncertain: !victim.isCertain || refusal === undefined || !(isOtherHost || isOtherConnection),
     };
     if (this.#suspects.push({ intrusion, untilMs: victim.expiresMs }) > SUSPECTS_MAX) this.#suspects.shift();
   }
@@ -72,8 +72,8 @@ export class StrayDeletes {
     this.#suspects = this.#suspects.filter((one) => one !== found);
     const { intrusion, untilMs } = found;
     const isHolder = at.atMs <= untilMs && (isOtherHost(intrusion) || intrusion.victim.client === at.client);
-    const isDoubtful = intrusion.isDoubtful || !isHolder;
-    count(this.#record.intrusions, `second-delete ${isDoubtful}`, { ...intrusion, isDoubtful });
+    const isUncertain = intrusion.isUncertain || !isHolder;
+    count(this.#record.intrusions, `second-delete ${isUncertain}`, { ...intrusion, isUncertain });
     // A delete from the holder's own host has already been counted as its release.
     if (isOtherHost(intrusion) && isHolder) this.#record.durations.add(at.atMs - intrusion.victim.atMs);
     return true;

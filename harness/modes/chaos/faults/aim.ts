@@ -5,7 +5,7 @@
 import { median } from "../../../model/quantile.ts";
 import type { RandomStream } from "../../../model/random-stream.ts";
 import type { Instances } from "../watching/instances.ts";
-import { endOf, type ServiceLease, type Leases, ttlOf } from "../watching/leases.ts";
+import { leaseEndMs, type ServiceLease, type Leases, ttlOf } from "../watching/leases.ts";
 import type { ReportedSection } from "../watching/service-log.ts";
 import type { Targets } from "./targets.ts";
 
@@ -67,7 +67,7 @@ export async function aim(
       const isFresh = (one: ServiceLease): boolean =>
         one.activeMs >= sinceMs && (one.fromMs >= sinceMs || nowMs() >= sinceMs + 2 * holdOf(one, all));
       return (unhit.length > 0 && nowMs() < choosyUntilMs ? unhit : all).findLast(
-        (one) => isFresh(one) && endOf(one) > nowMs(),
+        (one) => isFresh(one) && leaseEndMs(one) > nowMs(),
       );
     });
     if (lease === undefined) break;
@@ -83,10 +83,10 @@ export async function aim(
     const worker = [...lease.receivers].at(-1) ?? lease.worker ?? instances.openSections()[0]?.worker ?? "W1";
     const section = instances.openSections().findLast((open) => open.worker === worker);
     const isEarly = section === undefined && instances.hasLines() && nowMs() < linesUntilMs;
-    if (isEarly || endOf(lease) <= nowMs() || !accepts(lease) || !instances.isRunning(worker)) continue;
+    if (isEarly || leaseEndMs(lease) <= nowMs() || !accepts(lease) || !instances.isRunning(worker)) continue;
     const locks = targets
       .recent()
-      .filter((one) => accepts(one) && one.worker === worker && one.kind.isLock && endOf(one) > nowMs());
+      .filter((one) => accepts(one) && one.worker === worker && one.kind.isLock && leaseEndMs(one) > nowMs());
     return { lease: lease.kind.isLock ? lease : (locks.at(-1) ?? lease), worker, section, holdMs, missCount };
   }
   return undefined;

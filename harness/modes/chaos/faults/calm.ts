@@ -3,7 +3,7 @@
  * ../../../verdict/service/calm-period.ts says when a doubt is settled. This file only decides how long to wait for that.
  */
 import { timeText } from "../../../model/time-text.ts";
-import type { Evaluation } from "../../../verdict/check-run.ts";
+import type { RunEvaluation } from "../../../verdict/check-run.ts";
 import type { Instances } from "../watching/instances.ts";
 import type { ChaosSettings } from "../options.ts";
 
@@ -11,7 +11,7 @@ interface CalmParts {
   readonly instances: Pick<Instances, "until">;
   readonly settings: Pick<ChaosSettings, "duration" | "timeout">;
   /** Judges the record so far, with a calm period from this time on. */
-  readonly judge: (calmFromMs: number) => Promise<Pick<Evaluation, "calmShare">>;
+  readonly judge: (calmFromMs: number) => Promise<Pick<RunEvaluation, "calmShare">>;
   /** True if the run has recorded as much as it can check. */
   readonly isFull: () => boolean;
   readonly say: (sentence: string) => void;

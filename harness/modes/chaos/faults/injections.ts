@@ -9,7 +9,7 @@ import { type Fault, faultTargets, type PlannedFault } from "../../../model/faul
 import type { Target } from "./aim.ts";
 import type { FaultPeriod } from "../watching/fault-period.ts";
 import type { Instances } from "../watching/instances.ts";
-import { endOf, type ServiceLease, ttlOf } from "../watching/leases.ts";
+import { leaseEndMs, type ServiceLease, ttlOf } from "../watching/leases.ts";
 import type { ChaosFault } from "../options.ts";
 import { MARGIN_MS, type Pace } from "./pace.ts";
 
@@ -133,7 +133,7 @@ export class Injections {
       : this.during("pause", [pauseOf(pinned)], beginIfHeld));
     if (inForce === undefined) return false;
     const { inForceMs, heal } = inForce;
-    const missed = (): true | undefined => endOf(lease) <= inForceMs || undefined;
+    const missed = (): true | undefined => leaseEndMs(lease) <= inForceMs || undefined;
     try {
       if (await instances.until(Math.min(forMs, noticeMs), missed)) return false;
       if (forMs > noticeMs) {

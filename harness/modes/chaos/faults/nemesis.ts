@@ -30,7 +30,7 @@ import { type EarlyExpiry, KEPT_MS, TTL_MAX_MS } from "./early-expiry.ts";
 import { Forecast } from "../forecast.ts";
 import { type Injections, noticeMsOf, type Strike } from "./injections.ts";
 import { IncompleteRunError } from "../watching/instances.ts";
-import { endOf, type ServiceLease, type TimedEvent, ttlOf } from "../watching/leases.ts";
+import { leaseEndMs, type ServiceLease, type TimedEvent, ttlOf } from "../watching/leases.ts";
 import type { ChaosFault, ChaosSettings } from "../options.ts";
 import { MARGIN_MS, type Pace } from "./pace.ts";
 import type { Progress } from "../progress.ts";
@@ -304,7 +304,7 @@ export class Nemesis {
   #whyMissed(kind: ChaosFault, missCount: number): string {
     const { settings, instances, targets, expiry } = this.#parts;
     const latest = targets.recent().at(-1);
-    if (latest !== undefined && endOf(latest) === Infinity) return blockedText(latest.key);
+    if (latest !== undefined && leaseEndMs(latest) === Infinity) return blockedText(latest.key);
     const within = `within ${timeText(settings.timeout)}`;
     const hold = `hold each lock for ${timeText(instances.holdMinMs)} or more`;
     if (missCount === 0)
@@ -411,7 +411,9 @@ export class Nemesis {
     const sinceMs = nowMs();
     if (lease.kind.changes.bare > 0 && rival.key === lease.key)
       await instances.waitFor({ what: `a new holder of ${lease.key}`, limitMs: 2 * pace.ms + ttlMs }, () =>
-        leases.recent().find((one) => one.key === lease.key && one.fromMs > sinceMs && endOf(one) > nowMs()),
+        leases
+          .recent()
+          .find((one) => one.key === lease.key && one.fromMs > sinceMs && leaseEndMs(one) > nowMs()),
       );
   }
 

@@ -7,7 +7,7 @@
  * No signal is that quick. So the lab first delays all replies a little, and sends the signal when it sees a release.
  * Neither the delay nor the pause takes more than a quarter of the TTL from any lease.
  */
-import { endOf, type ServiceLease, ttlOf } from "../watching/leases.ts";
+import { leaseEndMs, type ServiceLease, ttlOf } from "../watching/leases.ts";
 import type { LiveCluster } from "../../../execution/backends/real/live/live-cluster.ts";
 import { majorityOf } from "../../../model/plan/lab-settings.ts";
 import { type AimParts, holdOf } from "./aim.ts";
@@ -134,7 +134,7 @@ export class ReleasePauses {
     // Another task of the paused instance may hold a lock, and must not lose it.
     const mustResume = (): true | undefined =>
       targets.recent().some((one) => {
-        const isHeld = one.worker === worker && endOf(one) > nowMs();
+        const isHeld = one.worker === worker && leaseEndMs(one) > nowMs();
         return isHeld && (one.key === lease.key || nowMs() > atMs + TTL_SHARE * ttlOf(one));
       }) || undefined;
     const rival = await instances.until(

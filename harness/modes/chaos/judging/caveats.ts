@@ -2,7 +2,7 @@
 import { timeText } from "../../../model/time-text.ts";
 import { median } from "../../../model/quantile.ts";
 import { violationsOf } from "../../../verdict/violations.ts";
-import { bareReason, type Evaluation } from "../../../verdict/check-run.ts";
+import { bareReason, type RunEvaluation } from "../../../verdict/check-run.ts";
 import { unknown, type Verdict } from "../../../verdict/checker.ts";
 import { isGranted, ttlOf } from "../watching/leases.ts";
 import type { ChaosRecord } from "../watching/record.ts";
@@ -20,14 +20,17 @@ export function afterEarlyExpiry(verified: Verdict): Verdict {
   );
 }
 
-export const caveatsOf = (record: ChaosRecord, evaluation: Evaluation): readonly string[] =>
+export const caveatsOf = (record: ChaosRecord, evaluation: RunEvaluation): readonly string[] =>
   mayLimitExplainVerify(record, evaluation) ? [verifyText(record)] : [];
 
 /**
  * The lab aims each fault at a lease that it has seen. If it gets little CPU, that lease may be over by then. The other
  * advice of an inconclusive run would blame the service for that, so this reason comes first.
  */
-export function reasonOf({ stalls = [], leases, endMs }: ChaosRecord, evaluation: Evaluation): string {
+export function reasonWithStalls(
+  { stalls = [], leases, endMs }: ChaosRecord,
+  evaluation: RunEvaluation,
+): string {
   const own = stalls.filter(({ role }) => role === "lab");
   const share = own.reduce((ms, { lostMs }) => ms + lostMs, 0) / endMs;
   if (evaluation.outcome !== "inconclusive" || leases.length === 0 || share < SLOW_LAB_SHARE)
@@ -40,7 +43,7 @@ export function reasonOf({ stalls = [], leases, endMs }: ChaosRecord, evaluation
  * Whether `--verify` failed, and the run showed no bug but did end a holder's lease. Without lines no overlap can be
  * seen, so there a lost lease is enough. A service with fencing tokens should have survived the overlap.
  */
-export function mayLimitExplainVerify(record: ChaosRecord, evaluation: Evaluation): boolean {
+export function mayLimitExplainVerify(record: ChaosRecord, evaluation: RunEvaluation): boolean {
   const { verified, sections } = record;
   if (verified?.kind !== "invalid" || sections.some(({ token }) => token !== undefined)) return false;
   const others = violationsOf(evaluation)

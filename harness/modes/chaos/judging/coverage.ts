@@ -22,7 +22,7 @@ const NAMES_MAX = 5;
  * Two instances *meet* at a key if one asks for it while the other holds it. If they meet at less than this share of
  * the keys, that is taken for chance, and not for real competition.
  */
-const MEETING_SHARE = 0.05;
+const CONTENDED_SHARE_MIN = 0.05;
 
 export const blockedText = (key: string): string =>
   `${key} has no TTL, and the instance that set it has not deleted it. If it is your lock, it is blocked for ever, as happens after a crash or a timeout: give it a TTL.`;
@@ -143,7 +143,7 @@ export function uncheckedKeys(
   locks: readonly ServiceLease[],
 ): readonly string[] {
   const lonely = [...groupBy(guarded.flat(), ({ lease }) => lease.kind)].flatMap(([kind, pairs]) => {
-    const { metCount, keyCount, isUsual } = meetingsOf(pairs, contested);
+    const { metCount, keyCount, isUsual } = contentionOf(pairs, contested);
     if (isUsual) return [];
     const except = metCount === 0 ? "" : `, except at ${metCount} of ${keyCount} keys`;
     return `Contention. No two instances met at ${kind.name}${except}, so each section was checked against its own lease. ${MAKE_THEM_MEET}`;
@@ -154,13 +154,13 @@ export function uncheckedKeys(
   return [...(shared.length === 0 ? [] : [data]), ...lonely.slice(0, NAMES_MAX)];
 }
 
-function meetingsOf(
+function contentionOf(
   pairs: readonly Pair[],
   contested: ReadonlySet<string>,
 ): { metCount: number; keyCount: number; isUsual: boolean } {
   const keys = new Set(pairs.map(({ lease }) => lease.key));
   const metCount = [...keys].filter((key) => contested.has(key)).length;
-  return { metCount, keyCount: keys.size, isUsual: metCount >= MEETING_SHARE * keys.size };
+  return { metCount, keyCount: keys.size, isUsual: metCount >= CONTENDED_SHARE_MIN * keys.size };
 }
 
 function withoutLines({ leases }: ChaosRecord): string {
@@ -187,13 +187,13 @@ function whyUntested(pairs: readonly Pair[], contested: ReadonlySet<string>): st
   const keys = keysText(leases);
   if (2 * leases.filter(({ creation }) => creation === "blind").length > leases.length)
     return `${keys} is set without a condition, so two instances that ask at once both get it. Create it with SET NX.`;
-  if (meetingsOf(pairs, contested).isUsual) return undefined;
-  const noMeeting = `No two instances met at ${keys}, and the commands do not show that`;
+  if (contentionOf(pairs, contested).isUsual) return undefined;
+  const noContention = `No two instances met at ${keys}, and the commands do not show that`;
   if (leases.some(({ creation }) => creation !== "conditional"))
-    return `${noMeeting} the acquire is conditional. ${MAKE_THEM_MEET}`;
+    return `${noContention} the acquire is conditional. ${MAKE_THEM_MEET}`;
   return followsFromResource(pairs)
     ? undefined
-    : `${noMeeting} the key follows from the resource alone. ${MAKE_THEM_MEET}`;
+    : `${noContention} the key follows from the resource alone. ${MAKE_THEM_MEET}`;
 }
 
 function followsFromResource(pairs: readonly Pair[]): boolean {

@@ -10,7 +10,7 @@ import type { NodeName } from "../../../model/history/event.ts";
 import { majorityOf } from "../../../model/plan/lab-settings.ts";
 import { affects, type FaultPeriod, IN_FLIGHT_MS } from "../watching/fault-period.ts";
 import { type Candidates, type Group, learnGuards, misfitMs, type Pair, relationOf } from "./guards.ts";
-import { endOf, isGranted, type ServiceLease, ttlOf } from "../watching/leases.ts";
+import { leaseEndMs, isGranted, type ServiceLease, ttlOf } from "../watching/leases.ts";
 import { kindOfResource } from "../../../evidence/traffic/names.ts";
 import type { ReportedSection } from "../watching/service-log.ts";
 
@@ -34,7 +34,7 @@ export interface Ungranted {
    * The section may have had a lease after all. Its line may have been late, or the lab may not know who sent a
    * command.
    */
-  readonly isDoubtful: boolean;
+  readonly isUncertain: boolean;
 }
 
 export const KEY_STAMP_ERROR_MS = 2;
@@ -126,7 +126,7 @@ export class Grants {
       );
       if (spare !== undefined) spares.delete(spare);
       if (spare?.worker !== undefined && (excusesLateLine || covers({ lease: spare, section }))) return [];
-      return { section, mistaken: this.#mistaken(section, near), isDoubtful: spare !== undefined };
+      return { section, mistaken: this.#mistaken(section, near), isUncertain: spare !== undefined };
     });
   }
 
@@ -145,7 +145,7 @@ export class Grants {
       const lease = this.#leases.get(other);
       if (lease === undefined || other.resource !== resource || other.leave?.stamp === undefined)
         return false;
-      const untilMs = Math.min(endOf(lease), other.leave.afterMs);
+      const untilMs = Math.min(leaseEndMs(lease), other.leave.afterMs);
       return lease.fromMs < crash.fromMs && other.enter.beforeMs < enter.afterMs && enter.beforeMs < untilMs;
     });
   }
@@ -213,7 +213,7 @@ export class Grants {
   #isGivenUp({ lease, section: { enter } }: Pair): boolean {
     const { expiresEarly, faults = [] } = this.#observed;
     const isFailedOver = faults.some(
-      ({ kind, fromMs, toMs }) => kind === "failover" && fromMs <= endOf(lease) && lease.fromMs <= toMs,
+      ({ kind, fromMs, toMs }) => kind === "failover" && fromMs <= leaseEndMs(lease) && lease.fromMs <= toMs,
     );
     if (expiresEarly !== true && !isFailedOver) return false;
     // If one lease usually covers several sections, the new lease may be that of another task in the same process.

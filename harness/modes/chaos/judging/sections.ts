@@ -17,7 +17,7 @@
 import { median } from "../../../model/quantile.ts";
 import { groupBy } from "../../../model/group-by.ts";
 import { findRivals, type Interval } from "../../../evidence/logs/overlaps.ts";
-import type { Grant, Section } from "../../../evidence/logs/section-history.ts";
+import type { SectionGrant, Section } from "../../../evidence/logs/section-history.ts";
 import { affects, isDuring } from "../watching/fault-period.ts";
 import { Grants, KEY_STAMP_ERROR_MS, type NodeObservations, votersOf } from "./grants.ts";
 import type { Pair } from "./guards.ts";
@@ -76,7 +76,7 @@ export function proveSections(observed: Observations): Proof {
   const ungranted = grants
     .ungranted(isExact)
     .filter(({ section }) => isExact || !buffered.includes(section.worker));
-  const certain = ungranted.filter(({ isDoubtful }) => !isDoubtful);
+  const certain = ungranted.filter(({ isUncertain }) => !isUncertain);
   const unlocked = new Map(
     (isExact || certain.length >= UNLOCKED_MIN ? certain : []).map((one) => [one.section, one.mistaken]),
   );
@@ -162,7 +162,7 @@ function doubtOf(
 function grantOf(
   lease: ServiceLease | undefined,
   { fromMs, toMs }: Omit<Interval, "resource">,
-): Grant | undefined {
+): SectionGrant | undefined {
   if (lease === undefined) return undefined;
   const refusalsMs = lease.refusalsMs.filter((ms) => fromMs <= ms && ms <= toMs);
   return { value: lease.value, fromMs: lease.firstMs, ttlMs: storedTtlOf(lease), refusalsMs };
@@ -171,7 +171,7 @@ function grantOf(
 /** A history has 0 for a lease that never ends. */
 const storedTtlOf = (lease: ServiceLease): number => (lease.expiresMs < Infinity ? ttlOf(lease) : 0);
 
-function mistakenGrant(lease: ServiceLease | undefined, section: ReportedSection): Grant | null {
+function mistakenGrant(lease: ServiceLease | undefined, section: ReportedSection): SectionGrant | null {
   if (lease === undefined) return null;
   const { value, votes } = lease;
   return {

@@ -4,13 +4,13 @@ import { timeText } from "../../../model/time-text.ts";
 import { notApplicable, unknown } from "../../../verdict/checker.ts";
 import type { History } from "../../../model/history/history.ts";
 import { fencedAmong, hasWritten } from "../../../evidence/logs/fencing.ts";
-import { LIST_DOUBT } from "../../../evidence/logs/notes.ts";
-import { doubtfulLists, splitLists } from "../../../evidence/logs/resource-names.ts";
+import { AMBIGUOUS_LIST_NOTE } from "../../../evidence/logs/notes.ts";
+import { ambiguousLists, splitLists } from "../../../evidence/logs/resource-names.ts";
 import { sectionHistory } from "../../../evidence/logs/section-history.ts";
 import { touches } from "../../../evidence/reachability.ts";
 import { unexpectedViolations, violationsOf } from "../../../verdict/violations.ts";
-import { checkRun, type Evaluation } from "../../../verdict/check-run.ts";
-import { caveatsOf, mayLimitExplainVerify, reasonOf } from "./caveats.ts";
+import { checkRun, type RunEvaluation } from "../../../verdict/check-run.ts";
+import { caveatsOf, mayLimitExplainVerify, reasonWithStalls } from "./caveats.ts";
 import { keysText, missingCoverage, missingLocks } from "./coverage.ts";
 import { leakWarnings } from "./leaks.ts";
 import type { ServiceLease, TimedEvent } from "../watching/leases.ts";
@@ -28,7 +28,7 @@ const WRONGLY_SKIPPED =
   "The lab skipped the closing outage because of a bug that the rest of the run did not confirm. Run again.";
 const WITHHELD = "(not an owner value)";
 
-interface Evaluated extends Evaluation, History {
+interface Evaluated extends RunEvaluation, History {
   readonly notes: readonly string[];
   /** Names the keys that were checked as locks. Empty if there were none. */
   readonly lockKeys: string;
@@ -40,7 +40,7 @@ export function evaluateChaos(record: ChaosRecord): Evaluated {
   if (evaluated.outcome === "matched" && record.hasSkippedOutage === true)
     return evaluateChaos({ ...record, hasSkippedOutage: false, gaps: [...record.gaps, WRONGLY_SKIPPED] });
   const notes = [...(record.hasSkippedOutage === true ? [SKIPPED] : []), ...evaluated.notes];
-  return { ...evaluated, reason: reasonOf(record, evaluated), notes };
+  return { ...evaluated, reason: reasonWithStalls(record, evaluated), notes };
 }
 
 /** Whether the record so far has a bug that fails the run. No further fault can then change the exit code. */
@@ -100,8 +100,8 @@ function evaluate(record: ChaosRecord, proof: Proof): Evaluated {
   // If every section has a fencing token, the verdict rests on the writes. They are checked without clocks, so it does
   // not matter whether lines were late.
   const lateLines = isFenced && sections.every(({ token }) => token !== undefined) ? undefined : proof.doubt;
-  const lists = doubtfulLists(proof.certain);
-  const doubt = lists === undefined ? lateLines : `${LIST_DOUBT} (${lists}).`;
+  const lists = ambiguousLists(proof.certain);
+  const doubt = lists === undefined ? lateLines : `${AMBIGUOUS_LIST_NOTE} (${lists}).`;
   const missing = missingLocks(record, proof);
   const gap = record.gaps[0] ?? missing ?? doubt ?? missingCoverage(record, proof);
   const guards = new Set(proof.guarded.flat().map(({ lease }) => lease.kind));
@@ -148,7 +148,7 @@ function calmNote({ calmFromMs, endMs }: ChaosRecord): readonly string[] {
   ];
 }
 
-function hintsFor({ checkers, outcome, failOn }: Evaluation): readonly string[] {
+function hintsFor({ checkers, outcome, failOn }: RunEvaluation): readonly string[] {
   if (outcome !== "violated") return [];
   const kinds = violationsOf({ checkers }).flatMap(({ evidence }) =>
     evidence.map(({ severity }) => severity),

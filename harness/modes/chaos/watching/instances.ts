@@ -2,13 +2,13 @@
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import type { LiveCluster } from "../../../execution/backends/real/live/live-cluster.ts";
-import { outputOf, type Service } from "../../../execution/backends/real/live/service.ts";
+import { outputOf, type RunningService } from "../../../execution/backends/real/live/service.ts";
 import {
   CONTAINER_LOG_LAG_MS,
   type ServiceImage,
 } from "../../../execution/backends/real/live/service-container.ts";
 import { allEnded } from "../../../execution/infra/async.ts";
-import { InterruptedError } from "../../../model/errors.ts";
+import { InterruptedError, messageOf } from "../../../model/errors.ts";
 import { plainText } from "../../../report/text.ts";
 import type { Progress, Wait } from "../progress.ts";
 import { type ReportedSection, ServiceLog } from "./service-log.ts";
@@ -32,7 +32,7 @@ interface Supervision {
 }
 
 interface Running {
-  readonly service: Service;
+  readonly service: RunningService;
   readonly log: ServiceLog;
   readonly bornMs: number;
   /** The last time that its processes were listed. */
@@ -99,7 +99,7 @@ export class Instances {
         } else
           this.crash ??= `${id} exited (${status}) although no fault had hit it, but a service must run until SIGTERM. See ${logFile}: ${lastOutput(logFile, this.#cluster.password)}`;
       },
-      (cause: unknown) => void (this.crash ??= cause instanceof Error ? cause.message : String(cause)),
+      (cause: unknown) => void (this.crash ??= messageOf(cause)),
     );
   }
 
@@ -128,7 +128,7 @@ export class Instances {
   }
 
   /** Ends an instance with `action`, then reads the rest of its log. */
-  async end(id: string, action: (service: Service) => Promise<unknown>): Promise<void> {
+  async end(id: string, action: (service: RunningService) => Promise<unknown>): Promise<void> {
     if (!this.isRunning(id)) await this.#restarts.get(id);
     const running = this.#running.get(id);
     if (running === undefined) return;

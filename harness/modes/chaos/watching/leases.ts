@@ -94,7 +94,7 @@ export class Leases {
     // The lab has expired the key early. The lease keeps its `expiresMs`, because its holder still goes by that time.
     if (event.by?.sender === "lab") return void key.onServers.set(serverOf(event), undefined);
     if (event.kind === "key-set") {
-      const isLive = held !== undefined && event.atMs <= endOf(held);
+      const isLive = held !== undefined && event.atMs <= leaseEndMs(held);
       // Some libraries renew with SET.
       if (
         isLive &&
@@ -154,7 +154,7 @@ export class Leases {
     const isWanted = ({ kind, creation }: ServiceLease): boolean =>
       kind.isNamed ||
       (creation === "conditional" && kind.outsiders.asked >= BLOCKED_ASKS_MIN * kind.created.conditional);
-    return [...this.#all].findLast((lease) => endOf(lease) === Infinity && isWanted(lease))?.key;
+    return [...this.#all].findLast((lease) => leaseEndMs(lease) === Infinity && isWanted(lease))?.key;
   }
 
   /** The nodes that the service uses for a key. */
@@ -165,7 +165,7 @@ export class Leases {
   /** The lease that the server stores under the key at this time. */
   heldAt(place: Pick<KeyChange, "resource" | "node" | "server" | "atMs">): ServiceLease | undefined {
     const lease = this.#keys.get(place.resource)?.onServers.get(serverOf(place));
-    return lease !== undefined && place.atMs <= endOf(lease) ? lease : undefined;
+    return lease !== undefined && place.atMs <= leaseEndMs(lease) ? lease : undefined;
   }
 
   withValue(key: string, value: string): readonly ServiceLease[] {
@@ -356,6 +356,7 @@ const mayBeLock = ({ kind, hasTtl }: ServiceLease): boolean => kind.mayBeLock &&
 
 export const isGranted = ({ support, kind }: ServiceLease): boolean => support >= majorityOf(kind.width);
 
-export const endOf = ({ expiresMs, releasedMs }: ServiceLease): number => Math.min(expiresMs, releasedMs);
+export const leaseEndMs = ({ expiresMs, releasedMs }: ServiceLease): number =>
+  Math.min(expiresMs, releasedMs);
 
 export const ttlOf = ({ expiresMs, activeMs }: ServiceLease): number => Math.round(expiresMs - activeMs);

@@ -16,7 +16,7 @@ import { type Proportion, sum } from "../pricing/statistics.ts";
 import { candidateTable, contentionTable } from "./tables.ts";
 
 /** From this time after the fault, this share of the trials was doing useful work. */
-export type Step = readonly [atMs: number, share: number];
+export type CurvePoint = readonly [atMs: number, share: number];
 
 export interface CellView extends Cell {
   readonly figures: readonly (readonly [label: string, value: string])[];
@@ -24,7 +24,7 @@ export interface CellView extends Cell {
   readonly reasons: readonly string[];
   /** Runs all trials of this cell again. */
   readonly command: string;
-  readonly steps: readonly Step[];
+  readonly steps: readonly CurvePoint[];
 }
 
 export interface CandidateView extends CandidateResult {
@@ -142,7 +142,7 @@ function cellCommand(name: string, { fault }: Cell, { parameters, executions, tr
   );
 }
 
-function availabilitySteps(trials: readonly Trial[]): readonly Step[] {
+function availabilitySteps(trials: readonly Trial[]): readonly CurvePoint[] {
   const windows = trials.flatMap(({ measurement }) => measurement?.availability ?? []);
   const endMs = windows[0]?.windowMs;
   if (endMs === undefined) return [];

@@ -5,6 +5,7 @@
  * few trials cannot show how often. Second holders are therefore a range, and the cost takes its upper end. The downtime
  * has a range too: see spread.ts.
  */
+import { DAY_MS } from "../../../model/time-units.ts";
 import { type Candidate, extraServersOf, hasFollowers, isNewSystem } from "../candidates.ts";
 import { type Availability, type Cell, cellOf, riskyFaults, type Tried } from "./cell.ts";
 import type { Parameters } from "../evaluation.ts";
@@ -58,7 +59,6 @@ const PRICE_FIELDS = [
   "costPerServerPerYear",
   "costPerMinuteDown",
 ] as const;
-const DAY_MS = 86_400_000;
 const YEAR_MS = 365 * DAY_MS;
 /** The faults that show one, two and three servers down. No candidate survives more. */
 const OVERLAPS: readonly FaultName[] = ["server-killed", "two-servers-lost", "majority-lost"];

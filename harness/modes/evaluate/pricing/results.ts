@@ -55,7 +55,7 @@ export function resultsOf(stored: Stored): Results {
   const candidates = candidatesOf(parameters).map((candidate): WithCells => {
     const relevant = [...ownTrials(candidate, trials), ...controls];
     const cells = parameters.faults.map((fault) =>
-      cellFrom(evidenceOf(candidate, fault, relevant), candidate),
+      cellFrom(trialEvidence(candidate, fault, relevant), candidate),
     );
     return { ...candidate, cells };
   });
@@ -103,7 +103,7 @@ function resultOf(
   };
 }
 
-function evidenceOf(candidate: Candidate, fault: FaultName, all: readonly Trial[]): Evidence {
+function trialEvidence(candidate: Candidate, fault: FaultName, all: readonly Trial[]): Evidence {
   const find = (name: string, timing: Trial["timing"]): readonly Trial[] =>
     all.filter((own) => own.candidate === name && own.fault === fault && own.timing === timing);
   return {

@@ -2,7 +2,7 @@
 import pLimit from "p-limit";
 import type { Backend } from "../../../execution/backends/backend.ts";
 import { createSimulatedBackend } from "../../../execution/simulation/whole-stack/whole-stack.ts";
-import { InfrastructureError, UnsupportedError } from "../../../model/errors.ts";
+import { InfrastructureError, messageOf, UnsupportedError } from "../../../model/errors.ts";
 import type { History } from "../../../model/history/history.ts";
 import type { RunPlan } from "../../../model/plan/run-plan.ts";
 import { isRedis } from "../../../model/system-name.ts";
@@ -178,7 +178,7 @@ async function attempt(
     return { ...measure(spec, plan, history), history };
   } catch (cause) {
     if (cause instanceof UnsupportedError) return { status: "unsupported", reason: cause.message };
-    return { status: "failed", reason: cause instanceof Error ? cause.message : String(cause) };
+    return { status: "failed", reason: messageOf(cause) };
   } finally {
     clearTimeout(timer);
   }

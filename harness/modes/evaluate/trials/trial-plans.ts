@@ -43,6 +43,7 @@ import {
   needsRestartedServer,
   nodeCountOf,
   OWN_LOCK,
+  QUICK_RESTARTS,
   restartedCount,
 } from "../candidates.ts";
 import type { Parameters, Trial } from "../evaluation.ts";
@@ -76,7 +77,6 @@ const NODE_TIMEOUT_MS = 250;
 const LONG_LEASE_MS = 16_000;
 /** The last quarter of this lease is longer than a scheduling delay, and long enough to count as a stop. */
 const SHORT_LEASE_MS = 4000;
-const QUICK_RESTARTS: readonly FaultName[] = ["empty-restart", "power-loss", "majority-lost"];
 /** The time that servers need to start, and also to elect a leader. Leases and quarantines count from then. */
 const START_UP_MS = 4000;
 const ELECTED_START_UP_MS = 10_000;

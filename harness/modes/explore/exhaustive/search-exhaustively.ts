@@ -1,5 +1,6 @@
 /** `redlock-lab explore --exhaustive`: enumerates every schedule within small bounds. */
 import { availableParallelism } from "node:os";
+import { SECOND_MS } from "../../../model/time-units.ts";
 import type { CommandResult } from "../../../report/results/publish.ts";
 import { ResultsFolder } from "../../../report/results/results-folder.ts";
 import { liveLine, outputForPeople } from "../../../report/terminal/output.ts";
@@ -13,8 +14,6 @@ import { walkBound, type WalkedBound } from "../threads/thread-pool.ts";
 import type { CommandContext, Invocation } from "../../context.ts";
 import { listenForInterruption } from "../../interruption.ts";
 import { type ExhaustiveReport, searchExitCode } from "../output/explore-report.ts";
-
-const MS_PER_SECOND = 1000;
 
 export async function searchExhaustively(
   { options, command }: Invocation<ExploreOptions>,
@@ -53,7 +52,7 @@ async function walkAll(
   const interruption = listenForInterruption(context);
   const { seconds } = { ...EXHAUSTIVE_DEFAULTS, ...options };
   const timeUp = new AbortController();
-  const timer = setTimeout(() => timeUp.abort(), seconds * MS_PER_SECOND);
+  const timer = setTimeout(() => timeUp.abort(), seconds * SECOND_MS);
   const stop = AbortSignal.any([interruption.signal, timeUp.signal]);
   let done = 0;
   const onSimulated = (count: number): void => {

@@ -49,7 +49,7 @@ function randomSummary(report: ExploreReport): Summary {
   const exposure = addExposures(tally.exposure, probed);
   const dangers = dangersOf(report);
   const open = openSituations(dangers, renewalOf(report));
-  // Work that outlasts the TTL overlaps under any fault, so one harmless meeting is enough for an ordinary one.
+  // Work that outlasts the TTL overlaps under any fault, so one harmless incident is enough for an ordinary one.
   // A search does not judge what a late holder does to the data.
   const survived = situationsIn(exposure, ({ met, harmed }, name) => {
     const { defeats } = SITUATIONS[name];

@@ -6,6 +6,7 @@ import type { Backend } from "../../../execution/backends/backend.ts";
 import { WARM_UP_TTL_MS } from "../../../execution/clients/module/warm-up-lease.ts";
 import { eventsOf } from "../../../model/history/events-of.ts";
 import { durationText } from "../../../model/time-text.ts";
+import { SECOND_MS } from "../../../model/time-units.ts";
 import type { Experiment } from "../../../runner/experiment.ts";
 import { playHealthy } from "./accepted-workloads.ts";
 import type { GeneratorOptions } from "./generate-schedule.ts";
@@ -14,7 +15,6 @@ import type { TtlRange } from "./scale-schedule.ts";
 /** The shortest TTL of a generated schedule, and one that leaves room for stretched schedules. */
 const SHORTEST_MS = 300;
 const LONGEST_MS = 10_000;
-const SECOND_MS = 1_000;
 /** The minimum is found to this precision. */
 const GRAIN_MS = 100;
 /** Time for a few attempts, so that one timeout on a busy machine does not count as a refusal. */

@@ -20,7 +20,7 @@ import {
   between,
   faultKindsFor,
   incidentOf,
-  type Service,
+  type ServiceSettings,
   serviceFault,
   type TimedFault,
 } from "./service-faults.ts";
@@ -44,7 +44,7 @@ export function serviceDraft(
     nodeCount ?? pick(random, 1, 1, behind === undefined ? 3 : 1, 3),
     behind !== undefined,
   );
-  const service: Service = {
+  const service: ServiceSettings = {
     random,
     behind,
     ...settings,
@@ -92,7 +92,7 @@ function settingsOf(random: RandomStream, nodeCount: number, isReplicated: boole
 const startOf = (when: PlannedFault["when"]): number => (when.kind === "at" ? when.atMs : WARM_MS);
 
 /** The first fault is typical of the deployment. Each further one spans the start of an earlier one, or follows it. */
-function faultsOf(service: Service, faultsMax: number): readonly PlannedFault[] {
+function faultsOf(service: ServiceSettings, faultsMax: number): readonly PlannedFault[] {
   const { random, behind } = service;
   const count = Math.min(faultsMax, pick(random, 1, 1, 2, 2, 3, 5) + Number(behind === "sentinel"));
   const kinds = faultKindsFor(service);
@@ -126,7 +126,7 @@ function faultsOf(service: Service, faultsMax: number): readonly PlannedFault[] 
   });
 }
 
-interface Timed extends Service {
+interface Timed extends ServiceSettings {
   readonly faults: readonly PlannedFault[];
   /** The workers stay active until the last quarantine may be over. */
   readonly untilMs: number;

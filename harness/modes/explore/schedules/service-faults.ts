@@ -5,7 +5,7 @@ import type { LabSettings } from "../../../model/plan/lab-settings.ts";
 import type { RandomStream } from "../../../model/random-stream.ts";
 import { pick } from "../patterns/pattern.ts";
 
-export interface Service extends LabSettings {
+export interface ServiceSettings extends LabSettings {
   readonly random: RandomStream;
   readonly behind: "sentinel" | "proxy" | undefined;
   readonly nodes: readonly NodeName[];
@@ -37,7 +37,7 @@ function someOf<Item>(random: RandomStream, items: readonly Item[]): readonly It
 }
 
 /** Short, or long enough to outlast a poll's trust, or a whole quarantine. */
-const lasting = ({ random, maxTtlMs }: Service): number =>
+const lasting = ({ random, maxTtlMs }: ServiceSettings): number =>
   pick(
     random,
     between(random, 1, 1_200),
@@ -46,15 +46,17 @@ const lasting = ({ random, maxTtlMs }: Service): number =>
   );
 
 /** Faults meet more often if most of them hit the first node. */
-const aNode = ({ random, nodes }: Service): NodeName =>
+const aNode = ({ random, nodes }: ServiceSettings): NodeName =>
   (random.boolean() ? oneOf(random, nodes)[0] : "A") ?? "A";
-const aWorker = ({ random, workers }: Service): WorkerId => oneOf(random, ["W1", ...workers])[0] ?? "W1";
+const aWorker = ({ random, workers }: ServiceSettings): WorkerId =>
+  oneOf(random, ["W1", ...workers])[0] ?? "W1";
 
-const allSentinels = ({ sentinelCount }: Service): readonly number[] =>
+const allSentinels = ({ sentinelCount }: ServiceSettings): readonly number[] =>
   Array.from({ length: sentinelCount }, (_, index) => index + 1);
-const someSentinels = (service: Service): readonly number[] => someOf(service.random, allSentinels(service));
+const someSentinels = (service: ServiceSettings): readonly number[] =>
+  someOf(service.random, allSentinels(service));
 
-function linkFault(service: Service, sentinels?: readonly number[]): Fault {
+function linkFault(service: ServiceSettings, sentinels?: readonly number[]): Fault {
   const { random } = service;
   const link = {
     workers: someOf(random, service.workers),
@@ -142,12 +144,12 @@ const FAULTS = {
     forMs: pick(service.random, service.nodeTimeoutMs + between(service.random, -10, 10), 300),
     delaysWrites: true,
   }),
-} as const satisfies Readonly<Record<string, (service: Service) => Fault>>;
+} as const satisfies Readonly<Record<string, (service: ServiceSettings) => Fault>>;
 
 type Kind = keyof typeof FAULTS;
 
 /** The kinds of one schedule: those of its deployment, the most typical first, and a random part of the others. */
-export function faultKindsFor({ random, behind }: Service): readonly [Kind, ...Kind[]] {
+export function faultKindsFor({ random, behind }: ServiceSettings): readonly [Kind, ...Kind[]] {
   const some = (...kinds: readonly Kind[]): readonly Kind[] => kinds.filter(() => random.boolean());
   if (behind === undefined) return ["pause", "link", "link", ...some("pause", "block", "block")];
   const others = some("pause", "pause", "link", "link", "server", "replication", "block");
@@ -171,7 +173,7 @@ export interface TimedFault {
 }
 
 /** Faults that usually come together. */
-type Incident = (service: Service) => readonly TimedFault[];
+type Incident = (service: ServiceSettings) => readonly TimedFault[];
 
 /**
  * The usual cause of a failover: the network splits. The master stays with some workers, replicas and Sentinels, and the
@@ -261,7 +263,7 @@ const silentSentinel: Incident = (service) => {
 
 /** A pod with a replica and a Sentinel stops answering. */
 const lostPod = (
-  service: Service,
+  service: ServiceSettings,
   node = aNode(service),
   forMs = lasting(service),
 ): readonly TimedFault[] => {
@@ -348,7 +350,7 @@ const backlog: Incident = (service) => {
 };
 
 /** The incident with which a schedule begins; often none. */
-export function incidentOf(service: Service): readonly TimedFault[] {
+export function incidentOf(service: ServiceSettings): readonly TimedFault[] {
   const { random, behind, hasKeeper } = service;
   if (hasKeeper && random.boolean()) return backlog(service);
   if (service.sentinelList === "one-name" && service.sentinelCount > 1) {
@@ -371,4 +373,4 @@ export function incidentOf(service: Service): readonly TimedFault[] {
   )(service);
 }
 
-export const serviceFault = (kind: Kind, service: Service): Fault => FAULTS[kind](service);
+export const serviceFault = (kind: Kind, service: ServiceSettings): Fault => FAULTS[kind](service);

@@ -2,7 +2,7 @@
 import { firstIndex } from "../../../model/binary-search.ts";
 import { groupBy } from "../../../model/group-by.ts";
 import { withoutCopiedLines, withoutTwins } from "../reading/copies.ts";
-import { checkBuffering, rangeOf, withProvedTimes } from "../times/doubts.ts";
+import { checkBuffering, rangeOf, withProvedTimes } from "../times/unreliable-times.ts";
 import type { Fencing } from "../../../evidence/logs/fencing.ts";
 import type { LogFile } from "../reading/log-file.ts";
 import { originText, sinceOrigin } from "../../../evidence/logs/log-time.ts";

@@ -3,7 +3,7 @@ import { UsageError } from "../../../model/errors.ts";
 import type { HistoryEvent } from "../../../model/history/event.ts";
 import { endOfRun } from "../../../evidence/moment.ts";
 import { orderDates } from "../times/date-order.ts";
-import { checkClocks, checkDays } from "../times/doubts.ts";
+import { checkClocks, checkDays } from "../times/unreliable-times.ts";
 import { fencedAmong, hasWritten, writeConflicts } from "../../../evidence/logs/fencing.ts";
 import { joinRotatedFiles, unrotatedName } from "./file-holders.ts";
 import type { LogFile } from "../reading/log-file.ts";
@@ -12,7 +12,7 @@ import { Notes } from "../../../evidence/logs/notes.ts";
 import { findRivals } from "../../../evidence/logs/overlaps.ts";
 import { pairSections } from "./pair-sections.ts";
 import type { RecordPlace } from "../../../evidence/logs/places.ts";
-import { doubtfulLists, isList } from "../../../evidence/logs/resource-names.ts";
+import { ambiguousLists, isList } from "../../../evidence/logs/resource-names.ts";
 import { sectionHistory, sectionsByHold } from "../../../evidence/logs/section-history.ts";
 import type { LoggedSection } from "../reading/source.ts";
 
@@ -138,7 +138,7 @@ function readSections(
   if (all.every(({ worker }) => worker === all[0]?.worker)) notes.add("one-holder");
   const timed = all.filter(({ isUntimed }) => isUntimed !== true);
   const overlaps = [...findRivals(timed, 2 * clockUncertainty)];
-  const [list, lists] = [all.find(isList), doubtfulLists(timed, 2 * clockUncertainty)];
+  const [list, lists] = [all.find(isList), ambiguousLists(timed, 2 * clockUncertainty)];
   if (lists !== undefined) notes.add("resource-list", lists);
   else if (list !== undefined) notes.add("list-as-name", list.resource);
   const isFenced = fencedAmong(all);

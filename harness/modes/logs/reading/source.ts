@@ -7,6 +7,7 @@ import type { LogTime, NumericDate } from "../../../evidence/logs/log-time.ts";
 import type { Place } from "../../../evidence/logs/notes.ts";
 import type { SectionLine } from "../../../evidence/logs/pairing.ts";
 import type { Places } from "../../../evidence/logs/places.ts";
+import { HOUR_MS } from "../../../model/time-units.ts";
 import { addReading, type Clocked } from "../times/resolution.ts";
 import type { Section } from "../../../evidence/logs/section-history.ts";
 
@@ -60,7 +61,6 @@ interface Origin extends Place {
 /** If two lines have the same time while another time field advances by this much, the chosen field is not a clock. */
 const ADVANCE_MS = 20;
 const TASKS_MAX = 4096;
-const HOUR_MS = 3_600_000;
 
 export class Source implements Clocked {
   readonly origin: Origin;

@@ -1,6 +1,6 @@
 /** Decides whether a log's numeric dates, such as `04/03/2026`, begin with the day or with the month. */
+import { DAY_MS } from "../../../model/time-units.ts";
 import type { LogFile } from "../reading/log-file.ts";
-import { DAY_MS } from "../../../evidence/logs/log-time.ts";
 import type { Notes } from "../../../evidence/logs/notes.ts";
 import type { Source } from "../reading/source.ts";
 

@@ -3,8 +3,8 @@
  * example, the mistaken format `HH:mm:ss:ms` prints the minute and the second again, where milliseconds were meant.
  */
 import { groupBy } from "../../../model/group-by.ts";
+import { SECOND_MS } from "../../../model/time-units.ts";
 
-export const SECOND_MS = 1000;
 /**
  * With this many different times that are all multiples of 10 or 100 ms, the clock is taken to be that coarse. A fine
  * clock would not give them by chance.

@@ -1,10 +1,10 @@
 /** `--timezone`: converts wall-clock times. The model cannot, because the rules of the zones come from the machine. */
 import { UsageError } from "../../../model/errors.ts";
+import { DAY_MS } from "../../../model/time-units.ts";
 import type { ReadOptions } from "../reading/log-file.ts";
 
 type OffsetAt = (atMs: number) => number;
 
-const DAY_MS = 86_400_000;
 /** Clocks change only at multiples of this. */
 const STEP_MS = 900_000;
 const OFFSET = /^(?:UTC|GMT)?([+-])(\d\d?)(?::?([0-5]\d))?$/i;

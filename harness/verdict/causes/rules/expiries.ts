@@ -9,6 +9,7 @@ import { roundOf } from "../../../evidence/rounds.ts";
 import type { EventOf } from "../../../model/history/event.ts";
 import { eventsAmong, hasEvent } from "../../../model/history/events-of.ts";
 import type { History } from "../../../model/history/history.ts";
+import { SECOND_MS } from "../../../model/time-units.ts";
 import { formatMs } from "../../checker.ts";
 import { findLongExpiries } from "../../redis/observed-grants.ts";
 import type { KnownRun } from "../claims.ts";
@@ -19,7 +20,6 @@ import { purposeOf, purposeText, writerText } from "../purpose.ts";
 
 type Write = EventOf<"key-set" | "key-raised">;
 
-const SECOND_MS = 1_000;
 /** An expiry of more than ten years is a point in time that was passed as a duration. */
 const DURATION_MAX_MS = 10 * 365 * 86_400 * SECOND_MS;
 

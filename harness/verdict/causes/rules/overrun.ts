@@ -20,7 +20,7 @@ import { beganMs } from "../../../evidence/outages.ts";
 import { eventsAmong, eventsOf } from "../../../model/history/events-of.ts";
 import type { History } from "../../../model/history/history.ts";
 import { formatMs } from "../../checker.ts";
-import type { Grant } from "../../redis/observed-grants.ts";
+import type { LeaseGranted } from "../../redis/observed-grants.ts";
 import type { KnownRun } from "../claims.ts";
 import { expiryFix } from "./expiries.ts";
 import { expiredText, type Loss, mayHaveClockFault, outlivedText } from "../facts.ts";
@@ -36,7 +36,7 @@ import { lastAttempt } from "../replies.ts";
 type Share = "short-expiry" | "old-vote" | "late-start";
 
 interface Overrun {
-  readonly grant: Grant;
+  readonly grant: LeaseGranted;
   readonly vote: NonNullable<Loss["vote"]>;
   readonly deadlineMs: number;
   readonly askedMs: number;
@@ -135,7 +135,7 @@ function reportedAttemptMs(history: History, hold: Hold): number {
   return Math.max(hold.grant.attemptedAtMs ?? 0, ...startsMs);
 }
 
-const callText = ({ kind, hold }: Grant): string =>
+const callText = ({ kind, hold }: LeaseGranted): string =>
   `${callerOf(hold)}'s ${CALL_NOUNS[kind === "acquire-granted" ? "acquire" : "extend"]}`;
 
 /** The story must show the call that made the mistake, and that may be an extension. */

@@ -18,7 +18,7 @@ import {
   unrecoveredErrors,
 } from "./call-record.ts";
 import { roundLine, type SentRound, sideRound } from "./command-lines.ts";
-import { endOf, hasSucceeded } from "./focus.ts";
+import { callEndMs, hasSucceeded } from "./focus.ts";
 import { type Line, type Weight, WEIGHTS } from "./line.ts";
 
 const SIDE_ROUNDS_MAX = 3;
@@ -27,7 +27,7 @@ const ERROR_CHARS_MAX = 70;
 export function callLines(history: History, call: Call, weight: Weight): readonly Line[] {
   const { id, kind, invoked } = call;
   const rounds = lastAttempt(history, call);
-  const isLong = endOf(history, call) - invoked.atMs > history.header.nodeTimeoutMs;
+  const isLong = callEndMs(history, call) - invoked.atMs > history.header.nodeTimeoutMs;
   const start = { atMs: invoked.atMs, seq: invoked.seq, actor: callerOf(id), text: `calls ${kind}`, weight };
   const sideWeight =
     rounds.length === 0 || kind === "release" || !hasSucceeded(call) ? weight : WEIGHTS.context;

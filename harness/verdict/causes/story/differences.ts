@@ -20,8 +20,8 @@ import { onNodes } from "../places.ts";
 import { replyText } from "../replies.ts";
 import { allCommands, commandsIn, killOf, type Sent, sentMsOf, unrecoveredErrors } from "./call-record.ts";
 import { keyText, nodesText } from "./command-lines.ts";
-import { type Difference, firstDifference, isInScript, type Step } from "./first-difference.ts";
-import { endOf, type Focus, focusOf, hasSucceeded } from "./focus.ts";
+import { type Difference, firstDifference, isInScript, type CommandStep } from "./first-difference.ts";
+import { callEndMs, type Focus, focusOf, hasSucceeded } from "./focus.ts";
 
 const OBSERVATIONS_MAX = 2;
 const EARLIER_MAX = 3;
@@ -36,7 +36,7 @@ export function differencesOf(history: History, seqs: readonly number[]): readon
   const focus = focusOf(history, seqs);
   const all = suspectsOf(history, focus).flatMap((call) => {
     const text = observe(history, call);
-    return text === undefined ? [] : { text, call, atMs: endOf(history, call) };
+    return text === undefined ? [] : { text, call, atMs: callEndMs(history, call) };
   });
   const unusual = all.filter(({ call }) => !isUsual(history, call, focus));
   return (unusual.length > 0 ? unusual : all)
@@ -147,7 +147,7 @@ function healthyCall(history: History, { kind, id }: Call): readonly Answered[] 
   if (healthyCalls !== undefined) return healthyCalls[kind] ?? [];
   const first = callsOf(history).find((call) => call.kind === kind);
   if (first === undefined || first.id === id || !hasSucceeded(first)) return [];
-  const endMs = endOf(history, first);
+  const endMs = callEndMs(history, first);
   const isDisturbed =
     eventsOf(history, "fault-applied").some((fault) => beganMs(fault) <= endMs) ||
     eventsOf(history, "acquire-invoked").filter(({ atMs }) => atMs <= endMs).length > 1;
@@ -161,7 +161,7 @@ const sentDuring = (history: History, call: Call): readonly Sent[] =>
     (sent) =>
       sent.worker === call.worker &&
       sentMsOf(sent) >= call.invoked.atMs &&
-      sentMsOf(sent) <= endOf(history, call),
+      sentMsOf(sent) <= callEndMs(history, call),
   );
 
 /**
@@ -173,7 +173,7 @@ const sentDuring = (history: History, call: Call): readonly Sent[] =>
 function silenceText(history: History, call: Call): string | undefined {
   const { id, worker, kind, invoked } = call;
   const { healthyCalls, nodeTimeoutMs, retryCapMs } = history.header;
-  const endMs = endOf(history, call);
+  const endMs = callEndMs(history, call);
   const last = allCommands(history).findLast((one) => one.worker === worker && sentMsOf(one) <= endMs);
   const [error] = hasSucceeded(call) ? [] : unrecoveredErrors(history, call);
   const threw = error ? `${error.caller}'s ${error.method} threw at ${formatMs(error.atMs)} ms. ` : "";
@@ -188,7 +188,7 @@ function silenceText(history: History, call: Call): string | undefined {
 
 function freeText(history: History, call: Call): string {
   if (call.kind !== "acquire" || hasSucceeded(call) || !knownOf(history).hasReadableKeys) return "";
-  const endMs = endOf(history, call);
+  const endMs = callEndMs(history, call);
   const freeMs = keyLives(history)
     .filter(({ resource, fromMs }) => resource === call.resource && fromMs <= endMs)
     .reduce((ms, { toMs, end }) => Math.max(ms, end.kind === "unknown" ? Infinity : toMs), 0);
@@ -227,13 +227,13 @@ function forkText({ healthy, actual }: NonNullable<Difference["fork"]>): string 
 }
 
 /** `undefined` at the end of the call or of its script. */
-function nextText(step: Step | undefined): string | undefined {
+function nextText(step: CommandStep | undefined): string | undefined {
   if (step === undefined || (!isInScript(step) && step.answered.ran !== undefined)) return undefined;
   const startsScript = step.outer.ran?.[0] === step.answered;
   return `${startsScript ? "a script with " : ""}${nameOf(step.answered).replace("the ", "a ")}`;
 }
 
-function stepText(step: Step): string {
+function stepText(step: CommandStep): string {
   const { answered } = step;
   const name = nameOf(answered);
   if (isScript(answered.command)) return name;
@@ -241,7 +241,7 @@ function stepText(step: Step): string {
 }
 
 /** A write that the call still sent after this step had answered no. */
-function sequelText(history: History, call: Call, { answered, outer }: Step<Sent>): string {
+function sequelText(history: History, call: Call, { answered, outer }: CommandStep<Sent>): string {
   if (answered.reply !== "0" && answered.reply !== "nil") return "";
   const steps = commandsIn(history, call)
     .filter(({ node, seq }) => node === outer.node && seq >= outer.seq)
@@ -253,7 +253,7 @@ function sequelText(history: History, call: Call, { answered, outer }: Step<Sent
 }
 
 /** An error that every attempt got, such as NOSCRIPT, shows that the lock did nothing about it. */
-function repetitionText(history: History, call: Call, { outer }: Step<Sent>): string {
+function repetitionText(history: History, call: Call, { outer }: CommandStep<Sent>): string {
   const isHere = ({ node }: Sent): boolean => node === outer.node;
   const { length } = commandsIn(history, call).filter(isHere);
   const isAlike = ({ command, error }: Sent): boolean => command === outer.command && error === outer.error;

@@ -8,7 +8,7 @@ import type { Answered } from "../../../model/history/event.ts";
 import type { Sent } from "./call-record.ts";
 
 /** A command, or the end of a script, which follows the script's own commands. */
-export interface Step<Outer extends Answered = Answered> {
+export interface CommandStep<Outer extends Answered = Answered> {
   readonly answered: Answered;
   /** The command that the client sent: this one, or its script. */
   readonly outer: Outer;
@@ -16,18 +16,18 @@ export interface Step<Outer extends Answered = Answered> {
 
 export interface Difference {
   /** The same command with two replies. */
-  readonly replies: { readonly healthy: Step; readonly actual: Step<Sent> } | undefined;
+  readonly replies: { readonly healthy: CommandStep; readonly actual: CommandStep<Sent> } | undefined;
   /** Where the commands part. A side is `undefined` if it had ended. `after` is the last common step. */
   readonly fork:
     | {
-        readonly after: Step<Sent> | undefined;
-        readonly healthy: Step | undefined;
-        readonly actual: Step<Sent> | undefined;
+        readonly after: CommandStep<Sent> | undefined;
+        readonly healthy: CommandStep | undefined;
+        readonly actual: CommandStep<Sent> | undefined;
       }
     | undefined;
 }
 
-export const isInScript = ({ answered, outer }: Step): boolean => answered !== outer;
+export const isInScript = ({ answered, outer }: CommandStep): boolean => answered !== outer;
 
 /** @param hasRetries whether the call may have made several attempts. Only its last attempt is then compared. */
 export function firstDifference(
@@ -64,7 +64,7 @@ function withoutReloads<Command extends Answered>(commands: readonly Command[]):
 }
 
 /** A command that blocked is recorded again when it is served. */
-function stepsOf<Outer extends Answered>(commands: readonly Outer[]): readonly Step<Outer>[] {
+function stepsOf<Outer extends Answered>(commands: readonly Outer[]): readonly CommandStep<Outer>[] {
   const isServed = ({ reply, command }: Outer, at: number): boolean =>
     reply === undefined && commands[at + 1]?.command === command && commands[at + 1]?.reply !== undefined;
   return commands
@@ -76,7 +76,7 @@ function stepsOf<Outer extends Answered>(commands: readonly Outer[]): readonly S
  * A history does not mark the attempts of a lock's own retry loop. An attempt begins with the first command of the
  * healthy call. That command may also occur later in an attempt, so the best match among the last few is taken.
  */
-function lastAttemptOf(commands: readonly Sent[], healthy: readonly Step[]): readonly Sent[] {
+function lastAttemptOf(commands: readonly Sent[], healthy: readonly CommandStep[]): readonly Sent[] {
   const first = healthy[0]?.outer;
   const isStart = (command: Answered): boolean => first !== undefined && nameOf(command) === nameOf(first);
   const ownCount = healthy.filter((step) => !isInScript(step) && isStart(step.outer)).length;
@@ -86,7 +86,7 @@ function lastAttemptOf(commands: readonly Sent[], healthy: readonly Step[]): rea
   return attempts.toSorted((left, right) => matchOf(left) - matchOf(right)).at(-1) ?? commands;
 }
 
-function commonCount(healthy: readonly Step[], actual: readonly Step[]): number {
+function commonCount(healthy: readonly CommandStep[], actual: readonly CommandStep[]): number {
   const at = healthy.findIndex((step, index) => {
     const other = actual[index];
     return (

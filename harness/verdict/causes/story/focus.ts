@@ -13,7 +13,7 @@ import { isRead, refusersOf, roundOf } from "../../../evidence/rounds.ts";
 import type { HistoryEvent } from "../../../model/history/event.ts";
 import { eventsOf } from "../../../model/history/events-of.ts";
 import { hasCalls, type History } from "../../../model/history/history.ts";
-import { type Command, commandsBehind } from "../commands.ts";
+import { type ObservedCommand, commandsBehind } from "../commands.ts";
 import { cite, rivalOf } from "../facts.ts";
 import { lastAttempt } from "../replies.ts";
 import { commandsIn } from "./call-record.ts";
@@ -24,7 +24,7 @@ export interface Focus {
   readonly holds: readonly Hold[];
   readonly calls: readonly Call[];
   /** The commands that changed the keys of those events. */
-  readonly writes: readonly Command[];
+  readonly writes: readonly ObservedCommand[];
   /** The cited leases, their rivals, and the leases that the writes touched. */
   readonly involved: readonly Hold[];
   readonly harmMs: number;
@@ -49,12 +49,12 @@ export function focusOf(history: History, cited: readonly number[]): Focus {
   const involved = [...new Set([...holds, ...others, ...rivals])];
   const harmMs = Math.max(
     ...events.map(({ atMs }) => atMs),
-    ...calls.map((call) => endOf(history, call)),
+    ...calls.map((call) => callEndMs(history, call)),
     ...rivals.map(({ granted }) => granted.atMs),
   );
   const isOfLease = events.some((event) => !/^(release|extend)-(invoked|returned|failed)$/.test(event.kind));
   const extensions = (isOfLease ? involved : []).flatMap((hold) => extensionsAt(history, hold, harmMs));
-  const lastMs = Math.max(harmMs, ...extensions.map((call) => endOf(history, call)));
+  const lastMs = Math.max(harmMs, ...extensions.map((call) => callEndMs(history, call)));
   const inTheWay = [
     ...calls.flatMap((call) => holdsInTheWay(history, call)),
     ...rivals.filter(({ believedUntil }) => believedUntil.atMs < lastMs).map(({ id }) => id),
@@ -66,7 +66,7 @@ export function focusOf(history: History, cited: readonly number[]): Focus {
   return { events, holds, calls, writes, involved, harmMs, extensions, blockers, releases };
 }
 
-export const endOf = (history: History, { returned }: Call): number =>
+export const callEndMs = (history: History, { returned }: Call): number =>
   (returned?.moment ?? endOfRun(history.events)).atMs;
 
 export const hasSucceeded = ({ returned }: Call): boolean =>
@@ -98,7 +98,7 @@ function holdsAround(history: History, event: HistoryEvent): readonly Hold[] {
 function extensionsAt(history: History, hold: Hold, harmMs: number): readonly Call[] {
   if (!hasCalls(history.header)) return [];
   const own = callsOf(history).filter((call) => call.kind === "extend" && call.hold === hold.id);
-  const before = own.filter((call) => endOf(history, call) <= harmMs);
+  const before = own.filter((call) => callEndMs(history, call) <= harmMs);
   const next = own[before.length];
   const isOverlapped = (rivalOf(history, hold)?.granted.atMs ?? Infinity) <= harmMs;
   const after = next !== undefined && hasSucceeded(next) && isOverlapped ? next : undefined;
@@ -142,7 +142,7 @@ function blockersOf(history: History, call: Call): readonly KeyLife[] {
 function holdsInTheWay(history: History, call: Call): readonly string[] {
   if (call.kind !== "acquire" || hasSucceeded(call)) return [];
   const earlier = holdsOf(history).filter(
-    ({ resource, granted }) => resource === call.resource && granted.atMs < endOf(history, call),
+    ({ resource, granted }) => resource === call.resource && granted.atMs < callEndMs(history, call),
   );
   const blockers = blockersOf(history, call);
   const setters = blockers.map((key) => roundOf(history, writesOf(history, key)[0])?.call?.id);

@@ -21,7 +21,7 @@ import { eventsAmong, eventsOf } from "../../../model/history/events-of.ts";
 import { hasCalls, type History } from "../../../model/history/history.ts";
 import { formatMs } from "../../checker.ts";
 import type { KnownRun } from "../claims.ts";
-import type { Command } from "../commands.ts";
+import type { ObservedCommand } from "../commands.ts";
 import { onNodes } from "../places.ts";
 import { readBefore } from "../purpose.ts";
 import { faultSentence } from "./fault-sentence.ts";
@@ -115,7 +115,7 @@ function changeLines(history: History, write: KeyWrite | undefined): readonly Li
 }
 
 /** A history of the lab's own clients or of a service has the changes of keys, but not the commands. */
-function writeLines(history: History, command: Command, weight: Weight): readonly Line[] {
+function writeLines(history: History, command: ObservedCommand, weight: Weight): readonly Line[] {
   const { sender, name, effect, events } = command;
   const rounds = new Set(events.flatMap((event) => roundOf(history, event) ?? []));
   if (rounds.size > 0) return [...rounds].flatMap((round) => roundLines(history, round, weight));

@@ -9,7 +9,15 @@ import type { History } from "../../../model/history/history.ts";
 import { holdsByValue } from "../../../evidence/leases/holds.ts";
 import { keyLives } from "../../../evidence/keys/key-lives.ts";
 import { transfersOf } from "../../../evidence/leases/transfers.ts";
-import { type Breach, CLEAN_UP_MS, type Client, endOf, PROMPT_MS, SKEW_MAX, spanFrom } from "./client.ts";
+import {
+  type Breach,
+  CLEAN_UP_MS,
+  type Client,
+  returnMsOf,
+  PROMPT_MS,
+  SKEW_MAX,
+  spanFrom,
+} from "./client.ts";
 import { replacedBy } from "./transfers.ts";
 
 /** The longest pause before a delete that got an error reply is repeated. */
@@ -25,7 +33,7 @@ export function* contendedWaits({ calls, plan, worker }: Client): Generator<Brea
   if (plan.faults.length > 0 || plan.deployment !== undefined || worker.client?.entry !== undefined) return;
   const boundMs = worker.waitMs + 3 * plan.settings.nodeTimeoutMs + PROMPT_MS;
   for (const call of calls)
-    if (call.returned?.code === "contended" && endOf(call) - call.invoked.atMs > boundMs)
+    if (call.returned?.code === "contended" && returnMsOf(call) - call.invoked.atMs > boundMs)
       yield [call.invoked, `${call.id} waited for more than ${boundMs} ms`];
 }
 

@@ -42,7 +42,7 @@ export const isTargeted = (node: NodeName, { faults }: RunPlan): boolean =>
  */
 export const hasOnly = ({ faults, deployment }: RunPlan, ...kinds: readonly FaultKind[]): boolean =>
   deployment === undefined && faults.every(({ fault }) => kinds.includes(fault.kind));
-export const endOf = ({ returned }: Call): number => returned?.moment.atMs ?? Infinity;
+export const returnMsOf = ({ returned }: Call): number => returned?.moment.atMs ?? Infinity;
 export const covers = ({ granted, believedUntil }: Hold, { fromMs, toMs }: SpanMs): boolean =>
   granted.atMs < fromMs && toMs < believedUntil.atMs;
 export const spanFrom = (fromMs: number, forMs: number): SpanMs => ({ fromMs, toMs: fromMs + forMs });

@@ -12,7 +12,7 @@ import {
   CLEAN_UP_MS,
   type Client,
   covers,
-  endOf,
+  returnMsOf,
   PROMPT_MS,
   ROUNDING_MS,
   SKEW_MAX,
@@ -62,9 +62,9 @@ export function* queueOrder(client: Client): Generator<Breach> {
   for (const [index, call] of acquires.entries()) {
     if (call.returned === undefined || call.returned.code !== undefined) continue;
     for (const other of acquires.slice(0, index)) {
-      if (other.resource !== call.resource || queuedUntilMs(other, client) <= endOf(call)) continue;
+      if (other.resource !== call.resource || queuedUntilMs(other, client) <= returnMsOf(call)) continue;
       const parts = partsOf(other, client.history);
-      const waited = { fromMs: other.invoked.atMs, toMs: endOf(call) };
+      const waited = { fromMs: other.invoked.atMs, toMs: returnMsOf(call) };
       const isEarly = (waited.toMs - waited.fromMs) * SKEW_MAX + client.skipMs < OVERTAKE_MS;
       const isBlocked = client.holds.some(
         (hold) => covers(hold, waited) && parts.some(({ resource }) => resource === hold.resource),
@@ -98,7 +98,7 @@ export function* overtaking(client: Client): Generator<Breach> {
   for (const call of acquires) {
     const span = spanFrom(call.invoked.atMs, 2 * (OVERTAKE_MS + PROMPT_MS));
     const wanted = partsOf(call, history).map(({ resource }) => resource);
-    if ((wanted.length > 1 && !isShort) || endOf(call) < span.toMs || !covers(first, span)) continue;
+    if ((wanted.length > 1 && !isShort) || returnMsOf(call) < span.toMs || !covers(first, span)) continue;
     if (!keyLives(history).some((life) => wanted.includes(life.resource) && life.fromMs < span.toMs))
       yield [call.invoked, `${call.id} did not overtake a blocked waiter`];
   }
@@ -112,7 +112,7 @@ export function* succession(client: Client): Generator<Breach> {
   for (const { id, resource, believedUntil } of client.holds) {
     const span = spanFrom(believedUntil.atMs + PROMPT_MS, CLEAN_UP_MS);
     const waiter = acquires.find(
-      (call) => call.resource === resource && call.invoked.atMs < span.fromMs && endOf(call) > span.toMs,
+      (call) => call.resource === resource && call.invoked.atMs < span.fromMs && returnMsOf(call) > span.toMs,
     );
     if (
       waiter !== undefined &&
@@ -131,7 +131,7 @@ export function* turns({ worker, plan, holds, calls }: Client): Generator<Breach
   if (turnTaking !== true || call === "try-acquire" || (transfers ?? receives ?? tokenFault) !== undefined)
     return;
   if (plan.faults.length > 0 || calls.some((one) => "partOf" in one && one.partOf !== undefined)) return;
-  const failedMs = Math.min(...calls.filter(({ returned }) => returned?.code !== undefined).map(endOf));
+  const failedMs = Math.min(...calls.filter(({ returned }) => returned?.code !== undefined).map(returnMsOf));
   let streakMs = 0;
   let before: Hold | undefined;
   for (const hold of holds.filter(

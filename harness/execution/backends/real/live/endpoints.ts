@@ -2,16 +2,16 @@
 import { randomBytes } from "node:crypto";
 import { chmodSync, mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { LOCALHOST } from "../../../../model/network.ts";
 import { openRelays } from "../../../infra/proxy/relays.ts";
 import { addressText, onThisMachine, type ServerAddress, urlOf } from "../../../infra/resp/server-address.ts";
 import type { NodeName, WorkerId } from "../../../../model/history/event.ts";
 import type { RunPlan } from "../../../../model/plan/run-plan.ts";
 import { systemOf } from "../../../systems/registry.ts";
-import type { Access, Cluster, RunContext } from "../../../systems/system.ts";
+import type { Access, Cluster, SystemContext } from "../../../systems/system.ts";
 import { relayAt } from "../link-relays.ts";
 import type { Setup } from "./setup.ts";
 
-const HOST = "127.0.0.1";
 const PASSWORD_BYTES = 16;
 const CA_FILE = "ca.pem";
 
@@ -38,13 +38,13 @@ export function directPortCount(plan: RunPlan, { tls }: Setup): number {
 export class Endpoints {
   /** The folder of the authority's certificate. It holds nothing else, so a container may mount it. */
   readonly caFolder: string | undefined;
-  readonly #context: RunContext;
+  readonly #context: SystemContext;
   readonly #cluster: Cluster;
   readonly #directPorts: readonly number[];
   readonly #channels: readonly [string, ...string[]];
 
   /** @param directPorts `directPortCount` reserved ports. */
-  constructor(context: RunContext, cluster: Cluster, directPorts: readonly number[]) {
+  constructor(context: SystemContext, cluster: Cluster, directPorts: readonly number[]) {
     this.#context = context;
     this.#cluster = cluster;
     this.#directPorts = directPorts;
@@ -87,7 +87,7 @@ export class Endpoints {
     return {
       REDIS_URLS: urls.join(),
       REDIS_URL: urls[0] ?? "",
-      CHAOS_REDIS_HOST: HOST,
+      CHAOS_REDIS_HOST: LOCALHOST,
       CHAOS_REDIS_PORT: String(this.#addresses(instance)[0]?.port),
       ...(access?.password !== undefined && { CHAOS_REDIS_PASSWORD: access.password }),
       ...(this.caFolder !== undefined && { CHAOS_REDIS_CA: join(this.caFolder, CA_FILE) }),
@@ -105,7 +105,7 @@ export class Endpoints {
         this.#portOf(instance, name, group?.primary.channel ?? this.#channels[0]),
         access?.password,
       ),
-      ...(access?.certificate !== undefined && { tlsHost: HOST }),
+      ...(access?.certificate !== undefined && { tlsHost: LOCALHOST }),
     }));
   }
 

@@ -21,7 +21,7 @@ import {
 import type { RunPlan } from "../../../../model/plan/run-plan.ts";
 import { validateTimeline } from "../../../../model/plan/validate-plan.ts";
 import { systemOf } from "../../../systems/registry.ts";
-import type { Access, ObserverContext, RunContext } from "../../../systems/system.ts";
+import type { Access, ObserverContext, SystemContext } from "../../../systems/system.ts";
 import { portCount } from "../../../systems/topology.ts";
 import type { Backend } from "../../backend.ts";
 import type { ClusterNode } from "../cluster-node.ts";
@@ -29,7 +29,7 @@ import type { Servers } from "../environment.ts";
 import { FaultInjector } from "../fault-injector.ts";
 import { openRunContext, type ServerBackend, watchNodes } from "../real-run.ts";
 import { createAccess, directPortCount, Endpoints } from "./endpoints.ts";
-import { maskSecret, type Service, type ServiceSpec } from "./service.ts";
+import { maskSecret, type RunningService, type ServiceSpec } from "./service.ts";
 import { ServiceContainer, type ServiceImage } from "./service-container.ts";
 import { ServiceProcess } from "./service-process.ts";
 import { groupOf, type Setup } from "./setup.ts";
@@ -47,7 +47,7 @@ export interface LiveOptions
 
 interface Parts extends Servers {
   readonly backend: Backend;
-  readonly context: RunContext & { readonly stalls: StallWatch };
+  readonly context: SystemContext & { readonly stalls: StallWatch };
   readonly clock: RunClock;
   readonly nodes: readonly ClusterNode[];
   readonly endpoints: Endpoints;
@@ -72,7 +72,7 @@ export class LiveCluster {
   readonly password: string | undefined;
   readonly #parts: Parts;
   readonly #injector: FaultInjector;
-  readonly #processes = new Map<WorkerId, Service>();
+  readonly #processes = new Map<WorkerId, RunningService>();
 
   private constructor(parts: Parts) {
     this.#parts = parts;
@@ -171,7 +171,7 @@ export class LiveCluster {
   }
 
   /** Like `spawn`, but starts a container. */
-  spawnContainer(instance: WorkerId, image: ServiceImage, spec: ServiceSpec): Service {
+  spawnContainer(instance: WorkerId, image: ServiceImage, spec: ServiceSpec): RunningService {
     const env = { ...this.env(instance), ...spec.env };
     const folder = join(this.folder, DATA_FOLDER);
     // The image may run as any user. The folder above stays private.
@@ -188,7 +188,7 @@ export class LiveCluster {
     );
   }
 
-  #adopt<Started extends Service>(
+  #adopt<Started extends RunningService>(
     instance: WorkerId | undefined,
     { logFile }: ServiceSpec,
     started: Started,

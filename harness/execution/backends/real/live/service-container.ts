@@ -6,6 +6,7 @@ import { randomUUID } from "node:crypto";
 import { appendFileSync } from "node:fs";
 import { Writable } from "node:stream";
 import { finished } from "node:stream/promises";
+import { HTTP_NOT_FOUND } from "../../../../model/network.ts";
 import { type Container, type Engine, engineMessage, within } from "../../../infra/docker/engine.ts";
 import { removeWithLab } from "../../../infra/docker/remove-run.ts";
 import { createContainer, startContainer } from "../../../infra/docker/run-container.ts";
@@ -13,7 +14,7 @@ import type { Supervisor } from "../../../infra/supervisor/supervisor.ts";
 import { InfrastructureError } from "../../../../model/errors.ts";
 import { PATIENCE_MS } from "../../../../model/patience.ts";
 import { descendantsOf } from "../../../infra/proc-files.ts";
-import { type Service, type ServiceSpec, UNBUFFERED } from "./service.ts";
+import { type RunningService, type ServiceSpec, UNBUFFERED } from "./service.ts";
 
 export interface ServiceImage {
   readonly engine: Engine;
@@ -38,7 +39,7 @@ interface Started {
 /** The engine passes output on, so a line usually reaches the log file up to this long after it was written. */
 export const CONTAINER_LOG_LAG_MS = 20;
 
-export class ServiceContainer implements Service {
+export class ServiceContainer implements RunningService {
   readonly exited: Promise<number>;
   readonly #instance: string;
   readonly #started: Promise<Started>;
@@ -144,11 +145,11 @@ async function exitCodeOf(container: Container): Promise<number> {
 
 /** The engine refuses a request as soon as the process is gone, but needs a moment to say that it has exited. */
 const EXIT_NOTICE_MS = 2000;
-const NOT_FOUND = 404;
 
 function hasEnded(container: Container): Promise<boolean> {
   return within(EXIT_NOTICE_MS, container.wait()).then(
     () => true,
-    (cause: unknown) => cause instanceof Error && "statusCode" in cause && cause.statusCode === NOT_FOUND,
+    (cause: unknown) =>
+      cause instanceof Error && "statusCode" in cause && cause.statusCode === HTTP_NOT_FOUND,
   );
 }

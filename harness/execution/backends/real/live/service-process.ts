@@ -13,12 +13,12 @@ import {
 import type { Supervisor } from "../../../infra/supervisor/supervisor.ts";
 import { UsageError } from "../../../../model/errors.ts";
 import { descendantsOf } from "../../../infra/proc-files.ts";
-import { type Service, type ServiceSpec, UNBUFFERED } from "./service.ts";
+import { type RunningService, type ServiceSpec, UNBUFFERED } from "./service.ts";
 
 const POLL_MS = 20;
 const PAUSE_ROUNDS_MAX = 5;
 
-export class ServiceProcess implements Service {
+export class ServiceProcess implements RunningService {
   readonly pid: number;
   readonly exited: Promise<number | string>;
   /** When its latest pause began. On a busy machine, the search for its other processes takes much longer. */

@@ -10,7 +10,7 @@ export interface ServiceSpec {
   readonly logFile: string;
 }
 
-export interface Service {
+export interface RunningService {
   /** The exit code of the command, or the name of the signal that ended it. Rejects if it could not be started. */
   readonly exited: Promise<number | string>;
   /** True once the lab has begun to stop or kill it. */

@@ -12,10 +12,11 @@ import type { ReadKeys } from "../../../clients/module/key-layout.ts";
 import { explainOtherStore } from "../../../clients/module/other-store.ts";
 import type { LockContext, PreparedLock, WorkerLock } from "../../../clients/worker-lock.ts";
 import type { WorkerInit } from "../../../clients/worker-protocol.ts";
-import type {
-  WorkerEffect,
-  WorkerProcedure,
-  WorkerResumption,
+import {
+  DONE,
+  type WorkerEffect,
+  type WorkerProcedure,
+  type WorkerResumption,
 } from "../../../../model/workload/worker-effect.ts";
 import type { WorkerEvent } from "../../../../model/history/event.ts";
 import { callersOf, copyForResource } from "../../../../model/workload/callers.ts";
@@ -42,8 +43,6 @@ interface WorkerHost
   /** Stands for a caller's work and idle time. Default: a timer. */
   readonly sleep?: WorkerWorld["sleep"] | undefined;
 }
-
-const DONE: WorkerResumption = { kind: "done" };
 
 /** @throws Error what the lock or the resource threw: a fault that ends the run. */
 export async function runWorker(plan: WorkerPlan, host: WorkerHost): Promise<void> {

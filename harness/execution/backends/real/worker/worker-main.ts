@@ -17,7 +17,7 @@ import {
 } from "../../../clients/worker-protocol.ts";
 import { onJsonLine } from "../../../infra/json-lines.ts";
 import { RunClock } from "../../../infra/run-clock.ts";
-import { AdapterError, UnsupportedError, UsageError } from "../../../../model/errors.ts";
+import { AdapterError, messageOf, UnsupportedError, UsageError } from "../../../../model/errors.ts";
 import type { WorkerEvent } from "../../../../model/history/event.ts";
 import { isRedis } from "../../../../model/system-name.ts";
 import { type AskResource, connectToResource } from "../resource/resource-client.ts";
@@ -83,7 +83,7 @@ async function prepare(init: WorkerInit): Promise<Ready> {
 }
 
 function reportFailure(fault: unknown): void {
-  const sentence = fault instanceof Error ? fault.message : String(fault);
+  const sentence = messageOf(fault);
   const because = causeOf(fault);
   sendToLab({ kind: "fault", sentence, ...(because === undefined ? {} : { because }) });
 }

@@ -18,7 +18,7 @@ import { type ProcessLedger, RUN_LABEL, signalGroup } from "../../../infra/super
 import { AdapterError, InfrastructureError, UnsupportedError, UsageError } from "../../../../model/errors.ts";
 import { PATIENCE_MS } from "../../../../model/patience.ts";
 import { PrintedOutput } from "../../../../model/printed-output.ts";
-import type { Step } from "../../../../model/faults/trigger.ts";
+import type { CoordinatorStep } from "../../../../model/faults/trigger.ts";
 import type { WorkerEvent, WorkerId } from "../../../../model/history/event.ts";
 
 const ENTRY = "harness/execution/backends/real/worker/worker-main.ts";
@@ -45,7 +45,7 @@ export interface WorkerProcessOptions {
   readonly ledger: ProcessLedger;
   readonly onEvent: (event: WorkerEvent, atMs: number) => void;
   /** The worker blocks before the step until the returned promise settles. */
-  readonly onStep: (step: Step) => Promise<void>;
+  readonly onStep: (step: CoordinatorStep) => Promise<void>;
   /** Reports a worker failure that the plan did not cause. */
   readonly onFault: (fault: Error) => void;
 }

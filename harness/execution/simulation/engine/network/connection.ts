@@ -72,14 +72,14 @@ export class Connection {
   #isClientOpen = true;
   #isKilled = false;
   #hasServerExited = false;
-  readonly #requests: Lane;
-  readonly #replies: Lane;
+  readonly #requests: OneWayChannel;
+  readonly #replies: OneWayChannel;
 
   constructor(parts: ConnectionParts) {
     this.#parts = parts;
     this.#nodeLife = parts.node.lifeCount;
-    this.#requests = new Lane(parts.queue, parts.request);
-    this.#replies = new Lane(parts.queue, parts.reply);
+    this.#requests = new OneWayChannel(parts.queue, parts.request);
+    this.#replies = new OneWayChannel(parts.queue, parts.reply);
     this.id = parts.node.accept(this);
   }
 
@@ -179,7 +179,7 @@ export class Connection {
  * One direction of a connection, in FIFO order. Like a proxy, it flushes delayed messages when the delay is
  * removed.
  */
-export class Lane {
+export class OneWayChannel {
   readonly #queue: EventQueue;
   readonly #wire: Wire;
   /** No message may arrive before the one that was sent before it. */

@@ -3,6 +3,7 @@
  * until the procedure waits. A process that is paused between two effects performs the second when it resumes.
  */
 import type { Mailbox, NodeReply, ReplyRecord, Resumption, Waiter } from "../../../../../src/internal.ts";
+import { DONE } from "../../../../model/workload/worker-effect.ts";
 import {
   type LabEffect,
   type LabProcedure,
@@ -32,7 +33,6 @@ export interface ProcedureContext {
 
 type EffectOf<Kind extends LabEffect["kind"]> = Extract<LabEffect, { readonly kind: Kind }>;
 
-const DONE: Resumption = { kind: "done" };
 const REPLY: Resumption = { kind: "reply" };
 const DEADLINE: Resumption = { kind: "deadline" };
 

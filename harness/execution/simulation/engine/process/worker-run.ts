@@ -5,10 +5,11 @@
 import type { Lease, TokenSource } from "../../../../../src/internal.ts";
 import type { EventBody, HoldId, WorkerEvent } from "../../../../model/history/event.ts";
 import type { ReadRequest, WriteRequest } from "../../../../model/workload/protected-resource.ts";
-import type {
-  WorkerEffect,
-  WorkerProcedure,
-  WorkerResumption,
+import {
+  DONE,
+  type WorkerEffect,
+  type WorkerProcedure,
+  type WorkerResumption,
 } from "../../../../model/workload/worker-effect.ts";
 import { type EndReason, endReasonOf, LockState } from "../../../clients/strategies/lock-state.ts";
 import type { StrategyCalls } from "../../../clients/strategies/strategy.ts";
@@ -32,8 +33,6 @@ export interface WorkerContext extends ProcedureContext {
 }
 
 type EffectOf<Kind extends WorkerEffect["kind"]> = Extract<WorkerEffect, { readonly kind: Kind }>;
-
-const DONE: WorkerResumption = { kind: "done" };
 
 /** Marks a request as fenced. The simulator issues the tokens itself. */
 const VIRTUAL_COUNTER: TokenSource = {

@@ -2,18 +2,18 @@
 import type { Args, Command } from "../../../../evidence/commands/command.ts";
 import { placeOf } from "../../../../evidence/commands/key-space.ts";
 import { globPattern, type Reply, utf8Of } from "../../../../evidence/commands/reply.ts";
-import type { Call, Server, Session } from "./session.ts";
+import type { CommandContext, Server, RespSession } from "./session.ts";
 
 /** The prefix of the commands and messages: none for channels, `p` for patterns, and `s` for shard channels. */
 type Kind = "" | "p" | "s";
 
 /** A RESP2 connection with a subscription accepts few commands. */
-export function isSubscriberOnly({ protocol, subscriptions: all }: Session): boolean {
+export function isSubscriberOnly({ protocol, subscriptions: all }: RespSession): boolean {
   return protocol === 2 && all[""].size + all.p.size + all.s.size > 0;
 }
 
-function change(kind: Kind, verb: "subscribe" | "unsubscribe"): Command<Call> {
-  const run = (names: Args, { server, session: { subscriptions: all } }: Call): Reply => {
+function change(kind: Kind, verb: "subscribe" | "unsubscribe"): Command<CommandContext> {
+  const run = (names: Args, { server, session: { subscriptions: all } }: CommandContext): Reply => {
     const confirm = (name: string | null): Reply => {
       if (name !== null) all[kind][verb === "subscribe" ? "add" : "delete"](name);
       server.hasKeyListener ||= verb === "subscribe" && name !== null && /^(__key|[*?[])/.test(name);
@@ -62,19 +62,19 @@ export function notify(server: Server, event: string, name: string): void {
   if (flags.includes("E")) publish("", [`__keyevent@${database}__:${event}`, key], server);
 }
 
-function countSubscribers(channels: Args, { server }: Call): Reply {
+function countSubscribers(channels: Args, { server }: CommandContext): Reply {
   const sessions = [...server.sessions.values()];
   return channels.flatMap((name) => [name, sessions.filter((one) => one.subscriptions[""].has(name)).length]);
 }
 
 /** Allowed in scripts too. */
-export const PUBLISH_COMMANDS: Readonly<Record<string, Command<Call>>> = {
+export const PUBLISH_COMMANDS: Readonly<Record<string, Command<CommandContext>>> = {
   publish: [3, (args, { server }) => publish("", args, server)],
   spublish: [3, (args, { server }) => publish("s", args, server)],
   "pubsub|numsub": [-2, countSubscribers],
 };
 
-export const SUBSCRIBE_COMMANDS: Readonly<Record<string, Command<Call>>> = Object.fromEntries(
+export const SUBSCRIBE_COMMANDS: Readonly<Record<string, Command<CommandContext>>> = Object.fromEntries(
   (["", "p", "s"] as const).flatMap((kind) =>
     (["subscribe", "unsubscribe"] as const).map((verb) => [kind + verb, change(kind, verb)]),
   ),

@@ -36,7 +36,7 @@ import { CommandReader, encodeReply } from "./protocol.ts";
 import { isSubscriberOnly, notify, SUBSCRIBE_COMMANDS } from "./pub-sub.ts";
 import { scriptFlagsOf } from "./script-commands.ts";
 import { endTransaction, SERVER_COMMANDS, SESSION_COMMANDS } from "./server-commands.ts";
-import type { Call, Server, Session } from "./session.ts";
+import type { CommandContext, Server, RespSession } from "./session.ts";
 import { SIDE_WRITES } from "./side-writes.ts";
 
 /** When a worker sent some bytes, and for which call. */
@@ -85,7 +85,7 @@ export interface RespConnection {
 }
 
 /** Every command that the model knows, by its name in an ACL rule. */
-export const COMMANDS = new Map<string, Command<Call>>(
+export const COMMANDS = new Map<string, Command<CommandContext>>(
   Object.entries({ ...SERVER_COMMANDS, ...SESSION_COMMANDS }),
 );
 for (const [name, [, arity, run]] of Object.entries({ ...DATA_COMMANDS, ...SIDE_WRITES })) {
@@ -125,7 +125,7 @@ export class RespServer {
   readonly #server: Server;
   readonly #log = new ChangeLog(textOf);
   /** In the order in which they blocked, which is the order in which Redis serves them. */
-  readonly #blocked = new Map<Session, Blocked>();
+  readonly #blocked = new Map<RespSession, Blocked>();
   readonly #sendings = new WeakMap<Args, Omit<Sending, "openCalls">>();
   /** The reports of the running command, or of the commands in the running transaction. */
   readonly #reports: (() => void)[] = [];
@@ -139,7 +139,7 @@ export class RespServer {
 
   constructor(node: SimulatedNode, options: RespServerOptions) {
     this.#options = options;
-    const sessions = new Map<number, Session>();
+    const sessions = new Map<number, RespSession>();
     const scripts = new Map<string, string>();
     const access = node.attach({
       onKeyChange: (key) => {
@@ -187,7 +187,7 @@ export class RespServer {
 
   /** Only while the node is up. */
   connect(peer: RespPeer): RespConnection {
-    const session: Session = {
+    const session: RespSession = {
       id: ++this.#lastClientId,
       sender: peer.worker === undefined ? { sender: "unknown" } : { sender: "worker", worker: peer.worker },
       database: 0,
@@ -236,7 +236,7 @@ export class RespServer {
     else this.#options.schedule(run);
   }
 
-  #ifOpen(session: Session, work: () => void): void {
+  #ifOpen(session: RespSession, work: () => void): void {
     // Client IDs start again after a restart.
     if (this.#server.sessions.get(session.id) !== session) return;
     try {
@@ -248,7 +248,7 @@ export class RespServer {
     }
   }
 
-  #serve(command: Args, session: Session, peer: RespPeer): void {
+  #serve(command: Args, session: RespSession, peer: RespPeer): void {
     if (this.#blocked.has(session)) {
       session.backlog.push(command);
       return;
@@ -261,7 +261,7 @@ export class RespServer {
     this.#planSweep(peer);
   }
 
-  #execute(command: Args, session: Session): { reply: Reply; wait: Wait | undefined } {
+  #execute(command: Args, session: RespSession): { reply: Reply; wait: Wait | undefined } {
     const server = this.#server;
     const { node } = server;
     this.#ran.length = 0;
@@ -288,7 +288,7 @@ export class RespServer {
     return { reply, wait };
   }
 
-  #finish(session: Session, reply: Reply): void {
+  #finish(session: RespSession, reply: Reply): void {
     this.#options.afterCommand?.();
     this.#ifOpen(session, () => {
       session.send(reply);
@@ -296,14 +296,14 @@ export class RespServer {
     });
   }
 
-  #block(session: Session, blocked: Blocked): void {
+  #block(session: RespSession, blocked: Blocked): void {
     this.#planTimeout(session, blocked, this.#server.node.durationMs(blocked.wait.timeoutMs));
     this.#report(blocked.command, { session, isFromScript: false }, { watchedKeys: [] });
     for (const report of this.#reports.splice(0)) report();
   }
 
   /** A timer acts only while its own `blocked` is the session's entry, so a copy cancels the earlier timer. */
-  #planTimeout(session: Session, blocked: Blocked, delayMs: number): void {
+  #planTimeout(session: RespSession, blocked: Blocked, delayMs: number): void {
     this.#blocked.set(session, blocked);
     const timeOut = (): void => {
       if (this.#blocked.get(session) === blocked) this.#unblock(session, blocked, blocked.wait.timeoutReply);
@@ -322,7 +322,7 @@ export class RespServer {
     this.#blocked.clear();
   }
 
-  #unblock(session: Session, { peer }: Blocked, reply: Reply): void {
+  #unblock(session: RespSession, { peer }: Blocked, reply: Reply): void {
     this.#blocked.delete(session);
     this.#finish(session, reply);
     const serveNext = (): void => {
@@ -336,7 +336,7 @@ export class RespServer {
   #serveBlocked(): void {
     while (this.#hasKeyChanged && this.#blocked.size > 0) {
       this.#hasKeyChanged = false;
-      const served: [Session, Blocked, Reply][] = [];
+      const served: [RespSession, Blocked, Reply][] = [];
       for (const [session, blocked] of this.#blocked) {
         this.#ifOpen(session, () => {
           const { reply } = this.#execute(blocked.command, session);
@@ -364,7 +364,7 @@ export class RespServer {
   }
 
   /** @param onWait is absent in scripts and transactions, which never block. */
-  #dispatch(command: Args, call: Call, onWait?: (wait: Wait) => void): Reply {
+  #dispatch(command: Args, call: CommandContext, onWait?: (wait: Wait) => void): Reply {
     const name = nameOf(command);
     const known = COMMANDS.get(name);
     if (known === undefined) throw unsupported(`the command ${name.replace("|", " ").toUpperCase()}`);
@@ -415,7 +415,7 @@ export class RespServer {
   /** EXEC names no key, but its reply says whether the watched keys had changed. */
   #report(
     command: Args,
-    { session: { sender }, isFromScript }: Pick<Call, "session" | "isFromScript">,
+    { session: { sender }, isFromScript }: Pick<CommandContext, "session" | "isFromScript">,
     { reply, running, watchedKeys, hasSameValue }: Outcome,
   ): void {
     const { onCommand } = this.#options;
@@ -444,7 +444,7 @@ export class RespServer {
   }
 
   /** Rejects the command as a server does that is full, read-only, loading, busy or locked by a password. */
-  #assertAccepted(command: Args, call: Call): void {
+  #assertAccepted(command: Args, call: CommandContext): void {
     const error = rejectionOf(call.server.node.errors, ...this.#needsOf(command, call));
     if (error === undefined) {
       this.#mayScriptTakeMemory = call.isFromScript
@@ -456,7 +456,10 @@ export class RespServer {
     } else throw new CommandError(error.message);
   }
 
-  #needsOf(command: Args, { server, session: { transaction }, isFromScript, wasQueued }: Call): Needs[] {
+  #needsOf(
+    command: Args,
+    { server, session: { transaction }, isFromScript, wasQueued }: CommandContext,
+  ): Needs[] {
     const of = (one: Args): Needs => needsOf(nameOf(one), scriptFlagsOf(one, server));
     const own = of(command);
     if (isFromScript) return [{ ...own, takesMemory: own.takesMemory && !this.#mayScriptTakeMemory }];
@@ -468,7 +471,7 @@ export class RespServer {
     return [{ ...own, takesMemory: true }];
   }
 
-  #assertAllowed(name: string, { session, isFromScript }: Call): void {
+  #assertAllowed(name: string, { session, isFromScript }: CommandContext): void {
     if (isFromScript && Object.hasOwn(SESSION_COMMANDS, name)) {
       throw new CommandError("ERR This Redis command is not allowed from script");
     }
@@ -493,7 +496,7 @@ function fitsArity({ length }: Args, arity: number): boolean {
   return arity < 0 ? length >= -arity : length === arity;
 }
 
-function executed(args: Args, { session, selection, isFromScript }: Call): ExecutedCommand {
+function executed(args: Args, { session, selection, isFromScript }: CommandContext): ExecutedCommand {
   return {
     client: isFromScript ? undefined : session.id,
     sender: session.sender,

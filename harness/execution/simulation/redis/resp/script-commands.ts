@@ -1,9 +1,9 @@
 /** The commands on Lua scripts and functions. */
 import type { Args, Command } from "../../../../evidence/commands/command.ts";
 import { failure, parseInteger, type Reply } from "../../../../evidence/commands/reply.ts";
-import type { Call, Server } from "./session.ts";
+import type { CommandContext, Server } from "./session.ts";
 
-function evaluate([source = "", count = "", ...rest]: Args, outer: Call): Reply {
+function evaluate([source = "", count = "", ...rest]: Args, outer: CommandContext): Reply {
   const { server, selection } = outer;
   const keyCount = parseInteger(count);
   if (keyCount < 0) return failure("ERR Number of keys can't be negative");
@@ -12,18 +12,18 @@ function evaluate([source = "", count = "", ...rest]: Args, outer: Call): Reply 
   server.scripts.set(script.sha, source);
   const args = rest.slice(keyCount);
   const keys = rest.slice(0, keyCount);
-  const inner: Call = { ...outer, selection: { database: selection.database }, isFromScript: true };
+  const inner: CommandContext = { ...outer, selection: { database: selection.database }, isFromScript: true };
   const call = (command: Args): Reply => server.dispatch(command, inner);
   return server.lua.run(script, { keys, args, call, random: server.random });
 }
 
-function evaluateCached([sha = "", ...rest]: Args, call: Call): Reply {
+function evaluateCached([sha = "", ...rest]: Args, call: CommandContext): Reply {
   const source = call.server.scripts.get(sha.toLowerCase());
   if (source === undefined) return failure("NOSCRIPT No matching script. Please use EVAL.");
   return evaluate([source, ...rest], call);
 }
 
-function loadScript([source = ""]: Args, { server }: Call): Reply {
+function loadScript([source = ""]: Args, { server }: CommandContext): Reply {
   const { sha } = server.lua.compile(source);
   server.scripts.set(sha, source);
   return sha;
@@ -49,7 +49,7 @@ function libraryScript(source: string, last: string): string {
     ;(function() ${source.replace(/^#!.*/, "")}\nend)() ${last}`;
 }
 
-function loadLibrary(args: Args, call: Call): Reply {
+function loadLibrary(args: Args, call: CommandContext): Reply {
   const { functions } = call.server;
   const source = args.at(-1) ?? "";
   const library = /^#!lua +name=(\w+)/.exec(source)?.[1];
@@ -68,13 +68,13 @@ function loadLibrary(args: Args, call: Call): Reply {
   return library;
 }
 
-function callFunction([name = "", ...rest]: Args, call: Call): Reply {
+function callFunction([name = "", ...rest]: Args, call: CommandContext): Reply {
   const known = call.server.functions.get(name);
   if (known === undefined) return failure("ERR Function not found");
   return evaluate([libraryScript(known.source, `return functions['${name}'](KEYS, ARGV)`), ...rest], call);
 }
 
-export const SCRIPT_COMMANDS: Readonly<Record<string, Command<Call>>> = {
+export const SCRIPT_COMMANDS: Readonly<Record<string, Command<CommandContext>>> = {
   eval: [-3, evaluate],
   evalsha: [-3, evaluateCached],
   "script|load": [3, loadScript],

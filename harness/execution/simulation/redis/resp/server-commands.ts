@@ -12,7 +12,7 @@ import {
 } from "../../../../evidence/commands/reply.ts";
 import { isSubscriberOnly, PUBLISH_COMMANDS, SUBSCRIBE_COMMANDS } from "./pub-sub.ts";
 import { SCRIPT_COMMANDS } from "./script-commands.ts";
-import type { Call, Session } from "./session.ts";
+import type { CommandContext, RespSession } from "./session.ts";
 
 /** The first version with every Redis command of the model. */
 const VERSION = "8.4.0";
@@ -20,7 +20,7 @@ const DATABASE_COUNT = 16;
 
 const LOADING = ["loading:1", "loading_eta_seconds:1"];
 
-function info(requested: Args, { server: { node, replicationInfo } }: Call): Reply {
+function info(requested: Args, { server: { node, replicationInfo } }: CommandContext): Reply {
   const { idChangeCount, hasPreviousId, hasBacklog, replicaCount } = node.replication().read();
   const replicationId = (count: number): string => String(count).padStart(8, "f") + node.runId().slice(8);
   const sections = {
@@ -52,7 +52,7 @@ function info(requested: Args, { server: { node, replicationInfo } }: Call): Rep
   return { kind: "verbatim", text };
 }
 
-function configGet(patterns: Args, { server: { node, keyspaceEvents } }: Call): Reply {
+function configGet(patterns: Args, { server: { node, keyspaceEvents } }: CommandContext): Reply {
   const settings = {
     appendonly: node.persistence() === "none" ? "no" : "yes",
     appendfsync: node.persistence() === "aof-always" ? "always" : "everysec",
@@ -69,21 +69,21 @@ function configGet(patterns: Args, { server: { node, keyspaceEvents } }: Call): 
   return { kind: "map", items: found.flat() };
 }
 
-function configSet([name = "", value = "", ...more]: Args, { server }: Call): Reply {
+function configSet([name = "", value = "", ...more]: Args, { server }: CommandContext): Reply {
   if (name.toLowerCase() !== "notify-keyspace-events" || more.length > 0)
     throw unsupported(`CONFIG SET ${more[0] ?? name}`);
   server.keyspaceEvents = value;
   return OK;
 }
 
-function waitForReplicas(_args: Args, { server }: Call): Reply {
+function waitForReplicas(_args: Args, { server }: CommandContext): Reply {
   if (server.node.errors.has("READONLY"))
     throw new CommandError("ERR WAIT cannot be used with replica instances.");
   if (server.node.replication().read().replicaCount > 0) throw unsupported("WAIT on a node with replicas");
   return 0;
 }
 
-function hello([version, ...options]: Args, { server, session }: Call): Reply {
+function hello([version, ...options]: Args, { server, session }: CommandContext): Reply {
   if (version === "2" || version === "3") session.protocol = version === "2" ? 2 : 3;
   else if (version !== undefined) return failure("NOPROTO unsupported protocol version");
   const nameAt = options.findIndex((option) => option.toUpperCase() === "SETNAME");
@@ -94,7 +94,7 @@ function hello([version, ...options]: Args, { server, session }: Call): Reply {
   return { kind: "map", items: [...Object.entries(facts).flat(), "modules", []] };
 }
 
-function killClient(args: Args, { server, session }: Call): Reply {
+function killClient(args: Args, { server, session }: CommandContext): Reply {
   const [filter = "", id = ""] = args;
   if (args.length !== 2 || filter.toUpperCase() !== "ID") throw unsupported("CLIENT KILL other than by ID");
   const target = server.sessions.get(parseInteger(id));
@@ -103,13 +103,13 @@ function killClient(args: Args, { server, session }: Call): Reply {
   return 1;
 }
 
-function multi(_args: Args, { session }: Call): Reply {
+function multi(_args: Args, { session }: CommandContext): Reply {
   if (session.transaction !== undefined) return failure("ERR MULTI calls can not be nested");
   session.transaction = { commands: [], isAborted: false };
   return OK;
 }
 
-function watch(keys: Args, { session, db }: Call): Reply {
+function watch(keys: Args, { session, db }: CommandContext): Reply {
   if (session.transaction !== undefined) return failure("ERR WATCH inside MULTI is not allowed");
   for (const key of keys) {
     // Removes an expired key now, so that its removal does not count as a change.
@@ -119,14 +119,14 @@ function watch(keys: Args, { session, db }: Call): Reply {
   return OK;
 }
 
-export function endTransaction(session: Session): Reply {
+export function endTransaction(session: RespSession): Reply {
   session.transaction = undefined;
   session.watched.clear();
   session.hasWatchedKeyChanged = false;
   return OK;
 }
 
-function exec(_args: Args, call: Call): Reply {
+function exec(_args: Args, call: CommandContext): Reply {
   const { server, session, db } = call;
   // Expiry counts as a change.
   for (const key of session.watched) server.node.keys.find(key, db.wallMs);
@@ -138,7 +138,7 @@ function exec(_args: Args, call: Call): Reply {
   return transaction.commands.map((command) => server.dispatch(command, { ...call, wasQueued: true }));
 }
 
-function select([index = ""]: Args, { selection }: Call): Reply {
+function select([index = ""]: Args, { selection }: CommandContext): Reply {
   const database = parseInteger(index);
   if (database < 0 || database >= DATABASE_COUNT) return failure("ERR DB index is out of range");
   selection.database = database;
@@ -146,8 +146,8 @@ function select([index = ""]: Args, { selection }: Call): Reply {
 }
 
 /** A command that always replies OK. */
-function action(arity: number, act: (call: Call, args: Args) => unknown): Command<Call> {
-  const run = (args: Args, call: Call): Reply => {
+function action(arity: number, act: (call: CommandContext, args: Args) => unknown): Command<CommandContext> {
+  const run = (args: Args, call: CommandContext): Reply => {
     act(call, args);
     return OK;
   };
@@ -155,7 +155,7 @@ function action(arity: number, act: (call: Call, args: Args) => unknown): Comman
 }
 
 /** Allowed in scripts too. */
-export const SERVER_COMMANDS: Readonly<Record<string, Command<Call>>> = {
+export const SERVER_COMMANDS: Readonly<Record<string, Command<CommandContext>>> = {
   ping: [
     -1,
     ([text], { session }) => (isSubscriberOnly(session) ? ["pong", text ?? ""] : (text ?? status("PONG"))),
@@ -169,7 +169,7 @@ export const SERVER_COMMANDS: Readonly<Record<string, Command<Call>>> = {
 };
 
 /** Not allowed in scripts. Subcommands are named as in ACL rules. */
-export const SESSION_COMMANDS: Readonly<Record<string, Command<Call>>> = {
+export const SESSION_COMMANDS: Readonly<Record<string, Command<CommandContext>>> = {
   hello: [-1, hello],
   quit: action(-1, ({ session }) => (session.closesAfterReply = true)),
   role: [

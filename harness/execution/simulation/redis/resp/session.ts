@@ -8,7 +8,7 @@ import type { Reply } from "../../../../evidence/commands/reply.ts";
 import type { Protocol } from "./protocol.ts";
 
 /** The state of one connection. */
-export interface Session {
+export interface RespSession {
   readonly id: number;
   readonly sender: Sender;
   database: number;
@@ -29,7 +29,7 @@ export interface Session {
 export interface Server {
   readonly node: NodeAccess;
   readonly lua: Lua;
-  readonly sessions: Map<number, Session>;
+  readonly sessions: Map<number, RespSession>;
   /** Script sources by SHA-1. */
   readonly scripts: Map<string, string>;
   readonly functions: Map<string, Readonly<Record<"library" | "source" | "flags", string>>>;
@@ -39,12 +39,12 @@ export interface Server {
   hasKeyListener: boolean;
   readonly random: () => number;
   readonly replicationInfo?: (() => readonly string[]) | undefined;
-  readonly dispatch: (command: Args, call: Call) => Reply;
+  readonly dispatch: (command: Args, call: CommandContext) => Reply;
 }
 
-export interface Call {
+export interface CommandContext {
   readonly server: Server;
-  readonly session: Session;
+  readonly session: RespSession;
   readonly db: Database;
   /** What SELECT changes: the session, or the choice of one script. */
   readonly selection: { database: number };

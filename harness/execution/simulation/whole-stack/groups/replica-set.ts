@@ -2,9 +2,9 @@
  * The roles and replication streams of a node's servers, as `INFO replication` shows them. The first two servers can
  * swap roles. Further replicas are never promoted, so they have no data and only appear in their master's list.
  */
+import { SECOND_MS } from "../../../../model/time-units.ts";
 import type { SimulatedNode } from "../../redis/simulated-node.ts";
 
-const MS_PER_SECOND = 1000;
 const ID_LENGTH = 40;
 
 /** One server's place in replication. */
@@ -99,8 +99,8 @@ export class ReplicaSet {
 
   /** A replica acknowledges once a second. Its `lag` is the difference of two clock readings in whole seconds. */
   #describe({ host, port, offset, cut }: Peer): string {
-    const secondOf = (ms: number): number => Math.floor(ms / MS_PER_SECOND);
-    const phaseMs = (port * 337) % MS_PER_SECOND;
+    const secondOf = (ms: number): number => Math.floor(ms / SECOND_MS);
+    const phaseMs = (port * 337) % SECOND_MS;
     const lag = secondOf(this.#nowMs()) - secondOf((cut?.atMs ?? this.#nowMs()) - phaseMs);
     return `ip=${host},port=${port},state=online,offset=${offset},lag=${lag}`;
   }

@@ -4,9 +4,9 @@
  */
 import type { Args } from "../../../../evidence/commands/command.ts";
 import { failure, type Reply, status } from "../../../../evidence/commands/reply.ts";
+import { LOCALHOST } from "../../../../model/network.ts";
 import { CommandReader, encodeReply } from "../../redis/resp/protocol.ts";
 import type { Listener } from "../sockets.ts";
-import { HOST } from "../virtual-socket.ts";
 
 /** What a Sentinel knows of its master. */
 export interface Configuration {
@@ -148,7 +148,7 @@ export class Sentinel implements Listener {
 
   #describePeer(peer: Sentinel): Reply {
     const silentMs = this.#msSince(Math.min(this.#heldFromMs, peer.#heldFromMs));
-    return fieldList({ ip: HOST, port: peer.port, runid: peer.#id, "last-hello-message": silentMs });
+    return fieldList({ ip: LOCALHOST, port: peer.port, runid: peer.#id, "last-hello-message": silentMs });
   }
 
   #msSince(atMs: number): number {

@@ -8,6 +8,7 @@
 import type { GuardTerms } from "../../../../../src/internal.ts";
 import { type FaultOf, type NodeFault, outrunReplicasOf } from "../../../../model/faults/fault.ts";
 import type { EventBody, NodeName } from "../../../../model/history/event.ts";
+import { LOCALHOST } from "../../../../model/network.ts";
 import { ANNOUNCE_MS, resetsEpoch } from "../../../../model/plan/server-groups.ts";
 import type { EnvironmentParts } from "../../engine/environment.ts";
 import { applyToNode, type FaultTarget } from "../../engine/fault-injector.ts";
@@ -16,7 +17,6 @@ import { VirtualNode } from "../../engine/virtual-node.ts";
 import { RespServer, type RespServerOptions } from "../../redis/resp/resp-server.ts";
 import { SimulatedNode } from "../../redis/simulated-node.ts";
 import type { Listener } from "../sockets.ts";
-import { HOST } from "../virtual-socket.ts";
 import { type Peer, ReplicaSet } from "./replica-set.ts";
 import type { Configuration } from "./sentinel.ts";
 import { SentinelSet } from "./sentinel-set.ts";
@@ -75,7 +75,7 @@ export class ServerGroup implements FaultTarget {
     this.#shown = this.#master;
     if (guard !== undefined) this.#master.node.server.answer({ kind: "trust", guard });
     this.#further = Array.from({ length: plan.settings.replicaCount - 1 }, (_, at) =>
-      this.#set.add({ host: HOST, port: port + 3 + at }),
+      this.#set.add({ host: LOCALHOST, port: port + 3 + at }),
     );
     for (const peer of [this.#standby.peer, ...this.#further]) this.#set.follow(peer, this.#master.peer);
     if (outrunReplicasOf(name, plan.faults).length > 0) this.#set.hold(this.#standby.peer, true);
@@ -132,7 +132,7 @@ export class ServerGroup implements FaultTarget {
 
   get #configuration(): Configuration {
     const { replicaCount } = this.#parts.plan.settings;
-    return { host: HOST, port: this.#master.peer.port, epoch: this.#epoch, replicaCount };
+    return { host: LOCALHOST, port: this.#master.peer.port, epoch: this.#epoch, replicaCount };
   }
 
   #replica({ replica }: FaultOf<"hold-replication">): Peer {
@@ -233,7 +233,7 @@ export class ServerGroup implements FaultTarget {
       nowMs: () => queue.nowMs,
       onWrite: () => void (peer.offset += Number(peer.master === undefined)),
     });
-    const peer: Peer = this.#set.add({ host: HOST, port, data });
+    const peer: Peer = this.#set.add({ host: LOCALHOST, port, data });
     const afterCommand = (): void => {
       this.#set.replicate();
       respOptions.afterCommand?.();

@@ -16,7 +16,7 @@ import { PATIENCE_MS } from "../../../../model/patience.ts";
 import type { NodeName } from "../../../../model/history/event.ts";
 import { consensusCluster } from "../../consensus.ts";
 import {
-  type Command,
+  type LaunchCommand,
   type CreateServer,
   inContainers,
   inProcesses,
@@ -119,7 +119,7 @@ class Members {
     return undefined;
   }
 
-  async #command(name: NodeName, { folder, bindHost, isEmpty }: ServerPlace): Promise<Command> {
+  async #command(name: NodeName, { folder, bindHost, isEmpty }: ServerPlace): Promise<LaunchCommand> {
     const { ports, proxyHost } = this.#context;
     const data = join(folder, "data");
     if (this.#isFormed && isEmpty) await this.#replace(name);

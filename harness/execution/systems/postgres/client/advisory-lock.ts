@@ -2,14 +2,14 @@
 import pg from "pg";
 import { z } from "zod";
 import type { LockUnderTest } from "../../../clients/lock-under-test.ts";
-import type { Session } from "./session.ts";
+import type { PostgresSession } from "./session.ts";
 
 export const TOKEN_SEQUENCE = "create sequence fencing_tokens";
 
 const TOKEN_SCHEMA = z.object({ token: z.string() });
 
 interface Held {
-  readonly session: Session;
+  readonly session: PostgresSession;
   readonly token: string;
   readonly validUntilMs: number;
   readonly lost: AbortSignal;
@@ -18,7 +18,10 @@ interface Held {
 
 const leaseSql = (ttlMs: number): string => `set idle_session_timeout = ${Math.ceil(ttlMs)}`;
 
-export function advisoryLock(connect: () => Promise<Session>, driftFactor: number): LockUnderTest<Held> {
+export function advisoryLock(
+  connect: () => Promise<PostgresSession>,
+  driftFactor: number,
+): LockUnderTest<Held> {
   const deadlineMs = (ttlMs: number): number => performance.now() + ttlMs * (1 - driftFactor);
   return {
     async acquire(resource, ttlMs, { waitMs }) {
@@ -50,7 +53,7 @@ export function advisoryLock(connect: () => Promise<Session>, driftFactor: numbe
 }
 
 /** A session outlives its locks, so each lock needs its own signal. */
-function watch({ ended }: Session): Pick<Held, "lost" | "unwatch"> {
+function watch({ ended }: PostgresSession): Pick<Held, "lost" | "unwatch"> {
   const lost = new AbortController();
   const abort = (): void => lost.abort();
   ended.addEventListener("abort", abort);

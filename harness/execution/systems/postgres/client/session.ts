@@ -11,7 +11,7 @@ export interface Statement {
   readonly name?: string;
 }
 
-export class Session {
+export class PostgresSession {
   readonly #client: pg.Client;
   readonly #timeoutMs: number;
   readonly #ended = new AbortController();
@@ -29,8 +29,8 @@ export class Session {
   }
 
   /** @param timeoutMs the limit for connecting and for each reply. */
-  static async open(url: string, timeoutMs: number): Promise<Session> {
-    const session = new Session(url, timeoutMs);
+  static async open(url: string, timeoutMs: number): Promise<PostgresSession> {
+    const session = new PostgresSession(url, timeoutMs);
     try {
       await session.#client.connect();
       return session;
@@ -83,13 +83,13 @@ const LOCK_NOT_AVAILABLE = "55P03";
  * Returns a function that gives the current session, or a new one if it has ended. After a failure, the next call
  * tries the next server. Calls must not overlap.
  */
-export function reconnecting(urls: readonly string[], timeoutMs: number): () => Promise<Session> {
-  let session: Session | undefined;
+export function reconnecting(urls: readonly string[], timeoutMs: number): () => Promise<PostgresSession> {
+  let session: PostgresSession | undefined;
   let failures = 0;
   return async () => {
     if (session?.ended.aborted === false) return session;
     try {
-      session = await Session.open(urls[failures % urls.length] ?? "", timeoutMs);
+      session = await PostgresSession.open(urls[failures % urls.length] ?? "", timeoutMs);
       if (urls.length > 1 && (await session.query({ text: "select 1 where pg_is_in_recovery()" })))
         throw new Error("the server is a standby");
       return session;

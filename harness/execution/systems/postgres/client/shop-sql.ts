@@ -2,7 +2,7 @@
 import { z } from "zod";
 import { SHOP_TOTALS_SCHEMA } from "../../../../model/history/event-schema.ts";
 import { type ShopTotals, UNITS_PER_ITEM } from "../../../../model/workload/shop.ts";
-import type { Session, Statement } from "./session.ts";
+import type { PostgresSession, Statement } from "./session.ts";
 
 /** Each write adds an item and a job this far ahead, so the work never runs out. */
 const BACKLOG = 100;
@@ -102,6 +102,6 @@ const TOTALS = `
            from stock left join sales on sales.item = stock.item group by stock.item) items) as stock,
     (select json_build_object('runs', count(*), 'duplicates', count(*) - count(distinct job)) from job_runs) as jobs`;
 
-export async function countRows(session: Session): Promise<ShopTotals> {
+export async function countRows(session: PostgresSession): Promise<ShopTotals> {
   return SHOP_TOTALS_SCHEMA.parse(await session.query({ text: TOTALS }));
 }

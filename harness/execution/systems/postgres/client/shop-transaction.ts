@@ -1,14 +1,14 @@
 /** The shop workload without a separate lock: `acquire` reads the rows, and the database rejects a stale `write`. */
 import type { LockUnderTest } from "../../../clients/lock-under-test.ts";
-import type { Session } from "./session.ts";
+import type { PostgresSession } from "./session.ts";
 import { type Reading, READING_SCHEMA, readSql, type Technique } from "./shop-sql.ts";
 
 export class ShopTransaction implements LockUnderTest<Reading> {
-  readonly #connect: () => Promise<Session>;
+  readonly #connect: () => Promise<PostgresSession>;
   readonly #technique: Technique;
-  #open: { readonly session: Session; readonly reading: Reading } | undefined;
+  #open: { readonly session: PostgresSession; readonly reading: Reading } | undefined;
 
-  constructor(connect: () => Promise<Session>, technique: Technique) {
+  constructor(connect: () => Promise<PostgresSession>, technique: Technique) {
     this.#connect = connect;
     this.#technique = technique;
   }

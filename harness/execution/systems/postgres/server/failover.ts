@@ -7,8 +7,8 @@
  */
 import { setTimeout as delay } from "node:timers/promises";
 import { pollUntil } from "../../../infra/poll.ts";
-import type { RunContext } from "../../system.ts";
-import { Session } from "../client/session.ts";
+import type { SystemContext } from "../../system.ts";
+import { PostgresSession } from "../client/session.ts";
 import type { Replication } from "../client/shop-sql.ts";
 import { type PostgresServer, urlOf } from "./postgres-server.ts";
 
@@ -41,7 +41,7 @@ export function replicationOptions(isStandby: boolean, mode: Replication): Reado
 
 export class Failover {
   leader: NamedServer;
-  readonly #context: RunContext;
+  readonly #context: SystemContext;
   readonly #primary: NamedServer;
   readonly #standbys: readonly NamedServer[];
   readonly #stopped = new AbortController();
@@ -49,7 +49,7 @@ export class Failover {
   /** A failover that is tried again must promote the same standby. */
   #successor: NamedServer | undefined;
 
-  private constructor(context: RunContext, primary: NamedServer, standbys: readonly NamedServer[]) {
+  private constructor(context: SystemContext, primary: NamedServer, standbys: readonly NamedServer[]) {
     this.leader = primary;
     this.#context = context;
     this.#primary = primary;
@@ -58,7 +58,7 @@ export class Failover {
 
   /** Resolves when the standbys are streaming and have caught up. */
   static async start(
-    context: RunContext,
+    context: SystemContext,
     primary: NamedServer,
     standbys: readonly NamedServer[],
   ): Promise<Failover> {
@@ -81,12 +81,12 @@ export class Failover {
   }
 
   async #watch(url: string): Promise<void> {
-    let probe: Session | undefined;
+    let probe: PostgresSession | undefined;
     let failures = 0;
     let seenMs = performance.now();
     while (!this.#stopped.signal.aborted && this.leader === this.#primary) {
       try {
-        if (probe?.ended.aborted !== false) probe = await Session.open(url, PROBE_LIMIT_MS);
+        if (probe?.ended.aborted !== false) probe = await PostgresSession.open(url, PROBE_LIMIT_MS);
         await probe.query({ text: "select 1" });
         failures = 0;
       } catch {
@@ -138,7 +138,10 @@ export class Failover {
 }
 
 /** Resolves to the first row of the last statement. */
-async function ask({ server }: NamedServer, ...statements: readonly string[]): ReturnType<Session["query"]> {
+async function ask(
+  { server }: NamedServer,
+  ...statements: readonly string[]
+): ReturnType<PostgresSession["query"]> {
   const session = await server.connect();
   try {
     let row;

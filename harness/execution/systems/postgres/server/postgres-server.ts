@@ -5,7 +5,7 @@ import { SerialQueue } from "../../../infra/async.ts";
 import type { ClockControl } from "../../../infra/clock/clock-control.ts";
 import { InfrastructureError } from "../../../../model/errors.ts";
 import { PATIENCE_MS } from "../../../../model/patience.ts";
-import { Session } from "../client/session.ts";
+import { PostgresSession } from "../client/session.ts";
 
 /** A superuser can run programs, so other users of this machine must not be able to log in. */
 export const PASSWORD = randomUUID();
@@ -131,11 +131,11 @@ export class PostgresServer {
   }
 
   /** Opens a session that bypasses the faulted links. */
-  connect(): Promise<Session> {
-    return Session.open(urlOf(this.#port), PATIENCE_MS);
+  connect(): Promise<PostgresSession> {
+    return PostgresSession.open(urlOf(this.#port), PATIENCE_MS);
   }
 
-  async #firstSession(): Promise<Session> {
+  async #firstSession(): Promise<PostgresSession> {
     const deadlineMs = performance.now() + PATIENCE_MS;
     let why: string | undefined;
     while (why === undefined) {

@@ -8,7 +8,7 @@ import type { Supervisor } from "../../../infra/supervisor/supervisor.ts";
 import { InfrastructureError } from "../../../../model/errors.ts";
 import type { HoldId, ReadChecked, WriteChecked } from "../../../../model/history/event.ts";
 import type { DockerContext, LocalContext, Shop } from "../../system.ts";
-import type { Session } from "../client/session.ts";
+import type { PostgresSession } from "../client/session.ts";
 import {
   countRows,
   plainWrite,
@@ -26,7 +26,7 @@ type Access = ReadChecked | WriteChecked;
 
 /** One copy of the tables. They are temporary, so they are private to the session and go with it. */
 interface Copy {
-  readonly session: Session;
+  readonly session: PostgresSession;
   readonly readings: Map<HoldId, Reading>;
   /** The tokens that this copy has issued. */
   readonly tokens: Map<HoldId, string>;

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { MASTER_NAME, SENTINEL_SPEC } from "../server/sentinel.ts";
 import { allEnded } from "../../../infra/async.ts";
 import { onThisMachine, urlOf } from "../../../infra/resp/server-address.ts";
-import type { Cluster, DockerContext, LocalContext, RunContext } from "../../system.ts";
+import type { Cluster, DockerContext, LocalContext, SystemContext } from "../../system.ts";
 import { observeServer, redisCluster } from "../cluster.ts";
 import type { OwnedRedisServer, RedisSpec } from "../server/redis-server.ts";
 import { REPLICATION_ARGUMENTS } from "../server/replication.ts";
@@ -40,11 +40,11 @@ export async function startGroupContainers(context: DockerContext): Promise<Clus
   return clusterOf(context, group);
 }
 
-function counterSpec({ ports }: RunContext): RedisSpec {
+function counterSpec({ ports }: SystemContext): RedisSpec {
   return { name: COUNTER, port: ports.serverPort(COUNTER), persistence: "none" };
 }
 
-function createGroup(context: RunContext, create: CreateServer): Group {
+function createGroup(context: SystemContext, create: CreateServer): Group {
   const { plan, ports, folder, access, startLimit } = context;
   const serverAt = (channel: string, spec: Omit<RedisSpec, "port">): OwnedRedisServer =>
     create({
@@ -77,7 +77,7 @@ function createGroup(context: RunContext, create: CreateServer): Group {
   return new Group({ name: NODE, primary: memberAt(0), replica: memberAt(1), mode, start });
 }
 
-function clusterOf({ plan, ports, access }: RunContext, group: Group): Cluster {
+function clusterOf({ plan, ports, access }: SystemContext, group: Group): Cluster {
   const cluster = redisCluster(plan, {
     nodes: [group],
     counterUrl: urlOf(onThisMachine(ports.serverPort(COUNTER))),

@@ -15,10 +15,10 @@ import {
 } from "../../../../evidence/commands/key-space.ts";
 import { STRING_COMMANDS } from "../../../../evidence/commands/string-commands.ts";
 import type { NodeName, Sender } from "../../../../model/history/event.ts";
+import { NS_PER_MS } from "../../../../model/time-units.ts";
 import { type KeyScan, MEMBERS_MAX } from "./key-scan.ts";
 import type { MonitorLine } from "../../../../evidence/traffic/monitor-line.ts";
 
-const NS_PER_MS = 1e6;
 /** How much later than its command a line may be stamped, which makes the copy of a key last longer. */
 const STAMP_LAG_MS = 10;
 

@@ -19,7 +19,7 @@ interface SessionOptions {
 
 type Request<Value> = (client: Client, done: (error: Error | Exception | null, value: Value) => void) => void;
 
-export class Session {
+export class ZooKeeperSession {
   readonly #options: SessionOptions;
   #client: Client;
 

@@ -9,7 +9,7 @@ import { prepareModule } from "../../../clients/module/prepare-module.ts";
 import type { PreparedLock } from "../../../clients/worker-lock.ts";
 import type { WorkerInit } from "../../../clients/worker-protocol.ts";
 import { requestLimitMs } from "../../consensus.ts";
-import { Session } from "./session.ts";
+import { ZooKeeperSession } from "./session.ts";
 
 const SEQUENCE_DIGITS = 10;
 /** The leader may have last heard of a session one ping ago, a third of its timeout. The Java client assumes the same. */
@@ -27,7 +27,7 @@ export function prepareZooKeeperLock(init: WorkerInit): Promise<PreparedLock> {
 
 export class ZooKeeperLock implements LockUnderTest<Held> {
   readonly clock = "monotonic";
-  readonly #session: Session;
+  readonly #session: ZooKeeperSession;
   readonly #limitMs: number;
   /** Marks this client's nodes, so that it can find one whose creation or removal was not confirmed. */
   readonly #owner = randomUUID();
@@ -40,7 +40,7 @@ export class ZooKeeperLock implements LockUnderTest<Held> {
 
   constructor({ urls, nodeTimeoutMs }: WorkerUnderTest, timeoutMs: number) {
     this.#limitMs = requestLimitMs(nodeTimeoutMs);
-    this.#session = new Session({
+    this.#session = new ZooKeeperSession({
       servers: urls,
       timeoutMs,
       requestLimitMs: this.#limitMs,

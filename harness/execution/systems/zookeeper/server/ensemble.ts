@@ -14,13 +14,13 @@ import type { NodeName } from "../../../../model/history/event.ts";
 import { majorityOf } from "../../../../model/plan/lab-settings.ts";
 import { consensusCluster } from "../../consensus.ts";
 import {
-  type Command,
+  type LaunchCommand,
   type CreateServer,
   inContainers,
   inProcesses,
   type ServerPlace,
 } from "../../managed-server.ts";
-import type { Cluster, DockerContext, LocalContext, RunContext } from "../../system.ts";
+import type { Cluster, DockerContext, LocalContext, SystemContext } from "../../system.ts";
 import { ZooKeeperLock } from "../client/zookeeper-lock.ts";
 import { openQuorumRelays } from "./quorum-relay.ts";
 
@@ -94,7 +94,7 @@ export async function startContainers(context: DockerContext): Promise<Cluster> 
   });
 }
 
-function movesClocks({ plan }: RunContext): boolean {
+function movesClocks({ plan }: SystemContext): boolean {
   return plan.faults.some(({ fault }) => fault.kind === "jump-clock");
 }
 
@@ -159,7 +159,7 @@ function configure(
   { plan: { nodes, strategy }, ports, proxyHost }: Context,
   { quorumAddress, javaOptions }: Deployment,
   { name, folder, bindHost }: ServerPlace & { readonly name: NodeName },
-): Command {
+): LaunchCommand {
   const idOf = (member: NodeName): number => nodes.length - nodes.indexOf(member);
   const addressOf = (member: NodeName): string =>
     member === name

@@ -4,10 +4,10 @@ import { connect, createServer, type Socket } from "node:net";
 import { pipeline } from "node:stream/promises";
 import { parentPort, workerData } from "node:worker_threads";
 import { z } from "zod";
+import { LOCALHOST } from "../../../../model/network.ts";
 import { pollUntil } from "../../../infra/poll.ts";
 import type { QuorumRelay } from "./quorum-relay.ts";
 
-const HOST = "127.0.0.1";
 /** A follower makes five attempts, 100 ms apart. */
 const RETRY_LIMIT_MS = 500;
 
@@ -20,13 +20,13 @@ async function listen({ port, leaderPort }: QuorumRelay): Promise<void> {
     follower.on("error", () => follower.destroy());
     forward(follower, leaderPort).catch(() => follower.destroy());
   });
-  await once(relay.listen(port, HOST), "listening");
+  await once(relay.listen(port, LOCALHOST), "listening");
 }
 
 async function forward(follower: Socket, port: number): Promise<void> {
   const leader = await pollUntil(
     async () => {
-      const socket = connect({ host: HOST, port, noDelay: true });
+      const socket = connect({ host: LOCALHOST, port, noDelay: true });
       await once(socket, "connect");
       return socket;
     },

@@ -1,5 +1,5 @@
 /**
- * A lock has survived a fault only if that dose could have hurt some lock.
+ * A lock has survived a fault only if the fault was severe enough to break some lock.
  *
  * For example, W1 has its key on all five nodes, and one of them restarts empty. No lock would have let a rival in, so the
  * run says nothing about "restarts that lose keys". Nor does a long pause say anything if no rival entered during it.
@@ -14,8 +14,8 @@ import { type Situation, SITUATIONS } from "../model/faults/situations.ts";
 import { hasCalls, type History } from "../model/history/history.ts";
 import { isRedis } from "../model/system-name.ts";
 
-/** A fault or a failed job that met a lock. */
-export interface Meeting extends SpanMs {
+/** A fault or a failed job that happened while a lock was in use. */
+export interface Incident extends SpanMs {
   readonly situation: Situation;
   readonly nodes?: readonly string[];
   readonly workers?: readonly string[];
@@ -23,21 +23,25 @@ export interface Meeting extends SpanMs {
   readonly fault?: Fault | undefined;
 }
 
-/** What a meeting that did no harm has tested. `undefined`: nothing that a summary should list. */
-export function testedBy(meeting: Meeting, all: readonly Meeting[], history: History): Situation | undefined {
-  const { situation, nodes = [] } = meeting;
+/** What an incident that did no harm has tested. `undefined`: nothing that a summary should list. */
+export function testedBy(
+  incident: Incident,
+  all: readonly Incident[],
+  history: History,
+): Situation | undefined {
+  const { situation, nodes = [] } = incident;
   if (!isRedis(history.header)) return situation;
-  if (situation === "long-pause") return testedByPause(meeting, history);
+  if (situation === "long-pause") return testedByPause(incident, history);
   if (SITUATIONS[situation].defeats === undefined) return situation;
-  if (nodes.length === 0) return isTiny(meeting, history) ? undefined : situation;
+  if (nodes.length === 0) return isTiny(incident, history) ? undefined : situation;
   if (!hasCalls(history.header)) return situation;
-  const hit = holdsOf(history).filter((hold) => takesKey(meeting, hold, history));
+  const hit = holdsOf(history).filter((hold) => takesKey(incident, hold, history));
   if (hit.some((hold) => freesQuorum(hold, all, history))) return situation;
   if (situation === "empty-restart") return "server-crash";
   return hit.length > 0 ? "spare-key" : undefined;
 }
 
-function testedByPause(pause: Meeting, history: History): Situation | undefined {
+function testedByPause(pause: Incident, history: History): Situation | undefined {
   const isPaused = ({ worker }: Hold): boolean => pause.workers?.includes(worker) === true;
   const rivals = holdsOf(history).filter((hold) => !isPaused(hold) && contains(pause, hold.granted.atMs));
   const interrupted = holdsOf(history).filter(
@@ -53,33 +57,33 @@ function testedByPause(pause: Meeting, history: History): Situation | undefined 
 }
 
 /** Whether a fault on a worker stayed within the drift allowance. */
-function isTiny({ fault }: Meeting, { header: { ttlMs, driftFactor } }: History): boolean {
+function isTiny({ fault }: Incident, { header: { ttlMs, driftFactor } }: History): boolean {
   if (fault?.kind === "jump-worker-clock") return Math.abs(fault.byMs) <= ttlMs * driftFactor;
   if (fault?.kind === "suspend-worker") return fault.forMs <= ttlMs * driftFactor;
   return fault?.kind === "slow-resource" && fault.latencyMs <= ttlMs * driftFactor;
 }
 
 /** Whether the fault's node was back without the holder's key before the lease ended. */
-function takesKey(meeting: Meeting, hold: Hold, history: History): boolean {
-  const { situation, nodes = [], fromMs, toMs } = meeting;
+function takesKey(incident: Incident, hold: Hold, history: History): boolean {
+  const { situation, nodes = [], fromMs, toMs } = incident;
   const endMs = hold.believedUntil.atMs;
   if (SITUATIONS[situation].defeats !== "lease" || (situation === "empty-restart" ? toMs : fromMs) >= endMs)
     return false;
   const keys = keysOf(history, hold);
   // If the lab cannot read the keys, only a fault that is sure to take one counts.
-  if (keys.length === 0) return hold.granted.atMs <= fromMs && isSure(meeting, history);
+  if (keys.length === 0) return hold.granted.atMs <= fromMs && isSure(incident, history);
   const lateMs = history.header.schedulingGraceMs;
   return keys.some(
     (key) =>
       nodes.includes(key.node) &&
-      isEndedBy(meeting, key, history) &&
+      isEndedBy(incident, key, history) &&
       fromMs - lateMs <= key.toMs &&
       key.toMs < endMs,
   );
 }
 
 /** Whether the key ended in the way in which this fault ends a key. Another fault on the same node may have taken it. */
-function isEndedBy({ situation, toMs }: Meeting, { end, fromMs }: KeyLife, { header }: History): boolean {
+function isEndedBy({ situation, toMs }: Incident, { end, fromMs }: KeyLife, { header }: History): boolean {
   const isJumped = end.kind === "expired-by-jump" && end.byMs > header.ttlMs * header.driftFactor;
   if (situation === "fast-clock")
     return end.kind === "expired-by-rate" || (end.kind === "expired-by-jump" && !isJumped);
@@ -89,11 +93,11 @@ function isEndedBy({ situation, toMs }: Meeting, { end, fromMs }: KeyLife, { hea
   return end.kind === "node-down";
 }
 
-const isSure = ({ fault }: Meeting, { header }: History): boolean =>
+const isSure = ({ fault }: Incident, { header }: History): boolean =>
   fault?.kind === "jump-clock" ? fault.byMs >= header.ttlMs : fault?.kind !== "skew-clock";
 
 /** Whether a quorum of nodes lacked the key: they lost it to a fault, or never had it. A restart guard may have saved the lock. */
-function freesQuorum(hold: Hold, all: readonly Meeting[], history: History): boolean {
+function freesQuorum(hold: Hold, all: readonly Incident[], history: History): boolean {
   const { nodes, quorum } = history.header;
   const emptied = all.filter((one) => takesKey(one, hold, history)).flatMap((one) => one.nodes ?? []);
   const keys = keysOf(history, hold);

@@ -6,11 +6,12 @@
  * A *collector* is a program that gathers a service's output and adds its own timestamp, such as Docker or journald.
  */
 import { groupBy } from "../../../model/group-by.ts";
+import { SECOND_MS } from "../../../model/time-units.ts";
 import type { LogFile } from "../reading/log-file.ts";
 import { isEpochMs } from "../../../evidence/logs/log-time.ts";
 import { errorAt, type NoteCode, type Notes } from "../../../evidence/logs/notes.ts";
 import { findRivals } from "../../../evidence/logs/overlaps.ts";
-import { measureClocks, SECOND_MS } from "./resolution.ts";
+import { measureClocks } from "./resolution.ts";
 import type { LoggedSection, Source } from "../reading/source.ts";
 
 type Range = Pick<Source, "fromMs" | "toMs">;
@@ -54,9 +55,9 @@ export function checkClocks(sources: readonly Source[], notes: Notes): void {
   const whole = rangeOf(sources);
   // If only some times have a zone, the others are read as UTC. In a log that then spans at most half an hour, that
   // must be right: any other zone would have put them further from the zoned times. In a longer log it is in doubt.
-  const isDoubtful =
+  const isUncertain =
     local.length < sources.length ? whole.toMs - whole.fromMs > ZONE_MS : areZonesApart(local);
-  if (isDoubtful) for (const source of local) distrust(source, "mixed-zones", notes);
+  if (isUncertain) for (const source of local) distrust(source, "mixed-zones", notes);
   else if (local[0] !== undefined)
     notes.add(local.length < sources.length ? "no-zone" : "one-zone", local[0].origin);
 }

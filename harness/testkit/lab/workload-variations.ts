@@ -74,7 +74,7 @@ export function variationsOf(
       const { workers } = faultTargets(fault);
       return fixedMs[index] === atMs && (workers.length === 0 || workers.includes(first));
     });
-  const meeting = (meets: Variation["meets"], among = aims): readonly Variation[] =>
+  const faultsDuring = (meets: Variation["meets"], among = aims): readonly Variation[] =>
     among
       .filter(({ atMs }) => atMs > 0 && fixedMs.includes(atMs))
       .filter((aim) => meets === "release" || reachesHolder(aim))
@@ -82,10 +82,10 @@ export function variationsOf(
   return [
     ...bare,
     ...aims,
-    ...meeting("request"),
-    ...meeting("acquire"),
-    ...meeting("release"),
-    ...meeting("acquire", bare),
+    ...faultsDuring("request"),
+    ...faultsDuring("acquire"),
+    ...faultsDuring("release"),
+    ...faultsDuring("acquire", bare),
   ];
 }
 
