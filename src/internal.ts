@@ -69,7 +69,7 @@ export { factsFromAnswers } from "./redis/server-info.ts";
 export { replyFromWire } from "./redis/commands/wire.ts";
 export { Driver } from "./runtime/driver.ts";
 export type { World } from "./runtime/run.ts";
-export { ValiditySignal } from "./validity-signal.ts";
+export { validitySignal } from "./validity-signal.ts";
 
 interface Runtime {
   readonly openClient: typeof import("./redis/connection/client.ts").openClient;

@@ -31,7 +31,7 @@ import type { LockNode } from "./ports/node.ts";
 import type { Driver } from "./runtime/driver.ts";
 import { emitWarning } from "./runtime/system.ts";
 import { textFromTransfer } from "./transfer-text.ts";
-import { ValiditySignal } from "./validity-signal.ts";
+import { validitySignal } from "./validity-signal.ts";
 
 /**
  * - `released`: a quorum confirmed that it no longer holds the value.
@@ -74,7 +74,7 @@ export class Lock implements AsyncDisposable {
   readonly fencingToken: bigint | undefined;
   readonly #grant: QueuedGrant;
   readonly #around: LockContext;
-  readonly #validity: ValiditySignal;
+  #signal: AbortSignal | undefined;
   #latestTtlMs: number;
   #longestTtlMs: number;
   #stopRenewal: (() => void) | undefined;
@@ -91,7 +91,6 @@ export class Lock implements AsyncDisposable {
     this.#around = around;
     this.#latestTtlMs = ttlMs;
     this.#longestTtlMs = ttlMs;
-    this.#validity = new ValiditySignal(lease, around);
     if (around.observers.areListening) this.#observeHold();
   }
 
@@ -139,7 +138,8 @@ export class Lock implements AsyncDisposable {
    * of those three. If you freeze this signal, a signal from `AbortSignal.any` never aborts.
    */
   get signal(): AbortSignal {
-    return this.#validity.signal;
+    this.#signal ??= validitySignal(this.#grant.lease, this.#around);
+    return this.#signal;
   }
 
   /**

@@ -10,44 +10,40 @@ interface SignalWorld {
   readonly inThisContext?: (callback: () => void) => () => void;
 }
 
-/** A lock's abort signal, created lazily because it costs more than all other bookkeeping. */
-export class ValiditySignal {
-  readonly #lease: Lease;
-  readonly #world: SignalWorld;
-  #controller: RefreshingController | undefined;
-  #cancelTimer: (() => void) | undefined;
+/** Creates a lock's abort signal. It costs more than all other bookkeeping, so call this only when it is needed. */
+export function validitySignal(lease: Lease, world: SignalWorld): AbortSignal {
+  const controller = new RefreshingController(() => {
+    if (lease.isOver(world.clock.nowMs())) check();
+  });
+  const check = whenOver(lease, world, () => {
+    const { ending = "expired", round } = lease;
+    const createReason = (): Error => overError(ending, targetText(lease), round?.votes);
+    controller.abort(ending === "released" ? withoutStackTrace(createReason) : createReason());
+  });
+  return controller.signal;
+}
 
-  constructor(lease: Lease, world: SignalWorld) {
-    this.#lease = lease;
-    this.#world = world;
-  }
-
-  get signal(): AbortSignal {
-    if (this.#controller === undefined) {
-      this.#follow = this.#world.inThisContext?.(this.#follow) ?? this.#follow;
-      this.#controller = new RefreshingController(() => {
-        if (this.#lease.isOver(this.#world.clock.nowMs())) this.#follow();
-      });
-      this.#lease.onChange = this.#follow;
-      this.#follow();
-    }
-    return this.#controller.signal;
-  }
-
-  /** Aborts if the lease has ended; otherwise checks again at its deadline. */
-  #follow = (): void => {
-    this.#cancelTimer?.();
-    this.#cancelTimer = undefined;
-    const leftMs = this.#lease.remainingMs(this.#world.clock.nowMs());
+/**
+ * Calls back when the lease ends, at its deadline at the latest.
+ * @returns a function that checks the lease at once, for a caller that cannot wait for a delayed timer.
+ */
+export function whenOver(lease: Lease, world: SignalWorld, onOver: () => void): () => void {
+  let cancelTimer: (() => void) | undefined;
+  const check = (): void => {
+    cancelTimer?.();
+    cancelTimer = undefined;
+    const leftMs = lease.remainingMs(world.clock.nowMs());
     if (leftMs > 0) {
-      this.#cancelTimer = this.#world.timers.after(leftMs, this.#follow, { keepAlive: false });
+      cancelTimer = world.timers.after(leftMs, checkInContext, { keepAlive: false });
       return;
     }
-    this.#lease.onChange = undefined;
-    const { ending = "expired", round } = this.#lease;
-    const createReason = (): Error => overError(ending, targetText(this.#lease), round?.votes);
-    this.#controller?.abort(ending === "released" ? withoutStackTrace(createReason) : createReason());
+    lease.onChange = undefined;
+    onOver();
   };
+  const checkInContext = world.inThisContext?.(check) ?? check;
+  lease.onChange = checkInContext;
+  check();
+  return checkInContext;
 }
 
 /** Every successful `using` ends with a release, and leaving out its stack trace saves about a fifth of the call's CPU time. */
@@ -62,6 +58,23 @@ function withoutStackTrace(create: () => Error): Error {
   }
 }
 
+type Field = "aborted" | "reason";
+type ReadField = (field: Field) => unknown;
+const READ = Symbol("read");
+
+/** All signals share their getters. With getters of its own, each signal would need a new hidden class in V8. */
+function sharedGetter(field: Field): PropertyDescriptor {
+  return {
+    get(this: { readonly [READ]: ReadField }): unknown {
+      return this[READ](field);
+    },
+    configurable: true,
+  };
+}
+
+const ABORTED_GETTER = sharedGetter("aborted");
+const REASON_GETTER = sharedGetter("reason");
+
 /**
  * An `AbortController` whose signal calls `refresh` before each read, so that `refresh` can abort it first. Synchronous
  * work delays timers, and the check that follows such work must still see that the deadline has passed.
@@ -75,23 +88,28 @@ export class RefreshingController {
 
   constructor(refresh: () => void) {
     const { signal } = this;
-    const readReason = (): unknown => {
-      if (this.#reason === undefined) refresh();
-      return this.#reason;
-    };
-    // Deno's `abort()` does nothing if it reads `aborted` as true, so the runtime's own flag decides.
-    const isAborted = (): boolean =>
-      readReason() !== undefined &&
-      (this.#isAbortedByHand || Reflect.get(AbortSignal.prototype, "aborted", signal));
     const throwIfAborted = (): void => {
       if (signal.aborted) throw signal.reason;
     };
+    const read: ReadField = (field) => {
+      if (this.#reason === undefined) refresh();
+      return field === "reason" ? this.#reason : this.#isAborted;
+    };
     // Own properties, not a subclass: some libraries recognise a signal by its prototype.
-    Object.defineProperties(signal, {
-      aborted: { get: isAborted, configurable: true },
-      reason: { get: readReason, configurable: true },
-      throwIfAborted: { value: throwIfAborted, configurable: true, writable: true },
+    Object.defineProperty(signal, READ, { value: read, configurable: true });
+    Object.defineProperty(signal, "aborted", ABORTED_GETTER);
+    Object.defineProperty(signal, "reason", REASON_GETTER);
+    Object.defineProperty(signal, "throwIfAborted", {
+      value: throwIfAborted,
+      configurable: true,
+      writable: true,
     });
+  }
+
+  /** Deno's `abort()` does nothing if it reads `aborted` as true, so the runtime's own flag decides. */
+  get #isAborted(): boolean {
+    if (this.#reason === undefined) return false;
+    return this.#isAbortedByHand || Reflect.get(AbortSignal.prototype, "aborted", this.signal);
   }
 
   /** Never throws. Only the first call has an effect. */

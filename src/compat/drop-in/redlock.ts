@@ -9,7 +9,7 @@ import { Round } from "../../core/round.ts";
 import { misuse } from "../../errors.ts";
 import { afterInput } from "../../runtime/global-timers.ts";
 import { inThisContext, systemClock, systemTimers } from "../../runtime/system.ts";
-import { RefreshingController, ValiditySignal } from "../../validity-signal.ts";
+import { RefreshingController, whenOver } from "../../validity-signal.ts";
 import { quitClient } from "../quit-client.ts";
 import {
   type Client,
@@ -249,21 +249,26 @@ function keepAlive(first: Lock, duration: number, settings: Settings): RedlockAb
     cancelTimer = systemTimers.after(waitMs, inThisContext(renew), { keepAlive: true });
   };
 
-  const world = { clock: systemClock, timers: systemTimers, inThisContext };
-  new ValiditySignal(lease, world).signal.addEventListener("abort", () => {
+  whenOver(lease, { clock: systemClock, timers: systemTimers, inThisContext }, () => {
     cancelTimer?.();
     // The extension that found the loss rejects in this same turn of the event loop, and it has the votes.
     if (lease.ending === "lost") afterInput(abort);
     else if (lease.ending !== "released") abort();
   });
   schedule(first);
-  return Object.defineProperty(signal, "error", {
-    get: (): unknown => signal.reason,
-    // The field is writable in redlock 5.
-    set: (value: unknown) => Object.defineProperty(signal, "error", { value, writable: true }),
-    configurable: true,
-  });
+  return Object.defineProperty(signal, "error", ERROR_FIELD);
 }
+
+/** redlock 5's name for a signal's `reason`. It is writable there. */
+const ERROR_FIELD: PropertyDescriptor = {
+  get(this: AbortSignal): unknown {
+    return this.reason;
+  },
+  set(this: AbortSignal, value: unknown): void {
+    Object.defineProperty(this, "error", { value, writable: true });
+  },
+  configurable: true,
+};
 
 function operationFor(
   redlock: Redlock,

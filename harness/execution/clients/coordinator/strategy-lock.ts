@@ -1,5 +1,5 @@
 /** Runs a strategy's procedures on the coordinator's real driver, connections and timers. */
-import { type Lease, type TokenSource, ValiditySignal, type World } from "../../../../src/internal.ts";
+import { type Lease, type TokenSource, validitySignal, type World } from "../../../../src/internal.ts";
 import type {
   AcquireRequest,
   Extended,
@@ -77,7 +77,7 @@ export class StrategyLock implements WorkerLock {
 
   #watch(lease: Lease, hold: HoldId): void {
     const { note, worker } = this.#context;
-    const { signal } = new ValiditySignal(lease, this.#world);
+    const signal = validitySignal(lease, this.#world);
     const noteEnd = (): void => note({ kind: "belief-ended", worker, hold, reason: endReasonOf(lease) });
     if (signal.aborted) noteEnd();
     else signal.addEventListener("abort", noteEnd, { once: true });
