@@ -11,15 +11,12 @@ async function verdictOf(options: kit.LabOptions, ...faults: kit.Injection[]): P
   return await lab.verdict();
 }
 
-test(
-  "each field changes a run of the procedures, unless the lab refuses it or warns",
-  { tags: "extended" },
-  async () => {
-    const backend = await createBackend("simulated", {});
-    expect(await ignoredRows({ backend, strategy: "redlock" })).toEqual([]);
-  },
-  60_000,
-);
+test("each field changes a run of the procedures, unless the lab refuses it or warns", {
+  tags: "extended",
+}, async () => {
+  const backend = await createBackend("simulated", {});
+  expect(await ignoredRows({ backend, strategy: "redlock" })).toEqual([]);
+});
 
 test.each([1, 2, 3])(
   "a failover that outruns replication loses the lock, unless the lock waits for its replica (seed %i)",

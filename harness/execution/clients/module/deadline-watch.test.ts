@@ -22,7 +22,7 @@ test.each([
 ])("%s", (_name, leaseMs, newDeadlineMs, move) => {
   vi.useFakeTimers({ now: 50_000 });
   const onMoved = vi.fn();
-  const watch = new DeadlineWatch(new DeadlineClock({ nowMs: () => Date.now() - 50_000 }), onMoved);
+  const watch = new DeadlineWatch(new DeadlineClock({ nowMs: () => Date.now() - 50_000 }), onMoved, vi.fn());
   let validUntilMs = 50_000 + leaseMs;
   watch.watch(validUntilMs, () => validUntilMs);
 
