@@ -133,7 +133,8 @@ export class Redlock implements AsyncDisposable {
     const claims: ServerClaims = new Map();
     for (const node of nodes) node.join?.(claims);
     this.#label = options.label;
-    this.#waiters = new Waiters(options.turnTaking === false ? undefined : new Turns(isClockFaked));
+    const turns = options.turnTaking === false ? undefined : new Turns(isClockFaked);
+    this.#waiters = new Waiters(turns, isClockFaked);
     this.#world = systemWorld(nodes);
     this.#driver = new Driver(this.#world, (count) => this.#observers.emit({ kind: "orphaned", count }));
     this.#lockContext = {
@@ -310,9 +311,9 @@ export class Redlock implements AsyncDisposable {
     assertBody(body);
     const { acquiring, keeping, failIfLost } = usingOptionsFrom(isBodyFirst ? undefined : optionsOrBody);
     assertKeepAliveOptions(keeping, this.#rules);
-    const target = targetFrom(resources);
-    const holding = this.#holdingBodies?.around(target);
+    const holding = this.#holdingBodies?.around(targetFrom(resources));
     if (holding !== undefined) {
+      const target = targetFrom(resources);
       this.#assertAcquirable(target, ttlMs, acquiring);
       return await holding.enter(body, { target, failIfLost, wantsToken: acquiring.fencing !== undefined });
     }

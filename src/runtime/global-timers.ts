@@ -2,7 +2,7 @@
  * Helpers for the global timers, which a test may fake. Under jsdom they are those of a browser: a timer is a number,
  * and there is no `setImmediate`.
  */
-import { setRealImmediate } from "./real-timers.ts";
+import { isMockOnRealClock, setRealImmediate } from "./real-timers.ts";
 
 /** Lets the process exit while the timer is pending. jsdom ends its timers itself, when its window closes. */
 export function unref<Timer extends { unref?: () => unknown }>(timer: Timer): Timer {
@@ -12,7 +12,7 @@ export function unref<Timer extends { unref?: () => unknown }>(timer: Timer): Ti
 
 /** Calls back after pending input has been read, as `setImmediate` does. */
 export function afterInput(callback: () => void): void {
-  if (typeof setImmediate === "function") setImmediate(callback);
+  if (typeof setImmediate === "function" && !isMockOnRealClock(setImmediate)) setImmediate(callback);
   // A fake clock would not wait for a real callback, and could jump past a lock's deadline.
   else if ("clock" in setTimeout) setTimeout(callback, 0);
   else setRealImmediate(callback);

@@ -8,7 +8,7 @@ import type { Entropy, MonotonicClock, Timers } from "../ports/effect.ts";
 import type { LockNode } from "../ports/node.ts";
 import { afterInput, unref } from "./global-timers.ts";
 import { IntrusiveSet, type SetMember } from "./intrusive-set.ts";
-import { clearRealTimeout, setRealTimeout, TIMER_MAX_MS, unfaked } from "./real-timers.ts";
+import { clearRealTimeout, isMockOnRealClock, setRealTimeout, TIMER_MAX_MS, unfaked } from "./real-timers.ts";
 import type { World } from "./run.ts";
 
 const NANOS_PER_MILLI = 1e6;
@@ -216,9 +216,11 @@ class SystemTimers implements Timers {
 
 /** A separate timer, for fake clocks and for platforms without suspension detection. */
 function ownTimer(delayMs: number, callback: () => void, keepAlive: boolean): () => void {
-  const handle = setTimer(setTimeout, delayMs, { callback, keepAlive });
+  const needsRealTimer = isMockOnRealClock(setTimeout);
+  const handle = setTimer(needsRealTimer ? setRealTimeout : setTimeout, delayMs, { callback, keepAlive });
   return () => {
-    clearTimeout(handle);
+    if (needsRealTimer) clearRealTimeout(handle);
+    else clearTimeout(handle);
   };
 }
 

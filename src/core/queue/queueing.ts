@@ -95,7 +95,7 @@ class QueuedAcquire implements QueueHooks {
     const { ticket } = this;
     const failure = yield* awaitHead(ticket, this.giveUpAtMs, { rules: this.#rules, waiters: this.#waiters });
     if (failure !== undefined) return failure;
-    if (ticket.stepsBackAfterMs !== undefined) {
+    if (ticket.stepsBackAfterMs !== undefined && !this.#waiters.isClockFrozen()) {
       const pauseEndsAtMs = (yield* now()) + (yield* stepBackMs(ticket.stepsBackAfterMs, this.#rules));
       yield sleepUntil(Math.min(pauseEndsAtMs, this.giveUpAtMs));
     }

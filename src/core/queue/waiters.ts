@@ -25,6 +25,8 @@ const NO_TICKETS: readonly Ticket[] = [];
 export class Waiters {
   /** Absent if the coordinator does not take turns with other processes. */
   readonly turns: Turns | undefined;
+  /** Whether a pause for other processes would never end, as under a test's fake timers. */
+  readonly isClockFrozen: () => boolean;
   readonly #queues = new Map<string, Queue<Ticket>>();
   /** Resumed locks, which have no place in a queue. */
   #resumed: Lease[] = [];
@@ -36,7 +38,8 @@ export class Waiters {
   #sweepFromMs = -Infinity;
   #isClosed = false;
 
-  constructor(turns?: Turns) {
+  constructor(turns?: Turns, isClockFrozen: () => boolean = () => false) {
+    this.isClockFrozen = isClockFrozen;
     this.turns = turns;
   }
 
