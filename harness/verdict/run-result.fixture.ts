@@ -234,6 +234,7 @@ export function s01Result({ fenced }: { readonly fenced: boolean }): RunResult {
     scenario: "S01",
     title: "Holder paused after acquiring",
     variant: fenced ? "fenced" : "plain",
+    header: { ...HEADER, fencing: fenced },
     replay: `npx --no-install redlock-lab run S01 --variant ${fenced ? "fenced" : "plain"} --backend local --seed 7`,
     plan: {
       ...PLAN,

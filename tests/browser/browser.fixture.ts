@@ -17,7 +17,7 @@ export interface Screen {
   readonly dark?: boolean;
 }
 
-/** The texts of the timeline that cover another text, or a bar in another row. */
+/** The texts of the timeline that cover another text, a vote, or a bar in another row. */
 export function collidingLabels(page: Page): Promise<string[]> {
   return page.locator(".plot > svg").evaluate((svg) => {
     const covers = (text: Element, other: Element) => {
@@ -29,9 +29,10 @@ export function collidingLabels(page: Page): Promise<string[]> {
     };
     const texts = [...svg.querySelectorAll("text")];
     const bars = [...svg.querySelectorAll("rect.item")];
+    const votes = [...svg.querySelectorAll(".is-granted, .is-refused, .is-unknown, .is-unawaited")];
     return texts
       .filter((text) =>
-        [...texts, ...bars.filter((bar) => bar.parentElement !== text.parentElement)].some(
+        [...texts, ...votes, ...bars.filter((bar) => bar.parentElement !== text.parentElement)].some(
           (other) => other !== text && covers(text, other),
         ),
       )

@@ -61,6 +61,7 @@ test.each([
         .boundingBox())!;
       expect(y + (screen.width > 900 ? height : 0)).toBeLessThan(screen.height);
       expect(await overflowOf(page)).toBe(0);
+      expect(await collidingLabels(page)).toEqual([]);
     }
     const text = await page.locator(".tour").textContent();
     for (const part of [step.failure, step.fixed, step.argument, step.answer]) expect(text).toContain(part);

@@ -34,7 +34,8 @@ export const SHAPES: Readonly<Record<ItemKind, Shape>> = {
   refused: { name: "Vote against", y: 24, path: cross(3) },
   unknown: { name: "No vote", y: 24, path: circle(3) },
   unawaited: { name: "Reply not awaited", y: 24, path: "m-4 0h8" },
-  command: { name: "Command", y: 28, path: "m0-6l5 9h-10z" },
+  // Below the votes, because a command and its vote have almost the same time.
+  command: { name: "Command", y: 35, path: "m0-6l5 9h-10z" },
   fault: { name: "Lasting fault", y: 12, height: 19 },
   strike: { name: "Instant fault", y: 12, path: "m2-9l-8 11h5l-1 7l8-11h-5z" },
   accepted: { name: "Write accepted", y: 13, path: circle(7.5), sign: "m-3.5 0l2.5 2.8l4.5-5.6" },

@@ -100,7 +100,7 @@ function Help(): VNode {
         Workers are the clients that compete for the lock. A worker asks the nodes to store its key. If enough
         vote for it, it has a lease: the time in which it believes it holds the lock. It then works and writes
         to the resource. A write is stale if a later holder got there first. A key is grey if its owner is
-        unknown.
+        unknown. A vote is drawn at the time when the worker's call returned.
       </p>
       <p>
         Hover, tap or use the arrow keys for details. Drag to pan. To zoom, pinch, scroll with Ctrl, or press
@@ -129,7 +129,7 @@ function rowsOf(
   });
 }
 
-/** The labels of a node's commands stand below its keys, so such a row is higher. */
+/** The labels of a node's commands stand below its keys and votes, so such a row is higher. */
 function heightOf({ group, items }: Lane, isNarrow: boolean): number {
   const commandCount = items.filter(({ kind }) => kind === "command").length;
   if (commandCount === 0) return HEIGHTS[group];

@@ -62,7 +62,8 @@ export function comparisonTable(runs: Runs, backend?: string): ComparisonTable {
   const rows = fixResults(runs).map((one) => [
     `${one.number} ${one.name}${moved.some(({ scenario }) => scenario === one.scenario) ? "*" : ""}`,
     one.bare.text,
-    FIXES[one.remedy].name,
+    // These runs use our restart guard. Other locks have none, so their users must delay each restart.
+    one.remedy === "restart-delay" ? "Restart guard" : FIXES[one.remedy].name,
     one.fixed.text,
   ]);
   const notes = [

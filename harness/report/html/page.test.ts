@@ -76,6 +76,18 @@ test.each([
   expect(opening.toMs).toBeGreaterThanOrEqual(items[1]!.toMs);
 });
 
+test.each([
+  { fencing: true, labelCount: 4 },
+  { fencing: false, labelCount: 0 },
+])("with fencing $fencing, $labelCount labels show a token", ({ fencing, labelCount }) => {
+  const run = s01Result({ fenced: true });
+  const { lanes } = runViewOf({ ...run, header: { ...run.header!, fencing } }).timeline!;
+  const withToken = lanes.flatMap(({ items }) => items).filter(({ detail }) => /token \d/.test(detail));
+
+  expect(withToken).toHaveLength(4);
+  expect(withToken.filter(({ label }) => label!.includes("token"))).toHaveLength(labelCount);
+});
+
 test("a long history keeps every write near a finding, and declares what it omits", () => {
   const { lanes, omitted, violations, opening, endMs } = runViewOf(long).timeline!;
   const isKept = (ms: number) => omitted.every(({ fromMs, toMs }) => ms < fromMs || ms > toMs);

@@ -82,7 +82,9 @@ export function timelineOf(run: RunResult, history: History): TimelineData {
   const stale = staleWriteSeqs(run);
   for (const event of events) {
     addVotes(event, history, add);
-    addEvent(event, stale, add);
+    addEvent(event, add);
+    if (event.kind === "write-judged")
+      add("Resource", event.resource, writeItem(event, history, stale.has(event.seq)));
   }
   // Only Redis nodes are observed.
   if ([...lanes.Nodes.values()].every(({ length }) => length === 0)) lanes.Nodes.clear();
@@ -235,7 +237,7 @@ function addCommands(run: RunResult, history: History, add: Add): void {
   }
 }
 
-function addEvent(event: HistoryEvent, stale: ReadonlySet<number>, add: Add): void {
+function addEvent(event: HistoryEvent, add: Add): void {
   const time = at(event.atMs);
   if (event.kind === "acquire-failed" || event.kind === "extend-failed") {
     const detail = `${event.worker}'s ${event.kind.replace("-", " ")}: ${event.code}`;
@@ -243,8 +245,6 @@ function addEvent(event: HistoryEvent, stale: ReadonlySet<number>, add: Add): vo
   } else if (event.kind === "clock-jumped") {
     const detail = `${event.node}'s clock jumped by ${signedText(event.byMs)} ms`;
     add("Nodes", event.node, { kind: "strike", detail, ...time });
-  } else if (event.kind === "write-judged") {
-    add("Resource", event.resource, writeItem(event, stale.has(event.seq)));
   }
 }
 
@@ -289,14 +289,14 @@ function voteMark(vote: Vote, call: string, hasStoredKey: boolean): Pick<Item, "
     : { kind: "unawaited", detail: `${call} did not wait for ${vote.node}, because the others had decided` };
 }
 
-function writeItem(event: EventOf<"write-judged">, isStale: boolean): Item {
+function writeItem(event: EventOf<"write-judged">, { header }: History, isStale: boolean): Item {
   const { worker, resource, accepted, write, atMs } = event;
   const outcome = accepted ? "accepted" : "rejected";
   const hint = accepted && !event.acceptedIfFenced ? ". Fencing would have rejected it" : "";
   return {
     kind: isStale ? "stale" : outcome,
     resource,
-    label: `${worker}${tokenText(event)}`,
+    label: header.fencing ? `${worker}${tokenText(event)}` : worker,
     detail: `${resource} ${outcome} ${worker}'s write (${write}${tokenText(event)})${hint}`,
     ...at(atMs),
   };

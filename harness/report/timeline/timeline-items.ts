@@ -82,7 +82,8 @@ function addHolds({ history, holds }: RunSpans, add: Add): void {
   for (const hold of holds) {
     const { worker, resource } = hold;
     for (const { from, to } of hasCalls(history.header) ? hold.declared : []) {
-      const label = `${isOneResource ? "lease" : resource}${tokenText(hold)}`;
+      // Workers on real servers get tokens even if nothing checks them. Such a token appears only in the detail.
+      const label = `${isOneResource ? "lease" : resource}${history.header.fencing ? tokenText(hold) : ""}`;
       const detail = `${worker} believed it held ${resource} (${hold.id}${tokenText(hold)}) until ${LEASE_ENDS[hold.ending]}`;
       add(worker, { kind: "lease", fromMs: from.atMs, toMs: to.atMs, worker, resource, label, detail });
     }

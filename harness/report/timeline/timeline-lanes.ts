@@ -134,7 +134,7 @@ export function resourceLanes(
     notes: writes
       .filter((write) => write.resource === resource)
       .map(({ atMs, seq, worker, accepted, fencingToken }): Note => {
-        const token = fencingToken === undefined ? "" : ` token ${fencingToken}`;
+        const token = history.header.fencing && fencingToken !== undefined ? ` token ${fencingToken}` : "";
         const text = `${worker}${token}`;
         if (!accepted) return { atMs, glyph: "refused", tint: "notable", text };
         return stale.has(seq)
