@@ -4,6 +4,11 @@
  *
  * Every step is one Lua script or one client decision. Any step can follow any other, so a client can pause
  * anywhere: between two votes, between reading the guards and writing one, or within reconfigure().
+ * When a client reads the guards, any subset of the nodes can answer. A reconfigure() can be interrupted once.
+ * A node can restart empty, with its current guard, or with an old guard.
+ *
+ * Whether a fault or a second holder is allowed depends only on the servers' state and on their answers. It never
+ * depends on what a client remembers, because an error in the design could then hide itself.
  *
  *   SCENARIO=RAISE   the configurations and faults, see below
  *   FAULTS=2         the number of faults in one run

@@ -1,4 +1,10 @@
-/** `npm run bench:bugs`: searches for each planted bug of a file. The method is in docs/internals/simulation.md. */
+/**
+ * `npm run bench:bugs`: searches for each planted bug of a file.
+ *
+ * A bug replaces a piece of text in `src/`. In the new text, `ON` is true while the bug is switched on, as in `ON ?
+ * wrong : right`. The tests replay one stored schedule for each bug, and `--store` writes these schedules beside the
+ * file of bugs. A language model wrote maintainer-bugs.json, and the harm of those bugs is model-labelled.
+ */
 import { packageFile } from "../../harness/execution/infra/paths.ts";
 import { textTable } from "../../harness/report/table.ts";
 import { storeSchedules } from "./exposing-schedules.ts";

@@ -1,4 +1,10 @@
-/** `npm run bench:mutants`: counts the mutants that exploration catches. The method is in docs/internals/simulation.md. */
+/**
+ * `npm run bench:mutants`: counts the mutants that exploration catches.
+ *
+ * Stryker's instrumenter makes small changes to the coordinator, such as `<=` in place of `<`. The score leaves out a
+ * change that affects only cost, diagnostics, or timing within the guarantees. Such changes are model-labelled in
+ * labels.json, each with a reason. A change without a label counts as breaking a guarantee.
+ */
 import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
 import { z } from "zod";

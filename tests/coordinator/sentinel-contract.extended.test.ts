@@ -1,4 +1,9 @@
-/** A simulated node behind Sentinel shows a client the same facts as real servers do, at each stage of a failover. */
+/**
+ * A simulated node behind Sentinel shows a client the same facts as real servers do, at each stage of a failover.
+ *
+ * It runs one Sentinel and two servers through two failovers and a failback. It does not cover peers,
+ * `strandsReplicas`, `isChained`, `revertsAfterMs`, `forgetsEpoch`, `areReplaced` or `overlaps`.
+ */
 import { expect, test } from "vitest";
 import { RespReader, type RespValue, respCommand } from "../../harness/execution/infra/resp/resp-reader.ts";
 import { generateSchedule } from "../../harness/modes/explore/schedules/generate-schedule.ts";

@@ -44,7 +44,7 @@ export function causeGuide(): string {
     "",
     "- A limit needs a fault that Redlock does not claim to survive. If the run has no such fault, the same harm is a bug.",
     "- In a service, a [fenced overlap](logs.md#fencing) is a limit, unless its cause is a bug.",
-    `- Fencing does excuse the bugs whose only harm is a late holder: ${codesOf(({ isLateness }) => isLateness === true)}.`,
+    `- Some bugs only make a holder late: ${codesOf(({ isLateness }) => isLateness === true)}. The store rejects that holder's write, so their fenced overlaps are limits too.`,
     "",
   ].join("\n");
 }

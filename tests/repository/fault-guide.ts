@@ -1,9 +1,16 @@
 /** Renders docs/reference/faults.md: the faults that each backend supports. */
 import { FAULT_CATALOGUE } from "../../harness/model/faults/fault-catalogue.ts";
 import { markdownTable } from "../../harness/report/table.ts";
+import * as kit from "../../harness/testkit/lab/fault-functions.ts";
 import { fieldsOfFaults, meaningsOfFields } from "./fault-fields.ts";
 
 const COMMAND = "npm run docs:faults";
+const PARTLY_LOCAL: Readonly<Record<string, string>> = { errors: "only `OOM` and `READONLY`" };
+/** Every other function of the kit is named after its kind. */
+const SHORT_NAMES: Readonly<Record<string, string>> = {
+  "pause-worker": "pause",
+  "suspend-worker": "suspend",
+};
 
 export function faultGuide(): string {
   return [
@@ -18,15 +25,18 @@ export function faultGuide(): string {
     "",
     "## Faults",
     "",
+    "A [scenario](scenarios.md#the-timeline) names a fault by its `kind`, and a [Vitest test](api.md#vitest) calls its function.",
     'A question mark marks an optional [field](#fields). Times are in milliseconds. "The shim" is [the clock shim](#the-clock-shim).',
     "",
-    ...markdownTable(["fault", "effect", "fields", "on `local`"], faultRows()),
+    ...markdownTable(["`kind`, function", "effect", "fields", "on `local`"], faultRows()),
+    "",
+    "Real servers do not support the fields `snapshotAgeMs` and `persistence`.",
     "",
     "The `external` backend never stops or flushes your servers, although it [turns on keyspace notifications](cli.md#external-servers).",
     `It supports only these faults: ${externalKinds().join(", ")}.`,
     "",
     "One fault can have several names: `clock-jump`, `jump-clock` and `clock` all mean the same. `chaos --faults`, `explore --allow` and",
-    "`evaluate --faults` each accept the names that the other two use. They also accept the name in the table, which is the fault's `kind`.",
+    "`evaluate --faults` each accept the names that the other two use. They also accept the fault's `kind`.",
     "",
     "## The clock shim",
     "",
@@ -35,12 +45,6 @@ export function faultGuide(): string {
     "",
     "## Fields",
     "",
-    "A [scenario](api.md#scenarios) declares a fault like this. From 100 ms on, all traffic between W1 and the nodes D and E is lost for 500 ms:",
-    "",
-    "```ts",
-    '{ id: "cut", when: at(100), fault: { kind: "cut-link", workers: ["W1"], nodes: ["D", "E"], how: "lose", forMs: 500 } }',
-    "```",
-    "",
     ...markdownTable(
       ["field", "meaning"],
       meaningsOfFields().map(([name, meaning]) => [`\`${name}\``, meaning]),
@@ -48,20 +52,21 @@ export function faultGuide(): string {
     "",
     "The type `Fault` documents further fields, which the coordinator's own search uses.",
     "",
-    "## Scenarios",
-    "",
-    "Real backends start at most 32 workers, and cannot control single messages or restore older data. They also cannot pause your own lock",
-    "between its steps, or change its quorum. The lab skips a variant that the backend cannot run, and `run --verbose` prints why.",
-    "",
   ].join("\n");
 }
 
 function faultRows(): readonly (readonly string[])[] {
   const fields = new Map<string, string>(fieldsOfFaults().map((own) => [own.kind, own.fields.join(", ")]));
   return Object.entries(FAULT_CATALOGUE).map(([kind, { summary, whyNotLocal, needsShim }]) => {
-    const local = whyNotLocal === undefined ? "yes" : "no";
-    return [`\`${kind}\``, summary, fields.get(kind) ?? "", needsShim === true ? "with the shim" : local];
+    const local = whyNotLocal === undefined ? (PARTLY_LOCAL[kind] ?? "yes") : "no";
+    return [namesOf(kind), summary, fields.get(kind) ?? "", needsShim === true ? "with the shim" : local];
   });
+}
+
+/** The kind, and the kit's function for it if there is one. */
+function namesOf(kind: string): string {
+  const name = SHORT_NAMES[kind] ?? kind.replaceAll(/-(.)/g, (_, letter: string) => letter.toUpperCase());
+  return name in kit ? `\`${kind}\`, \`${name}()\`` : `\`${kind}\``;
 }
 
 function externalKinds(): readonly string[] {

@@ -1,11 +1,14 @@
 /** Renders docs/reference/scenarios.md from the catalogue, and from the schemas with their doc comments. */
 import { readFileSync } from "node:fs";
 import { z } from "zod";
+import { missingOnLocal } from "../../harness/execution/backends/capabilities.ts";
 import { DEFAULT_SETTINGS } from "../../harness/model/plan/lab-settings.ts";
+import { resolvePlan } from "../../harness/model/plan/resolve-plan.ts";
 import type { Scenario } from "../../harness/model/plan/scenario.ts";
 import { SETTINGS_SCHEMA } from "../../harness/model/plan/settings-schema.ts";
 import { WORKER_DEFAULTS } from "../../harness/model/workload/worker-plan.ts";
 import { markdownTable } from "../../harness/report/table.ts";
+import { onRealServers } from "../../harness/runner/run-list.ts";
 
 export function scenarioGuide(scenarios: readonly Scenario[]): string {
   return [
@@ -15,13 +18,19 @@ export function scenarioGuide(scenarios: readonly Scenario[]): string {
     "",
     "A scenario is a fixed test of one known failure. Run [ours](#the-catalogue), or write your own.",
     "",
-    "## Settings",
+    "## Write your own",
     "",
     "This scenario has three nodes. It kills node A, which restarts after 200 ms. In the second variant, A stays down for longer than the TTL.",
     "",
     "```ts",
     EXAMPLE,
     "```",
+    "",
+    "Save it as `restart.ts`, and run `npx --no-install redlock-lab run ./restart.ts`.",
+    "A variant's `expect` names the [checkers](checkers.md) that must find a violation. Every other checker must find nothing.",
+    "",
+    ...TIMELINE,
+    "## Settings",
     "",
     "A variant's `settings` override those of the scenario. If you change `nodeCount`, the quorum follows.",
     "",
@@ -32,21 +41,65 @@ export function scenarioGuide(scenarios: readonly Scenario[]): string {
     "## Workers",
     "",
     '`planWorker("W1", settings, { startWhen: at(0) })` describes a worker that tries once to acquire `orders`, works, writes and releases.',
-    "`startWhen` is a [trigger](api.md#triggers). The type `WorkerPlan` documents all other fields. These are the usual ones:",
+    "The type `WorkerPlan` documents all other fields. These are the usual ones:",
     "",
     ...markdownTable(["Field", "Default", "Meaning"], workerRows()),
     "",
     "## The catalogue",
     "",
     "`npx --no-install redlock-lab run S14` runs one scenario, and `npx --no-install redlock-lab list S14` describes it and its variants.",
-    "Some variants [run only in simulation](faults.md#scenarios).",
     "",
     ...markdownTable(
       ["Id", "What happens"],
       scenarios.map(({ id, title }) => [id, title]),
     ),
     "",
+    ...skippedSection(scenarios),
   ].join("\n");
+}
+
+const TIMELINE = [
+  "## The timeline",
+  "",
+  "The function `story` receives the settings, and returns these fields:",
+  "",
+  "| Field | Meaning |",
+  "| --- | --- |",
+  "| `workers` | The [processes](#workers) that compete for the lock. |",
+  "| `faults` | The [faults](faults.md#faults), each with an `id` and a trigger. |",
+  '| `staging` | The preconditions. For example, `{ kind: "granted-by", worker, nodes }` says which nodes must grant a worker\'s lock. |',
+  "| `demands` | The events that must occur, and whether workers must compete. A run that misses a demand cannot pass. |",
+  "| `limitMs` | The time at which the lab stops the run. |",
+  "",
+  'On real servers, a scenario can set `system` to `"sentinel"`, `"postgres"`, `"etcd"` or `"zookeeper"`.',
+  "",
+  "## Triggers",
+  "",
+  "A trigger starts a worker (`startWhen`) or a fault (`when`). Prefer `after(event, delayMs)` to `at(ms)`. An [event](formats.md#events), such as W1's grant, marks the same point of the scenario on a fast machine and on a slow one.",
+  "",
+];
+
+function skippedSection(scenarios: readonly Scenario[]): readonly string[] {
+  return [
+    "## What real servers skip",
+    "",
+    "Real backends start at most 32 workers, and cannot control single messages. They also cannot pause your own lock between its steps, or change its quorum.",
+    "`local` skips these variants, and `run --verbose` prints why. `docker` and `external` skip more, because they have [fewer faults](faults.md).",
+    "",
+    ...scenarios.flatMap(skippedLine),
+    "",
+  ];
+}
+
+function skippedLine(scenario: Scenario): readonly string[] {
+  const usual = { ...scenario.realSettings };
+  const skipped = scenario.variants.filter((variant) => {
+    const plan = resolvePlan({ scenario, variant: onRealServers(variant), usual, overrides: {}, seed: "1" });
+    return missingOnLocal(plan).length > 0;
+  });
+  if (skipped.length === 0) return [];
+  const names = skipped.map(({ name }) => `\`${name}\``).join(", ");
+  return [`- ${scenario.id}: ${skipped.length === scenario.variants.length ? "all" : names}`];
 }
 
 const EXAMPLE = `import { after, at, defineScenario, planWorker } from "redlock-lab";

@@ -1,4 +1,8 @@
-/** Whatever a client has lived through, it confirms the master of a healthy group whenever a new client does. */
+/**
+ * Whatever a client has lived through, it confirms the master of a healthy group whenever a new client does.
+ *
+ * The search checks recovery too, but the simulator never resets Sentinels or changes their number for good.
+ */
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { SentinelGroup } from "./sentinel-group.ts";

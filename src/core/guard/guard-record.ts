@@ -1,6 +1,9 @@
 /**
- * The format of a node's guard key. See docs/internals/coordinator.md. It lists node names, because a hash would hide
- * what differs, and addresses vary behind proxies.
+ * The format of a node's guard key:
+ *
+ *     <run_id> 1 ["A","B",…] <maximum TTL> <durability>
+ *
+ * It lists node names, because a hash would hide what differs, and addresses vary behind proxies.
  */
 import type { GuardTerms, NodeReply, Refusal } from "../../ports/command.ts";
 

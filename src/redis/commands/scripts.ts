@@ -1,5 +1,12 @@
 /**
- * The Lua scripts, always sent with EVAL (docs/internals/coordinator.md).
+ * The Lua scripts.
+ *
+ * - They are always sent with EVAL. EVALSHA must fall back to EVAL if the server lacks the script, and that could put
+ *   an acquire after its undo.
+ * - A script tries a write before it votes, even if the key needs no change. A replica has its master's keys, and
+ *   rejects only writes.
+ * - Scripts are preferred to compare commands, because only a script can compare expiry times. After a denied EVAL, an
+ *   acquire gets no second try once its value has been deleted or handed off: its key would stay for a whole TTL.
  *
  * KEYS of guarded scripts: guard, quarantine, then the resources. ARGV: value, TTL, the expected guard, and the
  * quarantine length, which is also the other maximum TTL that is accepted during a raise. Times are in milliseconds.

@@ -1,4 +1,8 @@
-/** Creates containers. Each carries the run's label, by which it is cleaned up. */
+/**
+ * Creates containers. Each carries the run's label, by which it is cleaned up.
+ *
+ * Testcontainers' own container class is not used, because it publishes ports on all addresses.
+ */
 import { readFile } from "node:fs/promises";
 import { InfrastructureError } from "../../../model/errors.ts";
 import { lastLogLine } from "../server-log.ts";

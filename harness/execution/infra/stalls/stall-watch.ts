@@ -5,6 +5,14 @@
  *
  * The kernel is asked, and not the process. The delay of a worker's event loop would also excuse a lock that blocks
  * itself. Only the lab's own event loop is measured that way, because the lab is not under test.
+ *
+ * The length of a wait for a CPU is exact, and its place is known to about 20 ms. A stop may be recorded up to 40 ms
+ * too long, and a stop of under 20 ms may be missed.
+ *
+ * These stalls are not measured:
+ * - The waits of a thread or a child process that ends before the lab has found it, which takes up to 400 ms.
+ * - A container or a cgroup that someone else freezes.
+ * - Time that a hypervisor takes from some cores while the measuring thread runs on another.
  */
 import { once } from "node:events";
 import { MessageChannel, Worker } from "node:worker_threads";

@@ -59,7 +59,10 @@ const TURNS_PER_INSTANT_MAX = 50_000;
 const TIMER_MAX_MS = 2 ** 31 - 1;
 const PID_COUNT = 2 ** 21;
 
-/** Node.js calls this between two timers: it runs all ticks and microtasks, then reports unhandled rejections. */
+/**
+ * Node.js calls this between two timers: it runs all ticks and microtasks, then reports unhandled rejections.
+ * It is deprecated, but no other function runs them synchronously.
+ */
 const drain: unknown = Reflect.get(process, "_tickCallback");
 
 let running: NodeProcess | undefined;
