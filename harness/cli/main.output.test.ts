@@ -55,7 +55,8 @@ test("kleppmann shows seven failures in order, each followed by a working mitiga
   const lines = await linesOf("run kleppmann");
   const rows = lines.filter((line) => /^\d .* data damaged /.test(line));
 
-  expect(rows.map((row) => row.split("  ").at(-1))).toEqual([
+  expect(rows[3]).toContain("Restart guard");
+  expect(rows.map((row) => row.split(/ {2,}/).at(-1))).toEqual([
     "data safe",
     "data safe",
     "2 holders, data safe",
