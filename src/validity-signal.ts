@@ -62,7 +62,7 @@ type Field = "aborted" | "reason";
 type ReadField = (field: Field) => unknown;
 const READ = Symbol("read");
 
-/** All signals share their getters. With getters of its own, each signal would need a new hidden class in V8. */
+/** All signals share their getters. A getter of its own would keep each signal and its lock in memory until a full collection. */
 function sharedGetter(field: Field): PropertyDescriptor {
   return {
     get(this: { readonly [READ]: ReadField }): unknown {
@@ -96,8 +96,10 @@ export class RefreshingController {
       return field === "reason" ? this.#reason : this.#isAborted;
     };
     // Own properties, not a subclass: some libraries recognise a signal by its prototype.
-    Object.defineProperty(signal, READ, { value: read, configurable: true });
+    // On Node.js 20, each added property would create a hidden class. Replacing a getter makes V8 use a dictionary instead.
+    Object.defineProperty(signal, "aborted", REASON_GETTER);
     Object.defineProperty(signal, "aborted", ABORTED_GETTER);
+    Object.defineProperty(signal, READ, { value: read, configurable: true });
     Object.defineProperty(signal, "reason", REASON_GETTER);
     Object.defineProperty(signal, "throwIfAborted", {
       value: throwIfAborted,
