@@ -20,6 +20,7 @@ import {
   dial,
   isLoginFailure,
   loginPauseMs,
+  sentinelLoginText,
   type SocketAddress,
 } from "./connector.ts";
 import type { Endpoint } from "../address/endpoint.ts";
@@ -221,6 +222,8 @@ export class ManagedClient extends OneDatabaseClient {
       command.reject(broken);
       return;
     }
+    if (this.#endpoint.place.kind === "sentinel" && isLoginFailure(message))
+      error.message = sentinelLoginText(message);
     const { password, readLogin } = this.#endpoint.access;
     const canLogIn = password !== undefined || readLogin !== undefined;
     if (READONLY.test(message)) this.leaveReplica();

@@ -98,6 +98,26 @@ export function isLoginFailure(message: string): boolean {
   return LOGIN_FAILURE.test(message);
 }
 
+const PASSWORD_PLACES = {
+  sentinel:
+    "The option password is only for the master. Put the Sentinel's password into its URL, as in redis://:PASSWORD@host:port. " +
+    "In a Redis client, set sentinelPassword (ioredis) or sentinelClientOptions.password (node-redis)",
+  master:
+    "The Sentinels' password is not sent to the master. Set the option password, or nodeClientOptions.password in a node-redis client",
+};
+
+/**
+ * Explains a failed login behind Sentinel, where there are two passwords. The text starts with the server's error code.
+ * @param sentinel the address of the Sentinel that has refused the login; absent if the master has.
+ */
+export function sentinelLoginText(message: string, sentinel?: string): string {
+  const code = LOGIN_FAILURE.exec(message)?.[0] ?? message;
+  const problem = code === "NOAUTH" ? "requires a password" : "rejects the user name or password";
+  return sentinel === undefined
+    ? `${code}: the master ${problem}. ${PASSWORD_PLACES.master}`
+    : `${code}: the Sentinel ${sentinel} ${problem}. ${PASSWORD_PLACES.sentinel}`;
+}
+
 /** The pause after so many consecutive failed logins. */
 export function loginPauseMs(failureCount: number): number {
   return Math.min(FIRST_PAUSE_MS * 2 ** (failureCount - 1), LONGEST_PAUSE_MS);

@@ -18,7 +18,15 @@ import {
   type Place,
   translated,
 } from "../address/endpoint.ts";
-import { currentAccess, type SocketAddress, within, withServerName } from "./connector.ts";
+import { failureText, isServerError } from "../server-errors.ts";
+import {
+  currentAccess,
+  isLoginFailure,
+  sentinelLoginText,
+  type SocketAddress,
+  within,
+  withServerName,
+} from "./connector.ts";
 
 /** The servers and settings of a master lookup. */
 interface Asked {
@@ -27,6 +35,8 @@ interface Asked {
   readonly family: number;
   readonly connectTimeoutMs: number;
   readonly dnsLookup?: DnsLookup | undefined;
+  /** Words a server's error reply. */
+  readonly explain?: (message: string, address: string) => string;
 }
 
 /** The limit on discovered Cluster servers. */
@@ -55,7 +65,13 @@ function locateBySentinel(
   const order = new AskingOrder();
   return async (_, signal, answering = []) => {
     const access = await currentAccess(place.access, { limitMs: connectTimeoutMs, signal });
-    const asked = { servers: [...answering, ...sentinels], access, family, connectTimeoutMs };
+    const asked = {
+      servers: [...answering, ...sentinels],
+      access,
+      family,
+      connectTimeoutMs,
+      explain: sentinelErrorText,
+    };
     const answer = await askFirst(asked, { order, signal }, async (client, sentinel) => {
       const found = await client.call("SENTINEL", "get-master-addr-by-name", masterName);
       if (!Array.isArray(found)) {
@@ -65,6 +81,12 @@ function locateBySentinel(
     });
     return translated(answer, natMap);
   };
+}
+
+/** Names the Sentinel, because a node's errors otherwise come from its master. */
+function sentinelErrorText(message: string, address: string): string {
+  if (isLoginFailure(message)) return sentinelLoginText(message, address);
+  return `${failureText(message)} (from the Sentinel ${address})`;
 }
 
 /** The master of the slot in which all keys with this prefix lie. */
@@ -97,7 +119,7 @@ const HEAD_START_MS = 100;
 
 type Question<Answer> = (client: Redis, server: HostAndPort) => Promise<Answer>;
 
-/** Tries the servers in order, each within the connect timeout. The first answer counts, or else the last failure. */
+/** Tries the servers in order, each within the connect timeout. The first answer counts. */
 async function askFirst<Answer>(
   asked: Asked,
   { order, signal }: { readonly order: AskingOrder; readonly signal: AbortSignal },
@@ -108,7 +130,7 @@ async function askFirst<Answer>(
   setMaxListeners(0, lookups.signal);
   signal.addEventListener("abort", end);
   const pending: Promise<Answer>[] = [];
-  let failure: unknown;
+  const failures: LookupFailure[] = [];
   try {
     for (const named of order.next(asked.servers)) {
       signal.throwIfAborted();
@@ -116,17 +138,34 @@ async function askFirst<Answer>(
       pending.push(asking);
       asking.then(
         () => (order.latest = named),
-        (error: unknown) => (failure = error),
+        (error: unknown) => failures.push({ error, server: named }),
       );
       if (await isAnsweredSoon(pending)) break;
     }
     return await Promise.any(pending).catch(() => {
-      throw failure;
+      throw lookupError(failures, asked);
     });
   } finally {
     signal.removeEventListener("abort", end);
     end();
   }
+}
+
+interface LookupFailure {
+  readonly error: unknown;
+  readonly server: HostAndPort;
+}
+
+/**
+ * The last failure comes first, and decides the pause before the next lookup. If that server is only down, another's
+ * error reply follows, because it may be what the user has to correct.
+ */
+function lookupError(failures: readonly LookupFailure[], { explain }: Asked): unknown {
+  const last = failures.at(-1)?.error;
+  const refused = failures.findLast(({ error }) => isServerError(error));
+  if (explain === undefined || !(refused?.error instanceof Error) || !(last instanceof Error)) return last;
+  const text = explain(refused.error.message, hostAndPortText(refused.server));
+  return new Error(refused.error === last ? text : `${last.message}; ${text}`);
 }
 
 /** Resolves when any lookup has an answer, the latest has failed, or its head start is over. */
