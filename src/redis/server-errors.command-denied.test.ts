@@ -6,6 +6,8 @@ const DENIED = [
   "NOPERM User locks has no permissions to run the 'eval' command",
   "ERR unknown command 'DELEX', with args beginning with: 'orders'",
   "ERR This instance has Lua scripting support disabled",
+  "ERR Could not find scripting engine 'lua'",
+  "ERR command eval not support for normal user",
 ];
 
 /** In the words of Redis 7.0, of Redis 8.2 and of Valkey 9.1, with and without the place. */

@@ -66,3 +66,10 @@ describe("failureText", () => {
     expect(failureText(message)).toBe(message);
   });
 });
+
+test.each([
+  "ERR 'EVAL' command keys must in same slot",
+  "ERR Cross-slot queries are not supported for this command",
+])("a proxy's own words count as CROSSSLOT: %s", (message) => {
+  expect(failureText(message)).toMatch(/^CROSSSLOT: .*keyPrefix/);
+});

@@ -29,7 +29,7 @@ const MEANINGS: Readonly<Record<string, string>> = {
   ASK: "it belongs to a Redis Cluster that is moving this key to another server",
   TRYAGAIN: "it belongs to a Redis Cluster that is moving these keys to another server",
   CROSSSLOT:
-    "the server is sharded, and the keys of the lock and the restart guard are in different slots. " +
+    "the server is sharded, and rejects a command whose keys are in different slots. " +
     'Use a keyPrefix with a hash tag in all processes: new Redlock(createNodes(addresses, { keyPrefix: "{locks}:" })). ' +
     "If you give Redlock a Redis client in place of addresses, create a separate client that has this keyPrefix",
   CLUSTERDOWN: "its Redis Cluster is down",
@@ -45,8 +45,10 @@ export function isServerFull(message: string): boolean {
   return message.includes("ERR max number of clients");
 }
 
-/** Some proxies put `ERR` before the code. */
-const CODE = /^(?:ERR (?=CROSSSLOT))?([A-Z]+) /;
+const CODE = /^([A-Z]+) /;
+/** Some proxies put `ERR` before the code. Alibaba Cloud's proxy and redis-cluster-proxy have words of their own. */
+const CROSS_SLOT_AT_PROXY =
+  /^ERR (?:CROSSSLOT |'\w+' command keys must in same slot|Cross-slot queries are )/;
 const MISSING_COMMAND = /^ERR unknown (?:command|subcommand) ['`"]?([^'`",]+)/i;
 /** An ACL denial inside a script, followed by its position. */
 const DENIED_IN_SCRIPT = /^ERR The user executing the script (can't .*?)(?: script: .*)?$/i;
@@ -63,7 +65,7 @@ const SCRIPT_POSITION = / script: [0-9a-f]{40}, on @user_script:\d+\.?$/;
  */
 export function failureText(message: string, script = ""): string {
   if (isServerFull(message)) return FULL;
-  const code = CODE.exec(message)?.[1] ?? "";
+  const code = CROSS_SLOT_AT_PROXY.test(message) ? "CROSSSLOT" : (CODE.exec(message)?.[1] ?? "");
   const meaning = Object.hasOwn(MEANINGS, code) ? MEANINGS[code] : undefined;
   if (meaning !== undefined) return `${code}: ${meaning}`;
   if (code === "NOPERM") return `NOPERM: ${withoutPosition(message.slice("NOPERM ".length))}`;
@@ -104,16 +106,17 @@ export function unknownReply(cause: string, { mayHaveRun }: { readonly mayHaveRu
   return code === undefined ? reply : { ...reply, code };
 }
 
-/** The last wording is that of Garnet. */
-const DENIED =
-  /^NOPERM .*permissions to run the '|^ERR unknown command (?!called from script)|^ERR .*Lua scripting support disabled/i;
+const DENIED = /^NOPERM .*permissions to run the '|^ERR unknown command (?!called from script)/i;
+/** The wording of Garnet, that of Valkey without its Lua module, and that of some hosted servers. */
+const NO_LUA =
+  /^ERR (?:.*Lua scripting support disabled|Could not find scripting engine|command eval not support)/i;
 /** The wording of Redis 7.0, that of Redis 8.2 and Valkey 9.1, and that for a missing command. */
 const COMMAND_DENIED_IN_SCRIPT =
   /the script can't run |ACL failure in script: .*permissions to run the '|unknown (?:redis )?command called from /i;
 
-/** Whether the command itself is denied or unknown. A denied key does not count. */
+/** Whether the command itself is denied, unknown or turned off. A denied key does not count. */
 export function isCommandDenied(message: string): boolean {
-  return DENIED.test(message);
+  return DENIED.test(message) || NO_LUA.test(message);
 }
 
 /** Whether a script called a denied or unknown command. Other scripts may still work. */

@@ -41,8 +41,8 @@ const LEDGER = { watchProcess: () => undefined, forgetProcess: () => undefined }
 const SLOT_COUNT = 16_384;
 
 /** @throws InfrastructureError when there is no redis-server: the test fails, it does not skip. */
-export async function openServerRoom(): Promise<ServerRoom> {
-  const { path: program } = requireProgram(await findRedisServer());
+export async function openServerRoom(otherProgram?: string): Promise<ServerRoom> {
+  const program = otherProgram ?? requireProgram(await findRedisServer()).path;
   const room = mkdtempSync(join(tmpdir(), "redlock-lab-room-"));
   const reservations: PortReservation[] = [];
   const running: (() => Promise<void>)[] = [];

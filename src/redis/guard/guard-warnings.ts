@@ -4,6 +4,7 @@ import { isDurableGuard } from "../../core/gate/server.ts";
 import { GUARD_KEY } from "../../core/guard/guard-record.ts";
 import { FALLBACK_CHOICES } from "../../failures.ts";
 import type { ServerConnection } from "../connection/handshake.ts";
+import { failureText } from "../server-errors.ts";
 
 const GUARDED_FROM_HERE =
   "the restart guard falls back to client-side tracking, so each newly seen server process (or connection) " +
@@ -35,8 +36,11 @@ export class GuardWarnings {
     if (whyNoGuardKeys !== undefined)
       this.#once("keys", `denies this user access to the guard keys (${whyNoGuardKeys})`);
     if (!this.#options.wantsScripts) this.#once("scripts", "has scripts turned off");
-    if (this.scriptDenial !== undefined)
-      this.#once("scripts", `denies scripts to this user (${this.scriptDenial})`);
+    const { scriptDenial } = this;
+    if (scriptDenial === undefined) return;
+    if (scriptDenial.startsWith("NOPERM"))
+      this.#once("scripts", `denies scripts to this user (${scriptDenial})`);
+    else this.#once("scripts", `cannot run scripts (${failureText(scriptDenial)})`);
   }
 
   /** Call after each handshake. */
