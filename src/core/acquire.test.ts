@@ -54,6 +54,25 @@ describe("acquire", () => {
     expect(outcome()).toMatchObject({ kind: "failed", code: "misuse", attemptCount: 1, isOwn: true });
   });
 
+  test.each([
+    ["CROSSSLOT CROSSSLOT CROSSSLOT", { code: "unavailable", attemptCount: 1, isOwn: true }],
+    ["LOADING LOADING CROSSSLOT CROSSSLOT CROSSSLOT", { code: "unavailable", attemptCount: 1 }],
+    ["CROSSSLOT CROSSSLOT LOADING", { kind: "granted" }],
+    ["WRONGPASS WRONGPASS WRONGPASS", { kind: "granted" }],
+    ["MOVED MOVED MOVED", { kind: "granted" }],
+  ])("retries only while the nodes that accept its keys are a quorum: %s", (codes, expected) => {
+    const world = worldOf(({ nodeIndex }) => ({ requestMs: 1, replyMs: 1 + nodeIndex / 10 }));
+    world.guardReply = (nodeIndex, nowMs) => {
+      const code = codes.split(" ")[nodeIndex];
+      if (code === undefined || (code !== "CROSSSLOT" && nowMs > 500)) return undefined;
+      return { kind: "unknown", cause: code, code, mayHaveRun: false };
+    };
+    const guard = { membership: "ABCDE", longestLifetimeMs: 3000 };
+    const outcome = acquireIn(world, { ...REQUEST, others: ["stock"], waitMs: 60_000 }, rulesOf({ guard }));
+    world.runUntil(3000);
+    expect(outcome()).toMatchObject(expected);
+  });
+
   test("a vote after the decision is recorded but does not change the result", () => {
     const world = worldOf(({ nodeIndex }) => (nodeIndex === 4 ? { requestMs: 2, replyMs: 30 } : PROMPT));
     const outcome = acquireIn(world);

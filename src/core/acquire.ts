@@ -1,5 +1,5 @@
 /** Acquires a lock in the five steps of "Distributed Locks with Redis". See docs/internals/coordinator.md. */
-import { type AcquireCommand, resourcesOf, type Target } from "../ports/command.ts";
+import { type AcquireCommand, isCrossSlot, resourcesOf, type Target } from "../ports/command.ts";
 import type { Mailbox, Procedure, TokenSource } from "../ports/effect.ts";
 import {
   detach,
@@ -105,7 +105,7 @@ export function* acquire(
     if (outcome.kind === "granted") return outcome;
     if (queue !== undefined) yield* queue.afterFailure(outcome);
     const failedAtMs = yield* now();
-    if (failedAtMs >= giveUpAtMs || attemptCount >= ATTEMPTS_MAX || outcome.code === "misuse") {
+    if (failedAtMs >= giveUpAtMs || attemptCount >= ATTEMPTS_MAX || isFinal(outcome, rules)) {
       return outcome;
     }
     // Replies that were read after a pause overstate what is left of a quarantine.
@@ -113,6 +113,8 @@ export function* acquire(
     const eligibleAtMs = Math.max(failedAtMs, quorumEligibleAtMs(outcome.round, rules) - staleMs);
     const pauseMs = backoffMs(rules.backoff, attemptCount, yield* randomFraction());
     yield* awaitRetry(Math.min(eligibleAtMs + pauseMs, giveUpAtMs), request.releases, giveUpAtMs);
+    // The nodes that the round did not wait for may have answered by now.
+    if (isFinal(outcome, rules)) return outcome;
     const refusal = queue === undefined ? undefined : yield* queue.beforeRetry();
     if (refusal === undefined) continue;
     // Prefer this request's own token failure to the queue's reason.
@@ -120,6 +122,17 @@ export function* acquire(
     const round = outcome.cause === undefined ? refusal.round : outcome.round.asOf(yield* now());
     return { kind, code, round, cause, attemptCount };
   }
+}
+
+/** Whether a retry would fail too. Other errors, such as WRONGPASS or MOVED, can end while the caller waits. */
+function isFinal({ code, round }: Failure, rules: Rules): boolean {
+  return code === "misuse" || (code === "unavailable" && areKeysRejected(round, rules));
+}
+
+/** Whether so many nodes have the keys in different slots that the others are no quorum. */
+function areKeysRejected(round: Round, { quorum }: Rules): boolean {
+  const spareCount = round.nodeCount - quorum;
+  return round.unknownCount > spareCount && round.votes.filter(isCrossSlot).length > spareCount;
 }
 
 /** The time at which enough quarantines have ended for a quorum. */
@@ -168,7 +181,8 @@ function* attempt(
     yield detach(undo(ended, rules));
     const cause = issued?.kind === "failed" ? issued.cause : undefined;
     const isLate = decision === "won" || (decision === "undecided" && untilMs === deadlineMs);
-    const isOwn = isLate || (code === "misuse" && round.finalCauses.length > 0);
+    const spansSlots = others !== undefined && areKeysRejected(round, rules);
+    const isOwn = isLate || spansSlots || (code === "misuse" && round.finalCauses.length > 0);
     return { kind: "failed", code, round, attemptCount, cause, isOwn };
   } catch (interruption) {
     yield detach(undo(ended, rules));

@@ -100,9 +100,9 @@ describe("an acquire on one node", () => {
     expect(String(error).includes("keyPrefix")).toBe(isData);
   });
 
-  test("CROSSSLOT: the error suggests a keyPrefix that works", async () => {
+  test("CROSSSLOT: it fails at once, and suggests a keyPrefix that works", async () => {
     const servers = await room.startCluster();
-    const acquireOnEach = (keyPrefix: string) =>
+    const acquireOnEach = (keyPrefix: string, waitMs = 0) =>
       servers.map(({ url }) => {
         const redlock = new Redlock(createNodes([url], { keyPrefix }), {
           nodeTimeoutMs: NODE_TIMEOUT_MS,
@@ -110,9 +110,10 @@ describe("an acquire on one node", () => {
           startUpProbe: "off",
         });
         opened.push(redlock);
-        return redlock.acquire(["a", "b"], LONG_MS).then(() => "granted", String);
+        return redlock.acquire(["a", "b"], LONG_MS, { waitMs }).then(() => "granted", String);
       });
-    const [message = ""] = await Promise.all(acquireOnEach(""));
+    const [message = ""] = await Promise.all(acquireOnEach("", 3_600_000));
+    expect(message).not.toContain("guard");
     const [, prefix = ""] = /CROSSSLOT.*keyPrefix.*"(.*)"/.exec(message) ?? [];
     expect(await Promise.all(acquireOnEach(prefix))).toContain("granted");
   });
