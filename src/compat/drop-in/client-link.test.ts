@@ -63,6 +63,29 @@ test.each([
   },
 );
 
+test.each([
+  ["the client's database", 0, "refused"],
+  ["another database, after select()", 8, "unknown"],
+])("a release gets READONLY, and the spare finds no key in %s", async (_where, select, kind) => {
+  const link = new ClientLink({
+    status: "ready",
+    options: { db: 0 },
+    condition: { select },
+    defineCommand: vi.fn(),
+    duplicate: () => ({ eval: () => Promise.resolve(0), on: vi.fn(), disconnect: vi.fn() }),
+    eval: () => Promise.reject(new Error("READONLY You can't write against a read only replica.")),
+    quit: vi.fn(),
+  });
+
+  const reply = await link.send(COMMANDS.releaseScript, {
+    keys: ["orders"],
+    scripts: scriptsFrom({}, DEFAULTS),
+  });
+  await link.closeDedicated();
+
+  expect(reply.kind).toBe(kind);
+});
+
 test("a slow release is not taken for a repeat if the spare connection found the key gone too", async () => {
   const link = new ClientLink({
     status: "ready",

@@ -241,16 +241,22 @@ export class ClientLink {
   }
 
   async #raceSpare(own: Promise<ClientReply>, command: LockCommand, call: ScriptCall): Promise<ClientReply> {
-    const spare = this.#openSpare().#evaluate(command, call);
-    // The spare does not follow `select()`, so only the client's own connection can show that a lock is lost.
+    const link = this.#openSpare();
+    const breakCount = link.#watch.countBreaks();
+    const spare = link.#evaluate(command, call);
+    // The spare does not follow `select()`, so its refusal alone does not show that a lock is lost.
     const granted = spare.then((reply) => (reply.kind === "granted" ? reply : own));
     const first = await Promise.race([own, granted]);
     // Neither connection deleted the key, so it was gone before.
     if (first.kind === "refused" && (await unlessLate(spare))?.kind === "refused") return first;
+    if (command.kind === "delete" && isReadOnly(first) && !hasSelectedAnotherDatabase(this.client)) {
+      // Only the spare can end this release, even if the key is already gone. A distant master needs time to connect.
+      const answer = await unlessLate(spare, SPARE_LIFETIME_MS);
+      if (answer === undefined || answer.kind === "unknown") return first;
+      return { ...answer, mayBeRepeat: link.#watch.countBreaks() > breakCount };
+    }
     // A spare that never connects leaves its commands unanswered.
-    // But after READONLY, only the spare can make a release succeed, and a distant master needs time to connect.
-    const limitMs = command.kind === "delete" && isReadOnly(first) ? SPARE_LIFETIME_MS : SPARE_AFTER_MS;
-    const reply = first.kind === "unknown" ? ((await unlessLate(granted, limitMs)) ?? first) : first;
+    const reply = first.kind === "unknown" ? ((await unlessLate(granted)) ?? first) : first;
     return { ...reply, mayBeRepeat: true };
   }
 
@@ -362,6 +368,11 @@ function shareWrite(stream: unknown): void {
   if (!(stream instanceof Writable) || stream.writableCorked > 0) return;
   stream.cork();
   nextRealTick(() => stream.uncork());
+}
+
+function hasSelectedAnotherDatabase(client: Client): boolean {
+  const selected = Number(propertyOf(propertyOf(client, "condition"), "select")) || 0;
+  return selected !== (Number(propertyOf(propertyOf(client, "options"), "db")) || 0);
 }
 
 function isReadOnly(reply: ClientReply): boolean {
