@@ -40,7 +40,7 @@ export function openNode(name: string, endpoint: Endpoint, options: NodeOptions)
     givenAs: endpoint.place.kind,
     db: endpoint.db,
     askDatabase: endpoint.askDatabase,
-    openClient: () => openClient(endpoint),
+    openClient: () => openClient(endpoint).on("error", (error: Error) => endpoint.explainError?.(error)),
     isDeclaredDurable: options.durable === true,
     wantsScripts: options.scripts !== "never",
     wantsWakeUps: options.wakeUps === true,

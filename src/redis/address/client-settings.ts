@@ -4,7 +4,10 @@ import { misuse } from "../../errors.ts";
 import type { Endpoint, HostAndPort, Login, NatMap } from "./endpoint.ts";
 
 /** The part of an endpoint that an address or a client decides. */
-export type Found = Pick<Endpoint, "place" | "access" | "db" | "family" | "confirm" | "askDatabase"> & {
+export type Found = Pick<
+  Endpoint,
+  "place" | "access" | "db" | "family" | "confirm" | "askDatabase" | "explainError"
+> & {
   readonly keyPrefix?: string | undefined;
 };
 

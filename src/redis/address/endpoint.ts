@@ -260,6 +260,8 @@ export interface Endpoint {
   readonly confirm?: ((listClients: () => Promise<string>) => Promise<void>) | undefined;
   /** Reports the database that the application's client has selected by now: at once, later, or not at all. */
   readonly askDatabase?: ((tell: (db: number) => void, nowMs: () => number) => void) | undefined;
+  /** Adds advice to a network error's message if the application's client has moved to another address. */
+  readonly explainError?: (error: Error) => void;
 }
 
 /** Identifies a server, to detect duplicates. Another database does not make another node. */

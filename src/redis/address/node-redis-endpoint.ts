@@ -13,6 +13,7 @@ import {
   settingsFromUrl,
   textOf,
 } from "./client-settings.ts";
+import { serverOfNodeRedis } from "./configured-address.ts";
 import { type Access, type AddressMap, type Login, translated } from "./endpoint.ts";
 import { optionsOf } from "./node-redis-options.ts";
 
@@ -33,10 +34,7 @@ export function endpointFromNodeRedis(client: NodeRedisClient): Found {
   const socket = propertyOf(options, "socket");
   const path = textOf(socket, "path");
   return {
-    place:
-      path === undefined
-        ? { kind: "server", ...hostAndPortOf(socket, REDIS_PORT) }
-        : { kind: "socket", path },
+    ...(path === undefined ? serverOfNodeRedis(client, options) : { place: { kind: "socket", path } }),
     keyPrefix,
     confirm: databaseCheckOf(client, options),
     askDatabase: databaseAskerOf(client, options),

@@ -31,6 +31,7 @@ describe("endpointFromClient", () => {
       access: { username: "ann", password: "s", tls: {}, readLogin: expect.any(Function) },
       db: 3,
       askDatabase: expect.any(Function),
+      explainError: expect.any(Function),
       family: 0,
       keyPrefix: "app:",
     });

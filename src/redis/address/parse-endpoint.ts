@@ -24,6 +24,7 @@ import {
   settingsFromUrl,
   textOf,
 } from "./client-settings.ts";
+import { serverOfIoredis } from "./configured-address.ts";
 import {
   type Access,
   assertText,
@@ -139,6 +140,7 @@ function keyspaceOf(entry: unknown): Pick<Found, "db" | "keyPrefix"> {
 function findPlace(entry: unknown, options: NodeOptions): Found | undefined {
   if (typeof entry === "string" && entry !== "") return fromText(entry, options);
   if (isIoredisClient(entry)) return endpointFromClient(entry);
+  assertNotMultiDb(entry);
   if (isReadableNodeRedisClient(entry)) return endpointFromNodeRedis(entry);
   // Other clients have a `cluster` method.
   if (typeof propertyOf(entry, "eval") === "function") return undefined;
@@ -146,6 +148,18 @@ function findPlace(entry: unknown, options: NodeOptions): Found | undefined {
   if (sentinels !== undefined) return fromSentinels(entry, sentinels, options);
   const cluster = propertyOf(entry, "cluster");
   return cluster === undefined ? undefined : fromCluster(entry, cluster, options);
+}
+
+/**
+ * A multi-database client of node-redis shows the options of whichever database is active in this process. Its members
+ * and their weights change at run time, and it keeps no record of the original list. So no rule, such as "the first" or
+ * "the heaviest", makes all processes choose the same database, even if the client has only one member now.
+ */
+function assertNotMultiDb(entry: unknown): void {
+  if (propertyOf(propertyOf(entry, "_mgr"), "databases") === undefined) return;
+  throw misuse(
+    "a node-redis multi-database client cannot be a node, because each process fails over by itself and two could hold one lock: pass the URL of one database, the same in every process",
+  );
 }
 
 function fromText(text: string, options: NodeOptions): Found {
@@ -390,7 +404,7 @@ export function endpointFromClient(client: IoredisClient): Found {
     throw misuse("an ioredis client with a custom Connector cannot be a node: pass the address instead");
   }
   return {
-    place: isCluster ? clusterPlace(client) : placeOf(options),
+    ...(isCluster ? { place: clusterPlace(client) } : locationOf(client)),
     access: accessOf(() => loginOfSettings(readOwn()), isTlsUsed(own) ? propertyOf(own, "tls") : undefined),
     db: databaseOf(client, own),
     askDatabase: (tell) => tell(Number(selectionOf(client, own)) || 0),
@@ -416,12 +430,12 @@ function clusterSettingsOf(client: IoredisClient): object {
   return { ...shared, ...(isShared ? {} : { username, password }), tls, family };
 }
 
-function placeOf(options: object): Place {
+function locationOf(client: IoredisClient): Pick<Found, "place" | "explainError"> {
+  const { options } = client;
   const sentinels = propertyOf(options, "sentinels");
-  if (Array.isArray(sentinels)) return sentinelPlace(options, sentinels);
+  if (Array.isArray(sentinels)) return { place: sentinelPlace(options, sentinels) };
   const path = textOf(options, "path");
-  if (path !== undefined) return { kind: "socket", path };
-  return { kind: "server", ...hostAndPortOf(options, REDIS_PORT) };
+  return path === undefined ? serverOfIoredis(client) : { place: { kind: "socket", path } };
 }
 
 function sentinelPlace(options: object, sentinels: readonly unknown[]): Place {

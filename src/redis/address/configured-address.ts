@@ -1,0 +1,70 @@
+/**
+ * Finds the address that a client was configured with. Before maintenance, Redis Enterprise hands its clients off to a
+ * temporary address of the same database. ioredis and node-redis then overwrite the address in their options. Our own
+ * connections follow no handoff, so they need the address that stays valid.
+ */
+import { type IoredisClient, type NodeRedisClient, propertyOf } from "../../arguments.ts";
+import { misuse } from "../../errors.ts";
+import { type Found, hostAndPortOf, REDIS_PORT, textOf } from "./client-settings.ts";
+import { type HostAndPort, hostAndPortText } from "./endpoint.ts";
+
+type Server = Pick<Found, "place" | "explainError">;
+
+/** ioredis records the address that its constructor got, but an application may assign another one to its options. */
+const addressesBeforeHandoff = new WeakMap<IoredisClient, HostAndPort>();
+
+/** The server of an ioredis client that connects by host and port. */
+export function serverOfIoredis(client: IoredisClient): Server {
+  const readCurrent = (): HostAndPort => hostAndPortOf(client.options, REDIS_PORT);
+  const recorded = propertyOf(client, "maintConfiguredEndpoint");
+  // In a handoff, the client adopts the connector of a temporary client.
+  const wasHandedOff =
+    Boolean(recorded) && propertyOf(propertyOf(client, "connector"), "options") !== client.options;
+  if (!wasHandedOff) addressesBeforeHandoff.set(client, readCurrent());
+  return serverAt(addressesBeforeHandoff.get(client) ?? hostAndPortOf(recorded, REDIS_PORT), readCurrent);
+}
+
+/** node-redis keeps the first address only in the client's id: `host:port/database-random`. Early versions have no id. */
+const CLIENT_ID = /^(?:unknown|(?<host>.*)):(?:unknown|(?<port>\d+))\/\w+-[\da-f]+$/;
+
+/**
+ * The server of a node-redis client that connects by host and port.
+ * @throws RedlockError `misuse` if another client has overwritten its address.
+ */
+export function serverOfNodeRedis(client: NodeRedisClient, options: unknown): Server {
+  const readCurrent = (): HostAndPort => hostAndPortOf(propertyOf(options, "socket"), REDIS_PORT);
+  const recorded = CLIENT_ID.exec(String(propertyOf(client, "_clientId")))?.groups;
+  const configured = recorded === undefined ? readCurrent() : hostAndPortOf(recorded, REDIS_PORT);
+  const own = hostAndPortText(configured);
+  const current = hostAndPortText(readCurrent());
+  const url = textOf(options, "url");
+  // A handoff changes the URL too. Processes on release 0.10.0 use the overwritten address, so neither choice is safe.
+  if (own !== current && url !== undefined && hostAndPortText(hostAndPortOf(url, configured.port)) === own) {
+    throw misuse(
+      `this node-redis client connects to ${own}, but its socket options say ${current}, as happens when clients share one socket object: pass the URL of the server that your running processes use for locks`,
+    );
+  }
+  return serverAt(configured, readCurrent);
+}
+
+/**
+ * The configured address may be retired, or unknown: a `duplicate()` after a handoff knows only the temporary one.
+ * Our connection then fails while the application's works, so the error says why.
+ */
+function serverAt(address: HostAndPort, readCurrent: () => HostAndPort): Server {
+  const explainError = (error: Error): void => {
+    const isNetworkError = propertyOf(error, "code") !== undefined;
+    if (!isNetworkError) return;
+    let current: string;
+    try {
+      current = hostAndPortText(readCurrent());
+    } catch {
+      // The application has put an invalid address into its options, and an error listener must not throw.
+      return;
+    }
+    if (current === hostAndPortText(address)) return;
+    const advice = ` (your client has moved to ${current}: pass the database's permanent URL instead of the client)`;
+    if (!error.message.endsWith(advice)) error.message += advice;
+  };
+  return { place: { kind: "server", ...address }, explainError };
+}
