@@ -1,97 +1,155 @@
 /**
- * Hides the ids in the name of a key: `session:k3v9q0m7h2rtu5n8_LOCK` becomes `session:*_LOCK`. An id may be a login
- * cookie or an e-mail address, so no report may show it. traffic/kind-names.ts finds the ids that look like words.
+ * Hides the ids in the name of a key. An id may be a login cookie or an e-mail address, so no report may show it.
+ *
+ * `maskedName` replaces each id with `*`, in five steps:
+ *
+ *     step                      before                               after
+ *     1. binary data            lock:\x01\x9f\x02                    lock:*
+ *     2. e-mail addresses       signup_lock_ann@example.com          signup_lock_*
+ *     3. base64 with padding    lock:q83vEjRWeJCrze8SNFZ4kA==        lock:*
+ *     4. long random text       session:k3v9q0m7h2rtu5n8_LOCK        session:*_LOCK
+ *     5. numbers and other ids  order:17                             order:*
+ *
+ * These steps look at one name alone. Two other rules compare many names: `AddressPrefix` below, and
+ * evidence/traffic/kind-names.ts, which finds the ids that look like words.
  */
 import { kindOfKey } from "../../../evidence/traffic/names.ts";
 import { detached, unquote } from "../../../evidence/traffic/monitor-line.ts";
 
 /** Java's serializer, which is Spring's default, writes a header and a length of two bytes before a string. */
 const JAVA_HEADER = /\\xac\\xed\\x00\\x05t(?:\\x..|\\.|.){2}/g;
-/** Escaped bytes, and the bytes among them that are printable by chance. */
+/**
+ * A run of escaped bytes. It includes up to four printable characters after each, because random bytes may be
+ * printable.
+ */
 const BINARY = /(?:(?<=^|:)[^\\:]{1,3})?(?:(?:\\x..|\\.)(?:[^\\]{0,4}(?=\\|$))?)+/g;
 const PADDED_BASE64 = /[a-z\d+/]{19,}={1,2}(?![\w=])/gi;
+const AT_SIGN = /@|%40/;
+/** An e-mail address. The group is its local part, which stands before the `@`. */
 const ADDRESS = /([^\s:/|{}@]+)(?:@|%40)[\p{L}\d-]+(?:\.[\p{L}\d-]+)*/gu;
-/** `signup_lock_ann@example.com` is a valid address too. A word for a lock shows where the real address begins. */
+/**
+ * `signup_lock_ann@example.com` is a valid address as a whole. The real address begins after the word "lock" or
+ * "mutex".
+ */
 const LOCK_PREFIX = /^(?:.*[_.-])?(?:[a-z]*Locks?|(?:red)?[Ll]ocks?|LOCKS?|[Mm]utex|MUTEX)[_-]/;
 const LOCK_SUFFIX = /[.-](?:lock|mutex)$/i;
-/** So many different addresses must begin with the same words before those count as the name of the lock. */
+/** Splits `app:reset_an` into the namespace `app:` and the words `reset_`. The rest may be the start of an address. */
+const NAMESPACE_AND_WORDS = /^(.*[\s:/|{}])?([^\s:/|{}]*[_-])[^\s:/|{}]*$/;
+/** A prefix counts as the name of the lock once this many different addresses share it. */
 const ADDRESSES_MIN = 3;
 /** A run of the characters of base64 and similar encodings that is long enough for a secret. */
 const TOKEN = /[\w+=,%-]{16,}/g;
 const ID_LENGTH_MIN = 12;
 const NAME_LENGTH_MAX = 200;
 
-/** @param quoted the name with the escapes of MONITOR. It keeps them if it is not printable text. */
+const UNPRINTABLE = /[\p{Cc}\uFFFD]/u;
+/** A group of a UUID, or a longer hexadecimal number, that happens to have no digit. */
+const HEX_LETTERS = /^(?:[a-f]{4}|[a-f]{8,})$/i;
+/** Splits `sendSMSReminder` into `send`, `SMS` and `Reminder`. */
+const CAMEL_CASE_WORD = /[A-Z]?[a-z]+|[A-Z]+(?![a-z])/g;
+const SIX_CONSONANTS = /[^aeiouy]{6}/i;
+const WORD_LENGTH_MAX = 20;
+const VOWEL_SHARE_MIN = 0.25;
+
+/** Decodes the escapes with which MONITOR prints a name. A name that is not printable text keeps its escapes. */
 export function readableName(quoted: string): string {
   if (!quoted.includes("\\")) return quoted;
-  const bare = quoted.replace(JAVA_HEADER, "");
-  const text = unquote(bare);
-  return /[\p{Cc}\uFFFD]/u.test(text) ? bare : text;
+  const escaped = quoted.replace(JAVA_HEADER, "");
+  const decoded = unquote(escaped);
+  return UNPRINTABLE.test(decoded) ? escaped : decoded;
 }
 
 /** @param name a result of `readableName`. */
 export function maskedName(name: string): string {
   let text = name.slice(0, NAME_LENGTH_MAX);
   if (text.includes("\\x")) text = text.replace(BINARY, "*");
-  if (/@|%40/.test(text)) text = text.replace(ADDRESS, maskedAddress);
+  if (AT_SIGN.test(text)) text = text.replace(ADDRESS, maskedAddress);
   if (text.includes("=")) text = text.replace(PADDED_BASE64, "*");
-  return kindOfKey(text.replace(TOKEN, maskedToken)).replaceAll(/\*{2,}/g, "*");
+  text = text.replace(TOKEN, maskedToken);
+  return kindOfKey(text).replaceAll(/\*{2,}/g, "*");
 }
 
-const maskedAddress = (address: string, local: string): string =>
-  `${LOCK_PREFIX.exec(local)?.[0] ?? ""}*${LOCK_SUFFIX.exec(address)?.[0] ?? ""}`;
-
-/** Learns the name of a lock from its keys: `reset_ann@a.org`, `reset_bob@b.org` and so on are `reset_*`. */
-export class AddressPrefix {
-  readonly #locals = new Set<string>();
-  /** What all keys have in common before their `@`. */
-  #common: string | undefined;
-
-  note(name: string): void {
-    const at = name.search(/@|%40/);
-    if (at < 0) return;
-    const local = name.slice(0, Math.min(at, NAME_LENGTH_MAX));
-    const common = this.#common ?? local;
-    let length = 0;
-    while (length < common.length && common[length] === local[length]) length += 1;
-    if (length !== this.#common?.length) this.#common = detached(common.slice(0, length));
-    if (this.#locals.size < ADDRESSES_MIN) this.#locals.add(detached(local));
-  }
-
-  /** @param masked the name of the kind, in which the whole address is one `*`. */
-  restore(masked: string): string {
-    const [, head = "", words] =
-      /^(.*[\s:/|{}])?([^\s:/|{}]*[_-])[^\s:/|{}]*$/.exec(this.#common ?? "") ?? [];
-    const lost = `${maskedName(head)}*`;
-    if (words === undefined || this.#locals.size < ADDRESSES_MIN || !masked.startsWith(lost)) return masked;
-    return `${maskedName(head + words)}*${masked.slice(lost.length)}`;
-  }
+function maskedAddress(address: string, localPart: string): string {
+  const prefix = LOCK_PREFIX.exec(localPart)?.[0] ?? "";
+  const suffix = LOCK_SUFFIX.exec(address)?.[0] ?? "";
+  return `${prefix}*${suffix}`;
 }
 
-/** A random id may contain dashes, so each run of pieces that are no words is one id. */
+/**
+ * Keeps the words of a token, and masks the ids between them: `job-k3v9q0m7-h2rtu5n8-lock` becomes `job-*-lock`. A random
+ * id may contain dashes, so all the text between two words counts as one id.
+ */
 function maskedToken(token: string): string {
   let masked = "";
-  let from = 0;
-  const maskUntil = (to: number): void => {
-    const run = token.slice(from, to);
-    const isId = run.length >= ID_LENGTH_MIN && /[a-z]/i.test(run);
-    masked += isId ? `${from > 0 ? run.charAt(0) : ""}*${to < token.length ? run.slice(-1) : ""}` : run;
-  };
-  for (const { 0: piece, index } of token.matchAll(/[a-z\d]+/gi)) {
-    if (!isWords(piece)) continue;
-    maskUntil(index);
-    masked += piece;
-    from = index + piece.length;
+  let lastWordEnd = 0;
+  for (const match of token.matchAll(/[a-z\d]+/gi)) {
+    const [piece] = match;
+    if (!looksLikeWords(piece)) continue;
+    masked += maskedGap(token, { from: lastWordEnd, to: match.index }) + piece;
+    lastWordEnd = match.index + piece.length;
   }
-  maskUntil(token.length);
-  return masked;
+  return masked + maskedGap(token, { from: lastWordEnd, to: token.length });
 }
 
-/** Whether it reads like `payout`, `LOCK` or `sendSMSReminder`. Random letters change case often, or lack vowels. */
-function isWords(piece: string): boolean {
-  if (/\d|^(?:[a-f]{4}|[a-f]{8,})$/i.test(piece)) return false;
-  const words = piece.match(/[A-Z]?[a-z]+|[A-Z]+(?![a-z])/g) ?? [];
+/** Masks the text between two words of a token, if it is an id. The separator next to each word stays. */
+function maskedGap(token: string, { from, to }: { readonly from: number; readonly to: number }): string {
+  const gap = token.slice(from, to);
+  const isId = gap.length >= ID_LENGTH_MIN && /[a-z]/i.test(gap);
+  if (!isId) return gap;
+  const separatorBefore = from > 0 ? gap.charAt(0) : "";
+  const separatorAfter = to < token.length ? gap.slice(-1) : "";
+  return `${separatorBefore}*${separatorAfter}`;
+}
+
+/** Whether the piece reads like `payout`, `LOCK` or `sendSMSReminder`, and not like random letters. */
+function looksLikeWords(piece: string): boolean {
+  if (/\d/.test(piece) || HEX_LETTERS.test(piece)) return false;
+
   const vowelCount = piece.replaceAll(/[^aeiouy]/gi, "").length;
-  if (piece.length >= ID_LENGTH_MIN && 4 * vowelCount < piece.length) return false;
-  return piece.length >= 4 * words.length - 1 && !words.some((word) => /.{21}|[^aeiouy]{6}/i.test(word));
+  if (piece.length >= ID_LENGTH_MIN && vowelCount < VOWEL_SHARE_MIN * piece.length) return false;
+
+  // Random letters change case often, and so split into short words. Real words average about four letters or more.
+  const words = piece.match(CAMEL_CASE_WORD) ?? [];
+  if (piece.length < 4 * words.length - 1) return false;
+
+  return words.every((word) => word.length <= WORD_LENGTH_MAX && !SIX_CONSONANTS.test(word));
+}
+
+/**
+ * Recovers the part of a lock's name that was masked together with an address.
+ *
+ * `maskedName` turns `reset_ann@a.org` into `*`, because the whole name may be an address. If the lock also has the keys
+ * `reset_bob@b.org` and `reset_eve@c.org`, then `reset_` belongs to no address, and a report may say `reset_*`.
+ */
+export class AddressPrefix {
+  /** The text before the `@`, for the first few keys that differ in it. */
+  readonly #samples = new Set<string>();
+  /** The longest prefix that all keys share before their `@`. */
+  #sharedPrefix: string | undefined;
+
+  /** Call this with the unmasked name of each key of the lock. */
+  note(name: string): void {
+    const atSignIndex = name.search(AT_SIGN);
+    if (atSignIndex < 0) return;
+    const beforeAtSign = name.slice(0, Math.min(atSignIndex, NAME_LENGTH_MAX));
+    const shared = commonPrefix(this.#sharedPrefix ?? beforeAtSign, beforeAtSign);
+    if (shared !== this.#sharedPrefix) this.#sharedPrefix = detached(shared);
+    if (this.#samples.size < ADDRESSES_MIN) this.#samples.add(detached(beforeAtSign));
+  }
+
+  /** Puts the shared words back into the lock's masked name: `app:*` becomes `app:reset_*`. */
+  restore(masked: string): string {
+    if (this.#samples.size < ADDRESSES_MIN) return masked;
+    const [, namespace = "", words] = NAMESPACE_AND_WORDS.exec(this.#sharedPrefix ?? "") ?? [];
+    if (words === undefined) return masked;
+    const oldStart = `${maskedName(namespace)}*`;
+    const newStart = `${maskedName(namespace + words)}*`;
+    return masked.startsWith(oldStart) ? newStart + masked.slice(oldStart.length) : masked;
+  }
+}
+
+function commonPrefix(left: string, right: string): string {
+  let length = 0;
+  while (length < left.length && left[length] === right[length]) length += 1;
+  return left.slice(0, length);
 }

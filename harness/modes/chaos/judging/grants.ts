@@ -1,14 +1,24 @@
 /**
- * Matches each critical section to the lease under which it ran. guards.ts has learnt which keys guard the section's
- * resource. This file picks the best lease on those keys, among the leases that the section's instance created or
- * received. A section for which there is none may have run without the lock.
+ * Matches each critical section of a service to the lease under which it ran. The sections come from the service's log,
+ * and the leases from its Redis commands. No id links the two, so the lab goes by instance, key and time:
+ *
+ *     W1's section on orders   W1's leases at that time                     match
+ *     101 to 149 ms            lock:orders from 100 to 150 ms, heartbeat    lock:orders
+ *     301 to 349 ms            lock:orders from 300 to 350 ms, heartbeat    lock:orders
+ *     501 to 549 ms            heartbeat                                    none
+ *
+ * 1. List each section's *candidates*: the leases that its instance may have had when it entered (candidate-leases.ts).
+ * 2. Learn which keys *guard* each resource (guards.ts). Here `lock:orders` does, and `heartbeat` does not.
+ * 3. Match each section to its best candidate on such a key.
+ * 4. For each section without a match, look for a harmless reason, such as a late log line. A section that has none is
+ *    *ungranted*: it may have run without the lock.
  */
 import { type StallEvent, Stalls } from "../../../evidence/stalls.ts";
-import { firstIndex } from "../../../model/binary-search.ts";
 import { groupBy } from "../../../model/group-by.ts";
 import type { NodeName } from "../../../model/history/event.ts";
 import { majorityOf } from "../../../model/plan/lab-settings.ts";
 import { affects, type FaultPeriod, IN_FLIGHT_MS } from "../watching/fault-period.ts";
+import { begunCount, candidatesOf, hasBegun, KEY_STAMP_ERROR_MS } from "./candidate-leases.ts";
 import { type Candidates, type Group, learnGuards, misfitMs, type Pair, relationOf } from "./guards.ts";
 import { leaseEndMs, isGranted, type ServiceLease, ttlOf } from "../watching/leases.ts";
 import { kindOfResource } from "../../../evidence/traffic/names.ts";
@@ -37,29 +47,32 @@ export interface Ungranted {
   readonly isUncertain: boolean;
 }
 
-export const KEY_STAMP_ERROR_MS = 2;
-/** Bounds the search among attempts, and among keys that are left to expire. */
-const NEAR_MAX = 100;
+/** For a section without a match, the lab looks at this many unused leases before it, and as many after it. */
+const NEARBY_LEASES_MAX = 100;
 
 export class Grants {
   readonly groups: readonly Group[];
   readonly #observed: NodeObservations;
   readonly #stalls: Stalls;
   readonly #leases = new Map<ReportedSection, ServiceLease>();
-  readonly #uses = new Map<ServiceLease, number>();
-  /** The kinds of lock of which a lease was released after several sections. */
+  /** How many sections were matched to each lease. A lease that is missing here is *unused*. */
+  readonly #sectionCounts = new Map<ServiceLease, number>();
+  /** The kinds of lock for which the service has run several sections under one lease, and then released that lease. */
   readonly #reusedKinds = new Set<ServiceLease["kind"]>();
-  /** The lease of the instance's previous section in the same group, for each section without one. */
-  readonly #previous = new Map<ReportedSection, ServiceLease | undefined>();
+  /** For each section without a match: the last lease that was matched to its instance in the same group. */
+  readonly #previousLeases = new Map<ReportedSection, ServiceLease | undefined>();
   #successors: ReadonlyMap<ServiceLease, ServiceLease | undefined> | undefined;
 
   constructor(sections: readonly ReportedSection[], observed: NodeObservations) {
     this.#observed = observed;
     this.#stalls = new Stalls(observed.stalls ?? [], { viaLab: false });
     const granted = observed.leases.filter(isGranted);
-    const candidates = candidatesOf(sections, { ...observed, leases: granted }, this.#stalls);
+    const candidates = candidatesOf(sections, granted, {
+      faults: observed.faults ?? [],
+      stalls: this.#stalls,
+    });
     this.groups = learnGuards(candidates, granted);
-    for (const group of this.groups) this.#assign(group, candidates);
+    for (const group of this.groups) this.#matchSections(group, candidates);
   }
 
   leaseOf(section: ReportedSection): ServiceLease | undefined {
@@ -84,241 +97,232 @@ export class Grants {
 
   /**
    * The sections that began without a lease, although their resource is locked at other times.
-   * @param isExact whether the lines have their own times. If they do not, a line may have arrived late, so an earlier
-   * lease that no section took can excuse it.
+   * @param isExact whether the log lines carry their own times. If they do not, a line may have arrived late, and its
+   * section may belong to an earlier lease.
    */
   ungranted(isExact: boolean): readonly Ungranted[] {
     const neverLocked = new Set(this.neverLocked);
-    const unused = this.#observed.leases.filter((lease) => !this.#uses.has(lease));
+    const unused = this.#observed.leases.filter((lease) => !this.#isUsed(lease));
     return this.groups.flatMap((group) =>
       neverLocked.has(group) ? [] : this.#ungrantedIn(group, unused, isExact),
     );
   }
 
-  #ungrantedIn(
-    { sections, guards }: Group,
-    unused: readonly ServiceLease[],
-    isExact: boolean,
-  ): readonly Ungranted[] {
-    const missing = sections.filter(
-      (section) => !this.#leases.has(section) && !this.#isAtCrash(section, sections),
+  /** Step 3, for one group of sections. */
+  #matchSections({ sections, guards }: Group, candidates: Candidates): void {
+    const latestByWorker = new Map<string, ServiceLease>();
+    for (const section of sections) {
+      const [best] = (candidates.get(section) ?? [])
+        .map((lease) => ({ lease, section }))
+        .filter(
+          (pair) => guards.includes(relationOf(pair)) && this.#beginsInTime(pair) && !this.#isGivenUp(pair),
+        )
+        .sort((left, right) => this.#compareMatches(left, right, guards));
+      if (best === undefined) {
+        this.#previousLeases.set(section, latestByWorker.get(section.worker));
+        continue;
+      }
+      const { lease } = best;
+      if (this.#isUsed(lease) && wasReleased(lease)) this.#reusedKinds.add(lease.kind);
+      latestByWorker.set(section.worker, lease);
+      this.#leases.set(section, lease);
+      this.#sectionCounts.set(lease, (this.#sectionCounts.get(lease) ?? 0) + 1);
+    }
+  }
+
+  #isUsed(lease: ServiceLease): boolean {
+    return this.#sectionCounts.has(lease);
+  }
+
+  /** Sorts the better match first. Each line decides only if the lines above it are tied. */
+  #compareMatches(left: Pair, right: Pair, guards: readonly string[]): number {
+    const preferLower = (measure: (pair: Pair) => number): number => measure(left) - measure(right);
+    const prefer = (isGood: (pair: Pair) => boolean): number => preferLower((pair) => (isGood(pair) ? 0 : 1));
+    return (
+      preferLower((pair) => guards.indexOf(relationOf(pair))) ||
+      prefer(beginsBeforeExpiry) ||
+      prefer(endsBeforeRelease) ||
+      prefer(({ lease }) => !this.#isUsed(lease)) ||
+      preferLower(misfitMs)
     );
-    if (missing.length === 0) return [];
-    const kinds = new Set(sections.map((section) => this.#leases.get(section)?.kind));
-    const own = unused.filter(({ kind }) => kinds.has(kind));
-    const spares = new Set(own.filter(isGranted));
-    const isTransferred = sections.some(
-      (one) => (this.#leases.get(one)?.worker ?? one.worker) !== one.worker,
-    );
-    // A *spare* is a lease that no section took. It may belong to a section whose line arrived late. But if the service
-    // often locks without printing a section, there is always a spare nearby, and it excuses nothing.
-    const excusesLateLine = !isExact && spares.size <= missing.length + sections.length / 10;
-    return missing.flatMap((section) => {
-      const at = firstIndex(own, (lease) => !hasBegun(lease, section));
-      const near = own
-        .slice(Math.max(0, at - NEAR_MAX), at + NEAR_MAX)
-        .filter((lease) => guards.includes(relationOf({ lease, section })));
-      const spare = near.findLast(
-        (lease) =>
-          spares.has(lease) &&
-          hasBegun(lease, section) &&
-          mayExplain({ lease, section }, { isExact, isTransferred }),
-      );
-      if (spare !== undefined) spares.delete(spare);
-      if (spare?.worker !== undefined && (excusesLateLine || covers({ lease: spare, section }))) return [];
-      return { section, mistaken: this.#mistaken(section, near), isUncertain: spare !== undefined };
-    });
   }
 
   /**
-   * Whether the section may have had a lease that the lab missed, because the node was killed before it reported the
-   * command. That is ruled out if another instance was still working under its own lease on the resource, since the
-   * node would then have refused.
+   * The first section of a lease belongs to that lease, however late it begins. A further section must begin before the
+   * lease expires, not counting the time that its instance lost to pauses, slow links and stalls.
    */
-  #isAtCrash({ enter, resource }: ReportedSection, sections: readonly ReportedSection[]): boolean {
+  #beginsInTime({ lease, section: { worker, enter } }: Pair): boolean {
+    if (!this.#isUsed(lease)) return true;
+    const sinceLastWrite = { fromMs: lease.activeMs, toMs: enter.beforeMs };
+    const faultDelayMs = (this.#observed.faults ?? [])
+      .filter((fault) => (fault.kind === "pause" || fault.kind === "latency") && affects(fault, worker))
+      .filter(({ fromMs, toMs }) => toMs >= sinceLastWrite.fromMs && fromMs <= sinceLastWrite.toMs)
+      .reduce((sumMs, { fromMs, toMs }) => sumMs + toMs - fromMs + IN_FLIGHT_MS, 0);
+    // A holder that renews may need one more TTL to learn that it has lost the lock.
+    const noticeMs = lease.isRenewed ? ttlOf(lease) : 0;
+    const lateMs = enter.afterMs - lease.expiresMs - KEY_STAMP_ERROR_MS - faultDelayMs - noticeMs;
+    return lateMs <= 0 || lateMs <= this.#stalls.delayMs(worker, sinceLastWrite);
+  }
+
+  /**
+   * Whether the instance had finished with this lease before the section, although the nodes saw no release.
+   *
+   * For example, the lab expires W1's key early, so W1's release finds nothing. By its TTL, the lease would cover all of
+   * W1's sections for ten more minutes, even those that ran without the lock. But W1 has since acquired the key again, and
+   * has not sent the old value afterwards. The same holds if W1's key was lost in a failover.
+   */
+  #isGivenUp({ lease, section: { enter } }: Pair): boolean {
+    const { expiresEarly, faults = [] } = this.#observed;
+    const hadFailover = faults.some(
+      ({ kind, fromMs, toMs }) => kind === "failover" && fromMs <= leaseEndMs(lease) && lease.fromMs <= toMs,
+    );
+    const mayHaveLostKey = expiresEarly === true || hadFailover;
+    if (!mayHaveLostKey) return false;
+    // If one lease usually covers several sections, the next lease may be that of another task in the same process.
+    if (this.#reusedKinds.has(lease.kind)) return false;
+
+    this.#successors ??= successorsAmong(this.#observed.leases.filter(isGranted));
+    const next = this.#successors.get(lease);
+    if (next === undefined) return false;
+    // An unused lease may come from a SET that arrived after its timeout, but also from a slow task that has yet to
+    // enter. So it counts as replaced only when the instance has released its next lease too.
+    const replacedMs = this.#isUsed(lease) ? next.fromMs : next.releasedMs;
+    return replacedMs < enter.afterMs && lease.presentedMs < enter.afterMs;
+  }
+
+  /**
+   * Step 4, for one group of sections. A *spare* is an unused lease that reached a majority. It may belong to a section
+   * whose line arrived late. Each spare explains at most one section.
+   */
+  #ungrantedIn(
+    { sections, guards }: Group,
+    allUnused: readonly ServiceLease[],
+    isExact: boolean,
+  ): readonly Ungranted[] {
+    const unmatched = sections.filter(
+      (section) => !this.#leases.has(section) && !this.#mayHaveUnseenLease(section, sections),
+    );
+    if (unmatched.length === 0) return [];
+
+    const lockKinds = new Set(sections.map((section) => this.#leases.get(section)?.kind));
+    const unused = allUnused.filter(({ kind }) => lockKinds.has(kind));
+    const spares = new Set(unused.filter(isGranted));
+    // If the service often locks without printing a section, a spare is always nearby, and is no sign of a late line.
+    const areSparesRare = spares.size <= unmatched.length + sections.length / 10;
+    const mayBeLateLine = !isExact && areSparesRare;
+    const hasTransfers = sections.some((section) => this.#ranUnderTransferredLease(section));
+
+    const ungranted: Ungranted[] = [];
+    for (const section of unmatched) {
+      const nearby = leasesNear(section, unused).filter((lease) =>
+        guards.includes(relationOf({ lease, section })),
+      );
+      const spare = nearby.findLast(
+        (lease) => spares.has(lease) && mayBelongTogether({ lease, section }, { isExact, hasTransfers }),
+      );
+      if (spare !== undefined) {
+        spares.delete(spare);
+        const isSenderKnown = spare.worker !== undefined;
+        if (isSenderKnown && (mayBeLateLine || endsBeforeRelease({ lease: spare, section }))) continue;
+      }
+      const mistaken = this.#mistakenAttempt(section, nearby) ?? this.#expiredLeaderLease(section);
+      ungranted.push({ section, mistaken, isUncertain: spare !== undefined });
+    }
+    return ungranted;
+  }
+
+  #ranUnderTransferredLease(section: ReportedSection): boolean {
+    const creator = this.#leases.get(section)?.worker;
+    return creator !== undefined && creator !== section.worker;
+  }
+
+  /**
+   * A node that is killed may grant a lease, and die before it reports the command to the lab. So a section that begins
+   * at a crash may have had a lease, unless another holder was still at work. The node would then have refused.
+   */
+  #mayHaveUnseenLease({ enter, resource }: ReportedSection, sections: readonly ReportedSection[]): boolean {
     const crash = this.#observed.faults?.find(
       ({ kind, fromMs }) =>
         (kind === "restart" || kind === "failover") && Math.abs(fromMs - enter.afterMs) < IN_FLIGHT_MS,
     );
     if (crash === undefined) return false;
-    return !sections.some((other) => {
+    const wasHolding = (other: ReportedSection): boolean => {
       const lease = this.#leases.get(other);
-      if (lease === undefined || other.resource !== resource || other.leave?.stamp === undefined)
-        return false;
-      const untilMs = Math.min(leaseEndMs(lease), other.leave.afterMs);
-      return lease.fromMs < crash.fromMs && other.enter.beforeMs < enter.afterMs && enter.beforeMs < untilMs;
-    });
+      if (lease === undefined || other.leave?.stamp === undefined) return false;
+      const hadLease = lease.fromMs < crash.fromMs && enter.beforeMs < leaseEndMs(lease);
+      const wasWorking = other.enter.beforeMs < enter.afterMs && enter.beforeMs < other.leave.afterMs;
+      return hadLease && wasWorking;
+    };
+    return !sections.some((other) => other.resource === resource && wasHolding(other));
   }
 
-  #assign({ sections, guards }: Group, candidates: Candidates): void {
-    const latest = new Map<string, ServiceLease>();
-    for (const section of sections) {
-      const [best] = (candidates.get(section) ?? [])
-        .map((lease) => ({ lease, section }))
-        .filter((pair) => guards.includes(relationOf(pair)) && this.#isUsable(pair) && !this.#isGivenUp(pair))
-        .map((pair) => ({ lease: pair.lease, ranks: this.#ranksOf(pair, guards) }))
-        .sort(
-          (left, right) => left.ranks.map((rank, at) => rank - (right.ranks[at] ?? 0)).find(Boolean) ?? 0,
-        );
-      if (best === undefined) {
-        this.#previous.set(section, latest.get(section.worker));
-        continue;
-      }
-      latest.set(section.worker, best.lease);
-      if (this.#uses.has(best.lease) && best.lease.releasedMs < Infinity)
-        this.#reusedKinds.add(best.lease.kind);
-      this.#leases.set(section, best.lease);
-      this.#uses.set(best.lease, (this.#uses.get(best.lease) ?? 0) + 1);
-    }
-  }
-
-  /**
-   * Ranks a lease as the match for a section. Ranks are compared in order, and lower is better: the best guard first,
-   * then a lease that has not expired, is not released too early and is not yet taken, and last the closest fit in
-   * time.
-   */
-  #ranksOf(pair: Pair, guards: readonly string[]): readonly number[] {
-    const { lease, section } = pair;
-    const flaws = [lease.expiresMs < section.enter.afterMs, !covers(pair), this.#uses.has(lease)];
-    return [guards.indexOf(relationOf(pair)), ...flaws.map(Number), misfitMs(pair)];
-  }
-
-  /**
-   * Whether the section may count as running under this lease. The first section of a lease always may, however late it
-   * began. A further section must begin before the lease expires, not counting pauses, delays and stalls. A holder that renews
-   * gets one more TTL, because it may need that long to learn of its loss.
-   */
-  #isUsable({ lease, section: { worker, enter } }: Pair): boolean {
-    const pausedMs = (this.#observed.faults ?? [])
-      .filter((one) => (one.kind === "pause" || one.kind === "latency") && affects(one, worker))
-      .filter(({ fromMs, toMs }) => toMs >= lease.activeMs && fromMs <= enter.beforeMs)
-      .reduce((ms, { fromMs, toMs }) => ms + toMs - fromMs + IN_FLIGHT_MS, KEY_STAMP_ERROR_MS);
-    const lateMs = enter.afterMs - lease.expiresMs - pausedMs - (lease.isRenewed ? ttlOf(lease) : 0);
-    return (
-      !this.#uses.has(lease) ||
-      lateMs <= 0 ||
-      lateMs <= this.#stalls.delayMs(worker, { fromMs: lease.activeMs, toMs: enter.beforeMs })
-    );
-  }
-
-  /**
-   * Whether the instance had finished with this lease, although the nodes saw no release. For example, W1's key is
-   * expired early, so its release finds nothing. By its TTL, the lease would cover all of W1's sections for ten more
-   * minutes, even those that ran without the lock. But W1 has since acquired the key again, and never presented the old
-   * value afterwards. The same holds if W1's key was lost in a failover.
-   *
-   * A lease without any section may come from a SET that arrived after its timeout. It may also be that of a slow task
-   * in the same process. So it is given up only when the instance has released its next lease too.
-   */
-  #isGivenUp({ lease, section: { enter } }: Pair): boolean {
-    const { expiresEarly, faults = [] } = this.#observed;
-    const isFailedOver = faults.some(
-      ({ kind, fromMs, toMs }) => kind === "failover" && fromMs <= leaseEndMs(lease) && lease.fromMs <= toMs,
-    );
-    if (expiresEarly !== true && !isFailedOver) return false;
-    // If one lease usually covers several sections, the new lease may be that of another task in the same process.
-    if (this.#reusedKinds.has(lease.kind)) return false;
-    this.#successors ??= successorsAmong(this.#observed.leases.filter(isGranted));
-    const next = this.#successors.get(lease);
-    const replacedMs = this.#uses.has(lease) ? next?.fromMs : next?.releasedMs;
-    return Math.max(replacedMs ?? Infinity, lease.presentedMs) < enter.afterMs;
-  }
-
-  #mistaken(section: ReportedSection, near: readonly ServiceLease[]): ServiceLease | undefined {
-    const attempt = near.findLast(
+  /** The instance's last attempt before the section, if the instance wrongly took that attempt for a success. */
+  #mistakenAttempt(section: ReportedSection, nearby: readonly ServiceLease[]): ServiceLease | undefined {
+    const attempt = nearby.findLast(
       (lease) => lease.worker === section.worker && votersOf({ lease, section }).length > 0,
     );
-    if (
-      attempt !== undefined &&
-      !this.#isGivenUp({ lease: attempt, section }) &&
-      section.enter.afterMs <= attempt.expiresMs &&
-      covers({ lease: attempt, section })
-    ) {
-      // The attempt is to blame if it never got a majority, or if it had its votes before the section began and some
-      // had expired. If its majority came only after the section began, the service simply did not await its acquire.
-      const hadMajority = votersOf({ lease: attempt, section }).length >= majorityOf(attempt.kind.width);
-      if (hadMajority || !isGranted(attempt)) return attempt;
-    }
-    // A leader runs many sections under one lease. If it goes on after that lease has expired, that lease is what it
-    // relied on.
-    const lease = this.#previous.get(section);
-    const isLeader = lease?.isRenewed === true && (this.#uses.get(lease) ?? 0) > 1;
-    return isLeader && covers({ lease, section }) ? lease : undefined;
+    if (attempt === undefined) return undefined;
+    const pair = { lease: attempt, section };
+    if (this.#isGivenUp(pair) || !beginsBeforeExpiry(pair) || !endsBeforeRelease(pair)) return undefined;
+    if (!isGranted(attempt)) return attempt;
+    // If the attempt had enough votes before the section and still is no match, some of those votes had expired. If its
+    // majority came only later, the service simply did not await its acquire.
+    const hadEnoughVotes = votersOf(pair).length >= majorityOf(attempt.kind.width);
+    return hadEnoughVotes ? attempt : undefined;
+  }
+
+  /**
+   * A leader renews one lease, and runs many sections under it. If it goes on after the expiry, it still relies on
+   * that lease.
+   */
+  #expiredLeaderLease(section: ReportedSection): ServiceLease | undefined {
+    const lease = this.#previousLeases.get(section);
+    if (lease === undefined) return undefined;
+    const isLeader = lease.isRenewed && (this.#sectionCounts.get(lease) ?? 0) > 1;
+    return isLeader && endsBeforeRelease({ lease, section }) ? lease : undefined;
   }
 }
 
-/** The next lease of the same instance on the same key, for each lease. */
+/** Maps each lease to the next lease of the same instance on the same key. */
 function successorsAmong(
   leases: readonly ServiceLease[],
 ): ReadonlyMap<ServiceLease, ServiceLease | undefined> {
-  const groups = groupBy(leases, ({ worker, key }) => `${worker} ${key}`).values();
-  return new Map([...groups].flatMap((own) => own.map((lease, at) => [lease, own[at + 1]] as const)));
+  const successors = new Map<ServiceLease, ServiceLease | undefined>();
+  for (const series of groupBy(leases, ({ worker, key }) => `${worker} ${key}`).values())
+    for (const [index, lease] of series.entries()) successors.set(lease, series[index + 1]);
+  return successors;
 }
 
-/** Whether a lease that no section took may have been this one's. */
-function mayExplain(
+function leasesNear(section: ReportedSection, leases: readonly ServiceLease[]): readonly ServiceLease[] {
+  const middle = begunCount(leases, section);
+  return leases.slice(Math.max(0, middle - NEARBY_LEASES_MAX), middle + NEARBY_LEASES_MAX);
+}
+
+/** Whether a section without a match may have run under this spare. */
+function mayBelongTogether(
   pair: Pair,
-  { isExact, isTransferred }: Record<"isExact" | "isTransferred", boolean>,
+  { isExact, hasTransfers }: { readonly isExact: boolean; readonly hasTransfers: boolean },
 ): boolean {
   const { lease, section } = pair;
-  // Another instance's lease may have been transferred to this one. The lab sees a transfer only when the receiver
-  // presents the value, and a receiver that is cut off or killed never does.
-  if (lease.worker !== section.worker) return (isTransferred || lease.worker === undefined) && covers(pair);
-  return (
-    lease.releasedMs < Infinity &&
-    section.enter.afterMs <= lease.releasedMs + (isExact ? IN_FLIGHT_MS : ttlOf(lease))
-  );
+  if (!hasBegun(lease, section)) return false;
+  if (lease.worker === undefined) return endsBeforeRelease(pair);
+  // Another instance may have transferred its lease to this one. The lab sees a transfer only when the receiver sends the
+  // owner value, and a receiver that is cut off or killed never does.
+  if (lease.worker !== section.worker) return hasTransfers && endsBeforeRelease(pair);
+  const lineDelayMs = isExact ? IN_FLIGHT_MS : ttlOf(lease);
+  return wasReleased(lease) && section.enter.afterMs <= lease.releasedMs + lineDelayMs;
 }
 
 /** The nodes that had stored the lease at some time before the section began. */
 export const votersOf = ({ lease, section }: Pair): readonly NodeName[] =>
-  [...lease.votes].flatMap(([node, atMs]) => (atMs <= section.enter.beforeMs ? node : []));
+  [...lease.votes].filter(([, atMs]) => atMs <= section.enter.beforeMs).map(([node]) => node);
 
-const hasBegun = ({ fromMs }: ServiceLease, { enter }: ReportedSection): boolean =>
-  fromMs <= enter.beforeMs + KEY_STAMP_ERROR_MS;
+const wasReleased = (lease: ServiceLease): boolean => lease.releasedMs < Infinity;
 
-const covers = ({ lease, section: { enter, leave = enter } }: Pair): boolean =>
-  leave.afterMs <= lease.releasedMs + KEY_STAMP_ERROR_MS;
+const beginsBeforeExpiry = ({ lease, section }: Pair): boolean => section.enter.afterMs <= lease.expiresMs;
 
-/**
- * For each section, the leases that its instance may have had when it entered. The sections are in each instance's
- * order of entry. A released lease is no candidate. An expired lease still is one if it is the instance's latest, or if
- * a fault or a stall may have delayed the instance since.
- */
-function candidatesOf(
-  sections: readonly ReportedSection[],
-  { leases, faults = [] }: NodeObservations,
-  stalls: Stalls,
-): Candidates {
-  const candidates = new Map<ReportedSection, readonly ServiceLease[]>();
-  for (const [worker, ofWorker] of groupBy(sections, (section) => section.worker)) {
-    const own = leases.filter((lease) => lease.worker === worker || lease.receivers.has(worker));
-    const hits = faults.filter((fault) => affects(fault, worker));
-    let recent: readonly ServiceLease[] = [];
-    let next = 0;
-    for (const section of ofWorker.toSorted((left, right) => left.enter.afterMs - right.enter.afterMs)) {
-      const begun = Math.max(
-        next,
-        firstIndex(own, (lease) => !hasBegun(lease, section)),
-      );
-      const enterMs = section.enter.afterMs - KEY_STAMP_ERROR_MS;
-      const lastsUntilMs = (lease: ServiceLease): number =>
-        hits.reduce(
-          (ms, { fromMs, toMs }) =>
-            toMs >= lease.activeMs && fromMs <= ms ? Math.max(ms, toMs + ttlOf(lease)) : ms,
-          lease.expiresMs + stalls.delayMs(worker, { fromMs: lease.activeMs, toMs: enterMs }),
-        );
-      const open = [...recent, ...own.slice(next, begun)].filter(
-        (lease) =>
-          enterMs <= lease.releasedMs &&
-          (enterMs <= lease.expiresMs || lease === own[begun - 1] || enterMs <= lastsUntilMs(lease)),
-      );
-      recent = open.filter(
-        ({ kind, isRenewed }, at) => kind.isLock || isRenewed || at >= open.length - NEAR_MAX,
-      );
-      next = begun;
-      candidates.set(section, recent);
-    }
-  }
-  return candidates;
+/** For a section without a leave line, the time of its enter line counts. */
+function endsBeforeRelease({ lease, section }: Pair): boolean {
+  const lastLine = section.leave ?? section.enter;
+  return lastLine.afterMs <= lease.releasedMs + KEY_STAMP_ERROR_MS;
 }

@@ -1,21 +1,29 @@
 /**
- * Tells what led to some events, in about a dozen lines: the calls, the commands with their replies, and the faults.
+ * Writes the *story* of a finding: about a dozen lines with the calls, commands and faults that led to it.
  *
  *      1.8 ms  W1  in acquire, SET NX answered OK on A, B and C: set orders for 300 ms
  *      3.9 ms  W1  acquire succeeded
  *      4.1 ms  W2  in acquire, SET NX answered nil on A, B and C
  *      6.0 ms  W2  acquire succeeded
  *
- * It states only what was recorded and names no cause, so it is as useful when no cause is known. A story always has
+ * A finding *cites* only the events that prove it, here the two grants. The *harm* is the moment of the violation, here
+ * 6.0 ms. `storyOf` builds the story around these events, in four steps:
+ *
+ * 1. Choose the leases and calls that the story is about (focus.ts).
+ * 2. Collect a line for each of their steps. The files named *-lines.ts put the steps into words.
+ * 3. Add the faults.
+ * 4. Sort the lines by time (line.ts). Each line has a *weight*, and a long story loses its lightest lines.
+ *
+ * A story states only what was recorded and names no cause, so it is as useful when no cause is known. It always has
  * the faults, the call that gave each holder its lease, the last change to the key before the harm, and the first error
- * of a caller that never recovered. focus.ts chooses the calls, and the other files there put them into words.
+ * of a caller that never recovered.
  */
 import { changeOf, isKeyEvent } from "../../../evidence/keys/key-change.ts";
 import { writesOf } from "../../../evidence/keys/natural-expiry.ts";
 import { callerOf } from "../../../evidence/leases/calls.ts";
 import { type KeyWrite, roundOf, roundsOf } from "../../../evidence/rounds.ts";
 import { beganMs } from "../../../evidence/outages.ts";
-import type { HistoryEvent } from "../../../model/history/event.ts";
+import type { EventOf, HistoryEvent } from "../../../model/history/event.ts";
 import { splitsVote } from "../../../model/faults/fault.ts";
 import { eventsAmong, eventsOf } from "../../../model/history/events-of.ts";
 import { hasCalls, type History } from "../../../model/history/history.ts";
@@ -32,97 +40,135 @@ import { type Focus, focusOf } from "./focus.ts";
 import { endLines, holdLines, jobLines, renewalLines } from "./lease-lines.ts";
 import { layOut, type Line, type Weight, WEIGHTS } from "./line.ts";
 
-/** For a run that was not shrunk, and may have hundreds of faults. */
+/** A run that was not shrunk may have hundreds of faults. Its story shows only this many. */
 const FAULTS_MAX = 4;
 
-/** One line for each step, in order of time, with aligned columns. */
+/** @param seqs the cited events. */
 export function storyOf(run: KnownRun, seqs: readonly number[]): readonly string[] {
   const focus = focusOf(run.history, seqs);
-  const steps = withReliedReads(run.history, focus, stepsOf(run.history, focus));
+  const steps = withSeparateReads(run.history, focus, stepsOf(run.history, focus));
   return layOut([...steps, ...faultLines(run, steps)]);
 }
 
 function stepsOf(history: History, focus: Focus): readonly Line[] {
-  const { events, holds, calls, writes, involved, harmMs, blockers } = focus;
-  const { cited, needed, context } = WEIGHTS;
-  const steps = [
-    ...events.flatMap((event) => eventLines(history, event)),
-    ...calls.flatMap((call) => [...callLines(history, call, cited), ...errorLines(history, call)]),
-    ...writes.flatMap((write) =>
-      writeLines(history, write, write.events.some((one) => events.includes(one)) ? cited : context),
-    ),
-    // How each key came to be, and who last prolonged it.
-    ...blockers
-      .map((key) => writesOf(history, key))
-      .flatMap((all) => [all[0], all.at(-1)].flatMap((write) => changeLines(history, write))),
-    ...lastChanges(history, focus).flatMap((write) => changeLines(history, write)),
-    ...writesBehindRefusals(history, focus).map((one) =>
-      roundLine(history, sideRound(history, [one]), needed),
-    ),
-    ...involved.flatMap((hold) => holdLines(history, hold, focus)),
-    ...jobLines(
-      history,
-      [...involved, ...calls, ...focus.releases].map(({ worker }) => worker),
-    ),
-  ];
-  const ends = involved.flatMap((hold) => endLines(history, hold, { harmMs, isCited: holds.includes(hold) }));
-  // What followed the harm does not explain it.
-  const lastMs = Math.max(harmMs, ...ends.map(({ atMs }) => atMs)) + history.header.nodeTimeoutMs;
-  const isOfLease = holds.length === 1 && events.some(({ kind }) => kind === "acquire-granted");
-  const isWhole = isOfLease || blockers.length > 0 || (holds.length > 0 && !hasCalls(history.header));
+  const { holds, involved, extensions, releases, harmMs } = focus;
+  const leaseEnds = involved.flatMap((hold) =>
+    endLines(history, hold, { harmMs, isCited: holds.includes(hold) }),
+  );
+  const endMs = storyEndMs(history, focus, leaseEnds);
+  const steps = [...citedLines(history, focus), ...keyLines(history, focus), ...holderLines(history, focus)];
   return [
-    ...steps.filter(({ atMs, weight }) => isWhole || weight === cited || atMs <= lastMs),
-    ...[...focus.extensions, ...focus.releases].flatMap((call) => callLines(history, call, needed)),
+    ...steps.filter(({ atMs, weight }) => weight === WEIGHTS.cited || atMs <= endMs),
+    ...[...extensions, ...releases].flatMap((call) => callLines(history, call, WEIGHTS.needed)),
     ...holds.flatMap((hold) => renewalLines(history, hold, focus)),
-    ...ends,
+    ...leaseEnds,
   ];
 }
 
 /**
- * Adds the separate read on which each cited write relied. The sender's later reads are left out: their replies had not
- * arrived, and a reader would take the write for their consequence.
+ * Later steps do not explain the harm, so most stories end soon after the harm and the ends of their leases. A story
+ * about a whole lease, a blocked call or a service's sections is not cut.
  */
-function withReliedReads(history: History, { events }: Focus, steps: readonly Line[]): readonly Line[] {
-  return events.filter(isKeyEvent).reduce((lines, write) => {
-    const read = changeOf(history, write).check === "get" ? readBefore(history, write) : undefined;
-    const round = read && roundsOf(history).find(({ commands }) => commands.includes(read));
-    if (read === undefined || round === undefined) return lines;
-    const isUnheard = ({ seq }: Line): boolean => {
-      const later = read.seq < seq && seq < write.seq ? history.events[seq] : undefined;
-      return later?.kind === "command-run" && later.isRead === true && later.worker === read.worker;
-    };
-    return [...lines.filter((line) => !isUnheard(line)), roundLine(history, round, WEIGHTS.cited)];
-  }, steps);
+function storyEndMs(history: History, focus: Focus, leaseEnds: readonly Line[]): number {
+  const { events, holds, blockers, harmMs } = focus;
+  const isAboutOneLease = holds.length === 1 && events.some(({ kind }) => kind === "acquire-granted");
+  const isAboutBlockedCall = blockers.length > 0;
+  const isAboutSections = holds.length > 0 && !hasCalls(history.header);
+  if (isAboutOneLease || isAboutBlockedCall || isAboutSections) return Infinity;
+  return Math.max(harmMs, ...leaseEnds.map(({ atMs }) => atMs)) + history.header.nodeTimeoutMs;
 }
 
-/** The last change to the key before the harm. If an acquire made it and was granted, also the change before that. */
-function lastChanges(history: History, { events, holds, harmMs }: Focus): readonly (KeyWrite | undefined)[] {
+/** The cited events, with their calls and the commands that changed their keys. */
+function citedLines(history: History, { events, calls, writes }: Focus): readonly Line[] {
+  const weightOf = (write: ObservedCommand): Weight =>
+    write.events.some((event) => events.includes(event)) ? WEIGHTS.cited : WEIGHTS.context;
+  return [
+    ...events.flatMap((event) => eventLines(history, event)),
+    ...calls.flatMap((call) => [...callLines(history, call, WEIGHTS.cited), ...errorLines(history, call)]),
+    ...writes.flatMap((write) => writeLines(history, write, weightOf(write))),
+  ];
+}
+
+/** The commands that left the keys as they were at the time of the harm. */
+function keyLines(history: History, focus: Focus): readonly Line[] {
+  // For a key that blocked a call, show who created it and who last extended it.
+  const blockingWrites = focus.blockers.flatMap((key) => {
+    const writes = writesOf(history, key);
+    return [writes[0], writes.at(-1)];
+  });
+  const lockKeyWrites = [...blockingWrites, ...lastChangesBeforeHarm(history, focus)];
+  const otherKeyWrites = writesBehindRefusals(history, focus);
+  return [
+    ...lockKeyWrites.flatMap((write) => changeLines(history, write)),
+    ...otherKeyWrites.map((write) => roundLine(history, sideRound(history, [write]), WEIGHTS.needed)),
+  ];
+}
+
+/** How each holder got its lease, and what the jobs of the story's workers did. */
+function holderLines(history: History, focus: Focus): readonly Line[] {
+  const { involved, calls, releases } = focus;
+  const workers = [...involved, ...calls, ...releases].map(({ worker }) => worker);
+  return [...involved.flatMap((hold) => holdLines(history, hold, focus)), ...jobLines(history, workers)];
+}
+
+/**
+ * If W1 sent GET and then DEL, and the DEL is cited, this adds the GET. It also removes W1's other reads between the two
+ * commands. Their replies had not yet arrived, but a reader would think that the DEL relied on them.
+ */
+function withSeparateReads(history: History, { events }: Focus, steps: readonly Line[]): readonly Line[] {
+  let lines = steps;
+  for (const write of events.filter(isKeyEvent)) {
+    if (changeOf(history, write).check !== "get") continue;
+    const read = readBefore(history, write);
+    if (read === undefined) continue;
+    const readRound = roundsOf(history).find(({ commands }) => commands.includes(read));
+    if (readRound === undefined) continue;
+
+    const isLaterRead = ({ seq }: Line): boolean => {
+      const event = history.events[seq];
+      const isOwnRead =
+        event?.kind === "command-run" && event.isRead === true && event.worker === read.worker;
+      return isOwnRead && read.seq < seq && seq < write.seq;
+    };
+    lines = [...lines.filter((line) => !isLaterRead(line)), roundLine(history, readRound, WEIGHTS.cited)];
+  }
+  return lines;
+}
+
+/** The last change to the key. If a rival's acquire made it, also the change before, which may have let the rival in. */
+function lastChangesBeforeHarm(history: History, { events, holds, harmMs }: Focus): readonly KeyWrite[] {
   if (!hasCalls(history.header)) return [];
-  const resources = [...holds, ...events].flatMap((one) => ("resource" in one ? one.resource : []));
-  const all = eventsAmong(history, ["key-set", "key-raised", "key-deleted", "key-changed"]).filter(
+  const resources = [...holds, ...events].flatMap((cited) => ("resource" in cited ? cited.resource : []));
+  const changes = eventsAmong(history, ["key-set", "key-raised", "key-deleted", "key-changed"]).filter(
     ({ resource, atMs }) => resources.includes(resource) && atMs <= harmMs,
   );
-  const last = all.at(-1);
-  const call = roundOf(history, last)?.call;
-  const firstMs = Math.min(...holds.map(({ granted }) => granted.atMs));
-  const isRival = call?.kind === "acquire" && (last?.atMs ?? 0) > firstMs;
-  return [last, isRival ? all.findLast((write) => roundOf(history, write)?.call !== call) : undefined];
+  const last = changes.at(-1);
+  if (last === undefined) return [];
+
+  const lastCall = roundOf(history, last)?.call;
+  const isRivalAcquire =
+    lastCall?.kind === "acquire" && holds.some(({ granted }) => granted.atMs < last.atMs);
+  if (!isRivalAcquire) return [last];
+  const previous = changes.findLast((change) => roundOf(history, change)?.call !== lastCall);
+  return previous === undefined ? [last] : [last, previous];
 }
 
+/** The round of commands that made this change, if the history records one. */
 function changeLines(history: History, write: KeyWrite | undefined): readonly Line[] {
   const round = roundOf(history, write);
   return round === undefined ? [] : roundLines(history, round, WEIGHTS.needed);
 }
 
-/** A history of the lab's own clients or of a service has the changes of keys, but not the commands. */
 function writeLines(history: History, command: ObservedCommand, weight: Weight): readonly Line[] {
   const { sender, name, effect, events } = command;
   const rounds = new Set(events.flatMap((event) => roundOf(history, event) ?? []));
   if (rounds.size > 0) return [...rounds].flatMap((round) => roundLines(history, round, weight));
+  // A history of the lab's own clients or of a service has no rounds, so the line describes the change of the key.
   const text = `${name}${onNodes(history, events)}: ${effect}`;
   return [{ atMs: events[0].atMs, seq: events[0].seq, actor: sender, text, weight }];
 }
 
+/** The line for a cited event that no call or command shows. Other events get no line here. */
 function eventLines(history: History, event: HistoryEvent): readonly Line[] {
   const line = (actor: string, text: string): readonly Line[] => [
     { atMs: event.atMs, seq: event.seq, actor, text, weight: WEIGHTS.cited },
@@ -142,33 +188,46 @@ function eventLines(history: History, event: HistoryEvent): readonly Line[] {
   return line("", `the run ends; the key${onNodes(history, [event])} ${left}`);
 }
 
-/**
- * The faults up to the story's last step. A search has shrunk its schedule to the faults that matter, and a scenario has
- * only a few, so all of them are shown. A long run shows those that were in force at most one TTL before the story.
- */
 function faultLines(run: KnownRun, steps: readonly Line[]): readonly Line[] {
-  const { history, plan } = run;
-  const firstMs = Math.min(...steps.map(({ atMs }) => atMs));
-  const toMs = steps.length === 0 ? Infinity : Math.max(...steps.map(({ atMs }) => atMs));
-  const healedMs = new Map(eventsOf(history, "fault-healed").map(({ fault, atMs }) => [fault, atMs]));
-  const all = eventsOf(history, "fault-applied").filter(
-    (applied) => beganMs(applied) <= toMs && !splitsVote(applied.fault, plan),
-  );
-  const recent = all.filter(({ fault, faultKind, atMs }) => {
-    // The delay only helps `chaos` to aim a pause. A pause that was over before the story was aimed at another hold.
-    if (faultKind === "delay-replies") return false;
-    const isAimed = faultKind === "pause-worker" && !hasCalls(history.header);
-    const endMs = healedMs.get(fault) ?? (hasCalls(history.header) ? Infinity : atMs);
-    return endMs >= firstMs - (isAimed ? 0 : history.header.ttlMs);
-  });
-  // A test may give each node the same fault.
-  const isFew = all.length <= Math.max(FAULTS_MAX, history.header.nodes.length);
-  const showsAll = hasCalls(history.header) && (plan?.promises !== undefined || isFew);
-  return (showsAll ? all : recent.slice(-FAULTS_MAX)).map((applied) => ({
+  return faultsToShow(run, steps).map((applied) => ({
     atMs: beganMs(applied),
     seq: applied.seq,
     actor: "lab",
     text: faultSentence(applied, run),
     weight: WEIGHTS.fault,
   }));
+}
+
+/**
+ * The faults up to the story's last step. A search has shrunk its schedule to the faults that matter, and a scenario has
+ * only a few, so their stories show all faults. The story of a long run shows only the recent ones.
+ */
+function faultsToShow(
+  { history, plan }: KnownRun,
+  steps: readonly Line[],
+): readonly EventOf<"fault-applied">[] {
+  const timesMs = steps.map(({ atMs }) => atMs);
+  const lastStepMs = steps.length === 0 ? Infinity : Math.max(...timesMs);
+  const faults = eventsOf(history, "fault-applied").filter(
+    (applied) => beganMs(applied) <= lastStepMs && !splitsVote(applied.fault, plan),
+  );
+  const isFromSearch = plan?.promises !== undefined;
+  // A test may give each node the same fault, so one fault for each node still counts as few.
+  const areFew = faults.length <= Math.max(FAULTS_MAX, history.header.nodes.length);
+  if (hasCalls(history.header) && (isFromSearch || areFew)) return faults;
+
+  const firstStepMs = Math.min(...timesMs);
+  return faults.filter((applied) => isRecent(history, applied, firstStepMs)).slice(-FAULTS_MAX);
+}
+
+/** Whether the fault ended at most one TTL before the story's first step, and so may have affected its leases. */
+function isRecent(history: History, applied: EventOf<"fault-applied">, firstStepMs: number): boolean {
+  // `chaos` uses this short delay only to time a pause.
+  if (applied.faultKind === "delay-replies") return false;
+  const isService = !hasCalls(history.header);
+  const healed = eventsOf(history, "fault-healed").findLast(({ fault }) => fault === applied.fault);
+  const endMs = healed?.atMs ?? (isService ? applied.atMs : Infinity);
+  // `chaos` aims each pause at one hold. A pause that ended before the story was aimed at another hold.
+  if (isService && applied.faultKind === "pause-worker") return endMs >= firstStepMs;
+  return endMs >= firstStepMs - history.header.ttlMs;
 }

@@ -1,7 +1,19 @@
-/** The rules of `redis:api` for the restart guard. */
+/**
+ * The rules of `redis:api` for the restart guard. Each exported function is one rule. It reads one worker's part of the
+ * history, and yields the events that break the rule. ../api-contract.ts lists the rules.
+ *
+ * The restart guard uses two keys on each node:
+ * - The *guard key* names the server process, and the list of nodes that its clients use.
+ * - The *quarantine key* exists while the node must not vote, because it may have lost the key of a running lease.
+ *
+ * For example, W1 uses the nodes A, B and C, and W2 uses C, D and E. Each can get a majority that shares no node with the
+ * other's, so both could hold the lock. But C's guard key has W1's list, so C refuses W2's acquire as `mismatched`. That
+ * vote is a *veto*: the acquire must fail, even if D and E have granted it.
+ */
 import type { EventOf, NodeName } from "../../../model/history/event.ts";
 import { eventsAmong, eventsOf } from "../../../model/history/events-of.ts";
 import { GUARD_KEY, QUARANTINE_KEY } from "../../../evidence/keys/guard-silences.ts";
+import type { KeyLife } from "../../../evidence/keys/key-life.ts";
 import { keyLives } from "../../../evidence/keys/key-lives.ts";
 import type { SpanMs } from "../../../evidence/moment.ts";
 import type { WorkerPlan } from "../../../model/workload/worker-plan.ts";
@@ -17,7 +29,7 @@ import {
 } from "./client.ts";
 import { mayHaveLostKeys } from "./failovers.ts";
 
-/** Run ID, format version, node list, maximum TTL and durability, as every release must be able to read them. */
+/** The value of a guard key: run ID, format version, node list, maximum TTL and durability. */
 const GUARD_FORMAT = /^\S+ 1 (\[.+\]) (\d+) (?:durable|volatile)$/;
 
 /**
@@ -26,79 +38,85 @@ const GUARD_FORMAT = /^\S+ 1 (\[.+\]) (\d+) (?:durable|volatile)$/;
  */
 const LACKS_GUARD = "it needs a new guard";
 
-/**
- * A node may report that another client uses a different node list. That is a *veto*: this client must then grant no
- * lock for as long as a lock under the other list may be valid.
- */
+const CALL_RESULTS = ["acquire-granted", "acquire-failed", "extend-granted", "extend-failed"] as const;
+
+/** After a veto, the client must grant no lock for as long as a lock under the other node list may be valid. */
 export function* conflicts(client: Client): Generator<Breach> {
-  const { history, worker, plan, calls } = client;
+  const { history, worker, calls } = client;
   if (worker.client?.entry !== undefined) return;
-  const ownList = JSON.stringify((worker.membership ?? plan.nodes).toSorted());
-  const guards = keyLives(history).filter(({ resource }) => resource === GUARD_KEY);
-  const vetoEndMs = ({ node, found }: { node: NodeName; found: string }, call: SpanMs): number => {
-    const atMs = call.toMs;
-    const guard = guards.find((life) => life.node === node && life.fromMs <= atMs && atMs < life.toMs);
-    const origin = history.events[guard?.seqs[0] ?? -1];
-    const [, list = ownList, maxTtlMs] = GUARD_FORMAT.exec(guard?.value ?? "") ?? [];
-    // A guard key that was reloaded from disk belongs to an earlier server process. The node then refuses, but does not
-    // veto.
-    if (guard === undefined || list === ownList || origin?.kind !== "key-set" || origin.cause !== "command")
-      return 0;
-    // The vote may say that the node had no guard. That is believed only if the node could have been read before it got
-    // this guard. If the guard was there well before the call, and all links were healthy, the client must have seen
-    // it.
-    const isSeen =
-      guard.fromMs < call.fromMs - CLEAN_UP_MS &&
-      plan.nodes.every((each) => client.reaches(each, { fromMs: guard.fromMs, toMs: atMs }));
-    if (found.includes(LACKS_GUARD) && !isSeen) return 0;
-    return guard.toMs + Math.min(Number(maxTtlMs), history.header.longestLifetimeMs ?? 0) / SKEW_MAX;
-  };
-  let untilMs = 0;
-  for (const event of eventsAmong(history, [
-    "acquire-granted",
-    "acquire-failed",
-    "extend-granted",
-    "extend-failed",
-  ])) {
-    if (event.worker !== worker.id) continue;
-    const fromMs = calls.find(({ id }) => id === event.call)?.invoked.atMs ?? 0;
-    for (const vote of event.votes ?? [])
-      if (vote.kind === "refused" && vote.reason === "mismatched")
-        untilMs = Math.max(untilMs, vetoEndMs(vote, { fromMs, toMs: event.atMs }));
-    if (event.atMs < untilMs && event.kind.endsWith("granted"))
-      yield [event, `${event.call} succeeded despite a membership conflict`];
+  let vetoedUntilMs = 0;
+  for (const result of eventsAmong(history, CALL_RESULTS)) {
+    if (result.worker !== worker.id) continue;
+    const invokedMs = calls.find(({ id }) => id === result.call)?.invoked.atMs ?? 0;
+    const call = { fromMs: invokedMs, toMs: result.atMs };
+    for (const vote of result.votes ?? []) {
+      if (vote.kind !== "refused" || vote.reason !== "mismatched") continue;
+      vetoedUntilMs = Math.max(vetoedUntilMs, vetoEndMs(client, vote, call) ?? 0);
+    }
+    const hasSucceeded = result.kind === "acquire-granted" || result.kind === "extend-granted";
+    if (hasSucceeded && result.atMs < vetoedUntilMs)
+      yield [result, `${result.call} succeeded despite a membership conflict`];
   }
 }
 
+/** When the veto of a `mismatched` vote ends. Returns `undefined` if the vote is only a refusal, and no veto. */
+function vetoEndMs(
+  client: Client,
+  vote: { readonly node: NodeName; readonly found: string },
+  call: SpanMs,
+): number | undefined {
+  const { history, worker, plan } = client;
+  const guard = guardKeys(client).find(
+    ({ node, fromMs, toMs }) => node === vote.node && fromMs <= call.toMs && call.toMs < toMs,
+  );
+  if (guard === undefined) return undefined;
+
+  const [, storedList, storedMaxTtlMs] = GUARD_FORMAT.exec(guard.value) ?? [];
+  const ownList = nodeListText(worker.membership ?? plan.nodes);
+  if (storedList === undefined || storedList === ownList) return undefined;
+
+  // A guard key that was reloaded from disk belongs to an earlier server process, and vetoes nothing.
+  const creation = history.events[guard.seqs[0] ?? -1];
+  const wasSetByClient = creation?.kind === "key-set" && creation.cause === "command";
+  if (!wasSetByClient) return undefined;
+
+  // The node may have voted just before it got this guard key. That is impossible if the key was there well before the
+  // call, and all links were healthy.
+  const mustHaveSeenGuard =
+    guard.fromMs < call.fromMs - CLEAN_UP_MS &&
+    reachesAllNodes(client, { fromMs: guard.fromMs, toMs: call.toMs });
+  if (vote.found.includes(LACKS_GUARD) && !mustHaveSeenGuard) return undefined;
+
+  // A lock under the other list can outlast the guard key by one maximum TTL. A client with a fast clock waits less.
+  const maxTtlMs = Math.min(Number(storedMaxTtlMs), history.header.longestLifetimeMs ?? 0);
+  return guard.toMs + maxTtlMs / SKEW_MAX;
+}
+
 /**
- * A node may report another node list only after the other nodes have already granted the lock. The lock must then end
- * promptly. This is checked only while all links are healthy.
+ * A veto may arrive after the other nodes have already granted the lock. The client must then end the lease promptly.
+ * This is checked only while all links are healthy.
  */
 export function* lateConflicts(client: Client): Generator<Breach> {
-  const { history, worker, plan } = client;
+  const { worker, plan } = client;
   if (worker.membership !== undefined || plan.deployment !== undefined) return;
-  for (const { node, resource, value, fromMs, toMs } of keyLives(history)) {
-    if (resource !== GUARD_KEY || value.includes(JSON.stringify(plan.nodes.toSorted()))) continue;
-    if (plan.faults.some(({ fault }) => "node" in fault && fault.kind !== "flush-node")) continue;
+  const mayDisturbVotes = plan.faults.some(({ fault }) => "node" in fault && fault.kind !== "flush-node");
+  if (mayDisturbVotes) return;
+
+  const ownList = nodeListText(plan.nodes);
+  const conflictingGuards = guardKeys(client).filter(({ value }) => !value.includes(ownList));
+  for (const guard of conflictingGuards) {
     for (const { id, granted, believedUntil } of client.holds) {
+      // This span is long enough for the acquire, the last vote, and the client's reaction to that vote.
       const span = spanFrom(granted.atMs - PROMPT_MS, 4 * PROMPT_MS);
-      const isPrompt = plan.nodes.every((each) => client.reaches(each, span));
-      if (isPrompt && fromMs < span.fromMs && span.toMs < Math.min(toMs, believedUntil.atMs))
-        yield [granted, `${id} outlived a membership conflict on ${node}`];
+      const mustHaveSeenVeto =
+        guard.fromMs < span.fromMs && span.toMs < guard.toMs && reachesAllNodes(client, span);
+      if (mustHaveSeenVeto && span.toMs < believedUntil.atMs)
+        yield [granted, `${id} outlived a membership conflict on ${guard.node}`];
     }
   }
 }
 
-/**
- * The writes to one of the guard's keys. The rules run once for each worker, but these writes are not attributed to a
- * worker. So only the first worker gets them, and each is checked once.
- */
-function guardWrites({ history, plan, worker }: Client, key: string): readonly EventOf<"key-set">[] {
-  return worker === plan.workers[0]
-    ? eventsOf(history, "key-set").filter(({ resource }) => resource === key)
-    : [];
-}
-
+/** Clients of different releases share the guard keys, so the format of their value must not change. */
 export function* guardFormat(client: Client): Generator<Breach> {
   for (const write of guardWrites(client, GUARD_KEY))
     if (!GUARD_FORMAT.test(write.value)) yield [write, `${write.node} got an unreadable guard`];
@@ -108,13 +126,13 @@ export function* guardFormat(client: Client): Generator<Breach> {
 export function* needlessQuarantines(client: Client): Generator<Breach> {
   const { deployment, workers } = client.plan;
   if (deployment?.firstUse !== undefined || workers.some((worker) => worker.client?.reconfigures)) return;
-  for (const write of guardWrites(client, QUARANTINE_KEY))
-    if (
-      !(deployment?.behind === undefined
-        ? isTargeted(write.node, client.plan)
-        : mayHaveLostKeys(write.node, client))
-    )
-      yield [write, `${write.node} was quarantined although it had lost nothing`];
+  const hasReplicas = deployment?.behind !== undefined;
+  for (const write of guardWrites(client, QUARANTINE_KEY)) {
+    const isJustified = hasReplicas
+      ? mayHaveLostKeys(write.node, client)
+      : isTargeted(write.node, client.plan);
+    if (!isJustified) yield [write, `${write.node} was quarantined although it had lost nothing`];
+  }
 }
 
 /**
@@ -123,20 +141,20 @@ export function* needlessQuarantines(client: Client): Generator<Breach> {
  */
 export function* quarantineLengths({ calls, history, plan, worker }: Client): Generator<Breach> {
   if (!hasOnly(plan, "fail-back", "flush-node") || worker.client?.callers !== undefined) return;
-  const starts = eventsOf(history, "key-set").filter(({ resource }) => resource === QUARANTINE_KEY);
+  const quarantines = eventsOf(history, "key-set").filter(({ resource }) => resource === QUARANTINE_KEY);
   for (const { id, invoked, returned } of calls) {
-    const event = returned && history.events[returned.moment.seq];
-    if (event?.kind !== "acquire-failed" && event?.kind !== "acquire-granted") continue;
-    const wrong = event.votes?.find((vote) => {
-      // Take the latest end of all the node's quarantines, and not only that of the last one. A failback can bring an
-      // earlier quarantine back while the vote is under way.
-      const endsMs = starts
-        .filter(({ node, seq }) => node === vote.node && seq < event.seq)
-        .map(({ atMs, expiresInMs }) => atMs + (expiresInMs ?? Infinity));
-      const endMs = endsMs.length === 0 ? Infinity : Math.max(...endsMs);
-      return "leftMs" in vote && vote.leftMs > Math.max(0, endMs - invoked.atMs) + PROMPT_MS;
+    const result = returned && history.events[returned.moment.seq];
+    if (result?.kind !== "acquire-failed" && result?.kind !== "acquire-granted") continue;
+    const wrongVote = result.votes?.find((vote) => {
+      if (!("leftMs" in vote)) return false;
+      const onNode = quarantines.filter(({ node, seq }) => node === vote.node && seq < result.seq);
+      if (onNode.length === 0) return false;
+      // A failback can bring an earlier quarantine back while the vote is under way. So the latest end of all counts.
+      const endMs = Math.max(...onNode.map(({ atMs, expiresInMs }) => atMs + (expiresInMs ?? Infinity)));
+      const leftAtCallMs = Math.max(0, endMs - invoked.atMs);
+      return vote.leftMs > leftAtCallMs + PROMPT_MS;
     });
-    if (wrong !== undefined) yield [event, `${id} reported too long a quarantine of ${wrong.node}`];
+    if (wrongVote !== undefined) yield [result, `${id} reported too long a quarantine of ${wrongVote.node}`];
   }
 }
 
@@ -146,15 +164,35 @@ export function* quarantineLengths({ calls, history, plan, worker }: Client): Ge
  */
 export function* firstUse(client: Client): Generator<Breach> {
   const { calls, history, plan, worker } = client;
-  const startOf = ({ startWhen }: WorkerPlan): number => (startWhen.kind === "at" ? startWhen.atMs : 0);
   if (plan.deployment?.firstUse !== "trust" || worker.client?.callers !== undefined) return;
-  const span = spanFrom(startOf(worker), CLEAN_UP_MS);
-  const isAlone = [
-    ...plan.workers.filter((other) => other !== worker).map(startOf),
-    ...eventsOf(history, "fault-applied").map(({ atMs }) => atMs),
-  ].every((atMs) => atMs > span.fromMs + 3 * PROMPT_MS);
-  const [first] = calls;
-  if (first === undefined || worker.startWhen.kind !== "at") return;
-  if (isAlone && client.isRunning(span) && first.invoked.atMs > span.toMs)
-    yield [first.invoked, `${worker.id} waited for new nodes although it trusts them`];
+  const [firstCall] = calls;
+  if (firstCall === undefined || worker.startWhen.kind !== "at") return;
+
+  const startUp = spanFrom(worker.startWhen.atMs, CLEAN_UP_MS);
+  const otherStartsMs = plan.workers.filter((other) => other !== worker).map(earliestStartMs);
+  const faultsMs = eventsOf(history, "fault-applied").map(({ atMs }) => atMs);
+  const startsAlone = [...otherStartsMs, ...faultsMs].every((atMs) => atMs > startUp.fromMs + 3 * PROMPT_MS);
+  const hasWaited = firstCall.invoked.atMs > startUp.toMs;
+  if (startsAlone && client.isRunning(startUp) && hasWaited)
+    yield [firstCall.invoked, `${worker.id} waited for new nodes although it trusts them`];
+}
+
+const earliestStartMs = ({ startWhen }: WorkerPlan): number => (startWhen.kind === "at" ? startWhen.atMs : 0);
+
+/** A node list as a guard key stores it. */
+const nodeListText = (nodes: readonly NodeName[]): string => JSON.stringify(nodes.toSorted());
+
+const reachesAllNodes = (client: Client, span: SpanMs): boolean =>
+  client.plan.nodes.every((node) => client.reaches(node, span));
+
+const guardKeys = ({ history }: Client): readonly KeyLife[] =>
+  keyLives(history).filter(({ resource }) => resource === GUARD_KEY);
+
+/**
+ * The writes to the guard key or the quarantine key. The rules run once for each worker, but these writes belong to no
+ * worker. So only the first worker gets them, and each write is checked once.
+ */
+function guardWrites({ history, plan, worker }: Client, key: string): readonly EventOf<"key-set">[] {
+  if (worker !== plan.workers[0]) return [];
+  return eventsOf(history, "key-set").filter(({ resource }) => resource === key);
 }
