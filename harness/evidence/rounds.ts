@@ -19,7 +19,7 @@ export interface Round {
   readonly name: string;
   /** The calls that may have sent it: none for a background task. `undefined` if that is unknown. */
   readonly calls: readonly Call[] | undefined;
-  /** The only such call. */
+  /** The call that sent it. Set only if `calls` has exactly one entry. */
   readonly call: Call | undefined;
   readonly commands: [CommandRun, ...CommandRun[]];
   readonly writes: KeyWrite[];
@@ -56,9 +56,11 @@ export const roundsOf = oncePerHistory((history): readonly Round[] => {
     // All commands of a transaction have the same step. So there, a write belongs only to the command whose name it
     // records.
     const ofStep = writes.get(`${node} ${step}`) ?? [];
-    const isAlone = command.within === undefined && command.command !== "EXEC";
+    const isOutsideTransaction = command.within === undefined && command.command !== "EXEC";
     round.writes.push(
-      ...ofStep.filter(({ by }) => isAlone || isScript(command.command) || by?.command === command.command),
+      ...ofStep.filter(
+        ({ by }) => isOutsideTransaction || isScript(command.command) || by?.command === command.command,
+      ),
     );
   }
   return rounds;
@@ -95,8 +97,10 @@ export function refusersOf({ commands, writes }: Round): readonly NodeName[] {
 }
 
 /** `SET NX`, or `the script`. */
-export const nameOf = ({ command, condition }: Answered): string =>
-  isScript(command) ? "the script" : [command, condition ?? []].flat().join(" ");
+export function nameOf({ command, condition }: Answered): string {
+  if (isScript(command)) return "the script";
+  return condition === undefined ? command : `${command} ${condition}`;
+}
 
 function belongsTo({ commands }: Round, command: CommandRun, { header }: History): boolean {
   return (

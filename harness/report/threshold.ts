@@ -18,22 +18,22 @@ import type {
 
 interface Measure {
   readonly what: string;
-  readonly nothing: string;
+  readonly whyUnmeasured: string;
   readonly samplesMs: (history: History) => readonly number[];
-  /** Takes at least one sample, in ascending order. */
+  /** Reduces one or more samples to the figure that is compared with the limit. */
   readonly figureMs: (samplesMs: readonly number[]) => number;
 }
 
 const MEASURES: Readonly<Record<ThresholdName, Measure>> = {
   "max-p99-ms": {
     what: "p99 acquire latency",
-    nothing: "no run granted a lock",
+    whyUnmeasured: "no run granted a lock",
     samplesMs: grantTimesMs,
     figureMs: (samplesMs) => quantile(samplesMs, 0.99),
   },
   "max-recovery-ms": {
     what: "time from the end of a fault to the next grant",
-    nothing: "no client tried to acquire after an outage",
+    whyUnmeasured: "no client tried to acquire after an outage",
     samplesMs: recoveryTimesMs,
     figureMs: (samplesMs) => quantile(samplesMs, 1),
   },
@@ -51,9 +51,9 @@ export function checkThresholds(
 }
 
 export function thresholdSentence({ name, limitMs, worst }: ThresholdResult): string {
-  const { what, nothing } = MEASURES[name];
+  const { what, whyUnmeasured } = MEASURES[name];
   const asked = `limit ${limitMs} ms`;
-  if (worst === null) return `${what}: not measured, because ${nothing}; ${asked}`;
+  if (worst === null) return `${what}: not measured, because ${whyUnmeasured}; ${asked}`;
   const { measuredMs, where, sampleCount } = worst;
   return `${what}: ${measuredMs.toFixed(1)} ms in ${where} (${countText(sampleCount, "sample")}), ${asked}`;
 }

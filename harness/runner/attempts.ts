@@ -27,7 +27,7 @@ export interface Attempt {
 }
 
 interface Repeating {
-  /** A deterministic run would only repeat itself. */
+  /** A deterministic run is never repeated, because it would give the same history. */
   readonly isDeterministic: boolean;
   /** Called before each repeat. */
   readonly onRetry?: ((why: string) => void) | undefined;
@@ -72,7 +72,7 @@ export const repeatNotes = (name: string, earlier: readonly EarlierAttempt[]): r
     ({ why }, index) => `Attempt ${index + 1} of ${name} did not count, so the lab repeated it. ${why}`,
   );
 
-/** The narrowest windows of the scenarios are about this long. */
+/** A stall of this length can change a run, because some scenarios time their steps this closely. */
 const DISTURBING_MS = 20;
 
 /**
@@ -93,15 +93,14 @@ export function whyRepeat(
     fromMs: 0,
     toMs: eventsOf(history, "story-ended")[0]?.atMs ?? Infinity,
   });
-  const busy =
+  const stallText =
     stall !== undefined && stall.lostMs >= DISTURBING_MS
       ? `During the run, ${stall.process} was stalled for ${Math.round(stall.lostMs)} ms, which may have changed the timing.`
       : undefined;
-  if (unmet.length > 0) return [...unmet, busy ?? []].flat().join(" ");
-  // A lead needs a rival, and not a quieter machine.
-  return checkers.every(({ met }) => met)
-    ? undefined
-    : busy && `${evaluation.reason.replace(/\.?$/, ".")} ${busy}`;
+  if (unmet.length > 0) return (stallText === undefined ? unmet : [...unmet, stallText]).join(" ");
+  // If every checker gave its expected verdict, only an open lead keeps the run from passing. A repeat cannot close it.
+  if (stallText === undefined || checkers.every(({ met }) => met)) return undefined;
+  return `${evaluation.reason.replace(/\.?$/, ".")} ${stallText}`;
 }
 
 /**

@@ -83,17 +83,17 @@ function checked(
   const unmet = unmetConditions(history, plan.staging);
   // A simulated run has exact timings, and would only repeat itself.
   if (backend.isDeterministic) return { history, evaluation, unmet, whyRepeat: undefined };
-  const missed = needsTimelyFaults && !isBroken(evaluation) ? lateFault(plan, history) : undefined;
+  const missed = needsTimelyFaults && !hasExclusionFailed(evaluation) ? lateFault(plan, history) : undefined;
   if (missed === undefined)
     return { history, evaluation, unmet, whyRepeat: whyRepeat(history, evaluation, unmet) };
-  // Another violation stands, but the run still cannot show that mutual exclusion held.
-  const gap = harmOf(evaluation) === 0 ? missed : undefined;
+  // The late fault leaves mutual exclusion untested. Repeat the run, unless it has already violated another property.
+  const gap = worstViolation(evaluation) === VIOLATION.none ? missed : undefined;
   const untested = standard({ history, plan, observed: { vacuity: unknown(missed) }, gap });
   return { history, evaluation: untested, unmet, whyRepeat: gap };
 }
 
 /** Whether mutual exclusion failed. No fault could then have done more, however late it was. */
-const isBroken = ({ checkers }: RunEvaluation): boolean =>
+const hasExclusionFailed = ({ checkers }: RunEvaluation): boolean =>
   checkers.some(
     ({ checker, verdict, met }) =>
       verdict.kind === "invalid" && (checker === "declared" || (checker === "danger" && !met)),
@@ -103,7 +103,7 @@ const isBroken = ({ checkers }: RunEvaluation): boolean =>
 type RivalReason = "lead" | "unreadable-keys";
 
 function rivalReasonOf({ history, evaluation, whyRepeat: disturbance }: CheckedRun): RivalReason | undefined {
-  const isUndecided = harmOf(evaluation) === 0 && disturbance === undefined;
+  const isUndecided = worstViolation(evaluation) === VIOLATION.none && disturbance === undefined;
   const leads = evaluation.outcome === "matched" ? [] : leadsOf(history);
   // A key without a TTL is worth a rival even if the run has gone wrong in another way, because it may be the cause.
   if (leads.some(({ code, needsRival }) => code === "untested-key" || (needsRival && isUndecided)))
@@ -116,22 +116,26 @@ function rivalReasonOf({ history, evaluation, whyRepeat: disturbance }: CheckedR
  * counts only if it adds something.
  */
 function replaces(again: CheckedRun, first: CheckedRun, rivalReason: RivalReason): boolean {
-  const harm = harmOf(again.evaluation);
-  if (harm < harmOf(first.evaluation)) return false;
-  if (harm === UNSAFE) return true;
+  const violation = worstViolation(again.evaluation);
+  if (violation < worstViolation(first.evaluation)) return false;
+  if (violation === VIOLATION.safety) return true;
   // A rival cannot make up for an expected violation that did not occur.
-  if (rivalReason === "lead") return harm > 0 || first.evaluation.outcome !== "not-reproduced";
+  if (rivalReason === "lead")
+    return violation !== VIOLATION.none || first.evaluation.outcome !== "not-reproduced";
   if (first.evaluation.outcome !== "matched") return false;
-  // The rivals were disturbed, and so the question stays open. Or they were the only contention.
-  return (again.whyRepeat !== undefined && again.unmet.length === 0) || isVacuous(first.evaluation);
+  // The first run passed. That pass cannot stand if the rivals were disturbed, because they have then confirmed nothing.
+  const wereRivalsDisturbed = again.whyRepeat !== undefined && again.unmet.length === 0;
+  // If the first run had no contention, only the run with rivals has tested the lock.
+  return wereRivalsDisturbed || isVacuous(first.evaluation);
 }
 
-const UNSAFE = 2;
+/** The worst unexpected violation of a run. A higher number is worse. */
+const VIOLATION = { none: 0, liveness: 1, safety: 2 } as const;
 
-function harmOf({ checkers }: RunEvaluation): number {
+function worstViolation({ checkers }: RunEvaluation): number {
   const kind = decisiveViolation(checkers)?.kind;
-  if (kind === undefined) return 0;
-  return kind === "unsafe" ? UNSAFE : 1;
+  if (kind === undefined) return VIOLATION.none;
+  return kind === "unsafe" ? VIOLATION.safety : VIOLATION.liveness;
 }
 
 /** Whether the run tested nothing: it had no contention, or it missed what its plan demands. */

@@ -94,7 +94,9 @@ function missedLeases(run: TimedRun): readonly string[] {
         })),
       );
     const actualMs = exposedIf(() => false);
-    if (actualMs >= Math.min(exposedIf(() => true) / 2, ENOUGH_SHARE * plan.settings.ttlMs)) return [];
+    const plannedMs = exposedIf(() => true);
+    const wasTested = actualMs >= Math.min(plannedMs / 2, ENOUGH_SHARE * plan.settings.ttlMs);
+    if (wasTested) return [];
     // Name a fault whose delay was enough by itself, or else the one that was latest.
     const latest = late.toSorted((left, right) => delayMsOf(right) - delayMsOf(left));
     const culprit = latest.find((timing) => exposedIf((one) => one !== timing) <= actualMs) ?? latest[0];
@@ -176,7 +178,7 @@ function missedStart(
   return `${due}, but had not asked for the lock when the fault ${id} was due at ${msText(when.atMs)}.`;
 }
 
-/** No more than the delay that a busy machine gives any worker. */
+/** The head start does not change the test, because a busy machine may delay any worker by this much. */
 const HEAD_START_MS = 20;
 
 /**
@@ -201,7 +203,8 @@ export function withHeadStart(plan: RunPlan, history: History): RunPlan {
 function delayText(timing: FaultTiming): string {
   const { id, planned, actual } = timing;
   const [plannedMs, lastedMs] = [planned.toMs - planned.fromMs, actual.toMs - actual.fromMs];
-  if (!(lastedMs - plannedMs > Math.abs(actual.fromMs - planned.fromMs))) return lateStartText(timing);
+  const isMainlyTooLong = lastedMs - plannedMs > Math.abs(actual.fromMs - planned.fromMs);
+  if (!isMainlyTooLong) return lateStartText(timing);
   const lasted = lastedMs === Infinity ? "outlasted the run" : `lasted ${msText(lastedMs)}`;
   return `The fault ${id} was to last ${msText(plannedMs)}, but ${lasted}`;
 }

@@ -25,7 +25,8 @@ export function withRivals(plan: RunPlan, history: History): RunPlan | undefined
   const sent = plan.workers.filter(({ id }) => id.startsWith(RIVAL));
   const leads = leadsOf(history).filter(({ needsRival }) => needsRival);
   const spans = [...(sent.length === 0 ? uncheckedLeases(history) : []), ...leads];
-  // Some locks judge a holder's age by the asking caller's TTL.
+  // Some locks take over a key that is older than the caller's own TTL. So a rival must not use a shorter TTL than a
+  // holder.
   const ttlMs = Math.max(...plan.workers.map((worker) => worker.ttlMs));
   let { limitMs } = plan;
   const rivals = spans
@@ -51,12 +52,11 @@ export function withRivals(plan: RunPlan, history: History): RunPlan | undefined
   return rivals.length === 0 ? undefined : { ...plan, workers: [...plan.workers, ...rivals], limitMs };
 }
 
-/** If the keys say nothing, each resource is suspect from its first lease to the end of its last. */
+/** If the lab cannot read the lock's keys, a rival must test each resource from its first lease to the end of its last. */
 function uncheckedLeases(history: History): readonly SuspectSpan[] {
   const spans = new Map<string, SuspectSpan>();
-  for (const { id, resource, worker, granted: from, believedUntil } of history.header.opaqueKeys
-    ? holdsOf(history)
-    : []) {
+  const holds = history.header.opaqueKeys ? holdsOf(history) : [];
+  for (const { id, resource, worker, granted: from, believedUntil } of holds) {
     const { fromMs = from.atMs, toMs = 0 } = spans.get(resource) ?? {};
     if (worker !== PROBE && !isOfSurvivorProbe(id))
       spans.set(resource, { resource, fromMs, toMs: Math.max(toMs, believedUntil.atMs) });
@@ -64,7 +64,7 @@ function uncheckedLeases(history: History): readonly SuspectSpan[] {
   return [...spans.values()];
 }
 
-/** Shrinking may have removed earlier rivals. */
+/** An unused worker id for a new rival. The ids in use may have gaps, because shrinking removes rivals. */
 function freeId({ workers }: RunPlan, index: number): string {
   const ids = Array.from({ length: 2 * RIVALS_MAX }, (_, number) =>
     number === 0 ? RIVAL : `${RIVAL}${number + 1}`,
@@ -72,7 +72,10 @@ function freeId({ workers }: RunPlan, index: number): string {
   return ids.filter((id) => workers.every((worker) => worker.id !== id))[index] ?? RIVAL;
 }
 
-/** Counts from the last grant, which means the same moment on a slow machine. */
+/**
+ * A trigger for this time, as a delay after the last grant before it. The rival then meets that lease even in a slower
+ * run.
+ */
 function triggerAt(history: History, atMs: number): Trigger {
   const grants = eventsOf(history, "acquire-granted").filter((grant) => grant.atMs <= atMs);
   const last = grants.at(-1);

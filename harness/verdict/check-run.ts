@@ -208,24 +208,26 @@ function resultOf(checker: CheckerId, verdict: Verdict, run: RunToCheck): Judged
     const { lateness: _lateness, ...evidence } = found;
     const rated = { code: checker, ...evidence, severity: classify(found, known) };
     const excuse = excuseFor(found, known);
-    // What a stall excuses matters only if it would otherwise have failed the run.
-    const severity = (excuse && found.severity) ?? rated.severity;
+    // Evidence that a stall explains is rated too. Setting it aside matters only if it would have failed the run.
+    const severity = excuse === undefined ? rated.severity : (found.severity ?? rated.severity);
     return { found, evidence: rated, excuse, isFailing: fails({ ...rated, severity }) };
   });
-  const standing = all.filter(({ excuse }) => excuse === undefined);
-  const isMissing = expected === "invalid" && standing.length === 0;
+  const remaining = all.filter(({ excuse }) => excuse === undefined);
+  const lacksExpectedViolation = expected === "invalid" && remaining.length === 0;
   const excused = all.flatMap(({ evidence, excuse, isFailing }) =>
-    excuse === undefined ? [] : { ...excuse, checker, evidence, matters: isFailing || isMissing },
+    excuse === undefined
+      ? []
+      : { ...excuse, checker, evidence, matters: isFailing || lacksExpectedViolation },
   );
-  if (standing.length === 0) {
+  if (remaining.length === 0) {
     const whyUndecided = hasCalmPeriod(run.history)
       ? whyInconclusive(excused, run.history)?.reason
       : whyTooLittleRemains(excused, run.history);
     const reached = { checker, verdict: whyUndecided === undefined ? VALID : unknown(whyUndecided) };
     return { excused, result: compare(reached, excused.some(({ matters }) => matters) ? expected : "any") };
   }
-  const failing = standing.filter(({ isFailing }) => isFailing);
-  const sorted = [...failing, ...standing.filter(({ isFailing }) => !isFailing)];
+  const failing = remaining.filter(({ isFailing }) => isFailing);
+  const sorted = [...failing, ...remaining.filter(({ isFailing }) => !isFailing)];
   const reached = { checker, verdict: verdictFromEvidence(sorted.map(({ evidence }) => evidence)) };
   const allowed = expected === "invalid" ? "invalid" : "any";
   return {
@@ -249,8 +251,8 @@ function hiddenBug(results: readonly CheckerResult[], run: RunToCheck): string |
   const lastGrantMs = eventsOf(history, "acquire-granted").at(-1)?.atMs ?? -1;
   for (const { checker, verdict } of results) {
     if (verdict.kind !== "invalid" || (only.length > 0 && !only.includes(checker))) continue;
-    // `actual` and `stale` report only consequences. A bug behind them also shows in another checker, so they may be
-    // full.
+    // `actual` and `stale` may reach the limit. They report only consequences, so a bug behind them also shows in
+    // another checker.
     if (verdict.evidence.length >= EVIDENCE_MAX && checker !== "actual" && checker !== "stale")
       return `${checker}: only the first ${EVIDENCE_MAX} violations were classified; check a shorter run.`;
     const last = verdict.evidence.find(
@@ -262,15 +264,15 @@ function hiddenBug(results: readonly CheckerResult[], run: RunToCheck): string |
   return undefined;
 }
 
-type Reached = Pick<CheckerResult, "checker" | "verdict">;
+type CheckerVerdict = Pick<CheckerResult, "checker" | "verdict">;
 
 /** Compares the verdicts of a checked run with other expectations. */
-export function evaluateVerdicts(verdicts: readonly Reached[], expect: Expectations): RunEvaluation {
+export function evaluateVerdicts(verdicts: readonly CheckerVerdict[], expect: Expectations): RunEvaluation {
   const checkers = verdicts.map((reached) => compare(reached, expect[reached.checker] ?? "valid"));
   return { checkers, ...conclude(checkers) };
 }
 
-function compare({ checker, verdict }: Reached, expected: Expectation): CheckerResult {
+function compare({ checker, verdict }: CheckerVerdict, expected: Expectation): CheckerResult {
   const met = expected === "any" || expected === verdict.kind || verdict.kind === "not-applicable";
   return { checker, expected, verdict, met };
 }
@@ -299,12 +301,12 @@ export function decisiveViolation(results: readonly CheckerResult[]): Failure | 
 /**
  * Decides the outcome. The first of these that occurred wins: a safety violation, a liveness violation, an unknown
  * verdict, and an expected violation that is missing.
- * @param isAllowing set under `--fail-on`. Evidence that was too mild to fail the run then still shows that something
+ * @param hasFailOn set under `--fail-on`. Evidence that was too mild to fail the run then still shows that something
  * was checked.
  */
 function conclude(
   results: readonly CheckerResult[],
-  isAllowing = false,
+  hasFailOn = false,
 ): Pick<RunEvaluation, "outcome" | "reason"> {
   const violation = decisiveViolation(results);
   if (violation !== undefined) {
@@ -315,7 +317,7 @@ function conclude(
     };
   }
   const unmet = results.filter(({ met }) => !met);
-  const hasApplied = isAllowing && results.some(({ verdict }) => verdict.kind === "invalid");
+  const hasApplied = hasFailOn && results.some(({ verdict }) => verdict.kind === "invalid");
   const undecided =
     unmet.find(({ verdict }) => verdict.kind !== "valid") ??
     (hasApplied ? undefined : nothingApplies(results));

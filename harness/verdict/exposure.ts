@@ -6,7 +6,8 @@
  *     cut-link        met 1   harmed 0
  *     empty-restart   met 1   harmed 1
  *
- * The restart can defeat a lease, so it alone is counted as harmful. Harm without such a fault counts against all.
+ * The restart can defeat a lease, so it alone is counted as harmful. If there is harm but no such fault, all
+ * the milder faults are counted as harmful.
  */
 import { z } from "zod";
 import { renewalGapIn, tightestGap } from "../evidence/leases/renewal-gap.ts";
@@ -41,7 +42,7 @@ export const EXPOSURE = z.object({
   renewal: z.enum(RENEWALS).exactOptional(),
   /** The renewal that came closest to the expiry, without a fault. */
   renewalGap: z.object({ ttlMs: z.number(), intervalMs: z.number() }).exactOptional(),
-  /** The least and the most. */
+  /** The minimum and the maximum over all runs. */
   nodeCounts: z.tuple([count, count]),
   ttlsMs: z.tuple([z.number(), z.number()]),
 });
@@ -71,7 +72,7 @@ export function exposureOf(judged: JudgedRun): Exposure {
       situation === "lost-scripts"
         ? unloadedScripts(run.history).length > 0
         : blamed.has(incident) && !isSaved;
-    counts.harmed += Number(isHarmed);
+    if (isHarmed) counts.harmed += 1;
   }
   const late = checkerEvidence(run, "actual").flatMap((overlap) => lateHolderIn(overlap, run.history) ?? []);
   const renewal = renewalIn(run.history);
@@ -81,7 +82,7 @@ export function exposureOf(judged: JudgedRun): Exposure {
     ...(late.length > 0 && { lateHolders: Object.fromEntries(late.map((why) => [why, 1])) }),
     ...(renewal && { renewal }),
     ...(renewalGap && { renewalGap }),
-    overlapCount: Number(checkerEvidence(run, "actual").length > 0),
+    overlapCount: checkerEvidence(run, "actual").length > 0 ? 1 : 0,
     nodeCounts: [header.nodes.length, header.nodes.length],
     ttlsMs: [header.ttlMs, header.ttlMs],
   };
@@ -132,7 +133,8 @@ function incidentsOf({ history, plan }: JudgedRun): readonly Incident[] {
     const span = { fromMs: event.atMs, toMs: event.atMs + (event.forMs ?? 0) };
     const endsLease = expiries.some(({ atMs }) => span.fromMs <= atMs && atMs <= span.toMs);
     const situation = usual === "short-pause" && endsLease ? "long-pause" : usual;
-    // `chaos` passes only if each chosen fault hit a holder, but it also pauses instances for its own ends.
+    // `chaos` passes only if each chosen fault hit a holder, so its faults count. But it also makes short pauses that
+    // nobody chose, and those count only if they met a lock or a call.
     const hasMet = relevant.has(event.fault) || (!hasCalls(header) && situation !== "short-pause");
     const { nodes, workers } = event;
     const fault = plan?.faults.find(({ id }) => id === event.fault)?.fault;
@@ -155,7 +157,10 @@ function checkerEvidence({ checkers }: Pick<JudgedRun, "checkers">, name: Checke
 
 interface Harm {
   readonly evidence: Evidence;
-  /** What must have been defeated, if the evidence tells. */
+  /**
+   * What failed: a `lease` lost its protection, or a `holder` worked beyond a sound lease. `undefined` if the evidence
+   * does not show which.
+   */
   readonly defeated: "holder" | "lease" | undefined;
 }
 
@@ -191,14 +196,16 @@ function blamedFor(
   const incidents = hasCalls(history.header)
     ? all
     : all.filter((one) => one.fromMs <= evidence.toMs && fromMs <= one.toMs);
-  const able = incidents.filter(({ situation }) => {
+  const suspects = incidents.filter(({ situation }) => {
     const { defeats } = SITUATIONS[situation];
-    return defeats !== undefined && defeats === (defeated ?? defeats);
+    if (defeats === undefined) return false;
+    return defeated === undefined || defeats === defeated;
   });
-  // A jump of 1 ms beside a flush took no key, so the harm does not make that jump a tested one.
-  const effective = able.filter(
+  // Suppose that a node is flushed, and its clock also jumps by 1 ms. The jump expired no key, so only the flush is
+  // blamed.
+  const effective = suspects.filter(
     (one) => SITUATIONS[one.situation].defeats !== "lease" || testedBy(one, all, history) !== undefined,
   );
-  if (able.length > 0) return effective.length > 0 ? effective : able;
+  if (suspects.length > 0) return effective.length > 0 ? effective : suspects;
   return incidents.filter(({ situation }) => SITUATIONS[situation].defeats === undefined);
 }

@@ -68,22 +68,22 @@ type Ranked = Pick<RunFinding, "code" | "severity" | "isProven" | "fix" | "isLat
 
 /** Lower is worse: bugs come first, and among them safety before liveness. */
 export function rankOf({ severity, isLate }: Pick<Ranked, "severity" | "isLate">): number {
-  return 2 * SEVERITIES.indexOf(severity) + Number(isLate);
+  return 2 * SEVERITIES.indexOf(severity) + (isLate ? 1 : 0);
 }
 
 /** Whether a finding probably only follows from another one that is at least as bad. The terminal then leaves it out. */
 export function onlyFollows(finding: Ranked, all: readonly Ranked[]): boolean {
-  const isBare = !finding.isProven && finding.fix === "";
+  const isOnlySymptom = !finding.isProven && finding.fix === "";
   return all.some(
     (other) =>
       other.isProven &&
       other.code !== finding.code &&
       rankOf(other) <= rankOf(finding) &&
-      (isBare || leadsTo(other.code, finding.code)),
+      (isOnlySymptom || leadsTo(other.code, finding.code)),
   );
 }
 
-/** Every report asks for the same run, and a diagnosis runs checkers again. */
+/** Caches the diagnoses of each run. Several reports need them, and a diagnosis is slow because it runs checkers again. */
 const DIAGNOSED = new WeakMap<CheckedRun, readonly Diagnosis[]>();
 
 /** The proven causes of the run's violations; empty if it has none. */
@@ -119,13 +119,10 @@ export function failingCauses(run: CheckedRun): readonly Finding[] {
         (isAtLeast(severity, evidence.severity ?? "bug") && areRelated(seqs, evidence.seqs, history)),
     );
   const unexplained = failing.filter((evidence) => explain(evidence).length === 0);
-  return worstFirst([
-    ...[...new Set(failing.flatMap(explain))].map(fromDiagnosis),
-    ...worstFirst(unexplained.map((evidence) => fromEvidence(evidence, { history, plan: run.plan }))).slice(
-      0,
-      1,
-    ),
-  ]);
+  const proven = [...new Set(failing.flatMap(explain))].map(fromDiagnosis);
+  const symptoms = unexplained.map((evidence) => fromEvidence(evidence, { history, plan: run.plan }));
+  const worstSymptom = worstFirst(symptoms).slice(0, 1);
+  return worstFirst([...proven, ...worstSymptom]);
 }
 
 /** The proven causes, and a failure that none of them explains, if it has a story. */

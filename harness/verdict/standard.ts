@@ -50,7 +50,8 @@ export function standardFor(checker: CheckerId, terms: Terms): Standard {
   // `unknown` from `recovery` or `progress` does not matter either.
   const needsNoVerdict =
     isAboutSpeed(checker) && failOn === "bug" && !isSelected && !promises({ history, plan }, "progress");
-  // A service may pass with a careless command, but not with one that the lab cannot read.
+  // A service may pass although `hygiene` is violated. It must not pass if `hygiene` could not read one of its
+  // commands.
   const needed = checker === "hygiene" && !hasCalls(history.header) ? "valid" : expected;
   return {
     expected,
@@ -84,14 +85,12 @@ const PROMISE_OF: Partial<Record<CheckerId, LockPromise>> = {
 /** Whether the lock must keep all of the checker's rules, if the run states no expectation. */
 export function isHeldTo(checker: CheckerId, { history, plan }: Terms): boolean {
   const { header } = history;
-  // There are two exceptions for a service. If it prints lines, a careless command fails it only through `--fail-on`.
-  // If it uses fencing, its overlaps are harmless.
-  if (
-    !hasCalls(header) &&
-    ((checker === "hygiene" && hasEvent(history, "section-entered")) ||
-      (checker === "actual" && header.fencing))
-  )
-    return false;
+  if (!hasCalls(header)) {
+    // If a service prints its sections, a command without an owner check fails it only through `--fail-on`.
+    if (checker === "hygiene" && hasEvent(history, "section-entered")) return false;
+    // If a service uses fencing, its overlaps are harmless.
+    if (checker === "actual" && header.fencing) return false;
+  }
   if (plan?.promises === undefined) return true;
   // The plan is a generated schedule. No lock can keep a late holder out of its section, so `actual` may fail.
   // Shrinking may have removed all contention, so `vacuity` may be unknown.

@@ -17,7 +17,9 @@ export const DATA_COMMANDS: DataCommands = {
   ...SORTED_SET_COMMANDS,
 };
 
-const ROWS = new Map(Object.entries(DATA_COMMANDS));
+const ROWS = new Map(
+  Object.entries(DATA_COMMANDS).map(([name, [act, , run, details]]) => [name, { act, run, details }]),
+);
 
 /** Commands whose first argument is no key, although it may look like one. A lock's channel often has its key's name. */
 const KEYLESS =
@@ -28,7 +30,7 @@ export const isKeyless = (name: string): boolean => KEYLESS.test(name);
 export const isScript = (name: string): boolean => /^(eval|evalsha|fcall)(_ro)?$/i.test(name);
 
 /** What a command of this name does if it has no options. */
-export const actOf = (name = ""): Act => ROWS.get(name.toLowerCase())?.[0] ?? "unknown";
+export const actOf = (name = ""): Act => ROWS.get(name.toLowerCase())?.act ?? "unknown";
 
 export const isReading = (act: Act): boolean => act === "read" || act === "probe";
 
@@ -36,7 +38,7 @@ export const isWrite = (name: string): boolean => actOf(name) !== "unknown" && !
 
 /** What a command does with these arguments. SET writes, for example, but SET NX creates. */
 export function meaningOf(name: string, args: Args): Meaning {
-  return { act: actOf(name), ...ROWS.get(name.toLowerCase())?.[3]?.meaning?.(args) };
+  return { act: actOf(name), ...ROWS.get(name.toLowerCase())?.details?.meaning?.(args) };
 }
 
 /** A command as a history stores it: its name and its condition, and none of its values. */
@@ -56,7 +58,7 @@ export function commandName([name = "", ...args]: Args): {
 /** The keys of a command, given with its name. An unknown command is taken to name its key first, as most do. */
 export function keysNamedBy([name = "", ...args]: Args): Args {
   const row = ROWS.get(name.toLowerCase());
-  if (row !== undefined) return row[3]?.keys?.(args) ?? args.slice(0, 1);
+  if (row !== undefined) return row.details?.keys?.(args) ?? args.slice(0, 1);
   if (isScript(name)) return args.slice(2, 2 + Number(args[1]));
   if (name.toLowerCase() === "watch") return args;
   return isKeyless(name) ? [] : args.slice(0, 1);
@@ -65,7 +67,7 @@ export function keysNamedBy([name = "", ...args]: Args): Args {
 /** Runs a write that a real server has run, on a copy of its keys. A command that fails here changes nothing. */
 export function replayWrite(name: string, args: Args, db: Database): void {
   try {
-    if (isWrite(name)) ROWS.get(name)?.[2](args, db);
+    if (isWrite(name)) ROWS.get(name)?.run(args, db);
   } catch (error) {
     if (!(error instanceof CommandError || error instanceof NotSimulated)) throw error;
   }

@@ -58,7 +58,7 @@ function add([key = "", ...rest]: Args, db: Database): Reply {
     if (old !== undefined && ((flags.has("GT") && score <= old) || (flags.has("LT") && score >= old)))
       continue;
     accepted = score;
-    changeCount += Number(score !== old);
+    if (score !== old) changeCount += 1;
     entries.set(member, score);
   }
   if (changeCount > 0) store(key, { entries, event: flags.has("INCR") ? "zincr" : "zadd" }, db);

@@ -40,13 +40,22 @@ function parseSetOptions(args: Args): SetOptions {
   while (at < args.length) {
     const word = next().toUpperCase();
     if (word === "GET") options.returnsOld = true;
-    else if (["NX", "XX", "IFEQ", "IFNE"].includes(word) && (options.condition ??= word) === word) {
+    else if (["NX", "XX", "IFEQ", "IFNE"].includes(word)) {
+      rejectConflict(options.condition, word);
+      options.condition = word;
       if (word.startsWith("IF")) options.operand = next();
-    } else if ((EXPIRY_UNITS.includes(word) || word === "KEEPTTL") && (options.unit ??= word) === word) {
+    } else if (EXPIRY_UNITS.includes(word) || word === "KEEPTTL") {
+      rejectConflict(options.unit, word);
+      options.unit = word;
       if (word !== "KEEPTTL") options.amount = next();
     } else throw word.startsWith("IFD") ? unsupported(`the option ${word}`) : new CommandError(SYNTAX_ERROR);
   }
   return options;
+}
+
+/** Redis accepts the same option twice, as in NX NX, but not two that conflict, as in NX XX. */
+function rejectConflict(earlier: string | undefined, option: string): void {
+  if (earlier !== undefined && earlier !== option) throw new CommandError(SYNTAX_ERROR);
 }
 
 /** The options of SET and DELEX. Of their conditions on the value, only IFEQ is known to compare an owner. */
@@ -179,13 +188,14 @@ function scan([, ...options]: Args, db: Database): Reply {
 function getAndExpire([key = "", ...options]: Args, db: Database): Reply {
   const [unit = "", amount = ""] = options.map((option) => option.toUpperCase());
   const isExpiry = options.length === 2 && EXPIRY_UNITS.includes(unit);
-  if (!isExpiry && options.length > Number(unit === "PERSIST")) throw new CommandError(SYNTAX_ERROR);
+  const isPersist = options.length === 1 && unit === "PERSIST";
+  if (options.length > 0 && !isExpiry && !isPersist) throw new CommandError(SYNTAX_ERROR);
   const value = db.string(key);
   if (value === null) return null;
   if (isExpiry && parseInteger(amount) <= 0)
     throw new CommandError("ERR invalid expire time in 'getex' command");
   if (isExpiry) db.expire(key, expiryFrom(unit, amount, db));
-  else if (unit === "PERSIST") persist([key], db);
+  else if (isPersist) persist([key], db);
   return value;
 }
 

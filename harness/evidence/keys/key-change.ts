@@ -63,11 +63,12 @@ function whoseKey(history: History, change: Omit<KeyChange, "whose">): Change["w
   // On real servers, a command is only assigned to the call that was open when it ran.
   const calls = round?.commands[0].calls === undefined ? undefined : round.calls;
   if (isByOwner(change)) {
-    // The callers of one process differ in the hold that they release or extend.
+    // One process can have several callers. If the call releases or extends a hold with another value, it has changed
+    // another caller's key.
     const isForOtherHold = (call: Call): boolean =>
       call.kind !== "acquire" && (holdsById(history).get(call.hold)?.value ?? value) !== value;
-    const isOfSibling = hold !== undefined && calls?.length === 1 && calls.every(isForOtherHold);
-    return isOfSibling && check !== "value" ? "other" : "own";
+    const isByOtherCaller = hold !== undefined && calls?.length === 1 && calls.every(isForOtherHold);
+    return isByOtherCaller && check !== "value" ? "other" : "own";
   }
   if (!isByRival(change)) return "unknown";
   if (check !== "atomic") return "other";
@@ -78,7 +79,10 @@ function whoseKey(history: History, change: Omit<KeyChange, "whose">): Change["w
   return isForOwnHold ? "other" : "unknown";
 }
 
-/** Whether the step also set the key, or the key had no TTL, so that a rival has to end it. */
+/**
+ * Whether a rival may have taken the key over on purpose. That is plausible if the key had no TTL, or if the same
+ * script or transaction set the key again.
+ */
 function mayBeTakeover(history: History, { event, key }: Pick<KeyChange, "event" | "key">): boolean {
   if (key === undefined || writesOf(history, key).at(-1)?.expiresInMs === null) return true;
   return settingSteps(history).has(stepOf(event));
@@ -91,7 +95,8 @@ const settingSteps = oncePerHistory((history) => new Set(eventsAmong(history, ["
 
 /** By the `seq` of a key event: its sender's earlier write of that key, if the sender had not deleted the key since. */
 export const unreleasedWrites = oncePerHistory((history): ReadonlyMap<number, KeyEvent> => {
-  const [latest, writes] = [new Map<string, KeyEvent>(), new Map<number, KeyEvent>()];
+  const latest = new Map<string, KeyEvent>();
+  const writes = new Map<number, KeyEvent>();
   for (const event of eventsAmong(history, ["key-set", "key-raised", "key-deleted"])) {
     const place = `${event.by?.worker} ${event.node} ${event.resource}`;
     const own = latest.get(place);
@@ -133,7 +138,7 @@ function recordedCheck(history: History, event: KeyEvent, key: KeyLife | undefin
   const { by } = event;
   const priorRead = "afterGet" in event ? ({ read: "separately" } as const) : (by ?? {});
   const check = checkOf(DID[event.kind], priorRead, presentedBy(history, event));
-  if (check === "get" && isBareRelease(history, event)) return "none";
+  if (check === "get" && isReleaseWithoutRead(history, event)) return "none";
   if (check !== "none") return check;
   if (by === undefined) {
     const isTtl = event.kind === "key-raised" && event.claimedValue === String(event.expiresInMs);
@@ -157,7 +162,7 @@ function presentedBy(history: History, event: KeyEvent): "value" | "other-value"
  * Whether a release changed the key without reading it during that call. Its process may have sent a GET earlier, but
  * that GET belonged to a renewal or an acquire, and is no check for this release.
  */
-function isBareRelease(history: History, event: KeyEvent): boolean {
+function isReleaseWithoutRead(history: History, event: KeyEvent): boolean {
   const call = roundOf(history, event)?.call;
   // A fault can delay a GET so that it seems to belong to another call. So the answer is certain only if the history
   // records which call sent each command, or if there was no fault.
@@ -201,19 +206,24 @@ export function isRewritten(history: History, key: KeyLife | undefined): boolean
 /** Whether this key is the new value of such a replacement: `free`, in the example of `isRewritten`. */
 export const isRewrite = (history: History, key: KeyLife): boolean => rewritesOf(history).has(key);
 
+/** Maps the new key of each such replacement to the old key. */
 const rewritesOf = oncePerHistory((history): ReadonlyMap<KeyLife, KeyLife> => {
   const stepAt = (seq = -1): string | undefined => stepOf(history.events[seq]);
   const lives = knownOf(history).hasVotes ? [] : keyLives(history);
-  const ended = new Map(lives.map((key) => [endingOf(history, key) && stepAt(key.seqs.at(-1)), key]));
-  ended.delete(undefined);
-  return new Map(
-    lives.flatMap((next) => {
-      const old =
-        holdsWithValue(history, next.value).length > 0 ? undefined : ended.get(stepAt(next.seqs[0]));
-      const change = old && old !== next ? endingOf(history, old) : undefined;
-      return old && change && isByOwner(change) ? [[next, old] as const] : [];
-    }),
-  );
+  const endedByStep = new Map<string | undefined, KeyLife>();
+  for (const key of lives) {
+    const step = stepAt(key.seqs.at(-1));
+    if (step !== undefined && endingOf(history, key) !== undefined) endedByStep.set(step, key);
+  }
+  const rewrites = new Map<KeyLife, KeyLife>();
+  for (const next of lives) {
+    const wasGranted = holdsWithValue(history, next.value).length > 0;
+    const old = endedByStep.get(stepAt(next.seqs[0]));
+    if (wasGranted || old === undefined || old === next) continue;
+    const ending = endingOf(history, old);
+    if (ending !== undefined && isByOwner(ending)) rewrites.set(next, old);
+  }
+  return rewrites;
 });
 
 /** `W1's DEL`, or as much of that as is known. */

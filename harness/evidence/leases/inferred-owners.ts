@@ -244,7 +244,7 @@ export function callersAt(
   return [...new Set(calls.map(({ worker }) => worker))];
 }
 
-type Entrant = Pick<AcquireGranted, "worker" | "resource">;
+type SectionOwner = Pick<AcquireGranted, "worker" | "resource">;
 
 /**
  * Whether the instance behind a service's section may have owned this key.
@@ -252,8 +252,8 @@ type Entrant = Pick<AcquireGranted, "worker" | "resource">;
  */
 export function mayHaveKey(
   history: History,
-  { key, sharers }: { readonly key: KeyLife; readonly sharers: readonly Entrant[] },
-  { worker, resource }: Entrant,
+  { key, sharers }: { readonly key: KeyLife; readonly sharers: readonly SectionOwner[] },
+  { worker, resource }: SectionOwner,
 ): boolean {
   const senders = sendersOf(history, key);
   return senders.length > 0
@@ -338,7 +338,7 @@ function openExtension(history: History, atMs: number, sender: string | undefine
   return callsOf(history).find(
     ({ kind, worker, invoked, returned }) =>
       kind === "extend" &&
-      worker === (sender ?? worker) &&
+      (sender === undefined || worker === sender) &&
       invoked.atMs <= atMs &&
       atMs <= (returned?.moment.atMs ?? Infinity),
   );
@@ -356,8 +356,9 @@ function successions(history: History): readonly { readonly old: KeyLife; readon
 const JSON_WITH_LONG_ID = /^\{.*"(?=[^",]*\d)[^",]{16,}"/s;
 
 function isRenewal(history: History, old: KeyLife, next: KeyLife): boolean {
-  const [[before], [sender]] = [sendersOf(history, old), sendersOf(history, next)];
-  if (before !== undefined && sender !== undefined && before !== sender) return false;
+  const [oldSender] = sendersOf(history, old);
+  const [sender] = sendersOf(history, next);
+  if (oldSender !== undefined && sender !== undefined && oldSender !== sender) return false;
   // A key without an expiry may hold its deadline in its value. If it is replaced about one TTL after its last write,
   // that is a takeover by a new holder and not a renewal.
   const write = writesOf(history, old).at(-1);
@@ -395,7 +396,9 @@ function mayBeAcquired(history: History, key: KeyLife, extension: Call): boolean
   const [write] = writesOf(history, key);
   const before = eventBefore(history, write?.seq ?? 0);
   const isOneStep = write?.by && before?.kind === "key-deleted" && before.by?.step === write.by.step;
-  if (isOneStep || (write?.by?.condition !== "NX" && extension.returned?.code === undefined)) return false;
+  if (isOneStep) return false;
+  const hasExtensionFailed = extension.returned?.code !== undefined;
+  if (write?.by?.condition !== "NX" && !hasExtensionFailed) return false;
   return acquiresOf(history).some(
     ({ worker, resource, invoked, returned }) =>
       worker === extension.worker &&

@@ -33,7 +33,8 @@ export function checkOf(
   if (presented === "other-value") return presented;
   if (readAct === "unknown") return "unknown";
   if (presented === "value") return presented;
-  // EXISTS is a check for a write, which wants the key to be missing. It is none for a delete or a renewal.
+  // EXISTS is a valid check before a write, which needs the key to be missing. A delete or a renewal needs to know the
+  // key's owner, and EXISTS does not show that.
   if (read === undefined || (readAct === "probe" && did !== "replaced")) return "none";
   return read === "separately" ? "get" : "atomic";
 }

@@ -24,7 +24,7 @@ import { Recent } from "./recent.ts";
 export interface SentCommand {
   /** Identifies the connection. Undefined for a call of the script that is running. */
   readonly client: string | number | undefined;
-  /** Without it, the reader does not follow separate reads. */
+  /** If the sender is not given, the reader does not link a separate read, such as GET, to a later write. */
   readonly sender?: Sender;
   readonly database: number;
   /** The command's name, then its arguments. */
@@ -44,7 +44,10 @@ export interface ClientRequest {
   readonly script: RedisCall | undefined;
   /** The arguments of the script that may be the caller's owner value. */
   readonly claims: Args;
-  /** One of its calls may have shown an owner. Until then it has compared nothing, whatever its arguments are. */
+  /**
+   * Set once the script has run a command that may return an owner value. Before that, it cannot have compared the
+   * owner.
+   */
   mayKnowOwner: boolean;
   readonly calls: RedisCall[];
   /** Connections are numbered in the order of their first commands. */
@@ -79,14 +82,20 @@ interface Connection {
 const CONNECTIONS_MAX = 10_000;
 const SEPARATE_READS_MAX = 50_000;
 const TRANSACTION_ENDS = new Set(["exec", "discard", "unwatch", "reset"]);
-/** The commands that may have shown a key to their sender, the most telling first. */
+/**
+ * The kinds of command that may read a key. Those that reveal more come first: GET shows the owner, but EXISTS does
+ * not.
+ */
 const READS: readonly Act[] = ["read", "unknown", "probe"];
 
 export class TrafficReader {
   #connection: Connection = { id: "0", isInTransaction: false, watched: new Map() };
   #connectionCount = 0;
   #request = requestOn(this.#connection, undefined);
-  /** A worker may read on one connection of its pool and write on another. If it is unknown, its connection stands in. */
+  /**
+   * The worker that sent the latest command, or the connection if the worker is unknown. Reads are tracked by worker,
+   * because a worker may read on one connection of its pool and write on another.
+   */
   #process: string | undefined;
   readonly #decode: (key: string) => string;
   #connections = new Recent<Connection>(CONNECTIONS_MAX);
@@ -154,7 +163,7 @@ export class TrafficReader {
     const name = storedName(database, this.#decode(key));
     const { watched } = this.#connection;
     if (call.name === "watch") {
-      watched.set(name, watched.get(name));
+      if (!watched.has(name)) watched.set(name, undefined);
       return this.forgetRead(name);
     }
     const isWatched = isInTransaction && watched.has(name);
@@ -191,19 +200,22 @@ export class TrafficReader {
 
   #noteRead(name: string, call: RedisCall): void {
     const { watched } = this.#connection;
-    if (watched.has(name)) watched.set(name, moreTelling(watched.get(name), call));
+    if (watched.has(name)) watched.set(name, moreRevealingRead(watched.get(name), call));
     if (this.#process === undefined) return;
     const id = `${this.#process} ${name}`;
-    this.#separateReads.set(id, moreTelling(this.#separateReads.get(id), call));
+    this.#separateReads.set(id, moreRevealingRead(this.#separateReads.get(id), call));
   }
 }
 
-const moreTelling = (earlier: string | undefined, call: RedisCall): string =>
+const moreRevealingRead = (earlier: string | undefined, call: RedisCall): string =>
   earlier !== undefined && READS.indexOf(actOf(earlier)) < READS.indexOf(call.act)
     ? earlier
     : call.name.toUpperCase();
 
-/** A lock may keep its owner in a second key, or in the name of one. A counter of statistics shows no owner. */
+/**
+ * Whether this command may tell its script who owns the lock. A read of any key counts, because a lock may keep its
+ * owner in a second key. So does a command on a key whose name contains the caller's value.
+ */
 function mayShowOwner({ act, presents, returnsValue, args: [key = ""] }: RedisCall, claims: Args): boolean {
   if (act === "read" || act === "unknown" || presents !== undefined || returnsValue === true) return true;
   return claims.some((claim) => claim.length < key.length && key.includes(claim) && isId(claim));

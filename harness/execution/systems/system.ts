@@ -26,7 +26,7 @@ import type { HistoryHeader } from "../../model/history/history.ts";
 import type { RunPlan } from "../../model/plan/run-plan.ts";
 import type { PortPlan, Topology } from "./topology.ts";
 
-/** The simulator loads this description too, so its functions import their code on demand. */
+/** Describes one system. The simulator loads these objects too, so their functions import server code only when called. */
 export interface System {
   /** The value of `system` in plans and histories. */
   readonly name: string;
@@ -63,10 +63,10 @@ export interface SystemContext {
   readonly access?: Access;
 }
 
-/** What the Redis servers of a run demand of a service. */
+/** The password and TLS settings that a service needs to connect to the Redis servers of a run. */
 export interface Access {
   readonly password: string | undefined;
-  /** Present for TLS. The relays end it, so the servers themselves stay plain. */
+  /** Present for TLS. The relays terminate TLS, so the servers themselves use plain TCP. */
   readonly certificate: Certificate | undefined;
   /** Called when an instance shows that it expects other servers. */
   readonly onMismatch?: ((mismatch: Mismatch, instance: WorkerId) => void) | undefined;

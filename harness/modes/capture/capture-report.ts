@@ -208,7 +208,10 @@ export function captureBlocks(audits: readonly AuditReport[]): readonly Block[] 
   ];
 }
 
-/** A pass without what its conclusion and its summary say. */
+/**
+ * The short report of captures that passed: their tables, notes and findings. The verdict and the limits are left out,
+ * because the conclusion and the summary state them.
+ */
 export function briefCaptureBlocks(audits: readonly AuditReport[]): readonly Block[] {
   const views = audits.map(captureView);
   return views.flatMap(({ heading, head, rows, notes, findings, moreServers }): readonly Block[] => [
@@ -225,7 +228,7 @@ export function briefCaptureBlocks(audits: readonly AuditReport[]): readonly Blo
   ]);
 }
 
-/** The lines that follow the summary of such a pass. */
+/** The lines that suggest the next command, after the summary of a short report. */
 export function nextStepLines(audits: readonly AuditReport[]): readonly string[] {
   const command = audits.find(({ next }) => next !== null)?.next?.command;
   return command === undefined

@@ -97,7 +97,7 @@ import { evaluateChaos, provesBug } from "./judging/verdict.ts";
 export interface ChaosRequest extends ServiceOptions {
   readonly backend: Backend;
   readonly settings: ChaosSettings;
-  /** The exported Upstash addresses that the lab serves itself. */
+  /** The names of the Upstash variables that the user has exported. The lab points them at its own endpoint. */
   readonly withheld?: readonly string[];
   readonly say: (sentence: string) => void;
 }
@@ -118,7 +118,7 @@ const EXIT_DELAY_MS = 5000;
 const SHELL_FAILURE = 126;
 /** An instance that has sent nothing this long after the first lock misses faults, which the user should know. */
 const START_LAG_MS = 3000;
-/** Each later check of a run without a lock comes after a longer wait, because it has more to read. */
+/** The first wait of `#untilBug`. Each later wait is longer, because each check has a longer record to read. */
 const FIRST_CHECK_MS = 3000;
 
 /** @throws InfrastructureError, UsageError or InterruptedError, after cleaning up. */
@@ -303,11 +303,14 @@ class ChaosRun {
 
   #withQueueAdvice(why: string): string {
     const { advice } = this.#queue;
-    const isNews = advice !== undefined && this.#injections.periods.length > 0 && !why.includes(advice);
-    return isNews ? `${advice} ${why}` : why;
+    const needsAdvice = advice !== undefined && this.#injections.periods.length > 0 && !why.includes(advice);
+    return needsAdvice ? `${advice} ${why}` : why;
   }
 
-  /** A wait for a lock that ran out says nothing about the service if a quarantine took most of its time. */
+  /**
+   * If the nodes were in quarantine for most of the wait for a lock, this says so. The timeout is then no fault of the
+   * service.
+   */
   #whyQuarantined(): string | undefined {
     const { nodes: nodeCount, timeout } = this.#request.settings;
     if (this.#instances.crash !== undefined || this.#injections.periods.length === 0) return undefined;
@@ -359,7 +362,10 @@ class ChaosRun {
     throw new IncompleteRunError(this.mismatches.before(`${why} ${instances.logEnd()}`));
   }
 
-  /** Like `Instances.until`. A service that uses another Redis also need not run on once its lines have shown a bug. */
+  /**
+   * Waits until `probe` returns a value, for at most `limitMs`. If the service uses another Redis, the wait also ends
+   * as soon as its log lines show a violation.
+   */
   async #untilBug<Value>(limitMs: number, probe: () => Value | undefined): Promise<Value | undefined> {
     const untilMs = performance.now() + limitMs;
     for (let stepMs = FIRST_CHECK_MS; ; stepMs *= 1.5) {
@@ -482,7 +488,8 @@ class ChaosRun {
   #countsText({ leases, sections }: ChaosRecord): string {
     const { hitCount, attemptCount } = this.#nemesis;
     const granted = leases.filter(isGranted);
-    const leaseCount = granted.filter(({ kind }) => kind.isLock).length || granted.length;
+    const onLocks = granted.filter(({ kind }) => kind.isLock);
+    const leaseCount = onLocks.length > 0 ? onLocks.length : granted.length;
     const faults =
       hitCount === 0 && attemptCount > 0
         ? `${countText(attemptCount, "fault")} that missed or did not finish`

@@ -3,7 +3,7 @@
  *
  * 1. trials/ runs each *candidate* under each fault. A *trial* is one such run, and evaluation.ts stores its measurements.
  * 2. pricing/ sums up the trials of each candidate and fault in a *cell*, and prices it with the team's *profile*.
- * 3. pricing/comparison.ts chooses the cheapest column of one table. answer/ words that, and output/ prints it.
+ * 3. pricing/comparison.ts chooses the cheapest column of one table. answer/ explains that choice, and output/ prints it.
  *
  * For example, with a single Redis, work stops while that server is down. The trial shows that, and the profile says that the
  * server fails twice a year, takes 60 minutes to repair, and costs 50 USD a minute. So its outages cost 6,000 USD a year,
@@ -94,7 +94,7 @@ export async function evaluate(
 function checkOwnLock(options: EvaluateOptions): void {
   const { strategy, exec, nodes } = options;
   checkExec(options);
-  if (nodes !== undefined && (strategy ?? exec) === undefined)
+  if (nodes !== undefined && strategy === undefined && exec === undefined)
     throw new UsageError("--nodes is the size of your own lock: add --strategy or --exec.");
   if (strategy === undefined) return;
   if (!isLockPath(strategy) && lockLibraryOf(strategy) === undefined)
@@ -211,7 +211,7 @@ function resumed(
     throw new UsageError("--resume needs --out with the folder of the earlier evaluation.");
   const earlier = readEvaluation(out);
   const { method, labVersion, candidates, hasNamedCandidates } = earlier.parameters;
-  // The first method's trials had no controls, so all of them run again.
+  // An evaluation that was stored with method 1 has no control trials to compare with, so all its trials run again.
   if (method === 1) return fresh;
   // Earlier versions had fewer candidates. Their evaluations are completed as they were planned.
   const isSubset = candidates.every((name) => wanted.candidates.includes(name));

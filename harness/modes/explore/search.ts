@@ -39,13 +39,15 @@ export async function search(options: ExploreOptions, place: SearchPlace): Promi
   const { tally, plannedCount, isSettled, targeted, dropped } = searched;
   // On real servers, the default number depends on how many fixed schedules fit the lock.
   const question = backend.isDeterministic ? measured : { ...measured, schedules: plannedCount };
-  const isShort = !signal.aborted && tally.scheduleCount < plannedCount;
-  const probes = !signal.aborted && !(isShort && isCut) && (options.shard?.number ?? 1) === 1;
+  const isIncomplete = !signal.aborted && tally.scheduleCount < plannedCount;
+  const hasTimedOut = isIncomplete && isCut;
+  const isFirstShard = (options.shard?.number ?? 1) === 1;
+  const probes = isFirstShard && !signal.aborted && !hasTimedOut;
   const shown = await showFindings({ ...searched, question, probes }, { options, folder });
   const ending = {
     interrupted: signal.aborted,
-    ...(isShort && isCut && { timedOut: true as const }),
-    ...(isShort && !isCut && isSettled && { stoppedEarly: true as const }),
+    ...(hasTimedOut && { timedOut: true as const }),
+    ...(isIncomplete && !hasTimedOut && isSettled && { stoppedEarly: true as const }),
   };
   return {
     schema: EXPLORE_SCHEMA,

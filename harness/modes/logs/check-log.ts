@@ -61,7 +61,8 @@ export function checkLog(log: Log, options: LogCheck = {}): RunResult {
     observed: isChaos ? recordedVerdicts(history, options.chaosResults) : {},
     gap: notes.findLast(({ isGap }) => isGap)?.text,
   };
-  // Doubtful enter and leave lines were left out one by one, which events do not allow.
+  // The reader has already dropped each enter or leave line whose time is uncertain. It cannot drop single events from
+  // a log of calls, so there a clock problem makes every violation uncertain.
   const clockDoubt = notes.find(
     ({ code }) => header.evidence !== "sections" && CLOCK_DOUBTS.includes(code),
   )?.text;
@@ -109,7 +110,8 @@ function commandOf(files: readonly string[], { only = [], failOn }: LogCheck): s
 /** A log without contention usually names its hosts in a field that was not recognised. */
 function reasonOf({ outcome, reason }: RunEvaluation, notes: readonly LogNote[]): string {
   const isUnexplained = outcome === "inconclusive" && !notes.some(({ isGap }) => isGap);
-  return (isUnexplained ? notes.find(({ code }) => code === "one-holder")?.text : undefined) ?? reason;
+  if (!isUnexplained) return reason;
+  return notes.find(({ code }) => code === "one-holder")?.text ?? reason;
 }
 
 function withRecords(result: CheckerResult, { history, placeOf, isLabRun }: Log): CheckerResult {
@@ -123,7 +125,10 @@ function withRecords(result: CheckerResult, { history, placeOf, isLabRun }: Log)
   return { ...result, verdict: { kind: "invalid", evidence: [located(first), ...others.map(located)] } };
 }
 
-/** The history decides what it can show again. A doubt stays, because the run had more evidence than its history. */
+/**
+ * The verdicts to copy from a chaos run's result.json. A checker that needs only the history runs again instead. But
+ * an `unknown` verdict is always copied, because its reason may not show in the history.
+ */
 function recordedVerdicts(history: History, results: LogCheck["chaosResults"]): RunToCheck["observed"] {
   if (results === undefined) return { "service:verify": unknown(CHAOS_RESULT_MISSING) };
   const rechecked: CheckerId[] = hasEvent(history, "section-entered") ? ["actual", "vacuity"] : [];
@@ -136,7 +141,7 @@ function recordedVerdicts(history: History, results: LogCheck["chaosResults"]): 
   );
 }
 
-/** A service need not log the events of every checker. Those that it cannot answer do not apply. */
+/** Checks a log that may lack some kinds of event. A checker that needs a missing kind is marked as not applicable. */
 function checkPartial(
   run: RunToCheck,
   only: readonly CheckerId[],

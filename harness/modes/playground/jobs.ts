@@ -44,7 +44,7 @@ export async function runJob(job: Job): Promise<JobResult> {
 
 let lastOriginal = { plan: "", events: "" };
 
-/** The events of the unchanged plan, as JSON. Successive changes share one, so the last is kept. */
+/** The events of the unchanged plan, as JSON. They are cached, because a visitor makes many changes to the same plan. */
 function originalEvents(original: RunPlan): string {
   const plan = JSON.stringify(original);
   if (plan !== lastOriginal.plan) lastOriginal = { plan, events: JSON.stringify(simulate(original).events) };

@@ -8,7 +8,7 @@
  *     fenced    the token rejects that write               matched
  *
  * All three pass, because each did what it was meant to show. ../../runner turns the variants into plans and judges them.
- * replay.ts wraps a stored schedule as a scenario with one variant, and so takes the same way.
+ * replay.ts wraps a stored schedule as a scenario with one variant, and runs it with the same code.
  */
 import { probeAdapter } from "../../execution/adapter.ts";
 import { assertLockIsThere } from "../../execution/clients/module/load-lock.ts";
@@ -110,7 +110,7 @@ export function scenarioRunner(
   };
 }
 
-/** Only what was given: scenarios and variants decide the rest. */
+/** The settings that the user gave as options. Scenarios and variants supply the other settings. */
 function overridesFrom(options: RunOptions): Partial<LabSettings> {
   const { nodes, quorum, ttlMs, nodeTimeoutMs, driftFactor } = options;
   return {

@@ -76,7 +76,7 @@ export function publish(result: CommandResult, flags: Flags, terminal: Terminal)
 
 const NOTE_LINES_MAX = 4;
 
-/** Blank lines set a report off from the conclusion and the summary. A mere note needs none. */
+/** The report, followed by the summary. A report of more than `NOTE_LINES_MAX` lines gets a blank line on each side. */
 function reportText({ text, verdict }: CommandResult, layout: Layout, { quiet }: Flags): string {
   const { width, palette } = layout;
   const report = text(layout);

@@ -11,8 +11,8 @@ import { fixedTimeOf } from "./fault-times.ts";
 import type { Runs } from "./workloads.ts";
 
 /**
- * Removes a run's doubts about a fault that it did not reach, and about a recovery that no worker stayed for, if a long
- * run has settled them.
+ * A run is inconclusive if its workers finished before a fault, or before they could recover from it. This makes those
+ * verdicts valid if a long run has tested the fault or the recovery.
  * @param runs the short run first.
  */
 export function withSharedCoverage(runs: Runs): Runs {
@@ -48,16 +48,16 @@ function endedBeforeFault(run: RunResult): boolean {
     plan.faults.some((planned) => planned.id === id && fixedTimeOf(planned, plan.faults) !== undefined);
   const own = checkVacuity(history, plan.demands);
   const others = missingEvents(history, plan.demands).filter(({ fault }) => !isFixed(fault));
-  // The lab may have put another reason in its place, such as a fault that came too late.
-  const isOwn = own.kind === "unknown" && own.reason === given.reason;
-  return isOwn && checkVacuity(history, { ...plan.demands, events: others }).kind === "valid";
+  // The lab may have replaced the checker's reason, for example because a fault came too late. That verdict must stay.
+  const hasCheckerReason = own.kind === "unknown" && own.reason === given.reason;
+  return hasCheckerReason && checkVacuity(history, { ...plan.demands, events: others }).kind === "valid";
 }
 
 function withValid(run: RunResult, name: CheckerName): RunResult {
   const expected = Object.fromEntries(run.checkers.map((one) => [one.checker, one.expected]));
   const verdicts = run.checkers.map((one) => (one.checker === name ? { ...one, verdict: VALID } : one));
   const evaluation = evaluateVerdicts(verdicts, expected);
-  // An outcome that the checkers do not explain, such as a stalled process, stands.
+  // If the outcome has a reason outside the checkers, such as a stalled process, keep that outcome.
   const isByCheckers = evaluateVerdicts(run.checkers, expected).reason === run.reason;
   return isByCheckers ? { ...run, ...evaluation } : { ...run, checkers: evaluation.checkers };
 }

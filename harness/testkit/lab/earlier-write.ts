@@ -1,5 +1,5 @@
 /**
- * With `appendfsync everysec`, Redis syncs the first write after a rest at once, and the next writes up to a second later.
+ * With `appendfsync everysec`, an idle Redis syncs the first write at once, and the next writes up to a second later.
  * A power loss at the first grant would therefore lose nothing, although it loses almost any later grant. So a *neighbour*
  * locks another resource just before the workers start. The first lease is then as unsafe as on a busy server.
  */
@@ -60,8 +60,9 @@ function moved(when: Trigger, byMs: number): Trigger {
 
 /** A trigger that waits for any worker must not fire on the neighbour's events. */
 function afterNeighbour(when: Trigger): Trigger {
-  if (when.kind !== "after" || (when.event.worker ?? when.event.fault ?? when.since) !== undefined)
-    return when;
+  if (when.kind !== "after") return when;
+  const waitsForAnyWorker = when.event.worker === undefined && when.event.fault === undefined;
+  if (!waitsForAnyWorker || when.since !== undefined) return when;
   if (when.event.kind === "acquire-granted") return { ...when, nth: (when.nth ?? 1) + 1 };
   return { ...when, since: { kind: "worker-finished", worker: NEIGHBOUR } };
 }

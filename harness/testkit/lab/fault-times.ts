@@ -33,8 +33,10 @@ export function withTimesOf(
 }
 
 /**
- * The time at which a lease should begin, so that the fault meets it. A fault that waits for a first grant meets a lease by
- * itself, and gets 0. If it comes only after that lease, or at a later grant, its time in a run counts.
+ * The time at which a lease should begin, so that the fault hits it:
+ * - For a fault with a fixed time, that time.
+ * - For a fault that soon follows a first grant, 0. It hits that lease whenever the lease begins.
+ * - For a fault that follows a later grant, or comes after the first lease, the time is taken from `events`.
  */
 export function aimOf(
   planned: PlannedFault,
@@ -66,8 +68,8 @@ interface Recorded {
   readonly events: readonly HistoryEvent[];
 }
 
-/** One acquire takes a little longer than another. */
-const BLUR_MS = 10;
+/** The time of a grant varies by up to this much between runs, so a smaller difference does not count. */
+const TOLERANCE_MS = 10;
 
 /**
  * Suppose that a test restarts A at W1's first grant, and B at 1,500 ms. If W1 acquired second, both restarts would fall
@@ -84,7 +86,7 @@ export function bringsFaultsCloser(run: Recorded, usual: readonly Recorded[], { 
             (events.find((event) => event.kind === "fault-applied" && event.fault === id)?.atMs ?? Infinity) -
               atMs,
           );
-        return distanceMs(run) + BLUR_MS < Math.min(...usual.map(distanceMs));
+        return distanceMs(run) + TOLERANCE_MS < Math.min(...usual.map(distanceMs));
       }),
     );
 }

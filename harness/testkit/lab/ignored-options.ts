@@ -40,11 +40,11 @@ export function warningsOf(
   plan: RunPlan,
   { isDeterministic }: Where,
 ): readonly string[] {
-  const isProcedures = isDeterministic && !isWholeStack(plan.strategy);
+  const lacksSockets = isDeterministic && !isWholeStack(plan.strategy);
   const ignored = [
     ...ignoredByLock(options, plan),
     ...ignoredForFencing(plan),
-    ...plan.workers.flatMap((worker) => ignoredByWorker(worker, plan.strategy, isProcedures)),
+    ...plan.workers.flatMap((worker) => ignoredByWorker(worker, plan.strategy, lacksSockets)),
     ...ignoredIf(
       options.outage !== undefined,
       "outage",
@@ -65,14 +65,17 @@ export function warningsOf(
   return [...new Set(ignored.map(sentenceOf)), ...ignoredFieldWarnings(faults, { ...plan, isDeterministic })];
 }
 
-/** Only a run shows whether a user's lock has a `withLock`: without one, a worker ends its turn, and no job has thrown. */
+/**
+ * Warns of `jobThrows` and `jobThrowsAtOnce` if the lock has no `withLock`. Only the run shows that: a worker with
+ * such an option has released the lock, and no job was recorded.
+ */
 export function jobWarningsOf({ workers }: RunPlan, events: readonly HistoryEvent[]): readonly string[] {
   if (events.some(({ kind }) => kind === "job" || kind === "job-threw-at-once")) return [];
-  const served = workers.filter(({ id }) =>
+  const releasers = workers.filter(({ id }) =>
     events.some((event) => event.kind === "release-returned" && event.worker === id),
   );
   return (["jobThrows", "jobThrowsAtOnce"] as const)
-    .filter((name) => served.some((worker) => worker[name] === true))
+    .filter((name) => releasers.some((worker) => worker[name] === true))
     .map((name) => sentenceOf([name, NO_JOB]));
 }
 
@@ -122,11 +125,11 @@ function ignoredForFencing({ settings, workers, faults }: RunPlan): readonly Ign
   ];
 }
 
-function ignoredByWorker(worker: WorkerPlan, strategy: string, isProcedures: boolean): readonly Ignored[] {
+function ignoredByWorker(worker: WorkerPlan, strategy: string, lacksSockets: boolean): readonly Ignored[] {
   const { client, probesAfterMs, maxHoldMs, renews, readsFirst, stampsFirst } = worker;
   return [
-    ...ignoredIf(isProcedures && client?.callers !== undefined, "client.callers", NO_SOCKETS),
-    ...ignoredIf(isProcedures && probesAfterMs !== undefined, "probesAfterMs", NO_SOCKETS),
+    ...ignoredIf(lacksSockets && client?.callers !== undefined, "client.callers", NO_SOCKETS),
+    ...ignoredIf(lacksSockets && probesAfterMs !== undefined, "probesAfterMs", NO_SOCKETS),
     ...(["jobThrows", "jobThrowsAtOnce"] as const).flatMap((name) =>
       ignoredIf(worker[name] === true && !isForeignLock(strategy), name, NO_JOB),
     ),

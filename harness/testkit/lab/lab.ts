@@ -46,25 +46,25 @@ export interface LabParts {
   readonly title: string;
 }
 
-/** A lock cannot stop work after its deadline or make a resource reject stale writes. */
-const GUARANTEES: Expectations = { actual: "any", stale: "any", tokens: "any" };
+/** These checkers do not fail a run by default, because a lock cannot stop late work or make a resource reject it. */
+const NOT_GUARANTEED: Expectations = { actual: "any", stale: "any", tokens: "any" };
 
-/** A harmless late grant must not count as the violation that makes further runs needless. */
+/** The lab may skip further runs once `declared` is violated. So `declared` must not report a harmless late grant. */
 const CHECKERS: Checkers = {
   ...ALL_CHECKERS,
   declared: (history, ...rest) => withoutHarmlessGrants(ALL_CHECKERS.declared(history, ...rest), history),
 };
 
 const standard: PlanStandard = (run) => {
-  const evaluation = checkRun({ ...run, expect: GUARANTEES, checkers: CHECKERS });
-  // A matcher may ask about any checker, so the run cannot spare any evidence.
+  const evaluation = checkRun({ ...run, expect: NOT_GUARANTEED, checkers: CHECKERS });
+  // A matcher may ask about any checker. So the run is repeated if a stall made the lab set aside any evidence.
   const [late] = evaluation.setAside ?? [];
   return late
     ? { ...evaluation, stallDoubt: `${late.worker} was late because ${late.because}.` }
     : evaluation;
 };
 
-/** A symbol survives a copy of the verdict, and stays out of its JSON. */
+/** The verdict keeps its runs under symbols, because a spread copies those properties and JSON leaves them out. */
 const RUNS = Symbol("runs");
 const ADDED = Symbol("added runs");
 
@@ -153,8 +153,9 @@ export class TestLab implements Lab {
     warn(jobWarningsOf(plan, usual[0].events));
     const [short, ...long] = withSharedCoverage(usual);
     const failed = added
-      .filter(({ checkers }) => checkers.some((name) => !(name in GUARANTEES)))
+      .filter(({ checkers }) => checkers.some((name) => !(name in NOT_GUARANTEED)))
       .map(({ run }) => run);
+    // Of equally bad runs, the first in this list is reported. A long run on the test's own backend is preferred.
     const all = [...long.filter((run) => run.backend === short.backend), short, ...long, ...failed];
     const worst =
       all.find(breaksExclusion) ?? all.reduce((worse, run) => (isWorse(run, worse) ? run : worse));

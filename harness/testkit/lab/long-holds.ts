@@ -63,12 +63,13 @@ export function withLongHolds(plan: RunPlan, lease: OwnLease, start: Start): Run
   const isOwnStart = setsStart(lease.options);
   const delayMs = isOwnStart ? Math.max(0, start.fromMs - (start.ownFromMs ?? 0)) : 0;
   const workers = plan.workers.map((worker): WorkerPlan => {
-    // A short wait would leave the holder without a rival.
+    // The test's own `waitMs` is dropped, because a rival that gives up early would leave the lease untested.
     const { waitMs: _waitMs, ...own } = chosen.get(worker.id) ?? {};
     const holdMs = holdMsOf(worker, plan.faults, lease.reportsDeadline);
     const isLeader = order.leaders.includes(worker.id);
     const workMs = isLeader ? holdMs : Math.min(holdMs, worker.workMs);
-    // The longer hold comes after the critical section. A job that ignored a loss would overlap under a correct lock.
+    // The extra TTLs come after the critical section. The work does not stop when the lock is lost, so longer work
+    // would overlap with a rival even under a correct lock.
     const renewed = start.followsRenewals &&
       (isLeader || isOwnStart) && { renewedMs: RENEWED_TTLS * worker.ttlMs };
     const hold = {
@@ -104,7 +105,7 @@ export function setsStart(options: LabOptions): boolean {
 }
 
 export const hasOwnHold = ({ workMs, lingerMs }: Workload = {}): boolean =>
-  (workMs ?? lingerMs) !== undefined;
+  workMs !== undefined || lingerMs !== undefined;
 
 export const setsHold = (options: LabOptions): boolean => [...workloadsOf(options).values()].some(hasOwnHold);
 
@@ -141,7 +142,10 @@ interface Order {
   readonly startOf: (worker: WorkerId) => Trigger;
 }
 
-/** The workers whose grants start a fault acquire one after the other. Had one of them come last, it would have no rival. */
+/**
+ * Decides who acquires when. Each worker whose grant triggers a fault is a leader. The leaders acquire first, one
+ * after the other, so that each still has a rival during its lease.
+ */
 function orderOf(plan: RunPlan, { fromMs, targets, first }: Start): Order {
   const headStartMs = Math.ceil(HEAD_START_SHARE * plan.settings.ttlMs);
   // Real servers need a moment to apply the faults at 0 ms, and the first acquire must not slip past them.
@@ -156,7 +160,8 @@ function orderOf(plan: RunPlan, { fromMs, targets, first }: Start): Order {
   const startOf = (worker: WorkerId): Trigger => {
     const before = leaders.includes(worker) ? leaders[leaders.indexOf(worker) - 1] : leaders.at(-1);
     if (before === undefined) return startAfter(0);
-    // A leader that no fault waits for may never get the lock.
+    // If no fault waits for a grant, the leader may never get the lock. Its rivals then start after a fixed delay
+    // instead.
     return grantees.length > 0 ? after(granted(before)) : startAfter(headStartMs);
   };
   return { leaders, skippedMs: targets === undefined ? 0 : fromMs, startOf };
@@ -181,8 +186,8 @@ function turnsOf(plan: RunPlan, { leaders, skippedMs }: Order, leaseShare: numbe
   const lastsMs =
     Math.max(0, Math.ceil(recoveredByMs(faults, settings) - skippedMs)) + (leaders.length - 1) * leaseMs;
   const turnCount = Math.ceil(lastsMs / settings.ttlMs);
-  const spared = workers.map(({ id }) => id).filter((id) => faultsOn(id, faults).length === 0);
-  const sharing = spared.length > 0 ? spared : workers.map(({ id }) => id);
+  const unaffected = workers.map(({ id }) => id).filter((id) => faultsOn(id, faults).length === 0);
+  const sharing = unaffected.length > 0 ? unaffected : workers.map(({ id }) => id);
   const countOf = (worker: WorkerId): number => {
     const share = sharing.includes(worker) ? (turnCount - sharing.indexOf(worker)) / sharing.length : 0;
     // A fault on a worker or its links may do its harm in that worker's next acquire.
@@ -202,7 +207,10 @@ function turnsOf(plan: RunPlan, { leaders, skippedMs }: Order, leaseShare: numbe
   };
 }
 
-/** Leaves room for the worker's delays. A delay of a whole TTL is meant to outlast the lease, and gets no room. */
+/**
+ * How long the worker stays in its critical section. The delays of its faults are subtracted, so that it still leaves
+ * in time. A delay of a whole TTL is not subtracted, because the test means it to outlast the lease.
+ */
 function holdMsOf({ id, ttlMs }: WorkerPlan, faults: readonly PlannedFault[], reportsLease: boolean): number {
   const own = faultsOn(id, faults);
   // A worker whose lock reports its lease sees the delays before its work, and `spareMs` makes room for them.

@@ -19,6 +19,7 @@ export function membersOf(history: History, grant: EventOf<"acquire-granted">): 
     .flatMap(({ added = [] }) => added)
     .at(-1);
   if (value === undefined) return [];
+  // Rewrite the member's changes as events of an ordinary key, so that `keysOf` can compute its life on each node.
   const holding = new Set<string>();
   const events = history.events.flatMap((event): HistoryEvent[] => {
     if (event.kind === "node-down") holding.delete(event.node);
@@ -27,10 +28,14 @@ export function membersOf(history: History, grant: EventOf<"acquire-granted">): 
     const { node, seq, atMs, added = [], removed = [], expiresInMs } = event;
     const key = { node, resource, value, seq, atMs };
     if (added.includes(value)) holding.add(node);
-    else if (removed.includes(value) && holding.delete(node))
+    else if (removed.includes(value) && holding.has(node)) {
+      holding.delete(node);
       return [{ ...key, kind: "key-deleted", cause: "command" }];
-    // A rival's member can renew the collection, or create it again after its expiry. Neither protects this holder.
-    else if (!holding.has(node) || event.by?.worker !== worker || expiresInMs === undefined) return [];
+    } else {
+      // A rival's member can renew the collection, or create it again after its expiry. Neither protects this holder.
+      const isOwnRenewal = holding.has(node) && event.by?.worker === worker && expiresInMs !== undefined;
+      if (!isOwnRenewal) return [];
+    }
     return [{ ...key, kind: "key-set", cause: "command", expiresInMs: expiresInMs ?? null }];
   });
   return keysOf({ header, events }, { resource, value }).map(({ node, fromMs, toMs, end, seqs }) => ({

@@ -70,7 +70,7 @@ export function* measuringLease(
   return { ...measured, ...own, ...(chosenMs.length > 0 && { note }) };
 }
 
-/** Holds the lock for one lease, so it is for the simulator only. */
+/** Finds out whether the lock renews itself. That takes a whole lease, so the lab does it only in the simulator. */
 export function* measuringRenewal(plan: RunPlan, { leaseShare }: OwnLease): Experiment<Renewal> {
   if (!isForeignLock(plan.strategy)) return plan.workers.some(({ renews }) => renews) ? "reported" : "none";
   const { resource, ttlMs } = plan.workers[0] ?? { ...WORKER_DEFAULTS, ...plan.settings };
@@ -122,7 +122,10 @@ function leaseIn(probe: CompletedRun, worker: string): SeenLease {
   };
 }
 
-/** @param isChosen whether the test has set `ttlMs`. */
+/**
+ * The lock's own TTL, if both probes got the same expiry although they asked for different TTLs.
+ * @param isChosen whether the test has set `ttlMs`.
+ */
 function fixedTtlMs(asked: SeenLease, other: SeenLease, isChosen: boolean): number | undefined {
   const { expiryMs = 0, promisedMs = 0 } = asked;
   const isSame = Math.abs((other.expiryMs ?? Infinity) - expiryMs) <= SAME_SHARE * expiryMs;

@@ -92,16 +92,21 @@ function timelineOf(
   const own = workloadsOf({ workers, workload });
   const ttlMs = Math.max(settings.ttlMs, ...[...own.values()].map((chosen) => chosen.ttlMs ?? 0));
   const lastsMs = recoveredByMs(faults, { ...settings, ttlMs });
-  const cast = [...own].map(([id, chosen]) => competitor(id, chosen, { settings, lastsMs, count: own.size }));
+  const competitors = [...own].map(([id, chosen]) =>
+    competitor(id, chosen, { settings, lastsMs, count: own.size }),
+  );
   // An outage can keep the workers waiting until the faults are over, and all their turns are then still to come.
-  const turnsMs = cast.reduce((sumMs, one) => sumMs + one.acquireCount * (WORK.workMs + HAND_OVER_MS), 0);
+  const turnsMs = competitors.reduce(
+    (sumMs, one) => sumMs + one.acquireCount * (WORK.workMs + HAND_OVER_MS),
+    0,
+  );
   const endMs = lastsMs + Math.min(Math.max(lastsMs, turnsMs), 2 * lastsMs);
   return {
-    workers: cast,
+    workers: competitors,
     faults,
     staging: [],
-    demands: { contention: cast.length > 1, events: appliedEvents(faults) },
-    limitMs: limitMs ?? Math.max(...cast.map(({ waitMs }) => waitMs), endMs) + ttlMs,
+    demands: { contention: competitors.length > 1, events: appliedEvents(faults) },
+    limitMs: limitMs ?? Math.max(...competitors.map(({ waitMs }) => waitMs), endMs) + ttlMs,
   };
 }
 
@@ -121,7 +126,8 @@ function competitor(
   { settings, lastsMs, count }: { settings: LabSettings; lastsMs: number; count: number },
 ): WorkerPlan {
   const plan = { startWhen: at(0), ...WORK, waitMs: lastsMs, grantsMax: 0, ...resolved };
-  // One worker may be down for the whole run, and a worker that does not wait cycles quickly.
+  // Plan enough acquires for the shortest turns: one rival may be down for the whole run, and a short `waitMs` ends a
+  // turn early.
   const othersMs = (plan.workMs + (plan.lingerMs ?? 0) + HAND_OVER_MS) * Math.max(1, count - 1);
   const turnMs = Math.max(1, plan.idleMs) + Math.min(othersMs, plan.waitMs);
   const acquireCount = Math.min(ACQUIRES_MAX, Math.ceil(lastsMs / turnMs));
@@ -132,8 +138,9 @@ function competitor(
 export function recoveredByMs(faults: readonly PlannedFault[], { ttlMs }: LabSettings): number {
   const overMs = new Map<string, number>();
   // A fault can depend on any other in the list. One pass per fault resolves every chain.
-  for (const { id, when, fault } of faults.flatMap(() => faults)) {
-    overMs.set(id, startsMs(when, overMs, ttlMs) + (faultDurationMs(fault) ?? 0));
+  for (let pass = 0; pass < faults.length; pass++) {
+    for (const { id, when, fault } of faults)
+      overMs.set(id, startsMs(when, overMs, ttlMs) + (faultDurationMs(fault) ?? 0));
   }
   return Math.max(0, ...overMs.values()) + ttlMs;
 }

@@ -36,6 +36,7 @@ export function planVariation(variation: Variation, parts: Workloads, attempt = 
   const holdMs = hasOwnHold(workloadsOf(lease.options).get(first))
     ? holder.workMs + holder.lingerMs
     : holder.ttlMs;
+  // How long before the fault the holder starts.
   const leadMs = {
     lease:
       attempt * (nearMsOf(parts) + (voters ? times.gapMs : 0)) +
@@ -56,7 +57,7 @@ export function planVariation(variation: Variation, parts: Workloads, attempt = 
   const workers = long.workers
     .filter(({ id }) => id === first || id === rival?.id || isNamed(id, plan) || setsStart(lease.options))
     .map((one) => ({ ...one, acquireCount: Math.min(one.acquireCount, turnCount) }))
-    .map((one) => (one.id === first ? one : askingSeldom(one)));
+    .map((one) => (one.id === first ? one : withFewerAttempts(one)));
   const brief = withEarlierWrite({ ...long, workers }, backend);
   if (voters === undefined || rival === undefined) return brief;
   return withSplitVote(brief, {
@@ -68,8 +69,8 @@ export function planVariation(variation: Variation, parts: Workloads, attempt = 
   });
 }
 
-/** Under a TTL of 30 s, a worker that waits would ask hundreds of times in each lease. */
-function askingSeldom(worker: WorkerPlan): WorkerPlan {
+/** Limits a rival to `ATTEMPTS_PER_TTL`. With a TTL of 30 s, it would otherwise ask hundreds of times in each lease. */
+function withFewerAttempts(worker: WorkerPlan): WorkerPlan {
   const idleMs = Math.floor(worker.ttlMs / ATTEMPTS_PER_TTL);
   if (idleMs <= RETRY.retryCapMs) return worker;
   const acquireCount = Math.min(ATTEMPTS_MAX, Math.ceil(worker.waitMs / idleMs));

@@ -26,7 +26,7 @@ export function screeningPlan(plan: RunPlan, first: WorkerId): RunPlan {
       waitMs: 0,
       idleMs: ttlMs,
       acquireCount: Math.ceil((acquireCount * (waitMs + idleMs)) / ttlMs),
-      grantsMax: grantsMax || acquireCount,
+      grantsMax: grantsMax > 0 ? grantsMax : acquireCount,
     };
   });
   return { ...plan, workers };

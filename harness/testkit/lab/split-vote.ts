@@ -43,7 +43,7 @@ export function splitTimes(
 interface Split extends SplitTimes {
   readonly holder: WorkerId;
   readonly rival: WorkerId;
-  /** These wait until the vote is over. */
+  /** The other workers, which start only after the holder has the lock. */
   readonly others: readonly WorkerId[];
   readonly voters: readonly NodeName[];
 }

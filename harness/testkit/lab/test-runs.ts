@@ -23,7 +23,10 @@ export interface Simulation extends Workloads {
   readonly renewal: Renewal;
 }
 
-/** Three workers hold such a lease one after the other, which outlasts the timeout of a smoke test. */
+/**
+ * From this TTL on, a test without faults simulates its long holds. Three real leases in a row would outlast its
+ * timeout.
+ */
 const LONG_TTL_MS = 5_000;
 
 export const runSimulated = async (parts: Simulation): Promise<TestRuns> =>
@@ -54,22 +57,23 @@ async function withSearch(usual: Runs, parts: Simulation): Promise<TestRuns<Foun
 /** @param simulate prepares the same test in the simulator. It rejects if the lock cannot run there. */
 export async function runOnServers(parts: Workloads, simulate: () => Promise<Simulation>): Promise<TestRuns> {
   const { plan, lease } = parts;
-  const isAllOwn = [...workloadsOf(lease.options).values()].every(
+  const setsWholeWorkload = [...workloadsOf(lease.options).values()].every(
     (own) => hasOwnHold(own) && own.startWhen !== undefined,
   );
-  if (!isRedis(plan) || isAllOwn) return { usual: await runWorkloads(parts), added: [], notes: [] };
-  const place = await simulate().catch(ifUnsimulated);
+  if (!isRedis(plan) || setsWholeWorkload) return { usual: await runWorkloads(parts), added: [], notes: [] };
+  const simulation = await simulate().catch(ignoreUnsupported);
   // A lock that needs the user's data may load in the simulator, and then never acquire.
-  if (place === undefined || (isForeignLock(plan.strategy) && place.lease.acquireMs === 0))
+  if (simulation === undefined || (isForeignLock(plan.strategy) && simulation.lease.acquireMs === 0))
     return await runUnsimulated(parts);
-  const ttlMs = Math.max(...place.plan.workers.map((worker) => worker.ttlMs));
+  const ttlMs = Math.max(...simulation.plan.workers.map((worker) => worker.ttlMs));
   const isSmokeTest = plan.faults.length === 0 && ttlMs >= LONG_TTL_MS && !setsHold(lease.options);
-  const long =
-    isSmokeTest && place.lease.whyUntested === undefined && (await longRuns(place).catch(ifUnsimulated));
+  const simulatesLongRuns = isSmokeTest && simulation.lease.whyUntested === undefined;
+  const long = simulatesLongRuns ? await longRuns(simulation).catch(ignoreUnsupported) : undefined;
   const usual: Runs = long
     ? [await parts.run(plan, { needsTimelyFaults: false }), ...long]
     : await runWorkloads(parts);
-  const { added = [], notes = [UNSIMULATED] } = (await withSearch(usual, place).catch(ifUnsimulated)) ?? {};
+  const { added = [], notes = [UNSIMULATED] } =
+    (await withSearch(usual, simulation).catch(ignoreUnsupported)) ?? {};
   if (!long)
     return {
       usual,
@@ -80,7 +84,7 @@ export async function runOnServers(parts: Workloads, simulate: () => Promise<Sim
   return { usual, added, notes: [note, ...notes] };
 }
 
-function ifUnsimulated(error: unknown): undefined {
+function ignoreUnsupported(error: unknown): undefined {
   if (!(error instanceof UsageError || error instanceof UnsupportedError)) throw error;
 }
 

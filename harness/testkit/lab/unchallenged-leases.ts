@@ -18,8 +18,9 @@ import { membersOf } from "./members.ts";
 export function unchallengedLease({ plan, header, events }: RunResult): string | undefined {
   if (plan === undefined || header?.opaqueKeys !== true) return undefined;
   const history = { header, events };
+  if (eventsOf(history, "node-up").length === 0) return undefined;
   const commands = eventsAmong(history, ["command-run", "side-command-run"]);
-  for (const hold of eventsOf(history, "node-up").length === 0 ? [] : holdsOf(history)) {
+  for (const hold of holdsOf(history)) {
     const [fromMs, toMs] = [openFromMs(hold, history, plan), hold.believedUntil.atMs];
     if (fromMs >= toMs) continue;
     if (commands.some(({ worker, atMs }) => worker !== hold.worker && fromMs <= atMs && atMs < toMs))

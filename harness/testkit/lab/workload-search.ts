@@ -36,13 +36,16 @@ export interface Found extends AddedRun {
 /** The limits are counts, so that a seed gives the same verdict on every machine. */
 const RUNS_MAX = 48;
 const RUNS_PER_TIME = 8;
-/** A large test gets as many events again as its usual runs had. */
+/** The search stops after this many events, or after as many as the usual runs had, if that is more. */
 const EVENTS_MAX = 15_000;
 
 const EXCLUSION: readonly CheckerId[] = ["declared", "danger"];
 const HARMS: readonly CheckerId[] = [...EXCLUSION, "actual", "stale", "tokens"];
 
-/** A slow call or a leftover key counts only as a bug. Otherwise it may be the price of the workload that the lab chose. */
+/**
+ * The checkers that the run violates. A slow call or a leftover key counts only if it is rated as a bug, because the
+ * lab's own choice of workload may cause the milder cases.
+ */
 const violatedIn = (run: RunResult): readonly CheckerId[] =>
   violationsOf(run)
     .filter(({ checker, evidence }) => HARMS.includes(checker) || evidence[0].severity === "bug")
@@ -51,7 +54,8 @@ const violatedIn = (run: RunResult): readonly CheckerId[] =>
 export async function addedRun(plan: RunPlan, parts: Workloads): Promise<AddedRun> {
   const run = await parts.run(plan, { needsTimelyFaults: false });
   const vote = splitVoteText(run);
-  // The test's own job may be meant to run under renewals. It ignores a loss, so it would overlap under any correct lock.
+  // If the test sets the length of the work, that work may rely on renewals. It does not stop when the lock is lost,
+  // so it would overlap with a rival even under a correct lock.
   const excused = setsHold(parts.lease.options) && !breaksExclusion(run) ? ["actual", "stale"] : [];
   return {
     run: vote === undefined ? run : { ...run, notes: [vote, ...(run.notes ?? [])] },
@@ -74,7 +78,7 @@ export async function searchWorkloads(
   let [triedCount, eventCount] = [0, 0];
   for (const variation of variations.slice(0, runsMax)) {
     if (eventCount > eventsMax) break;
-    const added = await tried(variation, parts);
+    const added = await runVariation(variation, parts);
     if (added.checkers.length > 0 && !bringsFaultsCloser(added.run, usual, plan))
       found.push({ ...added, variation });
     triedCount += 1;
@@ -85,7 +89,7 @@ export async function searchWorkloads(
   return { found, triedCount };
 }
 
-async function tried(variation: Variation, parts: Workloads): Promise<AddedRun> {
+async function runVariation(variation: Variation, parts: Workloads): Promise<AddedRun> {
   const plan = planVariation(variation, parts);
   const { first, followsRenewals } = variation;
   if (
@@ -110,22 +114,27 @@ export async function confirmOnServers(
   usual: Runs,
 ): Promise<readonly AddedRun[]> {
   const confirmed: AddedRun[] = [];
-  const newsOf = ({ checkers }: AddedRun): readonly CheckerId[] => {
+  const newViolationsOf = ({ checkers }: AddedRun): readonly CheckerId[] => {
     const runs = [...usual, ...confirmed.map(({ run }) => run)];
     const known = [...runs.flatMap(violatedIn), ...(runs.some(breaksExclusion) ? EXCLUSION : [])];
     return checkers.filter((checker) => !known.includes(checker));
   };
-  const isUnsafe = (one: AddedRun): boolean => newsOf(one).some((checker) => EXCLUSION.includes(checker));
+  const isUnsafe = (one: AddedRun): boolean =>
+    newViolationsOf(one).some((checker) => EXCLUSION.includes(checker));
   const ranked = found
-    .filter((one) => newsOf(one).length > 0)
-    .sort((left, right) => newsOf(right).length - newsOf(left).length);
+    .filter((one) => newViolationsOf(one).length > 0)
+    .sort((left, right) => newViolationsOf(right).length - newViolationsOf(left).length);
   const worst = ranked.find(isUnsafe) ?? ranked[0];
   if (worst === undefined) return [];
-  for (let attempt = 1; attempt <= ATTEMPTS_MAX && (attempt === 1 || isUnsafe(worst)); attempt++) {
+  for (let attempt = 1; attempt <= ATTEMPTS_MAX; attempt++) {
     const plan = planVariation(worst.variation, parts, attempt);
     if (parts.backend.whyNot(plan) === undefined) confirmed.push(await addedRun(plan, parts));
+    // Only an unconfirmed violation of mutual exclusion is worth another attempt.
+    if (!isUnsafe(worst)) break;
   }
-  const open = ranked.filter((one) => newsOf(one).length > 0).map((one) => unconfirmed(one.run, newsOf(one)));
+  const open = ranked
+    .filter((one) => newViolationsOf(one).length > 0)
+    .map((one) => unconfirmed(one.run, newViolationsOf(one)));
   return [...confirmed.filter(({ checkers }) => checkers.length > 0), ...open];
 }
 

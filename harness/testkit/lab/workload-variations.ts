@@ -1,6 +1,6 @@
 /**
- * The test gives the faults, but the workload decides whether they do harm. So the lab tries a product: each fault's time,
- * each first holder, and two votes.
+ * The test gives the faults, but the workload decides whether they do harm. So the lab tries each combination of
+ * a fault's time, a first holder, and that holder's votes: from all nodes, or from a bare quorum.
  *
  * For example, node C of five restarts empty at 700 ms, and no fault names a worker. The workers are alike, so W1 stands
  * for all:
@@ -25,7 +25,10 @@ import type { Workloads } from "./workloads.ts";
 export interface Variation {
   /** The time of the faults that it aims at. 0 stands for those that wait for a first grant. */
   readonly atMs: number;
-  /** A fault that waits for a grant would follow a later start, so it then keeps the time that it had in a usual run. */
+  /**
+   * The test's faults. If the workers start later, each fault that waits for a grant is fixed at the time that it had
+   * in a usual run. It would otherwise move with the workers.
+   */
   readonly faults: readonly PlannedFault[];
   readonly meets: "lease" | "request" | "acquire" | "release";
   readonly first?: WorkerId;
@@ -35,7 +38,7 @@ export interface Variation {
 }
 
 /**
- * The most telling come first, because the number of runs is limited.
+ * The variations that most likely do harm come first, because the number of runs is limited.
  * @param events those of a usual long run.
  */
 export function variationsOf(
@@ -89,15 +92,22 @@ export function variationsOf(
   ];
 }
 
-/** The workers whose starts the lab may choose. If the test sets some starts, it may mean another worker to be done by then. */
+/**
+ * The workers whose starts the lab may choose. If the test sets any start, a worker with a limited number of turns is
+ * not moved either, because the test may rely on it having finished by that start.
+ */
 export function freeWorkers(options: LabOptions): readonly WorkerId[] {
-  return [...workloadsOf(options)]
+  const workloads = [...workloadsOf(options)];
+  if (!setsStart(options)) return workloads.map(([id]) => id);
+  return workloads
     .filter(
-      ([, own]) => !setsStart(options) || (own.startWhen ?? own.grantsMax ?? own.acquireCount) === undefined,
+      ([, own]) =>
+        own.startWhen === undefined && own.grantsMax === undefined && own.acquireCount === undefined,
     )
     .map(([id]) => id);
 }
 
+/** Whether a fault hits this worker, or waits for one of its events. */
 export function isNamed(worker: WorkerId, { faults }: RunPlan): boolean {
   return faults.some(({ fault, when }) => {
     const awaited =
@@ -126,12 +136,12 @@ function bareQuorums(
 ): readonly (readonly NodeName[])[] {
   const nodesOf = (some: readonly PlannedFault[]): readonly NodeName[] =>
     some.flatMap(({ fault }) => faultTargets(fault).nodes);
-  const away = nodesOf(
+  const unreachable = nodesOf(
     inForceBefore(atMs, faults).filter(
       ({ fault }) => OUTAGES.includes(fault.kind) && (!("workers" in fault) || fault.workers.includes(first)),
     ),
   );
-  const reachable = nodes.filter((node) => !away.includes(node));
+  const reachable = nodes.filter((node) => !unreachable.includes(node));
   if (reachable.length <= quorum || nodesOf(faults).length === 0) return [];
   const kinds = groupBy(targets, ({ fault }) => JSON.stringify({ ...fault, node: undefined }));
   const quorums = [...kinds.values()].map((alike) =>

@@ -44,9 +44,9 @@ export type Runs = readonly [RunResult, ...RunResult[]];
 /** @returns all runs, the short one first. */
 export async function runWorkloads(parts: Workloads): Promise<Runs> {
   const { plan, lease } = parts;
-  const isEnough = setsHold(lease.options) || lease.whyUntested !== undefined;
+  const skipsLongRuns = setsHold(lease.options) || lease.whyUntested !== undefined;
   // The long run decides how long the test takes, so its servers start first.
-  const long = isEnough ? Promise.resolve([]) : longRuns(parts);
+  const long = skipsLongRuns ? Promise.resolve([]) : longRuns(parts);
   // A late fault may well miss a short hold. That does not matter if it meets a long one.
   const short = parts.run(plan, { needsTimelyFaults: setsHold(lease.options) });
   // If one run fails, the other must still stop its servers before the test goes on.
@@ -59,7 +59,7 @@ export async function runWorkloads(parts: Workloads): Promise<Runs> {
   return [first, ...(await long).map(checked)];
 }
 
-/** With a reason, the run cannot pass. It still shows any violation that it found. */
+/** If a reason is given, marks the run as inconclusive. A run that found a violation keeps its outcome. */
 function untested(run: RunResult, reason: string | undefined): RunResult {
   if (reason === undefined) return run;
   const checkers = run.checkers.map((one) =>
@@ -76,10 +76,11 @@ function untested(run: RunResult, reason: string | undefined): RunResult {
 export async function longRuns(parts: Workloads): Promise<readonly RunResult[]> {
   const { plan, lease } = parts;
   const timesMs = plan.faults.map((planned) => fixedTimeOf(planned, plan.faults));
-  const fixedMs = [...new Set(timesMs)].flatMap((ms) => (ms ? [ms] : []));
+  const fixedMs = [...new Set(timesMs)].filter((ms) => ms !== undefined).filter((ms) => ms > 0);
   const isOwnStart = setsStart(lease.options);
-  const needsFirst = isOwnStart || fixedMs.length === 0 || timesMs.some((ms) => !ms);
-  const runs = needsFirst ? [await runLong(parts, { fromMs: 0 })] : [];
+  const needsUndelayedRun =
+    isOwnStart || fixedMs.length === 0 || timesMs.includes(0) || timesMs.includes(undefined);
+  const runs = needsUndelayedRun ? [await runLong(parts, { fromMs: 0 })] : [];
   const first = isOwnStart || timesMs.includes(undefined) ? runs[0] : undefined;
   for (const atMs of fixedMs.sort((left, right) => left - right)) {
     // Real runs are slow. The simulator tells whether a later fault violates another checker (workload-search.ts).
@@ -91,7 +92,10 @@ export async function longRuns(parts: Workloads): Promise<readonly RunResult[]> 
   return runs;
 }
 
-/** A lesser violation, such as a slow release, does not make further runs needless: a matcher may ignore it. */
+/**
+ * Whether mutual exclusion failed. Only then may the lab skip further runs, because a matcher may ignore a lesser
+ * violation, such as a slow release.
+ */
 export const breaksExclusion = ({ checkers }: RunResult): boolean =>
   checkers.some(
     ({ checker, verdict }) => (checker === "declared" || checker === "danger") && verdict.kind === "invalid",
@@ -99,7 +103,7 @@ export const breaksExclusion = ({ checkers }: RunResult): boolean =>
 
 /**
  * Whether a worker has started by `atMs`, and has not yet had all the turns that the test allows it. If none has, the test
- * has put its fault between two holders, which is fair.
+ * has put its fault between two holders on purpose, and the lab does not move a lease there.
  */
 function isInUse({ header, events }: RunResult, atMs: number, options: LabOptions): boolean {
   if (header === undefined) return false;
@@ -143,7 +147,10 @@ async function runsHoldingAt(atMs: number, parts: Workloads, ownFromMs = 0): Pro
   return runs.map((run) => untested(run, reason));
 }
 
-/** Whether a fault that began before `toMs` may keep a worker from the lock after `fromMs`. Missing a lease is then fair. */
+/**
+ * Whether a fault that began before `toMs` may keep a worker from the lock after `fromMs`. The test itself then
+ * explains why no lease began, so the run may still pass.
+ */
 function mayBlock(faults: RunPlan["faults"], fromMs: number, toMs: number): boolean {
   return faults.some((planned) => {
     const beganMs = fixedTimeOf(planned, faults) ?? Infinity;

@@ -81,9 +81,12 @@ export interface CauseRow extends Rules {
   readonly fixIfFenced?: string;
   /** The headline for the harm. Set it if the headline of the checker's evidence would be misleading for this cause. */
   readonly harm?: string;
-  /** Default: a bug. `text` says the same as `of`, for docs/reference/causes.md. */
+  /** `of` computes the severity, and `text` describes it in docs/reference/causes.md. Default: a bug. */
   readonly severity?: { readonly of: Rating; readonly text: string };
-  /** Set if the row's `loss` may be named beside that of another such row: see overrun.ts. */
+  /**
+   * Set if this cause can explain a part of the time by which a lease outlived its key. A report may then name it
+   * together with the causes of the other parts (overrun.ts).
+   */
   readonly isShare?: true;
   /** The causes and symptoms that follow from this cause. If this cause is a bug, they are not listed beside it. */
   readonly explains?: readonly string[];
@@ -93,12 +96,18 @@ export interface CauseRow extends Rules {
   readonly isLateness?: true;
 }
 
+/** A rule that matches a fault which breaks one of these assumptions of Redlock. */
 const breaking =
   (...assumptions: readonly Allowance[]): NonNullable<Rules["fault"]> =>
   ({ assumption, text }) =>
     assumptions.includes(assumption) && text;
 
-const OF_LONG_LEASES = ["expired-extension", "lease-outlives-keys", "unnoticed-expiry", "shortened-expiry"];
+const OVERLONG_LEASE_CAUSES = [
+  "expired-extension",
+  "lease-outlives-keys",
+  "unnoticed-expiry",
+  "shortened-expiry",
+];
 
 const ROWS = {
   "client-clock": {
@@ -200,7 +209,7 @@ const ROWS = {
     meaning:
       "The expiry is not the requested TTL. It is in the wrong unit, too short for the lease, or too long to recover.",
     fix: "Set the requested TTL, and in the right unit: milliseconds for PX and PEXPIRE, seconds for EX and EXPIRE",
-    explains: [...OF_LONG_LEASES, "no-recovery", "no-verdict"],
+    explains: [...OVERLONG_LEASE_CAUSES, "no-recovery", "no-verdict"],
     isShare: true,
     change: expiries.pastExpiry,
     loss: overrun.shortExpiry,
@@ -293,7 +302,7 @@ const ROWS = {
   "retaken-key": {
     meaning: "A renewal set an expired key again, and did not report the loss.",
     fix: "Renew only a key that still has this client's value, and report the loss if it is gone",
-    explains: OF_LONG_LEASES,
+    explains: OVERLONG_LEASE_CAUSES,
     evidence: ({ code, sentence }) => code === "retaken-key" && sentence,
   },
   "stopped-renewal": {
@@ -363,7 +372,13 @@ const ROWS = {
     // If a second caller of a process is granted the lock without setting a key, it seems to share the first caller's
     // value. So `shared-owner` is only a symptom here.
     explains: ["shared-owner", "unprotected-lease", "lease-overlap"],
-    leadsTo: [...OF_LONG_LEASES, "old-vote", "unrenewed-expiry", "expired-grant", "validity-from-replies"],
+    leadsTo: [
+      ...OVERLONG_LEASE_CAUSES,
+      "old-vote",
+      "unrenewed-expiry",
+      "expired-grant",
+      "validity-from-replies",
+    ],
     minority: (minority, run) =>
       minority.grant.kind === "acquire-granted" && callMistake("unsupported", minority, run),
     change: (change, run) => callMistake("unsupported", changes.grantFromMemory(run.history, change), run),
@@ -380,7 +395,7 @@ const ROWS = {
       text: "bug; safeguard if the caller has a different node list and no restart guard",
       of: ofMinority,
     },
-    leadsTo: OF_LONG_LEASES,
+    leadsTo: OVERLONG_LEASE_CAUSES,
     evidence: (evidence, run) => !evidence.holds.some(lacksDeadline) && ignoredRefusal(evidence, run),
     loss: (loss, run) => renewalMistake("minority", loss, run),
     minority: (minority, run) => callMistake("unsupported", minority, run),
@@ -797,7 +812,7 @@ export const ofWriteIn = (overlap: Severity, cause: CauseCode | undefined): Seve
 const MISUSES: readonly CauseCode[] = ["unlocked-section", "wrong-key", "early-release", "short-ttl"];
 
 /**
- * Whether a cause is probably a false echo of a more frequent one.
+ * Whether a cause is probably a wrong diagnosis that a more frequent cause has produced.
  *
  * If a service's history does not record who sent each command, its sections were matched to leases by time alone. A
  * misuse of the lock, or a DEL without an owner check, then gives some sections the wrong lease. Those sections look
@@ -818,16 +833,16 @@ interface SymptomRow {
 }
 
 const broken = (promise: LockPromise): SymptomRow => ({ promise, severity: bugIfPromised(promise) });
-const OF_LEASES: SymptomRow = { severity: ({ ofLeases }) => ofLeases() ?? "bug" };
+const RATED_BY_LEASES: SymptomRow = { severity: ({ ofLeases }) => ofLeases() ?? "bug" };
 const SLOW: SymptomRow = {
   promise: "progress",
   severity: (symptom, run) =>
     facts.isBlockedByLateKeys(run.history, symptom) ? "limit" : bugIfPromised("progress")(symptom, run),
 };
 
-const ofTokens: Rating = ({ holds }, run) => (claims.lacksDurableCounter(holds, run) ? "safeguard" : "bug");
+const rateTokens: Rating = ({ holds }, run) => (claims.lacksDurableCounter(holds, run) ? "safeguard" : "bug");
 
-const ofChange: Rating = ({ events }, run) => {
+const rateChange: Rating = ({ events }, run) => {
   const last = events.at(-1);
   return isKeyEvent(last) && clockTakeoverText(changeOf(run.history, last), run) ? "safeguard" : "bug";
 };
@@ -836,18 +851,19 @@ const ofChange: Rating = ({ events }, run) => {
  * Rates a stale write or a lost update. Fencing would have stopped it, so without fencing it is at least a missing
  * safeguard.
  */
-const ofWrite: Rating<Symptom> = (symptom, run) => {
-  if (claims.isFenced(run)) return symptom.ofLeases() ?? ofTokens(symptom, run);
+const rateWrite: Rating<Symptom> = (symptom, run) => {
+  if (claims.isFenced(run)) return symptom.ofLeases() ?? rateTokens(symptom, run);
   return symptom.ofLeases() === "bug" ? "bug" : "safeguard";
 };
 
 /** The symptoms, by the code of their evidence. Evidence whose code is not listed is a bug. */
 export const SYMPTOMS: Readonly<Partial<Record<string, SymptomRow>>> = {
-  "lease-overlap": OF_LEASES,
-  "unprotected-lease": OF_LEASES,
+  "lease-overlap": RATED_BY_LEASES,
+  "unprotected-lease": RATED_BY_LEASES,
   "no-quorum": {
     // A deleted key explains an unprotected lease, but not an extension that succeeded without that key.
-    severity: (symptom, run) => (isTestOf("lost-key", run.plan) ? "bug" : OF_LEASES.severity(symptom, run)),
+    severity: (symptom, run) =>
+      isTestOf("lost-key", run.plan) ? "bug" : RATED_BY_LEASES.severity(symptom, run),
   },
   "late-grant": { severity: ofLateGrant },
   "section-overlap": {
@@ -864,18 +880,18 @@ export const SYMPTOMS: Readonly<Partial<Record<string, SymptomRow>>> = {
     },
   },
   "stale-write": {
-    severity: ofWrite,
+    severity: rateWrite,
     fix: (_, run) => (claims.isFenced(run) ? seen.NO_FIX : "Make the resource check fencing tokens"),
   },
-  "lost-update": { severity: ofWrite },
-  "falling-token": { severity: (symptom, run) => symptom.ofLeases() ?? ofTokens(symptom, run) },
-  "repeated-token": { severity: ofTokens },
+  "lost-update": { severity: rateWrite },
+  "falling-token": { severity: (symptom, run) => symptom.ofLeases() ?? rateTokens(symptom, run) },
+  "repeated-token": { severity: rateTokens },
   "foreign-change": {
     severity: (cited, run) =>
-      cited.events.some((event) => facts.isInjected(event, run)) ? "limit" : ofChange(cited, run),
+      cited.events.some((event) => facts.isInjected(event, run)) ? "limit" : rateChange(cited, run),
   },
-  "overwritten-key": { severity: ofChange },
-  "early-delete": { severity: ofChange },
+  "overwritten-key": { severity: rateChange },
+  "early-delete": { severity: rateChange },
   "leftover-key": broken("cleanup"),
   "missing-undo": broken("cleanup"),
   "scriptless-release": broken("cleanup"),

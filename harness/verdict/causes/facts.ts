@@ -109,7 +109,8 @@ export function keyText(history: History, change: KeyChange): string {
 export function isInjected(event: HistoryEvent | undefined, run: KnownRun): boolean {
   if (event?.kind !== "key-deleted" || event.claimedValue !== undefined || event.cause !== "command")
     return false;
-  if ((event.by?.sender ?? "unknown") !== "unknown") return event.by?.sender === "lab";
+  const sender = event.by?.sender ?? "unknown";
+  if (sender !== "unknown") return sender === "lab";
   return faultsNear(run.history, event).some((applied) => kindOfFault(applied, run) === "delete-key");
 }
 
@@ -210,7 +211,8 @@ export function isLate(
   if (grant?.kind !== kind || (evidence.code !== "late-grant" && evidence.code !== "late-extension"))
     return false;
   if (refusedGrant(history, grant) !== undefined) return false;
-  return (grant.votes?.filter((vote) => vote.kind === "granted").length ?? Infinity) >= history.header.quorum;
+  if (grant.votes === undefined) return true;
+  return grant.votes.filter((vote) => vote.kind === "granted").length >= history.header.quorum;
 }
 
 // Lost keys.
@@ -238,8 +240,9 @@ export function lossOf(history: History, hold: Hold, lost: KeyLife): Loss {
   const key = { ...lost, seqs: lost.seqs, end: lapseOf(history, lost) ?? lost.end };
   const { driftFactor, nodeStampUncertaintyMs: marginMs } = history.header;
   const { end } = key;
-  if (end.kind !== "expired" && (end.kind !== "expired-by-rate" || end.rate - 1 > driftFactor))
-    return { hold, key, seqs: key.seqs };
+  const hasExpiredOnTime =
+    end.kind === "expired" || (end.kind === "expired-by-rate" && end.rate - 1 <= driftFactor);
+  if (!hasExpiredOnTime) return { hold, key, seqs: key.seqs };
   const grant = grantsByHold(history)
     .get(hold.id)
     ?.find(({ deadlineMs }) => (deadlineMs ?? Infinity) > key.toMs);

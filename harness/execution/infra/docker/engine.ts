@@ -21,7 +21,7 @@ export interface Engine {
   readonly user: string;
 }
 
-/** Brings what finds the engine. */
+/** The command that installs Testcontainers, which the lab uses to find the Docker engine. */
 export const INSTALL = "npm install testcontainers@11.14.0";
 
 /** @throws InfrastructureError if Testcontainers or an engine is missing, or is not on this machine. */

@@ -40,7 +40,7 @@ const OUTLAST_WORK =
   "Release only after the job itself has ended. A timeout or Promise.race does not stop the job, so tell it to stop, and then await it";
 
 const COMPARE_AND_DELETE = "return redis.call('get', KEYS[1]) == ARGV[1] and redis.call('del', KEYS[1])";
-/** The commands whose keys that script can read. */
+/** The commands that create a string key. `COMPARE_AND_DELETE` uses GET, so it works only for such a key. */
 const STRING_WRITES = /^(M?SET(NX)?|P?SETEX|GETSET)$/;
 
 /** `GET`, or as much as is known of the separate read before the change. */
@@ -48,7 +48,7 @@ const readName = (history: History, { event }: KeyChange): string =>
   readBefore(history, event)?.command ?? ("afterGet" in event ? "GET" : "a read");
 
 /** What the sender had looked at before it changed the key, if anything. */
-function lookText(history: History, change: KeyChange): string | undefined {
+function priorReadText(history: History, change: KeyChange): string | undefined {
   const { read, readWith } = change.event.by ?? {};
   if (actOf(readWith) === "probe") return `after ${readWith}, which does not show whose key it is`;
   if (read === "in-script") return "although its script had read the key";
@@ -77,7 +77,8 @@ function scriptText(history: History, { event, key }: KeyChange): string {
 function isRace(history: History, { event, key, check }: KeyChange): boolean {
   const purpose = purposeOf(history, event);
   // An acquire may remove a key that has no expiry, and for that PTTL is the right check.
-  if (check !== "get" && !(purpose === "acquire" && event.by?.read === "separately")) return false;
+  const isReadByAcquire = purpose === "acquire" && event.by?.read === "separately";
+  if (check !== "get" && !isReadByAcquire) return false;
   if (purpose === undefined) return true;
   const read = readBefore(history, event);
   return read !== undefined && (key?.seqs ?? []).some((seq) => read.seq < seq && seq < event.seq);
@@ -122,20 +123,23 @@ export function uncheckedDelete(change: KeyChange, { history }: KnownRun): Obser
   const call = roundOf(history, event)?.call;
   const hasThrown = call?.kind === "release" && jobStep(history, call.hold, "threw") !== undefined;
   const when = hasThrown ? "after its job threw, " : "";
-  const cause = `${when}${text}, ${lookText(history, change) ?? "without checking whose key it was"}`;
+  const cause = `${when}${text}, ${priorReadText(history, change) ?? "without checking whose key it was"}`;
   const fix = `${LEAVE_TO_EXPIRY}. To undo an attempt, delete the key only if it has this attempt's value`;
   if (purpose === "acquire" && event.by?.read !== undefined) return { cause, seqs, fix };
   return { cause, seqs, fix: checkFix(change, "Delete") + scriptText(history, change) };
 }
 
 /**
- * Whether the sender presented a value that it had just read from the key. That does not show that two callers share a
- * value. Outside an acquire, a lock with a constant value may read first too, so the sender must never have stored it.
+ * Whether the sender read the owner value from the key, and then sent that value as its own. The owner check then
+ * passes, although the two callers do not share a value.
+ *
+ * A lock with a constant value may also read the key before it releases or extends. So in those calls, a value counts
+ * as borrowed only if the sender has never stored it.
  */
 export function hasBorrowedValue(history: History, { event, value, sender = "" }: KeyChange): boolean {
   const call = roundOf(history, event)?.call;
   if (call === undefined) return false;
-  // The attempt had tried to store this very value, so the value is its own.
+  // If the call has already tried to store this value, the value is its own.
   const before = roundsIn(history, call)
     .flatMap(({ commands }) => commands)
     .filter(({ seq }) => seq < event.seq);
@@ -173,14 +177,18 @@ function releaseDuringJob(history: History, change: KeyChange): Observed | undef
   const cause = `${changeText(history, change)}, while the job was still running`;
   if (afterMs <= history.header.nodeTimeoutMs)
     return isAbandoned ? { cause, seqs, fix: AWAIT_WORK } : undefined;
-  // After a fault, the delete may be a late undo, or follow a failed renewal. After another call, it may be meant for that.
+  // Blame a timeout only if nothing else explains the delete. After a fault, the delete may be a late undo, or follow
+  // a failed renewal. If the worker has made other calls, the delete may belong to one of those.
   const isUndisturbed = eventsOf(history, "fault-applied").every(
     (fault) => fault.seq > event.seq && beganMs(fault) >= event.atMs,
   );
   const calls = callsOf(history).filter(
     ({ worker, invoked }) => worker === hold.worker && invoked.seq < event.seq,
   );
-  if (round?.calls?.length !== 0 || !(isAbandoned || (isUndisturbed && calls.length === 1))) return undefined;
+  const isSentInBackground = round?.calls?.length === 0;
+  const hasNoOtherReason = isUndisturbed && calls.length === 1;
+  const hasGivenUp = isAbandoned || hasNoOtherReason;
+  if (!isSentInBackground || !hasGivenUp) return undefined;
   return {
     cause: `${cause}. ${isUndisturbed ? "A timeout released the lock" : "withLock gave up"} ${formatMs(afterMs)} ms after the grant`,
     seqs,
@@ -193,8 +201,8 @@ export const isOwnDelete = (change: KeyChange): boolean =>
   (change.check === "value" || (change.check === "atomic" && change.whose === "own"));
 
 /**
- * W1 sends its delete, and a fault delays it. W1's next acquire succeeds without a yes, and the delete then removes
- * the key. The mistake is that grant, and not the delete.
+ * W1 sends its delete, and a fault delays it. W1's next acquire succeeds although no node has granted it, and the
+ * delete then removes the key. The mistake is that grant, and not the delete.
  */
 export function grantFromMemory(history: History, { event, hold }: KeyChange): Minority | undefined {
   const sent = roundOf(history, event)?.commands[0];
@@ -206,7 +214,10 @@ export function grantFromMemory(history: History, { event, hold }: KeyChange): M
     : undefined;
 }
 
-/** A late undo, a shared variable and a reused value all send the same delete. The row's fix covers each of them. */
+/**
+ * The fix, if the record shows why the lock deleted its own key. A late undo, a shared variable and a reused value all
+ * look the same. For those it returns `undefined`, and the general fix of `live-key-deleted` applies.
+ */
 function ownDeleteFix(history: History, change: KeyChange): string | undefined {
   const purpose = purposeOf(history, change.event);
   // The command set an expiry in the past, and `wrong-expiry` could not tell why.
@@ -234,23 +245,24 @@ export function overwrite(change: KeyChange, { history }: KnownRun): Observed | 
   const { event, check } = change;
   const cause = `${purposeText(history, event, "acquire")}${changeText(history, change)}`;
   if (isByOwner(change) && !hasCalls(history.header) && mistakeIn(change) !== undefined) {
-    const how = lookText(history, change) ?? "without comparing the owner value";
+    const how = priorReadText(history, change) ?? "without comparing the owner value";
     const risk = "If a holder is late, that command replaces the key of the next holder";
     return { cause: `${cause}, ${how}. ${risk}`, seqs: change.seqs, fix: checkFix(change, "Renew") };
   }
   const seen = { cause, seqs: change.key?.seqs ?? change.seqs };
-  const ofService = hasCalls(history.header) ? {} : lateRenewalFix(history, change);
-  if (ofService.fix !== undefined) return { ...seen, ...ofService };
+  const renewalFix = hasCalls(history.header) ? {} : lateRenewalFix(history, change);
+  if (renewalFix.fix !== undefined) return { ...seen, ...renewalFix };
   const round = roundOf(history, event);
   const purpose = purposeOf(history, event);
   if (purpose === "release") return { ...seen, fix: checkFix(change, "Release") };
   // A client library may send an acquire's command after that call has timed out, so no call is open then either. A
   // renewal differs in that it writes the value of a lease.
-  const isOfLease = holdsWithValue(history, event.value).some(({ granted }) => granted.seq < event.seq);
-  const isRenewal =
-    (event.by?.condition === "XX" && purpose !== "acquire") ||
-    (round?.calls?.every(({ kind }) => kind !== "acquire") === true && (round.calls.length > 0 || isOfLease));
-  if (isRenewal) return { ...seen, fix: checkFix(change, "Renew") };
+  const hasLeaseValue = holdsWithValue(history, event.value).some(({ granted }) => granted.seq < event.seq);
+  const needsExistingKey = event.by?.condition === "XX" && purpose !== "acquire";
+  const calls = round?.calls;
+  const isOutsideAcquire = calls !== undefined && calls.every(({ kind }) => kind !== "acquire");
+  const isSentByHolder = isOutsideAcquire && (calls.length > 0 || hasLeaseValue);
+  if (needsExistingKey || isSentByHolder) return { ...seen, fix: checkFix(change, "Renew") };
   if (isRace(history, change)) {
     const fix =
       "Take a free key only with SET NX. Check and change an existing key in one Lua script, because another caller can come between two commands";
@@ -309,7 +321,7 @@ export function uncheckedExtension(change: KeyChange, run: KnownRun): Observed |
   const { event, seqs } = change;
   if (mistakeIn(change) !== "unchecked-extension") return false;
   const purpose = purposeOf(history, event);
-  const how = lookText(history, change) ?? "without comparing the owner value";
+  const how = priorReadText(history, change) ?? "without comparing the owner value";
   const cause = `${purposeText(history, event, "extend")}${changeText(history, change)}, ${how}`;
   const fix =
     purpose === "acquire"

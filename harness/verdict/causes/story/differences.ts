@@ -86,7 +86,7 @@ function isUsual(history: History, call: Call, { involved }: Focus): boolean {
   return isGranted(call) && earlier.slice(-EARLIER_MAX).some((one) => shapeOf(one) === shapeOf(call));
 }
 
-/** The calls that the story shows, the likeliest first. */
+/** The calls that the story shows. Those that most likely went wrong come first. */
 function suspectsOf(history: History, focus: Focus): readonly Call[] {
   const { calls, extensions, releases, writes, events } = focus;
   const writers = writes
@@ -107,21 +107,25 @@ function observe(history: History, call: Call): string | undefined {
     return `A healthy ${call.kind} sends ${nameOf(first).replace("the ", "a ")}. ${silence}`;
   const all = compare(history, call);
   const differing = all.filter(({ replies, fork }) => replies !== undefined || fork !== undefined);
-  if (differing.length === 0) return all.length === 0 ? undefined : samenessText(call, all);
+  if (differing.length === 0) return all.length === 0 ? undefined : noDifferenceText(call, all);
   // A lock may send some commands to one node only, so a node that merely lacks a command proves nothing.
-  const telling = differing.length === all.length ? differing : differing.filter(({ replies }) => replies);
-  const groups = groupBy(telling, (one) => differenceText(call, one, ""));
+  const significant =
+    differing.length === all.length ? differing : differing.filter(({ replies }) => replies);
+  const groups = groupBy(significant, (one) => differenceText(call, one, ""));
   const [largest = []] = [...groups.values()].sort((left, right) => right.length - left.length);
   const [one] = largest;
   const step = one?.replies?.actual ?? one?.fork?.actual ?? one?.fork?.after;
   if (one === undefined || step === undefined) return undefined;
   const where = onNodes(history, largest);
   const text = differenceText(call, one, `${where} at ${formatMs(step.outer.atMs)} ms`);
-  const sequel = one.fork === undefined ? sequelText(history, call, step) : "";
-  return text + sequel + repetitionText(history, call, step);
+  const laterWrite = one.fork === undefined ? laterWriteText(history, call, step) : "";
+  return text + laterWrite + repetitionText(history, call, step);
 }
 
-/** The call on each node that it reached. Empty if the process sent commands that may or may not be this call's. */
+/**
+ * Compares the call with a healthy one, on each node that it reached. Empty if it is unclear which commands the call
+ * sent.
+ */
 function compare(history: History, call: Call): readonly OnNode[] {
   const healthy = healthyCall(history, call);
   const own = commandsIn(history, call);
@@ -155,7 +159,10 @@ function healthyCall(history: History, { kind, id }: Call): readonly Answered[] 
   return commands.filter(({ node }) => node === commands[0]?.node);
 }
 
-/** By any caller or timer of the process, because a lock may send a command on behalf of another call. */
+/**
+ * All commands that the call's process sent during the call. Other callers and timers count too, because they may send
+ * a command on this call's behalf.
+ */
 const sentDuring = (history: History, call: Call): readonly Sent[] =>
   allCommands(history).filter(
     (sent) =>
@@ -166,7 +173,7 @@ const sentDuring = (history: History, call: Call): readonly Sent[] =>
 
 /**
  * Describes a call that sent nothing, or a process that fell silent while its acquire went on. A waiter may rightly be
- * silent while the key is taken, so that needs an error or a free key.
+ * silent while the key is taken. So its silence is reported only after an error, or if the key was free.
  *
  * The lab sees a command when a node runs it. So it cannot tell a command that was lost from one that was never sent.
  */
@@ -196,7 +203,7 @@ function freeText(history: History, call: Call): string {
   return `, although the key was free${freeMs > call.invoked.atMs ? ` from ${formatMs(freeMs)} ms on` : ""}`;
 }
 
-function samenessText(call: Call, all: readonly OnNode[]): string | undefined {
+function noDifferenceText(call: Call, all: readonly OnNode[]): string | undefined {
   if (hasSucceeded(call)) return undefined;
   const end = call.returned === undefined ? "had not returned when the run ended" : "failed";
   return `${callerOf(call.id)}'s ${call.kind} ${end}, although ${nodesText(all)} last ran the same commands for it as for a healthy one`;
@@ -241,7 +248,7 @@ function stepText(step: CommandStep): string {
 }
 
 /** A write that the call still sent after this step had answered no. */
-function sequelText(history: History, call: Call, { answered, outer }: CommandStep<Sent>): string {
+function laterWriteText(history: History, call: Call, { answered, outer }: CommandStep<Sent>): string {
   if (answered.reply !== "0" && answered.reply !== "nil") return "";
   const steps = commandsIn(history, call)
     .filter(({ node, seq }) => node === outer.node && seq >= outer.seq)

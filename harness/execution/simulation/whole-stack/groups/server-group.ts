@@ -231,7 +231,9 @@ export class ServerGroup implements FaultTarget {
       hasVariedRunId: true,
       firstStartCount: 1 + (port % PORTS_PER_NODE) * STARTS_PER_SERVER,
       nowMs: () => queue.nowMs,
-      onWrite: () => void (peer.offset += Number(peer.master === undefined)),
+      onWrite: () => {
+        if (peer.master === undefined) peer.offset += 1;
+      },
     });
     const peer: Peer = this.#set.add({ host: LOCALHOST, port, data });
     const afterCommand = (): void => {
