@@ -46,6 +46,7 @@ class IoredisCounter implements RedisCounter {
     this.#client = openClient(endpoint, { enableOfflineQueue: true, stringNumbers: true });
     this.#client.isIdle = () => true;
     this.#client.on("error", (error: Error) => {
+      endpoint.explainError?.(error);
       this.#disconnectReason = failureText(error.message);
     });
     this.#client.on("ready", () => {

@@ -84,7 +84,7 @@ export interface NodeOptions {
    */
   readonly keyPrefix?: string;
   /**
-   * - `auto` (default): Lua scripts, or compare commands if the server denies scripts.
+   * - `auto` (default): Lua scripts, or compare commands if the server denies or lacks scripts.
    * - `never`: only `DELEX … IFEQ` or `DELIFEQ`, and `SET … IFEQ` (Redis 8.4, Valkey 9.0 or newer).
    *
    * Compare commands can extend a lock only with its original TTL; another TTL is `misuse`.
