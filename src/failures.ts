@@ -202,6 +202,9 @@ export function waitingMessage(call: string, votes: readonly Vote[], waitLeftMs:
   const said = votes.length === 0 ? "" : ` (${votesText(votes)})`;
   const limit = `${call} is waiting, for up to ${seconds(waitLeftMs)} more`;
   if (leftMs === undefined) {
+    const haveAllAnswered =
+      votes.length > 0 && votes.every((vote) => vote.kind === "unknown" && vote.code !== undefined);
+    if (haveAllAnswered) return `${limit}: the nodes answer with errors${said}`;
     return `${limit}: too few nodes answer${said}. Check that Redis runs at these addresses. In tests, use createMemoryNodes()`;
   }
   return (

@@ -40,7 +40,7 @@ function ioredisOn({ url }: TcpProxy): Ioredis.Redis {
   return client;
 }
 
-function nodeRedisOn(options: { url: string } | { socket: { host: string; port: number } }) {
+function nodeRedisOn(options: { url: string }) {
   const client = createClient(options).on("error", () => undefined);
   onTestFinished(() => client.destroy());
   return client.connect();
@@ -49,7 +49,6 @@ function nodeRedisOn(options: { url: string } | { socket: { host: string; port: 
 describe.each([
   ["ioredis", ioredisOn],
   ["node-redis with a URL", ({ url }: TcpProxy) => nodeRedisOn({ url })],
-  ["node-redis with a host and port", (proxy: TcpProxy) => nodeRedisOn({ socket: addressOf(proxy) })],
 ])("after a handoff of %s", (_name, connect) => {
   test("a new coordinator locks through the configured address", async () => {
     const { stable, temporary } = await startProxies();
@@ -88,6 +87,7 @@ test("an address that the application assigned to ioredis is used, before and af
 
 test.each([
   [{}, "localhost", 6379],
+  [{ url: "redis://unknown" }, "unknown", 6379],
   [{ url: "redis://[::1]:7000/2" }, "::1", 7000],
   [{ url: "redis://unknown.test" }, "unknown.test", 6379],
   [{ url: `redis://${"long.".repeat(30)}test:7000` }, `${"long.".repeat(30)}test`, 7000],
@@ -110,4 +110,21 @@ test("a node-redis client is refused if another client has overwritten its addre
 
   expect(() => placeOf(first)).toThrow(/locks.test:6379, but .* cache.test:6379.* pass the URL/);
   expect(placeOf(second)).toMatchObject({ host: "cache.test" });
+});
+
+describe("changed options that prove no handoff keep their meaning, so that all releases lock on one server", () => {
+  test("ioredis, with a new options object", () => {
+    const client = new Redis("redis://first.test", { lazyConnect: true });
+    client.options.host = "second.test";
+    client.options = { ...client.options };
+
+    expect(placeOf(client)).toMatchObject({ host: "second.test" });
+  });
+
+  test("node-redis without a URL, after a duplicate with one", () => {
+    const client = createClient({ socket: { host: "first.test" } });
+    client.duplicate({ url: "redis://second.test" });
+
+    expect(placeOf(client)).toMatchObject({ host: "second.test" });
+  });
 });

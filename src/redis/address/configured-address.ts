@@ -17,15 +17,19 @@ const addressesBeforeHandoff = new WeakMap<IoredisClient, HostAndPort>();
 export function serverOfIoredis(client: IoredisClient): Server {
   const readCurrent = (): HostAndPort => hostAndPortOf(client.options, REDIS_PORT);
   const recorded = propertyOf(client, "maintConfiguredEndpoint");
-  // In a handoff, the client adopts the connector of a temporary client.
+  // In a handoff, the client adopts the connector of a temporary client, which never reconnects.
+  const connectorOptions = propertyOf(propertyOf(client, "connector"), "options");
   const wasHandedOff =
-    Boolean(recorded) && propertyOf(propertyOf(client, "connector"), "options") !== client.options;
+    Boolean(recorded) &&
+    Number(propertyOf(client, "connectionEpoch")) > 1 &&
+    connectorOptions !== client.options &&
+    propertyOf(connectorOptions, "retryStrategy") === null;
   if (!wasHandedOff) addressesBeforeHandoff.set(client, readCurrent());
   return serverAt(addressesBeforeHandoff.get(client) ?? hostAndPortOf(recorded, REDIS_PORT), readCurrent);
 }
 
 /** node-redis keeps the first address only in the client's id: `host:port/database-random`. Early versions have no id. */
-const CLIENT_ID = /^(?:unknown|(?<host>.*)):(?:unknown|(?<port>\d+))\/\w+-[\da-f]+$/;
+const CLIENT_ID = /^(?<host>.*):(?:unknown|(?<port>\d+))\/\w+-[\da-f]+$/;
 
 /**
  * The server of a node-redis client that connects by host and port.
@@ -34,14 +38,16 @@ const CLIENT_ID = /^(?:unknown|(?<host>.*)):(?:unknown|(?<port>\d+))\/\w+-[\da-f
 export function serverOfNodeRedis(client: NodeRedisClient, options: unknown): Server {
   const readCurrent = (): HostAndPort => hostAndPortOf(propertyOf(options, "socket"), REDIS_PORT);
   const recorded = CLIENT_ID.exec(String(propertyOf(client, "_clientId")))?.groups;
-  const configured = recorded === undefined ? readCurrent() : hostAndPortOf(recorded, REDIS_PORT);
+  const url = textOf(options, "url");
+  // Without a URL, nothing tells a handoff from an overwritten address, so all releases must keep using the current one.
+  if (recorded === undefined || url === undefined) return serverAt(readCurrent(), readCurrent);
+  const configured = hostAndPortOf(recorded, REDIS_PORT);
   const own = hostAndPortText(configured);
   const current = hostAndPortText(readCurrent());
-  const url = textOf(options, "url");
   // A handoff changes the URL too. Processes on release 0.10.0 use the overwritten address, so neither choice is safe.
-  if (own !== current && url !== undefined && hostAndPortText(hostAndPortOf(url, configured.port)) === own) {
+  if (own !== current && hostAndPortText(hostAndPortOf(url, configured.port)) === own) {
     throw misuse(
-      `this node-redis client connects to ${own}, but its socket options say ${current}, as happens when clients share one socket object: pass the URL of the server that your running processes use for locks`,
+      `this node-redis client connects to ${own}, but its socket options say ${current}, as happens after duplicate({ url }) or when clients share one socket object: pass the URL of the server that your running processes use for locks`,
     );
   }
   return serverAt(configured, readCurrent);

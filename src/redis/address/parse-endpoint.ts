@@ -156,7 +156,9 @@ function findPlace(entry: unknown, options: NodeOptions): Found | undefined {
  * "the heaviest", makes all processes choose the same database, even if the client has only one member now.
  */
 function assertNotMultiDb(entry: unknown): void {
-  if (propertyOf(propertyOf(entry, "_mgr"), "databases") === undefined) return;
+  // Its factories return `{ client, controller }`.
+  const client = propertyOf(entry, "controller") === undefined ? entry : propertyOf(entry, "client");
+  if (propertyOf(propertyOf(client, "_mgr"), "databases") === undefined) return;
   throw misuse(
     "a node-redis multi-database client cannot be a node, because each process fails over by itself and two could hold one lock: pass the URL of one database, the same in every process",
   );
