@@ -37,7 +37,7 @@ const CAUGHT: readonly (readonly [
   ["S30", "plain", "any-extend", ["minority-extension"]],
   ["S31", "plain", "extend-without-compare", ["overwrite"]],
   ["S31", "plain", "bare-pexpire", ["unchecked-extension"]],
-  ["S46", "flushed", "evalsha-only", []],
+  ["S46", "flushed", "evalsha-only", ["missing-release"]],
   ["S48", "plain", "visible-quorum", ["minority-grant"]],
   ["S52", "plain", "resend-on-reconnect", []],
   ["S53", "plain", "setnx-then-pexpire", ["set-then-expire"]],
