@@ -22,7 +22,7 @@ export interface StampTime extends LogTime {
    * Set if the field may be business data, such as the time of an order, and not the time of logging. `rival` is
    * another time on the same line. `isCertain` means that the logger's own time contradicts the field.
    */
-  readonly doubt?: { readonly rival: StampTime | undefined; readonly isCertain: boolean } | undefined;
+  readonly ambiguity?: { readonly rival: StampTime | undefined; readonly isCertain: boolean } | undefined;
 }
 
 interface Name {
@@ -256,7 +256,15 @@ function bestTime(offers: Offers): StampTime | undefined {
   const isCertain = logged?.writer === "logger" && logged.depth > best.depth && !agree(best, logged);
   const rival = isCertain ? logged : others.find((time) => grade(time) === 0);
   const isUncertain = rival !== undefined || grade(best) === 1;
-  return { ms, form, written, date, field, writer, doubt: isUncertain ? { rival, isCertain } : undefined };
+  return {
+    ms,
+    form,
+    written,
+    date,
+    field,
+    writer,
+    ambiguity: isUncertain ? { rival, isCertain } : undefined,
+  };
 }
 
 function agree(one: LogTime, other: LogTime): boolean {

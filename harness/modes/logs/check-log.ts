@@ -35,7 +35,7 @@ export interface LogCheck {
   readonly chaosResults?: readonly CheckerResult[] | undefined;
 }
 
-const CLOCK_DOUBTS = ["mixed-zones", "clock-change", "no-date", "date-order"];
+const CLOCK_WARNINGS = ["mixed-zones", "clock-change", "no-date", "date-order"];
 const RECORDS_MAX = 6;
 const CHAOS_NOTE =
   "The history of a chaos run shows only critical sections and their writes. The other verdicts are read from its result.json, not checked again.";
@@ -63,11 +63,11 @@ export function checkLog(log: Log, options: LogCheck = {}): RunResult {
   };
   // The reader has already dropped each enter or leave line whose time is uncertain. It cannot drop single events from
   // a log of calls, so there a clock problem makes every violation uncertain.
-  const clockDoubt = notes.find(
-    ({ code }) => header.evidence !== "sections" && CLOCK_DOUBTS.includes(code),
+  const clockWarning = notes.find(
+    ({ code }) => header.evidence !== "sections" && CLOCK_WARNINGS.includes(code),
   )?.text;
   const evaluation =
-    log.isLabRun || recorded !== undefined ? checkRun(run) : checkPartial(run, only, clockDoubt);
+    log.isLabRun || recorded !== undefined ? checkRun(run) : checkPartial(run, only, clockWarning);
   const checkers = evaluation.checkers.map((result) => withRecords(result, log));
   return {
     version: 1,
@@ -145,11 +145,11 @@ function recordedVerdicts(history: History, results: LogCheck["chaosResults"]): 
 function checkPartial(
   run: RunToCheck,
   only: readonly CheckerId[],
-  clockDoubt: string | undefined,
+  clockWarning: string | undefined,
 ): RunEvaluation {
   const verdicts = checkRun(run).checkers.map(({ checker, verdict }) => {
-    if (clockDoubt !== undefined && verdict.kind === "invalid")
-      return [checker, unknown(clockDoubt)] as const;
+    if (clockWarning !== undefined && verdict.kind === "invalid")
+      return [checker, unknown(clockWarning)] as const;
     const isExcused = verdict.kind === "unknown" && verdict.isCrash !== true && !only.includes(checker);
     return [
       checker,

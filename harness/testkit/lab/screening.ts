@@ -4,7 +4,7 @@
  * Its holder keeps the lock for three TTLs. A rival that waits is refused dozens of times, and those attempts are most of
  * the run. They cannot succeed while the holder has its keys, and the `danger` checker sees the keys without a rival.
  * So the lab first *screens* the workload, with rivals that ask once in each TTL. If a holder then loses its lease, or
- * any checker has a doubt, the full run decides.
+ * any checker is inconclusive, the full run decides.
  */
 import { holdsOf } from "../../evidence/leases/holds.ts";
 import { eventsOf } from "../../model/history/events-of.ts";
@@ -32,7 +32,7 @@ export function screeningPlan(plan: RunPlan, first: WorkerId): RunPlan {
   return { ...plan, workers };
 }
 
-/** Whether all faults came, no checker has a doubt, and each holder kept its lease for as long as it wanted. */
+/** Whether all faults came, no checker is inconclusive, and each holder kept its lease for as long as it wanted. */
 export function passesScreening({ plan, header, events, checkers }: RunResult): boolean {
   if (plan === undefined || header === undefined || header.opaqueKeys === true) return false;
   if (checkers.some(({ verdict }) => verdict.kind === "invalid" || verdict.kind === "unknown")) return false;

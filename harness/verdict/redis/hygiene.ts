@@ -47,11 +47,11 @@ export function checkHygiene(history: History, _demands?: unknown, plan?: RunPla
   ];
   if (evidence.length > 0) return verdictFromEvidence(evidence);
   const unread = eventsOf(history, "key-changed").find(({ to }) => to === "unknown");
-  const doubt =
+  const whyUnknown =
     unknownCommandText(history) ??
     (unread &&
       `the lab cannot tell what ${unread.by?.command ?? "a command"} did to the key on ${unread.node}`);
-  if (doubt !== undefined) return unknown(doubt);
+  if (whyUnknown !== undefined) return unknown(whyUnknown);
   if (!eventsOf(history, "key-set").some(({ resource }) => !isGuardKey(resource)))
     return unknown("no key was ever seen on a node");
   if (!hasEvent(history, "run-ended")) {

@@ -55,9 +55,9 @@ export function checkRecovery(history: History, _demands?: CoverageRequirements,
   const timelineEndMs = (eventsOf(history, "story-ended")[0] ?? endOfRun(history.events)).atMs;
   const needsProbe = plan?.promises?.includes("availability") === true;
   const failedProbe = needsProbe ? findFailedProbe(history, plan) : [];
-  const doubt = needsProbe ? whyProbeIsInconclusive(history) : undefined;
+  const whyUnknown = needsProbe ? whyProbeIsInconclusive(history) : undefined;
   const verdictFrom = (evidence: readonly Evidence[]): Verdict =>
-    evidence.length === 0 && doubt !== undefined ? unknown(doubt) : verdictFromEvidence(evidence);
+    evidence.length === 0 && whyUnknown !== undefined ? unknown(whyUnknown) : verdictFromEvidence(evidence);
   const disruptions = disruptionsOf(history, holdsOf(history), timelineEndMs);
   if (disruptions.length === 0) return verdictFrom(failedProbe);
   const facts = factsOf(history, timelineEndMs);

@@ -119,8 +119,8 @@ export function checkSectionLeases(checker: string, history: History): Verdict |
     ...excused,
   ];
   if (first !== undefined) return { kind: "invalid", evidence: [first, ...others] };
-  const doubt = checker === "hygiene" ? unknownCommandText(history) : undefined;
-  return doubt === undefined ? undefined : unknown(doubt);
+  const whyUnknown = checker === "hygiene" ? unknownCommandText(history) : undefined;
+  return whyUnknown === undefined ? undefined : unknown(whyUnknown);
 }
 
 /** The first instance of each cause, worst first. */

@@ -4,7 +4,7 @@
  */
 import { z } from "zod";
 import { ToxiproxyClient } from "../../infra/proxy/toxiproxy-client.ts";
-import { InfrastructureError } from "../../../model/errors.ts";
+import { InfrastructureError, messageOf } from "../../../model/errors.ts";
 import type { ServerAddress } from "../../infra/resp/server-address.ts";
 import { leaveServer } from "./lab-keys.ts";
 import { proxyPrefixOf, type RunLabel } from "./lab-label.ts";
@@ -45,7 +45,7 @@ export async function leaveCluster({ label, toxiproxyUrl, servers }: LeftCluster
   for (const outcome of [proxies, ...keys]) {
     if (outcome.status === "fulfilled") continue;
     const { reason: cause } = outcome as { readonly reason: unknown };
-    const why = cause instanceof Error ? cause.message.replace(/\.$/, "") : String(cause);
+    const why = messageOf(cause).replace(/\.$/, "");
     throw new InfrastructureError(`Data of run ${label} could not be removed: ${why}.`, { cause });
   }
 }

@@ -57,19 +57,19 @@ const FORCED_UNLOCK_CAVEATS = {
 };
 
 function forcedFinding({ count, first }: Tally<ForcedUnlock>, { kindName }: KindRecord): Draft {
-  const { begun, removal, rival, at, doubt } = first;
+  const { begun, removal, rival, at, caveat } = first;
   const holder = who(begun) === who(removal) ? "a caller on the same host" : who(begun);
   const sentences = [
     `${who(removal)} removed ${kindName} with ${removal.command}, while ${holder} held it`,
-    `That holder presented its owner value ${durationText(at.atMs - removal.atMs)} later${doubt ? "" : ", so it was still working"}`,
+    `That holder presented its owner value ${durationText(at.atMs - removal.atMs)} later${caveat ? "" : ", so it was still working"}`,
     ...(rival === undefined ? [] : [`In that time, ${who(rival)} took the lock`]),
-    ...(doubt === undefined ? [] : [FORCED_UNLOCK_CAVEATS[doubt]]),
+    ...(caveat === undefined ? [] : [FORCED_UNLOCK_CAVEATS[caveat]]),
   ];
   return {
     code: "forced-unlock",
-    level: doubt === undefined ? "harm" : "undecided",
+    level: caveat === undefined ? "harm" : "undecided",
     count,
-    title: `A forced unlock ${doubt === undefined ? "" : "may have "}removed a working holder's key`,
+    title: `A forced unlock ${caveat === undefined ? "" : "may have "}removed a working holder's key`,
     cause: sentences.join(". "),
     fix: "Do not force a lock open while its holder may be alive. Let the TTL end the hold of a dead one",
     story: [
@@ -108,7 +108,7 @@ function intrusionFinding({ count, first }: Tally<Intrusion>, record: KindRecord
   if (code === undefined) return undefined;
   // A few such commands show only that the replay has missed a grant.
   if (basis === "refusal" && (count < 2 || 2 * count < record.refusedCount)) return undefined;
-  const doubt = isUncertain
+  const caveat = isUncertain
     ? "The capture has no replies, so it cannot show that this client was wrong to do so"
     : whyAddressIsUncertain(first, record);
   const owner = who(victim) === who(at) ? "another caller on the same host" : who(victim);
@@ -117,10 +117,10 @@ function intrusionFinding({ count, first }: Tally<Intrusion>, record: KindRecord
   const usualFix = (own && CAUSES[code].risk?.fix) ?? CAUSES[code].fix;
   return {
     code,
-    level: doubt === undefined ? "harm" : "undecided",
+    level: caveat === undefined ? "harm" : "undecided",
     count,
-    title: `A client ${doubt === undefined ? "" : "may have "}${did} another holder's key`,
-    cause: `${who(at)} ${did} ${record.kindName} with ${at.command}, while ${owner} held it. ${doubt ?? because}`,
+    title: `A client ${caveat === undefined ? "" : "may have "}${did} another holder's key`,
+    cause: `${who(at)} ${did} ${record.kindName} with ${at.command}, while ${owner} held it. ${caveat ?? because}`,
     fix: refusal?.fix ?? usualFix,
     story: [
       ...(own === undefined

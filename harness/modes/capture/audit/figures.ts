@@ -68,14 +68,14 @@ export function measuresOf(record: KindRecord, late: readonly LateHolder[]): Mea
   ttls.addAll(releasesByShortening ? shortenedTtls.before : shortenedTtls.after);
   measures.provenLongestMs = holds.longestMs;
   measures.leastLeftMs = record.closest?.leftMs ?? Infinity;
-  for (const { hold, lateCommand, act, doubt } of late) {
+  for (const { hold, lateCommand, act, caveat } of late) {
     const { at, last } = lateCommand;
     const lengthMs = last.atMs - hold.begun.atMs;
     ttls.add(hold.ttlMs);
-    if (doubt === undefined && act === "release" && !hold.isPartial)
+    if (caveat === undefined && act === "release" && !hold.isPartial)
       measures.addHold(lengthMs, at.atMs - hold.begun.atMs);
     else measures.hasUnmeasuredHold ||= lengthMs > holds.longestMs;
-    if (doubt !== undefined) continue;
+    if (caveat !== undefined) continue;
     if (hold.removedMs === Infinity) lateHolds.add(lengthMs);
     measures.leastLeftMs = Math.min(measures.leastLeftMs, hold.expiresMs - at.atMs);
   }

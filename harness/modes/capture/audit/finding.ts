@@ -58,7 +58,7 @@ export function merged(findings: readonly Draft[]): readonly Draft[] {
   return [...byCode.values()];
 }
 
-/** The finding as a doubt, if it claims a harm that one server of several cannot prove. */
+/** Makes the finding undecided if it claims a harm that one server of several cannot prove. */
 export function unproven(finding: Draft, why: string): Draft {
   if (finding.level !== "harm") return finding;
   const isLate = finding.code === "late-holder";

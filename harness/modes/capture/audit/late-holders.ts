@@ -9,14 +9,14 @@ export interface LateHolder {
   readonly lateCommand: LateCommand;
   readonly act: "release" | "renewal" | "check" | "read" | "unknown";
   /** Why the capture does not prove that it worked beside a rival. */
-  readonly doubt: string | undefined;
-  /** The part of that doubt that other servers cannot remove: whose the command was, and what it was for. */
-  readonly commandDoubt: string | undefined;
+  readonly caveat: string | undefined;
+  /** The part of that caveat that other servers cannot remove: whose the command was, and what it was for. */
+  readonly commandCaveat: string | undefined;
 }
 
 /** A late holder as a finding tells it, on one server or on a majority. */
 export interface Overrun
-  extends Pick<LateHolder, "act" | "doubt">,
+  extends Pick<LateHolder, "act" | "caveat">,
     Pick<CapturedHold, "isPartial" | "expiresMs" | "ttlMs"> {
   readonly key: string;
   readonly begun: Place;
@@ -47,22 +47,22 @@ const VERBS = {
 
 /** The late holders of a kind, each with its most telling command. */
 export function lateHoldersOf(record: KindRecord): readonly LateHolder[] {
-  const rank = ({ lateCommand, doubt, act }: LateHolder): number =>
-    (lateCommand.rivalCount === 0 ? 4 : 0) + (doubt === undefined ? 0 : 2) + (act === "release" ? 0 : 1);
+  const rank = ({ lateCommand, caveat, act }: LateHolder): number =>
+    (lateCommand.rivalCount === 0 ? 4 : 0) + (caveat === undefined ? 0 : 2) + (act === "release" ? 0 : 1);
   return [...record.late.withRival, ...record.late.alone].flatMap((hold) =>
     hold.lateCommands
       .flatMap((lateCommand) => {
         const act = actOf(lateCommand.act, record);
         // A thread may use one id for all its attempts. Once it has asked again, a check is about that attempt.
         if (act === undefined || (act === "check" && hold.askedAgainMs <= lateCommand.at.atMs)) return [];
-        const commandDoubt = whyCommandIsUncertain({ lateCommand, act }, record);
+        const commandCaveat = whyCommandIsUncertain({ lateCommand, act }, record);
         return {
           hold,
           lateCommand,
           act,
-          commandDoubt,
-          doubt:
-            commandDoubt ??
+          commandCaveat,
+          caveat:
+            commandCaveat ??
             whyMayHaveReconnected({ hold, lateCommand, act }, record) ??
             whyRivalIsUncertain(hold, lateCommand, record),
         };
@@ -149,21 +149,21 @@ export function overrunsOf(all: readonly LateHolder[], { kindName: key }: KindRe
   // A holder whose key another client removed was not late. That removal has a finding of its own.
   return all
     .filter(({ hold }) => hold.removedMs === Infinity)
-    .map(({ hold, lateCommand: { at, last, basis, rivalCount }, act, doubt }) => {
+    .map(({ hold, lateCommand: { at, last, basis, rivalCount }, act, caveat }) => {
       const rival = rivalCount > 0 ? hold.rivals[0]?.begun : undefined;
       const surplus = basis === "surplus" && last !== at ? last : undefined;
       const isLowerBound = basis === "count" || surplus !== undefined;
-      return { ...hold, key, at, act, doubt, rival, isLowerBound, surplus };
+      return { ...hold, key, at, act, caveat, rival, isLowerBound, surplus };
     });
 }
 
 export function lateFindings(late: readonly Overrun[]): readonly Draft[] {
   const withRival = late
     .filter(({ rival }) => rival !== undefined)
-    .map((one) => ({ ...one, doubt: one.doubt ?? whyOrderIsUncertain(one) }));
+    .map((one) => ({ ...one, caveat: one.caveat ?? whyOrderIsUncertain(one) }));
   const groups = [
     {
-      holders: withRival.filter(({ doubt }) => doubt === undefined),
+      holders: withRival.filter(({ caveat }) => caveat === undefined),
       head: {
         code: "late-holder",
         level: "harm",
@@ -171,7 +171,7 @@ export function lateFindings(late: readonly Overrun[]): readonly Draft[] {
       },
     },
     {
-      holders: withRival.filter(({ doubt }) => doubt !== undefined),
+      holders: withRival.filter(({ caveat }) => caveat !== undefined),
       head: POSSIBLE_LATE_HOLDER,
     },
     {
@@ -212,7 +212,7 @@ export function overdueFindings(record: KindRecord): readonly Draft[] {
 const latenessOf = ({ at, expiresMs }: Overrun): number => at.atMs - expiresMs;
 
 function described(late: Overrun): Pick<Draft, "cause" | "fix" | "story" | "lateMs"> {
-  const { key, begun, expiresMs, ttlMs, isPartial, at, act, doubt, rival, isLowerBound, surplus } = late;
+  const { key, begun, expiresMs, ttlMs, isPartial, at, act, caveat, rival, isLowerBound, surplus } = late;
   const lateMs = Math.round(latenessOf(late));
   const command = at.command === undefined ? "" : `${at.command}: `;
   const sentences = [
@@ -220,7 +220,7 @@ function described(late: Overrun): Pick<Draft, "cause" | "fix" | "story" | "late
     rival === undefined
       ? "No other client took the lock in that time"
       : `In that time, ${who(rival) === who(at) ? "another caller on the same host" : who(rival)} had the lock`,
-    doubt ?? WHY_LATE,
+    caveat ?? WHY_LATE,
   ];
   const story = [
     told(begun, isPartial ? "renews a hold from before the capture" : "takes the lock"),
@@ -243,7 +243,7 @@ function described(late: Overrun): Pick<Draft, "cause" | "fix" | "story" | "late
   ];
   return {
     cause: sentences.join(". "),
-    fix: doubt === undefined ? CAUSES["late-holder"].fix : "",
+    fix: caveat === undefined ? CAUSES["late-holder"].fix : "",
     story,
     lateMs,
   };

@@ -32,8 +32,8 @@ export function outcomeOf(results: Results, { lockKeys, failOn }: AuditOptions):
   const textOf = ({ title, lock }: CaptureFinding): string => `${lock === null ? "" : `${lock}: `}${title}.`;
   const failure = first("harm") ?? (failOn === undefined ? undefined : first("bug"));
   if (failure !== undefined) return { outcome: "violated", reason: textOf(failure) };
-  const doubt = first("undecided");
-  if (doubt !== undefined) return { outcome: "inconclusive", reason: textOf(doubt) };
+  const undecided = first("undecided");
+  if (undecided !== undefined) return { outcome: "inconclusive", reason: textOf(undecided) };
   const wanted = kinds.filter(({ isNamed }) => isNamed || lockKeys.length === 0);
   if (!wanted.some(({ isJudged }) => isJudged))
     return { outcome: "inconclusive", reason: whyUnjudged(wanted[0]) ?? whyNoLock(results, lockKeys) };

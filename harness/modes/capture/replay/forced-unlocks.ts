@@ -69,8 +69,8 @@ export class ForcedUnlocks {
     const { begun, removal, rival, isCertain } = found;
     if (this.#mayBeRelease(found) || (!isCertain && at.atMs - begun.atMs < UNDO_MS)) return false;
     this.noteAsking(found.value);
-    const doubt = doubtOf(found, at);
-    count(this.#record.forcedUnlocks, doubt, { begun, removal, rival, at, doubt });
+    const caveat = caveatOf(found, at);
+    count(this.#record.forcedUnlocks, caveat, { begun, removal, rival, at, caveat });
     return true;
   }
 
@@ -86,7 +86,7 @@ export class ForcedUnlocks {
   }
 }
 
-function doubtOf({ begun, removal, isCertain }: Removal, at: CapturedLine): ForcedUnlock["doubt"] {
+function caveatOf({ begun, removal, isCertain }: Removal, at: CapturedLine): ForcedUnlock["caveat"] {
   if (!isCertain) return "grant";
   const keptConnection = at.client === begun.client && removal.client !== begun.client;
   return keptConnection || hostOf(removal) !== hostOf(begun) ? undefined : "sender";

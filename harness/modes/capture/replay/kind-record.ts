@@ -130,7 +130,7 @@ export interface ForcedUnlock {
   /** The holder's command. */
   readonly at: CapturedLine;
   /** Why that proves no harm: the server may have refused the hold, or its holder may have sent the delete. */
-  readonly doubt: "grant" | "sender" | undefined;
+  readonly caveat: "grant" | "sender" | undefined;
 }
 
 export interface Tally<Example> {
@@ -254,7 +254,7 @@ export class KindRecord {
   /** What holders did to their own keys, and to those of others. */
   readonly ownChanges = new Map<string, Tally<CapturedChange>>();
   readonly intrusions = new Map<string, Tally<Intrusion>>();
-  readonly forcedUnlocks = new Map<ForcedUnlock["doubt"], Tally<ForcedUnlock>>();
+  readonly forcedUnlocks = new Map<ForcedUnlock["caveat"], Tally<ForcedUnlock>>();
   readonly unexplained = new Map<Unexplained, Tally<CapturedLine>>();
   /** The runs of each script that changed nothing. If the script acquires, these were refused attempts. */
   readonly idleRuns = new Map<Script, number>();

@@ -97,14 +97,14 @@ export class Grants {
 
   /**
    * The sections that began without a lease, although their resource is locked at other times.
-   * @param isExact whether the log lines carry their own times. If they do not, a line may have arrived late, and its
+   * @param hasTimestamps whether the log lines carry their own times. If they do not, a line may have arrived late, and its
    * section may belong to an earlier lease.
    */
-  ungranted(isExact: boolean): readonly Ungranted[] {
+  ungranted(hasTimestamps: boolean): readonly Ungranted[] {
     const neverLocked = new Set(this.neverLocked);
     const unused = this.#observed.leases.filter((lease) => !this.#isUsed(lease));
     return this.groups.flatMap((group) =>
-      neverLocked.has(group) ? [] : this.#ungrantedIn(group, unused, isExact),
+      neverLocked.has(group) ? [] : this.#ungrantedIn(group, unused, hasTimestamps),
     );
   }
 
@@ -197,7 +197,7 @@ export class Grants {
   #ungrantedIn(
     { sections, guards }: Group,
     allUnused: readonly ServiceLease[],
-    isExact: boolean,
+    hasTimestamps: boolean,
   ): readonly Ungranted[] {
     const unmatched = sections.filter(
       (section) => !this.#leases.has(section) && !this.#mayHaveUnseenLease(section, sections),
@@ -209,7 +209,7 @@ export class Grants {
     const spares = new Set(unused.filter(isGranted));
     // If the service often locks without printing a section, a spare is always nearby, and is no sign of a late line.
     const areSparesRare = spares.size <= unmatched.length + sections.length / 10;
-    const mayBeLateLine = !isExact && areSparesRare;
+    const mayBeLateLine = !hasTimestamps && areSparesRare;
     const hasTransfers = sections.some((section) => this.#ranUnderTransferredLease(section));
 
     const ungranted: Ungranted[] = [];
@@ -218,7 +218,8 @@ export class Grants {
         guards.includes(relationOf({ lease, section })),
       );
       const spare = nearby.findLast(
-        (lease) => spares.has(lease) && mayBelongTogether({ lease, section }, { isExact, hasTransfers }),
+        (lease) =>
+          spares.has(lease) && mayBelongTogether({ lease, section }, { hasTimestamps, hasTransfers }),
       );
       if (spare !== undefined) {
         spares.delete(spare);
@@ -301,7 +302,7 @@ function leasesNear(section: ReportedSection, leases: readonly ServiceLease[]): 
 /** Whether a section without a match may have run under this spare. */
 function mayBelongTogether(
   pair: Pair,
-  { isExact, hasTransfers }: { readonly isExact: boolean; readonly hasTransfers: boolean },
+  { hasTimestamps, hasTransfers }: { readonly hasTimestamps: boolean; readonly hasTransfers: boolean },
 ): boolean {
   const { lease, section } = pair;
   if (!hasBegun(lease, section)) return false;
@@ -309,7 +310,7 @@ function mayBelongTogether(
   // Another instance may have transferred its lease to this one. The lab sees a transfer only when the receiver sends the
   // owner value, and a receiver that is cut off or killed never does.
   if (lease.worker !== section.worker) return hasTransfers && endsBeforeRelease(pair);
-  const lineDelayMs = isExact ? IN_FLIGHT_MS : ttlOf(lease);
+  const lineDelayMs = hasTimestamps ? IN_FLIGHT_MS : ttlOf(lease);
   return wasReleased(lease) && section.enter.afterMs <= lease.releasedMs + lineDelayMs;
 }
 

@@ -40,7 +40,7 @@ export interface Proof {
   readonly untimed: readonly Section[];
   readonly overlapping: readonly ReportedSection[];
   /** The reason why the lines cannot rule out an overlap. */
-  readonly doubt: string | undefined;
+  readonly caveat: string | undefined;
   /** Set if a section has no leave line, and its instance may have lost that line. Gives the reason and the remedy. */
   readonly lostLeave: string | undefined;
   readonly grants: Grants;
@@ -72,32 +72,31 @@ export function proveSections(observed: Observations): Proof {
   const stamped = stampedSections(observed);
   const sections = (stamped ?? observed.sections).map((section) => endedByExit(section, observed.leases));
   const { grants, confirmed, late, buffered } = compareWithLeases({ ...observed, sections });
-  const isExact =
+  const hasTimestamps =
     stamped !== undefined && (buffered.length === 0 || !stamped.some(({ enter }) => enter.isPrefix));
   const ungranted = grants
-    .ungranted(isExact)
-    .filter(({ section }) => isExact || !buffered.includes(section.worker));
+    .ungranted(hasTimestamps)
+    .filter(({ section }) => hasTimestamps || !buffered.includes(section.worker));
   const certain = ungranted.filter(({ isUncertain }) => !isUncertain);
-  const unlocked = new Map(
-    (isExact || certain.length >= UNLOCKED_MIN ? certain : []).map((one) => [one.section, one.mistaken]),
-  );
-  const crowded = isExact || late.length === 0 ? undefined : crowdedSections(sections, grants);
+  const provenUnlocked = hasTimestamps || certain.length >= UNLOCKED_MIN ? certain : [];
+  const unlocked = new Map(provenUnlocked.map((one) => [one.section, one.mistaken]));
+  const crowded = hasTimestamps || late.length === 0 ? undefined : crowdedSections(sections, grants);
   const lagging = laggingWorkers(observed);
   const proven = sections.flatMap((section) => {
     const bounds = late.includes(section.worker) ? undefined : confirmed.get(section);
-    if (!isExact)
+    if (!hasTimestamps)
       return unlocked.has(section) || crowded?.has(section) ? readBounds(section) : (bounds ?? []);
     const openUntilMs = lagging.includes(section.worker) ? 0 : (bounds?.toMs ?? 0) - WALL_CLOCK_ERROR_MS;
     return readBounds(section, openUntilMs);
   });
   const apparent = sections.map((one) =>
-    readBounds(one, (one.stoppedMs ?? 0) - (isExact ? LOST_OUTPUT_MS : 0)),
+    readBounds(one, (one.stoppedMs ?? 0) - (hasTimestamps ? LOST_OUTPUT_MS : 0)),
   );
   const overlapping = overlapsAmong(proven);
   const suspect = [...overlapsAmong(apparent)].find((section) => !overlapping.has(section));
   const unproven = unlocked.size === 0 ? ungranted[0]?.section : undefined;
-  const lostLeave = isExact ? lostLeaveOf(sections, lagging) : undefined;
-  const timed = withoutDoubtfulInstants(proven);
+  const lostLeave = hasTimestamps ? lostLeaveOf(sections, lagging) : undefined;
+  const timed = withoutUncertainInstants(proven);
   const isTimed = new Set(timed.map(({ section }) => section));
   return {
     certain: timed.map(({ section, fromMs, toMs }) => ({
@@ -110,7 +109,7 @@ export function proveSections(observed: Observations): Proof {
     })),
     untimed: sections.filter((section) => !isTimed.has(section)).map(untimedSection),
     overlapping: [...overlapping],
-    doubt: (suspect && lostLeave) ?? doubtOf(isExact ? [] : late, suspect, unproven),
+    caveat: (suspect && lostLeave) ?? caveatOf(hasTimestamps ? [] : late, suspect, unproven),
     lostLeave,
     grants,
     guarded: grants.guarded,
@@ -145,7 +144,7 @@ function lostLeaveOf(sections: readonly ReportedSection[], lagging: readonly str
   );
 }
 
-function doubtOf(
+function caveatOf(
   late: readonly string[],
   suspect?: ReportedSection,
   ungranted?: ReportedSection,
@@ -325,7 +324,7 @@ function overlapsAmong(all: readonly Bounds[]): ReadonlySet<ReportedSection> {
  * fall inside another section, and the checker would report an overlap that was never proven. Such an instant is left
  * out.
  */
-function withoutDoubtfulInstants(all: readonly Bounds[]): readonly Bounds[] {
+function withoutUncertainInstants(all: readonly Bounds[]): readonly Bounds[] {
   return [...groupBy(all, ({ resource }) => resource).values()].flatMap((own) => {
     let open: Bounds[] = [];
     return own

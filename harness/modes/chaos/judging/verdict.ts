@@ -99,11 +99,11 @@ function evaluate(record: ChaosRecord, proof: Proof): Evaluated {
     proof.overlapping.length > 0 && proof.overlapping.every(fencedAmong(sections, verified !== undefined));
   // If every section has a fencing token, the verdict rests on the writes. They are checked without clocks, so it does
   // not matter whether lines were late.
-  const lateLines = isFenced && sections.every(({ token }) => token !== undefined) ? undefined : proof.doubt;
+  const lateLines = isFenced && sections.every(({ token }) => token !== undefined) ? undefined : proof.caveat;
   const lists = ambiguousLists(proof.certain);
-  const doubt = lists === undefined ? lateLines : `${AMBIGUOUS_LIST_NOTE} (${lists}).`;
+  const caveat = lists === undefined ? lateLines : `${AMBIGUOUS_LIST_NOTE} (${lists}).`;
   const missing = missingLocks(record, proof);
-  const gap = record.gaps[0] ?? missing ?? doubt ?? missingCoverage(record, proof);
+  const gap = record.gaps[0] ?? missing ?? caveat ?? missingCoverage(record, proof);
   const guards = new Set(proof.guarded.flat().map(({ lease }) => lease.kind));
   const locks = record.leases.filter(({ kind }) => kind.isLock || guards.has(kind));
   const reported = [...proof.certain, ...proof.untimed.filter(hasWritten)];
@@ -122,7 +122,7 @@ function evaluate(record: ChaosRecord, proof: Proof): Evaluated {
     failOn: record.failOn,
     observed: {
       ...(gap !== undefined && { vacuity: unknown(gap) }),
-      ...(doubt !== undefined && proof.overlapping.length === 0 && { actual: unknown(doubt) }),
+      ...(caveat !== undefined && proof.overlapping.length === 0 && { actual: unknown(caveat) }),
       ...(sections.length === 0 && { actual: notApplicable("the service printed no enter or leave line") }),
       ...(verified !== undefined && { "service:verify": verified }),
     },

@@ -249,7 +249,7 @@ function share({ cell, isFollower = false }: Occurrence, seen: Proportion | fals
   const isFew = Math.min(seen.of, pricing.trials) < RATE_TRIALS_MIN;
   // A short hold is over before a server has restarted, so its trials say nothing about the rate for a longer one.
   const isShort = pricing.holdMs < teamLease(pricing).holdMs;
-  // A pause beyond the lease needs no luck to let a waiting rival in.
+  // A pause beyond the lease always lets a waiting rival in.
   const isCertain = cell.fault === "holder-paused" && seen.count > 0 && seen.count === seen.of;
   const { low, high } = isFew || isShort || isCertain ? { low: Number(isCertain), high: 1 } : seen;
   return { low: exposure(cell, pricing) * low, high: exposure(cell, pricing) * high };

@@ -46,7 +46,7 @@ export function exploreText(report: ExploreReport, isVerbose: boolean): string {
 function isFollower(found: Found, all: readonly Found[]): boolean {
   const ranked = ({ cause, kind }: Found) =>
     cause ? [{ ...findingFrom(cause), isLate: kind === "late" }] : [];
-  // A doubt ranks below every proven finding.
+  // An undecided finding ranks below every proven finding.
   const own = ranked(found).map((one) =>
     found.kind === "unchecked" ? { ...one, severity: "limit" as const, isLate: true } : one,
   );

@@ -146,7 +146,7 @@ export function systematicDrafts(
     ...LINK_FAULTS.flatMap((disturb) => disturbed(CALLS, disturb)),
     ...disturbed([QUICK_RETURN], errors),
     ...troubledHolders(settings),
-    ...(nodeCount > 1 ? doubtfulQuorums(settings) : []),
+    ...(nodeCount > 1 ? uncertainQuorums(settings) : []),
     ...disturbed([AFTER_ERROR], errors),
     // The release after an error can also come after the lease.
     { settings, workers: holderAndRival(settings, { jobThrows: true, workMs: LONG_MS }), faults: [] },
@@ -159,7 +159,7 @@ export function systematicDrafts(
 }
 
 /** A lock on several nodes must count its votes, keep the keys that it counted, and know how long they last. */
-function doubtfulQuorums(settings: LabSettings): readonly Draft[] {
+function uncertainQuorums(settings: LabSettings): readonly Draft[] {
   const nodes = nodeNames(settings.nodeCount);
   const [majority, minority] = [nodes.slice(0, settings.quorum), nodes.slice(settings.quorum)];
   const draftOf = (atStart: readonly Fault[], atExtension: readonly Fault[] = []): Draft => ({

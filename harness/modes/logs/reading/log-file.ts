@@ -265,7 +265,7 @@ export class LogFile implements Place {
     }
     const instants = this.#options.instantsOf?.(time.ms, [host, this.file]);
     if (instants === undefined) return time;
-    const { written, field, writer, doubt } = time;
+    const { written, field, writer, ambiguity } = time;
     const ms = instants[0] ?? time.ms;
     const date = time.date && {
       ...time.date,
@@ -273,7 +273,7 @@ export class LogFile implements Place {
     };
     const isAmbiguous = instants.length !== 1;
     if (isAmbiguous) this.notes.add("clock-change", this);
-    return { ms, form: "exact", written, date, field, writer, doubt, isAmbiguous };
+    return { ms, form: "exact", written, date, field, writer, ambiguity, isAmbiguous };
   }
 
   #sourceOf({ host, instance, process }: Omit<Stamp, "time">, time: StampTime, isEvent = false): Source {
@@ -334,7 +334,7 @@ export class LogFile implements Place {
     const zoned = this.#zoned({ time }, text);
     const host = { text, field: "worker", depth: 0, rank: 0 };
     this.#sourceOf({ host, instance: undefined, process: undefined }, zoned, true).count(
-      { ...zoned, doubt: undefined },
+      { ...zoned, ambiguity: undefined },
       () => "",
     );
     return zoned.ms;

@@ -108,7 +108,7 @@ export class Source implements Clocked {
 
   /** `task` names the resource and the holder. */
   count(time: StampTime, task: () => string): void {
-    const { ms, doubt } = time;
+    const { ms, ambiguity } = time;
     this.lineCount += 1;
     this.#noteHourStep(ms);
     this.fromMs = Math.min(this.fromMs, ms);
@@ -117,12 +117,12 @@ export class Source implements Clocked {
     if (ms < this.#lastMs) this.fallingCount += 1;
     this.#lastMs = ms;
     addReading(this.readings, ms);
-    if (doubt === undefined) return;
-    this.rivalField ??= doubt.rival?.field;
+    if (ambiguity === undefined) return;
+    this.rivalField ??= ambiguity.rival?.field;
     const [name, previous] = [task(), (this.#previous ??= new Map<string, StampTime>())];
     const before = previous.get(name);
-    const advanceMs = Math.abs((doubt.rival?.ms ?? Infinity) - (before?.doubt?.rival?.ms ?? 0));
-    if (doubt.isCertain) this.#frozenCount = Infinity;
+    const advanceMs = Math.abs((ambiguity.rival?.ms ?? Infinity) - (before?.ambiguity?.rival?.ms ?? 0));
+    if (ambiguity.isCertain) this.#frozenCount = Infinity;
     else if (before?.ms === ms && advanceMs >= ADVANCE_MS) this.#frozenCount += 1;
     if (previous.size >= TASKS_MAX) previous.clear();
     previous.set(name, time);

@@ -19,7 +19,7 @@ export interface JudgedVote extends Vote {
   /** What `seen` was for, if it came after the end of the key. */
   readonly lateAct?: LateHolder["act"];
   /** Why `seen` may not be a command of its owner. */
-  readonly doubt: string | undefined;
+  readonly caveat: string | undefined;
 }
 
 /** One attempt on all servers. Its times are on the first server's clock. */
@@ -86,11 +86,17 @@ function judgedVote(vote: Vote, late: LateHolder | undefined): JudgedVote | unde
     const { at: first, repeated = first } = late.lateCommand;
     const at = late.act === "release" ? first : repeated;
     const seen: Position = { ...at, atMs: at.atMs + vote.seen.atMs - late.hold.seen.atMs };
-    return { ...vote, seen, isRelease: late.act === "release", lateAct: late.act, doubt: late.commandDoubt };
+    return {
+      ...vote,
+      seen,
+      isRelease: late.act === "release",
+      lateAct: late.act,
+      caveat: late.commandCaveat,
+    };
   }
   const role = typeof vote.act === "string" ? vote.act : vote.act.role;
   if (role !== "release" && role !== "renewal") return undefined;
-  return { isRelease: role === "release", doubt: undefined, ...vote };
+  return { isRelease: role === "release", caveat: undefined, ...vote };
 }
 
 export const hasKey = ({ answer }: Vote): boolean => answer !== "refused" && answer !== "unlikely";

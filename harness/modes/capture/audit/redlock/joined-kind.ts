@@ -74,7 +74,7 @@ export class JoinedKind {
     if (isCounted && this.#measures.refusedCount > 0) this.#measures.refusedCount -= 1;
     if (isExposed(hold, this.#redlock.majority) && !wasRemoved(hold) && ++this.#exposedCount <= EXPOSED_MAX)
       this.#exposed.set(key, [...(this.#exposed.get(key) ?? []), { hold, rival: undefined }]);
-    if (status === "held" && last.doubt === undefined) this.#measure(hold);
+    if (status === "held" && last.caveat === undefined) this.#measure(hold);
   }
 
   #measure(hold: JoinedHold): void {

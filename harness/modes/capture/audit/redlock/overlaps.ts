@@ -68,7 +68,7 @@ export function overrunOf({ hold, rival }: Overlap): Overrun {
     act: last.lateAct ?? (last.isRelease ? "release" : "renewal"),
     isLowerBound: last.late?.suspect !== undefined,
     rival: rival && placeOf(rival.deciding, "begun"),
-    doubt: last.doubt ?? (isProven ? undefined : NO_MAJORITY),
+    caveat: last.caveat ?? (isProven ? undefined : NO_MAJORITY),
   };
 }
 
