@@ -36,7 +36,7 @@ export function scenarioGuide(scenarios: readonly Scenario[]): string {
     "",
     ...markdownTable(["Setting", "Default", "Meaning"], settingRows()),
     "",
-    "The lab only passes `restartAfterMs`, `delayedRestart` and `outage` to your `story`. They change a run if the story builds its faults from them, as the example does.",
+    "`restartAfterMs`, `delayedRestart` and `outage` change a run only if your `story` builds its faults from them, as the example does.",
     "",
     "## Workers",
     "",
