@@ -41,8 +41,10 @@ describe("tokens", () => {
     expect(await there.next("users")).toBe(1n);
   });
 
-  test("are unique under concurrent requests", async () => {
-    const [here, there] = [createPostgresTokens(one), createPostgresTokens(other)];
+  test("are unique under concurrent requests", async ({ onTestFinished }) => {
+    const pool = new Pool({ connectionString: server.url, max: 4 });
+    onTestFinished(() => pool.end());
+    const [here, there] = [createPostgresTokens(pool), createPostgresTokens(pool)];
     const tokens = await Promise.all(
       Array.from({ length: 40 }, (_, index) => (index % 2 === 0 ? here : there).next("orders")),
     );
