@@ -103,13 +103,16 @@ test.each([
   },
 );
 
-test("a node-redis client is refused if another client has overwritten its address", () => {
+test("a node-redis client whose address another client has overwritten keeps that address, with one warning", () => {
+  const warn = vi.spyOn(process, "emitWarning").mockReturnValue();
+  onTestFinished(() => warn.mockRestore());
   const socket = { connectTimeout: 1000 };
   const first = createClient({ url: "redis://locks.test", socket });
   const second = createClient({ url: "redis://cache.test", socket });
 
-  expect(() => placeOf(first)).toThrow(/locks.test:6379, but .* cache.test:6379.* pass the URL/);
-  expect(placeOf(second)).toMatchObject({ host: "cache.test" });
+  for (const client of [first, first, second]) expect(placeOf(client)).toMatchObject({ host: "cache.test" });
+  expect(warn).toHaveBeenCalledOnce();
+  expect(warn.mock.calls[0]?.[0]).toMatch(/Locks go to cache.test:6379, although .* locks.test:6379/);
 });
 
 describe("changed options that prove no handoff keep their meaning, so that all releases lock on one server", () => {

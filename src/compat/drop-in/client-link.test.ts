@@ -39,40 +39,17 @@ test.each([
 });
 
 test.each([
-  ["answers at once", () => Promise.resolve(1)],
-  ["is slow to connect", () => slowReply(1)],
-])(
-  "a release that gets READONLY is confirmed in the same attempt by a spare that %s",
-  async (_how, answer) => {
-    const link = new ClientLink({
-      status: "ready",
-      options: {},
-      defineCommand: vi.fn(),
-      duplicate: () => ({ eval: answer, on: vi.fn(), disconnect: vi.fn() }),
-      eval: () => Promise.reject(new Error("READONLY You can't write against a read only replica.")),
-      quit: vi.fn(),
-    });
-
-    const reply = await link.send(COMMANDS.releaseScript, {
-      keys: ["orders"],
-      scripts: scriptsFrom({}, DEFAULTS),
-    });
-    await link.closeDedicated();
-
-    expect(reply.kind).toBe("granted");
-  },
-);
-
-test.each([
-  ["the client's database", 0, "refused"],
-  ["another database, after select()", 8, "unknown"],
-])("a release gets READONLY, and the spare finds no key in %s", async (_where, select, kind) => {
+  ["deletes the key at once", () => Promise.resolve(1), 0, "granted"],
+  ["is slow to connect, and then deletes the key", () => slowReply(1), 0, "granted"],
+  ["finds no key in the client's database", () => Promise.resolve(0), 0, "refused"],
+  ["finds no key in another database, after select()", () => Promise.resolve(0), 8, "unknown"],
+])("a release gets READONLY, and the spare %s", async (_what, answer, select, kind) => {
   const link = new ClientLink({
     status: "ready",
     options: { db: 0 },
     condition: { select },
     defineCommand: vi.fn(),
-    duplicate: () => ({ eval: () => Promise.resolve(0), on: vi.fn(), disconnect: vi.fn() }),
+    duplicate: () => ({ eval: answer, on: vi.fn(), disconnect: vi.fn() }),
     eval: () => Promise.reject(new Error("READONLY You can't write against a read only replica.")),
     quit: vi.fn(),
   });

@@ -4,7 +4,6 @@
  * connections follow no handoff, so they need the address that stays valid.
  */
 import { type IoredisClient, type NodeRedisClient, propertyOf } from "../../arguments.ts";
-import { misuse } from "../../errors.ts";
 import { type Found, hostAndPortOf, REDIS_PORT, textOf } from "./client-settings.ts";
 import { type HostAndPort, hostAndPortText } from "./endpoint.ts";
 
@@ -31,26 +30,32 @@ export function serverOfIoredis(client: IoredisClient): Server {
 /** node-redis keeps the first address only in the client's id: `host:port/database-random`. Early versions have no id. */
 const CLIENT_ID = /^(?<host>.*):(?:unknown|(?<port>\d+))\/\w+-[\da-f]+$/;
 
+const warnedClients = new WeakSet<NodeRedisClient>();
+
 /**
- * The server of a node-redis client that connects by host and port.
- * @throws RedlockError `misuse` if another client has overwritten its address.
+ * The server of a node-redis client that connects by host and port. Only a changed URL shows a handoff. After any other
+ * change, we use the current address as release 0.10.0 does. Otherwise a rolling upgrade would lock on two servers.
  */
 export function serverOfNodeRedis(client: NodeRedisClient, options: unknown): Server {
   const readCurrent = (): HostAndPort => hostAndPortOf(propertyOf(options, "socket"), REDIS_PORT);
   const recorded = CLIENT_ID.exec(String(propertyOf(client, "_clientId")))?.groups;
   const url = textOf(options, "url");
-  // Without a URL, nothing tells a handoff from an overwritten address, so all releases must keep using the current one.
   if (recorded === undefined || url === undefined) return serverAt(readCurrent(), readCurrent);
   const configured = hostAndPortOf(recorded, REDIS_PORT);
   const own = hostAndPortText(configured);
   const current = hostAndPortText(readCurrent());
-  // A handoff changes the URL too. Processes on release 0.10.0 use the overwritten address, so neither choice is safe.
-  if (own !== current && hostAndPortText(hostAndPortOf(url, configured.port)) === own) {
-    throw misuse(
-      `this node-redis client connects to ${own}, but its socket options say ${current}, as happens after duplicate({ url }) or when clients share one socket object: pass the URL of the server that your running processes use for locks`,
+  if (own === current) return serverAt(configured, readCurrent);
+  const wasHandedOff = hostAndPortText(hostAndPortOf(url, configured.port)) !== own;
+  if (!wasHandedOff && !warnedClients.has(client)) {
+    warnedClients.add(client);
+    process.emitWarning(
+      `Locks go to ${current}, although this node-redis client was created for ${own}. ` +
+        "node-redis overwrites a client's address after duplicate({ url }), or if clients share one socket object. " +
+        "Two processes can hold one lock if they use different servers: pass Redlock the same URL in every process",
+      { type: "RedlockWarning", code: "redlock-client-address" },
     );
   }
-  return serverAt(configured, readCurrent);
+  return serverAt(wasHandedOff ? configured : readCurrent(), readCurrent);
 }
 
 /**
