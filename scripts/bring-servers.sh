@@ -2,7 +2,7 @@
 # Each install_* function fills $staged, which is renamed into place once its program runs. They are called in
 # conditions, where `set -e` has no effect, so every step checks its own result.
 
-readonly SERVER_NAMES=(redis-8.8 valkey-9.1 twemproxy postgres etcd zookeeper docker compose chromium go python maven spin node-24)
+readonly SERVER_NAMES=(redis-8.8 valkey-9.1 twemproxy postgres etcd zookeeper docker compose chromium go python maven spin node-26)
 # PostgreSQL refuses to run as root, other users cannot read root's cache, and conda-forge's build cannot be moved later.
 readonly ROOT_POSTGRES=/var/cache/redlock-lab/postgres
 readonly GO_MINOR_MIN=23

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs `npm test` on other versions of Node: scripts/test-on-node.sh 22 24
+# Runs `npm test` on other versions of Node: scripts/test-on-node.sh 22 24 26
 # set-up.sh installs each version into the cache folder.
 # Exit codes: that of the first failing version, 64 for an invalid version, 70 if a version cannot be installed.
 set -euo pipefail
@@ -12,7 +12,7 @@ fail() {
   exit "$1"
 }
 
-[ "$#" -gt 0 ] || set -- 22 24
+[ "$#" -gt 0 ] || set -- 22 24 26
 for version in "$@"; do
   [[ $version =~ ^[0-9]+(\.[0-9]+){0,2}$ ]] || fail $EXIT_USAGE "\"$version\" is not a Node version: use a form such as 22 or 24.1.0."
 done

@@ -24,7 +24,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v7
         with:
-          # The oldest supported version. .ci/run installs Node 24 itself, with micromamba.
+          # The oldest supported version. .ci/run installs Node 26 itself, with micromamba.
           node-version: ^20.19
           cache: npm
       - uses: mamba-org/setup-micromamba@v2

@@ -45,7 +45,7 @@ afterEach(() => {
 });
 
 const OTHER_SUITE_REPORT = JSON.stringify(report(5, 0));
-const SUITES = ["core", "core-node-24", "loading", "extended"];
+const SUITES = ["core", "core-node-26", "loading", "extended"];
 
 /** The behaviour applies to `suite`; the other suites pass five tests each. */
 function runCi(suite: string, { ci = 0, setUp = 0, test = 0, check = 0, report }: Behaviour) {
@@ -156,9 +156,9 @@ test("a failed set-up ends the run", () => {
   expect(runCi("core", { setUp: 70 })).toMatchObject({ lastLine: "0 passed, 1 failed", status: 1 });
 });
 
-test("the second core run uses Node 24 and Redis 8.8", () => {
-  expect(runCi("core-node-24", { report: report(1, 0) }).stdout).toMatch(
-    /^\S+\/redis-8\.8\/bin\/redis-server [^:]+\/node-24\/bin:/m,
+test("the second core run uses Node 26 and Redis 8.8", () => {
+  expect(runCi("core-node-26", { report: report(1, 0) }).stdout).toMatch(
+    /^\S+\/redis-8\.8\/bin\/redis-server [^:]+\/node-26\/bin:/m,
   );
 });
 
