@@ -67,7 +67,7 @@ import type { AimParts } from "./faults/aim.ts";
 import { keepCalm } from "./faults/calm.ts";
 import { afterEarlyExpiry } from "./judging/caveats.ts";
 import { Commands } from "./watching/commands.ts";
-import { locksElsewhereText, otherServerText, whyNoLock } from "./judging/coverage.ts";
+import { locksElsewhereText, otherServerText, unknownPeerText, whyNoLock } from "./judging/coverage.ts";
 import { EarlyExpiry } from "./faults/early-expiry.ts";
 import { affects, backOffMs } from "./watching/fault-period.ts";
 import { Injections } from "./faults/injections.ts";
@@ -180,7 +180,7 @@ class ChaosRun {
   readonly #events: TimedEvent[] = [];
   readonly #gaps: string[] = [];
   readonly #epochMs: number;
-  #otherServers: readonly string[] = [];
+  #other: OtherServer | undefined;
   #calmFromMs: number | undefined;
 
   constructor(request: ChaosRequest, cluster: LiveCluster, closers: Closers) {
@@ -327,10 +327,8 @@ class ChaosRun {
     this.#progress.say(
       `Started ${settings.instances} instances. Waiting up to ${timeText(settings.timeout)} for the first lock.`,
     );
-    const other = new OtherServer(this.#cluster, instances, (address) =>
-      this.#progress.say(`${WARNING} ${otherServerText([address])}`),
-    );
-    this.#otherServers = other.addresses;
+    const other = new OtherServer(this.#cluster, instances, (line) => this.#progress.say(line));
+    this.#other = other;
     const firstLock = (): object | undefined => {
       const [lease] = targets.recent();
       if (lease === undefined) other.look();
@@ -348,6 +346,7 @@ class ChaosRun {
       ),
     );
     if (typeof found === "object") return;
+    if (!instances.hasLines()) await other.probe();
     if (isElsewhere())
       throw new IncompleteRunError(
         this.mismatches.before(locksElsewhereText(other.addresses, found === "elsewhere")),
@@ -371,7 +370,7 @@ class ChaosRun {
     for (let stepMs = FIRST_CHECK_MS; ; stepMs *= 1.5) {
       const value = await this.#instances.until(Math.min(stepMs, untilMs - performance.now()), probe);
       if (value !== undefined || performance.now() >= untilMs) return value;
-      if (this.#otherServers.length === 0) continue;
+      if ((this.#other?.addresses ?? []).length === 0) continue;
       if (evaluateChaos(await this.#recordSoFar()).outcome === "violated") return probe();
     }
   }
@@ -479,10 +478,13 @@ class ChaosRun {
     };
   }
 
-  /** Names the other Redis servers that the reason leaves out. */
+  /** Names the other Redis servers that the reason leaves out. If no lock appeared, any other peer may have it. */
   #otherServerNotes(reason = ""): readonly string[] {
-    const unnamed = this.#otherServers.filter((address) => !reason.includes(address));
-    return unnamed.length === 0 ? [] : [`${WARNING} ${otherServerText(unnamed)}`];
+    const unnamed = this.#other?.addresses.filter((address) => !reason.includes(address)) ?? [];
+    if (unnamed.length > 0) return [`${WARNING} ${otherServerText(unnamed)}`];
+    const peers = this.#other?.unknownPeers() ?? [];
+    const hasLocked = this.#commands.leases.recent().length > 0;
+    return hasLocked || peers.length === 0 ? [] : [`${WARNING} ${unknownPeerText(peers)}`];
   }
 
   #countsText({ leases, sections }: ChaosRecord): string {

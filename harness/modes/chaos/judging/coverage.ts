@@ -39,6 +39,9 @@ interface Start {
   readonly others?: readonly string[];
 }
 
+export const unknownPeerText = (addresses: readonly string[]): string =>
+  `The service is connected to ${listText(addresses)}, outside the lab. It can change your data there, and a lock there is not tested.`;
+
 export const otherServerText = (addresses: readonly string[]): string =>
   `The service is connected to another Redis server, at ${listText(addresses)}. Its commands can change your data there, and a lock there is not tested.`;
 
