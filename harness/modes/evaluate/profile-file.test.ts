@@ -51,3 +51,8 @@ test("a repeated key has its last value, with a warning", () => {
     warnings: [expect.stringContaining("pause"), expect.stringContaining("locksPerDay")],
   });
 });
+
+test("a profile may have 1 MB, and no more", () => {
+  expect(read("{}".padEnd(2 ** 20)).profile).toEqual({});
+  expect(() => read("{}".padEnd(2 ** 20 + 1))).toThrow("larger than 1 MB");
+});

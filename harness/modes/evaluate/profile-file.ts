@@ -1,5 +1,5 @@
 /** Reads a profile as people write it: with comments, trailing commas, units and any letter case. */
-import { existsSync } from "node:fs";
+import { closeSync, existsSync, openSync, readSync } from "node:fs";
 import stripJsonComments from "strip-json-comments";
 import { MILLISECONDS, numberFromText } from "../../model/parse-number.ts";
 import { PROFILE_FIELDS, profileFromJson } from "./evaluation.ts";
@@ -7,7 +7,7 @@ import { FAULT_NAMES } from "./fault-list.ts";
 import { packageFile } from "../../execution/infra/paths.ts";
 import { UsageError } from "../../model/errors.ts";
 import { findFault } from "../../model/faults/fault-names.ts";
-import { readJson, statsOf } from "../../report/results/read-file.ts";
+import { reading, statsOf } from "../../report/results/read-file.ts";
 import { orProblem } from "../../report/results/stored-results.ts";
 
 const DURATIONS = { factors: { ...MILLISECONDS.factors, h: 3_600_000, d: 86_400_000 } };
@@ -21,6 +21,7 @@ const PLAUSIBLE_FROM_MS: Readonly<Record<string, number>> = {
   repairMs: 10_000,
 };
 
+const MEGABYTES_MAX = 1;
 const EXAMPLE = "examples/profile.json";
 
 /** @throws UsageError naming every invalid field. */
@@ -50,10 +51,30 @@ export function readProfile(file: string, warn: (line: string) => void): ReturnT
 }
 
 function readLooseJson(file: string, onRepeat?: (key: string) => void): unknown {
-  let plain = "";
-  const json = readJson(file, (text) => (plain = stripJsonComments(text, { trailingCommas: true })));
+  const text = reading(file, () => readLimited(file));
+  if (text.trim() === "") throw new UsageError(`${file} is empty.`);
+  const plain = stripJsonComments(text, { trailingCommas: true });
+  const json = reading(file, (): unknown => JSON.parse(plain));
   if (onRepeat !== undefined) for (const key of repeatedKeys(plain)) onRepeat(key);
   return json;
+}
+
+/** Counts the bytes as it reads, because a pipe has no size. */
+function readLimited(file: string): string {
+  const bytes = Buffer.alloc(MEGABYTES_MAX * 2 ** 20 + 1);
+  const descriptor = openSync(file, "r");
+  try {
+    for (let size = 0; size < bytes.length; ) {
+      const count = readSync(descriptor, bytes.subarray(size));
+      if (count === 0) return new TextDecoder().decode(bytes.subarray(0, size));
+      size += count;
+    }
+  } finally {
+    closeSync(descriptor);
+  }
+  throw new UsageError(
+    `${file} is larger than ${MEGABYTES_MAX} MB, the limit for a profile. Check that it is the right file.`,
+  );
 }
 
 /** `JSON.parse` keeps the last value of a repeated key without a word. The text must be valid JSON. */

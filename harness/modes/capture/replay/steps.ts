@@ -8,6 +8,9 @@ import { type ClientRequest, TrafficReader } from "../../../evidence/traffic/rea
 import { unwrapped } from "./line-wrapping.ts";
 import { detached, type MonitorLine, parseMonitorLine } from "../../../evidence/traffic/monitor-line.ts";
 
+/** A line is held in memory several times while it is parsed. */
+const LINE_MEGABYTES_MAX = 32;
+
 export interface ReplayStep {
   readonly line: number;
   /** The server's wall clock, which is also the clock that expires its keys. */
@@ -87,6 +90,10 @@ export class Steps {
     this.#endsInReturn = text === "" ? this.#endsInReturn : text.endsWith("\r");
     this.#rest = lines.pop() ?? "";
     for (const line of lines) this.#take(line);
+    if (this.#rest.length > LINE_MEGABYTES_MAX * 2 ** 20)
+      throw new RangeError(
+        `line ${this.#line + 1} is longer than ${LINE_MEGABYTES_MAX} MB, the limit for a line of a capture. Remove that line, or capture again`,
+      );
   }
 
   end(isCut: boolean): void {
