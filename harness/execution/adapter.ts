@@ -1,6 +1,10 @@
 /** Connects `--exec` to a backend. The command travels beside the plan, so a stored plan cannot run one. */
 import type { Backend } from "./backends/backend.ts";
 import { ADAPTER_CLIENTS } from "../model/locks/libraries.ts";
+import { upstashValues, withheldUpstash } from "./backends/real/live/exported-upstash.ts";
+import { serverVariables } from "./clients/module/connecting.ts";
+import { upstashFor } from "./clients/module/stand-ins.ts";
+import type { Member } from "./clients/worker-protocol.ts";
 import { AdapterProcess } from "./clients/subprocess/adapter-process.ts";
 import type { Hello } from "./clients/subprocess/protocol.ts";
 import { Closers } from "./infra/async.ts";
@@ -15,8 +19,11 @@ export interface Adapter {
   readonly strategy: string;
 }
 
+/** As many as in most runs, because an adapter may build its lock from REDIS_URLS before it sends hello. */
+const PROBE_NODE_COUNT = 5;
+
 /**
- * Starts the command once, without servers, to learn what it supports.
+ * Starts the command once, with empty servers, to learn what it supports.
  * @returns `undefined` without a command.
  * @throws AdapterError
  */
@@ -26,11 +33,36 @@ export async function probeAdapter(command: string | undefined): Promise<Adapter
   const closers = new Closers();
   closers.add(() => supervisor.close());
   try {
-    const hello = await AdapterProcess.supervised(command, { supervisor, closers }).hello();
+    const { openSpareServers } = await import("./systems/spare-servers.ts");
+    const nodes = await openSpareServers(PROBE_NODE_COUNT, { supervisor, closers });
+    const adapter = await startAdapter(command, { nodes, supervisor, closers });
+    const hello = await adapter.hello();
     return { command, hello, strategy: ADAPTER_CLIENTS[hello.topology].name };
   } finally {
     await closers.closeAll();
   }
+}
+
+interface AdapterPlace {
+  readonly nodes: readonly Member[];
+  readonly supervisor: Supervisor;
+  readonly closers: Closers;
+}
+
+/** Starts an adapter whose variables lead to `nodes`. In a run, an adapter inherits such variables from its worker. */
+export async function startAdapter(
+  command: string,
+  place: AdapterPlace,
+  limitMs?: number,
+): Promise<AdapterProcess> {
+  const [first] = place.nodes;
+  const exported = withheldUpstash([], process.env);
+  const upstash =
+    first === undefined || exported.length === 0
+      ? {}
+      : upstashValues(exported, await upstashFor(first, place));
+  const env = { ...serverVariables(place), ...upstash };
+  return AdapterProcess.supervised(command, { ...place, env }, limitMs);
 }
 
 export function withAdapter(backend: Backend, adapter: Adapter | undefined): Backend {

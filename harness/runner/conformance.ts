@@ -1,23 +1,18 @@
 /** Checks that an adapter speaks the protocol and describes its lock truthfully, with two instances on real servers. */
-import { randomUUID } from "node:crypto";
-import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { exportedVariables } from "../execution/clients/module/connecting.ts";
-import { standInFor } from "../execution/clients/module/stand-ins.ts";
+import { startAdapter } from "../execution/adapter.ts";
+import { memberOf, startRedisProcesses } from "../execution/systems/spare-servers.ts";
 import { initialize, warmUpAdapter } from "../execution/clients/subprocess/adapter-lock.ts";
-import { AdapterProcess, quote } from "../execution/clients/subprocess/adapter-process.ts";
+import { type AdapterProcess, quote } from "../execution/clients/subprocess/adapter-process.ts";
 import type { Hello, Reply, AdapterRequest } from "../execution/clients/subprocess/protocol.ts";
 import { randomTag } from "../execution/clients/worker-lock.ts";
 import { allEnded, Closers } from "../execution/infra/async.ts";
-import { reservePorts } from "../execution/infra/port-reservation.ts";
-import { findRedisServer, requireProgram } from "../execution/infra/programs.ts";
-import { createRunFolder } from "../execution/infra/run-folder.ts";
 import { Supervisor } from "../execution/infra/supervisor/supervisor.ts";
 import { DEFAULT_SETTINGS, majorityOf } from "../model/plan/lab-settings.ts";
 import { scanKeys } from "../execution/systems/redis/observer/key-scan.ts";
 import { commandRedis } from "../execution/infra/resp/ask-redis.ts";
 import { urlOf } from "../execution/infra/resp/server-address.ts";
-import { RedisProcess } from "../execution/systems/redis/server/redis-process.ts";
+import type { RedisProcess } from "../execution/systems/redis/server/redis-process.ts";
 import { PATIENCE_MS } from "../model/patience.ts";
 
 const NODE_COUNTS = { single: 1, quorum: 3 } as const;
@@ -54,19 +49,14 @@ export async function checkConformance(
   const closers = new Closers();
   closers.add(() => supervisor.close());
   try {
-    const exported = exportedVariables();
     // An adapter may connect before it says how many servers it needs.
-    const early =
-      exported.length > 0 ? await startServers(NODE_COUNTS.quorum, supervisor, closers) : undefined;
-    const nodes = (early ?? []).map(({ address }) => ({ name: "", url: urlOf(address) }));
-    const env: Record<string, string> = {};
-    for (const name of exported) env[name] = await standInFor(name, { nodes, closers });
-    const holder = AdapterProcess.supervised(command, { supervisor, closers, env }, limitMs);
+    const started = await startRedisProcesses(NODE_COUNTS.quorum, supervisor, closers);
+    const place = { nodes: started.map(memberOf), supervisor, closers };
+    const holder = await startAdapter(command, place, limitMs);
     const hello = await holder.hello();
     onStep("ok", `hello: protocol ${hello.protocol}, topology ${hello.topology}`);
-    const rival = AdapterProcess.supervised(command, { supervisor, closers, env }, limitMs);
-    const count = NODE_COUNTS[hello.topology];
-    const servers = early?.slice(0, count) ?? (await startServers(count, supervisor, closers));
+    const rival = await startAdapter(command, place, limitMs);
+    const servers = started.slice(0, NODE_COUNTS[hello.topology]);
     await rival.hello();
     const urls = servers.map(({ address }) => urlOf(address));
     const worker = { urls, nodeTimeoutMs: NODE_TIMEOUT_MS, driftFactor: DEFAULT_SETTINGS.driftFactor };
@@ -84,29 +74,6 @@ export async function checkConformance(
   } finally {
     await closers.closeAll();
   }
-}
-
-async function startServers(
-  count: number,
-  ledger: Supervisor,
-  closers: Closers,
-): Promise<readonly RedisProcess[]> {
-  const program = requireProgram(await findRedisServer()).path;
-  const reservation = await reservePorts(count);
-  closers.add(() => reservation.release());
-  const folder = await createRunFolder(ledger);
-  closers.add(folder.remove);
-  const shared = { program, ledger, runLabel: randomUUID(), persistence: "none" } as const;
-  ledger.watchRun(shared.runLabel);
-  return await allEnded(
-    reservation.ports.map(async (port) => {
-      const name = String(port);
-      const server = new RedisProcess({ ...shared, name, port, folder: join(folder.path, name) });
-      closers.add(() => server.stop());
-      await server.start();
-      return server;
-    }),
-  );
 }
 
 /** Returns a lease that the holder still has. */

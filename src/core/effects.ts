@@ -74,8 +74,7 @@ export function sleepUntil(untilMs: number): Effect {
 }
 
 export type IssuedToken =
-  | { readonly kind: "drawn"; readonly token: bigint }
-  | { readonly kind: "failed"; readonly cause: unknown };
+  { readonly kind: "drawn"; readonly token: bigint } | { readonly kind: "failed"; readonly cause: unknown };
 
 /** Requests a fencing token. No answer by `untilMs` is a failure. */
 export function* issueToken(source: TokenSource, resource: string, untilMs: number): Procedure<IssuedToken> {

@@ -16,9 +16,11 @@ import {
   test,
   vi,
 } from "vitest";
+import { probeAdapter } from "../../harness/execution/adapter.ts";
 import { listen, upstashFor } from "../../harness/execution/clients/module/stand-ins.ts";
 import { Closers } from "../../harness/execution/infra/async.ts";
 import { crashNode, useLab } from "../../harness/testkit/vitest.ts";
+import { startExternalCluster } from "../execution/external/external-cluster.fixture.ts";
 import { useLockFolder } from "../execution/whole-stack/locks.fixture.ts";
 import { releaseTest, sample } from "../sample.ts";
 import { type RedisServers, startRedisServers } from "../servers/redis-servers.fixture.ts";
@@ -264,6 +266,119 @@ describe("a connection to the user's Redis that opens after the warm-up", () => 
     await kit.verdict();
 
     expect(await own.info("commandstats")).toContain("cmdstat_del");
+  });
+});
+
+describe("an address that the lab hands out", () => {
+  const OPEN = CONNECT.replace("OWN_URL", "REDIS_URL");
+  const CLEARING = `${ADAPT} ${write("clearing.mjs", `import { Redis } from "ioredis"; ${OPEN} await own.del("orders");`)}`;
+
+  test.each([
+    ["with", ""],
+    ["without", join(cwd, "missing")],
+  ])("leads an adapter's first start to an empty server, %s redis-server", async (_name, program) => {
+    const { REDIS_URL, REDIS_SERVER } = process.env;
+    onTestFinished(() => void vi.stubEnv("REDIS_URL", REDIS_URL).stubEnv("REDIS_SERVER", REDIS_SERVER));
+    vi.stubEnv("REDIS_URL", url).stubEnv("REDIS_SERVER", program || REDIS_SERVER);
+
+    expect(await probeAdapter(CLEARING)).toMatchObject({ hello: { topology: "single" } });
+  });
+
+  test.each(
+    sample(["takes jobs"], [
+      [
+        "takes jobs",
+        {
+          onAcquire:
+            'await own.lpop("stock"); if (key === "orders" && process.env.REDIS_URL === urls[0]) process.exit(1);',
+        },
+        0,
+      ],
+      [
+        "counts, and deletes when it closes",
+        { onAcquire: 'await own.incr("tokens");', close: 'return own.del("stock");' },
+        0,
+      ],
+      [
+        "counts, and deletes what it finds",
+        {
+          onAcquire: 'await own.incr("tokens"); for (const one of await own.keys("st*")) await own.del(one);',
+        },
+        0,
+      ],
+      ["only seeds and counts", { onAcquire: 'await own.setnx("tokens", 5); await own.incr("tokens");' }, 1],
+    ] as const),
+  )("stays the user's only for tokens: a module that %s", async (_name, parts, counterCount) => {
+    const { exitCode, text } = await lab(`${RUN} --strategy`, [textbookLock({ top: OPEN, ...parts })], {
+      REDIS_URL: url,
+    });
+
+    expect(exitCode, text).toBe(0);
+    expect(await own.exists("tokens")).toBe(counterCount);
+  });
+
+  releaseTest("leaves the data on an external node alone", async () => {
+    const external = await startExternalCluster(1, "19401-19445");
+    onTestFinished(() => external.close());
+    await external.ask("A", "SET", "page", "kept");
+    for (const [call, REDIS_URL] of [
+      ['del("page")', url],
+      ["flushall()", ""],
+    ] as const) {
+      const lock = textbookLock({ top: `${OPEN} await own.${call};` });
+      const { exitCode, text } = await lab(
+        "run S25 --variant plain --fail-on bug --strategy",
+        [lock, ...external.where, "--allow-other-keys"],
+        { REDIS_URL },
+      );
+
+      expect(exitCode, text).toBe(0);
+      expect(await external.ask("A", "GET", "page")).toBe("kept");
+    }
+  });
+});
+
+describe("an address that a module finds by itself", () => {
+  const top = `${CONNECT} if ((await own.flushall()) !== "OK") throw new Error("no OK");`;
+  const lock = textbookLock({ top, onAcquire: 'await own.rpush("audit:orders", key);' });
+
+  test.each(sample(["run"], [RUN, "explore --schedules 1 --nodes 1 --fail-on bug --backend local"]))(
+    "gets no flush, and a warning names the written keys: %s",
+    async (command) => {
+      const { exitCode, text } = await lab(`${command} --strategy`, [lock]);
+
+      expect(exitCode, text).toBe(0);
+      expect(text).toContain(`${new URL(url).host}. It sent commands that change or delete "audit:orders".`);
+      expect(text).toContain("did not send the flush");
+    },
+  );
+
+  releaseTest("gets no flush from a script", async () => {
+    const flushing = textbookLock({ top: `${CONNECT} await own.eval("redis.call('flushdb')", 0);` });
+
+    expect(await lab(`${RUN} --strategy`, [flushing])).toEqual({
+      exitCode: 64,
+      text: expect.stringContaining("Remove the flush"),
+    });
+  });
+
+  releaseTest("gets no flush from any client", async () => {
+    const closers = new Closers();
+    onTestFinished(() => closers.closeAll());
+    const flushing = textbookLock({
+      top: `${CONNECT} const url = process.env.OWN_URL;
+        const replies = [(await own.multi().flushdb("ASYNC").exec())[0][1]];
+        for (const name of ["redis-4", "redis-5", "redis-6"])
+          replies.push(await (await (await import(name)).createClient({ url }).connect()).flushDb());
+        replies.push(await new (await import("iovalkey")).Redis(url).flushdb());
+        replies.push(await new (await import("@upstash/redis")).Redis({ url: process.env.OWN_HTTP, token: "x" }).flushall());
+        if (replies.some((reply) => reply !== "OK")) throw new Error(replies.join());`,
+    });
+    const { exitCode, text } = await lab(`${RUN} --strategy`, [flushing], {
+      OWN_HTTP: await upstashFor({ url }, { closers }),
+    });
+
+    expect(exitCode, text).toBe(0);
   });
 });
 

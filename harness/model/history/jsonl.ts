@@ -17,8 +17,7 @@ interface Refusal {
 export type ParsedHistory = { readonly kind: "parsed"; readonly history: History } | Refusal;
 
 type ParsedLine<Value> =
-  | { readonly kind: "parsed"; readonly value: Value }
-  | { readonly kind: "refused"; readonly problem: string };
+  { readonly kind: "parsed"; readonly value: Value } | { readonly kind: "refused"; readonly problem: string };
 
 /** The header is on the first line, so the event with index 0 is on the second. */
 const FIRST_EVENT_LINE = 2;

@@ -32,6 +32,7 @@ import { DEFAULT_CONCURRENCY, DEFAULT_TRIALS, DEFAULTS, type EvaluateOptions } f
 import { type FinishedTrial, repeatsOf, runTrials } from "./trials/run-trials.ts";
 import { listTrials, trialId, type TrialSpec } from "./trials/trial-plans.ts";
 import { type Adapter, probeAdapter, withAdapter } from "../../execution/adapter.ts";
+import { withPrintedWarnings } from "../../execution/backends/real/outside-use.ts";
 import { UsageError } from "../../model/errors.ts";
 import type { RunPlan } from "../../model/plan/run-plan.ts";
 import { isRedis } from "../../model/system-name.ts";
@@ -74,7 +75,8 @@ export async function evaluate(
       signal,
       context.lab.createBackend(parameters.backend, { ...options, notify }),
     );
-    const backend = adapter === undefined ? plain : withAdapterFor(plain, adapter);
+    const backend =
+      adapter === undefined ? withPrintedWarnings(plain, context.err) : withAdapterFor(plain, adapter);
     const strategy = adapter?.strategy ?? options.strategy;
     const nodes = adapter?.hello.topology === "single" ? 1 : options.nodes;
     const fitted =

@@ -1,5 +1,6 @@
 /** `explore` in a terminal: opens the backend, shows the progress of a search, and returns its result. */
 import { probeAdapter, withAdapter } from "../../execution/adapter.ts";
+import { withPrintedWarnings } from "../../execution/backends/real/outside-use.ts";
 import type { Backend } from "../../execution/backends/backend.ts";
 import { UsageError } from "../../model/errors.ts";
 import { timeText } from "../../model/time-text.ts";
@@ -26,7 +27,7 @@ export async function explore(
   if (options.shard !== undefined && !isSimulated)
     throw new UsageError("--shard requires --backend simulated.");
   const adapter = await probeAdapter(options.exec);
-  const backend = withAdapter(await openBackend(options, context), adapter);
+  const backend = withAdapter(withPrintedWarnings(await openBackend(options, context), context.err), adapter);
   const folder = new ResultsFolder(options, context);
   const { signal, stopListening } = listenForInterruption(context);
   const progress = showProgress(options, context);

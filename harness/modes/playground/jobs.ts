@@ -30,8 +30,7 @@ export interface Recording {
 }
 
 export type JobResult =
-  | { readonly view: RunView; readonly recording?: Recording }
-  | { readonly error: string };
+  { readonly view: RunView; readonly recording?: Recording } | { readonly error: string };
 
 /** Never rejects. */
 export async function runJob(job: Job): Promise<JobResult> {

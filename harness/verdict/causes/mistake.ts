@@ -2,11 +2,7 @@
 import { type Change, isAtomic } from "../../evidence/traffic/change.ts";
 
 export type Mistake =
-  | "unchecked-delete"
-  | "get-then-del"
-  | "unchecked-extension"
-  | "overwrite"
-  | "constant-value";
+  "unchecked-delete" | "get-then-del" | "unchecked-extension" | "overwrite" | "constant-value";
 
 /**
  * A plain DEL is a mistake even if it removed its sender's own key, because it could have removed any. A script that

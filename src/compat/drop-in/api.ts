@@ -14,8 +14,7 @@ export interface Client {
 
 /** One client's vote. */
 export type ClientExecutionResult =
-  | { client: Client; vote: "for"; value: number }
-  | { client: Client; vote: "against"; error: Error };
+  { client: Client; vote: "for"; value: number } | { client: Client; vote: "against"; error: Error };
 
 /** The votes of one attempt. A client that does not answer within the node timeout votes against. */
 export interface ExecutionStats {

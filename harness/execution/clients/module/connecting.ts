@@ -6,7 +6,7 @@ import type { WorkerInit } from "../worker-protocol.ts";
 import { UPSTASH_VARIABLES, UpstashFetch, URL_VARIABLES } from "./upstash.ts";
 
 /** Many applications create their client when a module loads, which is before `create` can pass it a URL. */
-export function serverVariables({ nodes }: WorkerInit): Readonly<Record<string, string>> {
+export function serverVariables({ nodes }: Pick<WorkerInit, "nodes">): Readonly<Record<string, string>> {
   const urls = nodes.map(({ url }) => url).filter((url) => url.startsWith("redis"));
   return urls[0] === undefined ? {} : { REDIS_URL: urls[0], REDIS_URLS: urls.join() };
 }

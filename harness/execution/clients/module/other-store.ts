@@ -124,7 +124,6 @@ function otherServerText(connections: readonly Sent[]): string {
   if (keys.length > shown.length) shown.push(`${keys.length - shown.length} more`);
   return [
     `It sent its commands to another Redis server, at ${listText([...peers])}.`,
-    "The lab had given it only random names to lock.",
     ...(keys.length === 0
       ? []
       : [
@@ -139,9 +138,9 @@ export async function labAddresses({
   clientOptions = {},
   relayedNodes = [],
 }: WorkerInit): Promise<readonly string[]> {
-  const redis = [...nodes, ...relayedNodes].filter(({ url }) => url.startsWith("redis"));
+  const redis = nodes.filter(({ url }) => url.startsWith("redis"));
   return [
-    ...(await addressesOf(redis)),
+    ...(await addressesOf([...redis, ...relayedNodes])),
     ...Object.values(clientOptions).flatMap((text) => text.split(/[,=]/)),
   ];
 }
@@ -154,7 +153,7 @@ export function isUnseen({ isOffNodes, keyLayout }: PreparedLock, keyPrefix: str
 const REDIS_PORT = "6379";
 
 /** Each possible `peer` of a connection to a node. */
-async function addressesOf(nodes: WorkerInit["nodes"]): Promise<readonly string[]> {
+export async function addressesOf(nodes: WorkerInit["nodes"]): Promise<readonly string[]> {
   const perNode = nodes.map(async ({ url }) => {
     const { hostname, port } = new URL(url);
     const addresses = await lookup(hostname.replace(/^\[|\]$/g, ""), { all: true });

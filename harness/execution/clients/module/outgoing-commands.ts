@@ -9,6 +9,9 @@ import { commandsOf } from "./upstash.ts";
 type Read = (bytes: Buffer) => void;
 type OnCommand = (words: Words) => void;
 
+/** Gets the commands that end in `bytes`. @returns the bytes to send. */
+type Filter = (commands: readonly Words[], peer: string, bytes: Buffer) => Buffer;
+
 interface Chunk {
   readonly chunk: Buffer | string;
   readonly encoding: BufferEncoding;
@@ -19,37 +22,43 @@ interface Chunk {
  * replaces. On a TLS socket, that data is not yet encrypted.
  * @param ignored the addresses whose connections are not read.
  */
-export function interceptCommands(
-  ignored: readonly string[],
-  onCommand: (words: Words, peer: string) => void,
-): void {
-  const readers = new WeakMap<Socket, Read | undefined>();
-  const inspect = (socket: Socket, chunks: readonly Chunk[]): void => {
+export function interceptCommands(ignored: readonly string[], filter: Filter): void {
+  const filters = new WeakMap<Socket, ((bytes: Buffer) => Buffer) | undefined>();
+  // oxlint-disable-next-line typescript/unbound-method -- It gets its receiver below.
+  const { _writev: writeMany } = Socket.prototype;
+  const send = (socket: Socket, chunks: Chunk[], callback: (error?: Error | null) => void): void => {
     if (socket.connecting) {
-      // Node.js adds its listener, which sends the data, after this one.
-      socket.once("connect", () => inspect(socket, chunks));
+      const onClose = (): void => callback(new Error("Socket closed before the connection was established"));
+      socket
+        .once("close", onClose)
+        .once("connect", () => send(socket.off("close", onClose), chunks, callback));
       return;
     }
-    if (!readers.has(socket) && leadsToServer(socket)) {
+    if (!filters.has(socket) && leadsToServer(socket)) {
       const peer = peerOf(socket) ?? "a Unix socket";
-      readers.set(
-        socket,
-        ignored.includes(peer) ? undefined : connectionReader((words) => onCommand(words, peer)),
-      );
-      socket.once("close", () => readers.delete(socket));
+      filters.set(socket, ignored.includes(peer) ? undefined : connectionFilter(peer, filter));
+      socket.once("close", () => filters.delete(socket));
     }
-    for (const { chunk, encoding } of chunks)
-      readers.get(socket)?.(typeof chunk === "string" ? Buffer.from(chunk, encoding) : chunk);
+    const chunk = filters.get(socket)?.(Buffer.concat(chunks.map(bytesOf)));
+    writeMany?.call(socket, chunk === undefined ? chunks : [{ chunk, encoding: "latin1" }], callback);
   };
-  // oxlint-disable-next-line typescript/unbound-method -- They get their receiver below.
-  const { _write: write, _writev: writeMany } = Socket.prototype;
   Socket.prototype._write = function (chunk: Chunk["chunk"], encoding, callback): void {
-    inspect(this, [{ chunk, encoding }]);
-    write.call(this, chunk, encoding, callback);
+    send(this, [{ chunk, encoding }], callback);
   };
   Socket.prototype._writev = function (chunks, callback): void {
-    inspect(this, chunks);
-    writeMany?.call(this, chunks, callback);
+    send(this, chunks, callback);
+  };
+}
+
+const bytesOf = ({ chunk, encoding }: Chunk): Buffer =>
+  typeof chunk === "string" ? Buffer.from(chunk, encoding) : chunk;
+
+function connectionFilter(peer: string, filter: Filter): (bytes: Buffer) => Buffer {
+  const commands: Words[] = [];
+  const read = connectionReader((words) => commands.push(words));
+  return (bytes) => {
+    read(bytes);
+    return filter(commands.splice(0), peer, bytes);
   };
 }
 

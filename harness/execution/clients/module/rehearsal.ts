@@ -11,6 +11,7 @@
  *     through urls         through REDIS_URL     the run's workers get
  *     nothing              SET, then DEL         the lab's value
  *     SET, then DEL        INCR                  the user's value
+ *     SET, then DEL        any other write       an empty server that no fault reaches
  *
  * A stand-in is empty, so a lock that needs its seeded counter cannot finish the warm-up. It may have shown enough:
  *
@@ -19,33 +20,31 @@
  *
  * Where the commands do not decide it, the workers get the lab's value.
  */
-import { actOf, isKeyless } from "../../../evidence/commands/command-table.ts";
+import { isKeyless, keysNamedBy } from "../../../evidence/commands/command-table.ts";
 import { UsageError } from "../../../model/errors.ts";
 import { allEnded, Closers } from "../../infra/async.ts";
 import { LAB_KEY_PREFIX, type PreparedLock } from "../worker-lock.ts";
 import type { WorkerInit } from "../worker-protocol.ts";
 import { withReplacedText } from "./connecting.ts";
 import { isSingleServerError } from "./key-layout.ts";
-import { skipTlsTo } from "./plain-tls.ts";
-import { actReader, changesNothing, type Words } from "./sent-commands.ts";
-import { relayTo, standInFor } from "./stand-ins.ts";
+import { within } from "./module-lock.ts";
+import { actReader, mayWrite, tokenReader, type Words } from "./sent-commands.ts";
+import { relayTo, replaceVariable, standInFor } from "./stand-ins.ts";
 
-/** A command that names a key. */
 interface Sent {
   /** `undefined` if it came through `urls`, or through a variable that the user has not exported. */
   readonly variable: string | undefined;
-  readonly name: string;
+  readonly words: Words;
   /** It came after a release had begun, and before the next acquire. */
   readonly isOfRelease: boolean;
   /** It sets a key for a resource of the warm-up, in the way that a lock does. */
   readonly isClaim: boolean;
-  readonly mayWrite: boolean;
-  /** It reads a key that is not named after a resource of the warm-up. */
-  readonly readsSetting: boolean;
 }
 
 /** A warm-up repeats a failed acquire for a minute. The rehearsal waits only this long after a claim or a failure. */
 const GRANT_LIMIT_MS = 5000;
+/** Longer than the time that a worker of the run gets to close its lock. */
+const CLOSE_LIMIT_MS = 1000;
 
 /** Runs in the extra worker. Its stand-ins end with its process. */
 export async function rehearse(
@@ -67,11 +66,8 @@ export async function rehearse(
     }, GRANT_LIMIT_MS).unref();
   };
   const relayed = await openStandIns(init, variables, (words, variable) => {
-    const [name = ""] = words;
-    const mayWrite = !changesNothing(words);
-    const readsSetting = !mayWrite && words.length > 1 && !words.join().includes(LAB_KEY_PREFIX);
-    const command = { variable, name, isOfRelease, isClaim: isClaim(words), mayWrite, readsSetting };
-    if (!isKeyless(name)) sent.push(command);
+    const command = { variable, words, isOfRelease, isClaim: isClaim(words) };
+    sent.push(command);
     if (command.isClaim) endIfStuck(() => resultWithoutGrant(variables, sent));
   });
   const finished = prepare({
@@ -84,7 +80,12 @@ export async function rehearse(
       else isOfRelease = step === "release";
     },
   }).then(
-    (prepared) => ({ ...prepared, keptVariables: variables.filter((name) => isBesideLock(name, sent)) }),
+    async (prepared) => {
+      isOfRelease = false;
+      // A module may clean up when it closes. If closing fails, the run reports that.
+      await within(CLOSE_LIMIT_MS, prepared.close()).catch(() => undefined);
+      return resultOfGrant(variables, sent);
+    },
     (cause: unknown) => {
       const mayLackData = cause instanceof UsageError && !isSingleServerError(cause);
       const result =
@@ -104,10 +105,15 @@ async function openStandIns(
   onCommand: (words: Words, variable?: string) => void,
 ): Promise<WorkerInit> {
   const parts = { nodes: init.nodes, closers: new Closers(), onCommand };
-  const relayedNodes = [...init.nodes];
+  const { emptyServers = init.nodes } = init;
+  const relayedNodes = [...init.nodes, ...emptyServers];
   for (const name of variables) {
-    const standIn = await standInFor(name, { ...parts, onCommand: (words) => onCommand(words, name) });
-    replace(name, standIn, init);
+    const standIn = await standInFor(name, {
+      ...parts,
+      nodes: emptyServers,
+      onCommand: (words) => onCommand(words, name),
+    });
+    replaceVariable(name, standIn, init);
     relayedNodes.push(...standIn.split(",").map((url) => ({ name, url })));
   }
   const nodes = await allEnded(
@@ -116,15 +122,27 @@ async function openStandIns(
   return { ...init, nodes, relayedNodes, keptVariables: variables };
 }
 
-const usesOnlyUrls = (sent: readonly Sent[]): boolean =>
-  sent.length > 0 && sent.every(({ variable }) => variable === undefined);
+const namesKey = ({ words: [name = ""] }: Sent): boolean => !isKeyless(name);
 
-/** A module keeps its TLS options and its `rediss` scheme, because a client may refuse the one without the other. */
-function replace(variable: string, standIn: string, { adapterCommand }: WorkerInit): void {
-  const isInProcess = adapterCommand === undefined && variable.startsWith("REDIS_");
-  const hasTls = isInProcess && process.env[variable]?.startsWith("rediss:") === true;
-  if (isInProcess) skipTlsTo(standIn.split(","));
-  process.env[variable] = hasTls ? standIn.replaceAll("redis://", "rediss://") : standIn;
+const sentThrough = (variable: string, sent: readonly Sent[]): readonly Sent[] =>
+  sent.filter((command) => command.variable === variable);
+
+function usesOnlyUrls(sent: readonly Sent[]): boolean {
+  const keyed = sent.filter(namesKey);
+  return keyed.length > 0 && keyed.every(({ variable }) => variable === undefined);
+}
+
+function resultOfGrant(variables: readonly string[], sent: readonly Sent[]): PreparedLock {
+  const keptVariables: string[] = [];
+  const emptiedVariables: string[] = [];
+  for (const variable of variables) {
+    const own = sentThrough(variable, sent);
+    const others = sent.filter((command) => command.variable !== variable);
+    if (needsOnlyTokens(own)) {
+      if (own.some(({ words }) => mayWrite(words))) keptVariables.push(variable);
+    } else if (lockEvidence(others) > lockEvidence(own)) emptiedVariables.push(variable);
+  }
+  return { ...NO_LOCK, keptVariables, emptiedVariables };
 }
 
 /**
@@ -134,19 +152,20 @@ function replace(variable: string, standIn: string, { adapterCommand }: WorkerIn
  */
 function resultWithoutGrant(variables: readonly string[], sent: readonly Sent[]): PreparedLock | undefined {
   if (!sent.some(({ variable, isClaim }) => variable === undefined && isClaim)) return undefined;
-  const stores = ({ name, isClaim }: Sent): boolean => isClaim || ["create", "write"].includes(actOf(name));
   const keptVariables = variables.filter((variable) => {
-    const own = sent.filter((command) => command.variable === variable);
-    return own.length > 0 && !own.some(stores);
+    const own = sentThrough(variable, sent);
+    return own.some(namesKey) && needsOnlyTokens(own);
   });
   return keptVariables.length === 0 ? undefined : { ...NO_LOCK, keptVariables };
 }
 
 /** The result for a lock that failed, and had only read from the stand-ins. */
 function resultOfReader(variables: readonly string[], sent: readonly Sent[]): PreparedLock | undefined {
-  if (sent.some(({ variable, mayWrite }) => variable !== undefined && mayWrite)) return undefined;
+  if (sent.some(({ variable, words }) => variable !== undefined && mayWrite(words))) return undefined;
+  const readsSetting = ({ words }: Sent): boolean =>
+    words.length > 1 && !words.join().includes(LAB_KEY_PREFIX);
   const readOnlyVariables = variables.filter((name) =>
-    sent.some(({ variable, readsSetting }) => variable === name && readsSetting),
+    sentThrough(name, sent).filter(namesKey).some(readsSetting),
   );
   return readOnlyVariables.length === 0
     ? undefined
@@ -160,15 +179,29 @@ const NO_LOCK: PreparedLock = {
   close: () => Promise.resolve(),
 };
 
-/** Whether the lock uses this variable, but not for its own key. No lock works with nothing but a counter that rises. */
-function isBesideLock(variable: string, sent: readonly Sent[]): boolean {
-  const writes = sent.filter(({ mayWrite }) => mayWrite);
-  const own = writes.filter((write) => write.variable === variable);
-  if (own.length === 0 || own.some(({ isOfRelease }) => isOfRelease)) return false;
-  const isCount = ({ name }: Sent): boolean => actOf(name) === "count";
-  // A write in the release alone may be a statistic. The lock is elsewhere only if the acquire writes there too.
-  const others = writes.filter((write) => write.variable !== variable && !isCount(write));
-  const isLockElsewhere =
-    others.some(({ isOfRelease }) => isOfRelease) && others.some(({ isOfRelease }) => !isOfRelease);
-  return isLockElsewhere || own.every(isCount);
+/** A search for keys finds none on a stand-in, so it hides what the module would do with them. */
+function needsOnlyTokens(sent: readonly Sent[]): boolean {
+  const searches = sent.some(({ words: [name = ""] }) => /^(keys|scan)$/i.test(name));
+  return !searches && writesBesideTokens(sent).length === 0;
+}
+
+/** A release draws no token. */
+function writesBesideTokens(sent: readonly Sent[]): readonly Sent[] {
+  const isForToken = tokenReader(sent.map(({ words }) => words));
+  return sent.filter(({ words, isOfRelease }) => mayWrite(words) && (isOfRelease || !isForToken(words)));
+}
+
+/** A queue worker may write during a release by chance, but it does not name the lock's resource. */
+const EVIDENCE = { none: 0, writesInRelease: 1, locksResource: 2 } as const;
+
+/** How clearly these commands show the lock itself. */
+function lockEvidence(sent: readonly Sent[]): number {
+  const writes = writesBesideTokens(sent);
+  const inRelease = writes.filter(({ isOfRelease }) => isOfRelease);
+  const before = sent.filter(({ words, isOfRelease }) => mayWrite(words) && !isOfRelease);
+  const keysOf = ({ words }: Sent): Words => keysNamedBy(words);
+  const released = new Set(inRelease.flatMap(keysOf).filter((key) => key.includes(LAB_KEY_PREFIX)));
+  if (writes.some(({ isClaim }) => isClaim) || before.flatMap(keysOf).some((key) => released.has(key)))
+    return EVIDENCE.locksResource;
+  return inRelease.length > 0 && before.length > 0 ? EVIDENCE.writesInRelease : EVIDENCE.none;
 }

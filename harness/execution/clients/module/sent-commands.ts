@@ -30,6 +30,15 @@ export function changesNothing([name = "", first = ""]: Words): boolean {
   );
 }
 
+/** A lock that only reads or counts may also send these. Relays block them, because a reply may name the server behind the relay. */
+const TOUCHES_NO_KEY =
+  /^(command|role|readonly|wait(aof)?|pubsub|config get|script (load|exists)|cluster (info|slots|shards|nodes)|sentinel (get-master-addr-by-name|masters?|sentinels|replicas|slaves))( |$)/i;
+
+export const mayWrite = (words: Words): boolean =>
+  !changesNothing(words) && !TOUCHES_NO_KEY.test(words.slice(0, 2).join(" "));
+
+export const isFlush = ([name]: Words): boolean => actOf(name) === "flush";
+
 /** Bytes that are not RESP, such as an inline command, are reported as a command without a name. */
 export function commandReader(onCommand: ((words: Words) => void) | undefined): (chunk: Buffer) => void {
   const reader = new RespReader();
@@ -43,9 +52,9 @@ export function commandReader(onCommand: ((words: Words) => void) | undefined): 
   };
 }
 
-const scriptOf = ([name = "", ...args]: Words): string | undefined =>
+export const scriptOf = ([name = "", ...args]: Words): string | undefined =>
   /^script$/i.test(name) ? args[1] : isScript(name) ? args[0] : undefined;
-const digestOf = (script: string): string => createHash("sha1").update(script).digest("hex");
+export const digestOf = (script: string): string => createHash("sha1").update(script).digest("hex");
 
 /** One form for EVAL and EVALSHA, because a client changes between them. */
 export function withDigest([name = "", first = "", ...rest]: Words): Words {
@@ -57,21 +66,47 @@ const countsUp = (name = ""): boolean => actOf(name) === "count" && !/^decr/i.te
 /** INCRBY counts down with such an argument. */
 const NEGATIVE = { word: /^-[\d.]+$/, inScript: /incrby[^)]*,\s*["']?-(?!-)/i };
 
+/** A call that sets a key only if it is missing, and without a TTL. */
+const SEED_IN_SCRIPT = /\.p?call\s*\(\s*["'](h?setnx["']|set["'],[^,]+,[^,]+,\s*["']nx["']\s*\))/gi;
+
 /** Tells whether one of these commands only counts, in a key that has a prefix of the lock's own. */
 export function counterReader(commands: readonly Words[]): (words: Words) => boolean {
-  const scripts = commands
-    .flatMap((words) => scriptOf(words) ?? [])
-    .filter((script) => !NEGATIVE.inScript.test(script))
-    .filter((script) => {
-      const names = [...script.matchAll(/\.p?call\b(?:\s*\(\s*["'](\w+))?/g)].map(([, name]) => name);
-      return names.length > 0 && names.every((name) => countsUp(name) || isReading(actOf(name)));
-    });
+  const counts = countReader(commands, onlyCounts);
+  return (words) => counts(words) && !keysNamedBy(words).some((key) => key.startsWith(LAB_KEY_PREFIX));
+}
+
+/** Tells whether one of these commands draws a token, or gives the counter of tokens its first value. */
+export function tokenReader(commands: readonly Words[]): (words: Words) => boolean {
+  const counts = countReader(commands, (script) =>
+    onlyCounts(/["']h?incr/i.test(script) ? script.replace(SEED_IN_SCRIPT, "") : script),
+  );
+  const counters = new Set(commands.filter(counts).flatMap(keysNamedBy));
+  return (words) => counts(words) || (isSeed(words) && counters.has(words[1] ?? ""));
+}
+
+/** Whether the command stores a number in a key that is missing, and without a TTL. */
+export const isSeed = ([name = "", , ...args]: Words): boolean =>
+  /^(setnx \d+|set \d+ nx|hsetnx .+ \d+)$/i.test([name, ...args].join(" "));
+
+function countReader(
+  commands: readonly Words[],
+  isCounting: (script: string) => boolean,
+): (words: Words) => boolean {
+  const scripts = commands.flatMap((words) => scriptOf(words) ?? []).filter(isCounting);
   const counting = new Set<string | undefined>([...scripts, ...scripts.map(digestOf)]);
   return (words) =>
-    (countsUp(words[0]) || counting.has(scriptOf(words))) &&
-    !words.some((word) => NEGATIVE.word.test(word)) &&
-    !keysNamedBy(words).some((key) => key.startsWith(LAB_KEY_PREFIX));
+    (countsUp(words[0]) || counting.has(scriptOf(words))) && !words.some((word) => NEGATIVE.word.test(word));
 }
+
+function onlyCounts(script: string): boolean {
+  const names = callsIn(script);
+  if (names.length === 0 || NEGATIVE.inScript.test(script)) return false;
+  return names.every((name) => countsUp(name) || isReading(actOf(name)) || /^time$/i.test(name));
+}
+
+/** The commands in a script's text. A name that the script computes is empty. */
+export const callsIn = (script: string): Words =>
+  [...script.matchAll(/\.p?call\b(?:\s*\(\s*["'](\w+))?/g)].map(([, name = ""]) => name);
 
 const IN_SCRIPT = { create: /["'](nx|px|setnx)["']/i, delete: /["'](del|unlink)["']/i };
 

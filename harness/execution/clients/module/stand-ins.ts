@@ -4,10 +4,11 @@ import { createServer as createHttpServer } from "node:http";
 import { createServer, type Server, type Socket } from "node:net";
 import { text } from "node:stream/consumers";
 import { LOCALHOST } from "../../../model/network.ts";
-import { allEnded, type Closers } from "../../infra/async.ts";
+import { allEnded, Closers } from "../../infra/async.ts";
 import { reservePorts } from "../../infra/port-reservation.ts";
 import { addressOfNode, loginCommand, openSocket, urlOf } from "../../infra/resp/server-address.ts";
-import type { Member } from "../worker-protocol.ts";
+import type { Member, WorkerInit } from "../worker-protocol.ts";
+import { skipTlsTo } from "./plain-tls.ts";
 import { commandReader } from "./sent-commands.ts";
 import { LAB_URL, UpstashFetch } from "./upstash.ts";
 
@@ -23,6 +24,28 @@ export async function standInFor(variable: string, parts: StandInParts): Promise
   const nodes = parts.nodes.slice(0, variable === "REDIS_URLS" ? undefined : 1);
   const open = variable.startsWith("REDIS_") ? relayTo : upstashFor;
   return (await allEnded(nodes.map((node) => open(node, parts)))).join();
+}
+
+/** Points the emptied variables of this worker at the empty servers. */
+export async function offerEmptyServers(init: WorkerInit): Promise<WorkerInit> {
+  const { emptyServers: nodes = [], emptiedVariables = [], keptVariables = [] } = init;
+  const relayedNodes = [...nodes];
+  for (const name of emptiedVariables) {
+    const url = name.startsWith("REDIS_")
+      ? (nodes[0]?.url ?? "")
+      : await standInFor(name, { nodes, closers: new Closers() });
+    replaceVariable(name, url, init);
+    relayedNodes.push({ name, url });
+  }
+  return { ...init, relayedNodes, keptVariables: [...keptVariables, ...emptiedVariables] };
+}
+
+/** A module keeps its TLS options and its `rediss` scheme, because a client may refuse the one without the other. */
+export function replaceVariable(variable: string, standIn: string, { adapterCommand }: WorkerInit): void {
+  const isInProcess = adapterCommand === undefined && variable.startsWith("REDIS_");
+  const hasTls = isInProcess && process.env[variable]?.startsWith("rediss:") === true;
+  if (isInProcess) skipTlsTo(standIn.split(","));
+  process.env[variable] = hasTls ? standIn.replaceAll("redis://", "rediss://") : standIn;
 }
 
 /** @returns a URL that leads to the node. */

@@ -51,8 +51,7 @@ type WarmedUp =
 
 /** What the throw-away names have shown. */
 type Sighting =
-  | { readonly kind: "named"; readonly keyLayout: KeyLayout }
-  | { readonly kind: "unnamed" | "elsewhere" };
+  { readonly kind: "named"; readonly keyLayout: KeyLayout } | { readonly kind: "unnamed" | "elsewhere" };
 
 type Servers =
   /** The lock can reach no real server. */

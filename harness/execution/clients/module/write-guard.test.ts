@@ -50,8 +50,28 @@ test.each([
   ["del lock:redlock-lab:mf3k2a1b-9c0d1e2f:orders", "send"],
   ["del orders:lab9f2c41d7orders", "send"],
   ["incr token:orders", "send"],
+  ["xadd audit:orders * a b", "send"],
+  ["xadd orders * a b", "refuse"],
+  ["setnx token:orders 100", "send"],
+  ["setnx lock:orders mine", "refuse"],
+  ["set lock:orders 1 nx px 100", "refuse"],
+  ["eval redis.call('rpush',KEYS[1],1) 1 audit:orders", "send"],
+  ["eval redis.call('del',KEYS[1]) 1 lock:orders", "refuse"],
+  [`evalsha ${sha1("unknown")} 1 lock:orders`, "refuse"],
   ["incr orders", "refuse"],
   ["del other lock:orders", "refuse"],
 ])("%s under random names: %s", (command, kind) => {
   expect(new WriteGuard(["orders"]).decide(command.split(" "))).toMatchObject({ kind });
+});
+
+test.each([
+  [`del session:1 cache:${NAME} cache:lab9f2c41d7orders`, ["session:1"]],
+  [`eval ${COUNT} 1 tokens`, ["tokens"]],
+  ["eval redis.call('get',KEYS[1]) 1 tokens", []],
+  ["auth secret", []],
+])("case %#: only written keys without a random name are reported", (command, keys) => {
+  const guard = new WriteGuard(["orders"]);
+  guard.decide(command.split(" "));
+
+  expect(guard.keysToReport(command.split(" "))).toEqual(keys);
 });

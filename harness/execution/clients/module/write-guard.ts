@@ -8,20 +8,34 @@
  *     a command for another Redis                 with random names    once the lock has had plain names
  *     GET ttl:orders                              is sent              is sent
  *     INCR token:orders, as in the warm-up        is sent              is sent
- *     SET waiting:orders                          refuses the lock     repeats the run
+ *     FLUSHDB                                     is skipped           is skipped
+ *     SET orders, or locking lock:orders          refuses the lock     repeats the run
  *     any other write                             is sent              repeats the run
  *
  * The last row does not look for the name, because a lock may hash it, or build the key in a script. A worker without a
  * warm-up is guarded too. It has shown no counter, so its first count repeats the run.
+ *
+ * The lab warns of each written key that has no random name.
  */
-import { keysNamedBy } from "../../../evidence/commands/command-table.ts";
+import { actOf, isScript, keysNamedBy, meaningOf } from "../../../evidence/commands/command-table.ts";
 import { resourcesOf } from "../../../model/workload/callers.ts";
-import { LAB_KEY_PREFIX, type PreparedLock } from "../worker-lock.ts";
+import { hasRandomName, LAB_KEY_PREFIX, type PreparedLock } from "../worker-lock.ts";
 import { sendToLab, type WorkerInit, type WorkerMessage } from "../worker-protocol.ts";
 import { CONNECT_ADVICE } from "./connecting.ts";
-import { labAddresses } from "./other-store.ts";
+import { addressesOf, labAddresses } from "./other-store.ts";
 import { interceptCommands } from "./outgoing-commands.ts";
-import { changesNothing, counterReader, withDigest, type Words } from "./sent-commands.ts";
+import {
+  callsIn,
+  counterReader,
+  digestOf,
+  isFlush,
+  isSeed,
+  mayWrite,
+  scriptOf,
+  withDigest,
+  type Words,
+} from "./sent-commands.ts";
+import { skipFetchedFlushes, withoutFlushes } from "./skip-flush.ts";
 import { canNameUserData } from "./warm-up.ts";
 
 /** Runs `prepare` in a real worker. The guard stays until that process ends. */
@@ -32,15 +46,19 @@ export async function guardWrites(
   const guard = new WriteGuard(init.runResources ?? resourcesOf([init.plan]));
   // These variables name relays, which block every write themselves.
   const relays = (init.readOnlyVariables ?? []).flatMap((name) => process.env[name]?.split(",") ?? []);
-  const ignored = [...(await labAddresses(init)), ...relays.map((url) => new URL(url).host)];
-  interceptCommands(ignored, (words, peer) => {
-    const decision = guard.decide(words);
-    if (decision.kind === "repeat") stop({ kind: "write-stopped", peer });
-    if (decision.kind !== "refuse") return;
-    const sentence =
-      `${init.strategy} tried to write the key ${JSON.stringify(decision.key)} on another Redis server, at ${peer}. ` +
-      `The lab stopped that command, because the key may be yours, and the lock uses it whatever name it gets. ${CONNECT_ADVICE}`;
-    stop({ kind: "fault", because: "misuse", sentence });
+  const ours = [...(await labAddresses(init)), ...relays.map((url) => new URL(url).host)];
+  // External nodes are the user's, so the lock may write there but not flush.
+  const external = init.keyPrefix === "" ? [] : await addressesOf(init.nodes);
+  const ignored = ours.filter((peer) => !external.includes(peer));
+  skipFetchedFlushes(ignored, (peer) => sendToLab({ kind: "flush-skipped", peer }));
+  interceptCommands(ignored, (commands, peer, bytes) => {
+    if (external.includes(peer)) return skipFlushes(commands, "one of your external nodes", bytes);
+    const others = commands.filter((words) => !isFlush(words));
+    for (const words of others) enforce(guard.decide(words), peer, init);
+    const sent = skipFlushes(commands, peer, bytes);
+    for (const key of others.flatMap((words) => guard.keysToReport(words)))
+      sendToLab({ kind: "key-written", peer, key });
+    return sent;
   });
   const onPlainNames = (): void => {
     if (canNameUserData(init)) guard.notePlainNames();
@@ -55,6 +73,32 @@ export async function guardWrites(
   };
 }
 
+function enforce(decision: Decision, peer: string, { strategy }: WorkerInit): void {
+  if (decision.kind === "repeat") stop({ kind: "write-stopped", peer });
+  if (decision.kind !== "refuse") return;
+  const sentence =
+    `${strategy} tried to write the key ${JSON.stringify(decision.key)} on another Redis server, at ${peer}. ` +
+    `The lab stopped that command, because the key may be yours, and the lock uses it whatever name it gets. ${CONNECT_ADVICE}`;
+  stop({ kind: "fault", because: "misuse", sentence });
+}
+
+/** @returns the bytes to send. */
+function skipFlushes(commands: readonly Words[], peer: string, bytes: Buffer): Buffer {
+  const count = commands.filter(isFlush).length;
+  const isInScript = commands
+    .flatMap((words) => callsIn(scriptOf(words) ?? ""))
+    .some((name) => isFlush([name]));
+  if (count === 0 && !isInScript) return bytes;
+  const replaced = isInScript ? undefined : withoutFlushes(bytes, count);
+  if (replaced !== undefined) {
+    sendToLab({ kind: "flush-skipped", peer });
+    return replaced;
+  }
+  const sentence = `The lock module tried to flush a Redis outside the lab, at ${peer}. The lab could not skip that flush, so it stopped the module first. Remove the flush.`;
+  stop({ kind: "fault", because: "misuse", sentence });
+  return Buffer.alloc(0);
+}
+
 /** `process.exit` would run the module's own exit listeners, which may write too. */
 function stop(message: WorkerMessage): void {
   sendToLab(message);
@@ -63,18 +107,18 @@ function stop(message: WorkerMessage): void {
 
 type Decision = { readonly kind: "send" | "repeat" } | { readonly kind: "refuse"; readonly key: string };
 
-/** A lock that only reads or counts may also send these. Relays block them, because a reply may name the server behind the relay. */
-const TOUCHES_NO_KEY =
-  /^(command|role|readonly|wait(aof)?|pubsub|config get|script (load|exists)|cluster (info|slots|shards|nodes)|sentinel (get-master-addr-by-name|masters?|sentinels|replicas|slaves))( |$)/i;
 const THROW_AWAY_NAME = new RegExp(String.raw`${LAB_KEY_PREFIX}[\da-f]{8}(:\d\b)?`, "g");
 /** A warm-up sends far fewer. A count that is not remembered only repeats the run. */
 const COUNTS_MAX = 100;
+const SCRIPTS_MAX = 1000;
 
 /** Decides on each command for another Redis, by the table above. */
 export class WriteGuard {
   readonly #resources: readonly string[];
   /** The counts that the lock sent under random names. */
   readonly #counts: Words[] = [];
+  /** The text of each script, by its digest. */
+  readonly #scripts = new Map<string, string>();
   #names: "random" | "plain" = "random";
 
   constructor(resources: readonly string[]) {
@@ -86,7 +130,10 @@ export class WriteGuard {
   }
 
   decide(words: Words): Decision {
-    if (changesNothing(words) || TOUCHES_NO_KEY.test(words.slice(0, 2).join(" "))) return { kind: "send" };
+    const script = scriptOf(words) ?? "";
+    if (callsIn(script).length > 0 && this.#scripts.size < SCRIPTS_MAX)
+      this.#scripts.set(digestOf(script), script);
+    if (!mayWrite(words)) return { kind: "send" };
     if (this.#names === "plain") return { kind: this.#isKnownCount(words) ? "send" : "repeat" };
     const keys = keysNamedBy(words);
     const isBare = keys.some((key) => this.#resources.includes(key));
@@ -95,7 +142,27 @@ export class WriteGuard {
       return { kind: "send" };
     }
     const key = keys.find((one) => this.#hasPlainName(one));
-    return key === undefined ? { kind: "send" } : { kind: "refuse", key };
+    return key !== undefined && (isBare || this.#mayLock(words)) ? { kind: "refuse", key } : { kind: "send" };
+  }
+
+  /** The keys that the command may change, and that the user's data may have. */
+  keysToReport(words: Words): Words {
+    const calls = callsIn(this.#textOf(words) ?? "");
+    const isReadingScript = calls.length > 0 && !calls.some((name) => mayWrite([name]));
+    return mayWrite(words) && !isReadingScript ? keysNamedBy(words).filter((key) => !hasRandomName(key)) : [];
+  }
+
+  #textOf(words: Words): string | undefined {
+    return isScript(words[0] ?? "") ? this.#scripts.get(withDigest(words)[1] ?? "") : undefined;
+  }
+
+  /** Whether the command may take or release a lock. A script whose text is unknown may. */
+  #mayLock(words: Words): boolean {
+    const [name = "", ...args] = words;
+    if (!isScript(name)) return ["create", "delete"].includes(meaningOf(name, args).act) && !isSeed(words);
+    const text = this.#textOf(words);
+    if (text === undefined || /["'][pe]x["']/i.test(text)) return true;
+    return callsIn(text).some((call) => ["expire", "delete"].includes(actOf(call)));
   }
 
   #isKnownCount(words: Words): boolean {

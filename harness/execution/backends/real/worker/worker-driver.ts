@@ -173,7 +173,11 @@ export async function prepareLock(init: WorkerInit): Promise<PreparedLock> {
     for (const variable of init.readOnlyVariables ?? [])
       await (await import("../../../clients/module/read-only.ts")).allowOnlyReads(variable, init);
     const replaced = exportedVariables().filter((name) => init.keptVariables?.includes(name) !== true);
-    return await prepareForeignLock(init, keyReader).catch((cause: unknown) => {
+    const offered =
+      init.emptyServers === undefined
+        ? init
+        : await (await import("../../../clients/module/stand-ins.ts")).offerEmptyServers(init);
+    return await prepareForeignLock(offered, keyReader).catch((cause: unknown) => {
       throw withReplacedText(cause, replaced);
     });
   }
