@@ -78,6 +78,15 @@ function itemAt([key = "", index = ""]: Args, db: Database): Reply {
   return items.length === 0 ? null : (items.at(parseInteger(index)) ?? null);
 }
 
+function setItem([key = "", index = "", item = ""]: Args, db: Database): Reply {
+  const old = db.members(key, "list");
+  if (old.length === 0) throw new CommandError("ERR no such key");
+  const place = parseInteger(index);
+  if (old.at(place) === undefined) throw new CommandError("ERR index out of range");
+  db.setMembers(key, { type: "list", items: old.with(place, item) }, "lset");
+  return OK;
+}
+
 function positionOf([key = "", item = "", option]: Args, db: Database): Reply {
   if (option !== undefined) throw unsupported("the options of LPOS");
   const at = db.members(key, "list").indexOf(item);
@@ -121,6 +130,7 @@ export const COLLECTION_COMMANDS: DataCommands = {
     { keys: firstTwo },
   ],
   lrem: ["queue", 4, removeItems],
+  lset: ["queue", 4, setItem],
   ltrim: ["queue", 4, trim],
   sadd: ["queue", -3, (args, db) => changeSet("sadd", args, db)],
   srem: ["queue", -3, (args, db) => changeSet("srem", args, db)],

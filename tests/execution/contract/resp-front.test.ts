@@ -86,7 +86,7 @@ const DATA =
   HDEL k v v, HGET k v, HMGET k v v, HEXISTS k v, HLEN k, HKEYS k, HVALS k, HGETALL k, PUBLISH k v, ECHO v
   GETEX k, GETEX k PX 4001, GETEX k PERSIST, STRLEN k, GETRANGE k 0 1, GETRANGE k -2 -1, GETRANGE k 9 2, EXPIRETIME k`);
 const PLACES = `LRANGE k i i, LINDEX k i, LTRIM k i i, LREM k i v, LPUSH k v v, RPUSH k v v v, LPOP k, RPOP k, LPOP k c
-  RPOP k c, LLEN k, LPOS k v, RPOPLPUSH k k, LMOVE k k LEFT RIGHT, LMOVE k k LEFT LEFT`;
+  RPOP k c, LLEN k, LPOS k v, RPOPLPUSH k k, LMOVE k k LEFT RIGHT, LMOVE k k LEFT LEFT, LSET k i v`;
 const MEMBERS = "SADD k v v, SREM k v v, SCARD k, SISMEMBER k v";
 const SCORES = `ZADD k s v s v, ZADD k s v s v, ZADD k NX s v, ZADD k XX CH s v, ZADD k GT CH s v, ZADD k LT INCR s v
   ZINCRBY k s v, ZCARD k, ZCOUNT k b b, ZSCORE k v, ZRANK k v, ZREVRANK k v, ZRANGE k i i, ZRANGE k i i WITHSCORES
