@@ -15,6 +15,7 @@ import type { CommandContext, Invocation } from "./context.ts";
 import { externalOptionsFrom, type OutputOptions } from "./flags.ts";
 import { listenForInterruption, unlessInterrupted } from "./interruption.ts";
 import { ProgressLines } from "./progress-lines.ts";
+import { withConsequences } from "../verdict/findings.ts";
 
 /** What a job gets to do its runs. */
 export interface JobPlace extends Pick<LabRequest, "backend" | "signal"> {
@@ -36,7 +37,10 @@ export async function runJob(job: RunJob, context: CommandContext): Promise<Comm
   const { options, command } = job;
   const startedMs = context.nowMs();
   const folder = new ResultsFolder(options, context);
-  const { runs, interrupted } = await execute(job, folder, context);
+  const { runs: finished, interrupted } = await execute(job, folder, context);
+  const runs = withConsequences(finished);
+  // Each run was stored as soon as it ended, before the findings of the other runs were known.
+  for (const run of runs) if (run.consequences !== undefined) folder.writeRun(run);
   const thresholds = checkThresholds(job.thresholds ?? [], runs);
   const report: LabReport = {
     version: 1,

@@ -2,7 +2,6 @@
  * The short form of a finding, which `explore`, `run` and `chaos` share: the harm, the cause, the story, the fix, and
  * how to repeat it.
  */
-import { countText } from "../model/number-text.ts";
 import { SEVERITY_NOUNS } from "../model/severity.ts";
 import { type Finding, OBSERVED, type RunFinding } from "../verdict/findings.ts";
 import { isLateHolder, LEASE_LIMIT } from "./summary/dangers.ts";
@@ -33,9 +32,13 @@ export function findingLines(
 }
 
 /** `Two clients held the lock (minority-grant, a bug)`. */
-export const harmText = ({ harm, code, severity }: Pick<RunFinding, "harm" | "code" | "severity">): string =>
+export const harmText = ({
+  harm,
+  code,
+  ...kind
+}: Pick<RunFinding, "harm" | "code" | "severity" | "mayFollowFrom">): string =>
   // A failed `--verify` fails a run like a bug, but it does not show whether a bug or a limit did the damage.
-  code === "service:verify" ? `${harm} (${code})` : `${harm} (${code}, ${kindText({ code, severity })})`;
+  code === "service:verify" ? `${harm} (${code})` : `${harm} (${code}, ${kindText({ code, ...kind })})`;
 
 /** A late holder has one name, whatever it did to the data. */
 export function kindName({ code, severity }: Pick<Finding, "code" | "severity">): string {
@@ -43,16 +46,27 @@ export function kindName({ code, severity }: Pick<Finding, "code" | "severity">)
 }
 
 /** Also says why `--fail-on safeguard` fails on a late holder: the resource took its write without a token. */
-export function kindText(finding: Pick<Finding, "code" | "severity">): string {
+export function kindText(finding: Pick<Finding, "code" | "severity" | "mayFollowFrom">): string {
+  if (finding.mayFollowFrom !== undefined) return `a possible consequence of ${finding.mayFollowFrom}`;
   const isUnfenced = finding.severity === "safeguard" && isLateHolder(finding);
   return `${kindName(finding)}${isUnfenced ? "; fencing is the missing safeguard" : ""}`;
 }
 
 /** The cause, its story and its fix. The lines of the story are indented. */
-export function causeAndFix({ code, severity, cause, fix, isProven, commands }: Finding): readonly string[] {
+export function causeAndFix({
+  code,
+  severity,
+  cause,
+  fix,
+  isProven,
+  commands,
+  mayFollowFrom,
+}: Finding): readonly string[] {
   const noun = severity === "bug" ? "" : ` (${kindName({ code, severity })})`;
+  const own = `${isProven ? "Cause" : "Seen"}${noun}`;
+  const label = mayFollowFrom === undefined ? own : `Possible consequence of ${mayFollowFrom}`;
   return [
-    `${isProven ? "Cause" : "Seen"}${noun}: ${cause}.`,
+    `${label}: ${cause}.`,
     ...commands.map((line) => (line.startsWith(OBSERVED) ? line : `  ${line}`)),
     ...(fix === "" ? [] : [`${isProven ? "Fix" : "Try"}: ${fix}.`]),
   ];
@@ -68,5 +82,9 @@ export function wrapProse(line: string, width: number): readonly string[] {
   );
 }
 
-export const followersText = (count: number): string =>
-  `Not shown: ${countText(count, "further finding")} that the above may have caused.`;
+/** One line for a finding that may only follow from another. */
+export const consequenceText = ({
+  code,
+  mayFollowFrom = "",
+}: Pick<Finding, "code" | "mayFollowFrom">): string =>
+  `Also seen: ${code}, a possible consequence of ${mayFollowFrom}. Fix ${mayFollowFrom} first, and test again.`;

@@ -14,6 +14,7 @@ import { changedOptions, replayCommand } from "./replay-command.ts";
 import { type ListedRun, listRuns } from "./run-list.ts";
 import { type Execution, runOne, type RunRequest } from "./run-one.ts";
 import { skipReasonOf } from "./skip-reason.ts";
+import { withoutAbsent } from "../model/without-absent.ts";
 
 /**
  * Returns the results in request order. After an abort, returns the runs that had finished. A failed run does
@@ -44,6 +45,7 @@ export async function runAll(request: LabRequest, checkers: Checkers): Promise<r
     backend,
     strategy,
     nodeCount: overrides.nodeCount,
+    ttlMs: overrides.ttlMs,
     signal,
   }).catch((cause: unknown) => {
     if (cause instanceof UsageError) throw cause;
@@ -58,9 +60,13 @@ export async function runAll(request: LabRequest, checkers: Checkers): Promise<r
   };
   const runs = await runListed({ ...request, measured, overrides: { ...measured, ...overrides } }, checkers);
   if (lock === undefined) return runs;
-  const { sentence, renewal, renewalGap } = lock;
-  const renewing = { ...(renewal && { renewal }), ...(renewalGap && { renewalGap }) };
-  return runs.map((run) => ({ ...run, ...renewing, notes: [sentence, ...(run.notes ?? [])] }));
+  const { sentence, renewal, renewalGap, unrenewedForMs } = lock;
+  const renewing = withoutAbsent({ renewal, renewalGap, unrenewedForMs });
+  return runs.map((run) => ({
+    ...run,
+    ...renewing,
+    notes: [sentence, ...(run.notes ?? [])],
+  }));
 }
 
 interface MeasuredRequest extends LabRequest {

@@ -9,9 +9,9 @@
  * `checkRun` does not call this file. It looks only for the causes that decide a severity (causes/classify.ts).
  */
 import { hasCalls } from "../model/history/history.ts";
-import { isAtLeast, SEVERITIES, type Severity } from "../model/severity.ts";
+import { isAtLeast, type Severity } from "../model/severity.ts";
 import { SYMPTOMS } from "./causes/cause-table.ts";
-import { leadsTo, worstFirst } from "./causes/cause.ts";
+import { worstFirst } from "./causes/cause.ts";
 import { type KnownRun, takesAdvice } from "./causes/claims.ts";
 import { diagnose, type Diagnosis } from "./causes/diagnosis.ts";
 import { areRelated } from "./causes/facts.ts";
@@ -22,8 +22,12 @@ import { differencesOf } from "./causes/story/differences.ts";
 import type { Evidence } from "./checker.ts";
 import type { RunResult } from "./run-result.ts";
 import { violationsOf, unexpectedViolations } from "./violations.ts";
+import { consequencesAmong, markedIfConsequence } from "./consequences.ts";
+import { isForeignLock } from "../model/locks/libraries.ts";
+import { withoutAbsent } from "../model/without-absent.ts";
 
-export type CheckedRun = Pick<RunResult, "header" | "events" | "checkers"> & Partial<Pick<RunResult, "plan">>;
+export type CheckedRun = Pick<RunResult, "header" | "events" | "checkers"> &
+  Partial<Pick<RunResult, "plan" | "consequences">>;
 
 export interface Finding {
   /** The code of a cause or, if the cause is unknown, of the evidence. */
@@ -35,6 +39,8 @@ export interface Finding {
   readonly fix: string;
   /** False if no recorded fact proves a cause, and `cause` is only the symptom. */
   readonly isProven: boolean;
+  /** The code of the finding that may have caused this one (consequences.ts). `fix` is then empty. */
+  readonly mayFollowFrom?: string;
   readonly seqs: readonly number[];
   /** The story: the calls, commands and faults that led to it, one line each. Observations follow it. */
   readonly commands: readonly string[];
@@ -64,24 +70,19 @@ export function findingsOf(run: RunResult): readonly RunFinding[] {
   }));
 }
 
-type Ranked = Pick<RunFinding, "code" | "severity" | "isProven" | "fix" | "isLate">;
-
-/** Lower is worse: bugs come first, and among them safety before liveness. */
-export function rankOf({ severity, isLate }: Pick<Ranked, "severity" | "isLate">): number {
-  return 2 * SEVERITIES.indexOf(severity) + (isLate ? 1 : 0);
-}
-
-/** Whether a finding probably only follows from another one that is at least as bad. The terminal then leaves it out. */
-export function onlyFollows(finding: Ranked, all: readonly Ranked[]): boolean {
-  const isOnlySymptom = !finding.isProven && finding.fix === "";
-  return all.some(
-    (other) =>
-      other.isProven &&
-      other.code !== finding.code &&
-      rankOf(other) <= rankOf(finding) &&
-      (isOnlySymptom || leadsTo(other.code, finding.code)),
+/** Tells each run of a user's lock which of its findings may only follow from another finding of these runs. */
+export function withConsequences(runs: readonly RunResult[]): readonly RunResult[] {
+  const failed = runs.filter((run) => isFailed(run) && !isBuiltIn(run));
+  const failing = worstFirst(failed.flatMap(findingsOf).filter(({ fails }) => fails));
+  const consequences = consequencesAmong(
+    failing.filter((one) => one === failing.find(({ code }) => code === one.code)),
   );
+  if (Object.keys(consequences).length === 0) return runs;
+  return runs.map((run) => (failed.includes(run) ? { ...run, consequences } : run));
 }
+
+const isBuiltIn = ({ plan, header }: RunResult): boolean =>
+  hasCalls(header) && !isForeignLock(plan?.strategy ?? "");
 
 /** Caches the diagnoses of each run. Several reports need them, and a diagnosis is slow because it runs checkers again. */
 const DIAGNOSED = new WeakMap<CheckedRun, readonly Diagnosis[]>();
@@ -90,7 +91,9 @@ const DIAGNOSED = new WeakMap<CheckedRun, readonly Diagnosis[]>();
 export function diagnoseRun(run: CheckedRun): readonly Diagnosis[] {
   const { header, events } = run;
   if (header === undefined || violationsOf(run).length === 0) return [];
-  const diagnoses = DIAGNOSED.get(run) ?? diagnose({ header, events }, run.plan);
+  const diagnoses =
+    DIAGNOSED.get(run) ??
+    diagnose({ header, events }, run.plan).map((one) => markedIfConsequence(one, run.consequences));
   DIAGNOSED.set(run, diagnoses);
   return diagnoses;
 }
@@ -121,7 +124,9 @@ export function failingCauses(run: CheckedRun): readonly Finding[] {
   const unexplained = failing.filter((evidence) => explain(evidence).length === 0);
   const proven = [...new Set(failing.flatMap(explain))].map(fromDiagnosis);
   const symptoms = unexplained.map((evidence) => fromEvidence(evidence, { history, plan: run.plan }));
-  const worstSymptom = worstFirst(symptoms).slice(0, 1);
+  const worstSymptom = worstFirst(symptoms)
+    .slice(0, 1)
+    .map((one) => markedIfConsequence(one, run.consequences));
   return worstFirst([...proven, ...worstSymptom]);
 }
 
@@ -134,8 +139,8 @@ export const allCauses = (run: CheckedRun): readonly Finding[] =>
     ),
   ]);
 
-function fromDiagnosis({ code, severity, cause, fix, seqs, commands }: Diagnosis): Finding {
-  return { code, severity, cause, fix, isProven: true, seqs, commands };
+function fromDiagnosis({ code, severity, cause, fix, seqs, commands, mayFollowFrom }: Diagnosis): Finding {
+  return withoutAbsent({ code, severity, cause, fix, isProven: true, seqs, commands, mayFollowFrom });
 }
 
 export function fromEvidence(evidence: Evidence, run: KnownRun): Finding {

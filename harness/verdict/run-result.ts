@@ -66,6 +66,10 @@ export interface RunResult {
   readonly renewal?: Renewal;
   /** How often it was measured to renew itself. */
   readonly renewalGap?: RenewalGap;
+  /** The measurement saw no renewal in this time, and did not wait for a slower heartbeat. */
+  readonly unrenewedForMs?: number;
+  /** The codes that may only follow from a finding in another run, each with the code of that finding. */
+  readonly consequences?: Readonly<Record<string, string>>;
   readonly durationMs: number;
   /** Command line that repeats this run. */
   readonly replay: string;

@@ -18,7 +18,7 @@ interface Attempt extends Request {
 
 interface Held extends Attempt {
   readonly lost: AbortController;
-  readonly renewal: { timer?: NodeJS.Timeout };
+  readonly renewal: { cancel?: () => void };
   untilMs: number;
   failedRenewals: number;
   alarm?: NodeJS.Timeout;
@@ -58,6 +58,10 @@ export async function familyLock({ trait, ...design }: Member, { urls, nodeTimeo
   const sharedRenewal = {};
   let loading: Promise<unknown> | undefined;
   let isClosed = false;
+  const usualTtlMs = ttlFor(30_000);
+  const ticked = new Set<() => void>();
+  const hasTicker = design.renew === "timer" && design.heartbeat === "ticker";
+  const ticker = hasTicker ? setInterval(tick, usualTtlMs / 6) : undefined;
 
   // Commands to one node
 
@@ -155,7 +159,7 @@ export async function familyLock({ trait, ...design }: Member, { urls, nodeTimeo
 
   function stop(held: Held) {
     live.delete(held);
-    clearInterval(held.renewal.timer);
+    held.renewal.cancel?.();
     clearTimeout(held.alarm);
   }
 
@@ -200,7 +204,23 @@ export async function familyLock({ trait, ...design }: Member, { urls, nodeTimeo
     return trait === "stops-on-error" && failedRenewals > 0;
   }
 
+  function tick() {
+    for (const beat of ticked) beat();
+  }
+
+  /** Returns a function that stops it. */
+  function startHeartbeat(beat: () => void, ttlMs: number) {
+    if (hasTicker) {
+      ticked.add(beat);
+      return () => void ticked.delete(beat);
+    }
+    const timer = setInterval(beat, intervalFor(ttlMs));
+    return () => clearInterval(timer);
+  }
+
   function intervalFor(ttlMs: number) {
+    if (design.heartbeat === "fixed") return usualTtlMs / 3;
+    if (design.heartbeat === "floor") return Math.max(usualTtlMs / 30, ttlMs / 3);
     if (trait === "interval-is-ttl") return ttlMs;
     return trait === "slow-renewer" || trait === "renewal-overtaken" ? 0.8 * ttlMs : ttlMs / 3;
   }
@@ -223,14 +243,16 @@ export async function familyLock({ trait, ...design }: Member, { urls, nodeTimeo
     if (isClosed) return held;
     live.add(held);
     setAlarm(held);
-    if (trait === "auto-release")
-      held.renewal.timer = setTimeout(() => void release(held).catch(ignore), ttlMs);
+    if (trait === "auto-release") {
+      const timer = setTimeout(() => void release(held).catch(ignore), ttlMs);
+      held.renewal.cancel = () => clearTimeout(timer);
+    }
     if (design.renew !== "timer") return held;
-    clearInterval(held.renewal.timer);
-    held.renewal.timer = setInterval(() => {
-      if (stopsRenewing(held)) clearInterval(held.renewal.timer);
+    held.renewal.cancel?.();
+    held.renewal.cancel = startHeartbeat(() => {
+      if (stopsRenewing(held)) held.renewal.cancel?.();
       else void renew(held, ttlMs);
-    }, intervalFor(ttlMs));
+    }, ttlMs);
     return held;
   }
 
@@ -315,6 +337,7 @@ export async function familyLock({ trait, ...design }: Member, { urls, nodeTimeo
     ...(design.tells === "deadline" && { clock: "monotonic", validUntilMs: (held: Held) => held.untilMs }),
     close() {
       isClosed = true;
+      clearInterval(ticker);
       for (const held of live) stop(held);
       for (const redis of [...clients, ...spareConnections]) redis.disconnect();
     },

@@ -19,7 +19,17 @@ const IN_CI = ["correct 3", "check-then-set 1", "get-then-del 1", "stop-after-re
 const moduleOf = useFamily();
 
 const draw = (trait: Trait, seed: string) => [trait, seed, drawMember(trait, seed)] as const;
+/** A random design seldom has a heartbeat that is too slow for the usual TTLs. */
+const SLOW_HEARTBEAT = {
+  renew: ["timer"],
+  ttlMs: ["asked"],
+  heartbeat: ["fixed", "floor", "ticker"],
+} as const;
+const SLOW_DRAWS = (Object.keys(TRAITS) as Trait[])
+  .map((trait) => [trait, "slow", drawMember(trait, "slow", SLOW_HEARTBEAT)] as const)
+  .filter(([, , { renew, heartbeat }]) => renew === "timer" && heartbeat !== "share");
 const DRAWS = [
+  ...SLOW_DRAWS,
   ...SEEDS.flatMap((seed) => Object.keys(TRAITS).map((trait) => draw(trait as Trait, seed))),
   ...CONTROL_SEEDS.map((seed) => draw("correct", seed)),
 ];

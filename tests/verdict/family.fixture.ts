@@ -16,6 +16,11 @@ const CHOICES = {
   retry: ["none", "fixed", "backoff", "patient"],
   ttlMs: ["asked", 1_000, 5_000, 30_000],
   timeouts: [true, false],
+  /**
+   * When a timer renews: after a share of the TTL, at a fixed interval, after a share but at least a second, or with one
+   * ticker for all locks. A lock that takes its TTL from the caller is meant for 30 s.
+   */
+  heartbeat: ["share", "fixed", "floor", "ticker"],
 } as const;
 
 export type Design = { readonly [Name in keyof typeof CHOICES]: (typeof CHOICES)[Name][number] };
@@ -31,6 +36,8 @@ interface Row {
 
 const QUORUM = { nodes: [3, 5] } as const;
 const TIMER = { renew: ["timer"] } as const;
+/** The trait sets the interval, as a share of the TTL. */
+const OWN_INTERVAL = { ...TIMER, heartbeat: ["share"] } as const;
 const EXTENDS = { renew: ["extend"] } as const;
 const RENEWS = { renew: ["timer", "extend"] } as const;
 const TELLS = { tells: ["signal", "deadline"] } as const;
@@ -77,7 +84,7 @@ const ROWS = {
     causes: ["stopped-renewal"],
   },
   /** A renewal is sent again after NOSCRIPT, and arrives behind the release. The process then crashes. */
-  "renewal-overtaken": { needs: { ...TIMER, release: ["sha"] }, causes: ["aborted-run"] },
+  "renewal-overtaken": { needs: { ...OWN_INTERVAL, release: ["sha"] }, causes: ["aborted-run"] },
 
   // Bugs of the release
   "get-then-del": { causes: ["get-then-del"] },
@@ -98,12 +105,12 @@ const ROWS = {
   /** It stops renewing two TTLs after the grant. */
   cap: { needs: TIMER },
   "cap-from-call": { needs: { ...TIMER, retry: ["patient"] } },
-  "slow-renewer": { needs: TIMER },
+  "slow-renewer": { needs: OWN_INTERVAL },
   "stops-on-error": { needs: TIMER },
   /** A timer releases after one TTL. */
   "auto-release": { needs: { renew: ["none"] } },
   /** This is a mistake, but it looks like `auto-release`. So it gets only a note. */
-  "interval-is-ttl": { needs: TIMER },
+  "interval-is-ttl": { needs: OWN_INTERVAL },
   /** An early release keeps the key for 70% of the TTL. */
   "at-least": { needs: { renew: ["none"] } },
   /** It sends nothing while half of the TTL is left. */
@@ -120,10 +127,17 @@ export interface Member extends Design {
   readonly trait: Trait;
 }
 
-/** Each trait has its own random stream, so a new row changes no other draw. */
-export function drawMember(trait: Trait, seed: string): Member {
+/**
+ * Each trait has its own random stream, so a new row changes no other draw.
+ * @param wanted narrows the choices, as far as the trait allows.
+ */
+export function drawMember(trait: Trait, seed: string, wanted: Row["needs"] = {}): Member {
   const random = RandomStream.fromSeed(seed).fork(trait);
   const choices = Object.entries({ ...CHOICES, ...TRAITS[trait].needs });
-  const design = choices.map(([name, values]) => [name, values[random.below(values.length)]]);
+  const design = choices.map(([name, allowed]: [string, readonly unknown[]]) => {
+    const narrowed = allowed.filter((value) => wanted[name as keyof Design]?.some((one) => one === value));
+    const values = narrowed.length > 0 ? narrowed : allowed;
+    return [name, values[random.below(values.length)]];
+  });
   return { trait, ...(Object.fromEntries(design) as Design) };
 }

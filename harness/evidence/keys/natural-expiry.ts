@@ -8,6 +8,8 @@ import type { SpanMs } from "../moment.ts";
 import { clockLagMs } from "./clock-lag.ts";
 import type { KeyLife } from "./key-life.ts";
 import { livesOf } from "./key-lives.ts";
+import { beganMs } from "../outages.ts";
+import { eventsOf } from "../../model/history/events-of.ts";
 
 /** A successful acquire and its owner value. */
 export interface OwnedGrant {
@@ -82,14 +84,19 @@ export function mayBeSetBy(history: History, key: KeyLife, worker: string): bool
  *
  * If the keys had expired before the acquire returned, the result lies before the grant. If fewer nodes than a quorum
  * ever had the key, the grant lasts until the first of those keys expires.
- * @param bound `earliest` subtracts the drift allowance, and `latest` adds it.
+ * @param bound `earliest` subtracts the drift allowance, and `latest` adds it. `given` is `earliest` as the caller
+ * sees it: a faulty renewal shortens the key, but not the lease that the caller was given.
  */
-export function quorumExpiryMs(history: History, grant: OwnedGrant, bound: "earliest" | "latest"): number {
+export function quorumExpiryMs(
+  history: History,
+  grant: OwnedGrant,
+  bound: "earliest" | "given" | "latest",
+): number {
   const { quorum, nodeStampUncertaintyMs } = history.header;
   const spans = keysSince(history, grant).map((key) => ({
     node: key.node,
     fromMs: key.fromMs - nodeStampUncertaintyMs,
-    toMs: bound === "earliest" ? earliestEndMs(history, key, grant) : latestEndMs(history, key),
+    toMs: END_OF_KEY[bound](history, key, grant),
   }));
   const countNodes = (among: typeof spans): number => new Set(among.map(({ node }) => node)).size;
   const set = spans.filter(({ fromMs }) => fromMs <= grant.grantedMs);
@@ -104,11 +111,15 @@ export function quorumExpiryMs(history: History, grant: OwnedGrant, bound: "earl
   return Math.min(endMs ?? grant.grantedMs, isSupported(grant.grantedMs) ? Infinity : grant.grantedMs);
 }
 
+const END_OF_KEY = { earliest: earliestEndMs, given: givenEndMs, latest: latestEndMs };
+
+type ExpiryWrite = EventOf<"key-set" | "key-raised">;
+
 /**
- * The last command by which the key's holder set its expiry. A node that reloads the key from its disk reports it
+ * The commands by which the key's holder set its expiry. A node that reloads the key from its disk reports it
  * again, and a rival may touch it, but the holder knows of neither. So neither prolongs the lease.
  */
-function lastRenewalOf(history: History, key: KeyLife): EventOf<"key-set" | "key-raised"> | undefined {
+function holderCommands(history: History, key: KeyLife): readonly ExpiryWrite[] {
   const commands = livesOf(history, key.value)
     .filter(
       ({ node, resource, fromMs }) => node === key.node && resource === key.resource && fromMs <= key.fromMs,
@@ -118,7 +129,41 @@ function lastRenewalOf(history: History, key: KeyLife): EventOf<"key-set" | "key
   const holder = commands.findLast(({ kind }) => kind === "key-set")?.by?.worker;
   const isOwn = ({ by }: (typeof commands)[number]): boolean =>
     holder === undefined || (by?.worker ?? holder) === holder;
-  return commands.findLast(isOwn) ?? writesOf(history, key).at(-1);
+  return commands.filter(isOwn);
+}
+
+/**
+ * Finds a renewal that lowered the expiry so far that the next renewal cannot come in time. For example, a heartbeat
+ * of 10 s passes seconds to PEXPIRE. The key had 20 s left, and now has 30 ms. A lock may lower the expiry by less,
+ * and so may an extension for which the caller asked.
+ */
+export function faultyRenewalOf(
+  history: History,
+  key: KeyLife,
+  { worker, grantedMs, ttlMs }: OwnedGrant,
+): { readonly before: ExpiryWrite; readonly renewal: ExpiryWrite } | undefined {
+  const [before, renewal] = holderCommands(history, key).slice(-2);
+  if (typeof before?.expiresInMs !== "number" || typeof renewal?.expiresInMs !== "number") return undefined;
+  const isAskedFor = eventsOf(history, "extend-invoked").some((call) => call.worker === worker);
+  if (renewal.atMs <= grantedMs || isAskedFor) return undefined;
+  const gapMs = renewal.atMs - before.atMs;
+  const slackMs = marginMs(history, ttlMs);
+  const lostMs = Math.min(before.expiresInMs, ttlMs) - gapMs - renewal.expiresInMs;
+  if (lostMs <= slackMs) return undefined;
+  // A fault can widen the gap, and can make an absolute expiry look short. Only a tiny relative expiry then counts.
+  const isUndisturbed = eventsOf(history, "fault-applied").every((fault) => beganMs(fault) > renewal.atMs);
+  const isRelative = renewal.by?.command.endsWith("AT") === false;
+  const isTooShort = isUndisturbed
+    ? renewal.expiresInMs <= gapMs + slackMs
+    : isRelative && renewal.expiresInMs <= slackMs;
+  return isTooShort ? { before, renewal } : undefined;
+}
+
+function givenEndMs(history: History, key: KeyLife, grant: OwnedGrant): number {
+  const before = faultyRenewalOf(history, key, grant)?.before;
+  if (before === undefined) return earliestEndMs(history, key, grant);
+  const lifetimeMs = Math.min(before.expiresInMs ?? 0, grant.ttlMs);
+  return before.atMs + lifetimeMs - marginMs(history, lifetimeMs);
 }
 
 /**
@@ -126,7 +171,7 @@ function lastRenewalOf(history: History, key: KeyLife): EventOf<"key-set" | "key
  * value instead, so a key without an expiry counts as lasting one TTL.
  */
 function earliestEndMs(history: History, key: KeyLife, grant: OwnedGrant): number {
-  const write = lastRenewalOf(history, key);
+  const write = holderCommands(history, key).at(-1) ?? writesOf(history, key).at(-1);
   const lifetimeMs = Math.min(write?.expiresInMs ?? history.header.ttlMs, grant.ttlMs);
   const nominalMs = (write?.atMs ?? key.fromMs) + lifetimeMs;
   // After the node's clock was set back, an extension may skip the key. Its caller then relies on the gained time.

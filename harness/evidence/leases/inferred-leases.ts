@@ -45,7 +45,7 @@ export function inferLease(history: History, grant: AcquireGranted): InferredLea
     expiryMs:
       isOpaque || (owned && header.keyOutlivesLease)
         ? requestedEndMs(history, grant)
-        : owned && Math.min(quorumExpiryMs(history, owned, "earliest"), skewedReleaseMs(history, owned)),
+        : owned && Math.min(quorumExpiryMs(history, owned, "given"), skewedReleaseMs(history, owned)),
     unableToReport: (grant.deadlineMs === null ? workerPauses(history) : [])
       .filter(({ worker }) => worker === grant.worker)
       .map(({ fromMs, toMs }) => ({ fromMs, toMs: toMs + graceMs })),

@@ -4,8 +4,9 @@ import { eventsAmong, eventsOf } from "../../model/history/events-of.ts";
 import { hasCalls, type History } from "../../model/history/history.ts";
 import type { Renewal } from "../../model/locks/renewal.ts";
 import { isOfSurvivorProbe } from "../../model/workload/callers.ts";
-import { callerOf } from "./calls.ts";
+import { callerOf, requestOf } from "./calls.ts";
 import { type Hold, holdsOf } from "./holds.ts";
+import { actOf } from "../commands/command-table.ts";
 
 /** Each later deadline that the lock reported for this hold. */
 export const reportedRenewals = (history: History, { id }: Hold): readonly EventOf<"deadline-moved">[] =>
@@ -51,4 +52,29 @@ export function holderWrites(
   return eventsAmong(history, ["key-set", "key-raised", "key-changed"])
     .filter((write) => write.by?.worker === worker && write.resource === resource)
     .filter(({ atMs }) => granted.atMs + marginMs < atMs && atMs < releasedMs - marginMs);
+}
+
+type RenewingWrite = EventOf<"key-set" | "key-raised" | "key-changed" | "key-deleted">;
+
+/**
+ * The hold's renewals, as the node that granted it first saw them. A slower node may get the acquire after the grant.
+ * An EXPIRE that deleted the key is a renewal too, with a wrong expiry.
+ */
+export function renewalsOnOneNode(history: History, hold: Hold): readonly RenewingWrite[] {
+  const askedMs = requestOf(history, hold.grant).atMs - history.header.nodeStampUncertaintyMs;
+  const releasedMs = hold.actual.at(-1)?.to.atMs ?? Infinity;
+  const own = eventsAmong(history, ["key-set", "key-raised", "key-changed", "key-deleted"])
+    .filter(({ by, resource }) => by?.worker === hold.worker && resource === hold.resource)
+    .filter(({ kind, by }) => kind !== "key-deleted" || actOf(by?.command ?? "") === "expire")
+    .filter(({ atMs }) => askedMs <= atMs && atMs < releasedMs);
+  const grantedMs = hold.granted.atMs + history.header.nodeStampUncertaintyMs;
+  const later = own.filter(({ node, atMs }) => node === own[0]?.node && atMs > grantedMs);
+  // One script may write several times. Its last write stands for it.
+  return later.filter(({ by }, index) => by?.step === undefined || by.step !== later[index + 1]?.by?.step);
+}
+
+/** The time from the grant to the first renewal, and from each renewal to the next. */
+export function renewalGapsMs(history: History, hold: Hold): readonly number[] {
+  const timesMs = renewalsOnOneNode(history, hold).map(({ atMs }) => atMs);
+  return timesMs.map((atMs, index) => atMs - (timesMs[index - 1] ?? hold.granted.atMs));
 }

@@ -17,6 +17,7 @@ import { DEFAULT_SETTINGS, majorityOf } from "../../model/plan/lab-settings.ts";
 import { deniedCommandsOf, type RunPlan } from "../../model/plan/run-plan.ts";
 import { isRedis } from "../../model/system-name.ts";
 import { systemOf } from "../systems/registry.ts";
+import { loadsLate } from "../../model/locks/late-loading.ts";
 
 /** The settings of the backends for which the defaults are too tight. */
 export const USUAL_SETTINGS = {
@@ -71,6 +72,11 @@ const LIMITS: readonly Limit[] = [
     reason: "the lab cannot make a resumed process run its timers before it reads replies",
     isAskedFor: ({ faults }) =>
       faults.some(({ fault }) => fault.kind === "pause-worker" && fault.resumeWith === "timers"),
+  },
+  {
+    what: "a process that starts during the run",
+    reason: "the lab starts all real processes before the run",
+    isAskedFor: (plan) => plan.workers.some((worker) => loadsLate(worker, plan)),
   },
   {
     what: "a blocked event loop",

@@ -428,7 +428,7 @@ const plannedFault = strictObject({
    * The search added this fault to test one step of a user's lock.
    * - `first-call`: the simulated worker whose event triggers the fault has no warm-up.
    * - `lost-key`: the fault breaks an assumption on purpose, so only a bug fails the run.
-   * - `undo`: the fault delays only replies, so a failed acquire can delete its key.
+   * - `undo`: the fault delays only replies or pauses the caller, so a failed acquire can delete its key.
    */
   tests: z.enum(["first-call", "lost-key", "undo"]).optional(),
 });
@@ -480,7 +480,7 @@ const clientUsage = strictObject({
   closeAfterMs: wholeMs.optional(),
   /**
    * Run the start-up probe when the worker starts, under faults, or never. Default: before the run. With `late`, the
-   * worker does not even connect before it starts.
+   * worker does not even connect before it starts. A user's lock takes `late` too: its module then loads at that time.
    */
   startUp: z.enum(["cold", "no-probe", "late"]).optional(),
   /** Listen to events and check them. */

@@ -18,6 +18,7 @@ import { firstGroupMistake } from "./server-groups.ts";
 import { CARRIED_NAMES, TIMELINE_SCHEMA } from "./plan-schema.ts";
 import type { GroupKind, RunPlan, Timeline } from "./run-plan.ts";
 import { SETTINGS_SCHEMA } from "./settings-schema.ts";
+import { loadsLate } from "../locks/late-loading.ts";
 
 interface KnownNames {
   readonly workers: readonly string[];
@@ -319,7 +320,9 @@ export function checkSettings(settings: LabSettings): void {
 /** @throws UsageError if the plan has client options that its strategy or entry point would ignore. */
 export function validateClientUsage(plan: RunPlan): RunPlan {
   const { strategy, workers, deployment, settings } = plan;
-  const options = workers.flatMap(({ client = {} }) => Object.keys(client));
+  const options = workers.flatMap((worker) =>
+    Object.keys(worker.client ?? {}).filter((name) => name !== "startUp" || !loadsLate(worker, plan)),
+  );
   if (
     strategy !== "coordinator" &&
     (deployment !== undefined || options.some((name) => name !== "callers"))

@@ -45,6 +45,7 @@ import { findInputs, type Input, isMissing, type LogFlags, readInputs } from "./
 import { isSamePlace } from "../../report/results/read-file.ts";
 import { readRecordedRun, type RecordedRun } from "../../report/results/recorded-run.ts";
 import { readStoredResult } from "../../report/results/stored-results.ts";
+import { withConsequences } from "../../verdict/findings.ts";
 
 export interface CheckOptions extends LogFlags, ResultFlags {
   readonly merge?: true;
@@ -75,7 +76,9 @@ export async function check(
     readLog(group, options),
   );
   noteUnmerged(logs);
-  const runs = logs.map((log, index) => ({ ...checkOne(log, options), repetition: index + 1 }));
+  const runs = withConsequences(
+    logs.map((log, index) => ({ ...checkOne(log, options), repetition: index + 1 })),
+  );
   const unchecked = missing.map(() => ({ outcome: "inconclusive" }) as const);
   for (const text of missing) context.err.write(`redlock-lab: ${plainText(text)}\n`);
   for (const file of skipped)

@@ -7,11 +7,22 @@ import { type GeneratorOptions, NODES_MAX } from "./schedules/generate-schedule.
 import { measuringWithinTtls } from "./schedules/measure-within-ttls.ts";
 import { needsMeasuring } from "../../runner/measure-lock.ts";
 import type { ExploreParameters } from "./output/explore-report.ts";
+import { timingErrorRetries } from "../../runner/measuring/error-retries.ts";
+import { withoutAbsent } from "../../model/without-absent.ts";
 
 /** What the schedules of a lock must respect. */
 export type Measured = Pick<
   ExploreParameters,
-  "nodeCount" | "nodeCounts" | "leaseMs" | "ttlRange" | "keyOutlivesLease" | "severalResources" | "renewal"
+  | "nodeCount"
+  | "nodeCounts"
+  | "leaseMs"
+  | "ttlRange"
+  | "keyOutlivesLease"
+  | "severalResources"
+  | "renewal"
+  | "heartbeatMs"
+  | "unrenewedForMs"
+  | "errorRetriesPerSecond"
 >;
 
 /** Finds the numbers of nodes and resources, and the lease length, that the schedules must have. */
@@ -20,10 +31,13 @@ export function* measuringForSearch(
   backend: Backend,
   say: (sentence: string) => void,
 ): Experiment<Measured> {
-  const { strategy, nodeCount } = options;
+  const { strategy, nodeCount, ttlMs } = options;
   const renewal = lockLibraryOf(strategy)?.renewal;
-  if (!needsMeasuring(strategy)) return { ...(renewal && { renewal }) };
-  const { sentence, isFixed: _, hasNoLease, ...measured } = yield* measuringWithinTtls(options, backend);
+  if (!needsMeasuring(strategy)) return withoutAbsent({ renewal, leaseMs: ttlMs });
+  const { sentence, isFixed, hasNoLease, ...facts } = yield* measuringWithinTtls(options, backend);
+  // A lock cannot be tested at a TTL that it does not give.
+  const takesTtl = ttlMs !== undefined && isFixed !== true && ttlMs >= (facts.leaseMs ?? 0);
+  const measured = takesTtl ? { ...facts, leaseMs: ttlMs } : facts;
   say(sentence);
   const whySlow = backend.whySlow?.();
   if (whySlow !== undefined) say(whySlow);
@@ -31,7 +45,16 @@ export function* measuringForSearch(
     backend.isDeterministic && (yield* servesSeveralResources({ ...options, ...measured }, backend));
   if (backend.isDeterministic && !hasSeveral && hasNoLease !== true)
     say("One process could not lock two names separately, so the schedules use one name.");
-  const known = { ...measured, ...(hasSeveral && { severalResources: true as const }) };
+  const errorRetriesPerSecond = yield* timingErrorRetries({
+    ...options,
+    backend,
+    nodeCount: measured.nodeCount ?? nodeCount,
+    ttlMs: measured.leaseMs,
+  });
+  const known = {
+    ...measured,
+    ...withoutAbsent({ severalResources: hasSeveral || undefined, errorRetriesPerSecond }),
+  };
   if ((known.nodeCount ?? nodeCount) !== undefined) return known;
   const nodeCounts = yield* acceptedNodeCounts({ ...options, ...known }, backend);
   if (nodeCounts.length < NODES_MAX)

@@ -12,6 +12,7 @@ import { checkThresholds } from "../../report/threshold.ts";
 import { assertAllShards, type Shard, shardFrom, WHOLE } from "../../runner/lab-request.ts";
 import type { CommandContext, Invocation } from "../context.ts";
 import { readStoredIndex } from "../../report/results/stored-results.ts";
+import { withConsequences } from "../../verdict/findings.ts";
 
 interface RunShard {
   readonly source: string;
@@ -79,7 +80,7 @@ function mergedReport(shards: readonly RunShard[], command: string): LabReport {
     durationMs: Math.max(...indexes.map(({ durationMs }) => durationMs)),
     exitCode: exitCodeFor(runs, { interrupted, thresholds }),
     interrupted,
-    runs,
+    runs: withConsequences(runs),
     thresholds,
   };
 }

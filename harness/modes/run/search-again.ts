@@ -16,6 +16,7 @@ const SEARCH_SCHEMA = z.object({
     schedules: z.number(),
     allow: z.array(z.string()),
     nodeCount: z.number().optional(),
+    ttlMs: z.number().optional(),
   }),
 });
 
@@ -42,11 +43,12 @@ export function searchAgainLine(
 function searchOptions(report: string): readonly string[] {
   const question = existsSync(report) ? SEARCH_SCHEMA.safeParse(readJson(report)).data?.question : undefined;
   if (question === undefined) return [];
-  const { seed, schedules, allow, nodeCount } = question;
+  const { seed, schedules, allow, nodeCount, ttlMs } = question;
   return [
     ...(seed === "1" ? [] : ["--seed", seed]),
     ...(schedules > SCHEDULES_DEFAULT ? ["--schedules", String(schedules)] : []),
     ...allow.flatMap((name) => ["--allow", name]),
     ...(nodeCount === undefined ? [] : ["--nodes", String(nodeCount)]),
+    ...(ttlMs === undefined ? [] : ["--ttl-ms", String(ttlMs)]),
   ];
 }

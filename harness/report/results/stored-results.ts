@@ -69,6 +69,8 @@ const RUN = z.object({
     )
     .exactOptional(),
   notes: z.array(text).exactOptional(),
+  unrenewedForMs: z.number().exactOptional(),
+  consequences: z.record(text, text).exactOptional(),
   durationMs: z.number(),
   replay: text,
   digest: text.optional(),

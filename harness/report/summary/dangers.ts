@@ -5,6 +5,7 @@ import { isRenewing, type Renewal, type RenewalGap } from "../../model/locks/ren
 import type { Severity } from "../../model/severity.ts";
 import type { CauseCode } from "../../verdict/causes/cause-table.ts";
 import type { Exposure } from "../../verdict/exposure.ts";
+import { durationText } from "../../model/time-text.ts";
 
 /** The one name for the kind of a holder that outlasts its lock. */
 export const LEASE_LIMIT = "a limit of every lease";
@@ -87,9 +88,18 @@ export function openSituations(dangers: readonly Danger[], renewal?: Renewal): r
 const NEVER_TOLD =
   "This lock renews itself, but never tells its holder that a renewal has failed. A renewal can also fail if Redis is slow, is down or answers with errors. Give the work an AbortSignal that aborts before the key expires, and show it to the lab as `signal`.";
 
-/** For the row "Not tested". */
-export const untestedRenewals = (renewal: Renewal | undefined): readonly string[] =>
-  renewal === "hidden" ? ["renewals, because they never move validUntilMs"] : [];
+/**
+ * For the row "Not tested".
+ * @param unrenewedForMs set if the lab waited only this long for a renewal.
+ */
+export function untestedRenewals(
+  renewal: Renewal | undefined,
+  unrenewedForMs: number | undefined,
+): readonly string[] {
+  if (renewal === "hidden") return ["renewals, because they never move validUntilMs"];
+  if (unrenewedForMs === undefined) return [];
+  return [`heartbeats slower than ${durationText(unrenewedForMs)} (pass your real TTL with --ttl-ms)`];
+}
 
 /** Only the resource can stop these holders. Each completes "Two holders if". */
 const LATE_HOLDERS: Wording = {

@@ -352,7 +352,7 @@ function untestedItems(runs: Runs, exposure: Exposure | undefined): readonly str
   );
   return [
     ...(unmet.length === 0 ? [] : [situationsText(unmet, exposure)]),
-    ...untestedRenewals(renewalOf(runs, exposure)),
+    ...untestedRenewals(renewalOf(runs, exposure), runs[0]?.unrenewedForMs),
     ...noted,
   ];
 }

@@ -2,9 +2,9 @@
 import { groupBy } from "../../model/group-by.ts";
 import { countText } from "../../model/number-text.ts";
 import { worstFirst } from "../../verdict/causes/cause.ts";
-import { findingsOf, onlyFollows, type RunFinding } from "../../verdict/findings.ts";
+import { findingsOf, type RunFinding } from "../../verdict/findings.ts";
 import { isFailed } from "../../verdict/headline.ts";
-import { findingLines, followersText, harmText, kindName } from "../finding-text.ts";
+import { findingLines, harmText, kindName, consequenceText } from "../finding-text.ts";
 import type { RunResult } from "../../verdict/run-result.ts";
 import { type Layout, truncate, wrapLines } from "../text.ts";
 
@@ -27,12 +27,12 @@ export function causeReport(runs: readonly RunResult[], layout: Layout): readonl
   );
   const undecided = runs.filter((run) => isFailed(run) && !seen.some((one) => one.run === run && one.fails));
   const firsts = failing.flatMap((group) => group.slice(0, 1));
-  const followers = firsts.filter((one) => onlyFollows(one, firsts));
+  const followers = firsts.filter(({ mayFollowFrom }) => mayFollowFrom !== undefined);
   return [
     ...failing
       .filter((group) => !group.some((one) => followers.includes(one)))
       .map((group) => failureLines(group, layout)),
-    followers.length === 0 ? [] : wrapLines(followersText(followers.length), layout.width),
+    followers.flatMap((one) => wrapLines(consequenceText(one), layout.width)),
     undecidedLines(undecided, layout),
     allowedLines(allowed, layout),
   ];

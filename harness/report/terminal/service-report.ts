@@ -2,8 +2,8 @@
 import { bareReason } from "../../verdict/check-run.ts";
 import { headlineOf, isFailed, lostUpdateCount } from "../../verdict/headline.ts";
 import type { RunResult } from "../../verdict/run-result.ts";
-import { findingsOf, onlyFollows } from "../../verdict/findings.ts";
-import { findingLines, followersText, harmText, kindText } from "../finding-text.ts";
+import { findingsOf } from "../../verdict/findings.ts";
+import { findingLines, harmText, kindText, consequenceText } from "../finding-text.ts";
 import { type Layout, plainText, wrapLines } from "../text.ts";
 
 export const isServiceRun = ({ scenario, plan, outcome }: RunResult): boolean =>
@@ -15,7 +15,7 @@ export function serviceReport(run: RunResult, layout: Layout): readonly (readonl
   const { width, palette } = layout;
   const findings = findingsOf(run);
   const failing = findings.filter(({ fails }) => fails);
-  const followers = failing.filter((one) => onlyFollows(one, failing));
+  const followers = failing.filter(({ mayFollowFrom }) => mayFollowFrom !== undefined);
   const allowed = findings.filter(({ fails }) => !fails);
   const lostCount = lostUpdateCount(run);
   return [
@@ -26,7 +26,7 @@ export function serviceReport(run: RunResult, layout: Layout): readonly (readonl
       ...(failing.length > 0 ? [] : verdictLines(run, width).map(palette.bad)),
       palette.strong(plainText(`Repeat: ${run.replay}`)),
       ...[
-        ...(followers.length === 0 ? [] : [followersText(followers.length)]),
+        ...followers.map(consequenceText),
         ...allowed.map((one) => `Also seen (${one.code}, ${kindText(one)}): ${one.cause}.`),
         ...(lostCount > 1 ? [`In all, ${lostCount} updates were lost.`] : []),
       ].flatMap((line) => wrapLines(line, width)),

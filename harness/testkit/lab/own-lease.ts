@@ -16,7 +16,7 @@ import { TTL_MAX_MS } from "../../model/plan/settings-schema.ts";
 import { durationText } from "../../model/time-text.ts";
 import { WORKER_DEFAULTS } from "../../model/workload/worker-plan.ts";
 import { type Experiment, played } from "../../runner/experiment.ts";
-import { expirySetBy } from "../../runner/measure-lock.ts";
+import { expirySetBy } from "../../runner/measuring/lease-length.ts";
 import { type LabOptions, planLab, workloadsOf } from "./plan-lab.ts";
 
 export interface OwnLease {

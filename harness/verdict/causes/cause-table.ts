@@ -59,6 +59,8 @@ import { renewalMistake } from "./rules/renewed-deadlines.ts";
 import * as section from "../service/section-facts.ts";
 import { callMistake } from "./rules/unsupported-calls.ts";
 import * as changes from "./rules/wrong-changes.ts";
+import { blockedByOwnAttempts, citesBlockedCall, leftoverAttempt } from "./rules/failed-attempts.ts";
+import { driftBeyondAllowance, expiryByFastClock } from "./rules/clock-drift.ts";
 
 /** What a rule saw. If it is a plain sentence, the cause cites the events of the fact. */
 export type Observation = string | seen.Observed;
@@ -90,7 +92,7 @@ export interface CauseRow extends Rules {
   readonly isShare?: true;
   /** The causes and symptoms that follow from this cause. If this cause is a bug, they are not listed beside it. */
   readonly explains?: readonly string[];
-  /** The causes that this one can produce in other runs. The terminal leaves them out beside it. */
+  /** The causes that this one can produce in other runs. Beside it, they are shown as possible consequences. */
   readonly leadsTo?: readonly string[];
   /** Set if its only harm is a late holder, which fencing makes harmless. */
   readonly isLateness?: true;
@@ -355,10 +357,10 @@ const ROWS = {
     meaning: "A failed attempt left its key on a node.",
     fix: "Undo a failed attempt: send the release with its owner value to each node that you asked, even after a timeout or a broken connection",
     severity: {
-      text: "bug if the lock promises to clean up, otherwise safeguard",
-      of: bugIfPromised("cleanup"),
+      text: "bug if such keys keep the lock blocked or the lock promises to clean up, otherwise safeguard",
+      of: (cited, run) => (citesBlockedCall(cited) ? "bug" : bugIfPromised("cleanup")(cited, run)),
     },
-    evidence: seen.leftoverAttempt,
+    evidence: (evidence, run) => blockedByOwnAttempts(evidence, run) ?? leftoverAttempt(evidence, run),
   },
 
   // Grants.
@@ -584,11 +586,8 @@ const ROWS = {
       text: "limit",
       of: limitUnder("drift"),
     },
-    fault: breaking("drift"),
-    loss: (loss, { history }) =>
-      loss.key.end.kind === "expired-by-rate" &&
-      loss.key.end.rate - 1 > history.header.driftFactor &&
-      `node ${loss.key.node}'s clock ran at ${loss.key.end.rate} times the true rate, so it ${facts.lostText(loss)}`,
+    fault: driftBeyondAllowance,
+    loss: expiryByFastClock,
   },
 
   // Holders that were late.

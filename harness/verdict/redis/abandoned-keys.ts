@@ -7,7 +7,7 @@ import { holdsById, holdsWithValue } from "../../evidence/leases/holds.ts";
 import { unloadedScripts } from "../../evidence/lost-scripts.ts";
 import { roundOf, roundsOf, sentAtMs } from "../../evidence/rounds.ts";
 import { isTestOf } from "../../model/faults/fault.ts";
-import { eventsOf } from "../../model/history/events-of.ts";
+import { eventsOf, hasEvent } from "../../model/history/events-of.ts";
 import type { History } from "../../model/history/history.ts";
 import type { RunPlan } from "../../model/plan/run-plan.ts";
 import { type Evidence, formatMs } from "../checker.ts";
@@ -38,7 +38,7 @@ export function findScriptlessReleases(history: History): readonly Evidence[] {
 }
 
 /**
- * An acquire that gave up while its replies were delayed, and never tried to delete its key. Under other faults an undo
+ * An acquire that gave up after a delayed reply or a pause, and never tried to delete its key. Under other faults an undo
  * can be lost on its way, so only the plan that tests the undo is judged.
  */
 export function findMissingUndos(history: History, plan: RunPlan | undefined): readonly Evidence[] {
@@ -51,7 +51,8 @@ export function findMissingUndos(history: History, plan: RunPlan | undefined): r
       .filter(({ fromMs, toMs }) => invoked.atMs <= fromMs && fromMs <= failed.atMs && failed.atMs < toMs)
       .find((one) => !mayHaveTriedUndo(history, one));
     if (key === undefined) return [];
-    const sentence = `${callerOf(id)}'s acquire gave up at ${formatMs(failed.atMs)} ms, while its reply was delayed. But its command had set the key. Nothing deleted that key, so it stayed until ${formatMs(key.toMs)} ms`;
+    const when = hasEvent(history, "worker-paused") ? "after a pause" : "while its reply was delayed";
+    const sentence = `${callerOf(id)}'s acquire gave up at ${formatMs(failed.atMs)} ms, ${when}. But its command had set the key. Nothing deleted that key, so it stayed until ${formatMs(key.toMs)} ms`;
     return {
       code: "missing-undo",
       sentence,

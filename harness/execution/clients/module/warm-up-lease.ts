@@ -55,21 +55,11 @@ async function watchOneLease(
   { isLong = false, settleMs }: Watch,
 ): Promise<WatchedLease> {
   const { lock, init, readKeys } = subject;
-  const acquire = (): Promise<unknown> =>
-    acquireFree(subject, {
-      resource,
-      ttlMs: WARM_UP_TTL_MS,
-      // On a busy machine, a new client's handshake can time out several times.
-      forMs: init.isSimulated === true ? 0 : PATIENCE_MS,
-    });
-  // A lock may refuse the long TTL.
-  const lease = await (isLong
-    ? acquireFree(subject, { resource, ttlMs: LONG_TTL_MS, forMs: 0 }).catch(acquire)
-    : acquire());
+  const { lease, ttlMs } = await acquireAtAcceptedTtl(subject, resource, isLong);
   const hint = (lock.keyPrefix ?? "") + resource;
   const release = async (handle: unknown): Promise<unknown> =>
     await within(callLimitMs(init), Promise.resolve(lock.release(handle)));
-  const { value, held, extended } = await useLease(subject, lease, { hint, settleMs }).catch(
+  const { value, held, extended } = await useLease(subject, lease, { hint, settleMs, ttlMs }).catch(
     async (error: unknown) => {
       // The key would block the next attempt. The first error is the one to report.
       init.onWarmUpCall?.("release");
@@ -86,11 +76,30 @@ async function watchOneLease(
   return { resource, value, hint, held, released };
 }
 
+/** A lock may refuse the long TTL. It may also refuse any TTL that is too short for its heartbeat. */
+async function acquireAtAcceptedTtl(
+  subject: Subject,
+  resource: string,
+  isLong: boolean,
+): Promise<{ readonly lease: unknown; readonly ttlMs: number }> {
+  const { plan, isSimulated } = subject.init;
+  const triedFirstMs = isLong ? [LONG_TTL_MS] : [];
+  if (plan.ttlMs > WARM_UP_TTL_MS) triedFirstMs.push(WARM_UP_TTL_MS, plan.ttlMs);
+  for (const ttlMs of triedFirstMs) {
+    const lease = await acquireFree(subject, { resource, ttlMs, forMs: 0 }).catch(() => undefined);
+    if (lease !== undefined) return { lease, ttlMs };
+  }
+  // On a busy machine, a new client's handshake can time out several times.
+  const forMs = isSimulated === true ? 0 : PATIENCE_MS;
+  const ttlMs = WARM_UP_TTL_MS;
+  return { lease: await acquireFree(subject, { resource, ttlMs, forMs }), ttlMs };
+}
+
 /** Reads the nodes while the lease is held, and then extends it. */
 async function useLease(
   { lock, init, readKeys }: Subject,
   lease: unknown,
-  { hint, settleMs }: Watch & Pick<WatchedLease, "hint">,
+  { hint, settleMs, ttlMs }: Watch & Pick<WatchedLease, "hint"> & { readonly ttlMs: number },
 ): Promise<Pick<WatchedLease, "value" | "held"> & { readonly extended: unknown }> {
   if (readKeys !== undefined) assertClock(lock, lease);
   if (settleMs > 0) await pause(settleMs);
@@ -98,7 +107,7 @@ async function useLease(
   const held = (await readKeys?.(hint)) ?? [];
   if (lock.jobs !== undefined) assertMilliseconds(held);
   if (lock.extend !== undefined) init.onWarmUpCall?.("extend");
-  const extended = await within(callLimitMs(init), Promise.resolve(lock.extend?.(lease, WARM_UP_TTL_MS)));
+  const extended = await within(callLimitMs(init), Promise.resolve(lock.extend?.(lease, ttlMs)));
   init.onWarmUpCall?.("returned");
   return { value, held, extended };
 }
@@ -136,8 +145,16 @@ async function acquireFree(
       continue;
     const remedy = forMs > 0 ? ". If its commands time out on a busy machine, raise --node-timeout-ms." : "";
     const { cause = `acquire returned null, false or 0${remedy}` } = outcome;
-    throw withCommand(toError(cause));
+    throw withTtlAdvice(withCommand(toError(cause)));
   }
+}
+
+function withTtlAdvice(error: Error): Error {
+  if (!/\b(ttl|duration|lease|heartbeat)/i.test(error.message) || error.message.includes("--ttl-ms"))
+    return error;
+  const advice = "The lab asked for a TTL of 2 s. If your lock needs a longer one, pass --ttl-ms.";
+  error.message = `${error.message.replace(/\.$/, "")}. ${advice}`;
+  return error;
 }
 
 /** ioredis says which command a server has refused. Its arguments may be secret. */

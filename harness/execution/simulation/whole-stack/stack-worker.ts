@@ -25,6 +25,9 @@ import type { StreamLink } from "./sockets.ts";
 
 export interface StackWorkerParts {
   readonly init: WorkerInit;
+  readonly prepareClient: PrepareClient;
+  /** The lock loads when the worker starts, and not before the run. */
+  readonly loadsLate: boolean;
   /** The generator cannot know whether a lock can extend or is re-entrant, so extensions and callers are optional. */
   readonly isGenerated: boolean;
   readonly node: NodeProcess;
@@ -62,9 +65,13 @@ export class StackWorker implements SimulatedWorker {
     this.resourceChannel = new ServiceChannel({ queue, process, random: random.fork("resource") });
   }
 
+  get loadsLate(): boolean {
+    return this.#parts.loadsLate;
+  }
+
   /** Sets `client` when the lock has connected. */
-  prepare(prepareClient: PrepareClient): void {
-    const { init, isGenerated } = this.#parts;
+  prepare(): void {
+    const { init, isGenerated, prepareClient } = this.#parts;
     const required =
       isGenerated && isForeignLock(init.strategy) ? { ...init, plan: plainWorker(init.plan) } : init;
     const members = this.links.filter(({ nodeName }) => init.nodes.some(({ name }) => name === nodeName));
@@ -78,7 +85,10 @@ export class StackWorker implements SimulatedWorker {
       prepareClient(required, () =>
         Promise.resolve(members.map(({ parts }) => parts.node.server.findKeys())),
       ).then(
-        (client) => (this.client = client),
+        (client) => {
+          this.client = client;
+          if (this.loadsLate) this.#work();
+        },
         (error: unknown) => {
           if (error instanceof UsageError) error.message += this.node.output.quote;
           this.node.fail(toError(error));
@@ -88,6 +98,11 @@ export class StackWorker implements SimulatedWorker {
   }
 
   start(): void {
+    if (this.loadsLate) this.prepare();
+    else this.node.turn(() => this.#work());
+  }
+
+  #work(): void {
     const { client, node } = this;
     const {
       init: { plan, counterUrl },
@@ -120,12 +135,10 @@ export class StackWorker implements SimulatedWorker {
       fencing: counterUrl !== undefined,
       sleep: this.#sleep,
     };
-    node.turn(() => {
-      runWorker(fitting, host).then(
-        () => (this.#state = "finished"),
-        (error: unknown) => (error instanceof UsageError ? node.fail(error) : node.crash("other", error)),
-      );
-    });
+    runWorker(fitting, host).then(
+      () => (this.#state = "finished"),
+      (error: unknown) => (error instanceof UsageError ? node.fail(error) : node.crash("other", error)),
+    );
   }
 
   /** Closes the lock, unless the worker is still busy or the lock has no `close`. */

@@ -27,7 +27,8 @@ export async function withOwnLock(wanted: Wanted, probe: Probe): Promise<Paramet
   const { parameters, notify } = probe;
   const own = await probeOwnLock(wanted, probe);
   if (!needsMeasuring(own.strategy)) return { ...parameters, own };
-  const { sentence, leaseMs, isFixed } = await measureLock({ ...probe, ...own, nodeCount: own.servers });
+  const lock = { ...probe, ...own, nodeCount: own.servers, ttlMs: parameters.ttlMs };
+  const { sentence, leaseMs, isFixed } = await measureLock(lock);
   notify(sentence);
   const ttlMs = Math.max(leaseMs ?? 0, isFixed ? 0 : parameters.ttlMs);
   if (ttlMs !== parameters.ttlMs)

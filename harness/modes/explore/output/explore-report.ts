@@ -5,7 +5,7 @@ import { UsageError } from "../../../model/errors.ts";
 import { RENEWALS } from "../../../model/locks/renewal.ts";
 import { allowanceOf } from "../../../model/plan/allowance.ts";
 import { PLAIN_ERRORS } from "../../../model/schema-errors.ts";
-import { type Finding, rankOf } from "../../../verdict/findings.ts";
+import { type Finding } from "../../../verdict/findings.ts";
 import { EXPOSURE } from "../../../verdict/exposure.ts";
 import type { Counterexample } from "../shrinking/counterexample.ts";
 import type { Tally } from "../explore-range.ts";
@@ -15,6 +15,13 @@ import { EXIT_CODES, mostSevere } from "../../../report/exit-code.ts";
 import { diagnose, type Diagnosis } from "../../../verdict/causes/diagnosis.ts";
 import { storyOf } from "../../../verdict/causes/story/story.ts";
 import { SUBFOLDER } from "../../../report/results/stored-results.ts";
+import {
+  rankOf,
+  type Consequences,
+  consequencesAmong,
+  markedIfConsequence,
+} from "../../../verdict/consequences.ts";
+import { withoutAbsent } from "../../../model/without-absent.ts";
 
 export const EXPLORE_SCHEMA = "redlock-lab/explore/1";
 
@@ -34,8 +41,16 @@ const PARAMETERS = z.object({
   nodeCount: count.exactOptional(),
   /** The measured numbers of nodes that the lock accepts. */
   nodeCounts: z.array(count).readonly().exactOptional(),
-  /** The measured lease of a lock that does not follow the TTL. */
+  /** The value of `--ttl-ms`. */
+  ttlMs: count.exactOptional(),
+  /** The TTL of every schedule: the lock's own lease, the user's choice, or one that suits `heartbeatMs`. */
   leaseMs: count.exactOptional(),
+  /** The measured interval of a heartbeat that is too slow for short TTLs. */
+  heartbeatMs: z.number().exactOptional(),
+  /** The measurement saw no renewal in this time, and did not wait for a slower heartbeat. */
+  unrenewedForMs: count.exactOptional(),
+  /** Set if an acquire was measured to retry an error without a pause. */
+  errorRetriesPerSecond: count.exactOptional(),
   /** The TTLs of the schedules, if the lock was measured to refuse others. */
   ttlRange: z.object({ minMs: count, maxMs: count, stepMs: count }).exactOptional(),
   /** The lock was measured to let a rival in long before its key expires. */
@@ -53,6 +68,8 @@ const CAUSE = z.object({
   cause: z.string(),
   fix: z.string(),
   isProven: z.boolean().exactOptional(),
+  /** The code of the finding that may have caused this one. `fix` is then empty. */
+  mayFollowFrom: z.string().exactOptional(),
   commands: z.array(z.string()).exactOptional(),
 });
 
@@ -253,12 +270,34 @@ export function findingFrom(
   return { ...stored, severity, isProven, seqs, commands };
 }
 
-/** Keeps the worst finding of each cause. Bugs come first, and among them safety before liveness. */
+/** Keeps the worst finding of each cause. Bugs come first, and among them safety before liveness. Possible consequences come last. */
 export function rankFindings(findings: readonly Found[]): readonly Found[] {
   const ranked = findings.toSorted((left, right) => rank(left) - rank(right) || left.index - right.index);
-  return ranked.filter(
+  const distinct = ranked.filter(
     ({ cause }, at) => ranked.findIndex((other) => other.cause?.code === cause?.code) === at,
   );
+  const consequences = consequencesInSearch(distinct);
+  const marked = distinct.map((found) => withMarkedCauses(found, consequences));
+  return [...marked.filter((found) => !isConsequence(found)), ...marked.filter(isConsequence)];
+}
+
+export const isConsequence = ({ cause }: Found): boolean => cause?.mayFollowFrom !== undefined;
+
+export function consequencesInSearch(findings: readonly Pick<Found, "kind" | "cause">[]): Consequences {
+  return consequencesAmong(
+    findings.flatMap(({ kind, cause }) => {
+      if (cause === undefined) return [];
+      // An undecided finding ranks below every proven finding.
+      const severity = kind === "unchecked" ? "limit" : cause.severity;
+      return { ...findingFrom(cause), severity, isLate: kind !== "unsafe" };
+    }),
+  );
+}
+
+function withMarkedCauses(found: Found, consequences: Consequences): Found {
+  const cause = found.cause && markedIfConsequence(found.cause, consequences);
+  const diagnoses = found.diagnoses?.map((one) => markedIfConsequence(one, consequences));
+  return { ...found, ...withoutAbsent({ cause, diagnoses }) };
 }
 
 export function reportFromJson(json: unknown, source: string): ExploreReport {

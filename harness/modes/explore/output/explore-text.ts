@@ -1,10 +1,10 @@
 /** The result of a random or exhaustive search in words. */
 import { countText } from "../../../model/number-text.ts";
-import { type Finding, onlyFollows } from "../../../verdict/findings.ts";
+import type { Finding } from "../../../verdict/findings.ts";
 import type { Tally } from "../explore-range.ts";
 import { isAtLeast, SEVERITY_NOUNS } from "../../../model/severity.ts";
 import { EXIT_CODES } from "../../../report/exit-code.ts";
-import { findingLines, followersText, harmText, kindText } from "../../../report/finding-text.ts";
+import { findingLines, harmText, kindText, consequenceText } from "../../../report/finding-text.ts";
 import { isLateHolder } from "../../../report/summary/dangers.ts";
 import { lockText, noBugText } from "../../../report/summary/summary.ts";
 import { textTable } from "../../../report/table.ts";
@@ -16,6 +16,7 @@ import {
   findingFrom,
   findingsIn,
   type Found,
+  isConsequence,
 } from "./explore-report.ts";
 import { DRAFTS_ON_SERVERS } from "../schedules/targeted-schedules.ts";
 import { THOROUGH_SCHEDULES } from "./search-summary.ts";
@@ -24,7 +25,7 @@ import { THOROUGH_SCHEDULES } from "./search-summary.ts";
 export function exploreText(report: ExploreReport, isVerbose: boolean): string {
   const { tally, safeguards = [] } = report;
   const all = findingsIn(report);
-  const followers = isVerbose ? [] : all.filter((one) => isFollower(one, all));
+  const followers = isVerbose ? [] : all.filter(isConsequence);
   const findings = all.filter((one) => !followers.includes(one));
   return paragraphs([
     ...findings.map((one, at) =>
@@ -37,20 +38,10 @@ export function exploreText(report: ExploreReport, isVerbose: boolean): string {
     [
       ...(isVerbose ? [searchedText(report)] : []),
       ...stoppedText(report),
-      ...(followers.length > 0 ? [followersText(followers.length)] : []),
+      ...followers.flatMap(({ cause }) => (cause ? consequenceText(cause) : [])),
     ].flatMap(wrap),
     ...(isVerbose ? [coverageLines(tally), allowedLines(tally), safeguardLines(safeguards)] : []),
   ]);
-}
-
-function isFollower(found: Found, all: readonly Found[]): boolean {
-  const ranked = ({ cause, kind }: Found) =>
-    cause ? [{ ...findingFrom(cause), isLate: kind === "late" }] : [];
-  // An undecided finding ranks below every proven finding.
-  const own = ranked(found).map((one) =>
-    found.kind === "unchecked" ? { ...one, severity: "limit" as const, isLate: true } : one,
-  );
-  return own.some((one) => onlyFollows(one, all.flatMap(ranked)));
 }
 
 function stoppedText({
@@ -143,7 +134,7 @@ export function exhaustiveReason(
 
 /** Names the finding that decided the exit code. `undefined` if there is no finding. */
 function findingsReason(findings: readonly Found[], exitCode: number): string | undefined {
-  const own = findings.filter((one) => !isFollower(one, findings));
+  const own = findings.filter((one) => !isConsequence(one));
   const decisive = [...own, ...findings].find(({ kind }) => CODE_OF_KIND[kind] === exitCode) ?? findings[0];
   if (decisive === undefined) return undefined;
   if (exitCode === EXIT_CODES.nonDeterministic) return "Two replays of a failing schedule differed.";

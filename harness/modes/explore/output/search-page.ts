@@ -5,9 +5,17 @@ import { countText } from "../../../model/number-text.ts";
 import { conclusionHeadline, type Page, runViewsOf, type TableView } from "../../../report/html/page.ts";
 import { readStoredRun } from "../../../report/results/stored-results.ts";
 import { summaryRows } from "../../../report/summary/summary.ts";
-import { type ExhaustiveReport, type ExploreReport, findingsIn, type Found } from "./explore-report.ts";
+import {
+  type ExhaustiveReport,
+  type ExploreReport,
+  findingsIn,
+  type Found,
+  consequencesInSearch,
+  isConsequence,
+} from "./explore-report.ts";
 import { exhaustiveReason, exploreReason } from "./explore-text.ts";
 import { searchSummary } from "./search-summary.ts";
+import type { Consequences } from "../../../verdict/consequences.ts";
 
 type Coverage = Pick<Page, "title" | "facts" | "tables">;
 
@@ -18,7 +26,8 @@ export function searchPage(report: ExploreReport | ExhaustiveReport, folder: str
     "bounds" in report
       ? [exhaustiveCoverage(report), exhaustiveReason(report)]
       : [randomCoverage(report), exploreReason(report), report.safeguards];
-  const findings = findingsIn(report).map((found) => viewsOf(found, folder));
+  const consequences = consequencesInSearch(findingsIn(report));
+  const findings = findingsIn(report).map((found) => viewsOf(found, folder, consequences));
   const missing: TableView = {
     title: "Missing safeguards",
     note: "These fail the search only with --fail-on safeguard. A paused holder is a limit of every lease, and fencing is the safeguard for it.",
@@ -45,7 +54,11 @@ export function searchPage(report: ExploreReport | ExhaustiveReport, folder: str
 const hasStory = ({ diagnoses }: Page["runs"][number]): boolean =>
   diagnoses.some(({ commands }) => commands.length > 0);
 
-function viewsOf(found: Found, folder: string): Pick<Page, "runs"> & { readonly steps: TableView } {
+function viewsOf(
+  found: Found,
+  folder: string,
+  consequences: Consequences,
+): Pick<Page, "runs"> & { readonly steps: TableView } {
   const run = readStoredRun(join(folder, found.folder));
   const missing =
     run === undefined ? ` There is no timeline, because the folder ${found.folder} is missing.` : "";
@@ -59,10 +72,12 @@ function viewsOf(found: Found, folder: string): Pick<Page, "runs"> & { readonly 
       head: ["Step", "What happened"],
       rows: found.story.map((step, index) => [String(index + 1), step]),
     },
-    runs: runViewsOf(run === undefined ? [] : [{ ...run, replay: found.replay }]).map((view) => ({
-      ...view,
-      variant: `Counterexample${code}`,
-    })),
+    runs: runViewsOf(run === undefined ? [] : [{ ...run, consequences, replay: found.replay }]).map(
+      (view) => ({
+        ...view,
+        variant: `${isConsequence(found) ? "Possible consequence" : "Counterexample"}${code}`,
+      }),
+    ),
   };
 }
 

@@ -4,7 +4,7 @@ import { countText } from "../../../model/number-text.ts";
 import type { TestCase } from "../../../report/ci/test-case.ts";
 import { conclusionLine } from "../../../report/conclusion.ts";
 import { EXIT_CODES } from "../../../report/exit-code.ts";
-import { causeAndFix } from "../../../report/finding-text.ts";
+import { causeAndFix, consequenceText } from "../../../report/finding-text.ts";
 import type { CommandResult } from "../../../report/results/publish.ts";
 import type { ResultsFolder } from "../../../report/results/results-folder.ts";
 import { readStoredRun } from "../../../report/results/stored-results.ts";
@@ -12,7 +12,13 @@ import { withNamesake } from "../../../report/summary/namesake.ts";
 import { terminalReport } from "../../../report/terminal/terminal-report.ts";
 import { jsonText, type Layout } from "../../../report/text.ts";
 import type { ResultFlags } from "../../flags.ts";
-import { type ExhaustiveReport, type ExploreReport, findingFrom, findingsIn } from "./explore-report.ts";
+import {
+  type ExhaustiveReport,
+  type ExploreReport,
+  findingFrom,
+  findingsIn,
+  isConsequence,
+} from "./explore-report.ts";
 import { exhaustiveReason, exhaustiveText, exploreReason, exploreText } from "./explore-text.ts";
 import { searchPage } from "./search-page.ts";
 import { searchSummary } from "./search-summary.ts";
@@ -87,7 +93,7 @@ function resultOf(
   };
 }
 
-/** The first case stands for the whole search, and has its worst finding. */
+/** The first case stands for the whole search, and has its worst finding. A possible consequence gets no case. */
 function casesOf(
   report: ExploreReport | ExhaustiveReport,
   { name, reason, text }: Wording,
@@ -95,12 +101,17 @@ function casesOf(
   const { exitCode, command, durationMs } = report;
   const line = conclusionLine({ exitCode, reason });
   const names = { suite: "explore", className: "redlock-lab.explore", properties: [] };
-  const [first, ...others] = findingsIn(report).map((found): TestCase => {
+  const findings = findingsIn(report).filter((found) => !isConsequence(found));
+  const consequences = findingsIn(report)
+    .filter(isConsequence)
+    .flatMap(({ cause }) => cause ?? []);
+  const [first, ...others] = findings.map((found): TestCase => {
     const { checker, story, cause, diagnoses = [], replay } = found;
     const lines = [
       ...(cause === undefined ? diagnoses : [cause]).map(findingFrom).flatMap(causeAndFix),
       ...story,
       replay,
+      ...(found === findings[0] ? consequences.map(consequenceText) : []),
     ];
     return {
       ...names,

@@ -64,10 +64,10 @@ function randomSummary(report: ExploreReport): Summary {
       tally.exposure === undefined
         ? []
         : [sentenceOf(situationsText(survived, exposure) || "no fault met a lock")],
-    open: openTexts(report),
+    open: [...openTexts(report), ...errorRetryTexts(report)],
     untested: [
       ...(tally.exposure === undefined ? [] : [situationsText(unmetIn(exposure), exposure)].filter(Boolean)),
-      ...untestedRenewals(renewalOf(report)),
+      ...untestedRenewals(renewalOf(report), question.unrenewedForMs),
       ...(backend === "simulated" ? beyondSimulation(strategy) : serverItems(report)),
       ...(tally.scheduleCount < THOROUGH_SCHEDULES ? [`rare races (--schedules ${THOROUGH_SCHEDULES})`] : []),
     ],
@@ -115,6 +115,13 @@ function openTexts(report: ExploreReport): readonly string[] {
       ? []
       : [`Two holders in schedules with ${situationsText(allowed)}. --fail-on allows that.`]),
     ...(isWithin || overlapCount === 0 ? [] : [`Work overlapped in ${countText(overlapCount, "schedule")}.`]),
+  ];
+}
+
+function errorRetryTexts({ question: { errorRetriesPerSecond } }: ExploreReport): readonly string[] {
+  if (errorRetriesPerSecond === undefined) return [];
+  return [
+    `An acquire retries an error without a pause. One caller sent about ${errorRetriesPerSecond} commands a second to a failing server, and a faster network allows more. Wait before each retry.`,
   ];
 }
 

@@ -63,7 +63,9 @@ export interface GeneratorOptions {
   readonly nodeCounts?: readonly number[];
   /** If a missing safeguard is a finding, the wall clock of a user's lock is stepped too. */
   readonly failOn?: Severity | undefined;
-  /** Set for a lock whose leases have this length, whatever the TTL. */
+  /** The TTL that the user chose. */
+  readonly ttlMs?: number;
+  /** If set, every schedule is scaled to this TTL. */
   readonly leaseMs?: number;
   /** Set for a lock that refuses other TTLs. */
   readonly ttlRange?: TtlRange;
@@ -108,7 +110,9 @@ export function generateSchedule(index: number, options: GeneratorOptions): RunP
 /** One in so many of the coordinator's schedules has clients that run for many TTLs. */
 const SERVICE_ODDS = 5;
 
-function isService(stream: RandomStream, { strategy, allow, faultsMax }: GeneratorOptions): boolean {
+function isService(stream: RandomStream, { strategy, allow, faultsMax, leaseMs }: GeneratorOptions): boolean {
+  // These schedules depend on the coordinator's own intervals, so they cannot be scaled.
+  if (leaseMs !== undefined) return false;
   const isPossible = strategy === COORDINATOR.name && allow.length === 0 && faultsMax > 0;
   return isPossible && stream.fork("is service").below(SERVICE_ODDS) === 0;
 }

@@ -2,43 +2,67 @@
 import { requestOf } from "../../../evidence/leases/calls.ts";
 import type { Backend, CompletedRun } from "../../../execution/backends/backend.ts";
 import { eventsOf } from "../../../model/history/events-of.ts";
-import { RENEWAL_TEXTS } from "../../../model/locks/renewal.ts";
 import type { RunPlan } from "../../../model/plan/run-plan.ts";
 import type { Experiment } from "../../../runner/experiment.ts";
-import { type measureLock, measuring } from "../../../runner/measure-lock.ts";
+import { measuring, type MeasuredLock } from "../../../runner/measure-lock.ts";
 import { acceptedTtls } from "./accepted-ttls.ts";
 import type { GeneratorOptions } from "./generate-schedule.ts";
 import { acceptedTtlMs, type TtlRange } from "./scale-schedule.ts";
+import { TRIES_A_TTL } from "../../../runner/measuring/plans.ts";
+import { UsageError } from "../../../model/errors.ts";
+import { durationText } from "../../../model/time-text.ts";
+import { heartbeatText, renewalTexts } from "../../../runner/measuring/measured-text.ts";
+import { withoutAbsent } from "../../../model/without-absent.ts";
 
-type MeasuredLock = Awaited<ReturnType<typeof measureLock>> & { readonly ttlRange?: TtlRange };
+type LockWithTtls = MeasuredLock & { readonly ttlRange?: TtlRange };
 
-export function* measuringWithinTtls(options: GeneratorOptions, backend: Backend): Experiment<MeasuredLock> {
-  const lock = { backend, strategy: options.strategy, nodeCount: options.nodeCount };
+export function* measuringWithinTtls(options: GeneratorOptions, backend: Backend): Experiment<LockWithTtls> {
+  const { strategy, nodeCount, ttlMs } = options;
+  const lock = { backend, strategy, nodeCount, ttlMs };
   const { result: first, runs } = yield* recorded(measuring(lock));
-  // All schedules of such a lock have the same TTL.
-  if (first.leaseMs !== undefined) return first;
   const grantedMs = runs.flatMap((run) =>
     eventsOf(run, "acquire-granted").map((grant) => requestOf(run, grant).ttlMs),
   );
+  if (ttlMs !== undefined && !grantedMs.includes(ttlMs)) throw refusedTtlError(ttlMs, runs);
+  // All schedules then have the same TTL.
+  if (first.leaseMs !== undefined || ttlMs !== undefined) return first;
+
   const accepted = yield* acceptedTtls({ ...options, ...first }, backend, grantedMs);
   if (accepted === undefined) return first;
   const { ttlRange, sentence } = accepted;
-  const asked = runs.flatMap((run) => eventsOf(run, "acquire-invoked"));
-  if (asked.every(({ ttlMs }) => ttlMs === acceptedTtlMs(ttlMs, ttlRange)))
+  const asked = runs
+    .filter(({ header }) => header.variant !== TRIES_A_TTL)
+    .flatMap((run) => eventsOf(run, "acquire-invoked"));
+  if (asked.every((call) => call.ttlMs === acceptedTtlMs(call.ttlMs, ttlRange)))
     return { ...first, ttlRange, sentence: `${first.sentence} ${sentence}` };
-  const { result } = yield* recorded(measuring(lock), (plan) => ({
-    ...plan,
-    workers: plan.workers.map((worker) => ({ ...worker, ttlMs: acceptedTtlMs(worker.ttlMs, ttlRange) })),
-  }));
+
+  const { result } = yield* recorded(measuring(lock), (plan) => withAcceptedTtls(plan, ttlRange));
   // The lengths in that result refer to the TTLs that were replaced, so they are left out.
-  const { nodeCount, renewal, keyOutlivesLease } = result;
-  return {
-    ...(nodeCount && { nodeCount }),
-    ...(renewal && { renewal }),
-    ...(keyOutlivesLease && { keyOutlivesLease }),
-    ttlRange,
-    sentence: renewal === undefined ? sentence : `${sentence} ${RENEWAL_TEXTS[renewal]}`,
-  };
+  const { renewal, keyOutlivesLease, unrenewedForMs, heartbeatMs, leaseMs } = result;
+  const facts = withoutAbsent({ nodeCount: result.nodeCount, renewal, keyOutlivesLease, unrenewedForMs });
+  if (heartbeatMs !== undefined && leaseMs !== undefined)
+    return {
+      ...facts,
+      leaseMs,
+      heartbeatMs,
+      sentence: heartbeatText({ intervalMs: heartbeatMs, ttlMs: leaseMs }),
+    };
+  const texts = [sentence, ...renewalTexts({ renewal, watchedMs: unrenewedForMs })];
+  return { ...facts, ttlRange, sentence: texts.join(" ") };
+}
+
+function withAcceptedTtls(plan: RunPlan, range: TtlRange): RunPlan {
+  if (plan.variant === TRIES_A_TTL) return plan;
+  const workers = plan.workers.map((worker) => ({ ...worker, ttlMs: acceptedTtlMs(worker.ttlMs, range) }));
+  return { ...plan, workers };
+}
+
+function refusedTtlError(ttlMs: number, runs: readonly CompletedRun[]): UsageError {
+  const [failure] = runs.flatMap((run) => eventsOf(run, "acquire-failed"));
+  const error = failure?.error === undefined ? "" : ` (${JSON.stringify(failure.error)})`;
+  return new UsageError(
+    `The lock refused a TTL of ${durationText(ttlMs)} on healthy nodes${error}. Pass another --ttl-ms, or leave it out.`,
+  );
 }
 
 /** Runs an experiment with changed plans, and also returns its runs. */

@@ -12,6 +12,7 @@ import type { RunPlan } from "../../../model/plan/run-plan.ts";
 import type { CauseCode } from "../../../verdict/causes/cause-table.ts";
 import type { GeneratorOptions } from "./generate-schedule.ts";
 import { fittedToLock } from "./scale-schedule.ts";
+import type { BackendName } from "../../../execution/backends/backend.ts";
 
 export interface Probe {
   readonly plan: RunPlan;
@@ -24,6 +25,8 @@ export interface Probe {
 interface Outline extends Pick<Probe, "codes" | "evidence"> {
   readonly name: string;
   readonly holderWorkMs: number;
+  /** When a third worker comes, to keep the run going until then. */
+  readonly lastWorkerAtMs?: number;
   readonly faults: readonly Omit<PlannedFault, "id">[];
 }
 
@@ -99,15 +102,34 @@ function cleanUpOutlines(nodes: readonly string[]): readonly Outline[] {
   ];
 }
 
+/** Longer than most locks wait. Real servers have no time for it. */
+const LONG_PAUSE_MS = 30 * TTL_MS;
+
+/** W2 is paused between two attempts, and W1 releases. So W2's next attempt wins, just when its time is up. */
+const LAST_ATTEMPT: Outline = {
+  name: "last-attempt",
+  codes: ["missing-undo"],
+  evidence: "missing-undo",
+  holderWorkMs: TTL_MS / 2,
+  lastWorkerAtMs: LONG_PAUSE_MS + 2 * TTL_MS,
+  faults: [
+    {
+      when: after({ kind: "acquire-invoked", worker: "W2" }, 10),
+      fault: { kind: "pause-worker", worker: "W2", forMs: LONG_PAUSE_MS },
+      tests: "undo",
+    },
+  ],
+};
+
 export function safeguardProbes({
   strategy,
   seed,
   nodeCount,
+  backend,
   ...measured
-}: Pick<
-  GeneratorOptions,
-  "strategy" | "seed" | "nodeCount" | "leaseMs" | "keyOutlivesLease" | "ttlRange"
->): readonly Probe[] {
+}: Pick<GeneratorOptions, "strategy" | "seed" | "nodeCount" | "leaseMs" | "keyOutlivesLease" | "ttlRange"> & {
+  readonly backend?: BackendName;
+}): readonly Probe[] {
   const nodes = nodeNames(nodeCount ?? 3);
   const settings: LabSettings = {
     ...DEFAULT_SETTINGS,
@@ -118,8 +140,9 @@ export function safeguardProbes({
     persistence: "none",
     restartGuard: false,
   };
-  return [...outlines(nodes), ...cleanUpOutlines(nodes)].map(
-    ({ name, codes, evidence, holderWorkMs, faults }) => {
+  const simulatedOnly = backend === undefined ? [LAST_ATTEMPT] : [];
+  return [...outlines(nodes), ...cleanUpOutlines(nodes), ...simulatedOnly].map(
+    ({ name, codes, evidence, holderWorkMs, lastWorkerAtMs = 0, faults }) => {
       const plan = withPromises({
         version: 1,
         scenario: "explore",
@@ -131,11 +154,12 @@ export function safeguardProbes({
         workers: [
           planWorker("W1", settings, { startWhen: at(10), workMs: holderWorkMs }),
           planWorker("W2", settings, { startWhen: at(TTL_MS / 4), waitMs: 2 * TTL_MS }),
+          ...(lastWorkerAtMs > 0 ? [planWorker("W3", settings, { startWhen: at(lastWorkerAtMs) })] : []),
         ],
         faults: faults.map((fault, index) => ({ id: `f${index + 1}`, ...fault })),
         staging: [],
         demands: { contention: true, events: [] },
-        limitMs: 5 * TTL_MS,
+        limitMs: lastWorkerAtMs + 5 * TTL_MS,
       });
       return { codes, evidence, plan: fittedToLock(plan, measured) };
     },

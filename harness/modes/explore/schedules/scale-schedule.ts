@@ -1,6 +1,7 @@
 /** Adapts a schedule to a lock that refuses some TTLs, or gives leases of one length whatever TTL it is asked for. */
 import { planFromJson } from "../../../model/plan/plan-from-json.ts";
 import type { RunPlan } from "../../../model/plan/run-plan.ts";
+import { DURATION_MAX_MS } from "../../../model/plan/settings-schema.ts";
 
 /** Times up to this one aim at a round trip, which takes no longer under a long lease. */
 const ROUND_TRIPS_MS = 10;
@@ -53,6 +54,7 @@ function scaled(plan: RunPlan, factor: number, ttlFor: (ttlMs: number) => number
     if (typeof value !== "number" || !field.endsWith("Ms") || value === 0) return value;
     if (TTL_FIELDS.has(field)) return ttlFor(value);
     if (field === "restartAfterMs") return value;
+    if (field === "nodeTimeoutMs" && value * factor > DURATION_MAX_MS) return DURATION_MAX_MS;
     // The lock has as long as ever to answer, to reconnect and to recover.
     const keepsLength = factor < 1 && ["nodeTimeoutMs", "waitMs", "limitMs"].includes(field);
     return keepsLength || Math.abs(value) <= ROUND_TRIPS_MS ? value : Math.ceil(value * factor);

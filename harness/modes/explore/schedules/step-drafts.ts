@@ -40,6 +40,8 @@ export function stepDrafts(nodeCount: number, renews: boolean): ReadonlyMap<stri
     "first-call-loading": firstCall(nodes, "LOADING"),
     "first-call-busy": firstCall(nodes, "BUSY"),
     "first-call-noauth": firstCall(nodes, "NOAUTH"),
+    "new-process": NEW_PROCESS,
+    ...(nodeCount > 1 && { "one-node-at-a-time": oneNodeAtATime(nodes) }),
     "second-caller": SECOND_CALLER,
     "same-millisecond": sameMillisecond(nodes, 10),
     "same-millisecond-late": sameMillisecond(nodes, 1_100),
@@ -84,6 +86,26 @@ const firstCall = (nodes: Nodes, reply: "LOADING" | "BUSY" | "NOAUTH"): Outline 
     when: after("acquire-invoked", 0, RIVAL),
     fault: { kind: "errors", node, reply, forMs: 300 },
     tests: "first-call",
+  })),
+});
+
+/** W2's process starts while W1 holds the lock, as in every deployment. */
+const NEW_PROCESS: Outline = {
+  workers: [{ workMs: 900 }, { startWhen: after("acquire-granted", 10), client: { startUp: "late" } }],
+  faults: [],
+};
+
+/** The nodes recover one by one. If W1 does not undo its attempts, their keys then expire one by one too. */
+const oneNodeAtATime = (nodes: Nodes): Outline => ({
+  workers: [{ startWhen: at(1), waitMs: 3 * TTL_MS }],
+  faults: nodes.slice(1).map((node, index) => ({
+    when: at(0),
+    fault: {
+      kind: "errors",
+      node,
+      reply: "READONLY",
+      forMs: Math.round(((index + 1) * TTL_MS) / nodes.length),
+    },
   })),
 });
 

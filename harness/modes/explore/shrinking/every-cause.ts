@@ -14,8 +14,10 @@ import {
   type ExploreReport,
   type Found,
   rankFindings,
+  consequencesInSearch,
 } from "../output/explore-report.ts";
 import { type SavePlace, saveCounterexample } from "./save-counterexample.ts";
+import { withoutAbsent } from "../../../model/without-absent.ts";
 
 interface Finished extends Searched {
   readonly question: ExploreParameters;
@@ -54,15 +56,19 @@ async function shrinkEach(searched: Searched, show: Show): Promise<readonly Foun
     code,
     ...sighting,
   }));
-  const found: Found[] = [];
-  for (const { code, index } of worstFirst(
-    withoutSymptoms(sightings.sort((left, right) => left.index - right.index)),
-  )) {
-    const hasOwnVariant = found.length > 0;
-    const counterexample = await shrunk(searched, { index, code, hasOwnVariant });
-    found.push(saveCounterexample(counterexample, { ...show, index, hasOwnVariant }));
-  }
-  return found;
+  const ordered = worstFirst(withoutSymptoms(sightings.sort((left, right) => left.index - right.index)));
+  const examples: (Counterexample & { readonly index: number })[] = [];
+  for (const { code, index } of ordered)
+    examples.push({
+      index,
+      ...(await shrunk(searched, { index, code, hasOwnVariant: examples.length > 0 })),
+    });
+  const consequences = consequencesInSearch(
+    examples.map(({ finding: { kind }, cause }) => withoutAbsent({ kind, cause })),
+  );
+  return examples.map(({ index, ...example }, place) =>
+    saveCounterexample(example, { ...show, index, consequences, hasOwnVariant: place > 0 }),
+  );
 }
 
 async function shrunk(
@@ -94,6 +100,7 @@ async function probeSafeguards(
     const seen = violationsOf(checked.evaluation).flatMap((violation) => violation.evidence);
     if (evidence !== undefined && !seen.some(({ code }) => code === evidence)) continue;
     for (const code of codes) {
+      if (found.some(({ cause }) => cause?.code === code)) continue;
       const shown = describeFailure({ plan, checked, triesCount: 0 }, finding, {
         allow: [],
         failOn: "safeguard",

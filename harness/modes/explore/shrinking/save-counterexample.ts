@@ -10,12 +10,14 @@ import { replayOf } from "../../../runner/replay-command.ts";
 import { NEEDS_EXACT_TIMES } from "../../../verdict/redis/api-contract.ts";
 import type { ResultsFolder } from "../../../report/results/results-folder.ts";
 import { type Found, foundFrom } from "../output/explore-report.ts";
+import type { Consequences } from "../../../verdict/consequences.ts";
 
 export interface SavePlace {
   /** Index of the failing schedule. */
   readonly index: number;
   /** Set for all findings but the first, whose folders must differ from its. */
   readonly hasOwnVariant?: boolean;
+  readonly consequences?: Consequences;
   readonly options: ExternalFlags & ExecFlag;
   readonly folder: ResultsFolder;
 }
@@ -23,7 +25,7 @@ export interface SavePlace {
 /** Saves a shrunk schedule and describes it. */
 export function saveCounterexample(
   counterexample: Counterexample,
-  { index, hasOwnVariant = false, options, folder }: SavePlace,
+  { index, hasOwnVariant = false, consequences = {}, options, folder }: SavePlace,
 ): Found {
   const { scenario, variant } = counterexample.plan;
   const own = runFolder({ scenario, variant, repetition: 1 });
@@ -31,7 +33,7 @@ export function saveCounterexample(
     counterexample.checked.history.header.backend,
     ...replayArguments(options),
   ]);
-  const run = foundRun(counterexample, replay);
+  const run = { ...foundRun(counterexample, replay), consequences };
   folder.writeRun(run);
   const { plan, isDeterministic } = counterexample;
   const found = {
@@ -46,6 +48,6 @@ export function saveCounterexample(
     return { ...found, replayOnServers: replayOf(join(folder.path, own), ["local"]) };
   const folderForServers = runFolder({ ...widened.plan, repetition: 1 });
   const replayOnServers = replayOf(join(folder.path, folderForServers), ["local"]);
-  folder.writeRun(foundRun(widened, replayOnServers));
+  folder.writeRun({ ...foundRun(widened, replayOnServers), consequences });
   return { ...found, replayOnServers, folderForServers };
 }

@@ -216,7 +216,7 @@ export function unnoticedExpiry(loss: Loss, { history }: KnownRun): Observed | u
     };
   const isUndisturbed = eventsOf(history, "fault-applied").every((fault) => beganMs(fault) > loss.key.toMs);
   const fix =
-    "No fault had occurred, so renew the key well before it expires. Also report the lock as lost one TTL after the last confirmed renewal was sent";
+    "No fault had occurred, so renew the key well before it expires. Also report the lock as lost one TTL after the last confirmed renewal was sent. If your heartbeat is meant for a longer TTL, test it there with --ttl-ms";
   return isUndisturbed ? { ...seen, fix } : seen;
 }
 

@@ -1,0 +1,74 @@
+/** The sentences about a measured lock. */
+import type { CompletedRun } from "../../execution/backends/backend.ts";
+import { MEASURED } from "../../verdict/stall-notes.ts";
+import { MEASURED_TTLS_MS } from "./plans.ts";
+import type { MeasuredLease } from "./lease-length.ts";
+import type { MeasuredRenewal } from "./renewal.ts";
+import { RENEWAL_TEXTS, SLIDING_DEADLINE } from "../../model/locks/renewal.ts";
+import type { SlowHeartbeat } from "./heartbeat.ts";
+import { WORKER_DEFAULTS } from "../../model/workload/worker-plan.ts";
+import { durationText } from "../../model/time-text.ts";
+import { hasEvent } from "../../model/history/events-of.ts";
+import { keyOfResource, NO_KEY } from "../../execution/clients/module/key-layout.ts";
+import { unexplainedError } from "../attempts.ts";
+
+/** Says where the lock is, and then these sentences. */
+export function measuredSentence(run: CompletedRun, texts: readonly string[]): string {
+  const sliding = hasEvent(run, "deadline-slides") ? [SLIDING_DEADLINE] : [];
+  return [`${MEASURED} ${keyLayoutText(run)}.`, ...texts, ...sliding].join(" ");
+}
+
+export function nothingMeasured(survey: CompletedRun): string {
+  const nothing = `${MEASURED} nothing, because no lease on healthy nodes came to its end.`;
+  const error = unexplainedError(survey);
+  return error === undefined ? nothing : `${nothing} ${error}`;
+}
+
+function keyLayoutText({ header, keyLayout = NO_KEY }: CompletedRun): string {
+  const { resource } = WORKER_DEFAULTS;
+  const where = header.nodes.length === 1 ? "on one server (--nodes 1)" : "on several servers";
+  if (keyLayout.keyPrefix === NO_KEY.keyPrefix)
+    return `no single key is the lock while a caller holds it, so only what callers see is checked. If the lock is not on the lab's servers, no fault of a node or a link reaches it`;
+  const database = keyLayout.database === undefined ? "" : ` in database ${keyLayout.database}`;
+  const type = keyLayout.isOpaque === true ? ", a collection, so only what callers see is checked" : "";
+  return `the lock uses the key "${keyOfResource(keyLayout, resource)}"${database} ${where}${type}`;
+}
+
+export const BLOCKS_FOR_ONE_TTL = "A holder that dies blocks others for one TTL.";
+
+export function leaseTexts({ lengthsMs, isFixed, keyOutlivesLease }: MeasuredLease): readonly string[] {
+  const blocking = isFixed
+    ? `A holder that dies blocks others for ${lengthText(Math.min(...lengthsMs))}, whatever TTL the lab asks for.`
+    : blockingText(lengthsMs);
+  return keyOutlivesLease ? [blocking, "The key itself lives longer than that."] : [blocking];
+}
+
+function blockingText(lengthsMs: readonly number[]): string {
+  if (lengthsMs.every((ms, index) => ms === MEASURED_TTLS_MS[index])) return BLOCKS_FOR_ONE_TTL;
+  if (lengthsMs.every((ms) => ms === Infinity))
+    return "A holder that dies blocks others for longer than the lab waits.";
+  const cases = MEASURED_TTLS_MS.map(
+    (ttlMs, index) => `for ${lengthText(lengthsMs[index] ?? Infinity)} at a TTL of ${durationText(ttlMs)}`,
+  );
+  return `A holder that dies blocks others ${cases.join(", and ")}.`;
+}
+
+export function renewalTexts({ renewal, watchedMs, sendsLateCommand }: MeasuredRenewal): readonly string[] {
+  if (renewal === undefined) return [];
+  const seen =
+    watchedMs === undefined
+      ? RENEWAL_TEXTS[renewal]
+      : `A live holder did not renew within ${durationText(watchedMs)}.`;
+  return sendsLateCommand === true ? [seen, LATE_COMMAND] : [seen];
+}
+
+const LATE_COMMAND =
+  "It sent a command just after its key had expired. If that is meant to renew the key, send it after a third of the TTL.";
+
+export const scalingText = (ttlMs: number): string =>
+  `The lab scales its pauses and outages to a TTL of ${durationText(ttlMs)}.`;
+
+export const heartbeatText = ({ intervalMs, ttlMs }: Omit<SlowHeartbeat, "run">): string =>
+  `The lock renewed after ${durationText(intervalMs)} under a long TTL, and too late under a short one. So the lab tests it at a TTL of ${durationText(ttlMs)}. If yours differs, pass --ttl-ms.`;
+
+const lengthText = (ms: number): string => (ms === Infinity ? "longer than the lab waits" : durationText(ms));
