@@ -69,6 +69,6 @@ export const scalingText = (ttlMs: number): string =>
   `The lab scales its pauses and outages to a TTL of ${durationText(ttlMs)}.`;
 
 export const heartbeatText = ({ intervalMs, ttlMs }: Omit<SlowHeartbeat, "run">): string =>
-  `The lock renewed after ${durationText(intervalMs)} under a long TTL, and too late under a short one. So the lab tests it at a TTL of ${durationText(ttlMs)}. If yours differs, pass --ttl-ms.`;
+  `Its heartbeat came after ${durationText(intervalMs)}, and is too slow for short TTLs. So the lab tests it at a TTL of ${durationText(ttlMs)}. If your callers use another TTL, pass --ttl-ms.`;
 
 const lengthText = (ms: number): string => (ms === Infinity ? "longer than the lab waits" : durationText(ms));

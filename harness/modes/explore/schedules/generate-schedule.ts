@@ -13,7 +13,7 @@ import {
   isWholeStack,
   textbookSettings,
 } from "../../../model/locks/libraries.ts";
-import { withPromises } from "../../../model/locks/lock-promises.ts";
+import { withPromises, promisesFor } from "../../../model/locks/lock-promises.ts";
 import type { Renewal } from "../../../model/locks/renewal.ts";
 import { faultDurationMs, type PlannedFault } from "../../../model/faults/fault.ts";
 import type { Trigger } from "../../../model/faults/trigger.ts";
@@ -104,7 +104,12 @@ export function generateSchedule(index: number, options: GeneratorOptions): RunP
   const varied = isForeignLock(options.strategy)
     ? withSecondCaller(plan, stream.fork("second caller"))
     : plan;
-  return fittedToLock(varied, options);
+  const fitted = fittedToLock(varied, options);
+  // The coordinator's options depend on the TTL, so they are chosen after the scaling.
+  const needsUsage = options.strategy === COORDINATOR.name && options.leaseMs !== undefined;
+  if (!needsUsage) return fitted;
+  const used = withVariedUsage(fitted, allow);
+  return { ...used, promises: promisesFor(used) };
 }
 
 /** One in so many of the coordinator's schedules has clients that run for many TTLs. */
@@ -145,7 +150,12 @@ function frameOf(
 export function planFrom(
   draft: Draft,
   seed: string,
-  { allow, strategy, failOn = "bug" }: Pick<GeneratorOptions, "allow" | "strategy" | "failOn">,
+  {
+    allow,
+    strategy,
+    failOn = "bug",
+    leaseMs,
+  }: Pick<GeneratorOptions, "allow" | "strategy" | "failOn" | "leaseMs">,
 ): RunPlan {
   const stepsClocks = failOn !== "bug" || allow.includes("clock-jump");
   const { settings, workers, faults } = isForeignLock(strategy) ? textbookDraft(draft, stepsClocks) : draft;
@@ -161,7 +171,8 @@ export function planFrom(
     limitMs: LIMIT_MS,
   };
   const within = withinEnvelope(plan, allow);
-  return withPromises(strategy === COORDINATOR.name ? withVariedUsage(within, allow) : within);
+  const variesUsage = strategy === COORDINATOR.name && leaseMs === undefined;
+  return withPromises(variesUsage ? withVariedUsage(within, allow) : within);
 }
 
 /** Faults that are safe alone may break an assumption together. */
@@ -223,6 +234,8 @@ export function draftOf(options: Omit<GeneratorOptions, "seed">, isGuarded: bool
   const drafts = randomDraftOf(options, isGuarded);
   if (options.faultsMax === 0) return drafts;
   const mixed = isWholeStack(options.strategy) ? fc.oneof(drafts, drafts.chain(withInterruptedCall)) : drafts;
+  // The coordinator's patterns need several TTLs, or times that do not scale.
+  if (options.strategy === COORDINATOR.name && options.leaseMs !== undefined) return mixed;
   return fc
     .tuple(mixed, PATTERN_SEEDS)
     .map(([draft, seed]) =>
