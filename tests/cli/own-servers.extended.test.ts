@@ -321,11 +321,14 @@ describe("an address that the lab hands out", () => {
     const external = await startExternalCluster(1, "19401-19445");
     onTestFinished(() => external.close());
     await external.ask("A", "SET", "page", "kept");
-    for (const [call, REDIS_URL] of [
-      ['del("page")', url],
-      ["flushall()", ""],
+    const late = { top: OPEN, onAcquire: 'if (key.endsWith("orders")) await own.del("page");' };
+    for (const [parts, REDIS_URL] of [
+      [{ top: `${OPEN} await own.del("page");` }, ""],
+      [{ top: `${OPEN} await own.del("page");` }, url],
+      [late, url],
+      [{ top: `${OPEN} await own.flushall();`, send: "own.call(...words)" }, ""],
     ] as const) {
-      const lock = textbookLock({ top: `${OPEN} await own.${call};` });
+      const lock = textbookLock(parts);
       const { exitCode, text } = await lab(
         "run S25 --variant plain --fail-on bug --strategy",
         [lock, ...external.where, "--allow-other-keys"],

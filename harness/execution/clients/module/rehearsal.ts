@@ -84,7 +84,7 @@ export async function rehearse(
       isOfRelease = false;
       // A module may clean up when it closes. If closing fails, the run reports that.
       await within(CLOSE_LIMIT_MS, prepared.close()).catch(() => undefined);
-      return resultOfGrant(variables, sent);
+      return resultOfGrant(variables, sent, init);
     },
     (cause: unknown) => {
       const mayLackData = cause instanceof UsageError && !isSingleServerError(cause);
@@ -132,13 +132,19 @@ function usesOnlyUrls(sent: readonly Sent[]): boolean {
   return keyed.length > 0 && keyed.every(({ variable }) => variable === undefined);
 }
 
-function resultOfGrant(variables: readonly string[], sent: readonly Sent[]): PreparedLock {
+function resultOfGrant(
+  variables: readonly string[],
+  sent: readonly Sent[],
+  { keyPrefix }: WorkerInit,
+): PreparedLock {
   const keptVariables: string[] = [];
   const emptiedVariables: string[] = [];
   for (const variable of variables) {
     const own = sentThrough(variable, sent);
     const others = sent.filter((command) => command.variable !== variable);
-    if (needsOnlyTokens(own)) {
+    // On external nodes, the lab's value leads to the user's data, and the module may still write later.
+    const isIdleOnExternal = keyPrefix !== "" && !own.some(namesKey);
+    if (needsOnlyTokens(own) && !isIdleOnExternal) {
       if (own.some(({ words }) => mayWrite(words))) keptVariables.push(variable);
     } else if (lockEvidence(others) > lockEvidence(own)) emptiedVariables.push(variable);
   }
