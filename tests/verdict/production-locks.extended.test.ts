@@ -84,6 +84,7 @@ test.each([
     () => heartbeat("10000", undefined, "if (ttl < 2000) throw new Error();"),
     30_000,
   ],
+  ["90 s that also renews at once", () => heartbeat("(renew(key, owner, ttl), 90000)"), 270_000],
   ["one ticker", () => ticker(1000), 30_000],
 ])("a heartbeat of %s gets a TTL that suits it", (_, lock, leaseMs) => {
   expect(optionsOf(lock()).leaseMs).toBe(leaseMs);

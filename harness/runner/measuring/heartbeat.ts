@@ -43,6 +43,8 @@ const SHORT_TTLS_MS = [300, 1_000, 2_000];
 const USUAL_TTL_MS = 30_000;
 /** The fewest renewals allow for one that fails. The most keep the schedules cheap. */
 const BEATS_PER_TTL = { min: 3, max: 30 } as const;
+/** A loop may renew first and sleep afterwards. A renewal this soon after the grant does not show its interval. */
+const AT_ONCE_MS = 20;
 /** Two intervals are the same share of their TTLs within this much. */
 const SHARE_TOLERANCE = 0.05;
 
@@ -105,7 +107,7 @@ function beatsIn(run: CompletedRun): Beats | undefined {
   const [hold] = holdsOf(run);
   if (hold === undefined) return undefined;
   const { ttlMs } = requestOf(run, hold.grant);
-  const gapsMs = renewalGapsMs(run, hold);
+  const gapsMs = renewalGapsMs(run, hold).filter((gapMs, index) => index > 0 || gapMs > AT_ONCE_MS);
   const isInTime = (gapsMs[0] ?? Infinity) < ttlMs;
   const [first] = renewalsOnOneNode(run, hold);
   return {

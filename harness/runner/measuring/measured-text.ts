@@ -58,7 +58,7 @@ export function renewalTexts({ renewal, watchedMs, sendsLateCommand }: MeasuredR
   const seen =
     watchedMs === undefined
       ? RENEWAL_TEXTS[renewal]
-      : `A live holder did not renew within ${durationText(watchedMs)}.`;
+      : `A live holder did not renew within ${durationText(watchedMs)}, which is as long as the lab waited.`;
   return sendsLateCommand === true ? [seen, LATE_COMMAND] : [seen];
 }
 
@@ -69,6 +69,6 @@ export const scalingText = (ttlMs: number): string =>
   `The lab scales its pauses and outages to a TTL of ${durationText(ttlMs)}.`;
 
 export const heartbeatText = ({ intervalMs, ttlMs }: Omit<SlowHeartbeat, "run">): string =>
-  `Its heartbeat came after ${durationText(intervalMs)}, and is too slow for short TTLs. So the lab tests it at a TTL of ${durationText(ttlMs)}. If your callers use another TTL, pass --ttl-ms.`;
+  `It renewed after ${durationText(intervalMs)}, so the lab tests it at a TTL that suits this interval: ${durationText(ttlMs)}. If your callers use another TTL, pass --ttl-ms.`;
 
 const lengthText = (ms: number): string => (ms === Infinity ? "longer than the lab waits" : durationText(ms));

@@ -38,7 +38,9 @@ function renewalShownBy(run: CompletedRun, lock: LockToMeasure): Renewal | undef
   if (release === undefined) return undefined;
   // On a busy machine, the holder's writes tell more than the time at which the rival got in.
   const hasSenders = eventsOf(run, "key-set").some(({ by }) => by?.worker !== undefined);
-  if (hasSenders && !lock.backend.isDeterministic) return renewalIn(run) ?? "none";
+  // At the TTL that the user chose, a faulty renewal must not read as none.
+  if (hasSenders && (!lock.backend.isDeterministic || lock.ttlMs !== undefined))
+    return renewalIn(run) ?? "none";
   return rival !== undefined && rival.seq < release.seq ? "none" : renewalKindOf(run);
 }
 

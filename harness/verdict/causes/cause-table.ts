@@ -39,7 +39,6 @@ import { expiredCollection } from "./rules/collections.ts";
 import * as expiries from "./rules/expiries.ts";
 import * as facts from "./facts.ts";
 import type { Facts } from "./facts.ts";
-import { mistakeIn } from "./mistake.ts";
 import { longWaitText } from "./rules/long-waits.ts";
 import * as seen from "./rules/observations.ts";
 import * as overrun from "./rules/overrun.ts";
@@ -150,10 +149,7 @@ const ROWS = {
     sharing: ({ holds: [one, other] }) =>
       one.worker !== other.worker &&
       `${one.worker} and ${other.worker} use the same owner value, ${JSON.stringify(one.value)}`,
-    change: (change, { history }) =>
-      mistakeIn(change) === "constant-value" &&
-      !changes.hasBorrowedValue(history, change) &&
-      `${facts.changeText(history, change)}, because both use the owner value ${JSON.stringify(change.value)}`,
+    change: changes.sameValue,
   },
   "shared-owner": {
     meaning: "Two callers in one process hold the lock under the same owner value.",
@@ -270,7 +266,8 @@ const ROWS = {
         "The expiry is changed without an atomic check of the owner. If a holder is late, it changes the key of the next holder",
     },
     explains: ["separate-check"],
-    leadsTo: ["minority-extension"],
+    // A node with a rival's key confirms such a renewal too.
+    leadsTo: ["minority-extension", "unnoticed-expiry"],
     change: changes.uncheckedExtension,
     minority: (minority, run) => callMistake("misdirected", minority, run),
     evidence: (evidence, run) =>
@@ -380,6 +377,10 @@ const ROWS = {
       "unrenewed-expiry",
       "expired-grant",
       "validity-from-replies",
+      // The undo of the attempt that failed then seems to delete a granted key.
+      "reused-value",
+      "live-key-deleted",
+      "no-verdict",
     ],
     minority: (minority, run) =>
       minority.grant.kind === "acquire-granted" && callMistake("unsupported", minority, run),
