@@ -69,6 +69,8 @@ describe("failureText", () => {
 
 test.each([
   "ERR 'EVAL' command keys must in same slot",
+  "ERR eval/evalsha command keys must in same slot",
+  "ERR eval/evalsha command keys must be in same slot",
   "ERR Cross-slot queries are not supported for this command",
 ])("a proxy's own words count as CROSSSLOT: %s", (message) => {
   expect(failureText(message)).toMatch(/^CROSSSLOT: .*keyPrefix/);

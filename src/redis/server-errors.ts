@@ -48,7 +48,7 @@ export function isServerFull(message: string): boolean {
 const CODE = /^([A-Z]+) /;
 /** Some proxies put `ERR` before the code. Alibaba Cloud's proxy and redis-cluster-proxy have words of their own. */
 const CROSS_SLOT_AT_PROXY =
-  /^ERR (?:CROSSSLOT |'\w+' command keys must in same slot|Cross-slot queries are )/;
+  /^ERR (?:CROSSSLOT |.*\bkeys must (?:be )?in (?:the )?same slot|Cross-slot queries are )/;
 const MISSING_COMMAND = /^ERR unknown (?:command|subcommand) ['`"]?([^'`",]+)/i;
 /** An ACL denial inside a script, followed by its position. */
 const DENIED_IN_SCRIPT = /^ERR The user executing the script (can't .*?)(?: script: .*)?$/i;

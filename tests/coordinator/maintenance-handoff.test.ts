@@ -1,6 +1,7 @@
 /** The application's client follows a MOVING notice. Proxies to one server imitate the addresses of Redis Enterprise. */
 import { createRequire } from "node:module";
 import type * as Ioredis from "ioredis";
+import { createClient as createClient4 } from "redis-4";
 import { createClient } from "redis-6";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { PATIENCE_MS } from "../../harness/model/patience.ts";
@@ -112,6 +113,20 @@ test("a node-redis client whose address another client has overwritten keeps tha
 
   for (const client of [first, first, second]) expect(placeOf(client)).toMatchObject({ host: "cache.test" });
   expect(warn).toHaveBeenCalledOnce();
+  expect(warn.mock.calls[0]?.[0]).toMatch(/Locks go to cache.test:6379, although .* locks.test:6379/);
+});
+
+test("node-redis 4, which records no first address, gets the warning only if its url and socket differ", () => {
+  const warn = vi.spyOn(process, "emitWarning").mockReturnValue();
+  onTestFinished(() => warn.mockRestore());
+  for (const url of ["redis://[::1]:7000/2", "redis://Locks.test", "redis://user:secret@locks.test:6379"])
+    placeOf(createClient4({ url, socket: { port: 7001 } }));
+  expect(warn).not.toHaveBeenCalled();
+
+  const client = createClient4({ url: "redis://locks.test" });
+  client.duplicate({ url: "redis://cache.test" });
+
+  expect(placeOf(client)).toMatchObject({ host: "cache.test" });
   expect(warn.mock.calls[0]?.[0]).toMatch(/Locks go to cache.test:6379, although .* locks.test:6379/);
 });
 

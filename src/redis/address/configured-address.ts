@@ -27,7 +27,7 @@ export function serverOfIoredis(client: IoredisClient): Server {
   return serverAt(addressesBeforeHandoff.get(client) ?? hostAndPortOf(recorded, REDIS_PORT), readCurrent);
 }
 
-/** node-redis keeps the first address only in the client's id: `host:port/database-random`. Early versions have no id. */
+/** node-redis keeps the first address only in the client's id: `host:port/database-random`. It has had one since 5.12. */
 const CLIENT_ID = /^(?<host>.*):(?:unknown|(?<port>\d+))\/\w+-[\da-f]+$/;
 
 const warnedClients = new WeakSet<NodeRedisClient>();
@@ -40,22 +40,29 @@ export function serverOfNodeRedis(client: NodeRedisClient, options: unknown): Se
   const readCurrent = (): HostAndPort => hostAndPortOf(propertyOf(options, "socket"), REDIS_PORT);
   const recorded = CLIENT_ID.exec(String(propertyOf(client, "_clientId")))?.groups;
   const url = textOf(options, "url");
-  if (recorded === undefined || url === undefined) return serverAt(readCurrent(), readCurrent);
-  const configured = hostAndPortOf(recorded, REDIS_PORT);
-  const own = hostAndPortText(configured);
-  const current = hostAndPortText(readCurrent());
-  if (own === current) return serverAt(configured, readCurrent);
-  const wasHandedOff = hostAndPortText(hostAndPortOf(url, configured.port)) !== own;
-  if (!wasHandedOff && !warnedClients.has(client)) {
+  const current = readCurrent();
+  if (url === undefined || !URL.canParse(url)) return serverAt(current, readCurrent);
+  const first = recorded === undefined ? current : hostAndPortOf(recorded, REDIS_PORT);
+  const { hostname: host, port } = new URL(url);
+  const named = hostAndPortOf({ host, port: port === "" ? first.port : port }, REDIS_PORT);
+  const wasHandedOff = !isSameAddress(first, current) && !isSameAddress(first, named);
+  if (wasHandedOff) return serverAt(first, readCurrent);
+  if (!isSameAddress(named, current) && !warnedClients.has(client)) {
     warnedClients.add(client);
     process.emitWarning(
-      `Locks go to ${current}, although this node-redis client was created for ${own}. ` +
+      `Locks go to ${hostAndPortText(current)}, although this node-redis client was created for ${hostAndPortText(named)}. ` +
         "node-redis overwrites a client's address after duplicate({ url }), or if clients share one socket object. " +
         "Two processes can hold one lock if they use different servers: pass Redlock the same URL in every process",
       { type: "RedlockWarning", code: "redlock-client-address" },
     );
   }
-  return serverAt(wasHandedOff ? configured : readCurrent(), readCurrent);
+  return serverAt(current, readCurrent);
+}
+
+/** Only some versions of node-redis remove the brackets of an IPv6 address. */
+function isSameAddress(one: HostAndPort, other: HostAndPort): boolean {
+  const bareHostOf = ({ host }: HostAndPort): string => host.replace(/^\[|\]$/g, "");
+  return bareHostOf(one) === bareHostOf(other) && one.port === other.port;
 }
 
 /**
