@@ -18,7 +18,7 @@ import { measureMemory } from "./parts/memory.ts";
 import { measureOpenLoop } from "./parts/open-loop.ts";
 import { measureRenewal } from "./parts/renewal.ts";
 import { measureWithReplica } from "./parts/replica.ts";
-import { measureUsingOnFive, measureUsingOnOne } from "./parts/using.ts";
+import { measureUsingLoadOnOne, measureUsingOnFive, measureUsingOnOne } from "./parts/using.ts";
 import { installPeers } from "./peers/install-peers.ts";
 import { type AnyRow, tableOf } from "./row.ts";
 import { runParts } from "./run-parts.ts";
@@ -28,6 +28,7 @@ import { PEER_NAMES } from "./subject.ts";
 const PARTS: ReadonlyMap<string, Part> = new Map([
   ["headline: using on five masters", measureUsingOnFive],
   ["headline: using on one master", measureUsingOnOne],
+  ["headline: using at 64 on one master", measureUsingLoadOnOne],
   ["headline: acquire on five masters", measureHeadline],
   ["headline: acquire on one master", measureWithReplica],
   ["idle", measureIdle],

@@ -26,21 +26,29 @@ interface Setting {
 export const measureUsingOnFive: Part = (bench) =>
   measureIn({ name: "using at 64", urls: bench.rig.nodes.map(({ url }) => url), concurrency: 64 }, bench);
 
-export const measureUsingOnOne: Part = async (bench) => {
+export const measureUsingOnOne: Part = (bench) =>
+  measureOnOne({ name: "using on one master", concurrency: 1 }, bench);
+
+export const measureUsingLoadOnOne: Part = (bench) =>
+  measureOnOne({ name: "using at 64 on one master", concurrency: 64 }, bench);
+
+async function measureOnOne(load: Omit<Setting, "urls">, bench: Bench): Promise<readonly Row[]> {
   const { rig } = bench;
-  const master = await rig.add("using-master", { lines: ["repl-diskless-sync-delay 0"] });
+  const master = await rig.add(`using-master-${load.concurrency}`, { lines: ["repl-diskless-sync-delay 0"] });
   const { port } = master.server;
-  const replica = await rig.add("using-replica", { lines: [`replicaof 127.0.0.1 ${port}`] });
+  const replica = await rig.add(`using-replica-${load.concurrency}`, {
+    lines: [`replicaof 127.0.0.1 ${port}`],
+  });
   try {
     const hasReplica = async (limitMs: number): Promise<true | undefined> =>
       wordsOf(await askRedis(port, ["INFO", "replication"], { limitMs })).includes("state=online") ||
       undefined;
     await pollUntil(hasReplica, { failure: "the replica did not reach its master" });
-    return await measureIn({ name: "using on one master", urls: [master.url], concurrency: 1 }, bench);
+    return await measureIn({ ...load, urls: [master.url] }, bench);
   } finally {
     await Promise.all([master, replica].map(({ server }) => server.stop()));
   }
-};
+}
 
 async function measureIn(setting: Setting, bench: Bench): Promise<readonly Row[]> {
   const renewing = bench.peers.filter((name) => name !== "redlock-4");
