@@ -1,6 +1,7 @@
 /** The options of the coordinator and its methods, with defaults and validation. */
 import { assertKnownOptions, propertyOf, shown } from "./arguments.ts";
 import { MembershipConflicts, membershipOf } from "./core/guard/guard-record.ts";
+import { type NodeSetup, whyLocksCannotBeKept } from "./core/guard/held-locks.ts";
 import { LABEL_MAX_LENGTH } from "./core/owner-value.ts";
 import { driftAllowanceMs, majorityOf, type Rules } from "./core/rules.ts";
 import { misuse } from "./errors.ts";
@@ -76,7 +77,18 @@ export interface RestartGuardOptions {
    * has begun.
    */
   readonly firstUse?: "wait" | "trust";
+  /**
+   * With `"end"` (the default), a failover of the only node ends every held lock. With `"keep"`, a lock survives if the
+   * new primary has its key, and the outage is shorter than the lock's remaining time. New locks still wait for the
+   * quarantine. `"keep"` is refused with several nodes, Sentinel, Cluster or `durable`.
+   *
+   * It has a price. If the old primary stays writable, as it can after a DNS failover, a client that is still connected
+   * there gets the lock once the old key expires. `"end"` tolerates such a primary for about one maximum TTL.
+   */
+  readonly heldLocks?: "end" | "keep";
 }
+
+type Member = Pick<LockNode, "name"> & NodeSetup;
 
 export const REDLOCK_OPTIONS = [
   "quorum",
@@ -103,7 +115,7 @@ const DEFAULTS = {
 const DRIFT_FACTOR_MAX = 0.5;
 
 /** @throws RedlockError `misuse` for an option out of its range. */
-export function rulesFrom(nodes: readonly Pick<LockNode, "name">[], options: RedlockOptions): Rules {
+export function rulesFrom(nodes: readonly Member[], options: RedlockOptions): Rules {
   assertKnownOptions("a Redlock", options, REDLOCK_OPTIONS);
   const nodeNames = nodes.map(({ name }) => name);
   if (nodes.length === 0)
@@ -147,7 +159,7 @@ export function rulesFrom(nodes: readonly Pick<LockNode, "name">[], options: Red
     driftFactor,
     backoff: { baseMs: retryBaseMs, capMs: retryCapMs },
     longestDelayMs,
-    ...guardFrom(nodeNames, options.restartGuard),
+    ...guardFrom(nodes, options.restartGuard),
   };
 }
 
@@ -180,7 +192,7 @@ function assertLabel(label: unknown): void {
 }
 
 function guardFrom(
-  nodeNames: readonly string[],
+  nodes: readonly Member[],
   restartGuard: unknown = {},
 ): Pick<Rules, "guard" | "firstUse" | "conflicts"> {
   if (restartGuard === "off") return { guard: undefined, firstUse: "wait" };
@@ -191,6 +203,7 @@ function guardFrom(
     "maxTtlMs",
     "longestLifetimeMs",
     "firstUse",
+    "heldLocks",
     "raisingToMs",
     "raisedFromMs",
   ]);
@@ -198,6 +211,7 @@ function guardFrom(
     maxTtlMs,
     longestLifetimeMs = maxTtlMs === undefined ? DEFAULTS.longestLifetimeMs : maxTtlMs,
     firstUse = "wait",
+    heldLocks = "end",
   }: Readonly<Record<string, unknown>> = { ...restartGuard };
   if (maxTtlMs !== undefined && !Object.is(maxTtlMs, longestLifetimeMs)) {
     throw misuse("restartGuard.maxTtlMs and longestLifetimeMs name the same option, but differ: remove one");
@@ -211,12 +225,22 @@ function guardFrom(
   if (firstUse !== "wait" && firstUse !== "trust") {
     throw misuse(`restartGuard.firstUse must be "wait" or "trust", not ${shown(firstUse)}`);
   }
-  const membership = membershipOf(nodeNames);
+  const membership = membershipOf(nodes.map(({ name }) => name));
+  const raise = raiseFrom({ ...restartGuard }, longestLifetimeMs);
   return {
-    guard: { membership, longestLifetimeMs, ...raiseFrom({ ...restartGuard }, longestLifetimeMs) },
+    guard: { membership, longestLifetimeMs, ...raise, ...keepingFrom(heldLocks, nodes) },
     firstUse,
     conflicts: new MembershipConflicts(membership),
   };
+}
+
+function keepingFrom(heldLocks: unknown, nodes: readonly Member[]): Pick<GuardTerms, "keepsHeldLocks"> {
+  if (heldLocks === "end") return {};
+  if (heldLocks !== "keep")
+    throw misuse(`restartGuard.heldLocks must be "end" or "keep", not ${shown(heldLocks)}`);
+  const reason = whyLocksCannotBeKept(nodes);
+  if (reason !== undefined) throw misuse(`${reason}: remove the option`);
+  return { keepsHeldLocks: true };
 }
 
 function raiseFrom(

@@ -22,6 +22,8 @@ export class Lease implements Target {
   #ending: Ending | undefined;
   #onChange: (() => void) | undefined;
   #reseeds: Reseeds | undefined;
+  /** Extensions with `despiteQuarantine`. Those that can no longer run are dropped with the next one. */
+  #keepingRounds: readonly Round[] | undefined;
   /** The latest completed round. */
   round: Round | undefined;
 
@@ -59,6 +61,16 @@ export class Lease implements Target {
     this.#reseeds.note(nodeIndex, answer);
   }
 
+  noteKeepingRound(round: Round): void {
+    const earlier = this.#keepingRounds?.filter(mayRunLate) ?? [];
+    this.#keepingRounds = [...earlier, round];
+  }
+
+  /** Whether an extension with `despiteQuarantine` may still reach the only node. */
+  get mayBeKeptLate(): boolean {
+    return this.#keepingRounds?.some(mayRunLate) ?? false;
+  }
+
   /** The recorded ending. A passed deadline alone does not set it. */
   get ending(): Ending | undefined {
     return this.#ending;
@@ -91,6 +103,11 @@ export class Lease implements Target {
   set onChange(listener: (() => void) | undefined) {
     this.#onChange = listener;
   }
+}
+
+function mayRunLate(round: Round): boolean {
+  const reply = round.replyOf(0);
+  return reply === undefined || (reply.kind === "unknown" && reply.mayHaveRun);
 }
 
 /** The re-seeds of one value, by node. */

@@ -6,6 +6,9 @@
  * Neither a failed resume nor an extension sets that value. A re-seed in flight could, so the transfer names such nodes
  * and their votes do not count. An old snapshot could too, but the quarantine outlasts the key. The hand-off's script
  * would be unsafe here, because it also grants on a free key.
+ *
+ * With `heldLocks: "keep"`, a late extension could make the key of that snapshot outlast the quarantine. While such an
+ * extension is in flight, the transfer therefore names the only node too.
  */
 import type { AcquireCommand, Target } from "../ports/command.ts";
 import type { Procedure } from "../ports/effect.ts";
@@ -31,6 +34,7 @@ export interface Transfer extends Target {
 /** Describes a held lock. End its lease in the same step, so that it sends no further re-seed. */
 export function transferOf({ lease, acquired, longestTtlMs }: Held, { nodeNames }: Rules): Transfer {
   const { resource, others, value, reseeds } = lease;
+  if (lease.mayBeKeptLate) return { resource, others, value, ttlMs: longestTtlMs, uncounted: nodeNames };
   // Without a re-seed, only the acquire sets the value, and it runs at most once.
   const uncounted = nodeNames.filter(
     (_, nodeIndex) =>

@@ -47,6 +47,10 @@ export type GuardReport =
 export interface LockNode {
   /** The node's name in the membership (`A`, `B`, …); never its address. */
   readonly name: string;
+  /** How the node finds its server. */
+  readonly givenAs?: GivenAs;
+  /** The client has the `durable` option for this node. */
+  readonly isDeclaredDurable?: boolean;
   /**
    * Sends a command, in order. Never throws. `settle` is called asynchronously, at most once.
    *

@@ -25,8 +25,8 @@ releaseTest(
   async () => {
     const output = await verify("--small");
 
-    expect(output.match(/^ok .*verified, \d+ states$/gm)).toHaveLength(9);
-    expect(output.match(/^ok .*with the error.*: a counterexample/gm)).toHaveLength(7);
+    expect(output.match(/^ok .*verified, \d+ states$/gm)).toHaveLength(10);
+    expect(output.match(/^ok .*with the error.*: a counterexample/gm)).toHaveLength(9);
   },
   480_000,
 );

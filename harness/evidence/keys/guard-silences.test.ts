@@ -6,8 +6,16 @@ import {
   REPLICATION_KEY,
 } from "../../../src/core/guard/guard-record.ts";
 import type { EventOf } from "../../model/history/event.ts";
-import { guardSilences } from "./guard-silences.ts";
-import { type At, down, historyOf, hold, settled, up } from "../../model/history/history.fixture.ts";
+import { guardSilences, quarantinesOf, votesDuring } from "./guard-silences.ts";
+import {
+  type At,
+  down,
+  extended,
+  historyOf,
+  hold,
+  settled,
+  up,
+} from "../../model/history/history.fixture.ts";
 
 const record = (runId: string, durability: "durable" | "volatile" = "volatile"): string =>
   recordText({ runId, terms: { membership: '["A"]', longestLifetimeMs: 1000 }, durability });
@@ -92,5 +100,30 @@ describe("guardSilences", () => {
 
   test("a node is never silent with the guard off", () => {
     expect(guardSilences(historyOf([down(100, "A"), up(150, "A"), ...settled(9_000)]))).toEqual([]);
+  });
+});
+
+describe("votesDuring", () => {
+  const keeping = { nodes: ["A"], quorum: 1, keepsHeldLocks: true } as const;
+  const extension = extended("W1/1", { at: 200, granted: 210, deadline: 1100 });
+  const promoted = set(100, QUARANTINE_KEY, "promoted", { expiresInMs: 1000 });
+
+  test.each([
+    ["an extension after an admission", [quarantined(100), ...extension], keeping, 0],
+    ["an extension after a promotion", [promoted, ...extension], keeping, 0],
+    ["an acquire", [promoted, ...hold("W2/1", { at: 200, nodes: "A" })], keeping, 1],
+    ["no option", [promoted, ...extension], { nodes: ["A"], quorum: 1 }, 1],
+    ["several nodes", [promoted, ...extension], { keepsHeldLocks: true }, 1],
+    ["no expiry", [set(100, QUARANTINE_KEY, "promoted"), ...extension], keeping, 1],
+    ...["reconfigured", "repaired", "r1"].map(
+      (value) =>
+        [value, [set(100, QUARANTINE_KEY, value, { expiresInMs: 1000 }), ...extension], keeping, 1] as const,
+    ),
+  ] as const)("leaves out only what heldLocks allows: %s", (...[, events, header, count]) => {
+    const history = historyOf([guarded(0, "r2"), ...events, ...settled(9_000)], header);
+
+    expect(quarantinesOf(history).flatMap((quarantine) => votesDuring(history, quarantine))).toHaveLength(
+      count,
+    );
   });
 });

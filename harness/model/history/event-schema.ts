@@ -446,6 +446,8 @@ export const HEADER_SCHEMA = strictObject({
   fencing: z.boolean(),
   /** The length of a quarantine. Present if the restart guard is on. */
   longestLifetimeMs: duration.exactOptional(),
+  /** The clients have `heldLocks: "keep"`. */
+  keepsHeldLocks: z.literal(true).exactOptional(),
   /** The lock under test claims a restart guard of its own. */
   claimsRestartGuard: z.literal(true).exactOptional(),
   /** The lock has no key that names one owner, as with a sorted set. Only what its callers saw can be checked. */

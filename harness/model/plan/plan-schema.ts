@@ -613,6 +613,8 @@ export const TIMELINE_SCHEMA = strictObject({
   deployment: strictObject({
     /** The nodes start without a restart guard, and clients have this `firstUse` option. */
     firstUse: z.enum(["wait", "trust"]).optional(),
+    /** The clients' option `restartGuard.heldLocks`. */
+    heldLocks: z.enum(["end", "keep"]).optional(),
     /** The maximum TTL of the nodes' guards at the start, and of the clients. Default: the longest TTL in the plan. */
     maxTtlMs: ttl.optional(),
     /** The clients' option of this name. Default: the lab's short pauses. */

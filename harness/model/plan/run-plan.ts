@@ -49,6 +49,16 @@ export function longestLifetimeMs({
   return Math.max(deployment?.maxTtlMs ?? LEAST_MS, ...ttlsMs);
 }
 
+/** What a history's header says of the restart guard. */
+export function guardHeaderOf(plan: RunPlan): {
+  readonly longestLifetimeMs?: number;
+  readonly keepsHeldLocks?: true;
+} {
+  if (!plan.settings.restartGuard) return {};
+  const keepsHeldLocks = plan.deployment?.heldLocks === "keep";
+  return { longestLifetimeMs: longestLifetimeMs(plan), ...(keepsHeldLocks && { keepsHeldLocks }) };
+}
+
 /** The Redis commands that the nodes' ACL denies. */
 export function deniedCommandsOf({
   settings,

@@ -138,11 +138,13 @@ function isRolloutDisturbed(plan: RunPlan): boolean {
 
 /**
  * Another master is harmless until its quarantine ends. After that, every client must have seen it, because nothing else
- * shows that the first master has missed locks.
+ * shows that the first master has missed locks. With `heldLocks: "keep"` it is never harmless, because it can extend a lock
+ * at once, and a client can miss a short redirect.
  */
 export function isSafeRedirect(fault: FaultOf<"redirect-address">, plan: RunPlan): boolean {
   const others = faultsAround(fault.node, plan).filter((one) => one !== fault);
   if (others.some((one) => one.kind === "redirect-address" && one.to === "master")) return false;
-  if (fault.forMs < longestLifetimeMs(plan) * (1 - plan.settings.driftFactor)) return true;
+  if (fault.forMs < longestLifetimeMs(plan) * (1 - plan.settings.driftFactor))
+    return plan.deployment?.heldLocks !== "keep";
   return others.length === 0 && fault.keepsConnections !== true && !hasLateClient(plan);
 }

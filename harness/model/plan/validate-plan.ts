@@ -317,6 +317,16 @@ export function checkSettings(settings: LabSettings): void {
   }
 }
 
+function validateHeldLocks({ deployment, settings, workers }: RunPlan): void {
+  if (deployment?.heldLocks !== "keep") return;
+  const isDurable = workers.some(({ client }) => client?.durable === true);
+  if (settings.restartGuard && settings.nodeCount === 1 && deployment.behind !== "sentinel" && !isDurable)
+    return;
+  throw new UsageError(
+    `"deployment.heldLocks" needs the restart guard, and one node that is neither durable nor behind Sentinel. Remove it.`,
+  );
+}
+
 /** @throws UsageError if the plan has client options that its strategy or entry point would ignore. */
 export function validateClientUsage(plan: RunPlan): RunPlan {
   const { strategy, workers, deployment, settings } = plan;
@@ -333,6 +343,7 @@ export function validateClientUsage(plan: RunPlan): RunPlan {
   }
   if (!settings.restartGuard && workers.some(({ client }) => client?.restartGuard !== undefined))
     throw new UsageError(`"client.restartGuard" needs the restart guard. Set restartGuard in the settings.`);
+  validateHeldLocks(plan);
   for (const { id, client, membership, ttlMs } of workers) {
     if (client?.callers?.some((caller) => (caller.ttlMs ?? 0) > ttlMs) === true)
       throw new UsageError(

@@ -1,16 +1,16 @@
 /** One call of redlock 5: runs the core procedures under its retry policy, and records the votes of every attempt. */
-import { targetFrom } from "../../arguments.ts";
+import { propertyOf, targetFrom } from "../../arguments.ts";
 import { acquire } from "../../core/acquire.ts";
 import { extend } from "../../core/extend.ts";
 import { trustFirstUse } from "../../core/readiness.ts";
 import { type Held, deleteAndConfirm } from "../../core/release.ts";
-import { deadlineOf, type Rules } from "../../core/rules.ts";
+import { deadlineOf, driftAllowanceMs, type Rules } from "../../core/rules.ts";
 import type { RedlockErrorCode } from "../../errors.ts";
 import { closedError, codeOfExtension } from "../../failures.ts";
 import { assertTtl, rulesFrom } from "../../options.ts";
 import { GRANTED, type LockCommand, type SentCommand, type Target } from "../../ports/command.ts";
 import type { Procedure } from "../../ports/effect.ts";
-import type { LockNode, ServerClaims } from "../../ports/node.ts";
+import type { GivenAs, LockNode, ServerClaims } from "../../ports/node.ts";
 import { assertNames } from "../../redis/address/endpoint.ts";
 import { defaultNodeName } from "../../redis/address/node-list.ts";
 import { afterInput } from "../../runtime/global-timers.ts";
@@ -69,7 +69,10 @@ export function prepare(call: Pick<Call, "clients" | "settings" | "keys" | "ttlM
   const { driftFactor, restartGuard = "off", names } = settings;
   const { nodeTimeoutMs = defaultTimeoutMs(call) } = settings;
   if (names !== undefined) assertNames(names, clients.size);
-  const nodes = [...clients].map((_, index) => ({ name: names?.[index] ?? defaultNodeName(index) }));
+  const nodes = [...clients].map((client, index) => ({
+    name: names?.[index] ?? defaultNodeName(index),
+    givenAs: kindOf(client),
+  }));
   const rules = rulesFrom(nodes, { driftFactor, nodeTimeoutMs, restartGuard });
   const { guard } = rules;
   if (guard === undefined) return rules;
@@ -81,6 +84,11 @@ export function prepare(call: Pick<Call, "clients" | "settings" | "keys" | "ttlM
     awaitsReconnect,
     guard: { ...guard, driftFactor, survey: () => surveyGuards(links, guard) },
   };
+}
+
+function kindOf(client: Client): GivenAs {
+  if (propertyOf(client, "isCluster") === true) return "cluster";
+  return Array.isArray(propertyOf(propertyOf(client, "options"), "sentinels")) ? "sentinel" : "server";
 }
 
 /** redlock 5 has no timeout, so a server must get the time to run a script on very many keys. */
@@ -136,6 +144,7 @@ export class Operation {
         state.isFirstUse = false;
       }
       if (outcome.kind === "failed") {
+        this.#throwIfTooShort(outcome.code);
         await this.#pauseOrThrow(outcome.code);
         continue;
       }
@@ -204,6 +213,15 @@ export class Operation {
     if (!isDecided()) await Promise.race([decided, this.attempts.at(-1)]);
   }
 
+  /** No retry can get a lock whose TTL the drift allowance uses up. */
+  #throwIfTooShort(code: RedlockErrorCode): void {
+    const { ttlMs } = this.#call;
+    const driftMs = driftAllowanceMs(Math.max(0, ttlMs), this.#rules.driftFactor);
+    if (ttlMs > driftMs) return;
+    const message = `A duration (TTL) of ${ttlMs} ms is too short, because the drift allowance alone is ${driftMs} ms. Pass a longer duration, in milliseconds.`;
+    throw new ExecutionError(message, this.attempts, code);
+  }
+
   /** Waits for the next attempt, if one is left. Unlimited retries end at `untilMs`, or when too few clients remain open. */
   async #pauseOrThrow(code: RedlockErrorCode, untilMs = Infinity): Promise<void> {
     const { retryCount, retryDelay, retryJitter } = this.#call.settings;
@@ -264,6 +282,8 @@ export class Operation {
     const onDue = inThisContext(() => afterInput(timeOut));
     const cancelTimeout = systemTimers.after(nodeTimeoutMs, onDue, { keepAlive: true });
     return this.#run(procedure, this.#abort, (client, command, reply) => {
+      // The second answer of a quarantined server replaces its refusal.
+      if ("despiteQuarantine" in command && stats.votesAgainst.delete(client)) silent.add(client);
       if (command.kind === kind) vote(client, reply.error ?? errorOf(reply, keys.length));
     });
   }

@@ -74,6 +74,7 @@ class SharedConnection {
     };
     return {
       name: first.name,
+      givenAs: first.givenAs,
       send: (...sending) => {
         const [command, , settle] = sending;
         if (!isOpen()) {

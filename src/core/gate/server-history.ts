@@ -13,6 +13,9 @@
  * | R served the address | M copied R and was then promoted, which has a quarantine of its own, and R has just been seen as a replica |
  * | A durable server follows one without an AOF, and may have loaded an old file | It has run for one maximum TTL |
  * | A durable server lacks a lock that it granted | None |
+ *
+ * With `heldLocks: "keep"`, R can extend a lock as soon as it is promoted. The first two proofs then hold only once M has
+ * been back for one maximum TTL.
  */
 import type { GuardTerms } from "../../ports/command.ts";
 import { quarantineMsOf, recordFromText } from "../guard/guard-record.ts";
@@ -157,8 +160,9 @@ export class ServerHistory {
     if (visit?.glimpse === undefined) return visit;
     const { awayMs, backAtMs } = visit.glimpse;
     visit.glimpse = undefined;
-    if (awayMs < terms.longestLifetimeMs * (1 - (terms.driftFactor ?? DRIFT_FACTOR_MAX))) return visit;
-    visit.lostBeforeMs = UNKNOWN;
+    const wasBrief = awayMs < terms.longestLifetimeMs * (1 - (terms.driftFactor ?? DRIFT_FACTOR_MAX));
+    if (wasBrief && terms.keepsHeldLocks !== true) return visit;
+    visit.lostBeforeMs = wasBrief ? Math.max(visit.lostBeforeMs, backAtMs) : UNKNOWN;
     visit.seenAtMs = Math.max(visit.seenAtMs, backAtMs);
     this.#suspect = visit;
     return visit;

@@ -461,3 +461,30 @@ test("a grant through twemproxy counts only from the same server, with every key
     "unknown",
   ]);
 });
+
+describe('with heldLocks: "keep"', () => {
+  const guard = { ...TERMS, keepsHeldLocks: true } as const;
+  const keeping = { ...ACQUIRE, kind: "extend", guard, despiteQuarantine: true } as const;
+
+  test("a short visit to the replica costs a quarantine, until any extension there has expired", () => {
+    const returned = () =>
+      meeting([
+        [M, 0],
+        [REPLICA, 10],
+        [M, 20],
+      ]);
+
+    expect(returned().hasLostKeys(M, TERMS, 20)).toBe(false);
+    expect(returned().hasLostKeys(M, guard, 19 + TTL_MS)).toBe(true);
+    expect(returned().hasLostKeys(M, guard, 20 + TTL_MS)).toBe(false);
+  });
+
+  test.each([
+    ["server", M, "write"],
+    ["sentinel", M, "unknown"],
+    ["cluster", M, "unknown"],
+    ["server", durable("m"), "unknown"],
+  ] as const)("only a plain server is asked despite its quarantine: %s, %#", (givenAs, server, kind) => {
+    expect(meeting([[server, 0]], gateOf({ givenAs })).clear(keeping, server, 0).kind).toBe(kind);
+  });
+});

@@ -5,6 +5,8 @@
 import {
   GUARDED_EXTEND_EACH_SCRIPT,
   GUARDED_EXTEND_SCRIPT,
+  KEEPING_EXTEND_EACH_SCRIPT,
+  KEEPING_EXTEND_SCRIPT,
   SCRIPT_FOREIGN,
   SCRIPT_GRANTED,
   SCRIPT_MISSING,
@@ -23,11 +25,12 @@ export const UNMERGED: Error = new Error("the extension must be sent alone");
 
 /** Whether it is a guarded extension of one key. */
 export function isMergeableExtension({ args }: WireCommand): boolean {
-  return args[0] === GUARDED_EXTEND_SCRIPT && args[1] === "3";
+  return (args[0] === GUARDED_EXTEND_SCRIPT || args[0] === KEEPING_EXTEND_SCRIPT) && args[1] === "3";
 }
 
 /** Whether two such extensions can share a call. */
 export function haveSameGuard({ args }: WireCommand, other: WireCommand): boolean {
+  if (args[0] !== other.args[0]) return false;
   return args[GUARD] === other.args[GUARD] && args[QUARANTINE] === other.args[QUARANTINE];
 }
 
@@ -40,7 +43,8 @@ export function extendEach(extensions: readonly WireCommand[]): WireCommand {
     keys.push(args[RESOURCE] ?? "");
     values.push(args[VALUE] ?? "", args[TTL] ?? "");
   }
-  return { name: "EVAL", args: [GUARDED_EXTEND_EACH_SCRIPT, String(keys.length), ...keys, ...values] };
+  const script = first[0] === KEEPING_EXTEND_SCRIPT ? KEEPING_EXTEND_EACH_SCRIPT : GUARDED_EXTEND_EACH_SCRIPT;
+  return { name: "EVAL", args: [script, String(keys.length), ...keys, ...values] };
 }
 
 /** The answer that one of them would have got alone. A refusal for the guard applies to all. */

@@ -51,6 +51,15 @@ interface Inquiry {
   readonly reading?: Promise<Reading | Error> | undefined;
 }
 
+type RecordRequest = Extract<Request, { kind: "record-promotion" }>;
+
+/** A record of a promotion that is under way, and the reading that has shown the promotion. */
+interface Recording {
+  readonly reading: Reading | undefined;
+  readonly quarantineMs: number;
+  readonly answer: Promise<number | "denied">;
+}
+
 /** The readings of one node. */
 export class FactFinder {
   readonly #options: FactFinderOptions;
@@ -58,6 +67,7 @@ export class FactFinder {
   /** Shared by the commands of the next write. */
   #nextReading: Promise<Reading | Error> | undefined;
   #nextReplicas: Promise<Replication> | undefined;
+  #recording: Recording | undefined;
   /** The connection that is in use. */
   #server: Server | undefined;
 
@@ -141,7 +151,8 @@ export class FactFinder {
   }
 
   async #answer(request: Request, facts: Facts): Promise<void> {
-    if (request.kind === "record-promotion") facts.recorded = await this.#record(request);
+    if (request.kind === "record-promotion")
+      facts.recorded = await this.#recordOnce(request, facts.replication);
     else if (request.kind === "read-replicas") facts.replicas = await this.#readReplicas();
     else {
       await this.#sentinels?.poll();
@@ -236,10 +247,17 @@ export class FactFinder {
     return Number((Array.isArray(config) ? config[1] : undefined) ?? BACKLOG_TTL_S);
   }
 
-  async #record({
-    replicationId,
-    quarantineMs,
-  }: Extract<Request, { kind: "record-promotion" }>): Promise<number | "denied"> {
+  /** Commands that share a reading share its record too. Otherwise each of many merged renewals would run a script. */
+  #recordOnce(request: RecordRequest, reading: Reading | undefined): Recording["answer"] {
+    const { quarantineMs } = request;
+    const latest = this.#recording;
+    if (latest?.quarantineMs === quarantineMs && latest.reading === reading) return latest.answer;
+    const answer = this.#record(request).finally(() => (this.#recording = undefined));
+    this.#recording = { reading, quarantineMs, answer };
+    return answer;
+  }
+
+  async #record({ replicationId, quarantineMs }: RecordRequest): Promise<number | "denied"> {
     const { client, warn } = this.#options;
     if (quarantineMs === 0) {
       await client.set(REPLICATION_KEY, replicationId).catch(ignoreRefusal);

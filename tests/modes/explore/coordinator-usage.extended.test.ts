@@ -3,6 +3,7 @@ import { readdirSync, readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import { checkHistory, checkSchedule } from "../../../harness/modes/explore/check-schedule.ts";
 import { holdsOf } from "../../../harness/evidence/leases/holds.ts";
+import { firstOutside } from "../../../harness/model/plan/envelope.ts";
 import { planFromJson } from "../../../harness/model/plan/plan-from-json.ts";
 import type { RunPlan } from "../../../harness/model/plan/run-plan.ts";
 import { type ClientUsage, WORKER_DEFAULTS } from "../../../harness/model/workload/worker-plan.ts";
@@ -69,3 +70,25 @@ test("a grant that counts a node right after its failback is a finding", () => {
 
   expect(checkHistory({ ...history, events }, plan).finding?.checker).toBe("danger");
 });
+
+test.each([
+  ["keep", "released", false],
+  ["end", "lost", true],
+] as const)(
+  "with heldLocks %s, a lock is %s after a failover behind a proxy",
+  (heldLocks, ending, allowsRedirect) => {
+    const plan: RunPlan = {
+      ...read("idle-client-reset-repeatedly.json"),
+      deployment: { behind: "proxy", maxTtlMs: 2000, heldLocks },
+      workers: [{ ...W1, ttlMs: 2000, renews: true, workMs: 5000 }],
+      faults: [{ id: "f1", when: at(800), fault: { kind: "fail-over", node: "A" } }],
+    };
+    const { finding, history } = checkSchedule(plan);
+    expect(finding).toBeUndefined();
+    expect(holdsOf(history)).toMatchObject([{ ending }]);
+
+    const fault = { kind: "redirect-address", node: "A", to: "master", forMs: 500 } as const;
+    const outside = firstOutside({ ...plan, faults: [{ id: "f1", when: at(800), fault }] }, []);
+    expect(outside === undefined).toBe(allowsRedirect);
+  },
+);

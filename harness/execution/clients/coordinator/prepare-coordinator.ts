@@ -105,7 +105,7 @@ async function closeInTime(redlock: Redlock, { nodeTimeoutMs }: WorkerInit): Pro
 
 function optionsOf(init: WorkerInit): RedlockOptions {
   const { plan, quorum, nodeTimeoutMs, driftFactor, longestLifetimeMs, deployment } = init;
-  const { firstUse, maxTtlMs } = deployment ?? {};
+  const { firstUse, heldLocks, maxTtlMs } = deployment ?? {};
   // Documented defaults are left to the coordinator, so that they are tested too.
   return {
     ...(quorum !== majorityOf(init.nodes.length) && { quorum }),
@@ -117,6 +117,7 @@ function optionsOf(init: WorkerInit): RedlockOptions {
         : {
             maxTtlMs: maxTtlMs ?? longestLifetimeMs,
             ...(firstUse === "trust" && { firstUse }),
+            ...(heldLocks !== undefined && { heldLocks }),
             ...plan.client?.restartGuard,
           },
     ...(plan.client?.startUp === "no-probe" && { startUpProbe: "off" }),

@@ -64,6 +64,7 @@ export function serviceDraft(
   const waitMs = 2 * (maxTtlMs + FOLLOW_MS);
   const startWhen = { kind: "at", atMs: calmMs, calmWithinMs: untilMs + waitMs } as const;
   const probe = { ...WORKER_DEFAULTS, id: PROBE, ttlMs: settings.ttlMs, workMs: 0, waitMs, startWhen };
+  const canKeepLocks = behind === "proxy" && settings.nodeCount === 1;
   const deployment = behind && {
     behind,
     maxTtlMs,
@@ -71,6 +72,7 @@ export function serviceDraft(
     // A lone Sentinel beside two dead addresses looks like the small side of a partition.
     ...(sentinelList && sentinelCount > 1 && { sentinelList }),
     ...(random.below(8) === 0 && { scripts: "never" as const }),
+    ...(canKeepLocks && random.fork("held locks").boolean() && { heldLocks: "keep" as const }),
   };
   const limitMs = calmMs + untilMs + 3 * waitMs;
   return { settings, workers: [...workers, probe], faults, limitMs, ...(deployment && { deployment }) };

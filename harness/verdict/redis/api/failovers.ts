@@ -154,7 +154,8 @@ function startsOnReplica(client: Client, span: SpanMs): boolean {
 
 /**
  * Whether a node behind Sentinel or a proxy may have lost keys, for all that a client can tell. A visit to the replica is
- * no such reason, if every client could be back at the master within one maximum TTL.
+ * no such reason, if every client could be back at the master within one maximum TTL. With `heldLocks: "keep"` it is one,
+ * because a promoted replica could have extended a lock at once.
  */
 export function mayHaveLostKeys(node: NodeName, { plan, history }: Client): boolean {
   const faults = plan.faults.map(({ fault }) => fault);
@@ -165,6 +166,7 @@ export function mayHaveLostKeys(node: NodeName, { plan, history }: Client): bool
   const harmless = own.filter(({ kind }) => kind.startsWith("hold-") || kind === "stall-node");
   if (visits.length + harmless.length < own.length) return true;
   if (visits.length === 0) return false;
+  if (history.header.keepsHeldLocks === true) return true;
   const awayMs = faults.reduce(
     (sumMs, fault) =>
       sumMs +
