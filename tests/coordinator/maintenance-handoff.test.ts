@@ -120,7 +120,7 @@ test("node-redis 4, which records no first address, gets the warning only if its
   const warn = vi.spyOn(process, "emitWarning").mockReturnValue();
   onTestFinished(() => warn.mockRestore());
   for (const url of ["redis://[::1]:7000/2", "redis://Locks.test", "redis://user:secret@locks.test:6379"])
-    placeOf(createClient4({ url, socket: { port: 7001 } }));
+    placeOf(createClient4({ url, socket: { port: 6379 } }));
   expect(warn).not.toHaveBeenCalled();
 
   const client = createClient4({ url: "redis://locks.test" });
@@ -128,6 +128,20 @@ test("node-redis 4, which records no first address, gets the warning only if its
 
   expect(placeOf(client)).toMatchObject({ host: "cache.test" });
   expect(warn.mock.calls[0]?.[0]).toMatch(/Locks go to cache.test:6379, although .* locks.test:6379/);
+});
+
+test("a port that the URL lacks gets the warning, unless the client has recorded it as its first", () => {
+  const warn = vi.spyOn(process, "emitWarning").mockReturnValue();
+  onTestFinished(() => warn.mockRestore());
+  placeOf(createClient({ url: "redis://locks.test", socket: { port: 7001 } }));
+  placeOf(createClient4({ url: "redis://locks.test:7001", socket: { port: 7001 } }));
+  expect(warn).not.toHaveBeenCalled();
+
+  const client = createClient4({ url: "redis://locks.test" });
+  client.duplicate({ url: "redis://locks.test:7001" });
+
+  expect(placeOf(client)).toMatchObject({ port: 7001 });
+  expect(warn.mock.calls[0]?.[0]).toMatch(/Locks go to locks.test:7001, .* add it to the client's URL/);
 });
 
 describe("changed options that prove no handoff keep their meaning, so that all releases lock on one server", () => {

@@ -44,15 +44,18 @@ export function serverOfNodeRedis(client: NodeRedisClient, options: unknown): Se
   if (url === undefined || !URL.canParse(url)) return serverAt(current, readCurrent);
   const first = recorded === undefined ? current : hostAndPortOf(recorded, REDIS_PORT);
   const { hostname: host, port } = new URL(url);
-  const named = hostAndPortOf({ host, port: port === "" ? first.port : port }, REDIS_PORT);
+  // Without a record, a `socket.port` that the application has set looks the same as an overwritten one.
+  const impliedPort = recorded === undefined ? REDIS_PORT : first.port;
+  const named = hostAndPortOf({ host, port: port === "" ? impliedPort : port }, REDIS_PORT);
   const wasHandedOff = !isSameAddress(first, current) && !isSameAddress(first, named);
   if (wasHandedOff) return serverAt(first, readCurrent);
   if (!isSameAddress(named, current) && !warnedClients.has(client)) {
     warnedClients.add(client);
     process.emitWarning(
-      `Locks go to ${hostAndPortText(current)}, although this node-redis client was created for ${hostAndPortText(named)}. ` +
+      `Locks go to ${hostAndPortText(current)}, although this node-redis client's URL leads to ${hostAndPortText(named)}. ` +
         "node-redis overwrites a client's address after duplicate({ url }), or if clients share one socket object. " +
-        "Two processes can hold one lock if they use different servers: pass Redlock the same URL in every process",
+        "Two processes can hold one lock if they use different servers: pass Redlock the same URL in every process. " +
+        "If you set socket.port yourself, add it to the client's URL",
       { type: "RedlockWarning", code: "redlock-client-address" },
     );
   }
