@@ -11,6 +11,7 @@ import { Closers } from "./infra/async.ts";
 import { Supervisor } from "./infra/supervisor/supervisor.ts";
 import type { RunPlan } from "../model/plan/run-plan.ts";
 import { isRedis } from "../model/system-name.ts";
+import { hasRivalCallers } from "../model/workload/callers.ts";
 
 export interface Adapter {
   readonly command: string;
@@ -84,8 +85,17 @@ function missingFeature(plan: RunPlan, { topology, fencing, extend, concurrent }
     return `it has ${plan.nodes.length} independent nodes, but the adapter uses one.`;
   }
   if (plan.settings.fencing && !fencing) return "it needs fencing tokens, but the adapter has none.";
-  if (!concurrent && plan.workers.some(({ client }) => client?.callers !== undefined))
+  if (!concurrent && needsConcurrency(plan))
     return "it has two callers in one process, but the adapter's hello does not set concurrent.";
   const needsExtend = plan.workers.some(({ extendMs }) => extendMs > 0);
   return needsExtend && !extend ? "it extends a lock, but the adapter cannot." : undefined;
+}
+
+/**
+ * Two callers of one name cannot take turns: one thread would serve both, and a correct lock may take them for one
+ * owner. Callers of two names can, if a search has first tried that.
+ */
+function needsConcurrency({ scenario, workers }: RunPlan): boolean {
+  if (scenario === "explore") return workers.some(hasRivalCallers);
+  return workers.some(({ client }) => client?.callers !== undefined);
 }

@@ -8,9 +8,12 @@ import { searchSummary } from "../../harness/modes/explore/output/search-summary
 import type { Draft } from "../../harness/modes/explore/patterns/pattern.ts";
 import { planFrom } from "../../harness/modes/explore/schedules/generate-schedule.ts";
 import { systematicDraftsFor } from "../../harness/modes/explore/schedules/search-schedule.ts";
-import { stepDrafts, STEPS_ON_SERVERS } from "../../harness/modes/explore/schedules/step-drafts.ts";
+import { stepDrafts } from "../../harness/modes/explore/schedules/step-drafts.ts";
 import { withSurvivorProbes } from "../../harness/modes/explore/schedules/survivor-probes.ts";
-import { targetedSchedules } from "../../harness/modes/explore/schedules/targeted-schedules.ts";
+import {
+  targetedSchedules,
+  STEPS_ON_SERVERS,
+} from "../../harness/modes/explore/schedules/targeted-schedules.ts";
 import { safeguardProbes } from "../../harness/modes/explore/schedules/safeguard-probes.ts";
 import { after, at, granted, planWorker } from "../../harness/model/plan/builders.ts";
 import { addExposures } from "../../harness/verdict/exposure.ts";

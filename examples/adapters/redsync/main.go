@@ -7,6 +7,7 @@ import (
 	"errors"
 	"log"
 	"os"
+	"sync"
 	"time"
 
 	"github.com/go-redsync/redsync/v4"
@@ -27,7 +28,7 @@ type message map[string]any
 type adapter struct {
 	settings request
 	locks    *redsync.Redsync
-	leases   map[int]*redsync.Mutex
+	leases   sync.Map // the *redsync.Mutex of each lease
 }
 
 func duration(ms float64) time.Duration {
@@ -53,7 +54,8 @@ func (a *adapter) handle(r request) message {
 	// redsync limits only acquisition by itself.
 	ctx, cancel := context.WithTimeout(context.Background(), duration(a.settings.NodeTimeoutMs))
 	defer cancel()
-	mutex := a.leases[r.Lease]
+	lease, _ := a.leases.Load(r.Lease)
+	mutex, _ := lease.(*redsync.Mutex)
 	switch r.Type {
 	case "init":
 		if err := a.connect(r); err != nil {
@@ -61,7 +63,7 @@ func (a *adapter) handle(r request) message {
 		}
 		return message{"type": "ok"}
 	case "release":
-		delete(a.leases, r.Lease)
+		a.leases.Delete(r.Lease)
 		if ok, err := mutex.UnlockContext(ctx); !ok {
 			return failure(err)
 		}
@@ -79,7 +81,7 @@ func (a *adapter) handle(r request) message {
 		if err := mutex.TryLock(); err != nil {
 			return failure(err)
 		}
-		a.leases[r.ID] = mutex
+		a.leases.Store(r.ID, mutex)
 	}
 	return message{"type": "ok", "value": mutex.Value(), "validUntilMs": mutex.Until().UnixMilli()}
 }
@@ -99,15 +101,17 @@ func send(m message) {
 }
 
 func main() {
-	send(message{"type": "hello", "protocol": 1, "topology": "quorum", "extend": true})
-	a := adapter{leases: map[int]*redsync.Mutex{}}
+	send(message{"type": "hello", "protocol": 1, "topology": "quorum", "extend": true, "concurrent": true})
+	var a adapter
 	for input := json.NewDecoder(os.Stdin); input.More(); {
 		var r request
 		if err := input.Decode(&r); err != nil {
 			log.Fatal(err)
 		}
-		reply := a.handle(r)
-		reply["id"] = r.ID
-		send(reply)
+		go func() {
+			reply := a.handle(r)
+			reply["id"] = r.ID
+			send(reply)
+		}()
 	}
 }

@@ -62,6 +62,16 @@ class WaitingActions {
     return fired;
   }
 
+  /** Takes the faults that this call will trigger, and that must be in force before it begins. */
+  takeAimedAt(call: HistoryEvent): readonly Waiting[] {
+    const aimed = (this.#forEvent.get(call.kind) ?? [])
+      .filter(({ action }) => action.kind === "apply-fault" && action.fault.tests === "call")
+      .filter(({ trigger }) => trigger.kind === "after" && matchesPattern(call, trigger.event))
+      .filter(({ trigger, matchCount }) => matchCount + 1 === (trigger.nth ?? 1));
+    this.#keepFor(call.kind, (waiting) => !aimed.includes(waiting));
+    return aimed;
+  }
+
   /** Takes those whose time comes right before this step of the worker. */
   takeFiredBefore(worker: WorkerId, effect: CoordinatorStep): readonly Waiting[] {
     const fired = this.#forEffect.filter(
@@ -196,6 +206,11 @@ export class FaultScheduler {
   /** Takes note that a worker is about to take a step; needed where `watchesEffects`. */
   observeEffect(worker: WorkerId, effect: CoordinatorStep, nowMs: number): void {
     this.#scheduleAll(this.#waiting.takeFiredBefore(worker, effect), nowMs);
+  }
+
+  /** Takes note that a real worker is about to make a call. The call's event is observed later, as usual. */
+  anticipate(call: HistoryEvent): void {
+    this.#scheduleAll(this.#waiting.takeAimedAt(call), call.atMs);
   }
 
   /** Whether anything still waits for an effect. */

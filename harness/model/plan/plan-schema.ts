@@ -426,11 +426,12 @@ const plannedFault = strictObject({
   splitsVote: z.literal(true).optional(),
   /**
    * The search added this fault to test one step of a user's lock.
+   * - `call`: on real servers, the call that triggers the fault begins only when the fault is in force.
    * - `first-call`: the simulated worker whose event triggers the fault has no warm-up.
    * - `lost-key`: the fault breaks an assumption on purpose, so only a bug fails the run.
    * - `undo`: the fault delays only replies or pauses the caller, so a failed acquire can delete its key.
    */
-  tests: z.enum(["first-call", "lost-key", "undo"]).optional(),
+  tests: z.enum(["call", "first-call", "lost-key", "undo"]).optional(),
 });
 
 const CALLERS_MAX = 120;

@@ -18,6 +18,7 @@ import { search } from "./search.ts";
 import type { SearchListener } from "./searcher.ts";
 
 const LONG_SEARCH_MS = 60_000;
+const HOW_TO_STOP = "Ctrl-C stops the search and reports what it has found; --seconds sets a limit.";
 
 export async function explore(
   { options, command }: Invocation<ExploreOptions>,
@@ -74,14 +75,16 @@ function showProgress(options: ExploreOptions, context: CommandContext): SearchL
     say: (sentence) => print(output, sentence),
     note: (sentence) => print(context.err, sentence),
     onSearched: () => liveLine(output, ""),
+    onEstimate: (durationMs) => {
+      if (mayWarn && durationMs > LONG_SEARCH_MS)
+        print(output, `The schedules need about ${timeText(durationMs)}. ${HOW_TO_STOP}`);
+      mayWarn = false;
+    },
     onProgress: (count, plannedCount, isEnding = false) => {
       const leftMs = pace.leftMs(count, plannedCount, context.nowMs()) ?? 0;
       if (mayWarn && !isEnding && leftMs > LONG_SEARCH_MS) {
         mayWarn = false;
-        print(
-          output,
-          `At this pace, the search needs about ${timeText(leftMs)} more. Ctrl-C stops it and reports what it has found; --seconds sets a limit.`,
-        );
+        print(output, `At this pace, the search needs about ${timeText(leftMs)} more. ${HOW_TO_STOP}`);
       }
       liveLine(output, `${count} of ${plannedCount} schedules`);
     },

@@ -25,6 +25,10 @@ export type Measured = Pick<
   | "errorRetriesPerSecond"
 >;
 
+const QUICK_TTL_MAX_MS = 2_000;
+const PASS_TTL_ON =
+  "On real servers, each schedule waits for several such TTLs. For a much faster search, pass the lab's ttlMs on to your lock.";
+
 /** Finds the numbers of nodes and resources, and the lease length, that the schedules must have. */
 export function* measuringForSearch(
   options: GeneratorOptions,
@@ -39,6 +43,8 @@ export function* measuringForSearch(
   const takesTtl = ttlMs !== undefined && isFixed !== true && ttlMs >= (facts.leaseMs ?? 0);
   const measured = takesTtl ? { ...facts, leaseMs: ttlMs } : facts;
   say(sentence);
+  if (!backend.isDeterministic && isFixed === true && (facts.leaseMs ?? 0) > QUICK_TTL_MAX_MS)
+    say(PASS_TTL_ON);
   const whySlow = backend.whySlow?.();
   if (whySlow !== undefined) say(whySlow);
   const hasSeveral =

@@ -5,39 +5,40 @@ import { conduct } from "../../runner/experiment.ts";
 import { judging } from "../../runner/judge-plan.ts";
 import { slowAdapterNotes } from "../../runner/run-one.ts";
 import { checkedSchedule, searchStandard } from "./check-schedule.ts";
-import { counterexampleOnServers, exploreOnServers, type ServerFindings } from "./explore-on-servers.ts";
+import {
+  counterexampleOnServers,
+  exploreOnServers,
+  type ServerFindings,
+  type ScheduleRunner,
+} from "./explore-on-servers.ts";
 import { concurrencyOf } from "./options.ts";
 import type { ExploreParameters } from "./output/explore-report.ts";
 import { type TargetedSchedules, targetedSchedules } from "./schedules/targeted-schedules.ts";
 import type { Searched, Searching } from "./searcher.ts";
 import { describeFailure } from "./shrinking/counterexample.ts";
+import { type AdapterSearch, prepareAdapterSearch } from "./adapters/adapter-search.ts";
+import { withoutAbsent } from "../../model/without-absent.ts";
 
 /** For all findings together. */
 const SHRINKING_MAX_MS = 120_000;
 
 export async function searchServers(asked: ExploreParameters, searching: Searching): Promise<Searched> {
   const { options, backend, signal, context, listener } = searching;
-  const targeted = targetedSchedules(
-    { scenarios: await context.lab.loadScenarios(), backend },
-    // A fault on each of seven nodes exceeds the default limit, which is meant for random schedules.
-    { ...asked, faultsMax: options.faultsMax ?? Infinity },
-  );
+  const { question, targeted, omitted, runner, probesAtOnce } = await planSearch(asked, searching);
   const scenarios = targeted.plans.map(({ variant }) => variant);
-  const question = { ...asked, schedules: options.schedules ?? scenarios.length + asked.schedules };
   const { tally, failed, untried, generatedCount, dropped } = await runSchedules(
-    question,
-    targeted,
+    { question, targeted, runner },
     searching,
   );
   const endMs = context.nowMs() + SHRINKING_MAX_MS;
   const isOverdue = (): boolean => context.nowMs() >= endMs || searching.isOverdue();
   const rules = { backend, signal, allow: options.allow, failOn: options.failOn, isOverdue };
-  const limit = pLimit(concurrencyOf(options));
+  const limit = pLimit(options.concurrency ?? probesAtOnce ?? concurrencyOf(options));
   return {
     tally,
     plannedCount: question.schedules,
     isSettled: false,
-    ...(scenarios.length > 0 && { targeted: { scenarios, untried, generatedCount } }),
+    ...(scenarios.length > 0 && { targeted: withoutAbsent({ scenarios, untried, generatedCount, omitted }) }),
     ...(Object.keys(dropped).length > 0 && { dropped }),
     planOf: (index) => failed.find((one) => one.index === index)?.plan,
     shrink: async (plan, index, code) => {
@@ -59,9 +60,26 @@ export async function searchServers(asked: ExploreParameters, searching: Searchi
   };
 }
 
+interface PlannedSearch extends Partial<Pick<AdapterSearch, "omitted" | "probesAtOnce">> {
+  readonly question: ExploreParameters;
+  readonly targeted: TargetedSchedules;
+  readonly runner?: ScheduleRunner | undefined;
+}
+
+async function planSearch(asked: ExploreParameters, searching: Searching): Promise<PlannedSearch> {
+  const { options, backend, context } = searching;
+  // A fault on each of seven nodes exceeds the default limit, which is meant for random schedules.
+  const forFixed = { ...asked, faultsMax: options.faultsMax ?? Infinity };
+  const usual = targetedSchedules({ scenarios: await context.lab.loadScenarios(), backend }, forFixed);
+  const ofAdapter = await prepareAdapterSearch(usual, forFixed, searching);
+  const targeted = ofAdapter?.targeted ?? usual;
+  const randomCount = ofAdapter !== undefined && asked.allow.length === 0 ? 0 : asked.schedules;
+  const question = { ...asked, schedules: options.schedules ?? targeted.plans.length + randomCount };
+  return { ...ofAdapter, question, targeted };
+}
+
 function runSchedules(
-  question: ExploreParameters,
-  targeted: TargetedSchedules,
+  { question, targeted, runner }: PlannedSearch,
   { options, backend, adapter, stop, context, folder, listener }: Searching,
 ): Promise<ServerFindings> {
   const named = new Set<string>();
@@ -73,6 +91,7 @@ function runSchedules(
     scheduleCount: question.schedules,
     adapter: adapter?.hello,
     targeted,
+    runner,
     concurrency: concurrencyOf(options),
     onRepeated: (index, earlier) => {
       folder.writeAttempts(`schedule-${index}`, earlier);

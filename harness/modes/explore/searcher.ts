@@ -28,6 +28,8 @@ export interface SearchListener {
   readonly note: (sentence: string) => void;
   /** @param isEnding the search will stop as soon as it finds no new causes. */
   readonly onProgress: (count: number, plannedCount: number, isEnding?: boolean) => void;
+  /** How long the schedules will take, if their plans tell. Otherwise the listener goes by the progress. */
+  readonly onEstimate?: (durationMs: number) => void;
   /** The schedules have run, and the shrinking begins. */
   readonly onSearched: () => void;
 }

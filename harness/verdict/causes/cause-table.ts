@@ -80,6 +80,8 @@ export interface CauseRow extends Rules {
   readonly hasFix?: (run: KnownRun) => boolean;
   /** What remains of the fix if the resource already checks fencing tokens. */
   readonly fixIfFenced?: string;
+  /** Follows the fix if the lock is behind an adapter. */
+  readonly adapterFix?: string;
   /** The headline for the harm. Set it if the headline of the checker's evidence would be misleading for this cause. */
   readonly harm?: string;
   /** `of` computes the severity, and `text` describes it in docs/reference/causes.md. Default: a bug. */
@@ -433,6 +435,8 @@ const ROWS = {
   "unnoticed-expiry": {
     meaning: "A lock that renews itself lost its keys, and the holder went on.",
     fix: "Report the lock as lost one TTL after the last confirmed renewal was sent, less a drift allowance. A renewal is confirmed only if a majority of all nodes renewed the key; an error or a timeout does not count",
+    adapterFix:
+      "If your lock does not promise to report a loss in time, leave validUntilMs out of the adapter's reply, because null makes that promise",
     // If the cause cites a grant, the lock itself claimed a lease beyond its key, which is a bug. A service shows only
     // that its work went on. Its lock may have reported the loss, so that is only a missing safeguard.
     severity: {

@@ -4,6 +4,7 @@ import type { Lateness } from "../checker.ts";
 import { type CauseCode, CAUSES, type Rules } from "./cause-table.ts";
 import { isFenced, type KnownRun, takesAdvice } from "./claims.ts";
 import { cite, type Facts } from "./facts.ts";
+import { adapterClientOf } from "../../model/locks/libraries.ts";
 
 export interface Cause {
   readonly code: CauseCode;
@@ -66,9 +67,11 @@ export function causesOf<Kind extends keyof Facts>(
 }
 
 export function rated({ code, cause, seqs, fix: own }: Cause, run: KnownRun): RatedCause {
-  const { kind = "bug", fix: whole, fixIfFenced = whole, hasFix, severity } = CAUSES[code];
+  const { kind = "bug", fix: whole, fixIfFenced = whole, adapterFix, hasFix, severity } = CAUSES[code];
   const usual = isFenced(run) ? fixIfFenced : whole;
-  const fix = takesAdvice(run) && hasFix?.(run) !== true ? (own ?? usual) : "";
+  const advice = takesAdvice(run) && hasFix?.(run) !== true ? (own ?? usual) : "";
+  const isAdapter = adapterClientOf(run.plan?.strategy ?? "") !== undefined;
+  const fix = isAdapter && advice !== "" && adapterFix !== undefined ? `${advice}. ${adapterFix}` : advice;
   return { code, kind, cause, fix, seqs, severity: severity?.of(cite(run.history, seqs), run) ?? "bug" };
 }
 

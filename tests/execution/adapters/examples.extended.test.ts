@@ -55,7 +55,7 @@ describe.each(sample(["redis-py", "redsync", "rlock-watchdog"], ADAPTERS))(
 );
 
 describe("Redisson", () => {
-  releaseTest("the watchdog renews the key, and its loss is reported", async () => {
+  releaseTest("the watchdog renews the key, and promises no report of a loss", async () => {
     const { history } = await record(
       await buildAdapter("rlock-watchdog"),
       "run",
@@ -64,9 +64,9 @@ describe("Redisson", () => {
       "renewal",
     );
     const [grant] = eventsOf(history, "acquire-granted");
-    expect(grant?.deadlineMs).toBeNull();
+    expect(grant?.deadlineMs).toBeUndefined();
     expect(eventsOf(history, "key-raised")[0]).toMatchObject({ claimedValue: grant?.value });
-    expect(eventsOf(history, "belief-ended")).toMatchObject([{ reason: "lost" }]);
+    expect(eventsOf(history, "belief-ended")).toEqual([]);
   });
 
   test.each(

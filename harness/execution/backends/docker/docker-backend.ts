@@ -10,8 +10,9 @@ import { UnsupportedError } from "../../../model/errors.ts";
 import { FAULT_CATALOGUE } from "../../../model/faults/fault-catalogue.ts";
 import type { RunPlan } from "../../../model/plan/run-plan.ts";
 import { USUAL_SETTINGS, whyNotOnDocker } from "../capabilities.ts";
-import { runOnServers, type ServerBackend, type ServerHost } from "../real/real-run.ts";
+import { runOnServers, type ServerBackend } from "../real/real-run.ts";
 import { openDockerServers } from "./open-servers.ts";
+import type { ServerHost } from "../real/run-context.ts";
 
 export interface DockerBackendOptions {
   /** The first port of the block to use, 1024 to 65535. Default: any free ports. */

@@ -8,8 +8,9 @@ import { createStartLimit } from "../../infra/start-limit.ts";
 import { FAULT_CATALOGUE } from "../../../model/faults/fault-catalogue.ts";
 import type { Backend } from "../backend.ts";
 import { whyNotOnLocal } from "../capabilities.ts";
-import { runOnServers, type ServerBackend, type ServerHost } from "../real/real-run.ts";
+import { runOnServers, type ServerBackend } from "../real/real-run.ts";
 import { findRunPrograms, openServers, type RunPrograms } from "./local-servers.ts";
+import type { ServerHost } from "../real/run-context.ts";
 
 export interface LocalBackendOptions {
   /** The first port of the block to use, 1024 to 65535. Default: any free ports. */

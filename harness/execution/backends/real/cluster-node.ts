@@ -134,6 +134,11 @@ export class ClusterNode {
     if (this.canAnswer) await this.#observer?.finish();
   }
 
+  /** Records no further events, but still learns which worker opens each connection. */
+  async stopObserving(): Promise<void> {
+    await this.#observer?.suspend?.();
+  }
+
   get isUp(): boolean {
     return this.#isUp;
   }

@@ -3,7 +3,7 @@ import { InterruptedError, toError } from "../../../model/errors.ts";
 import { type Action, FaultScheduler } from "../../../model/faults/fault-scheduler.ts";
 import { isLinkFault } from "../../../model/faults/fault.ts";
 import type { CoordinatorStep } from "../../../model/faults/trigger.ts";
-import type { HistoryEvent, WorkerId } from "../../../model/history/event.ts";
+import type { HistoryEvent, WorkerId, WorkerEvent } from "../../../model/history/event.ts";
 import type { RunPlan } from "../../../model/plan/run-plan.ts";
 
 export interface RunLoopOptions {
@@ -39,6 +39,13 @@ export class RunLoop {
   /** Resolves when the actions planned before this step are done. The worker blocks until then. */
   async observeStep(worker: WorkerId, step: CoordinatorStep): Promise<void> {
     this.#scheduler.observeEffect(worker, step, this.#options.nowMs());
+    if (this.#end !== undefined) this.#step();
+    await Promise.allSettled(this.#performing);
+  }
+
+  /** Resolves when the faults that are aimed at this call are in force. The worker begins the call only then. */
+  async anticipate(call: WorkerEvent): Promise<void> {
+    this.#scheduler.anticipate({ ...call, seq: -1, atMs: this.#options.nowMs() });
     if (this.#end !== undefined) this.#step();
     await Promise.allSettled(this.#performing);
   }

@@ -22,6 +22,7 @@ import {
   markedIfConsequence,
 } from "../../../verdict/consequences.ts";
 import { withoutAbsent } from "../../../model/without-absent.ts";
+import { OMISSIONS } from "../adapters/adapter-drafts.ts";
 
 export const EXPLORE_SCHEMA = "redlock-lab/explore/1";
 
@@ -146,6 +147,8 @@ export const EXPLORE_REPORT = z.object({
     .object({
       scenarios: z.array(z.string()),
       untried: z.array(z.string()),
+      /** For an adapter: the kinds of step that it could not be given. */
+      omitted: z.array(z.enum(OMISSIONS)).exactOptional(),
       /** How many of the schedules that ran were generated. */
       generatedCount: count.exactOptional(),
     })

@@ -18,7 +18,6 @@ import {
   type Found,
   isConsequence,
 } from "./explore-report.ts";
-import { DRAFTS_ON_SERVERS } from "../schedules/targeted-schedules.ts";
 import { THOROUGH_SCHEDULES } from "./search-summary.ts";
 
 /** Unless `isVerbose`, a pass has only its summary, and a failure shows its findings alone. */
@@ -77,7 +76,7 @@ function subjectOf({ index, triesCount }: Found, { question, targeted }: Explore
   if (index >= question.schedules && triesCount === 0) return "A probe";
   const scenario = targeted?.scenarios[index];
   if (scenario === undefined) return `Schedule ${index}`;
-  return `${DRAFTS_ON_SERVERS.includes(scenario) ? "Schedule" : "Scenario"} ${scenario}`;
+  return `${/^S\d/.test(scenario) ? "Scenario" : "Schedule"} ${scenario}`;
 }
 
 function safeguardLines(safeguards: readonly Found[]): readonly string[] {

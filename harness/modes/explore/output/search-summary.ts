@@ -26,6 +26,7 @@ import {
 } from "../../../report/summary/summary.ts";
 import { addExposures } from "../../../verdict/exposure.ts";
 import type { ExhaustiveReport, ExploreReport } from "./explore-report.ts";
+import type { Omission } from "../adapters/adapter-drafts.ts";
 
 /** The default in simulation. */
 export const THOROUGH_SCHEDULES = 1000;
@@ -44,7 +45,10 @@ function randomSummary(report: ExploreReport): Summary {
   const servers = serversText(tally.exposure, { backends: [backend] });
   const lifted = allow.length === 0 ? "" : ` (--allow ${allow.join(", ")})`;
   const randomCount = report.targeted?.generatedCount;
-  const random = randomCount === undefined ? "" : `, ${randomCount} of them random,`;
+  const random =
+    randomCount === undefined || (randomCount === 0 && report.targeted?.omitted !== undefined)
+      ? ""
+      : `, ${randomCount} of them random,`;
   const schedules = `${countText(tally.scheduleCount, "schedule")} of faults${lifted}${random}`;
   const exposure = addExposures(tally.exposure, probed);
   const dangers = dangersOf(report);
@@ -134,17 +138,34 @@ const NEED_WORDS: Readonly<Partial<Record<string, string>>> = {
   "deployment.behind": "servers behind Sentinels or a proxy",
 };
 
+const OMISSION_TEXTS: Readonly<Record<Omission, string>> = {
+  extension: "extensions (set extend in the adapter's hello)",
+  "two-callers": "two callers of one lock in one process (set concurrent in the adapter's hello)",
+  "two-names": "two locks in one process (the adapter must be able to hold two leases at once)",
+  "faults-max": "steps that need more faults (raise --faults-max)",
+  "simulation-only":
+    "a process's start and first call, an error between two commands of a call, two calls in one millisecond, and jobs that throw (only a JavaScript module in simulation gets these steps)",
+};
+
+/** A short search of an adapter leaves out dozens. explore.json has all of their names. */
+const UNTRIED_SHOWN_MAX = 25;
+
+function untriedTexts(untried: readonly string[]): readonly string[] {
+  if (untried.length === 0) return [];
+  if (untried.length > UNTRIED_SHOWN_MAX)
+    return [`${untried.length} fixed schedules (leave out --schedules)`];
+  return [`${untried.length === 1 ? "scenario" : "scenarios"} ${listText(untried.toSorted())}`];
+}
+
 function serverItems({ targeted, dropped = {} }: ExploreReport): readonly string[] {
-  const untried = (targeted?.untried ?? []).toSorted();
   const needs = Object.keys(dropped).map((need) => {
     const situation = situationOfKind(need);
     return situation === undefined ? (NEED_WORDS[need] ?? need) : SITUATIONS[situation].words;
   });
   const count = Object.values(dropped).reduce((sum, own) => sum + own, 0);
   return [
-    ...(untried.length === 0
-      ? []
-      : [`${untried.length === 1 ? "scenario" : "scenarios"} ${listText(untried)}`]),
+    ...(targeted?.omitted ?? []).map((omission) => OMISSION_TEXTS[omission]),
+    ...untriedTexts(targeted?.untried ?? []),
     ...(count === 0
       ? []
       : [

@@ -48,11 +48,16 @@ const isolatedHolder: Pattern = ({ random, node, others }) => {
   };
 };
 
-export const FOREIGN_PATTERNS = [resumedHolder, overtakenAcquire, fractionalTtl, isolatedHolder] as const;
+export const FOREIGN_PATTERNS = {
+  "resumed-holder": resumedHolder,
+  "overtaken-acquire": overtakenAcquire,
+  "fractional-ttl": fractionalTtl,
+  "isolated-holder": isolatedHolder,
+} as const;
 
 /** Each pattern rewrites one draft in sixteen. */
 export function withForeignPattern(draft: Draft, seed: number, faultsMax: number): Draft {
-  const pattern = [undefined, ...FOREIGN_PATTERNS][seed % 16];
+  const pattern = [undefined, ...Object.values(FOREIGN_PATTERNS)][seed % 16];
   if (pattern === undefined) return draft;
   return withPattern(draft, { choose: () => pattern, faultsMax }, RandomStream.fromSeed(String(seed)));
 }

@@ -30,9 +30,6 @@ interface Outline {
   readonly afterRenewal: readonly Fault[];
 }
 
-/** A search on real servers has time only for these. */
-export const RENEWALS_ON_SERVERS = ["renewal-cut-off", "renewal-bare-quorum", "renewal-slow-replies"];
-
 /** By name. A lock on fewer than three nodes has no node to spare, and so no schedule with a bare quorum. */
 export function renewalDrafts(nodeCount: number): ReadonlyMap<string, Draft> {
   const quorum = majorityOf(nodeCount);

@@ -72,7 +72,9 @@ export function systematicDraftsFor(options: Omit<ScheduleOptions, "seed">): rea
   const hasSeveral = options.severalResources === true;
   const renews = isRenewing(options.renewal);
   const key = `${nodeCount} ${hasSeveral} ${renews}`;
-  const drafts = DRAFTS.get(key) ?? systematicDrafts(nodeCount, { hasSeveralResources: hasSeveral, renews });
+  const drafts = DRAFTS.get(key) ?? [
+    ...systematicDrafts(nodeCount, { hasSeveralResources: hasSeveral, renews }).values(),
+  ];
   DRAFTS.set(key, drafts);
   return drafts.filter(({ faults }) => faults.length <= faultsMax);
 }

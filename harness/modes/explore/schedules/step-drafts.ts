@@ -22,15 +22,6 @@ interface Outline {
   readonly faults: readonly Omit<PlannedFault, "id">[];
 }
 
-/** Real servers cannot answer LOADING on demand, and real processes do not start in the same millisecond. */
-export const STEPS_ON_SERVERS = [
-  "long-wait",
-  "key-gone-at-extension",
-  "key-gone-at-renewal",
-  "second-caller",
-  "slow-acquire",
-];
-
 /** By name. */
 export function stepDrafts(nodeCount: number, renews: boolean): ReadonlyMap<string, Draft> {
   const nodes = nodeNames(nodeCount);

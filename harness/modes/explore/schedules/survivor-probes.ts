@@ -7,7 +7,7 @@ import { longestLifetimeMs, type RunPlan } from "../../../model/plan/run-plan.ts
 import { probeWaitMs } from "../../../model/workload/callers.ts";
 
 /** A client may wait this long before it reconnects, and a circuit breaker before it closes. */
-const RECOVERY_MS = 60_000;
+export const RECOVERY_MS = 60_000;
 
 /** The probes come after the plan's own time limit, when all keys have expired and all quarantines have ended. */
 export function withSurvivorProbes(plan: RunPlan): RunPlan {

@@ -27,12 +27,13 @@ import type { Backend } from "../../backend.ts";
 import type { ClusterNode } from "../cluster-node.ts";
 import type { Servers } from "../environment.ts";
 import { FaultInjector } from "../fault-injector.ts";
-import { openRunContext, type ServerBackend, watchNodes } from "../real-run.ts";
+import { type ServerBackend, watchNodes } from "../real-run.ts";
 import { createAccess, directPortCount, Endpoints } from "./endpoints.ts";
 import { maskSecret, type RunningService, type ServiceSpec } from "./service.ts";
 import { ServiceContainer, type ServiceImage } from "./service-container.ts";
 import { ServiceProcess } from "./service-process.ts";
 import { groupOf, type Setup } from "./setup.ts";
+import { openRunContext } from "../run-context.ts";
 
 export interface LiveOptions
   extends Setup,

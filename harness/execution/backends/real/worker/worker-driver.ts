@@ -34,11 +34,13 @@ interface WorkerWorld extends Pick<LockContext, "worker" | "clock"> {
   readonly askResource: AskResource;
   /** Once this is true, a caller ends where it would begin its next acquire. */
   readonly isWindingDown?: (() => boolean) | undefined;
+  /** Returns a promise if this event must wait for the lab. */
+  readonly waitBefore?: ((event: WorkerEvent) => Promise<void> | undefined) | undefined;
 }
 
 interface WorkerHost
   extends Pick<PreparedLock, "startLocking">,
-    Pick<WorkerWorld, "clock" | "note" | "askResource" | "isWindingDown"> {
+    Pick<WorkerWorld, "clock" | "note" | "askResource" | "isWindingDown" | "waitBefore"> {
   readonly fencing: boolean;
   /** Stands for a caller's work and idle time. Default: a timer. */
   readonly sleep?: WorkerWorld["sleep"] | undefined;
@@ -46,7 +48,7 @@ interface WorkerHost
 
 /** @throws Error what the lock or the resource threw: a fault that ends the run. */
 export async function runWorker(plan: WorkerPlan, host: WorkerHost): Promise<void> {
-  const { clock, startLocking, fencing, isWindingDown } = host;
+  const { clock, startLocking, fencing, isWindingDown, waitBefore } = host;
   const { askResource, sleep = delay } = plan.client?.inStep === true ? inStep(host) : host;
   const worker = plan.id;
   const callers = callersOf(plan);
@@ -64,7 +66,16 @@ export async function runWorker(plan: WorkerPlan, host: WorkerHost): Promise<voi
     if (delayMs > 0) await delay(delayMs);
     const lock = startLocking({ worker, clock, note, alsoLocks });
     if (lock.startUp !== undefined) await lock.startUp();
-    await drive(workload(own, { fencing }), { worker, note, clock, lock, askResource, sleep, isWindingDown });
+    await drive(workload(own, { fencing }), {
+      worker,
+      note,
+      clock,
+      lock,
+      askResource,
+      sleep,
+      isWindingDown,
+      waitBefore,
+    });
   });
   await Promise.all(running);
 }
@@ -88,7 +99,9 @@ async function drive(procedure: WorkerProcedure, world: WorkerWorld): Promise<vo
     const effect = step.value;
     if (effect.kind === "note") {
       if (effect.event.kind === "acquire-invoked" && world.isWindingDown?.() === true) return;
-      // An event is stamped in the very step that caused it, so a note never waits for the event loop.
+      const waiting = world.waitBefore?.(effect.event);
+      if (waiting !== undefined) await waiting;
+      // An event is stamped in the very step that caused it, so no other note waits for the event loop.
       const atMs = world.clock.nowMs();
       world.note(withValidityNow(effect.event, world.lock), atMs);
       step = procedure.next(DONE);

@@ -18,7 +18,7 @@ interface Adapter {
       long lease) {}
 
   /** The token is null without fencing. Release returns false if the lock was no longer held. */
-  record Lease(String value, Long token, boolean renewsItself, Callable<Boolean> release) {}
+  record Lease(String value, Long token, Callable<Boolean> release) {}
 
   /** The fields of hello that describe the lock. */
   Map<String, Object> features();
@@ -26,5 +26,5 @@ interface Adapter {
   void connect(Request init);
 
   /** Tries once. Returns null if another client holds the lock. */
-  Lease acquire(Request request, Runnable onLost) throws Exception;
+  Lease acquire(Request request) throws Exception;
 }

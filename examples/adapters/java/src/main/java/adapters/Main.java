@@ -6,13 +6,15 @@ import java.nio.charset.StandardCharsets;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Scanner;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Executors;
 
 /** Speaks the redlock-lab protocol for the lock that the first argument names. */
 public final class Main {
   private static final Gson JSON = new GsonBuilder().serializeNulls().create();
 
   private final Adapter adapter;
-  private final Map<Long, Adapter.Lease> leases = new HashMap<>();
+  private final Map<Long, Adapter.Lease> leases = new ConcurrentHashMap<>();
 
   private Main(Adapter adapter) {
     this.adapter = adapter;
@@ -42,14 +44,19 @@ public final class Main {
   private void serve() {
     send(Map.of("type", "hello", "protocol", 1), adapter.features());
     var input = new Scanner(System.in, StandardCharsets.UTF_8);
+    var threads = Executors.newCachedThreadPool();
     while (input.hasNextLine()) {
       var request = JSON.fromJson(input.nextLine(), Adapter.Request.class);
-      Map<String, Object> id = Map.of("id", request.id());
-      try {
-        send(id, handle(request));
-      } catch (Exception error) {
-        send(id, Map.of("type", "error", "definite", false, "message", error.toString()));
-      }
+      threads.execute(() -> answer(request));
+    }
+  }
+
+  private void answer(Adapter.Request request) {
+    Map<String, Object> id = Map.of("id", request.id());
+    try {
+      send(id, handle(request));
+    } catch (Exception | LinkageError error) {
+      send(id, Map.of("type", "error", "definite", false, "message", error.toString()));
     }
   }
 
@@ -67,16 +74,12 @@ public final class Main {
   }
 
   private Map<String, Object> acquire(Adapter.Request request) throws Exception {
-    var lease =
-        adapter.acquire(request, () -> send(Map.of("type", "lost"), Map.of("lease", request.id())));
+    var lease = adapter.acquire(request);
     if (lease == null) {
       return Map.of("type", "refused");
     }
     leases.put(request.id(), lease);
     var reply = new HashMap<String, Object>(Map.of("type", "ok", "value", lease.value()));
-    if (lease.renewsItself()) {
-      reply.put("validUntilMs", null);
-    }
     reply.put("token", lease.token());
     return reply;
   }

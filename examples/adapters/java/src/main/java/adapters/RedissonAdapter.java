@@ -6,8 +6,8 @@ import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
-import java.util.concurrent.ScheduledExecutorService;
 import java.util.stream.Collectors;
 import org.redisson.Redisson;
 import org.redisson.RedissonLock;
@@ -110,11 +110,11 @@ final class RedissonAdapter implements Adapter {
 
   /** A lock belongs to a thread and is re-entrant, so every attempt gets a thread of its own. */
   @Override
-  public Lease acquire(Request request, Runnable onLost) throws Exception {
-    var owner = Executors.newSingleThreadScheduledExecutor();
+  public Lease acquire(Request request) throws Exception {
+    var owner = Executors.newSingleThreadExecutor();
     Lease lease = null;
     try {
-      lease = owner.submit(() -> tryLock(request, owner, onLost)).get();
+      lease = owner.submit(() -> tryLock(request, owner)).get();
       return lease;
     } finally {
       if (lease == null) {
@@ -123,8 +123,7 @@ final class RedissonAdapter implements Adapter {
     }
   }
 
-  private Lease tryLock(Request request, ScheduledExecutorService owner, Runnable onLost)
-      throws InterruptedException {
+  private Lease tryLock(Request request, ExecutorService owner) throws InterruptedException {
     var lock = lockOf(request.resource());
     Long token = null;
     boolean isLocked;
@@ -143,26 +142,10 @@ final class RedissonAdapter implements Adapter {
       return null;
     }
     long threadId = Thread.currentThread().getId();
-    if (kind == Kind.WATCHDOG) {
-      long periodMs = request.ttlMs() / 3;
-      owner.scheduleWithFixedDelay(
-          () -> reportIfLost(lock, threadId, onLost), periodMs, periodMs, MILLISECONDS);
-    }
-    return new Lease(fieldOf(threadId), token, kind == Kind.WATCHDOG, () -> release(lock, owner));
+    return new Lease(fieldOf(threadId), token, () -> release(lock, owner));
   }
 
-  /** The watchdog does not notify the holder of a failed renewal, so the holder asks. */
-  private static void reportIfLost(RLock lock, long threadId, Runnable onLost) {
-    lock.isHeldByThreadAsync(threadId)
-        .thenAccept(
-            isHeld -> {
-              if (!isHeld) {
-                onLost.run();
-              }
-            });
-  }
-
-  private static boolean release(RLock lock, ScheduledExecutorService owner) throws Exception {
+  private static boolean release(RLock lock, ExecutorService owner) throws Exception {
     var released =
         owner.submit(
             () -> {

@@ -20,7 +20,7 @@ final class SpringAdapter implements Adapter {
 
   @Override
   public Map<String, Object> features() {
-    return Map.of("topology", "single");
+    return Map.of("topology", "single", "concurrent", true);
   }
 
   @Override
@@ -34,12 +34,12 @@ final class SpringAdapter implements Adapter {
   }
 
   @Override
-  public Lease acquire(Request request, Runnable onLost) {
+  public Lease acquire(Request request) {
     var key = request.resource();
     var value = UUID.randomUUID().toString();
     if (!redis.opsForValue().setIfAbsent(key, value, Duration.ofMillis(request.ttlMs()))) {
       return null;
     }
-    return new Lease(value, null, false, () -> redis.execute(RELEASE, List.of(key), value));
+    return new Lease(value, null, () -> redis.execute(RELEASE, List.of(key), value));
   }
 }
