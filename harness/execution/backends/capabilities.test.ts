@@ -53,6 +53,14 @@ const ASKING_FOR: Readonly<Record<string, RunPlan>> = {
     strategy: "redlock@5",
     faults: [{ id: "pause", when: { kind: "before-effect", worker: "W1", effect: "send" }, fault: PAUSE }],
   },
+  "a process that starts during the run": {
+    ...BARE,
+    strategy: "redlock@5",
+    workers: [
+      ...BARE.workers,
+      planWorker("W2", BARE.settings, { startWhen: at(0), client: { startUp: "late" } }),
+    ],
+  },
   "timers first after a pause": masters(planWith([{ ...PAUSE, resumeWith: "timers" }])),
   "a blocked event loop": masters(planWith([{ ...PAUSE, resumeWith: "caller" }])),
   "older data or another persistence": masters(

@@ -86,7 +86,7 @@ export function openSituations(dangers: readonly Danger[], renewal?: Renewal): r
 }
 
 const NEVER_TOLD =
-  "This lock renews itself, but never tells its holder that a renewal has failed. A renewal can also fail if Redis is slow, is down or answers with errors. Give the work an AbortSignal that aborts before the key expires, and show it to the lab as `signal`.";
+  "This lock renews itself, but never tells its holder that a renewal has failed. A renewal can also fail if Redis is slow, is down or answers with errors. Give the work an AbortSignal that aborts before the key expires, and show it to the lab as `signal`. An adapter sends `lost` instead.";
 
 /**
  * For the row "Not tested".

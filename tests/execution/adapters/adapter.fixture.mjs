@@ -7,6 +7,7 @@ const defect = process.argv[2];
 const RELEASE = "return redis.call('GET', KEYS[1]) == ARGV[1] and redis.call('DEL', KEYS[1])";
 const send = (message) => console.log(JSON.stringify(message));
 const leases = new Map();
+const unreleased = new Set();
 let redis;
 
 async function handle({ id, type, urls, resource, ttlMs, lease }) {
@@ -15,8 +16,12 @@ async function handle({ id, type, urls, resource, ttlMs, lease }) {
     return { type: "ok" };
   }
   if (type === "extend") return { type: "ok", validUntilMs: Date.now() + ttlMs * 0.9 };
-  if (type === "release")
-    return { type: (await redis.eval(RELEASE, 1, ...leases.get(lease))) ? "ok" : "refused" };
+  if (type === "release") {
+    const isDeleted = await redis.eval(RELEASE, 1, ...leases.get(lease));
+    unreleased.delete(leases.get(lease)[0]);
+    return { type: isDeleted ? "ok" : "refused" };
+  }
+  if (defect === "stays-busy" && unreleased.has(`lock:${resource}`)) return { type: "refused" };
   if (resource === "orders" && defect === "crash") {
     console.error("out of memory");
     process.exit(3);
@@ -30,6 +35,7 @@ async function handle({ id, type, urls, resource, ttlMs, lease }) {
   const [key, value, validUntilMs] = [`lock:${resource}`, randomUUID(), Date.now() + ttlMs * 0.9];
   if (!(await redis.set(key, value, "PX", ttlMs, "NX")) && defect !== "greedy") return { type: "refused" };
   leases.set(id, [key, value]);
+  unreleased.add(key);
   const token = await redis.incr(`${key}:token`);
   if (resource === "lost") send({ type: "lost", lease: id });
   const reported = defect === "value" ? "other" : value;

@@ -98,4 +98,4 @@ function laneRunner(first: Lane, cost: LaneCost, { options, listener }: Searchin
 }
 
 /** A lane starts anew when it changes its group, and after a fault that cannot be undone. */
-const STARTS_PER_LANE = 2;
+const STARTS_PER_LANE = 3;
