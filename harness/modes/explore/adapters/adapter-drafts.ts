@@ -56,7 +56,7 @@ export function adapterDrafts(adapter: AdapterToSearch): AdapterDrafts {
   const plans: RunPlan[] = [];
   const omitted = new Set<Omission>();
   for (const [name, draft] of drafts) {
-    if (isRepeat(name)) continue;
+    if (isRepeat(name, mayRenew(options))) continue;
     const plan = planOnServers(name, draft, adapter);
     const omission = omissionOf(plan, adapter);
     if (omission === undefined) plans.push(plan);
@@ -65,7 +65,9 @@ export function adapterDrafts(adapter: AdapterToSearch): AdapterDrafts {
   return { plans, omitted: OMISSIONS.filter((omission) => omitted.has(omission)) };
 }
 
-function isRepeat(name: string): boolean {
+function isRepeat(name: string, renews: boolean): boolean {
+  // Without a renewal, the release is the first to miss its script, and that has a draft of its own.
+  if (!renews && name.endsWith("job-flushed-scripts")) return true;
   if (name.endsWith(ON_MINORITY)) return !MINORITY_DRAFTS.includes(name.replace(ON_MINORITY, ""));
   return JOB_DRAFTS.includes(name);
 }

@@ -3,11 +3,9 @@
  * lane stays with its group while that has schedules left, and then goes to the group that is furthest behind.
  */
 import { type Lane, canBeUndone, serversKeyOf } from "../../../execution/backends/real/lane.ts";
-import { RIVAL } from "../patterns/pattern.ts";
 import type { RunPlan } from "../../../model/plan/run-plan.ts";
 import { allEnded } from "../../../execution/infra/async.ts";
 import { groupBy } from "../../../model/group-by.ts";
-import { initKeyOf } from "../../../execution/backends/real/environment.ts";
 import { plannedDurationMs } from "../schedules/plan-duration.ts";
 
 interface Group<Item> {
@@ -65,8 +63,14 @@ function groupsOf<Item extends Planned>(items: readonly Item[]): readonly Group<
   const ordered = items
     .toSorted((left, right) => plannedDurationMs(right.plan) - plannedDurationMs(left.plan))
     .sort((left, right) => Number(endsProcesses(left.plan)) - Number(endsProcesses(right.plan)));
-  const groups = groupBy(ordered, ({ plan }) => serversKeyOf(plan) + initKeyOf(plan, RIVAL));
+  const groups = groupBy(ordered, ({ plan }) => groupKeyOf(plan));
   return [...groups.values()].map((waiting) => ({ waiting: [...waiting], laneCount: 0 }));
+}
+
+/** One worker may have a TTL of its own. Only that worker then starts anew, so the plan stays in its group. */
+function groupKeyOf(plan: RunPlan): string {
+  const { ttlMs, nodeTimeoutMs } = plan.settings;
+  return [serversKeyOf(plan), ttlMs, nodeTimeoutMs].join();
 }
 
 const endsProcesses = (plan: RunPlan): boolean =>

@@ -139,7 +139,7 @@ const NEED_WORDS: Readonly<Partial<Record<string, string>>> = {
 };
 
 const OMISSION_TEXTS: Readonly<Record<Omission, string>> = {
-  extension: "extensions (set extend in the adapter's hello)",
+  extension: "extensions that the caller asks for (set extend in the adapter's hello)",
   "two-callers": "two callers of one lock in one process (set concurrent in the adapter's hello)",
   "two-names": "two locks in one process (the adapter must be able to hold two leases at once)",
   "faults-max": "steps that need more faults (raise --faults-max)",
