@@ -95,9 +95,15 @@ export class Lane {
   }
 
   /** Call this when a run has ended and its faults are healed. Otherwise the next run starts anew. */
-  async keep(plan: RunPlan, { workers, keyLayout }: Environment, hasKeysLeft: boolean): Promise<void> {
+  async keep(
+    plan: RunPlan,
+    { workers, keyLayout }: Environment,
+    areNodesIdle: () => Promise<boolean>,
+  ): Promise<void> {
     // If the key does not contain the lock's name, a new name does not avoid it.
-    if (hasKeysLeft && (keyLayout.keys !== undefined || keyLayout.keyPrefix === NO_KEY.keyPrefix)) return;
+    const needsIdleNodes = keyLayout.keys !== undefined || keyLayout.keyPrefix === NO_KEY.keyPrefix;
+    const hasKeysLeft = !(await areNodesIdle());
+    if (hasKeysLeft && needsIdleNodes) return;
     for (const worker of workers.filter(({ isAtRest }) => isAtRest)) {
       const startedMs = performance.now();
       const waitMs = this.recoveryMs + probeWaitMs(plan.settings.ttlMs);
@@ -108,7 +114,7 @@ export class Lane {
       }
       if (performance.now() - startedMs > PROMPT_MS) await worker.kill();
     }
-    this.#isClean = true;
+    this.#isClean = canBeUndone(plan) && (!needsIdleNodes || (await areNodesIdle()));
   }
 
   /** Stops all processes. The lane can be used again. */

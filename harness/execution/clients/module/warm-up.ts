@@ -151,7 +151,7 @@ async function runRound(trial: Trial, round: number, key: "unseen" | "seen" | "k
     await watchLease({ ...trial, readKeys: undefined }, resource, { settleMs: 0 });
     return undefined;
   }
-  const lease = await watchLease(trial, resource, {
+  const lease = await watchFreeName(trial, resource, {
     isLong: round === ROUNDS && key === "unseen",
     // The grant may have come before the slower nodes stored the key.
     settleMs: round === 1 ? 0 : round * PAUSE_MS,
@@ -160,6 +160,21 @@ async function runRound(trial: Trial, round: number, key: "unseen" | "seen" | "k
   const found = findNamedKey(lease);
   if (found === undefined && usesKeyOf(trial.name, lease)) throw new WrapperError(BOUND_NAME);
   return found;
+}
+
+/**
+ * An adapter has already shown that it can lock. But on a busy machine its SETNX may time out, and leave a key without
+ * an expiry. The search is to report that bug, so the warm-up takes another name.
+ */
+async function watchFreeName(
+  ...[subject, resource, watch]: Parameters<typeof watchLease>
+): Promise<WatchedLease> {
+  try {
+    return await watchLease(subject, resource, watch);
+  } catch (error) {
+    if (subject.lock.isRemote !== true || error instanceof WrapperError) throw error;
+    return await watchLease(subject, subject.init.keyPrefix + throwAwayName(), watch);
+  }
 }
 
 /** Whether a user's lock gets a resource such as `orders` without a key prefix, and can reach the user's servers. */

@@ -5,6 +5,7 @@ import { fromEvidence } from "../../../verdict/findings.ts";
 import { type CheckedSchedule, checkSchedule } from "../check-schedule.ts";
 import { generateSchedule } from "../schedules/generate-schedule.ts";
 import { Confirmations } from "./confirmations.ts";
+import { InterruptedError } from "../../../model/errors.ts";
 
 const plan = generateSchedule(0, { seed: "1", allow: [], faultsMax: 0, strategy: "redlock" });
 const PASSED = checkSchedule(plan);
@@ -32,6 +33,15 @@ describe("Confirmations", () => {
     expect(await run({ inLane: PASSED }, shared)).toEqual({ repeats: [], finding: undefined });
     expect(await run({}, shared)).toEqual({ repeats: [plan], finding: FAILED.finding });
     expect(await run({}, shared)).toEqual({ repeats: [], finding: FAILED.finding });
+  });
+
+  test("an interrupted repeat keeps the failure", async () => {
+    const lane = Object.assign(new Lane([]), { hasReused: true });
+    const { checked } = await new Confirmations().run({ index: 0, plan }, lane, async (schedule, used) => {
+      if (used === undefined) throw new InterruptedError("stopped");
+      return { ...schedule, checked: FAILED };
+    });
+    expect(checked).toBe(FAILED);
   });
 
   test("a failure that does not recur is undecided, and says what was seen", async () => {

@@ -6,6 +6,7 @@ import type { Lane } from "../../../execution/backends/real/lane.ts";
 import { RECOVERY_MS, withSurvivorProbes } from "../schedules/survivor-probes.ts";
 import type { Execute, ExecutedSchedule, NumberedSchedule } from "../explore-on-servers.ts";
 import { type Finding, fromEvidence } from "../../../verdict/findings.ts";
+import { InterruptedError } from "../../../model/errors.ts";
 
 /** A race on real servers does not go the same way each time. */
 const REPEATS_MAX = 2;
@@ -35,7 +36,11 @@ export class Confirmations {
 
     for (let count = 0; count < REPEATS_MAX && !this.#isConfirmed(seen); count++) {
       await lane.close();
-      const repeated = await execute(schedule);
+      const repeated = await execute(schedule).catch((error: unknown) => {
+        // A search that is stopped must still report what it has seen.
+        if (error instanceof InterruptedError) return seen;
+        throw error;
+      });
       if (repeated.checked.finding !== undefined) return this.#confirm(repeated);
     }
     return { ...seen, isUnconfirmed: true };

@@ -13,6 +13,8 @@ export interface LaneCost {
   readonly fittingCount: number;
 }
 
+/** A start can also be slow because it waits, and not because it needs the CPU. */
+const LANES_MIN = 6;
 const LANES_MAX = 32;
 /** Where the lab cannot measure a lane. */
 const UNMEASURED_LANES_MAX = 8;
@@ -29,7 +31,7 @@ export function laneCountFor(waitingMs: number, { startMs, fittingCount }: LaneC
   // One lane's start keeps about two cores busy.
   const startsAtOnce = Math.min(2, availableParallelism() / 2);
   const fastest = Math.round(Math.sqrt((waitingMs * startsAtOnce) / startMs));
-  return Math.max(1, Math.min(fastest, fittingCount, LANES_MAX));
+  return Math.max(1, Math.min(Math.max(fastest, LANES_MIN), fittingCount, LANES_MAX));
 }
 
 /**
