@@ -162,12 +162,12 @@ test("an evaluation has charts, prints light, and opens a cell's timeline", asyn
 
 test("the answers of an evaluation follow the reader's numbers", async () => {
   const page = await open("evaluation");
-  const headline = () => page.locator("h1").textContent();
+  const line = (label: string) => () => page.locator(`#answer dt:text-is("${label}") + dd`).textContent();
   await page.getByLabel("Minutes to repair").fill("30");
   await page.getByLabel("Faults per server").fill("4");
   await page.getByLabel("Cost of a server").fill("600");
   await page.getByLabel("Cost of a minute").fill("50");
-  await expect.poll(headline).toMatch(/^(Use|Keep) Redlock on three servers/);
+  await expect.poll(line("Lock")).toMatch(/^(Use|Keep) Redlock on three servers/);
   expect(await page.locator("#change").textContent()).toContain("a minute down costs under 10");
   expect(await page.locator("#costs .cost-line").count()).toBe(2);
   expect(await page.locator("#costs .break-even").allTextContents()).toEqual(["10"]);
@@ -175,17 +175,17 @@ test("the answers of an evaluation follow the reader's numbers", async () => {
   const breakEvenX = async () => (await page.locator("#costs .break-even line").boundingBox())!.x;
   expect(await pointX()).toBeGreaterThan(await breakEvenX());
   await page.getByLabel("Cost of a minute").fill("5");
-  await expect.poll(headline).toMatch(/^Use one Redis/);
+  await expect.poll(line("Lock")).toMatch(/^Use one Redis/);
   expect(await pointX()).toBeLessThan(await breakEvenX());
   await page.getByText("Servers that you already run").click();
   const running = page.getByRole("checkbox", { name: "Redlock on three servers" });
   await running.check();
-  await expect.poll(headline).toMatch(/^Save .*keep Redlock on three servers/);
+  await expect.poll(line("Lock")).toMatch(/another use, keep Redlock on three servers/);
   await running.uncheck();
   await page.getByLabel("Your case").selectOption("A second holder does damage");
-  await expect.poll(headline).toMatch(/^No lock stops a paused holder/);
+  await expect.poll(line("First")).toMatch(/^Protect the data/);
   await page.getByLabel("Your case").selectOption("All effects are in one database");
-  await expect.poll(headline).toMatch(/^Use a transaction/);
+  await expect.poll(line("First")).toMatch(/^Use a transaction/);
 });
 
 test("the decision on the shipped run prints on one sheet, with its chart and assumptions", async () => {
@@ -193,7 +193,7 @@ test("the decision on the shipped run prints on one sheet, with its chart and as
   await redlockLab(["evaluate", "--from", "--profile", profile, "--out", "shipped"], { cwd });
   const page = await open("shipped");
   await page.locator("#costs .own-point").waitFor();
-  expect(await page.locator("#worth").textContent()).toMatch(/^No,/);
+  expect(await page.locator("h1").textContent()).toMatch(/^Is Redlock worth five servers\? No,/);
   await page.addStyleTag({
     content: ".overview > :not(#decision) { display: none } .sheet { break-after: auto }",
   });

@@ -82,7 +82,7 @@ test("a profile may have comments, trailing commas, units and any spelling of a 
   }`;
   writeFileSync(join(cwd, "loose.json"), text);
   const { out } = await lab("evaluate --profile loose.json --out loose");
-  expect(out).toMatch(/fencing\stokens.*keep\sone\sRedis/s);
+  expect(out).toMatch(/fencing\stokens.*Keep\sone\sRedis/s);
   expect(out).not.toContain("idempotency key");
   expect(stored("loose").parameters).toMatchObject({
     faults: ["server-killed", "clock-jump"],
@@ -97,11 +97,11 @@ test("the example profile prices stored trials without running them again", {
   tags: "extended",
 }, async () => {
   const slice = "evaluate --candidates single,redlock-3 --faults restart --trials 1 --out priced";
-  expect((await lab(slice)).out).toMatch(/^Use one Redis/);
+  expect((await lab(slice)).out).toMatch(/\nLock +Use one Redis/);
   cpSync(EXAMPLE, join(cwd, "example.json"));
   const { out, err } = await lab(`${slice} --resume --resource fenceable --profile example.json --ttl-ms 2s`);
   expect(err).toContain("Starting 0 trials");
-  expect(out).toMatch(/use Redlock on three servers.*costs\sunder\s10\sUSD\./s);
+  expect(out).toMatch(/Use Redlock on three servers.*costs\sunder\s10\sUSD\./s);
 });
 
 test("--from prices the shipped real run with a profile, and runs nothing", {
@@ -113,7 +113,7 @@ test("--from prices the shipped real run with a profile, and runs nothing", {
   );
 
   expect(exitCode).toBe(0);
-  expect(out).toMatch(/^Use Redlock on five servers/);
+  expect(out).toMatch(/\nLock +Use Redlock on five servers/);
   expect(err).toMatch(/^The stored trials have workers 2\. [^\n]*\n$/);
   expect(readFileSync(join(cwd, "shipped/evaluation.md"), "utf8")).toContain(
     "calculated for your TTL of 9.0 s",
@@ -128,7 +128,7 @@ test("--from prices the shipped real run with a profile, and runs nothing", {
   expect(stored("unpriced").parameters.costPerMinuteDown).toBeUndefined();
 
   const narrowed = await lab("evaluate --from --profile dear.json --candidates single,redlock-5 --out two");
-  expect(narrowed.out).toMatch(/^Use Redlock on five servers.*for\sone\sRedis/s);
+  expect(narrowed.out).toMatch(/\nLock +Use Redlock on five servers.*Otherwise +Use one Redis/s);
   expect(stored("two")).toMatchObject({ verdict: expect.stringMatching(/^Not measured against three/) });
 });
 
@@ -170,7 +170,7 @@ test("a released evaluation opens with all its trials, but supports no answer", 
   const before = stored("released");
   const { exitCode, out } = await lab("merge released --out opened");
   expect(exitCode).toBe(0);
-  expect(out).toMatch(/^Undecided: an earlier version/);
+  expect(out).toMatch(/\nLock +Undecided: an earlier version/);
   expect(stored("opened").trials).toHaveLength(20);
   expect(stored("opened")).toMatchObject({
     parameters: before.parameters,

@@ -1,6 +1,6 @@
 /** Derives everything that the repository says about the shipped run from that run and the example profile. */
 import { repriced } from "../../harness/modes/evaluate/stored-prices.ts";
-import { decisionOf } from "../../harness/modes/evaluate/answer/decision.ts";
+import { decisionOf, verdictOf } from "../../harness/modes/evaluate/answer/decision.ts";
 import type { Evaluation } from "../../harness/modes/evaluate/evaluation.ts";
 import {
   answerMarkdown,
@@ -36,7 +36,8 @@ export function shippedFiles(evaluation: Evaluation, readme: string): Readonly<R
   const decision = decisionOf(resultsOf(evaluation).candidates, evaluation.parameters);
   const figures = decision.figures.filter(([label]) => !label.endsWith(" cost"));
   const answer = paragraphs([
-    ...answerMarkdown(decision),
+    // The heading of the section asks the question.
+    ...answerMarkdown({ ...decision, headline: verdictOf(decision.comparison) }),
     tableMarkdown({ ...decision, figures, operations: [] }),
   ]);
   return {
@@ -50,7 +51,7 @@ export function shippedFiles(evaluation: Evaluation, readme: string): Readonly<R
 export function namedRuns(evaluation: Evaluation): readonly string[] {
   return resultsOf(evaluation).candidates.flatMap(({ name, cells }) =>
     cells.flatMap((cell) =>
-      cell.verdict === "no-damage" && cell.safety === "held"
+      cell.verdict === "no-damage" && (cell.safety === "held" || cell.isUnsupported)
         ? []
         : (shownRun(name, cell, evaluation.trials) ?? []),
     ),

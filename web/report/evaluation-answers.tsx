@@ -5,10 +5,8 @@ import { assumptionsOf, inputsOf } from "../../harness/modes/evaluate/answer/ass
 import {
   type Decision,
   decisionOf,
-  QUESTION,
   RISKS_HEADING,
   UPKEEP,
-  verdictOf,
 } from "../../harness/modes/evaluate/answer/decision.ts";
 import type { Row } from "../../harness/modes/evaluate/answer/figures.ts";
 import type { Parameters } from "../../harness/modes/evaluate/evaluation.ts";
@@ -57,13 +55,10 @@ function Sheet({
   onChange,
 }: Props & { readonly onChange: (changes: Partial<Parameters>) => void }): VNode {
   const decision = decisionOf(page.candidates, parameters);
-  const { bug, headline, lead, comparison } = decision;
+  const { bug, headline, lines, comparison } = decision;
   return (
     <section class="sheet" id="decision">
       <header class="masthead" aria-live="polite">
-        <p class="eyebrow">
-          {QUESTION} <strong id="worth">{verdictOf(comparison)}</strong>
-        </p>
         {bug && (
           <div class="verdict broken">
             <p>{bug.text}</p>
@@ -71,7 +66,14 @@ function Sheet({
           </div>
         )}
         <h1>{headline}</h1>
-        {lead.length > 0 && <p>{lead.join(" ")}</p>}
+        <dl id="answer">
+          {lines.map(([label, text]) => (
+            <>
+              <dt>{label}</dt>
+              <dd>{text}</dd>
+            </>
+          ))}
+        </dl>
         <p class="muted" id="inputs">
           {inputsOf(parameters).join(" ")}
         </p>

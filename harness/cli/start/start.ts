@@ -17,11 +17,12 @@ import { comparisonLines } from "../../report/article/article-report.ts";
 import { concludeRuns, conclusionLine } from "../../report/conclusion.ts";
 import { EXIT_CODES, mostSevere } from "../../report/exit-code.ts";
 import { layoutFor, liveLine } from "../../report/terminal/output.ts";
-import { plainText, WIDTH_DEFAULT, wrapLines } from "../../report/text.ts";
+import { plainText, WIDTH_DEFAULT } from "../../report/text.ts";
 import type { LabRequest } from "../../runner/lab-request.ts";
 import { RUN_FILES, type RunResult } from "../../verdict/run-result.ts";
 import type { CommandContext, LabServices } from "../../modes/context.ts";
 import { readEvaluation } from "../../modes/evaluate/output/evaluation-files.ts";
+import { labelledLines } from "../../modes/evaluate/output/render.ts";
 import { SHIPPED_RUN } from "../../modes/evaluate/stored-prices.ts";
 import { main } from "../main.ts";
 import { processContext } from "../process-context.ts";
@@ -123,11 +124,11 @@ function shippedAnswer(strong: (text: string) => string): readonly string[] {
   const evaluation = readEvaluation(packageFile(SHIPPED_RUN));
   const decision = decisionOf(resultsOf(evaluation).candidates, evaluation.parameters);
   const { choice } = decision.comparison;
-  const answer = choice !== undefined && isRedlockOnFive(choice) ? "Yes." : "Not in our example.";
+  const answer = choice !== undefined && isRedlockOnFive(choice) ? "Yes," : "Not";
   return [
-    ...wrapLines(`${QUESTION} ${answer} ${decision.headline}`, WIDTH_DEFAULT).map(strong),
-    "Those are example costs of servers and downtime. Edit the profile, and run:",
+    strong(`${QUESTION} ${answer} at the example costs, which you can edit:`),
     "  npx --no-install redlock-lab evaluate --from --profile examples/profile.json",
+    ...decision.lines.filter(([label]) => label === "Lock" || label === "Only if").flatMap(labelledLines),
   ];
 }
 

@@ -3,6 +3,7 @@ import { fc, test } from "@fast-check/vitest";
 import { describe, expect } from "vitest";
 import { conclusionsOf } from "./answer/answers.ts";
 import { decisionOf, verdictOf } from "./answer/decision.ts";
+import { openingText } from "./answer/opening.ts";
 import { capital } from "./answer/phrases.ts";
 import { CANDIDATES } from "./candidates.ts";
 import type { Parameters } from "./evaluation.ts";
@@ -11,11 +12,19 @@ import { compare, qualifies, totalOf } from "./pricing/comparison.ts";
 import { estimate } from "./pricing/costs.ts";
 import { resultsOf } from "./pricing/results.ts";
 import { anyProfile, magnitude } from "./profiles.fixture.ts";
-import { candidates, EXAMPLE, resultOf, SHIPPED } from "./shipped-run.fixture.ts";
+import { candidates, EXAMPLE, highOf, resultOf, SHIPPED } from "./shipped-run.fixture.ts";
 
 function answerFor(changes: Partial<Parameters>) {
-  const { comparison, headline, lead, ...rest } = decisionOf(candidates, { ...EXAMPLE, ...changes });
-  return { ...rest, comparison, choice: comparison.choice!.name, text: [headline, ...lead].join(" ") };
+  const { comparison, lines, breakEven, caveats, ...rest } = decisionOf(candidates, {
+    ...EXAMPLE,
+    ...changes,
+  });
+  return {
+    ...rest,
+    comparison,
+    choice: comparison.choice!.name,
+    text: [openingText(lines), breakEven, ...caveats].join(" "),
+  };
 }
 
 const anyServers = fc.subarray(
@@ -31,19 +40,16 @@ test.prop([anyProfile, anyServers, fc.option(magnitude(1000, 1e6), { nil: undefi
   (numbers, alreadyRuns, maxRecoveryMs) => {
     const failoverMs = numbers.failoverMs ?? 30_000;
     const team: Parameters = { ...numbers, failoverMs, alreadyRuns, maxRecoveryMs, purpose: "efficiency" };
-    const { comparison, headline, headings, figures } = decisionOf(candidates, team);
+    const { comparison, lines, headings, figures } = decisionOf(candidates, team);
     const choice = comparison.choice!;
     const cheaper = compare(candidates, "efficiency", { ...team, hasNamedCandidates: true })
       .columns.filter((own) => qualifies(own) && !own.failsOpen && own.perYear.cost === 0)
       .filter((own) => choice.perYear.cost! > 0 && totalOf(own, team) < totalOf(choice, team));
-    const totals = figures
-      .at(-1)!
-      .slice(1)
-      .map((text) => Number(text.replaceAll(",", "")));
+    const totals = figures.at(-1)!.slice(1).map(highOf);
 
     expect(cheaper.map(({ name }) => name)).toEqual([]);
     expect(choice.failsOpen).toBeUndefined();
-    expect(headline).toMatch(new RegExp(`(use|keep) ${choice.title}[:.]`, "i"));
+    expect(lines[0]![1]).toMatch(new RegExp(`(use|keep) ${choice.title}[:.]`, "i"));
     expect(totals[headings.indexOf(capital(choice.title))]).toBe(
       Math.min(...totals.filter((own) => own >= 0)),
     );
@@ -65,10 +71,8 @@ describe("a nightly job on one Redis that often restarts empty", () => {
     const { text, headings } = answerFor(team);
 
     expect(text).toMatch(/^Keep your server, and use one Redis with fsync.*down for one TTL/);
-    expect(answerFor({ ...team, costPerMinuteDown: 10 }).text).toContain(
-      "At the low estimate, one Redis as you run it wins",
-    );
-    expect(headings).toHaveLength(4);
+    expect(answerFor({ ...team, costPerMinuteDown: 10 }).text).toContain("At the low end, one Redis wins");
+    expect(headings.slice(0, 2)).toEqual(["One Redis", "One Redis with fsync"]);
   });
 
   test("changes nothing if a second holder has no price", () => {
@@ -110,7 +114,7 @@ describe("the restart guard on managed Redis", () => {
 
   test("protects payments until they have an idempotency key", () => {
     expect(answerFor(team).text).toMatch(
-      /idempotency key.*Until then, keep your servers, and use managed Redis with a restart guard.*Node.js client/,
+      /idempotency key.*Keep your servers, and use managed Redis with a restart guard.*Node.js library/,
     );
   });
 
@@ -141,10 +145,10 @@ test("skipping the lock is mentioned even if it needs a server, and is not chose
   );
 });
 
-test("a team that does not need its five servers first reads what retiring them saves", () => {
+test("a team that does not need its five servers reads what retiring them saves", () => {
   const { text, comparison } = answerFor({ alreadyRuns: ["redlock-5", "replicated"] });
 
-  expect(text).toMatch(/^Save 2,899 a year/);
+  expect(text).toMatch(/If your Redlock servers have another use.*Retire the spare.*saves 2,899 a year/);
   expect(verdictOf(comparison)).toMatch(/^No/);
 });
 
@@ -154,12 +158,12 @@ describe("a team whose servers restart empty", () => {
   test("reads the guard's condition with the advice to retire its Redlock servers", () => {
     expect(
       answerFor({ ...team, alreadyRuns: ["redlock-5", "replicated"], costPerIncident: 20_000 }).text,
-    ).toMatch(/use managed Redis with a restart guard, and retire.*must stop the old primary/);
+    ).toMatch(/Retire .* use managed Redis with a restart guard, if .*stops the old primary/);
   });
 
   test("hears of ZooKeeper's guard although damage has no price, unless it runs the guard", () => {
     expect(answerFor({ ...team, alreadyRuns: ["zookeeper"] }).text).toContain("autocreate=false");
-    expect(answerFor({ ...team, alreadyRuns: ["zookeeper-guarded"] }).text).not.toContain("autocreate");
+    expect(answerFor({ ...team, alreadyRuns: ["zookeeper-guarded"] }).text).not.toContain("off by default");
   });
 
   test("is warned if the cheapest lock drops its guard", () => {

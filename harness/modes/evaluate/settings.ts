@@ -12,19 +12,6 @@ const SAME_SERVERS = [
   ["zookeeper", "zookeeper-guarded"],
 ];
 
-const FSYNC = "Set appendfsync always, and keep a server that lost its data down for one TTL.";
-const GUARD = "The guard needs our Node.js client, and stops locking after each";
-
-/** What a team must do to get the safety that the trials showed. */
-export const SETTING_CONDITIONS: Readonly<Partial<Record<string, string>>> = {
-  "single-fsync": FSYNC,
-  "single-guarded": `${GUARD} restart.`,
-  "replicated-guarded": `${GUARD} failover. A failover must stop the old primary and close its connections.`,
-  "sentinel-wait": `Clients must send WAIT and check its count. ${FSYNC}`,
-  "redlock-5-fsync": FSYNC,
-  "zookeeper-guarded": "ZooKeeper's guard is off by default, so set zookeeper.db.autocreate=false.",
-};
-
 /** The candidate, and the other settings of its servers. */
 export function settingsOf(name: string): readonly string[] {
   return SAME_SERVERS.find((names) => names.includes(name)) ?? [name];

@@ -1,5 +1,7 @@
 /** The shipped run, without prices and with those of the example. */
 import { readFileSync } from "node:fs";
+import type { Decision } from "./answer/decision.ts";
+import type { AnswerLine } from "./answer/opening.ts";
 import { evaluationFromJson, type Parameters, parametersFrom, SET_UP_FIELDS } from "./evaluation.ts";
 import type { Case } from "./pricing/assessment.ts";
 import { compare } from "./pricing/comparison.ts";
@@ -26,5 +28,9 @@ export const EXAMPLE: Parameters = {
 export const resultOf = (name: string) => candidates.find((own) => own.name === name)!;
 export const choiceOf = (forCase: Case, parameters: Parameters) =>
   compare(candidates, forCase, parameters).choice;
+export const lineOf = ({ lines }: Pick<Decision, "lines">, wanted: AnswerLine[0]) =>
+  lines.find(([label]) => label === wanted)?.[1];
+/** The high end of a cost in the table. */
+export const highOf = (text: string) => Number(text.split(" to ").at(-1)!.replaceAll(",", ""));
 export const asked = (forCase: Case, parameters: Parameters): Parameters =>
   forCase === "efficiency" ? { ...parameters, purpose: forCase } : { ...parameters, resource: forCase };

@@ -8,7 +8,17 @@ import { unsafeFaults } from "../pricing/cell.ts";
 import { compare, totalOf } from "../pricing/comparison.ts";
 import { resultsOf } from "../pricing/results.ts";
 import { anyCase, anyProfile } from "../profiles.fixture.ts";
-import { asked, candidates, choiceOf, EXAMPLE, resultOf, SET_UP, SHIPPED } from "../shipped-run.fixture.ts";
+import {
+  asked,
+  candidates,
+  choiceOf,
+  EXAMPLE,
+  highOf,
+  lineOf,
+  resultOf,
+  SET_UP,
+  SHIPPED,
+} from "../shipped-run.fixture.ts";
 import { answerOf, conclusionsOf } from "./answers.ts";
 import { decisionOf } from "./decision.ts";
 import { PROTECTIONS, TRANSACTION } from "./opening.ts";
@@ -30,9 +40,7 @@ describe("for any profile", () => {
     "the rows add up, the lowest total wins, and the JSON agrees",
     (team) => {
       const { figures, comparison } = decisionOf(candidates, team);
-      const rows = figures
-        .slice(2)
-        .map(([, ...cells]) => cells.map((text) => Number(text.replaceAll(",", ""))));
+      const rows = figures.slice(2).map(([, ...cells]) => cells.map(highOf));
       const totals = rows.pop()!;
 
       for (const [index, total] of totals.entries())
@@ -85,7 +93,7 @@ test("a resource without protection or a price for damage gets the cheapest lock
   expect(decide({ resource: "neither" })).toMatchObject({
     comparison: { choice: { name: "replicated" } },
     caveats: [expect.stringMatching(/leaves out damage.*in this table, the safest is Redlock on five/)],
-    headline: PROTECTIONS.neither,
+    lines: expect.arrayContaining([["First", PROTECTIONS.neither]]),
   });
 });
 
@@ -96,27 +104,31 @@ describe("the answer opens", () => {
     [{ resource: "neither", costPerIncident: 250_000, hasNamedPurpose: true }, PROTECTIONS.neither],
     [{ hasNamedPurpose: true }, PROTECTIONS.correctness],
   ])("with what protects the data, and names the cheapest lock second: %o", (changes, protection) => {
-    const { headline, lead, comparison } = decide(changes);
+    const { lines, comparison } = decide(changes);
 
-    expect(headline).toBe(protection);
-    expect(lead[0]).toContain(comparison.choice!.title);
+    expect(lines[0]).toEqual(["First", protection]);
+    expect(lines[1]?.[1].includes(comparison.choice!.title)).toBe(
+      protection === TRANSACTION ? undefined : true,
+    );
     expect(conclusionsOf(candidates, comparison.parameters).recommendation.text.indexOf(protection)).toBe(0);
   });
 
   test.each([undefined, "neither", "transactional"] as const)(
     "with the cheapest lock if it is for efficiency (resource: %s)",
     (resource) => {
-      const { headline, lead } = decide({ purpose: "efficiency", resource });
+      const decision = decide({ purpose: "efficiency", resource });
 
-      expect(headline).toMatch(/^Use managed Redis with a replica:/);
-      expect(lead.join().includes("transaction")).toBe(resource === "transactional");
+      expect(lineOf(decision, "Lock")).toMatch(/^Use managed Redis with a replica:/);
+      expect(lineOf(decision, "First")?.includes("transaction")).toBe(
+        resource === "transactional" || undefined,
+      );
     },
   );
 
   test.each<Partial<Parameters>>([{}, { repairMs: undefined }, { alreadyRuns: ["redlock-5"] }])(
-    "with the cheapest lock and its condition if nobody said what it is for: %o",
+    "with what protects important data if nobody said what it is for: %o",
     (changes) => {
-      expect(decide(changes).headline).toMatch(/^(Use|Keep|Save) .*if a rare second holder is acceptable/);
+      expect(decide(changes).lines[0]).toEqual(["First", PROTECTIONS.unstated]);
     },
   );
 });
@@ -162,25 +174,25 @@ test("for one database, the JSON names the cheapest technique that lost no commi
 });
 
 describe("locks that are no columns", () => {
-  const leadOf = (changes: Partial<Parameters>) => decide(changes).lead.join(" ");
+  const notesOf = (changes: Partial<Parameters>) => decide(changes).caveats.join(" ");
   const CACHE = { alreadyRuns: ["single"], costPerIncident: 0.001, locksPerDay: 1000 };
 
   test("a team that does not run managed Redis yet hears what hosting Redis itself costs", () => {
-    expect(leadOf({})).toMatch(/next best is Redlock on three.*needs Sentinel.*costs 1,904/);
-    expect(leadOf({ candidates: ["replicated", "redlock-5", "sentinel"] })).toMatch(
-      /next best is Redis Sentinel.*1,904/,
+    const otherwise = (changes: Partial<Parameters>) => lineOf(decide(changes), "Otherwise");
+
+    expect(otherwise({})).toMatch(/^Use Redlock on three servers: 1,804/);
+    expect(otherwise({ candidates: ["replicated", "redlock-5", "sentinel"] })).toMatch(
+      /^Use Redis Sentinel: 1,904/,
     );
-    expect(leadOf({ candidates: ["replicated", "redlock-3"] })).toMatch(/Redlock on three.*not compared/);
-    expect(leadOf({ failoverMs: undefined })).toMatch(/needs Sentinel on three servers\.$/);
-    expect(leadOf({ alreadyRuns: ["replicated"] })).toBe("");
-    expect(leadOf({ costPerMinuteDown: 1 })).toBe("");
+    expect(otherwise({ alreadyRuns: ["replicated"] })).toBeUndefined();
+    expect(otherwise({ costPerMinuteDown: 1 })).toBeUndefined();
   });
 
   test("a cheaper setting of the present servers is named, but does not win", () => {
-    const { lead, comparison } = decide({ ...CACHE, purpose: "efficiency" });
+    const { caveats, comparison } = decide({ ...CACHE, purpose: "efficiency" });
 
     expect(comparison.choice!.name).toBe("replicated");
-    expect(lead.at(-1)).toMatch(/less safe: .*without the lock/);
+    expect(caveats.join()).toMatch(/less safe: .*without the lock/);
   });
 
   test("a setting is not chosen if its saving is within the spread of the trials", () => {
@@ -201,7 +213,7 @@ describe("locks that are no columns", () => {
     { purpose: "efficiency", resource: "neither" },
     { costPerMinuteDown: 1, costPerIncident: 0 },
   ])("going on without the lock is not named if it is dearer or may be unsafe: %o", (changes) => {
-    expect(leadOf({ ...CACHE, ...changes })).not.toContain("without the lock");
+    expect(notesOf({ ...CACHE, ...changes })).not.toContain("without the lock");
   });
 });
 
@@ -262,9 +274,9 @@ test("the screen says so if a case has another winner than the table", () => {
 });
 
 test("without prices, the headline and the table say that a limit ruled out the smaller locks", () => {
-  const { headline, figures } = decisionOf(candidates, { ...SET_UP, maxRecoveryMs: 10_000 });
+  const { lines, figures } = decisionOf(candidates, { ...SET_UP, maxRecoveryMs: 10_000 });
 
-  expect(headline).toMatch(/^Use Redlock on three.*ruled out/);
+  expect(lineOf({ lines }, "Lock")).toMatch(/^Use Redlock on three.*ruled out/);
   expect(figures.at(-1)).toEqual(["Ruled out", "yes", "yes", "no", "no"]);
 });
 

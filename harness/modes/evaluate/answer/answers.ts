@@ -9,11 +9,12 @@ import { compare, type Comparison, lockCaseOf, measuredFor } from "../pricing/co
 import { isPriced, unpricedFaults } from "../pricing/costs.ts";
 import type { CandidateResult } from "../pricing/results.ts";
 import { alternativesOf } from "./alternatives.ts";
-import { caveatsOf, tiedRival } from "./caveats.ts";
+import { breakEvenText, caveatsOf, tiedRival } from "./caveats.ts";
 import { CONDITIONS, requestedCases, searchText, verdictOf } from "./decision.ts";
-import { breakEvenText, headlineOf } from "./headline.ts";
-import { needOf, openingOf, PROTECTIONS, TRANSACTION } from "./opening.ts";
+import { fiveServersText } from "./five-servers.ts";
+import { needOf, openingOf, openingText, PROTECTIONS, TRANSACTION } from "./opening.ts";
 import { faultsText, sentence } from "./phrases.ts";
+import { redlockServersText } from "./spare-servers.ts";
 
 export interface Answer {
   readonly case: Case;
@@ -81,12 +82,18 @@ export function conclusionsOf(all: Candidates, parameters: Parameters): Conclusi
       text:
         needOf(parameters) === "transactional"
           ? TRANSACTION
-          : [...openingOf(locks, needOf(parameters), alternativesOf(locks, all)), ...caveatsOf(locks)].join(
-              " ",
-            ),
+          : [
+              openingText(openingOf(locks, needOf(parameters))),
+              ...alternativesOf(locks, all),
+              ...redlockServersText(locks),
+              ...caveatsOf(locks),
+            ].join(" "),
     },
     fiveVersusOne: gainsOfMoreServers(all),
-    switching: own === undefined ? [] : [searchText(own), brokenText(own), headlineOf(locks)],
+    switching:
+      own === undefined
+        ? []
+        : [searchText(own), brokenText(own), openingText(openingOf(locks, "efficiency"))],
   };
 }
 
@@ -107,13 +114,14 @@ export function answerOf(all: Candidates, forCase: Case, parameters: Parameters)
     choice: choice?.name,
     contenders: couldWin && choice ? [unlocked.name, choice.name] : undefined,
     tiedWith: tiedRival(comparison)?.name,
-    headline: isDatabase ? TRANSACTION : openingOf(comparison, forCase).join(" "),
+    headline: openingText(openingOf(comparison, forCase)),
     reasons: [
       // A program may show only this list, so it repeats what protects the data.
-      ...(forCase === "efficiency" ? [] : [isDatabase ? TRANSACTION : PROTECTIONS[forCase]]),
+      ...(forCase === "efficiency" ? [] : [PROTECTIONS[forCase]]),
       ...alternativesOf(comparison, all),
       ...(choice?.needsManager === true ? ["Its failover needs a manager, such as Patroni."] : []),
       ...breakEvens.map((breakEven) => breakEvenText(breakEven, comparison)),
+      ...fiveServersText(comparison),
       ...caveatsOf(comparison),
     ],
     details: columns.map(brokenText),

@@ -160,7 +160,7 @@ test.each([
   {
     team: "newsletter",
     choice: "single-guarded",
-    says: "keep your server",
+    says: "Keep your server",
     numbers: {
       ttlMs: "30m",
       holdMs: "12m",
@@ -179,7 +179,7 @@ test.each([
   {
     team: "transcode",
     choice: "replicated",
-    says: "costs 5 USD",
+    says: ": 5 USD",
     numbers: {
       ttlMs: "30s",
       holdMs: "20m",
@@ -195,7 +195,7 @@ test.each([
   {
     team: "has-redlock",
     choice: "redlock-5",
-    says: "Save 4,440 USD a year: use managed Redis with a replica",
+    says: "saves 4,440 USD a year",
     numbers: {
       ttlMs: "15s",
       holdMs: 500,
@@ -211,7 +211,7 @@ test.each([
   {
     team: "checkout",
     choice: "redlock-3",
-    says: "for managed Redis with a replica",
+    says: "Today Managed Redis with a replica",
     numbers: {
       ttlMs: "10s",
       holdMs: 250,
@@ -227,7 +227,7 @@ test.each([
   {
     team: "factory",
     choice: "sentinel",
-    says: "keep Redis Sentinel",
+    says: "Keep Redis Sentinel",
     numbers: {
       ttlMs: "20s",
       holdMs: "1s",
@@ -246,7 +246,7 @@ test.each([
   {
     team: "token-refresh",
     choice: "replicated-guarded",
-    says: "costs 100 USD a year, against about 117 USD",
+    says: "100 USD a year. Today Managed Redis with a replica: 80 to 117 USD",
     numbers: {
       ttlMs: "30s",
       holdMs: 800,
@@ -265,11 +265,11 @@ test.each([
     },
   },
 ])("the $team team gets $choice, on one screen", { tags: "extended" }, ({ choice, says, numbers }) => {
-  const { comparison, headline, lead } = decisionOf(candidates, priced(numbers));
+  const { comparison, lines, caveats } = decisionOf(candidates, priced(numbers));
   const lines = screenOf(numbers).split("\n");
 
   expect(comparison.choice!.name).toBe(choice);
-  expect([headline, ...lead].join(" ")).toContain(says);
+  expect([...lines.flat(), ...caveats].join(" ")).toContain(says);
   expect(lines.length).toBeLessThanOrEqual(31);
   expect(lines.filter(({ length }) => length > 80)).toEqual([]);
 });

@@ -2,7 +2,7 @@
 import { CANDIDATES } from "../candidates.ts";
 import type { Parameters } from "../evaluation.ts";
 import { FAULT_NAMES, type FaultName } from "../fault-list.ts";
-import { failsOverAfterLease, teamLease, untriedLeaseText } from "../pricing/team-lease.ts";
+import { failsOverAfterLease, outlastsTtl, teamLease, untriedLeaseText } from "../pricing/team-lease.ts";
 import { needOf } from "./opening.ts";
 import { duration, faultsText, figure, frequencyText, money, namesText } from "./phrases.ts";
 
@@ -14,13 +14,13 @@ const RESOURCE_TEXTS = {
 
 export function assumptionsOf(parameters: Parameters): readonly string[] {
   return [
-    ...(failsOverAfterLease({ design: "primary-replica" }, parameters)
+    ...(failsOverAfterLease({ design: "primary-replica" }, parameters) && !outlastsTtl(parameters)
       ? [
           `A crashed primary gives no second holder, because the TTL of ${duration(teamLease(parameters).ttlMs)} ends before the failover does.`,
         ]
       : []),
     ...untriedLeaseText(parameters),
-    "Servers fail independently, a rival always waits for the lock, and a holder stops when it cannot renew. A fault counts only if it has a rate, and its damage only with costPerIncident.",
+    "Servers fail independently, and a rival always waits for the lock. If the work outlasts the TTL, a lost lock counts as a second holder. A fault counts only if it has a rate, and its damage only with costPerIncident.",
     "Our coordinator does not let a restarted server vote for the maximum TTL, which is 30 s by default. So if most servers restart together, it grants nothing for that long. With another client, delay each restart by the longest TTL.",
   ];
 }

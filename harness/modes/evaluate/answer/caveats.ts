@@ -1,7 +1,7 @@
 /**
  * Says what could make another column win. The HTML report bundles this file.
  *
- * For example, the trials give the damage of a fault as a range, and the table has its upper end. This file applies the
+ * For example, the trials give the damage of a fault as a range, and the choice uses its upper end. This file applies the
  * rule again with the lower end, and says so only if the winner changes.
  *
  * For numbers that the profile lacks, it tries a longer TTL and hold, a failover of 30 s, and one fault a year of each
@@ -12,8 +12,9 @@ import { groupBy } from "../../../model/group-by.ts";
 import { listText } from "../../../model/list-text.ts";
 import { isRedlock } from "../candidates.ts";
 import type { Parameters } from "../evaluation.ts";
-import { breakEvensOf } from "../pricing/break-evens.ts";
+import { type BreakEven, breakEvensOf } from "../pricing/break-evens.ts";
 import {
+  atLowDamage,
   cheapest,
   choose,
   type Column,
@@ -23,12 +24,10 @@ import {
   isAsGood,
   qualifies,
   riskCount,
-  totalOf,
 } from "../pricing/comparison.ts";
-import { estimate, unpricedFaults } from "../pricing/costs.ts";
+import { estimate, missingNumbers, unpricedFaults } from "../pricing/costs.ts";
 import { failsOverAfterLease, teamLease, withLease } from "../pricing/team-lease.ts";
 import { settingsOf } from "../settings.ts";
-import { breakEvenText, missingText, rivalTitle } from "./headline.ts";
 import { duration, faultsText, money, namesText, sentence } from "./phrases.ts";
 
 /** A value for a number that the profile lacks. The condition opens a sentence. */
@@ -48,6 +47,7 @@ export function caveatsOf(comparison: Comparison): readonly string[] {
   const doubts = isOpen
     ? missingText(comparison)
     : [
+        ...lowDamageText(comparison),
         ...newSystemText(comparison),
         ...expiryText(comparison),
         ...tieText(comparison),
@@ -145,17 +145,16 @@ function expiryText(comparison: Comparison): readonly string[] {
   ];
 }
 
-/** The table has the upper end of the damage. Empty if the same lock wins at the lower end. */
-export function lowDamageText(comparison: Comparison): readonly string[] {
-  const { parameters, isOpen } = comparison;
-  const lucky = rivalWith(comparison, ({ perYear }) => ({ costPerIncident: perYear.incidents?.low ?? NaN }));
-  if (isOpen || lucky === undefined) return [];
-  const ground =
-    parameters.locksPerDay === undefined ? ", for a lock that is always held (give locksPerDay)" : "";
-  const total = totalOf(lucky, parameters);
-  const wins = Number.isNaN(total) ? "may win" : `wins with ${money(total, parameters)}`;
+/** Empty if the same lock wins with less damage. */
+function lowDamageText(comparison: Comparison): readonly string[] {
+  const { locksPerDay, purpose } = comparison.parameters;
+  const lucky = rivalWith(comparison, (own) => atLowDamage(own).amounts);
+  const harmless =
+    purpose === "efficiency" ? undefined : rivalWith(comparison, () => ({ costPerIncident: 0 }));
   return [
-    `The damage is a high estimate${ground}. At the low estimate, ${rivalTitle(lucky, comparison)} ${wins}.`,
+    ...(harmless ? [`Once a second holder costs you nothing, ${harmless.title} wins.`] : []),
+    ...(lucky && lucky.name !== harmless?.name ? [`At the low end, ${lucky.title} wins.`] : []),
+    ...(lucky && locksPerDay === undefined ? ["Without locksPerDay, the lock counts as always held."] : []),
   ];
 }
 
@@ -232,4 +231,30 @@ function rateGuesses(choice: Column, parameters: Parameters): readonly Guess[] {
       { ...parameters, faultsPerYear: { ...parameters.faultsPerYear, [fault]: 1 } },
     ];
   });
+}
+
+/** Names the numbers that could change the choice. */
+export function missingText({ isOpen, columns, parameters }: Comparison): readonly string[] {
+  if (!isOpen) return [];
+  const hasReplica = columns.some((own) => own.isManaged === true && qualifies(own));
+  const missing = [
+    ...missingNumbers(parameters),
+    ...(hasReplica && parameters.failoverMs === undefined ? ["failoverMs"] : []),
+  ];
+  return missing.length === 0
+    ? ["Another lock may cost less: a fault that has a rate in your profile was not measured."]
+    : [`Another lock may cost less. To decide, give ${listText(missing)} in --profile.`];
+}
+
+const PRICED: Readonly<Record<BreakEven["of"], string>> = {
+  costPerServerPerYear: "a server",
+  costPerMinuteDown: "a minute down",
+  costPerIncident: "a second holder",
+  costPerNewSystemPerYear: "a year of a new system (costPerNewSystemPerYear)",
+};
+
+export function breakEvenText({ of, side, rounded, choice }: BreakEven, comparison: Comparison): string {
+  return sentence(
+    `${choice.title} wins if ${PRICED[of]} costs ${side} ${money(rounded, comparison.parameters)}`,
+  );
 }

@@ -11,27 +11,21 @@ import { compare, type Comparison, lockCaseOf } from "../pricing/comparison.ts";
 import type { CandidateResult } from "../pricing/results.ts";
 import { alternativesOf } from "./alternatives.ts";
 import { leftOut } from "./assumptions.ts";
-import { caveatsOf } from "./caveats.ts";
+import { breakEvenText, caveatsOf } from "./caveats.ts";
 import { costRows, countedDamageText, operationRows, type Row } from "./figures.ts";
-import { isRedlockOnFive } from "./five-servers.ts";
-import {
-  atFullPrice,
-  breakEvenText,
-  headlineOf,
-  redlockServersText,
-  savingWithoutRedlock,
-} from "./headline.ts";
-import { needOf, openingOf, PROTECTIONS } from "./opening.ts";
+import { fiveServersText, isRedlockOnFive } from "./five-servers.ts";
+import { type AnswerLine, fallbackOf, lockText, needOf, openingOf } from "./opening.ts";
 import { capital, faultsText } from "./phrases.ts";
 import { type SafetyRow, safetyRows } from "./safety-rows.ts";
+import { atFullPrice, redlockServersText, savingWithoutRedlock } from "./spare-servers.ts";
 
 export interface Decision {
   readonly comparison: Comparison;
   /** What the search found in the user's lock. A bug comes before the answer. */
   readonly bug: { readonly text: string; readonly replay: string } | undefined;
+  /** The question, and its verdict. */
   readonly headline: string;
-  /** The rest of the answer, such as the cheapest lock if the headline says what protects the data. */
-  readonly lead: readonly string[];
+  readonly lines: readonly AnswerLine[];
   readonly headings: readonly string[];
   /** The yearly costs. */
   readonly figures: readonly Row[];
@@ -54,31 +48,35 @@ export const CONDITIONS: Readonly<Record<Case, string>> = {
 };
 
 export function decisionOf(candidates: readonly CandidateResult[], parameters: Parameters): Decision {
-  const comparison = compare(candidates, lockCaseOf(parameters), parameters);
-  const { columns } = comparison;
+  const locks = compare(candidates, lockCaseOf(parameters), parameters);
+  const fallback = fallbackOf(locks);
+  const columns = locks.options.filter(
+    (lock) => locks.columns.includes(lock) || lock.name === fallback?.choice?.name,
+  );
+  const comparison = { ...locks, columns };
   const own = candidates.find(({ name }) => name === OWN_LOCK);
   const replay = own?.search?.bugs[0]?.replay;
   const need = needOf(parameters);
-  const [headline, ...lead] = openingOf(comparison, need, alternativesOf(comparison, candidates));
-  const [breakEven] = breakEvensOf("costPerMinuteDown", comparison);
+  const nearest = breakEvensOf("costPerMinuteDown", comparison).slice(0, 1);
+  const fiveServers = fiveServersText(fallback?.choice?.name === "redlock-3" ? fallback : locks);
   return {
     comparison,
     bug: own && replay !== undefined ? { text: searchText(own), replay } : undefined,
-    headline,
-    lead,
+    headline: `${QUESTION} ${verdictOf(locks)}`,
+    lines: openingOf(locks, need),
     headings: columns.map(({ title }) => capital(title)),
     figures: costRows(comparison),
     operations: operationRows(comparison),
     risks: safetyRows(comparison, candidates),
-    breakEven: breakEven === undefined ? "" : breakEvenText(breakEven, comparison),
+    breakEven: [...nearest.map((one) => breakEvenText(one, comparison)), ...fiveServers].join(" "),
     caveats: [
       ...countedDamageText(comparison),
       ...(own && replay === undefined ? [searchText(own)] : []),
+      ...(need === "transactional" ? [] : alternativesOf(comparison, candidates)),
       ...redlockServersText(comparison),
       ...caveatsOf(comparison),
       ...otherCaseTexts(comparison),
       ...leftOut(parameters),
-      ...(need === "unstated" ? [PROTECTIONS.unstated] : []),
     ],
   };
 }
@@ -114,7 +112,7 @@ function otherCaseTexts({ options, parameters, choice, forCase }: Comparison): r
     .filter((other) => other !== forCase && other !== "transactional")
     .map((other) => compare(options, other, parameters))
     .filter((other) => other.choice?.name !== choice?.name)
-    .map((other) => `${CONDITIONS[other.forCase]}: ${headlineOf(other)}`);
+    .map((other) => `${CONDITIONS[other.forCase]}: ${lockText(other)}`);
 }
 
 /** What the search for bugs found in the user's lock. */

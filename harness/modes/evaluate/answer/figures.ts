@@ -5,6 +5,7 @@ import type { Parameters } from "../evaluation.ts";
 import { FAULT_NAMES, faultLabel, type FaultName } from "../fault-list.ts";
 import { needsRepair } from "../pricing/assessment.ts";
 import {
+  atLowDamage,
   type Column,
   type Comparison,
   costOf,
@@ -13,7 +14,7 @@ import {
   qualifies,
   totalOf,
 } from "../pricing/comparison.ts";
-import { guardWaitMs, teamLease } from "../pricing/team-lease.ts";
+import { guardWaitMs, outlastsTtl, teamLease } from "../pricing/team-lease.ts";
 import { downtimeText, duration, figure, priceText, stopText } from "./phrases.ts";
 
 /** A label, and one cell for each column. */
@@ -36,14 +37,16 @@ export function costRows({ columns, parameters }: Comparison): readonly Row[] {
   const given = counted.filter((price) => parameters[price] !== undefined);
   const hasDowntime = columns.some(({ amounts }) => amounts.costPerMinuteDown >= 0);
   const total = row(`Total ${parameters.currency ?? "cost"} a year`, (own) =>
-    qualifies(own) ? priceText(totalOf(own, parameters)) : "ruled out",
+    qualifies(own) ? totalText(own, parameters) : "ruled out",
   );
   return [
     row("Extra servers", ({ amounts }) => String(amounts.costPerServerPerYear)),
     hasDowntime
       ? row("Downtime a year", ({ perYear }) => downtimeText(perYear))
       : row("Stop on a crash", (own) => stopText(own, "server-killed")),
-    ...given.map((price) => row(COST_LABELS[price], (own) => priceText(costOf(own, price, parameters)))),
+    ...given.map((price) =>
+      row(COST_LABELS[price], (own) => rangeText(own, (end) => costOf(end, price, parameters))),
+    ),
     ...(given.length === counted.length ? [total] : []),
     ...(given.length === counted.length || columns.every(qualifies)
       ? []
@@ -51,12 +54,30 @@ export function costRows({ columns, parameters }: Comparison): readonly Row[] {
   ];
 }
 
+export function totalText(column: Column, parameters: Parameters): string {
+  return rangeText(column, (end) => totalOf(end, parameters));
+}
+
+function rangeText(column: Column, costAt: (end: Column) => number): string {
+  const [low, high] = [priceText(costAt(atLowDamage(column))), priceText(costAt(column))];
+  return low === high || high === "?" ? high : `${low} to ${high}`;
+}
+
 /** A fault without a rate costs nothing here, so this names the others. Otherwise a 0 would read as "safe". */
 export function countedDamageText({ columns, parameters }: Comparison): readonly string[] {
   const { faultsPerYear = {}, costPerIncident } = parameters;
   if (costPerIncident === undefined || columns.length === 0) return [];
   const rated = FAULT_NAMES.filter((fault) => (faultsPerYear[fault] ?? 0) > 0);
-  return [`The damage counts only ${listText([...new Set(["crashes", ...rated.map(pluralOf)])])}.`];
+  const counted = `The damage counts only ${listText([...new Set(["crashes", ...rated.map(pluralOf)])])}.`;
+  const hasRange = columns.some((own) => totalOf(atLowDamage(own), parameters) < totalOf(own, parameters));
+  const harm = outlastsTtl(parameters)
+    ? "ends a held lock, because your work outlasts the TTL"
+    : "can give two holders";
+  return [
+    hasRange
+      ? `${counted} The choice uses the high end of a range, which counts each fault that ${harm}.`
+      : counted,
+  ];
 }
 
 function pluralOf(fault: FaultName): string {

@@ -38,7 +38,10 @@ export function fiveServersText(comparison: Comparison): readonly string[] {
   const rate = lowestWinningRate(comparison);
   if (rate !== undefined && rate > possibleRate(choice, comparison))
     return ["Five servers do not pay, even if your servers always fail in pairs."];
-  if (rate !== undefined) return [`Five servers beat three if two fail together at least ${rateText(rate)}.`];
+  if (rate !== undefined)
+    return [
+      `Five servers beat three if one fault, such as a rack outage, stops two servers at least ${rateText(rate)}.`,
+    ];
   const daily = atRate(DAILY, comparison);
   return daily.isOpen ||
     daily.columns.some((own) => qualifies(own) && Number.isNaN(totalOf(own, daily.parameters)))

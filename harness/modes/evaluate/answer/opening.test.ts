@@ -4,15 +4,16 @@ import { describe, expect } from "vitest";
 import type { Parameters } from "../evaluation.ts";
 import { evaluationMarkdown } from "../output/markdown.ts";
 import { evaluationText } from "../output/render.ts";
-import { type Comparison, costOf, rivalsOf, totalOf } from "../pricing/comparison.ts";
+import { type Comparison, totalOf } from "../pricing/comparison.ts";
 import { resultsOf } from "../pricing/results.ts";
 import { anyProfile } from "../profiles.fixture.ts";
-import { candidates, choiceOf, EXAMPLE, SHIPPED } from "../shipped-run.fixture.ts";
+import { candidates, choiceOf, EXAMPLE, lineOf, SHIPPED } from "../shipped-run.fixture.ts";
 import { repriced } from "../stored-prices.ts";
 import { decisionOf } from "./decision.ts";
+import { capital } from "./phrases.ts";
 
 const decide = (changes: Partial<Parameters>) => decisionOf(candidates, { ...EXAMPLE, ...changes });
-const leadOf = (changes: Partial<Parameters>) => decide(changes).lead.join(" ");
+const breakEvenOf = (changes: Partial<Parameters>) => decide(changes).breakEven;
 const numberOf = (text: string) => Number(text.replaceAll(",", ""));
 const anyTeam = fc
   .tuple(
@@ -28,6 +29,51 @@ const anyTeam = fc
     }),
   );
 
+test.prop([anyTeam], { seed: 1, numRuns: 100 })(
+  "each figure of the answer is the total of its lock's column, and what the team runs has a column",
+  (team) => {
+    const { lines, figures, headings, comparison } = decide(team);
+    const [, ...totals] = figures.at(-1)!;
+    const quotes = headings.map((title, at) => `${title}: ${totals[at]!} a year`.toLowerCase());
+    const text = lines.join().toLowerCase();
+    const running = candidates.filter(({ name }) => team.alreadyRuns!.includes(name));
+
+    expect(text).toContain(quotes[comparison.columns.indexOf(comparison.choice!)]);
+    expect(quotes.reduce((rest, quote) => rest.replaceAll(quote, ""), text)).not.toMatch(/\d/);
+    expect(headings).toEqual(expect.arrayContaining(running.map(({ title }) => capital(title))));
+  },
+);
+
+describe("a team whose Redis often loses its keys", () => {
+  const team: Partial<Parameters> = {
+    resource: "neither",
+    costPerIncident: 5000,
+    faultsPerYear: { "empty-restart": 6 },
+  };
+
+  test("reads every condition of the guard, and a lock that needs neither our library nor fsync", () => {
+    const decision = decide({ ...team, alreadyRuns: ["replicated"] });
+
+    expect(decision.lines.map(([label]) => label)).toEqual([
+      "First",
+      "Lock",
+      "Today",
+      "Only if",
+      "Otherwise",
+    ]);
+    expect(lineOf(decision, "Today")).toMatch(/: 251 to 30,251 a year/);
+    expect(lineOf(decision, "Only if")).toMatch(/Node.js.*stops the old primary.*eviction is off/);
+    expect(lineOf(decision, "Otherwise")).toContain("use Redlock on three servers");
+  });
+
+  test("is not sent from fsync to our library", () => {
+    const decision = decide({ ...team, alreadyRuns: ["single"], costPerMinuteDown: 1, costPerIncident: 40 });
+
+    expect(lineOf(decision, "Lock")).toContain("one Redis with fsync");
+    expect(lineOf(decision, "Otherwise")).toContain("keep one Redis:");
+  });
+});
+
 describe("if three servers win", () => {
   const winnerAt = (rate: number, team: Parameters) =>
     choiceOf("neither", { ...team, faultsPerYear: { ...team.faultsPerYear, "two-servers-lost": rate } })!
@@ -42,7 +88,7 @@ describe("if three servers win", () => {
   test.prop([anyTeam.filter((team) => choiceOf("neither", team)!.name === "redlock-3")], { numRuns: 40 })(
     "five win from the printed rate of double failures, and not one digit below it",
     (team) => {
-      const text = decide(team).lead.find((own) => own.startsWith("Five servers"))!;
+      const text = /Five servers.*/.exec(breakEvenOf(team))![0];
       const rate = text.includes("do not pay") ? undefined : rateIn(text);
       const inPairs = 1.5 * team.faultsPerServerPerYear! + (team.faultsPerYear?.["two-servers-lost"] ?? 0);
       const losing = rate ?? (text.includes("in pairs") ? inPairs : 396);
@@ -55,7 +101,7 @@ describe("if three servers win", () => {
 
   test("the rate is where the saved downtime pays for two servers", () => {
     const team = { ...EXAMPLE, costPerMinuteDown: 1000 };
-    const rate = rateIn(leadOf(team));
+    const rate = rateIn(breakEvenOf(team));
 
     // Two servers cost 1,200. They save 87 for overlapping crashes, and 30.5 minutes for each double failure.
     expect(1 / rate).toBeCloseTo(Math.floor(30_500 / (1200 - 87)));
@@ -63,36 +109,35 @@ describe("if three servers win", () => {
   });
 
   test("only without managed Redis, or only if the team's five servers cost money, the rate is given too", () => {
-    expect(leadOf({})).toMatch(/next best is Redlock on three.*Five servers beat three if/);
-    expect(decide({ alreadyRuns: ["redlock-5"], costPerMinuteDown: 1000 }).caveats.join()).toContain(
+    expect(breakEvenOf({})).toMatch(/Five servers beat three if/);
+    expect(decide({ alreadyRuns: ["redlock-5"], costPerMinuteDown: 1000 }).breakEven).toContain(
       "once in 27 years",
     );
   });
 
   test("no rate is given without the trials for it", () => {
     const parameters: Parameters = { ...EXAMPLE, costPerMinuteDown: 1000, faults: ["server-killed"] };
-    const { lead } = decisionOf(resultsOf({ ...SHIPPED, parameters }).candidates, parameters);
+    const { breakEven } = decisionOf(resultsOf({ ...SHIPPED, parameters }).candidates, parameters);
 
-    expect(lead).toEqual([expect.stringContaining("measure the fault two-servers-lost")]);
-    expect(leadOf({ candidates: ["single", "redlock-3"] })).toContain("add redlock-5");
+    expect(breakEven).toContain("measure the fault two-servers-lost");
+    expect(breakEvenOf({ candidates: ["single", "redlock-3"] })).toContain("add redlock-5");
   });
 });
 
 test.prop([anyTeam], { numRuns: 60 })(
   "the lock for now has the lowest total, and the lock for afterwards has the lowest without the damage",
   (team) => {
-    const { lead, comparison } = decide(team);
+    const { lines, caveats, comparison } = decide(team);
     const harmless = decide({ ...team, costPerIncident: 0 }).comparison;
     const advised = (text: string) =>
-      comparison.options.find(({ title }) => new RegExp(`(, |and )(use|keep) ${title}[:.]`).test(text))!;
+      comparison.options.find(({ title }) =>
+        new RegExp(`(use|keep) ${title}[:.]|nothing, ${title} wins`, "i").test(text),
+      )!;
     const lowest = ({ columns, parameters }: Comparison) =>
       Math.min(...columns.map((own) => totalOf(own, parameters)));
-    const now = lead[0]!;
-    const later = lead.find((text) => text.startsWith("Once")) ?? now;
+    const now = lineOf({ lines }, "Lock")!;
+    const later = caveats.find((text) => text.startsWith("Once")) ?? now;
 
-    expect(now.startsWith("Until then")).toBe(
-      rivalsOf(comparison).some((own) => costOf(own, "costPerIncident", team) > 0),
-    );
     expect(totalOf(advised(now), team)).toBeCloseTo(lowest(comparison), 1);
     expect(totalOf(advised(later), harmless.parameters)).toBeLessThan(lowest(harmless) + 0.05);
   },
@@ -102,8 +147,8 @@ test("clients are never told to skip the lock until the data is protected", () =
   const numbers = { costPerIncident: 0.001, costPerMinuteDown: 1 };
 
   expect(
-    leadOf({ ...numbers, resource: "fenceable", candidates: ["single-fail-open", "redlock-3"] }),
-  ).toMatch(/^With that in place, use one Redis that clients skip/);
+    decide({ ...numbers, resource: "fenceable", candidates: ["single-fail-open", "redlock-3"] }).lines.join(),
+  ).toMatch(/^First.*Use one Redis that clients skip.*Only if.*checks its own tokens/);
 });
 
 describe("a team that runs ZooKeeper", () => {
@@ -116,10 +161,10 @@ describe("a team that runs ZooKeeper", () => {
   };
 
   test("keeps it, and reads what makes its restarts safe", () => {
-    const { lead, risks, headings } = decide(parameters);
+    const { lines, risks, headings } = decide(parameters);
 
-    expect(lead.join(" ")).toMatch(/^Until then, keep your servers, and use ZooKeeper.*autocreate=false/);
-    expect(headings).toHaveLength(5);
+    expect(lines.join()).toMatch(/Lock,Keep your servers, and use ZooKeeper.*autocreate=false/);
+    expect(headings).toEqual(expect.arrayContaining(["One Redis", "ZooKeeper"]));
     expect(risks[0]!.cells.at(-1)!.risk).toBe("needs-setting");
     expect(evaluationText({ ...SHIPPED, parameters }).split("\n").length).toBeLessThanOrEqual(31);
   });

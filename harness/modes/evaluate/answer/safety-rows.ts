@@ -5,7 +5,7 @@
  * that. With a hold of seconds it does break. So a cell never says how often: it says whether any trial broke the lock,
  * and the worst-case trial holds the lock through the fault.
  */
-import { hasFollowers, OWN_LOCK } from "../candidates.ts";
+import { hasFollowers, missesPrimary, OWN_LOCK } from "../candidates.ts";
 import type { Parameters } from "../evaluation.ts";
 import { causesFailover, FAULT_TEXTS, type FaultName } from "../fault-list.ts";
 import { unsafeFaults } from "../pricing/cell.ts";
@@ -74,7 +74,10 @@ function riskOf(lock: CandidateResult, mechanism: Mechanism, all: Locks): Risk {
   const brokeAnother = cells.some(
     ({ fault, brokeControl }) => brokeControl || all.some((other) => unsafeFaults(other).includes(fault)),
   );
-  const hasHeld = cells.every(({ safety }) => safety === "held") && search?.bugs[0] === undefined;
+  // The row of a failover states its condition: that the old primary stops.
+  const judged = cells.filter(({ fault }) => mechanism !== "failover" || !missesPrimary(lock, fault));
+  const hasHeld =
+    judged.length > 0 && judged.every(({ safety }) => safety === "held") && search?.bugs[0] === undefined;
   return brokeAnother && hasHeld ? conditionOf(lock, mechanism) : "unknown";
 }
 

@@ -2,7 +2,7 @@
 import { countText } from "../../../model/number-text.ts";
 import { markdownTable } from "../../../report/table.ts";
 import { markdownCode, markdownText, paragraphs, plainText } from "../../../report/text.ts";
-import { type Decision, decisionOf, QUESTION, RISKS_HEADING, UPKEEP, verdictOf } from "../answer/decision.ts";
+import { type Decision, decisionOf, RISKS_HEADING, UPKEEP } from "../answer/decision.ts";
 import type { Evaluation } from "../evaluation.ts";
 import { faultLabel } from "../fault-list.ts";
 import { capital, safetyText } from "../answer/phrases.ts";
@@ -19,7 +19,6 @@ export function evaluationMarkdown(evaluation: Evaluation): string {
   const document = paragraphs([
     ["# Lock evaluation"],
     ...answerMarkdown(decision),
-    [`${QUESTION} ${verdictOf(decision.comparison)}`],
     inputsOf(evaluation.parameters),
     tableMarkdown(decision),
     [decision.breakEven, ...decision.caveats, UPKEEP]
@@ -39,10 +38,10 @@ export function evaluationMarkdown(evaluation: Evaluation): string {
   return `${document.trimEnd()}\n`;
 }
 
-export function answerMarkdown({ bug, headline, lead }: Decision): readonly Lines[] {
+export function answerMarkdown({ bug, headline, lines }: Decision): readonly Lines[] {
   return [
     bug === undefined ? [] : [`**${markdownText(bug.text)}**`, `Replay: ${markdownCode(bug.replay)}`],
-    [`**${headline}**`, ...lead],
+    [`**${headline}**`, ...lines.map(([label, text]) => `- **${label}:** ${text}`)],
   ];
 }
 
@@ -70,7 +69,7 @@ function matrixSection({ parameters }: Evaluation, candidates: readonly Candidat
     ["## Can two workers hold the lock?"],
     [
       `Each cell is the worst result of one deliberately timed trial and at least ${countText(parameters.trials, "random trial")}. "Held" means that no trial found two holders or wrong data. It is not a proof.`,
-      "The lab promotes a replica at once, so its server crash also stands for a planned failover. On managed Redis, it also moves all clients away from an isolated primary.",
+      "The lab promotes a replica at once, so its server crash also stands for a planned failover. The trials do not cover clients that stay on a cut-off primary, so for a primary with a replica, a partition is priced as an isolated server. On managed Redis, that counts as two holders even with the guard.",
     ],
     markdownTable(["Candidate", ...parameters.faults.map((fault) => capital(faultLabel(fault)))], rows),
   ];
@@ -78,19 +77,20 @@ function matrixSection({ parameters }: Evaluation, candidates: readonly Candidat
 
 function runSection(evaluation: Evaluation): readonly Lines[] {
   const { parameters, executions } = evaluation;
+  const machines = executions.map(
+    ({ labVersion = parameters.labVersion, hardware, startedAt }) =>
+      `- Version ${markdownCode(labVersion)}, ${markdownText(startedAt.slice(0, 10))}, on ${markdownCode(hardware)}.`,
+  );
   return [
     ["## The run"],
     [
       [scope(evaluation), ...limits(evaluation)].join(" "),
-      `These commands measured the trials, with seed ${markdownCode(parameters.seed)}:`,
+      `The trials ran with seed ${markdownCode(parameters.seed)}:`,
     ],
-    executions.map(
-      ({ command, labVersion = parameters.labVersion, hardware, startedAt, durationMs, concurrency }) =>
-        `- ${markdownCode(command)}: version ${markdownCode(labVersion)}, ${markdownText(startedAt.slice(0, 10))}, ${Math.round(durationMs / 1000)} s, up to ${countText(concurrency, "trial")} at a time, on ${markdownCode(hardware)}.`,
-    ),
+    [...new Set(machines)],
     [
       "The stops and the timelines are in the page, `index.html`. To write that page for the run that ships with the lab, use `npx --no-install redlock-lab evaluate --from --profile FILE`.",
-      '`evaluation.json` has every trial. The method and its limits are in the manual of redlock-lab, under "How candidates are evaluated".',
+      '`evaluation.json` has every trial and every command. The method and its limits are in the manual of redlock-lab, under "How candidates are evaluated".',
     ],
   ];
 }

@@ -8,6 +8,7 @@ import { conclusionsOf } from "../answer/answers.ts";
 import { assumptionsOf, inputsOf } from "../answer/assumptions.ts";
 import { type Decision, decisionOf, RISKS_HEADING, UPKEEP } from "../answer/decision.ts";
 import { AMOUNT_ROWS } from "../answer/figures.ts";
+import type { AnswerLine } from "../answer/opening.ts";
 import { faultsText, namesText } from "../answer/phrases.ts";
 import { hasFollowers } from "../candidates.ts";
 import type { Evaluation, Trial } from "../evaluation.ts";
@@ -18,9 +19,8 @@ import { listTrials } from "../trials/trial-plans.ts";
 import { designTables } from "./tables.ts";
 
 /**
- * `quiet` leaves out the break-even and the note on a server's price, and so does `normal` if they do not fit on the screen.
- * If the answer is still too long, it loses its empty lines, then the rows on operating the servers, then the
- * amounts whose costs the table adds up, and then those costs.
+ * `quiet` leaves out the break-evens and the note on a server's price. If the text does not fit on the screen, it loses
+ * that note, then its empty lines, and then rows of the table.
  * `verbose` adds all designs and the assumptions.
  */
 export type Detail = "quiet" | "normal" | "verbose";
@@ -32,6 +32,7 @@ const LABEL_WIDTH = 12;
 /** Further columns continue in another table below. */
 const COLUMNS_MAX = 5;
 const COLUMN_WIDTH_MAX = 24;
+const ANSWER_INDENT = "Otherwise  ".length;
 
 const wrap = (text: string): readonly string[] => wrapLines(text, WIDTH_DEFAULT);
 
@@ -74,36 +75,40 @@ function oneItemPerLine(fields: Readonly<Record<string, unknown>>): string {
 export function evaluationText(evaluation: Evaluation, detail: Detail = "normal"): string {
   const { candidates } = resultsOf(evaluation);
   const decision = decisionOf(candidates, evaluation.parameters);
-  const { bug, headline, lead, breakEven, caveats } = decision;
-  const gaps = unfinished(evaluation);
-  const blocksWith = (
-    before: string,
-    after: string,
-    table: Decision = decision,
-  ): readonly (readonly string[])[] => [
+  const { bug, headline, lines, caveats } = decision;
+  const notes = [detail === "quiet" ? "" : decision.breakEven, ...unfinished(evaluation), ...caveats];
+  const blocksWith = (table: Decision, last = ""): readonly (readonly string[])[] => [
     bug === undefined ? [] : [...wrap(bug.text), `Replay: ${plainText(bug.replay)}`],
-    [headline, ...lead].flatMap(wrap),
+    [...wrap(headline), ...lines.flatMap(labelledLines)],
     decisionLines(table),
-    [before, ...gaps, ...caveats, after].flatMap(wrap),
+    [...notes, last].flatMap(wrap),
   ];
-  const whole = paragraphs(blocksWith(breakEven, UPKEEP));
+  const whole = paragraphs(blocksWith(decision, detail === "quiet" ? "" : UPKEEP));
   if (detail === "verbose") return paragraphs([[whole], ...detailLines(evaluation, candidates)]);
-  const bare = blocksWith("", "");
-  const sums = isPriced(evaluation.parameters)
-    ? [AMOUNT_ROWS, -1].map((from) => decision.figures.slice(from))
-    : [];
-  const longestFirst = [
-    ...(detail === "normal" ? [whole, paragraphs(blocksWith(breakEven, ""))] : []),
-    paragraphs(bare),
-    bare.flat().join("\n"),
-    ...[decision.figures, ...sums].map((figures) =>
-      blocksWith("", "", { ...decision, figures, operations: [] })
-        .flat()
-        .join("\n"),
-    ),
-  ];
+  const shorter = shrinkingTables(decision)
+    .map((table) => blocksWith(table))
+    .flatMap((blocks) => [paragraphs(blocks), blocks.flat().join("\n")]);
   // No caveat is ever left out, so an answer with many columns or gaps may still not fit.
-  return longestFirst.find((text) => text.split("\n").length <= LINES_MAX) ?? paragraphs(bare);
+  return [whole, ...shorter].find((text) => text.split("\n").length <= LINES_MAX) ?? whole;
+}
+
+/** The rows on operating the servers go first. "Only if" has the conditions of the choice, so the risks go before the costs. */
+function shrinkingTables(decision: Decision): readonly Decision[] {
+  const { figures, comparison } = decision;
+  const brief = { ...decision, operations: [] };
+  if (!isPriced(comparison.parameters)) return [decision, brief];
+  return [
+    decision,
+    brief,
+    { ...brief, figures: figures.slice(AMOUNT_ROWS) },
+    ...[0, AMOUNT_ROWS, -1].map((from) => ({ ...brief, risks: [], figures: figures.slice(from) })),
+  ];
+}
+
+export function labelledLines([label, text]: AnswerLine): readonly string[] {
+  return wrapLines(text, WIDTH_DEFAULT - ANSWER_INDENT).map(
+    (line, index) => (index === 0 ? label : "").padEnd(ANSWER_INDENT) + line,
+  );
 }
 
 /** The table. `textTable` wraps only one column, and here every cell may need two lines. */

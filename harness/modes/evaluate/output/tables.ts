@@ -88,7 +88,7 @@ export function candidateTable(candidates: Candidates): TableView {
   return {
     title: "The candidates",
     note: "",
-    head: ["Candidate", "In --candidates", "What it is", "The operator must ensure"],
+    head: ["Candidate", "In --candidates", "What it is", "When to use it"],
     rows: candidates.map(({ name, title, summary, operations }) => [
       capital(title),
       name,

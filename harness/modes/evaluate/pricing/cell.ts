@@ -77,7 +77,7 @@ export interface Cell {
   readonly disagreements: readonly string[];
 }
 
-export interface Tried extends Pick<Candidate, "brokenIn" | "isManaged"> {
+export interface Tried extends Pick<Candidate, "brokenIn"> {
   readonly cells: readonly Cell[];
 }
 
@@ -92,13 +92,9 @@ export function unsafeFaults({ cells, brokenIn = {} }: Tried): readonly FaultNam
   );
 }
 
-/**
- * The unsafe faults and the undecided ones. A fault that the lab cannot inject is judged by the design instead.
- * So is an isolated managed primary: the lab moves all clients to the replica, but a provider may leave some behind.
- */
-export function riskyFaults({ cells, brokenIn = {}, isManaged }: Tried): readonly FaultName[] {
-  return cells.flatMap(({ fault, safety, isSafeByDesign }) => {
-    const maySplit = isManaged === true && fault === "isolated-leader";
-    return (safety !== "held" && !isSafeByDesign) || fault in brokenIn || maySplit ? [fault] : [];
-  });
+/** The unsafe faults and the undecided ones. A fault that the lab cannot inject is judged by the design instead. */
+export function riskyFaults({ cells, brokenIn = {} }: Tried): readonly FaultName[] {
+  return cells.flatMap(({ fault, safety, isSafeByDesign }) =>
+    (safety !== "held" && !isSafeByDesign) || fault in brokenIn ? [fault] : [],
+  );
 }

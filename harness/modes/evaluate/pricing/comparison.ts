@@ -47,7 +47,7 @@ interface CostTable {
 }
 
 export interface Comparison extends CostTable {
-  /** The options that the table shows. The choice is one of them. */
+  /** The options that the table shows. They include the choice, and what the team runs. */
   readonly columns: readonly Column[];
   /** Undefined if no column qualifies. */
   readonly choice: Column | undefined;
@@ -174,7 +174,7 @@ export function choose(table: CostTable): Comparison {
   });
   return {
     ...table,
-    columns: options.filter((own) => own === choice || shown.includes(own)),
+    columns: options.filter((own) => own === choice || own.isRunning || shown.includes(own)),
     choice,
     isOpen,
   };
@@ -292,6 +292,12 @@ export function costOf({ amounts }: Column, price: Price, parameters: Parameters
 
 export function totalOf(column: Column, parameters: Parameters): number {
   return sum(countedPrices(parameters).map((price) => costOf(column, price, parameters)));
+}
+
+/** The column with the low end of its damage. The choice uses the high end. */
+export function atLowDamage(column: Column): Column {
+  const costPerIncident = Math.min(column.amounts.costPerIncident, column.perYear.incidents?.low ?? NaN);
+  return { ...column, amounts: { ...column.amounts, costPerIncident } };
 }
 
 function rounded(cost: number, { costPerServerPerYear = 0 }: Parameters): number {

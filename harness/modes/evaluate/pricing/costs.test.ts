@@ -1,7 +1,7 @@
 /** The pricing of the shipped run. These tests rest on the designs and on arithmetic, never on measured timings. */
 import { fc, test } from "@fast-check/vitest";
 import { describe, expect } from "vitest";
-import { riskyFaults } from "./cell.ts";
+import { cellOf, riskyFaults } from "./cell.ts";
 import { proportion } from "./statistics.ts";
 import { estimate, unpricedFaults } from "./costs.ts";
 import type { Parameters } from "../evaluation.ts";
@@ -17,8 +17,9 @@ const incidents = (name: string, changes: Partial<Parameters>) =>
 
 describe("for any profile", () => {
   test.prop([anyProfile, magnitude(200, 600_000), magnitude(1, 1e6), magnitude(1, 1000)])(
-    "equal occupancy at an equal TTL gives an equal risk of a lost key",
+    "equal occupancy at an equal TTL gives an equal risk of a lost key, if the work fits into the TTL",
     (parameters, ttlMs, locksPerDay, factor) => {
+      fc.pre(100 * factor <= ttlMs);
       for (const { name } of candidates.filter(({ failsOpen }) => failsOpen !== true)) {
         const long = incidents(name, { ...parameters, ...lease(ttlMs, 100 * factor), locksPerDay });
         const frequent = incidents(name, {
@@ -47,6 +48,63 @@ describe("for any profile", () => {
     expect(["redlock-5", "sentinel", "etcd"].map(added)).toEqual([0, 0, expect.closeTo(price)]);
   });
 });
+
+test.prop([anyProfile, fc.constantFrom(...FAULT_NAMES.slice(1)), magnitude(0.01, 50)], {
+  seed: 1,
+  numRuns: 100,
+})("a higher rate of any fault never lowers a candidate's damage", (team, fault, added) => {
+  const faultsPerYear = { ...team.faultsPerYear, [fault]: (team.faultsPerYear?.[fault] ?? 0) + added };
+  for (const result of candidates) {
+    const before = estimate(result, team).incidents!;
+    for (const raised of [
+      { faultsPerYear },
+      { faultsPerServerPerYear: team.faultsPerServerPerYear! + added },
+    ]) {
+      const after = estimate(result, { ...team, ...raised }).incidents!;
+
+      expect(Math.min(after.low - before.low, after.high - before.high), result.name).toBeGreaterThanOrEqual(
+        0,
+      );
+    }
+  }
+});
+
+test.each<[string, FaultName, number, Partial<Parameters>?]>([
+  ["replicated-guarded", "empty-restart", 1, { failoverMs: 1000 }],
+  ["single-guarded", "power-loss", 1],
+  ["single-fsync", "empty-restart", 1],
+  ["single-fsync", "server-killed", 1],
+  ["single-fsync", "server-killed", 0, { repairMs: 5000 }],
+  ["replicated", "server-killed", 0.5, { failoverMs: 60_000 }],
+  ["redlock-3", "empty-restart", 0],
+  ["redlock-3", "two-servers-lost", 1],
+  ["redlock-5", "two-servers-lost", 0],
+  ["redlock-5", "holder-killed", 0],
+  ["etcd", "server-killed", 0],
+  ["etcd", "minority-partition", 1],
+  ["etcd", "minority-partition", 0, { repairMs: 5000 }],
+])("%s under %s loses %d locks of a long job, and none of a short one", (name, fault, high, changes = {}) => {
+  const team = { ...EXAMPLE, faultsPerServerPerYear: 0, faultsPerYear: { [fault]: 1 }, ...changes };
+  const rangeAt = (holdMs: number) =>
+    estimate(resultOf(name), { ...team, ...lease(30_000, holdMs) }).incidents;
+
+  expect([1_200_000, 20_000].map(rangeAt)).toMatchObject([
+    { low: 0, high },
+    { low: 0, high: 0 },
+  ]);
+});
+
+test.each(["replicated", "replicated-guarded", "sentinel", "sentinel-wait", "postgres-row-async"])(
+  "%s has not held under a partition, which is priced as an isolated primary",
+  (name) => {
+    const under = (fault: FaultName) =>
+      estimate(resultOf(name), { ...EXAMPLE, faultsPerServerPerYear: 0, faultsPerYear: { [fault]: 1 } });
+
+    expect(cellOf(resultOf(name), "minority-partition")!.safety).toBe("undecided");
+    expect(under("minority-partition")).toEqual(under("isolated-leader"));
+    expect(under("minority-partition").incidents!.high).toBe(1);
+  },
+);
 
 describe("the team's TTL and hold", () => {
   const addedSeconds = (name: string, fault: FaultName, ttlMs: number) => {

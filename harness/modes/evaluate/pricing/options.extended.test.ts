@@ -316,7 +316,9 @@ test("the user's lock is told what switching would gain", () => {
   };
 
   expect(say({})).toMatch(/^Use your lock/);
-  expect(say({ ...PRICES, alreadyRuns: ["single"] })).toMatch(/^Use Redlock on three.*6,0\d\d for your lock/);
+  expect(say({ ...PRICES, alreadyRuns: ["single"] })).toMatch(
+    /^Use Redlock on three.*Today: Your lock: 6,0\d\d/,
+  );
 });
 
 test("a job of five TTLs renews its lock, and a crashed holder blocks others for one TTL", async () => {
@@ -357,7 +359,7 @@ describe("claims that the trials do not support", () => {
   });
 
   test("five masters do not win without a rival", () => {
-    expect(textOf({ ...PRICES, candidates: ["redlock-5"] })).toMatch(/no other lock was compared/);
+    expect(textOf({ ...PRICES, candidates: ["redlock-5"] })).toMatch(/No other lock was compared/);
   });
 
   test("two holders after the crash of a follower count", () => {

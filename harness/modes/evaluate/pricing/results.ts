@@ -4,7 +4,7 @@
  * For example, one Redis has a worst-case trial and ten random trials of a clock jump. If any of them had two holders,
  * the cell says so. The random trials also give its rates and its downtime.
  */
-import { type Candidate, candidatesOf, controlOf, OWN_LOCK } from "../candidates.ts";
+import { type Candidate, candidatesOf, controlOf, missesPrimary, OWN_LOCK } from "../candidates.ts";
 import type { Contention, Evaluation, Measurement, OwnSearch, Performance, Trial } from "../evaluation.ts";
 import { type FaultName, needsControl } from "../fault-list.ts";
 import { isDamaged } from "../trials/measure.ts";
@@ -48,6 +48,11 @@ interface Evidence {
 
 /** The simulator agrees with real servers if its availability is within this many percentage points. */
 const TOLERANCE_PERCENT = 15;
+
+const MISSED_PRIMARY = {
+  safety: "undecided",
+  whyUndecided: "The worst-case trial leaves no client on a primary that is cut off from its replicas.",
+} as const;
 
 export function resultsOf(stored: Stored): Results {
   const { parameters, trials } = stored;
@@ -129,10 +134,13 @@ function cellFrom(evidence: Evidence, candidate: Candidate): Cell {
   const share = (test: (measurement: Measurement) => boolean): Proportion =>
     proportion(random.filter(test).length, random.length);
   const isWithinAssumptions = !candidate.outsideAssumptions.includes(fault);
-  const isUnsupported = trials.length > 0 && trials.every(({ status }) => status === "unsupported");
+  const found = safetyOf(evidence, candidate);
+  const isMissed = found.safety === "held" && missesPrimary(candidate, fault);
+  const isUnsupported =
+    isMissed || (trials.length > 0 && trials.every(({ status }) => status === "unsupported"));
   return {
     fault,
-    ...safetyOf(evidence, candidate),
+    ...(isMissed ? MISSED_PRIMARY : found),
     isWithinAssumptions,
     verdict,
     worstCase,

@@ -1,0 +1,62 @@
+/** What a team that runs Redlock would save without those servers. The HTML report bundles this file. */
+import { countText } from "../../../model/number-text.ts";
+import { extraServersOf, isRedlock } from "../candidates.ts";
+import { choose, type Column, type Comparison, totalOf } from "../pricing/comparison.ts";
+import { missingText } from "./caveats.ts";
+import { money } from "./phrases.ts";
+
+/** The team's Redlock servers count as free, but may exist only for the lock. This is the table at their full price. */
+export function atFullPrice(comparison: Comparison): Comparison {
+  const options = comparison.options.map((own) => ({
+    ...own,
+    isRunning: own.isRunning && !isRedlock(own.name),
+    amounts: { ...own.amounts, costPerServerPerYear: extraServersWithoutRedlock(own, comparison) },
+  }));
+  return choose({ ...comparison, options });
+}
+
+function extraServersWithoutRedlock(column: Column, { parameters }: Comparison): number {
+  const others = parameters.alreadyRuns?.filter((name) => !isRedlock(name));
+  return extraServersOf(column, others);
+}
+
+/** Undefined unless the choice wins only because the team's Redlock servers are free. */
+export function savingWithoutRedlock(comparison: Comparison): string | undefined {
+  const { choice, parameters } = comparison;
+  if (parameters.alreadyRuns?.some(isRedlock) !== true) return undefined;
+  const { options, choice: other } = atFullPrice(comparison);
+  const kept = options.find(({ name }) => name === choice?.name);
+  if (kept === undefined || other === undefined) return undefined;
+  const servers = kept.amounts.costPerServerPerYear - other.amounts.costPerServerPerYear;
+  if (servers <= 0) return undefined;
+  const saved = totalOf(kept, parameters) - totalOf(other, parameters);
+  return Number.isNaN(saved)
+    ? `You can retire ${countText(servers, "server")} if you use ${other.title}, but its downtime may cost more`
+    : `Retiring the spare servers saves ${money(saved, parameters)} a year`;
+}
+
+/** For a team that runs Redlock: what its servers cost, or what it would save without them. */
+export function redlockServersText(comparison: Comparison): readonly string[] {
+  const { choice, options, parameters, isOpen } = comparison;
+  const running = options.findLast(({ name, isRunning }) => isRunning && isRedlock(name));
+  if (running === undefined || choice === undefined || isOpen) return [];
+  const price = parameters.costPerServerPerYear ?? NaN;
+  const cost = running.servers * price;
+  const saving = savingWithoutRedlock(comparison);
+  if (saving !== undefined)
+    return [
+      ...(cost > 0
+        ? [`Your Redlock servers cost ${money(cost, parameters)} a year, which the table leaves out.`]
+        : []),
+      `${saving}.`,
+      ...missingText(atFullPrice(comparison)),
+    ];
+  if (choice.design === "independent" && choice.servers >= running.servers)
+    return ["You would save nothing by giving up your Redlock servers."];
+  const kept = extraServersWithoutRedlock(choice, comparison) - choice.amounts.costPerServerPerYear;
+  const saved = cost - kept * price;
+  const spare = kept > 0 ? "the other" : "your";
+  return saved > 0
+    ? [`Giving up ${spare} Redlock servers then saves ${money(saved, parameters)} a year.`]
+    : [];
+}
