@@ -187,7 +187,7 @@ describe("the answer", () => {
   test("recommends nothing for correctness without a fault", () => {
     expect(answer("fenceable", { faults: ["none"] })).toMatchObject({
       choice: undefined,
-      headline: expect.stringMatching(/undecided\.$/),
+      headline: expect.stringMatching(/Undecided\.$/),
     });
     expect(answer("efficiency", { faults: ["none"] }).choice).toBe("single");
   });

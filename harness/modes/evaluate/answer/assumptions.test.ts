@@ -49,7 +49,7 @@ describe("each field of a profile", () => {
   /** A new value, and the candidates whose yearly cost depends on it. */
   const CHANGES: Record<string, readonly [unknown, string[]]> = {
     ttlMs: ["20m", ["single-guarded", "replicated", "sentinel", "redlock-3"]],
-    holdMs: ["3m", but("etcd")],
+    holdMs: ["3m", NAMES],
     workers: [100, ["single-fail-open"]],
     repairMs: ["1h", NAMES],
     failoverMs: ["50s", ["replicated", "sentinel"]],
@@ -265,11 +265,11 @@ test.each([
     },
   },
 ])("the $team team gets $choice, on one screen", { tags: "extended" }, ({ choice, says, numbers }) => {
-  const { comparison, lines, caveats } = decisionOf(candidates, priced(numbers));
+  const { comparison, lines: answer, caveats } = decisionOf(candidates, priced(numbers));
   const lines = screenOf(numbers).split("\n");
 
   expect(comparison.choice!.name).toBe(choice);
-  expect([...lines.flat(), ...caveats].join(" ")).toContain(says);
+  expect([...answer.flat(), ...caveats].join(" ")).toContain(says);
   expect(lines.length).toBeLessThanOrEqual(31);
   expect(lines.filter(({ length }) => length > 80)).toEqual([]);
 });

@@ -231,7 +231,7 @@ test("trials with a short hold do not lower the damage of a team with a long one
   const team = { trials: 10, faultsPerYear: { "empty-restart": 1 } };
 
   expect(incidents("single", team)).toBeLessThan(0.5);
-  expect(incidents("single", { ...team, ...lease(30_000, 1_200_000) })).toBe(1);
+  expect(incidents("single", { ...team, ...lease(30_000, 20_000) })).toBe(1);
 });
 
 test.each([
