@@ -3,6 +3,8 @@ import { expect, test } from "vitest";
 import { readEvaluation } from "../../harness/modes/evaluate/output/evaluation-files.ts";
 import { SHIPPED_RUNS, shippedRunFiles } from "../../harness/modes/evaluate/output/shipped-runs.ts";
 import { CANDIDATES } from "../../harness/modes/evaluate/candidates.ts";
+import { resultOf } from "../../harness/modes/evaluate/shipped-run.fixture.ts";
+import { settingsOf } from "../../harness/modes/evaluate/settings.ts";
 import { packageFile } from "../../harness/execution/infra/paths.ts";
 import { namedRuns, pricedWithExample, shippedFiles } from "./evaluation-report.ts";
 
@@ -43,6 +45,13 @@ test("the reference lists every candidate", () => {
 
   expect(read("docs/reference/profiles.md")).toContain(rows.join("\n"));
 });
+
+test.each([...settingsOf("single"), ...settingsOf("replicated"), "redlock-3", "redlock-5"])(
+  "%s has the ten random trials for each fault that the manual claims",
+  (name) => {
+    expect(resultOf(name).cells.filter(({ damaged }) => damaged.of < 10)).toEqual([]);
+  },
+);
 
 test("each trial is one line", () => {
   const lines = read("reports/evaluation.json").split("\n");
