@@ -5,12 +5,19 @@ import type { LockUnderTest, WorkerUnderTest } from "../../clients/lock-under-te
 import { prepareModule } from "../../clients/module/prepare-module.ts";
 import type { PreparedLock } from "../../clients/worker-lock.ts";
 import type { WorkerInit } from "../../clients/worker-protocol.ts";
+import { watchFailovers } from "./watch-failovers.ts";
 
 interface HeldKey {
   readonly key: string;
   readonly value: string;
   readonly token: number;
   readonly validUntilMs: number;
+}
+
+interface Connections {
+  readonly redis: Redis;
+  /** One for each Sentinel. */
+  readonly watchers: readonly Redis[];
 }
 
 /** The token is replicated with the lock, so a failover that loses the lock also repeats its token. */
@@ -27,17 +34,17 @@ export function prepareSentinelClient(init: WorkerInit): Promise<PreparedLock> {
   return prepareModule(init, async (worker) => lockOn(await connect(worker), worker, replicaCount));
 }
 
-async function connect({ clientOptions = {}, nodeTimeoutMs }: WorkerUnderTest): Promise<Redis> {
+async function connect({ clientOptions = {}, nodeTimeoutMs }: WorkerUnderTest): Promise<Connections> {
   const { masterName = "", sentinels = "", addressMap = "" } = clientOptions;
   const pairs = addressMap.split(",").map((pair) => pair.split("="));
   const timeoutMs = Math.max(nodeTimeoutMs, TIMEOUT_MIN_MS);
+  const addresses = sentinels.split(",").map(parseAddress);
   const redis = new Redis({
     name: masterName,
-    sentinels: sentinels.split(",").map(parseAddress),
+    sentinels: addresses,
     natMap: Object.fromEntries(pairs.map(([announced = "", proxy = ""]) => [announced, parseAddress(proxy)])),
     updateSentinels: false,
-    // Leave a primary that is replaced, demoted or silent.
-    failoverDetector: true,
+    // Leave a primary that is demoted or silent.
     reconnectOnError: ({ message }) => /READONLY|NOREPLICAS/.test(message),
     socketTimeout: 2 * timeoutMs,
     // Longer than WAIT may block.
@@ -46,17 +53,20 @@ async function connect({ clientOptions = {}, nodeTimeoutMs }: WorkerUnderTest): 
     sentinelCommandTimeout: timeoutMs,
     retryStrategy: () => RECONNECT_MS,
     sentinelRetryStrategy: () => RECONNECT_MS,
-    sentinelReconnectStrategy: () => timeoutMs,
     // WAIT covers only the writes of its own connection, so no command may move to the next one.
     enableOfflineQueue: false,
     autoResendUnfulfilledCommands: false,
     maxRetriesPerRequest: 0,
   });
   redis.on("error", () => undefined);
-  // ioredis gives up for good if the failover detector fires while it is asking a Sentinel.
-  redis.on("end", () => void redis.connect().catch(() => undefined));
+  const watchers = addresses.map((address) => watchFailovers(address, timeoutMs, () => leavePrimary(redis)));
   await new Promise((resolve) => redis.once("ready", resolve));
-  return redis;
+  return { redis, watchers };
+}
+
+/** ioredis gives up for good if it is disconnected while it asks a Sentinel. */
+function leavePrimary(redis: Redis): void {
+  if (redis.status === "connect" || redis.status === "ready") redis.disconnect(true);
 }
 
 function parseAddress(address: string): { readonly host: string; readonly port: number } {
@@ -67,7 +77,7 @@ function parseAddress(address: string): { readonly host: string; readonly port: 
 type Attempt = Omit<HeldKey, "token">;
 
 /**
- * Repeats a failed release after the next reconnection. The failover detector reconnects whenever a returning Sentinel
+ * Repeats a failed release after the next reconnection. The client reconnects whenever a returning Sentinel
  * announces the switch, and a release lost then would block the lock for its whole TTL.
  */
 function releaser(redis: Redis): (attempt: Attempt) => Promise<boolean> {
@@ -87,7 +97,7 @@ function releaser(redis: Redis): (attempt: Attempt) => Promise<boolean> {
 }
 
 function lockOn(
-  redis: Redis,
+  { redis, watchers }: Connections,
   { nodeTimeoutMs, driftFactor }: WorkerUnderTest,
   replicaCount: number,
 ): LockUnderTest<HeldKey> {
@@ -122,6 +132,8 @@ function lockOn(
     validUntilMs: ({ validUntilMs }) => validUntilMs,
     value: ({ value }) => value,
     fencingToken: ({ token }) => token,
-    close: () => redis.removeAllListeners("end").disconnect(),
+    close() {
+      for (const client of [redis, ...watchers]) client.disconnect();
+    },
   };
 }
