@@ -1,7 +1,7 @@
 /** Runs enough scenarios on real servers to use each fault and each system. `npm run lab` runs them all. */
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { whyNotOnLocal } from "../../harness/execution/backends/capabilities.ts";
 import { parseHistory } from "../../harness/model/history/jsonl.ts";
 import { resolvePlan } from "../../harness/model/plan/resolve-plan.ts";
@@ -49,6 +49,7 @@ const all = SCENARIOS.flatMap((scenario) =>
 const runnable = all.filter(({ whyNot }) => whyNot === undefined);
 const firsts = runnable
   .flatMap(({ uses }) => uses)
+  .filter((use) => use !== "skew-clock")
   .map((use) => runnable.find(({ uses }) => uses.includes(use))!);
 const chosen = [...new Set(firsts.map(({ id }) => id))];
 const names = IS_SAMPLED ? [...new Set(firsts.map(({ name }) => name))] : undefined;
@@ -72,6 +73,15 @@ describe("redlock-lab run", () => {
         "summary.md",
       ].toSorted(),
     );
+  });
+
+  // At the usual TTL, the second worker has 100 ms to acquire and write. One retry on a busy machine takes longer.
+  test("fast node clocks give two holders", async () => {
+    const variant = IS_SAMPLED ? ["--variant=plain"] : [];
+    const skewed = startLab(["run", "S10", ...variant, "--backend=local", "--ttl-ms=12000"]);
+    onTestFinished(() => skewed.remove());
+    expect(await skewed.ended, skewed.text()).toBe(0);
+    expect(skewed.text()).toContain("two clients held the lock");
   });
 
   test("only 26 variants need the simulator", () => {
