@@ -1,7 +1,8 @@
 /** The promises that each kind of client makes. */
 import type { LockPromise } from "../plan/promises.ts";
-import type { RunPlan } from "../plan/run-plan.ts";
+import { type RunPlan, warmsUpUnguarded } from "../plan/run-plan.ts";
 import { COORDINATOR, isForeignLock } from "./libraries.ts";
+import type { WorkerPlan } from "../workload/worker-plan.ts";
 
 /** The textbook algorithm sets no time limit on calls, and may leave keys to expire. */
 const TEXTBOOK: readonly LockPromise[] = ["availability"];
@@ -39,12 +40,19 @@ function mayStandBack({ workers, faults, deployment }: RunPlan): boolean {
   // The other entries copy a client's login, and pause after a failed one.
   const logsIn = workers.some(({ client }) => client?.entry !== undefined);
   // The start-up probe refuses even one replica.
-  const probes = logsIn || workers.some(({ client }) => client?.startUp === "cold");
+  const probes = logsIn || workers.some((worker) => probesDuringRun(worker, deployment));
   // Without scripts, each client quarantines a promoted node from when it first sees it.
   const minds = probes || deployment?.scripts !== undefined;
   // Without a run_id, it quarantines every new connection.
   if (deployment?.hidesRunId === true && faults.length > 0) return true;
   return (logsIn && replies.includes("NOAUTH")) || (minds && replies.includes("READONLY"));
+}
+
+/** A coordinator that has not run the warm-up sends its start-up probe with its first call, when faults may be in force. */
+function probesDuringRun(worker: WorkerPlan, deployment: RunPlan["deployment"]): boolean {
+  const startUp = worker.client?.startUp;
+  if (startUp === "no-probe") return false;
+  return startUp === "cold" || warmsUpUnguarded(worker, deployment);
 }
 
 /** Holds a plan to its client's promises, unless it lists its own. */

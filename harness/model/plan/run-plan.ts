@@ -75,3 +75,8 @@ export function deniedCommandsOf({
 export function usesFallback({ deployment }: { readonly deployment?: RunPlan["deployment"] }): boolean {
   return deployment?.scripts !== undefined || deployment?.hidesRunId === true;
 }
+
+/** A second coordinator, without a guard, does the warm-up if the worker has its own configuration or tests a first use. */
+export function warmsUpUnguarded(worker: WorkerPlan, deployment: RunPlan["deployment"]): boolean {
+  return (worker.membership ?? worker.client?.restartGuard ?? deployment?.firstUse) !== undefined;
+}

@@ -7,6 +7,7 @@ import { firstOutside } from "../../../harness/model/plan/envelope.ts";
 import { planFromJson } from "../../../harness/model/plan/plan-from-json.ts";
 import type { RunPlan } from "../../../harness/model/plan/run-plan.ts";
 import { type ClientUsage, WORKER_DEFAULTS } from "../../../harness/model/workload/worker-plan.ts";
+import { promisesFor } from "../../../harness/model/locks/lock-promises.ts";
 
 const FOLDER = new URL("coordinator-regressions/", import.meta.url);
 const read = (name: string) => planFromJson(JSON.parse(readFileSync(new URL(name, FOLDER), "utf8")), name);
@@ -22,6 +23,28 @@ test.each(readdirSync(FOLDER))("the schedule %s has no finding", (name) => {
   const { finding, history } = checkSchedule(read(name));
   expect(finding).toBeUndefined();
   expect(holdsOf(history)).not.toEqual([]);
+});
+
+test.each([
+  ["a first use", { firstUse: "trust" }, {}, true],
+  ["a first use without a probe", { firstUse: "trust" }, { startUp: "no-probe" }, false],
+  ["a warm coordinator", {}, {}, false],
+] as const)("one replica among three nodes is no finding for %s", (_, deployment, client, isRefused) => {
+  const base = planOf({});
+  const plan = planOf({
+    nodes: ["A", "B", "C"],
+    settings: { ...base.settings, nodeCount: 3, quorum: 2, restartGuard: true },
+    deployment,
+    workers: [{ ...W1, startWhen: at(5), waitMs: 1500, client }],
+    faults: [
+      { id: "replica", when: at(0), fault: { kind: "errors", node: "A", reply: "READONLY", forMs: 2000 } },
+    ],
+  });
+  const promises = promisesFor(plan);
+  const { finding, history } = checkSchedule({ ...plan, promises });
+  expect(holdsOf(history).length === 0).toBe(isRefused);
+  expect(promises.includes("progress")).toBe(!isRefused);
+  expect(finding).toBeUndefined();
 });
 
 test.each<ClientUsage>([

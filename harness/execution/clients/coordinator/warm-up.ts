@@ -9,7 +9,7 @@ import {
 } from "../../../../src/index.ts";
 import { LAB_KEY_PREFIX } from "../worker-lock.ts";
 import type { WorkerInit } from "../worker-protocol.ts";
-import { usesFallback } from "../../../model/plan/run-plan.ts";
+import { usesFallback, warmsUpUnguarded } from "../../../model/plan/run-plan.ts";
 import { PATIENCE_MS } from "../../../model/patience.ts";
 
 const TTL_MAX_MS = 2000;
@@ -29,11 +29,8 @@ interface WarmUp {
   readonly isSimulated?: boolean | undefined;
 }
 
-/** Turns the restart guard off if the worker has its own configuration, or if the run tests its first use. */
 export function warmUpOptions(options: RedlockOptions, { plan, deployment }: WorkerInit): RedlockOptions {
-  return (plan.membership ?? plan.client?.restartGuard ?? deployment?.firstUse) === undefined
-    ? options
-    : { ...options, restartGuard: "off" };
+  return warmsUpUnguarded(plan, deployment) ? { ...options, restartGuard: "off" } : options;
 }
 
 /** @throws Error when some node has not answered within a minute. */
