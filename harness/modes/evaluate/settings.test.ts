@@ -70,7 +70,7 @@ describe("a nightly job on one Redis that often restarts empty", () => {
   test("keeps its server, and reads the setting's condition and the winner at the low estimate", () => {
     const { text, headings } = answerFor(team);
 
-    expect(text).toMatch(/^Keep your server, and use one Redis with fsync.*down for one TTL/);
+    expect(text).toMatch(/^Keep your one Redis, and turn on fsync.*down for one TTL/);
     expect(answerFor({ ...team, costPerMinuteDown: 10 }).text).toContain("At the low end, one Redis wins");
     expect(headings.slice(0, 2)).toEqual(["One Redis", "One Redis with fsync"]);
   });
@@ -114,7 +114,7 @@ describe("the restart guard on managed Redis", () => {
 
   test("protects payments until they have an idempotency key", () => {
     expect(answerFor(team).text).toMatch(
-      /idempotency key.*Keep your servers, and use managed Redis with a restart guard.*Node.js library/,
+      /idempotency key.*Keep your managed Redis, and use our client's restart guard.*Node.js library/,
     );
   });
 

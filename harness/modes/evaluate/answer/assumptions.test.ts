@@ -160,7 +160,7 @@ test.each([
   {
     team: "newsletter",
     choice: "single-guarded",
-    says: "Keep your server",
+    says: "Keep your one Redis",
     numbers: {
       ttlMs: "30m",
       holdMs: "12m",
