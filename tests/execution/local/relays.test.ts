@@ -105,6 +105,19 @@ test("a stalled node still runs the command of a client that has gone", async ()
   await expect.poll(() => events).toMatchObject([{ value: "late", by: { worker: "W1" } }]);
 });
 
+test("while a node is stalled, the relay lets go of an abandoned connection, and keeps a waiting one", async () => {
+  const { node, w1, observer, events } = await openRelayed();
+  await observer.watch();
+  node.stall();
+  const waiting = askRedis(w1, ["PING"], LIMIT);
+  const abandoned = createConnection(w1, "127.0.0.1").resume();
+  await once(abandoned.end(respCommand(["SET", "k", "late"])), "close");
+  node.resume();
+
+  expect(await waiting).toEqual({ kind: "text", text: "PONG" });
+  await expect.poll(() => events).toMatchObject([{ value: "late", by: { worker: "W1" } }]);
+});
+
 test("CLIENT KILL and a dead node close the client's end, and a refusal refuses", async () => {
   const { node, server, w1, setListening } = await openRelayed();
   const killed = await rig.client(w1);

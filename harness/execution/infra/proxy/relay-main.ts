@@ -10,6 +10,11 @@ import { type Mismatch, mismatchInGreeting, mismatchInHandshake, mismatchInRepli
 import type { ListenOrder, MismatchReport, RelayOrder } from "./relays.ts";
 
 const OPTIONS = { allowHalfOpen: true, noDelay: true };
+/**
+ * After its client has gone, a connection waits this long for a silent server. A client that reconnects after each
+ * timeout would otherwise use up the lab's file descriptors during a long stall. The kernel still delivers what was sent.
+ */
+const ABANDONED_MS = 1_000;
 const BULK_STRING = "$".charCodeAt(0);
 const LINE_FEED = "\n".charCodeAt(0);
 
@@ -48,6 +53,10 @@ function relay(client: Socket, { to, opening, ports, isWatched }: RelayOrder, re
   for (const socket of [client, server]) socket.on("error", () => undefined);
   client.on("close", () => server.destroySoon());
   server.on("close", (hasFailed) => hasFailed && client.destroySoon());
+  client.on("end", () => server.setTimeout(ABANDONED_MS));
+  server.on("timeout", () => {
+    for (const socket of [client, server]) socket.destroy();
+  });
 }
 
 /** Drops the first replies of a stream. Each is one line, or a bulk string of two. */
