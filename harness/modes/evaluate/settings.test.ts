@@ -12,7 +12,7 @@ import { compare, qualifies, totalOf } from "./pricing/comparison.ts";
 import { estimate } from "./pricing/costs.ts";
 import { resultsOf } from "./pricing/results.ts";
 import { anyProfile, magnitude } from "./profiles.fixture.ts";
-import { candidates, EXAMPLE, highOf, resultOf, SHIPPED } from "./shipped-run.fixture.ts";
+import { candidates, EXAMPLE, highOf, resultOf, SHIPPED, withTitles } from "./shipped-run.fixture.ts";
 
 function answerFor(changes: Partial<Parameters>) {
   const { comparison, lines, breakEven, caveats, ...rest } = decisionOf(candidates, {
@@ -49,7 +49,7 @@ test.prop([anyProfile, anyServers, fc.option(magnitude(1000, 1e6), { nil: undefi
 
     expect(cheaper.map(({ name }) => name)).toEqual([]);
     expect(choice.failsOpen).toBeUndefined();
-    expect(lines[0]![1]).toMatch(new RegExp(`(use|keep) ${choice.title}[:.]`, "i"));
+    expect(withTitles(lines[0]![1])).toMatch(new RegExp(`(use|keep) ${choice.title}[:.]`, "i"));
     expect(totals[headings.indexOf(capital(choice.title))]).toBe(
       Math.min(...totals.filter((own) => own >= 0)),
     );
@@ -148,7 +148,7 @@ test("skipping the lock is mentioned even if it needs a server, and is not chose
 test("a team that does not need its five servers reads what retiring them saves", () => {
   const { text, comparison } = answerFor({ alreadyRuns: ["redlock-5", "replicated"] });
 
-  expect(text).toMatch(/If your Redlock servers have another use.*Retire the spare.*saves 2,899 a year/);
+  expect(text).toMatch(/If your Redlock servers have another use.*retire the spare.*saves 2,899 a year/);
   expect(verdictOf(comparison)).toMatch(/^No/);
 });
 
@@ -158,7 +158,7 @@ describe("a team whose servers restart empty", () => {
   test("reads the guard's condition with the advice to retire its Redlock servers", () => {
     expect(
       answerFor({ ...team, alreadyRuns: ["redlock-5", "replicated"], costPerIncident: 20_000 }).text,
-    ).toMatch(/Retire .* use managed Redis with a restart guard, if .*stops the old primary/);
+    ).toMatch(/retire .* use managed Redis with a restart guard, if .*stops the old primary/);
   });
 
   test("hears of ZooKeeper's guard although damage has no price, unless it runs the guard", () => {

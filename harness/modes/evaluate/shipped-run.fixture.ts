@@ -34,3 +34,9 @@ export const lineOf = ({ lines }: Pick<Decision, "lines">, wanted: AnswerLine[0]
 export const highOf = (text: string) => Number(text.split(" to ").at(-1)!.replaceAll(",", ""));
 export const asked = (forCase: Case, parameters: Parameters): Parameters =>
   forCase === "efficiency" ? { ...parameters, purpose: forCase } : { ...parameters, resource: forCase };
+
+/** Replaces the advice to change a setting by the title of the resulting lock. */
+export const withTitles = (advice: string): string =>
+  advice
+    .replaceAll("your one Redis, and turn on fsync", "one Redis with fsync")
+    .replaceAll(/your (\w+ Redis), and use our client's restart guard/g, "$1 with a restart guard");

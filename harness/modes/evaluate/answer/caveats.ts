@@ -152,7 +152,7 @@ function lowDamageText(comparison: Comparison): readonly string[] {
   const harmless =
     purpose === "efficiency" ? undefined : rivalWith(comparison, () => ({ costPerIncident: 0 }));
   return [
-    ...(harmless ? [`Once a second holder costs you nothing, ${harmless.title} wins.`] : []),
+    ...(harmless ? [`If "First" makes a second holder harmless, ${harmless.title} wins.`] : []),
     ...(lucky && lucky.name !== harmless?.name ? [`At the low end, ${lucky.title} wins.`] : []),
     ...(lucky && locksPerDay === undefined ? ["Without locksPerDay, the lock counts as always held."] : []),
   ];

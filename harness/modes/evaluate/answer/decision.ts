@@ -14,10 +14,11 @@ import { leftOut } from "./assumptions.ts";
 import { breakEvenText, caveatsOf } from "./caveats.ts";
 import { costRows, countedDamageText, operationRows, type Row } from "./figures.ts";
 import { fiveServersText, isRedlockOnFive } from "./five-servers.ts";
-import { type AnswerLine, fallbackOf, lockText, needOf, openingOf } from "./opening.ts";
+import { type AnswerLine, lockText, needOf, openingOf } from "./opening.ts";
 import { capital, faultsText } from "./phrases.ts";
 import { type SafetyRow, safetyRows } from "./safety-rows.ts";
 import { atFullPrice, redlockServersText, savingWithoutRedlock } from "./spare-servers.ts";
+import { cheaperFallbackText, fallbackOf } from "./fallback.ts";
 
 export interface Decision {
   readonly comparison: Comparison;
@@ -72,7 +73,9 @@ export function decisionOf(candidates: readonly CandidateResult[], parameters: P
     caveats: [
       ...countedDamageText(comparison),
       ...(own && replay === undefined ? [searchText(own)] : []),
-      ...(need === "transactional" ? [] : alternativesOf(comparison, candidates)),
+      ...(need === "transactional"
+        ? []
+        : [...cheaperFallbackText(locks), ...alternativesOf(comparison, candidates)]),
       ...redlockServersText(comparison),
       ...caveatsOf(comparison),
       ...otherCaseTexts(comparison),

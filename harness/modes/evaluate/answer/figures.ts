@@ -69,12 +69,14 @@ export function countedDamageText({ columns, parameters }: Comparison): readonly
   if (costPerIncident === undefined || columns.length === 0) return [];
   const rated = FAULT_NAMES.filter((fault) => (faultsPerYear[fault] ?? 0) > 0);
   const counted = `The damage counts only ${listText([...new Set(["crashes", ...rated.map(pluralOf)])])}.`;
-  const hasRange = columns.some((own) => totalOf(atLowDamage(own), parameters) < totalOf(own, parameters));
+  const hasRange = columns.some(
+    (own) => atLowDamage(own).amounts.costPerIncident < own.amounts.costPerIncident,
+  );
   const harm = outlastsTtl(parameters)
     ? "ends a held lock, because your work outlasts the TTL"
     : "can give two holders";
   return [
-    hasRange
+    hasRange && costPerIncident > 0
       ? `${counted} The choice uses the high end of a range, which counts each fault that ${harm}.`
       : counted,
   ];

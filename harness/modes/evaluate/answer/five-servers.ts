@@ -37,7 +37,7 @@ export function fiveServersText(comparison: Comparison): readonly string[] {
     return [`To see when five servers win, measure the fault ${FAULT}.`];
   const rate = lowestWinningRate(comparison);
   if (rate !== undefined && rate > possibleRate(choice, comparison))
-    return ["Five servers do not pay, even if your servers always fail in pairs."];
+    return ["Five servers do not pay at these prices, even if servers always fail in pairs."];
   if (rate !== undefined)
     return [
       `Five servers beat three if one fault, such as a rack outage, stops two servers at least ${rateText(rate)}.`,

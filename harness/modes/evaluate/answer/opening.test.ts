@@ -7,7 +7,7 @@ import { evaluationText } from "../output/render.ts";
 import { type Comparison, totalOf } from "../pricing/comparison.ts";
 import { resultsOf } from "../pricing/results.ts";
 import { anyProfile } from "../profiles.fixture.ts";
-import { candidates, choiceOf, EXAMPLE, lineOf, SHIPPED } from "../shipped-run.fixture.ts";
+import { candidates, choiceOf, EXAMPLE, lineOf, SHIPPED, withTitles } from "../shipped-run.fixture.ts";
 import { repriced } from "../stored-prices.ts";
 import { decisionOf } from "./decision.ts";
 import { capital } from "./phrases.ts";
@@ -35,7 +35,7 @@ test.prop([anyTeam], { seed: 1, numRuns: 100 })(
     const { lines, figures, headings, comparison } = decide(team);
     const [, ...totals] = figures.at(-1)!;
     const quotes = headings.map((title, at) => `${title}: ${totals[at]!} a year`.toLowerCase());
-    const text = lines.join().toLowerCase();
+    const text = withTitles(lines.join()).toLowerCase();
     const running = candidates.filter(({ name }) => team.alreadyRuns!.includes(name));
 
     expect(text).toContain(quotes[comparison.columns.indexOf(comparison.choice!)]);
@@ -63,14 +63,28 @@ describe("a team whose Redis often loses its keys", () => {
     ]);
     expect(lineOf(decision, "Today")).toMatch(/: 251 to 30,251 a year/);
     expect(lineOf(decision, "Only if")).toMatch(/Node.js.*stops the old primary.*eviction is off/);
-    expect(lineOf(decision, "Otherwise")).toContain("use Redlock on three servers");
+    expect(lineOf(decision, "Otherwise")).toContain("Use Redlock on three servers");
+  });
+
+  test("gets a fallback although it runs the guard, because its provider may leave the old primary running", () => {
+    expect(lineOf(decide({ ...team, alreadyRuns: ["replicated-guarded"] }), "Otherwise")).toContain(
+      "Redlock",
+    );
+  });
+
+  test("hears of a cheaper fallback that needs fsync, if there is one", () => {
+    const caveatsAt = (costPerMinuteDown: number) =>
+      decide({ ...team, alreadyRuns: ["replicated"], costPerMinuteDown }).caveats.join();
+
+    expect(caveatsAt(1)).toContain('One Redis with fsync costs less than "Otherwise"');
+    expect(caveatsAt(50)).not.toContain("Otherwise");
   });
 
   test("is not sent from fsync to our library", () => {
     const decision = decide({ ...team, alreadyRuns: ["single"], costPerMinuteDown: 1, costPerIncident: 40 });
 
-    expect(lineOf(decision, "Lock")).toContain("one Redis with fsync");
-    expect(lineOf(decision, "Otherwise")).toContain("keep one Redis:");
+    expect(lineOf(decision, "Lock")).toContain("turn on fsync");
+    expect(lineOf(decision, "Otherwise")).toContain("Keep one Redis:");
   });
 });
 

@@ -32,6 +32,7 @@ const LABEL_WIDTH = 12;
 /** Further columns continue in another table below. */
 const COLUMNS_MAX = 5;
 const COLUMN_WIDTH_MAX = 24;
+const CELL_WIDTH_MIN = 10;
 const ANSWER_INDENT = "Otherwise  ".length;
 
 const wrap = (text: string): readonly string[] => wrapLines(text, WIDTH_DEFAULT);
@@ -138,7 +139,10 @@ function rowLines(
   cells: readonly string[],
   { width, end }: { readonly width: number; readonly end: number },
 ): readonly string[] {
-  const [first = [], ...others] = cells.map((text) => wrapLines(text, width - 2));
+  const [firstCell = "", ...otherCells] = cells;
+  const besideLabel = Math.max(end - label.length - 1, CELL_WIDTH_MIN);
+  const first = wrapLines(firstCell, Math.min(width - 2, besideLabel));
+  const others = otherCells.map((text) => wrapLines(text, width - 2));
   const fits = label.length + 1 + (first[0] ?? "").length <= end;
   const lines = Array.from(
     { length: Math.max(1, first.length, ...others.map(({ length }) => length)) },

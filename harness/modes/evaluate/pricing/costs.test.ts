@@ -73,6 +73,8 @@ test.each<[string, FaultName, number, Partial<Parameters>?]>([
   ["replicated-guarded", "empty-restart", 1, { failoverMs: 1000 }],
   ["single-guarded", "power-loss", 1],
   ["single-fsync", "empty-restart", 1],
+  ["single-fsync", "power-loss", 1],
+  ["single-fsync", "power-loss", 0, { repairMs: 5000 }],
   ["single-fsync", "server-killed", 1],
   ["single-fsync", "server-killed", 0, { repairMs: 5000 }],
   ["replicated", "server-killed", 0.5, { failoverMs: 60_000 }],
@@ -175,10 +177,12 @@ test.each<[string, Partial<Parameters>, number]>([
   ["a failover as long as the TTL", lease(30_000), 4],
   ["a failover of unknown length", { failoverMs: undefined }, 4],
   ["a primary that restarts within the TTL", { repairMs: 1000 }, 4],
+  ["both servers restart within the TTL", { repairMs: 1000, faultsPerYear: { "two-servers-lost": 2 } }, 6],
+  ["both servers stay down for longer", { faultsPerYear: { "two-servers-lost": 2 } }, 0],
   ["planned failovers", { faultsPerYear: { "empty-restart": 3 } }, 3],
   ["isolation", { faultsPerYear: { "isolated-leader": 2 } }, 2],
 ])("the second holders of a replica: %s", (_, changes, perYear) => {
-  expect(incidents("replicated", changes)).toBe(perYear);
+  expect(incidents("replicated", changes)).toBeCloseTo(perYear, 4);
 });
 
 test.prop([fc.constantFrom(...candidates), fc.constantFrom(...FAULT_NAMES.slice(1))], { numRuns: 300 })(
