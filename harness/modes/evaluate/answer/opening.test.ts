@@ -145,12 +145,12 @@ test.prop([anyTeam], { numRuns: 60 })(
     const harmless = decide({ ...team, costPerIncident: 0 }).comparison;
     const advised = (text: string) =>
       comparison.options.find(({ title }) =>
-        new RegExp(`(use|keep) ${title}[:.]|nothing, ${title} wins`, "i").test(text),
+        new RegExp(`(use|keep) ${title}[:.]|harmless, ${title} wins`, "i").test(withTitles(text)),
       )!;
     const lowest = ({ columns, parameters }: Comparison) =>
       Math.min(...columns.map((own) => totalOf(own, parameters)));
     const now = lineOf({ lines }, "Lock")!;
-    const later = caveats.find((text) => text.startsWith("Once")) ?? now;
+    const later = caveats.find((text) => text.startsWith('If "First"')) ?? now;
 
     expect(totalOf(advised(now), team)).toBeCloseTo(lowest(comparison), 1);
     expect(totalOf(advised(later), harmless.parameters)).toBeLessThan(lowest(harmless) + 0.05);
