@@ -1,4 +1,4 @@
-import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
@@ -41,6 +41,27 @@ test("--rtt-ms slows the measured acquires, and --hold-ms the measured sections"
   expect(slow.performance!.p50Ms - usual.performance!.p50Ms).toBeCloseTo(20, -1);
   expect(usual.contention!.commitsPerSecond).toBeGreaterThan(3);
   expect(slow.contention!.commitsPerSecond).toBeLessThanOrEqual(1);
+});
+
+test("merge writes the reports of a killed evaluation beside its trials", async () => {
+  const { schema, parameters, shard, executions, trials } = stored("whole");
+  const checkpoint = {
+    schema,
+    parameters,
+    shard,
+    executions,
+    trials: trials.slice(0, -1),
+    interrupted: true,
+  };
+  cpSync(join(cwd, "whole"), join(cwd, "killed"), { recursive: true });
+  for (const report of ["evaluation.md", "index.html"]) rmSync(join(cwd, "killed", report));
+  writeFileSync(join(cwd, "killed/evaluation.json"), JSON.stringify(checkpoint));
+
+  expect((await lab("merge killed whole --out killed")).exitCode).toBe(64);
+  expect((await lab("merge killed --out killed")).exitCode).toBe(130);
+  expect(readdirSync(join(cwd, "killed"))).toEqual(readdirSync(join(cwd, "whole")));
+  expect(stored("killed")).toMatchObject(checkpoint);
+  expect((await lab(`${SLICE} --out killed --resume`)).exitCode).toBe(0);
 });
 
 test("merged shards equal the whole, and the run of a bad cell replays", { tags: "extended" }, async () => {

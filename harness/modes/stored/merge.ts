@@ -18,13 +18,14 @@ export function merge(
   context: CommandContext,
 ): CommandResult {
   const { out } = options;
-  if (out !== undefined && paths.some((path) => isSamePlace(out, path))) {
+  const [first = "", ...others] = paths;
+  const isEvaluation = existsSync(join(first, EVALUATION_FILE)) || fileKind(first) === "evaluation";
+  // One whole evaluation keeps all its trials, so its reports can be written beside them.
+  const mayWriteInPlace = isEvaluation && others.length === 0;
+  if (!mayWriteInPlace && out !== undefined && paths.some((path) => isSamePlace(out, path))) {
     throw new UsageError(`${out} is one of the shards; name another folder with --out.`);
   }
-  const [first = "", ...others] = paths;
-  if (existsSync(join(first, EVALUATION_FILE)) || fileKind(first) === "evaluation") {
-    return mergeEvaluations([first, ...others], options, context);
-  }
+  if (isEvaluation) return mergeEvaluations([first, ...others], options, context);
   const folderOf = (path: string): string => (fileKind(path) === "index" ? dirname(path) : path);
   const isRun = !existsSync(join(first, EXPLORE_FILE)) && existsSync(join(folderOf(first), RUN_FILES.result));
   if (isRun) return mergeRuns(paths.map(folderOf), { options, command }, context);
