@@ -28,6 +28,7 @@ import { type Incident, testedBy } from "./tested-situations.ts";
 import { lateHolderIn } from "./late-holders.ts";
 import { lastingFaults, relevantFaults } from "./relevant-faults.ts";
 import type { CheckerResult, RunResult } from "./run-result.ts";
+import { isForeignLock } from "../model/locks/libraries.ts";
 
 const count = z.int().min(0);
 
@@ -42,6 +43,8 @@ export const EXPOSURE = z.object({
   renewal: z.enum(RENEWALS).exactOptional(),
   /** The renewal that came closest to the expiry, without a fault. */
   renewalGap: z.object({ ttlMs: z.number(), intervalMs: z.number() }).exactOptional(),
+  /** Set if a user's lock gave a fencing token with a grant. */
+  hasTokens: z.literal(true).exactOptional(),
   /** The minimum and the maximum over all runs. */
   nodeCounts: z.tuple([count, count]),
   ttlsMs: z.tuple([z.number(), z.number()]),
@@ -82,6 +85,7 @@ export function exposureOf(judged: JudgedRun): Exposure {
     ...(late.length > 0 && { lateHolders: Object.fromEntries(late.map((why) => [why, 1])) }),
     ...(renewal && { renewal }),
     ...(renewalGap && { renewalGap }),
+    ...(gaveTokens(run) && { hasTokens: true }),
     overlapCount: checkerEvidence(run, "actual").length > 0 ? 1 : 0,
     nodeCounts: [header.nodes.length, header.nodes.length],
     ttlsMs: [header.ttlMs, header.ttlMs],
@@ -110,10 +114,16 @@ export function addExposures(left: Exposure | undefined, right: Exposure | undef
     ...((left.lateHolders ?? right.lateHolders) && { lateHolders }),
     ...(renewal && { renewal }),
     ...(renewalGap && { renewalGap }),
+    ...((left.hasTokens ?? right.hasTokens) && { hasTokens: true }),
     overlapCount,
     nodeCounts: range("nodeCounts"),
     ttlsMs: range("ttlsMs"),
   };
+}
+
+function gaveTokens({ history, plan }: JudgedRun): boolean {
+  if (plan === undefined || !isForeignLock(plan.strategy)) return false;
+  return eventsOf(history, "acquire-granted").some(({ fencingToken }) => fencingToken !== undefined);
 }
 
 /** A search leaves out the checker of overlapping sections, because they cannot fail it. */

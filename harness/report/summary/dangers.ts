@@ -155,6 +155,8 @@ interface Circumstances {
   readonly seen?: (dangers: readonly Danger[]) => string | undefined;
   /** The resource checked fencing tokens, and no stale write got through. */
   readonly isFenced?: boolean;
+  /** The lock gives fencing tokens, whether or not the resource checked them. */
+  readonly hasTokens?: boolean | undefined;
   readonly renewal?: Renewal | undefined;
   readonly renewalGap?: RenewalGap | undefined;
 }
@@ -181,7 +183,7 @@ function pauseTexts({ renewal, renewalGap }: Circumstances): {
 /** A paragraph for each bug, one for late holders, and one for each milder kind. */
 export function dangerTexts(
   all: readonly Danger[],
-  { seen, isFenced = false, renewal, renewalGap }: Circumstances = {},
+  { seen, isFenced = false, hasTokens, renewal, renewalGap }: Circumstances = {},
 ): readonly string[] {
   const dangers = all.filter((one) => one === all.find(({ code }) => code === one.code));
   const conditions = (group: readonly Danger[], table: Wording): string => {
@@ -196,7 +198,7 @@ export function dangerTexts(
   const { words, reason = "" } = late.some(({ code }) => code === "holder-paused")
     ? pauseTexts({ renewal, renewalGap })
     : {};
-  const fencing = isFenced ? "fencing tokens keep the data safe" : "only fencing tokens help";
+  const fencing = fencingText({ isFenced, hasTokens });
   const kindText = (severity: keyof typeof HEADINGS): readonly string[] => {
     const own = dangers.filter((one) => one.severity === severity && !isLateHolder(one));
     const lost = own.filter(givesTwoHolders);
@@ -222,4 +224,11 @@ export function dangerTexts(
     ...kindText("safeguard"),
     ...kindText("limit"),
   ];
+}
+
+function fencingText({ isFenced, hasTokens }: Circumstances): string {
+  if (isFenced === true) return "fencing tokens keep the data safe";
+  return hasTokens === true
+    ? "your resource must check this lock's fencing tokens"
+    : "only fencing tokens help";
 }

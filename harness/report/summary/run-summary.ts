@@ -317,7 +317,7 @@ function openOf(
   const renewalGap = exposure?.renewalGap ?? runs[0]?.renewalGap;
   return {
     texts: [
-      ...dangerTexts(dangers, { seen: where, isFenced, renewal, renewalGap }),
+      ...dangerTexts(dangers, { seen: where, isFenced, hasTokens: exposure?.hasTokens, renewal, renewalGap }),
       ...(lostKeys.length > 0 ? [LOST_KEY] : []),
     ],
     situations: [...openSituations(dangers, renewal), ...lostKeys],

@@ -38,6 +38,19 @@ export function causeReport(runs: readonly RunResult[], layout: Layout): readonl
   ];
 }
 
+/** Ends a long report with each cause that failed a run, and its fix, so that they are on the last screen. */
+export function causeRecap(runs: readonly RunResult[], layout: Layout): readonly (readonly string[])[] {
+  const failing = runs
+    .flatMap((run) => findingsOf(run))
+    .filter(({ fails, mayFollowFrom }) => fails && mayFollowFrom === undefined);
+  const byCause = groupBy(worstFirst(failing), ({ code }) => code);
+  return [...byCause.values()]
+    .flatMap((group) => group.slice(0, 1))
+    .map((one) =>
+      findingLines({ heading: harmText(one), findings: [{ ...one, commands: [] }], repeat: [] }, layout),
+    );
+}
+
 const nameOf = ({ scenario, variant }: RunResult): string => `${scenario} ${variant}`;
 
 const indented = (text: string, width: number): readonly string[] =>

@@ -11,7 +11,7 @@ import {
   type VariantSummary,
 } from "../variants.ts";
 import { comparisonLines, lockLines } from "../article/article-report.ts";
-import { causeReport, withoutRepeatedErrors } from "./cause-report.ts";
+import { causeReport, withoutRepeatedErrors, causeRecap } from "./cause-report.ts";
 import { diagnosisLines, explainRun } from "../explain.ts";
 import { wrapProse } from "../finding-text.ts";
 import { evidenceKinds, violationsOf } from "../../verdict/violations.ts";
@@ -118,6 +118,7 @@ function runsReport(runs: readonly RunResult[], layout: ReportLayout): string {
     glossary.length === 0 ? [] : ["What the checkers require:", ...textTable(glossary, { width, indent: 2 })],
     noteLines(runs, layout),
     variantTable(hasTable ? variants : failed, layout),
+    ...(layout.omitsCauses === true ? [] : causeRecap(runs.filter(isOwnLock), layout)),
   ]);
 }
 

@@ -112,6 +112,7 @@ function openTexts(report: ExploreReport): readonly string[] {
   return [
     ...dangerTexts(dangersOf(report), {
       seen,
+      hasTokens: tally.exposure?.hasTokens,
       renewal: renewalOf(report),
       renewalGap: tally.exposure?.renewalGap ?? report.probed?.renewalGap,
     }),
