@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { type At, historyOf, keySet } from "../../model/history/history.fixture.ts";
-import { withStableOwners } from "./inferred-owners.ts";
+import { withStableOwners } from "./stable-owners.ts";
 
 test.each([
   ["before its key expires", 900, "W1", ["v-id:1", "v-id:1"]],

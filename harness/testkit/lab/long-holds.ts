@@ -51,45 +51,73 @@ export interface Start {
   readonly followsRenewals?: boolean;
 }
 
+/** What is decided for the whole run, before each worker is planned. */
+interface LongRun {
+  readonly plan: RunPlan;
+  readonly lease: OwnLease;
+  readonly start: Start;
+  readonly order: Order;
+  readonly turns: Turns;
+  /** Whether the test says when its workers start. */
+  readonly hasOwnStarts: boolean;
+  /** How far the test's own starts move. */
+  readonly delayMs: number;
+}
+
 /** @param plan the plan of the short run. */
 export function withLongHolds(plan: RunPlan, lease: OwnLease, start: Start): RunPlan {
-  const chosen = workloadsOf(lease.options);
+  const workloads = workloadsOf(lease.options);
   const order = orderOf(plan, start);
-  const { countOf, leaseMs, ...turn } = turnsOf(
-    plan,
-    order,
-    start.followsRenewals ? RENEWED_TTLS : lease.leaseShare,
-  );
-  const isOwnStart = setsStart(lease.options);
-  const delayMs = isOwnStart ? Math.max(0, start.fromMs - (start.ownFromMs ?? 0)) : 0;
-  const workers = plan.workers.map((worker): WorkerPlan => {
-    // The test's own `waitMs` is dropped, because a rival that gives up early would leave the lease untested.
-    const { waitMs: _waitMs, ...own } = chosen.get(worker.id) ?? {};
-    const holdMs = holdMsOf(worker, plan.faults, lease.reportsDeadline);
-    const isLeader = order.leaders.includes(worker.id);
-    const workMs = isLeader ? holdMs : Math.min(holdMs, worker.workMs);
+  const leaseShare = start.followsRenewals ? RENEWED_TTLS : lease.leaseShare;
+  const turns = turnsOf(plan, order, leaseShare);
+  const hasOwnStarts = setsStart(lease.options);
+  const delayMs = hasOwnStarts ? ownStartDelayMs(start) : 0;
+  const run = { plan, lease, start, order, turns, hasOwnStarts, delayMs };
+  const workers = plan.workers.map((worker) => planWorker(worker, workloads.get(worker.id) ?? {}, run));
+  return { ...plan, workers, limitMs: plan.limitMs + delayMs + allTurnsMs(workers, turns) };
+}
+
+function ownStartDelayMs({ fromMs, ownFromMs = 0 }: Start): number {
+  return Math.max(0, fromMs - ownFromMs);
+}
+
+function allTurnsMs(workers: readonly WorkerPlan[], { waitMs, idleMs, leaseMs }: Turns): number {
+  const acquireCount = Math.max(...workers.map((worker) => worker.acquireCount));
+  return acquireCount * (waitMs + idleMs + leaseMs);
+}
+
+/** @param workload what the test itself sets for this worker. */
+function planWorker(worker: WorkerPlan, workload: Workload, run: LongRun): WorkerPlan {
+  const { order, turns, hasOwnStarts, delayMs } = run;
+  // The test's own `waitMs` is dropped, because a rival that gives up early would leave the lease untested.
+  const { waitMs: _waitMs, ...own } = workload;
+  const hold = hasOwnHold(own) ? {} : longHoldOf(worker, run);
+  return {
+    ...worker,
+    waitMs: turns.waitMs,
+    idleMs: turns.idleMs,
+    ...hold,
+    ...own,
+    startWhen: hasOwnStarts ? delayed(worker.startWhen, delayMs) : order.startOf(worker.id),
+    acquireCount: Math.min(turns.countOf(worker.id), own.acquireCount ?? Infinity),
+  };
+}
+
+/** A leader writes at the end of its critical section. A rival writes early, and then stays in the section. */
+function longHoldOf(worker: WorkerPlan, { plan, lease, start, order, hasOwnStarts }: LongRun): Workload {
+  const holdMs = holdMsOf(worker, plan.faults, lease.reportsDeadline);
+  const isLeader = order.leaders.includes(worker.id);
+  const workMs = isLeader ? holdMs : Math.min(holdMs, worker.workMs);
+  const assumed = assumedLease(worker, plan, lease);
+  const followsRenewals = start.followsRenewals && (isLeader || hasOwnStarts);
+  return {
+    workMs,
+    lingerMs: holdMs - workMs,
+    spareMs: worker.ttlMs - holdMs,
     // The extra TTLs come after the critical section. The work does not stop when the lock is lost, so longer work
     // would overlap with a rival even under a correct lock.
-    const renewed = start.followsRenewals &&
-      (isLeader || isOwnStart) && { renewedMs: RENEWED_TTLS * worker.ttlMs };
-    const hold = {
-      workMs,
-      lingerMs: holdMs - workMs,
-      spareMs: worker.ttlMs - holdMs,
-      keepsLease: { ...assumedLease(worker, plan, lease), ...renewed },
-    };
-    return {
-      ...worker,
-      ...turn,
-      ...(!hasOwnHold(own) && hold),
-      ...own,
-      startWhen: isOwnStart ? delayed(worker.startWhen, delayMs) : order.startOf(worker.id),
-      acquireCount: Math.min(countOf(worker.id), own.acquireCount ?? Infinity),
-    };
-  });
-  const acquireCount = Math.max(...workers.map((worker) => worker.acquireCount));
-  const turnsMs = acquireCount * (turn.waitMs + turn.idleMs + leaseMs);
-  return { ...plan, workers, limitMs: plan.limitMs + delayMs + turnsMs };
+    keepsLease: followsRenewals ? { ...assumed, renewedMs: RENEWED_TTLS * worker.ttlMs } : assumed,
+  };
 }
 
 /** A start that waits for another worker moves with that worker, so the distances between the starts stay the same. */
@@ -126,8 +154,9 @@ function assumedLease(
   { keyShare, acquireMs }: OwnLease,
 ): NonNullable<WorkerPlan["keepsLease"]> {
   const keyMs = Math.floor(keyShare * ttlMs);
+  const driftMs = Math.ceil(keyMs * settings.driftFactor);
   return {
-    assumedMs: Math.max(0, keyMs - Math.ceil(keyMs * settings.driftFactor) - EXPIRY_PRECISION_MS),
+    assumedMs: Math.max(0, keyMs - driftMs - EXPIRY_PRECISION_MS),
     replyMs: acquireMs + oneWayMs(faultsOn(id, faults), "reply"),
   };
 }
@@ -146,27 +175,45 @@ interface Order {
  * Decides who acquires when. Each worker whose grant triggers a fault is a leader. The leaders acquire first, one
  * after the other, so that each still has a rival during its lease.
  */
-function orderOf(plan: RunPlan, { fromMs, targets, first }: Start): Order {
-  const headStartMs = Math.ceil(HEAD_START_SHARE * plan.settings.ttlMs);
-  // Real servers need a moment to apply the faults at 0 ms, and the first acquire must not slip past them.
-  const last = plan.faults.findLast(({ when }) => when.kind === "at" && when.atMs === 0);
-  const mustWait = last !== undefined && targets === undefined;
-  const startAfter = (ms: number): Trigger =>
-    mustWait ? after(applied(last.id), headStartMs + fromMs + ms) : at(fromMs + ms);
-  const grantees = [...new Set(plan.faults.flatMap(({ when }) => granteeOf(when) ?? []))];
-  const targeted = (targets ?? plan.faults).flatMap(({ fault }) => faultTargets(fault).workers);
-  const candidates = [first ?? [], grantees, targeted, plan.workers.map(({ id }) => id)].flat();
-  const leaders = [...new Set([...candidates.slice(0, 1), ...grantees])];
+function orderOf(plan: RunPlan, start: Start): Order {
+  const grantees = plan.faults.flatMap(({ when }) => granteeOf(when) ?? []);
+  const leaders = leadersOf(plan, start, grantees);
   const startOf = (worker: WorkerId): Trigger => {
-    const before = leaders.includes(worker) ? leaders[leaders.indexOf(worker) - 1] : leaders.at(-1);
-    if (before === undefined) return startAfter(0);
-    // If no fault waits for a grant, the leader may never get the lock. Its rivals then start after a fixed delay
-    // instead.
-    return grantees.length > 0 ? after(granted(before)) : startAfter(headStartMs);
+    const previous = leaderBefore(worker, leaders);
+    if (previous === undefined) return timedStart(plan, start, 0);
+    if (grantees.length > 0) return after(granted(previous));
+    // If no fault waits for a grant, the leader may never get the lock. Its rivals then start after a fixed delay.
+    return timedStart(plan, start, headStartMsOf(plan));
   };
-  return { leaders, skippedMs: targets === undefined ? 0 : fromMs, startOf };
+  return { leaders, skippedMs: start.targets === undefined ? 0 : start.fromMs, startOf };
 }
 
+function leadersOf(plan: RunPlan, start: Start, grantees: readonly WorkerId[]): readonly WorkerId[] {
+  const targeted = (start.targets ?? plan.faults).flatMap(({ fault }) => faultTargets(fault).workers);
+  const first = start.first ?? grantees[0] ?? targeted[0] ?? plan.workers[0]?.id;
+  if (first === undefined) return [];
+  return [...new Set([first, ...grantees])];
+}
+
+/** A rival follows the last leader. The first leader follows nobody. */
+function leaderBefore(worker: WorkerId, leaders: readonly WorkerId[]): WorkerId | undefined {
+  if (!leaders.includes(worker)) return leaders.at(-1);
+  return leaders[leaders.indexOf(worker) - 1];
+}
+
+/** A start that comes `delayMs` after the first leader's. */
+function timedStart(plan: RunPlan, { fromMs, targets }: Start, delayMs: number): Trigger {
+  const lastAtZero = plan.faults.findLast(({ when }) => when.kind === "at" && when.atMs === 0);
+  if (lastAtZero === undefined || targets !== undefined) return at(fromMs + delayMs);
+  // Real servers need a moment to apply the faults at 0 ms, and the first acquire must not slip past them.
+  return after(applied(lastAtZero.id), headStartMsOf(plan) + fromMs + delayMs);
+}
+
+function headStartMsOf({ settings }: RunPlan): number {
+  return Math.ceil(HEAD_START_SHARE * settings.ttlMs);
+}
+
+/** The worker whose grant the trigger waits for. */
 function granteeOf(when: Trigger): WorkerId | undefined {
   return when.kind === "after" && when.event.kind === "acquire-granted" ? when.event.worker : undefined;
 }
@@ -182,21 +229,15 @@ interface Turns extends Pick<WorkerPlan, "waitMs" | "idleMs"> {
  */
 function turnsOf(plan: RunPlan, { leaders, skippedMs }: Order, leaseShare: number): Turns {
   const { faults, workers, settings } = plan;
-  const leaseMs = Math.ceil(leaseShare * Math.max(...workers.map(({ ttlMs }) => ttlMs)));
-  const lastsMs =
-    Math.max(0, Math.ceil(recoveredByMs(faults, settings) - skippedMs)) + (leaders.length - 1) * leaseMs;
+  const longestTtlMs = Math.max(...workers.map(({ ttlMs }) => ttlMs));
+  const leaseMs = Math.ceil(leaseShare * longestTtlMs);
+  const untilRecoveryMs = Math.max(0, Math.ceil(recoveredByMs(faults, settings) - skippedMs));
+  const lastsMs = untilRecoveryMs + (leaders.length - 1) * leaseMs;
   const turnCount = Math.ceil(lastsMs / settings.ttlMs);
-  const unaffected = workers.map(({ id }) => id).filter((id) => faultsOn(id, faults).length === 0);
-  const sharing = unaffected.length > 0 ? unaffected : workers.map(({ id }) => id);
+  const sharing = workersSharingTurns(plan);
   const countOf = (worker: WorkerId): number => {
-    const share = sharing.includes(worker) ? (turnCount - sharing.indexOf(worker)) / sharing.length : 0;
-    // A fault on a worker or its links may do its harm in that worker's next acquire.
-    const neededCounts = faults.map((planned) => {
-      const { when } = planned;
-      const nth = when.kind === "at" ? 1 : (when.nth ?? 1);
-      return nth + faultsOn(worker, [planned]).length;
-    });
-    return Math.max(1, Math.ceil(share), ...neededCounts);
+    const neededCounts = faults.map((planned) => turnsToMeet(planned, worker));
+    return Math.max(1, shareOfTurns(worker, sharing, turnCount), ...neededCounts);
   };
   return {
     leaseMs,
@@ -207,6 +248,26 @@ function turnsOf(plan: RunPlan, { leaders, skippedMs }: Order, leaseShare: numbe
   };
 }
 
+function workersSharingTurns({ workers, faults }: RunPlan): readonly WorkerId[] {
+  const all = workers.map(({ id }) => id);
+  const unaffected = all.filter((id) => faultsOn(id, faults).length === 0);
+  return unaffected.length > 0 ? unaffected : all;
+}
+
+/** If two workers share five turns, the first gets three and the second gets two. */
+function shareOfTurns(worker: WorkerId, sharing: readonly WorkerId[], turnCount: number): number {
+  if (!sharing.includes(worker)) return 0;
+  return Math.ceil((turnCount - sharing.indexOf(worker)) / sharing.length);
+}
+
+/** A fault on a worker or its links may show only in that worker's next acquire, so the worker needs one more turn. */
+function turnsToMeet(planned: PlannedFault, worker: WorkerId): number {
+  const { when, fault } = planned;
+  const triggeringTurn = when.kind === "at" ? 1 : (when.nth ?? 1);
+  const hitsWorker = faultTargets(fault).workers.includes(worker);
+  return hitsWorker ? triggeringTurn + 1 : triggeringTurn;
+}
+
 /**
  * How long the worker stays in its critical section. The delays of its faults are subtracted, so that it still leaves
  * in time. A delay of a whole TTL is not subtracted, because the test means it to outlast the lease.
@@ -214,12 +275,15 @@ function turnsOf(plan: RunPlan, { leaders, skippedMs }: Order, leaseShare: numbe
 function holdMsOf({ id, ttlMs }: WorkerPlan, faults: readonly PlannedFault[], reportsLease: boolean): number {
   const own = faultsOn(id, faults);
   // A worker whose lock reports its lease sees the delays before its work, and `spareMs` makes room for them.
-  const unseen = own.filter((planned) => !(reportsLease && precedesWork(planned, id)));
+  const unseen = reportsLease ? own.filter((planned) => !precedesWork(planned, id)) : own;
   const short = unseen.map(({ fault }) => fault).filter((fault) => delayMsOf(fault) < ttlMs);
+  return Math.max(0, Math.floor(HOLD_SHARE * ttlMs - totalDelayMs(short)));
+}
+
+function totalDelayMs(faults: readonly Fault[]): number {
   // The links to the nodes are used side by side, so their delays do not add up.
-  const linkMs = Math.max(0, ...short.filter(isLinkFault).map(delayMsOf));
-  const delayMs = short.filter(isWorkerFault).reduce((sumMs, fault) => sumMs + delayMsOf(fault), linkMs);
-  return Math.max(0, Math.floor(HOLD_SHARE * ttlMs - delayMs));
+  const linkMs = Math.max(0, ...faults.filter(isLinkFault).map(delayMsOf));
+  return faults.filter(isWorkerFault).reduce((sumMs, fault) => sumMs + delayMsOf(fault), linkMs);
 }
 
 function precedesWork({ fault, when }: PlannedFault, worker: WorkerId): boolean {

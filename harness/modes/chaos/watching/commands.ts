@@ -1,8 +1,14 @@
-/** Follows a service's commands, including those that change no key: refused renewals and failed attempts. */
+/**
+ * Follows a service's commands, including those that change no key: refused renewals and failed attempts.
+ *
+ * The observer calls `begin` for each command, and then `record` for each of its effects. A command *presents* a lease
+ * if its arguments contain the lease's key and value. Suppose that a script has renewed a lease. If the same script
+ * later presents a lease and changes nothing, the node has refused a renewal.
+ */
 import { createHash } from "node:crypto";
 import { isId } from "../../../evidence/keys/key-owner.ts";
 import { isScript, keysNamedBy, actOf, meaningOf } from "../../../evidence/commands/command-table.ts";
-import { hasSameOwner } from "../../../evidence/leases/inferred-owners.ts";
+import { hasSameOwner } from "../../../evidence/leases/stable-owners.ts";
 import { firstIndex } from "../../../model/binary-search.ts";
 import type { NodeName } from "../../../model/history/event.ts";
 import type { ClientCommand } from "../../../execution/systems/system.ts";
@@ -34,6 +40,11 @@ export interface KeyObservations {
   readonly keyEvents: readonly TimedEvent[];
 }
 
+type KeySet = Extract<KeyChange, { kind: "key-set" }>;
+
+/** For each lease, the nodes that have refused to renew it since the last refusal that was counted. */
+type RefusingNodes = Map<ServiceLease, Set<NodeName>>;
+
 /** Bounds the search among leases that share a value. */
 const SHARING_MAX = 100;
 
@@ -52,9 +63,9 @@ export class Commands {
   /**
    * The signatures of the commands that have renewed a lease. If such a command changes nothing, a renewal was refused.
    */
-  readonly #renewals = new Set<string>();
+  readonly #renewalSignatures = new Set<string>();
   /** The commands that presented a lease's value and changed nothing. */
-  readonly #idle = new Set<Command>();
+  readonly #withoutEffect = new Set<Command>();
   /**
    * Some locks write a new value with each renewal. This maps the key and each new value to the lease's first value.
    */
@@ -65,7 +76,7 @@ export class Commands {
    * The observer reports a SET that compared the old value as two events: a delete, and then a new key. The delete
    * waits here until the new key shows whether the two were only a renewal.
    */
-  #replaced: KeyChange | undefined;
+  #pendingDelete: KeyChange | undefined;
 
   /** @param lockKeys the patterns of `--lock-key`. */
   constructor(lockKeys: readonly string[] = []) {
@@ -74,34 +85,38 @@ export class Commands {
   }
 
   begin(sent: ClientCommand): void {
-    const { worker, args, atMs } = sent;
-    for (const resource of this.#keysOf(sent, this.leases)) {
-      const holder = this.leases.heldAt({ ...sent, resource })?.worker;
-      if (worker !== undefined && (holder ?? worker) !== worker) this.#contested.add(resource);
-      this.pace.noteCommand(this.leases.lockKindOf(resource), worker, atMs);
-    }
+    for (const key of this.#keysOf(sent, this.leases)) this.#noteRequest(key, sent);
     if (sent.client === undefined) return;
-    for (const key of keysNamedBy(args)) this.leases.noteCommand(this.#nameOf(key, sent.database), sent);
-    const command = { ...sent, signature: signatureOf(args) };
+    for (const key of keysNamedBy(sent.args)) this.leases.noteCommand(this.#nameOf(key, sent.database), sent);
+    const command = { ...sent, signature: signatureOf(sent.args) };
     this.#running.set(serverOf(sent), command);
-    if (this.#presented(command, this.leases).length > 0) this.#idle.add(command);
+    if (this.#presentedBy(command, this.leases).length > 0) this.#withoutEffect.add(command);
+  }
+
+  #noteRequest(resource: string, sent: ClientCommand): void {
+    const { worker, atMs } = sent;
+    const holder = this.leases.heldAt({ ...sent, resource })?.worker;
+    const isFromRival = worker !== undefined && holder !== undefined && worker !== holder;
+    if (isFromRival) this.#contested.add(resource);
+    this.pace.noteCommand(this.leases.lockKindOf(resource), worker, atMs);
   }
 
   /** Records an effect of the node's latest command. */
   record(observed: TimedEvent): void {
-    if (observed.kind !== "key-set" && observed.kind !== "key-deleted" && observed.kind !== "key-raised") {
-      this.keyEvents.push(observed.kind === "key-changed" ? this.#named(observed) : observed);
+    if (affectsLeases(observed)) this.#recordChange(this.#named(observed));
+    else if (observed.kind === "key-changed") this.keyEvents.push(this.#named(observed));
+    else this.keyEvents.push(observed);
+  }
+
+  #recordChange(event: KeyChange): void {
+    if (isDeleteByWrite(event)) {
+      this.#pendingDelete = event;
       return;
     }
-    const event = this.#named(observed);
-    if (event.kind === "key-deleted" && actOf(event.by?.command) === "write") {
-      this.#replaced = event;
-      return;
-    }
-    const held = event.kind === "key-set" ? this.#renewedBy(event) : undefined;
-    if (held !== undefined) this.#firstValues.set(`${held.key} ${event.value}`, held.value);
-    else if (this.#replaced !== undefined) this.#apply(this.#replaced);
-    this.#replaced = undefined;
+    const renewed = event.kind === "key-set" ? this.#renewedBy(event) : undefined;
+    if (renewed !== undefined) this.#firstValues.set(`${renewed.key} ${event.value}`, renewed.value);
+    else if (this.#pendingDelete !== undefined) this.#apply(this.#pendingDelete);
+    this.#pendingDelete = undefined;
     this.#apply(event);
   }
 
@@ -111,8 +126,8 @@ export class Commands {
     this.keyEvents.push(event);
     const change = this.leases.record(event);
     if (command === undefined || change === undefined) return;
-    this.#idle.delete(command);
-    if (change === "renewed") this.#renewals.add(command.signature);
+    this.#withoutEffect.delete(command);
+    if (change === "renewed") this.#renewalSignatures.add(command.signature);
     this.pace.noteCommand(this.leases.lockKindOf(event.resource), event.by?.worker, event.atMs);
   }
 
@@ -120,32 +135,24 @@ export class Commands {
   finish(faults: readonly FaultPeriod[]): KeyObservations {
     const leases = new Leases(this.#lockKeys);
     const keyEvents = this.keyEvents.toSorted((left, right) => left.atMs - right.atMs);
-    for (const event of keyEvents)
-      if (event.kind === "key-set" || event.kind === "key-deleted" || event.kind === "key-raised")
-        leases.record(event);
+    for (const event of keyEvents.filter(affectsLeases)) leases.record(event);
     leases.learnFrom(this.leases);
-    const refusing = new Map<ServiceLease, Set<NodeName>>();
-    for (const command of this.#idle) {
-      const { worker, node, atMs, signature } = command;
-      // During an `errors` fault, a renewal changes nothing because the node rejects every write. That does not tell
-      // the holder that it has lost the lock, so it is no refusal.
-      const isError = faults.some(
-        (one) => one.kind === "errors" && one.nodes.includes(node) && isDuring(one, atMs),
-      );
-      for (const lease of this.#presented(command, leases)) {
-        lease.presentedMs = Math.max(lease.presentedMs, atMs);
-        if (worker !== undefined && worker !== lease.worker) lease.receivers.add(worker);
-        if (isError || !this.#renewals.has(signature)) continue;
-        const nodes = refusing.get(lease) ?? new Set();
-        refusing.set(lease, nodes);
-        if (nodes.add(node).size < lease.kind.width / 2) continue;
-        lease.refusalsMs.push(atMs);
-        nodes.clear();
-      }
-    }
+    this.#addCommandsWithoutEffect(leases, faults);
     return { leases: leases.all(), contested: this.#contested, keyEvents };
   }
 
+  #addCommandsWithoutEffect(leases: Leases, faults: readonly FaultPeriod[]): void {
+    const refusing: RefusingNodes = new Map();
+    for (const command of this.#withoutEffect) {
+      const isRefusal = this.#renewalSignatures.has(command.signature) && !metErrorsFault(command, faults);
+      for (const lease of this.#presentedBy(command, leases)) {
+        notePresented(lease, command);
+        if (isRefusal) noteRefusal(lease, command, refusing);
+      }
+    }
+  }
+
+  /** Gives the event's key a name that is unique across databases. */
   #named<Event extends { readonly resource: string; readonly database?: number }>(event: Event): Event {
     const { resource, database = 0 } = event;
     if (!this.#databases.has(resource)) this.#databases.set(resource, database);
@@ -167,42 +174,37 @@ export class Commands {
       .filter((key) => leases.lockKindOf(key) !== undefined);
   }
 
-  /**
-   * The leases whose key and value are both among the command's arguments. Another instance may name a short or shared
-   * value by chance, or try to set it with NX. Such a value counts only if the lease's own instance sent the command.
-   */
-  #presented(command: ClientCommand, leases: Leases): readonly ServiceLease[] {
-    const { args, worker, atMs } = command;
-    return this.#keysOf(command, leases).flatMap((key) =>
-      args.slice(2).flatMap((word) => {
-        const all = leases.withValue(key, this.#firstValue(key, word));
-        const isUnique = isId(word) && all.length === 1 && !isCreation(args);
-        const begun = firstIndex(all, ({ firstMs }) => firstMs > atMs);
-        return (
-          all
-            .slice(Math.max(0, begun - SHARING_MAX), begun)
-            .findLast((one) => isUnique || one.worker === worker) ?? []
-        );
-      }),
-    );
+  /** The leases whose key and value are both among the command's arguments. */
+  #presentedBy(command: ClientCommand, leases: Leases): readonly ServiceLease[] {
+    const presented: ServiceLease[] = [];
+    for (const key of this.#keysOf(command, leases)) {
+      for (const word of command.args.slice(2)) {
+        const sharing = leases.withValue(key, this.#firstValue(key, word));
+        const lease = leaseMeantBy(command, word, sharing);
+        if (lease !== undefined) presented.push(lease);
+      }
+    }
+    return presented;
   }
 
   /**
    * Some locks renew by writing a new value, for example with a later deadline or a count of renewals. If this write is
    * such a renewal by the holder, returns the lease that it renews.
    */
-  #renewedBy(event: Extract<KeyChange, { kind: "key-set" }>): ServiceLease | undefined {
+  #renewedBy(event: KeySet): ServiceLease | undefined {
     const held = this.leases.heldAt(event);
-    if (held === undefined || event.by?.condition === "NX" || event.by?.worker !== held.worker)
-      return undefined;
-    if (event.by?.within === "script" && hasSameOwner(held.value, event.value)) return held;
+    return held !== undefined && this.#isRenewal(event, held) ? held : undefined;
+  }
+
+  #isRenewal(event: KeySet, held: ServiceLease): boolean {
+    if (event.by?.condition === "NX" || event.by?.worker !== held.worker) return false;
+    if (event.by?.within === "script" && hasSameOwner(held.value, event.value)) return true;
+    if (held.worker === undefined || held.creation !== "conditional") return false;
     // A conditional write succeeds only on a missing key, unless it compared and replaced the old value. If it replaced
     // nothing, the node had lost the key, and this is a new acquire.
-    const hasReplaced = creationOf(event) !== "conditional" || this.#replaced !== undefined;
+    const hasReplaced = creationOf(event) !== "conditional" || this.#pendingDelete !== undefined;
     const keepsTtl = held.hasTtl === (event.expiresInMs !== null);
-    return held.worker !== undefined && held.creation === "conditional" && hasReplaced && keepsTtl
-      ? held
-      : undefined;
+    return hasReplaced && keepsTtl;
   }
 
   #firstValue(key: string, value: string): string {
@@ -215,6 +217,56 @@ export class Commands {
     if (!("claimedValue" in event)) return { ...event, value };
     return { ...event, value, claimedValue: this.#firstValue(event.resource, event.claimedValue) };
   }
+}
+
+function affectsLeases(event: TimedEvent): event is KeyChange {
+  return event.kind === "key-set" || event.kind === "key-deleted" || event.kind === "key-raised";
+}
+
+function isDeleteByWrite(event: KeyChange): boolean {
+  return event.kind === "key-deleted" && actOf(event.by?.command) === "write";
+}
+
+/**
+ * During an `errors` fault, a renewal changes nothing because the node rejects every write. That does not tell the
+ * holder that it has lost the lock, so it is no refusal.
+ */
+function metErrorsFault({ node, atMs }: Command, faults: readonly FaultPeriod[]): boolean {
+  return faults.some(
+    (fault) => fault.kind === "errors" && fault.nodes.includes(node) && isDuring(fault, atMs),
+  );
+}
+
+/** If another instance presents the lease, the holder has transferred the lease to that instance. */
+function notePresented(lease: ServiceLease, { worker, atMs }: Command): void {
+  lease.presentedMs = Math.max(lease.presentedMs, atMs);
+  if (worker !== undefined && worker !== lease.worker) lease.receivers.add(worker);
+}
+
+/** A renewal counts as refused once half of the lock's nodes have refused it. */
+function noteRefusal(lease: ServiceLease, { node, atMs }: Command, refusing: RefusingNodes): void {
+  const nodes = refusing.get(lease) ?? new Set();
+  refusing.set(lease, nodes);
+  nodes.add(node);
+  if (nodes.size < lease.kind.width / 2) return;
+  lease.refusalsMs.push(atMs);
+  nodes.clear();
+}
+
+/**
+ * Another instance may name a short or shared value by chance, or try to set it with NX. Such a value counts only if
+ * the lease's own instance sent the command.
+ * @param sharing the leases that have this value, oldest first.
+ */
+function leaseMeantBy(
+  { args, worker, atMs }: ClientCommand,
+  value: string,
+  sharing: readonly ServiceLease[],
+): ServiceLease | undefined {
+  const begunCount = firstIndex(sharing, ({ firstMs }) => firstMs > atMs);
+  const recent = sharing.slice(Math.max(0, begunCount - SHARING_MAX), begunCount);
+  const identifiesLease = isId(value) && sharing.length === 1 && !isCreation(args);
+  return identifiesLease ? recent.at(-1) : recent.findLast((lease) => lease.worker === worker);
 }
 
 const isCreation = ([name = "", ...args]: readonly string[]): boolean =>

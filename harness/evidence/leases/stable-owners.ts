@@ -1,0 +1,198 @@
+/**
+ * Some locks rewrite their value when they renew, for example from `9f2c41d7:1790000000988` to
+ * `9f2c41d7:1790000001321`. Both values must count as one owner, or each renewal would look like a new holder.
+ */
+import { groupBy } from "../../model/group-by.ts";
+import { type HistoryEvent, isDetail } from "../../model/history/event.ts";
+import type { History } from "../../model/history/history.ts";
+import { withoutAbsent } from "../../model/without-absent.ts";
+import type { KeyLife } from "../keys/key-life.ts";
+import { keyLives, livesOf } from "../keys/key-lives.ts";
+import { EXPIRY_PRECISION_MS, sendersOf, writesOf } from "../keys/natural-expiry.ts";
+import { acquiresOf, type Call, callsOf } from "./calls.ts";
+
+interface Rewrites {
+  /** Maps each rewritten value to the first value of its lease. */
+  readonly firstValues: ReadonlyMap<string, string>;
+  /** The events that may have set a key again for the same owner. */
+  readonly writeSeqs: ReadonlySet<number>;
+  /** The deletes that were only the first half of replacing a value. */
+  readonly deleteSeqs: ReadonlySet<number>;
+}
+
+/** The events, with each rewritten value replaced by the first one of its lease. */
+export function withStableOwners(history: History): readonly HistoryEvent[] {
+  const { firstValues, writeSeqs, deleteSeqs } = findRewrites(history);
+  const events = history.events
+    .filter(({ seq }) => !deleteSeqs.has(seq))
+    .map((event) => (writeSeqs.has(event.seq) ? asExtension(history, event) : event));
+  // Most locks never rewrite a value, and copying every event is slow.
+  if (firstValues.size === 0 && deleteSeqs.size === 0) return events;
+  return events.map((event, seq) => copyWithFirstValues(event, seq, firstValues));
+}
+
+function findRewrites(history: History): Rewrites {
+  const firstValues = new Map<string, string>();
+  const firstValueOf = ({ value }: KeyLife): string => firstValues.get(value) ?? value;
+  const writeSeqs = new Set(keyLives(history).flatMap(laterSeqsOf));
+  const deleteSeqs = new Set<number>();
+  for (const { old, next } of successions(history)) {
+    if (isRenewal(history, old, next)) firstValues.set(next.value, firstValueOf(old));
+    const continuesLease = firstValueOf(next) === firstValueOf(old) && isAdjacent(old, next);
+    if (!continuesLease) continue;
+    const [writeSeq = 0] = next.seqs;
+    writeSeqs.add(writeSeq);
+    const before = eventBefore(history, writeSeq);
+    if (before !== undefined && isDeleteOf(old, before)) deleteSeqs.add(before.seq);
+  }
+  return { firstValues, writeSeqs, deleteSeqs };
+}
+
+/** The events of a key, without the one that created it and the one that overwrote it. */
+function laterSeqsOf({ seqs, end }: KeyLife): readonly number[] {
+  return end.kind === "overwritten" ? seqs.slice(1, -1) : seqs.slice(1);
+}
+
+function isDeleteOf(key: KeyLife, event: HistoryEvent): boolean {
+  return event.kind === "key-deleted" && event.node === key.node && event.value === key.value;
+}
+
+function copyWithFirstValues(
+  event: HistoryEvent,
+  seq: number,
+  firstValues: Rewrites["firstValues"],
+): HistoryEvent {
+  const copy = { ...event, seq };
+  if ("value" in copy) copy.value = firstValues.get(copy.value) ?? copy.value;
+  if ("claimedValue" in copy) copy.claimedValue = firstValues.get(copy.claimedValue) ?? copy.claimedValue;
+  return copy;
+}
+
+/**
+ * The event before this one, skipping details such as `command-run`. Each command is recorded before its effects, so such events
+ * can lie between two changes of a key.
+ */
+function eventBefore({ events }: History, seq: number): HistoryEvent | undefined {
+  let before = seq - 1;
+  while (isDetail(events[before]?.kind ?? "run-ended")) before -= 1;
+  return events[before];
+}
+
+/**
+ * Some locks extend with SET instead of PEXPIRE. If a `key-set` falls within an extension, it becomes a `key-raised`.
+ */
+function asExtension(history: History, event: HistoryEvent): HistoryEvent {
+  if (event.kind !== "key-set" || event.expiresInMs === null) return event;
+  const { seq, atMs, node, resource, value, expiresInMs, by, owner = by?.worker } = event;
+  if (openExtension(history, atMs, owner) === undefined) return event;
+  return withoutAbsent({
+    kind: "key-raised",
+    seq,
+    atMs,
+    node,
+    resource,
+    value,
+    claimedValue: value,
+    expiresInMs,
+    by,
+  });
+}
+
+function openExtension(history: History, atMs: number, sender: string | undefined): Call | undefined {
+  const mayBeSender = ({ worker }: Call): boolean => sender === undefined || worker === sender;
+  return callsOf(history).find((call) => call.kind === "extend" && mayBeSender(call) && isOpenAt(call, atMs));
+}
+
+function isOpenAt({ invoked, returned }: Call, atMs: number): boolean {
+  return invoked.atMs <= atMs && atMs <= (returned?.moment.atMs ?? Infinity);
+}
+
+/** Each value of a key with the one before it, in order of time. */
+function successions(history: History): readonly { readonly old: KeyLife; readonly next: KeyLife }[] {
+  const livesByKey = groupBy(keyLives(history), ({ node, resource }) => `${node} ${resource}`);
+  return [...livesByKey.values()]
+    .flatMap((lives) => lives.slice(1).map((next, at) => ({ old: lives[at] ?? next, next })))
+    .filter(({ old, next }) => old.value !== next.value)
+    .sort((left, right) => left.next.fromMs - right.next.fromMs);
+}
+
+/** A JSON object with a string of at least 16 characters, one of which is a digit. */
+const JSON_WITH_LONG_ID = /^\{.*"(?=[^",]*\d)[^",]{16,}"/s;
+
+function isRenewal(history: History, old: KeyLife, next: KeyLife): boolean {
+  const [oldSender] = sendersOf(history, old);
+  const [sender] = sendersOf(history, next);
+  if (oldSender !== undefined && sender !== undefined && oldSender !== sender) return false;
+  if (isTakeover(history, old, next)) return false;
+  if (old.end.kind === "deleted") return old.end.claimedValue === old.value && isSwap(history, old, next);
+  if (old.end.kind.startsWith("expired") && sender !== undefined && isSwap(history, old, next)) return true;
+  const words = wordsOf(old.value);
+  if (words !== wordsOf(next.value)) return false;
+  if (old.end.kind === "overwritten") return sender !== undefined || words !== "";
+  // The old key ended before the new one was set. Equal words prove too little here, because `host:1` and `host:2` are
+  // two owners. So this is a renewal only if both values are JSON with the same strings, and one string is a long id.
+  return JSON_WITH_LONG_ID.test(old.value) && quotedStringsOf(old.value) === quotedStringsOf(next.value);
+}
+
+/**
+ * A key without an expiry may hold its deadline in its value. If it is replaced about one TTL after its last write, a
+ * new holder has taken it over.
+ */
+function isTakeover(history: History, old: KeyLife, next: KeyLife): boolean {
+  const lastWrite = writesOf(history, old).at(-1);
+  return lastWrite?.expiresInMs === null && next.fromMs - lastWrite.atMs >= 0.9 * history.header.ttlMs;
+}
+
+/**
+ * Whether an extension replaced the old value with the new one.
+ *
+ * A script that compares and replaces a value is recorded as a delete and a set. A late undo followed by the next
+ * attempt is recorded in the same way. The difference is that the script runs during an extension, and brings a value
+ * that no node had before.
+ */
+function isSwap(history: History, old: KeyLife, next: KeyLife): boolean {
+  const call = openExtension(history, next.fromMs, sendersOf(history, next)[0]);
+  if (call === undefined || !isAdjacent(old, next) || mayBeAcquired(history, next, call)) return false;
+  const oldPrecedesCall = livesOf(history, old.value).some(({ fromMs }) => fromMs <= call.invoked.atMs);
+  const isNextNew = livesOf(history, next.value).every(({ fromMs }) => fromMs >= call.invoked.atMs);
+  return oldPrecedesCall && isNextNew;
+}
+
+/** Whether another caller of the process was waiting, and the key may be its own instead of the extension's. */
+function mayBeAcquired(history: History, key: KeyLife, extension: Call): boolean {
+  const [write] = writesOf(history, key);
+  const before = eventBefore(history, write?.seq ?? 0);
+  const isOneStep = write?.by && before?.kind === "key-deleted" && before.by?.step === write.by.step;
+  if (isOneStep) return false;
+  const hasExtensionFailed = extension.returned?.code !== undefined;
+  if (write?.by?.condition !== "NX" && !hasExtensionFailed) return false;
+  return acquiresOf(history).some(
+    (call) =>
+      call.worker === extension.worker && call.resource === key.resource && isOpenAt(call, key.fromMs),
+  );
+}
+
+/** Redis keeps a key for up to a millisecond after its expiry. */
+const isAdjacent = (old: KeyLife, next: KeyLife): boolean => next.fromMs - old.toMs <= EXPIRY_PRECISION_MS;
+
+/**
+ * Whether two values differ only in their numbers and dates. A process that replaces its value in this way has renewed
+ * its lease. Otherwise it may have handed the key to another of its callers.
+ */
+export const hasSameOwner = (old: string, next: string): boolean =>
+  wordsOf(old) !== "" && wordsOf(old) === wordsOf(next);
+
+/**
+ * The words of a value, without its numbers and dates. They are sorted, because a Lua script may encode the fields of a
+ * table in any order.
+ */
+function wordsOf(value: string): string {
+  const withoutDates = value.replaceAll(/\d{4}-\d\d-\d\dT[\d:.]+Z?/g, "");
+  const words = withoutDates.match(/[a-z\d]+/gi) ?? [];
+  return words
+    .filter((word) => !/^\d+$/.test(word))
+    .sort()
+    .join();
+}
+
+const quotedStringsOf = (json: string): string => (json.match(/"[^"]*"/g) ?? []).sort().join();
