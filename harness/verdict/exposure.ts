@@ -1,21 +1,22 @@
 /**
- * Counts what a lock was *exposed* to: the situations that met a lock or a call, and those after which two clients
- * held it or the data was damaged. A summary rests on these counts. For example, S14 cuts some links and then restarts
- * a node empty, and two clients hold the lock:
+ * Counts what a lock was *exposed* to. A summary rests on these counts. A situation is *met* if it comes while a lock is
+ * held or a call is running. It has *harmed* if it is blamed for two holders or for damaged data, unless the data is
+ * known to be whole. For example, a run cuts some links and then restarts a node empty, and two clients hold the lock:
  *
  *     cut-link        met 1   harmed 0
  *     empty-restart   met 1   harmed 1
  *
- * The restart can defeat a lease, so it alone is counted as harmful. If there is harm but no such fault, all
- * the milder faults are counted as harmful.
+ * An empty restart can break even a correct lock, so it alone is blamed. A cut link cannot: it is a *mild* fault.
+ * Mild faults are blamed only if no other fault explains the harm.
  */
 import { z } from "zod";
 import { renewalGapIn, tightestGap } from "../evidence/leases/renewal-gap.ts";
 import { renewalIn } from "../evidence/leases/self-renewals.ts";
 import { unloadedScripts } from "../evidence/lost-scripts.ts";
+import type { SpanMs } from "../evidence/moment.ts";
 import type { CheckerId } from "../model/checker-name.ts";
 import { splitsVote } from "../model/faults/fault.ts";
-import { situationOf, SITUATIONS } from "../model/faults/situations.ts";
+import { type Situation, situationOf, SITUATIONS } from "../model/faults/situations.ts";
 import type { EventOf } from "../model/history/event.ts";
 import { eventsOf } from "../model/history/events-of.ts";
 import { hasCalls, type History } from "../model/history/history.ts";
@@ -59,25 +60,11 @@ interface JudgedRun {
 }
 
 export function exposureOf(judged: JudgedRun): Exposure {
-  const run = withOverlaps(judged);
+  const run = withOverlapVerdict(judged);
   const { header } = run.history;
-  const incidents = incidentsOf(run);
-  const blamed = new Set(harmsOf(run).flatMap((harm) => blamedFor(harm, incidents, run.history)));
-  const isSaved = isDataSaved({ header, checkers: run.checkers });
-  const situations: Record<string, { met: number; harmed: number }> = {};
-  for (const incident of incidents) {
-    const situation = blamed.has(incident) ? incident.situation : testedBy(incident, incidents, run.history);
-    if (situation === undefined) continue;
-    const counts = (situations[situation] ??= { met: 0, harmed: 0 });
-    counts.met += 1;
-    // Flushed scripts harm only a lock that does not send them again, whether or not any work overlaps.
-    const isHarmed =
-      situation === "lost-scripts"
-        ? unloadedScripts(run.history).length > 0
-        : blamed.has(incident) && !isSaved;
-    if (isHarmed) counts.harmed += 1;
-  }
-  const late = checkerEvidence(run, "actual").flatMap((overlap) => lateHolderIn(overlap, run.history) ?? []);
+  const situations = countSituations(run);
+  const overlaps = overlappingWork(run);
+  const late = overlaps.flatMap((overlap) => lateHolderIn(overlap, run.history) ?? []);
   const renewal = renewalIn(run.history);
   const renewalGap = renewal && renewalGapIn(run.history);
   return {
@@ -86,10 +73,31 @@ export function exposureOf(judged: JudgedRun): Exposure {
     ...(renewal && { renewal }),
     ...(renewalGap && { renewalGap }),
     ...(gaveTokens(run) && { hasTokens: true }),
-    overlapCount: checkerEvidence(run, "actual").length > 0 ? 1 : 0,
+    overlapCount: overlaps.length > 0 ? 1 : 0,
     nodeCounts: [header.nodes.length, header.nodes.length],
     ttlsMs: [header.ttlMs, header.ttlMs],
   };
+}
+
+function countSituations(run: JudgedRun): Exposure["situations"] {
+  const { history, checkers } = run;
+  const incidents = incidentsOf(run);
+  const blamed = new Set(harmsOf(run).flatMap((harm) => blamedFor(harm, incidents, history)));
+  const isSaved = isDataSaved({ header: history.header, checkers });
+  const situations: Record<string, { met: number; harmed: number }> = {};
+  for (const incident of incidents) {
+    const isBlamed = blamed.has(incident);
+    // A harmless incident counts only as what it tested. An empty restart that freed no lock tested only a crash.
+    const situation = isBlamed ? incident.situation : testedBy(incident, incidents, history);
+    if (situation === undefined) continue;
+    const counts = (situations[situation] ??= { met: 0, harmed: 0 });
+    counts.met += 1;
+    // Flushed scripts harm only a lock that does not send them again, whether or not any work overlaps.
+    const isHarmed =
+      situation === "lost-scripts" ? unloadedScripts(history).length > 0 : isBlamed && !isSaved;
+    if (isHarmed) counts.harmed += 1;
+  }
+  return situations;
 }
 
 export function addExposures(left: Exposure | undefined, right: Exposure | undefined): Exposure | undefined {
@@ -107,6 +115,7 @@ export function addExposures(left: Exposure | undefined, right: Exposure | undef
   const lateHolders = { ...left.lateHolders };
   for (const [why, runCount] of Object.entries(right.lateHolders ?? {}))
     lateHolders[why] = runCount + (lateHolders[why] ?? 0);
+  // If the two differ, the kind that comes first in `RENEWALS` wins.
   const renewal = RENEWALS.find((kind) => kind === left.renewal || kind === right.renewal);
   const renewalGap = tightestGap([left.renewalGap, right.renewalGap]);
   return {
@@ -126,33 +135,63 @@ function gaveTokens({ history, plan }: JudgedRun): boolean {
   return eventsOf(history, "acquire-granted").some(({ fencingToken }) => fencingToken !== undefined);
 }
 
-/** A search leaves out the checker of overlapping sections, because they cannot fail it. */
-function withOverlaps(run: JudgedRun): JudgedRun {
+/** `explore` does not fail on overlapping work, so it skips that checker. The counts need its verdict. */
+function withOverlapVerdict(run: JudgedRun): JudgedRun {
   if (run.checkers.some(({ checker }) => checker === "actual")) return run;
   const actual = { checker: "actual", verdict: checkActualOverlap(run.history) } as const;
   return { ...run, checkers: [...run.checkers, actual] };
 }
 
-function incidentsOf({ history, plan }: JudgedRun): readonly Incident[] {
-  const { header } = history;
+function incidentsOf(run: JudgedRun): readonly Incident[] {
+  return [...faultIncidents(run), ...jobIncidents(run.history)];
+}
+
+type AppliedFault = EventOf<"fault-applied">;
+
+function faultIncidents(run: JudgedRun): readonly Incident[] {
+  const { history, plan } = run;
+  // The test kit adds the faults that split a vote. They only prepare the test's own faults.
   const applied = eventsOf(history, "fault-applied").filter(({ fault }) => !splitsVote(fault, plan));
   const relevant = relevantFaults(history, lastingFaults(plan));
   const expiries = applied.filter(({ faultKind }) => faultKind === "expire-early");
-  const incidentOf = (event: EventOf<"fault-applied">): readonly Incident[] => {
-    const usual = situationOf(event, { header, plan });
-    const span = { fromMs: event.atMs, toMs: event.atMs + (event.forMs ?? 0) };
-    const endsLease = expiries.some(({ atMs }) => span.fromMs <= atMs && atMs <= span.toMs);
-    const situation = usual === "short-pause" && endsLease ? "long-pause" : usual;
-    // `chaos` passes only if each chosen fault hit a holder, so its faults count. But it also makes short pauses that
-    // nobody chose, and those count only if they met a lock or a call.
-    const hasMet = relevant.has(event.fault) || (!hasCalls(header) && situation !== "short-pause");
-    const { nodes, workers } = event;
+  return applied.flatMap((event): readonly Incident[] => {
+    const situation = situationGivenExpiries(event, expiries, run);
+    if (situation === undefined) return [];
+    const isMet = relevant.has(event.fault) || isAssumedMet(situation, history);
+    if (!isMet) return [];
     const fault = plan?.faults.find(({ id }) => id === event.fault)?.fault;
-    return situation !== undefined && hasMet ? [{ situation, nodes, workers, fault, ...span }] : [];
-  };
+    return [{ situation, nodes: event.nodes, workers: event.workers, fault, ...spanOf(event) }];
+  });
+}
+
+const spanOf = ({ atMs, forMs }: AppliedFault): SpanMs => ({ fromMs: atMs, toMs: atMs + (forMs ?? 0) });
+
+/** If the lab expires the key during a short pause, that pause outlasts the lease, and so counts as a long one. */
+function situationGivenExpiries(
+  event: AppliedFault,
+  expiries: readonly AppliedFault[],
+  { history, plan }: JudgedRun,
+): Situation | undefined {
+  const usual = situationOf(event, { header: history.header, plan });
+  const { fromMs, toMs } = spanOf(event);
+  const endsLease = expiries.some(({ atMs }) => fromMs <= atMs && atMs <= toMs);
+  return usual === "short-pause" && endsLease ? "long-pause" : usual;
+}
+
+/** `chaos` runs a user's service, which reports its critical sections but not its calls to the lock. */
+const isService = ({ header }: History): boolean => !hasCalls(header);
+
+/**
+ * A service passes only if each fault that the user chose hit a holder, and a summary lists situations only for a pass.
+ * Short pauses are the exception, because `chaos` also makes some that nobody chose.
+ */
+function isAssumedMet(situation: Situation, history: History): boolean {
+  return isService(history) && situation !== "short-pause";
+}
+
+function jobIncidents(history: History): readonly Incident[] {
   const failedJobs = eventsOf(history, "job").filter(({ step }) => step === "threw");
   return [
-    ...applied.flatMap(incidentOf),
     ...failedJobs.map(({ atMs }) => ({ situation: "failed-job", fromMs: atMs, toMs: atMs }) as const),
     ...eventsOf(history, "job-threw-at-once").map(
       ({ atMs }) => ({ situation: "sudden-throw", fromMs: atMs, toMs: atMs }) as const,
@@ -165,13 +204,18 @@ function checkerEvidence({ checkers }: Pick<JudgedRun, "checkers">, name: Checke
   return verdict?.kind === "invalid" ? verdict.evidence : [];
 }
 
+const overlappingWork = (run: JudgedRun): readonly Evidence[] => checkerEvidence(run, "actual");
+const staleWrites = (run: Pick<JudgedRun, "checkers">): readonly Evidence[] => checkerEvidence(run, "stale");
+
+/** During a lease, a second client got the lock (`declared`), or could have got it (`danger`). */
+function brokenLeases(run: JudgedRun): readonly Evidence[] {
+  return [...checkerEvidence(run, "declared"), ...checkerEvidence(run, "danger")];
+}
+
 interface Harm {
   readonly evidence: Evidence;
-  /**
-   * What failed: a `lease` lost its protection, or a `holder` worked beyond a sound lease. `undefined` if the evidence
-   * does not show which.
-   */
-  readonly defeated: "holder" | "lease" | undefined;
+  /** What failed: a `lease` lost its protection, or a `holder` worked beyond a sound lease. */
+  readonly defeated: "holder" | "lease" | "unknown";
 }
 
 /** An overlap is no harm if fencing tokens or `--verify` show that the data is whole. */
@@ -179,43 +223,48 @@ export function isDataSaved(run: Pick<JudgedRun, "checkers"> & Pick<RunResult, "
   const isVerified = run.checkers.some(
     ({ checker, verdict }) => checker === "service:verify" && verdict.kind === "valid",
   );
-  return checkerEvidence(run, "stale").length === 0 && (run.header?.fencing === true || isVerified);
+  return staleWrites(run).length === 0 && (run.header?.fencing === true || isVerified);
 }
 
 function harmsOf(run: JudgedRun): readonly Harm[] {
-  const { header } = run.history;
-  const stale = checkerEvidence(run, "stale");
-  const ofLeases = [...checkerEvidence(run, "declared"), ...checkerEvidence(run, "danger")];
-  const defeated = hasCalls(header) && ofLeases.length === 0 ? "holder" : undefined;
+  const broken = brokenLeases(run);
+  const consequences = [...overlappingWork(run), ...staleWrites(run)];
+  const areLeasesProvenSound = hasCalls(run.history.header) && broken.length === 0;
+  const defeated = areLeasesProvenSound ? "holder" : "unknown";
   return [
-    ...ofLeases.map((evidence) => ({ evidence, defeated: "lease" }) as const),
-    ...[...checkerEvidence(run, "actual"), ...stale].map((evidence) => ({ evidence, defeated }) as const),
+    ...broken.map((evidence): Harm => ({ evidence, defeated: "lease" })),
+    ...consequences.map((evidence): Harm => ({ evidence, defeated })),
   ];
 }
 
-/** A service meets one fault after another, so only those during the cited holds can have done the harm. */
-function blamedFor(
-  { evidence, defeated }: Harm,
+function blamedFor(harm: Harm, all: readonly Incident[], history: History): readonly Incident[] {
+  // A service meets one fault after another, so only those during the cited holds can have done the harm.
+  const candidates = isService(history) ? incidentsDuring(harm.evidence, all, history) : all;
+  const suspects = candidates.filter((incident) => canCause(incident, harm));
+  if (suspects.length === 0) return candidates.filter(isMild);
+  const effective = suspects.filter((incident) => tookEffect(incident, all, history));
+  return effective.length > 0 ? effective : suspects;
+}
+
+function incidentsDuring(
+  evidence: Evidence,
   all: readonly Incident[],
   history: History,
 ): readonly Incident[] {
-  const fromMs = Math.min(
-    evidence.fromMs,
-    ...evidence.seqs.map((seq) => history.events[seq]?.atMs ?? Infinity),
-  );
-  const incidents = hasCalls(history.header)
-    ? all
-    : all.filter((one) => one.fromMs <= evidence.toMs && fromMs <= one.toMs);
-  const suspects = incidents.filter(({ situation }) => {
-    const { defeats } = SITUATIONS[situation];
-    if (defeats === undefined) return false;
-    return defeated === undefined || defeats === defeated;
-  });
-  // Suppose that a node is flushed, and its clock also jumps by 1 ms. The jump expired no key, so only the flush is
-  // blamed.
-  const effective = suspects.filter(
-    (one) => SITUATIONS[one.situation].defeats !== "lease" || testedBy(one, all, history) !== undefined,
-  );
-  if (suspects.length > 0) return effective.length > 0 ? effective : suspects;
-  return incidents.filter(({ situation }) => SITUATIONS[situation].defeats === undefined);
+  const citedTimesMs = evidence.seqs.map((seq) => history.events[seq]?.atMs ?? Infinity);
+  const fromMs = Math.min(evidence.fromMs, ...citedTimesMs);
+  return all.filter((incident) => incident.fromMs <= evidence.toMs && fromMs <= incident.toMs);
+}
+
+const isMild = ({ situation }: Incident): boolean => SITUATIONS[situation].defeats === undefined;
+
+function canCause(incident: Incident, { defeated }: Harm): boolean {
+  if (defeated === "unknown") return !isMild(incident);
+  return SITUATIONS[incident.situation].defeats === defeated;
+}
+
+/** Suppose that a node is flushed, and its clock also jumps by 1 ms. The jump expires no key, so it has no effect. */
+function tookEffect(incident: Incident, all: readonly Incident[], history: History): boolean {
+  if (SITUATIONS[incident.situation].defeats !== "lease") return true;
+  return testedBy(incident, all, history) !== undefined;
 }

@@ -7,26 +7,29 @@ import type { CauseCode } from "../../verdict/causes/cause-table.ts";
 import type { Exposure } from "../../verdict/exposure.ts";
 import { durationText } from "../../model/time-text.ts";
 
-/** The one name for the kind of a holder that outlasts its lock. */
+/** A *late holder* works on after its lock has expired. Every report classifies that with these words. */
 export const LEASE_LIMIT = "a limit of every lease";
 
 export interface Danger {
-  /** The code of a cause, or `OUTLASTED`. */
+  /** A `Code`. For a violation without a known cause, the code of its evidence or the name of its checker. */
   readonly code: string;
   readonly severity: Severity;
   /** What the record showed. It is printed only if this file has no shorter words for the code. */
   readonly cause: string;
 }
 
+const limit = (code: Code): Danger => ({ code, severity: "limit", cause: "" });
+
 /** A holder outlasted its lock, and the record does not say why. */
-export const OUTLASTED: Danger = { code: "outlasted", severity: "limit", cause: "" };
+export const OUTLASTED: Danger = limit("outlasted");
 
 /** The fault `delete-key`, which has no cause of its own. */
-export const KEY_DELETED: Danger = { code: "key-deleted", severity: "limit", cause: "" };
+export const KEY_DELETED: Danger = limit("key-deleted");
 
 /** The lock renews itself, but let the lease of an undisturbed holder end. It may limit each hold on purpose. */
 export const RENEWALS_STOPPED: Danger = { code: "stopped-renewal", severity: "safeguard", cause: "" };
 
+/** The codes in the table of causes, and those of dangers that have no entry there. */
 type Code =
   | CauseCode
   | "outlasted"
@@ -46,21 +49,31 @@ export function lateHoldersOf(
   exposure: Exposure | undefined,
 ): readonly Danger[] {
   if (!isRenewing(renewal)) return [OUTLASTED];
-  const stopped = exposure?.lateHolders?.["undisturbed"] === undefined ? [] : [RENEWALS_STOPPED];
+  const stopped = hasStoppedRenewing(exposure) ? [RENEWALS_STOPPED] : [];
+  // Hidden renewals never move the deadline, so the holder is late after one TTL, as without renewals.
   if (renewal === "hidden") return [OUTLASTED, ...stopped];
   return [lateHolder("paused", renewal), lateHolder("cut-off", renewal), ...stopped];
 }
 
-/** @param why what had happened to the holder (verdict/late-holders.ts). */
-export function lateHolder(why: string, renewal: Renewal | undefined): Danger {
-  const danger = (code: Code): Danger => ({ ...OUTLASTED, code });
-  if (why === "paused") return danger("holder-paused");
-  if (why === "undisturbed" && isRenewing(renewal)) return RENEWALS_STOPPED;
-  if (renewal === "reported") return danger("ignored-signal");
-  return danger(why === "cut-off" && renewal === "silent" ? "holder-cut-off" : "long-work");
+/** If a holder was late before any fault had come, its lock must have stopped renewing. */
+function hasStoppedRenewing(exposure: Exposure | undefined): boolean {
+  return exposure?.lateHolders?.["undisturbed"] !== undefined;
 }
 
-const OPENED: Readonly<Partial<Record<string, Situation>>> = {
+/** @param why what had happened to the holder: `paused`, `cut-off`, `undisturbed` or `other` (verdict/late-holders.ts). */
+export function lateHolder(why: string, renewal: Renewal | undefined): Danger {
+  if (why === "paused") return limit("holder-paused");
+  // Without renewals, the lease ends at the same time whether or not the holder is cut off.
+  if (!isRenewing(renewal)) return limit("long-work");
+  if (why === "undisturbed") return RENEWALS_STOPPED;
+  const wasToldToStop = renewal === "reported";
+  if (wasToldToStop) return limit("ignored-signal");
+  const wasCutOffUnawares = why === "cut-off" && renewal === "silent";
+  return limit(wasCutOffUnawares ? "holder-cut-off" : "long-work");
+}
+
+/** The situation that brings each danger about. A danger that needs no particular fault, such as long work, has none. */
+const SITUATION_BY_CODE: Readonly<Partial<Record<string, Situation>>> = {
   outlasted: "long-pause",
   "holder-paused": "long-pause",
   "expired-early": "long-pause",
@@ -80,7 +93,7 @@ const OPENED: Readonly<Partial<Record<string, Situation>>> = {
 /** The situations that these dangers leave open. A summary does not call them survived. */
 export function openSituations(dangers: readonly Danger[], renewal?: Renewal): readonly Situation[] {
   return [
-    ...dangers.flatMap(({ code }) => OPENED[code] ?? []),
+    ...dangers.flatMap(({ code }) => SITUATION_BY_CODE[code] ?? []),
     ...SITUATION_NAMES.filter((name) => renewal === "silent" && SITUATIONS[name].stopsRenewal),
   ];
 }
@@ -139,7 +152,7 @@ const HEADINGS = {
 } as const;
 
 const wordsFor = (table: Wording, code: string): string | undefined =>
-  Object.entries(table).find(([own]) => own === code)?.[1];
+  Object.entries(table).find(([key]) => key === code)?.[1];
 
 /** Whether the cause explains two holders. */
 export const givesTwoHolders = ({ code }: Pick<Danger, "code">): boolean =>
@@ -151,7 +164,7 @@ export const isLateHolder = ({ code }: Pick<Danger, "code">): boolean =>
 export const NOT_SEEN = "not seen here";
 
 interface Circumstances {
-  /** Whether these causes did give two holders, such as `seen in 3 runs`. `undefined` if the record does not tell. */
+  /** Whether these dangers did harm: a text such as `seen in 3 runs`, or `NOT_SEEN`. `undefined` if that is unknown. */
   readonly seen?: (dangers: readonly Danger[]) => string | undefined;
   /** The resource checked fencing tokens, and no stale write got through. */
   readonly isFenced?: boolean;
@@ -161,69 +174,95 @@ interface Circumstances {
   readonly renewalGap?: RenewalGap | undefined;
 }
 
-const secondsText = (ms: number): string => `${Math.max(0, Math.round(ms / 10)) / 100} s`;
+/** A paragraph for each bug, and one each for late holders, missing safeguards and limits. */
+export function dangerTexts(all: readonly Danger[], circumstances: Circumstances = {}): readonly string[] {
+  const dangers = firstOfEachCode(all);
+  const bugs = dangers.filter(({ severity }) => severity === "bug");
+  const milder = dangers.filter(({ severity }) => severity !== "bug");
+  const lateHolders = milder.filter(isLateHolder);
+  const others = milder.filter((danger) => !isLateHolder(danger));
+  return [
+    ...bugs.map(allowedBugText),
+    ...lateHolderTexts(lateHolders, circumstances),
+    ...(circumstances.renewal === "silent" ? [NEVER_TOLD] : []),
+    ...severityTexts("safeguard", others, circumstances),
+    ...severityTexts("limit", others, circumstances),
+  ];
+}
+
+function firstOfEachCode(dangers: readonly Danger[]): readonly Danger[] {
+  return dangers.filter((danger) => danger === dangers.find(({ code }) => code === danger.code));
+}
+
+function allowedBugText({ code, cause }: Danger): string {
+  return `A bug that this command allows (${code}): ${cause}. To fail on it, add --fail-on bug.`;
+}
+
+function lateHolderTexts(dangers: readonly Danger[], circumstances: Circumstances): readonly string[] {
+  if (dangers.length === 0) return [];
+  const hasPause = dangers.some(({ code }) => code === "holder-paused");
+  const pause = hasPause ? shorterPause(circumstances) : undefined;
+  const wording = pause === undefined ? LATE_HOLDERS : { ...LATE_HOLDERS, "holder-paused": pause.condition };
+  const conditions = conditionsText(dangers, wording, circumstances);
+  const text = `Two holders if ${conditions}. That is no bug but ${LEASE_LIMIT}: ${fencingText(circumstances)}.`;
+  return [pause?.reason === undefined ? text : `${text} ${pause.reason}`];
+}
+
+interface PauseWording {
+  /** Completes "Two holders if". */
+  readonly condition: string;
+  readonly reason?: string;
+}
 
 /** A lock that renews itself has less than one TTL left just before each renewal, so a shorter pause is enough. */
-function pauseTexts({ renewal, renewalGap }: Circumstances): {
-  readonly words?: Wording;
-  readonly reason?: string;
-} {
-  if (!isRenewing(renewal)) return {};
+function shorterPause({ renewal, renewalGap }: Circumstances): PauseWording | undefined {
+  if (!isRenewing(renewal)) return undefined;
   if (renewalGap === undefined)
-    return { words: { "holder-paused": "one pauses for the TTL minus the time between renewals" } };
+    return { condition: "one pauses for the TTL minus the time between renewals" };
   const { ttlMs } = renewalGap;
   const intervalMs = Math.round(renewalGap.intervalMs / 10) * 10;
   const pause = secondsText(ttlMs - intervalMs);
   return {
-    words: { "holder-paused": `one pauses for more than ${pause}` },
-    reason: ` The lock renews a TTL of ${secondsText(ttlMs)} every ${secondsText(intervalMs)}, so its key may have only ${pause} left.`,
+    condition: `one pauses for more than ${pause}`,
+    reason: `The lock renews a TTL of ${secondsText(ttlMs)} every ${secondsText(intervalMs)}, so its key may have only ${pause} left.`,
   };
 }
 
-/** A paragraph for each bug, one for late holders, and one for each milder kind. */
-export function dangerTexts(
+const secondsText = (ms: number): string => `${Math.max(0, Math.round(ms / 10)) / 100} s`;
+
+const isLostLock = ({ code }: Danger): boolean => wordsFor(LOST_LOCKS, code) !== undefined;
+
+/** The paragraph for one severity. Lost locks come first. */
+function severityTexts(
+  severity: keyof typeof HEADINGS,
   all: readonly Danger[],
-  { seen, isFenced = false, hasTokens, renewal, renewalGap }: Circumstances = {},
+  circumstances: Circumstances,
 ): readonly string[] {
-  const dangers = all.filter((one) => one === all.find(({ code }) => code === one.code));
-  const conditions = (group: readonly Danger[], table: Wording): string => {
-    const where = seen?.(group);
-    return `${group.map(({ code }) => wordsFor(table, code)).join(", or if ")}${where === undefined ? "" : ` (${where})`}`;
-  };
-  const holders = (group: readonly Danger[], table: Wording): string => {
-    const alike = groupBy(group, (one) => (seen?.([one]) ?? NOT_SEEN) === NOT_SEEN);
-    return `holders if ${[...alike.values()].map((own) => conditions(own, table)).join(", or if ")}`;
-  };
-  const late = dangers.filter((one) => one.severity !== "bug" && isLateHolder(one));
-  const { words, reason = "" } = late.some(({ code }) => code === "holder-paused")
-    ? pauseTexts({ renewal, renewalGap })
-    : {};
-  const fencing = fencingText({ isFenced, hasTokens });
-  const kindText = (severity: keyof typeof HEADINGS): readonly string[] => {
-    const own = dangers.filter((one) => one.severity === severity && !isLateHolder(one));
-    const lost = own.filter(givesTwoHolders);
-    const items = [
-      ...(lost.length === 0 ? [] : [`two ${holders(lost, LOST_LOCKS)}`]),
-      ...own.filter((one) => !lost.includes(one)).map(({ code, cause }) => wordsFor(DELAYS, code) ?? cause),
-    ];
-    return items.length === 0 ? [] : [`${HEADINGS[severity]}: ${[...new Set(items)].join("; ")}.`];
-  };
-  return [
-    ...dangers
-      .filter(({ severity }) => severity === "bug")
-      .map(
-        ({ code, cause }) =>
-          `A bug that this command allows (${code}): ${cause}. To fail on it, add --fail-on bug.`,
-      ),
-    ...(late.length === 0
-      ? []
-      : [
-          `Two ${holders(late, { ...LATE_HOLDERS, ...words })}. That is no bug but ${LEASE_LIMIT}: ${fencing}.${reason}`,
-        ]),
-    ...(renewal === "silent" ? [NEVER_TOLD] : []),
-    ...kindText("safeguard"),
-    ...kindText("limit"),
-  ];
+  const dangers = all.filter((danger) => danger.severity === severity);
+  if (dangers.length === 0) return [];
+  const lostLocks = dangers.filter(isLostLock);
+  const others = dangers.filter((danger) => !isLostLock(danger));
+  const items = others.map(({ code, cause }) => wordsFor(DELAYS, code) ?? cause);
+  if (lostLocks.length > 0)
+    items.unshift(`two holders if ${conditionsText(lostLocks, LOST_LOCKS, circumstances)}`);
+  return [`${HEADINGS[severity]}: ${[...new Set(items)].join("; ")}.`];
+}
+
+/** "A, or if B (seen in 2 runs), or if C (not seen here)". The seen dangers share one note, and the others another. */
+function conditionsText(dangers: readonly Danger[], wording: Wording, circumstances: Circumstances): string {
+  const groups = groupBy(dangers, (danger) => wasSeen(danger, circumstances));
+  return [...groups.values()].map((group) => groupText(group, wording, circumstances)).join(", or if ");
+}
+
+function wasSeen(danger: Danger, { seen }: Circumstances): boolean {
+  const note = seen?.([danger]);
+  return note !== undefined && note !== NOT_SEEN;
+}
+
+function groupText(group: readonly Danger[], wording: Wording, { seen }: Circumstances): string {
+  const conditions = group.map(({ code }) => wordsFor(wording, code)).join(", or if ");
+  const note = seen?.(group);
+  return note === undefined ? conditions : `${conditions} (${note})`;
 }
 
 function fencingText({ isFenced, hasTokens }: Circumstances): string {

@@ -8,9 +8,7 @@ import { type Renewal, RENEWAL_TEXTS, RENEWALS } from "../../model/locks/renewal
 import { countText } from "../../model/number-text.ts";
 import { DEFAULT_SYSTEM, isRedis } from "../../model/system-name.ts";
 import { worstFirst } from "../../verdict/causes/cause.ts";
-import { isInjected } from "../../verdict/causes/facts.ts";
-import { addExposures, type Exposure, exposureOf, isDataSaved } from "../../verdict/exposure.ts";
-import { findingsOf } from "../../verdict/findings.ts";
+import { addExposures, type Exposure, isDataSaved } from "../../verdict/exposure.ts";
 import {
   checkerGlossary,
   hasTwoHolders,
@@ -19,7 +17,6 @@ import {
   isFailed,
   lostUpdateCount,
   lowerFirst,
-  violationText,
 } from "../../verdict/headline.ts";
 import type { RunResult } from "../../verdict/run-result.ts";
 import { WARNING } from "../../model/warning.ts";
@@ -31,14 +28,13 @@ import {
   dangerTexts,
   givesTwoHolders,
   isLateHolder,
-  KEY_DELETED,
-  lateHolder,
   lateHoldersOf,
   NOT_SEEN,
   openSituations,
   OUTLASTED,
   untestedRenewals,
 } from "./dangers.ts";
+import { dangersOf, runExposure } from "./run-dangers.ts";
 import {
   beyondSimulation,
   lockText,
@@ -52,15 +48,19 @@ import {
 } from "./summary.ts";
 
 type Runs = readonly RunResult[];
+type OutcomeRows = Pick<Summary, "survived" | "open">;
 
 const NAMES_MAX = 3;
-const TOUR_SCENARIOS_MIN = 12;
+const DETAILED_SCENARIOS_MAX = 12;
 const SERVICE_WIDTH_MAX = 60;
 const UNRECORDED = [UNRECORDED_FAULTS, "work that was not logged"];
+const ERRORS_FROM_REDIS: Situation = "errors";
 const LOST_KEY =
   "Two holders if a restart or a failover loses the key, unless the lock guards against that. It did no harm here, but one run can miss it.";
 
 const distinct = <Item>(items: readonly Item[]): readonly Item[] => [...new Set(items)];
+const scenariosOf = (runs: Runs): readonly string[] => distinct(runs.map(({ scenario }) => scenario));
+const isBuiltInLock = ({ plan }: RunResult): boolean => plan !== undefined && !isForeignLock(plan.strategy);
 const isMutant = ({ plan }: RunResult): boolean => plan?.strategy.startsWith("mutant:") === true;
 const isService = ({ scenario, header }: RunResult): boolean => scenario === "chaos" && !hasCalls(header);
 /** A user's log or history: the lab did not run it, and knows neither its servers nor its faults. */
@@ -70,41 +70,49 @@ const isLog = (run: RunResult): boolean =>
 /** @param subject what was run, if the runs' own names do not say it best. */
 export function runSummary(all: Runs, subject?: string): Summary {
   const ran = all.filter(({ header, outcome }) => header !== undefined && outcome !== "skipped");
-  // A mutant is meant to break, and says nothing about the lock beside it.
-  const own = ran.every(isMutant) ? ran : ran.filter((run) => !isMutant(run));
-  const exposure = own.map(runExposure).reduce(addExposures, undefined);
+  const judged = withoutMutants(ran);
+  const exposure = judged.map(runExposure).reduce(addExposures, undefined);
+  const tested = testedTexts(ran, exposure, subject);
+  const skipped = skippedItems(all);
+  const warnings = notesAfter(WARNING, all);
   const hasPassed = ran.length > 0 && !all.some(isFailed);
-  const skipped = all.filter(({ outcome }) => outcome === "skipped");
-  const skippedIds = namesText(distinct(skipped.map(({ scenario }) => scenario)), "scenario");
-  return {
-    tested: [
-      ...testedTexts(ran, exposure, subject),
-      ...(hasPassed && subject === undefined
-        ? notesAfter(MEASURED, all).map((note) => `${MEASURED} ${note}`)
-        : []),
-    ],
-    ...(hasPassed ? outcomeRows(own, exposure) : { survived: [], open: [] }),
-    untested: [
-      ...(hasPassed ? untestedItems(own, exposure) : []),
-      ...(skipped.length > 0
-        ? [`${countText(skipped.length, "skipped run")} of ${skippedIds} (summary.md says why)`]
-        : []),
-      ...(hasPassed ? simulationItems(own) : []),
-    ],
-    warnings: notesAfter(WARNING, all),
-  };
+  if (!hasPassed) return { tested, survived: [], open: [], untested: skipped, warnings };
+  const measured = subject === undefined ? measuredTexts(all) : [];
+  const { survived, open } = isTour(judged) ? countedRows(judged) : detailedRows(judged, exposure);
+  const untested = [...untestedItems(judged, exposure), ...skipped, ...simulationItems(judged)];
+  return { tested: [...tested, ...measured], survived, open, untested, warnings };
 }
 
-/** Many scenarios of our own locks set each lock up to hold in one variant and to break in another. */
-function outcomeRows(runs: Runs, exposure: Exposure | undefined): Pick<Summary, "survived" | "open"> {
-  const isTour = distinct(runs.map(({ scenario }) => scenario)).length > TOUR_SCENARIOS_MIN;
+/** A mutant is meant to break, and says nothing about the lock beside it. If only mutants ran, they stay. */
+function withoutMutants(runs: Runs): Runs {
+  return runs.every(isMutant) ? runs : runs.filter((run) => !isMutant(run));
+}
+
+function measuredTexts(runs: Runs): readonly string[] {
+  return notesAfter(MEASURED, runs).map((note) => `${MEASURED} ${note}`);
+}
+
+function skippedItems(runs: Runs): readonly string[] {
+  const skipped = runs.filter(({ outcome }) => outcome === "skipped");
+  if (skipped.length === 0) return [];
+  const scenarios = namesText(scenariosOf(skipped), "scenario");
+  return [`${countText(skipped.length, "skipped run")} of ${scenarios} (summary.md says why)`];
+}
+
+/**
+ * A *tour* runs many scenarios on the built-in locks. A lock is set up to survive a fault in one variant and to break
+ * in another, so the summary only counts the runs.
+ */
+function isTour(runs: Runs): boolean {
+  return (
+    scenariosOf(runs).length > DETAILED_SCENARIOS_MAX &&
+    runs.every(isBuiltInLock) &&
+    runs.some(isDemonstration)
+  );
+}
+
+function countedRows(runs: Runs): OutcomeRows {
   const brokenCount = runs.filter(isDemonstration).length;
-  if (
-    !isTour ||
-    brokenCount === 0 ||
-    runs.some(({ plan }) => plan === undefined || isForeignLock(plan.strategy))
-  )
-    return ownRows(runs, exposure);
   const safeCount = runs.filter((run) => ["held", "contained"].includes(headlineOf(run).status)).length;
   return {
     survived: [`The faults of ${countText(safeCount, "run")}, with one holder or with the data safe.`],
@@ -119,13 +127,8 @@ export function simulationItems(runs: Runs): readonly string[] {
 
 /** The lock of all runs, mutants aside. */
 export function soleStrategyOf(runs: Runs): string | undefined {
-  const own = runs.every(isMutant) ? runs : runs.filter((run) => !isMutant(run));
-  const [first, ...others] = distinct(own.flatMap(({ plan }) => plan?.strategy ?? []));
+  const [first, ...others] = distinct(withoutMutants(runs).flatMap(({ plan }) => plan?.strategy ?? []));
   return others.length === 0 ? first : undefined;
-}
-
-function runExposure({ header, events, plan, checkers }: RunResult): Exposure | undefined {
-  return header && exposureOf({ history: { header, events }, plan, checkers });
 }
 
 const notesAfter = (marker: string, runs: Runs): readonly string[] =>
@@ -160,7 +163,7 @@ function scenariosText(runs: Runs, exposure: Exposure | undefined, subject: stri
   ];
   const shown =
     locks.length > NAMES_MAX ? [...locks.slice(0, 1), `${strategies.length - 1} other locks`] : locks;
-  const ids = distinct(runs.map(({ scenario }) => scenario));
+  const ids = scenariosOf(runs);
   const titled = (id: string): string => {
     const title = runs.find(({ scenario, plan }) => scenario === id && plan !== undefined)?.title ?? id;
     return title === id ? id : `${id} ("${title}")`;
@@ -202,7 +205,8 @@ function logText({ header, events, summary, checkers }: RunResult): string {
   const resources = namesText(distinct(grants.map(({ resource }) => resource)), "resource") || "a lock";
   const holders = countText(distinct(grants.map(({ worker }) => worker)).length, "holder");
   const decided = checkers.filter(
-    ({ checker, verdict }) => checker !== "vacuity" && verdict.kind.endsWith("valid"),
+    ({ checker, verdict }) =>
+      checker !== "vacuity" && (verdict.kind === "valid" || verdict.kind === "invalid"),
   );
   const properties = checkerGlossary(decided.map(({ checker }) => checker)).map(([, property]) => property);
   const checked =
@@ -210,8 +214,8 @@ function logText({ header, events, summary, checkers }: RunResult): string {
   return `A recording: ${countText(grants.length, "hold")} of ${resources}, by ${holders}. ${summary}${checked}`;
 }
 
-function ownRows(runs: Runs, exposure: Exposure | undefined): Pick<Summary, "survived" | "open"> {
-  const { texts, situations } = openOf(runs, exposure);
+function detailedRows(runs: Runs, exposure: Exposure | undefined): OutcomeRows {
+  const { texts, situations } = stillOpen(runs, exposure);
   return { survived: [survivedText(runs, exposure, situations)], open: texts };
 }
 
@@ -253,106 +257,118 @@ function renewalOf(runs: Runs, exposure: Exposure | undefined): Renewal | undefi
 const isViolated = (run: RunResult, name: string): boolean =>
   violationsOf(run).some(({ checker }) => checker === name);
 
-export const hasOverlap = (run: RunResult): boolean => hasTwoHolders(run) || isViolated(run, "actual");
+const hasOverlappingWork = (run: RunResult): boolean => isViolated(run, "actual");
+const hasDamagedData = (run: RunResult): boolean => isViolated(run, "stale");
 
-/** The causes of the run's allowed violations. If none is proven, the violations speak for themselves. */
-function dangersOf(run: RunResult, renewal: Renewal | undefined): readonly Danger[] {
-  const violations = violationsOf(run);
-  const findings = findingsOf(run);
-  const lateHolders = findings.some(givesTwoHolders) ? undefined : runExposure(run)?.lateHolders;
-  const late = Object.keys(lateHolders ?? {}).map((why) => lateHolder(why, renewal));
-  const causes = [...findings, ...(hasDeletedKey(run) ? [KEY_DELETED] : []), ...late];
-  const isExplained = (checker: string): boolean =>
-    checker === "actual" || checker === "stale"
-      ? causes.some(givesTwoHolders)
-      : causes.some((one) => !late.includes(one));
-  const unexplained = violations
-    .filter(({ checker, evidence }) =>
-      evidence[0].severity === "bug" ? findings.length === 0 : !isExplained(checker),
-    )
-    .map((violation): Danger => {
-      const [{ code = violation.checker, severity = "bug" }] = violation.evidence;
-      return { code, severity, cause: lowerFirst(violationText(violation, run)) };
-    });
-  return [...causes, ...unexplained];
+/** Whether two clients had a valid lease at once, or were in their critical sections at once. */
+export const hasOverlap = (run: RunResult): boolean => hasTwoHolders(run) || hasOverlappingWork(run);
+
+const hasHarm = (run: RunResult): boolean => hasOverlap(run) || hasDamagedData(run);
+
+interface SeenDanger extends Danger {
+  readonly run: RunResult;
 }
 
-/** Whether a violation cites a key that the lab deleted. */
-function hasDeletedKey(run: RunResult): boolean {
-  const { header, events, plan } = run;
-  const cited = violationsOf(run).flatMap(({ evidence }) => evidence.flatMap(({ seqs }) => seqs));
-  return (
-    header !== undefined &&
-    cited.some((seq) => isInjected(events[seq], { history: { header, events }, plan }))
-  );
+/** What can still break a lock that has passed. */
+interface StillOpen {
+  readonly texts: readonly string[];
+  readonly situations: readonly Situation[];
 }
 
-function openOf(
-  runs: Runs,
-  exposure: Exposure | undefined,
-): { readonly texts: readonly string[]; readonly situations: readonly Situation[] } {
+function stillOpen(runs: Runs, exposure: Exposure | undefined): StillOpen {
   if (runs.every(isMutant)) return { texts: ["This lock is broken on purpose."], situations: [] };
   const renewal = renewalOf(runs, exposure);
-  const late = lateHoldersOf(renewal, exposure);
   const seen = runs.flatMap((run) => dangersOf(run, renewal).map((danger) => ({ ...danger, run })));
-  // A lock in PostgreSQL can end with its transaction, and need not be a lease.
-  const isLease = runs.some(({ header }) => header?.system !== "postgres");
-  const standing = isLease ? late.filter((one) => one !== OUTLASTED || !seen.some(isLateHolder)) : [];
-  const where = (dangers: readonly Danger[]): string | undefined => {
-    const own = seen.filter(({ code }) => dangers.some((one) => one.code === code));
-    // An overlap whose cause the record does not show may have been a late holder's.
-    const isExplained = (run: RunResult): boolean =>
-      seen.some((one) => one.run === run && givesTwoHolders(one));
-    const isUnseen =
-      dangers.every(isLateHolder) &&
-      runs.filter((run) => hasOverlap(run) || isViolated(run, "stale")).every(isExplained);
-    return seenText(distinct(own.map(({ run }) => run)), runs.length) ?? (isUnseen ? NOT_SEEN : undefined);
-  };
-  const isFenced = runs.every((run) => run.header?.fencing === true && !isViolated(run, "stale"));
-  const lostKeys = situationsIn(
-    runs.some(isService) && !isFenced ? exposure : undefined,
-    ({ harmed }, name) => harmed === 0 && (name === "empty-restart" || name === "failover"),
-  );
-  const dangers = [...worstFirst(seen), ...standing];
-  const renewalGap = exposure?.renewalGap ?? runs[0]?.renewalGap;
+  const leaseDangers = runs.some(isLease) ? lateHoldersOf(renewal, exposure) : [];
+  const dangers = [...worstFirst(seen), ...withoutVagueRepeat(leaseDangers, seen)];
+  const isFenced = runs.every(isProtectedByFencing);
+  const luckyLosses = runs.some(isService) && !isFenced ? harmlessKeyLosses(exposure) : [];
+  const texts = dangerTexts(dangers, {
+    seen: (group) => sightingText(group, seen, runs),
+    isFenced,
+    hasTokens: exposure?.hasTokens,
+    renewal,
+    renewalGap: exposure?.renewalGap ?? runs[0]?.renewalGap,
+  });
   return {
-    texts: [
-      ...dangerTexts(dangers, { seen: where, isFenced, hasTokens: exposure?.hasTokens, renewal, renewalGap }),
-      ...(lostKeys.length > 0 ? [LOST_KEY] : []),
-    ],
-    situations: [...openSituations(dangers, renewal), ...lostKeys],
+    texts: luckyLosses.length > 0 ? [...texts, LOST_KEY] : texts,
+    situations: [...openSituations(dangers, renewal), ...luckyLosses],
   };
 }
 
-function seenText(runs: Runs, totalCount: number): string | undefined {
-  const damaged = runs.filter((run) => isViolated(run, "stale"));
-  const count = runs.filter((run) => hasOverlap(run) || damaged.includes(run)).length;
-  if (count === 0) return undefined;
+/** A lock in PostgreSQL can end with its transaction, and need not be a lease. */
+const isLease = ({ header }: RunResult): boolean => header?.system !== "postgres";
+
+const isProtectedByFencing = (run: RunResult): boolean =>
+  run.header?.fencing === true && !hasDamagedData(run);
+
+/** If a run showed why a holder was late, `OUTLASTED` would only repeat that danger without its reason. */
+function withoutVagueRepeat(leaseDangers: readonly Danger[], seen: readonly Danger[]): readonly Danger[] {
+  return seen.some(isLateHolder) ? leaseDangers.filter((danger) => danger !== OUTLASTED) : leaseDangers;
+}
+
+/** The lab does not control when a service asks for its lock, so a service can survive these by luck. */
+function harmlessKeyLosses(exposure: Exposure | undefined): readonly Situation[] {
+  return situationsIn(
+    exposure,
+    ({ harmed }, name) => harmed === 0 && (name === "empty-restart" || name === "failover"),
+  );
+}
+
+/** Says whether these dangers did harm, such as "seen in 2 runs". `undefined` if the record does not tell. */
+function sightingText(
+  dangers: readonly Danger[],
+  seen: readonly SeenDanger[],
+  runs: Runs,
+): string | undefined {
+  const sightings = seen.filter(({ code }) => dangers.some((danger) => danger.code === code));
+  const affected = distinct(sightings.map(({ run }) => run));
+  const harmedCount = affected.filter(hasHarm).length;
+  if (harmedCount > 0) return `seen in ${runsText(harmedCount, runs.length)}${damageClause(affected)}`;
+  // Harm without a known cause may have come from a late holder.
+  const isRuledOut = dangers.every(isLateHolder) && isAllHarmExplained(runs, seen);
+  return isRuledOut ? NOT_SEEN : undefined;
+}
+
+function isAllHarmExplained(runs: Runs, seen: readonly SeenDanger[]): boolean {
+  const explained = new Set(seen.filter(givesTwoHolders).map(({ run }) => run));
+  return runs.filter(hasHarm).every((run) => explained.has(run));
+}
+
+function damageClause(runs: Runs): string {
+  if (!runs.some(hasDamagedData)) return "";
   const lostCount = runs.reduce((sum, run) => sum + lostUpdateCount(run), 0);
-  const lost = `${countText(lostCount, "update")} ${lostCount === 1 ? "was" : "were"} lost`;
-  const damage = damaged.length === 0 ? "" : `, and ${lostCount > 0 ? lost : "the data was damaged"}`;
-  return `seen in ${runsText(count, totalCount)}${damage}`;
+  if (lostCount > 0)
+    return `, and ${countText(lostCount, "update")} ${lostCount === 1 ? "was" : "were"} lost`;
+  return ", and the data was damaged";
 }
 
 function untestedItems(runs: Runs, exposure: Exposure | undefined): readonly string[] {
-  const noted = notesAfter(NOT_CHECKED, runs).map((note) =>
-    lowerFirst(firstSentence(note).replace(/\.$/, "")),
-  );
-  if (runs.every(isLog)) {
-    const checksData = runs.some(({ checkers }) =>
-      checkers.some(({ checker, verdict }) => checker === "stale" && verdict.kind !== "not-applicable"),
-    );
-    return [...UNRECORDED, ...(checksData ? [] : ["lost updates"]), ...noted];
-  }
-  const hasRedis = runs.some(({ header }) => header !== undefined && isRedis(header));
-  const seen = openSituations(runs.flatMap((run) => dangersOf(run, undefined)));
-  const unmet = unmetIn(exposure).filter(
-    (name) =>
-      !seen.includes(name) && (hasRedis || name !== "errors") && !noted.includes(situationsText([name])),
-  );
+  const noted = notesAfter(NOT_CHECKED, runs).map(noteAsItem);
+  if (runs.every(isLog)) return [...unrecordedItems(runs), ...noted];
+  const isNoted = (name: Situation): boolean => noted.includes(situationsText([name]));
+  const situations = untestedSituations(runs, exposure).filter((name) => !isNoted(name));
   return [
-    ...(unmet.length === 0 ? [] : [situationsText(unmet, exposure)]),
+    ...(situations.length === 0 ? [] : [situationsText(situations, exposure)]),
     ...untestedRenewals(renewalOf(runs, exposure), runs[0]?.unrenewedForMs),
     ...noted,
   ];
+}
+
+const noteAsItem = (note: string): string => lowerFirst(firstSentence(note).replace(/\.$/, ""));
+
+function unrecordedItems(logs: Runs): readonly string[] {
+  return logs.some(checksData) ? UNRECORDED : [...UNRECORDED, "lost updates"];
+}
+
+function checksData({ checkers }: RunResult): boolean {
+  return checkers.some(({ checker, verdict }) => checker === "stale" && verdict.kind !== "not-applicable");
+}
+
+function untestedSituations(runs: Runs, exposure: Exposure | undefined): readonly Situation[] {
+  // The cause of a violation can show a situation that no injected fault was counted for.
+  const shownByCauses = openSituations(runs.flatMap((run) => dangersOf(run, undefined)));
+  const untested = unmetIn(exposure).filter((name) => !shownByCauses.includes(name));
+  const hasRedis = runs.some(({ header }) => header !== undefined && isRedis(header));
+  return hasRedis ? untested : untested.filter((name) => name !== ERRORS_FROM_REDIS);
 }

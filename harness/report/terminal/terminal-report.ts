@@ -66,7 +66,7 @@ export function reportHint(runs: readonly RunResult[], layout: Partial<ReportLay
     return runs.some(isFailed)
       ? undefined
       : "For the evidence, and how to test the rest, add --verbose or open the report.";
-  if (runs.some(isOwnLock) || isCleanLog(runs)) return "For timelines, checkers and fixes, add --verbose.";
+  if (runs.some(isUsersLock) || isCleanLog(runs)) return "For timelines, checkers and fixes, add --verbose.";
   return scenarioCountOf(runs) > DETAILED_SCENARIOS_MAX
     ? "For timelines and reasons, run one scenario or add --verbose."
     : undefined;
@@ -75,7 +75,7 @@ export function reportHint(runs: readonly RunResult[], layout: Partial<ReportLay
 const scenarioCountOf = (runs: readonly RunResult[]): number =>
   new Set(runs.map(({ scenario }) => scenario)).size;
 
-const isOwnLock = ({ plan }: RunResult): boolean => plan !== undefined && isForeignLock(plan.strategy);
+const isUsersLock = ({ plan }: RunResult): boolean => plan !== undefined && isForeignLock(plan.strategy);
 
 /** One log or history, in which no checker found anything. */
 const isCleanLog = ([run, ...others]: readonly RunResult[]): boolean =>
@@ -89,37 +89,61 @@ function lockLegend(lines: Lines): string {
 }
 
 function runsReport(runs: readonly RunResult[], layout: ReportLayout): string {
-  const { verbose = false, width } = layout;
-  const quiet = layout.quiet === true && !verbose;
   const variants = summariseVariants(runs);
-  const failed = variants.filter(({ run }) => isFailed(run));
-  const scenarioCount = scenarioCountOf(runs);
-  const isDetailed = verbose || (!quiet && scenarioCount <= DETAILED_SCENARIOS_MAX);
-  const isJudged = runs.some((run) => isServiceRun(run) || isOwnLock(run)) || isCleanLog(runs);
-  // The summary tells the rest of such a pass.
-  if (isJudged && !verbose && failed.length === 0) return noteLines(runs, layout).join("\n");
-  if (runs.some(isServiceRun) && !verbose)
+  if (layout.verbose === true || !isAboutUsersCode(runs)) return scenariosReport(runs, variants, layout);
+  // A pass needs only its notes, because the caller prints a closing summary (summary/run-summary.ts).
+  if (!variants.some(hasFailed)) return noteLines(runs, layout).join("\n");
+  if (runs.some(isServiceRun))
     return paragraphs([...runs.flatMap((run) => serviceReport(run, layout)), noteLines(runs, layout)]);
-  if (isJudged && !verbose) return groupedReport(runs, layout);
-  const hasTable = verbose || (!quiet && scenarioCount <= TABLE_SCENARIOS_MAX);
-  const detailed = [
-    ...(isDetailed ? variants.map(({ run }) => run).filter((run) => !isFailed(run)) : []),
-    ...withoutRepeatedErrors(isDetailed ? runs.filter(isFailed) : failed.map(({ run }) => run)).slice(
-      0,
-      verbose ? Infinity : DETAILED_FAILURES_MAX,
-    ),
-  ];
-  const glossary = checkerGlossary(
-    detailed.filter((run) => listsCheckers(run, layout)).flatMap(checkersToExplain),
-  );
+  return groupedReport(runs, layout);
+}
+
+function isAboutUsersCode(runs: readonly RunResult[]): boolean {
+  return runs.some(isServiceRun) || runs.some(isUsersLock) || isCleanLog(runs);
+}
+
+const hasFailed = ({ run }: VariantSummary): boolean => isFailed(run);
+
+/** How a report shows the variants that passed. Failures get details and table rows in every view. */
+type View = "details-and-table" | "table" | "overview" | "failures-only";
+
+function viewOf(runs: readonly RunResult[], { verbose, quiet }: ReportLayout): View {
+  if (verbose === true) return "details-and-table";
+  if (quiet === true) return "failures-only";
+  const scenarioCount = scenarioCountOf(runs);
+  if (scenarioCount <= DETAILED_SCENARIOS_MAX) return "details-and-table";
+  return scenarioCount <= TABLE_SCENARIOS_MAX ? "table" : "overview";
+}
+
+function scenariosReport(runs: readonly RunResult[], variants: Variants, layout: ReportLayout): string {
+  const view = viewOf(runs, layout);
+  const onePerVariant = variants.map(({ run }) => run);
+  const passes = onePerVariant.filter((run) => !isFailed(run));
+  const described =
+    view === "details-and-table"
+      ? [...passes, ...failuresToDescribe(runs, layout)]
+      : failuresToDescribe(onePerVariant, layout);
+  const hasPassesInTable = view === "details-and-table" || view === "table";
   return paragraphs([
-    ...(quiet || hasTable ? [] : overview(variants, layout)),
-    ...detailed.map((run) => runDetail(run, layout)),
-    glossary.length === 0 ? [] : ["What the checkers require:", ...textTable(glossary, { width, indent: 2 })],
+    ...(view === "overview" ? overview(variants, layout) : []),
+    ...described.map((run) => runDetail(run, layout)),
+    glossaryLines(described, layout),
     noteLines(runs, layout),
-    variantTable(hasTable ? variants : failed, layout),
-    ...(layout.omitsCauses === true ? [] : causeRecap(runs.filter(isOwnLock), layout)),
+    variantTable(hasPassesInTable ? variants : variants.filter(hasFailed), layout),
+    ...(layout.omitsCauses === true ? [] : causeRecap(runs.filter(isUsersLock), layout)),
   ]);
+}
+
+function failuresToDescribe(runs: readonly RunResult[], { verbose }: ReportLayout): readonly RunResult[] {
+  const failures = withoutRepeatedErrors(runs.filter(isFailed));
+  return verbose === true ? failures : failures.slice(0, DETAILED_FAILURES_MAX);
+}
+
+function glossaryLines(runs: readonly RunResult[], layout: ReportLayout): Lines {
+  const checkers = runs.filter((run) => listsCheckers(run, layout)).flatMap(checkersToExplain);
+  const glossary = checkerGlossary(checkers);
+  if (glossary.length === 0) return [];
+  return ["What the checkers require:", ...textTable(glossary, { width: layout.width, indent: 2 })];
 }
 
 function groupedReport(runs: readonly RunResult[], layout: ReportLayout): string {
@@ -139,22 +163,34 @@ function groupedReport(runs: readonly RunResult[], layout: ReportLayout): string
   ]);
 }
 
-/** The summary has the warnings. For a pass, it also has what was measured, and a short form of what was not checked. */
-function noteLines(runs: readonly RunResult[], { width, verbose, article }: ReportLayout): Lines {
-  const inSummary = runs.some(isFailed) || article !== undefined ? [WARNING] : [WARNING, MEASURED];
-  const notes = [...new Set(runs.flatMap((run) => run.notes ?? []))].filter(
-    (note) => !inSummary.some((marker) => note.startsWith(marker)),
-  );
-  const listsUnchecked = verbose === true || runs.some(isFailed);
-  const unchecked = notes.filter((note) => listsUnchecked && note.startsWith(NOT_CHECKED));
-  const itemLines = (note: string): Lines =>
-    wrapLines(note.slice(NOT_CHECKED.length), width - 2).map((line, at) => `${at === 0 ? "-" : " "} ${line}`);
+/** The notes that the report does not leave to the closing summary. */
+function noteLines(runs: readonly RunResult[], layout: ReportLayout): Lines {
+  const hasPassed = !runs.some(isFailed);
+  const allNotes = [...new Set(runs.flatMap((run) => run.notes ?? []))];
+  const notes = allNotes.filter((note) => !isLeftToSummary(note, hasPassed, layout));
+  const general = notes.filter((note) => !note.startsWith(NOT_CHECKED));
+  const unchecked = notes.filter((note) => note.startsWith(NOT_CHECKED));
   return [
-    ...notes
-      .filter((note) => !note.startsWith(NOT_CHECKED))
-      .flatMap((note) => wrapLines(plainText(`Note: ${note}`), width)),
-    ...(unchecked.length === 0 ? [] : [NOT_CHECKED, ...unchecked.flatMap(itemLines)]),
+    ...general.flatMap((note) => wrapLines(plainText(`Note: ${note}`), layout.width)),
+    ...uncheckedLines(unchecked, layout.width),
   ];
+}
+
+function isLeftToSummary(note: string, hasPassed: boolean, { verbose, article }: ReportLayout): boolean {
+  // The summary of Kleppmann's cases does not say what was measured.
+  if (note.startsWith(MEASURED)) return hasPassed && article === undefined;
+  // The summary has only the first sentence, so `--verbose` prints the whole note.
+  if (note.startsWith(NOT_CHECKED)) return hasPassed && verbose !== true;
+  return note.startsWith(WARNING);
+}
+
+function uncheckedLines(notes: readonly string[], width: number): Lines {
+  if (notes.length === 0) return [];
+  return [NOT_CHECKED, ...notes.flatMap((note) => bulletLines(note.slice(NOT_CHECKED.length), width))];
+}
+
+function bulletLines(text: string, width: number): Lines {
+  return wrapLines(text, width - 2).map((line, at) => `${at === 0 ? "-" : " "} ${line}`);
 }
 
 function paintOf({ run, headline }: Pick<VariantSummary, "run" | "headline">, palette: Palette): Paint {
@@ -169,13 +205,22 @@ const listsCheckers = ({ plan }: RunResult, { verbose }: ReportLayout): boolean 
 
 function runDetail(run: RunResult, layout: ReportLayout): Lines {
   const { palette, width } = layout;
-  const headline = headlineOf(run);
   const explanation = explainRun(run);
   const timeline = explanation !== undefined || isFailed(run) ? timelineText(run, layout) : "";
   const causes = layout.omitsCauses === true ? [] : diagnosisLines(run);
-  const isNews = explanation !== undefined && causes.length === 0;
-  const verdicts = notableVerdicts(run).map((words) => words.join(" "));
-  const kinds = evidenceKinds(run);
+  const explainsInsteadOfCauses = explanation !== undefined && causes.length === 0;
+  return [
+    ...headingLines(run, layout),
+    ...(timeline === "" ? [] : ["", timeline, ""]),
+    ...(explainsInsteadOfCauses ? wrapLines(`=> ${explanation}.`, width).map(palette.strong) : []),
+    ...[...causes, ...shopDamage(run)].flatMap((line) => wrapProse(line, width)),
+    ...(listsCheckers(run, layout) ? checkerLines(run, width) : []),
+    ...(run.digest === undefined ? [] : [palette.faint(`History digest: ${run.digest}`)]),
+  ];
+}
+
+function headingLines(run: RunResult, { palette, width }: ReportLayout): Lines {
+  const headline = headlineOf(run);
   return [
     ...wrapLines(
       `${run.scenario} ${run.variant}${isDemonstration(run) ? ", as expected" : ""}: ${headline.text}`,
@@ -185,16 +230,15 @@ function runDetail(run: RunResult, layout: ReportLayout): Lines {
     // The command is never wrapped, so that it can be pasted.
     ...(isFailed(run) ? [palette.strong(plainText(run.replay))] : []),
     ...(run.outcome === "matched" ? [] : wrapLines(`${run.outcome}: ${run.reason}`, width)),
-    ...(timeline === "" ? [] : ["", timeline, ""]),
-    ...(isNews ? wrapLines(`=> ${explanation}.`, width).map(palette.strong) : []),
-    ...[...causes, ...shopDamage(run)].flatMap((line) => wrapProse(line, width)),
-    ...(verdicts.length === 0 || !listsCheckers(run, layout)
-      ? []
-      : wrapLines(`Checkers: ${verdicts.join(", ")}.`, width)),
-    ...(kinds.length === 0 || !listsCheckers(run, layout)
-      ? []
-      : wrapLines(`Evidence: ${kinds.join(", ")}.`, width)),
-    ...(run.digest === undefined ? [] : [palette.faint(`History digest: ${run.digest}`)]),
+  ];
+}
+
+function checkerLines(run: RunResult, width: number): Lines {
+  const verdicts = notableVerdicts(run).map((words) => words.join(" "));
+  const kinds = evidenceKinds(run);
+  return [
+    ...(verdicts.length === 0 ? [] : wrapLines(`Checkers: ${verdicts.join(", ")}.`, width)),
+    ...(kinds.length === 0 ? [] : wrapLines(`Evidence: ${kinds.join(", ")}.`, width)),
   ];
 }
 
@@ -239,7 +283,7 @@ function overview(variants: Variants, layout: ReportLayout): readonly Lines[] {
     ],
   ].filter(([number]) => number !== 0);
   return [
-    expectedFailures(regular, layout),
+    brokeAsExpectedTable(regular, layout),
     totals.length === 0
       ? []
       : [
@@ -253,10 +297,8 @@ function overview(variants: Variants, layout: ReportLayout): readonly Lines[] {
 }
 
 /** One row for each scenario that broke, grouped by result, with the variants that stayed safe. */
-function expectedFailures(variants: Variants, { width, palette }: ReportLayout): Lines {
-  const broken = variants
-    .filter(({ headline }) => headline.status === "broken")
-    .filter(({ run }, at, all) => all[at - 1]?.run.scenario !== run.scenario);
+function brokeAsExpectedTable(variants: Variants, { width, palette }: ReportLayout): Lines {
+  const broken = firstOfEachScenario(variants.filter(({ headline }) => headline.status === "broken"));
   if (broken.length === 0) return [];
   const shown = broken.slice(0, OVERVIEW_ROWS_MAX);
   const [head = "", ...rows] = textTable(
@@ -269,28 +311,39 @@ function expectedFailures(variants: Variants, { width, palette }: ReportLayout):
     ],
     { indent: 2 },
   );
+  // The rows are laid out before they are grouped, so that the columns of all groups line up.
+  const rowsWith = (result: string): Lines => rows.filter((_, at) => shown[at]?.headline.text === result);
+  const results = [...new Set(shown.map(({ headline }) => headline.text))];
   return [
     palette.strong(head),
-    ...[...new Set(shown.map(({ headline }) => headline.text))].flatMap((text) => [
-      palette.notable(`${text}:`),
-      ...rows.filter((_, at) => shown[at]?.headline.text === text),
-    ]),
+    ...results.flatMap((result) => [palette.notable(`${result}:`), ...rowsWith(result)]),
     ...(broken.length > shown.length ? [`  and ${broken.length - shown.length} more`] : []),
   ];
 }
 
+/** The variants of a scenario must be next to each other. */
+function firstOfEachScenario(variants: Variants): Variants {
+  return variants.filter(({ run }, at) => variants[at - 1]?.run.scenario !== run.scenario);
+}
+
+/** As many names as fit the column, and at least one. */
 function safeVariantsText(variants: Variants): string {
   const names = variants
     .filter(({ headline: { status } }) => status === "held" || status === "contained")
     .map(({ run }) => run.variant);
-  const texts = names.map(
-    (_, at) =>
-      names.slice(0, at + 1).join(", ") + (at + 1 < names.length ? ` +${names.length - at - 1}` : ""),
-  );
-  return texts.findLast(({ length }) => length <= SAFE_COLUMN_WIDTH) ?? texts[0] ?? "(none in this run)";
+  if (names.length === 0) return "(none in this run)";
+  const candidates = names.map((_, at) => shortenedList(names, at + 1));
+  return candidates.findLast(({ length }) => length <= SAFE_COLUMN_WIDTH) ?? shortenedList(names, 1);
 }
 
-/** Enter and leave lines answer few checkers, so those are explained instead of all the others. */
+/** Two of five names give "a, b +3". */
+function shortenedList(names: readonly string[], shownCount: number): string {
+  const shown = names.slice(0, shownCount).join(", ");
+  const hiddenCount = names.length - shownCount;
+  return hiddenCount > 0 ? `${shown} +${hiddenCount}` : shown;
+}
+
+/** Few checkers apply to a log that has only critical sections. For such a log, the glossary lists those that apply. */
 function checkersToExplain(run: RunResult): readonly string[] {
   if (run.header?.evidence !== "sections") return notableVerdicts(run).map(([checker]) => checker);
   return run.checkers

@@ -1,5 +1,5 @@
 /** The summary of a random or exhaustive search. */
-import { situationOfKind, SITUATIONS } from "../../../model/faults/situations.ts";
+import { type Situation, situationOfKind, SITUATIONS } from "../../../model/faults/situations.ts";
 import { listText } from "../../../model/list-text.ts";
 import type { Renewal } from "../../../model/locks/renewal.ts";
 import { countText } from "../../../model/number-text.ts";
@@ -24,14 +24,14 @@ import {
   type Summary,
   unmetIn,
 } from "../../../report/summary/summary.ts";
-import { addExposures } from "../../../verdict/exposure.ts";
+import { addExposures, type Exposure } from "../../../verdict/exposure.ts";
 import type { ExhaustiveReport, ExploreReport } from "./explore-report.ts";
 import type { Omission } from "../adapters/adapter-drafts.ts";
 
 /** The default in simulation. */
 export const THOROUGH_SCHEDULES = 1000;
 
-/** The probes for these safeguards use a slow link. In other runs, other faults can show them too. */
+/** The search looks for these dangers with a slow link. A lock that has one did not survive slow links. */
 const SHOWN_BY_SLOW_LINK = new Set(["missing-undo", "unbounded-wait"]);
 
 export function searchSummary(report: ExploreReport | ExhaustiveReport): Summary {
@@ -40,87 +40,134 @@ export function searchSummary(report: ExploreReport | ExhaustiveReport): Summary
 }
 
 function randomSummary(report: ExploreReport): Summary {
-  const { question, tally, probed } = report;
+  return {
+    tested: [testedText(report)],
+    survived: survivedTexts(report),
+    open: [...lockDangerTexts(report), ...beyondAssumptionsTexts(report), ...errorRetryTexts(report)],
+    untested: untestedItems(report),
+  };
+}
+
+function testedText(report: ExploreReport): string {
+  const { question, tally } = report;
   const { strategy, backend = "simulated", allow } = question;
   const servers = serversText(tally.exposure, { backends: [backend] });
   const lifted = allow.length === 0 ? "" : ` (--allow ${allow.join(", ")})`;
-  const randomCount = report.targeted?.generatedCount;
-  const random =
-    randomCount === undefined || (randomCount === 0 && report.targeted?.omitted !== undefined)
-      ? ""
-      : `, ${randomCount} of them random,`;
-  const schedules = `${countText(tally.scheduleCount, "schedule")} of faults${lifted}${random}`;
-  const exposure = addExposures(tally.exposure, probed);
+  const schedules = `${countText(tally.scheduleCount, "schedule")} of faults${lifted}${randomCountClause(report)}`;
+  return sentenceOf(`${lockText(strategy)}, in ${schedules} ${servers}`);
+}
+
+/** A search on real servers runs its targeted schedules first, and records how many random ones followed. */
+function randomCountClause({ targeted }: ExploreReport): string {
+  if (targeted?.generatedCount === undefined) return "";
+  const isAdapter = targeted.omitted !== undefined;
+  if (isAdapter && targeted.generatedCount === 0) return "";
+  return `, ${targeted.generatedCount} of them random,`;
+}
+
+function survivedTexts(report: ExploreReport): readonly string[] {
+  if (report.tally.exposure === undefined) return [];
+  const exposure = addExposures(report.tally.exposure, report.probed);
+  const dangerous = dangerousSituations(report);
+  const survived = situationsIn(exposure, isSurvived).filter((name) => !dangerous.includes(name));
+  return [sentenceOf(situationsText(survived, exposure) || "no fault met a lock")];
+}
+
+function dangerousSituations(report: ExploreReport): readonly Situation[] {
   const dangers = dangersOf(report);
   const open = openSituations(dangers, renewalOf(report));
-  // Work that outlasts the TTL overlaps under any fault, so one harmless incident is enough for an ordinary one.
+  return dangers.some(({ code }) => SHOWN_BY_SLOW_LINK.has(code)) ? [...open, "slow-link"] : open;
+}
+
+function isSurvived({ met, harmed }: Exposure["situations"][string], name: Situation): boolean {
+  const { defeats } = SITUATIONS[name];
+  // Harm is never chance here: the servers forgot a lease, or the lock did not send its scripts again.
+  if (defeats === "lease" || name === "lost-scripts") return harmed === 0;
   // A search does not judge what a late holder does to the data.
-  const survived = situationsIn(exposure, ({ met, harmed }, name) => {
-    const { defeats } = SITUATIONS[name];
-    if (open.includes(name)) return false;
-    if (name === "slow-link" && dangers.some(({ code }) => SHOWN_BY_SLOW_LINK.has(code))) return false;
-    if (name === "lost-scripts") return harmed === 0;
-    return defeats === undefined ? harmed < met : defeats === "lease" && harmed === 0;
-  });
-  return {
-    tested: [sentenceOf(`${lockText(strategy)}, in ${schedules} ${servers}`)],
-    survived:
-      tally.exposure === undefined
-        ? []
-        : [sentenceOf(situationsText(survived, exposure) || "no fault met a lock")],
-    open: [...openTexts(report), ...errorRetryTexts(report)],
-    untested: [
-      ...(tally.exposure === undefined ? [] : [situationsText(unmetIn(exposure), exposure)].filter(Boolean)),
-      ...untestedRenewals(renewalOf(report), question.unrenewedForMs),
-      ...(backend === "simulated" ? beyondSimulation(strategy) : serverItems(report)),
-      ...(tally.scheduleCount < THOROUGH_SCHEDULES ? [`rare races (--schedules ${THOROUGH_SCHEDULES})`] : []),
-    ],
-  };
+  if (defeats === "holder") return false;
+  // Work that outlasts the TTL overlaps under any fault. So a mild fault is survived if it was harmless once.
+  return harmed < met;
+}
+
+function untestedItems(report: ExploreReport): readonly string[] {
+  const { strategy, backend = "simulated", unrenewedForMs } = report.question;
+  const isShort = report.tally.scheduleCount < THOROUGH_SCHEDULES;
+  return [
+    ...unmetItems(report),
+    ...untestedRenewals(renewalOf(report), unrenewedForMs),
+    ...(backend === "simulated" ? beyondSimulation(strategy) : serverItems(report)),
+    ...(isShort ? [`rare races (--schedules ${THOROUGH_SCHEDULES})`] : []),
+  ];
+}
+
+function unmetItems({ tally, probed }: ExploreReport): readonly string[] {
+  if (tally.exposure === undefined) return [];
+  const exposure = addExposures(tally.exposure, probed);
+  const text = situationsText(unmetIn(exposure), exposure);
+  return text === "" ? [] : [text];
 }
 
 const renewalOf = ({ question, tally }: ExploreReport): Renewal | undefined =>
   question.renewal ?? tally.exposure?.renewal;
 
 function dangersOf(report: ExploreReport): readonly Danger[] {
-  const needsScripts = (report.probed?.situations["lost-scripts"]?.harmed ?? 0) > 0;
-  const missing = (report.safeguards ?? [])
-    .flatMap(({ cause }) => cause ?? [])
-    .map((cause) =>
-      needsScripts && cause.code === "missing-release" ? { ...cause, code: "scriptless-release" } : cause,
-    );
-  return [
-    ...lateHoldersOf(renewalOf(report), report.tally.exposure),
-    ...missing.filter((one) => !isLateHolder(one)),
-  ];
+  const lateHolders = lateHoldersOf(renewalOf(report), report.tally.exposure);
+  const otherDangers = missingSafeguards(report).filter((danger) => !isLateHolder(danger));
+  return [...lateHolders, ...otherDangers];
 }
 
-function openTexts(report: ExploreReport): readonly string[] {
-  const { tally, question } = report;
-  const overlapCount = tally.exposure?.overlapCount ?? 0;
-  // Within the assumptions, a search passes only if no two leases overlap. So each overlap has a late holder.
-  const isWithin = question.allow.length === 0;
-  const hasStopped = dangersOf(report).includes(RENEWALS_STOPPED);
-  const lateCount = overlapCount - (hasStopped ? (tally.exposure?.lateHolders?.["undisturbed"] ?? 0) : 0);
-  const seen = (dangers: readonly Danger[]): string | undefined =>
-    dangers.some(isLateHolder) && isWithin && lateCount > 0
-      ? `seen in ${countText(lateCount, "schedule")}`
-      : undefined;
-  const allowed = situationsIn(
-    tally.exposure,
-    ({ harmed }, name) => !isWithin && harmed > 0 && SITUATIONS[name].defeats === "lease",
+function missingSafeguards({ safeguards = [], probed }: ExploreReport): readonly Danger[] {
+  const causes = safeguards.flatMap(({ cause }) => cause ?? []);
+  const failsWithoutScripts = (probed?.situations["lost-scripts"]?.harmed ?? 0) > 0;
+  return failsWithoutScripts ? causes.map(blameReleaseOnScripts) : causes;
+}
+
+function blameReleaseOnScripts(danger: Danger): Danger {
+  return danger.code === "missing-release" ? { ...danger, code: "scriptless-release" } : danger;
+}
+
+/** `--allow` adds faults that the algorithm assumes never to happen, such as a jump of a server's clock. */
+const keepsAssumptions = ({ question }: ExploreReport): boolean => question.allow.length === 0;
+
+function lockDangerTexts(report: ExploreReport): readonly string[] {
+  const { exposure } = report.tally;
+  const lateCount = provenLateCount(report);
+  const lateText = lateCount > 0 ? `seen in ${countText(lateCount, "schedule")}` : undefined;
+  return dangerTexts(dangersOf(report), {
+    seen: (dangers) => (dangers.some(isLateHolder) ? lateText : undefined),
+    hasTokens: exposure?.hasTokens,
+    renewal: renewalOf(report),
+    renewalGap: exposure?.renewalGap ?? report.probed?.renewalGap,
+  });
+}
+
+/**
+ * The schedules that must have had a late holder. Within the assumptions, a search passes only if no two leases were
+ * valid at once. If two clients still worked at once, one of them worked past its lease.
+ */
+function provenLateCount(report: ExploreReport): number {
+  const { exposure } = report.tally;
+  if (exposure === undefined || !keepsAssumptions(report)) return 0;
+  if (!dangersOf(report).includes(RENEWALS_STOPPED)) return exposure.overlapCount;
+  // Stopped renewals are listed as a separate danger.
+  const stoppedCount = exposure.lateHolders?.["undisturbed"] ?? 0;
+  return exposure.overlapCount - stoppedCount;
+}
+
+/** The harm in a search with `--allow`. Only a pass prints these texts, so `--fail-on` has tolerated the harm. */
+function beyondAssumptionsTexts(report: ExploreReport): readonly string[] {
+  if (keepsAssumptions(report)) return [];
+  const { exposure } = report.tally;
+  const harmful = situationsIn(
+    exposure,
+    ({ harmed }, name) => harmed > 0 && SITUATIONS[name].defeats === "lease",
   );
-  return [
-    ...dangerTexts(dangersOf(report), {
-      seen,
-      hasTokens: tally.exposure?.hasTokens,
-      renewal: renewalOf(report),
-      renewalGap: tally.exposure?.renewalGap ?? report.probed?.renewalGap,
-    }),
-    ...(allowed.length === 0
-      ? []
-      : [`Two holders in schedules with ${situationsText(allowed)}. --fail-on allows that.`]),
-    ...(isWithin || overlapCount === 0 ? [] : [`Work overlapped in ${countText(overlapCount, "schedule")}.`]),
-  ];
+  const overlapCount = exposure?.overlapCount ?? 0;
+  const texts: string[] = [];
+  if (harmful.length > 0)
+    texts.push(`Two holders in schedules with ${situationsText(harmful)}. --fail-on allows that.`);
+  if (overlapCount > 0) texts.push(`Work overlapped in ${countText(overlapCount, "schedule")}.`);
+  return texts;
 }
 
 function errorRetryTexts({ question: { errorRetriesPerSecond } }: ExploreReport): readonly string[] {
@@ -130,7 +177,7 @@ function errorRetryTexts({ question: { errorRetriesPerSecond } }: ExploreReport)
   ];
 }
 
-/** Needs that are stored under a name from the code, and are no situation. */
+/** A schedule is dropped if it needs a fault or feature that the servers lack. `SITUATIONS` has no words for these. */
 const NEED_WORDS: Readonly<Partial<Record<string, string>>> = {
   "back-up-node": "restored backups",
   "hold-sync": "delayed disk syncs",
