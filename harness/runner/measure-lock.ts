@@ -1,6 +1,8 @@
 /**
  * Measures a user's lock before it is tested, with a few runs on healthy nodes: how many nodes it uses, how long a
  * dead holder blocks a rival, and whether a live one renews. The steps are in measuring/.
+ *
+ * A *heartbeat* is a renewal at a fixed interval, such as every 10 s, whatever the TTL is.
  */
 import { type Renewal, RENEWAL_TEXTS, type RenewalGap } from "../model/locks/renewal.ts";
 import {
@@ -39,7 +41,10 @@ import { withoutAbsent } from "../model/without-absent.ts";
 export interface MeasuredLock {
   /** Set for a single-server lock. */
   readonly nodeCount?: 1;
-  /** The TTL that schedules must be scaled to. The lock gives no shorter lease, or its heartbeat needs this TTL. */
+  /**
+   * The TTL that tests must use: the lock's fixed or shortest lease, or a TTL that is long enough for its heartbeat.
+   * Absent if the lock needs no particular TTL.
+   */
   readonly leaseMs?: number;
   /** Set if the lease is `leaseMs` at longer TTLs too. */
   readonly isFixed?: true;
@@ -52,7 +57,7 @@ export interface MeasuredLock {
   /** Absent if the lease is endless, or too long to wait for on real servers. */
   readonly renewal?: Renewal;
   readonly renewalGap?: RenewalGap;
-  /** The lab saw no renewal in this time, and a heartbeat that is meant for a longer TTL would not show. */
+  /** Set if `renewal: "none"` is uncertain. The lab watched for only this long, and a heartbeat may be slower. */
   readonly unrenewedForMs?: number;
   /** All that was learned. */
   readonly sentence: string;
@@ -65,40 +70,44 @@ export function needsMeasuring(strategy: string): boolean {
 
 /** @throws UsageError if the lock cannot be used. */
 export function measureLock(lock: LockToMeasure & ExperimentPlace): Promise<MeasuredLock> {
-  return conduct(measuringAll(lock), lock);
+  return conduct(measuringOnSuitableNodes(lock), lock);
 }
 
 /** For a search, which times the renewals in its own schedules. */
 export function* measuring(lock: LockToMeasure): Experiment<Omit<MeasuredLock, "renewalGap">> {
-  const { renewalGap: _, ...measured } = yield* measuringAll(lock);
+  const { renewalGap: _, ...measured } = yield* measuringOnSuitableNodes(lock);
   return measured;
 }
 
-function* measuringAll(lock: LockToMeasure): Experiment<MeasuredLock> {
+function* measuringOnSuitableNodes(lock: LockToMeasure): Experiment<MeasuredLock> {
   const nodeCount = lock.nodeCount ?? adapterClientOf(lock.strategy)?.nodeCount;
   try {
-    return yield* measureOn({ ...lock, nodeCount });
+    return yield* measuringLeaseAndRenewal({ ...lock, nodeCount });
   } catch (cause) {
-    // External servers may be too few for a quorum.
-    const needsOne = isSingleServerError(cause) || cause instanceof UnsupportedError;
-    if (!needsOne || nodeCount !== undefined) throw cause;
-    return yield* measureOn({ ...lock, nodeCount: 1 });
+    if (nodeCount !== undefined || !mayWorkOnOneNode(cause)) throw cause;
+    return yield* measuringLeaseAndRenewal({ ...lock, nodeCount: 1 });
   }
 }
 
-function* measureOn(lock: LockToMeasure): Experiment<MeasuredLock> {
-  const atChosenTtl = lock.ttlMs === undefined ? undefined : yield* measuringAt(lock.ttlMs, lock);
+/** Either the lock is for a single server, or the external servers may be too few for a quorum (`UnsupportedError`). */
+const mayWorkOnOneNode = (cause: unknown): boolean =>
+  isSingleServerError(cause) || cause instanceof UnsupportedError;
+
+function* measuringLeaseAndRenewal(lock: LockToMeasure): Experiment<MeasuredLock> {
+  const atChosenTtl = lock.ttlMs === undefined ? undefined : yield* measuringAtChosenTtl(lock.ttlMs, lock);
   const measured = atChosenTtl ?? (yield* measuringAtUsualTtls(lock));
   return lock.nodeCount === 1 ? { nodeCount: 1, ...measured } : measured;
 }
 
 /** @returns `undefined` unless the lock gives a lease of this TTL. */
-function* measuringAt(ttlMs: number, lock: LockToMeasure): Experiment<MeasuredLock | undefined> {
+function* measuringAtChosenTtl(ttlMs: number, lock: LockToMeasure): Experiment<MeasuredLock | undefined> {
   const watchedMs = lock.backend.isDeterministic ? ttlMs : Math.min(ttlMs, REAL_WAIT_MAX_MS);
-  const run = yield* played(outlastingPlan(lock, watchedMs, [ttlMs, ttlMs]));
+  const holderAndRivalTtlsMs = [ttlMs, ttlMs] as const;
+  const run = yield* played(outlastingPlan(lock, watchedMs, holderAndRivalTtlsMs));
   if (!hasEvent(run, "release-invoked") || deletesEarly(run)) return undefined;
   if (!isSameLength(ttlMs, expirySetBy(run, "W1") ?? Infinity, lock)) return undefined;
   const renewing = renewalAfterLease(run, lock, watchedMs);
+  // If the watch ended before the lease did, the result does not say whether the lock renews.
   const mayRenewLater = renewing.renewal === "none" && watchedMs < ttlMs;
   return withoutAbsent({
     renewal: mayRenewLater ? undefined : renewing.renewal,
@@ -112,45 +121,58 @@ function* measuringAtUsualTtls(lock: LockToMeasure): Experiment<MeasuredLock> {
   if (!hasEvent(survey, "release-invoked")) return { sentence: nothingMeasured(survey) };
 
   const lease = yield* measuringLeaseLength(lock, survey);
-  if (lease.lengthsMs[0] < LEASE_MIN_MS && deletesEarly(survey)) {
+  if (leaseAtShortTtlMs(lease) < LEASE_MIN_MS && deletesEarly(survey)) {
     const sentence = measuredSentence(survey, ["The holder deletes it before its work has ended."]);
     return { hasNoLease: true, sentence };
   }
 
   const heartbeat = yield* findingHeartbeat(lock, survey, lease);
   if (heartbeat === undefined)
-    return withUsualRenewal(survey, lease, yield* measuringRenewal(lock, survey, lease));
+    return resultScaledToLease(survey, lease, yield* measuringRenewal(lock, survey, lease));
   // The user's choice of a TTL stands.
   if (lock.ttlMs !== undefined)
-    return withUsualRenewal(survey, lease, { renewal: renewalKindOf(heartbeat.run) });
-  return withSlowHeartbeat(survey, lease, heartbeat);
+    return resultScaledToLease(survey, lease, { renewal: renewalKindOf(heartbeat.run) });
+  return resultScaledToHeartbeat(survey, lease, heartbeat);
 }
+
+const leaseAtShortTtlMs = ({ lengthsMs }: MeasuredLease): number => lengthsMs[0];
 
 function* findingHeartbeat(
   lock: LockToMeasure,
   survey: CompletedRun,
-  { isFixed, ownMs, lengthsMs: [shortMs] }: MeasuredLease,
+  lease: MeasuredLease,
 ): Experiment<SlowHeartbeat | undefined> {
+  const { isFixed, ownMs: minimumLeaseMs } = lease;
+  const leaseMs = leaseAtShortTtlMs(lease);
   // Another TTL would not change such a lease.
-  if (isFixed || shortMs === Infinity || shortMs < LEASE_MIN_MS) return undefined;
-  if (lock.backend.isDeterministic) return yield* findingSlowHeartbeat(lock, ownMs);
-  return ownMs === undefined ? yield* findingSlowHeartbeatOnServers(lock, survey) : undefined;
+  if (isFixed || leaseMs === Infinity || leaseMs < LEASE_MIN_MS) return undefined;
+  if (lock.backend.isDeterministic) return yield* findingSlowHeartbeat(lock, minimumLeaseMs);
+  // Only the simulated search allows for a minimum lease.
+  if (minimumLeaseMs !== undefined) return undefined;
+  return yield* findingSlowHeartbeatOnServers(lock, survey);
 }
+
+/** The holder of the survey works a little longer than its TTL, so it outlasts a lease of up to this many TTLs. */
+const OUTLASTED_TTLS = 1.05;
 
 function* measuringRenewal(
   lock: LockToMeasure,
   survey: CompletedRun,
-  { isFixed, lengthsMs: [leaseMs] }: MeasuredLease,
+  lease: MeasuredLease,
 ): Experiment<MeasuredRenewal> {
   const isSimulated = lock.backend.isDeterministic;
+  const leaseMs = leaseAtShortTtlMs(lease);
   const [surveyedMs] = MEASURED_TTLS_MS;
-  const watchedMs = isSimulated || isFixed ? undefined : surveyedMs;
-  if (leaseMs <= 1.05 * surveyedMs) return renewalAfterLease(survey, lock, watchedMs);
+  if (leaseMs <= OUTLASTED_TTLS * surveyedMs) {
+    // A simulation has already tried long TTLs, and a fixed lease would end before a slower heartbeat.
+    const mayHaveMissedHeartbeat = !isSimulated && !lease.isFixed;
+    return renewalAfterLease(survey, lock, mayHaveMissedHeartbeat ? surveyedMs : undefined);
+  }
   if (leaseMs === Infinity || !isSimulated) return {};
   return renewalAfterLease(yield* played(outlastingPlan(lock, leaseMs)), lock);
 }
 
-function withSlowHeartbeat(
+function resultScaledToHeartbeat(
   survey: CompletedRun,
   lease: MeasuredLease,
   heartbeat: SlowHeartbeat,
@@ -169,20 +191,20 @@ function withSlowHeartbeat(
   });
 }
 
-function withUsualRenewal(
+function resultScaledToLease(
   survey: CompletedRun,
   lease: MeasuredLease,
   renewing: MeasuredRenewal,
 ): MeasuredLock {
-  const { ownMs, isFixed, keyOutlivesLease } = lease;
+  const { ownMs: minimumLeaseMs, isFixed, keyOutlivesLease } = lease;
   const texts = [...leaseTexts(lease), ...renewalTexts(renewing)];
-  if (ownMs !== undefined) texts.push(scalingText(ownMs));
+  if (minimumLeaseMs !== undefined) texts.push(scalingText(minimumLeaseMs));
   return withoutAbsent({
-    leaseMs: ownMs,
-    isFixed: (isFixed && ownMs !== undefined) || undefined,
+    leaseMs: minimumLeaseMs,
+    isFixed: (isFixed && minimumLeaseMs !== undefined) || undefined,
     keyOutlivesLease: keyOutlivesLease || undefined,
     renewal: renewing.renewal,
-    // The key's expiry then says nothing about the time that the lease has left.
+    // If the key outlives the lease, its expiry says nothing about the time that the lease has left.
     renewalGap: keyOutlivesLease ? undefined : renewing.renewalGap,
     unrenewedForMs: renewing.watchedMs,
     sentence: measuredSentence(survey, texts),

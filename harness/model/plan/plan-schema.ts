@@ -356,7 +356,10 @@ export const FAULT_SCHEMA = z.discriminatedUnion("kind", [
     spreadMs: ms.optional(),
     /** The servers do not close their clients' connections when their roles change. */
     keepsConnections: z.boolean().optional(),
-    /** If the former master has not been demoted yet, it takes over as it is: without new data or a promotion. */
+    /**
+     * For a second failover that undoes the first: from server 1 to server 2, and now back. If server 1 has not been
+     * demoted yet, it takes over as it is, without the data of server 2 and without a promotion.
+     */
     skipsDemotion: z.boolean().optional(),
     /** Until the old master is demoted, its other replicas stay with it. */
     strandsReplicas: z.boolean().optional(),
@@ -425,11 +428,13 @@ const plannedFault = strictObject({
   /** The kit added this delay to split a vote. Reports do not show it among the faults of the test. */
   splitsVote: z.literal(true).optional(),
   /**
-   * The search added this fault to test one step of a user's lock.
-   * - `call`: on real servers, the call that triggers the fault begins only when the fault is in force.
-   * - `first-call`: the simulated worker whose event triggers the fault has no warm-up.
-   * - `lost-key`: the fault breaks an assumption on purpose, so only a bug fails the run.
-   * - `undo`: the fault delays only replies or pauses the caller, so a failed acquire can delete its key.
+   * Why the search added this fault for a user's lock. Each purpose changes how the run is played or judged.
+   * - `call`: to hit one call. On real servers, the worker announces the call, which triggers the fault. The worker
+   *   makes the call only when the fault is in force.
+   * - `first-call`: to hit the first call of a process. The simulated worker that triggers the fault has no warm-up.
+   * - `lost-key`: to take a holder's key away. That breaks an assumption on purpose, so only a bug fails the run.
+   * - `undo`: to make an acquire fail, by delaying replies or pausing the caller. Commands still reach the nodes, so
+   *   the lab checks that the failed acquire deletes its key.
    */
   tests: z.enum(["call", "first-call", "lost-key", "undo"]).optional(),
 });
@@ -437,7 +442,7 @@ const plannedFault = strictObject({
 const CALLERS_MAX = 120;
 const LABEL_MAX = 200;
 
-/** A worker's use of the public API. Only for the `coordinator` strategy. */
+/** A worker's use of the public API. Only for the `coordinator` strategy, except for `startUp: "late"`. */
 const clientUsage = strictObject({
   /** Default: the main entry point. The others take only `call: "using"`, `alsoLocks`, `callers` and `checksApi`. */
   entry: z.enum(["drop-in", "redlock-5"]).optional(),
@@ -471,17 +476,26 @@ const clientUsage = strictObject({
   /** The coordinator's options of these names. Default: no label, and no turn-taking. */
   label: z.string().min(1).max(LABEL_MAX).optional(),
   turnTaking: z.boolean().optional(),
-  /** Leave the coordinator's `nodeTimeoutMs` unset. The plan's value must then be its longest round, for the checkers. */
+  /**
+   * Leave the coordinator's `nodeTimeoutMs` unset. The checkers still read the plan's `nodeTimeoutMs`, so set that to
+   * the longest time for which the coordinator waits for the nodes' replies by default.
+   */
   defaultTimeout: z.boolean().optional(),
   /** Transfer each lock before releasing it. */
   transfers: z.boolean().optional(),
-  /** Before each acquire, receive the latest transferred lock, twice at most. A resume replaces the acquire. */
+  /**
+   * Before each acquire, receive the latest transferred lock. A caller receives the same lock at most twice.
+   * - `resume`: resume that lock instead of acquiring.
+   * - `release`: release that lock in the background, and acquire as usual.
+   */
   receives: z.enum(["resume", "release"]).optional(),
   /** Close the coordinator this long after the worker starts. */
   closeAfterMs: wholeMs.optional(),
   /**
-   * Run the start-up probe when the worker starts, under faults, or never. Default: before the run. With `late`, the
-   * worker does not even connect before it starts. A user's lock takes `late` too: its module then loads at that time.
+   * When the coordinator runs its start-up probe. Default: before the run.
+   * - `cold`: when the worker starts. Faults may be in force by then.
+   * - `no-probe`: never.
+   * - `late`: like `cold`, and the worker also connects only then. For a user's lock, its module loads only then.
    */
   startUp: z.enum(["cold", "no-probe", "late"]).optional(),
   /** Listen to events and check them. */
@@ -519,14 +533,13 @@ export const WORKER_SCHEMA = strictObject({
   lingerMs: wholeMs,
   /** Shorten `workMs` and `lingerMs`, so that this much is left of the lease that the lock reports. */
   spareMs: wholeMs.optional(),
-  /**
-   * After the critical section, keep the lock until the deadline that it reports. If it reports none, keep it until
-   * `assumedMs` after its key was set, which is taken to be at most `replyMs` before the grant. With `renewedMs`, follow
-   * the lock's renewals until it reports a loss, for up to that long after its key was set.
-   */
+  /** After the critical section, keep the lock until the deadline that it reports. */
   keepsLease: strictObject({
+    /** If the lock reports no deadline, keep it until this long after its key was set. */
     assumedMs: wholeMs,
+    /** The worker assumes that the key was set at most this long before the grant. */
     replyMs: wholeMs,
+    /** For a lock that renews itself: keep it until it reports a loss, or until this long after its key was set. */
     renewedMs: wholeMs.optional(),
   }).optional(),
   /** Extend to this TTL before the write; 0 means no extension. */
@@ -537,7 +550,10 @@ export const WORKER_SCHEMA = strictObject({
   failsOpen: z.boolean().optional(),
   /** Renew automatically, after each third of the TTL. */
   renews: z.boolean().optional(),
-  /** Hand the lock to the worker's next acquire instead of releasing it. A coordinator that does not wait releases it in that tick. */
+  /**
+   * Start the worker's next acquire before the release, so that the release hands the lock over. With `waitMs: 0`, a
+   * coordinator cannot queue that acquire. The worker then releases first, and acquires in the same tick.
+   */
   handsOver: z.boolean().optional(),
   /** Stop renewing this long after the grant. */
   maxHoldMs: wholeMs.optional(),
@@ -572,7 +588,10 @@ const staging = z.discriminatedUnion("kind", [
     later: pattern,
   }),
   strictObject({
-    /** For a fault that only some locks trigger. In each case, a match of `later` follows the first match of `earlier`. */
+    /**
+     * For a fault that only some locks trigger. The run must meet `ifSo` if the fault was applied, and `otherwise` if it
+     * was not. To meet one, any match of its `later` must follow the first match of its `earlier`.
+     */
     kind: z.literal("if-applied"),
     fault: name,
     ifSo: strictObject({ earlier: pattern, later: pattern }),

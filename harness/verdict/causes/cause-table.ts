@@ -64,12 +64,32 @@ import { driftBeyondAllowance, expiryByFastClock } from "./rules/clock-drift.ts"
 /** What a rule saw. If it is a plain sentence, the cause cites the events of the fact. */
 export type Observation = string | seen.Observed;
 
+/**
+ * The fields of a row that are rules. Each is named after the kind of fact that it reads:
+ * - `change`: a command changed a key wrongly.
+ * - `loss`: a key ended during its lease.
+ * - `fault`: a fault broke an assumption of Redlock.
+ * - `minority`: a call succeeded without a quorum.
+ * - `sharing`: two callers had one owner value.
+ * - `evidence`: anything else that a checker reports.
+ *
+ * A service reports critical sections instead of calls, so it has its own kinds:
+ * - `entry`: a section began without a valid lease. Its keys were too few (`minority-grant`), expired during the
+ *   acquire (`expired-grant`), never existed (`unlocked-section`), or expired after a renewal (`stale-leader`).
+ * - `lapse`: how a lease ended during a section.
+ * - `overstay`: how long the section went on after that.
+ * - `keys`: two holders locked different keys.
+ * - `stuck`: a key without a TTL stayed with a paused holder.
+ */
 export type Rules = {
   readonly [Kind in keyof Facts]?: (fact: Facts[Kind], run: KnownRun) => Observation | false | undefined;
 };
 
 export interface CauseRow extends Rules {
-  /** Set if a textbook Redlock client does not survive it either. */
+  /**
+   * Set if the cause is a fault that the published algorithm does not cover. The kind is the same for every lock, and
+   * is not the severity: if a known defence is missing, a cause of the kind `limit` has the severity `safeguard`.
+   */
   readonly kind?: "limit";
   /** What the cause is, for docs/reference/causes.md. */
   readonly meaning: string;
@@ -137,7 +157,9 @@ const ROWS = {
     sharing: ({ holds: [{ value = "" }], isCounterReset }) =>
       isCounterReset && `a node lost its data, and the counter then repeated the owner value ${value}`,
     evidence: (evidence, run) =>
-      isAboutOwnTokens(evidence, run) && claims.lacksDurableCounter(evidence.holds, run) && evidence.sentence,
+      isAboutForeignLockTokens(evidence, run) &&
+      claims.lacksDurableCounter(evidence.holds, run) &&
+      evidence.sentence,
   },
   "constant-value": {
     meaning: "Several processes use the same owner value.",
@@ -163,7 +185,7 @@ const ROWS = {
     meaning: "The lock's fencing tokens repeat or fall, although no counter was lost.",
     fix: "Take the token from one counter, such as INCR, in the same script that grants the lock. Never expire or delete that counter",
     evidence: (evidence, run) =>
-      isAboutOwnTokens(evidence, run) &&
+      isAboutForeignLockTokens(evidence, run) &&
       findDangers(run.history, evidence.holds).length === 0 &&
       evidence.sentence,
   },
@@ -180,7 +202,7 @@ const ROWS = {
     explains: ["unchecked-extension", "no-expiry", "no-recovery"],
     change: expiries.separateExpiry,
     evidence: (evidence, run) =>
-      eventsAmong(run.history, ["key-set", "key-raised"]).some(({ expiresInMs }) => expiresInMs !== null) &&
+      setsAnyExpiry(run.history) &&
       expiries.lostExpiry(evidence, run) === undefined &&
       expiries.endlessKey(evidence, run),
   },
@@ -195,15 +217,10 @@ const ROWS = {
     explains: ["no-recovery"],
     stuck: ({ key, worker, pausedMs }) =>
       `${key.resource} has no TTL, so a holder that crashes blocks it for ever. ${worker} was paused for ${Math.round(pausedMs / 1000)} s while it held the key, and no other instance took it over`,
-    evidence: (evidence, run) => {
-      const { code, sentence, seqs } = evidence;
-      const { history } = run;
-      if (code === "unexpiring-key")
-        return expiries.lostExpiry(evidence, run) ?? expiries.endlessKey(evidence, run);
-      const key = eventsOf(history, "key-found").find(({ expiresInMs }) => expiresInMs === null);
-      if (code !== "no-recovery" || key === undefined || knownOf(history).hasReadableKeys) return undefined;
-      return { cause: `${key.resource} has no expiry on ${key.node}: ${sentence}`, seqs: [...seqs, key.seq] };
-    },
+    evidence: (evidence, run) =>
+      evidence.code === "unexpiring-key"
+        ? (expiries.lostExpiry(evidence, run) ?? expiries.endlessKey(evidence, run))
+        : blockedByUnreadableKey(evidence, run),
   },
   "wrong-expiry": {
     meaning:
@@ -272,12 +289,7 @@ const ROWS = {
     leadsTo: ["minority-extension", "unnoticed-expiry"],
     change: changes.uncheckedExtension,
     minority: (minority, run) => callMistake("misdirected", minority, run),
-    evidence: (evidence, run) =>
-      facts
-        .blockersOf(run.history, evidence)
-        .flatMap((key) => writesOf(run.history, key).slice(1).slice(-1))
-        .map((write) => changes.refusedAcquireExtends(changeOf(run.history, write), run))
-        .find(Boolean),
+    evidence: prolongedByRefusedAcquire,
   },
   "reused-value": {
     meaning:
@@ -336,21 +348,9 @@ const ROWS = {
     severity: {
       text: "bug if no fault was in the way or the lock promises to clean up, otherwise safeguard",
       of: (cited, run) =>
-        neverReleases(run.history) ||
-        cited.events[0]?.kind === "job" ||
-        cited.events[0]?.kind === "job-threw-at-once"
-          ? "bug"
-          : bugIfPromised("cleanup")(cited, run),
+        neverReleases(run.history) || citesFailedJob(cited) ? "bug" : bugIfPromised("cleanup")(cited, run),
     },
-    evidence: ({ code, sentence, seqs, events: [key], holds: [hold] }, { history }) => {
-      if (key?.kind === "job-threw-at-once") return { cause: sentence, seqs, fix: seen.CALL_IN_TRY };
-      if (code === "scriptless-release") return { cause: sentence, seqs, fix: seen.FALL_BACK_TO_EVAL };
-      if (code === "missing-release") return { cause: sentence, seqs, ...seen.releaseFix(history, hold?.id) };
-      if (code !== "leftover-key" || key?.kind !== "key-found" || !holdsByValue(history).has(key.value))
-        return undefined;
-      const cause = `${hold?.worker ?? "a holder"}'s key on ${key.node} remained after its lease had ended`;
-      return { cause, seqs, ...seen.releaseFix(history, hold?.id) };
-    },
+    evidence: unreleasedKey,
   },
   "missing-undo": {
     meaning: "A failed attempt left its key on a node.",
@@ -388,9 +388,7 @@ const ROWS = {
       minority.grant.kind === "acquire-granted" && callMistake("unsupported", minority, run),
     change: (change, run) => callMistake("unsupported", changes.grantFromMemory(run.history, change), run),
     entry: (entry) =>
-      entry.voters.length > 0 &&
-      entry.wasRenewed !== true &&
-      (entry.expired === undefined || entry.voters.length < entry.quorum) &&
+      hasTooFewVotes(entry) &&
       `${section.enteredText(entry)} with keys on ${listText(entry.voters)}; the quorum is ${entry.quorum}`,
   },
   "minority-extension": {
@@ -559,10 +557,7 @@ const ROWS = {
     fix: "Use dedicated nodes with maxmemory-policy noeviction, and never flush them or delete their keys",
     severity: {
       text: "limit; a flush is rated like `restarted-empty`",
-      of: (cited, run) =>
-        cited.events.some((event) => event.kind === "key-deleted" && event.cause === "flushed")
-          ? lostDataUnder("eviction", "flush")(cited, run)
-          : limitUnder("eviction", "flush", "clock-jump", "drift")(cited, run),
+      of: rateRemoval,
     },
     fault: breaking("eviction", "flush"),
     loss: ({ hold, key: { node, end } }) =>
@@ -730,6 +725,7 @@ const ROWS = {
       besideMs !== undefined &&
       besideMs >= ttlMs &&
       `${hold.worker} lost its lock at ${formatMs(key.toMs)} ms, and stayed beside its successor for ${Math.round(besideMs)} ms`,
+    // `expired-grant` has already matched if the key was never renewed.
     entry: ({ expired, ...entry }, { history }) =>
       expired !== undefined &&
       !history.header.fencing &&
@@ -757,11 +753,78 @@ export type CauseCode = keyof typeof ROWS;
 
 export const CAUSES: Readonly<Record<CauseCode, CauseRow>> = ROWS;
 
+/** If a lock gives some keys an expiry, then a key that never got one has missed a separate command. */
+const setsAnyExpiry = (history: History): boolean =>
+  eventsAmong(history, ["key-set", "key-raised"]).some(({ expiresInMs }) => expiresInMs !== null);
+
+/**
+ * The lock stayed blocked, and a key without an expiry was left. This rule is for keys that the lab cannot read, such
+ * as sorted sets. A readable key is reported as `unexpiring-key`.
+ */
+function blockedByUnreadableKey(
+  { code, sentence, seqs }: Evidence,
+  { history }: KnownRun,
+): Observation | undefined {
+  if (code !== "no-recovery") return undefined;
+  const key = eventsOf(history, "key-found").find(({ expiresInMs }) => expiresInMs === null);
+  if (key === undefined || knownOf(history).hasReadableKeys) return undefined;
+  return { cause: `${key.resource} has no expiry on ${key.node}: ${sentence}`, seqs: [...seqs, key.seq] };
+}
+
+/** W2's SETNX is refused, but W2 still sends its EXPIRE. So W2 prolongs the key that keeps it out. */
+function prolongedByRefusedAcquire(evidence: Evidence, run: KnownRun): Observation | false | undefined {
+  const { history } = run;
+  const lastExtensions = facts.blockersOf(history, evidence).flatMap((key) => {
+    const writesAfterCreation = writesOf(history, key).slice(1);
+    return writesAfterCreation.slice(-1);
+  });
+  return lastExtensions
+    .map((write) => changes.refusedAcquireExtends(changeOf(history, write), run))
+    .find(Boolean);
+}
+
+/** Whether the key remained because the job of a `withLock` threw, and not because of a fault. */
+const citesFailedJob = ({ events: [first] }: claims.Cited): boolean =>
+  first?.kind === "job" || first?.kind === "job-threw-at-once";
+
+function unreleasedKey(evidence: Facts["evidence"], { history }: KnownRun): Observation | undefined {
+  const { code, sentence, seqs } = evidence;
+  const [event] = evidence.events;
+  const [hold] = evidence.holds;
+  if (event?.kind === "job-threw-at-once") return { cause: sentence, seqs, fix: seen.CALL_IN_TRY };
+  if (code === "scriptless-release") return { cause: sentence, seqs, fix: seen.FALL_BACK_TO_EVAL };
+  if (code === "missing-release") return { cause: sentence, seqs, ...seen.releaseFix(history, hold?.id) };
+  if (code !== "leftover-key" || event?.kind !== "key-found") return undefined;
+  const wasGranted = holdsByValue(history).has(event.value);
+  if (!wasGranted) return undefined;
+  const cause = `${hold?.worker ?? "a holder"}'s key on ${event.node} remained after its lease had ended`;
+  return { cause, seqs, ...seen.releaseFix(history, hold?.id) };
+}
+
+/** Whether a section began after an attempt that got some votes, but no quorum. */
+function hasTooFewVotes({ voters, quorum, expired, wasRenewed }: Facts["entry"]): boolean {
+  if (voters.length === 0 || wasRenewed === true) return false;
+  // Every `entry` lacks a valid lease. So if no key had expired, the votes were too few.
+  return expired === undefined || voters.length < quorum;
+}
+
+/**
+ * Rates a flush or an eviction. The same faults excuse both: `lostDataUnder` adds the clock faults itself. But only after
+ * a flush does a lock without a restart guard lack a safeguard.
+ */
+function rateRemoval(cited: claims.Cited, run: KnownRun): Severity {
+  const wasFlushed = cited.events.some((event) => event.kind === "key-deleted" && event.cause === "flushed");
+  const rate = wasFlushed
+    ? lostDataUnder("eviction", "flush")
+    : limitUnder("eviction", "flush", "clock-jump", "drift");
+  return rate(cited, run);
+}
+
 /**
  * Whether the evidence is about fencing tokens that a foreign lock issues itself. If the lab's own clients get bad
  * tokens, the scenario has arranged that, and no cause is needed.
  */
-const isAboutOwnTokens = ({ code }: Facts["evidence"], run: KnownRun): boolean =>
+const isAboutForeignLockTokens = ({ code }: Facts["evidence"], run: KnownRun): boolean =>
   (code === "repeated-token" || code === "falling-token") && claims.isTextbook(run);
 
 const pausedAt = (atMs: number, hold: Hold, { history }: KnownRun): Exclude<Observation, string> | false =>

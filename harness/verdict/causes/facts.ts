@@ -78,28 +78,34 @@ export function changeText(history: History, change: KeyChange): string {
   return `${command} ${did} ${keyText(history, change)}${onNodes(history, [{ node: event.node }])} at ${formatMs(event.atMs)} ms`;
 }
 
-/**
- * Names the key that a command changed, such as "W2's key". One process can have several callers, and one caller
- * several leases. So the text is "the key that it had set" only if nothing shows that another caller or lease set the
- * key.
- */
+/** Names the key that a command changed, such as "W2's key". */
 export function keyText(history: History, change: KeyChange): string {
   const owner = ownerName(history, change);
-  const call = roundOf(history, change.event)?.call;
   if (owner === undefined) return "another client's key";
-  if (!isByOwner(change) || owner !== senderName(history, change.event)) return `${owner}'s key`;
-  const setBy = roundOf(history, change.key && writesOf(history, change.key)[0])?.call;
+  const isSentByOwner = isByOwner(change) && owner === senderName(history, change.event);
+  if (!isSentByOwner) return `${owner}'s key`;
+
+  const changingCall = roundOf(history, change.event)?.call;
+  if (changingCall === undefined) {
+    // In a process with several callers, one caller may have set the key and another changed it.
+    return hasOneCaller(history, owner) ? "the key that it had set" : `${owner}'s key`;
+  }
+  return isKeyOfOtherLease(history, change, changingCall)
+    ? `the key of another acquire by ${owner}`
+    : "the key that it had set";
+}
+
+const hasOneCaller = (history: History, owner: string): boolean =>
+  callsOf(history).every(({ id, worker }) => worker !== owner || callerOf(id) === owner);
+
+/** Whether the extension or release of one lease changed a key that was set for another lease. */
+function isKeyOfOtherLease(history: History, { key }: KeyChange, changingCall: Call): boolean {
+  const settingCall = roundOf(history, key && writesOf(history, key)[0])?.call;
+  if (changingCall.kind === "acquire" || settingCall === undefined) return false;
   // An extension may have set the key again, and that key still belongs to the same acquire.
-  const acquireOf = (one: Call): string | undefined =>
-    one.kind === "acquire" ? one.id : holdsById(history).get(one.hold)?.call;
-  const isOfOtherLease =
-    call !== undefined &&
-    call.kind !== "acquire" &&
-    setBy !== undefined &&
-    acquireOf(setBy) !== acquireOf(call);
-  if (isOfOtherLease) return `the key of another acquire by ${owner}`;
-  const hasOneCaller = callsOf(history).every(({ id, worker }) => worker !== owner || callerOf(id) === owner);
-  return call !== undefined || hasOneCaller ? "the key that it had set" : `${owner}'s key`;
+  const acquireOf = (call: Call): string | undefined =>
+    call.kind === "acquire" ? call.id : holdsById(history).get(call.hold)?.call;
+  return acquireOf(settingCall) !== acquireOf(changingCall);
 }
 
 /**
@@ -142,38 +148,59 @@ export interface Minority {
   readonly seqs: readonly number[];
 }
 
+/** @returns `undefined` unless the history proves that this call is at fault for succeeding without a quorum. */
 export function minorityOf(history: History, grant: LeaseGranted): Minority | undefined {
   const hold = holdsById(history).get(grant.hold);
   const seqs = [grant.seq];
-  if (grant.kind === "acquire-granted" && hold?.value === noKeyOf(grant.hold))
-    return { grant, voters: [], seqs };
+  const wroteNoKey = grant.kind === "acquire-granted" && hold?.value === noKeyOf(grant.hold);
+  if (wroteNoKey) return { grant, voters: [], seqs };
   if (isInherited(history, grant)) return undefined;
   const refused = refusedGrant(history, grant);
   if (refused !== undefined) return refused;
-  const voters =
-    grant.votes?.filter(({ kind }) => kind === "granted").map(({ node }) => node) ??
-    (keysOf(history, hold).length === 0 ? undefined : possibleVoters(history, grant));
+
+  const voters = votersOf(history, grant, hold);
   if (voters === undefined || voters.length >= history.header.quorum) return undefined;
-  return voters.length > 0 || claimsMoreTime(history, grant) ? { grant, voters, seqs } : undefined;
+  // A call that changes no key does no harm, as long as it leaves the deadline alone.
+  const mayHaveDoneNothing = voters.length === 0 && !claimsMoreTime(history, grant);
+  return mayHaveDoneNothing ? undefined : { grant, voters, seqs };
 }
 
-/** An acquire that succeeded, although the nodes that refused its last attempt left it without a quorum. */
+/** The voters that the lock reports, or else those that its keys suggest. `undefined` if there is neither record. */
+function votersOf(
+  history: History,
+  grant: LeaseGranted,
+  hold: Hold | undefined,
+): readonly NodeName[] | undefined {
+  if (grant.votes !== undefined)
+    return grant.votes.filter(({ kind }) => kind === "granted").map(({ node }) => node);
+  return keysOf(history, hold).length === 0 ? undefined : possibleVoters(history, grant);
+}
+
+/**
+ * An acquire that the lock granted, although the nodes had not. Either no node had said yes yet, or so many nodes
+ * refused the last attempt that no quorum was left.
+ */
 export function refusedGrant(history: History, grant: LeaseGranted): Minority | undefined {
   const hold = holdsById(history).get(grant.hold);
   if (grant.kind !== "acquire-granted" || grant.votes !== undefined || hold === undefined) return undefined;
   if (isUnconfirmed(history, hold)) return { grant, voters: [], seqs: [grant.seq] };
   const refusals = refusalsOf(history, hold);
   if (refusals.length === 0) return undefined;
-  // The lock may store another value than it reports. So without keys, any node that its process wrote to may have voted.
-  const askedMs = requestOf(history, grant).atMs - history.header.nodeStampUncertaintyMs;
-  const written = (keysOf(history, hold).length > 0 ? [] : keyLives(history))
-    .filter((key) => key.resource === hold.resource && mayBeSetBy(history, key, hold.worker))
-    .filter(
-      ({ fromMs, toMs }) => toMs >= askedMs && fromMs <= grant.atMs + history.header.nodeStampUncertaintyMs,
-    );
-  const possible = [...possibleVoters(history, grant), ...written.map(({ node }) => node)];
+  const possible = [...possibleVoters(history, grant)];
+  // If no key has the value that the lock reports, it may store another value. Any write may then have been a vote.
+  if (keysOf(history, hold).length === 0) possible.push(...nodesWithKeyOfWorker(history, grant, hold));
   const voters = history.header.nodes.filter((node) => possible.includes(node) && !refusals.includes(node));
   return voters.length < history.header.quorum ? { grant, voters, seqs: [grant.seq] } : undefined;
+}
+
+/** The nodes that, during the acquire, had a key which the holder's process may have set. */
+function nodesWithKeyOfWorker(history: History, grant: LeaseGranted, hold: Hold): readonly NodeName[] {
+  const marginMs = history.header.nodeStampUncertaintyMs;
+  const askedMs = requestOf(history, grant).atMs;
+  return keyLives(history)
+    .filter((key) => key.resource === hold.resource && mayBeSetBy(history, key, hold.worker))
+    .filter(({ fromMs, toMs }) => toMs >= askedMs - marginMs && fromMs <= grant.atMs + marginMs)
+    .map(({ node }) => node);
 }
 
 /**
@@ -223,7 +250,8 @@ export interface Loss {
   /**
    * Set if the key expired on time, but the lease went on. It says why the holder still believed in its lease:
    * - `suspension`: its machine was suspended.
-   * - `deadline`: its deadline lay after the key's expiry.
+   * - `deadline`: its deadline lay after the key's expiry. This is also the default, if no grant or renewal reaches
+   *   that far.
    * - `silence`: its lease lasts until the lock reports a loss, and the lock did not report this one.
    * - `renewal`: the lock renewed itself, and then reported a deadline after the expiry of its quorum.
    */
@@ -236,20 +264,28 @@ export interface Loss {
 }
 
 export function lossOf(history: History, hold: Hold, lost: KeyLife): Loss {
+  // Some locks end a lease by overwriting a key that is one TTL old. That counts as an expiry.
+  const end = lapseOf(history, lost) ?? lost.end;
   // `seqs` is a getter, and a spread does not copy getters of a class.
-  const key = { ...lost, seqs: lost.seqs, end: lapseOf(history, lost) ?? lost.end };
-  const { driftFactor, nodeStampUncertaintyMs: marginMs } = history.header;
-  const { end } = key;
+  const key = { ...lost, seqs: lost.seqs, end };
+  const { driftFactor } = history.header;
   const hasExpiredOnTime =
     end.kind === "expired" || (end.kind === "expired-by-rate" && end.rate - 1 <= driftFactor);
   if (!hasExpiredOnTime) return { hold, key, seqs: key.seqs };
   const grant = grantsByHold(history)
     .get(hold.id)
     ?.find(({ deadlineMs }) => (deadlineMs ?? Infinity) > key.toMs);
-  const write = grant && writesOf(history, key).findLast(({ atMs }) => atMs <= grant.atMs + marginMs);
-  const vote = grant && write && write.atMs + marginMs >= requestOf(history, grant).atMs ? write : undefined;
+  const vote = grant && lastWriteDuringCall(history, key, grant);
   const loss = { hold, key, grant, vote, seqs: [...key.seqs, hold.granted.seq] };
   return { ...loss, outlivedBy: whyOutlived(history, loss) };
+}
+
+function lastWriteDuringCall(history: History, key: KeyLife, grant: LeaseGranted): Loss["vote"] {
+  const marginMs = history.header.nodeStampUncertaintyMs;
+  const lastBeforeGrant = writesOf(history, key).findLast(({ atMs }) => atMs <= grant.atMs + marginMs);
+  if (lastBeforeGrant === undefined) return undefined;
+  const mayFollowRequest = lastBeforeGrant.atMs + marginMs >= requestOf(history, grant).atMs;
+  return mayFollowRequest ? lastBeforeGrant : undefined;
 }
 
 function whyOutlived(history: History, { hold, key, grant }: Loss): Loss["outlivedBy"] {
@@ -257,11 +293,16 @@ function whyOutlived(history: History, { hold, key, grant }: Loss): Loss["outliv
   const isRenewed = reportedRenewals(history, hold).some(
     ({ deadlineMs, seq }) => deadlineMs > key.toMs && seq < (grant?.seq ?? Infinity),
   );
-  if (!isRenewed && (grant === undefined || typeof grant.deadlineMs === "number")) return "deadline";
-  // A lock that renews itself may let the keys of a minority expire. So only an expiry that costs the quorum counts.
-  const owned = isRenewed || grant?.deadlineMs === null ? ownedGrant(history, hold.grant) : undefined;
-  if (owned === undefined || key.toMs < quorumExpiryMs(history, owned, "earliest")) return undefined;
-  return isRenewed ? "renewal" : "silence";
+  if (isRenewed) return expiryCostsQuorum(history, hold, key) ? "renewal" : undefined;
+  if (grant === undefined || typeof grant.deadlineMs === "number") return "deadline";
+  const lastsUntilReportedLoss = grant.deadlineMs === null;
+  return lastsUntilReportedLoss && expiryCostsQuorum(history, hold, key) ? "silence" : undefined;
+}
+
+/** A lock that renews itself may let the keys of a minority expire. So only an expiry that costs the quorum counts. */
+function expiryCostsQuorum(history: History, hold: Hold, key: KeyLife): boolean {
+  const owned = ownedGrant(history, hold.grant);
+  return owned !== undefined && key.toMs >= quorumExpiryMs(history, owned, "earliest");
 }
 
 export const lostText = ({ hold }: Loss): string => `lost ${hold.worker}'s key during the lease`;
@@ -289,22 +330,25 @@ export function mayHaveClockFault(worker: string, atMs: number, run: KnownRun): 
   );
 }
 
+// Faults beyond Redlock's assumptions.
+
 export interface Breach {
   readonly assumption: Allowance;
   readonly text: string;
   readonly seqs: readonly number[];
 }
 
-/** The faults that broke an assumption between the hold's call and the grant that overlapped it. */
+/** The faults that broke an assumption, and may have acted between the hold's call and the grant that overlapped it. */
 export function breachesOf(hold: Hold, run: KnownRun): readonly Breach[] {
   const { history } = run;
   const rival = rivalOf(history, hold);
   const askedMs = requestOf(history, hold.grant).atMs;
   return eventsOf(history, "fault-applied").flatMap((applied) => {
-    const { nodes, workers, atMs, seq } = applied;
+    const { nodes, workers, atMs: fullyAppliedMs, seq } = applied;
     const assumption = assumptionOf(applied, run);
     if (rival === undefined || assumption === undefined || beganMs(applied) > rival.granted.atMs) return [];
-    const isTooEarly = atMs < askedMs && assumption !== "drift";
+    // A clock that began to drift before the call still drifts during the lease.
+    const isTooEarly = fullyAppliedMs < askedMs && assumption !== "drift";
     const missesHolder = nodes.length === 0 && !workers.includes(hold.worker);
     if (isTooEarly || missesHolder) return [];
     const text = `${rival.worker} got in during ${hold.worker}'s lease, after this fault on ${listText([...nodes, ...workers])}: ${ALLOWANCES[assumption]}`;
@@ -314,12 +358,18 @@ export function breachesOf(hold: Hold, run: KnownRun): readonly Breach[] {
 
 // Workers that were late.
 
-export function wasPausedAt(history: History, { worker, granted, votes }: Hold, atMs: number): boolean {
-  // The acquire itself returned after this time, and the lock reports no votes. A check of the elapsed time would have
-  // caught the pause, and the lock may lack that check. So the pause is no excuse.
-  if (votes === undefined && granted.atMs >= atMs) return false;
+/**
+ * Whether a pause at this time excuses the holder. For a foreign lock, a pause during the acquire does not: a check of
+ * the elapsed time would have caught that pause, and the lock may lack the check.
+ */
+export function wasPausedAt(history: History, hold: Hold, atMs: number): boolean {
+  const { worker, granted } = hold;
+  if (isOfForeignLock(hold) && granted.atMs >= atMs) return false;
   return workerPauses(history).some((one) => one.worker === worker && one.fromMs <= atMs && atMs <= one.toMs);
 }
+
+/** The lab's own clients report the votes of each grant. A lock that reports none is treated as foreign. */
+const isOfForeignLock = ({ votes }: Hold): boolean => votes === undefined;
 
 /** When the first key of the lease expired, if one did. */
 export const keyExpiryMs = (history: History, hold: Hold): number | undefined =>
@@ -348,15 +398,22 @@ export function lateWriteOf(
   const hold = holdsById(history).get(write?.hold ?? "");
   if ((code !== "stale-write" && code !== "lost-update") || write === undefined || hold === undefined)
     return undefined;
-  // A foreign lock may issue fencing tokens that the scenario's resource ignores. That lock must not be told to add
-  // fencing.
-  const hasOwnTokens = hold.votes === undefined && hold.fencingToken !== undefined && isRedis(history.header);
-  if (history.header.fencing || hasOwnTokens || rivalOf(history, hold) !== undefined) return undefined;
-  // A lease without a deadline is cut off at the holder's first pause. So its end is the end of its first interval.
-  const end = (hold.grant.deadlineMs === null ? hold.declared[0]?.to : undefined) ?? hold.believedUntil;
-  return write.atMs < end.atMs
-    ? undefined
-    : { hold, endMs: end.atMs, lateMs: write.atMs - end.atMs, seqs: [hold.granted.seq, write.seq] };
+  if (history.header.fencing || issuesOwnTokens(history, hold)) return undefined;
+  if (rivalOf(history, hold) !== undefined) return undefined;
+  const endMs = leaseEndMs(hold);
+  if (write.atMs < endMs) return undefined;
+  return { hold, endMs, lateMs: write.atMs - endMs, seqs: [hold.granted.seq, write.seq] };
+}
+
+/** A foreign Redis lock may issue fencing tokens that the scenario's resource ignores. It must not be told to add fencing. */
+const issuesOwnTokens = ({ header }: History, hold: Hold): boolean =>
+  isOfForeignLock(hold) && hold.fencingToken !== undefined && isRedis(header);
+
+/** A paused lock cannot report a loss. So the lab counts a lease without a deadline only until the holder's first pause. */
+function leaseEndMs({ grant, declared, believedUntil }: Hold): number {
+  const [untilFirstPause] = declared;
+  if (grant.deadlineMs === null && untilFirstPause !== undefined) return untilFirstPause.to.atMs;
+  return believedUntil.atMs;
 }
 
 // Keys that kept a waiter out.
