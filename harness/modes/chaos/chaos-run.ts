@@ -36,9 +36,9 @@
  *
  * 1. Start the servers and the instances, and wait for the first lock (watching/instances.ts).
  * 2. Inject one fault at a time (faults/nemesis.ts). A fault tests little while nobody holds the lock, so each is aimed
- *    at a lease (faults/aim.ts).
- * 3. Check that every instance locks again after the faults (faults/recovery.ts). If an instance was late, and may only
- *    have been held up, go on without faults to see whether that recurs (faults/calm.ts).
+ *    at a lease (faults/aim.ts). The lab may expire a key early, so as not to wait for its TTL (faults/early-expiry.ts).
+ * 3. Check that every instance locks again after the faults (faults/recovery.ts). If a section outlasted its lease, a
+ *    stall of the machine may be to blame. Then go on without faults, to see whether it happens again (faults/calm.ts).
  * 4. Stop the instances, and run the user's `--verify` command.
  * 5. Turn the record into a history, and have `harness/verdict` check it (judging/verdict.ts). A run that has tested
  *    too little has a *gap*, and is inconclusive (judging/coverage.ts).
@@ -108,8 +108,13 @@ export type ChaosOutcome = Pick<
 > &
   Pick<RunEvaluation, "stallDoubt">;
 
+/** Where the service takes its lock: on the lab's servers, or probably on another Redis. */
+type LockPlace = "lab" | "elsewhere";
+
 /** Further rounds of faults are skipped after this many key events, to bound memory. */
 const KEY_EVENTS_MAX = 500_000;
+/** The faults may have used up `KEY_EVENTS_MAX`, so the calm period after them has a higher limit. */
+const CALM_KEY_EVENTS_MAX = 2 * KEY_EVENTS_MAX;
 /** If the wall clock was stepped by this much during the run, the times in the service's lines are not used. */
 const CLOCK_STEP_MS = 1.5;
 /** A service may take this long to give up on its connection and shut down. */
@@ -118,7 +123,7 @@ const EXIT_DELAY_MS = 5000;
 const SHELL_FAILURE = 126;
 /** An instance that has sent nothing this long after the first lock misses faults, which the user should know. */
 const START_LAG_MS = 3000;
-/** The first wait of `#untilBug`. Each later wait is longer, because each check has a longer record to read. */
+/** The wait before `#awaitLockPlace` first judges the record. Later waits are longer, because the record grows. */
 const FIRST_CHECK_MS = 3000;
 
 /** @throws InfrastructureError, UsageError or InterruptedError, after cleaning up. */
@@ -159,6 +164,7 @@ export async function runChaos(request: ChaosRequest): Promise<ChaosOutcome> {
 }
 
 class ChaosRun {
+  /** What the service expects and the servers lack, such as Sentinels. It puts its hints before other explanations. */
   readonly mismatches: Mismatches;
   readonly #request: ChaosRequest;
   readonly #cluster: LiveCluster;
@@ -196,7 +202,7 @@ class ChaosRun {
     closers.add(() => this.#instances.close());
     this.mismatches = new Mismatches({
       setup: request.settings,
-      hasLocked: () => this.#commands.leases.recent().length > 0,
+      hasLocked: () => this.#hasLocked(),
       say: (sentence) => this.#progress.say(sentence),
     });
     closers.add(() => this.mismatches.close());
@@ -268,10 +274,12 @@ class ChaosRun {
     if ("fault" in event && event.fault.startsWith("errors"))
       return { ...event, workers: this.#cluster.instances };
     if (event.kind !== "fault-applied") return event;
-    // The short delay before a pause at a release cuts nobody off. Without nodes, the event is no link fault, which
-    // would turn a bug at the same time into a limit.
+    // To pause a holder at its release, the lab first delays the replies a little (faults/release-pause.ts). If that
+    // counted as a link fault, the checkers would rate a bug during it as a limit. So the event names no nodes.
     if (event.fault.startsWith("delay")) return { ...event, faultKind: "delay-replies", nodes: [] };
-    return event.faultKind === "pause-worker" ? { ...event, atMs: this.#injections.pausedMs } : event;
+    // A pause begins when the instance stops. The event comes later, after the search for its other processes.
+    if (event.faultKind === "pause-worker") return { ...event, atMs: this.#injections.pausedMs };
+    return event;
   }
 
   async execute(): Promise<ChaosOutcome> {
@@ -282,23 +290,41 @@ class ChaosRun {
       await this.#expiry.during(() => this.#injectAndRecover());
     } catch (cause) {
       if (!(cause instanceof IncompleteRunError)) throw cause;
-      const hasLocked = this.#commands.leases.recent().length > 0;
-      const hasStarted = hasLocked || this.#instances.hasLines();
-      if (this.#instances.crash !== undefined && !hasStarted)
-        throw new InfrastructureError(
-          [...this.#otherServerNotes(), this.mismatches.before(cause.message)].join(" "),
-        );
-      const starting =
-        this.#instances.crash === undefined && hasLocked
-          ? this.mismatches.stillStarting(this.#cluster.instances)
-          : undefined;
-      const why = this.#whyQuarantined() ?? this.mismatches.beforeGap(this.#withQueueAdvice(cause.message));
-      this.#gaps.push(starting === undefined ? why : `${starting} If so, raise --timeout. If not: ${why}`);
+      if (this.#hasCrashedAtStart()) throw new InfrastructureError(this.#failedStartText(cause.message));
+      this.#gaps.push(this.#gapText(cause.message));
     }
     await this.#instances.stop();
     await this.#cluster.finish();
     const stalled = await stalls.finish(clock, this.#events);
     return this.#evaluate(await this.#verify(), stalled);
+  }
+
+  #hasLocked(): boolean {
+    return this.#commands.leases.recent().length > 0;
+  }
+
+  #hasCrashed(): boolean {
+    return this.#instances.crash !== undefined;
+  }
+
+  #hasCrashedAtStart(): boolean {
+    const hasStarted = this.#hasLocked() || this.#instances.hasLines();
+    return this.#hasCrashed() && !hasStarted;
+  }
+
+  #failedStartText(failure: string): string {
+    return [...this.#otherServerNotes(), this.mismatches.before(failure)].join(" ");
+  }
+
+  /** Says why the run is incomplete. */
+  #gapText(failure: string): string {
+    const isServiceWorking = !this.#hasCrashed() && this.#hasLocked();
+    const slowStartText = isServiceWorking
+      ? this.mismatches.stillStarting(this.#cluster.instances)
+      : undefined;
+    const why = this.#whyQuarantined() ?? this.mismatches.beforeGap(this.#withQueueAdvice(failure));
+    if (slowStartText === undefined) return why;
+    return `${slowStartText} If so, raise --timeout. If not: ${why}`;
   }
 
   #withQueueAdvice(why: string): string {
@@ -308,71 +334,90 @@ class ChaosRun {
   }
 
   /**
-   * If the nodes were in quarantine for most of the wait for a lock, this says so. The timeout is then no fault of the
-   * service.
+   * The coordinator's restart guard keeps a restarted node from voting for a while. If that quarantine left too few
+   * nodes in the second half of the wait for a lock, the service is not to blame for the timeout.
    */
   #whyQuarantined(): string | undefined {
     const { nodes: nodeCount, timeout } = this.#request.settings;
-    if (this.#instances.crash !== undefined || this.#injections.periods.length === 0) return undefined;
-    return quarantineText(this.#commands.keyEvents, {
-      nodeCount,
-      sinceMs: this.#cluster.clock.nowMs() - timeout / 2,
-    });
+    if (this.#hasCrashed() || this.#injections.periods.length === 0) return undefined;
+    const middleOfWaitMs = this.#cluster.clock.nowMs() - timeout / 2;
+    return quarantineText(this.#commands.keyEvents, { nodeCount, sinceMs: middleOfWaitMs });
   }
 
+  /** @throws IncompleteRunError unless the service takes a lock on the lab's servers. */
   async #start(): Promise<void> {
-    const { settings, command } = this.#request;
-    const { instances, targets, leases } = this.#aimParts;
-    for (const id of this.#cluster.instances) instances.start(id);
+    this.#startInstances();
+    const other = new OtherServer(this.#cluster, this.#instances, (line) => this.#progress.say(line));
+    this.#other = other;
+    await this.#awaitLeaseOrLine(other);
+    // A service that prints lines but takes no lock still runs for the duration, because its sections may overlap.
+    // Without lines there is nothing more to wait for, so the lab looks only once.
+    const limitMs = this.#instances.hasLines() ? this.#request.settings.duration : 0;
+    const wait = { what: "a lock behind the enter lines", limitMs };
+    const place = await this.#progress.during(wait, () => this.#awaitLockPlace(other, limitMs));
+    if (place === "lab") return;
+    // The error is to name any other Redis, so the lab asks the service's peers whether they are one.
+    if (!this.#instances.hasLines()) await other.probe();
+    throw new IncompleteRunError(this.mismatches.before(this.#noLockText(other, place)));
+  }
+
+  #startInstances(): void {
+    const { settings } = this.#request;
+    for (const id of this.#cluster.instances) this.#instances.start(id);
     this.#progress.say(
       `Started ${settings.instances} instances. Waiting up to ${timeText(settings.timeout)} for the first lock.`,
     );
-    const other = new OtherServer(this.#cluster, instances, (line) => this.#progress.say(line));
-    this.#other = other;
-    const firstLock = (): object | undefined => {
-      const [lease] = targets.recent();
-      if (lease === undefined) other.look();
-      return lease;
-    };
-    await instances.until(settings.timeout, () => firstLock() ?? (instances.hasLines() || undefined));
-    // A service that prints lines but takes no lock still runs for the duration, because its sections may overlap.
-    const limitMs = instances.hasLines() ? settings.duration : 0;
-    const isElsewhere = (): boolean =>
-      instances.hasLines() && this.mismatches.areAllSilent(this.#cluster.instances);
-    const found = await this.#progress.during({ what: "a lock behind the enter lines", limitMs }, () =>
-      this.#untilBug(
-        limitMs,
-        () => firstLock() ?? (isElsewhere() && other.shouldStop() ? "elsewhere" : undefined),
-      ),
-    );
-    if (typeof found === "object") return;
-    if (!instances.hasLines()) await other.probe();
-    if (isElsewhere())
-      throw new IncompleteRunError(
-        this.mismatches.before(locksElsewhereText(other.addresses, found === "elsewhere")),
-      );
-    const why = whyNoLock(leases, {
-      command,
-      lockKeys: settings.lockKey,
-      others: other.addresses,
-      hasLines: instances.hasLines(),
-      silence: this.mismatches.stillStarting(this.#cluster.instances),
-    });
-    throw new IncompleteRunError(this.mismatches.before(`${why} ${instances.logEnd()}`));
   }
 
-  /**
-   * Waits until `probe` returns a value, for at most `limitMs`. If the service uses another Redis, the wait also ends
-   * as soon as its log lines show a violation.
-   */
-  async #untilBug<Value>(limitMs: number, probe: () => Value | undefined): Promise<Value | undefined> {
+  #awaitLeaseOrLine(other: OtherServer): Promise<unknown> {
+    return this.#instances.until(this.#request.settings.timeout, () => {
+      const hasBegun = this.#lookForLease(other) || this.#instances.hasLines();
+      return hasBegun ? true : undefined;
+    });
+  }
+
+  /** Whether a lease has appeared. Until then, each call also notes where else the service connects. */
+  #lookForLease(other: OtherServer): boolean {
+    const hasLease = this.#aimParts.targets.recent().length > 0;
+    if (!hasLease) other.look();
+    return hasLease;
+  }
+
+  /** If the service uses another Redis, the wait also ends as soon as its log lines show a violation. */
+  async #awaitLockPlace(other: OtherServer, limitMs: number): Promise<LockPlace | undefined> {
     const untilMs = performance.now() + limitMs;
     for (let stepMs = FIRST_CHECK_MS; ; stepMs *= 1.5) {
-      const value = await this.#instances.until(Math.min(stepMs, untilMs - performance.now()), probe);
-      if (value !== undefined || performance.now() >= untilMs) return value;
-      if ((this.#other?.addresses ?? []).length === 0) continue;
-      if (evaluateChaos(await this.#recordSoFar()).outcome === "violated") return probe();
+      const waitMs = Math.min(stepMs, untilMs - performance.now());
+      const place = await this.#instances.until(waitMs, () => this.#findLockPlace(other));
+      if (place !== undefined || performance.now() >= untilMs) return place;
+      if (other.addresses.length === 0) continue;
+      const { outcome } = evaluateChaos(await this.#recordSoFar());
+      // A lease may have appeared while the record was read, so the lab looks once more.
+      if (outcome === "violated") return this.#findLockPlace(other);
     }
+  }
+
+  #findLockPlace(other: OtherServer): LockPlace | undefined {
+    if (this.#lookForLease(other)) return "lab";
+    if (this.#hasLinesButNoCommands() && other.shouldStop()) return "elsewhere";
+    return undefined;
+  }
+
+  #hasLinesButNoCommands(): boolean {
+    return this.#instances.hasLines() && this.mismatches.areAllSilent(this.#cluster.instances);
+  }
+
+  #noLockText(other: OtherServer, place: LockPlace | undefined): string {
+    const wasStoppedEarly = place === "elsewhere";
+    if (this.#hasLinesButNoCommands()) return locksElsewhereText(other.addresses, wasStoppedEarly);
+    const why = whyNoLock(this.#commands.leases, {
+      command: this.#request.command,
+      lockKeys: this.#request.settings.lockKey,
+      others: other.addresses,
+      hasLines: this.#instances.hasLines(),
+      silence: this.mismatches.stillStarting(this.#cluster.instances),
+    });
+    return `${why} ${this.#instances.logEnd()}`;
   }
 
   async #injectAndRecover(): Promise<void> {
@@ -407,7 +452,7 @@ class ChaosRun {
     const { settings, say } = this.#request;
     const judge = async (calmFromMs: number): Promise<RunEvaluation> =>
       evaluateChaos({ ...(await this.#recordSoFar()), calmFromMs });
-    const isFull = (): boolean => this.#commands.keyEvents.length > 2 * KEY_EVENTS_MAX;
+    const isFull = (): boolean => this.#commands.keyEvents.length > CALM_KEY_EVENTS_MAX;
     this.#calmFromMs = await keepCalm({ ...this.#aimParts, settings, say, judge, isFull });
   }
 
@@ -436,7 +481,7 @@ class ChaosRun {
       logFolder,
     } = this.#request;
     if (verify === undefined) return undefined;
-    if (this.#instances.crash !== undefined || this.#nemesis.hitCount === 0)
+    if (this.#hasCrashed() || this.#nemesis.hitCount === 0)
       return unknown("--verify was not run, because the service crashed or no fault hit a lock holder.");
     const fromMs = this.#cluster.clock.nowMs();
     const logFile = join(logFolder, "verify.log");
@@ -456,9 +501,16 @@ class ChaosRun {
     const sentence = `--verify exited (${status}): ${lastOutput(logFile, this.#cluster.password)}`;
     if (typeof status === "string" || status >= SHELL_FAILURE) return unknown(sentence);
     const failed = verdictFromEvidence([{ sentence, fromMs: 0, toMs: fromMs, seqs: [] }]);
-    // The lines show that nobody worked under an abandoned key, so its expiry damaged nothing.
+    return this.#mayExpiryHaveDamagedData() ? afterEarlyExpiry(failed) : failed;
+  }
+
+  /**
+   * A key that the lab expires early can let a second holder in. The exception is an *abandoned* key, which an instance
+   * set at its start and never worked under. The lab can be sure of that only if the service prints lines.
+   */
+  #mayExpiryHaveDamagedData(): boolean {
     const harmlessCount = this.#instances.hasLines() ? this.#expiry.abandoned.length : 0;
-    return this.#expiry.count > harmlessCount ? afterEarlyExpiry(failed) : failed;
+    return this.#expiry.count > harmlessCount;
   }
 
   #evaluate(verified: Verdict | undefined, stalls: MeasuredStalls): ChaosOutcome {
@@ -483,8 +535,7 @@ class ChaosRun {
     const unnamed = this.#other?.addresses.filter((address) => !reason.includes(address)) ?? [];
     if (unnamed.length > 0) return [`${WARNING} ${otherServerText(unnamed)}`];
     const peers = this.#other?.unknownPeers() ?? [];
-    const hasLocked = this.#commands.leases.recent().length > 0;
-    return hasLocked || peers.length === 0 ? [] : [`${WARNING} ${unknownPeerText(peers)}`];
+    return this.#hasLocked() || peers.length === 0 ? [] : [`${WARNING} ${unknownPeerText(peers)}`];
   }
 
   #countsText({ leases, sections }: ChaosRecord): string {
@@ -500,7 +551,8 @@ class ChaosRun {
   }
 
   /** The record up to now. A section that is still open counts as if its instance had just been stopped. */
-  #recordOf(verified: Verdict | undefined, { events: stalls, ...unwatched }: MeasuredStalls): ChaosRecord {
+  #recordOf(verified: Verdict | undefined, measured: MeasuredStalls): ChaosRecord {
+    const { events: stalls, ...unwatchedProcesses } = measured;
     const {
       scenario,
       variant,
@@ -526,10 +578,11 @@ class ChaosRun {
         backend: this.#request.backend.name,
         workers: this.#cluster.instances,
         startedAt: new Date(this.#epochMs).toISOString(),
-        ...unwatched,
+        ...unwatchedProcesses,
       },
       epochMs: Math.abs(this.#readEpoch() - this.#epochMs) < CLOCK_STEP_MS ? this.#epochMs : undefined,
       expiresEarly: this.#expiry.isOn,
+      // The lines of a container come through its engine, which may delay them.
       isRelayed: this.#request.image !== undefined,
       failOn: this.#request.settings.failOn,
       events: this.#events,

@@ -38,7 +38,10 @@ import {
 import { within } from "./module-lock.ts";
 import { PAUSE_MS, type Subject, WARM_UP_TTL_MS, watchLease, WrapperError } from "./warm-up-lease.ts";
 
-/** A lock is content with a quorum: the others are connected, and have the scripts, a little later. */
+/**
+ * An acquire returns as soon as a quorum has answered. Further rounds give the slower nodes time to connect, and to load
+ * the lock's Lua scripts.
+ */
 const ROUNDS = 3;
 
 type WarmedUp =
@@ -58,8 +61,8 @@ type Servers =
   | "simulated"
   /** Other applications use them too, so each name already has the run's random key prefix. */
   | "shared"
-  /** The lab has started them for this run. */
-  | "private";
+  /** The lab has started them, so the names have no key prefix. The lock may still connect to the user's server by itself. */
+  | "lab-owned";
 
 interface Trial extends Subject {
   readonly servers: Servers;
@@ -69,19 +72,34 @@ interface Trial extends Subject {
   readonly watched: WatchedLease[];
 }
 
+/** What the rounds so far have shown of a key that contains its resource's name. */
+interface Findings {
+  readonly layouts: KeyLayout[];
+  readonly neededLayoutCount: number;
+  /**
+   * Why the lab cannot check the key that a round showed. It is kept if later rounds show nothing, because a lock that
+   * releases too early shows its key only in the first round.
+   */
+  refusal?: string;
+}
+
+/** `seen`: a round has shown the key. `known`: the worker has all the layouts that it needs. */
+type KeyState = "unseen" | "seen" | "known";
+
 const BOUND_NAME =
   "it keeps the first name that it is asked for, and ignores later names. Each worker warms up with a name of its own, " +
   'so the workers would not compete. For a leader election, pass your lock one constant name, such as "leader".';
 
 /** @throws the lock's own error, if it cannot lock a free resource. */
 export async function warmUpModule(subject: Subject): Promise<WarmedUp> {
-  const { keyPrefix, plan, runResources } = subject.init;
+  const { runResources } = subject.init;
   if (subject.init.skipsWarmUp === true) return { kind: "connected", keyLayout: undefined };
   const servers = serversOf(subject.init);
-  const name = servers === "private" ? throwAwayName() : `${keyPrefix}${LAB_KEY_PREFIX}warm-up:${plan.id}`;
+  const name = firstNameOf(subject.init, servers);
   const trial: Trial = { ...subject, servers, name, watched: [] };
   try {
-    if (runResources !== undefined) return await searchNodes(trial, runResources);
+    const isFirstWorker = runResources !== undefined;
+    if (isFirstWorker) return await searchNodes(trial, runResources);
     return { kind: "connected", keyLayout: await findNamedLayout(trial) };
   } catch (error) {
     const reason = error instanceof WrapperError ? error.message : await wrongOrder(trial);
@@ -92,7 +110,12 @@ export async function warmUpModule(subject: Subject): Promise<WarmedUp> {
 
 function serversOf({ isSimulated, keyPrefix }: WorkerInit): Servers {
   if (isSimulated === true) return "simulated";
-  return keyPrefix.length > 0 ? "shared" : "private";
+  return keyPrefix.length > 0 ? "shared" : "lab-owned";
+}
+
+function firstNameOf({ keyPrefix, plan: worker }: WorkerInit, servers: Servers): string {
+  if (servers === "lab-owned") return throwAwayName();
+  return `${keyPrefix}${LAB_KEY_PREFIX}warm-up:${worker.id}`;
 }
 
 /** The first worker finds the keys, and chooses the names, for all workers. */
@@ -102,16 +125,17 @@ async function searchNodes(trial: Trial, resources: readonly string[]): Promise<
   const names = await namesOnNodes(trial);
   const keyLayout =
     sighting.kind === "named" ? sighting.keyLayout : await findKeysOf(resources, names, trial);
-  return isOffNodes(keyLayout, trial.watched)
-    ? { kind: "off-nodes", keyLayout, names: safeNames(trial) }
-    : { kind: "on-nodes", keyLayout, names };
+  if (isOnNodes(keyLayout, trial.watched)) return { kind: "on-nodes", keyLayout, names };
+  return { kind: "off-nodes", keyLayout, names: safeNames(trial) };
 }
 
 async function sightLock(trial: Trial): Promise<Sighting> {
   const keyLayout = await findNamedLayout(trial);
   if (keyLayout !== undefined) return { kind: "named", keyLayout };
-  if (trial.servers !== "private" || !isOffNodes(NO_KEY, trial.watched.map(withoutCounters)))
-    return { kind: "unnamed" };
+  // An unnamed key is found by locking the run's own names. Only lab-owned servers need evidence first, because only
+  // there could such a name be that of the user's data. A counter that rose during a release is no evidence of a lock.
+  if (trial.servers !== "lab-owned") return { kind: "unnamed" };
+  if (atLeastHalfShowLock(trial.watched.map(withoutCounters))) return { kind: "unnamed" };
   // A key that the release leaves to expire shows only when it is set again.
   const [first, second] = await leaseTwice(trial, `${trial.name}:${ROUNDS + 1}`);
   const recurring = findRecurringKey(withoutCounters(first), withoutCounters(second));
@@ -120,38 +144,59 @@ async function sightLock(trial: Trial): Promise<Sighting> {
 
 /** Locks the throw-away names. @returns `undefined` if no key had its resource's name. */
 async function findNamedLayout(trial: Trial): Promise<KeyLayout | undefined> {
-  const { lock, init, readKeys } = trial;
-  // A simulated process has no cold code, and an adapter has been warmed up.
-  const isWarm = trial.servers === "simulated" || lock.isRemote === true;
-  const isFirst = init.runResources !== undefined;
-  // A second look shows whether each lease has a key of its own.
-  const neededCount = isFirst && readKeys !== undefined ? 2 : 1;
-  const layouts: KeyLayout[] = readKeys === undefined ? [{ keyPrefix: lock.keyPrefix ?? "" }] : [];
-  let refusal: string | undefined;
+  const findings = initialFindings(trial);
   for (let round = 1; round <= ROUNDS; round++) {
-    const isKnown = layouts.length === neededCount;
-    const hasSeenKey = layouts.length > 0 || refusal !== undefined;
-    const found = await runRound(trial, round, isKnown ? "known" : hasSeenKey ? "seen" : "unseen");
-    if (typeof found === "object") layouts.push(found);
-    // A lock that releases too early shows its key only in the first round, which does not wait.
-    else refusal = found ?? refusal;
-    // If the lock has one key for all resources, further rounds only keep the first worker waiting.
-    if (isWarm && (layouts.length === neededCount || (found === undefined && !isFirst))) break;
+    const layoutOrRefusal = await runRound(trial, round, keyStateOf(findings));
+    if (typeof layoutOrRefusal === "object") findings.layouts.push(layoutOrRefusal);
+    if (typeof layoutOrRefusal === "string") findings.refusal = layoutOrRefusal;
+    if (isWarm(trial) && hasLookedEnough(trial, findings, layoutOrRefusal)) break;
   }
-  if (layouts.length > 0) return agreedLayout(layouts);
-  if (refusal !== undefined) throw new WrapperError(refusal);
+  if (findings.layouts.length > 0) return agreedLayout(findings.layouts);
+  if (findings.refusal !== undefined) throw new WrapperError(findings.refusal);
   return undefined;
 }
 
+function initialFindings({ lock, init, readKeys }: Trial): Findings {
+  // A worker that cannot read the nodes relies on the prefix that the lock declares.
+  if (readKeys === undefined) return { layouts: [{ keyPrefix: lock.keyPrefix ?? "" }], neededLayoutCount: 1 };
+  // A second look shows whether each lease has a key of its own.
+  return { layouts: [], neededLayoutCount: isLaterWorker(init) ? 1 : 2 };
+}
+
+function isLaterWorker({ runResources }: WorkerInit): boolean {
+  return runResources === undefined;
+}
+
+function keyStateOf({ layouts, neededLayoutCount, refusal }: Findings): KeyState {
+  if (layouts.length === neededLayoutCount) return "known";
+  return layouts.length > 0 || refusal !== undefined ? "seen" : "unseen";
+}
+
+/** A simulated process has no cold code, and an adapter has been warmed up. */
+function isWarm(trial: Trial): boolean {
+  return trial.servers === "simulated" || isAdapter(trial);
+}
+
+function isAdapter({ lock }: Subject): boolean {
+  return lock.isRemote === true;
+}
+
+function hasLookedEnough({ init }: Trial, findings: Findings, lastRound: Learned): boolean {
+  if (keyStateOf(findings) === "known") return true;
+  // A lock that shows no named key may have one key for all resources. Further rounds of a later worker would then
+  // only keep the first worker waiting.
+  return lastRound === undefined && isLaterWorker(init);
+}
+
 /** @param key what the earlier rounds have shown. Once the key is known, a round only warms the lock up. */
-async function runRound(trial: Trial, round: number, key: "unseen" | "seen" | "known"): Promise<Learned> {
+async function runRound(trial: Trial, round: number, key: KeyState): Promise<Learned> {
   // A release that deletes nothing must not block the next round.
   const resource = round > 1 ? `${trial.name}:${round}` : trial.name;
   if (key === "known") {
     await watchLease({ ...trial, readKeys: undefined }, resource, { settleMs: 0 });
     return undefined;
   }
-  const lease = await watchFreeName(trial, resource, {
+  const lease = await watchOrRetryLease(trial, resource, {
     isLong: round === ROUNDS && key === "unseen",
     // The grant may have come before the slower nodes stored the key.
     settleMs: round === 1 ? 0 : round * PAUSE_MS,
@@ -164,22 +209,22 @@ async function runRound(trial: Trial, round: number, key: "unseen" | "seen" | "k
 
 /**
  * An adapter has already shown that it can lock. But on a busy machine its SETNX may time out, and leave a key without
- * an expiry. The search is to report that bug, so the warm-up takes another name.
+ * an expiry. The runs are to report that bug, so the warm-up does not fail: it tries once more, with another name.
  */
-async function watchFreeName(
+async function watchOrRetryLease(
   ...[subject, resource, watch]: Parameters<typeof watchLease>
 ): Promise<WatchedLease> {
   try {
     return await watchLease(subject, resource, watch);
   } catch (error) {
-    if (subject.lock.isRemote !== true || error instanceof WrapperError) throw error;
+    if (!isAdapter(subject) || error instanceof WrapperError) throw error;
     return await watchLease(subject, subject.init.keyPrefix + throwAwayName(), watch);
   }
 }
 
 /** Whether a user's lock gets a resource such as `orders` without a key prefix, and can reach the user's servers. */
 export const canNameUserData = (init: WorkerInit): boolean =>
-  serversOf(init) === "private" && isForeignLock(init.strategy);
+  serversOf(init) === "lab-owned" && isForeignLock(init.strategy);
 
 /** The names for a lock that may write outside the nodes. */
 function safeNames({ init }: Trial): RunNames {
@@ -200,6 +245,7 @@ async function namesOnNodes(trial: Trial): Promise<RunNames> {
 async function findKeysOf(resources: readonly string[], names: RunNames, trial: Trial): Promise<KeyLayout> {
   // The key could be another application's.
   if (trial.servers === "shared") return NO_KEY;
+  // From here on, the write guard must stop a write that could hit the user's data.
   if (names.kind === "plain") trial.init.onPlainNames?.();
   let layout: KeyLayout = NO_KEY;
   for (const resource of resources) {
@@ -207,8 +253,10 @@ async function findKeysOf(resources: readonly string[], names: RunNames, trial: 
     const found = findRecurringKey(...(await leaseTwice(trial, name)));
     if (typeof found === "string") throw new WrapperError(found);
     const key = found?.keys?.[name];
-    if (found === undefined || key === undefined || Object.values(layout.keys ?? {}).includes(key))
-      return NO_KEY;
+    if (found === undefined || key === undefined) return NO_KEY;
+    // A layout needs a separate key for each resource. So a constant key works only in a run with one resource.
+    const isKeyOfOtherResource = Object.values(layout.keys ?? {}).includes(key);
+    if (isKeyOfOtherResource) return NO_KEY;
     layout = { ...found, keys: { ...layout.keys, [resource]: key } };
   }
   return layout;
@@ -221,10 +269,18 @@ async function leaseTwice(trial: Trial, resource: string): Promise<readonly [Wat
   return [first, second];
 }
 
-function isOffNodes(layout: KeyLayout, watched: readonly WatchedLease[]): boolean {
-  if (watched.length === 0 || layout.keys !== undefined) return false;
-  // An unrelated key can change during one release by chance. So without a known key, half of the leases must show one.
-  return watched.filter(showsLock).length < (layout === NO_KEY ? watched.length / 2 : 1);
+function isOnNodes(layout: KeyLayout, watched: readonly WatchedLease[]): boolean {
+  const hasReadNodes = watched.length > 0;
+  const hasKeyOfEachResource = layout.keys !== undefined;
+  if (!hasReadNodes || hasKeyOfEachResource) return true;
+  if (layout === NO_KEY) return atLeastHalfShowLock(watched);
+  // A key with the resource's name may be only a cache or a token counter.
+  return watched.some(showsLock);
+}
+
+/** Without a known key, one lease is too little evidence: an unrelated key can change during one release by chance. */
+function atLeastHalfShowLock(leases: readonly WatchedLease[]): boolean {
+  return leases.filter(showsLock).length >= leases.length / 2;
 }
 
 /** A `withLock` that failed may only take its arguments in another order. One call in that order decides it. */

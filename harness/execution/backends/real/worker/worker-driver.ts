@@ -1,4 +1,7 @@
-/** Performs the effects of a worker's procedure in a real process: with a lock, the protected resource and timers. */
+/**
+ * Drives the lock in a worker's process. `prepareLock` loads and connects the lock. `runWorker` then performs the effects
+ * of each caller's procedure: with that lock, the protected resource and timers.
+ */
 import { setTimeout as delay } from "node:timers/promises";
 import { adapterClientOf, isForeignLock } from "../../../../model/locks/libraries.ts";
 import {
@@ -26,24 +29,26 @@ import { isRedis } from "../../../../model/system-name.ts";
 import { systemOf } from "../../../systems/registry.ts";
 import type { AskResource } from "../resource/resource-client.ts";
 
-interface WorkerWorld extends Pick<LockContext, "worker" | "clock"> {
-  /** Writes an event down. By default it is stamped now. */
+/** What one caller acts on. A worker may have several callers, which run side by side. */
+interface CallerWorld extends Pick<LockContext, "worker" | "clock"> {
+  /** Writes an event down. Its default time is now. */
   readonly note: (event: WorkerEvent, atMs?: number) => void;
   readonly lock: WorkerLock;
   readonly sleep: (forMs: number) => Promise<unknown>;
   readonly askResource: AskResource;
   /** Once this is true, a caller ends where it would begin its next acquire. */
   readonly isWindingDown?: (() => boolean) | undefined;
-  /** Returns a promise if this event must wait for the lab. */
+  /** Returns a promise if the lab must apply a fault before this event. */
   readonly waitBefore?: ((event: WorkerEvent) => Promise<void> | undefined) | undefined;
 }
 
+/** What the process provides for all of its callers. */
 interface WorkerHost
   extends Pick<PreparedLock, "startLocking">,
-    Pick<WorkerWorld, "clock" | "note" | "askResource" | "isWindingDown" | "waitBefore"> {
+    Pick<CallerWorld, "clock" | "note" | "askResource" | "isWindingDown" | "waitBefore"> {
   readonly fencing: boolean;
   /** Stands for a caller's work and idle time. Default: a timer. */
-  readonly sleep?: WorkerWorld["sleep"] | undefined;
+  readonly sleep?: CallerWorld["sleep"] | undefined;
 }
 
 /** @throws Error what the lock or the resource threw: a fault that ends the run. */
@@ -52,16 +57,14 @@ export async function runWorker(plan: WorkerPlan, host: WorkerHost): Promise<voi
   const { askResource, sleep = delay } = plan.client?.inStep === true ? inStep(host) : host;
   const worker = plan.id;
   const callers = callersOf(plan);
-  let startedCount = 0;
-  let runningCount = callers.length;
+  const isRecorded = firstStartAndLastFinish(callers.length);
   const running = callers.map(async ({ plan: own, delayMs, alsoLocks }, index) => {
     const note = (noted: WorkerEvent, atMs = clock.nowMs()): void => {
-      if (noted.kind === "worker-started" && startedCount++ > 0) return;
-      if (noted.kind === "worker-finished" && --runningCount > 0) return;
+      if (!isRecorded(noted)) return;
+      // Later callers have ids of their own, such as `W1.probe`, but the history knows only the worker.
       const event = index === 0 ? noted : { ...noted, worker };
       host.note(event, atMs);
-      for (const copy of alsoLocks.flatMap((resource) => copyForResource(event, resource) ?? []))
-        host.note(copy, atMs);
+      for (const copy of copiesForResources(event, alsoLocks)) host.note(copy, atMs);
     };
     if (delayMs > 0) await delay(delayMs);
     const lock = startLocking({ worker, clock, note, alsoLocks });
@@ -80,28 +83,59 @@ export async function runWorker(plan: WorkerPlan, host: WorkerHost): Promise<voi
   await Promise.all(running);
 }
 
-/** Longer than the spread of the callers' round trips to the resource. */
-const STEP_MS = 4;
-
-/** Holds back the callers until one shared timer fires. */
-function inStep({ askResource, sleep = delay }: WorkerHost): Pick<WorkerHost, "askResource" | "sleep"> {
-  let step: Promise<void> | undefined;
-  const nextStep = (): Promise<void> => (step ??= delay(STEP_MS).then(() => (step = undefined)));
-  return {
-    askResource: (question) => askResource(question).finally(nextStep),
-    sleep: (forMs) => sleep(forMs).finally(nextStep),
+/** A filter that makes the callers start and finish as one worker. It lets all other kinds of event pass. */
+function firstStartAndLastFinish(callerCount: number): (event: WorkerEvent) => boolean {
+  let startedCount = 0;
+  let finishedCount = 0;
+  return ({ kind }) => {
+    if (kind === "worker-started") {
+      startedCount++;
+      return startedCount === 1;
+    }
+    if (kind === "worker-finished") {
+      finishedCount++;
+      return finishedCount >= callerCount;
+    }
+    return true;
   };
 }
 
-async function drive(procedure: WorkerProcedure, world: WorkerWorld): Promise<void> {
+/** A caller that locks several resources in one call records that call for each of them. */
+function copiesForResources(event: WorkerEvent, resources: readonly string[]): readonly WorkerEvent[] {
+  return resources.flatMap((resource) => copyForResource(event, resource) ?? []);
+}
+
+/** Longer than the spread of the callers' round trips to the resource. */
+const SHARED_TIMER_MS = 4;
+
+/**
+ * After each sleep and each visit to the resource, a caller also waits for a shared timer. Callers that finish at about
+ * the same time then call the lock in one tick, as under `Promise.all`. That exposes races in their shared client.
+ */
+function inStep({ askResource, sleep = delay }: WorkerHost): Pick<WorkerHost, "askResource" | "sleep"> {
+  let timer: Promise<void> | undefined;
+  const forgetTimer = (): void => {
+    timer = undefined;
+  };
+  const awaitSharedTimer = (): Promise<void> => {
+    timer ??= delay(SHARED_TIMER_MS).then(forgetTimer);
+    return timer;
+  };
+  return {
+    askResource: (question) => askResource(question).finally(awaitSharedTimer),
+    sleep: (forMs) => sleep(forMs).finally(awaitSharedTimer),
+  };
+}
+
+async function drive(procedure: WorkerProcedure, world: CallerWorld): Promise<void> {
   let step = procedure.next(DONE);
   while (step.done !== true) {
     const effect = step.value;
     if (effect.kind === "note") {
       if (effect.event.kind === "acquire-invoked" && world.isWindingDown?.() === true) return;
       const waiting = world.waitBefore?.(effect.event);
+      // Even `await undefined` would let other code run between an event and its timestamp.
       if (waiting !== undefined) await waiting;
-      // An event is stamped in the very step that caused it, so no other note waits for the event loop.
       const atMs = world.clock.nowMs();
       world.note(withValidityNow(effect.event, world.lock), atMs);
       step = procedure.next(DONE);
@@ -120,7 +154,7 @@ function withValidityNow(event: WorkerEvent, lock: WorkerLock): WorkerEvent {
 
 async function perform(
   effect: Exclude<WorkerEffect, { kind: "note" }>,
-  world: WorkerWorld,
+  world: CallerWorld,
 ): Promise<WorkerResumption> {
   const { lock } = world;
   switch (effect.kind) {
@@ -152,7 +186,7 @@ async function perform(
 
 async function visit(
   effect: Extract<WorkerEffect, { kind: "write" | "read" | "stamp" }>,
-  { worker, askResource }: WorkerWorld,
+  { worker, askResource }: CallerWorld,
 ): Promise<WorkerResumption> {
   switch (effect.kind) {
     case "write": {
@@ -173,33 +207,52 @@ async function visit(
   }
 }
 
-// From a strategy to a lock that has talked to every node.
-
 /**
+ * Loads the lock, and connects it to every node.
+ *
+ * A foreign lock may read an environment variable, such as REDIS_URL, that names the user's own server. The worker of a
+ * *rehearsal* finds out where each such variable may safely point. The workers of the run get that result in `init`.
+ *
  * @throws UsageError if the lock cannot be loaded or used.
  * @throws UnsupportedError if the plan needs a feature that the lock lacks.
  */
 export async function prepareLock(init: WorkerInit): Promise<PreparedLock> {
   const keyReader = isRedis(init) ? systemOf(init).keyReader?.(init) : undefined;
   if (!isForeignLock(init.strategy)) return await systemOf(init).prepareClient(init);
-  if (init.rehearsedVariables === undefined) {
-    for (const variable of init.readOnlyVariables ?? [])
-      await (await import("../../../clients/module/read-only.ts")).allowOnlyReads(variable, init);
-    const replaced = exportedVariables().filter((name) => init.keptVariables?.includes(name) !== true);
-    const offered =
-      init.emptyServers === undefined
-        ? init
-        : await (await import("../../../clients/module/stand-ins.ts")).offerEmptyServers(init);
-    return await prepareForeignLock(offered, keyReader).catch((cause: unknown) => {
-      throw withReplacedText(cause, replaced);
-    });
+  if (init.rehearsedVariables !== undefined) {
+    const { rehearse } = await import("../../../clients/module/rehearsal.ts");
+    return await rehearse(init, init.rehearsedVariables, (relayedInit) =>
+      prepareForeignLock(relayedInit, keyReader),
+    );
   }
-  const { rehearse } = await import("../../../clients/module/rehearsal.ts");
-  return await rehearse(init, init.rehearsedVariables, (relayed) => prepareForeignLock(relayed, keyReader));
+  for (const variable of init.readOnlyVariables ?? []) {
+    const { allowOnlyReads } = await import("../../../clients/module/read-only.ts");
+    await allowOnlyReads(variable, init);
+  }
+  const toReplace = variablesToReplace(init);
+  let runInit = init;
+  if (init.emptyServers !== undefined) {
+    const { offerEmptyServers } = await import("../../../clients/module/stand-ins.ts");
+    runInit = await offerEmptyServers(init);
+  }
+  return await prepareForeignLock(runInit, keyReader).catch((cause: unknown) => {
+    // The lock may have failed because it needs the user's server, so the error also names these variables.
+    throw withReplacedText(cause, toReplace);
+  });
+}
+
+/** Call it before `pointVariablesAtLab`. After that, the lab's own variables look as if the user had exported them. */
+function variablesToReplace({ keptVariables = [] }: WorkerInit): readonly string[] {
+  return exportedVariables().filter((name) => !keptVariables.includes(name));
+}
+
+/** Changes `process.env`. @returns hints for the error that follows if the lock does not use the lab's servers. */
+function pointVariablesAtLab(init: WorkerInit): readonly string[] {
+  return [...offerServers(serverVariables(init), init), ...offerUpstash(init)];
 }
 
 async function prepareForeignLock(init: WorkerInit, keyReader: ReadKeys | undefined): Promise<PreparedLock> {
-  const hints = [...offerServers(serverVariables(init), init), ...offerUpstash(init)];
+  const hints = pointVariablesAtLab(init);
   if (adapterClientOf(init.strategy) !== undefined) {
     const { prepareAdapter } = await import("../../../clients/subprocess/adapter-lock.ts");
     return await prepareAdapter(init, keyReader, hints);
@@ -207,7 +260,8 @@ async function prepareForeignLock(init: WorkerInit, keyReader: ReadKeys | undefi
   // Loaded only here: it takes as long as the rest of the worker, and every run starts several.
   const { prepareModule } = await import("../../../clients/module/prepare-module.ts");
   const { guardWrites } = await import("../../../clients/module/write-guard.ts");
-  return await guardWrites(init, (guarded) =>
-    explainOtherStore(guarded, hints, (watched) => prepareModule(watched, undefined, keyReader)),
-  );
+  // Both wrappers watch what the module sends, and pass on a copy of `init` with a hook for the warm-up.
+  const prepare = (hookedInit: WorkerInit): Promise<PreparedLock> =>
+    prepareModule(hookedInit, undefined, keyReader);
+  return await guardWrites(init, (hookedInit) => explainOtherStore(hookedInit, hints, prepare));
 }
