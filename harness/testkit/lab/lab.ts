@@ -1,4 +1,9 @@
-/** A lab for one test. It collects faults until `verdict()` runs the schedule. */
+/**
+ * A lab for one test. It collects faults until `verdict()` runs the schedule.
+ *
+ * The *usual runs* of a test must all pass (workloads.ts). The *added runs* try other workloads, and count only if they
+ * find a violation (workload-search.ts).
+ */
 import pLimit from "p-limit";
 import type { Backend } from "../../execution/backends/backend.ts";
 import { createBackend } from "../../execution/create-backend.ts";
@@ -18,10 +23,10 @@ import { withSharedCoverage } from "./covered-runs.ts";
 import { checkInjection, type Injection, planInjections } from "./fault-functions.ts";
 import { withoutHarmlessGrants } from "./harmless-grants.ts";
 import { jobWarningsOf, warn, warningsOf } from "./ignored-options.ts";
-import { measuringLease, measuringRenewal } from "./own-lease.ts";
+import { measuringLease, measuringRenewal, type OwnLease } from "./own-lease.ts";
 import { type LabOptions, planLab } from "./plan-lab.ts";
 import { SLIDING_DEADLINE } from "../../model/locks/renewal.ts";
-import { runOnServers, runSimulated, type Simulation } from "./test-runs.ts";
+import { runOnServers, runSimulated, type Simulation, type TestRuns } from "./test-runs.ts";
 import type { AddedRun } from "./workload-search.ts";
 import { breaksExclusion, type Runs, type Workloads } from "./workloads.ts";
 
@@ -46,22 +51,27 @@ export interface LabParts {
   readonly title: string;
 }
 
-/** These checkers do not fail a run by default, because a lock cannot stop late work or make a resource reject it. */
+/**
+ * These checkers do not fail a run by default. A lock cannot stop work that outlasts its lease (`actual`), or make a
+ * resource reject that work (`stale` and `tokens`).
+ */
 const NOT_GUARANTEED: Expectations = { actual: "any", stale: "any", tokens: "any" };
 
-/** The lab may skip further runs once `declared` is violated. So `declared` must not report a harmless late grant. */
+/**
+ * `declared` checks the leases, and workloads.ts may skip further runs once it is violated. So it must not report a
+ * grant that came after its deadline, but whose keys still kept all rivals out.
+ */
 const CHECKERS: Checkers = {
   ...ALL_CHECKERS,
   declared: (history, ...rest) => withoutHarmlessGrants(ALL_CHECKERS.declared(history, ...rest), history),
 };
 
-const standard: PlanStandard = (run) => {
+/** A matcher may ask about any checker. So if a stall of the machine spoiled any evidence, `stallDoubt` asks for a repeat. */
+const checkTestRun: PlanStandard = (run) => {
   const evaluation = checkRun({ ...run, expect: NOT_GUARANTEED, checkers: CHECKERS });
-  // A matcher may ask about any checker. So the run is repeated if a stall made the lab set aside any evidence.
-  const [late] = evaluation.setAside ?? [];
-  return late
-    ? { ...evaluation, stallDoubt: `${late.worker} was late because ${late.because}.` }
-    : evaluation;
+  const [stall] = evaluation.setAside ?? [];
+  if (stall === undefined) return evaluation;
+  return { ...evaluation, stallDoubt: `${stall.worker} was late because ${stall.because}.` };
 };
 
 /** The verdict keeps its runs under symbols, because a spread copies those properties and JSON leaves them out. */
@@ -83,6 +93,51 @@ const WORST_LAST: readonly RunOutcome[] = ["matched", "not-reproduced", "inconcl
 export const isWorse = (run: RunResult, other: RunResult): boolean =>
   WORST_LAST.indexOf(run.outcome) > WORST_LAST.indexOf(other.outcome);
 
+/** Broken mutual exclusion is worse than any other outcome. */
+function worstRunOf(runs: TestRuns): RunResult {
+  const candidates = reportableRuns(runs);
+  return (
+    candidates.find(breaksExclusion) ?? candidates.reduce((worst, run) => (isWorse(run, worst) ? run : worst))
+  );
+}
+
+/** Of equally bad runs, the first in this list is reported. A test on real servers may have simulated its long runs. */
+function reportableRuns({ usual, added }: TestRuns): readonly RunResult[] {
+  const [short, ...long] = withSharedCoverage(usual);
+  const longOnOwnBackend = long.filter((run) => run.backend === short.backend);
+  const longElsewhere = long.filter((run) => run.backend !== short.backend);
+  const failed = added.filter(violatesGuarantee).map(({ run }) => run);
+  return [...longOnOwnBackend, short, ...longElsewhere, ...failed];
+}
+
+function violatesGuarantee({ checkers: violated }: AddedRun): boolean {
+  return violated.some(isGuaranteed);
+}
+
+const isGuaranteed = (checker: string): boolean => !(checker in NOT_GUARANTEED);
+
+function notesOf(lease: OwnLease, runs: TestRuns, worst: RunResult): readonly string[] {
+  const notes: string[] = [];
+  if (lease.note !== undefined) notes.push(lease.note);
+  if (runs.usual.some(hasSlidingDeadline)) notes.push(SLIDING_DEADLINE);
+  return [...notes, ...runs.notes, ...(worst.notes ?? [])];
+}
+
+function hasSlidingDeadline({ events }: RunResult): boolean {
+  return events.some(({ kind }) => kind === "deadline-slides");
+}
+
+/** The test kit's random generator, `faults()`, gives bare faults. A function such as `deleteKey()` gives an injection. */
+const isBareFault = (fault: Injection | Fault): fault is Fault => "kind" in fault;
+
+function generatorHint(backend: Backend, { strategy }: LabOptions): string {
+  const lock = strategy === undefined ? "" : `, strategy: ${JSON.stringify(strategy)}`;
+  return `To generate only faults that it can run, use faults({ backend: "${backend.name}"${lock} }).`;
+}
+
+/** Local runs mostly wait, and each has its own servers. Two sets of containers are too heavy, and external servers are shared. */
+const runsAtOnce = ({ backend }: LabOptions): number => (backend === "local" ? 2 : 1);
+
 export class TestLab implements Lab {
   readonly #parts: LabParts;
   readonly #closing = new AbortController();
@@ -101,10 +156,10 @@ export class TestLab implements Lab {
         "This lab has already run. Inject faults before verdict(), or create another lab.",
       );
     }
-    const injections = faults.map((fault) => ("kind" in fault ? { fault } : fault));
+    const injections = faults.map((fault) => (isBareFault(fault) ? { fault } : fault));
     for (const injection of injections) checkInjection(injection);
     const planned = planInjections(this.#faults, injections);
-    this.#checkPlan(planned, { mayBeGenerated: faults.some((fault) => "kind" in fault) });
+    this.#checkPlan(planned, { addsGeneratorHint: faults.some(isBareFault) });
     this.#faults = planned;
   };
 
@@ -122,10 +177,9 @@ export class TestLab implements Lab {
     await this.#verdict?.catch(() => undefined);
   }
 
-  /** @param mayBeGenerated set if a fault came as plain data, as it does from `faults()`. */
   #checkPlan(
     faults: readonly PlannedFault[],
-    { mayBeGenerated = false, backend = this.#parts.backend } = {},
+    { addsGeneratorHint = false, backend = this.#parts.backend } = {},
   ): void {
     const { options } = this.#parts;
     const plan = planLab({ options, faults, usual: backend.settings });
@@ -135,11 +189,7 @@ export class TestLab implements Lab {
     const reason = backend.whyNot(plan);
     if (reason === undefined) return;
     const refusal = `The ${backend.name} backend cannot run this: ${reason}`;
-    if (!mayBeGenerated) throw new UsageError(refusal);
-    const lock = options.strategy === undefined ? "" : `, strategy: ${JSON.stringify(options.strategy)}`;
-    throw new UsageError(
-      `${refusal} To generate only faults that it can run, use faults({ backend: "${backend.name}"${lock} }).`,
-    );
+    throw new UsageError(addsGeneratorHint ? `${refusal} ${generatorHint(backend, options)}` : refusal);
   }
 
   async #runWorkloads(): Promise<LabVerdict> {
@@ -147,20 +197,13 @@ export class TestLab implements Lab {
     const parts = await this.#prepare(backend);
     const { plan, lease } = parts;
     warn(warningsOf(options, plan, backend));
-    const { usual, added, ...runs } = backend.isDeterministic
+    const runs = backend.isDeterministic
       ? await runSimulated(await this.#withRenewal(parts, backend))
       : await runOnServers(parts, () => this.#simulation());
+    const { usual, added } = runs;
     warn(jobWarningsOf(plan, usual[0].events));
-    const [short, ...long] = withSharedCoverage(usual);
-    const failed = added
-      .filter(({ checkers }) => checkers.some((name) => !(name in NOT_GUARANTEED)))
-      .map(({ run }) => run);
-    // Of equally bad runs, the first in this list is reported. A long run on the test's own backend is preferred.
-    const all = [...long.filter((run) => run.backend === short.backend), short, ...long, ...failed];
-    const worst =
-      all.find(breaksExclusion) ?? all.reduce((worse, run) => (isWorse(run, worse) ? run : worse));
-    const slides = usual.some(({ events }) => events.some(({ kind }) => kind === "deadline-slides"));
-    const notes = [lease.note ?? [], slides ? SLIDING_DEADLINE : [], runs.notes, worst.notes ?? []].flat();
+    const worst = worstRunOf(runs);
+    const notes = notesOf(lease, runs, worst);
     return { ...worst, ...(notes.length > 0 && { notes }), [RUNS]: usual, [ADDED]: added };
   }
 
@@ -168,8 +211,7 @@ export class TestLab implements Lab {
     const { options } = this.#parts;
     const lease = await this.#conduct(measuringLease(options, backend), backend);
     const plan = planLab({ options: lease.options, faults: this.#faults, usual: backend.settings });
-    // Local runs mostly wait, and each has its own servers. Containers are too heavy for that, and external servers are shared.
-    const limit = pLimit(options.backend === "local" ? 2 : 1);
+    const limit = pLimit(runsAtOnce(options));
     return { plan, lease, backend, run: (one, kind) => limit(() => this.#run(one, { ...kind, backend })) };
   }
 
@@ -177,7 +219,10 @@ export class TestLab implements Lab {
     return { ...parts, renewal: await this.#conduct(measuringRenewal(parts.plan, parts.lease), backend) };
   }
 
-  /** @throws UsageError if the simulator cannot run this test of real servers. */
+  /**
+   * Even a test on real servers searches for its added runs in the simulator.
+   * @throws UsageError if the test cannot be simulated. `runOnServers` then goes on without the search.
+   */
   async #simulation(): Promise<Simulation> {
     const { settings } = this.#parts.backend;
     const backend = { ...(await createBackend("simulated", {})), ...(settings && { settings }) };
@@ -190,7 +235,7 @@ export class TestLab implements Lab {
     { needsTimelyFaults, backend }: { readonly needsTimelyFaults: boolean; readonly backend: Backend },
   ): Promise<RunResult> {
     const { title } = this.#parts;
-    const experiment = judging(requested, { standard, backend, needsTimelyFaults });
+    const experiment = judging(requested, { standard: checkTestRun, backend, needsTimelyFaults });
     const { plan, history, evaluation, earlier } = await this.#conduct(experiment, backend);
     const labels = { title, summary: "Defined by the test.", replay: "", digest: undefined };
     const result = resultFromHistory({ plan, history, evaluation, ...labels });

@@ -1,6 +1,6 @@
 /**
- * Runs the workloads of workload-variations.ts. Such an *added run* counts only for the checkers that it violates, because most
- * of them miss their fault, and would make a safe test inconclusive.
+ * Runs the workloads of workload-variations.ts. In most of these *added runs*, the fault does not come at the intended
+ * moment. That must not make a safe test inconclusive, so only the violations of an added run enter the verdict.
  *
  * The search is always simulated. A test on real servers then runs only the workload that it found.
  * If the servers do not reproduce that failure, the test is inconclusive.
@@ -23,7 +23,7 @@ import { breaksExclusion, type Runs, type Workloads } from "./workloads.ts";
 
 export interface AddedRun {
   readonly run: RunResult;
-  /** The checkers for which it counts. */
+  /** The violated checkers that enter the verdict. */
   readonly checkers: readonly CheckerId[];
   /** Real servers did not confirm this simulated run, so those checkers are undecided. */
   readonly isUnconfirmed?: true;
@@ -35,12 +35,16 @@ export interface Found extends AddedRun {
 
 /** The limits are counts, so that a seed gives the same verdict on every machine. */
 const RUNS_MAX = 48;
-const RUNS_PER_TIME = 8;
+const BASE_RUNS = 8;
+const RUNS_PER_FAULT_TIME = 8;
 /** The search stops after this many events, or after as many as the usual runs had, if that is more. */
 const EVENTS_MAX = 15_000;
 
+/** Two clients held the lock, or could have. */
 const EXCLUSION: readonly CheckerId[] = ["declared", "danger"];
-const HARMS: readonly CheckerId[] = [...EXCLUSION, "actual", "stale", "tokens"];
+/** Work overlapped, or a write came too late. Work that outlasts its lease does that even if no leases overlap. */
+const LATE_WORK: readonly CheckerId[] = ["actual", "stale"];
+const HARMS: readonly CheckerId[] = [...EXCLUSION, ...LATE_WORK, "tokens"];
 
 /**
  * The checkers that the run violates. A slow call or a leftover key counts only if it is rated as a bug, because the
@@ -53,14 +57,22 @@ const violatedIn = (run: RunResult): readonly CheckerId[] =>
 
 export async function addedRun(plan: RunPlan, parts: Workloads): Promise<AddedRun> {
   const run = await parts.run(plan, { needsTimelyFaults: false });
+  return { run: withSplitVoteNote(run), checkers: countedViolations(run, parts) };
+}
+
+function withSplitVoteNote(run: RunResult): RunResult {
   const vote = splitVoteText(run);
-  // If the test sets the length of the work, that work may rely on renewals. It does not stop when the lock is lost,
-  // so it would overlap with a rival even under a correct lock.
-  const excused = setsHold(parts.lease.options) && !breaksExclusion(run) ? ["actual", "stale"] : [];
-  return {
-    run: vote === undefined ? run : { ...run, notes: [vote, ...(run.notes ?? [])] },
-    checkers: violatedIn(run).filter((checker) => !excused.includes(checker)),
-  };
+  return vote === undefined ? run : { ...run, notes: [vote, ...(run.notes ?? [])] };
+}
+
+/**
+ * If the test sets the length of the work, that work may rely on renewals. It does not stop when the lock is lost, so
+ * it would overlap with a rival even under a correct lock. Such late work counts only if mutual exclusion failed too.
+ */
+function countedViolations(run: RunResult, { lease }: Workloads): readonly CheckerId[] {
+  const violated = violatedIn(run);
+  if (!setsHold(lease.options) || breaksExclusion(run)) return violated;
+  return violated.filter((checker) => !LATE_WORK.includes(checker));
 }
 
 export async function searchWorkloads(
@@ -68,19 +80,14 @@ export async function searchWorkloads(
   parts: Workloads,
   usual: Runs,
 ): Promise<{ readonly found: readonly Found[]; readonly triedCount: number }> {
-  const { plan } = parts;
-  const runsMax = Math.min(RUNS_MAX, RUNS_PER_TIME * (1 + new Set(variations.map(({ atMs }) => atMs)).size));
-  const eventsMax = Math.max(
-    EVENTS_MAX,
-    usual.reduce((sum, { events }) => sum + events.length, 0),
-  );
+  const runsMax = runBudget(variations);
+  const eventsMax = eventBudget(usual);
   const found: Found[] = [];
   let [triedCount, eventCount] = [0, 0];
   for (const variation of variations.slice(0, runsMax)) {
     if (eventCount > eventsMax) break;
     const added = await runVariation(variation, parts);
-    if (added.checkers.length > 0 && !bringsFaultsCloser(added.run, usual, plan))
-      found.push({ ...added, variation });
+    if (isFinding(added, usual, parts.plan)) found.push({ ...added, variation });
     triedCount += 1;
     eventCount += added.run.events.length;
     // The simulator blocks this thread, in which other tests may be timing real faults.
@@ -89,19 +96,39 @@ export async function searchWorkloads(
   return { found, triedCount };
 }
 
+function runBudget(variations: readonly Variation[]): number {
+  const faultTimes = new Set(variations.map(({ atMs }) => atMs));
+  return Math.min(RUNS_MAX, BASE_RUNS + RUNS_PER_FAULT_TIME * faultTimes.size);
+}
+
+function eventBudget(usual: Runs): number {
+  const usualCount = usual.reduce((sum, { events }) => sum + events.length, 0);
+  return Math.max(EVENTS_MAX, usualCount);
+}
+
+const hasViolations = ({ checkers }: AddedRun): boolean => checkers.length > 0;
+
+/** A run that moved two faults closer to each other is harsher than the test asked for, so it does not count. */
+function isFinding(added: AddedRun, usual: Runs, plan: RunPlan): boolean {
+  return hasViolations(added) && !bringsFaultsCloser(added.run, usual, plan);
+}
+
 async function runVariation(variation: Variation, parts: Workloads): Promise<AddedRun> {
   const plan = planVariation(variation, parts);
-  const { first, followsRenewals } = variation;
-  if (
-    first !== undefined &&
-    followsRenewals &&
-    isForeignLock(plan.strategy) &&
-    !setsStart(parts.lease.options)
-  ) {
-    const run = await parts.run(screeningPlan(plan, first), { needsTimelyFaults: false });
+  const cheapPlan = cheapPlanOf(plan, variation, parts);
+  if (cheapPlan !== undefined) {
+    const run = await parts.run(cheapPlan, { needsTimelyFaults: false });
     if (passesScreening(run)) return { run, checkers: [] };
   }
   return await addedRun(plan, parts);
+}
+
+/** A user's lock that renews itself makes a run costly. If a cheaper run finds nothing, the full run is skipped. */
+function cheapPlanOf(plan: RunPlan, variation: Variation, { lease }: Workloads): RunPlan | undefined {
+  const { first: firstHolder, followsRenewals } = variation;
+  const isCostly = followsRenewals && isForeignLock(plan.strategy);
+  if (!isCostly || firstHolder === undefined || setsStart(lease.options)) return undefined;
+  return screeningPlan(plan, firstHolder);
 }
 
 /**
@@ -113,36 +140,65 @@ export async function confirmOnServers(
   parts: Workloads,
   usual: Runs,
 ): Promise<readonly AddedRun[]> {
-  const confirmed: AddedRun[] = [];
-  const newViolationsOf = ({ checkers }: AddedRun): readonly CheckerId[] => {
-    const runs = [...usual, ...confirmed.map(({ run }) => run)];
-    const known = [...runs.flatMap(violatedIn), ...(runs.some(breaksExclusion) ? EXCLUSION : [])];
-    return checkers.filter((checker) => !known.includes(checker));
-  };
-  const isUnsafe = (one: AddedRun): boolean =>
-    newViolationsOf(one).some((checker) => EXCLUSION.includes(checker));
-  const ranked = found
-    .filter((one) => newViolationsOf(one).length > 0)
-    .sort((left, right) => newViolationsOf(right).length - newViolationsOf(left).length);
-  const worst = ranked.find(isUnsafe) ?? ranked[0];
+  const ranked = mostUnconfirmedFirst(found, usual);
+  const worst = ranked.find((finding) => hasUnconfirmedExclusion(finding, usual)) ?? ranked[0];
   if (worst === undefined) return [];
-  for (let attempt = 1; attempt <= ATTEMPTS_MAX; attempt++) {
-    const plan = planVariation(worst.variation, parts, attempt);
-    if (parts.backend.whyNot(plan) === undefined) confirmed.push(await addedRun(plan, parts));
+  const attempts: AddedRun[] = [];
+  const serverRuns: RunResult[] = [...usual];
+  for (let number = 1; number <= ATTEMPTS_MAX; number++) {
+    const plan = planVariation(worst.variation, parts, number);
+    if (parts.backend.whyNot(plan) === undefined) {
+      const attempt = await addedRun(plan, parts);
+      attempts.push(attempt);
+      serverRuns.push(attempt.run);
+    }
     // Only an unconfirmed violation of mutual exclusion is worth another attempt.
-    if (!isUnsafe(worst)) break;
+    if (!hasUnconfirmedExclusion(worst, serverRuns)) break;
   }
-  const open = ranked
-    .filter((one) => newViolationsOf(one).length > 0)
-    .map((one) => unconfirmed(one.run, newViolationsOf(one)));
-  return [...confirmed.filter(({ checkers }) => checkers.length > 0), ...open];
+  const undecided = ranked.flatMap((finding) => asUndecided(finding, serverRuns) ?? []);
+  return [...attempts.filter(hasViolations), ...undecided];
 }
 
-function unconfirmed(run: RunResult, names: readonly CheckerId[]): AddedRun {
-  const sentence = violationsOf(run).find(({ checker }) => names.includes(checker))?.evidence[0].sentence;
-  const reason = `the simulator found a violation that the real servers did not reproduce. In the simulated run, ${sentence}. ${[splitVoteText(run) ?? [], "To see it fail"].flat().join(" ")}, use backend: "simulated"`;
+/** The violations of a simulated run that the servers have not shown. Either checker of exclusion confirms the other. */
+function unconfirmedViolations(finding: Found, serverRuns: readonly RunResult[]): readonly CheckerId[] {
+  const confirmed = serverRuns.flatMap(violatedIn);
+  if (serverRuns.some(breaksExclusion)) confirmed.push(...EXCLUSION);
+  return finding.checkers.filter((checker) => !confirmed.includes(checker));
+}
+
+function hasUnconfirmedExclusion(finding: Found, serverRuns: readonly RunResult[]): boolean {
+  return unconfirmedViolations(finding, serverRuns).some((checker) => EXCLUSION.includes(checker));
+}
+
+function mostUnconfirmedFirst(found: readonly Found[], serverRuns: readonly RunResult[]): readonly Found[] {
+  const countOf = (finding: Found): number => unconfirmedViolations(finding, serverRuns).length;
+  return found
+    .filter((finding) => countOf(finding) > 0)
+    .sort((left, right) => countOf(right) - countOf(left));
+}
+
+/** Undefined if the servers have confirmed all its violations. */
+function asUndecided(finding: Found, serverRuns: readonly RunResult[]): AddedRun | undefined {
+  const unconfirmed = unconfirmedViolations(finding, serverRuns);
+  if (unconfirmed.length === 0) return undefined;
+  const reason = unconfirmedText(finding.run, unconfirmed);
+  return { run: withViolationsUnknown(finding.run, reason), checkers: unconfirmed, isUnconfirmed: true };
+}
+
+function withViolationsUnknown(run: RunResult, reason: string): RunResult {
   const checkers = run.checkers.map((one) =>
     one.verdict.kind === "invalid" ? { ...one, verdict: unknown(reason), met: false } : one,
   );
-  return { run: { ...run, checkers, outcome: "inconclusive", reason }, checkers: names, isUnconfirmed: true };
+  return { ...run, checkers, outcome: "inconclusive", reason };
+}
+
+function unconfirmedText(run: RunResult, unconfirmed: readonly CheckerId[]): string {
+  const violation = violationsOf(run).find(({ checker }) => unconfirmed.includes(checker));
+  const sentences = [
+    "the simulator found a violation that the real servers did not reproduce.",
+    `In the simulated run, ${violation?.evidence[0].sentence}.`,
+    splitVoteText(run),
+    'To see it fail, use backend: "simulated"',
+  ];
+  return sentences.filter((sentence) => sentence !== undefined).join(" ");
 }

@@ -32,35 +32,38 @@ export interface Workloads {
   readonly plan: RunPlan;
   readonly lease: OwnLease;
   readonly backend: Pick<Backend, "isDeterministic" | "whyNot">;
-  /** Judges a plan. Calls may overlap. */
+  /** Judges a plan. Calls may overlap. With `needsTimelyFaults`, a run is repeated if a fault came behind schedule. */
   readonly run: (plan: RunPlan, kind: { readonly needsTimelyFaults: boolean }) => Promise<RunResult>;
 }
 
-/** How much earlier than a fault its holder asks, beyond the time that a probe has measured. */
-const LEAD_MS = { simulated: 6, real: 30 } as const;
+/** A *lead* is how long before a fault its holder asks for the lock. This is added to the time of an acquire. */
+const LEAD_MARGIN_MS = { simulated: 6, real: 30 } as const;
 
 export type Runs = readonly [RunResult, ...RunResult[]];
 
 /** @returns all runs, the short one first. */
 export async function runWorkloads(parts: Workloads): Promise<Runs> {
   const { plan, lease } = parts;
-  const skipsLongRuns = setsHold(lease.options) || lease.whyUntested !== undefined;
+  const hasOwnHolds = setsHold(lease.options);
+  const skipsLongRuns = hasOwnHolds || lease.whyUntested !== undefined;
   // The long run decides how long the test takes, so its servers start first.
   const long = skipsLongRuns ? Promise.resolve([]) : longRuns(parts);
-  // A late fault may well miss a short hold. That does not matter if it meets a long one.
-  const short = parts.run(plan, { needsTimelyFaults: setsHold(lease.options) });
+  // A fault that comes behind schedule may well miss a short hold. That does not matter if it meets a long one.
+  const short = parts.run(plan, { needsTimelyFaults: hasOwnHolds });
   // If one run fails, the other must still stop its servers before the test goes on.
   await Promise.allSettled([short, long]);
-  const typo = unlockedKey(plan);
-  const checked = (run: RunResult): RunResult => untested(run, typo ?? unchallengedLease(run));
-  const first = setsHold(lease.options) ? checked(await short) : untested(await short, typo);
-  // The short run still measures latency, so a copy of it stands for the long run that was left out.
-  if (lease.whyUntested !== undefined) return [first, untested(first, lease.whyUntested)];
-  return [first, ...(await long).map(checked)];
+  const wrongKeyReason = unlockedKey(plan);
+  const requireChallenge = (run: RunResult): RunResult =>
+    inconclusiveIf(run, wrongKeyReason ?? unchallengedLease(run));
+  const shortRun = hasOwnHolds ? requireChallenge(await short) : inconclusiveIf(await short, wrongKeyReason);
+  if (lease.whyUntested === undefined) return [shortRun, ...(await long).map(requireChallenge)];
+  // Without its long run, the test must not pass. Only a copy is marked, because the short run's latencies are valid.
+  const missingLongRun = inconclusiveIf(shortRun, lease.whyUntested);
+  return [shortRun, missingLongRun];
 }
 
 /** If a reason is given, marks the run as inconclusive. A run that found a violation keeps its outcome. */
-function untested(run: RunResult, reason: string | undefined): RunResult {
+function inconclusiveIf(run: RunResult, reason: string | undefined): RunResult {
   if (reason === undefined) return run;
   const checkers = run.checkers.map((one) =>
     one.checker === "vacuity" ? { ...one, verdict: unknown(reason), met: false } : one,
@@ -74,27 +77,45 @@ function untested(run: RunResult, reason: string | undefined): RunResult {
 }
 
 export async function longRuns(parts: Workloads): Promise<readonly RunResult[]> {
-  const { plan, lease } = parts;
-  const timesMs = plan.faults.map((planned) => fixedTimeOf(planned, plan.faults));
-  const fixedMs = [...new Set(timesMs)].filter((ms) => ms !== undefined).filter((ms) => ms > 0);
-  const isOwnStart = setsStart(lease.options);
-  const needsUndelayedRun =
-    isOwnStart || fixedMs.length === 0 || timesMs.includes(0) || timesMs.includes(undefined);
+  const { plan, lease, backend } = parts;
+  const { laterTimesMs, hasFaultAtZero, hasWaitingFault } = timingOf(plan);
+  const hasOwnStarts = setsStart(lease.options);
+  // In these tests, a later start moves more than the first lease. So each delay is worked out from an undelayed run.
+  const needsBaseline = hasOwnStarts || hasWaitingFault;
+  const needsUndelayedRun = needsBaseline || hasFaultAtZero || laterTimesMs.length === 0;
   const runs = needsUndelayedRun ? [await runLong(parts, { fromMs: 0 })] : [];
-  const first = isOwnStart || timesMs.includes(undefined) ? runs[0] : undefined;
-  for (const atMs of fixedMs.sort((left, right) => left - right)) {
+  const baseline = needsBaseline ? runs[0] : undefined;
+  for (const atMs of laterTimesMs) {
     // Real runs are slow. The simulator tells whether a later fault violates another checker (workload-search.ts).
-    if (!parts.backend.isDeterministic && runs.some(breaksExclusion)) break;
-    if (first === undefined) runs.push(...(await runsHoldingAt(atMs, parts)));
-    else if (!isOwnStart || isInUse(first, atMs, lease.options))
-      runs.push(...(await runsHoldingAfter(first, atMs, parts)));
+    if (!backend.isDeterministic && runs.some(breaksExclusion)) break;
+    if (baseline === undefined) runs.push(...(await runsStartingJustBefore(atMs, parts)));
+    else if (!hasOwnStarts || isInUse(baseline, atMs, lease.options))
+      runs.push(...(await runsShiftedFrom(baseline, atMs, parts)));
   }
   return runs;
 }
 
+interface FaultTiming {
+  /** The distinct fixed times after 0 ms, in order. */
+  readonly laterTimesMs: readonly number[];
+  readonly hasFaultAtZero: boolean;
+  /** Whether a fault has no fixed time, because it waits for a worker or a node. */
+  readonly hasWaitingFault: boolean;
+}
+
+function timingOf({ faults }: RunPlan): FaultTiming {
+  const timesMs = new Set(faults.map((planned) => fixedTimeOf(planned, faults)));
+  const fixedMs = [...timesMs].filter((ms) => ms !== undefined);
+  return {
+    laterTimesMs: fixedMs.filter((ms) => ms > 0).sort((left, right) => left - right),
+    hasFaultAtZero: timesMs.has(0),
+    hasWaitingFault: timesMs.has(undefined),
+  };
+}
+
 /**
- * Whether mutual exclusion failed. Only then may the lab skip further runs, because a matcher may ignore a lesser
- * violation, such as a slow release.
+ * Whether mutual exclusion failed: two clients held the lock (`declared`), or could have (`danger`). Only then may the
+ * lab skip further runs, because a matcher may ignore a lesser violation, such as a slow release.
  */
 export const breaksExclusion = ({ checkers }: RunResult): boolean =>
   checkers.some(
@@ -121,30 +142,32 @@ function runLong({ plan, lease, backend, run }: Workloads, start: Start): Promis
   return run(withEarlierWrite(withLongHolds(plan, lease, start), backend), { needsTimelyFaults: true });
 }
 
+/** The shortest lead: enough for one acquire on healthy nodes. */
 export const nearMsOf = ({ lease, backend }: Workloads): number =>
-  lease.acquireMs + LEAD_MS[backend.isDeterministic ? "simulated" : "real"];
+  lease.acquireMs + LEAD_MARGIN_MS[backend.isDeterministic ? "simulated" : "real"];
 
 /**
  * Starts the workers so that a lease begins just before `atMs`. If the acquire takes too long for that, they start earlier.
  * All faults of the plan have fixed times.
- * @param ownFromMs the first start, if the test sets the starts.
+ * @param ownFromMs the time of the first start before any delay. It is ignored unless the test sets the starts.
  */
-async function runsHoldingAt(atMs: number, parts: Workloads, ownFromMs = 0): Promise<RunResult[]> {
+async function runsStartingJustBefore(atMs: number, parts: Workloads, ownFromMs = 0): Promise<RunResult[]> {
   const { faults } = parts.plan;
-  const nearMs = nearMsOf(parts);
-  const slowMs = 2 * nearMs + linkDelayMs(faults);
+  const shortestLeadMs = nearMsOf(parts);
+  const slowLeadMs = 2 * shortestLeadMs + linkDelayMs(faults);
   const targets = faults.filter((planned) => fixedTimeOf(planned, faults) === atMs);
   const runs: RunResult[] = [];
-  for (const leadMs of [nearMs, slowMs, slowMs + RETRY.retryCapMs]) {
+  for (const leadMs of [shortestLeadMs, slowLeadMs, slowLeadMs + RETRY.retryCapMs]) {
     const fromMs = Math.max(0, Math.floor(atMs - leadMs));
     const run = await runLong(parts, { fromMs, targets, ownFromMs });
     runs.push(run);
-    if (fromMs === 0 || breaksExclusion(run) || leaseAgeMs(run, atMs) <= leadMs + RETRY.retryCapMs)
-      return runs;
+    const canStartEarlier = fromMs !== 0;
+    if (!canStartEarlier || needsNoRetry(run, atMs, leadMs + RETRY.retryCapMs)) return runs;
   }
-  if (parts.backend.isDeterministic || mayBlock(faults, atMs - slowMs - RETRY.retryCapMs, atMs)) return runs;
+  const earliestStartMs = atMs - slowLeadMs - RETRY.retryCapMs;
+  if (parts.backend.isDeterministic || mayBlock(faults, earliestStartMs, atMs)) return runs;
   const reason = `in ${runs.length} attempts, no worker acquired just before the fault at ${atMs} ms, so the fault met no new lease. Simulate the test, or use a less busy machine`;
-  return runs.map((run) => untested(run, reason));
+  return runs.map((run) => inconclusiveIf(run, reason));
 }
 
 /**
@@ -160,27 +183,45 @@ function mayBlock(faults: RunPlan["faults"], fromMs: number, toMs: number): bool
   });
 }
 
+/** A shifted lease should be one lead old at its fault. It may be this many, because hand-overs vary between runs. */
+const SHIFTED_LEADS_MAX = 1.5;
+
 /**
  * Suppose that one fault waits for the first grant, and another comes at 5,000 ms. A start at 4,990 ms would put both into
- * one lease, which the test did not ask for. So the workers start only so much later that the lease of that time is new.
+ * one lease, which the test did not ask for. If a lease of the baseline began at 4,700 ms, the workers therefore start
+ * only 290 ms later, which moves that lease to 4,990 ms.
  *
  * That can miss: the end of an earlier outage decides when the next grant comes, and a busy machine delays the hand-overs.
- * Then each fault keeps the time that it had in the first run, and the workers are free to start just before `atMs`.
- * @param first the long run without a delay.
+ * Then each fault is pinned to its time in the baseline. The faults now stay apart, even with a start at 4,990 ms.
+ * @param baseline the long run without a delay.
  */
-async function runsHoldingAfter(first: RunResult, atMs: number, parts: Workloads): Promise<RunResult[]> {
-  const nearMs = nearMsOf(parts);
-  const fromMs = Math.floor(atMs - (lastLeaseStartMs(first, atMs) ?? atMs) - nearMs);
-  if (fromMs <= 0) return [];
-  const run = await runLong(parts, { fromMs });
-  if (breaksExclusion(run) || leaseAgeMs(run, atMs) <= 1.5 * nearMs) return [run];
-  const plan = { ...parts.plan, faults: withTimesOf(first.events, parts.plan.faults) };
-  const ownFromMs = Math.floor(first.events.find(({ kind }) => kind === "worker-started")?.atMs ?? 0);
-  return [run, ...(await runsHoldingAt(atMs, { ...parts, plan }, ownFromMs))];
+async function runsShiftedFrom(baseline: RunResult, atMs: number, parts: Workloads): Promise<RunResult[]> {
+  const leaseStartMs = lastLeaseStartMs(baseline, atMs);
+  if (leaseStartMs === undefined) return [];
+  const leadMs = nearMsOf(parts);
+  const delayMs = Math.floor(atMs - leaseStartMs - leadMs);
+  if (delayMs <= 0) return [];
+  const shifted = await runLong(parts, { fromMs: delayMs });
+  if (needsNoRetry(shifted, atMs, SHIFTED_LEADS_MAX * leadMs)) return [shifted];
+  const pinned = withPinnedFaults(parts, baseline);
+  return [shifted, ...(await runsStartingJustBefore(atMs, pinned, firstStartMs(baseline)))];
 }
 
-const leaseAgeMs = (run: RunResult, atMs: number): number =>
-  atMs - (lastLeaseStartMs(run, atMs) ?? -Infinity);
+function withPinnedFaults(parts: Workloads, baseline: RunResult): Workloads {
+  const faults = withTimesOf(baseline.events, parts.plan.faults);
+  return { ...parts, plan: { ...parts.plan, faults } };
+}
+
+function firstStartMs({ events }: RunResult): number {
+  return Math.floor(events.find(({ kind }) => kind === "worker-started")?.atMs ?? 0);
+}
+
+/** Whether the lock broke, or the fault at `atMs` met a lease that was new enough. */
+function needsNoRetry(run: RunResult, atMs: number, leaseAgeMaxMs: number): boolean {
+  if (breaksExclusion(run)) return true;
+  const leaseStartMs = lastLeaseStartMs(run, atMs);
+  return leaseStartMs !== undefined && atMs - leaseStartMs <= leaseAgeMaxMs;
+}
 
 /** A lease that is much shorter than the others was used up by its wait or by a fault. */
 const WHOLE_SHARE = 0.9;

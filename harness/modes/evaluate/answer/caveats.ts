@@ -33,6 +33,12 @@ import { duration, faultsText, money, namesText, sentence } from "./phrases.ts";
 /** A value for a number that the profile lacks. The condition opens a sentence. */
 type Guess = readonly [condition: string, changed: Parameters];
 
+/** Yearly quantities, not money. Each is stored under the name of the price that multiplies it. */
+type Amounts = Partial<Column["amounts"]>;
+
+const secondHolders = (count: number): Amounts => ({ costPerIncident: count });
+const downtime = (seconds: number): Amounts => ({ costPerMinuteDown: seconds / 60 });
+
 /** Sentinel's default. The trials use a much shorter time. */
 const USUAL_FAILOVER_MS = 30_000;
 const LONG_LEASES = [
@@ -87,27 +93,42 @@ function reasonsOf(
   };
 }
 
-/** Under fencing a second holder does no damage, so its price is not asked for. */
+/** Names the safest lock if the costs leave out damage that could matter. */
 function safestText(choice: Column, comparison: Comparison): readonly string[] {
-  const { forCase, parameters } = comparison;
-  if (parameters.costPerIncident !== undefined) return [];
-  const isUnprotected = forCase === "neither" || parameters.resource === "neither";
-  const couldDecide =
-    parameters.resource === undefined && breakEvensOf("costPerIncident", comparison).length > 0;
-  if (forCase === "transactional" || !(isUnprotected || couldDecide)) return [];
-  const rivals = comparison.columns.filter(qualifies);
-  const fewest = Math.min(...rivals.map((own) => riskCount(own, parameters)));
-  const tied = rivals.filter((own) => riskCount(own, parameters) === fewest);
-  // The same faults break Redlock at any size, but a larger one has more votes to spare.
-  const largest = Math.max(...tied.filter(({ name }) => isRedlock(name)).map(({ servers }) => servers));
-  const columns = tied.filter(({ design, servers }) => design !== "independent" || servers >= largest);
-  const safest = cheapest(columns, parameters) ?? choice;
-  const among =
-    rivals.length < comparison.columns.length ? "in this table that are not ruled out" : "in this table";
+  if (!lacksDamagePrice(comparison)) return [];
+  const { columns, parameters } = comparison;
+  const safest = safestOf(columns.filter(qualifies), parameters) ?? choice;
+  const among = columns.every(qualifies) ? "in this table" : "in this table that are not ruled out";
   const verdict = safest === choice ? `none is safer than ${choice.title}` : `the safest is ${safest.title}`;
   return [
     `The advice leaves out damage, because the profile has no costPerIncident. Of the locks ${among}, ${verdict}.`,
   ];
+}
+
+/** A transaction or a fencing token makes a second holder harmless, so a resource that has either needs no such price. */
+function lacksDamagePrice(comparison: Comparison): boolean {
+  const { forCase, parameters } = comparison;
+  if (parameters.costPerIncident !== undefined || forCase === "transactional") return false;
+  const isUnprotected = forCase === "neither" || parameters.resource === "neither";
+  if (isUnprotected) return true;
+  const mayBeUnprotected = parameters.resource === undefined;
+  return mayBeUnprotected && breakEvensOf("costPerIncident", comparison).length > 0;
+}
+
+function safestOf(locks: readonly Column[], parameters: Parameters): Column | undefined {
+  const fewestRisks = Math.min(...locks.map((lock) => riskCount(lock, parameters)));
+  const tied = locks.filter((lock) => riskCount(lock, parameters) === fewestRisks);
+  return cheapest(withoutSmallerQuorums(tied), parameters);
+}
+
+/**
+ * The same faults break Redlock at any size, but a larger one has more votes to spare. So the largest Redlock beats
+ * every lock on fewer independent servers, including one Redis.
+ */
+function withoutSmallerQuorums(locks: readonly Column[]): readonly Column[] {
+  const redlocks = locks.filter(({ name }) => isRedlock(name));
+  const mostServers = Math.max(...redlocks.map(({ servers }) => servers));
+  return locks.filter(({ design, servers }) => design !== "independent" || servers >= mostServers);
 }
 
 function newSystemText(comparison: Comparison): readonly string[] {
@@ -119,43 +140,50 @@ function newSystemText(comparison: Comparison): readonly string[] {
 
 /**
  * With a TTL of 30 s, a failover of 31 s gives no second holder, and one of 30 s can. The damage jumps at that point,
- * so this prices the replicas as if the TTL were on its other side.
+ * so this prices the replicas with a TTL just across that point.
  */
 function expiryText(comparison: Comparison): readonly string[] {
   const { parameters } = comparison;
   const { failoverMs = 0, repairMs = 0, costPerIncident, defaulted } = parameters;
-  const backMs = Math.min(failoverMs, repairMs);
+  // The outage ends when the replica takes over or the primary is repaired. It is 0 if either time is unknown.
+  const outageMs = Math.min(failoverMs, repairMs);
+  const canTtlBeShorter = outageMs > 1;
+  if (costPerIncident === undefined || !canTtlBeShorter) return [];
   // Without the team's TTL, another caveat asks for it.
-  if (costPerIncident === undefined || backMs <= 1 || defaulted?.includes("ttlMs") === true) return [];
+  if (defaulted?.includes("ttlMs") === true) return [];
   const hasExpired = failsOverAfterLease({ design: "primary-replica" }, parameters);
-  const otherSide = withLease(parameters, { ttlMs: hasExpired ? backMs : backMs - 1 });
-  const rival = rivalWith(comparison, (own) =>
-    own.design === "primary-replica"
-      ? { costPerIncident: estimate(own, otherSide).incidents?.high ?? NaN }
-      : {},
-  );
+  const rival = rivalAtReplicaTtl(comparison, hasExpired ? outageMs : outageMs - 1);
   if (rival === undefined) return [];
   const ttl = duration(teamLease(parameters).ttlMs);
   return [
     hasExpired
       ? `The lock (${ttl}) expires before the replica takes over. Otherwise ${rival.title} would win.`
       : sentence(
-          `${rival.title} wins if your TTL is under ${duration(backMs)}, because the lock then expires before the replica takes over`,
+          `${rival.title} wins if your TTL is under ${duration(outageMs)}, because the lock then expires before the replica takes over`,
         ),
   ];
 }
 
-/** Empty if the same lock wins with less damage. */
+function rivalAtReplicaTtl(comparison: Comparison, ttlMs: number): Column | undefined {
+  const changed = withLease(comparison.parameters, { ttlMs });
+  return rivalWith(comparison, (lock) => {
+    if (lock.design !== "primary-replica") return {};
+    return secondHolders(estimate(lock, changed).incidents?.high ?? NaN);
+  });
+}
+
+/** Names the locks that would win with no damage, or with the low end of its range. */
 function lowDamageText(comparison: Comparison): readonly string[] {
   const { locksPerDay, purpose } = comparison.parameters;
-  const lucky = rivalWith(comparison, (own) => atLowDamage(own).amounts);
-  const harmless =
-    purpose === "efficiency" ? undefined : rivalWith(comparison, () => ({ costPerIncident: 0 }));
-  return [
-    ...(harmless ? [`If "First" makes a second holder harmless, ${harmless.title} wins.`] : []),
-    ...(lucky && lucky.name !== harmless?.name ? [`At the low end, ${lucky.title} wins.`] : []),
-    ...(lucky && locksPerDay === undefined ? ["Without locksPerDay, the lock counts as always held."] : []),
-  ];
+  const atLowEnd = rivalWith(comparison, (own) => atLowDamage(own).amounts);
+  const withoutDamage = purpose === "efficiency" ? undefined : rivalWith(comparison, () => secondHolders(0));
+  const texts: string[] = [];
+  // "First" labels the line of the answer that says how to protect the resource.
+  if (withoutDamage) texts.push(`If "First" makes a second holder harmless, ${withoutDamage.title} wins.`);
+  if (atLowEnd === undefined) return texts;
+  if (atLowEnd.name !== withoutDamage?.name) texts.push(`At the low end, ${atLowEnd.title} wins.`);
+  if (locksPerDay === undefined) texts.push("Without locksPerDay, the lock counts as always held.");
+  return texts;
 }
 
 function tieText(comparison: Comparison): readonly string[] {
@@ -166,18 +194,25 @@ function tieText(comparison: Comparison): readonly string[] {
 /** The column that would win if it repeated its best trials, and the choice its worst. */
 export function tiedRival(comparison: Comparison): Column | undefined {
   if (comparison.isOpen) return undefined;
-  // Two settings of the same servers are often that close, and either will do.
-  return rivalWith({ ...comparison, options: comparison.columns }, (own) => {
-    const { downtimeRange: { low = NaN, high = NaN } = {}, assumed } = own.perYear;
-    return { costPerMinuteDown: (own === comparison.choice ? high : low - (assumed?.seconds ?? 0)) / 60 };
-  });
+  // The trials often cannot tell two settings of the same servers apart. Either will do, so only those shown compete.
+  const shownOnly = { ...comparison, options: comparison.columns };
+  return rivalWith(shownOnly, (lock) =>
+    downtime(lock === comparison.choice ? mostSecondsDown(lock) : fewestSecondsDown(lock)),
+  );
+}
+
+function mostSecondsDown({ perYear }: Column): number {
+  return perYear.downtimeRange?.high ?? NaN;
+}
+
+/** At best, a fault that was not measured stops no work. */
+function fewestSecondsDown({ perYear }: Column): number {
+  const unmeasuredSeconds = perYear.assumed?.seconds ?? 0;
+  return (perYear.downtimeRange?.low ?? NaN) - unmeasuredSeconds;
 }
 
 /** The winner with other amounts, if that is another column. */
-function rivalWith(
-  comparison: Comparison,
-  amountsOf: (column: Column) => Partial<Column["amounts"]>,
-): Column | undefined {
+function rivalWith(comparison: Comparison, amountsOf: (column: Column) => Amounts): Column | undefined {
   const options = comparison.options.map((own) => ({
     ...own,
     amounts: { ...own.amounts, ...amountsOf(own) },
@@ -191,15 +226,16 @@ function rivalWith(
 function guessTexts(choice: Column, { options, forCase, parameters }: Comparison): readonly string[] {
   const textOf = ([condition, changed]: Guess): readonly string[] => {
     const winner = compare(options, forCase, changed).choice ?? choice;
-    // Equally safe settings of the same servers differ too little to ask for a number.
-    const isAlike =
-      settingsOf(choice.name).includes(winner.name) &&
-      riskCount(winner, changed) === riskCount(choice, changed);
-    return isAlike ? [] : [`${condition}, ${winner.title} wins.`];
+    return isSameAdvice(choice, winner, changed) ? [] : [`${condition}, ${winner.title} wins.`];
   };
-  return [leaseGuesses(parameters), failoverGuesses(parameters), rateGuesses(choice, parameters)].flatMap(
-    (guesses) => guesses.flatMap(textOf).slice(0, 1),
-  );
+  const kinds = [leaseGuesses(parameters), failoverGuesses(parameters), rateGuesses(choice, parameters)];
+  return kinds.flatMap((guesses) => guesses.flatMap(textOf).slice(0, 1));
+}
+
+/** Whether the winner is the choice itself, or an equally safe setting of its servers. */
+function isSameAdvice(choice: Column, winner: Column, parameters: Parameters): boolean {
+  const hasSameServers = settingsOf(choice.name).includes(winner.name);
+  return hasSameServers && riskCount(winner, parameters) === riskCount(choice, parameters);
 }
 
 function leaseGuesses(parameters: Parameters): readonly Guess[] {
@@ -236,10 +272,10 @@ function rateGuesses(choice: Column, parameters: Parameters): readonly Guess[] {
 /** Names the numbers that could change the choice. */
 export function missingText({ isOpen, columns, parameters }: Comparison): readonly string[] {
   if (!isOpen) return [];
-  const hasReplica = columns.some((own) => own.isManaged === true && qualifies(own));
+  const hasProviderFailover = columns.some((own) => own.isManaged === true && qualifies(own));
   const missing = [
     ...missingNumbers(parameters),
-    ...(hasReplica && parameters.failoverMs === undefined ? ["failoverMs"] : []),
+    ...(hasProviderFailover && parameters.failoverMs === undefined ? ["failoverMs"] : []),
   ];
   return missing.length === 0
     ? ["Another lock may cost less: a fault that has a rate in your profile was not measured."]

@@ -7,7 +7,7 @@ import { isRedlock, OWN_LOCK } from "../candidates.ts";
 import type { Parameters } from "../evaluation.ts";
 import { type Case, CASES } from "../pricing/assessment.ts";
 import { breakEvensOf } from "../pricing/break-evens.ts";
-import { compare, type Comparison, lockCaseOf } from "../pricing/comparison.ts";
+import { type Column, compare, type Comparison, lockCaseOf } from "../pricing/comparison.ts";
 import type { CandidateResult } from "../pricing/results.ts";
 import { alternativesOf } from "./alternatives.ts";
 import { leftOut } from "./assumptions.ts";
@@ -38,6 +38,7 @@ export interface Decision {
 }
 
 export const QUESTION = "Is Redlock worth five servers?";
+/** The label of each row below completes it, as in "Two holders after lost data". */
 export const RISKS_HEADING = "Two holders after";
 export const UPKEEP = "A server's price should include the work of upgrading and watching it.";
 
@@ -48,59 +49,99 @@ export const CONDITIONS: Readonly<Record<Case, string>> = {
   efficiency: "If a duplicate only wastes work",
 };
 
+interface Comparisons {
+  /** Decides the verdict and the advice. */
+  readonly main: Comparison;
+  /** Decides the line "Otherwise", for a team that cannot meet a condition of the main choice. */
+  readonly fallback: Comparison | undefined;
+  /** The table that the reader sees: `main`, with a column for the fallback's choice. */
+  readonly shown: Comparison;
+}
+
 export function decisionOf(candidates: readonly CandidateResult[], parameters: Parameters): Decision {
-  const locks = compare(candidates, lockCaseOf(parameters), parameters);
-  const fallback = fallbackOf(locks);
-  const columns = locks.options.filter(
-    (lock) => locks.columns.includes(lock) || lock.name === fallback?.choice?.name,
-  );
-  const comparison = { ...locks, columns };
-  const own = candidates.find(({ name }) => name === OWN_LOCK);
-  const replay = own?.search?.bugs[0]?.replay;
-  const need = needOf(parameters);
-  const nearest = breakEvensOf("costPerMinuteDown", comparison).slice(0, 1);
-  const fiveServers = fiveServersText(fallback?.choice?.name === "redlock-3" ? fallback : locks);
+  const comparisons = comparisonsOf(candidates, parameters);
+  const { main, shown } = comparisons;
+  const ownLock = candidates.find(({ name }) => name === OWN_LOCK);
+  const bug = ownLock && bugOf(ownLock);
+  const searchCaveats = ownLock && bug === undefined ? [searchText(ownLock)] : [];
   return {
-    comparison,
-    bug: own && replay !== undefined ? { text: searchText(own), replay } : undefined,
-    headline: `${QUESTION} ${verdictOf(locks)}`,
-    lines: openingOf(locks, need),
-    headings: columns.map(({ title }) => capital(title)),
-    figures: costRows(comparison),
-    operations: operationRows(comparison),
-    risks: safetyRows(comparison, candidates),
-    breakEven: [...nearest.map((one) => breakEvenText(one, comparison)), ...fiveServers].join(" "),
+    comparison: shown,
+    bug,
+    headline: `${QUESTION} ${verdictOf(main)}`,
+    lines: openingOf(main, needOf(parameters)),
+    headings: shown.columns.map(({ title }) => capital(title)),
+    figures: costRows(shown),
+    operations: operationRows(shown),
+    risks: safetyRows(shown, candidates),
+    breakEven: breakEvenTexts(comparisons).join(" "),
     caveats: [
-      ...countedDamageText(comparison),
-      ...(own && replay === undefined ? [searchText(own)] : []),
-      ...(need === "transactional"
-        ? []
-        : [...cheaperFallbackText(locks), ...alternativesOf(comparison, candidates)]),
-      ...redlockServersText(comparison),
-      ...caveatsOf(comparison),
-      ...otherCaseTexts(comparison),
+      ...countedDamageText(shown),
+      ...searchCaveats,
+      ...otherLockTexts(comparisons, candidates),
+      ...redlockServersText(shown),
+      ...caveatsOf(shown),
+      ...otherCaseTexts(shown),
       ...leftOut(parameters),
     ],
   };
 }
 
+function comparisonsOf(candidates: readonly CandidateResult[], parameters: Parameters): Comparisons {
+  const main = compare(candidates, lockCaseOf(parameters), parameters);
+  const fallback = fallbackOf(main);
+  const columns = main.options.filter(
+    (lock) => main.columns.includes(lock) || lock.name === fallback?.choice?.name,
+  );
+  return { main, fallback, shown: { ...main, columns } };
+}
+
+function bugOf(ownLock: CandidateResult): Decision["bug"] {
+  const replay = ownLock.search?.bugs[0]?.replay;
+  return replay === undefined ? undefined : { text: searchText(ownLock), replay };
+}
+
+function breakEvenTexts({ main, fallback, shown }: Comparisons): readonly string[] {
+  const nearest = breakEvensOf("costPerMinuteDown", shown).slice(0, 1);
+  // Five servers are weighed against three wherever three are advised, even if only as the fallback.
+  const fiveServers = fiveServersText(fallback?.choice?.name === "redlock-3" ? fallback : main);
+  return [...nearest.map((breakEven) => breakEvenText(breakEven, shown)), ...fiveServers];
+}
+
+function otherLockTexts(
+  { main, shown }: Comparisons,
+  candidates: readonly CandidateResult[],
+): readonly string[] {
+  const needsNoLock = needOf(main.parameters) === "transactional";
+  if (needsNoLock) return [];
+  return [...cheaperFallbackText(main), ...alternativesOf(shown, candidates)];
+}
+
 /** Answers "Is Redlock worth five servers?". */
-export function verdictOf(locks: Comparison): string {
-  const { choice, columns, parameters, isOpen } = locks;
+export function verdictOf(comparison: Comparison): string {
+  const { choice, columns, parameters } = comparison;
   if (parameters.resource === "transactional") return "No: one database needs no separate lock.";
-  if (!columns.some(isRedlockOnFive)) return "Not measured: add redlock-5 to --candidates.";
+  const redlockOnFive = columns.find(isRedlockOnFive);
+  if (redlockOnFive === undefined) return "Not measured: add redlock-5 to --candidates.";
   if (choice === undefined) return "Undecided.";
-  if (isOpen || (isRedlockOnFive(choice) && atFullPrice(locks).isOpen))
-    return "It depends on a number that is missing.";
-  if (isRedlockOnFive(choice) && savingWithoutRedlock(locks) !== undefined)
-    return "No, unless your servers have another use.";
-  const { fault } = columns.find(isRedlockOnFive)?.perYear.assumed ?? {};
-  if (fault !== undefined) return `Not measured under ${faultsText([fault])}.`;
+  if (dependsOnMissingNumber(choice, comparison)) return "It depends on a number that is missing.";
+  if (fiveWinOnlyIfFree(choice, comparison)) return "No, unless your servers have another use.";
+  const unmeasuredFault = redlockOnFive.perYear.assumed?.fault;
+  if (unmeasuredFault !== undefined) return `Not measured under ${faultsText([unmeasuredFault])}.`;
   if (!isRedlockOnFive(choice))
     return isRedlock(choice.name) ? "No: three servers are enough." : "No, not with these numbers.";
   return columns.some(({ name }) => name === "redlock-3")
     ? "Yes, with these numbers."
     : "Not measured against three: add redlock-3 to --candidates.";
+}
+
+function dependsOnMissingNumber(choice: Column, comparison: Comparison): boolean {
+  if (comparison.isOpen) return true;
+  return isRedlockOnFive(choice) && atFullPrice(comparison).isOpen;
+}
+
+/** The servers that the team already runs count as free, although they may exist only for the lock. */
+function fiveWinOnlyIfFree(choice: Column, comparison: Comparison): boolean {
+  return isRedlockOnFive(choice) && savingWithoutRedlock(comparison) !== undefined;
 }
 
 /** The cases that the user asked about. */
@@ -109,7 +150,10 @@ export function requestedCases({ purpose, resource }: Parameters): readonly Case
   return resource === undefined ? CASES : [resource];
 }
 
-/** The cases share a winner, unless only some of them rule out a column, such as a lock that fails open. */
+/**
+ * One sentence for each requested case that has another winner. For example, a lock that fails open may win if the
+ * resource checks tokens, but is ruled out if the resource cannot.
+ */
 function otherCaseTexts({ options, parameters, choice, forCase }: Comparison): readonly string[] {
   return requestedCases(parameters)
     .filter((other) => other !== forCase && other !== "transactional")
@@ -120,15 +164,15 @@ function otherCaseTexts({ options, parameters, choice, forCase }: Comparison): r
 
 /** What the search for bugs found in the user's lock. */
 export function searchText({ search }: CandidateResult): string {
-  const {
-    bugs = [],
-    schedules = 0,
-    whyUndecided,
-  } = search ?? { whyUndecided: "No search for bugs has run." };
+  if (search === undefined) return undecidedSearchText("No search for bugs has run.");
+  const { bugs, schedules, whyUndecided } = search;
   const [bug] = bugs;
   if (bug !== undefined)
     return `Your lock has a bug, so fix or replace it first. In a short search, ${bug.cause}. Fix: ${bug.fix}.`;
-  return whyUndecided === undefined
-    ? `A short search (${countText(schedules, "schedule")}) found no bug in your lock.`
-    : `Your lock may have bugs that these trials miss: run \`redlock-lab explore\` on it. ${whyUndecided}`;
+  if (whyUndecided !== undefined) return undecidedSearchText(whyUndecided);
+  return `A short search (${countText(schedules, "schedule")}) found no bug in your lock.`;
+}
+
+function undecidedSearchText(reason: string): string {
+  return `Your lock may have bugs that these trials miss: run \`redlock-lab explore\` on it. ${reason}`;
 }

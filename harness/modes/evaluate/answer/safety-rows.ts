@@ -1,9 +1,9 @@
 /**
- * Says for each column what gives it two holders. The HTML report bundles this file.
+ * The rows of the table that say which faults can give each lock two holders. The HTML report bundles this file.
  *
- * One Redis that loses its data broke in no random trial with a hold of 100 ms, because a restart takes longer than
- * that. With a hold of seconds it does break. So a cell never says how often: it says whether any trial broke the lock,
- * and the worst-case trial holds the lock through the fault.
+ * Suppose that one Redis restarts without its data. A hold of 100 ms ends before the server is back, so the lock seems
+ * safe. A hold of seconds gets a second holder. So the table never says how often a lock broke, only whether it did in
+ * any trial. The trials include a worst case, in which the holder keeps the lock through the fault.
  */
 import { hasFollowers, missesPrimary, OWN_LOCK } from "../candidates.ts";
 import type { Parameters } from "../evaluation.ts";
@@ -17,16 +17,10 @@ import { duration } from "./phrases.ts";
 /** Several faults break a lock in the same way. Any other fault stands for itself. */
 type Mechanism = "lost-data" | "failover" | FaultName;
 
-type Risk =
-  | "no"
-  | "no-failover"
-  | "needs-delay"
-  | "needs-setting"
-  | "needs-one-primary"
-  | "yes"
-  | "unreplicated"
-  | "bare-majority"
-  | "unknown";
+/** The answer to "Can this lock get two holders?". "no-failover" means that the row does not apply to the lock. */
+type Risk = "no" | ConditionalNo | "yes" | ConditionalYes | "no-failover" | "unknown";
+type ConditionalNo = "needs-delay" | "needs-setting" | "needs-one-primary";
+type ConditionalYes = "unreplicated" | "bare-majority";
 
 export interface SafetyRow {
   readonly mechanism: Mechanism;
@@ -35,50 +29,82 @@ export interface SafetyRow {
 }
 
 type Locks = readonly CandidateResult[];
+type MechanismOf = (lock: CandidateResult, fault: FaultName) => Mechanism;
 
 const USUAL_ROWS: readonly Mechanism[] = ["lost-data", "failover", "clock-jump", "holder-paused"];
 const LOSES_DATA: readonly FaultName[] = ["empty-restart", "power-loss", "majority-lost"];
 
 export function safetyRows({ columns, parameters }: Comparison, all: Locks): readonly SafetyRow[] {
-  const hasReplica = columns.some(({ design }) => design === "primary-replica");
-  const mechanismOf = (lock: CandidateResult, fault: FaultName): Mechanism => {
-    // A provider answers an empty restart with a failover.
-    const isFailover = causesFailover(fault) && (lock.isManaged === true || fault !== "empty-restart");
-    if (hasReplica && hasFollowers(lock) && isFailover) return "failover";
+  const hasFailoverRow = columns.some(({ design }) => design === "primary-replica");
+  const mechanismOf: MechanismOf = (lock, fault) => {
+    if (hasFailoverRow && failsOver(lock, fault)) return "failover";
     return LOSES_DATA.includes(fault) ? "lost-data" : fault;
   };
-  const tried = columns.flatMap((own) => own.cells.map(({ fault }) => mechanismOf(own, fault)));
-  const breaking = columns.flatMap((own) => unsafeFaults(own).map((fault) => mechanismOf(own, fault)));
-  const shown = new Set([...USUAL_ROWS.filter((mechanism) => tried.includes(mechanism)), ...breaking]);
-  return [...shown].map((mechanism) => ({
+  return shownMechanisms(columns, mechanismOf).map((mechanism) => ({
     mechanism,
     label: labelOf(mechanism),
-    cells: columns.map((own) => {
-      const cells = own.cells.filter(({ fault }) => [fault, mechanismOf(own, fault)].includes(mechanism));
-      const risk = riskOf({ ...own, cells }, mechanism, all);
-      return { risk, text: riskText(risk, own, parameters) };
+    cells: columns.map((lock) => {
+      const risk = riskOf(narrowedTo(mechanism, lock, mechanismOf), mechanism, all);
+      return { risk, text: riskText(risk, lock, parameters) };
     }),
   }));
 }
 
-/** The lock has only the cells of this mechanism. */
+function failsOver(lock: CandidateResult, fault: FaultName): boolean {
+  if (!hasFollowers(lock) || !causesFailover(fault)) return false;
+  // Only a provider answers an empty restart with a failover.
+  if (fault === "empty-restart") return lock.isManaged === true;
+  return true;
+}
+
+/** The usual rows that have trials, and then whatever else broke a lock. */
+function shownMechanisms(locks: Locks, mechanismOf: MechanismOf): readonly Mechanism[] {
+  const tried = locks.flatMap((lock) => lock.cells.map(({ fault }) => mechanismOf(lock, fault)));
+  const breaking = locks.flatMap((lock) => unsafeFaults(lock).map((fault) => mechanismOf(lock, fault)));
+  const usual = USUAL_ROWS.filter((mechanism) => tried.includes(mechanism));
+  return [...new Set([...usual, ...breaking])];
+}
+
+/**
+ * The lock with only the results that belong in one row. A fault may be a failover for this lock, and also have a row
+ * of its own because it broke another lock. It then counts in both rows.
+ */
+function narrowedTo(row: Mechanism, lock: CandidateResult, mechanismOf: MechanismOf): CandidateResult {
+  const results = lock.cells.filter(({ fault }) => fault === row || mechanismOf(lock, fault) === row);
+  return { ...lock, cells: results };
+}
+
+/** @param lock narrowed to this mechanism. */
 function riskOf(lock: CandidateResult, mechanism: Mechanism, all: Locks): Risk {
-  const { cells, design, servers, name, search } = lock;
   if (mechanism === "failover" && !hasFollowers(lock)) return "no-failover";
-  if (unsafeFaults(lock).length > 0) {
-    if (mechanism === "failover" && design === "primary-replica") return "unreplicated";
-    // One server's clock erases one key. That frees a majority only if the holder had no vote to spare.
-    const isRedlock = design === "independent" && servers > 1 && name !== OWN_LOCK;
-    return mechanism === "clock-jump" && isRedlock ? "bare-majority" : "yes";
-  }
-  const brokeAnother = cells.some(
+  if (unsafeFaults(lock).length > 0) return riskOfBroken(lock, mechanism);
+  if (metHarmfulFault(lock, all) && hasHeld(lock, mechanism)) return conditionOf(lock, mechanism);
+  return "unknown";
+}
+
+function riskOfBroken({ design, servers, name }: CandidateResult, mechanism: Mechanism): Risk {
+  if (mechanism === "failover" && design === "primary-replica") return "unreplicated";
+  // One server's clock erases one key. That frees a majority only if the holder had no vote to spare.
+  const isRedlock = design === "independent" && servers > 1 && name !== OWN_LOCK;
+  return mechanism === "clock-jump" && isRedlock ? "bare-majority" : "yes";
+}
+
+/** To survive a fault proves nothing, unless that fault broke the control or some other lock. */
+function metHarmfulFault({ cells }: CandidateResult, all: Locks): boolean {
+  return cells.some(
     ({ fault, brokeControl }) => brokeControl || all.some((other) => unsafeFaults(other).includes(fault)),
   );
-  // The row of a failover states its condition: that the old primary stops.
-  const judged = cells.filter(({ fault }) => mechanism !== "failover" || !missesPrimary(lock, fault));
-  const hasHeld =
-    judged.length > 0 && judged.every(({ safety }) => safety === "held") && search?.bugs[0] === undefined;
-  return brokeAnother && hasHeld ? conditionOf(lock, mechanism) : "unknown";
+}
+
+function hasHeld(lock: CandidateResult, mechanism: Mechanism): boolean {
+  if (lock.search?.bugs[0] !== undefined) return false;
+  const judged = mechanism === "failover" ? withoutUntestedPartitions(lock) : lock.cells;
+  return judged.length > 0 && judged.every(({ safety }) => safety === "held");
+}
+
+/** The row of a failover assumes that the old primary stops. It needs no trial in which a cut-off primary keeps running. */
+function withoutUntestedPartitions(lock: CandidateResult): CandidateResult["cells"] {
+  return lock.cells.filter(({ fault }) => !missesPrimary(lock, fault));
 }
 
 /** What a lock that held in the trials relies on. */
@@ -98,15 +124,20 @@ function labelOf(mechanism: Mechanism): string {
 }
 
 function riskText(risk: Risk, lock: CandidateResult, parameters: Parameters): string {
-  const { ttlMs } = teamLease(parameters);
+  const { copies: quorum } = lock;
   const texts: Partial<Record<Risk, string>> = {
     "no-failover": "no failover",
-    // Our coordinator waits for its maximum TTL. With another client, the operator delays the restart.
-    "needs-delay": `no, if restarts wait ${duration(Math.max(ttlMs, guardWaitMs(lock, ttlMs)))}`,
+    "needs-delay": `no, if restarts wait ${duration(restartWaitMs(lock, parameters))}`,
     "needs-setting": "no, if empty servers cannot vote",
     "needs-one-primary": "no, if the old primary stops",
     unreplicated: "if replica lags",
-    "bare-majority": `if the lock is on only ${lock.copies} servers`,
+    "bare-majority": `if the lock is on only ${quorum} servers`,
   };
   return texts[risk] ?? risk;
+}
+
+/** A restarted server must stay out for one TTL. If the lock has a restart guard, that guard may wait longer. */
+function restartWaitMs(lock: CandidateResult, parameters: Parameters): number {
+  const { ttlMs } = teamLease(parameters);
+  return Math.max(ttlMs, guardWaitMs(lock, ttlMs));
 }

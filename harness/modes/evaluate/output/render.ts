@@ -6,7 +6,7 @@ import { paragraphs, plainText, truncate, WIDTH_DEFAULT, wrapLines } from "../..
 import { groupBy } from "../../../model/group-by.ts";
 import { conclusionsOf } from "../answer/answers.ts";
 import { assumptionsOf, inputsOf } from "../answer/assumptions.ts";
-import { type Decision, decisionOf, RISKS_HEADING, UPKEEP } from "../answer/decision.ts";
+import { type Decision, decisionOf, UPKEEP } from "../answer/decision.ts";
 import { AMOUNT_ROWS } from "../answer/figures.ts";
 import type { AnswerLine } from "../answer/opening.ts";
 import { faultsText, namesText } from "../answer/phrases.ts";
@@ -16,40 +16,46 @@ import { FAULT_NAMES } from "../fault-list.ts";
 import { isPriced } from "../pricing/costs.ts";
 import { type CandidateResult, resultsOf } from "../pricing/results.ts";
 import { listTrials } from "../trials/trial-plans.ts";
+import { decisionTable } from "./decision-table.ts";
 import { designTables } from "./tables.ts";
 
 /**
- * `quiet` leaves out the break-evens and the note on a server's price. If the text does not fit on the screen, it loses
- * that note, then its empty lines, and then rows of the table.
- * `verbose` adds all designs and the assumptions.
+ * - `normal` tries to fit in `LINES_MAX` lines. It drops the note on a server's price, then empty lines, then table rows.
+ * - `quiet` shrinks in the same way, and never has that note or the break-evens.
+ * - `verbose` drops nothing, and adds all designs and the assumptions.
  */
 export type Detail = "quiet" | "normal" | "verbose";
 
-/** The path of the report follows in a further line. */
+/** One screen, less the line in which the caller prints the path of the report. */
 const LINES_MAX = 31;
-/** A longer label reaches into the first column, whose cells are mostly short. */
-const LABEL_WIDTH = 12;
-/** Further columns continue in another table below. */
-const COLUMNS_MAX = 5;
-const COLUMN_WIDTH_MAX = 24;
-const CELL_WIDTH_MIN = 10;
 const ANSWER_INDENT = "Otherwise  ".length;
+/** `parameters.method` is the version of the measuring procedure. */
+const METHOD_WITHOUT_FOLLOWER_CRASHES = 2;
+
+/** Paragraphs, each as its lines. */
+type Blocks = readonly (readonly string[])[];
 
 const wrap = (text: string): readonly string[] => wrapLines(text, WIDTH_DEFAULT);
 
 /**
  * The text of evaluation.json. It has the stored fields of ../evaluation.ts, and these derived ones:
  *
- * - `verdict`, `answers` and `switching` are the conclusions (../answer/answers.ts). The four answers are
- *   `transactional`, `fenceable`, `neither` and `efficiency`. Each has its `breakEvens`, its `unpriced` faults and, for
- *   a tie, `tiedWith`. The transactional answer names the cheapest database technique that lost no commit.
+ * From `conclusionsOf`:
+ * - `verdict`, `answers` and `switching`. The four answers are `transactional`, `fenceable`, `neither` and
+ *   `efficiency`. Each has its `breakEvens`, its `unpriced` faults and, for a tie, `tiedWith`. The transactional answer
+ *   names the cheapest database technique that lost no commit.
  * - `recommendation.redlock` is `do-not-use` for a transactional resource. Otherwise it is `undecided` if a missing
  *   number could decide, or if Redlock won for correctness and neither etcd nor ZooKeeper was measured.
- * - `candidates` has the cells, and the yearly figures in `perYear`, whose `downtimeRange` is in seconds. Its
- *   `verdict`, `damagedFenced` and `incidentsFenced` describe the `fenced` copy of the tables. They cannot be compared
- *   for locks with `hasTokens: false`, whose tokens come from a counter that no fault touches.
  *
- * If `parameters.method` is 1 or missing, there are no controls. The answers are then undecided until `--resume`.
+ * From `resultsOf`:
+ * - `candidates`. Each has its result for each fault in `cells`, and its yearly figures in `perYear`, whose
+ *   `downtimeRange` is in seconds.
+ * - Within a candidate, `verdict`, `damagedFenced` and `incidentsFenced` describe the copy of the workload's data that
+ *   checks fencing tokens. They cannot be compared for locks with `hasTokens: false`, whose tokens come from a counter
+ *   that no fault touches.
+ *
+ * If `parameters.method` is 1 or missing, no control trials show that the faults had an effect. The answers are then
+ * undecided until `--resume`.
  */
 export function evaluationJson(evaluation: Evaluation): string {
   const results = resultsOf(evaluation);
@@ -76,33 +82,46 @@ function oneItemPerLine(fields: Readonly<Record<string, unknown>>): string {
 export function evaluationText(evaluation: Evaluation, detail: Detail = "normal"): string {
   const { candidates } = resultsOf(evaluation);
   const decision = decisionOf(candidates, evaluation.parameters);
-  const { bug, headline, lines, caveats } = decision;
-  const notes = [detail === "quiet" ? "" : decision.breakEven, ...unfinished(evaluation), ...caveats];
-  const blocksWith = (table: Decision, last = ""): readonly (readonly string[])[] => [
-    bug === undefined ? [] : [...wrap(bug.text), `Replay: ${plainText(bug.replay)}`],
-    [...wrap(headline), ...lines.flatMap(labelledLines)],
-    decisionLines(table),
-    [...notes, last].flatMap(wrap),
-  ];
-  const whole = paragraphs(blocksWith(decision, detail === "quiet" ? "" : UPKEEP));
+  const gapsAndCaveats = [...unfinished(evaluation), ...decision.caveats];
+  const notes = detail === "quiet" ? gapsAndCaveats : [decision.breakEven, ...gapsAndCaveats];
+  const serverPriceNotes = detail === "quiet" ? [] : [UPKEEP];
+  const whole = paragraphs(blocksOf(decision, [...notes, ...serverPriceNotes]));
   if (detail === "verbose") return paragraphs([[whole], ...detailLines(evaluation, candidates)]);
-  const shorter = shrinkingTables(decision)
-    .map((table) => blocksWith(table))
-    .flatMap((blocks) => [paragraphs(blocks), blocks.flat().join("\n")]);
-  // No caveat is ever left out, so an answer with many columns or gaps may still not fit.
-  return [whole, ...shorter].find((text) => text.split("\n").length <= LINES_MAX) ?? whole;
+  const shorter = withEverFewerRows(decision)
+    .map((shortened) => blocksOf(shortened, notes))
+    .flatMap((blocks) => [paragraphs(blocks), withoutEmptyLines(blocks)]);
+  // No caveat is ever left out, so even the shortest text may not fit. The reader must then scroll anyway.
+  return [whole, ...shorter].find(fitsOnScreen) ?? whole;
 }
 
-/** The rows on operating the servers go first. "Only if" has the conditions of the choice, so the risks go before the costs. */
-function shrinkingTables(decision: Decision): readonly Decision[] {
-  const { figures, comparison } = decision;
-  const brief = { ...decision, operations: [] };
-  if (!isPriced(comparison.parameters)) return [decision, brief];
+function blocksOf(decision: Decision, notes: readonly string[]): Blocks {
+  const { bug, headline, lines } = decision;
+  return [
+    bug === undefined ? [] : [...wrap(bug.text), `Replay: ${plainText(bug.replay)}`],
+    [...wrap(headline), ...lines.flatMap(labelledLines)],
+    decisionTable(decision),
+    notes.flatMap(wrap),
+  ];
+}
+
+const withoutEmptyLines = (blocks: Blocks): string => blocks.flat().join("\n");
+
+const fitsOnScreen = (text: string): boolean => text.split("\n").length <= LINES_MAX;
+
+/** The risks are dropped before any cost, because the answer's line "Only if" already has the conditions of the choice. */
+function withEverFewerRows(decision: Decision): readonly Decision[] {
+  const withoutOperations = { ...decision, operations: [] };
+  if (!isPriced(decision.comparison.parameters)) return [decision, withoutOperations];
+  const withoutRisks = { ...withoutOperations, risks: [] };
+  const costsOnly = decision.figures.slice(AMOUNT_ROWS);
+  const totalOnly = decision.figures.slice(-1);
   return [
     decision,
-    brief,
-    { ...brief, figures: figures.slice(AMOUNT_ROWS) },
-    ...[0, AMOUNT_ROWS, -1].map((from) => ({ ...brief, risks: [], figures: figures.slice(from) })),
+    withoutOperations,
+    { ...withoutOperations, figures: costsOnly },
+    withoutRisks,
+    { ...withoutRisks, figures: costsOnly },
+    { ...withoutRisks, figures: totalOnly },
   ];
 }
 
@@ -112,53 +131,7 @@ export function labelledLines([label, text]: AnswerLine): readonly string[] {
   );
 }
 
-/** The table. `textTable` wraps only one column, and here every cell may need two lines. */
-function decisionLines({ headings, figures, operations, risks }: Decision): readonly string[] {
-  const rows = [
-    ["", ...headings],
-    ...figures,
-    ...operations,
-    ...(risks.length === 0 ? [] : [[RISKS_HEADING]]),
-    ...risks.map(({ label, cells }) => [`  ${label}`, ...cells.map(({ text }) => text)]),
-  ];
-  const parts = Math.ceil(headings.length / COLUMNS_MAX);
-  const count = Math.ceil(headings.length / parts);
-  const width = Math.min(COLUMN_WIDTH_MAX, Math.floor((WIDTH_DEFAULT - LABEL_WIDTH) / count));
-  const end = Math.min(WIDTH_DEFAULT, COLUMN_WIDTH_MAX + count * width) - (count - 1) * width;
-  return Array.from({ length: parts }, (_, part) => [
-    ...(part === 0 ? [] : [""]),
-    ...rows.flatMap(([label = "", ...cells]) =>
-      rowLines(label, cells.slice(part * count, (part + 1) * count), { width, end }),
-    ),
-  ]).flat();
-}
-
-/** The cells are aligned right, and the first column ends at `end`. A label that leaves it no room gets its own lines. */
-function rowLines(
-  label: string,
-  cells: readonly string[],
-  { width, end }: { readonly width: number; readonly end: number },
-): readonly string[] {
-  const [firstCell = "", ...otherCells] = cells;
-  const besideLabel = Math.max(end - label.length - 1, CELL_WIDTH_MIN);
-  const first = wrapLines(firstCell, Math.min(width - 2, besideLabel));
-  const others = otherCells.map((text) => wrapLines(text, width - 2));
-  const fits = label.length + 1 + (first[0] ?? "").length <= end;
-  const lines = Array.from(
-    { length: Math.max(1, first.length, ...others.map(({ length }) => length)) },
-    (_, line) => {
-      const left = line === 0 && fits ? label : "";
-      const right = others.map((own) => ` ${own[line] ?? ""}`.padStart(width)).join("");
-      return (left + (first[line] ?? "").padStart(end - left.length) + right).trimEnd();
-    },
-  );
-  return fits ? lines : [...wrap(label), ...lines];
-}
-
-function detailLines(
-  evaluation: Evaluation,
-  candidates: readonly CandidateResult[],
-): readonly (readonly string[])[] {
+function detailLines(evaluation: Evaluation, candidates: readonly CandidateResult[]): Blocks {
   return [
     ...designTables(candidates, evaluation.parameters).map(({ title, head, rows, note }) => [
       `${title}:`,
@@ -207,6 +180,7 @@ export function scope({ parameters, trials, interrupted, shard }: Evaluation): s
 export function limits(evaluation: Evaluation): readonly string[] {
   const { backend, faults, candidates, method } = evaluation.parameters;
   const results = resultsOf(evaluation).candidates;
+  const lacksFollowerCrashes = method === METHOD_WITHOUT_FOLLOWER_CRASHES && results.some(hasFollowers);
   const disagreeing = disagreements(evaluation).length;
   const tuned = Object.entries({ sentinel: "Sentinel", etcd: "etcd", zookeeper: "ZooKeeper" }).flatMap(
     ([prefix, name]) => (candidates.some((candidate) => candidate.startsWith(prefix)) ? [name] : []),
@@ -217,7 +191,7 @@ export function limits(evaluation: Evaluation): readonly string[] {
       ? ["Real servers add Sentinel, PostgreSQL, etcd, ZooKeeper and real timings."]
       : []),
     ...(tuned.length === 0 ? [] : [`Failover is tuned to be fast for ${listText(tuned)}.`]),
-    ...(method === 2 && results.some(hasFollowers) ? ["The crash of a follower was not measured."] : []),
+    ...(lacksFollowerCrashes ? ["The crash of a follower was not measured."] : []),
     ...(disagreeing === 0
       ? []
       : [
