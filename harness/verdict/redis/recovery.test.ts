@@ -15,7 +15,8 @@ import {
 } from "../../model/history/history.fixture.ts";
 import type { HistoryHeader } from "../../model/history/history.ts";
 import { planWith } from "../../runner/runner.fixture.ts";
-import { checkRecovery, findFailedProbe } from "./recovery.ts";
+import { checkRecovery } from "./recovery.ts";
+import { findFailedProbe } from "./recovery-probes.ts";
 
 const VALID = { kind: "valid" };
 const UNTRIED = {

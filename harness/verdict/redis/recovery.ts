@@ -22,8 +22,6 @@ import { disconnectedSpans } from "./impairments.ts";
 import { errorWithoutFault, findFailedProbe, spanOf, whyProbeIsInconclusive } from "./recovery-probes.ts";
 import { areOfDifferentCallers } from "./unhindered.ts";
 
-export { findFailedProbe };
-
 /** The span in which a worker must acquire. It starts when the lock becomes available. */
 interface Window extends SpanMs {
   /** A live worker held the resource when the outage ended. */
