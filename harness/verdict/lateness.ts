@@ -116,6 +116,8 @@ export function latenessOf(evidence: Evidence, { history, plan }: KnownRun): rea
           const graceMs = history.header.schedulingGraceMs;
           return { worker, fromMs: fromMs - graceMs, toMs, byMs: toMs - fromMs - graceMs };
         });
+    case "stopped-renewal":
+      return evidence.lateness ?? [];
     default:
       return [];
   }

@@ -4,14 +4,15 @@ import { join } from "node:path";
 import { describe, expect, test } from "vitest";
 import { acquiresOf } from "../../../harness/evidence/leases/calls.ts";
 import { servesSeveralResources } from "../../../harness/modes/explore/schedules/accepted-workloads.ts";
-import { checkSchedule } from "../../../harness/modes/explore/check-schedule.ts";
+import { checkSchedule, checkHistory } from "../../../harness/modes/explore/check-schedule.ts";
 import { exploreBlock } from "../../../harness/modes/explore/explore-range.ts";
-import { generateSchedule } from "../../../harness/modes/explore/schedules/generate-schedule.ts";
+import { generateSchedule, planFrom } from "../../../harness/modes/explore/schedules/generate-schedule.ts";
 import { checkIndex } from "../../../harness/modes/explore/schedules/search-schedule.ts";
 import { createSimulatedBackend } from "../../../harness/execution/simulation/whole-stack/whole-stack.ts";
 import { conduct } from "../../../harness/runner/experiment.ts";
 import { useFaultyModules } from "../../verdict/faulty-modules.fixture.ts";
 import { scheduleOf, useLockFolder } from "./locks.fixture.ts";
+import { systematicDrafts } from "../../../harness/modes/explore/schedules/systematic-drafts.ts";
 
 const { folder, write, lock } = useLockFolder();
 const moduleWith = useFaultyModules();
@@ -94,6 +95,30 @@ test.each<[string, string[], Parameters<typeof lockWith>[0]]>([
   });
 
   expect(Object.keys(causes)).toEqual(codes);
+});
+
+test("a stall never turns a stopped renewal into a pass", { tags: "extended" }, () => {
+  const options = { ...SEARCH, severalResources: true, strategy: lockWith(ONE_TIMER) };
+  const draft = systematicDrafts(1, { hasSeveralResources: true, renews: true }).get("two-names")!;
+  const { plan, history } = checkSchedule(planFrom(draft, "1", options));
+  const withStallOf = (process: string) => {
+    const length = { forMs: 300, lostMs: 300, longestMs: 300 };
+    const stall = {
+      kind: "process-stalled",
+      role: "worker",
+      process,
+      cause: "stopped",
+      atMs: 500,
+      ...length,
+    } as const;
+    const events = [...history.events, stall]
+      .sort((left, right) => left.atMs - right.atMs)
+      .map((event, seq) => ({ ...event, seq }));
+    return checkHistory({ ...history, events }, plan);
+  };
+
+  expect(withStallOf("W2").causes).toMatchObject([{ code: "stopped-renewal" }]);
+  expect(withStallOf("W1")).toMatchObject({ causes: [], evaluation: { outcome: "inconclusive" } });
 });
 
 test("a quarantine that starts when an idle process next asks is not taken for a blocked lock", {

@@ -17,6 +17,7 @@ export interface AdapterTrial {
 }
 
 const WORK_MS = 400;
+const ATTEMPTS_MAX = 3;
 
 /** @param usual a plan of the search. The trial has its settings, so the lane's workers can serve it later. */
 export async function tryAdapter(
@@ -32,13 +33,23 @@ export async function tryAdapter(
     startMs: performance.now() - startedMs - (events.at(-1)?.atMs ?? 0),
     ...laneResources(lane.pids, filesBefore),
   };
-  const holdsTwoNames = await play(withTwoNames(usual)).then(hasHeldBoth, (error: unknown) => {
-    // The protocol lets an adapter assume that it holds one lease at a time.
-    if (error instanceof AdapterError) return false;
-    throw error;
-  });
-  if (!holdsTwoNames) await lane.close();
+  const holdsTwoNames = await canHoldTwoNames(() => play(withTwoNames(usual)), lane);
   return { cost, holdsTwoNames };
+}
+
+/** One success is proof. A failure says little if the machine stalled, because a call may then have timed out. */
+async function canHoldTwoNames(play: () => Promise<CompletedRun>, lane: Lane): Promise<boolean> {
+  for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
+    const run = await play().catch((error: unknown) => {
+      // The protocol lets an adapter assume that it holds one lease at a time.
+      if (error instanceof AdapterError) return undefined;
+      throw error;
+    });
+    if (run !== undefined && hasHeldBoth(run)) return true;
+    await lane.close();
+    if (run === undefined || !hasEvent(run, "process-stalled")) return false;
+  }
+  return false;
 }
 
 function withUsualWorkers(usual: RunPlan): RunPlan {
