@@ -171,7 +171,7 @@ describe("on real servers", () => {
     const verdict = await verdictOf({ ...UNGUARDED, backend }, restarts("A", 300));
 
     expect(() => expect(verdict).toHoldMutualExclusion()).toThrow(
-      /inconclusive.*did not reproduce.*won the vote/s,
+      /inconclusive.*no run on real servers.*won the vote/s,
     );
     expect(() => expect(verdict).not.toHoldMutualExclusion()).toThrow("inconclusive");
     expect(plans).toHaveLength(5);

@@ -195,7 +195,7 @@ function withViolationsUnknown(run: RunResult, reason: string): RunResult {
 function unconfirmedText(run: RunResult, unconfirmed: readonly CheckerId[]): string {
   const violation = violationsOf(run).find(({ checker }) => unconfirmed.includes(checker));
   const sentences = [
-    "the simulator found a violation that the real servers did not reproduce.",
+    "the simulator found a violation that no run on real servers has shown.",
     `In the simulated run, ${violation?.evidence[0].sentence}.`,
     splitVoteText(run),
     'To see it fail, use backend: "simulated"',
