@@ -11,6 +11,9 @@ export class UnfitSettingsError extends UsageError {}
 /** An adapter crashed, hung or broke the protocol. The message has several lines and ends with its standard error. */
 export class AdapterError extends UsageError {}
 
+/** An adapter failed before its run began: in `hello`, in `init` or in the warm-up. */
+export class AdapterStartError extends AdapterError {}
+
 /** A server, a port or a folder that is unavailable: exit code 70. */
 export class InfrastructureError extends Error {
   override readonly name = "InfrastructureError";

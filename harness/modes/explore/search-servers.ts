@@ -1,5 +1,6 @@
 /** Runs the schedules of a search on real servers. A fixed set comes first, and random schedules follow. */
 import pLimit from "p-limit";
+import type { Backend } from "../../execution/backends/backend.ts";
 import { repeatNotes } from "../../runner/attempts.ts";
 import { conduct } from "../../runner/experiment.ts";
 import { judging } from "../../runner/judge-plan.ts";
@@ -23,13 +24,11 @@ import { withoutAbsent } from "../../model/without-absent.ts";
 const SHRINKING_MAX_MS = 120_000;
 
 export async function searchServers(asked: ExploreParameters, searching: Searching): Promise<Searched> {
-  const { options, backend, signal, context, listener } = searching;
-  const { question, targeted, omitted, runner, probesAtOnce } = await planSearch(asked, searching);
+  const { options, signal, context, listener } = searching;
+  const planned = await planSearch(asked, searching);
+  const { backend, question, targeted, omitted, probesAtOnce } = planned;
   const scenarios = targeted.plans.map(({ variant }) => variant);
-  const { tally, failed, untried, generatedCount, dropped } = await runSchedules(
-    { question, targeted, runner },
-    searching,
-  );
+  const { tally, failed, untried, generatedCount, dropped } = await runSchedules(planned, searching);
   const endMs = context.nowMs() + SHRINKING_MAX_MS;
   const isOverdue = (): boolean => context.nowMs() >= endMs || searching.isOverdue();
   const rules = { backend, signal, allow: options.allow, failOn: options.failOn, isOverdue };
@@ -61,6 +60,7 @@ export async function searchServers(asked: ExploreParameters, searching: Searchi
 }
 
 interface PlannedSearch extends Partial<Pick<AdapterSearch, "omitted" | "probesAtOnce">> {
+  readonly backend: Backend;
   readonly question: ExploreParameters;
   readonly targeted: TargetedSchedules;
   readonly runner?: ScheduleRunner | undefined;
@@ -75,12 +75,12 @@ async function planSearch(asked: ExploreParameters, searching: Searching): Promi
   const targeted = ofAdapter?.targeted ?? usual;
   const randomCount = ofAdapter !== undefined && asked.allow.length === 0 ? 0 : asked.schedules;
   const question = { ...asked, schedules: options.schedules ?? targeted.plans.length + randomCount };
-  return { ...ofAdapter, question, targeted };
+  return { backend, ...ofAdapter, question, targeted };
 }
 
 function runSchedules(
-  { question, targeted, runner }: PlannedSearch,
-  { options, backend, adapter, stop, context, folder, listener }: Searching,
+  { backend, question, targeted, runner }: PlannedSearch,
+  { options, adapter, stop, context, folder, listener }: Searching,
 ): Promise<ServerFindings> {
   const named = new Set<string>();
   const startedMs = context.nowMs();

@@ -1,5 +1,6 @@
 // A single-server adapter with an undeclared key prefix and a token counter. The first argument selects a defect.
 import { randomUUID } from "node:crypto";
+import { existsSync, writeFileSync } from "node:fs";
 import { createInterface } from "node:readline";
 import { Redis } from "ioredis";
 
@@ -10,8 +11,18 @@ const leases = new Map();
 const unreleased = new Set();
 let redis;
 
-async function handle({ id, type, urls, resource, ttlMs, lease }) {
+/** A search starts W3 only after its trial. The second argument is a file that marks W3's first start. */
+function failsToStart(workerId) {
+  if (workerId !== "W3") return false;
+  if (defect !== "w3-fails-once") return defect === "w3-never-starts";
+  const isFirstStart = !existsSync(process.argv[3]);
+  writeFileSync(process.argv[3], "");
+  return isFirstStart;
+}
+
+async function handle({ id, type, urls, workerId, resource, ttlMs, lease }) {
   if (type === "init") {
+    if (failsToStart(workerId)) throw new Error("connect timed out");
     redis = new Redis(urls[0], { maxRetriesPerRequest: 0 }).on("error", () => undefined);
     return { type: "ok" };
   }

@@ -44,6 +44,20 @@ test("a fault precedes its call, and the next run has the same processes under n
   for (const pid of pids) expect(() => process.kill(pid, 0)).toThrow("ESRCH");
 });
 
+releaseTest("a search repeats a failed start, and ends if that fails too", async () => {
+  const search = (defect: string) => {
+    const exec = `node tests/execution/adapters/adapter.fixture.mjs ${defect} ${temporaryFolder()}/started`;
+    return lab("explore", "--backend=local", "--schedules=1", "--out", temporaryFolder(), "--exec", exec);
+  };
+  const once = await search("w3-fails-once");
+  expect(once.err).toMatch(/failed to start.*connect timed out/s);
+  expect(once.exitCode).toBe(0);
+
+  const always = await search("w3-never-starts");
+  expect(always.err).toContain("The adapter could not initialize");
+  expect(always.exitCode).toBe(64);
+});
+
 releaseTest("a worker that cannot lock its name again after a fault is reported", async () => {
   const { lane, play } = await openLane("stays-busy");
   await play("release-errors");

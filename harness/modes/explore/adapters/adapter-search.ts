@@ -5,12 +5,14 @@
  *
  * 1. A trial measures what a set of processes costs (trial.ts), which decides how many run at once (lane-count.ts).
  * 2. The drafts are fitted to real servers (adapter-drafts.ts), and run in those sets of processes (lanes.ts).
- * 3. A failure is repeated in new processes (confirmations.ts).
+ * 3. A failure is repeated in new processes (confirmations.ts), and a failed start on its own (failed-starts.ts).
  */
+import type { Backend } from "../../../execution/backends/backend.ts";
 import { Lane } from "../../../execution/backends/real/lane.ts";
 import type { ScheduleOptions } from "../schedules/search-schedule.ts";
 import { type AdapterDrafts, type Omission, adapterDrafts } from "./adapter-drafts.ts";
 import { Confirmations } from "./confirmations.ts";
+import { repeatingFailedStarts } from "./failed-starts.ts";
 import { HOLDER, RIVAL } from "../patterns/pattern.ts";
 import { type LaneCost, laneCountFor } from "./lane-count.ts";
 import { PROBE } from "../../../model/plan/promises.ts";
@@ -23,6 +25,8 @@ import { runInLanes, totalDurationMs } from "./lanes.ts";
 import { tryAdapter } from "./trial.ts";
 
 export interface AdapterSearch {
+  /** For all runs after the trial. */
+  readonly backend: Backend;
   readonly targeted: TargetedSchedules;
   readonly omitted: readonly Omission[];
   /** The probes for safeguards get new processes, as many at once as fit. */
@@ -55,6 +59,7 @@ export async function prepareAdapterSearch(
     const { cost, holdsTwoNames } = await tryAdapter(typical, lane, searching);
     const { plans, omitted } = draftsFor(holdsTwoNames ? { ...asked, severalResources: true } : asked);
     return {
+      backend: repeatingFailedStarts(backend, searching.listener.note),
       targeted: withDrafts(usual, plans, asked),
       omitted,
       probesAtOnce: Math.max(1, cost.fittingCount),
