@@ -20,10 +20,18 @@ function failsToStart(workerId) {
   return isFirstStart;
 }
 
+/** A killed W1 leaves its registration behind. That blocks all its later starts, or only the next one. */
+async function register() {
+  if (await redis.set("registered", "W1", "NX")) return;
+  if (defect === "registration-blocks-once") await redis.del("registered");
+  throw new Error("already registered");
+}
+
 async function handle({ id, type, urls, workerId, resource, ttlMs, lease }) {
   if (type === "init") {
     if (failsToStart(workerId)) throw new Error("connect timed out");
     redis = new Redis(urls[0], { maxRetriesPerRequest: 0 }).on("error", () => undefined);
+    if (workerId === "W1" && defect?.startsWith("registration-")) await register();
     return { type: "ok" };
   }
   if (type === "extend") return { type: "ok", validUntilMs: Date.now() + ttlMs * 0.9 };

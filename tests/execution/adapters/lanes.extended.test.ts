@@ -44,6 +44,19 @@ test("a fault precedes its call, and the next run has the same processes under n
   for (const pid of pids) expect(() => process.kill(pid, 0)).toThrow("ESRCH");
 });
 
+async function afterFailedStart(defect: string) {
+  const { play } = await openLane(defect);
+  await play("killed-holder");
+  await expect(play("release-errors")).rejects.toThrow("already registered");
+  return await play("release-errors");
+}
+
+releaseTest("the repeat of a failed start meets the keys that earlier runs have left", async () => {
+  await expect(afterFailedStart("registration-blocks")).rejects.toThrow("already registered");
+  const repeated = await afterFailedStart("registration-blocks-once");
+  expect(eventsOf(repeated, "key-set")[0]?.by?.worker).toBe("W1");
+});
+
 releaseTest("a search repeats a failed start, and ends if that fails too", async () => {
   const search = (defect: string) => {
     const exec = `node tests/execution/adapters/adapter.fixture.mjs ${defect} ${temporaryFolder()}/started`;

@@ -5,8 +5,8 @@
  * No run may inherit the trouble of an earlier one. So the lane keeps its servers only if all faults could be undone,
  * and keeps a worker only if it can still lock. The next run then locks new names.
  */
-import { Closers } from "../../infra/async.ts";
-import type { Environment, KeptProcesses } from "./environment.ts";
+import { allEnded, Closers } from "../../infra/async.ts";
+import { type Environment, type KeptProcesses, WORKER_GRACE_MS } from "./environment.ts";
 import type { FaultKind } from "../../../model/faults/fault.ts";
 import { NO_KEY } from "../../clients/module/key-layout.ts";
 import type { RunPlan } from "../../../model/plan/run-plan.ts";
@@ -115,6 +115,15 @@ export class Lane {
       if (performance.now() - startedMs > PROMPT_MS) await worker.kill();
     }
     this.#isClean = canBeUndone(plan) && (!needsIdleNodes || (await areNodesIdle()));
+  }
+
+  /** A key that an earlier run has left may be why a worker failed to start. A repeat on new servers would hide that. */
+  async keepServersAfterFailedStart(): Promise<void> {
+    if (this.#kept === undefined || !this.hasReused) return;
+    const { workers } = this.#kept;
+    await allEnded([...workers.values()].map(({ worker }) => worker.end(WORKER_GRACE_MS)));
+    workers.clear();
+    this.#isClean = true;
   }
 
   /** Stops all processes. The lane can be used again. */

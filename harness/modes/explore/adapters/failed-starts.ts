@@ -2,13 +2,17 @@
  * A search keeps the machine busy, so a new adapter process can miss the short timeouts of a scenario while it connects.
  * A run whose adapter fails to start is therefore repeated once, with no other run beside it.
  *
- * That cannot hide what a fault does to the lock, because a start comes before the faults of its run.
+ * A start comes before the faults of its run. If the faults of an earlier run broke it, the repeat fails too, because
+ * the lane keeps its servers.
  */
 import pLimit from "p-limit";
 import type { Backend, CompletedRun } from "../../../execution/backends/backend.ts";
 import { AdapterStartError } from "../../../model/errors.ts";
 
 type Play = () => Promise<CompletedRun>;
+
+const REPEAT_NOTE =
+  "An adapter process failed to start, perhaps because the machine was busy. The lab will try again while no other schedule runs. The error was:";
 
 /** @param backend its adapter has started before. */
 export function repeatingFailedStarts(backend: Backend, note: (sentence: string) => void): Backend {
@@ -21,17 +25,11 @@ export function repeatingFailedStarts(backend: Backend, note: (sentence: string)
         return await turns.besideOthers(play);
       } catch (error) {
         if (!(error instanceof AdapterStartError)) throw error;
-        const run = await turns.alone(play);
-        note(repeatText(error));
-        return run;
+        note(`${REPEAT_NOTE}\n${error.message}`);
+        return await turns.alone(play);
       }
     },
   };
-}
-
-function repeatText({ message }: AdapterStartError): string {
-  const [what, detail = ""] = message.split("\n");
-  return `An adapter process failed to start. The lab repeated its schedule with no other beside it, and that worked. The failure was: ${what} ${detail.trim()}`;
 }
 
 class RunTurns {
