@@ -4,7 +4,6 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { redlockLab } from "./redlock-lab.fixture.ts";
-import { releaseTest } from "../sample.ts";
 
 let cwd = "";
 
@@ -71,7 +70,7 @@ describe("redlock-lab explore", () => {
     expect(answerOf(report as Record<string, unknown>)).toEqual(answerOf(whole.report));
   });
 
-  releaseTest("a merged report includes the counterexample", async () => {
+  test("a merged report includes the counterexample", async () => {
     const argv = ["--allow", "flush", "--schedules", "400"];
     await explore("flush-1", ...argv, "--shard", "1/2");
     await explore("flush-2", ...argv, "--shard", "2/2");

@@ -47,10 +47,7 @@ function copyCounterexample(
   shards: readonly ShardReport[],
   { folder, place }: { readonly folder: string; readonly place: number },
 ): Found {
-  const shard = shards.find(({ report }) =>
-    [...findingsIn(report), ...(report.safeguards ?? [])].includes(found),
-  );
-  if (shard === undefined) return found;
+  const shard = shardOf(found, shards);
   const renamed = (name: string): string => (place === 0 ? name : `${name}-${place + 1}`);
   const from = join(
     statSync(shard.source).isDirectory() ? shard.source : dirname(shard.source),
@@ -77,6 +74,17 @@ function copyCounterexample(
     ...onServers,
     replay: replayOf(to, [shard.report.question.backend ?? "simulated"]),
   };
+}
+
+/** The ranking copies the findings, so this compares their fields. */
+function shardOf(found: Found, shards: readonly ShardReport[]): ShardReport {
+  const isSame = ({ index, digest, folder }: Found): boolean =>
+    index === found.index && digest === found.digest && folder === found.folder;
+  const shard = shards.find(({ report }) =>
+    [...findingsIn(report), ...(report.safeguards ?? [])].some(isSame),
+  );
+  if (shard === undefined) throw new Error(`No shard has the finding of schedule ${found.index}.`);
+  return shard;
 }
 
 /** A folder of results, or the file in it. */
