@@ -12,6 +12,8 @@ const LONG_TTL_MS = 200_000;
 export const PAUSE_MS = 20;
 /** Each call has its own limit, because a lock may wait for seconds before it asks. */
 const SIMULATED_CALL_LIMIT_MS = 8_000;
+/** On real servers. It is less than the limit of one call, so that a call that hangs is not repeated. */
+const RETRYING_MS = PATIENCE_MS - 1_000;
 /** If one key stands for all resources, the workers compete for it. A slow lock needs several attempts to win. */
 const ATTEMPTS_MIN = 8;
 
@@ -35,7 +37,7 @@ interface Watch {
 
 /** On a busy machine, an extension or a release can time out, or come after the lease has expired. */
 export async function watchLease(subject: Subject, resource: string, watch: Watch): Promise<WatchedLease> {
-  const untilMs = performance.now() + (subject.init.isSimulated === true ? 0 : PATIENCE_MS);
+  const untilMs = performance.now() + (subject.init.isSimulated === true ? 0 : RETRYING_MS);
   for (let failureCount = 1; ; failureCount++) {
     try {
       return await watchOneLease(subject, resource, watch);
@@ -83,14 +85,22 @@ async function acquireAtAcceptedTtl(
   isLong: boolean,
 ): Promise<{ readonly lease: unknown; readonly ttlMs: number }> {
   const { plan, isSimulated } = subject.init;
-  const triedFirstMs = isLong ? [LONG_TTL_MS] : [];
-  if (plan.ttlMs > WARM_UP_TTL_MS) triedFirstMs.push(WARM_UP_TTL_MS, plan.ttlMs);
+  const tryOnce = (ttlMs: number): Promise<unknown> => acquireFree(subject, { resource, ttlMs, forMs: 0 });
+  const longLease = isLong ? await tryOnce(LONG_TTL_MS).catch(() => undefined) : undefined;
+  if (longLease !== undefined) return { lease: longLease, ttlMs: LONG_TTL_MS };
+
+  // The other TTLs share one time limit. Otherwise the lab would give up on the worker before it could name its error.
+  const untilMs = isSimulated === true ? Infinity : performance.now() + RETRYING_MS;
+  const triedFirstMs = plan.ttlMs > WARM_UP_TTL_MS ? [WARM_UP_TTL_MS, plan.ttlMs] : [];
   for (const ttlMs of triedFirstMs) {
-    const lease = await acquireFree(subject, { resource, ttlMs, forMs: 0 }).catch(() => undefined);
-    if (lease !== undefined) return { lease, ttlMs };
+    try {
+      return { lease: await tryOnce(ttlMs), ttlMs };
+    } catch (error) {
+      if (performance.now() >= untilMs) throw error;
+    }
   }
   // On a busy machine, a new client's handshake can time out several times.
-  const forMs = isSimulated === true ? 0 : PATIENCE_MS;
+  const forMs = isSimulated === true ? 0 : untilMs - performance.now();
   const ttlMs = WARM_UP_TTL_MS;
   return { lease: await acquireFree(subject, { resource, ttlMs, forMs }), ttlMs };
 }
