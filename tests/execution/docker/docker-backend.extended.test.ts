@@ -9,7 +9,7 @@ import { redlockLab } from "../../cli/redlock-lab.fixture.ts";
 import { eventually, type LabProcess, startLab } from "../../cli/redlock-lab.fixture.ts";
 import { planWithFault } from "../local/consensus.fixture.ts";
 import { faultBetweenSales } from "../local/postgres.fixture.ts";
-import { ISOLATE_LEADER, runFailover, tokensOf } from "../local/sentinel.fixture.ts";
+import { ISOLATE_LEADER, ONLY_W2, runFailover, tokensOf } from "../local/sentinel.fixture.ts";
 import { startEngine, type TestEngine } from "./docker-engine.fixture.ts";
 import { releaseTest, sample } from "../../sample.ts";
 
@@ -95,7 +95,7 @@ describe("the docker backend", () => {
     "replication: Sentinels replace an isolated primary",
     async () => {
       const events = await runFailover(await dockerBackend(), "sentinel-wait", ISOLATE_LEADER);
-      expect(tokensOf(events)).toEqual({ W2: "1" });
+      expect(tokensOf(events)).toEqual(ONLY_W2);
       expect(engine.leftovers()).toEqual([]);
     },
     SCENARIOS_LIMIT_MS,

@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { createLocalBackend } from "../../../harness/execution/backends/local/local-backend.ts";
 import { after, healed } from "../../../harness/model/plan/builders.ts";
 import { onceGranted, runOnServers } from "./run-on-servers.fixture.ts";
-import { ISOLATE_LEADER, runFailover, tokensOf } from "./sentinel.fixture.ts";
+import { ISOLATE_LEADER, ONLY_W2, runFailover, tokensOf } from "./sentinel.fixture.ts";
 
 const backend = await createLocalBackend();
 const LIMIT_MS = 120_000;
@@ -18,7 +18,7 @@ test(
 test(
   "with WAIT, only the successor grants the lock",
   async () => {
-    expect(tokensOf(await runFailover(backend, "sentinel-wait", ISOLATE_LEADER))).toEqual({ W2: "1" });
+    expect(tokensOf(await runFailover(backend, "sentinel-wait", ISOLATE_LEADER))).toEqual(ONLY_W2);
   },
   LIMIT_MS,
 );

@@ -57,6 +57,9 @@ export async function runFailover(
   return events;
 }
 
+/** The token need not be 1: an attempt whose WAIT times out, or loses its connection, has used a token too. */
+export const ONLY_W2 = { W2: expect.stringMatching(/^[1-9]\d*$/) as unknown };
+
 export function tokensOf(events: readonly HistoryEvent[]): Readonly<Record<string, string | undefined>> {
   return Object.fromEntries(
     events.flatMap((event) =>
