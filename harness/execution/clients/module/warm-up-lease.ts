@@ -12,7 +12,7 @@ const LONG_TTL_MS = 200_000;
 export const PAUSE_MS = 20;
 /** Each call has its own limit, because a lock may wait for seconds before it asks. */
 const SIMULATED_CALL_LIMIT_MS = 8_000;
-/** On real servers. It is less than the limit of one call, so that a call that hangs is not repeated. */
+/** How long the warm-up retries on real servers. One call may take longer, so a call that hangs is not repeated. */
 const RETRYING_MS = PATIENCE_MS - 1_000;
 /** If one key stands for all resources, the workers compete for it. A slow lock needs several attempts to win. */
 const ATTEMPTS_MIN = 8;
@@ -89,7 +89,7 @@ async function acquireAtAcceptedTtl(
   const longLease = isLong ? await tryOnce(LONG_TTL_MS).catch(() => undefined) : undefined;
   if (longLease !== undefined) return { lease: longLease, ttlMs: LONG_TTL_MS };
 
-  // The other TTLs share one time limit. Otherwise the lab would give up on the worker before it could name its error.
+  // The other TTLs share one time limit. Otherwise the lab would time out before the worker reports the lock's error.
   const untilMs = isSimulated === true ? Infinity : performance.now() + RETRYING_MS;
   const triedFirstMs = plan.ttlMs > WARM_UP_TTL_MS ? [WARM_UP_TTL_MS, plan.ttlMs] : [];
   for (const ttlMs of triedFirstMs) {

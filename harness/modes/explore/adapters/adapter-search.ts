@@ -5,7 +5,8 @@
  *
  * 1. A trial measures what a set of processes costs (trial.ts), which decides how many run at once (lane-count.ts).
  * 2. The drafts are fitted to real servers (adapter-drafts.ts), and run in those sets of processes (lanes.ts).
- * 3. A failure is repeated in new processes (confirmations.ts), and a failed start on its own (failed-starts.ts).
+ * 3. A failure is repeated in new processes (confirmations.ts).
+ * 4. If an adapter fails to start, its run is repeated while no other runs (failed-starts.ts).
  */
 import type { Backend } from "../../../execution/backends/backend.ts";
 import { Lane } from "../../../execution/backends/real/lane.ts";

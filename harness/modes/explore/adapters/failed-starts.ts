@@ -2,8 +2,8 @@
  * A search keeps the machine busy, so a new adapter process can miss the short timeouts of a scenario while it connects.
  * A run whose adapter fails to start is therefore repeated once, with no other run beside it.
  *
- * A start comes before the faults of its run. If the faults of an earlier run broke it, the repeat fails too, because
- * the lane keeps its servers.
+ * A start can also fail because of a key that an earlier run has left. The repeat uses the same servers, so it does not
+ * hide that bug.
  */
 import pLimit from "p-limit";
 import type { Backend, CompletedRun } from "../../../execution/backends/backend.ts";
