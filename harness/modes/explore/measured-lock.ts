@@ -64,6 +64,8 @@ export function* measuringForSearch(
   if ((known.nodeCount ?? nodeCount) !== undefined) return known;
   const nodeCounts = yield* acceptedNodeCounts({ ...options, ...known }, backend);
   if (nodeCounts.length < NODES_MAX)
-    say(`Numbers of nodes in the schedules: ${nodeCounts.join(", ")}. Choose another with --nodes.`);
+    say(
+      `The lock worked on these numbers of healthy nodes: ${nodeCounts.join(", ")}. To choose the number for the search, pass --nodes.`,
+    );
   return { ...known, nodeCounts };
 }
