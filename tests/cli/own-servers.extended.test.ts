@@ -231,7 +231,8 @@ describe("a connection to the user's Redis that opens after the warm-up", () => 
       ],
     ] as const),
   )("writes only under random names: %s", async (_name, send, imports) => {
-    const { exitCode, text } = await lab(`${RUN} --strategy`, [lateLock(send, imports)], env);
+    // S25 gives W2 30% of the TTL to acquire. These locks also start a new client in that time.
+    const { exitCode, text } = await lab(`${RUN} --ttl-ms 4000 --strategy`, [lateLock(send, imports)], env);
 
     expect(exitCode, text).toBe(0);
     expect(text).toContain("also writes to another Redis server");
