@@ -133,6 +133,8 @@ const SITUATIONS: Readonly<Record<string, Situation>> = {
   },
   "pause-worker.delaysWrites": { when: after(ASKED) },
   "cut-link": { when: START },
+  // A single attempt fails at once or at its timeout. Retries would hold up W2 for a random time.
+  "cut-link.how": { holder: { waitMs: 0 }, options: { nodeTimeoutMs: 1500 } },
   "cut-link.direction": { fields: { how: "lose" } },
   "cut-link.sentinels": SENTINEL_LINK,
   "slow-link": { when: START, options: { nodeTimeoutMs: 1000 } },
