@@ -637,10 +637,10 @@ function overstayOf(history: History, hold: Hold, key: KeyLife): Overstay {
 const leaderships = oncePerHistory((history): ReadonlyMap<string, readonly Hold[]> => {
   const ends = eventsOf(history, "worker-finished");
   const endsByItself = (hold: Hold): boolean => {
-    const endMs =
-      ends.find(({ worker, atMs }) => worker === hold.worker && atMs > hold.granted.atMs)?.atMs ?? Infinity;
+    const endMs = shutdownMs(history, hold);
     const key = decisiveKey(history, hold, endMs);
-    if (key === undefined) return false;
+    // A leader can release within a millisecond of SIGTERM, so the key must have ended clearly before it.
+    if (key === undefined || key.toMs > endMs - STAMP_ERROR_MS) return false;
     const isLeftToExpire = key.end.kind === "expired" && hold.believedUntil.atMs < key.toMs;
     if (key.end.kind !== "deleted" && !isLeftToExpire) return false;
     const lately = { fromMs: key.toMs - (isLeftToExpire ? 2 : 1) * ttlOf(history, hold), toMs: key.toMs };
@@ -653,6 +653,13 @@ const leaderships = oncePerHistory((history): ReadonlyMap<string, readonly Hold[
   const byResource = groupBy(ends.length === 0 ? [] : holdsOf(history), ({ resource }) => resource);
   return new Map([...byResource].filter(([, holds]) => holds.some(isRenewed) && !holds.some(endsByItself)));
 });
+
+/** When the holder's process exited or was told to end. A standby may still take the lock after its SIGTERM. */
+function shutdownMs(history: History, { worker, granted }: Hold): number {
+  const ends = eventsOf(history, "worker-finished").filter((end) => end.worker === worker);
+  const end = ends.find(({ atMs }) => atMs > granted.atMs) ?? ends.at(-1);
+  return end?.atMs ?? Infinity;
+}
 
 /**
  * A clock jump can take effect shortly after its timestamp. By the lab's computation the key is then still alive when a

@@ -1,4 +1,5 @@
 /** The verdict of `--fail-on bug` on services that are not a few busy locks with log lines. */
+import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { diagnoseRun } from "../../../verdict/findings.ts";
 import { type LineKind, Service } from "../observations.fixture.ts";
@@ -246,7 +247,7 @@ test("a resource that is entered right after another's release, and never locked
 });
 
 /** W1 renews once and is cut off at 500 ms. Its lease ends at 1400 ms, and W2 leads from 1500 ms until SIGTERM. */
-function cutOffLeader(leftMs: number, nodes = "A"): Service {
+function cutOffLeader(leftMs: number, nodes = "A", sigtermMs = 11_900): Service {
   const service = new Service(nodes)
     .on("chief", "chief")
     .set("old", 100)
@@ -254,8 +255,32 @@ function cutOffLeader(leftMs: number, nodes = "A"): Service {
     .cut("W1", 500, 10_500);
   service.work("W1", [101, leftMs]).by("W2").ask(300).set("new", 1500).work("W2", [1501, 12_000]);
   for (let atMs = 1800; atMs < 12_000; atMs += 300) service.renew("new", atMs);
-  return service.end("W2", 11_900).release("new", 12_001).by("W1");
+  return service.end("W2", sigtermMs).release("new", 12_001).by("W1");
 }
+
+describe.each([
+  ["a stale leader", 10_600, "violated stale-leader:bug"],
+  ["a leader that steps down", 1900, "matched holder-cut-off:limit"],
+])("the verdict on %s", (_, leftMs, result) => {
+  test("does not depend on how soon its successor releases after SIGTERM", () => {
+    fc.assert(
+      fc.property(fc.integer({ min: 11_980, max: 12_002 }), (sigtermMs) => {
+        expect(resultOf(cutOffLeader(leftMs, "A", sigtermMs).record("field"))).toBe(result);
+      }),
+    );
+  });
+
+  test("stands if a standby takes the lock during its own shutdown", () => {
+    const service = cutOffLeader(leftMs).end("W3", 11_900).by("W3");
+    service.set("last", 12_010).work("W3", [12_011, 12_020]).release("last", 12_021);
+    expect(resultOf(service.record("field"))).toBe(result);
+  });
+});
+
+test("a section that ends shortly before SIGTERM is a job", () => {
+  const service = cutOffLeader(10_600, "A", 12_020);
+  expect(resultOf(service.record("field"))).toBe("matched unnoticed-expiry:safeguard");
+});
 
 /** W1 is refused at 700 ms after a restart, and its process is gone at 720 ms. It never prints its leave line. */
 const exitingLeader = (exitMs: number): Service =>
