@@ -88,7 +88,7 @@ import { Nemesis } from "./faults/nemesis.ts";
 import type { ChaosSettings } from "./options.ts";
 import { Progress } from "./progress.ts";
 import { quarantineText } from "./judging/quarantines.ts";
-import type { ChaosRecord } from "./watching/record.ts";
+import { type ChaosRecord, withRestartsEnded } from "./watching/record.ts";
 import { ReleasePauses } from "./faults/release-pause.ts";
 import { awaitRecovery } from "./faults/recovery.ts";
 import { Targets, worthHitting } from "./faults/targets.ts";
@@ -460,7 +460,7 @@ class ChaosRun {
     const { stalls, clock } = this.#cluster;
     // `--verify` has not run yet. If it fails later, the run fails whatever this record shows.
     const verified = this.#request.settings.verify === undefined ? undefined : VALID;
-    return this.#recordOf(verified, await stalls.soFar(clock, this.#events));
+    return withRestartsEnded(this.#recordOf(verified, await stalls.soFar(clock, this.#events)));
   }
 
   /**

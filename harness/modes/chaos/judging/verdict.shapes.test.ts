@@ -3,8 +3,8 @@ import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { diagnoseRun } from "../../../verdict/findings.ts";
 import { type LineKind, Service } from "../observations.fixture.ts";
-import type { ChaosRecord } from "../watching/record.ts";
-import { evaluateChaos } from "./verdict.ts";
+import { type ChaosRecord, withRestartsEnded } from "../watching/record.ts";
+import { evaluateChaos, provesBug } from "./verdict.ts";
 
 function resultOf(record: ChaosRecord): string {
   const run = evaluateChaos(record);
@@ -280,6 +280,24 @@ describe.each([
 test("a section that ends shortly before SIGTERM is a job", () => {
   const service = cutOffLeader(10_600, "A", 12_020);
   expect(resultOf(service.record("field"))).toBe("matched unnoticed-expiry:safeguard");
+});
+
+describe("in the middle of a run, when the successor is an instance that was restarted", () => {
+  function provesBugWith(finish: (successor: Service) => Service): boolean {
+    const service = new Service().on("chief", "chief").end("W2", 20);
+    service.set("old", 100).renew("old", 400).cut("W1", 500, 3100).work("W1", [101, 3100]);
+    service.by("W2").ask(300).set("new", 1500);
+    for (let atMs = 1800; atMs < 4500; atMs += 300) service.renew("new", atMs);
+    return provesBug(withRestartsEnded({ ...finish(service).record("field"), endMs: 4600 }));
+  }
+
+  test("a late job proves no bug", () => {
+    expect(provesBugWith((job) => job.work("W2", [1501, 4499]).release("new", 4500))).toBe(false);
+  });
+
+  test("a stale leader proves a bug", () => {
+    expect(provesBugWith((leader) => leader.work("W2", [1501, Infinity], { stoppedMs: 4600 }))).toBe(true);
+  });
 });
 
 /** W1 is refused at 700 ms after a restart, and its process is gone at 720 ms. It never prints its leave line. */

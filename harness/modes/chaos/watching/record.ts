@@ -25,3 +25,17 @@ export interface ChaosRecord extends Observations, KeyObservations {
   /** The closing outage was left out, because the record had proved a bug by then. */
   readonly hasSkippedOutage?: boolean;
 }
+
+/**
+ * Prepares the record of a run that is still going for the checkers. They take an instance's last `worker-finished` for
+ * its shutdown. So an instance that ended and was started again gets another one, at the end of the record.
+ */
+export function withRestartsEnded(record: ChaosRecord): ChaosRecord {
+  const restarted = new Set(
+    record.events.flatMap((event) => (event.kind === "worker-finished" ? event.worker : [])),
+  );
+  const ends = [...restarted].map(
+    (worker): TimedEvent => ({ kind: "worker-finished", worker, atMs: record.endMs }),
+  );
+  return { ...record, events: [...record.events, ...ends] };
+}
