@@ -161,6 +161,8 @@ describe("a user with one permission missing", () => {
   test("without +pexpire an extension names the missing permission at once, and the lock is unchanged", async () => {
     const redlock = await redlockWithout(["+pexpire"]);
     const lock = await redlock.acquire("orders", 20_000);
+    // Within the millisecond of the acquire, the key still has its whole TTL and needs no PEXPIRE.
+    await expect.poll(() => server.ask("PTTL", "orders"), { interval: 1 }).toBeLessThan(20_000);
     for (const ttlMs of [20_000, 30_000]) {
       const refused = await caught(lock.extend(ttlMs));
       expect(refused).toMatchObject({ code: "misuse" });
