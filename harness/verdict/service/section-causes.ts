@@ -654,7 +654,10 @@ const leaderships = oncePerHistory((history): ReadonlyMap<string, readonly Hold[
   return new Map([...byResource].filter(([, holds]) => holds.some(isRenewed) && !holds.some(endsByItself)));
 });
 
-/** When the holder's process exited or was told to end. A standby may still take the lock after its SIGTERM. */
+/**
+ * When the holder's process exited or was told to end. That time can be before the grant, because a standby may still
+ * take the lock after it gets SIGTERM.
+ */
 function shutdownMs(history: History, { worker, granted }: Hold): number {
   const ends = eventsOf(history, "worker-finished").filter((end) => end.worker === worker);
   const end = ends.find(({ atMs }) => atMs > granted.atMs) ?? ends.at(-1);

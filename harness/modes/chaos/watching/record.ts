@@ -27,8 +27,9 @@ export interface ChaosRecord extends Observations, KeyObservations {
 }
 
 /**
- * Prepares the record of a run that is still going for the checkers. They take an instance's last `worker-finished` for
- * its shutdown. So an instance that ended and was started again gets another one, at the end of the record.
+ * Lets the checkers judge a run that has not ended. Suppose that W2 was killed and restarted. Its last `worker-finished`
+ * event is that kill, so the checkers would think that W2 has been shutting down since then. To prevent that, this adds
+ * a `worker-finished` event for each restarted instance at the end of the record.
  */
 export function withRestartsEnded(record: ChaosRecord): ChaosRecord {
   const restarted = new Set(
