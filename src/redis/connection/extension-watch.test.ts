@@ -7,54 +7,90 @@ vi.mock("../../runtime/real-timers.ts", async (original) => ({
   clearRealInterval: (timer: NodeJS.Timeout) => clearInterval(timer),
 }));
 
-/** Locks that wait from time 0, on a server that accepts each new connection and never answers. */
-function silentServer(deadlinesMs: readonly number[], roundTripMs = 1) {
+/**
+ * Locks that wait from time 0, on connections that never answer.
+ * @param answersAfterMs how long a probe takes, by the time at which it begins.
+ */
+function silentServer(
+  deadlinesMs: readonly number[],
+  answersAfterMs: (atMs: number) => number = () => 1,
+  roundTripMs = 1,
+) {
   vi.useFakeTimers({ now: 0 });
   onTestFinished(() => void vi.useRealTimers());
-  const replacedAtMs: number[] = [];
+  const seen = { probedAtMs: [] as number[], replacedAtMs: [] as number[], openProbeCount: 0 };
   const connect = () => ({
     bytesRead: 0,
     destroy: (): void => {
-      replacedAtMs.push(Date.now());
+      seen.replacedAtMs.push(Date.now());
       client.stream = connect();
     },
   });
-  const client = { commandQueue: { length: 1 }, stream: connect() };
-  const watch = new ExtensionWatch(client, { roundTripMs }, () => Date.now());
-  for (const deadlineMs of deadlinesMs)
-    watch.note({ value: String(deadlineMs), leftMsAt: (nowMs) => Math.max(0, deadlineMs - nowMs) });
-  const replacements = (): readonly number[] => {
-    vi.advanceTimersByTime(10_000);
-    return replacedAtMs;
+  const openProbe = () => {
+    const answersAtMs = Date.now() + answersAfterMs(Date.now());
+    seen.probedAtMs.push(Date.now());
+    seen.openProbeCount += 1;
+    return {
+      get hasAnswered() {
+        return Date.now() >= answersAtMs;
+      },
+      close: () => Promise.resolve(void (seen.openProbeCount -= 1)),
+    };
   };
-  return { client, replacements };
+  const client = { commandQueue: { length: 1 }, stream: connect() };
+  const watch = new ExtensionWatch({ client, link: { roundTripMs }, nowMs: () => Date.now(), openProbe });
+  for (const deadlineMs of deadlinesMs) {
+    const leftMsAt = (nowMs: number) => Math.max(0, deadlineMs - nowMs);
+    watch.note({ resource: "orders", value: String(deadlineMs), leftMsAt });
+  }
+  const outcome = () => {
+    vi.advanceTimersByTime(10_000);
+    expect([seen.openProbeCount, vi.getTimerCount()]).toEqual([0, 0]);
+    return seen;
+  };
+  return { client, outcome };
 }
 
-test("each silent connection is replaced after half of the time that the lock has left", () => {
-  expect(silentServer([6700]).replacements()).toEqual([3400, 5100]);
-  expect(vi.getTimerCount()).toBe(0);
+test("each silent connection is replaced once its own probe has answered", () => {
+  expect(silentServer([3000]).outcome()).toMatchObject({
+    probedAtMs: [1100, 1900, 2500],
+    replacedAtMs: [1200, 2000, 2600],
+  });
 });
 
-test("many locks near their deadlines cause no storm of connections", () => {
+test("a stall ends no connection, and many locks near their deadlines cause no storm of probes", () => {
   const deadlinesMs = Array.from({ length: 1000 }, (_, index) => 10 * index);
 
-  expect(silentServer(deadlinesMs).replacements()).toEqual([600, 1700, 3800, 7900]);
+  expect(silentServer(deadlinesMs, () => Infinity).outcome()).toMatchObject({
+    probedAtMs: [500, 900, 1700, 3300, 6500],
+    replacedAtMs: [],
+  });
 });
 
-test("a connection stays if the server still sends something", () => {
-  const { client, replacements } = silentServer([3000]);
-  setInterval(() => (client.stream.bytesRead += 1), 400);
+test("a second probe finds the new host if the first has reached the dead one", () => {
+  const { replacedAtMs } = silentServer([3000], (atMs) => (atMs < 1500 ? Infinity : 1)).outcome();
 
-  expect(replacements()).toEqual([]);
+  expect(replacedAtMs[0]).toBe(2200);
 });
 
-test("a connection stays if it owes no reply", () => {
-  const { client, replacements } = silentServer([3000]);
+test("a connection stays if it has answered as well as the probe", () => {
+  const { client, outcome } = silentServer([1500]);
+  setTimeout(() => (client.stream.bytesRead += 1), 650);
+  setTimeout(() => (client.commandQueue.length = 0), 750);
+
+  expect(outcome()).toMatchObject({ probedAtMs: [600], replacedAtMs: [] });
+});
+
+test("a connection that owes no reply gets no probe", () => {
+  const { client, outcome } = silentServer([3000]);
   client.commandQueue.length = 0;
 
-  expect(replacements()).toEqual([]);
+  expect(outcome().probedAtMs).toEqual([]);
 });
 
 test("a connection stays if a new one would come too late", () => {
-  expect(silentServer([3000], 400).replacements()).toEqual([]);
+  expect(silentServer([3000], () => 800, 400).outcome()).toMatchObject({
+    probedAtMs: [1100],
+    replacedAtMs: [],
+  });
 });

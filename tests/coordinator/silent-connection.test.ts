@@ -1,0 +1,75 @@
+/** A connection ends early only when a second one has answered, and the first is still silent. */
+import { expect, test } from "vitest";
+import { createNodes, type NodeOptions } from "../../src/index.ts";
+import { openClient, proxyTo, startServer, WAIT } from "./deployment.fixture.ts";
+
+/** The first probe begins after a third of this time. */
+const TTL_MS = 6000;
+
+async function holdLock(options: NodeOptions = {}) {
+  const server = await startServer();
+  await server.ask("ACL", "SETUSER", "app", "on", ">first", "~*", "+@all");
+  const proxy = await proxyTo(server);
+  const login = { username: "app", password: "first" };
+  const nodes = createNodes([proxy.url], { silenceTimeoutMs: 600_000, ...login, ...options });
+  const client = openClient(nodes, { firstUse: "trust" });
+  const breaks: string[] = [];
+  client.observe((event) => event.kind === "node-away" && breaks.push(event.cause));
+  await client.ready(WAIT);
+  const lock = await client.acquire("orders", TTL_MS, WAIT);
+  const awaitProbe = () => expect.poll(() => proxy.dialledAtMs.length).toBeGreaterThan(1);
+  const connectionCount = async () =>
+    String(await server.ask("CLIENT", "LIST")).split(" addr=127.").length - 1;
+  return { server, proxy, client, lock, breaks, awaitProbe, connectionCount };
+}
+
+test.each([[{}], [{ keyPrefix: "app:" }]])(
+  "a lock survives a host that dies silently: %j",
+  async (options) => {
+    const { proxy, lock, breaks } = await holdLock(options);
+    proxy.hold();
+
+    await lock.extend(TTL_MS);
+
+    expect(breaks).toEqual([expect.stringContaining("a second connection")]);
+  },
+);
+
+test.each(["ALL", "WRITE"])(
+  "CLIENT PAUSE %s costs neither the lock nor another caller's acquire",
+  async (mode) => {
+    const { server, client, lock, breaks, awaitProbe, connectionCount } = await holdLock();
+    await server.ask("CLIENT", "PAUSE", String(TTL_MS / 2 + 500), mode);
+    const extending = lock.extend(TTL_MS);
+    await awaitProbe();
+
+    await Promise.all([client.acquire("stock", 60_000), extending]);
+
+    expect(breaks).toEqual([]);
+    await expect.poll(connectionCount).toBe(1);
+  },
+);
+
+test("a connection stays if the server refuses new logins", async () => {
+  const { server, proxy, lock, breaks } = await holdLock();
+  await server.ask("ACL", "SETUSER", "app", "<first", ">second");
+  proxy.hold();
+  const extending = lock.extend(TTL_MS);
+  await expect.poll(() => server.ask("INFO", "errorstats")).toContain("WRONGPASS");
+  proxy.letGo();
+
+  await extending;
+
+  expect(breaks).toEqual([]);
+});
+
+test("closing the coordinator closes its probe", async () => {
+  const { server, client, lock, awaitProbe, connectionCount } = await holdLock();
+  await server.ask("CLIENT", "PAUSE", "600000", "WRITE");
+  lock.extend(TTL_MS).catch(() => undefined);
+  await awaitProbe();
+
+  await client.close();
+
+  await expect.poll(connectionCount).toBe(0);
+});
