@@ -323,11 +323,11 @@ describe("an address that the lab hands out", () => {
 
   let fencedCount = 0;
   /** A correct lock that runs this code after it has set its key. */
-  const fencedLock = (draw: string): string =>
+  const fencedLock = (draw: string, start = ""): string =>
     write(
       `fenced-${++fencedCount}.mjs`,
       `import { Redis } from "ioredis";
-       ${OPEN}
+       ${OPEN} ${start}
        export const create = ({ urls }, node = new Redis(urls[0]).on("error", () => {})) => ({
          async acquire(name, px) {
            const lease = [name, crypto.randomUUID()];
@@ -368,6 +368,27 @@ describe("an address that the lab hands out", () => {
 
     expect(exitCode, text).toBe(0);
     expect(Number(await own.get("tokens"))).toBeGreaterThan(7000);
+  });
+
+  test("lets a module check its seeded counter at the start, and seed one for each resource", async () => {
+    await own.set("tokens", 7000);
+    const lock = fencedLock(
+      'await own.setnx("token:" + name, floor); await own.incr("token:" + name);',
+      'const floor = await own.get("tokens"); if (floor === null) throw new Error("no counter");',
+    );
+    const { exitCode, text } = await lab(`${RUN} --strategy`, [lock], { REDIS_URL: url });
+
+    expect(exitCode, text).toBe(0);
+    const [counter = ""] = await own.keys("token:*orders");
+    expect(Number(await own.get(counter))).toBeGreaterThan(7000);
+  });
+
+  test("leads to an empty server if a module raises two counters", async () => {
+    const lock = fencedLock('await own.incr("invoices:next"); await own.incr("tokens");');
+    const { exitCode, text } = await lab(`${RUN} --strategy`, [lock], { REDIS_URL: url });
+
+    expect(exitCode, text).toBe(0);
+    expect(await own.exists("invoices:next", "tokens")).toBe(0);
   });
 
   const LATE_POP = 'await own.incr("token:" + key); if (key.endsWith("orders")) await own.lpop("stock");';

@@ -1,5 +1,5 @@
 /**
- * Through a variable that the lab has kept, only reads and the rehearsed token commands reach the user's server.
+ * Through a variable that the lab has kept, only reads and the commands for one token counter reach the user's server.
  *
  * A rehearsal is short, and can miss a queue that the lock polls once a second. So the variable names a relay, which
  * stays for the whole run. The relay does not send any other write. The run is then repeated with an empty server, unless
@@ -9,7 +9,6 @@ import { createServer as createHttpServer } from "node:http";
 import { createConnection, createServer } from "node:net";
 import { text } from "node:stream/consumers";
 import { connect as connectTls } from "node:tls";
-import { keysNamedBy } from "../../../evidence/commands/command-table.ts";
 import { UsageError } from "../../../model/errors.ts";
 import { LOCALHOST } from "../../../model/network.ts";
 import { resourcesOf } from "../../../model/workload/callers.ts";
@@ -19,18 +18,9 @@ import { addressOfNode, tlsIdentity } from "../../infra/resp/server-address.ts";
 import { hasRandomName } from "../worker-lock.ts";
 import { type Member, sendToLab, stopWorker, type WorkerInit } from "../worker-protocol.ts";
 import { skipTlsTo } from "./plain-tls.ts";
-import {
-  commandReader,
-  commandSummary,
-  isSameDraw,
-  KnownScripts,
-  mayWrite,
-  onlyReads,
-  staysOnServer,
-  tokenReader,
-  type Words,
-} from "./sent-commands.ts";
+import { commandReader, commandSummary, staysOnServer, type Words } from "./sent-commands.ts";
 import { listen } from "./stand-ins.ts";
+import { OneCounter } from "./token-counter.ts";
 import { commandsOf } from "./upstash.ts";
 
 const REDIS_PORT = 6379;
@@ -82,32 +72,20 @@ const needsDataText = (variable: string, { strategy, adapterCommand }: WorkerIni
 
 function gateOf(variable: string, peer: string, init: WorkerInit): Gate {
   const { keptFor } = init;
-  const draws = [...(keptFor?.tokenCommands ?? [])];
-  const scripts = new KnownScripts();
-  for (const draw of draws) scripts.note(draw);
-  // A lock that first checks its seeded counter has not got as far as drawing a token in the rehearsal.
-  const awaitsFirstDraw = (): boolean =>
-    keptFor?.kind === "seeded-tokens" && draws.every((draw) => onlyReads(scripts.textOf(draw)));
-  const resources = init.runResources ?? resourcesOf([init.plan]);
-  const isKnown = (words: Words): boolean => draws.some((draw) => isSameDraw(words, draw, resources));
-  const needsText = (words: Words): boolean =>
-    /^evalsha$/i.test(words[0] ?? "") && awaitsFirstDraw() && scripts.textOf(words) === undefined;
+  const oneCounter = new OneCounter(
+    { commands: keptFor?.commands ?? [], isSeeded: keptFor !== undefined && keptFor.kind !== "tokens" },
+    init.runResources ?? resourcesOf([init.plan]),
+  );
+  const needsText = (words: Words): boolean => oneCounter.needsText(words);
   const admits = (words: Words): boolean => {
-    scripts.note(words);
-    if (!mayWrite(words) && staysOnServer(words)) return true;
-    const script = scripts.textOf(words) ?? "";
-    if (!isKnown(words)) {
-      if (!awaitsFirstDraw() || !tokenReader([["eval", script]], true)(words)) return block(words);
-      draws.push(words);
-    }
-    if (onlyReads(script)) return true;
-    for (const key of keysNamedBy(words))
-      if (!hasRandomName(key)) sendToLab({ kind: "key-written", peer, key });
+    const counters = staysOnServer(words) ? oneCounter.admit(words) : undefined;
+    if (counters === undefined) return block(words);
+    for (const { key } of counters) if (!hasRandomName(key)) sendToLab({ kind: "key-written", peer, key });
     return true;
   };
   const block = (words: Words): false => {
     const command = commandSummary(words);
-    const sentence = `${needsDataText(variable, init)} The lab therefore let it read from your server. Your lock then sent ${command}, which could change your data, so the lab blocked that command. ${REMEDY}`;
+    const sentence = `${needsDataText(variable, init)} The lab therefore let it read from your server, and raise the one counter that it had missed there. Your lock then sent ${command}, which could change your data, so the lab blocked that command. ${REMEDY}`;
     stopWorker(
       keptFor?.kind === "tokens"
         ? { kind: "write-stopped", peer, blocked: { variable, command } }

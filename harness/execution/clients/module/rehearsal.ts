@@ -10,13 +10,13 @@
  *
  *     through urls         through REDIS_URL     the run's workers get
  *     nothing              SET, then DEL         the lab's value
- *     SET, then DEL        INCR                  the user's value
+ *     SET, then DEL        INCR of one counter   the user's value
  *     SET, then DEL        any other write       an empty server that no fault reaches
  *
  * A stand-in is empty, so a lock that needs its seeded counter cannot finish the warm-up. It may have shown enough:
  *
- *     SET NX               GET, and an error     the user's value
- *     anything else        GET, and an error     the user's server, but only to read
+ *     SET NX               GET or INCR, and an error     the user's value
+ *     anything else        GET, and an error             the user's value
  *
  * Where the commands do not decide it, the workers get the lab's value. kept-variables.ts enforces the result.
  */
@@ -28,8 +28,9 @@ import type { WorkerInit } from "../worker-protocol.ts";
 import { withReplacedText } from "./connecting.ts";
 import { isSingleServerError } from "./key-layout.ts";
 import { within } from "./module-lock.ts";
-import { actReader, mayWrite, tokenReader, type Words } from "./sent-commands.ts";
+import { actReader, isSeed, KnownScripts, mayWrite, onlyReads, type Words } from "./sent-commands.ts";
 import { relayTo, replaceVariable, standInFor } from "./stand-ins.ts";
+import { countersOf, isSameCounter } from "./token-counter.ts";
 
 interface Sent {
   /** `undefined` if it came through `urls`, or through a variable that the user has not exported. */
@@ -53,6 +54,7 @@ export async function rehearse(
   prepare: (init: WorkerInit) => Promise<PreparedLock>,
 ): Promise<PreparedLock> {
   const sent: Sent[] = [];
+  const resources = init.runResources ?? [];
   const isClaim = actReader("create");
   let isOfRelease = false;
   let hasGranted = false;
@@ -68,14 +70,14 @@ export async function rehearse(
   const relayed = await openStandIns(init, variables, (words, variable) => {
     const command = { variable, words, isOfRelease, isClaim: isClaim(words) };
     sent.push(command);
-    if (command.isClaim) endIfStuck(() => resultWithoutGrant(variables, sent));
+    if (command.isClaim) endIfStuck(() => resultWithoutGrant(variables, sent, resources));
   });
   const finished = prepare({
     ...relayed,
     onWarmUpCall(step) {
       // A second acquire before any grant shows that the lock has failed, and is not only slow.
       if (step === "acquire" && ++acquireCount === 2)
-        endIfStuck(() => resultWithoutGrant(variables, sent) ?? resultOfReader(variables, sent));
+        endIfStuck(() => resultWithoutGrant(variables, sent, resources) ?? resultOfReader(variables, sent));
       if (step === "returned") hasGranted = true;
       else isOfRelease = step === "release";
     },
@@ -89,7 +91,7 @@ export async function rehearse(
     (cause: unknown) => {
       const mayLackData = cause instanceof UsageError && !isSingleServerError(cause);
       const result =
-        (hasGranted ? undefined : resultWithoutGrant(variables, sent)) ??
+        (hasGranted ? undefined : resultWithoutGrant(variables, sent, resources)) ??
         (mayLackData ? resultOfReader(variables, sent) : undefined);
       if (result !== undefined) return result;
       throw withReplacedText(cause, usesOnlyUrls(sent) ? [] : variables);
@@ -135,7 +137,7 @@ function usesOnlyUrls(sent: readonly Sent[]): boolean {
 function resultOfGrant(
   variables: readonly string[],
   sent: readonly Sent[],
-  { keyPrefix }: WorkerInit,
+  { keyPrefix, runResources: resources = [] }: WorkerInit,
 ): PreparedLock {
   const keptVariables: string[] = [];
   const emptiedVariables: string[] = [];
@@ -144,11 +146,12 @@ function resultOfGrant(
     const others = sent.filter((command) => command.variable !== variable);
     // On external nodes, the lab's value leads to the user's data, and the module may still write later.
     const isIdleOnExternal = keyPrefix !== "" && !own.some(namesKey);
-    if (writesBesideTokens(own).length === 0 && !isIdleOnExternal) {
+    if (writesBesideTokens(own, { resources }).length === 0 && !isIdleOnExternal) {
       if (own.some(({ words }) => mayWrite(words))) keptVariables.push(variable);
-    } else if (lockEvidence(others) > lockEvidence(own)) emptiedVariables.push(variable);
+    } else if (lockEvidence(others, resources) > lockEvidence(own, resources))
+      emptiedVariables.push(variable);
   }
-  const keptFor = { kind: "tokens", tokenCommands: writesThrough(keptVariables, sent) } as const;
+  const keptFor = { kind: "tokens", commands: commandsThrough(keptVariables, sent) } as const;
   return { ...NO_LOCK, keptVariables, keptFor, emptiedVariables };
 }
 
@@ -157,30 +160,36 @@ function resultOfGrant(
  * stays if the lock used it, and stored nothing there but a count.
  * @returns `undefined` if no variable stays.
  */
-function resultWithoutGrant(variables: readonly string[], sent: readonly Sent[]): PreparedLock | undefined {
+function resultWithoutGrant(
+  variables: readonly string[],
+  sent: readonly Sent[],
+  resources: readonly string[],
+): PreparedLock | undefined {
   if (!sent.some(({ variable, isClaim }) => variable === undefined && isClaim)) return undefined;
   const keptVariables = variables.filter((variable) => {
     const own = sentThrough(variable, sent);
-    return own.some(namesKey) && writesBesideTokens(own, { isSeeded: true }).length === 0;
+    return own.some(namesKey) && writesBesideTokens(own, { resources, isSeeded: true }).length === 0;
   });
-  const keptFor = { kind: "seeded-tokens", tokenCommands: writesThrough(keptVariables, sent) } as const;
+  const keptFor = { kind: "seeded-tokens", commands: commandsThrough(keptVariables, sent) } as const;
   return keptVariables.length === 0 ? undefined : { ...NO_LOCK, keptVariables, keptFor };
 }
 
 /** The result for a lock that failed, and had only read from the stand-ins. */
 function resultOfReader(variables: readonly string[], sent: readonly Sent[]): PreparedLock | undefined {
-  if (sent.some(({ variable, words }) => variable !== undefined && mayWrite(words))) return undefined;
+  const scripts = new KnownScripts(sent.map(({ words }) => words));
+  const isWrite = (words: Words): boolean => mayWrite(words) && !onlyReads(scripts.textOf(words));
+  if (sent.some(({ variable, words }) => variable !== undefined && isWrite(words))) return undefined;
   const readsSetting = ({ words }: Sent): boolean =>
     words.length > 1 && !words.join().includes(LAB_KEY_PREFIX);
   const keptVariables = variables.filter((name) =>
     sentThrough(name, sent).filter(namesKey).some(readsSetting),
   );
-  const keptFor = { kind: "settings", tokenCommands: [] } as const;
+  const keptFor = { kind: "settings", commands: commandsThrough(keptVariables, sent) } as const;
   return keptVariables.length === 0 ? undefined : { ...NO_LOCK, keptVariables, keptFor };
 }
 
-const writesThrough = (variables: readonly string[], sent: readonly Sent[]): readonly Words[] =>
-  variables.flatMap((variable) => sentThrough(variable, sent).map(({ words }) => words)).filter(mayWrite);
+const commandsThrough = (variables: readonly string[], sent: readonly Sent[]): readonly Words[] =>
+  variables.flatMap((variable) => sentThrough(variable, sent).map(({ words }) => words));
 
 const NO_LOCK: PreparedLock = {
   startLocking: () => {
@@ -189,12 +198,18 @@ const NO_LOCK: PreparedLock = {
   close: () => Promise.resolve(),
 };
 
-/** A release draws no token. */
-function writesBesideTokens(sent: readonly Sent[], { isSeeded = false } = {}): readonly Sent[] {
-  const isForToken = tokenReader(
-    sent.map(({ words }) => words),
-    isSeeded,
-  );
+/** A release draws no token, and a lock has only one counter. */
+function writesBesideTokens(
+  sent: readonly Sent[],
+  { resources, isSeeded = false }: { readonly resources: readonly string[]; readonly isSeeded?: boolean },
+): readonly Sent[] {
+  const scripts = new KnownScripts(sent.map(({ words }) => words));
+  const countersIn = (words: Words): ReturnType<typeof countersOf> =>
+    countersOf(words, { script: scripts.textOf(words), isSeeded });
+  // Only a raise shows that a key is a counter. SETNX alone may take a lock.
+  const [own] = sent.flatMap(({ words }) => (isSeed(words) ? [] : (countersIn(words) ?? [])));
+  const isForToken = (words: Words): boolean =>
+    countersIn(words)?.every((one) => own !== undefined && isSameCounter(one, own, resources)) === true;
   return sent.filter(({ words, isOfRelease }) => mayWrite(words) && (isOfRelease || !isForToken(words)));
 }
 
@@ -202,8 +217,8 @@ function writesBesideTokens(sent: readonly Sent[], { isSeeded = false } = {}): r
 const EVIDENCE = { none: 0, writesInRelease: 1, locksResource: 2 } as const;
 
 /** How clearly these commands show the lock itself. */
-function lockEvidence(sent: readonly Sent[]): number {
-  const writes = writesBesideTokens(sent);
+function lockEvidence(sent: readonly Sent[], resources: readonly string[]): number {
+  const writes = writesBesideTokens(sent, { resources });
   const inRelease = writes.filter(({ isOfRelease }) => isOfRelease);
   const before = sent.filter(({ words, isOfRelease }) => mayWrite(words) && !isOfRelease);
   const keysOf = ({ words }: Sent): Words => keysNamedBy(words);

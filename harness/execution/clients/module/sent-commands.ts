@@ -8,7 +8,7 @@ import {
   meaningOf,
 } from "../../../evidence/commands/command-table.ts";
 import { RespReader, respText } from "../../infra/resp/resp-reader.ts";
-import { hasRandomName, LAB_KEY_PREFIX } from "../worker-lock.ts";
+import { LAB_KEY_PREFIX } from "../worker-lock.ts";
 
 export type Words = readonly string[];
 
@@ -74,48 +74,19 @@ export function withDigest([name = "", first = "", ...rest]: Words): Words {
 }
 
 /** A counter of tokens never falls. */
-const countsUp = (name = ""): boolean => actOf(name) === "count" && !/^decr/i.test(name);
+export const countsUp = (name = ""): boolean => actOf(name) === "count" && !/^decr/i.test(name);
 /** INCRBY counts down with such an argument. */
-const NEGATIVE = { word: /^-[\d.]+$/, inScript: /incrby[^)]*,\s*["']?-(?!-)/i };
-
-/** A call that sets a key only if it is missing, and without a TTL. */
-const SEED_IN_SCRIPT = /\.p?call\s*\(\s*["'](h?setnx["']|set["'],[^,]+,[^,]+,\s*["']nx["']\s*\))/gi;
-
-/** A SET of one of the script's keys, without an expiry or a condition. The match leaves any call in its value. */
-const SET_IN_SCRIPT =
-  /\.p?call(?=\s*\(\s*["']set["'],\s*KEYS\[\d\],(?:[^,()]|\((?:[^()]|\([^()]*\))*\))+\))/gi;
-
-/** A throw-away name of a warm-up, after any key prefix of the run. */
-const RESOURCE_IN_KEY = new RegExp(
-  `^(.*?)${LAB_KEY_PREFIX}(?:.*${LAB_KEY_PREFIX})?(?:[\\da-f]{8}|warm-up:\\w+)(?::\\d\\b)*(.*)$`,
-);
-
-/**
- * Whether both are one command or script on the same keys. If `orders` is one of the run's resources, `token:orders` is the
- * same key as `token:redlock-lab:9f2c41d7`. `token:visits` is not.
- */
-export function isSameDraw(words: Words, rehearsed: Words, resources: readonly string[]): boolean {
-  const nameOf = (one: Words): string =>
-    withDigest(one)
-      .slice(0, isScript(one[0] ?? "") ? 2 : 1)
-      .join();
-  const [keys, rehearsedKeys] = [keysNamedBy(words), keysNamedBy(rehearsed)];
-  const isSameKey = (key: string, index: number): boolean => {
-    const [, prefix, suffix = ""] = RESOURCE_IN_KEY.exec(rehearsedKeys[index] ?? "") ?? [];
-    if (prefix === undefined) return key === rehearsedKeys[index];
-    if (hasRandomName(key)) return key.startsWith(prefix) && key.endsWith(suffix);
-    // A key that is only the resource's name may be the user's data.
-    return prefix + suffix !== "" && resources.some((resource) => key === prefix + resource + suffix);
-  };
-  const isSameKind = nameOf(words) === nameOf(rehearsed) && isSeed(words) === isSeed(rehearsed);
-  return isSameKind && keys.every(isSameKey) && !words.some((word) => NEGATIVE.word.test(word));
-}
+export const NEGATIVE = { word: /^-[\d.]+$/, inScript: /incrby[^)]*,\s*["']?-(?!-)/i };
 
 const SCRIPTS_MAX = 1000;
 
 /** The scripts that a lock has sent, because EVALSHA has only a digest. */
 export class KnownScripts {
   readonly #texts = new Map<string, string>();
+
+  constructor(commands: readonly Words[] = []) {
+    for (const words of commands) this.note(words);
+  }
 
   note(words: Words): void {
     const script = scriptOf(words) ?? "";
@@ -130,36 +101,17 @@ export class KnownScripts {
 
 /** Tells whether one of these commands only counts, in a key that has a prefix of the lock's own. */
 export function counterReader(commands: readonly Words[]): (words: Words) => boolean {
-  const counts = countReader(commands, onlyCounts);
-  return (words) => counts(words) && !keysNamedBy(words).some((key) => key.startsWith(LAB_KEY_PREFIX));
-}
-
-/**
- * Tells whether one of these commands draws a token, or gives the counter of tokens its first value.
- * @param isSeeded the lock needs the user's counter. A script that reads and then sets its keys is then a draw too.
- */
-export function tokenReader(commands: readonly Words[], isSeeded = false): (words: Words) => boolean {
-  const counts = countReader(commands, (script) => {
-    if (isSeeded && /["'](get|incr)/i.test(script)) return onlyCounts(script.replace(SET_IN_SCRIPT, ""));
-    return onlyCounts(/["']h?incr/i.test(script) ? script.replace(SEED_IN_SCRIPT, "") : script);
-  });
-  const counters = new Set(commands.filter(counts).flatMap(keysNamedBy));
-  return (words) => counts(words) || (isSeed(words) && counters.has(words[1] ?? ""));
+  const scripts = commands.flatMap((words) => scriptOf(words) ?? []).filter(onlyCounts);
+  const counting = new Set<string | undefined>([...scripts, ...scripts.map(digestOf)]);
+  return (words) =>
+    (countsUp(words[0]) || counting.has(scriptOf(words))) &&
+    !words.some((word) => NEGATIVE.word.test(word)) &&
+    !keysNamedBy(words).some((key) => key.startsWith(LAB_KEY_PREFIX));
 }
 
 /** Whether the command stores a number in a key that is missing, and without a TTL. */
 export const isSeed = ([name = "", , ...args]: Words): boolean =>
   /^(setnx \d+|set \d+ nx|hsetnx .+ \d+)$/i.test([name, ...args].join(" "));
-
-function countReader(
-  commands: readonly Words[],
-  isCounting: (script: string) => boolean,
-): (words: Words) => boolean {
-  const scripts = commands.flatMap((words) => scriptOf(words) ?? []).filter(isCounting);
-  const counting = new Set<string | undefined>([...scripts, ...scripts.map(digestOf)]);
-  return (words) =>
-    (countsUp(words[0]) || counting.has(scriptOf(words))) && !words.some((word) => NEGATIVE.word.test(word));
-}
 
 function onlyCounts(script: string): boolean {
   const names = callsIn(script);
