@@ -91,3 +91,18 @@ test("a renewal that outlives a failed release is found, although the process ma
 
   expect([codesOf(true), codesOf(false)]).toEqual([["renewal-after-release"], []]);
 });
+
+test.each(["release-during-renewal", "last-release-during-renewal"])(
+  "%s finds a reply that restarts the heartbeat",
+  (name) => {
+    const codesOf = (wait: string) =>
+      run(name, { beat: `do await ${wait}; while (await renew().catch(() => true));` }).causes.map(
+        ({ code }) => code,
+      );
+
+    expect(codesOf("new Promise((go) => (held.timer = setTimeout(go, ms / 3)))")).toEqual([
+      "renewal-after-release",
+    ]);
+    expect(codesOf("wait(ms / 3)")).toEqual([]);
+  },
+);

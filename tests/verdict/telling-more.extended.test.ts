@@ -49,7 +49,7 @@ test.each(sample(["renewing error-is-vote", "renewing from-reply", "faulty plain
       INDICES.some(
         (index) => (checkIndex(index, { ...options, strategy }).finding?.kind ?? "unchecked") !== "unchecked",
       );
-    const grant = checkIndex(0, { ...options, strategy: file }).systematic?.history.events.find(
+    const grant = checkIndex(0, { ...options, strategy: file }).systematic[0]?.history.events.find(
       (event) => event.kind === "acquire-granted",
     );
     const told = [

@@ -9,7 +9,7 @@ import { addExposures, type Exposure, exposureOf } from "../../verdict/exposure.
 import type { Shard } from "../../runner/lab-request.ts";
 import type { CheckedSchedule } from "./check-schedule.ts";
 import type { SearchRules } from "./shrinking/counterexample.ts";
-import { checkIndex, type ScheduleOptions } from "./schedules/search-schedule.ts";
+import { type CheckedIndex, checkIndex, type ScheduleOptions } from "./schedules/search-schedule.ts";
 
 export interface SearchOptions extends ScheduleOptions, SearchRules {
   /** Stops the search of a foreign lock at its first finding. */
@@ -133,13 +133,13 @@ export function finalTally({ lateIndex, ...tally }: Tally): Tally {
 /** The tally of one schedule. */
 export function tallyOf(
   index: number,
-  checked: CheckedSchedule & { readonly systematic?: CheckedSchedule },
+  checked: CheckedSchedule & Partial<Pick<CheckedIndex, "systematic">>,
   options: SearchOptions,
 ): Tally {
-  const { finding, causes, isVacuous, allowed = [], applied, systematic } = checked;
-  const both = addExposures(scheduleExposure(checked), systematic && scheduleExposure(systematic));
-  // The two schedules of an index count as one.
-  const exposure = both && { ...both, overlapCount: Math.min(1, both.overlapCount) };
+  const { finding, causes, isVacuous, allowed = [], applied, systematic = [] } = checked;
+  const sum = [checked, ...systematic].map(scheduleExposure).reduce(addExposures, undefined);
+  // The schedules of an index count as one.
+  const exposure = sum && { ...sum, overlapCount: Math.min(1, sum.overlapCount) };
   const faults: Partial<Record<FaultKind, { applied: number; relevant: number }>> = {};
   for (const { kind, isRelevant } of applied) {
     const counted = (faults[kind] ??= { applied: 1, relevant: 0 });

@@ -2,12 +2,13 @@
 import { expect, test } from "vitest";
 import { checkSchedule } from "../../../harness/modes/explore/check-schedule.ts";
 import {
+  checkIndex,
   systematicDraftsFor,
   systematicSchedule,
 } from "../../../harness/modes/explore/schedules/search-schedule.ts";
 import { useLockFolder } from "./locks.fixture.ts";
 
-const { write } = useLockFolder();
+const { write, lock } = useLockFolder();
 const SEARCH = { seed: "1", allow: [], faultsMax: 6 };
 let count = 0;
 
@@ -68,10 +69,12 @@ test("a search of 110 schedules has room for all systematic ones", () => {
   const options = {
     ...SEARCH,
     nodeCount: 5,
-    strategy: "./lock.mjs",
+    strategy: lock(),
     severalResources: true,
     renewal: "silent",
   } as const;
+  const { length } = systematicDraftsFor(options);
 
-  expect(systematicDraftsFor(options).length).toBeLessThanOrEqual(110);
+  expect(checkIndex((length - 1) % 110, options).systematic.at(-1)?.plan.seed).toBe(`1/${length - 1}`);
+  expect(checkIndex(110, options).systematic).toEqual([]);
 });

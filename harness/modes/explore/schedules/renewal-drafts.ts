@@ -7,7 +7,7 @@
  *    1,950 ms   by now the keys have expired, and the lock must have told W1
  */
 import type { Fault } from "../../../model/faults/fault.ts";
-import { type NamedFault, planSequence, planWorker, whenAllHold } from "../../../model/plan/builders.ts";
+import { at, type NamedFault, planSequence, planWorker, whenAllHold } from "../../../model/plan/builders.ts";
 import {
   DEFAULT_SETTINGS,
   type LabSettings,
@@ -65,6 +65,37 @@ export function busyRenewal(nodeCount: number): Draft {
   const afterRenewal = errors(nodeNames(nodeCount), ERRORS_MS, "BUSY");
   return draftOf({ afterRenewal }, settingsFor(nodeCount));
 }
+
+/**
+ * A heartbeat may schedule its next renewal when a reply arrives, even if the lock was released meanwhile. Here the replies
+ * are slow, so the first renewal is still in flight at the release if its interval is 20% to 60% of the TTL. The release
+ * fails, and so leaves a key to renew.
+ *
+ * Both forms are needed. A holder that asks again can hide the bug by taking its own key, or show it by waiting for ever.
+ */
+export function releasesDuringRenewal(nodeCount: number): ReadonlyMap<string, Draft> {
+  // The lock must not give up on the slow reply.
+  const settings = { ...settingsFor(nodeCount), nodeTimeoutMs: TTL_MS / 2 };
+  const nodes = nodeNames(nodeCount);
+  const faults = [
+    { when: after("acquire-granted", 20), fault: { ...slow(nodes, 400), forMs: TTL_MS } },
+    ...errors(nodes, 100).map((fault) => ({ when: after("release-invoked"), fault })),
+  ].map((planned, index) => ({ id: `f${index + 1}`, ...planned }));
+  const draftWith = (acquireCount: number): Draft => ({
+    settings,
+    workers: [
+      planWorker(HOLDER, settings, { ...PATIENT, startWhen: at(1), workMs: 600, idleMs: 200, acquireCount }),
+      planWorker(RIVAL, settings, { ...PATIENT, startWhen: after("acquire-granted", 50), workMs: 100 }),
+    ],
+    faults,
+  });
+  return new Map([
+    ["release-during-renewal", draftWith(2)],
+    ["last-release-during-renewal", draftWith(1)],
+  ]);
+}
+
+const PATIENT = { waitMs: 2 * TTL_MS, grantsMax: 0 };
 
 const settingsFor = (nodeCount: number): LabSettings => ({
   ...DEFAULT_SETTINGS,

@@ -28,30 +28,40 @@ export interface ScheduleOptions extends GeneratorOptions {
 const SECOND_RESOURCE_ODDS = 8;
 const SURVIVOR_ODDS = 4;
 
-/** Simulates the schedules of an index. The result is that of the generated one, with the findings of both. */
-export function checkIndex(
-  index: number,
-  options: ScheduleOptions,
-): CheckedSchedule & { readonly systematic?: CheckedSchedule } {
+/** The manual promises that a search of this size runs every systematic schedule. Further ones share the first indices. */
+const SYSTEMATIC_INDEX_COUNT = 110;
+
+export interface CheckedIndex extends CheckedSchedule {
+  readonly systematic: readonly CheckedSchedule[];
+}
+
+/** Simulates the schedules of an index. The result is that of the generated one, with the findings of all. */
+export function checkIndex(index: number, options: ScheduleOptions): CheckedIndex {
   const generated = checkSchedule(generatedSchedule(index, options), options.failOn);
-  const plan = systematicSchedule(index, options);
-  if (plan === undefined) return generated;
-  const systematic = checkSchedule(plan, options.failOn);
-  const causes = worstFirst([...generated.causes, ...systematic.causes]);
+  const systematic = systematicSchedulesAt(index, options).map((plan) => checkSchedule(plan, options.failOn));
+  if (systematic.length === 0) return { ...generated, systematic };
+  const all = [generated, ...systematic];
+  const causes = worstFirst(all.flatMap((one) => one.causes));
   return {
     ...generated,
     systematic,
-    finding: (rankOf(systematic) < rankOf(generated) ? systematic : generated).finding,
+    finding: all.toSorted((left, right) => rankOf(left) - rankOf(right))[0]?.finding,
     causes: causes.filter((cause) => cause === causes.find(({ code }) => code === cause.code)),
   };
+}
+
+function systematicSchedulesAt(index: number, options: ScheduleOptions): readonly RunPlan[] {
+  return [...systematicDraftsFor(options).keys()]
+    .filter((place) => place % SYSTEMATIC_INDEX_COUNT === index)
+    .flatMap((place) => systematicSchedule(place, options) ?? []);
 }
 
 /** The schedule of an index that shows this cause at its worst. Without `code`, the one with the worse finding. */
 export function failingSchedule(index: number, options: ScheduleOptions, code?: string): RunPlan {
   const generated = generatedSchedule(index, options);
-  const systematic = systematicSchedule(index, options);
-  if (systematic === undefined) return generated;
-  const runs = [generated, systematic]
+  const systematic = systematicSchedulesAt(index, options);
+  if (systematic.length === 0) return generated;
+  const runs = [generated, ...systematic]
     .map((plan) => ({ ...checkSchedule(plan, options.failOn), plan }))
     .sort((left, right) => rankOf(left) - rankOf(right));
   const sightings = runs.flatMap(({ plan, causes }) => causes.map((cause) => ({ ...cause, plan })));
