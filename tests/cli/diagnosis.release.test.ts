@@ -3,11 +3,11 @@ import { readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { expect, test } from "vitest";
 import { CAUSES } from "../../harness/verdict/causes/cause-table.ts";
-import type { Bug } from "../verdict/faulty-lock.fixture.ts";
-import { useFaultyModules } from "../verdict/faulty-modules.fixture.ts";
+import type { Bug } from "../locks/quorum-lock.fixture.ts";
+import { useQuorumLocks } from "../locks/modules.fixture.ts";
 import { redlockLab } from "./redlock-lab.fixture.ts";
 
-const moduleWith = useFaultyModules();
+const moduleWith = useQuorumLocks();
 
 async function run(scenarios: string, bug: Bug) {
   const module = moduleWith(bug);

@@ -6,6 +6,7 @@ import { afterAll, expect, test } from "vitest";
 import type { Evaluation } from "../../harness/modes/evaluate/evaluation.ts";
 import { releaseTest } from "../sample.ts";
 import { type Ended, redlockLab } from "./redlock-lab.fixture.ts";
+import { useLocks } from "../locks/modules.fixture.ts";
 
 const cwd = mkdtempSync(join(tmpdir(), "redlock-lab-evaluate-"));
 symlinkSync(join(import.meta.dirname, "../../node_modules"), join(cwd, "node_modules"));
@@ -73,14 +74,13 @@ releaseTest(
   },
 );
 
+const moduleOf = useLocks();
+
 releaseTest("all candidates get the lease of a lock that ignores the TTL", async () => {
-  const fixture = JSON.stringify(join(import.meta.dirname, "../verdict/unusual-locks.fixture.ts"));
-  writeFileSync(
-    join(cwd, "fixed.mjs"),
-    `import { unusualLock } from ${fixture}; export const create = (worker) => unusualLock("fixed-ttl", worker);`,
-  );
   const slice = "--candidates single --faults holder-killed --trials 1 --resource neither";
-  const { exitCode, out, err } = await lab(`evaluate --strategy ./fixed.mjs ${slice} --out fixed`);
+  const { exitCode, out, err } = await lab(
+    `evaluate --strategy ${moduleOf("fixed-ttl")} ${slice} --out fixed`,
+  );
 
   expect(out).not.toMatch(/did\snot\sresume/);
   expect([exitCode, stored("fixed").parameters.ttlMs]).toEqual([0, 30_000]);

@@ -4,14 +4,13 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
 import type { ExploreReport } from "../../harness/modes/explore/output/explore-report.ts";
-import { useSmallLocks } from "../verdict/faulty-modules.fixture.ts";
-import type { SmallLock } from "../verdict/small-locks.fixture.ts";
+import { type LockName, useLocks } from "../locks/modules.fixture.ts";
 import { redlockLab } from "./redlock-lab.fixture.ts";
 import { releaseTest, sample } from "../sample.ts";
 
 const cwd = mkdtempSync(join(tmpdir(), "redlock-lab-causes-"));
 afterAll(() => rmSync(cwd, { recursive: true, force: true }));
-const moduleOf = useSmallLocks();
+const moduleOf = useLocks();
 
 async function reportOf(...argv: string[]) {
   const { exitCode, out, err } = await redlockLab([...argv, "--json"], { cwd });
@@ -20,7 +19,7 @@ async function reportOf(...argv: string[]) {
   return { exitCode, err, report, findings: codes(report.findings), safeguards: codes(report.safeguards) };
 }
 
-const explore = (name: SmallLock, ...more: string[]) =>
+const explore = (name: LockName, ...more: string[]) =>
   reportOf("explore", "--strategy", moduleOf(name), "--schedules", "20", "--threads", "1", ...more);
 
 test("explore detects one server, and reports two bugs with a schedule for each", async () => {
@@ -88,7 +87,7 @@ releaseTest("merge keeps one finding for each cause of all shards", async () => 
   expect(new Set(report.findings?.map(({ folder }) => folder)).size).toBe(2);
 });
 
-test.each<[SmallLock, number]>(
+test.each<[LockName, number]>(
   sample(
     ["shared-owner"],
     [

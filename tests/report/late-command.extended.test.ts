@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
-import { measure } from "../verdict/family-search.fixture.ts";
+import { measure } from "../locks/search.fixture.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "redlock-lab-late-"));
 symlinkSync(join(import.meta.dirname, "../../node_modules"), join(folder, "node_modules"));

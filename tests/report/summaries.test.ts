@@ -11,7 +11,7 @@ import { runLab } from "../../harness/runner/run-lab.ts";
 import { findingsOf } from "../../harness/verdict/findings.ts";
 import type { RunResult } from "../../harness/verdict/run-result.ts";
 import { SCENARIOS } from "../../scenarios/index.ts";
-import { useRenewingLocks } from "../verdict/faulty-modules.fixture.ts";
+import { useRenewingLocks } from "../locks/modules.fixture.ts";
 
 const moduleOf = useRenewingLocks();
 

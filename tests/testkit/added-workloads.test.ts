@@ -15,7 +15,7 @@ import {
   slowLink,
 } from "../../harness/testkit/vitest.ts";
 import { LAB_MATCHERS } from "../../harness/testkit/vitest/matchers.ts";
-import { useRenewingLocks } from "../verdict/faulty-modules.fixture.ts";
+import { useRenewingLocks } from "../locks/modules.fixture.ts";
 import { UNGUARDED } from "./boundaries.fixture.ts";
 import { verdictOf } from "./fault-table.fixture.ts";
 

@@ -5,10 +5,13 @@ import { faults } from "../../harness/testkit/fast-check.ts";
 import { LAB_MATCHERS } from "../../harness/testkit/vitest/matchers.ts";
 import { backendFor } from "../../harness/testkit/vitest/use-lab.ts";
 import { crashNode, pause, skewClock, useLab } from "../../harness/testkit/vitest.ts";
+import { useLocks } from "../locks/modules.fixture.ts";
 import { verdictOf } from "./fault-table.fixture.ts";
 
+const moduleOf = useLocks();
+
 const lock = (resource: string) => ({
-  strategy: `${import.meta.dirname}/fixed-ttl-lock.fixture.ts`,
+  strategy: moduleOf("ttl-by-resource"),
   nodes: 1,
   workload: { resource },
 });

@@ -5,9 +5,12 @@ import { LAB_MATCHERS } from "../../harness/testkit/vitest/matchers.ts";
 import { at, crashNode, holdSync, pause, slowLink } from "../../harness/testkit/vitest.ts";
 import { verdictFromEvidence } from "../../harness/verdict/checker.ts";
 import { findFalseGrants } from "../../harness/verdict/exclusion/false-grants.ts";
+import { useLocks } from "../locks/modules.fixture.ts";
 import { verdictOf } from "./fault-table.fixture.ts";
 
-const LOCK = { strategy: `${import.meta.dirname}/late-grant-lock.fixture.ts`, nodes: 1 };
+const moduleOf = useLocks();
+
+const LOCK = { strategy: moduleOf("late-grant"), nodes: 1 };
 
 test("a late grant on live keys is a bug, but keeps mutual exclusion", { tags: "extended" }, async () => {
   const verdict = await verdictOf(LOCK, [holdSync("A", { forMs: 1000 })]);
@@ -40,7 +43,7 @@ test("a late grant on live keys does not spare a fault its run", { tags: "extend
 });
 
 describe("a lock whose keys show no owner", () => {
-  const SORTED_SET = { strategy: `${import.meta.dirname}/sorted-set-lock.fixture.ts`, nodes: 1 };
+  const SORTED_SET = { strategy: moduleOf("short-sorted-set"), nodes: 1 };
   const restart = (downForMs: number) => crashNode("A", { downForMs, when: at(1850) });
 
   test.each([

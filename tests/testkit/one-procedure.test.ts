@@ -13,7 +13,10 @@ import { type LabOptions, planLab } from "../../harness/testkit/lab/plan-lab.ts"
 import { at, crashWorker } from "../../harness/testkit/vitest.ts";
 import { ALL_CHECKERS } from "../../harness/verdict/all-checkers.ts";
 import { decisiveViolation, evaluateVerdicts, type RunEvaluation } from "../../harness/verdict/check-run.ts";
+import { type LockName, useLocks } from "../locks/modules.fixture.ts";
 import { verdictOf } from "./fault-table.fixture.ts";
+
+const moduleOf = useLocks();
 
 interface Test {
   readonly options: LabOptions;
@@ -22,9 +25,9 @@ interface Test {
 }
 
 /** W2 gives up long before W1's key can expire, so no worker of the plan finds a bug. */
-function testOf(lock: string, resource: string, faults: readonly Injection[]): Test {
+function testOf(lock: LockName, resource: string, faults: readonly Injection[]): Test {
   const options = {
-    strategy: `${import.meta.dirname}/${lock}-lock.fixture.ts`,
+    strategy: moduleOf(lock),
     nodes: 1,
     workers: { W1: {}, W2: { startWhen: at(50) } },
     workload: { resource, workMs: 800, waitMs: 100, acquireCount: 1 },
@@ -53,16 +56,16 @@ const HOLDER_DIES = [crashWorker("W1", { when: at(300) })];
 
 describe.each(Object.entries(ENTRIES))("%s", (_name, judgedBy) => {
   test.each([
-    ["sorted-set", "orders", []],
-    ["sorted-set", "orders", HOLDER_DIES],
-    ["unexpiring", "orders", []],
+    ["short-sorted-set", "orders", []],
+    ["short-sorted-set", "orders", HOLDER_DIES],
+    ["no-expiry-with-deadline", "orders", []],
   ])("passes %s (%#)", async (lock, resource, faults) => {
     expect(await judgedBy(testOf(lock, resource, faults))).toMatchObject({ outcome: "matched" });
   });
 
   test.each([
-    ["sorted-set", "short", [], /^declared /],
-    ["unexpiring", "orders", HOLDER_DIES, /^hygiene /],
+    ["short-sorted-set", "short", [], /^declared /],
+    ["no-expiry-with-deadline", "orders", HOLDER_DIES, /^hygiene /],
   ])("fails %s", async (lock, resource, faults, expected) => {
     const violation = decisiveViolation((await judgedBy(testOf(lock, resource, faults))).checkers);
 
@@ -71,7 +74,7 @@ describe.each(Object.entries(ENTRIES))("%s", (_name, judgedBy) => {
 });
 
 test("a milder run with a rival does not replace a worse one", async () => {
-  const { plan } = testOf("unexpiring", "orders", HOLDER_DIES);
+  const { plan } = testOf("no-expiry-with-deadline", "orders", HOLDER_DIES);
   const backend = await createBackend("simulated", {});
   const violated: string[] = [];
   const standard: PlanStandard = (run) => {

@@ -8,7 +8,7 @@ import { bringsFaultsCloser } from "../../harness/testkit/lab/fault-times.ts";
 import { runsOf } from "../../harness/testkit/lab/lab.ts";
 import * as kit from "../../harness/testkit/vitest.ts";
 import { IS_SAMPLED } from "../sample.ts";
-import { useRenewingLocks } from "../verdict/faulty-modules.fixture.ts";
+import { useRenewingLocks } from "../locks/modules.fixture.ts";
 import { verdictOf } from "./fault-table.fixture.ts";
 
 const SEED = process.env["ORACLE_SEED"] ?? "1";

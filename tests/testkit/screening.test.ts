@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { createBackend } from "../../harness/execution/create-backend.ts";
 import { cutLink } from "../../harness/testkit/vitest.ts";
-import { useRenewingLocks } from "../verdict/faulty-modules.fixture.ts";
+import { useRenewingLocks } from "../locks/modules.fixture.ts";
 import { verdictOf } from "./fault-table.fixture.ts";
 
 const moduleOf = useRenewingLocks();

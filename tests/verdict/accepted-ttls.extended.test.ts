@@ -7,7 +7,7 @@ import { generateSchedule } from "../../harness/modes/explore/schedules/generate
 import { fittedToLock } from "../../harness/modes/explore/schedules/scale-schedule.ts";
 import { useLockFolder } from "../execution/whole-stack/locks.fixture.ts";
 import { sample } from "../sample.ts";
-import { measure } from "./family-search.fixture.ts";
+import { measure } from "../locks/search.fixture.ts";
 
 const { write } = useLockFolder();
 const SEARCH = { seed: "1", allow: [], faultsMax: 6, nodeCount: 1 };

@@ -8,7 +8,7 @@ import type * as AllCheckers from "../../harness/verdict/all-checkers.ts";
 import type { Checker, Verdict } from "../../harness/verdict/checker.ts";
 import { findingsOf } from "../../harness/verdict/findings.ts";
 import { SCENARIOS } from "../../scenarios/index.ts";
-import { useFaultyModules } from "./faulty-modules.fixture.ts";
+import { useQuorumLocks } from "../locks/modules.fixture.ts";
 import { sample } from "../sample.ts";
 
 const wording = vi.hoisted(() => ({ isReplaced: false }));
@@ -35,7 +35,7 @@ vi.mock("../../harness/verdict/all-checkers.ts", async (load) => {
   };
 });
 
-const moduleWith = useFaultyModules();
+const moduleWith = useQuorumLocks();
 
 function lockWithoutDeadline(): string {
   const file = join(moduleWith("none"), "../no-deadline.mts");

@@ -9,9 +9,9 @@ import { exposureOf } from "../../harness/verdict/exposure.ts";
 import { lastingFaults } from "../../harness/verdict/relevant-faults.ts";
 import { violationsOf } from "../../harness/verdict/violations.ts";
 import { sample } from "../sample.ts";
-import { measure } from "./family-search.fixture.ts";
-import { drawMember, type Trait } from "./family.fixture.ts";
-import { useFamily } from "./faulty-modules.fixture.ts";
+import { measure } from "../locks/search.fixture.ts";
+import { drawMember, type Trait } from "../locks/family.fixture.ts";
+import { useFamily } from "../locks/modules.fixture.ts";
 
 const TESTED: readonly (readonly [Trait])[] = [["correct"], ["get-then-del"], ["check-then-set"]];
 const SCHEDULE_COUNT = 20;

@@ -10,12 +10,12 @@ import { generateSchedule, planFrom } from "../../../harness/modes/explore/sched
 import { checkIndex } from "../../../harness/modes/explore/schedules/search-schedule.ts";
 import { createSimulatedBackend } from "../../../harness/execution/simulation/whole-stack/whole-stack.ts";
 import { conduct } from "../../../harness/runner/experiment.ts";
-import { useFaultyModules } from "../../verdict/faulty-modules.fixture.ts";
+import { useQuorumLocks } from "../../locks/modules.fixture.ts";
 import { scheduleOf, useLockFolder } from "./locks.fixture.ts";
 import { systematicDrafts } from "../../../harness/modes/explore/schedules/systematic-drafts.ts";
 
 const { folder, write, lock } = useLockFolder();
-const moduleWith = useFaultyModules();
+const moduleWith = useQuorumLocks();
 const SEARCH = { seed: "1", allow: [], faultsMax: 6, nodeCount: 1, schedules: 100 };
 /** The schedules with an error in one call, and those with two resources. */
 const FIRST = { fromIndex: 0, toIndex: 9 };

@@ -11,7 +11,7 @@ import type { MonitoredCommand } from "../../../harness/execution/simulation/who
 import { WholeStack } from "../../../harness/execution/simulation/whole-stack/whole-stack.ts";
 import { START_MS } from "../../../harness/modes/capture/capture.fixture.ts";
 import { useLockFolder } from "../../execution/whole-stack/locks.fixture.ts";
-import { useFaultyModules, useSmallLocks } from "../../verdict/faulty-modules.fixture.ts";
+import { useQuorumLocks, useLocks } from "../../locks/modules.fixture.ts";
 import { openShape, type Shape, SHAPES } from "./library-shapes.fixture.ts";
 
 export const TTL_MS = 1000;
@@ -96,7 +96,7 @@ export interface Recording {
 const isShape = (lock: string): lock is Shape => SHAPES.some((shape) => shape === lock);
 
 export function useRecorder(): (given: Case) => Recording {
-  const [faulty, small] = [useFaultyModules(), useSmallLocks()];
+  const [faulty, small] = [useQuorumLocks(), useLocks()];
   const { write } = useLockFolder();
   const shapes = readFileSync(join(import.meta.dirname, "library-shapes.fixture.ts"), "utf8");
   const stack = new WholeStack({ hooks: join(import.meta.dirname, "monitor-hooks.fixture.mjs") });
@@ -108,7 +108,9 @@ export function useRecorder(): (given: Case) => Recording {
         `${lock}.ts`,
         `${shapes}\nexport const create = ({ urls }) => ${openShape.name}("${lock}", urls);`,
       );
-    return lock === "patient-quorum" || lock === "bare-del" ? small(lock) : faulty(lock);
+    return lock === "patient-quorum" || lock === "bare-del"
+      ? small(lock === "bare-del" ? "plain-del" : lock)
+      : faulty(lock);
   };
   return (given) => {
     const plan = planOf(given, strategyOf(given));

@@ -6,31 +6,24 @@ import { writeFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import { checkIndex } from "../../harness/modes/explore/schedules/search-schedule.ts";
 import { sample } from "../sample.ts";
-import { BUGS } from "./faulty-lock.fixture.ts";
-import {
-  useFaultyModules,
-  useMisleadingLocks,
-  useRenewingLocks,
-  useSmallLocks,
-} from "./faulty-modules.fixture.ts";
-import { MISLEADING_LOCKS } from "./misleading-locks.fixture.ts";
-import { SMALL_LOCKS } from "./small-locks.fixture.ts";
+import { CORRECT_LOCKS } from "./correct-locks.fixture.ts";
+import { type FaultyLock, LOCK_TABLE } from "./lock-table.fixture.ts";
+import { type LockName, useLocks, useQuorumLocks, useRenewingLocks } from "./modules.fixture.ts";
+import { BUGS } from "./quorum-lock.fixture.ts";
 
-const [faulty, renewing, small, misleading] = [
-  useFaultyModules(),
-  useRenewingLocks(),
-  useSmallLocks(),
-  useMisleadingLocks(),
-];
+const [quorum, renewing, named] = [useQuorumLocks(), useRenewingLocks(), useLocks()];
 const RENEWAL_BUGS = ["error-is-vote", "any-vote", "refusal-is-vote", "from-reply", "no-owner-check"];
 const INDICES = Array.from({ length: 60 }, (_, index) => index);
+const ON_ONE_NODE = [
+  ...Object.keys(CORRECT_LOCKS).filter((name) => name !== "quorum"),
+  ...(Object.keys(LOCK_TABLE) as FaultyLock[]).filter((name) => LOCK_TABLE[name].nodes === undefined),
+] as LockName[];
 
 type Row = [name: string, file: string, nodeCount: number];
 const LOCKS = [
   ...RENEWAL_BUGS.map((bug): Row => [`renewing ${bug}`, renewing(`${bug}+deadline+signal+value`), 3]),
-  ...BUGS.map((bug): Row => [`faulty ${bug}`, faulty(bug), 3]),
-  ...SMALL_LOCKS.map((name): Row => [`small ${name}`, small(name), name.endsWith("quorum") ? 3 : 1]),
-  ...MISLEADING_LOCKS.map((name): Row => [`misleading ${name}`, misleading(name), 1]),
+  ...BUGS.map((bug): Row => [`quorum ${bug}`, quorum(bug), 3]),
+  ...ON_ONE_NODE.map((name): Row => [name, named(name), 1]),
 ];
 
 function without(member: string, file: string): string {
@@ -41,7 +34,7 @@ function without(member: string, file: string): string {
   return wrapper;
 }
 
-test.each(sample(["renewing error-is-vote", "renewing from-reply", "faulty plain-del"], LOCKS))(
+test.each(sample(["renewing error-is-vote", "renewing from-reply", "quorum plain-del"], LOCKS))(
   "%s",
   (_name, file, nodeCount) => {
     const options = { seed: "1", allow: [], faultsMax: 6, nodeCount, renewal: "reported" } as const;

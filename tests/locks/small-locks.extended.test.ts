@@ -1,9 +1,8 @@
-/** The search names the right causes for locks that report neither their deadline nor their owner value. */
+/** Probes, scenarios and stored schedules on locks that report neither their deadline nor their owner value. */
 import { readFileSync } from "node:fs";
 import { describe, expect, test } from "vitest";
 import { createSimulatedBackend } from "../../harness/execution/simulation/whole-stack/whole-stack.ts";
 import { checkSchedule } from "../../harness/modes/explore/check-schedule.ts";
-import { exploreBlock } from "../../harness/modes/explore/explore-range.ts";
 import { generateSchedule } from "../../harness/modes/explore/schedules/generate-schedule.ts";
 import { safeguardProbes } from "../../harness/modes/explore/schedules/safeguard-probes.ts";
 import type { History } from "../../harness/model/history/history.ts";
@@ -14,15 +13,13 @@ import { diagnoseRun } from "../../harness/verdict/findings.ts";
 import { checkRun } from "../../harness/verdict/check-run.ts";
 import { runLab } from "../../harness/runner/run-lab.ts";
 import { SCENARIOS } from "../../scenarios/index.ts";
-import { useSmallLocks } from "./faulty-modules.fixture.ts";
-import { unrecordedInSearch } from "./recorded-claims.fixture.ts";
-import type { SmallLock } from "./small-locks.fixture.ts";
+import { type LockName, useLocks } from "./modules.fixture.ts";
 import { sample } from "../sample.ts";
 
 const SCHEDULE_COUNT = 60;
-const moduleOf = useSmallLocks();
+const moduleOf = useLocks();
 
-const optionsFor = (name: SmallLock) => ({
+const optionsFor = (name: LockName) => ({
   seed: "1",
   allow: [],
   faultsMax: 6,
@@ -32,13 +29,13 @@ const optionsFor = (name: SmallLock) => ({
 
 /** Schedules of an earlier generator, which once gave a wrong verdict. */
 const STORED: Record<string, object> = JSON.parse(
-  readFileSync(new URL("small-locks.schedules.json", import.meta.url), "utf8"),
+  readFileSync(new URL("stored-schedules.json", import.meta.url), "utf8"),
 );
 
-const storedSchedule = (name: SmallLock, seed: string, index: number) =>
-  planFromJson({ ...STORED[`${seed}/${index}`], strategy: moduleOf(name) }, "small-locks.schedules.json");
+const storedSchedule = (name: LockName, seed: string, index: number) =>
+  planFromJson({ ...STORED[`${seed}/${index}`], strategy: moduleOf(name) }, "stored-schedules.json");
 
-async function runScenario(name: SmallLock, id: string, variant: string) {
+async function runScenario(name: LockName, id: string, variant: string) {
   const [result] = await runLab({
     scenarios: SCENARIOS.filter((scenario) => scenario.id === id),
     named: true,
@@ -56,73 +53,7 @@ async function runScenario(name: SmallLock, id: string, variant: string) {
   return result;
 }
 
-function causesOf(name: SmallLock) {
-  const { causes = {} } = exploreBlock({ fromIndex: 0, toIndex: SCHEDULE_COUNT }, optionsFor(name));
-  const seen = Object.entries(causes).map(([code, { severity }]) => ({ code, severity }));
-  expect(unrecordedInSearch(causes, optionsFor(name))).toEqual([]);
-  return withoutSymptoms(seen)
-    .map(({ code }) => code)
-    .toSorted();
-}
-
-test.each<SmallLock>(
-  sample(
-    ["plain", "quorum", "json-owner", "reentrant"],
-    [
-      "plain",
-      "quorum",
-      "watchdog",
-      "silent-renewal",
-      "hashed-key",
-      "hash-owner",
-      "json-owner",
-      "dated-owner",
-      "rotating-owner",
-      "endless-retry",
-      "slow-extension",
-      "reentrant",
-      "atomic-token",
-      "unnamed-key",
-      "release-note",
-      "server-deadline",
-      "sorted-set",
-    ],
-  ),
-)("the correct lock %s has no finding", (name) => {
-  expect(causesOf(name)).toEqual([]);
-});
-
-test.each<[SmallLock, string[]]>(
-  sample(
-    ["shared-owner", "late-token", "bare-del", "no-expiry", "no-release", "fails-open"],
-    [
-      ["shared-owner", ["shared-owner"]],
-      ["late-token", ["unordered-tokens"]],
-      ["bare-del", ["unchecked-delete"]],
-      ["two-bugs", ["unchecked-delete", "wrong-expiry"]],
-      ["no-expiry", ["no-expiry"]],
-      ["short-expiry", ["wrong-expiry"]],
-      ["constant-value", ["constant-value"]],
-      ["seconds-as-ms", ["wrong-expiry"]],
-      ["rounded-down", ["wrong-expiry"]],
-      ["no-release", ["missing-release"]],
-      ["bare-hdel", ["unchecked-delete"]],
-      ["long-expiry", ["wrong-expiry"]],
-      ["numbered-overwrite", ["overwrite"]],
-      ["retaking-extension", ["retaken-key"]],
-      ["fails-open", ["minority-grant"]],
-      ["random-token", ["unordered-tokens"]],
-      ["unchecked-quorum", ["expired-grant"]],
-      ["incr-then-expire", ["set-then-expire", "unchecked-delete"]],
-      ["racing-sorted-set", ["lease-overlap"]],
-      ["unheard-leader", ["missing-signal"]],
-    ],
-  ),
-)("%s is blamed for %j and nothing else", (name, causes) => {
-  expect(causesOf(name)).toEqual(causes);
-});
-
-test.each<[SmallLock, string[]]>([
+test.each<[LockName, string[]]>([
   ["plain", ["restarted-empty", "holder-paused", "expired-grant", "unbounded-wait"]],
   ["sorted-set", ["restarted-empty", "holder-paused", "unbounded-wait"]],
   ["slow-extension", ["restarted-empty", "holder-paused", "unbounded-wait"]],
@@ -136,7 +67,7 @@ test.each<[SmallLock, string[]]>([
   expect(missing).toMatchObject(codes.map((code) => ({ code, severity: "safeguard" })));
 });
 
-test.each<[SmallLock, string, string]>([
+test.each<[LockName, string, string]>([
   ["patient-quorum", "S13", "plain"],
   ["three-round-patient-quorum", "S29", "plain"],
   ["three-round-patient-quorum", "S35", "redlock"],
@@ -148,7 +79,7 @@ test.each<[SmallLock, string, string]>([
   expect(result?.outcome, result?.reason).toBe("matched");
 });
 
-test.each<[SmallLock, string, string, number]>([
+test.each<[LockName, string, string, number]>([
   ["atomic-token", "loses its counter while a reply is in flight", "s11", 829],
   ["rounded-up", "loses a key that outlives a delayed restart", "s18", 187],
   ["counted-owner", "repeats an owner value after a delayed restart", "z9", 700],
@@ -175,7 +106,7 @@ test.each(["shared-owner", "constant-value"])("%s is listed without its conseque
   expect(withoutSymptoms(causes)).toEqual([{ code: root, severity: "bug" }]);
 });
 
-test.each<SmallLock>(["seconds-as-ms", "no-release"])("%s is detected as a single-server lock", (name) => {
+test.each<LockName>(["seconds-as-ms", "no-release"])("%s is detected as a single-server lock", (name) => {
   const options = { seed: "1", allow: [], faultsMax: 6, strategy: moduleOf(name) };
 
   expect(() => checkSchedule(generateSchedule(0, options))).toThrow("--nodes 1");
@@ -200,7 +131,7 @@ test.each([
   ).toContainEqual(expect.objectContaining({ checker: "recovery", met }));
 });
 
-describe.each<SmallLock>(sample(["quorum"], ["quorum", "endless-retry", "bare-del"]))(
+describe.each<LockName>(sample(["quorum"], ["quorum", "endless-retry", "plain-del"]))(
   "without the senders of %s's commands",
   (name) => {
     /** As real servers record it. */

@@ -1,20 +1,14 @@
 /** Whatever a lock's design, the search finds its bug and shows no other cause. To try other designs, change the seeds. */
 import { expect, test } from "vitest";
-import { EMPTY_TALLY, exploreSteps, hasSettled } from "../../harness/modes/explore/explore-range.ts";
-import type { ScheduleOptions } from "../../harness/modes/explore/schedules/search-schedule.ts";
-import { leadsTo, withoutSymptoms } from "../../harness/verdict/causes/cause.ts";
 import { sample } from "../sample.ts";
-import { measure, missingCleanUps } from "./family-search.fixture.ts";
+import { measure, missingCleanUps, shownBySearch } from "./search.fixture.ts";
 import { drawMember, type Trait, TRAITS } from "./family.fixture.ts";
-import { useFamily } from "./faulty-modules.fixture.ts";
-import { unrecordedInSearch } from "./recorded-claims.fixture.ts";
+import { useFamily } from "./modules.fixture.ts";
 
 const SEEDS = ["1", "2"];
 /** Further designs that have neither a bug nor an oddity. */
 const CONTROL_SEEDS = ["3", "4", "5", "6"];
-/** This includes every systematic schedule. */
-const SCHEDULE_COUNT = 110;
-const IN_CI = ["correct 3", "check-then-set 1", "get-then-del 1", "stop-after-release 1"];
+const IN_CI = ["stop-after-release 1"];
 
 const moduleOf = useFamily();
 
@@ -34,22 +28,10 @@ const DRAWS = [
   ...CONTROL_SEEDS.map((seed) => draw("correct", seed)),
 ];
 
-function search(options: ScheduleOptions) {
-  let last = EMPTY_TALLY;
-  for (const { tally } of exploreSteps({ fromIndex: 0, toIndex: SCHEDULE_COUNT }, options)) {
-    last = tally;
-    if (hasSettled(tally, tally.scheduleCount)) break;
-  }
-  return last.causes ?? {};
-}
-
 test.each(sample(IN_CI, DRAWS))("%s, seed %s: %j", (trait, seed, member) => {
   const { causes: right = [], lacks } = TRAITS[trait];
   const { options } = measure({ strategy: moduleOf(member), nodeCount: member.nodes, seed });
-  const sightings = search(options);
-  const all = withoutSymptoms(Object.entries(sightings).map(([code, sighting]) => ({ code, ...sighting })));
-  // As in the terminal, a cause stands for those that it leads to.
-  const shown = all.filter(({ code }) => !all.some((other) => leadsTo(other.code, code)));
+  const shown = shownBySearch(options);
   const wrong = shown.filter(({ code }) => !right.some((one) => one === code));
 
   expect(wrong, `shown: ${shown.map(({ code }) => code).join(", ")}`).toEqual([]);
@@ -57,7 +39,6 @@ test.each(sample(IN_CI, DRAWS))("%s, seed %s: %j", (trait, seed, member) => {
     shown.some(({ severity }) => severity === "bug"),
     "a bug is found",
   ).toBe(right.length > 0);
-  expect(unrecordedInSearch(sightings, options)).toEqual([]);
   if (right.length === 0)
     expect(missingCleanUps(options).map(({ code }) => code)).toEqual(lacks ? [lacks] : []);
 });

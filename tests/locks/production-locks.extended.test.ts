@@ -7,7 +7,7 @@ import { pause, useLab } from "../../harness/testkit/vitest.ts";
 import { inProcess } from "../cli/in-process.fixture.ts";
 import { useLockFolder } from "../execution/whole-stack/locks.fixture.ts";
 import { releaseTest, sample } from "../sample.ts";
-import { measure, missingCleanUps } from "./family-search.fixture.ts";
+import { measure, missingCleanUps } from "./search.fixture.ts";
 import { at, planWorker } from "../../harness/model/plan/builders.ts";
 import { DEFAULT_SETTINGS } from "../../harness/model/plan/lab-settings.ts";
 import { checkSchedule } from "../../harness/modes/explore/check-schedule.ts";

@@ -54,7 +54,7 @@ const REPEATS_MS = [100, 300, 1200];
 const sleep = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
 const field = (info: string, name: string) => new RegExp(`${name}:(\\w+)`).exec(info)?.[1];
 
-export async function faultyLock(
+export async function quorumLock(
   bug: Bug,
   { urls, nodeTimeoutMs, driftFactor }: WorkerUnderTest,
 ): Promise<LockUnderTest<Held>> {

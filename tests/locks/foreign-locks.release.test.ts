@@ -5,9 +5,9 @@ import { diagnoseRun } from "../../harness/verdict/findings.ts";
 import { runLab } from "../../harness/runner/run-lab.ts";
 import type { CauseCode } from "../../harness/verdict/causes/cause-table.ts";
 import { SCENARIOS } from "../../scenarios/index.ts";
-import type { Bug } from "./faulty-lock.fixture.ts";
-import { useFaultyModules } from "./faulty-modules.fixture.ts";
-import { unrecordedClaims } from "./recorded-claims.fixture.ts";
+import type { Bug } from "./quorum-lock.fixture.ts";
+import { useQuorumLocks } from "./modules.fixture.ts";
+import { unrecordedClaims } from "../verdict/recorded-claims.fixture.ts";
 
 /** The last column lists every bug that the diagnosis names. */
 const CAUGHT: readonly (readonly [
@@ -52,7 +52,7 @@ const CAUGHT: readonly (readonly [
 
 const NOT_APPLICABLE = ["S03", "S32", "S33", "S55", "S65", "S67"];
 
-const moduleWith = useFaultyModules();
+const moduleWith = useQuorumLocks();
 
 function run(id: string, variants: readonly string[], bug: Bug) {
   return runLab({

@@ -1,4 +1,4 @@
-/** Each schedule for a step of a lock finds its bug by itself, and passes the same lock without that bug. */
+/** What the schedules and probes for the steps of a lock say of oddities and missing safeguards. */
 import { describe, expect, test } from "vitest";
 import { createSimulatedBackend } from "../../harness/execution/simulation/whole-stack/whole-stack.ts";
 import { checkSchedule } from "../../harness/modes/explore/check-schedule.ts";
@@ -8,8 +8,6 @@ import { searchSummary } from "../../harness/modes/explore/output/search-summary
 import type { Draft } from "../../harness/modes/explore/patterns/pattern.ts";
 import { planFrom } from "../../harness/modes/explore/schedules/generate-schedule.ts";
 import { systematicDraftsFor } from "../../harness/modes/explore/schedules/search-schedule.ts";
-import { busyRenewal } from "../../harness/modes/explore/schedules/renewal-drafts.ts";
-import { fittedToLock } from "../../harness/modes/explore/schedules/scale-schedule.ts";
 import { stepDrafts } from "../../harness/modes/explore/schedules/step-drafts.ts";
 import { withSurvivorProbes } from "../../harness/modes/explore/schedules/survivor-probes.ts";
 import {
@@ -20,26 +18,12 @@ import { safeguardProbes } from "../../harness/modes/explore/schedules/safeguard
 import { after, at, granted, planWorker } from "../../harness/model/plan/builders.ts";
 import { addExposures } from "../../harness/verdict/exposure.ts";
 import { SCENARIOS } from "../../scenarios/index.ts";
-import { measure, missingCleanUps } from "./family-search.fixture.ts";
-import type { Design, Member, Trait } from "./family.fixture.ts";
-import { useFamily } from "./faulty-modules.fixture.ts";
-import { unrecordedClaims } from "./recorded-claims.fixture.ts";
+import { measure, missingCleanUps } from "./search.fixture.ts";
+import { type Design, type Member, PLAIN_DESIGN, type Trait } from "./family.fixture.ts";
+import { useFamily } from "./modules.fixture.ts";
 
 const moduleOf = useFamily();
 
-const PLAIN: Member = {
-  trait: "correct",
-  nodes: 1,
-  api: "pair",
-  renew: "none",
-  tells: "none",
-  release: "lua",
-  retry: "none",
-  ttlMs: "asked",
-  timeouts: false,
-  heartbeat: "share",
-  afterFailure: "next-beat",
-};
 const WAITS = { renew: "timer", retry: "patient" } as const;
 const WATCHDOG = { renew: "timer", tells: "signal" } as const;
 const EXTENDS = { renew: "extend", tells: "deadline" } as const;
@@ -51,63 +35,12 @@ const optionsFor = (lock: Lock) => ({
   seed: "1",
   allow: [],
   faultsMax: 6,
-  strategy: moduleOf({ ...PLAIN, ...lock }),
+  strategy: moduleOf({ ...PLAIN_DESIGN, trait: "correct", ...lock }),
   nodeCount: lock.nodes ?? 1,
 });
 const run = (draft: Draft, lock: Lock) =>
   checkSchedule(withSurvivorProbes(planFrom(draft, "1", optionsFor(lock))));
 const runStep = (name: string, lock: Lock) => run(stepDrafts(lock.nodes ?? 1, true).get(name)!, lock);
-
-test.each<[string, Trait, Partial<Design>, string, RegExp]>([
-  ["first-call-loading", "first-call", SHA, "cached-error", /rejected promise/],
-  ["first-call-busy", "first-call", SHA, "cached-error", /rejected promise/],
-  ["first-call-noauth", "first-call", SHA, "cached-error", /rejected promise/],
-  ["long-wait", "no-renewal-after-wait", WAITS, "stopped-renewal", /first attempt/],
-  ["long-wait", "no-renewal-after-wait", { ...WAITS, tells: "signal" }, "stopped-renewal", /first attempt/],
-  ["key-gone-at-extension", "renew-zero-is-ok", EXTENDS, "minority-extension", /reply 0/],
-  ["key-gone-at-renewal", "renew-zero-is-ok", WATCHDOG, "unnoticed-expiry", /reply of 0/],
-  [
-    "key-gone-at-renewal",
-    "renew-zero-is-ok",
-    { nodes: 3, renew: "timer", tells: "deadline" },
-    "minority-extension",
-    /majority/,
-  ],
-  ["second-caller", "owner-in-map", {}, "live-key-deleted", /handle/],
-  ["same-millisecond", "owner-is-time", { nodes: 3 }, "constant-value", /random/],
-  ["same-millisecond", "owner-is-time", { nodes: 3, release: "watch" }, "constant-value", /random/],
-  ["second-caller", "keeps-polling", { retry: "fixed" }, "late-attempt", /retry loop/],
-  ["long-wait", "renew-too-short", { renew: "timer" }, "wrong-expiry", /right unit/],
-  ["long-wait", "renew-too-short", { renew: "timer", tells: "deadline" }, "wrong-expiry", /right unit/],
-  ["same-millisecond-late", "owner-is-time", {}, "constant-value", /random/],
-  ["slow-acquire", "deadline-from-reply", WATCHDOG, "unnoticed-expiry", /before the acquire/],
-  [
-    "slow-acquire-80",
-    "deadline-from-reply",
-    { ...WATCHDOG, ttlMs: 1_000, timeouts: true },
-    "unnoticed-expiry",
-    /before the acquire/,
-  ],
-  ["slow-acquire-30", "deadline-from-reply", { tells: "deadline" }, "validity-from-replies", /before/],
-])("%s finds %s in %j", (step, trait, design, code, fix) => {
-  const { causes, history } = runStep(step, { ...design, trait });
-  const twin = runStep(step, { ...design, trait: trait === "first-call" ? "lazy-load" : "correct" });
-
-  expect(twin.finding).toBeUndefined();
-  expect(causes).toMatchObject([{ code, severity: "bug", fix: expect.stringMatching(fix) }]);
-  expect(unrecordedClaims(history, causes)).toEqual([]);
-});
-
-// Under READONLY, this lock's next beat finds the key gone, just as it expires.
-test.each<[Trait, string[]]>([
-  ["renew-error-is-ok", ["minority-extension"]],
-  ["correct", []],
-])("a renewal on busy nodes shows the lock %s as it is", (trait, codes) => {
-  const options = optionsFor({ trait, nodes: 3, renew: "timer", tells: "deadline", heartbeat: "ticker" });
-  const plan = fittedToLock(planFrom(busyRenewal(3), "1", options), { leaseMs: 30_000 });
-
-  expect(checkSchedule(plan).causes.map(({ code }) => code)).toEqual(codes);
-});
 
 test.each<[string, Trait, Partial<Design>]>([
   ["long-wait", "cap", WAITS],
@@ -228,17 +161,6 @@ test("a grant without a yes is the cause, and not the late release that follows 
   expect(run(draft, design).causes).toEqual([]);
   expect(run(draft, { ...design, trait: "error-is-vote" }).causes).toMatchObject([
     { code: "minority-grant" },
-  ]);
-});
-
-test("a fix does not give the quorum of a shrunk plan", () => {
-  const lock = { nodes: 3, timeouts: true, trait: "quorum-of-answers" } as const;
-  const cut = systematicDraftsFor(optionsFor(lock)).find(
-    ({ faults: [first] }) => first?.fault.kind === "cut-link" && first.fault.nodes.length === 2,
-  )!;
-
-  expect(run(cut, lock).causes).toMatchObject([
-    { code: "minority-grant", fix: expect.stringContaining("more than half of all configured nodes") },
   ]);
 });
 

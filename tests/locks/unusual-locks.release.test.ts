@@ -1,5 +1,4 @@
 /** A lock is judged by what it does, whatever its keys and its lease look like. */
-import { join } from "node:path";
 import { describe, expect, test } from "vitest";
 import { createLocalBackend } from "../../harness/execution/backends/local/local-backend.ts";
 import type { ExploreReport } from "../../harness/modes/explore/output/explore-report.ts";
@@ -18,20 +17,13 @@ import { withoutSymptoms } from "../../harness/verdict/causes/cause.ts";
 import { diagnose } from "../../harness/verdict/causes/diagnosis.ts";
 import { redlockLab } from "../cli/redlock-lab.fixture.ts";
 import { useLockFolder } from "../execution/whole-stack/locks.fixture.ts";
-import { unrecordedInSearch } from "./recorded-claims.fixture.ts";
-import type { UnusualLock } from "./unusual-locks.fixture.ts";
+import { type LockName, useLocks } from "./modules.fixture.ts";
 
-const { folder: cwd, write, lock } = useLockFolder();
+const { folder: cwd, lock } = useLockFolder();
 const SEARCH = { seed: "1", allow: [], faultsMax: 6 };
-const FIXTURE = JSON.stringify(join(import.meta.dirname, "unusual-locks.fixture.ts"));
+const moduleOf = useLocks();
 
-const moduleOf = (name: UnusualLock) =>
-  write(
-    `${name}.mjs`,
-    `import { unusualLock } from ${FIXTURE}; export const create = (worker) => unusualLock("${name}", worker);`,
-  );
-
-const measure = (name: UnusualLock) =>
+const measure = (name: LockName) =>
   measureLock({
     backend: createSimulatedBackend(),
     strategy: moduleOf(name),
@@ -39,16 +31,8 @@ const measure = (name: UnusualLock) =>
     signal: new AbortController().signal,
   });
 
-async function causesOf(name: UnusualLock, toIndex = 30) {
-  const options = { ...SEARCH, strategy: moduleOf(name), ...(await measure(name)) };
-  const { causes = {}, vacuousCount } = exploreBlock({ fromIndex: 0, toIndex }, options);
-  expect(vacuousCount).toBeLessThan(toIndex / 2);
-  expect(unrecordedInSearch(causes, options)).toEqual([]);
-  return Object.keys(causes);
-}
-
 describe("in simulation", () => {
-  test.each<[UnusualLock, number | undefined, RegExp]>([
+  test.each<[LockName, number | undefined, RegExp]>([
     ["database-3", undefined, /key "orders" in database 3.* for one TTL.*does not renew/],
     ["one-key", undefined, /key "leader"/],
     ["encoded-key", undefined, /key "b3JkZXJz"/],
@@ -57,54 +41,13 @@ describe("in simulation", () => {
     ["fixed-semaphore", 20_000, /collection.*20 s, whatever TTL/],
     ["fixed-renewing", 9_000, /A live holder renews/],
     ["minimum-ttl", 4_000, /4 s at a TTL of 1 s, and for 5 s at a TTL of 5 s/],
-    ["bug-claims-ttl", undefined, /400 ms, whatever TTL/],
-    ["bug-endless-set", undefined, /longer than the lab waits/],
+    ["claims-ttl", undefined, /400 ms, whatever TTL/],
+    ["endless-set", undefined, /longer than the lab waits/],
   ])("%s is measured", async (name, leaseMs, facts) => {
     const measured = await measure(name);
 
     expect([measured.nodeCount, measured.leaseMs]).toEqual([1, leaseMs]);
     expect(measured.sentence).toMatch(facts);
-  });
-
-  test.each<UnusualLock>([
-    "database-3",
-    "one-key",
-    "encoded-key",
-    "own-keys",
-    "second-key",
-    "semaphore",
-    "fixed-semaphore",
-    "fixed-ttl",
-    "short-fixed-ttl",
-    "minimum-ttl",
-    "ttl-margin",
-    "fixed-renewing",
-    "server-time",
-    "release-note",
-  ])("the correct lock %s has no finding", async (name) => {
-    expect(await causesOf(name)).toEqual([]);
-  });
-
-  test.each<[UnusualLock, string]>([
-    ["bug-database-3", "unchecked-delete"],
-    ["bug-one-key", "unchecked-delete"],
-    ["bug-encoded-key", "unchecked-delete"],
-    ["bug-fixed-ttl", "unchecked-delete"],
-    ["bug-own-keys", "lease-overlap"],
-    ["bug-semaphore-count", "lease-overlap"],
-    ["bug-semaphore-release", "lease-overlap"],
-    ["bug-endless-set", "no-expiry"],
-    ["bug-claims-ttl", "lease-outlives-keys"],
-  ])("%s is blamed for %s", async (name, cause) => {
-    expect(await causesOf(name)).toContain(cause);
-  });
-
-  test("a lease of an hour is no wrong unit", async () => {
-    expect(await causesOf("one-hour", 4)).toEqual([]);
-  });
-
-  test("a re-entry that keeps the old expiry is not blamed for its clock", async () => {
-    expect(await causesOf("bug-reentry", 200)).toEqual(["unrenewed-expiry"]);
   });
 
   test("the time as owner value is not blamed on the holder's own delete", () => {
@@ -117,7 +60,7 @@ describe("in simulation", () => {
 });
 
 describe("one schedule", () => {
-  function alone(name: UnusualLock): RunPlan {
+  function alone(name: LockName): RunPlan {
     const plan = generateSchedule(0, { ...SEARCH, faultsMax: 0, strategy: moduleOf(name), nodeCount: 1 });
     return { ...plan, workers: [planWorker("W1", plan.settings, { startWhen: at(0), workMs: 250 })] };
   }
@@ -131,25 +74,14 @@ describe("one schedule", () => {
     });
   });
 
-  test.each<[UnusualLock, string | undefined]>([
+  test.each<[LockName, string | undefined]>([
     ["rewriting", undefined],
-    ["bug-rewriting", "lease-overlap"],
+    ["rewriting-and-deleting", "lease-overlap"],
   ])("a lead of %s is decided by a rival: %s", (name, code) => {
     const { plan, finding } = checkSchedule(alone(name));
 
     expect(plan.workers.map(({ id }) => id)).toContain("rival");
     expect(finding?.evidence.code).toBe(code);
-  });
-
-  test("an overlap without a proven cause names the condition that it needed", () => {
-    const plan = alone("bug-semaphore-age");
-    const workers = [2_000, 100].map((ttlMs, index) =>
-      planWorker(`W${index + 1}`, plan.settings, { startWhen: at(200 * index), ttlMs, workMs: 500 }),
-    );
-
-    expect(checkSchedule({ ...plan, workers }).causes).toMatchObject([
-      { code: "lease-overlap", cause: expect.stringContaining("different TTLs: 2000 ms and 100 ms") },
-    ]);
   });
 
   test.each([
@@ -184,12 +116,12 @@ describe("one schedule", () => {
 });
 
 describe("the command line", () => {
-  const lab = (name: UnusualLock, ...words: string[]) =>
+  const lab = (name: LockName, ...words: string[]) =>
     redlockLab([...words, "--strategy", moduleOf(name), "--json"], { cwd });
 
   test("saves the rival with its counterexample, which then replays", async () => {
     const { exitCode, out, err } = await lab(
-      "bug-semaphore-release",
+      "plain-del-of-semaphore",
       "explore",
       "--schedules",
       "30",
@@ -203,13 +135,13 @@ describe("the command line", () => {
     expect([exitCode, replayed.exitCode]).toEqual([1, 1]);
   });
 
-  test.each<UnusualLock>(["fixed-ttl", "semaphore"])("passes %s in every scenario", async (name) => {
+  test.each<LockName>(["fixed-ttl", "semaphore"])("passes %s in every scenario", async (name) => {
     expect(await lab(name, "run", "--fail-on", "bug")).toMatchObject({ exitCode: 0 });
   });
 
-  test.each<[UnusualLock, number, string]>([
-    ["bug-database-3", 1, "unchecked-delete"],
-    ["bug-semaphore-release", 1, "lease-overlap"],
+  test.each<[LockName, number, string]>([
+    ["plain-del-in-database-3", 1, "unchecked-delete"],
+    ["plain-del-of-semaphore", 1, "lease-overlap"],
   ])("gives %s the exit code %i on real servers", async (name, exitCode, text) => {
     const result = await lab(
       name,

@@ -1,29 +1,17 @@
 /** A printed fix must remove the violation that it is printed for. */
 import { expect, test } from "vitest";
 import { checkSchedule } from "../../harness/modes/explore/check-schedule.ts";
-import { generateSchedule } from "../../harness/modes/explore/schedules/generate-schedule.ts";
 import type { Fault, PlannedFault } from "../../harness/model/faults/fault.ts";
-import { at, planWorker } from "../../harness/model/plan/builders.ts";
-import type { WorkerPlan } from "../../harness/model/workload/worker-plan.ts";
-import { useHeartbeatLocks } from "./faulty-modules.fixture.ts";
-import { failedRemedies } from "./tested-advice.fixture.ts";
+import { at } from "../../harness/model/plan/builders.ts";
+import { failedRemedies } from "../verdict/tested-advice.fixture.ts";
+import type { Setup } from "./lock-table.fixture.ts";
+import { type LockName, useLocks } from "./modules.fixture.ts";
+import { planOf } from "./search.fixture.ts";
 
-const moduleOf = useHeartbeatLocks();
+const moduleOf = useLocks();
 
-function run(name: string, workers: readonly Partial<WorkerPlan>[], faults: readonly PlannedFault[] = []) {
-  const base = generateSchedule(0, {
-    seed: "1",
-    allow: [],
-    faultsMax: 0,
-    strategy: moduleOf(name),
-    nodeCount: 1,
-  });
-  const settings = { ...base.settings, ttlMs: 1000, persistence: "none", checkBeforeWrite: false } as const;
-  const planned = workers.map((worker, index) =>
-    planWorker(`W${index + 1}`, settings, { startWhen: at(0), ...worker }),
-  );
-  return checkSchedule({ ...base, settings, workers: planned, faults }, "limit");
-}
+const run = (name: LockName, workers: Setup["workers"], faults: readonly PlannedFault[] = []) =>
+  checkSchedule(planOf(moduleOf(name), { schedule: { ttlMs: 1000, workers, faults } }), "limit");
 
 const faultAt = (atMs: number, fault: Fault): readonly PlannedFault[] => [
   { id: "f1", when: at(atMs), fault },
@@ -55,13 +43,6 @@ test("a restart from an old snapshot gets no advice about fsync", () => {
   expect(failedRemedies(checked, FSYNC)).toHaveLength(1);
   expect(checked.causes).toMatchObject([{ fix: expect.stringContaining("restarts from older data") }]);
   expect(failedRemedies(checked)).toEqual([]);
-});
-
-test("a renewal just after the TTL needs a shorter interval, also beside another resource", () => {
-  const client = { callers: [{ delayMs: 20, resources: ["invoices"] }] };
-  const { causes } = run("late-on-invoices", [{ workMs: 3000, client }]);
-
-  expect(causes.find(({ code }) => code === "stopped-renewal")?.fix).toContain("Shorten the interval");
 });
 
 test.each([

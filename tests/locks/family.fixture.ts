@@ -30,6 +30,19 @@ const CHOICES = {
 
 export type Design = { readonly [Name in keyof typeof CHOICES]: (typeof CHOICES)[Name][number] };
 
+export const PLAIN_DESIGN: Design = {
+  nodes: 1,
+  api: "pair",
+  renew: "none",
+  tells: "none",
+  release: "lua",
+  retry: "none",
+  ttlMs: "asked",
+  timeouts: false,
+  heartbeat: "share",
+  afterFailure: "next-beat",
+};
+
 interface Row {
   /** The designs that it applies to. A choice that is not named is free. */
   readonly needs?: { readonly [Name in keyof Design]?: readonly Design[Name][] };

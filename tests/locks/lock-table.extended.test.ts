@@ -1,0 +1,31 @@
+/** Each row of the table of test locks, with its one schedule. */
+import { describe, expect, test } from "vitest";
+import { checkSchedule } from "../../harness/modes/explore/check-schedule.ts";
+import { unrecordedClaims } from "../verdict/recorded-claims.fixture.ts";
+import { type FaultyLock, LOCK_TABLE } from "./lock-table.fixture.ts";
+import { useLocks } from "./modules.fixture.ts";
+import { planOf } from "./search.fixture.ts";
+
+const moduleOf = useLocks();
+const NAMES = Object.keys(LOCK_TABLE) as FaultyLock[];
+
+describe.each(NAMES)("%s", (name) => {
+  const row = LOCK_TABLE[name];
+  const { cause: code, says = /./, fix = /^/ } = row;
+
+  test(`is blamed for ${code} and nothing else`, () => {
+    const { causes, history } = checkSchedule(planOf(moduleOf(name), row));
+
+    expect(causes).toMatchObject([
+      { code, severity: "bug", cause: expect.stringMatching(says), fix: expect.stringMatching(fix) },
+    ]);
+    expect(unrecordedClaims(history, causes)).toEqual([]);
+  });
+
+  test("has a twin that passes the same schedule", () => {
+    // Rows with one twin share its module, which then loads only once.
+    const first = NAMES.find((other) => LOCK_TABLE[other].twin === row.twin)!;
+
+    expect(checkSchedule(planOf(moduleOf(first, "twin"), row)).finding).toBeUndefined();
+  });
+});
