@@ -1,4 +1,9 @@
-/** Completes the grants of a lock that reports no owner value or no deadline, from its calls and its commands. */
+/**
+ * Completes the grants of a lock that reports no owner value or no deadline, from its calls and its commands.
+ *
+ * Suppose that `acquire` returns only `true`. The key that its SET stored shows the owner value, and the expiry of that key
+ * shows when the lease ends. If the keys do not show that, the lease lasts for the TTL that the caller asked for.
+ */
 import { groupBy } from "../../model/group-by.ts";
 import type { EventOf, HoldId } from "../../model/history/event.ts";
 import { eventsOf, hasEvent } from "../../model/history/events-of.ts";
@@ -31,25 +36,37 @@ const extensionsOf = oncePerHistory((history) =>
 /** `undefined` if the lock reports all that is needed, or if no keys were observed. */
 export function inferLease(history: History, grant: AcquireGranted): InferredLease | undefined {
   const { header } = history;
-  const isOpaque = header.opaqueKeys === true;
-  if (grant.votes !== undefined || !hasCalls(header) || !(isOpaque || hasEvent(history, "key-set")))
-    return undefined;
+  const reportsAll = grant.votes !== undefined;
+  const wereKeysObserved = header.opaqueKeys === true || hasEvent(history, "key-set");
+  if (reportsAll || !hasCalls(header) || !wereKeysObserved) return undefined;
   const owned = ownedGrant(history, grant);
-  // After a pause, the lock needs one round trip to learn that it has lost its keys.
-  const graceMs = header.nodeTimeoutMs + header.schedulingGraceMs;
   return {
     value: owned?.value,
-    // In two cases the keys' expiry does not give the lease: the keys are unreadable, or they outlive the lease because
-    // the value holds the deadline. A client computes such a deadline before it sends the command, so the lease counts
-    // from the call, however late the command ran.
-    expiryMs:
-      isOpaque || (owned && header.keyOutlivesLease)
-        ? requestedEndMs(history, grant)
-        : owned && Math.min(quorumExpiryMs(history, owned, "given"), skewedReleaseMs(history, owned)),
-    unableToReport: (grant.deadlineMs === null ? workerPauses(history) : [])
-      .filter(({ worker }) => worker === grant.worker)
-      .map(({ fromMs, toMs }) => ({ fromMs, toMs: toMs + graceMs })),
+    expiryMs: leaseEndMs(history, grant, owned),
+    unableToReport: grant.deadlineMs === null ? pausesOf(history, grant.worker) : [],
   };
+}
+
+function leaseEndMs(
+  history: History,
+  grant: AcquireGranted,
+  owned: OwnedGrant | undefined,
+): number | undefined {
+  const { opaqueKeys, keyOutlivesLease } = history.header;
+  // The lab cannot read the keys, so only the calls are left.
+  if (opaqueKeys === true) return requestedEndMs(history, grant);
+  if (owned === undefined) return undefined;
+  // The value holds the deadline. The client computed it before it sent the command, however late that command ran.
+  if (keyOutlivesLease === true) return requestedEndMs(history, grant);
+  return Math.min(quorumExpiryMs(history, owned, "given"), skewedReleaseMs(history, owned));
+}
+
+/** After a pause, the lock needs one round trip to learn that it has lost its keys. Each span includes that time. */
+function pausesOf(history: History, worker: string): readonly SpanMs[] {
+  const graceMs = history.header.nodeTimeoutMs + history.header.schedulingGraceMs;
+  return workerPauses(history)
+    .filter((pause) => pause.worker === worker)
+    .map(({ fromMs, toMs }) => ({ fromMs, toMs: toMs + graceMs }));
 }
 
 /**

@@ -1,12 +1,11 @@
-/** Adapts a strategy's procedure to the coordinator's driver by performing the lab-only effects. */
-import type {
-  DetachedResult,
-  Driver,
-  Mailbox,
-  Procedure,
-  Resumption,
-  TokenSource,
-} from "../../../../src/internal.ts";
+/**
+ * Runs a strategy's procedure on the coordinator's own driver, in a real worker.
+ *
+ * A strategy may yield effects that the driver does not know, such as a plain DEL. This file performs those, and passes
+ * the others on. A plan may also ask for a pause "before the third send". So the worker counts its steps, and before such
+ * a step it stops until the lab lets it go on.
+ */
+import type { DetachedResult, Driver, Mailbox, Procedure, Resumption } from "../../../../src/internal.ts";
 import { DONE } from "../../../model/workload/worker-effect.ts";
 import { blockBefore, type WatchedStep } from "../worker-protocol.ts";
 import type { CoordinatorStep } from "../../../model/faults/trigger.ts";
@@ -30,36 +29,34 @@ export interface DrivenWorld {
 type SendEffect = Extract<LabEffect, { readonly kind: "send" }>;
 type SettleEffect = Extract<LabEffect, { readonly kind: "settle" }>;
 
-const END_OF_TICK: TokenSource = {
-  next: () => new Promise((resolve) => setImmediate(() => resolve(0n))),
-};
-
 /** A call into the lock; its return is a step of its own. */
 export function* drivenCall<Result>(procedure: LabProcedure<Result>, world: DrivenWorld): Procedure<Result> {
   const result = yield* driven(procedure, world);
-  yield* comeTo("return", world);
+  yield* stopIfWatched("return", world);
   return result;
 }
 
-/** Bounded by the procedure. */
 function* driven<Result>(procedure: LabProcedure<Result>, world: DrivenWorld): Procedure<Result> {
   const wrapped = sendingSingly(procedure);
   let step = wrapped.next(DONE);
   while (step.done !== true) {
-    yield* comeTo(step.value.kind, world);
+    yield* stopIfWatched(step.value.kind, world);
     step = wrapped.next(yield* performed(step.value, world));
   }
   return step.value;
 }
 
-/**
- * Blocks before a watched step. One promise-based effect first lets pending writes flush, without reading any
- * reply.
- */
-function* comeTo(step: LabEffect["kind"] | "return", { watchedSteps }: DrivenWorld): Procedure<void> {
+function* stopIfWatched(step: LabEffect["kind"] | "return", { watchedSteps }: DrivenWorld): Procedure<void> {
   if (!watchedSteps.take(step)) return;
-  yield { kind: "draw-token", source: END_OF_TICK, resource: "", untilMs: Infinity };
+  yield* awaitEndOfTick();
   blockBefore(step);
+}
+
+/** The commands of a tick are written when it ends. They must leave before the worker blocks, but no reply may be read. */
+function* awaitEndOfTick(): Procedure<void> {
+  const mailbox: Mailbox = { isNotified: false, clearNotification: () => undefined };
+  setImmediate(() => mailbox.waiter?.wake());
+  yield { kind: "receive", record: mailbox, untilMs: Infinity };
 }
 
 function* performed(effect: LabEffect, world: DrivenWorld): Procedure<Resumption> {
@@ -105,6 +102,7 @@ function* deliver(mailbox: Mailbox): Procedure<void> {
   yield { kind: "notify", mailbox };
 }
 
+/** Whether the coordinator's nodes lack this command. */
 function isOther(command: LabCommand): command is OtherCommand {
   switch (command.kind) {
     case "acquire":
@@ -119,8 +117,7 @@ function isOther(command: LabCommand): command is OtherCommand {
   }
 }
 
-// The steps of a worker right before which something is to happen: which comes next is counted here.
-
+/** Counts how many more steps of each kind the lab wants to hear of. */
 export class WatchedSteps {
   readonly #leftCounts: Map<string, number>;
 
@@ -128,7 +125,7 @@ export class WatchedSteps {
     this.#leftCounts = new Map(watched.map(({ step, count }) => [step, count]));
   }
 
-  /** Whether the lab has to be asked before this one; each one counts. */
+  /** Counts this step. Returns whether the worker must stop before it. */
   take(step: string): step is CoordinatorStep {
     const leftCount = this.#leftCounts.get(step) ?? 0;
     if (leftCount === 0) return false;

@@ -10,6 +10,7 @@
  * other's, so both could hold the lock. But C's guard key has W1's list, so C refuses W2's acquire as `mismatched`. That
  * vote is a *veto*: the acquire must fail, even if D and E have granted it.
  */
+import { FAULT_KINDS, flushesNode } from "../../../model/faults/fault-catalogue.ts";
 import type { EventOf, NodeName } from "../../../model/history/event.ts";
 import { eventsAmong, eventsOf } from "../../../model/history/events-of.ts";
 import { GUARD_KEY, QUARANTINE_KEY } from "../../../evidence/keys/guard-silences.ts";
@@ -99,7 +100,7 @@ function vetoEndMs(
 export function* lateConflicts(client: Client): Generator<Breach> {
   const { worker, plan } = client;
   if (worker.membership !== undefined || plan.deployment !== undefined) return;
-  const mayDisturbVotes = plan.faults.some(({ fault }) => "node" in fault && fault.kind !== "flush-node");
+  const mayDisturbVotes = plan.faults.some(({ fault }) => "node" in fault && !flushesNode(fault.kind));
   if (mayDisturbVotes) return;
 
   const ownList = nodeListText(plan.nodes);
@@ -140,7 +141,8 @@ export function* needlessQuarantines(client: Client): Generator<Breach> {
  * skipped, because a queued caller may report the votes of an earlier attempt.
  */
 export function* quarantineLengths({ calls, history, plan, worker }: Client): Generator<Breach> {
-  if (!hasOnly(plan, "fail-back", "flush-node") || worker.client?.callers !== undefined) return;
+  if (!hasOnly(plan, "fail-back", ...FAULT_KINDS.filter(flushesNode)) || worker.client?.callers !== undefined)
+    return;
   const quarantines = eventsOf(history, "key-set").filter(({ resource }) => resource === QUARANTINE_KEY);
   for (const { id, invoked, returned } of calls) {
     const result = returned && history.events[returned.moment.seq];
