@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import { createNodes, type NodeOptions } from "../../src/index.ts";
 import { openClient, proxyTo, startServer, WAIT } from "./deployment.fixture.ts";
 
-/** The first probe begins after a third of this time. */
+/** The first probe begins after a fifth of this time. */
 const TTL_MS = 6000;
 
 async function holdLock(options: NodeOptions = {}) {

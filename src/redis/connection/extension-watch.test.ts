@@ -53,8 +53,8 @@ function silentServer(
 
 test("each silent connection is replaced once its own probe has answered", () => {
   expect(silentServer([3000]).outcome()).toMatchObject({
-    probedAtMs: [1100, 1900, 2500],
-    replacedAtMs: [1200, 2000, 2600],
+    probedAtMs: [700, 1400, 1900, 2400, 2900],
+    replacedAtMs: [800, 1500, 2000, 2500],
   });
 });
 
@@ -62,23 +62,23 @@ test("a stall ends no connection, and many locks near their deadlines cause no s
   const deadlinesMs = Array.from({ length: 1000 }, (_, index) => 10 * index);
 
   expect(silentServer(deadlinesMs, () => Infinity).outcome()).toMatchObject({
-    probedAtMs: [500, 900, 1700, 3300, 6500],
+    probedAtMs: [400, 700, 1300, 2500, 4900, 9700],
     replacedAtMs: [],
   });
 });
 
 test("a second probe finds the new host if the first has reached the dead one", () => {
-  const { replacedAtMs } = silentServer([3000], (atMs) => (atMs < 1500 ? Infinity : 1)).outcome();
+  const { replacedAtMs } = silentServer([3000], (atMs) => (atMs < 1000 ? Infinity : 1)).outcome();
 
-  expect(replacedAtMs[0]).toBe(2200);
+  expect(replacedAtMs[0]).toBe(1400);
 });
 
 test("a connection stays if it has answered as well as the probe", () => {
   const { client, outcome } = silentServer([1500]);
-  setTimeout(() => (client.stream.bytesRead += 1), 650);
-  setTimeout(() => (client.commandQueue.length = 0), 750);
+  setTimeout(() => (client.stream.bytesRead += 1), 450);
+  setTimeout(() => (client.commandQueue.length = 0), 550);
 
-  expect(outcome()).toMatchObject({ probedAtMs: [600], replacedAtMs: [] });
+  expect(outcome()).toMatchObject({ probedAtMs: [400], replacedAtMs: [] });
 });
 
 test("a connection that owes no reply gets no probe", () => {
@@ -90,7 +90,11 @@ test("a connection that owes no reply gets no probe", () => {
 
 test("a connection stays if a new one would come too late", () => {
   expect(silentServer([3000], () => 800, 400).outcome()).toMatchObject({
-    probedAtMs: [1100],
+    probedAtMs: [700, 1300],
     replacedAtMs: [],
   });
+});
+
+test("a probe with a slow login still counts after the next one has begun", () => {
+  expect(silentServer([3000], () => 900).outcome().replacedAtMs[0]).toBe(1600);
 });

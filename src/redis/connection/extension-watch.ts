@@ -3,8 +3,8 @@
  *
  * A dead host sends no reset. Suppose that a lock has 3 s left when its extension is sent there: it would expire before
  * `silenceTimeoutMs` ends the connection. But a server that only stalls is just as silent, and ending its connection
- * would fail every command in flight. So after 1 s, a probe asks on a second connection. The old connection ends only
- * if the probe has answered, and the old one is still silent. Its extension may still run, but the reply never counts.
+ * would fail every command in flight. So after 0.6 s, a probe asks on a second connection. The old connection ends only
+ * if a probe has answered, and the old one is still silent. Its extension may still run, but the reply never counts.
  *
  * Like the heartbeat, the watch counts ticks instead of time: a pause of this process is not the server's silence.
  */
@@ -15,7 +15,7 @@ import type { Link } from "./link.ts";
 import type { Probe } from "./probe.ts";
 
 const TICK_MS = 100;
-const SILENCE_MIN_MS = 400;
+const SILENCE_MIN_MS = 300;
 /** The round trips for TCP, TLS, the handshake and the extension. With less time left, only the old connection can help. */
 const RECONNECT_ROUND_TRIPS = 4;
 
@@ -50,9 +50,11 @@ export class ExtensionWatch {
   #owing: WatchedClient["stream"];
   #bytesRead = 0;
   #silentMs = 0;
-  /** The probe of the present silence, and how long that silence had lasted when the probe began. */
-  #probe: { readonly open: OpenProbe; readonly afterMs: number } | undefined;
-  #probeClosed = Promise.resolve();
+  /** The probes of the present silence. */
+  #probes: OpenProbe[] = [];
+  /** How long that silence had lasted when its latest probe began. */
+  #probedAfterMs = 0;
+  #probesClosed: Promise<unknown> = Promise.resolve();
 
   constructor(parts: WatchParts) {
     this.#parts = parts;
@@ -65,21 +67,21 @@ export class ExtensionWatch {
     this.#timer ??= inBackground(() => setRealInterval(this.#tick, TICK_MS).unref());
   }
 
-  /** Forgets the locks, until the next extension. Resolves when the last probe has closed. */
-  stop(): Promise<void> {
+  /** Forgets the locks, until the next extension. Resolves when the probes have closed. */
+  stop(): Promise<unknown> {
     clearRealInterval(this.#timer);
     this.#waiting.clear();
     this.#timer = this.#owing = undefined;
-    this.#closeProbe();
-    return this.#probeClosed;
+    this.#closeProbes();
+    return this.#probesClosed;
   }
 
   readonly #tick = (): void => {
     this.#countSilence();
     const urgent = this.#mostUrgentLock();
     if (this.#waiting.size === 0) void this.stop();
-    else if (this.#silentMs === 0 || urgent === undefined) this.#closeProbe();
-    else if (this.#probe?.open.hasAnswered === true) this.#replaceConnection();
+    else if (this.#silentMs === 0 || urgent === undefined) this.#closeProbes();
+    else if (this.#probes.some(({ hasAnswered }) => hasAnswered)) this.#replaceConnection();
     else if (this.#isProbeDue(urgent.leftMs)) this.#startProbe(urgent.resource);
   };
 
@@ -105,24 +107,27 @@ export class ExtensionWatch {
     return urgent;
   }
 
-  /** A probe can reach the dead host too, before the address moves. So it gives way to a new one after as long again. */
+  /**
+   * A probe can reach the dead host too, before the address moves. So another follows whenever the silence has doubled. The
+   * earlier ones stay, because their login may only be slow.
+   */
   #isProbeDue(leftMs: number): boolean {
-    if (this.#probe !== undefined) return this.#silentMs >= 2 * this.#probe.afterMs;
-    return this.#silentMs >= Math.max(leftMs / 2, SILENCE_MIN_MS);
+    if (this.#probes.length > 0) return this.#silentMs >= 2 * this.#probedAfterMs;
+    return this.#silentMs >= Math.max(leftMs / 4, SILENCE_MIN_MS);
   }
 
   #startProbe(resource: string): void {
-    this.#closeProbe();
-    this.#probe = { open: this.#parts.openProbe(resource), afterMs: this.#silentMs };
+    this.#probes.push(this.#parts.openProbe(resource));
+    this.#probedAfterMs = this.#silentMs;
   }
 
-  #closeProbe(): void {
-    if (this.#probe !== undefined) this.#probeClosed = this.#probe.open.close();
-    this.#probe = undefined;
+  #closeProbes(): void {
+    if (this.#probes.length > 0) this.#probesClosed = Promise.all(this.#probes.map((probe) => probe.close()));
+    this.#probes = [];
   }
 
   #replaceConnection(): void {
-    this.#closeProbe();
+    this.#closeProbes();
     this.#owing?.destroy(
       new Error(`no reply for ${this.#silentMs} ms, although a second connection got one: reconnecting`),
     );
