@@ -17,11 +17,11 @@ import { respCommand } from "../../infra/resp/resp-reader.ts";
 import { addressOfNode, tlsIdentity } from "../../infra/resp/server-address.ts";
 import { hasRandomName } from "../worker-lock.ts";
 import { type Member, sendToLab, stopWorker, type WorkerInit } from "../worker-protocol.ts";
+import { CounterGate } from "./counter-gate.ts";
 import { skipTlsTo } from "./plain-tls.ts";
 import { commandReader, commandSummary, staysOnServer, type Words } from "./sent-commands.ts";
 import { listen } from "./stand-ins.ts";
-import { OneCounter } from "./token-counter.ts";
-import { commandsOf } from "./upstash.ts";
+import { BATCH, commandsOf } from "./upstash.ts";
 
 const REDIS_PORT = 6379;
 /** No script has this digest. The server answers NOSCRIPT, and the client then sends the script's text. */
@@ -30,8 +30,8 @@ const REMEDY =
   "Lock on the urls that the lab passes. If the lock needs your server for other data, read that address from another variable.";
 
 interface Gate {
-  /** Ends the worker if the command must not be sent. */
-  readonly admits: (words: Words) => boolean;
+  /** Returns what to send in place of a command. Ends the worker, and returns nothing, if the command is blocked. */
+  readonly admit: (words: Words) => Words | undefined;
   /** Whether this may be the first draw of a token, but the lab has not seen its script. */
   readonly needsText: (words: Words) => boolean;
   readonly isInProcess: boolean;
@@ -72,32 +72,35 @@ const needsDataText = (variable: string, { strategy, adapterCommand }: WorkerIni
 
 function gateOf(variable: string, peer: string, init: WorkerInit): Gate {
   const { keptFor } = init;
-  const oneCounter = new OneCounter(
-    { commands: keptFor?.commands ?? [], isSeeded: keptFor !== undefined && keptFor.kind !== "tokens" },
+  const gate = new CounterGate(
+    keptFor ?? { kind: "tokens", commands: [] },
     init.runResources ?? resourcesOf([init.plan]),
   );
-  const needsText = (words: Words): boolean => oneCounter.needsText(words);
-  const admits = (words: Words): boolean => {
-    const counters = staysOnServer(words) ? oneCounter.admit(words) : undefined;
-    if (counters === undefined) return block(words);
-    for (const { key } of counters) if (!hasRandomName(key)) sendToLab({ kind: "key-written", peer, key });
-    return true;
+  const admit = (words: Words): Words | undefined => {
+    const admission = staysOnServer(words) ? gate.admit(words) : undefined;
+    if (admission === undefined) block(words);
+    for (const { key } of admission?.counters ?? [])
+      if (!hasRandomName(key)) sendToLab({ kind: "key-written", peer, key });
+    return admission?.words;
   };
-  const block = (words: Words): false => {
+  const block = (words: Words): void => {
     const command = commandSummary(words);
-    const sentence = `${needsDataText(variable, init)} The lab therefore let it read from your server, and raise the one counter that it had missed there. Your lock then sent ${command}, which could change your data, so the lab blocked that command. ${REMEDY}`;
+    const sentence = `${needsDataText(variable, init)} The lab therefore let it read from your server, and raise one counter of tokens. Your lock then sent ${command}, which could change your data, so the lab blocked that command. ${REMEDY}`;
     stopWorker(
       keptFor?.kind === "tokens"
         ? { kind: "write-stopped", peer, blocked: { variable, command } }
         : { kind: "fault", because: "misuse", sentence },
     );
-    return false;
   };
-  return { admits, needsText, isInProcess: init.adapterCommand === undefined };
+  return {
+    admit,
+    needsText: (words) => gate.needsText(words),
+    isInProcess: init.adapterCommand === undefined,
+  };
 }
 
 /** The URL keeps its login and its database. The relay connects with the module's own TLS options. */
-async function redisRelay(url: string, { admits, needsText, isInProcess }: Gate): Promise<string> {
+async function redisRelay(url: string, { admit, needsText, isInProcess }: Gate): Promise<string> {
   const { host, port } = addressOfNode({ url });
   const target = { host, port: port || REDIS_PORT };
   const relayed = new URL(url);
@@ -109,9 +112,10 @@ async function redisRelay(url: string, { admits, needsText, isInProcess }: Gate)
         : connectTls({ ...tlsIdentity(host), ...withoutRelayName(tlsOptions), ...target });
     // Each command is encoded again, so the server gets nothing that the relay has not understood.
     const read = commandReader((words) => {
-      if (needsText(words)) upstream.write(respCommand(ASK_FOR_TEXT));
-      else if (!client.destroyed && admits(words)) upstream.write(respCommand(words));
-      else client.destroy();
+      if (client.destroyed) return;
+      const sent = needsText(words) ? ASK_FOR_TEXT : admit(words);
+      if (sent === undefined) client.destroy();
+      else upstream.write(respCommand(sent));
     });
     upstream
       .setNoDelay()
@@ -136,16 +140,18 @@ function withoutRelayName(tlsOptions: object): object {
   return Object.fromEntries(Object.entries(tlsOptions).filter((option) => !isRelayName(option)));
 }
 
-async function upstashRelay(base: string, { admits }: Gate): Promise<string> {
+async function upstashRelay(base: string, { admit }: Gate): Promise<string> {
   const server = createHttpServer((request, response) => {
     const { url = "" } = request;
     const headers = ["authorization", "upstash-encoding"].flatMap((name) =>
       (request.headersDistinct[name] ?? []).map((value): [string, string] => [name, value]),
     );
     text(request)
-      .then(async (body) => {
-        if (!(commandsOf(url, body) ?? [[]]).every(admits)) return response.destroy();
-        const answer = await fetch(base.replace(/\/$/, "") + url, {
+      .then(async (sent) => {
+        const admitted = admittedRequest({ path: url, body: sent }, admit);
+        if (admitted === undefined) return response.destroy();
+        const { path, body } = admitted;
+        const answer = await fetch(base.replace(/\/$/, "") + path, {
           headers,
           ...(body !== "" && { method: "POST", body }),
         });
@@ -156,4 +162,20 @@ async function upstashRelay(base: string, { admits }: Gate): Promise<string> {
       .catch(() => response.destroy());
   });
   return `http://${LOCALHOST}:${await listen(server, new Closers())}`;
+}
+
+interface UpstashRequest {
+  readonly path: string;
+  readonly body: string;
+}
+
+/** The request is written anew only if the gate has replaced one of its commands. */
+function admittedRequest(request: UpstashRequest, admit: Gate["admit"]): UpstashRequest | undefined {
+  const commands = commandsOf(request.path, request.body) ?? [[]];
+  const admitted = commands.map(admit);
+  if (admitted.includes(undefined)) return undefined;
+  if (admitted.every((words, index) => words === commands[index])) return request;
+  return BATCH.test(request.path)
+    ? { path: request.path, body: JSON.stringify(admitted) }
+    : { path: "/", body: JSON.stringify(admitted[0]) };
 }

@@ -3,7 +3,7 @@ import { keysNamedBy } from "../../../evidence/commands/command-table.ts";
 import type { Words } from "./sent-commands.ts";
 
 export interface ScriptCall {
-  /** An argument that the script computes is given as its source text. So is a computed name of a command. */
+  /** An argument that the script computes is given as its source text, in parentheses. So is a computed name of a command. */
   readonly words: Words;
   /** False if the script computes the first key. */
   readonly isKeyKnown: boolean;
@@ -32,16 +32,23 @@ function namedValues(script: string, sent: Words): ReadonlyMap<string, string> {
     ...keys.map((key, index) => [`KEYS[${index + 1}]`, key] as const),
     ...sent.slice(3 + keys.length).map((arg, index) => [`ARGV[${index + 1}]`, arg] as const),
   ]);
-  for (const [, name = "", source = ""] of script.matchAll(LOCAL)) {
-    const value = valueOf(source, known);
-    const assignmentCount = script.split(new RegExp(String.raw`\b${name}\s*=(?!=)`)).length - 1;
-    if (value !== undefined && assignmentCount === 1) known.set(name, value);
+  for (const [, names = "", sources = ""] of script.matchAll(LOCALS)) {
+    const values = argumentsAt(`${sources})`).map((source) => valueOf(source, known));
+    for (const [index, name] of names.split(/\s*,\s*/).entries()) {
+      const value = values[index];
+      const assignmentCount =
+        script.split(new RegExp(String.raw`\b${name}(?:\s*,\s*\w+)*\s*=(?!=)`)).length - 1;
+      if (value !== undefined && assignmentCount === 1) known.set(name, value);
+    }
   }
   return known;
 }
 
 const TERM = String.raw`(?:\w+(?:\[\d+\])?|"[^"]*"|'[^']*')`;
-const LOCAL = new RegExp(String.raw`\blocal\s+(\w+)\s*=\s*(${TERM}(?:\s*\.\.\s*${TERM})*)`, "g");
+const LOCALS = new RegExp(
+  String.raw`\blocal\s+(\w+(?:\s*,\s*\w+)*)\s*=\s*(${TERM}(?:\s*(?:\.\.|,)\s*${TERM})*)`,
+  "g",
+);
 
 /** Evaluates literals and known names that are joined with `..`. */
 function valueOf(source: string, known: ReadonlyMap<string, string>): string | undefined {

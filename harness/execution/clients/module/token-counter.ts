@@ -8,7 +8,7 @@
 import { actOf, isScript, keysNamedBy } from "../../../evidence/commands/command-table.ts";
 import { hasRandomName, LAB_KEY_PREFIX } from "../worker-lock.ts";
 import { type ScriptCall, scriptCalls } from "./script-calls.ts";
-import { countsUp, isSeed, KnownScripts, mayWrite, NEGATIVE, type Words } from "./sent-commands.ts";
+import { countsUp, isSeed, mayWrite, NEGATIVE, type Words } from "./sent-commands.ts";
 
 export interface Counter {
   readonly key: string;
@@ -32,15 +32,15 @@ export function countersOf(words: Words, reading: Reading): readonly Counter[] |
   return isRaise || isSeed(words) ? namedBy(words) : undefined;
 }
 
-/** The keys of a command, with its field if it has one. */
-function namedBy(words: Words): readonly Counter[] {
+/** The keys of a command, with its field if it has one. A lock may have escaped the colon of a throw-away name. */
+export function namedBy(words: Words): readonly Counter[] {
   const [name = "", , second, third] = words;
   const field = /^h(get|exists|incrby|setnx)$/i.test(name)
     ? second
     : /^zincrby$/i.test(name)
       ? third
       : undefined;
-  return keysNamedBy(words).map((key) => ({ key, field }));
+  return keysNamedBy(words).map((key) => ({ key, field: field?.replaceAll("%3A", ":") }));
 }
 
 function countersOfScript(words: Words, { script = "", isSeeded }: Reading): readonly Counter[] | undefined {
@@ -58,7 +58,11 @@ function countersOfScript(words: Words, { script = "", isSeeded }: Reading): rea
     const isPlainSet = /^set$/i.test(name) && rest.length === 1;
     return isPlainSet && isSeeded && computesHigherValue && calls.some((call) => showsValueOf(key, call));
   };
-  if (!writes.every(isForToken)) return undefined;
+  // In a loop, one call can raise many fields.
+  const mayRepeat = /\b(for|while|repeat|function)\b/.test(script);
+  const hasManyFields = (call: ScriptCall): boolean =>
+    mayRepeat && namedBy(call.words)[0]?.field?.startsWith("(") === true;
+  if (!writes.every(isForToken) || writes.some(hasManyFields)) return undefined;
   // A key that the script computes may be any of those that it was given.
   const given = keysNamedBy(words).map((key) => ({ key }));
   return writes.flatMap((call) => (call.isKeyKnown || given.length < 2 ? namedBy(call.words) : given));
@@ -87,68 +91,4 @@ export function isSameCounter(counter: Counter, first: Counter, resources: reado
   // A key that is only the resource's name may be the user's data.
   const isBare = counter.key !== first.key && resources.includes(counter.key);
   return !isBare && isSameName(counter.key, first.key) && isSameName(counter.field, first.field);
-}
-
-/** What a rehearsal has shown of a lock that keeps the user's server. */
-export interface Rehearsed {
-  /** The commands that it sent there, in their order. */
-  readonly commands: readonly Words[];
-  /** It failed on an empty server, perhaps before it drew a token. */
-  readonly isSeeded: boolean;
-}
-
-/** Admits reads, and the commands that raise one counter. */
-export class OneCounter {
-  readonly #scripts: KnownScripts;
-  readonly #isSeeded: boolean;
-  readonly #resources: readonly string[];
-  /** What a seeded lock looked for before it failed. */
-  readonly #missed: readonly Counter[];
-  #counter: Counter | undefined;
-
-  constructor({ commands, isSeeded }: Rehearsed, resources: readonly string[]) {
-    this.#scripts = new KnownScripts(commands);
-    this.#isSeeded = isSeeded;
-    this.#resources = resources;
-    const keyed = commands.filter((words) => namedBy(words).length > 0);
-    const reads = keyed.filter((words) => this.#countersOf(words)?.length === 0);
-    // A lock may also find out from its first token that its counter is missing.
-    this.#missed = [...reads, ...keyed.slice(-1)].flatMap(namedBy);
-    if (!isSeeded) this.#counter = keyed.flatMap((words) => this.#countersOf(words) ?? [])[0];
-  }
-
-  /** @returns the counters that the command changes, or `undefined` if it must not be sent. */
-  admit(words: Words): readonly Counter[] | undefined {
-    this.#scripts.note(words);
-    const counters = this.#countersOf(words);
-    const [first] = counters ?? [];
-    if (counters === undefined || first === undefined) return counters;
-    const own = this.#counter ?? (this.#mayBeSeededCounter(first) ? first : undefined);
-    if (own === undefined || !counters.every((one) => isSameCounter(one, own, this.#resources)))
-      return undefined;
-    // Only a raise shows that a key is a counter.
-    if (!isSeed(words)) this.#counter = own;
-    return counters;
-  }
-
-  /** Whether this may be the first draw of a token, but the lab has not seen its script. */
-  needsText(words: Words): boolean {
-    const isDigest = /^evalsha$/i.test(words[0] ?? "");
-    return (
-      isDigest && this.#isSeeded && this.#counter === undefined && this.#scripts.textOf(words) === undefined
-    );
-  }
-
-  #countersOf(words: Words): readonly Counter[] | undefined {
-    return countersOf(words, { script: this.#scripts.textOf(words), isSeeded: this.#isSeeded });
-  }
-
-  /**
-   * The first key that a seeded lock raises could be the user's data. So it must be a key that the lock has missed, or
-   * one for the random resource of its warm-up.
-   */
-  #mayBeSeededCounter({ key, field }: Counter): boolean {
-    const isMissed = (one: Counter): boolean => one.key === key && (one.field ?? field) === field;
-    return this.#isSeeded && (hasRandomName(`${key} ${field ?? ""}`) || this.#missed.some(isMissed));
-  }
 }

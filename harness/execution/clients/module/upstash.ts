@@ -25,7 +25,7 @@ export const UPSTASH_VARIABLES: Readonly<Record<string, string>> = {
 const NEEDS_CONNECTION = /^(multi|exec|discard|(un)?watch|select|p?subscribe|monitor)$/i;
 /** Upstash's own flag for scripts, which Redis refuses. It only lets other scripts run meanwhile. */
 const KEY_LOCKING = /^#!lua .*allow-key-locking.*/;
-const BATCH = /^\/+(pipeline|multi-exec)\b/;
+export const BATCH = /^\/+(pipeline|multi-exec)\b/;
 
 type Command = readonly string[];
 type Answer = { readonly result: unknown } | { readonly error: string };

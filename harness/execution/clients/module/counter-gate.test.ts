@@ -1,16 +1,21 @@
 import { expect, test } from "vitest";
+import { CounterGate } from "./counter-gate.ts";
 import { digestOf } from "./sent-commands.ts";
-import { OneCounter } from "./token-counter.ts";
 
 const RANDOM = "redlock-lab:9f2c41d7";
 const commandsIn = (text: string) =>
   text === "" ? [] : text.split("|").map((command) => command.split(" "));
 
-/** How many of the commands reach the user's server before one is blocked. */
-function sentCount(rehearsed: string[][], sent: string[][], isSeeded: boolean): number {
-  const gate = new OneCounter({ commands: rehearsed, isSeeded }, ["orders"]);
-  const blocked = sent.findIndex((words) => gate.admit(words) === undefined);
-  return blocked === -1 ? sent.length : blocked;
+type Kind = "tokens" | "seeded-tokens" | "settings";
+
+/** How many of the commands reach the user's server unchanged, until one is blocked. */
+function sentCount(commands: string[][], sent: string[][], kind: Kind): number {
+  const gate = new CounterGate({ kind, commands }, ["orders"]);
+  const admitted = sent.map((words) => gate.admit(words)?.words);
+  const blocked = admitted.indexOf(undefined);
+  return admitted
+    .slice(0, blocked === -1 ? undefined : blocked)
+    .filter((words) => sent.includes(words as string[])).length;
 }
 
 test.each([
@@ -37,21 +42,32 @@ test.each([
   ["eval redis.call('incr',KEYS[1]) 1 t", `evalsha ${digestOf("redis.call('incr',KEYS[1])")} 1 t`, 1],
   ["eval redis.call('incr',KEYS[1]) 1 t", `evalsha ${digestOf("unknown")} 1 t`, 0],
 ])("after a rehearsed %s, of %s the lab sends %i", (rehearsed, sent, count) => {
-  expect(sentCount(commandsIn(rehearsed), commandsIn(sent), false)).toBe(count);
+  expect(sentCount(commandsIn(rehearsed), commandsIn(sent), "tokens")).toBe(count);
 });
 
 test.each([
   ["get token:all", `setnx token:${RANDOM} 5|incr token:${RANDOM}|setnx token:orders 5|incr token:orders`, 4],
   ["get token:all", `setnx seen:${RANDOM} 1|setnx seen:orders 1`, 1],
   ["exists tokens", `incr tokens|incr visits:${RANDOM}`, 1],
-  ["exists tokens", "incr invoices:next", 0],
+  ["exists tokens", "incr invoices:next|incr tokens|incr invoices:next", 0],
   ["exists tokens", "setnx job:running 1", 0],
-  ["incr invoices:next|exists tokens", "incr invoices:next", 0],
-  ["get setting|incr tokens", "incr tokens", 1],
+  ["exists seeded", "incr tokens|incr tokens|incr tokens", 2],
+  ["incr invoices:next|exists tokens", "incr invoices:next|incr tokens", 0],
+  ["incr tokens", "incr tokens", 1],
   ["hexists counters token", "hincrby counters token 1", 1],
-  ["hexists counters token", "hincrby counters credit 1", 0],
-])("after a rehearsal that failed at %s, of %s the lab sends %i", (rehearsed, sent, count) => {
-  expect(sentCount(commandsIn(rehearsed), commandsIn(sent), true)).toBe(count);
+  ["exists counters", "hincrby counters credit 1|hincrby counters token 1", 0],
+  ["exists counters", "hincrby counters redlock-lab%3A9f2c41d7 1|hincrby counters orders 1", 2],
+])("after an acquire that failed at %s, of %s the lab sends %i", (rehearsed, sent, count) => {
+  expect(sentCount(commandsIn(rehearsed), commandsIn(sent), "seeded-tokens")).toBe(count);
+});
+
+test.each([
+  ["get tokens", "get tokens|incr tokens", 2],
+  ["get setting", "incr visits|incr visits", 0],
+  ["get invoices:next", "get tokens|incr invoices:next|incr tokens", 1],
+  ["get n", "eval redis.call('set',KEYS[1],redis.call('get',KEYS[1])+1) 1 n", 0],
+])("after a start that failed at %s, of %s the lab sends %i", (rehearsed, sent, count) => {
+  expect(sentCount(commandsIn(rehearsed), commandsIn(sent), "settings")).toBe(count);
 });
 
 const COUNT = "redis.call('incr', KEYS[1])";
@@ -62,7 +78,12 @@ test.each([
   [`redis.call('setnx', KEYS[1], 5) ${COUNT}`, "any lock"],
   [`redis.call('set', KEYS[1], tostring(ARGV[1]), 'NX') ${COUNT}`, "any lock"],
   ["local counter = KEYS[1] redis.call('get', KEYS[2]) return redis.call('incr', counter)", "any lock"],
+  [
+    "local counter, floor = KEYS[1], KEYS[2] redis.call('get', floor) redis.call('incr', counter)",
+    "any lock",
+  ],
   [SETS_COUNTER, "a seeded lock"],
+  ["for _, field in ipairs(ARGV) do redis.call('hincrby', KEYS[1], field, 1) end", "no lock"],
   ["redis.call('set', KEYS[1], redis.call('get', KEYS[1]) + 1)", "a seeded lock"],
   [
     "local n = redis.call('get', KEYS[1]) redis.call('set', KEYS[1], string.format('%d', n + 1))",
@@ -86,8 +107,6 @@ test.each([
 ])("the script %s may run for %s", (script, who) => {
   const sent = [["eval", script, "2", "token", "other", "credit", "del"]];
 
-  expect([sentCount(sent, sent, false), sentCount([["get", "token"]], sent, true)]).toEqual([
-    Number(who === "any lock"),
-    Number(who !== "no lock"),
-  ]);
+  expect(sentCount(sent, sent, "tokens")).toBe(Number(who === "any lock"));
+  expect(sentCount([["get", "token"]], [...sent, ...sent], "seeded-tokens")).toBe(Number(who !== "no lock"));
 });
