@@ -14,6 +14,8 @@ import type { WorkerPlan } from "../../../model/workload/worker-plan.ts";
 import { type Breach, type Client, hasOnly, PROMPT_MS, ROUNDING_MS, SKEW_MAX, spanFrom } from "./client.ts";
 
 const EXPIRY_GRAIN_MS = 2;
+/** The drop-in entry reports `expiration` in whole milliseconds. It rounds down both the wall clock and the time left. */
+const EXPIRATION_ROUNDING_MS = 2;
 
 /**
  * A grant must have a quorum, must come before its deadline, and must subtract the drift allowance. An extension must
@@ -31,7 +33,7 @@ export function* grants({ history, plan, worker, quorum, skipMs, isDropIn }: Cli
     if (event.worker !== worker.id || kind === "deadline-moved") continue;
     const yesCount = event.votes?.filter((vote) => vote.kind === "granted").length ?? quorum;
     if (yesCount < quorum) yield [event, `${event.call} succeeded with ${yesCount} votes`];
-    if (Math.min(deadlineMs, beforeMs ?? Infinity) < atMs)
+    if (Math.min(deadlineMs, (beforeMs ?? Infinity) + (isDropIn ? EXPIRATION_ROUNDING_MS : 0)) < atMs)
       yield [event, `${event.call} succeeded after the deadline`];
     // The drop-in entry may shorten a lease. As in redlock 5, its extension sets the remaining time, whatever that was
     // before.
