@@ -153,6 +153,7 @@ export default defineConfig({
         name: "integration-long",
         include: [LONG_TESTS],
         exclude: [...EXCLUDED, ...MOCKING_TESTS, ...LOADING_TESTS, ...SERIAL_TESTS],
+        ...SHARED_PROCESS,
         ...PARALLEL,
       }),
       project({

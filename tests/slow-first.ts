@@ -2,7 +2,7 @@ import { BaseSequencer, type TestSpecification } from "vitest/node";
 
 /** The slowest files in redlock-lab-results/ci/timings.tsv. */
 const SLOW =
-  /tests\/(execution\/(docker\/docker-backend|adapters\/examples|whole-stack\/reach|local\/\w+\.extended|contract\/simulated-node)|package\/|bench\/(soak|scorecard)|examples\/readme|coordinator\/(admission|close|connections|node-redis|verification)|cli\/(evaluate|every-cause)|e2e\/|modes\/chaos\/[\w-]+\.extended|modes\/capture\/against-simulator|repository\/lint|verdict\/(\w+-locks|family))/;
+  /tests\/(execution\/(docker\/docker-backend|adapters\/examples|whole-stack\/reach|local\/\w+\.extended|contract\/simulated-node)|package\/|bench\/(soak|scorecard|track)|examples\/readme|coordinator\/(admission|close|connections|node-redis|verification|guard-acl|sentinel-pods)|cli\/(evaluate|own-servers|connecting)|e2e\/|modes\/chaos\/[\w-]+\.extended|modes\/capture\/against-simulator|repository\/lint|locks\/(lock-table|search|family|telling))/;
 
 /** Starts slow files first, so that none runs alone at the end. In a fresh clone, Vitest knows only their sizes. */
 export class SlowFirst extends BaseSequencer {

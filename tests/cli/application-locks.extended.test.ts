@@ -5,7 +5,7 @@ import { describe, expect, test } from "vitest";
 import { after, at, crashWorker, granted, useLab } from "../../harness/testkit/vitest.ts";
 import { useLockFolder } from "../execution/whole-stack/locks.fixture.ts";
 import { redlockLab } from "./redlock-lab.fixture.ts";
-import { sample } from "../sample.ts";
+import { releaseTest, sample } from "../sample.ts";
 
 const { folder: cwd, write } = useLockFolder();
 const COMPARE = "return redis.call('get', KEYS[1]) == ARGV[1] and redis.call('del', KEYS[1])";
@@ -117,7 +117,7 @@ describe.each(["simulated", "local"])("Upstash's client on %s", (backend) => {
     expect(exitCode, text).toBe(0);
   });
 
-  test("a plain DEL fails", async () => {
+  (backend === "local" ? releaseTest : test)("a plain DEL fails", async () => {
     expect(await lab(`${S25} --backend ${backend}`, lock("redis.del(name)"))).toMatchObject({
       exitCode: 1,
       text: expect.stringContaining("unchecked-delete"),
@@ -139,7 +139,7 @@ describe("a key without a TTL", () => {
       release: ({ name, owner }) => redis.eval(DROP, 1, "locks", name, owner),
     });`;
 
-  test("is no bug if its value has a deadline, even when a fault hits the last caller", async () => {
+  releaseTest("is no bug if its value has a deadline, even when a fault hits the last caller", async () => {
     const { exitCode, text } = await lab("explore --schedules 200", inHash);
 
     expect(exitCode, text).toBe(0);
@@ -182,7 +182,7 @@ describe("a key without a TTL", () => {
     expect(await testLab.verdict()).not.toViolate("hygiene");
   });
 
-  test.each(["explore --schedules 10", "run S53 --fail-on bug"])(
+  test.each(sample(["run S53"], ["explore --schedules 10", "run S53 --fail-on bug"]))(
     "that blocks a rival fails %s",
     async (command) => {
       const source = `${IOREDIS}

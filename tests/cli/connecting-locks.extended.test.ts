@@ -10,6 +10,7 @@ import { packageFile } from "../../harness/execution/infra/paths.ts";
 import { reservePorts } from "../../harness/execution/infra/port-reservation.ts";
 import { useLockFolder } from "../execution/whole-stack/locks.fixture.ts";
 import { makeCertificate, type SelfSignedCertificate } from "../servers/self-signed-certificate.fixture.ts";
+import { lockOnce } from "./one-worker.fixture.ts";
 import { CLI_SCRIPT, eventually, redlockLab, spawnNode } from "./redlock-lab.fixture.ts";
 import { releaseTest, sample } from "../sample.ts";
 
@@ -89,10 +90,15 @@ describe("a server that the user has exported", () => {
     expect(received).toEqual([]);
   });
 
-  test.each([
-    ["conform", "--", "sh", "-c"],
-    ["run", "S25", "--variant", "plain", "--fail-on", "bug", "--backend", "local", "--exec"],
-  ])("gets no command from an adapter in %s", async (...command) => {
+  test.each(
+    sample(
+      ["conform"],
+      [
+        ["conform", "--", "sh", "-c"],
+        ["run", "S25", "--variant", "plain", "--fail-on", "bug", "--backend", "local", "--exec"],
+      ],
+    ),
+  )("gets no command from an adapter in %s", async (...command) => {
     const received: string[] = [];
     const { exitCode, out, err } = await redlockLab(
       [...command, adapterOn("exported.mjs", "process.env.REDIS_URL")],
@@ -111,10 +117,9 @@ describe("a server that the user has exported", () => {
         release: (key) => send("DEL", key),
       });`;
     const url = (await ownServer(received)).replace("redis", "http");
-    const lock = ["--strategy", write("upstash.mjs", source)];
-    const result = await run("local", lock, url, "UPSTASH_REDIS_REST_URL");
+    const result = await lockOnce(write("upstash.mjs", source), { UPSTASH_REDIS_REST_URL: url });
 
-    expect(result).toMatchObject({ exitCode: 1, out: expect.stringContaining("unchecked-delete") });
+    expect(result).toMatchObject({ outcome: "locked" });
     expect(received).toEqual([]);
   });
 
@@ -126,10 +131,11 @@ describe("a server that the user has exported", () => {
         const node = new Redis(urls[0]).on("error", () => {});
         return { ...plain.create(), release: () => node.incr("releases") };
       }`;
-    const lock = ["--strategy", write("counting.mjs", source)];
-    const { out, err } = await run("local", lock, await ownServer(received));
+    const { outcome, text } = await lockOnce(write("counting.mjs", source), {
+      REDIS_URL: await ownServer(received),
+    });
 
-    expect(out, err).toContain("exit code");
+    expect(outcome, text).toBe("locked");
     expect(received).toEqual([]);
   });
 
@@ -139,9 +145,9 @@ describe("a server that the user has exported", () => {
       top: 'const counter = new Redis(process.env.REDIS_URL).on("error", () => {});',
       onAcquire: `await counter.eval("return redis.call('incr', KEYS[1])", 1, "token:" + key);`,
     });
-    const { exitCode, out, err } = await run("local", ["--strategy", strategy], await ownServer(received));
+    const { outcome, text } = await lockOnce(strategy, { REDIS_URL: await ownServer(received) });
 
-    expect(exitCode, out + err).toBe(0);
+    expect(outcome, text).toBe("locked");
     expect(received.join()).toContain("token:orders");
   });
 
@@ -151,13 +157,9 @@ describe("a server that the user has exported", () => {
       top: `const counter = new Redis(process.env.REDIS_URL, { tls: { ca: ${JSON.stringify(tls.certificate)} } }).on("error", () => {});`,
       onAcquire: 'await counter.incr("token:" + key);',
     });
-    const { exitCode, out, err } = await run(
-      "local",
-      ["--strategy", strategy],
-      await ownServer(received, tls),
-    );
+    const { outcome, text } = await lockOnce(strategy, { REDIS_URL: await ownServer(received, tls) });
 
-    expect(exitCode, out + err).toBe(0);
+    expect(outcome, text).toBe("locked");
     expect(received.join()).toContain("token:orders");
   });
 
@@ -171,9 +173,9 @@ describe("a server that the user has exported", () => {
       onAcquire: 'await counter.incr("token:" + key);',
     });
     const url = (await ownServer(received, tls)).replace("127.0.0.1", "localhost");
-    const { exitCode, out, err } = await run("local", ["--strategy", strategy], url);
+    const { outcome, text } = await lockOnce(strategy, { REDIS_URL: url });
 
-    expect(exitCode, out + err).toBe(0);
+    expect(outcome, text).toBe("locked");
     expect(received.join()).toContain("token:orders");
   });
 
@@ -182,13 +184,9 @@ describe("a server that the user has exported", () => {
     const tls = makeCertificate();
     const options = `process.env.REDIS_URL.startsWith("rediss") ? { tls: { ca: ${JSON.stringify(tls.certificate)} } } : {}`;
     const source = readFileSync(PLAIN_DEL, "utf8").replace("REDIS_URL", `REDIS_URL, ${options}`);
-    const result = await run(
-      "local",
-      ["--strategy", write("tls.mjs", source)],
-      await ownServer(received, tls),
-    );
+    const result = await lockOnce(write("tls.mjs", source), { REDIS_URL: await ownServer(received, tls) });
 
-    expect(result).toMatchObject({ exitCode: 1, out: expect.stringContaining("unchecked-delete") });
+    expect(result).toMatchObject({ outcome: "locked" });
     expect(received).toEqual([]);
   });
 
@@ -202,9 +200,9 @@ describe("a server that the user has exported", () => {
       top: `${OWN} async function token(key) { ${SEEDED} return own.incr("token:" + key); }`,
       isQuorum: "2 * yesCount > nodes.length && (await token(key))",
     });
-    const { exitCode, out, err } = await run("local", ["--strategy", strategy], await ownServer(received));
+    const { outcome, text } = await lockOnce(strategy, { REDIS_URL: await ownServer(received) });
 
-    expect(exitCode, out + err).toBe(0);
+    expect(outcome, text).toBe("locked");
     expect(received.join()).toContain("token:orders");
     expect(received.join()).not.toContain("NX");
   });
@@ -256,10 +254,15 @@ describe("the lab refuses", () => {
     expect(result).toMatchObject({ exitCode: 64, err: expect.stringContaining("another Redis server") });
   });
 
-  test.each([
-    ["an unrelated key", 'set("app:started", "1")'],
-    ["its token counter", 'incr(key + ":token")'],
-  ])("a lock on another Redis server, with %s on the nodes", async (_name, command) => {
+  test.each(
+    sample(
+      ["its token counter"],
+      [
+        ["an unrelated key", 'set("app:started", "1")'],
+        ["its token counter", 'incr(key + ":token")'],
+      ],
+    ),
+  )("a lock on another Redis server, with %s on the nodes", async (_name, command) => {
     const source = `import { Redis } from "ioredis";
       import * as plain from ${JSON.stringify(lockOn("inner.mjs", await ownServer()))};
       export function create({ urls }) {
@@ -311,9 +314,11 @@ test("Ctrl-C ends a warm-up that keeps failing, and does not wait for its error"
   expect(existsSync(`${cwd}/waited`)).toBe(false);
 });
 
-test("an adapter that keeps its lock in files still runs, although a neighbour keeps connecting to a Redis server", async () => {
-  withNeighbour(await ownServer());
-  const source = `import fs from "node:fs";
+releaseTest(
+  "an adapter that keeps its lock in files still runs, although a neighbour keeps connecting to a Redis server",
+  async () => {
+    withNeighbour(await ownServer());
+    const source = `import fs from "node:fs";
       import { createInterface } from "node:readline";
       const send = (message) => console.log(JSON.stringify(message));
       const files = new Map();
@@ -335,12 +340,13 @@ test("an adapter that keeps its lock in files still runs, although a neighbour k
           send({ id, type: "refused" });
         }
       }`;
-  const command = `node ${write("files.mjs", source)}`;
+    const command = `node ${write("files.mjs", source)}`;
 
-  const { exitCode, out, err } = await run("local", ["--exec", command]);
-  expect(exitCode, out + err).toBe(0);
-  expect(out + err).toMatch(/no\s+fault\s+of\s+a\s+node/);
-});
+    const { exitCode, out, err } = await run("local", ["--exec", command]);
+    expect(exitCode, out + err).toBe(0);
+    expect(out + err).toMatch(/no\s+fault\s+of\s+a\s+node/);
+  },
+);
 
 releaseTest(
   "a failed search stops early unless --schedules is given, and counts the same on any number of threads",

@@ -37,7 +37,7 @@ describe.concurrent("a user's lock", () => {
     ).toEqual(["Missing safeguards", "Coverage"]);
   });
 
-  test("gets its timeline and the fault counts with --verbose", async () => {
+  releaseTest("gets its timeline and the fault counts with --verbose", async () => {
     const { out } = await lab(`${SEARCH} --first --verbose`, bareDel);
 
     expect(out).toMatch(

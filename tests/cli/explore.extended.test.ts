@@ -4,6 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { redlockLab } from "./redlock-lab.fixture.ts";
+import { releaseTest } from "../sample.ts";
 
 let cwd = "";
 
@@ -28,7 +29,7 @@ function withoutPaths(found: unknown): unknown {
 }
 
 describe("redlock-lab explore", () => {
-  test("finds nothing within the assumptions, whatever the number of threads", async () => {
+  releaseTest("finds nothing within the assumptions, whatever the number of threads", async () => {
     const one = await explore("one", "--schedules", "450", "--threads", "1");
     const three = await explore("three", "--schedules", "450", "--threads", "3");
 
@@ -58,7 +59,7 @@ describe("redlock-lab explore", () => {
     expect(again.out).toContain(digest);
   });
 
-  test("merged shards equal the exploration of one machine", async () => {
+  releaseTest("merged shards equal the exploration of one machine", async () => {
     const argv = ["--schedules", "750", "--seed", "shards"];
     const whole = await explore("whole", ...argv);
     await explore("part-1", ...argv, "--shard", "1/2");

@@ -6,7 +6,7 @@ import { afterAll, describe, expect, test } from "vitest";
 import { packageFile, packageRoot } from "../../harness/execution/infra/paths.ts";
 import { MY_LOCK } from "./my-lock.fixture.ts";
 import { redlockLab, spawnNode } from "./redlock-lab.fixture.ts";
-import { sample } from "../sample.ts";
+import { releaseTest, sample } from "../sample.ts";
 
 const guide = readFileSync(packageFile("docs/guides/testing-your-lock.md"), "utf8");
 const blocks = [...guide.matchAll(/^```\w+\n([^]*?)^```$/gm)].map(([, code = ""]) => code);
@@ -63,10 +63,15 @@ describe.each(
     }
 
     // The added arguments only shorten the commands.
-    test.each([
-      ["explore --strategy", "--schedules 10"],
-      ["run --strategy", "S25 S53"],
-    ])("%s", async (words, shorter) => {
+    test.each(
+      sample(
+        [hasBug ? "explore" : "run"],
+        [
+          ["explore --strategy", "--schedules 10"],
+          ["run --strategy", "S25 S53"],
+        ],
+      ),
+    )("%s", async (words, shorter) => {
       const line = edited(block(`redlock-lab ${words}`), /\.\/\S+/, lock.strategy);
       const argv = `${line.trim()} ${shorter}`.split(" ").slice(3);
       const { exitCode, out, err } = await redlockLab(argv, { cwd: project(hasBug) });
@@ -74,10 +79,12 @@ describe.each(
       expectVerdict(exitCode, out + err);
     });
 
-    test("the first Vitest test", () =>
-      runInVitest(edited(block("const lock = "), /\{ strategy: .*\}/, JSON.stringify(lock))));
+    (hasBug ? releaseTest : test)("the first Vitest test", () =>
+      runInVitest(edited(block("const lock = "), /\{ strategy: .*\}/, JSON.stringify(lock))),
+    );
 
-    test("the fast-check property", () =>
-      runInVitest(edited(block("fc.assert("), "./app-lock.mjs", lock.strategy)));
+    (hasBug ? test : releaseTest)("the fast-check property", () =>
+      runInVitest(edited(block("fc.assert("), "./app-lock.mjs", lock.strategy)),
+    );
   });
 });

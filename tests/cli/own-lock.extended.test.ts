@@ -29,7 +29,7 @@ function runWithLock(name: string, module: string, ...more: readonly string[]) {
 }
 
 describe("a user's lock", () => {
-  test("passes if it is correct", async () => {
+  releaseTest("passes if it is correct", async () => {
     const { exitCode, out, err } = await runWithLock("my-lock.ts", MY_LOCK, "--out", "recorded");
 
     expect({ exitCode, err }, out.slice(-3000)).toEqual({ exitCode: 0, err: "" });
@@ -91,7 +91,7 @@ describe("a user's lock", () => {
     });
   });
 
-  test("that hangs fails the settling checker without hanging the lab", async () => {
+  releaseTest("that hangs fails the settling checker without hanging the lab", async () => {
     const { exitCode, out } = await runWithLock(
       "hanging-lock.mjs",
       `export const create = () => {

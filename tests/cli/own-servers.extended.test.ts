@@ -25,9 +25,10 @@ import { adapterDrafts } from "../../harness/modes/explore/adapters/adapter-draf
 import { crashNode, useLab } from "../../harness/testkit/vitest.ts";
 import { startExternalCluster } from "../execution/external/external-cluster.fixture.ts";
 import { useLockFolder } from "../execution/whole-stack/locks.fixture.ts";
-import { releaseTest, sample } from "../sample.ts";
+import { IS_SAMPLED, releaseTest, sample } from "../sample.ts";
 import { type RedisServers, startRedisServers } from "../servers/redis-servers.fixture.ts";
 import { makeCertificate } from "../servers/self-signed-certificate.fixture.ts";
+import { lockOnce } from "./one-worker.fixture.ts";
 import { redlockLab } from "./redlock-lab.fixture.ts";
 
 const { folder: cwd, write, lock: textbookLock } = useLockFolder();
@@ -169,7 +170,7 @@ describe("a careless lock on the user's Redis", () => {
     expect(text.replaceAll(/\s+/g, " ").split(note), text).toHaveLength(2);
   });
 
-  releaseTest("is tested under random names if the lab cannot recognise its server", async () => {
+  test("is tested under random names if the lab cannot recognise its server", async () => {
     const path = join(cwd, "own.sock");
     const relay = createServer(passOn);
     onTestFinished(() => void relay.close());
@@ -234,10 +235,9 @@ describe("a connection to the user's Redis that opens after the warm-up", () => 
       ],
     ] as const),
   )("writes only under random names: %s", async (_name, send, imports) => {
-    // S25 gives W2 30% of the TTL to acquire. These locks also start a new client in that time.
-    const { exitCode, text } = await lab(`${RUN} --ttl-ms 4000 --strategy`, [lateLock(send, imports)], env);
+    const { outcome, text } = await lockOnce(lateLock(send, imports), env);
 
-    expect(exitCode, text).toBe(0);
+    expect(outcome, text).toBe("locked");
     expect(text).toContain("also writes to another Redis server");
     const keys = (await own.eval("redis.call('select', 0) return redis.call('keys', '*')", 0)) as string[];
     expect([...new Set(keys.map((key) => key.replace(/^(app:)?lab[\da-f]{8}/, "random ")))]).toEqual([
@@ -245,17 +245,17 @@ describe("a connection to the user's Redis that opens after the warm-up", () => 
     ]);
   });
 
-  releaseTest("keeps the run's names if it only reads", async () => {
+  test("keeps the run's names if it only reads", async () => {
     const lock = lateLock('if ((await open({ db: 2 }).llen(key)) !== 2) throw new Error("no setting")');
-    const { exitCode, text } = await lab(`${RUN} --strategy`, [lock], env);
+    const { outcome, text } = await lockOnce(lock, env);
 
-    expect(exitCode, text).toBe(0);
+    expect(outcome, text).toBe("locked");
   });
 
-  releaseTest("is refused if it keeps the plain name in the repeated run", async () => {
-    const result = await lab(`${RUN} --strategy`, [lateLock('await open({ db: 2 }).del("orders")')], env);
+  test("is refused if it keeps the plain name in the repeated run", async () => {
+    const result = await lockOnce(lateLock('await open({ db: 2 }).del("orders")'), env);
 
-    expect(result).toEqual({ exitCode: 64, text: expect.stringContaining('write the key "orders"') });
+    expect(result).toEqual({ outcome: "refused", text: expect.stringContaining('write the key "orders"') });
   });
 
   test("deletes nothing as the standby of a crashed node", async () => {
@@ -313,11 +313,11 @@ describe("an address that the lab hands out", () => {
       ["only seeds and counts", { onAcquire: 'await own.setnx("tokens", 5); await own.incr("tokens");' }, 1],
     ] as const),
   )("stays the user's only for tokens: a module that %s", async (_name, parts, counterCount) => {
-    const { exitCode, text } = await lab(`${RUN} --strategy`, [textbookLock({ top: OPEN, ...parts })], {
+    const { outcome, text } = await lockOnce(textbookLock({ top: OPEN, ...parts }), {
       REDIS_URL: url,
     });
 
-    expect(exitCode, text).toBe(0);
+    expect(outcome, text).toBe("locked");
     expect(await own.exists("tokens")).toBe(counterCount);
   });
 
@@ -364,9 +364,9 @@ describe("an address that the lab hands out", () => {
   )("lets a module raise its seeded counter with %s", async (_name, check, draw) => {
     await own.set("tokens", 7000);
     const lock = fencedLock(`if (!(${check})) throw new Error("no counter"); await ${draw};`);
-    const { exitCode, text } = await lab(`${RUN} --strategy`, [lock], { REDIS_URL: url });
+    const { outcome, text } = await lockOnce(lock, { REDIS_URL: url });
 
-    expect(exitCode, text).toBe(0);
+    expect(outcome, text).toBe("locked");
     expect(Number(await own.get("tokens"))).toBeGreaterThan(7000);
   });
 
@@ -376,18 +376,18 @@ describe("an address that the lab hands out", () => {
       'await own.setnx("token:" + name, floor); await own.incr("token:" + name);',
       'const floor = await own.get("tokens"); if (floor === null) throw new Error("no counter");',
     );
-    const { exitCode, text } = await lab(`${RUN} --strategy`, [lock], { REDIS_URL: url });
+    const { outcome, text } = await lockOnce(lock, { REDIS_URL: url });
 
-    expect(exitCode, text).toBe(0);
+    expect(outcome, text).toBe("locked");
     const [counter = ""] = await own.keys("token:*orders");
     expect(Number(await own.get(counter))).toBeGreaterThan(7000);
   });
 
   test("leads to an empty server if a module raises two counters", async () => {
     const lock = fencedLock('await own.incr("invoices:next"); await own.incr("tokens");');
-    const { exitCode, text } = await lab(`${RUN} --strategy`, [lock], { REDIS_URL: url });
+    const { outcome, text } = await lockOnce(lock, { REDIS_URL: url });
 
-    expect(exitCode, text).toBe(0);
+    expect(outcome, text).toBe("locked");
     expect(await own.exists("invoices:next", "tokens")).toBe(0);
   });
 
@@ -395,9 +395,9 @@ describe("an address that the lab hands out", () => {
 
   test("leads to an empty server once a module that draws tokens also takes a job", async () => {
     const lock = textbookLock({ top: OPEN, onAcquire: LATE_POP });
-    const { exitCode, text } = await lab(`${RUN} --strategy`, [lock], { REDIS_URL: url });
+    const { outcome, text } = await lockOnce(lock, { REDIS_URL: url });
 
-    expect(exitCode, text).toBe(0);
+    expect(outcome, text).toBe("locked");
     expect(text).toContain('tried to send LPOP "stock" to your REDIS_URL');
   });
 
@@ -406,10 +406,10 @@ describe("an address that the lab hands out", () => {
     const onAcquire =
       'await own.incr("app:" + key); if (key.endsWith("orders")) await own.incr("app:visits");';
     const lock = textbookLock({ top: OPEN, onAcquire });
-    const { exitCode, text } = await lab(`${RUN} --strategy`, [lock], { REDIS_URL: url });
+    const { outcome, text } = await lockOnce(lock, { REDIS_URL: url });
 
     expect(await own.get("app:visits")).toBe("5");
-    expect(exitCode, text).toBe(0);
+    expect(outcome, text).toBe("locked");
     expect(text).toContain('tried to send INCR "app:visits" to your REDIS_URL');
   });
 
@@ -423,7 +423,7 @@ describe("an address that the lab hands out", () => {
     expect(notes?.join()).toContain('LPOP "stock"');
   });
 
-  releaseTest("leads to the empty server in every lane once a write is blocked in one", async () => {
+  test("leads to the empty server in every lane once a write is blocked in one", async () => {
     const { REDIS_URL } = process.env;
     const [first, second] = [new Lane([]), new Lane([])];
     onTestFinished(async () => {
@@ -453,17 +453,18 @@ describe("an address that the lab hands out", () => {
     expect(await own.exists("tokens")).toBe(0);
   });
 
-  releaseTest("leaves the data on an external node alone", async () => {
+  test("leaves the data on an external node alone", async () => {
     const external = await startExternalCluster(1, "19401-19445");
     onTestFinished(() => external.close());
     await external.ask("A", "SET", "page", "kept");
     const late = { top: OPEN, onAcquire: 'if (key.endsWith("orders")) await own.del("page");' };
-    for (const [parts, REDIS_URL] of [
+    const cases = [
       [{ top: `${OPEN} await own.del("page");` }, ""],
+      [{ top: `${OPEN} await own.flushall();`, send: "own.call(...words)" }, ""],
       [{ top: `${OPEN} await own.del("page");` }, url],
       [late, url],
-      [{ top: `${OPEN} await own.flushall();`, send: "own.call(...words)" }, ""],
-    ] as const) {
+    ] as const;
+    for (const [parts, REDIS_URL] of cases.slice(0, IS_SAMPLED ? 2 : undefined)) {
       const lock = textbookLock(parts);
       const { exitCode, text } = await lab(
         "run S25 --variant plain --fail-on bug --strategy",
@@ -492,16 +493,16 @@ describe("an address that a module finds by itself", () => {
     },
   );
 
-  releaseTest("gets no flush from a script", async () => {
+  test("gets no flush from a script", async () => {
     const flushing = textbookLock({ top: `${CONNECT} await own.eval("redis.call('flushdb')", 0);` });
 
-    expect(await lab(`${RUN} --strategy`, [flushing])).toEqual({
-      exitCode: 64,
+    expect(await lockOnce(flushing)).toEqual({
+      outcome: "refused",
       text: expect.stringContaining("Remove the flush"),
     });
   });
 
-  releaseTest("gets no flush from any client", async () => {
+  test("gets no flush from any client", async () => {
     const closers = new Closers();
     onTestFinished(() => closers.closeAll());
     const flushing = textbookLock({
@@ -513,11 +514,11 @@ describe("an address that a module finds by itself", () => {
         replies.push(await new (await import("@upstash/redis")).Redis({ url: process.env.OWN_HTTP, token: "x" }).flushall());
         if (replies.some((reply) => reply !== "OK")) throw new Error(replies.join());`,
     });
-    const { exitCode, text } = await lab(`${RUN} --strategy`, [flushing], {
+    const { outcome, text } = await lockOnce(flushing, {
       OWN_HTTP: await upstashFor({ url }, { closers }),
     });
 
-    expect(exitCode, text).toBe(0);
+    expect(outcome, text).toBe("locked");
   });
 });
 
@@ -528,32 +529,32 @@ describe("a lock that needs a setting from the user's server", () => {
 
   test.each(
     sample(["writes later"], [
-      ["reads it at its start", { top }, 0, "No bug"],
-      ["reads it in each acquire", { top: OPEN, onAcquire: CHECK }, 0, "No bug"],
+      ["reads it at its start", { top }, "locked", ""],
+      ["reads it in each acquire", { top: OPEN, onAcquire: CHECK }, "locked", ""],
       [
         "writes later in the run",
         { top, onAcquire: 'if (key === "orders") await own.del(key);' },
-        64,
+        "refused",
         "sent DEL",
       ],
       [
         "writes in a transaction",
         { top: `${top} await own.multi().llen("stock").del("stock").exec();` },
-        64,
+        "refused",
         "sent DEL",
       ],
     ] as const),
-  )("%s", async (_name, parts, exitCode, words) => {
-    const result = await lab(`${RUN} --strategy`, [textbookLock(parts)], { REDIS_URL: url });
+  )("%s", async (_name, parts, outcome, words) => {
+    const result = await lockOnce(textbookLock(parts), { REDIS_URL: url });
 
-    expect(result).toEqual({ exitCode, text: expect.stringContaining(words) });
+    expect(result).toEqual({ outcome, text: expect.stringContaining(words) });
   });
 
-  for (const [command, exitCode] of [
-    ["get", 0],
-    ["del", 64],
+  for (const [command, outcome] of [
+    ["get", "locked"],
+    ["del", "refused"],
   ] as const)
-    releaseTest(`on Upstash, and then sends ${command}`, async () => {
+    test(`on Upstash, and then sends ${command}`, async () => {
       const closers = new Closers();
       onTestFinished(() => closers.closeAll());
       await servers.ask("A", "SET", "tenant", "acme");
@@ -566,9 +567,9 @@ describe("a lock that needs a setting from the user's server", () => {
           if ((await own.get("tenant")) !== "acme") throw new Error("no setting");
           await own.${command}("tenant");`,
       });
-      const result = await lab(`${RUN} --strategy`, [lock], env);
+      const result = await lockOnce(lock, env);
 
-      expect(result.exitCode, result.text).toBe(exitCode);
+      expect(result.outcome, result.text).toBe(outcome);
       expect(await servers.ask("A", "GET", "tenant")).toBe("acme");
     });
 });

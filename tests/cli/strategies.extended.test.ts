@@ -4,6 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { redlockLab } from "./redlock-lab.fixture.ts";
+import { releaseTest } from "../sample.ts";
 
 let cwd = "";
 
@@ -31,7 +32,7 @@ describe("redlock-lab run --strategy", () => {
     expect(exitCode, out.slice(-4000)).toBe(0);
   });
 
-  test("a mutant is caught on real servers too", async () => {
+  releaseTest("a mutant is caught on real servers too", async () => {
     const argv = [
       "run",
       "S25",

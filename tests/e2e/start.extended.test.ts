@@ -3,6 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { startedOutput } from "../cli/start.fixture.ts";
+import { releaseTest } from "../sample.ts";
 
 test("npm start shows each case of the article and its fix on real servers, on one screen", async () => {
   const { exitCode, out } = await startedOutput();
@@ -17,17 +18,20 @@ test("npm start shows each case of the article and its fix on real servers, on o
   expect(lines.at(-5)).toMatch(/file:.*index\.html$/);
 });
 
-test("if the servers do not start, npm start gives the reason and ends with its exit code", async () => {
-  const folder = mkdtempSync(join(tmpdir(), "redlock-lab-broken-redis-"));
-  onTestFinished(() => rmSync(folder, { recursive: true }));
-  const program = join(folder, "redis-server");
-  const script =
-    '[ "$1" = --version ] && exec echo "Redis server v=7.2.0 malloc=libc"\necho "no-memory"; exit 1';
-  writeFileSync(program, `#!/bin/sh\n${script}\n`, { mode: 0o755 });
+releaseTest(
+  "if the servers do not start, npm start gives the reason and ends with its exit code",
+  async () => {
+    const folder = mkdtempSync(join(tmpdir(), "redlock-lab-broken-redis-"));
+    onTestFinished(() => rmSync(folder, { recursive: true }));
+    const program = join(folder, "redis-server");
+    const script =
+      '[ "$1" = --version ] && exec echo "Redis server v=7.2.0 malloc=libc"\necho "no-memory"; exit 1';
+    writeFileSync(program, `#!/bin/sh\n${script}\n`, { mode: 0o755 });
 
-  const { exitCode, out } = await startedOutput({ REDIS_SERVER: program });
+    const { exitCode, out } = await startedOutput({ REDIS_SERVER: program });
 
-  expect(exitCode, out).toBe(70);
-  expect(out).toMatch(/S01 plain: Could not run.*no-memory/s);
-  expect(out.trimEnd().split("\n").at(-1)).toMatch(/^Could not run \(exit code 70\): /);
-});
+    expect(exitCode, out).toBe(70);
+    expect(out).toMatch(/S01 plain: Could not run.*no-memory/s);
+    expect(out.trimEnd().split("\n").at(-1)).toMatch(/^Could not run \(exit code 70\): /);
+  },
+);

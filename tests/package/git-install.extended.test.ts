@@ -7,7 +7,7 @@ import { pathToFileURL } from "node:url";
 import { promisify } from "node:util";
 import { expect, onTestFinished, test } from "vitest";
 import { packageFile, packageRoot } from "../../harness/execution/infra/paths.ts";
-import { CLEAN_ENVIRONMENT } from "./packed-project.fixture.ts";
+import { CLEAN_ENVIRONMENT } from "./install.ts";
 
 test("a project that installs the lab from git gets its command, its pages, its types and the coordinator", async () => {
   const cwd = mkdtempSync(join(tmpdir(), "redlock-lab-git-"));

@@ -1,19 +1,15 @@
 /** Packs a folder and installs the tarball into a project of its own, as a user would. */
 import { execFile } from "node:child_process";
-import { cp, mkdtemp, readdir, readFile, rm, writeFile } from "node:fs/promises";
+import { mkdtemp, readdir, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
-import { basename, join } from "node:path";
+import { join } from "node:path";
 import { promisify } from "node:util";
 import { inject } from "vitest";
 import { processesWith } from "../cli/redlock-lab.fixture.ts";
+import { CLEAN_ENVIRONMENT, installTarball } from "./install.ts";
 
 const run = promisify(execFile);
 const LIMIT_MS = 120_000;
-
-/** npm hands its settings down to the tests that it runs; the user's project must not see them. */
-export const CLEAN_ENVIRONMENT = Object.fromEntries(
-  Object.entries(process.env).filter(([name]) => !/^npm_|^INIT_CWD$|^NODE_PATH$/i.test(name)),
-);
 
 /** Every child process inherits it, so that leftover processes can be found. */
 const PROJECT = "REDLOCK_LAB_TEST_PROJECT";
@@ -38,15 +34,20 @@ export interface PackedProject {
 }
 
 /** Packs the package in a folder, with its scripts, and installs it. */
-export function packAndInstall(folder: string): Promise<PackedProject> {
-  return install(async (packedTo) => {
-    const packed = await runIt(folder, "npm", ["pack", "--json", "--pack-destination", packedTo]);
-    return join(packedTo, tarballName(packed));
-  });
+export async function packAndInstall(folder: string): Promise<PackedProject> {
+  const project = await mkdtemp(join(tmpdir(), "redlock-lab-package-"));
+  const packed = await runIt(folder, "npm", ["pack", "--json", "--pack-destination", project]);
+  const tarball = join(project, tarballName(packed));
+  await installTarball(tarball);
+  return projectIn(project, tarball);
 }
 
-export function installLab(): Promise<PackedProject> {
-  return install(copyLabTo);
+/** A copy of the project in which `pack-lab.ts` has installed the lab. */
+export async function installLab(): Promise<PackedProject> {
+  const project = await mkdtemp(join(tmpdir(), "redlock-lab-package-"));
+  await run("cp", ["-a", `${inject("labProject")}/.`, project]);
+  const tarball = (await readdir(project)).find((file) => file.endsWith(".tgz"))!;
+  return projectIn(project, join(project, tarball));
 }
 
 /** Runs the commands of an example's README, up to `npm test`, with a temporary folder as `../my-suite`. */
@@ -72,26 +73,6 @@ export async function installExample(example: string): Promise<PackedProject> {
   ]);
   if (ran.code !== 0) throw new Error(`The README's commands failed: ${ran.stderr}`);
   return projectIn(project, join(project, "vendor", ...(await readdir(join(project, "vendor")))));
-}
-
-/** @returns the path of the copy of the lab's tarball, which `pack-lab.ts` has made. */
-export async function copyLabTo(folder: string): Promise<string> {
-  const copy = join(folder, basename(inject("labTarball")));
-  await cp(inject("labTarball"), copy);
-  return copy;
-}
-
-async function install(putTarball: (folder: string) => Promise<string>): Promise<PackedProject> {
-  const project = await mkdtemp(join(tmpdir(), "redlock-lab-package-"));
-  const tarball = await putTarball(project);
-  await writeFile(
-    join(project, "package.json"),
-    JSON.stringify({ name: "user", private: true, type: "module" }),
-  );
-  const flags = ["--prefer-offline", "--ignore-scripts", "--no-audit", "--no-fund"];
-  const installed = await runIt(project, "npm", ["install", ...flags, tarball]);
-  if (installed.code !== 0) throw new Error(`npm install failed: ${installed.stderr}`);
-  return projectIn(project, tarball);
 }
 
 function projectIn(project: string, tarball: string): PackedProject {

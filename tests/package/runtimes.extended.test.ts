@@ -6,6 +6,7 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { afterAll, beforeAll, test } from "vitest";
 import { startRedisServers } from "../servers/redis-servers.fixture.ts";
+import { sample } from "../sample.ts";
 
 const run = promisify(execFile);
 const folder = mkdtempSync(join(tmpdir(), "redlock-lab-runtimes-"));
@@ -48,7 +49,9 @@ const CASES = (["deno", "bun"] as const).flatMap((runtime) =>
   ].map(([loader = "", entry = ""]) => ({ runtime, loader, entry })),
 );
 
-test.concurrent.for(CASES)(
+test.concurrent.for(
+  sample(["deno import redlock-lab/coordinator", "bun require redlock-lab/coordinator"], CASES),
+)(
   "$runtime, $loader of $entry: using renews, releases, and aborts its signal once",
   async ({ runtime, loader, entry }, { expect, onTestFinished }) => {
     const { urls, keysOf, close } = await startRedisServers(3);

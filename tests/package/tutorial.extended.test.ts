@@ -1,10 +1,9 @@
-/** Follows docs/tutorial.md in an empty folder with the tarball: saves its code, applies its diffs, runs its commands, and compares what it quotes with their output. */
+/** Follows docs/tutorial.md in a project that has only the tarball: saves its code, applies its diffs, runs its commands, and compares what it quotes with their output. */
 import { spawnSync } from "node:child_process";
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { copyLabTo } from "./packed-project.fixture.ts";
+import { installLab } from "./packed-project.fixture.ts";
 
 const repository = join(import.meta.dirname, "..", "..");
 const tutorial = readFileSync(join(repository, "docs", "tutorial.md"), "utf8");
@@ -41,10 +40,8 @@ function applyDiff(source: string, lines: readonly string[]): string {
 }
 
 test("the tutorial leads from an empty folder to a failing and then a passing pipeline", async () => {
-  const folder = mkdtempSync(join(tmpdir(), "tutorial-"));
-  onTestFinished(() => rmSync(folder, { recursive: true }));
-  await copyLabTo(folder);
-  run("npm init --yes && npm install --save-dev ./redlock-lab-*.tgz", folder);
+  const { folder, dispose } = await installLab();
+  onTestFinished(dispose);
   const lock = join(folder, "lock.mjs");
   const outputs: string[] = [];
 

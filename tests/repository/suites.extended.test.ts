@@ -4,6 +4,7 @@ import { readFileSync } from "node:fs";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { packageFile, packageRoot } from "../../harness/execution/infra/paths.ts";
 import { OTHER_SERVERS, optionalProgram } from "../servers/other-servers.ts";
+import { releaseTest } from "../sample.ts";
 
 function outputLines(program: string, args: readonly string[], variables: NodeJS.ProcessEnv = {}): string[] {
   const env = { ...process.env, NO_COLOR: "1", ...variables };
@@ -28,7 +29,7 @@ test("every test file runs in the core or the release suite, and in neither twic
   expect(filesOf(release)).toEqual(all.filter((file) => !isCore(file) || hasTags(file)).toSorted());
 });
 
-test("each test of a file with tags runs in exactly one suite", () => {
+releaseTest("each test of a file with tags runs in exactly one suite", () => {
   const list = [
     "node_modules/vitest/vitest.mjs",
     "list",

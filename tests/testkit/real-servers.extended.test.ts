@@ -1,4 +1,4 @@
-/** The table of faults on local servers. CI runs the commonest faults, and the release suite all that can run there. */
+/** The table of faults on local servers. CI runs the commonest fault, and the release suite all that can run there. */
 import { describe, expect, test } from "vitest";
 import { FAULT_CATALOGUE } from "../../harness/model/faults/fault-catalogue.ts";
 import { crashNode } from "../../harness/testkit/vitest.ts";
@@ -9,7 +9,7 @@ import { expectHarm, expectSurvival, faultTable, verdictOf } from "./fault-table
 /** Five restarts must fit into one hold, also on a busy machine. */
 const LAB = { backend: "local", ttlMs: 3000, nodeTimeoutMs: 200 } as const;
 const TABLE = faultTable(LAB.ttlMs);
-const IN_CI = ["slowLink", "crashNode", "crashNode with a delayed restart", "skewClock", "jumpClock"];
+const IN_CI = ["crashNode"];
 
 const names = Object.keys(TABLE).filter((name) =>
   TABLE[name]!.faults.every(({ fault }) => FAULT_CATALOGUE[fault.kind].whyNotLocal === undefined),

@@ -21,7 +21,7 @@ describe("the README's snippet, as a module", () => {
     return { ...ended, results: join(dirname(file), "out") };
   }
 
-  test("gets the built-in strategy's verdicts under run", async () => {
+  releaseTest("gets the built-in strategy's verdicts under run", async () => {
     const outcomesOf = async (strategy?: string) => {
       const args = ["run", "S14", "S17", "S18", "S45", "--variant", "guarded", "--fail-on", "bug"];
       const { results } = await runWith(args, strategy);
@@ -58,13 +58,16 @@ describe("the README's snippet, as a module", () => {
   });
 });
 
-test("in Kleppmann's cases, the guard stops a restart but not a restart with a clock jump", async () => {
-  const file = wrapperFile("a TTL of 1 s");
-  const { out } = await redlockLab(["run", "kleppmann", "--strategy", file], { cwd: dirname(file) });
+releaseTest(
+  "in Kleppmann's cases, the guard stops a restart but not a restart with a clock jump",
+  async () => {
+    const file = wrapperFile("a TTL of 1 s");
+    const { out } = await redlockLab(["run", "kleppmann", "--strategy", file], { cwd: dirname(file) });
 
-  expect(out).toMatch(/^4 Node restart +1 holder +passed/m);
-  expect(out).toMatch(/^5 Restart \+ jump +2 holders/m);
-});
+    expect(out).toMatch(/^4 Node restart +1 holder +passed/m);
+    expect(out).toMatch(/^5 Restart \+ jump +2 holders/m);
+  },
+);
 
 releaseTest("the lab keeps to a maximum TTL that is below that of its warm-up", async () => {
   const file = wrapperFile("a maximum TTL of 1.5 s");

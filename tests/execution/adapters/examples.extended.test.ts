@@ -25,32 +25,35 @@ describe.each(sample(["redis-py", "redsync", "rlock-watchdog"], ADAPTERS))(
       });
     });
 
-    test("has two holders after a key loss, and the observer attributes their keys", async () => {
-      const { exitCode, history, verdicts } = await record(
-        await buildAdapter(name),
-        "run",
-        SCENARIO,
-        "--variant",
-        "key-loss",
-      );
-      expect({ exitCode, ...verdicts }).toMatchObject({
-        exitCode: 1,
-        declared: "invalid",
-        danger: "invalid",
-      });
-      expect(history.header.nodes).toHaveLength(isSingle ? 1 : 3);
-      const [first, second] = eventsOf(history, "acquire-granted").map(({ value }) => value);
-      // RedissonRedLock sets a key for twice its wait time, and then raises it to the TTL.
-      const kind = name === "redisson-redlock" ? "key-raised" : "key-set";
-      for (const event of [
-        { kind, value: first, expiresInMs: 60_000 },
-        { kind: "key-deleted", value: first, cause: "flushed" },
-        { kind: "key-deleted", value: second, claimedValue: second },
-      ]) {
-        expect(history.events).toContainEqual(expect.objectContaining({ resource: "orders", ...event }));
-      }
-      expect(eventsOf(history, "key-found").filter(({ resource }) => resource !== "orders")).toEqual([]);
-    });
+    (name === "redis-py" ? test : releaseTest)(
+      "has two holders after a key loss, and the observer attributes their keys",
+      async () => {
+        const { exitCode, history, verdicts } = await record(
+          await buildAdapter(name),
+          "run",
+          SCENARIO,
+          "--variant",
+          "key-loss",
+        );
+        expect({ exitCode, ...verdicts }).toMatchObject({
+          exitCode: 1,
+          declared: "invalid",
+          danger: "invalid",
+        });
+        expect(history.header.nodes).toHaveLength(isSingle ? 1 : 3);
+        const [first, second] = eventsOf(history, "acquire-granted").map(({ value }) => value);
+        // RedissonRedLock sets a key for twice its wait time, and then raises it to the TTL.
+        const kind = name === "redisson-redlock" ? "key-raised" : "key-set";
+        for (const event of [
+          { kind, value: first, expiresInMs: 60_000 },
+          { kind: "key-deleted", value: first, cause: "flushed" },
+          { kind: "key-deleted", value: second, claimedValue: second },
+        ]) {
+          expect(history.events).toContainEqual(expect.objectContaining({ resource: "orders", ...event }));
+        }
+        expect(eventsOf(history, "key-found").filter(({ resource }) => resource !== "orders")).toEqual([]);
+      },
+    );
   },
 );
 

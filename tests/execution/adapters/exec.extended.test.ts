@@ -7,7 +7,7 @@ import { eventsOf } from "../../../harness/model/history/events-of.ts";
 import { shellWord } from "../../../harness/runner/replay-command.ts";
 import { processesWith, startLab } from "../../cli/redlock-lab.fixture.ts";
 import { lab, LIMIT_MS, record, SCENARIO, temporaryFolder } from "./run-adapter.fixture.ts";
-import { releaseTest } from "../../sample.ts";
+import { releaseTest, sample } from "../../sample.ts";
 
 vi.setConfig({ testTimeout: LIMIT_MS });
 
@@ -15,12 +15,17 @@ const FIXTURE = packageFile("tests/execution/adapters/adapter.fixture.mjs");
 const ADAPTER = `node ${shellWord(FIXTURE)}`;
 const PATIENT = { timeout: 60_000, interval: 200 };
 
-test.each([
-  ["value", "-orders="],
-  ["extend", "0 of 1 nodes"],
-  ["greedy", "expected refused"],
-  ["token", '"token":1'],
-])("conform finds the defect %s", async (defect, evidence) => {
+test.each(
+  sample(
+    ["value", "greedy"],
+    [
+      ["value", "-orders="],
+      ["extend", "0 of 1 nodes"],
+      ["greedy", "expected refused"],
+      ["token", '"token":1'],
+    ],
+  ),
+)("conform finds the defect %s", async (defect, evidence) => {
   expect(await lab("conform", "--", "node", FIXTURE, defect)).toMatchObject({
     exitCode: 64,
     err: expect.stringContaining(evidence),
@@ -53,7 +58,7 @@ describe("--exec", () => {
     expect(eventsOf(replayed.history, "key-set")).toMatchObject([{ node: "A", resource: "lost" }]);
   });
 
-  test("a crash during a run shows the adapter's standard error", async () => {
+  releaseTest("a crash during a run shows the adapter's standard error", async () => {
     const ended = await lab(
       "run",
       "S01",

@@ -290,7 +290,7 @@ describe("nothing is left", () => {
     await expectNothingLeft(running);
   });
 
-  test("when the program of an image does not start: exit 70, and it says why", async () => {
+  releaseTest("when the program of an image does not start: exit 70, and it says why", async () => {
     const image = engine.environment["TOXIPROXY_IMAGE"] ?? "";
     const running = start("S01", "--variant", "plain", "--redis-image", image);
     expect(await running.ended, running.text()).toBe(70);
@@ -301,7 +301,7 @@ describe("nothing is left", () => {
   });
 });
 
-test.for(sample(["sentinel"], ["sentinel", "cluster"]))(
+test.for(sample([], ["sentinel", "cluster"]))(
   "chaos fails a %s topology over, with TLS and a password",
   { timeout: SCENARIOS_LIMIT_MS },
   async (topology) => {

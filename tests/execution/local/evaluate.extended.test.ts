@@ -59,14 +59,18 @@ releaseTest(
   240_000,
 );
 
-test("a failover loses an acknowledged write with an asynchronous standby, but not with a synchronous one", async () => {
-  const candidates = ["postgres-row-async", "postgres-row-sync", "postgres-row-quorum"];
-  expect(await findings("server-killed", candidates)).toEqual({
-    "postgres-row-quorum": "no-damage",
-    "postgres-row-async": "damage-despite-fencing",
-    "postgres-row-sync": "no-damage",
-  });
-}, 240_000);
+releaseTest(
+  "a failover loses an acknowledged write with an asynchronous standby, but not with a synchronous one",
+  async () => {
+    const candidates = ["postgres-row-async", "postgres-row-sync", "postgres-row-quorum"];
+    expect(await findings("server-killed", candidates)).toEqual({
+      "postgres-row-quorum": "no-damage",
+      "postgres-row-async": "damage-despite-fencing",
+      "postgres-row-sync": "no-damage",
+    });
+  },
+  240_000,
+);
 
 releaseTest(
   "a power loss discards only the writes that were not synced",

@@ -60,7 +60,7 @@ test.concurrent("without a lock, updates are lost, items are oversold and jobs r
   expect(unfenced.jobs?.duplicates).toBeGreaterThan(0);
 });
 
-test.concurrent.each(["postgres-advisory", "postgres-row"])(
+test.concurrent.each(sample(["postgres-advisory"], ["postgres-advisory", "postgres-row"]))(
   "%s completes the same load undamaged",
   async (client) => {
     expect((await run(contended(client))).unfenced).toEqual(undamaged(120));

@@ -7,13 +7,14 @@ import { pause, useLab } from "../../../harness/testkit/vitest.ts";
 import { evaluate } from "../../../harness/testkit/vitest/expectations.ts";
 import { redlockLab } from "../../cli/redlock-lab.fixture.ts";
 import { useLockFolder } from "./locks.fixture.ts";
+import { releaseTest } from "../../sample.ts";
 
 const { folder, lock } = useLockFolder();
 /** No server can be found with this environment. */
 const env = { PATH: "", REDIS_SERVER: "", XDG_CACHE_HOME: folder };
 const lab = (...words: string[]) => redlockLab(words, { cwd: folder, env });
 
-test("explore names the bug of a module, and replay confirms the fix", async () => {
+releaseTest("explore names the bug of a module, and replay confirms the fix", async () => {
   lock({ remove: "(await node.get(held.key)) === held.value && node.del(held.key)" }, "mine.mjs");
 
   const { exitCode, out } = await lab(

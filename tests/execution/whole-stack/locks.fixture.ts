@@ -73,7 +73,7 @@ export function useLockFolder(): LockFolder {
   return {
     folder,
     write,
-    lock: (changes = {}, name = `lock-${++count}.ts`) => write(name, lockSource(changes)),
+    lock: (changes = {}, name = `lock-${++count}.mjs`) => write(name, lockSource(changes)),
   };
 }
 

@@ -92,7 +92,7 @@ releaseTest(
   },
 );
 
-test("plain lines of a child process prove an overlap", async () => {
+releaseTest("plain lines of a child process prove an overlap", async () => {
   expect(await verdictsOf(chaos(["--duration", "2s"], [...WRAPPED, "lines", "600"]), 1)).toMatchObject({
     actual: "invalid",
   });
@@ -108,7 +108,7 @@ test("--fail-on bug lists a paused holder as a limit, and passes", async () => {
 
 test.each(
   sample(
-    ["stops lines", "loses lines"],
+    ["stops lines"],
     [
       ["stops", "lines", 2],
       ["stops", "silent", 2],
@@ -123,7 +123,7 @@ test.each(
   expect(lab.text().includes("W2 took no lock")).toBe(exitCode === 2);
 });
 
-test("only the faults of --faults are injected, and they repeat during --duration", async () => {
+releaseTest("only the faults of --faults are injected, and they repeat during --duration", async () => {
   const lab = chaos([...SHORT_PAUSES, "--duration", "12s"], [...COUNTER, "lines", "60000"]);
   await lab.ended;
   const faults = readFileSync(join(lab.out, "chaos-service-1/history.jsonl"), "utf8")
@@ -172,7 +172,7 @@ test.each([
   expect(await lab.ended, lab.text()).toBe(exitCode);
 });
 
-test("--nodes sets the number of servers that an instance gets", async () => {
+releaseTest("--nodes sets the number of servers that an instance gets", async () => {
   const lab = chaos(["--nodes", "2", "--timeout", "3s"], ["sh", "-c", 'echo "$REDIS_URLS"; sleep 60']);
   await lab.ended;
 

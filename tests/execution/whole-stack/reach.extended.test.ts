@@ -9,10 +9,11 @@ import { diagnose } from "../../../harness/verdict/causes/diagnosis.ts";
 import { Lease } from "../../../src/core/lease.ts";
 import { redlockLab } from "../../cli/redlock-lab.fixture.ts";
 import { type LockParts, useLockFolder } from "./locks.fixture.ts";
+import { IS_SAMPLED, releaseTest, sample } from "../../sample.ts";
 
 vi.setConfig({ testTimeout: 600_000 });
 const { lock } = useLockFolder();
-const SEEDS = ["1", "2", "3"];
+const SEEDS = sample(["1"], [["1"], ["2"], ["3"]]).flat();
 const SEARCH_MAX = 500;
 
 function search(
@@ -69,7 +70,7 @@ test("a correct lock is not accused", () => {
   expect(SEEDS.flatMap((seed) => search(strategy, seed, { count: 60 })?.finding ?? [])).toEqual([]);
 });
 
-test("redlock 5 is caught granting an expired lock", async () => {
+releaseTest("redlock 5 is caught granting an expired lock", async () => {
   const cwd = await openRedlock5Folder(AbortSignal.timeout(120_000));
   onTestFinished(() => rmSync(cwd, { recursive: true }));
   const words = `explore --strategy redlock@5 --seed 1 --threads 1 --json`;
@@ -99,6 +100,6 @@ test.each(SEEDS)(
   },
 );
 
-test("the coordinator has no finding in a seeded search of about a minute", () => {
-  expect(search("coordinator", "1", { count: 600 })?.finding).toBeUndefined();
+test("the public Redlock class has no finding in a seeded search", () => {
+  expect(search("coordinator", "1", { count: IS_SAMPLED ? 200 : 600 })?.finding).toBeUndefined();
 });

@@ -12,11 +12,12 @@ import {
   WORKER_DEFAULTS,
   type WorkerPlan,
 } from "../../../harness/model/workload/worker-plan.ts";
+import { IS_SAMPLED } from "../../sample.ts";
 
 const BASE = new URL("coordinator-regressions/extension-before-guard-check.json", import.meta.url);
 const JOB_MS = 200;
 const WAIT_MS = 5000;
-const SEEDS = Array.from({ length: 24 }, (_, seed) => seed);
+const SEEDS = Array.from({ length: IS_SAMPLED ? 8 : 24 }, (_, seed) => seed);
 
 function looping(client: ClientUsage, changes: Partial<WorkerPlan> = {}): WorkerPlan {
   const loop = { acquireCount: 32, grantsMax: 0, idleMs: 0, workMs: JOB_MS, waitMs: WAIT_MS, ...changes };
