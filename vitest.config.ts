@@ -55,8 +55,15 @@ const MOCKING_TESTS = TEST_FILES.filter((file) => /\bvi\.(mock|doMock|resetModul
 
 const LONG_TESTS = "tests/**/*.{extended,release}.test.ts";
 
-/** These install packages or load users' modules, which differs between versions of Node.js. */
-const LOADING_TESTS = ["tests/package/**/*.test.ts", "tests/cli/loading-locks.extended.test.ts"];
+/**
+ * These install packages, or load users' modules in many new processes. That differs between versions of Node.js, so CI
+ * runs them on the machine's own. Its processes also start faster than those of the Node 26 that CI installs.
+ */
+const LOADING_TESTS = [
+  "tests/package/**/*.test.ts",
+  "tests/cli/{loading-locks,connecting-locks,own-lock,own-servers}.extended.test.ts",
+  "tests/{e2e,examples,modes/chaos,execution/{adapters,docker,external}}/*.{extended,release}.test.ts",
+];
 
 /** Those of them that install the lab's tarball. */
 const PACKED_LAB_TESTS = ["tests/package/{laboratory,resilience-suite,tutorial}.*.test.ts"];
@@ -153,13 +160,12 @@ export default defineConfig({
         name: "integration-long",
         include: [LONG_TESTS],
         exclude: [...EXCLUDED, ...MOCKING_TESTS, ...LOADING_TESTS, ...SERIAL_TESTS],
-        ...SHARED_PROCESS,
         ...PARALLEL,
       }),
       project({
         name: "loading",
         include: LOADING_TESTS,
-        exclude: [...EXCLUDED, ...PACKED_LAB_TESTS],
+        exclude: [...EXCLUDED, ...PACKED_LAB_TESTS, ...SERIAL_TESTS],
         ...PARALLEL,
       }),
       project({

@@ -7,6 +7,5 @@ const before = timeGlobals();
 afterAll(() => {
   // A spy on a fake timer puts the fake back here, even after its own `mockRestore()`.
   vi.restoreAllMocks();
-  vi.unstubAllEnvs();
   expect(timeGlobals(), "call vi.restoreAllMocks(), then vi.useRealTimers()").toEqual(before);
 });

@@ -96,7 +96,7 @@ function runBriefly(library: Library, signal: AbortSignal): Promise<Score> {
 describe("the lab on the corpus", { timeout: LIMIT_MS }, () => {
   test.for(
     sample(
-      ["redlock-5"],
+      [],
       PAIRS.filter(({ miss }) => miss === undefined),
     ),
   )("distinguishes $broken from $fixed", async (pair, { signal }) => {

@@ -14,6 +14,7 @@ import type { RunResult } from "../../harness/verdict/run-result.ts";
 import { ARTICLE_URL, KLEPPMANN_CASES } from "../../scenarios/kleppmann.ts";
 import { redlockLab } from "../cli/redlock-lab.fixture.ts";
 import { collidingLabels, type OpenPage, type Screen, useBrowser } from "./browser.fixture.ts";
+import { releaseTest, sample } from "../sample.ts";
 
 const openUrl = useBrowser();
 const cwd = mkdtempSync(join(tmpdir(), "redlock-lab-report-"));
@@ -237,51 +238,60 @@ test.each([
   },
 );
 
-test("the folds of an evaluation open for printing, and on the way back from a cell's address", async () => {
-  const page = await open("evaluation#single/clock-jump");
-  const openFolds = () => page.locator(".fold[open]").evaluateAll((folds) => folds.map(({ id }) => id));
-  expect(await openFolds()).toEqual([]);
-  await page.getByRole("link", { name: "Overview" }).click();
-  await expect.poll(() => page.locator(":focus").getAttribute("href")).toBe("#single/clock-jump");
+releaseTest(
+  "the folds of an evaluation open for printing, and on the way back from a cell's address",
+  async () => {
+    const page = await open("evaluation#single/clock-jump");
+    const openFolds = () => page.locator(".fold[open]").evaluateAll((folds) => folds.map(({ id }) => id));
+    expect(await openFolds()).toEqual([]);
+    await page.getByRole("link", { name: "Overview" }).click();
+    await expect.poll(() => page.locator(":focus").getAttribute("href")).toBe("#single/clock-jump");
 
-  await page.evaluate(() => dispatchEvent(new Event("beforeprint")));
-  expect(await openFolds()).toEqual(["assumptions", "designs", "measurements"]);
-  await page.evaluate(() => dispatchEvent(new Event("afterprint")));
-  expect(await openFolds()).toEqual(["measurements"]);
-});
+    await page.evaluate(() => dispatchEvent(new Event("beforeprint")));
+    expect(await openFolds()).toEqual(["assumptions", "designs", "measurements"]);
+    await page.evaluate(() => dispatchEvent(new Event("afterprint")));
+    expect(await openFolds()).toEqual(["measurements"]);
+  },
+);
 
-test("the legend of a timeline in an evaluation has the colours and the words of its bars", async () => {
-  const page = await open("evaluation#single/clock-jump");
-  const fillOf = (selector: string) =>
-    page
-      .locator(selector)
-      .first()
-      .evaluate((shape) => getComputedStyle(shape).fill);
-  for (const kind of ["lease", "section"]) {
-    const entry = await page.locator(`.timeline .legend li:has(.is-${kind})`).textContent();
-    expect(await fillOf(`.legend .is-${kind}`)).toBe(await fillOf(`.plot .is-${kind}`));
-    expect(await page.locator(`.plot .on-${kind}`).first().textContent()).toContain(entry!.toLowerCase());
-  }
-  expect(await page.locator(".legend .worker").allTextContents()).toEqual(
-    expect.arrayContaining(["W1", "W2"]),
-  );
-});
+releaseTest(
+  "the legend of a timeline in an evaluation has the colours and the words of its bars",
+  async () => {
+    const page = await open("evaluation#single/clock-jump");
+    const fillOf = (selector: string) =>
+      page
+        .locator(selector)
+        .first()
+        .evaluate((shape) => getComputedStyle(shape).fill);
+    for (const kind of ["lease", "section"]) {
+      const entry = await page.locator(`.timeline .legend li:has(.is-${kind})`).textContent();
+      expect(await fillOf(`.legend .is-${kind}`)).toBe(await fillOf(`.plot .is-${kind}`));
+      expect(await page.locator(`.plot .on-${kind}`).first().textContent()).toContain(entry!.toLowerCase());
+    }
+    expect(await page.locator(".legend .worker").allTextContents()).toEqual(
+      expect.arrayContaining(["W1", "W2"]),
+    );
+  },
+);
 
-test("the decision on the shipped run prints on one sheet, with its chart and assumptions", async () => {
-  const profile = join(import.meta.dirname, "../../examples/profile.json");
-  await redlockLab(["evaluate", "--from", "--profile", profile, "--out", "shipped"], { cwd });
-  const page = await open("shipped");
-  await page.locator("#costs .own-point").waitFor();
-  expect(await page.locator("h1").textContent()).toMatch(/^Is Redlock worth five servers\? No,/);
-  await page.addStyleTag({
-    content: ".overview > :not(#decision) { display: none } .sheet { break-after: auto }",
-  });
+releaseTest(
+  "the decision on the shipped run prints on one sheet, with its chart and assumptions",
+  async () => {
+    const profile = join(import.meta.dirname, "../../examples/profile.json");
+    await redlockLab(["evaluate", "--from", "--profile", profile, "--out", "shipped"], { cwd });
+    const page = await open("shipped");
+    await page.locator("#costs .own-point").waitFor();
+    expect(await page.locator("h1").textContent()).toMatch(/^Is Redlock worth five servers\? No,/);
+    await page.addStyleTag({
+      content: ".overview > :not(#decision) { display: none } .sheet { break-after: auto }",
+    });
 
-  for (const format of ["A4", "Letter"])
-    expect((await page.pdf({ format })).toString("latin1").match(/\/Type \/Page\b/g)).toHaveLength(1);
-});
+    for (const format of ["A4", "Letter"])
+      expect((await page.pdf({ format })).toString("latin1").match(/\/Type \/Page\b/g)).toHaveLength(1);
+  },
+);
 
-test("the shipped page asks for a missing TTL, and no cell of a matrix overflows", async () => {
+releaseTest("the shipped page asks for a missing TTL, and no cell of a matrix overflows", async () => {
   const prices = { repairMs: "15m", failoverMs: "35s", faultsPerServerPerYear: 3, costPerMinuteDown: 200 };
   writeFileSync(
     join(cwd, "no-ttl.json"),
@@ -307,7 +317,7 @@ test("the shipped page asks for a missing TTL, and no cell of a matrix overflows
     .toMatch(/TTL is 90 s, the work takes 2.0 s,.* 10 locks a day/);
 });
 
-test.each(["results", "list", "evaluation"])("%s fits into 400 px", async (folder) => {
+test.each(sample(["results"], ["results", "list", "evaluation"]))("%s fits into 400 px", async (folder) => {
   const page = await open(folder, { width: 400 });
   for (const summary of await page.locator(".fold > summary").all()) await summary.click();
   expect(await overflowOf(page)).toBe(0);

@@ -90,7 +90,7 @@ describe("withLock", () => {
   });
 });
 
-describe.each(["simulated", "local"])("Upstash's client on %s", (backend) => {
+describe.each(sample(["simulated"], ["simulated", "local"]))("Upstash's client on %s", (backend) => {
   const lock = (release: string, check = "") => `import assert from "node:assert";
     import { Redis } from "@upstash/redis";
     const redis = Redis.fromEnv();
@@ -117,7 +117,7 @@ describe.each(["simulated", "local"])("Upstash's client on %s", (backend) => {
     expect(exitCode, text).toBe(0);
   });
 
-  (backend === "local" ? releaseTest : test)("a plain DEL fails", async () => {
+  test("a plain DEL fails", async () => {
     expect(await lab(`${S25} --backend ${backend}`, lock("redis.del(name)"))).toMatchObject({
       exitCode: 1,
       text: expect.stringContaining("unchecked-delete"),

@@ -7,6 +7,7 @@ import { parse } from "yaml";
 import { markLines } from "../../harness/modes/logs/log.fixture.ts";
 import { MY_LOCK } from "./my-lock.fixture.ts";
 import { redlockLab } from "./redlock-lab.fixture.ts";
+import { sample } from "../sample.ts";
 
 const repository = join(import.meta.dirname, "..", "..");
 const guide = readFileSync(join(repository, "docs", "guides", "ci.md"), "utf8");
@@ -95,14 +96,16 @@ describe("docs/guides/ci.md", () => {
     expect(others(githubCommands())).toEqual(new Set(["npm ci", setUp, "npm run test:integration"]));
   });
 
-  test.each(ours(githubCommands()).map((argv) => [argv.join(" "), argv] as const))(
-    "%s",
-    async (_name, argv) => {
-      const { exitCode, out, err } = await redlockLab(shortened(argv), { cwd });
+  test.each(
+    sample(
+      ["chaos"],
+      ours(githubCommands()).map((argv) => [argv.join(" "), argv] as const),
+    ),
+  )("%s", async (_name, argv) => {
+    const { exitCode, out, err } = await redlockLab(shortened(argv), { cwd });
 
-      expect(exitCode, out + err).toBe(0);
-    },
-  );
+    expect(exitCode, out + err).toBe(0);
+  });
 
   test("docs/reference/cli.md lists every exit code", async () => {
     const { out } = await redlockLab(["--help"], { cwd });

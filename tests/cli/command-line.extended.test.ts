@@ -7,6 +7,7 @@ import { mentioning } from "../../src/message-facts.fixture.ts";
 import { packageRoot } from "../../harness/execution/infra/paths.ts";
 import { needsLinux } from "../platform.ts";
 import { redlockLab } from "./redlock-lab.fixture.ts";
+import { releaseTest } from "../sample.ts";
 
 const STOPPING: unknown = expect.stringMatching(/^Stopping.*\n$/);
 
@@ -140,7 +141,7 @@ describe("redlock-lab", () => {
     expect(index).toMatchObject({ interrupted: true, exitCode: 130, runs: [{ folder: "S19-refused-1" }] });
   });
 
-  test("Ctrl-C also stops simulated runs", async () => {
+  releaseTest("Ctrl-C also stops simulated runs", async () => {
     const argv = ["run", "S07", "--repeat", "1000", "-v", "--out", "simulated"];
     const { exitCode, err } = await redlockLab(argv, { cwd, interruptAt: "ok   S07" });
 

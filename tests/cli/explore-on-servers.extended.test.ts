@@ -4,6 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { redlockLab } from "./redlock-lab.fixture.ts";
+import { releaseTest } from "../sample.ts";
 
 let cwd = "";
 
@@ -39,7 +40,7 @@ describe("redlock-lab explore --backend local", () => {
   });
 });
 
-test("replay --backend local repeats a simulated schedule on real servers", async () => {
+releaseTest("replay --backend local repeats a simulated schedule on real servers", async () => {
   await redlockLab(["run", "S25", "--variant", "plain", "--out", "simulated"], { cwd });
   const { out } = await redlockLab(["replay", "simulated/S25-plain-1", "--backend", "local", "--json"], {
     cwd,

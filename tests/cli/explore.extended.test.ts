@@ -59,8 +59,8 @@ describe("redlock-lab explore", () => {
     expect(again.out).toContain(digest);
   });
 
-  releaseTest("merged shards equal the exploration of one machine", async () => {
-    const argv = ["--schedules", "750", "--seed", "shards"];
+  test("merged shards equal the exploration of one machine", async () => {
+    const argv = ["--schedules", "250", "--seed", "shards"];
     const whole = await explore("whole", ...argv);
     await explore("part-1", ...argv, "--shard", "1/2");
     await explore("part-2", ...argv, "--shard", "2/2");
@@ -84,7 +84,7 @@ describe("redlock-lab explore", () => {
     expect(again.out).toContain(found.digest);
   });
 
-  test("an incomplete exhaustive search exits 2", async () => {
+  releaseTest("an incomplete exhaustive search exits 2", async () => {
     const argv = ["explore", "--exhaustive", "--faults", "2", "--seconds", "1", "--out", "unfinished"];
     const { exitCode, out } = await redlockLab(argv, { cwd });
 
@@ -104,7 +104,7 @@ describe("redlock-lab explore", () => {
     );
   });
 
-  test("an exhaustive search catches a mutant", async () => {
+  releaseTest("an exhaustive search catches a mutant", async () => {
     const argv = ["explore", "--exhaustive", "--faults", "0", "--strategy", "mutant:plain-del"];
     const { exitCode, out } = await redlockLab([...argv, "--verbose", "--out", "mutant"], { cwd });
 

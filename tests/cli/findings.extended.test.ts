@@ -71,7 +71,7 @@ describe("a finding", { timeout: 300_000 }, () => {
     },
   );
 
-  test("shows that a script answered 0 to an extension that succeeded", async () => {
+  releaseTest("shows that a script answered 0 to an extension that succeeded", async () => {
     const extend =
       "extend: async ({ key, id }, ttlMs) => (await redis.eval(RENEW, 1, key, id, ttlMs)) !== null";
     const { causes } = await search(single("ignores.mjs", extend));
@@ -104,7 +104,7 @@ describe("a finding", { timeout: 300_000 }, () => {
     expect(causes[0]?.commands?.at(-1)).toContain("outside any call");
   });
 
-  test("does not take a renewal's GET for the check of a bare DEL", async () => {
+  releaseTest("does not take a renewal's GET for the check of a bare DEL", async () => {
     const members = `async acquire(key, ttlMs) {
         const held = await take(key, ttlMs);
         return held && { ...held, timer: setInterval(() => redis.get(key).catch(() => {}), 20) };

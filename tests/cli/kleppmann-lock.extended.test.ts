@@ -4,6 +4,7 @@ import { expect, test } from "vitest";
 import { packageFile } from "../../harness/execution/infra/paths.ts";
 import { useLockFolder } from "../execution/whole-stack/locks.fixture.ts";
 import { redlockLab } from "./redlock-lab.fixture.ts";
+import { releaseTest } from "../sample.ts";
 
 const { folder: cwd, write, lock: quorumLock } = useLockFolder();
 const GAP = "GAP IN THIS LOCK";
@@ -56,13 +57,13 @@ test("a lock that follows the advice passes cases 6 and 7", async () => {
   expect(lines.at(-1)).toContain("(exit code 1): The lock does not guard against a restart.");
 });
 
-test("the conclusion names a gap that --fail-on allows", async () => {
+releaseTest("the conclusion names a gap that --fail-on allows", async () => {
   const { lines } = await answerFor(lockWith("allowed", {}), "--variant", "patient", "--fail-on", "bug");
 
   expect(lines.at(-1)).toContain("(exit code 0): The lock itself fails case 7, which --fail-on bug allows.");
 });
 
-test("tokens from the lock's own server fix a pause, but not a restart", async () => {
+releaseTest("tokens from the lock's own server fix a pause, but not a restart", async () => {
   const { verdicts, lines } = await answerFor(
     lockWith("tokens", {
       afterSet: 'held.token = await redis.incr("token");',
@@ -87,7 +88,7 @@ test("a lock that waits for silent servers does not pass the cases that it never
   expect(verdicts[3]).toMatch(/not tested|undecided/);
 });
 
-test("a slow release does not hide the stale write", async () => {
+releaseTest("a slow release does not hide the stale write", async () => {
   const members = "release: () => new Promise((resolve) => setTimeout(resolve, 3000))";
   const { out, verdicts } = await answerFor(lockWith("slow", { members }), "--variant", "plain", "--verbose");
 
@@ -95,7 +96,7 @@ test("a slow release does not hide the stale write", async () => {
   expect(verdicts[1]).toBe("limit of every lease");
 });
 
-test("a lock without timeouts is told why it failed, and what lets the other cases run", async () => {
+releaseTest("a lock without timeouts is told why it failed, and what lets the other cases run", async () => {
   const args = [
     "run",
     "kleppmann",

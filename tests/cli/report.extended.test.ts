@@ -6,6 +6,7 @@ import { gunzipSync } from "node:zlib";
 import { afterAll, expect, test } from "vitest";
 import type { EvaluationPage } from "../../harness/modes/evaluate/output/page.ts";
 import { inProcess } from "./in-process.fixture.ts";
+import { releaseTest } from "../sample.ts";
 
 const cwd = mkdtempSync(join(tmpdir(), "redlock-lab-report-"));
 cpSync(join(import.meta.dirname, "released"), join(cwd, "released"), { recursive: true });
@@ -22,7 +23,7 @@ async function pageFrom(command: string, folder: string): Promise<EvaluationPage
 
 const timelines = ({ runs }: EvaluationPage): number => runs.filter(({ timeline }) => timeline).length;
 
-test("the catalogue's page has every timeline, is under 5 MB, and can be rebuilt", async () => {
+releaseTest("the catalogue's page has every timeline, is under 5 MB, and can be rebuilt", async () => {
   const page = await pageFrom("run --max-p99-ms 1m", "all");
 
   expect(timelines(page)).toBeGreaterThan(150);

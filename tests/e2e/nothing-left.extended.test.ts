@@ -106,7 +106,7 @@ describe("nothing is left", needsLinux("/proc"), () => {
     await expectNothingLeft(running, ports);
   });
 
-  test("after SIGKILL while servers are being started", async () => {
+  releaseTest("after SIGKILL while servers are being started", async () => {
     const running = start(["run", "--backend", "local", "S14", "S19", "--concurrency", "2"]);
     expect(await eventually(() => running.processes().length >= 3)).toBe(true);
     running.child.kill("SIGKILL");
@@ -124,7 +124,7 @@ describe("nothing is left", needsLinux("/proc"), () => {
     await expectNothingLeft(running, []);
   });
 
-  test("when servers do not start: exit 70, and the lab itself ends", async () => {
+  releaseTest("when servers do not start: exit 70, and the lab itself ends", async () => {
     const program = join(mkdtempSync(join(tmpdir(), "redlock-lab-e2e-program-")), "redis-server");
     const says = "Redis server v=7.0.15 sha=00000000:0 malloc=libc bits=64 build=0";
     writeFileSync(program, `#!/bin/sh\n[ "$1" = --version ] && echo "${says}" && exit 0\nexit 1\n`, {

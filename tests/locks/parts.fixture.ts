@@ -135,7 +135,10 @@ export const renew: Beat = (redis, { key, value }, ttlMs) => redis.eval(EXPIRE, 
 
 /** Calls `beat` until the release. By default, it renews after each third of the TTL, and ignores errors. */
 export const heartbeat =
-  (beat: Beat = (...args) => renew(...args).catch(() => 0), shareOf = (_key: string) => 1 / 3): Change =>
+  (
+    beat: Beat = (...args) => renew(...args).catch(() => 0),
+    shareOf: (key: string) => number = () => 1 / 3,
+  ): Change =>
   (redis, base) => ({
     async acquire(key, ttlMs, options) {
       const held = await base.acquire(key, ttlMs, options);

@@ -6,7 +6,7 @@ import { beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { startRedisServers } from "../servers/redis-servers.fixture.ts";
 import { timerTestsFor } from "./jest-timers.fixture.ts";
 import type { PackedProject } from "./packed-project.fixture.ts";
-import { sample } from "../sample.ts";
+import { releaseTest, sample } from "../sample.ts";
 
 /** Older than the repository's own, as in an existing application. */
 const TOOLS = [
@@ -62,31 +62,34 @@ export function describeCommonJs(name: string, project: () => PackedProject): vo
       },
     );
 
-    test("every entry point loads from its traced files, however the tracer and Node decide module-sync", async () => {
-      await project().write(
-        "app/handler.js",
-        ["", "/drop-in", "/redlock-5", "/opentelemetry"]
-          .map((entry) => `require("${name}${entry}");`)
-          .join(""),
-      );
-      await project().write(
-        "app/deploy.js",
-        `const [condition, folder] = process.argv.slice(2);
+    releaseTest(
+      "every entry point loads from its traced files, however the tracer and Node decide module-sync",
+      async () => {
+        await project().write(
+          "app/handler.js",
+          ["", "/drop-in", "/redlock-5", "/opentelemetry"]
+            .map((entry) => `require("${name}${entry}");`)
+            .join(""),
+        );
+        await project().write(
+          "app/deploy.js",
+          `const [condition, folder] = process.argv.slice(2);
          require("@vercel/nft").nodeFileTrace(["app/handler.js"], { conditions: ["node", condition] }).then(({ fileList }) => {
            for (const file of fileList) require("node:fs").cpSync(file, folder + "/" + file);
          });`,
-      );
-      for (const condition of ["any", "module-sync"]) {
-        const folder = await mkdtemp(join(tmpdir(), "redlock-lab-traced-"));
-        onTestFinished(() => rm(folder, { recursive: true }));
-        expect(await project().run("node", "app/deploy.js", condition, folder)).toMatchObject({ code: 0 });
-        for (const flag of ["--conditions=any", "--no-experimental-require-module"])
-          expect(await project().run("node", flag, join(folder, "app/handler.js"))).toMatchObject({
-            code: 0,
-            stderr: "",
-          });
-      }
-    });
+        );
+        for (const condition of ["any", "module-sync"]) {
+          const folder = await mkdtemp(join(tmpdir(), "redlock-lab-traced-"));
+          onTestFinished(() => rm(folder, { recursive: true }));
+          expect(await project().run("node", "app/deploy.js", condition, folder)).toMatchObject({ code: 0 });
+          for (const flag of ["--conditions=any", "--no-experimental-require-module"])
+            expect(await project().run("node", flag, join(folder, "app/handler.js"))).toMatchObject({
+              code: 0,
+              stderr: "",
+            });
+        }
+      },
+    );
 
     test("Jest 29 loads every entry point, takes locks with any timers, and finds no open handle", async () => {
       const servers = await startRedisServers(1);

@@ -2,26 +2,31 @@
 import { expect, test } from "vitest";
 import { createBackend } from "../../harness/execution/create-backend.ts";
 import { ignoredRows } from "./every-field.fixture.ts";
+import { releaseTest } from "../sample.ts";
 
 const backend = await createBackend("simulated", {});
 /** Each test simulates about 150 rows, and shares two cores with other files. */
 const SLOW = { timeout: 600_000 };
 
-test("each field changes a run of the coordinator, unless the lab refuses it or warns", SLOW, async () => {
-  expect(await ignoredRows({ backend, strategy: "coordinator" })).toEqual([
-    // It reads no wall clock, and sends its scripts in full. The lock below shows these fields.
-    "jump-worker-clock.worker",
-    "jump-worker-clock.byMs",
-    "flush-scripts.node",
-    // These matter only in rarer failovers, which tests/execution/whole-stack/failovers.test.ts has.
-    "fail-over.keepsConnections",
-    "fail-over.strandsReplicas",
-    "fail-over.isChained",
-    "hold-sentinels.forgetsEpoch",
-    // It does not wait for replicas.
-    "replicaCount",
-  ]);
-});
+releaseTest(
+  "each field changes a run of the coordinator, unless the lab refuses it or warns",
+  SLOW,
+  async () => {
+    expect(await ignoredRows({ backend, strategy: "coordinator" })).toEqual([
+      // It reads no wall clock, and sends its scripts in full. The lock below shows these fields.
+      "jump-worker-clock.worker",
+      "jump-worker-clock.byMs",
+      "flush-scripts.node",
+      // These matter only in rarer failovers, which tests/execution/whole-stack/failovers.test.ts has.
+      "fail-over.keepsConnections",
+      "fail-over.strandsReplicas",
+      "fail-over.isChained",
+      "hold-sentinels.forgetsEpoch",
+      // It does not wait for replicas.
+      "replicaCount",
+    ]);
+  },
+);
 
 test("each field changes a run of a user's lock, unless the lab refuses it or warns", SLOW, async () => {
   const strategy = `${import.meta.dirname}/attentive-lock.fixture.ts`;

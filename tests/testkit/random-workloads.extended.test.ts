@@ -12,7 +12,7 @@ import { useRenewingLocks } from "../locks/modules.fixture.ts";
 import { verdictOf } from "./fault-table.fixture.ts";
 
 const SEED = process.env["ORACLE_SEED"] ?? "1";
-const CASE_COUNT = IS_SAMPLED ? 21 : 210;
+const CASE_COUNT = IS_SAMPLED ? 7 : 210;
 /** A module gets a third of these, because it is slower to simulate. */
 const WORKLOAD_COUNT = 45;
 const WORKERS = ["W1", "W2", "W3"];

@@ -35,19 +35,24 @@ describe("the README's snippet, as a module", () => {
     expect(await outcomesOf()).toEqual(["matched", "matched", "matched", "matched"]);
   });
 
-  test.each(["coordinator", undefined])(
-    "passes a search, as does the built-in strategy (%s)",
-    async (strategy) => {
-      const { exitCode, out } = await runWith(
-        ["explore", "--schedules", "12", "--seed", "1", "--nodes", "3"],
-        strategy,
-      );
+  test.each(
+    sample(
+      ["the module"],
+      [
+        ["the module", undefined],
+        ["the built-in strategy", "coordinator"],
+      ],
+    ),
+  )("%s passes a search", async (_name, strategy) => {
+    const { exitCode, out } = await runWith(
+      ["explore", "--schedules", "12", "--seed", "1", "--nodes", "3"],
+      strategy,
+    );
 
-      expect(exitCode, out).toBe(0);
-    },
-  );
+    expect(exitCode, out).toBe(0);
+  });
 
-  test("gets the built-in strategy's verdicts in the kit", async () => {
+  releaseTest("gets the built-in strategy's verdicts in the kit", async () => {
     const verdictsOf = async (strategy: string) => {
       const { checkers } = await verdictOf({ strategy, ttlMs: 10_000 }, restartOf("ABCDE"));
       const names = ["declared", "danger", "hygiene", "recovery", "vacuity"];
@@ -87,11 +92,8 @@ const GUARDED: readonly (readonly [Wrapper])[] = [
   ["a top-level await"],
 ];
 
-describe.each([
-  ["simulated", GUARDED],
-  ["local", sample(["a key prefix"], GUARDED)],
-] as const)("on %s servers", (backend, wrappers) => {
-  test.each(wrappers)("a wrapper with %s has a measured guard, and survives a restart", async (wrapper) => {
+describe.each(sample(["simulated"], ["simulated", "local"] as const))("on %s servers", (backend) => {
+  test.each(GUARDED)("a wrapper with %s has a measured guard, and survives a restart", async (wrapper) => {
     const verdict = await verdictOf({ strategy: wrapperFile(wrapper), backend, nodes: 3 }, restartOf("A"));
 
     expect(verdict.plan?.settings.quarantineMs).toBe(30_000);

@@ -57,8 +57,8 @@ describe.each(sample(["redis-py", "redsync", "rlock-watchdog"], ADAPTERS))(
   },
 );
 
-describe("Redisson", () => {
-  releaseTest("the watchdog renews the key, and promises no report of a loss", async () => {
+describe.each(sample([], ["Redisson"]))("%s", () => {
+  test("the watchdog renews the key, and promises no report of a loss", async () => {
     const { history } = await record(
       await buildAdapter("rlock-watchdog"),
       "run",
@@ -72,15 +72,10 @@ describe("Redisson", () => {
     expect(eventsOf(history, "belief-ended")).toEqual([]);
   });
 
-  test.each(
-    sample(
-      ["two holders"],
-      [
-        { name: "one holder", skipsCheck: false, holders: ["W2"], exitCode: 0 },
-        { name: "two holders", skipsCheck: true, holders: ["W1", "W2"], exitCode: 1 },
-      ],
-    ),
-  )(
+  test.each([
+    { name: "one holder", skipsCheck: false, holders: ["W2"], exitCode: 0 },
+    { name: "two holders", skipsCheck: true, holders: ["W1", "W2"], exitCode: 1 },
+  ])(
     "a Sentinel failover with skipReplicaCheck=$skipsCheck grants $holders",
     async ({ skipsCheck, holders, exitCode }) => {
       const command = (await buildAdapter("rlock")).replace(
@@ -97,18 +92,21 @@ describe("Redisson", () => {
   );
 });
 
-test.each(["redis-py", "pottery"])("%s without its package says how to install it", async (name) => {
-  const { exitCode, err } = await lab(
-    "conform",
-    "--",
-    "python3",
-    "-I",
-    "-S",
-    `examples/adapters/${name}/adapter.py`,
-  );
-  expect(exitCode).toBe(64);
-  expect(err).toMatch(new RegExp(`-m venv .*pip install -r .*${name}/requirements.txt`));
-});
+test.each(sample(["redis-py"], ["redis-py", "pottery"]))(
+  "%s without its package says how to install it",
+  async (name) => {
+    const { exitCode, err } = await lab(
+      "conform",
+      "--",
+      "python3",
+      "-I",
+      "-S",
+      `examples/adapters/${name}/adapter.py`,
+    );
+    expect(exitCode).toBe(64);
+    expect(err).toMatch(new RegExp(`-m venv .*pip install -r .*${name}/requirements.txt`));
+  },
+);
 
 test.each([
   ".venv/bin/ruff check --no-cache && .venv/bin/ruff format --no-cache --diff",

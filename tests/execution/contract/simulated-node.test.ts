@@ -13,13 +13,14 @@ import { FrozenServer } from "./frozen-server.ts";
 import { isExactOnTheEdge } from "./off-the-edge.ts";
 import { restartedSide } from "./real-side.ts";
 import { simulatedSide } from "./simulated-side.ts";
+import { IS_SAMPLED } from "../../sample.ts";
 
 /** On Redis 7, and on other servers. */
 const SEQUENCES = { exact: 600, other: 150 };
 const RESTART_SEQUENCES = { exact: 60, other: 12 };
 const PARTS = [
   { name: "a sample", share: 0.1, tags: [] },
-  { name: "more sequences", share: 0.9, tags: ["extended"] },
+  { name: "more sequences", share: IS_SAMPLED ? 0.3 : 0.9, tags: ["extended"] },
 ];
 
 const number = (value: number) => ({ kind: "number", value });

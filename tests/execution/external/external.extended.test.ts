@@ -100,7 +100,7 @@ describe("external servers", () => {
 });
 
 describe("a user's test suite", () => {
-  test("runs its lab on external servers", async () => {
+  releaseTest("runs its lab on external servers", async () => {
     const backend = await createExternalBackend({
       nodes: external.urls,
       toxiproxy: external.toxiproxyUrl,
@@ -161,26 +161,29 @@ describe("nothing is left on external servers", () => {
     expect(await external.leftovers()).toEqual([]);
   });
 
-  test("by runs that were killed with their supervisor, once they are old enough to have ended", async () => {
-    const hoursAgo = (hours: number) => `${(Date.now() - hours * 3_600_000).toString(36)}-00c0ffee`;
-    const [dead, alive] = [hoursAgo(2), hoursAgo(0.5)];
-    for (const label of [dead, alive]) {
-      await external.ask("B", "SET", `redlock-lab:${label}:redlock:guard`, "a guard");
-      await external.toxiproxy.client.createProxy({
-        name: `redlock-lab-${label}-w1-a`,
-        listen: "127.0.0.1:0",
-        upstream: "127.0.0.1:1",
-      });
-    }
-    const { exitCode, out } = await redlockLab(
-      ["run", "S19", "--variant", "refused", ...external.where, "--out", "swept"],
-      { cwd },
-    );
+  releaseTest(
+    "by runs that were killed with their supervisor, once they are old enough to have ended",
+    async () => {
+      const hoursAgo = (hours: number) => `${(Date.now() - hours * 3_600_000).toString(36)}-00c0ffee`;
+      const [dead, alive] = [hoursAgo(2), hoursAgo(0.5)];
+      for (const label of [dead, alive]) {
+        await external.ask("B", "SET", `redlock-lab:${label}:redlock:guard`, "a guard");
+        await external.toxiproxy.client.createProxy({
+          name: `redlock-lab-${label}-w1-a`,
+          listen: "127.0.0.1:0",
+          upstream: "127.0.0.1:1",
+        });
+      }
+      const { exitCode, out } = await redlockLab(
+        ["run", "S19", "--variant", "refused", ...external.where, "--out", "swept"],
+        { cwd },
+      );
 
-    expect(exitCode, out).toBe(0);
-    const left = (await external.leftovers()).filter((what) => what.includes("00c0ffee"));
-    expect(left).toEqual([`B redlock-lab:${alive}:redlock:guard`, `redlock-lab-${alive}-w1-a`]);
-    await external.ask("B", "DEL", `redlock-lab:${alive}:redlock:guard`);
-    await external.toxiproxy.client.removeProxy(`redlock-lab-${alive}-w1-a`);
-  });
+      expect(exitCode, out).toBe(0);
+      const left = (await external.leftovers()).filter((what) => what.includes("00c0ffee"));
+      expect(left).toEqual([`B redlock-lab:${alive}:redlock:guard`, `redlock-lab-${alive}-w1-a`]);
+      await external.ask("B", "DEL", `redlock-lab:${alive}:redlock:guard`);
+      await external.toxiproxy.client.removeProxy(`redlock-lab-${alive}-w1-a`);
+    },
+  );
 });

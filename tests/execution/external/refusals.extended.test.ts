@@ -13,6 +13,7 @@ import { type Ended, redlockLab } from "../../cli/redlock-lab.fixture.ts";
 import { openServerRoom, type ServerRoom } from "../../servers/configured-servers.fixture.ts";
 import { makeCertificate } from "../../servers/self-signed-certificate.fixture.ts";
 import { type ExternalCluster, startExternalCluster } from "./external-cluster.fixture.ts";
+import { releaseTest } from "../../sample.ts";
 
 let external: ExternalCluster;
 let room: ServerRoom;
@@ -72,7 +73,7 @@ describe("refuses", () => {
     await expectRefusal({ nodes: [first, second, first] }, 64, /are one server|listed twice/);
   });
 
-  test("an address that refuses connections, and a missing Toxiproxy", async () => {
+  releaseTest("an address that refuses connections, and a missing Toxiproxy", async () => {
     const nodes = [...external.urls.slice(1), "redis://127.0.0.1:1"];
     await expectRefusal(
       { nodes },
@@ -110,7 +111,7 @@ describe("refuses", () => {
     await expectRefusal({ nodes: [foreign] }, 70, /127\.0\.0\.1:\d+ is not a Redis server\.$/);
   });
 
-  test("a Toxiproxy whose upstream is another server, or unreachable", async () => {
+  releaseTest("a Toxiproxy whose upstream is another server, or unreachable", async () => {
     const [first = "", second = "", third = ""] = external.urls.map((url) => new URL(url).host);
     const upstreams = (...list: readonly string[]) => ["--toxiproxy-upstreams", list.join(",")];
     await expectRefusal({ more: upstreams(second, first, third) }, 64, /reaches a different server at/);

@@ -65,7 +65,7 @@ test("each process has its own modules, globals and virtual time", () => {
     assert.equal(await new Promise((resolve) => storage.run(7, () => setTimeout(() => resolve(storage.getStore()), 1000))), 7);
     assert.deepEqual(clocks().map((ms, index) => ms - before[index]), [4000, 4000, 4000, 4000]);`;
 
-  expect(findingOf(scheduleOf(lock({ top })))).toBeUndefined();
+  expect(findingOf(scheduleOf(lock({ top }, "own-modules.ts")))).toBeUndefined();
 });
 
 test.each<[string, LockParts]>([

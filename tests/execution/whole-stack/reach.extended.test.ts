@@ -101,5 +101,5 @@ test.each(SEEDS)(
 );
 
 test("the public Redlock class has no finding in a seeded search", () => {
-  expect(search("coordinator", "1", { count: IS_SAMPLED ? 200 : 600 })?.finding).toBeUndefined();
+  expect(search("coordinator", "1", { count: IS_SAMPLED ? 150 : 600 })?.finding).toBeUndefined();
 });
