@@ -71,7 +71,7 @@ const PACKED_LAB_TESTS = ["tests/package/{laboratory,resilience-suite,tutorial}.
 /** These check that no container is left. Each starts its own engine, but if one is running, they must take turns on it. */
 const DOCKER_TESTS = [
   "tests/execution/docker/*.{extended,release}.test.ts",
-  "tests/execution/external/compose.extended.test.ts",
+  "tests/execution/external/compose.release.test.ts",
 ];
 const sharesEngine = suite !== "core" && spawnSync("docker", ["info"], { timeout: 60_000 }).status === 0;
 

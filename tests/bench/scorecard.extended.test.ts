@@ -10,7 +10,7 @@ import { distinct, readScore, type Score, type Scores } from "../../bench/scorec
 import { LIBRARIES, type Library, runLibrary, versionsOf } from "../../bench/scorecard/run-library.ts";
 import { LOCK_LIBRARIES } from "../../harness/model/locks/libraries.ts";
 import { packageFile } from "../../harness/execution/infra/paths.ts";
-import { releaseTest, sample } from "../sample.ts";
+import { sample } from "../sample.ts";
 
 const LIMIT_MS = 400_000;
 
@@ -93,19 +93,17 @@ function runBriefly(library: Library, signal: AbortSignal): Promise<Score> {
   return runLibrary({ ...library, commands }, signal);
 }
 
-describe("the lab on the corpus", { timeout: LIMIT_MS }, () => {
-  test.for(
-    sample(
-      [],
-      PAIRS.filter(({ miss }) => miss === undefined),
-    ),
-  )("distinguishes $broken from $fixed", async (pair, { signal }) => {
-    const [broken, fixed] = versionsOf(pair);
-    expect(bugsOf(await runBriefly(broken, signal))).toContain(pair.label);
-    const score = await runBriefly(fixed, signal);
-    expect(score.gaps).toEqual([]);
-    expect(bugsOf(score)).not.toContain(pair.label);
-  });
+describe.each(sample([], ["the lab on the corpus"]))("%s", { timeout: LIMIT_MS }, () => {
+  test.for(PAIRS.filter(({ miss }) => miss === undefined))(
+    "distinguishes $broken from $fixed",
+    async (pair, { signal }) => {
+      const [broken, fixed] = versionsOf(pair);
+      expect(bugsOf(await runBriefly(broken, signal))).toContain(pair.label);
+      const score = await runBriefly(fixed, signal);
+      expect(score.gaps).toEqual([]);
+      expect(bugsOf(score)).not.toContain(pair.label);
+    },
+  );
 
   test("states the condition of an accusation", async ({ signal }) => {
     const library = LIBRARIES.find(({ name }) => name === "redlock-universal")!;
@@ -118,7 +116,7 @@ describe("the lab on the corpus", { timeout: LIMIT_MS }, () => {
     );
   });
 
-  releaseTest("finds no bug in a correct library", async ({ signal }) => {
+  test("finds no bug in a correct library", async ({ signal }) => {
     const score = await runBriefly(LIBRARIES.find(({ name }) => name === "node-redis-warlock")!, signal);
     expect({ bugs: bugsOf(score), gaps: score.gaps }).toEqual({ bugs: [], gaps: [] });
   });

@@ -49,7 +49,7 @@ releaseTest("--first stops at the first finding", async () => {
   });
 });
 
-test("missing safeguards fail the search only with --fail-on safeguard", async () => {
+releaseTest("missing safeguards fail the search only with --fail-on safeguard", async () => {
   const lenient = await explore("plain", "--nodes", "1");
   const strict = await explore("plain", "--nodes", "1", "--schedules", "1", "--fail-on", "safeguard");
 

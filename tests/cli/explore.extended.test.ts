@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { redlockLab } from "./redlock-lab.fixture.ts";
-import { releaseTest } from "../sample.ts";
+import { releaseTest, sample } from "../sample.ts";
 
 let cwd = "";
 
@@ -59,8 +59,8 @@ describe("redlock-lab explore", () => {
     expect(again.out).toContain(digest);
   });
 
-  test("merged shards equal the exploration of one machine", async () => {
-    const argv = ["--schedules", "250", "--seed", "shards"];
+  releaseTest("merged shards equal the exploration of one machine", async () => {
+    const argv = ["--schedules", "750", "--seed", "shards"];
     const whole = await explore("whole", ...argv);
     await explore("part-1", ...argv, "--shard", "1/2");
     await explore("part-2", ...argv, "--shard", "2/2");
@@ -125,14 +125,20 @@ describe("redlock-lab explore", () => {
       ["merge", "."],
       ". contains no explore.json; merge reads the output of `explore --shard",
     ],
-    ["a missing shard", ["merge", "part-1"], "Shard 2 of 2 is missing."],
-    [
-      "a merge over one of its shards",
-      ["merge", "part-1", "part-2", "--out", "part-1"],
-      "is one of the shards",
-    ],
-    ["a shard that is given twice", ["merge", "part-1", "part-1"], "Shard 1 is given twice"],
-    ["shards of two explorations", ["merge", "part-1", "one"], "different exploration"],
+    // These need the folders of two searches above.
+    ...sample(
+      [],
+      [
+        ["a missing shard", ["merge", "part-1"], "Shard 2 of 2 is missing."],
+        [
+          "a merge over one of its shards",
+          ["merge", "part-1", "part-2", "--out", "part-1"],
+          "is one of the shards",
+        ],
+        ["a shard that is given twice", ["merge", "part-1", "part-1"], "Shard 1 is given twice"],
+        ["shards of two explorations", ["merge", "part-1", "one"], "different exploration"],
+      ],
+    ),
   ])("%s exits 64 with a message", async (_what, argv, sentence) => {
     const { exitCode, out, err } = await redlockLab(argv, { cwd });
 

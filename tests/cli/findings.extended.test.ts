@@ -5,7 +5,7 @@ import { describe, expect, test } from "vitest";
 import type { ExploreReport } from "../../harness/modes/explore/output/explore-report.ts";
 import { useLockFolder } from "../execution/whole-stack/locks.fixture.ts";
 import { redlockLab } from "./redlock-lab.fixture.ts";
-import { releaseTest } from "../sample.ts";
+import { releaseTest, sample } from "../sample.ts";
 
 const { folder, write, lock } = useLockFolder();
 const lab = (args: string) => redlockLab(args.split(" "), { cwd: folder, limitMs: 290_000 });
@@ -125,28 +125,33 @@ describe("a finding", { timeout: 300_000 }, () => {
 });
 
 describe("a correct lock passes", { timeout: 300_000 }, () => {
-  test.each([
-    ["in a .cjs file", single("plain.cjs", "")],
-    [
-      "that waits before it asks for its only key",
-      single(
-        "waits.mjs",
-        "acquire: (_, ttlMs) => sleep(ttlMs === 2000 ? 2900 : 0).then(() => take('leader', ttlMs))",
-      ),
-    ],
-    [
-      "whose key outlives the deadline in its value",
-      single(
-        "takeover.mjs",
-        `async acquire(key, ttlMs) {
+  test.each(
+    sample(
+      ["in a .cjs file"],
+      [
+        ["in a .cjs file", single("plain.cjs", "")],
+        [
+          "that waits before it asks for its only key",
+          single(
+            "waits.mjs",
+            "acquire: (_, ttlMs) => sleep(ttlMs === 2000 ? 2900 : 0).then(() => take('leader', ttlMs))",
+          ),
+        ],
+        [
+          "whose key outlives the deadline in its value",
+          single(
+            "takeover.mjs",
+            `async acquire(key, ttlMs) {
           const id = Date.now() + ttlMs + ":" + crypto.randomUUID();
           if (await redis.set(key, id, "EX", 3600, "NX")) return { key, id };
           const old = await redis.get(key), swap = ifOwner("'set', KEYS[1], ARGV[2], 'EX', 3600");
           return old !== null && parseInt(old) < Date.now() && (await redis.eval(swap, 1, key, old, id)) ? { key, id } : null;
         }`,
-      ),
-    ],
-  ])("%s", async (_, strategy) => {
+          ),
+        ],
+      ],
+    ),
+  )("%s", async (_, strategy) => {
     const { exitCode, causes, report } = await search(strategy, "--schedules 6");
 
     expect({ exitCode, causes, leaseMs: report.question.leaseMs }).toEqual({ exitCode: 0, causes: [] });
@@ -178,7 +183,7 @@ releaseTest(
   },
 );
 
-test("replay finds a stored failure again after its timings have moved", async () => {
+releaseTest("replay finds a stored failure again after its timings have moved", async () => {
   const stored = join(import.meta.dirname, "released/3ac8e8d/explore-clock-jump-1");
   const { exitCode, out } = await lab(`replay ${stored} --json --out nearby`);
 

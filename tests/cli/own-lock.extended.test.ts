@@ -29,7 +29,7 @@ function runWithLock(name: string, module: string, ...more: readonly string[]) {
 }
 
 describe("a user's lock", () => {
-  test("passes if it is correct", async () => {
+  releaseTest("passes if it is correct", async () => {
     const { exitCode, out, err } = await runWithLock("my-lock.ts", MY_LOCK, "--out", "recorded");
 
     expect({ exitCode, err }, out.slice(-3000)).toEqual({ exitCode: 0, err: "" });
@@ -47,7 +47,7 @@ describe("a user's lock", () => {
     expect(exitCode, out.slice(-3000)).toBe(0);
   });
 
-  releaseTest("with a bare DEL is caught on real servers without a deadline or a value", async () => {
+  test("with a bare DEL is caught on real servers without a deadline or a value", async () => {
     const module = MY_LOCK.replace("node.eval(RELEASE, 1, resource, value)", "node.del(resource)").replace(
       /validUntilMs: \(held\)[^]*held.value,/,
       'close: () => Promise.reject(new Error("still busy")),',
@@ -79,7 +79,7 @@ describe("a user's lock", () => {
     expect(out).toMatch(/^Passed .*No bug found in .*Mutual exclusion held/m);
   });
 
-  test("must exist before a replay starts", async () => {
+  releaseTest("must exist before a replay starts", async () => {
     const elsewhere = join(cwd, "elsewhere");
     mkdirSync(elsewhere);
     const run = join("..", "recorded", "S25-plain-1");

@@ -258,7 +258,7 @@ describe("a connection to the user's Redis that opens after the warm-up", () => 
     expect(result).toEqual({ outcome: "refused", text: expect.stringContaining('write the key "orders"') });
   });
 
-  test("deletes nothing as the standby of a crashed node", async () => {
+  releaseTest("deletes nothing as the standby of a crashed node", async () => {
     const strategy = textbookLock({
       top: "const standby = new Redis(process.env.OWN_URL, { lazyConnect: true });",
       send: '(words[1].endsWith("orders") && node.status !== "ready" ? standby : node).call(...words)',

@@ -32,7 +32,7 @@ releaseTest("the catalogue's page has every timeline, is under 5 MB, and can be 
   expect(await pageFrom("report all", "again")).toEqual(page);
 });
 
-test("an evaluation has a timeline per cell, and curves that add up to its availability", async () => {
+releaseTest("an evaluation has a timeline per cell, and curves that add up to its availability", async () => {
   const page = await pageFrom(
     "evaluate --candidates single,redlock-3 --faults server-killed --trials 2",
     "evaluation",

@@ -145,7 +145,7 @@ export function describeCommonJs(name: string, project: () => PackedProject): vo
 
     test.each(
       sample(
-        ["node16"],
+        [],
         [
           { moduleResolution: "node10", module: "commonjs", files: ["use.ts"] },
           { moduleResolution: "node16", module: "node16", files: ["use.ts", "mixed.mts"] },

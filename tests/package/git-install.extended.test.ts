@@ -21,7 +21,9 @@ test("a project that installs the lab from git gets its command, its pages, its 
 
   expect(await run("npx --no-install redlock-lab run S01 --out results")).toContain("results/index.html");
   cpSync(packageFile("examples/first-lock/lock.mjs"), join(cwd, "lock.mjs"));
-  await expect(run("npx --no-install redlock-lab explore --strategy ./lock.mjs")).rejects.toMatchObject({
+  await expect(
+    run("npx --no-install redlock-lab explore --strategy ./lock.mjs --schedules 5"),
+  ).rejects.toMatchObject({
     code: 1,
     stdout: expect.stringContaining("unchecked-delete"),
   });

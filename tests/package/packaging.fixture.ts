@@ -15,7 +15,10 @@ const ATTW = join(import.meta.dirname, "attw");
 type Manifest = Readonly<Record<"exports" | "peerDependencies", Readonly<Record<string, object>>>>;
 
 export function testPackaging(name: string, project: () => PackedProject): void {
-  test("has types that compile without skipLibCheck and without the optional peers", async () => {
+  // CI checks the types of the coordinator's package. The lab's take three times as long.
+  const typeTest = name === "redlock-lab" ? releaseTest : test;
+
+  typeTest("has types that compile without skipLibCheck and without the optional peers", async () => {
     const manifest = (await project().readJson(`node_modules/${name}/package.json`)) as Manifest;
     const isInstalled = (peer: string): boolean => existsSync(join(project().folder, "node_modules", peer));
     const entries = Object.entries(manifest.exports).filter(([path]) => path !== "./package.json");
@@ -56,20 +59,16 @@ export function testPackaging(name: string, project: () => PackedProject): void 
     expect(messages).toEqual([]);
   });
 
-  // The lab's entry points for the coordinator have the same types.
-  (name === "redlock-lab" ? releaseTest : test)(
-    "has types that resolve for every entry point (attw)",
-    async () => {
-      const folder = await mkdtemp(join(tmpdir(), "redlock-lab-attw-"));
-      onTestFinished(() => rm(folder, { recursive: true }));
-      await cp(ATTW, folder, { recursive: true });
-      const flags = ["--prefix", folder, "--prefer-offline", "--ignore-scripts", "--no-audit", "--no-fund"];
-      expect(await project().run("npm", "ci", ...flags)).toMatchObject({ code: 0 });
+  typeTest("has types that resolve for every entry point (attw)", async () => {
+    const folder = await mkdtemp(join(tmpdir(), "redlock-lab-attw-"));
+    onTestFinished(() => rm(folder, { recursive: true }));
+    await cp(ATTW, folder, { recursive: true });
+    const flags = ["--prefix", folder, "--prefer-offline", "--ignore-scripts", "--no-audit", "--no-fund"];
+    expect(await project().run("npm", "ci", ...flags)).toMatchObject({ code: 0 });
 
-      const attw = join(folder, "node_modules", ".bin", "attw");
-      const { code, stdout, stderr } = await project().run(attw, "--profile", "esm-only", project().tarball);
+    const attw = join(folder, "node_modules", ".bin", "attw");
+    const { code, stdout, stderr } = await project().run(attw, "--profile", "esm-only", project().tarball);
 
-      expect(code, stdout + stderr).toBe(0);
-    },
-  );
+    expect(code, stdout + stderr).toBe(0);
+  });
 }

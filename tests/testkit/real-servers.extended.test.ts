@@ -1,21 +1,20 @@
-/** The table of faults on local servers. CI runs the commonest fault, and the release suite all that can run there. */
+/** The table of faults on local servers. CI runs one restart there, and the release suite the whole table. */
 import { describe, expect, test } from "vitest";
 import { FAULT_CATALOGUE } from "../../harness/model/faults/fault-catalogue.ts";
 import { crashNode } from "../../harness/testkit/vitest.ts";
 import { failingCauses } from "../../harness/verdict/findings.ts";
-import { IS_SAMPLED, releaseTest } from "../sample.ts";
+import { releaseTest, sample } from "../sample.ts";
 import { expectHarm, expectSurvival, faultTable, verdictOf } from "./fault-table.fixture.ts";
 
 /** Five restarts must fit into one hold, also on a busy machine. */
 const LAB = { backend: "local", ttlMs: 3000, nodeTimeoutMs: 200 } as const;
 const TABLE = faultTable(LAB.ttlMs);
-const IN_CI = ["crashNode"];
 
 const names = Object.keys(TABLE).filter((name) =>
   TABLE[name]!.faults.every(({ fault }) => FAULT_CATALOGUE[fault.kind].whyNotLocal === undefined),
 );
 
-describe.each(IS_SAMPLED ? IN_CI : names)("%s", (name) => {
+describe.each(sample([], names))("%s", (name) => {
   test("does its harm, and is survived with a defence or a smaller dose", async () => {
     // Each verdict already starts two clusters side by side. With four, two cores restart the nodes too late.
     await expectHarm(TABLE[name]!, LAB);

@@ -6,7 +6,7 @@ import { crashNode, slowLink } from "../../harness/testkit/vitest.ts";
 import { findingsOf } from "../../harness/verdict/findings.ts";
 import type { RunResult } from "../../harness/verdict/run-result.ts";
 import { redlockLab } from "../cli/redlock-lab.fixture.ts";
-import { releaseTest, sample } from "../sample.ts";
+import { IS_SAMPLED, releaseTest, sample } from "../sample.ts";
 import { verdictOf } from "./fault-table.fixture.ts";
 import { type Wrapper, wrapperFile } from "./wrapped-coordinator.fixture.ts";
 
@@ -45,7 +45,7 @@ describe("the README's snippet, as a module", () => {
     ),
   )("%s passes a search", async (_name, strategy) => {
     const { exitCode, out } = await runWith(
-      ["explore", "--schedules", "12", "--seed", "1", "--nodes", "3"],
+      ["explore", "--schedules", IS_SAMPLED ? "3" : "12", "--seed", "1", "--nodes", "3"],
       strategy,
     );
 

@@ -67,7 +67,7 @@ test.concurrent.each(sample(["postgres-advisory"], ["postgres-advisory", "postgr
   },
 );
 
-test.concurrent.each(["postgres-optimistic", "postgres-unique"])(
+test.concurrent.each(sample(["postgres-optimistic"], ["postgres-optimistic", "postgres-unique"]))(
   "%s rejects conflicting writes",
   async (client) => {
     const { unfenced, accepted } = await run(contended(client));

@@ -52,7 +52,7 @@ test("explore exits 64 if the lock leaves the simulation", async () => {
   });
 });
 
-test("run takes the coordinator through fencing and restarts", async () => {
+releaseTest("run takes the coordinator through fencing and restarts", async () => {
   expect(await lab("run", "S01", "S14", "--strategy", "coordinator")).toMatchObject({ exitCode: 0 });
 });
 

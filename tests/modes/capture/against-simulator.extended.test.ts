@@ -5,8 +5,9 @@ import { auditAll } from "../../../harness/modes/capture/capture.fixture.ts";
 import { SHAPES } from "./library-shapes.fixture.ts";
 import { cases, casesOf, isHealthy, useRecorder } from "./simulated-capture.fixture.ts";
 import { harmsOf, mistakeOf } from "./truth.fixture.ts";
+import { IS_SAMPLED } from "../../sample.ts";
 
-const numRuns = Number(process.env["CAPTURE_CASES"] ?? 60);
+const numRuns = Number(process.env["CAPTURE_CASES"] ?? (IS_SAMPLED ? 30 : 60));
 const seed = Number(process.env["CAPTURE_SEED"] ?? 1);
 const record = useRecorder();
 

@@ -30,7 +30,7 @@ const ADDRESS = "--env ADDRESS=${CHAOS_REDIS_HOST}:${CHAOS_REDIS_PORT}";
 
 test.concurrent.for(
   sample(
-    ["--topology sentinel --tls", "--topology cluster --faults"],
+    ["--topology cluster --faults"],
     [
       [`--topology sentinel --tls --password ${FAULTS}`, "sentinel tls", 0, /The failover of A lost/],
       [`--topology cluster --tls --password ${FAULTS}`, "cluster tls", 0, /The failover of A lost/],

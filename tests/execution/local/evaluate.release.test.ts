@@ -13,7 +13,6 @@ import { runTrials } from "../../../harness/modes/evaluate/trials/run-trials.ts"
 import { listTrials } from "../../../harness/modes/evaluate/trials/trial-plans.ts";
 import { whyNoDiskImages } from "../../../harness/execution/systems/disk-image.ts";
 import { eventually, startLab } from "../../cli/redlock-lab.fixture.ts";
-import { releaseTest } from "../../sample.ts";
 
 /** Runs one kind of trial for each candidate, and returns its finding or the reason why it has none. */
 async function findings(fault: string, candidates: string[], timings: Trial["timing"][] = ["worst"]) {
