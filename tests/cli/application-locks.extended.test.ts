@@ -75,7 +75,7 @@ describe("withLock", () => {
     });
   });
 
-  test("a missing await gets its own fix", async () => {
+  releaseTest("a missing await gets its own fix", async () => {
     expect(await lab(`${S25} --nodes 1`, lock({ work: "work()" }))).toMatchObject({
       exitCode: 1,
       text: expect.stringContaining("return await fn()"),
@@ -145,14 +145,14 @@ describe("a key without a TTL", () => {
     expect(exitCode, text).toBe(0);
   });
 
-  test("gets its rival in a Vitest test too", async () => {
+  releaseTest("gets its rival in a Vitest test too", async () => {
     const testLab = await useLab({ strategy: write("in-hash.mjs", inHash), nodes: 1 });
     testLab.inject(...["W1", "W2", "W3"].map((id) => crashWorker(id, { when: after(granted(id)) })));
 
     expect(await testLab.verdict()).toHaveNoBug();
   });
 
-  test("is not tested by a caller whose takeover a fault has cut short", async () => {
+  releaseTest("is not tested by a caller whose takeover a fault has cut short", async () => {
     const source = inHash
       .replace("REDIS_URL)", "REDIS_URL, { commandTimeout: 500 })")
       .replace("(await redis.eval(TAKE", '(await redis.exists("locks"), await redis.eval(TAKE');

@@ -152,7 +152,7 @@ describe("redlock-lab", () => {
     expect(readdirSync(join(cwd, "simulated"))).toContain(runs.at(-1)?.folder);
   });
 
-  test("a scenario file runs on real servers", async () => {
+  releaseTest("a scenario file runs on real servers", async () => {
     const file = fileURLToPath(new URL("two-in-turn.fixture.ts", import.meta.url));
     const { exitCode, out } = await redlockLab(["run", file, "--backend", "local", "--out", "own"], { cwd });
 

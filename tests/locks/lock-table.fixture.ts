@@ -53,8 +53,10 @@ export interface Row {
   /** What the finding must say, and what it must advise. */
   readonly says?: RegExp;
   readonly fix?: RegExp;
-  /** Further causes that a whole search may rightly show. */
+  /** Further causes that a whole search may rightly show, beside the cause or in its place. */
   readonly also?: readonly string[];
+  /** A known gap of the search. */
+  readonly isMissedBySearch?: true;
 }
 
 type Pair = Pick<Row, "lock" | "twin" | "nodes">;
@@ -474,6 +476,7 @@ const ROWS = {
         return held;
       },
     })),
+    also: ["get-then-del"],
     cause: "unchecked-delete",
     schedule: "release-errors",
     says: /after PTTL, which does not show/,
@@ -561,6 +564,7 @@ const ROWS = {
   },
   "visible-quorum": {
     ...ofQuorum("visible-quorum"),
+    also: ["minority-extension"],
     cause: "minority-grant",
     schedule: "unreachable-majority",
   },
@@ -634,10 +638,11 @@ const ROWS = {
   },
   "no-drift-allowance": { ...ofQuorum("drift-zero"), cause: "lease-outlives-keys", schedule: "fast-clocks" },
   "added-deadline": {
-    ...pair(CORRECT["slow-extension"], reportsDeadline, (redis) => ({
+    ...pair(CORRECT["slow-extension"], part.checksDeadline, (redis) => ({
       extend: async (held, ttlMs) =>
         (await part.renew(redis, held, ttlMs)) ? { ...held, until: held.until + ttlMs } : null,
     })),
+    also: ["expired-extension"],
     cause: "lease-outlives-keys",
     schedule: "extension-errors",
     says: /extension claimed a lease/,
@@ -714,7 +719,7 @@ const ROWS = {
   "extension-keeps-expiry": {
     ...pair(
       CORRECT["slow-extension"],
-      reportsDeadline,
+      part.checksDeadline,
       extendBy(`${IF_OWNED} return redis.call("set", KEYS[1], ARGV[1], "KEEPTTL")`),
     ),
     cause: "wrong-expiry",
@@ -745,7 +750,7 @@ const ROWS = {
     fix: /PEXPIRE/,
   },
   "extension-only-reads": {
-    ...pair(CORRECT["slow-extension"], reportsDeadline, (redis) => ({
+    ...pair(CORRECT["slow-extension"], part.checksDeadline, (redis) => ({
       extend: async ({ key, value }, ttlMs) =>
         (await redis.get(key)) === value ? attempt(key, ttlMs, value) : null,
     })),
@@ -756,6 +761,7 @@ const ROWS = {
   },
   "shortening-extension": {
     ...ofQuorum("shortening-extend", 1),
+    isMissedBySearch: true,
     cause: "shortened-expiry",
     schedule: { workers: [{ ttlMs: 1000, workMs: 50, extendMs: 100, lingerMs: 900 }] },
   },

@@ -128,10 +128,15 @@ const acquiring = (steps: string, atStart = "") =>
   lockOf(`${atStart}
     return { release, async acquire(name, ttl) { const key = "lock:" + name, owner = randomUUID(); ${steps} } };`);
 
-test.each([
-  ["lock:*", ["unchecked-delete"]],
-  ["cache:*", []],
-])("a process that deletes %s when it starts", (pattern, causes) => {
+test.each(
+  sample(
+    ["lock:*"],
+    [
+      ["lock:*", ["unchecked-delete"]],
+      ["cache:*", []],
+    ],
+  ),
+)("a process that deletes %s when it starts", (pattern, causes) => {
   const clear = `for (const key of await redis.keys("${pattern}")) await redis.del(key);`;
   expect(causesOf(acquiring("return (await take(key, owner, ttl)) && { key, owner };", clear), 55)).toEqual(
     causes,

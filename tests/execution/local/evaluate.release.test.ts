@@ -46,44 +46,32 @@ async function findings(fault: string, candidates: string[], timings: Trial["tim
   return found;
 }
 
-releaseTest(
-  "a paused holder damages unfenced rows under the lock of every system, but not under a row lock",
-  async () => {
-    const locks = ["redlock-3", "sentinel", "postgres-advisory", "etcd", "zookeeper"];
-    expect(await findings("holder-paused", [...locks, "postgres-row"])).toEqual({
-      ...Object.fromEntries(locks.map((name) => [name, "needs-fencing"])),
-      "postgres-row": "no-damage",
-    });
-  },
-  240_000,
-);
+test("a paused holder damages unfenced rows under the lock of every system, but not under a row lock", async () => {
+  const locks = ["redlock-3", "sentinel", "postgres-advisory", "etcd", "zookeeper"];
+  expect(await findings("holder-paused", [...locks, "postgres-row"])).toEqual({
+    ...Object.fromEntries(locks.map((name) => [name, "needs-fencing"])),
+    "postgres-row": "no-damage",
+  });
+}, 240_000);
 
-releaseTest(
-  "a failover loses an acknowledged write with an asynchronous standby, but not with a synchronous one",
-  async () => {
-    const candidates = ["postgres-row-async", "postgres-row-sync", "postgres-row-quorum"];
-    expect(await findings("server-killed", candidates)).toEqual({
-      "postgres-row-quorum": "no-damage",
-      "postgres-row-async": "damage-despite-fencing",
-      "postgres-row-sync": "no-damage",
-    });
-  },
-  240_000,
-);
+test("a failover loses an acknowledged write with an asynchronous standby, but not with a synchronous one", async () => {
+  const candidates = ["postgres-row-async", "postgres-row-sync", "postgres-row-quorum"];
+  expect(await findings("server-killed", candidates)).toEqual({
+    "postgres-row-quorum": "no-damage",
+    "postgres-row-async": "damage-despite-fencing",
+    "postgres-row-sync": "no-damage",
+  });
+}, 240_000);
 
-releaseTest(
-  "a power loss discards only the writes that were not synced",
-  async ({ skip }) => {
-    const reason = await whyNoDiskImages();
-    skip(reason !== undefined, reason);
-    expect(await findings("power-loss", ["postgres-row", "etcd"], ["control", "worst"])).toEqual({
-      control: "damage-despite-fencing",
-      "postgres-row": "no-damage",
-      etcd: "no-damage",
-    });
-  },
-  240_000,
-);
+test("a power loss discards only the writes that were not synced", async ({ skip }) => {
+  const reason = await whyNoDiskImages();
+  skip(reason !== undefined, reason);
+  expect(await findings("power-loss", ["postgres-row", "etcd"], ["control", "worst"])).toEqual({
+    control: "damage-despite-fencing",
+    "postgres-row": "no-damage",
+    etcd: "no-damage",
+  });
+}, 240_000);
 
 test("an interrupted evaluation keeps its finished trials and leaves nothing behind", async () => {
   const lab = startLab(["evaluate", "--backend", "local", "--candidates", "single", "--concurrency", "1"]);

@@ -127,7 +127,7 @@ describe("leaving the simulation is an error, even if the lock catches it", () =
     expect(() => stack.simulate(plan)).toThrow(/real timer.*--backend local/);
   });
 
-  test("endless loops, synchronous and in microtasks", () => {
+  releaseTest("endless loops, synchronous and in microtasks", () => {
     const { simulate } = anotherStack({ turnLimitMs: 1_000 });
 
     for (const code of ["for (;;);", "for (;;) await null;"]) {

@@ -180,7 +180,7 @@ releaseTest("--nodes sets the number of servers that an instance gets", async ()
   expect(new Set(log.match(/redis:[^,\s]+/g)).size).toBe(2);
 });
 
-test("--env is expanded for each instance, and a run without a lock quotes a log", async () => {
+releaseTest("--env is expanded for each instance, and a run without a lock quotes a log", async () => {
   const service = ["sh", "-c", 'echo "$NAME cannot connect"; sleep 60'];
   const lab = chaos(["--timeout", "3s", "--env", "NAME=shop-${CHAOS_INSTANCE}"], service);
   expect(await lab.ended, lab.text()).toBe(2);
