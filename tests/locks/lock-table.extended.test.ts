@@ -29,3 +29,12 @@ describe.each(NAMES)("%s", (name) => {
     expect(checkSchedule(planOf(moduleOf(first, "twin"), row)).finding).toBeUndefined();
   });
 });
+
+// With READONLY in place of BUSY, the lock is found under most seeds too. So the row's one seed does not guard the reply.
+test("renewal-busy finds a ticker that takes errors for votes, whatever the seed", () => {
+  const name = "ticker-takes-errors-for-votes";
+  const plan = planOf(moduleOf(name), LOCK_TABLE[name]);
+  const isMissed = (seed: string): boolean => checkSchedule({ ...plan, seed }).causes.length === 0;
+
+  expect(Array.from("12345678").filter(isMissed)).toEqual([]);
+});
