@@ -10,7 +10,7 @@ test.concurrent.for(
   sample(
     [
       "bug-open-when-down",
-      "bug-deaf-leader",
+      "bug-deaf-leader TTL=6000",
       "bug-open-on-oom",
       "deadline-in-value pause,kill",
       "short-renewed-job",
@@ -19,6 +19,8 @@ test.concurrent.for(
       // The only test that waits out the whole outage, so it starts first.
       ["bug-open-when-down", "", "restart", 1, "unlocked-section"],
       ["bug-deaf-leader", "", "partition", 1, "stale-leader"],
+      // Early expiry would hide this leader, so the first partition must let its lease run out.
+      ["bug-deaf-leader", "TTL=6000", "partition --expire-early", 1, "stale-leader"],
       ["bug-bare-del", "SILENT=1", "pause", 1, "unchecked-delete"],
       ["bug-open-on-oom", "", "errors", 1, "unlocked-section"],
       ["other-keys", "SILENT=1", "pause", 2, "Lock keys: mutex/1."],
