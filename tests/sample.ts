@@ -1,5 +1,5 @@
 /**
- * CI must end within 30 minutes on two cores, so the extended suite runs only some of the slow cases of each kind.
+ * CI must stay quick on two cores, so the extended suite runs only some of the slow cases of each kind.
  * `npm run test:release` runs them all, and so does a plain `vitest run FILE`.
  */
 import { TestRunner, test } from "vitest";
