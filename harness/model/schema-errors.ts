@@ -1,4 +1,5 @@
 /** Turns schema validation issues into error messages. */
+import { lowerFirst } from "./letter-case.ts";
 import type { z } from "zod";
 import { UsageError } from "./errors.ts";
 
@@ -83,8 +84,6 @@ function reasonOf(issue: z.core.$ZodIssue): string {
     ? "there is no such kind"
     : `there is no such kind; there are ${kinds.join(", ")}`;
 }
-
-const lowerFirst = (text: string): string => text.slice(0, 1).toLowerCase() + text.slice(1);
 
 /** Returns the parsed input, or throws a `UsageError` whose message begins with `subject`. */
 export function parseInput<Value>(schema: z.ZodType<Value>, input: unknown, subject: string): Value {

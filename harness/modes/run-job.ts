@@ -9,6 +9,7 @@ import { runsResult } from "../report/results/runs-result.ts";
 import { outputForPeople, paletteFor } from "../report/terminal/output.ts";
 import type { ReportLayout } from "../report/terminal/terminal-report.ts";
 import { checkThresholds } from "../report/threshold.ts";
+import { withLinesOfFindings } from "../runner/call-sites.ts";
 import type { LabRequest, Progress } from "../runner/lab-request.ts";
 import type { LabReport, RunResult, Threshold } from "../verdict/run-result.ts";
 import type { CommandContext, Invocation } from "./context.ts";
@@ -38,9 +39,9 @@ export async function runJob(job: RunJob, context: CommandContext): Promise<Comm
   const startedMs = context.nowMs();
   const folder = new ResultsFolder(options, context);
   const { runs: finished, interrupted } = await execute(job, folder, context);
-  const runs = withConsequences(finished);
+  const runs = withConsequences(interrupted ? finished : withLinesOfFindings(finished));
   // Each run was stored as soon as it ended, before the findings of the other runs were known.
-  for (const run of runs) if (run.consequences !== undefined) folder.writeRun(run);
+  for (const run of runs) if (!finished.includes(run)) folder.writeRun(run);
   const thresholds = checkThresholds(job.thresholds ?? [], runs);
   const report: LabReport = {
     version: 1,

@@ -1,7 +1,9 @@
 /**
- * The short form of a finding, which `explore`, `run` and `chaos` share: the harm, the cause, the story, the fix, and
- * how to repeat it.
+ * The short form of a finding, which `explore`, `run` and `chaos` share: the mistake, its line, the harm, the cause, the
+ * story, the fix, and how to repeat it.
  */
+import type { Place } from "../model/call-site.ts";
+import { lowerFirst, upperFirst } from "../model/letter-case.ts";
 import { SEVERITY_NOUNS } from "../model/severity.ts";
 import { type Finding, OBSERVED, type RunFinding } from "../verdict/findings.ts";
 import { isLateHolder, LEASE_LIMIT } from "./summary/dangers.ts";
@@ -12,24 +14,46 @@ export interface FindingLayout {
   readonly palette?: Palette;
 }
 
+/** `harm` is a sentence such as `Two clients held the lock`. */
+type Shown = Finding & { readonly harm?: string };
+
 /**
- * @param shown.heading such as `Two clients held the lock`.
+ * @param shown.heading replaces the headline of the first finding.
  * @param shown.repeat lines such as `Replay: …`. They are never wrapped, so that they can be pasted.
  */
 export function findingLines(
   shown: {
-    readonly heading: string;
-    readonly findings: readonly Finding[];
+    readonly heading?: string;
+    readonly findings: readonly Shown[];
     readonly repeat: readonly string[];
   },
   { width, palette = PLAIN_PALETTE }: FindingLayout,
 ): readonly string[] {
-  return [
-    ...wrapLines(shown.heading, width).map(palette.bad),
-    ...shown.findings.flatMap(causeAndFix).flatMap((line) => wrapProse(line, width)),
-    ...shown.repeat.map((line) => palette.strong(plainText(line))),
-  ];
+  const lines = shown.findings.flatMap((finding, at) => [
+    ...wrapLines((at === 0 ? shown.heading : undefined) ?? headlineText(finding), width).map(palette.bad),
+    ...bodyOf(finding).flatMap((line) => wrapProse(line, width)),
+  ]);
+  const repeat = shown.repeat.map((line) => palette.strong(plainText(line)));
+  return repeat.length === 0 ? withoutLastBlank(lines) : [...lines, ...repeat];
 }
+
+/** The lines of a finding, before they are wrapped. Those of the story and of code are indented. */
+export const findingText = (finding: Shown): readonly string[] =>
+  withoutLastBlank([...(finding.mistake === undefined ? [] : [headlineText(finding)]), ...bodyOf(finding)]);
+
+const withoutLastBlank = (lines: readonly string[]): readonly string[] =>
+  lines.at(-1) === "" ? lines.slice(0, -1) : lines;
+
+/** `Bug: the release deletes the key without checking whose it is (unchecked-delete)`. Without a mistake, it names the harm. */
+export function headlineText(finding: Shown): string {
+  const { code, mistake, harm = "a check failed", mayFollowFrom } = finding;
+  if (code === VERIFY) return `${harm} (${code})`;
+  const kind = mayFollowFrom === undefined ? kindName(finding).replace(/^a /, "") : "possible consequence";
+  return `${upperFirst(kind)}: ${mistake ?? lowerFirst(harm)} (${code})`;
+}
+
+/** A failed `--verify` fails a run like a bug, but it does not show whether a bug or a limit did the damage. */
+const VERIFY = "service:verify";
 
 /** `Two clients held the lock (minority-grant, a bug)`. */
 export const harmText = ({
@@ -37,43 +61,52 @@ export const harmText = ({
   code,
   ...kind
 }: Pick<RunFinding, "harm" | "code" | "severity" | "mayFollowFrom">): string =>
-  // A failed `--verify` fails a run like a bug, but it does not show whether a bug or a limit did the damage.
-  code === "service:verify" ? `${harm} (${code})` : `${harm} (${code}, ${kindText({ code, ...kind })})`;
+  code === VERIFY ? `${harm} (${code})` : `${harm} (${code}, ${kindText({ code, ...kind })})`;
 
 /** A late holder has one name, whatever it did to the data. */
 export function kindName({ code, severity }: Pick<Finding, "code" | "severity">): string {
   return severity !== "bug" && isLateHolder({ code }) ? LEASE_LIMIT : SEVERITY_NOUNS[severity];
 }
 
-/** Also says why `--fail-on safeguard` fails on a late holder: the resource took its write without a token. */
+/** Says why `--fail-on safeguard` fails on a late holder: the resource took its write without a token. */
+const fencingNote = (finding: Pick<Finding, "code" | "severity">): string =>
+  finding.severity === "safeguard" && isLateHolder(finding) ? "; fencing is the missing safeguard" : "";
+
 export function kindText(finding: Pick<Finding, "code" | "severity" | "mayFollowFrom">): string {
   if (finding.mayFollowFrom !== undefined) return `a possible consequence of ${finding.mayFollowFrom}`;
-  const isUnfenced = finding.severity === "safeguard" && isLateHolder(finding);
-  return `${kindName(finding)}${isUnfenced ? "; fencing is the missing safeguard" : ""}`;
+  return `${kindName(finding)}${fencingNote(finding)}`;
 }
 
-/** The cause, its story and its fix. The lines of the story are indented. */
-export function causeAndFix({
-  code,
-  severity,
-  cause,
-  fix,
-  isProven,
-  commands,
-  mayFollowFrom,
-}: Finding): readonly string[] {
-  const noun = severity === "bug" ? "" : ` (${kindName({ code, severity })})`;
-  const own = `${isProven ? "Cause" : "Seen"}${noun}`;
-  const label = mayFollowFrom === undefined ? own : `Possible consequence of ${mayFollowFrom}`;
+function bodyOf(finding: Shown): readonly string[] {
+  const { mistake, harm, place, fix, fixCode = [], isProven, commands } = finding;
   return [
-    `${label}: ${cause}.`,
+    ...(place === undefined ? [] : ["", ...placeLines(place).map((line) => `  ${line}`), ""]),
+    ...(mistake === undefined || harm === undefined ? [] : [`Harm: ${harm}${fencingNote(finding)}.`]),
+    `${causeLabel(finding)}: ${finding.cause}.`,
     ...commands.map((line) => (line.startsWith(OBSERVED) ? line : `  ${line}`)),
     ...(fix === "" ? [] : [`${isProven ? "Fix" : "Try"}: ${fix}.`]),
+    ...(fixCode.length === 0 ? [] : ["", ...fixCode.map((line) => (line === "" ? "" : `    ${line}`)), ""]),
   ];
 }
 
-/** Wraps a sentence. A line of a story wraps within its last column. */
+function causeLabel({ code, severity, isProven, mayFollowFrom }: Finding): string {
+  if (mayFollowFrom !== undefined) return `Possible consequence of ${mayFollowFrom}`;
+  const noun = severity === "bug" ? "" : ` (${kindName({ code, severity })})`;
+  return `${isProven ? "Cause" : "Seen"}${noun}`;
+}
+
+/** `lock.mjs:9`, and the numbered lines around it. */
+export function placeLines({ file, line, excerpt, note }: Place): readonly string[] {
+  const digitCount = Math.max(2, String(line + 1).length);
+  const numbered = excerpt.map(
+    (one) => `${one.line === line ? ">" : " "} ${String(one.line).padStart(digitCount)} | ${one.text}`,
+  );
+  return [`${file}:${line}${note === undefined ? "" : ` (${note})`}`, ...numbered];
+}
+
+/** Wraps a sentence. A line of a story wraps within its last column, and code is not wrapped. */
 export function wrapProse(line: string, width: number): readonly string[] {
+  if (line === "") return [line];
   if (!line.startsWith("  ")) return wrapLines(line, width);
   const columns = storyColumnsOf(plainText(line));
   if (columns === "") return [plainText(line)];

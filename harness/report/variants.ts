@@ -1,6 +1,7 @@
 /** The rows that all reports show for the variants of a scenario, and for the checkers of a run. */
 import { hasCalls } from "../model/history/history.ts";
-import { type Headline, headlineOf, lowerFirst, resultOf } from "../verdict/headline.ts";
+import { lowerFirst } from "../model/letter-case.ts";
+import { type Headline, headlineOf, resultOf } from "../verdict/headline.ts";
 import type { CheckerResult, RunOutcome, RunResult } from "../verdict/run-result.ts";
 import { outcomeWord } from "./exit-code.ts";
 

@@ -5,6 +5,7 @@
  */
 import { SEVERITIES, type Severity } from "../model/severity.ts";
 import { leadsTo } from "./causes/cause.ts";
+import type { Remedy } from "./causes/remedies/remedy.ts";
 
 /** For the code of each possible consequence, the code of the finding that may have caused it. */
 export type Consequences = Readonly<Record<string, string>>;
@@ -39,10 +40,11 @@ export function rankOf({ severity, isLate }: Pick<Ranked, "severity" | "isLate">
 }
 
 /** A possible consequence names its origin, and has no fix of its own. */
-export function markedIfConsequence<Item extends Pick<Ranked, "code" | "fix">>(
+export function markedIfConsequence<Item extends Pick<Ranked, "code" | "fix"> & Pick<Remedy, "fixCode">>(
   finding: Item,
   consequences: Consequences = {},
 ): Item & { readonly mayFollowFrom?: string } {
   const mayFollowFrom = consequences[finding.code];
-  return mayFollowFrom === undefined ? finding : { ...finding, fix: "", mayFollowFrom };
+  if (mayFollowFrom === undefined) return finding;
+  return { ...finding, fix: "", ...(finding.fixCode && { fixCode: [] }), mayFollowFrom };
 }

@@ -1,10 +1,13 @@
 /**
  * Builds the *findings* of a run: one for each distinct cause. Reports only print them. Here is one, as it is printed:
  *
- *     Two clients held the lock (unchecked-delete, a bug)      harm, code and severity
- *     Cause: W1's release deleted W2's key.                    cause
- *       412.0 ms  W1  in release, DEL answered 1               commands
- *     Fix: Compare and delete in one script.                   fix
+ *     Bug: the lock deletes the key without checking whose it is (unchecked-delete)     severity, mistake and code
+ *       lock.mjs:9                                                                      place
+ *     Harm: Two clients held the lock.                                                  harm
+ *     Cause: W1's release deleted W2's key.                                             cause
+ *       412.0 ms  W1  in release, DEL answered 1                                        commands
+ *     Fix: Compare and delete in one script.                                            fix
+ *         async function release({ key, value }) {                                      fixCode
  *
  * `checkRun` does not call this file. It looks only for the causes that decide a severity (causes/classify.ts).
  */
@@ -25,19 +28,19 @@ import type { RunResult } from "./run-result.ts";
 import { violationsOf, unexpectedViolations } from "./violations.ts";
 import { consequencesAmong, markedIfConsequence } from "./consequences.ts";
 import { isForeignLock } from "../model/locks/libraries.ts";
-import { withoutAbsent } from "../model/without-absent.ts";
+import { type Remedy, remedyOf } from "./causes/remedies/remedy.ts";
 
 export type CheckedRun = Pick<RunResult, "header" | "events" | "checkers"> &
-  Partial<Pick<RunResult, "plan" | "consequences">>;
+  Partial<Pick<RunResult, "plan" | "consequences" | "callSites">>;
 
-export interface Finding {
+export interface Finding extends Remedy {
   /** The code of a cause or, if the cause is unknown, of the evidence. */
   readonly code: string;
   readonly severity: Severity;
+  /** What the code does wrong, as a clause. Absent if no cause is proven. */
+  readonly mistake?: string;
   /** The observation. Like `fix`, a sentence without its full stop. */
   readonly cause: string;
-  /** Empty if the record does not show what the lock lacks. */
-  readonly fix: string;
   /** False if no recorded fact proves a cause, and `cause` is only the symptom. */
   readonly isProven: boolean;
   /** The code of the finding that may have caused this one (consequences.ts). `fix` is then empty. */
@@ -94,7 +97,9 @@ export function diagnoseRun(run: CheckedRun): readonly Diagnosis[] {
   if (header === undefined || violationsOf(run).length === 0) return [];
   const diagnoses =
     DIAGNOSED.get(run) ??
-    diagnose({ header, events }, run.plan).map((one) => markedIfConsequence(one, run.consequences));
+    diagnose({ header, events }, run.plan, run.callSites).map((one) =>
+      markedIfConsequence(one, run.consequences),
+    );
   DIAGNOSED.set(run, diagnoses);
   return diagnoses;
 }
@@ -124,7 +129,9 @@ export function failingCauses(run: CheckedRun): readonly Finding[] {
     );
   const unexplained = failing.filter((evidence) => explain(evidence).length === 0);
   const proven = [...new Set(failing.flatMap(explain))].map(fromDiagnosis);
-  const symptoms = unexplained.map((evidence) => fromEvidence(evidence, { history, plan: run.plan }));
+  const symptoms = unexplained.map((evidence) =>
+    fromEvidence(evidence, { history, plan: run.plan, callSites: run.callSites }),
+  );
   const worstSymptom = worstFirst(symptoms)
     .slice(0, 1)
     .map((one) => markedIfConsequence(one, run.consequences));
@@ -140,8 +147,8 @@ export const allCauses = (run: CheckedRun): readonly Finding[] =>
     ),
   ]);
 
-function fromDiagnosis({ code, severity, cause, fix, seqs, commands, mayFollowFrom }: Diagnosis): Finding {
-  return withoutAbsent({ code, severity, cause, fix, isProven: true, seqs, commands, mayFollowFrom });
+function fromDiagnosis({ kind: _kind, ...diagnosis }: Diagnosis): Finding {
+  return { ...diagnosis, isProven: true };
 }
 
 export function fromEvidence(evidence: Evidence, run: KnownRun): Finding {
@@ -163,7 +170,8 @@ export function fromEvidence(evidence: Evidence, run: KnownRun): Finding {
   const story = storyOf(run, [...seqs, ...leftBlockers(evidence, run.history)]);
   const commands = [...story, ...differences.map((text) => `${OBSERVED}${text}.`)];
   const cause = sentence.replace(/\.$/, "");
-  return { code, severity, cause, fix, isProven: false, seqs, commands };
+  const remedy = remedyOf({ seqs, fix, culprit: SYMPTOMS[code]?.culprit }, run);
+  return { code, severity, cause, ...remedy, isProven: false, seqs, commands };
 }
 
 /** The keys of a blocked resource that were left at the end. Only these show how long a collection still blocks. */

@@ -1,4 +1,5 @@
 /** Names the harm of a run in a few words, for use in any report format. */
+import { lowerFirst } from "../model/letter-case.ts";
 import { hasCalls } from "../model/history/history.ts";
 import { isForeignLock } from "../model/locks/libraries.ts";
 import { writeConflicts } from "../evidence/logs/fencing.ts";
@@ -70,8 +71,6 @@ export interface Result extends Headline {
   /** Set if the run passed in spite of this harm. `unfenced`: fencing tokens would have prevented it. */
   readonly passedAs?: "allowed" | "unfenced";
 }
-
-export const lowerFirst = (text: string): string => text.replace(/^./, (letter) => letter.toLowerCase());
 
 export function headlineOf(run: RunResult): Headline {
   const { status, text, passedAs } = resultOf(run);

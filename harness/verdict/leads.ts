@@ -18,17 +18,17 @@ import { eventsOf } from "../model/history/events-of.ts";
 import { type History, hasCalls } from "../model/history/history.ts";
 import { findMalformation } from "../model/history/malformation.ts";
 import { CAUSES } from "./causes/cause-table.ts";
+import { lastWrite } from "./causes/remedies/culprits.ts";
+import type { Advice } from "./causes/remedies/remedy.ts";
 import { formatMs } from "./checker.ts";
 import { findUncertainSpans } from "./redis/danger.ts";
 import { isLuckyExtension, remainingLocks } from "./redis/hygiene.ts";
 import { findUnheardLosses } from "./redis/observed-grants.ts";
 import { isUntested, overdueFromMs } from "./redis/unexpiring-keys.ts";
 
-export interface Lead extends SpanMs, Pick<Hold, "worker" | "resource"> {
+export interface Lead extends SpanMs, Advice, Pick<Hold, "worker" | "resource"> {
   readonly code: "unread-key" | "untested-key" | "missing-signal" | "separate-check";
   readonly sentence: string;
-  readonly fix: string;
-  readonly seqs: readonly number[];
   /**
    * Set if a rival can decide the lead by asking for the lock within the span. If the rival gets in during a lease,
    * `declared` reports the overlap.
@@ -111,6 +111,8 @@ function separateChecks(history: History): readonly Lead[] {
       return [
         {
           code: "separate-check",
+          parts: ["extend"],
+          culprit: lastWrite,
           sentence,
           fix,
           seqs: [seq],

@@ -1,4 +1,5 @@
 /** The result types that all reports read. */
+import type { CallSite } from "../model/call-site.ts";
 import type { Evidence, Verdict } from "./checker.ts";
 import type { CheckerId } from "../model/checker-name.ts";
 import type { HistoryEvent } from "../model/history/event.ts";
@@ -70,6 +71,8 @@ export interface RunResult {
   readonly unrenewedForMs?: number;
   /** The codes that may only follow from a finding in another run, each with the code of that finding. */
   readonly consequences?: Readonly<Record<string, string>>;
+  /** Where a user's JavaScript sent each command. Only a run that a report shows as a finding has them. */
+  readonly callSites?: readonly CallSite[];
   readonly durationMs: number;
   /** Command line that repeats this run. */
   readonly replay: string;

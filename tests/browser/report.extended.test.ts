@@ -353,10 +353,11 @@ test("a finding stands once, above its timeline, with its code set as code", asy
   await redlockLab(["run", "S01", "--variant", "plain", "--strategy", lock, "--out", "finding"], { cwd });
   const page = await open("finding", { width: 390 });
   const text = await page.locator("main").innerText();
-  const fix = await page.locator(".outcome code", { hasText: "redis.call" }).boundingBox();
+  const fix = await page.locator(".outcome pre", { hasText: "redis.call" }).boundingBox();
 
   expect(text.match(/without checking whose key/g)).toHaveLength(1);
-  expect(text).not.toMatch(/`|W2\/1/);
+  expect(text).toMatch(/first-lock\/lock.mjs:9\n.*\n> +9 \| +await redis.del\(name\);/);
+  expect(text).not.toMatch(/W2\/1/);
   expect(fix!.y).toBeLessThan((await page.locator(".timeline").boundingBox())!.y);
   expect(await page.locator(".label.on-command").allTextContents()).toContain("W1 DEL");
   expect(await collidingLabels(page)).toEqual([]);
@@ -365,7 +366,7 @@ test("a finding stands once, above its timeline, with its code set as code", asy
 test("a long step of a story wraps within its own column", async () => {
   const page = await open("results#S07-plain-1");
   const rows = await page
-    .locator(".note:visible pre")
+    .locator(".note:visible .story")
     .first()
     .evaluate((story) => {
       story.style.width = "50ch";

@@ -88,3 +88,34 @@ describe.each(
     );
   });
 });
+
+const ELECTOR = (release: string) => `import { EventEmitter } from "node:events";
+${readFileSync(packageFile("examples/correct-lock/lock.mjs"), "utf8").split("// What the lab calls")[0]}
+class Elector extends EventEmitter {
+  constructor(_redis, key) { super(); this.key = key; }
+  async start() {
+    while (!(this.lease = await acquire(this.key, 2000).catch(() => null))) await new Promise((done) => setTimeout(done, 200));
+    this.beat = heartbeat(this.lease, 2000);
+    if (this.beat.signal.aborted) return this.start();
+    this.beat.signal.addEventListener("abort", () => this.emit("demoted"));
+    this.emit("elected");
+  }
+  async stop() { this.beat.stop(); await ${release}; }
+}
+`;
+
+test.each(
+  sample(["redis.del(this.key)"], [
+    ["redis.del(this.key)", 1],
+    ["release(this.lease)", 0],
+  ] as const),
+)("the recipe for a leader that steps down with %s exits with %i", async (release, expected) => {
+  const cwd = project(false);
+  writeFileSync(join(cwd, "leader.mjs"), ELECTOR(release) + block("new Elector"));
+
+  const { exitCode, out } = await redlockLab(["explore", "--strategy", "./leader.mjs", "--schedules", "40"], {
+    cwd,
+  });
+
+  expect(exitCode, out).toBe(expected);
+});

@@ -1,6 +1,6 @@
 /** The README opens with a lock, a command and a finding. */
 import { mkdirSync, readFileSync } from "node:fs";
-import { join } from "node:path";
+import { basename, dirname, join } from "node:path";
 import { expect, test } from "vitest";
 import { packageFile } from "../../harness/execution/infra/paths.ts";
 import { redlockLab } from "../cli/redlock-lab.fixture.ts";
@@ -16,8 +16,41 @@ test("the README's first example prints the finding that the README shows", asyn
   write("examples/first-lock/lock.mjs", lock!);
 
   const { exitCode, out } = await redlockLab(command!.trim().split(" ").slice(3), { cwd });
+  const folder = /^Results: (.*)/m.exec(out)![1]!;
+  const { found } = JSON.parse(readFileSync(join(cwd, folder, "explore.json"), "utf8"));
 
   expect(lock).toBe(read("examples/first-lock/lock.mjs"));
   expect(exitCode).toBe(1);
   expect(out).toContain(finding);
+  expect(found.cause.place).toMatchObject({ file: "examples/first-lock/lock.mjs", line: 9 });
+  expect(readFileSync(join(cwd, folder, "index.html"), "utf8")).toContain("examples/first-lock/lock.mjs:9");
+});
+
+test.each([
+  ["explore", "--schedules", "30"],
+  ["run", "S25", "--fail-on", "bug"],
+])(
+  "in GitHub Actions, %s annotates the line, with its path from the root of the repository",
+  async (...command) => {
+    write("annotated.mjs", read("examples/first-lock/lock.mjs"));
+    const env = { GITHUB_ACTIONS: "true", GITHUB_WORKSPACE: dirname(cwd) };
+
+    const { out } = await redlockLab([...command, "--strategy", "./annotated.mjs"], { cwd, env });
+
+    expect(out).toContain(`::error file=${basename(cwd)}/annotated.mjs,line=9,`);
+  },
+);
+
+test("a search that a crashing lock ends early says so", async () => {
+  write(
+    "crashing.mjs",
+    read("examples/first-lock/lock.mjs").replace(
+      "await work();",
+      'void Promise.reject(new Error("no"));\nawait work();',
+    ),
+  );
+
+  const { out } = await redlockLab(["explore", "--strategy", "./crashing.mjs", "--schedules", "50"], { cwd });
+
+  expect(out).toMatch(/The search ran \d+ of 50 schedules, because the lock crashed/);
 });

@@ -4,7 +4,7 @@ import { checkSchedule } from "../../harness/modes/explore/check-schedule.ts";
 import { unrecordedClaims } from "../verdict/recorded-claims.fixture.ts";
 import { type FaultyLock, LOCK_TABLE } from "./lock-table.fixture.ts";
 import { useLocks } from "./modules.fixture.ts";
-import { planOf } from "./search.fixture.ts";
+import { checkWithLines, lineOf, planOf } from "./search.fixture.ts";
 
 const moduleOf = useLocks();
 const NAMES = Object.keys(LOCK_TABLE) as FaultyLock[];
@@ -13,13 +13,14 @@ describe.each(NAMES)("%s", (name) => {
   const row = LOCK_TABLE[name];
   const { cause: code, says = /./, fix = /^/ } = row;
 
-  test(`is blamed for ${code} and nothing else`, () => {
-    const { causes, history } = checkSchedule(planOf(moduleOf(name), row));
+  test(`is blamed for ${code} and nothing else, at its line`, () => {
+    const { causes, history } = checkWithLines(planOf(moduleOf(name), row));
 
     expect(causes).toMatchObject([
       { code, severity: "bug", cause: expect.stringMatching(says), fix: expect.stringMatching(fix) },
     ]);
     expect(unrecordedClaims(history, causes)).toEqual([]);
+    expect(lineOf(causes[0])).toEqual(row.line && expect.stringContaining(row.line));
   });
 
   test("has a twin that passes the same schedule", () => {

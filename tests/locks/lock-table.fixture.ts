@@ -46,6 +46,8 @@ export interface Row {
   /** Default: 1. */
   readonly nodes?: number;
   readonly cause: string;
+  /** A part of the line that the finding must show. Without it, the finding must show no line. */
+  readonly line?: string;
   /** One of the search's systematic schedules, if any shows the bug. */
   readonly schedule: string | Setup;
   /** The lock ignores the TTL that it is asked for, and uses this one. */
@@ -105,13 +107,31 @@ export const EXTENDS_ONCE: Setup = { workers: [{ workMs: 100, extendMs: 500, lin
 const SET_OR_RENEW = `local v = redis.call("get", KEYS[1]) if v and v ~= ARGV[1] then return 0 end redis.call("set", KEYS[1], ARGV[1], "PX", ARGV[2]) return 1`;
 const wholeSeconds = withExpiry((ttlMs) => 1000 * Math.max(1, Math.floor(ttlMs / 1000)));
 
+/** The lines that several locks share. */
+const LINE = {
+  SET: "redis.set(held.key, held.value",
+  DEL: "({ key }) => redis.del(key)",
+  RENEW: "redis.eval(EXPIRE",
+  ACQUIRE_SCRIPT: "redis.eval(script, 1, key, held.value, ttlMs)",
+  EXTEND_SCRIPT: "redis.eval(script, 1, key, value, ttlMs)",
+  FAMILY_SET: "reply = redis.set(key, owner",
+  FAMILY_SCRIPT: "redis.eval(script, 1, ...args)",
+  QUORUM_RENEW: "node.eval(RENEW",
+};
+
 const ROWS = {
   // The release
-  "plain-del": { ...pair(CORRECT.plain, plainDel), cause: "unchecked-delete", schedule: "late-release" },
+  "plain-del": {
+    ...pair(CORRECT.plain, plainDel),
+    cause: "unchecked-delete",
+    line: LINE.DEL,
+    schedule: "late-release",
+  },
   "plain-del-in-database-3": {
     lock: connected({ db: 3 }, plainDel),
     twin: CORRECT["database-3"],
     cause: "unchecked-delete",
+    line: LINE.DEL,
     schedule: "late-release",
   },
   "plain-del-of-one-key": {
@@ -121,11 +141,13 @@ const ROWS = {
       plainDel,
     ),
     cause: "unchecked-delete",
+    line: LINE.DEL,
     schedule: "late-release",
   },
   "plain-del-of-encoded-key": {
     ...pair(CORRECT["encoded-key"], withKey(btoa), plainDel),
     cause: "unchecked-delete",
+    line: LINE.DEL,
     schedule: "late-release",
   },
   "plain-del-with-fixed-ttl": {
@@ -136,6 +158,7 @@ const ROWS = {
     ),
     leaseMs: 30_000,
     cause: "unchecked-delete",
+    line: LINE.DEL,
     schedule: "late-release",
   },
   "plain-del-of-semaphore": {
@@ -148,6 +171,7 @@ const ROWS = {
       release: ({ key }) => redis.hdel(key, "owner"),
     })),
     cause: "unchecked-delete",
+    line: "redis.hdel(",
     schedule: "late-release",
   },
   "del-if-exists": {
@@ -155,6 +179,7 @@ const ROWS = {
       release: async ({ key }) => (await redis.exists(key)) && redis.del(key),
     })),
     cause: "unchecked-delete",
+    line: "redis.del(key)",
     schedule: "late-release",
     says: /after EXISTS, which does not show/,
     fix: /only if the key still has/,
@@ -162,14 +187,21 @@ const ROWS = {
   "del-if-time-left": {
     ...ofFamily("del-if-time-left"),
     cause: "unchecked-delete",
+    line: "redis.del(held.key)",
     schedule: "acquire-late-request",
   },
-  "get-then-del": { ...ofFamily("get-then-del"), cause: "get-then-del", schedule: "release-late-request" },
+  "get-then-del": {
+    ...ofFamily("get-then-del"),
+    cause: "get-then-del",
+    line: "redis.del(key)",
+    schedule: "release-late-request",
+  },
   "release-with-read-value": {
     ...pair(CORRECT.plain, (redis) => ({
       release: async ({ key }) => redis.eval(DELETE, 1, key, (await redis.get(key)) ?? ""),
     })),
     cause: "live-key-deleted",
+    line: "redis.eval(DELETE",
     schedule: "late-release",
     says: /with the owner's value/,
     fix: /read from the key/,
@@ -177,27 +209,32 @@ const ROWS = {
   "owner-in-map": {
     ...ofFamily("owner-in-map"),
     cause: "live-key-deleted",
+    line: LINE.FAMILY_SCRIPT,
     schedule: "second-caller",
     fix: /handle/,
   },
   "no-release": {
     ...pair(CORRECT.plain, () => ({ release: () => Promise.resolve() })),
     cause: "missing-release",
+    line: LINE.SET,
     schedule: "two-names",
   },
   "no-finally": {
     ...ofFamily("no-finally", { api: "withLock" }),
     cause: "missing-release",
+    line: LINE.FAMILY_SET,
     schedule: "sudden-throw",
   },
   "no-await": {
     ...ofFamily("no-await", { api: "withLock" }),
     cause: "live-key-deleted",
+    line: LINE.FAMILY_SCRIPT,
     schedule: "release-errors",
   },
   "stop-after-release": {
     ...ofFamily("stop-after-release", TIMER),
     cause: "renewal-after-release",
+    line: LINE.FAMILY_SCRIPT,
     schedule: "release-errors",
   },
   /** It counts re-entries in a hash. HINCRBY creates a hash that has expired. */
@@ -212,6 +249,7 @@ const ROWS = {
       ),
     ),
     cause: "no-expiry",
+    line: "release: ({ key, value }) => redis.eval(script",
     schedule: "late-release",
     says: /in a release, W1's HINCRBY created the key/,
     fix: /only if the key still exists/,
@@ -233,11 +271,13 @@ const ROWS = {
   "sweep-won-round": {
     ...ofQuorum("sweep-won-round"),
     cause: "live-key-deleted",
+    line: "node.eval(RELEASE",
     schedule: "extension-with-late-keys",
   },
   "undo-lost-renewal": {
     ...ofQuorum("undo-lost-renewal"),
     cause: "live-key-deleted",
+    line: "node.eval(RELEASE",
     schedule: "extension-without-majority",
   },
 
@@ -248,30 +288,40 @@ const ROWS = {
       withOwner(() => "1"),
     ),
     cause: "constant-value",
+    line: LINE.SET,
     schedule: "late-release",
   },
   "owner-is-time": {
     ...ofFamily("owner-is-time"),
     cause: "constant-value",
+    line: LINE.FAMILY_SET,
     schedule: "same-millisecond-late",
     fix: /random/,
   },
   "owner-is-time-on-quorum": {
     ...ofFamily("owner-is-time", { nodes: 3 }),
     cause: "constant-value",
+    line: LINE.FAMILY_SET,
     schedule: "same-millisecond",
     fix: /random/,
   },
   "owner-is-time-with-watch": {
     ...ofFamily("owner-is-time", { nodes: 3, release: "watch" }),
     cause: "constant-value",
+    line: LINE.FAMILY_SET,
     schedule: "same-millisecond",
     fix: /random/,
   },
-  "owner-is-process": { ...ofFamily("owner-is-process"), cause: "shared-owner", schedule: "two-callers" },
+  "owner-is-process": {
+    ...ofFamily("owner-is-process"),
+    cause: "shared-owner",
+    line: LINE.FAMILY_SET,
+    schedule: "two-callers",
+  },
   "shared-owner": {
     ...pair(CORRECT.plain, acquireBy(SET_OR_RENEW, part.ofProcess)),
     cause: "shared-owner",
+    line: LINE.ACQUIRE_SCRIPT,
     schedule: "two-callers",
   },
   "local-reentry": {
@@ -292,16 +342,23 @@ const ROWS = {
       };
     }),
     cause: "shared-owner",
+    line: LINE.SET,
     schedule: "two-callers",
     says: /without storing a key of its own/,
     fix: /even if the process holds the lock/,
   },
-  "reused-value": { ...ofQuorum("reused-token", 5), cause: "live-key-deleted", schedule: "release-errors" },
+  "reused-value": {
+    ...ofQuorum("reused-token", 5),
+    cause: "live-key-deleted",
+    line: "node.eval(RELEASE",
+    schedule: "release-errors",
+  },
   "random-token": {
     ...pair(CORRECT["atomic-token"], () => ({
       fencingToken: ({ value }) => Number.parseInt(value.slice(0, 8), 16),
     })),
     cause: "unordered-tokens",
+    line: LINE.SET,
     schedule: "release-errors",
   },
   "late-token": {
@@ -313,6 +370,7 @@ const ROWS = {
       fencingToken: ({ token }) => token!,
     })),
     cause: "unordered-tokens",
+    line: LINE.SET,
     schedule: "acquire-late-reply",
   },
 
@@ -320,6 +378,7 @@ const ROWS = {
   "check-then-set": {
     ...ofFamily("check-then-set"),
     cause: "overwrite",
+    line: '"check-then-set"',
     schedule: "acquire-second-command-errors",
   },
   "numbered-overwrite": {
@@ -329,11 +388,13 @@ const ROWS = {
       () => ({ reentrant: true }),
     ),
     cause: "overwrite",
+    line: LINE.ACQUIRE_SCRIPT,
     schedule: "acquire-errors",
   },
   "set-then-expire": {
     ...ofFamily("set-then-expire"),
     cause: "set-then-expire",
+    line: "redis.setnx(",
     schedule: "acquire-errors",
   },
   "incr-then-expire": {
@@ -344,12 +405,14 @@ const ROWS = {
           : null,
     })),
     cause: "set-then-expire",
+    line: "redis.incr(key)",
     schedule: "acquire-errors",
     also: ["unchecked-delete"],
   },
   "no-expiry": {
     ...pair(CORRECT.plain, acquireBy(`return redis.call("setnx", KEYS[1], ARGV[1])`)),
     cause: "no-expiry",
+    line: LINE.ACQUIRE_SCRIPT,
     schedule: "killed-holder",
   },
   "endless-set": {
@@ -369,6 +432,7 @@ const ROWS = {
       withExpiry((ttlMs) => Math.ceil(ttlMs / 2)),
     ),
     cause: "wrong-expiry",
+    line: LINE.SET,
     schedule: "extension-errors",
   },
   "long-expiry": {
@@ -377,6 +441,7 @@ const ROWS = {
       withExpiry((ttlMs) => 10 * ttlMs),
     ),
     cause: "wrong-expiry",
+    line: LINE.SET,
     schedule: "killed-holder",
   },
   "seconds-as-ms": {
@@ -385,17 +450,20 @@ const ROWS = {
       withExpiry((ttlMs) => Math.ceil(ttlMs / 1000)),
     ),
     cause: "wrong-expiry",
+    line: LINE.SET,
     schedule: "release-errors",
   },
   "rounded-down": {
     ...pair(CORRECT["with-deadline"], wholeSeconds),
     cause: "wrong-expiry",
+    line: LINE.SET,
     schedule: "fractional-ttl",
   },
   /** It reads the clock first, so a late reply is not to blame. */
   "whole-seconds": {
     ...pair(CORRECT["with-deadline"], wholeSeconds, part.checksDeadline),
     cause: "wrong-expiry",
+    line: LINE.SET,
     schedule: "fractional-ttl",
     says: /acquire asked for a TTL of \d+ ms, but its SET set an expiry of 1000 ms/,
     fix: /round up/,
@@ -407,6 +475,7 @@ const ROWS = {
       part.checksDeadline,
     ),
     cause: "wrong-expiry",
+    line: LINE.SET,
     also: ["lease-outlives-keys"],
     schedule: "release-errors",
   },
@@ -460,6 +529,7 @@ const ROWS = {
       },
     })),
     cause: "get-then-del",
+    line: "redis.del(key)",
     says: /^PTTL and DEL are separate commands, and in an acquire, .* answered -2/,
     fix: /the PTTL and the DEL in one Lua script/,
     schedule: {
@@ -478,6 +548,7 @@ const ROWS = {
     })),
     also: ["get-then-del"],
     cause: "unchecked-delete",
+    line: "redis.del(key)",
     schedule: "release-errors",
     says: /after PTTL, which does not show/,
     fix: /Never take a key/,
@@ -485,17 +556,20 @@ const ROWS = {
   "undo-by-del": {
     ...ofFamily("undo-by-del", { timeouts: true }),
     cause: "unchecked-delete",
+    line: "redis.del(attempt.key)",
     schedule: "acquire-late-reply",
   },
   "keeps-polling": {
     ...ofFamily("keeps-polling", { retry: "fixed" }),
     cause: "late-attempt",
+    line: LINE.FAMILY_SET,
     schedule: "second-caller",
     fix: /retry loop/,
   },
   "keeps-polling-and-renewing": {
     ...ofFamily("keeps-polling", { ...TIMER, retry: "fixed" }),
     cause: "orphan-renewal",
+    line: LINE.FAMILY_SET,
     schedule: "release-errors",
   },
   "cached-loading": {
@@ -524,6 +598,7 @@ const ROWS = {
         Promise.race([base.acquire(key, ttlMs, options), part.sleep(200).then(() => attempt(key, ttlMs))]),
     })),
     cause: "minority-grant",
+    line: LINE.SET,
     schedule: "release-late-request",
   },
   "goes-on-after-error": {
@@ -535,6 +610,7 @@ const ROWS = {
     })),
     twin: CORRECT["with-timeouts"],
     cause: "minority-grant",
+    line: LINE.SET,
     schedule: "acquire-late-request",
     says: /A had not answered, yet W1's acquire succeeded/,
     fix: /An error or a missing reply is a no/,
@@ -542,6 +618,7 @@ const ROWS = {
   "script-always-says-yes": {
     ...pair(CORRECT.plain, acquireBy(`redis.call("set", KEYS[1], ARGV[1], "NX", "PX", ARGV[2]) return 1`)),
     cause: "minority-grant",
+    line: LINE.ACQUIRE_SCRIPT,
     schedule: "acquire-errors",
     says: /stored no key.* SET NX answered nil/,
     fix: /only if this call has stored/,
@@ -549,16 +626,19 @@ const ROWS = {
   "wait-falls-through": {
     ...ofFamily("wait-falls-through", { retry: "fixed" }),
     cause: "minority-grant",
+    line: LINE.FAMILY_SET,
     schedule: "acquire-errors",
   },
   "error-is-vote": {
     ...ofFamily("error-is-vote", { nodes: 3 }),
     cause: "minority-grant",
+    line: LINE.FAMILY_SET,
     schedule: "acquire-errors",
   },
   "quorum-of-answers": {
     ...ofFamily("quorum-of-answers", { nodes: 3, timeouts: true }),
     cause: "minority-grant",
+    line: LINE.FAMILY_SET,
     schedule: "unreachable-majority",
     fix: /more than half of all configured nodes/,
   },
@@ -566,6 +646,7 @@ const ROWS = {
     ...ofQuorum("visible-quorum"),
     also: ["minority-extension"],
     cause: "minority-grant",
+    line: "node.set(resource",
     schedule: "unreachable-majority",
   },
   "unchecked-quorum": {
@@ -573,9 +654,15 @@ const ROWS = {
     twin: CORRECT.quorum,
     nodes: 3,
     cause: "expired-grant",
+    line: LINE.SET,
     schedule: "late-votes",
   },
-  "no-validity-check": { ...ofQuorum("no-validity-check"), cause: "expired-grant", schedule: "late-votes" },
+  "no-validity-check": {
+    ...ofQuorum("no-validity-check"),
+    cause: "expired-grant",
+    line: "node.set(resource",
+    schedule: "late-votes",
+  },
   /** After a timeout it sends SET again, and accepts the key of its first attempt with a new deadline. */
   "retry-finds-own-key": {
     lock: connected({ timesOut: true }, reportsDeadline, (redis) => ({
@@ -590,6 +677,7 @@ const ROWS = {
     })),
     twin: CORRECT["with-deadline"],
     cause: "old-vote",
+    line: LINE.SET,
     says: /earlier attempt/,
     fix: /new owner value for each attempt/,
     schedule: { workers: [{ lingerMs: 1000 }], faults: slow("reply", 100, { forMs: 100 }) },
@@ -599,6 +687,7 @@ const ROWS = {
   "late-clock": {
     ...pair(CORRECT["with-deadline"], part.lateClock),
     cause: "validity-from-replies",
+    line: LINE.SET,
     schedule: "slow-acquire",
   },
   /** It undoes its first attempt in time, so the value that both attempts share is not to blame. */
@@ -616,34 +705,44 @@ const ROWS = {
       part.lateClock,
     ),
     cause: "validity-from-replies",
+    line: LINE.SET,
     schedule: "slow-acquire",
   },
   "deadline-from-reply": {
     ...ofFamily("deadline-from-reply", { tells: "deadline" }),
     cause: "validity-from-replies",
+    line: LINE.FAMILY_SET,
     schedule: "slow-acquire-30",
     fix: /before/,
   },
   "signal-from-reply": {
     ...ofFamily("deadline-from-reply", WATCHDOG),
     cause: "unnoticed-expiry",
+    line: LINE.FAMILY_SET,
     schedule: "slow-acquire",
     fix: /before the acquire/,
   },
   "signal-from-reply-with-timeouts": {
     ...ofFamily("deadline-from-reply", { ...WATCHDOG, ttlMs: 1_000, timeouts: true }),
     cause: "unnoticed-expiry",
+    line: LINE.FAMILY_SET,
     schedule: "slow-acquire-80",
     fix: /before the acquire/,
   },
-  "no-drift-allowance": { ...ofQuorum("drift-zero"), cause: "lease-outlives-keys", schedule: "fast-clocks" },
+  "no-drift-allowance": {
+    ...ofQuorum("drift-zero"),
+    cause: "lease-outlives-keys",
+    line: "reply = await node.eval(",
+    schedule: "fast-clocks",
+  },
   "added-deadline": {
     ...pair(CORRECT["slow-extension"], part.checksDeadline, (redis) => ({
       extend: async (held, ttlMs) =>
         (await part.renew(redis, held, ttlMs)) ? { ...held, until: held.until + ttlMs } : null,
     })),
-    also: ["expired-extension"],
+    also: ["expired-extension", "validity-from-replies"],
     cause: "lease-outlives-keys",
+    line: LINE.RENEW,
     schedule: "extension-errors",
     says: /extension claimed a lease/,
     fix: /no more time/,
@@ -663,6 +762,7 @@ const ROWS = {
       () => ({ reentrant: true }),
     ),
     cause: "unrenewed-expiry",
+    line: LINE.ACQUIRE_SCRIPT,
     schedule: "quick-return-errors",
   },
 
@@ -670,6 +770,7 @@ const ROWS = {
   "plain-pexpire": {
     ...ofFamily("renew-unchecked", { renew: "extend" }),
     cause: "unchecked-extension",
+    line: "redis.pexpire(key",
     schedule: "late-extension",
   },
   "extension-of-any-key": {
@@ -680,6 +781,7 @@ const ROWS = {
       ),
     ),
     cause: "unchecked-extension",
+    line: LINE.EXTEND_SCRIPT,
     schedule: "late-extension",
     says: /after EXISTS/,
     fix: /In the script, extend/,
@@ -687,11 +789,13 @@ const ROWS = {
   "extension-with-xx": {
     ...ofFamily("renew-set-xx", { renew: "extend" }),
     cause: "overwrite",
+    line: '"XX"',
     schedule: "late-extension",
   },
   "retaking-extension": {
     ...pair(CORRECT.extending, extendBy(SET_OR_RENEW)),
     cause: "retaken-key",
+    line: LINE.EXTEND_SCRIPT,
     schedule: "late-extension",
   },
   "zero-seconds": {
@@ -700,6 +804,7 @@ const ROWS = {
       extendBy(`${IF_OWNED} return redis.call("expire", KEYS[1], math.floor(ARGV[2] / 1000))`),
     ),
     cause: "wrong-expiry",
+    line: LINE.EXTEND_SCRIPT,
     schedule: EXTENDS_ONCE,
     says: /in an extension, W1's EXPIRE at \S+ ms removed/,
     fix: /never pass 0/,
@@ -707,12 +812,16 @@ const ROWS = {
   "ms-as-seconds": {
     ...ofFamily("renew-too-long", { renew: "extend" }),
     cause: "wrong-expiry",
+    line: LINE.FAMILY_SCRIPT,
     schedule: "extension-errors",
   },
   "duration-as-time": {
     ...pair(CORRECT.extending, extendBy(EXPIRE.replace("pexpire", "pexpireat"))),
     cause: "wrong-expiry",
+    line: LINE.EXTEND_SCRIPT,
     schedule: "extension-errors",
+    // After a clock fault, a correct PEXPIREAT may remove the key too. Those schedules show only symptoms.
+    also: ["unprotected-lease", "lease-overlap"],
     says: /PEXPIREAT at \S+ ms removed/,
     fix: /takes a point in time/,
   },
@@ -723,6 +832,7 @@ const ROWS = {
       extendBy(`${IF_OWNED} return redis.call("set", KEYS[1], ARGV[1], "KEEPTTL")`),
     ),
     cause: "wrong-expiry",
+    line: LINE.EXTEND_SCRIPT,
     schedule: "extension-errors",
     says: /extension asked for a TTL/,
     fix: /kept the time/,
@@ -735,6 +845,7 @@ const ROWS = {
       ),
     ),
     cause: "no-expiry",
+    line: LINE.EXTEND_SCRIPT,
     schedule: "killed-after-extension",
     says: /in an extension, W1's SET removed the key's expiry/,
     fix: /^(?!.*NX).*PX ttl.*KEEPTTL/,
@@ -745,6 +856,7 @@ const ROWS = {
       extendBy(`${IF_OWNED} redis.call("set", KEYS[1], ARGV[1], "NX", "PX", ARGV[2]) return 1`),
     ),
     cause: "unrenewed-expiry",
+    line: LINE.EXTEND_SCRIPT,
     schedule: "extension-errors",
     says: /did not change .* SET NX answered nil/,
     fix: /PEXPIRE/,
@@ -755,6 +867,7 @@ const ROWS = {
         (await redis.get(key)) === value ? attempt(key, ttlMs, value) : null,
     })),
     cause: "unrenewed-expiry",
+    line: "redis.get(key)",
     schedule: "extension-flushed-scripts",
     says: /sent only GET/,
     fix: /In every extension/,
@@ -763,22 +876,26 @@ const ROWS = {
     ...ofQuorum("shortening-extend", 1),
     isMissedBySearch: true,
     cause: "shortened-expiry",
+    line: "reply = await node.eval(",
     schedule: { workers: [{ ttlMs: 1000, workMs: 50, extendMs: 100, lingerMs: 900 }] },
   },
   "extension-on-one-vote": {
     ...ofQuorum("any-extend"),
     cause: "minority-extension",
+    line: "reply = await node.eval(",
     schedule: "extension-without-majority",
   },
   "extension-ignores-zero": {
     ...ofFamily("renew-zero-is-ok", EXTENDS),
     cause: "minority-extension",
+    line: LINE.FAMILY_SCRIPT,
     schedule: "key-gone-at-extension",
     fix: /reply 0/,
   },
   "extension-ignores-reply": {
     ...ofFamily("extend-ignores-reply", { renew: "extend" }),
     cause: "minority-extension",
+    line: LINE.FAMILY_SCRIPT,
     schedule: "key-gone-at-extension",
   },
 
@@ -786,23 +903,27 @@ const ROWS = {
   "heartbeat-in-seconds": {
     ...ofFamily("renew-too-short", TIMER),
     cause: "wrong-expiry",
+    line: LINE.FAMILY_SCRIPT,
     schedule: "long-wait",
     fix: /right unit/,
   },
   "heartbeat-in-seconds-with-deadline": {
     ...ofFamily("renew-too-short", { ...TIMER, tells: "deadline" }),
     cause: "wrong-expiry",
+    line: LINE.FAMILY_SCRIPT,
     schedule: "long-wait",
     fix: /right unit/,
   },
   "heartbeat-with-pexpire": {
     ...ofFamily("renew-unchecked", TIMER),
     cause: "unchecked-extension",
+    line: "redis.pexpire(key",
     schedule: "release-errors",
   },
   "heartbeat-retakes": {
     ...ofFamily("renew-retakes", TIMER),
     cause: "retaken-key",
+    line: LINE.FAMILY_SCRIPT,
     schedule: "resumed-holder",
   },
   /** It stands for election again after a loss, which its wrapper does not pass on. */
@@ -820,18 +941,26 @@ const ROWS = {
   "dies-at-error": {
     ...ofFamily("dies-at-error", TIMER),
     cause: "stopped-renewal",
+    line: LINE.FAMILY_SCRIPT,
     schedule: "one-renewal-errors",
   },
-  "shared-timer": { ...ofFamily("shared-timer", TIMER), cause: "stopped-renewal", schedule: "two-names" },
+  "shared-timer": {
+    ...ofFamily("shared-timer", TIMER),
+    cause: "stopped-renewal",
+    line: LINE.FAMILY_SET,
+    schedule: "two-names",
+  },
   "no-renewal-after-wait": {
     ...ofFamily("no-renewal-after-wait", WAITS),
     cause: "stopped-renewal",
+    line: LINE.FAMILY_SET,
     schedule: "long-wait",
     fix: /first attempt/,
   },
   "no-renewal-after-wait-with-signal": {
     ...ofFamily("no-renewal-after-wait", { ...WAITS, tells: "signal" }),
     cause: "stopped-renewal",
+    line: LINE.FAMILY_SET,
     schedule: "long-wait",
     fix: /first attempt/,
   },
@@ -842,6 +971,7 @@ const ROWS = {
       heartbeat(undefined, (key) => (key === "invoices" ? 1.03 : 0.4)),
     ),
     cause: "stopped-renewal",
+    line: LINE.RENEW,
     schedule: "two-names",
     fix: /Shorten the interval/,
   },
@@ -858,22 +988,26 @@ const ROWS = {
       ),
     ),
     cause: "unnoticed-expiry",
+    line: LINE.RENEW,
     schedule: "renewal-cut-off",
   },
   "three-strikes": {
     ...ofFamily("three-strikes", WATCHDOG),
     cause: "unnoticed-expiry",
+    line: LINE.FAMILY_SCRIPT,
     schedule: "renewal-cut-off",
   },
   "signal-ignores-zero": {
     ...ofFamily("renew-zero-is-ok", WATCHDOG),
     cause: "unnoticed-expiry",
+    line: LINE.FAMILY_SCRIPT,
     schedule: "key-gone-at-renewal",
     fix: /reply of 0/,
   },
   "deadline-ignores-zero": {
     ...ofFamily("renew-zero-is-ok", { nodes: 3, ...TIMER, tells: "deadline" }),
     cause: "minority-extension",
+    line: LINE.FAMILY_SCRIPT,
     schedule: "key-gone-at-renewal",
     fix: /majority/,
   },
@@ -882,56 +1016,67 @@ const ROWS = {
     ...ofFamily("renew-error-is-ok", { nodes: 3, ...TIMER, tells: "deadline", heartbeat: "ticker" }),
     leaseMs: 30_000,
     cause: "minority-extension",
+    line: LINE.FAMILY_SCRIPT,
     schedule: "renewal-busy",
   },
   "renewal-error-is-vote": {
     ...ofRenewing("error-is-vote", "deadline"),
     cause: "minority-extension",
+    line: LINE.QUORUM_RENEW,
     schedule: "renewal-cut-off",
   },
   "renewal-error-is-vote-with-signal": {
     ...ofRenewing("error-is-vote", "signal"),
     cause: "unnoticed-expiry",
+    line: LINE.QUORUM_RENEW,
     schedule: "renewal-cut-off",
   },
   "renewal-on-one-vote": {
     ...ofRenewing("any-vote", "deadline"),
     cause: "minority-extension",
+    line: LINE.QUORUM_RENEW,
     schedule: "renewal-bare-quorum",
   },
   "renewal-on-one-vote-with-signal": {
     ...ofRenewing("any-vote", "signal"),
     cause: "unnoticed-expiry",
+    line: LINE.QUORUM_RENEW,
     schedule: "renewal-bare-quorum",
   },
   "renewal-refusal-is-vote": {
     ...ofRenewing("refusal-is-vote", "deadline"),
     cause: "minority-extension",
+    line: LINE.QUORUM_RENEW,
     schedule: "renewal-missing-keys",
   },
   "renewal-refusal-is-vote-with-signal": {
     ...ofRenewing("refusal-is-vote", "signal"),
     cause: "unnoticed-expiry",
+    line: LINE.QUORUM_RENEW,
     schedule: "renewal-missing-keys",
   },
   "renewal-from-reply": {
     ...ofRenewing("from-reply", "deadline"),
     cause: "validity-from-replies",
+    line: LINE.QUORUM_RENEW,
     schedule: "renewal-slow-replies",
   },
   "renewal-from-reply-with-signal": {
     ...ofRenewing("from-reply", "signal"),
     cause: "unnoticed-expiry",
+    line: LINE.QUORUM_RENEW,
     schedule: "renewal-slow-replies",
   },
   "renewal-too-short": {
     ...ofRenewing("short-expiry", "deadline"),
     cause: "lease-outlives-keys",
+    line: LINE.QUORUM_RENEW,
     schedule: "renewal-slow-replies",
   },
   "renewal-too-short-with-signal": {
     ...ofRenewing("short-expiry", "signal"),
     cause: "unnoticed-expiry",
+    line: LINE.QUORUM_RENEW,
     schedule: "renewal-slow-replies",
   },
 } satisfies Record<string, Row>;

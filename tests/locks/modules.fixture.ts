@@ -1,7 +1,7 @@
 /** Writes the test locks as modules for `--strategy`. Each `use` function returns a function from a lock to its path. */
-import { existsSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { afterAll } from "vitest";
 import { CORRECT_LOCKS, OTHER_LOCKS } from "./correct-locks.fixture.ts";
 import type { Member } from "./family.fixture.ts";
@@ -48,3 +48,22 @@ function useModules(): (name: string, fixture: string, expression: string) => st
     return file;
   };
 }
+
+/** A project with the lab's own packages. @returns a function that writes one of its files, and returns the path. */
+export function useProject(): (name: string, source: string) => string {
+  const folder = mkdtempSync(join(tmpdir(), "redlock-lab-project-"));
+  symlinkSync(join(import.meta.dirname, "../../node_modules"), join(folder, "node_modules"));
+  afterAll(() => rmSync(folder, { recursive: true, force: true }));
+  return (name, source) => {
+    mkdirSync(dirname(join(folder, name)), { recursive: true });
+    writeFileSync(join(folder, name), source);
+    return join(folder, name);
+  };
+}
+
+/** How a module gets its client, as `redis`. */
+export const CLIENTS = {
+  ioredis: `import { Redis } from "ioredis"; const redis = new Redis(process.env.REDIS_URL).on("error", () => {});`,
+  "node-redis": `import { createClient } from "redis-5"; const redis = await createClient({ url: process.env.REDIS_URL }).on("error", () => {}).connect();`,
+  upstash: `import { Redis } from "@upstash/redis"; const redis = Redis.fromEnv();`,
+};

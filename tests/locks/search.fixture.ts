@@ -3,8 +3,12 @@ import { expect } from "vitest";
 import {
   createSimulatedBackend,
   simulateAny,
+  traceCommands,
 } from "../../harness/execution/simulation/whole-stack/whole-stack.ts";
-import { checkSchedule } from "../../harness/modes/explore/check-schedule.ts";
+import { withPromises } from "../../harness/model/locks/lock-promises.ts";
+import type { Severity } from "../../harness/model/severity.ts";
+import type { Finding } from "../../harness/verdict/findings.ts";
+import { causesAt, checkSchedule } from "../../harness/modes/explore/check-schedule.ts";
 import { measuringForSearch } from "../../harness/modes/explore/measured-lock.ts";
 import { safeguardProbes } from "../../harness/modes/explore/schedules/safeguard-probes.ts";
 import {
@@ -58,6 +62,18 @@ export function shownBySearch(options: ScheduleOptions, toIndex = 110) {
   // As in the terminal, a cause stands for those that it leads to.
   return all.filter(({ code }) => !all.some((other) => leadsTo(other.code, code)));
 }
+
+/** Runs a schedule, and replays it to give its causes their lines. */
+export function checkWithLines(plan: RunPlan, failOn?: Severity) {
+  const checked = checkSchedule(plan, failOn);
+  const { result, callSites = [] } = traceCommands(withPromises(checked.plan));
+  expect(result?.events).toEqual(checked.history.events);
+  return { ...checked, causes: causesAt(checked, callSites) };
+}
+
+/** The text of the line that a finding points at. */
+export const lineOf = ({ place }: Partial<Finding> = {}) =>
+  place?.excerpt.find(({ line }) => line === place.line)?.text;
 
 const SEARCH = { seed: "1", allow: [], faultsMax: 6 } as const;
 

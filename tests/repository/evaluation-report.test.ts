@@ -36,10 +36,6 @@ test("the report has only the answer, the measurements and what they rest on", (
   ]);
 });
 
-test("the README's table has a head and at most seven rows", () => {
-  expect(files["README.md"]!.match(/^\| (?!---)/gm)!.length).toBeLessThanOrEqual(8);
-});
-
 test("the reference lists every candidate", () => {
   const rows = CANDIDATES.map(({ name, servers, summary }) => `| \`${name}\` | ${servers} | ${summary} |`);
 

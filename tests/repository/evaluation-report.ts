@@ -32,14 +32,10 @@ export function pricedWithExample(stored: Evaluation): Evaluation {
 
 /** The text of each file, by its path in the repository. */
 export function shippedFiles(evaluation: Evaluation, readme: string): Readonly<Record<string, string>> {
-  if (!README_PART.test(readme)) throw new Error("README.md lacks the comments that mark its table.");
+  if (!README_PART.test(readme)) throw new Error("README.md lacks the comments that mark its answer.");
   const decision = decisionOf(resultsOf(evaluation).candidates, evaluation.parameters);
-  const figures = decision.figures.filter(([label]) => !label.endsWith(" cost"));
-  const answer = paragraphs([
-    // The heading of the section asks the question.
-    ...answerMarkdown({ ...decision, headline: verdictOf(decision.comparison) }),
-    tableMarkdown({ ...decision, figures, operations: [] }),
-  ]);
+  // The heading of the section asks the question.
+  const answer = paragraphs(answerMarkdown({ ...decision, headline: verdictOf(decision.comparison) }));
   return {
     "reports/evaluation.json": evaluationJson(evaluation),
     "reports/evaluation.md": evaluationMarkdown(evaluation),

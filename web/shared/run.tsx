@@ -66,8 +66,10 @@ export function withCode(text: string): ComponentChildren {
 function Diagnoses({ run: { diagnoses } }: { readonly run: RunView }): VNode {
   return (
     <>
-      {diagnoses.map(({ kind, cause, fix, isProven, commands }) => (
+      {diagnoses.map(({ headline, placeLines, kind, cause, fix, fixCode = [], isProven, commands }) => (
         <div class="note">
+          {headline !== "" && <strong class="mistake">{headline}</strong>}
+          {placeLines.length > 0 && <pre class="source">{placeLines.join("\n")}</pre>}
           <strong>{isProven ? "Cause:" : "Seen:"}</strong> {withCode(cause)}. This is {kind}.
           {commands.length > 0 ? <Story lines={commands} /> : <br />}
           {fix !== "" && (
@@ -75,6 +77,7 @@ function Diagnoses({ run: { diagnoses } }: { readonly run: RunView }): VNode {
               <strong>{isProven ? "Fix:" : "Try:"}</strong> {withCode(fix)}.
             </>
           )}
+          {fixCode.length > 0 && <pre class="source">{fixCode.join("\n")}</pre>}
         </div>
       ))}
     </>

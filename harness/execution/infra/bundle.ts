@@ -7,6 +7,7 @@ import { isBuiltin } from "node:module";
 import { dirname, extname } from "node:path";
 import { compileFunction } from "node:vm";
 import { build, type Plugin, transform } from "esbuild";
+import { mapLinkOf, SOURCE_MAP, withoutMapLink } from "./map-links.ts";
 import { buildWithTypes, withLazyTypes } from "./type-imports.ts";
 import { tsconfigTextOf, withDecoratorMetadata } from "./typescript.ts";
 
@@ -28,7 +29,8 @@ export type Decorate = typeof withDecoratorMetadata;
 
 interface Loader {
   readonly modules: Modules;
-  readonly onBundle?: (name: string, source: string) => void;
+  /** @param mapUrl a data URL with the source map, whose paths begin at the working folder. */
+  readonly onBundle?: (name: string, source: string, mapUrl: string) => void;
   /** Replaces `withDecoratorMetadata`. */
   readonly decorate?: Decorate | undefined;
   /** The imports that are left to `require` even if they are ES modules, so that processes can share them. */
@@ -55,6 +57,7 @@ export async function bundleModule(file: string, loader: Loader, instrument?: In
       target: `node${process.versions.node}`,
       supported: { "dynamic-import": false, "import-meta": false },
       logLevel: "silent",
+      ...(loader.onBundle && SOURCE_MAP),
       plugins: [
         types,
         ...(loader.sharedImports ? [leftToRequire(loader.sharedImports)] : []),
@@ -63,11 +66,11 @@ export async function bundleModule(file: string, loader: Loader, instrument?: In
       ],
     }).then(({ outputFiles }) => outputFiles.map(({ text }) => text).join("")),
   );
-  const body = `"use strict"; return (async () => {${code}\n})();`;
+  const body = `"use strict"; return (async () => {${withoutMapLink(code)}\n})();`;
   const parameters = ["__labExport", "__labState", "__labModules", "require", "globalThis", "global"];
   const filename = `${file} (bundled)`;
   const evaluate = compileFunction(body, parameters, { filename });
-  loader.onBundle?.(filename, body);
+  loader.onBundle?.(filename, body, mapLinkOf(code) ?? "");
   return async (state) => {
     let exported: unknown;
     const take = (all: unknown): void => void (exported = all);
@@ -149,7 +152,8 @@ function sources({ decorate = withDecoratorMetadata }: Loader, instrument?: Inst
         if (path.endsWith(".node") || (/\.c?js$/.test(path) && compileCommonJs(path, original) !== undefined))
           return { contents: `module.exports = ${requireOf(path)}(${JSON.stringify(path)});` };
         const compiled = loader === "ts" ? decorate(path, original) : undefined;
-        const source = compiled === undefined ? original : await named(withLazyTypes(compiled, "bundle"));
+        const source =
+          compiled === undefined ? withoutMapLink(original) : await named(withLazyTypes(compiled, "bundle"));
         const contents = (await instrument?.(path, source)) ?? source;
         if (!/import\.meta|__dirname|__filename|require\.resolve|\bimport\s*\(/.test(contents))
           return { contents, loader };
@@ -161,7 +165,7 @@ function sources({ decorate = withDecoratorMetadata }: Loader, instrument?: Inst
 
 /** A compiler writes `let Store = class Store`, which a bundle would call `Store2`. NestJS makes tokens from such names. */
 async function named(source: string): Promise<string> {
-  return (await transform(source, { keepNames: true })).code;
+  return (await transform(source, { keepNames: true, ...SOURCE_MAP })).code;
 }
 
 /** `import()` as esbuild rewrites it. */
@@ -172,6 +176,7 @@ async function located(path: string, source: string, loader: "js" | "ts"): Promi
   const { code } = await transform(source, {
     loader,
     sourcefile: path,
+    ...SOURCE_MAP,
     ...(loader === "ts" && { tsconfigRaw: tsconfigTextOf(path) }),
     supported: { "dynamic-import": false },
     banner: `var __labMeta = __labModules.metaOf(${JSON.stringify(path)}), __labResolve = ${requireOf(path)}.resolve;`,
@@ -194,10 +199,14 @@ export type Code = (globalThis: object, global: object) => (...given: unknown[])
 /** @returns `undefined` unless the source is valid CommonJS. */
 export function compileCommonJs(file: string, source: string): Code | undefined {
   // Two functions, so that a module may declare its own `global`.
-  const body = `return function (${COMMON_JS_NAMES}) {${source.replace(/^\ufeff?#!.*/, "")}\n};`;
+  const head = `return function (${COMMON_JS_NAMES}) {`;
+  const body = `${head}${source.replace(/^\ufeff?#!.*/, "")}\n};`;
   try {
     // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- The body above has this type.
-    return compileFunction(body, ["globalThis", "global"], { filename: file }) as Code;
+    return compileFunction(body, ["globalThis", "global"], {
+      filename: file,
+      columnOffset: -head.length,
+    }) as Code;
   } catch {
     return undefined;
   }

@@ -1,6 +1,6 @@
 /** Compiles one file with decorator metadata, using a compiler that the user's project has installed. */
 import { createRequire } from "node:module";
-import { dirname } from "node:path";
+import { basename, dirname } from "node:path";
 import type { TsConfigResult } from "get-tsconfig";
 import type TypeScript from "typescript";
 
@@ -26,6 +26,8 @@ export function compileInProject(file: string, source: string, tsconfig: TsConfi
   const { useDefineForClassFields = false } = tsconfig.config.compilerOptions ?? {};
   return installed("@swc/core", file)?.transformSync(source, {
     swcrc: false,
+    sourceMaps: "inline",
+    sourceFileName: basename(file),
     jsc: {
       target: "es2022",
       parser: { syntax: "typescript", decorators: true },
@@ -74,6 +76,7 @@ function optionsOf(ts: typeof TypeScript, { path, config }: TsConfigResult): Typ
     lib: ["es5"],
     types: [],
     noCheck: true,
+    inlineSourceMap: true,
     preserveConstEnums: true,
     experimentalDecorators: true,
     emitDecoratorMetadata: true,

@@ -7,6 +7,10 @@ import {
   judging,
   type PlanStandard,
 } from "../../runner/judge-plan.ts";
+import type { CallSite } from "../../model/call-site.ts";
+import { withoutAbsent } from "../../model/without-absent.ts";
+import type { KnownRun } from "../../verdict/causes/claims.ts";
+import { remedyOf } from "../../verdict/causes/remedies/remedy.ts";
 import { leadsOf } from "../../verdict/leads.ts";
 import { simulateAny } from "../../execution/simulation/whole-stack/whole-stack.ts";
 import type { Evidence } from "../../verdict/checker.ts";
@@ -64,7 +68,12 @@ export function checkedSchedule({
   history,
   evaluation,
 }: Pick<JudgedPlan, "plan" | "history" | "evaluation">): CheckedSchedule {
-  return { plan, history, ...findingsOf(evaluation, history, plan), applied: appliedFaults(history, plan) };
+  return {
+    plan,
+    history,
+    ...findingsOf(evaluation, { history, plan }),
+    applied: appliedFaults(history, plan),
+  };
 }
 
 export function checkHistory(history: History, plan: RunPlan, failOn?: Severity): CheckedSchedule {
@@ -74,10 +83,16 @@ export function checkHistory(history: History, plan: RunPlan, failOn?: Severity)
 type Findings = Pick<CheckedSchedule, "finding" | "causes" | "isVacuous" | "allowed" | "evaluation">;
 
 export function findIn(history: History, plan: RunPlan, failOn: Severity | undefined): Findings {
-  return findingsOf(searchStandard(failOn)({ history, plan }), history, plan);
+  return findingsOf(searchStandard(failOn)({ history, plan }), { history, plan });
 }
 
-function findingsOf(evaluation: RunEvaluation, history: History, plan: RunPlan): Findings {
+/** The same causes as the schedule has, with their lines and with the code for its client. */
+export function causesAt(checked: CheckedSchedule, callSites: readonly CallSite[]): readonly Finding[] {
+  return findingsOf(checked.evaluation, { ...checked, callSites }).causes;
+}
+
+function findingsOf(evaluation: RunEvaluation, run: KnownRun & Pick<CheckedSchedule, "plan">): Findings {
+  const { history, plan, callSites } = run;
   const { checkers, stallDoubt, failOn, setAside = [] } = evaluation;
   const isVacuous = stallDoubt !== undefined || lacksCoverage(evaluation);
   const violation = decisiveViolation(checkers);
@@ -89,12 +104,14 @@ function findingsOf(evaluation: RunEvaluation, history: History, plan: RunPlan):
     const [firstUndecided] = [...leadsOf(history), ...undecided(decided, history)];
     if (firstUndecided === undefined)
       return { finding: undefined, causes: [], isVacuous, allowed, evaluation };
-    const { checker = "danger", code, sentence, fromMs, toMs, seqs, fix }: UndecidedFinding = firstUndecided;
+    const { checker = "danger", code, sentence, fromMs, toMs, seqs }: UndecidedFinding = firstUndecided;
     const evidence = { code, sentence, fromMs, toMs, seqs };
-    const causes = [{ ...fromEvidence(evidence, { history, plan }), fix }];
+    const causes = [{ ...fromEvidence(evidence, run), ...remedyOf(firstUndecided, run) }];
     return { finding: { kind: "unchecked", checker, evidence }, causes, isVacuous, allowed, evaluation };
   }
-  const causes = isForeignLock(plan.strategy) ? failingCauses({ ...history, checkers, plan }) : [];
+  const causes = isForeignLock(plan.strategy)
+    ? failingCauses({ ...history, checkers, plan, ...withoutAbsent({ callSites }) })
+    : [];
   return {
     finding: violation,
     causes: causes.map((cause) => (cause.isProven ? cause : withTtls(cause, history))),

@@ -122,6 +122,7 @@ function mergeReports(reports: readonly ShardReport[], command: string): Explore
     interrupted: all.some(({ interrupted }) => interrupted),
     ...(all.some(({ timedOut }) => timedOut) && { timedOut: true as const }),
     ...(all.some(({ stoppedEarly }) => stoppedEarly) && { stoppedEarly: true as const }),
+    ...(all.some(({ gaveUp }) => gaveUp) && { gaveUp: true as const }),
   };
   return {
     schema: EXPLORE_SCHEMA,

@@ -9,6 +9,7 @@ import { holdsOf } from "../../evidence/leases/holds.ts";
 import { eventsOf } from "../../model/history/events-of.ts";
 import type { History } from "../../model/history/history.ts";
 import { isForeignLock } from "../../model/locks/libraries.ts";
+import { CAUSES } from "../../verdict/causes/cause-table.ts";
 import { fromEvidence } from "../../verdict/findings.ts";
 import type { CheckedSchedule } from "./check-schedule.ts";
 
@@ -84,6 +85,14 @@ function withFinding({ schedule, worker, value, seq }: StoredValue, first: Store
     `two processes stored the same owner value, ${JSON.stringify(value)}: ${first.worker} in schedule ${first.schedule.index}, and ${worker} in schedule ${schedule.index}. ` +
     "If they do so at the same time, one can release the other's lock. It takes both schedules to show this, so the replay of one may pass";
   const evidence = { code: REPEATED_VALUE, sentence, fromMs: 0, toMs: 0, seqs: [seq] };
-  const causes = [{ ...fromEvidence(evidence, checked), code: CODE, fix: FIX, isProven: true }];
+  const causes = [
+    {
+      ...fromEvidence(evidence, checked),
+      code: CODE,
+      mistake: CAUSES[CODE].mistake,
+      fix: FIX,
+      isProven: true,
+    },
+  ];
   return { ...checked, finding: { kind: "unsafe", checker: "hygiene", evidence }, causes };
 }

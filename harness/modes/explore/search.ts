@@ -42,6 +42,8 @@ export async function search(options: ExploreOptions, place: SearchPlace): Promi
   const question = backend.isDeterministic ? measured : { ...measured, schedules: plannedCount };
   const isIncomplete = !signal.aborted && tally.scheduleCount < plannedCount;
   const hasTimedOut = isIncomplete && isCut;
+  // A search for every cause goes on after a finding, unless its schedules keep running away (explore-range.ts).
+  const hasGivenUp = backend.isDeterministic && tally.causes !== undefined;
   const isFirstShard = (options.shard?.number ?? 1) === 1;
   const probes = isFirstShard && !signal.aborted && !hasTimedOut;
   const shown = await showFindings({ ...searched, question, probes }, { options, folder });
@@ -49,6 +51,7 @@ export async function search(options: ExploreOptions, place: SearchPlace): Promi
     interrupted: signal.aborted,
     ...(hasTimedOut && { timedOut: true as const }),
     ...(isIncomplete && !hasTimedOut && isSettled && { stoppedEarly: true as const }),
+    ...(isIncomplete && !hasTimedOut && !isSettled && hasGivenUp && { gaveUp: true as const }),
   };
   return {
     schema: EXPLORE_SCHEMA,

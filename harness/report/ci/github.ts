@@ -7,11 +7,18 @@ import type { Annotation, TestCase } from "./test-case.ts";
 const EACH_LEVEL_MAX = 10;
 
 /** Returns workflow commands, each to be printed on its own line. Those of failures come first. */
-export function githubAnnotations(cases: readonly TestCase[]): readonly string[] {
+export function githubAnnotations(
+  cases: readonly TestCase[],
+  pathInRepository = (file: string): string => file,
+): readonly string[] {
   const isFailure = ({ problem }: TestCase): number => Number(problem?.kind === "failure");
   const all = cases
     .toSorted((left, right) => isFailure(right) - isFailure(left))
-    .flatMap((one) => one.annotations);
+    .flatMap((one) => one.annotations)
+    .map(({ place, ...one }) => ({
+      ...one,
+      place: place && { ...place, file: pathInRepository(place.file) },
+    }));
   const groups = [...groupBy(all, (one) => one.group ?? one).values()];
   return (["error", "warning"] as const).flatMap((level) =>
     groups

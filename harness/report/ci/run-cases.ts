@@ -12,6 +12,8 @@ import {
 import { unexpectedViolations } from "../../verdict/violations.ts";
 import { coverageOf } from "../coverage.ts";
 import { diagnosisLines } from "../explain.ts";
+import { type Finding, failingCauses } from "../../verdict/findings.ts";
+import { findingText } from "../finding-text.ts";
 import { plainText } from "../text.ts";
 import { thresholdSentence } from "../threshold.ts";
 import type { Annotation, Problem, TestCase } from "./test-case.ts";
@@ -57,6 +59,10 @@ function runCase(run: RunResult, folder: string | undefined): TestCase {
     output.push(`[[ATTACHMENT|${folder}/${RUN_FILES.history}]]`);
   return {
     ...judged,
+    annotations: [
+      ...(violations.length > 0 ? failingCauses(run).flatMap(annotationAtLine) : []),
+      ...judged.annotations,
+    ],
     durationMs: run.durationMs,
     properties: propertiesOf(run, folder),
     output: output.join("\n"),
@@ -64,6 +70,13 @@ function runCase(run: RunResult, folder: string | undefined): TestCase {
       problem: { ...judged.problem, detail: run.stagings.join("\n") },
     }),
   };
+}
+
+/** GitHub shows it beside the line in a pull request. */
+function annotationAtLine(finding: Finding): readonly Annotation[] {
+  const { place, ...rest } = finding;
+  if (place === undefined) return [];
+  return [{ level: "error", title: finding.code, lines: findingText(rest), place }];
 }
 
 export function judgedCase(judged: Judged): TestCase {

@@ -2,7 +2,9 @@
 import { countText } from "../../model/number-text.ts";
 import { checkerGlossary, headlineOf, isFailed } from "../../verdict/headline.ts";
 import { type Block, textBlock } from "../blocks.ts";
-import { diagnosisLines, explainRun } from "../explain.ts";
+import { allCauses, type Finding } from "../../verdict/findings.ts";
+import { explainRun } from "../explain.ts";
+import { findingText, placeLines } from "../finding-text.ts";
 import { unexpectedViolations } from "../../verdict/violations.ts";
 import type { LabReport, RunResult, ThresholdResult } from "../../verdict/run-result.ts";
 import { thresholdSentence } from "../threshold.ts";
@@ -62,14 +64,26 @@ function detailOf(run: RunResult): Block {
     ...unexpectedViolations(run).map(({ checker, evidence }) => `${checker}: ${evidence[0].sentence}`),
     ...(run.notes ?? []),
   ];
-  const causes = diagnosisLines(run);
+  const causes = allCauses(run);
   return {
     kind: "group",
     fold: { text, isOpen: isFailed(run) },
     blocks: [
       { kind: "lines", lines: [run.replay] },
-      ...[run.reason, ...(causes.length > 0 ? causes : [explainRun(run)])].flatMap((line) => textBlock(line)),
+      ...textBlock(run.reason),
+      ...(causes.length > 0 ? causes.flatMap(findingBlocks) : textBlock(explainRun(run))),
       { kind: "list", items },
     ],
   };
+}
+
+function findingBlocks({ place, fixCode = [], ...prose }: Finding): readonly Block[] {
+  const code = [
+    ...(place === undefined ? [] : [placeLines(place)]),
+    ...(fixCode.length > 0 ? [fixCode] : []),
+  ];
+  return [
+    ...findingText(prose).flatMap((line) => textBlock(line)),
+    ...code.map((lines): Block => ({ kind: "lines", lines })),
+  ];
 }

@@ -25,7 +25,7 @@ export interface Annotation {
   readonly level: "error" | "warning";
   readonly title: string;
   readonly lines: readonly string[];
-  readonly place?: RecordPlace | undefined;
+  readonly place?: Pick<RecordPlace, "file" | "line"> | undefined;
   /** Only the first annotation of a group is shown, with their number. */
   readonly group?: string;
 }

@@ -12,7 +12,7 @@ import {
 } from "../../verdict/headline.ts";
 import { outcomeWord } from "../exit-code.ts";
 import { explainRun } from "../explain.ts";
-import { kindText } from "../finding-text.ts";
+import { headlineText, kindText, placeLines } from "../finding-text.ts";
 import { violationsOf } from "../../verdict/violations.ts";
 import { type CheckerResult, runFolder, type RunResult } from "../../verdict/run-result.ts";
 import { verdictText } from "../variants.ts";
@@ -42,7 +42,11 @@ export interface RunView
   readonly cause: string;
   /** Set if clients overlapped, but the resource rejected the stale write. It says so in one line. */
   readonly dataSafe: string | undefined;
-  readonly diagnoses: readonly (Finding & { readonly kind: string })[];
+  readonly diagnoses: readonly (Finding & {
+    readonly kind: string;
+    readonly headline: string;
+    readonly placeLines: readonly string[];
+  })[];
   readonly notes: readonly string[];
   readonly facts: readonly string[];
   readonly checks: readonly CheckView[];
@@ -78,7 +82,12 @@ export function runViewOf(run: RunResult, { withTimeline = true } = {}): RunView
     label: isIntended ? "as expected" : outcomeWord(run),
     cause: (explanation ?? (hasHeld ? "No checker found a violation" : run.reason)).replace(/\.?$/, "."),
     dataSafe: rejected && `The data is safe: the resource rejected ${rejected.worker}'s stale write`,
-    diagnoses: allCauses(run).map((cause) => ({ ...cause, kind: kindText(cause) })),
+    diagnoses: allCauses(run).map((cause) => ({
+      ...cause,
+      kind: kindText(cause),
+      headline: cause.mistake === undefined ? "" : headlineText(cause),
+      placeLines: cause.place === undefined ? [] : placeLines(cause.place),
+    })),
     notes: [
       ...(run.notes ?? []),
       ...(isCapped ? [`Only the first ${EVIDENCE_MAX} findings of each check are listed and marked.`] : []),

@@ -3,6 +3,7 @@
  * exit code and prints it.
  */
 import { appendFileSync, statSync } from "node:fs";
+import { relative } from "node:path";
 import { messageOf } from "../../model/errors.ts";
 import type { Block } from "../blocks.ts";
 import { cutMarkdown, githubAnnotations } from "../ci/github.ts";
@@ -116,7 +117,10 @@ const SUMMARY_BYTES_MAX = 1024 * 1024;
 /** Does nothing outside GitHub Actions. An unwritable summary only produces a warning. */
 function reportToGithub(verdict: CiReport & Conclusion, { env, err }: Terminal, output: Output): void {
   if (env["GITHUB_ACTIONS"] !== "true") return;
-  for (const line of githubAnnotations(verdict.cases)) output.write(`${line}\n`);
+  // GitHub wants paths from the root of the repository, and the lab may run in a subfolder.
+  const root = env["GITHUB_WORKSPACE"];
+  const fromRoot = (file: string): string => (root ? relative(root, file) : file);
+  for (const line of githubAnnotations(verdict.cases, fromRoot)) output.write(`${line}\n`);
   const file = env["GITHUB_STEP_SUMMARY"];
   if (file === undefined || file === "") return;
   const summary = markdownOf(verdict);

@@ -2,6 +2,7 @@
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { z } from "zod";
+import { CALL_SITE } from "../../model/call-site.ts";
 import { UsageError } from "../../model/errors.ts";
 import { parseHistory } from "../../model/history/jsonl.ts";
 import { CHECKER_ID_SCHEMA } from "../../model/plan/define-scenario.ts";
@@ -71,6 +72,7 @@ const RUN = z.object({
   notes: z.array(text).exactOptional(),
   unrenewedForMs: z.number().exactOptional(),
   consequences: z.record(text, text).exactOptional(),
+  callSites: z.array(CALL_SITE).exactOptional(),
   durationMs: z.number(),
   replay: text,
   digest: text.optional(),

@@ -130,6 +130,7 @@ const LATE_HOLDERS: Wording = {
 
 const LOST_LOCKS: Wording = {
   "stopped-renewal": "the lock stops renewing during a long job",
+  "slow-heartbeat": "one renewal fails (renew every third of the TTL, or retry)",
   "restarted-empty": "a restart loses a held key",
   failover: "a failover loses the key",
   "key-removed": "Redis evicts or flushes the key",

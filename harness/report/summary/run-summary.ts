@@ -1,4 +1,5 @@
 /** The summary of a list of runs: scenarios, a chaos run, or the histories and logs that `check` has read. */
+import { lowerFirst } from "../../model/letter-case.ts";
 import type { Situation } from "../../model/faults/situations.ts";
 import { eventsOf } from "../../model/history/events-of.ts";
 import { hasCalls } from "../../model/history/history.ts";
@@ -16,7 +17,6 @@ import {
   isDemonstration,
   isFailed,
   lostUpdateCount,
-  lowerFirst,
 } from "../../verdict/headline.ts";
 import type { RunResult } from "../../verdict/run-result.ts";
 import { WARNING } from "../../model/warning.ts";

@@ -4,7 +4,7 @@ import { countText } from "../../model/number-text.ts";
 import { worstFirst } from "../../verdict/causes/cause.ts";
 import { findingsOf, type RunFinding } from "../../verdict/findings.ts";
 import { isFailed } from "../../verdict/headline.ts";
-import { findingLines, harmText, kindName, consequenceText } from "../finding-text.ts";
+import { findingLines, kindName, consequenceText } from "../finding-text.ts";
 import type { RunResult } from "../../verdict/run-result.ts";
 import { type Layout, truncate, wrapLines } from "../text.ts";
 
@@ -46,9 +46,7 @@ export function causeRecap(runs: readonly RunResult[], layout: Layout): readonly
   const byCause = groupBy(worstFirst(failing), ({ code }) => code);
   return [...byCause.values()]
     .flatMap((group) => group.slice(0, 1))
-    .map((one) =>
-      findingLines({ heading: harmText(one), findings: [{ ...one, commands: [] }], repeat: [] }, layout),
-    );
+    .map((one) => findingLines({ findings: [{ ...one, commands: [], fixCode: [] }], repeat: [] }, layout));
 }
 
 const nameOf = ({ scenario, variant }: RunResult): string => `${scenario} ${variant}`;
@@ -63,7 +61,7 @@ function failureLines(group: readonly Seen[], layout: Layout): readonly string[]
   const scenarios = [...new Set(group.map((one) => one.run.scenario))].join(" ");
   const where = group.length === 1 ? nameOf(run) : `${countText(group.length, "run")} of ${scenarios}`;
   const repeat = [truncate(`Seen in ${where}`, layout.width), `Replay: ${run.replay}`];
-  return findingLines({ heading: harmText(first), findings: [first], repeat }, layout);
+  return findingLines({ findings: [first], repeat }, layout);
 }
 
 /** A server that cannot start fails every run with the same message, which is worth reading once. */

@@ -3,7 +3,7 @@ import { bareReason } from "../../verdict/check-run.ts";
 import { headlineOf, isFailed, lostUpdateCount } from "../../verdict/headline.ts";
 import type { RunResult } from "../../verdict/run-result.ts";
 import { findingsOf } from "../../verdict/findings.ts";
-import { findingLines, harmText, kindText, consequenceText } from "../finding-text.ts";
+import { findingLines, kindText, consequenceText } from "../finding-text.ts";
 import { type Layout, plainText, wrapLines } from "../text.ts";
 
 export const isServiceRun = ({ scenario, plan, outcome }: RunResult): boolean =>
@@ -21,7 +21,7 @@ export function serviceReport(run: RunResult, layout: Layout): readonly (readonl
   return [
     ...failing
       .filter((one) => !followers.includes(one))
-      .map((one) => findingLines({ heading: harmText(one), findings: [one], repeat: [] }, layout)),
+      .map((one) => findingLines({ findings: [one], repeat: [] }, layout)),
     [
       ...(failing.length > 0 ? [] : verdictLines(run, width).map(palette.bad)),
       palette.strong(plainText(`Repeat: ${run.replay}`)),

@@ -4,7 +4,7 @@ import { explainCauses } from "../../modes/explore/shrinking/counterexample.ts";
 import type { CheckerName } from "../../model/checker-name.ts";
 import type { Expectation, Expectations } from "../../model/plan/scenario.ts";
 import { explainRun } from "../../report/explain.ts";
-import { causeAndFix } from "../../report/finding-text.ts";
+import { findingText } from "../../report/finding-text.ts";
 import { failingCauses } from "../../verdict/findings.ts";
 import { unexpectedViolations } from "../../verdict/violations.ts";
 import type { CheckerResult, RunResult, Threshold, ThresholdResult } from "../../verdict/run-result.ts";
@@ -213,7 +213,7 @@ export function failureText(goal: string, { run, reason }: ExpectationResult, re
     asSentence(`Expected the run ${goal}, but ${reason}`),
     splitVoteText(run) ?? "",
     causesText(run),
-    failingCauses(run).flatMap(causeAndFix).join("\n"),
+    failingCauses(run).flatMap(findingText).join("\n"),
     timelineText(run),
     `Seed ${run.seed}, ${run.backend}. ${replay}`,
   ];

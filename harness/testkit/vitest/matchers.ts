@@ -17,6 +17,7 @@ import { UsageError } from "../../model/errors.ts";
 import { digestOf, historyDigest } from "../../model/history/digest.ts";
 import type { RunResult } from "../../verdict/run-result.ts";
 import { violationsOf } from "../../verdict/violations.ts";
+import { withCallSites } from "../../runner/call-sites.ts";
 import { labCommand } from "../../runner/replay-command.ts";
 import {
   evaluate,
@@ -171,7 +172,10 @@ function outcomeFrom(test: Assertion, what: string, evaluation: ExpectationResul
     // Vitest inverts this for `.not`.
     pass: evaluation.isMet !== isNot,
     // Called only if the assertion fails.
-    message: () => failureText(goal, evaluation, saveRun(evaluation, folderName({ name, file }))),
+    message() {
+      const traced = { ...evaluation, run: withCallSites(evaluation.run) };
+      return failureText(goal, traced, saveRun(traced, folderName({ name, file })));
+    },
   };
 }
 

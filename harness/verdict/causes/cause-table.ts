@@ -56,6 +56,9 @@ import {
 } from "./ratings.ts";
 import { abandonedLease, ignoredRefusal, lingeringRenewal, stoppedRenewal } from "./rules/renewals.ts";
 import { renewalMistake } from "./rules/renewed-deadlines.ts";
+import * as lines from "./remedies/culprits.ts";
+import type { FixPart } from "./remedies/fix-code.ts";
+import { slowHeartbeat } from "./rules/slow-heartbeat.ts";
 import * as section from "../service/section-facts.ts";
 import { callMistake } from "./rules/unsupported-calls.ts";
 import * as changes from "./rules/wrong-changes.ts";
@@ -92,15 +95,23 @@ export interface CauseRow extends Rules {
    * is not the severity: if a known defence is missing, a cause of the kind `limit` has the severity `safeguard`.
    */
   readonly kind?: "limit";
+  /** The headline, in every mode: what the code does wrong. It must be true of every lock with this cause. */
+  readonly mistake: string;
   /** What the cause is, for docs/reference/causes.md. */
   readonly meaning: string;
   readonly fix: string;
+  /** The parts of the correct lock that `fix` prints. A rule with a fix of its own also chooses its own parts. */
+  readonly parts?: readonly FixPart[];
+  /** Finds the command whose line the finding shows. */
+  readonly culprit?: lines.CulpritFinder;
   /** How the audit of a capture words it, if a holder's commands show the mistake but it has done no harm yet. */
-  readonly risk?: { readonly title: string; readonly cause: string; readonly fix?: string };
+  readonly risk?: { readonly cause: string; readonly fix?: string };
   /** Whether the run shows that the fix is already in place. It is then not advised. */
   readonly hasFix?: (run: KnownRun) => boolean;
   /** What remains of the fix if the resource already checks fencing tokens. */
   readonly fixIfFenced?: string;
+  /** Follows the row's fix if the lock has several nodes. */
+  readonly quorumFix?: string;
   /** Follows the fix if the lock is behind an adapter. */
   readonly adapterFix?: string;
   /** The headline for the harm. Set it if the headline of the checker's evidence would be misleading for this cause. */
@@ -136,6 +147,7 @@ const OVERLONG_LEASE_CAUSES = [
 const ROWS = {
   "client-clock": {
     kind: "limit",
+    mistake: "a client ends another's lease by its own wall clock",
     meaning: "A rival took a live key, because its own wall clock said that the lease was over.",
     fix: "Let the server's expiry end a lease, or compare with its TIME; never compare one client's wall clock with another's",
     severity: {
@@ -149,6 +161,7 @@ const ROWS = {
   // Owner values.
   "volatile-counter": {
     kind: "limit",
+    mistake: "the lock relies on a counter that Redis can lose",
     meaning: "Owner values or fencing tokens come from a counter, and a node lost that counter.",
     fix: "Keep the token counter on a server that loses no acknowledged write, or in the resource itself; make owner values random",
     severity: {
@@ -163,10 +176,12 @@ const ROWS = {
       evidence.sentence,
   },
   "constant-value": {
+    mistake: "different holders use the same owner value",
     meaning: "Several processes use the same owner value.",
     fix: "Generate a random owner value for each attempt",
+    parts: ["acquire"],
+    culprit: lines.withRole(lines.acquire),
     risk: {
-      title: "All holders use the same owner value",
       cause:
         "Every attempt stores the same value, so no release can tell its own key from that of the next holder",
     },
@@ -177,14 +192,19 @@ const ROWS = {
     change: changes.sameValue,
   },
   "shared-owner": {
+    mistake: "callers in one process share an owner value",
     meaning: "Two callers in one process hold the lock under the same owner value.",
     fix: "Generate a random owner value for each acquire; if callers in one process may share the lock, declare it re-entrant",
+    parts: ["acquire"],
+    culprit: lines.withRole(lines.acquire),
     explains: ["live-key-deleted", "unprotected-lease"],
     sharing: seen.sharedOwner,
   },
   "unordered-tokens": {
+    mistake: "the fencing tokens do not rise with each grant",
     meaning: "The lock's fencing tokens repeat or fall, although no counter was lost.",
     fix: "Take the token from one counter, such as INCR, in the same script that grants the lock. Never expire or delete that counter",
+    culprit: lines.withRole(lines.acquire),
     evidence: (evidence, run) =>
       isAboutForeignLockTokens(evidence, run) &&
       findDangers(run.history, evidence.holds).length === 0 &&
@@ -194,10 +214,12 @@ const ROWS = {
   // Commands.
   "set-then-expire": {
     harm: "A key was created without an expiry",
+    mistake: "the key is created first, and gets its expiry later",
     meaning: "The key is created first, and gets its expiry from a separate command.",
     fix: "Set the value and the expiry in one command: SET key value NX PX ttl",
+    parts: ["acquire"],
+    culprit: lines.firstWrite,
     risk: {
-      title: "The key is created without an expiry",
       cause: "SETNX and EXPIRE are separate commands, so a crash between them blocks the lock for ever",
     },
     explains: ["unchecked-extension", "no-expiry", "no-recovery"],
@@ -208,11 +230,13 @@ const ROWS = {
       expiries.endlessKey(evidence, run),
   },
   "no-expiry": {
+    mistake: "the key is left without an expiry",
     meaning:
       "A key has no expiry, or a command removed its expiry. A dead holder then blocks the lock for ever.",
     fix: "Give every key an expiry, so that a crashed holder cannot block the lock: SET key value NX PX ttl",
+    parts: ["acquire"],
+    culprit: lines.firstWrite,
     risk: {
-      title: "The key has no TTL",
       cause: "The key never gets an expiry, so a holder that crashes blocks the lock for ever",
     },
     explains: ["no-recovery"],
@@ -224,20 +248,24 @@ const ROWS = {
         : blockedByUnreadableKey(evidence, run),
   },
   "wrong-expiry": {
+    mistake: "the key's expiry is not the TTL that was asked for",
     meaning:
       "The expiry is not the requested TTL. It is in the wrong unit, too short for the lease, or too long to recover.",
     fix: "Set the requested TTL, and in the right unit: milliseconds for PX and PEXPIRE, seconds for EX and EXPIRE",
-    explains: [...OVERLONG_LEASE_CAUSES, "no-recovery", "no-verdict"],
+    culprit: lines.lastWrite,
+    explains: [...OVERLONG_LEASE_CAUSES, "early-delete", "no-recovery", "no-verdict"],
     isShare: true,
     change: expiries.pastExpiry,
     loss: overrun.shortExpiry,
     evidence: (evidence, run) => expiredCollection(evidence, run) ?? expiries.wrongExpiry(evidence, run),
   },
   overwrite: {
+    mistake: "the lock writes the key without making sure that it may",
     meaning: "A command replaced the live key of another caller.",
     fix: "Create the key only with SET key value NX PX ttl, and let its expiry end a lease",
+    parts: ["acquire"],
+    culprit: lines.lastWrite,
     risk: {
-      title: "The key is written again without a check of the owner",
       cause:
         "A SET replaces the key, whoever holds it. If a holder is late, it replaces the key of the next holder",
       fix: "Change an existing key in a Lua script, and only if it still has this caller's value",
@@ -253,11 +281,13 @@ const ROWS = {
       },
   },
   "get-then-del": {
+    mistake: "the lock checks the key and deletes it in separate commands",
     meaning:
       "The lock reads the key and deletes it with a separate command. Another caller took the key between the two.",
     fix: "Compare and delete in one Lua script",
+    parts: ["release"],
+    culprit: lines.lastWrite,
     risk: {
-      title: "The release checks the owner in a separate command",
       cause:
         "GET and DEL are separate commands. If the key expires between them, DEL removes the key of the next holder",
     },
@@ -266,10 +296,12 @@ const ROWS = {
     change: changes.racingDelete,
   },
   "unchecked-delete": {
+    mistake: "the lock deletes the key without checking whose it is",
     meaning: "The lock deletes a key without making sure that the key is its own.",
     fix: "Delete in a Lua script, and only if the key still has this caller's value",
+    parts: ["release"],
+    culprit: lines.lastWrite,
     risk: {
-      title: "The release does not check the owner",
       cause:
         "The release never compares the key's value. If a holder is late, it removes the key of the next holder",
     },
@@ -277,11 +309,13 @@ const ROWS = {
       !facts.mayBeInjected(run.history, change.event) && changes.uncheckedDelete(change, run),
   },
   "unchecked-extension": {
+    mistake: "the lock sets the expiry without an atomic check of the owner",
     meaning:
       "The lock sets the expiry of a key without making sure, in the same step, that the key is its own.",
     fix: "Extend in a Lua script, and only if the key still has this caller's value",
+    parts: ["extend"],
+    culprit: lines.lastWrite,
     risk: {
-      title: "The renewal does not check the owner",
       cause:
         "The expiry is changed without an atomic check of the owner. If a holder is late, it changes the key of the next holder",
     },
@@ -293,9 +327,11 @@ const ROWS = {
     evidence: prolongedByRefusedAcquire,
   },
   "reused-value": {
+    mistake: "several attempts use one owner value",
     meaning:
       "Several attempts use one owner value, so the undo of one attempt can delete the key of the next.",
     fix: "Generate a new owner value for each attempt, so that a late undo cannot delete a live key",
+    culprit: lines.withRole(lines.acquire),
     severity: {
       text: "bug if a lease was unprotected or the lock promises to clean up, otherwise safeguard",
       of: (cited, run) =>
@@ -307,47 +343,62 @@ const ROWS = {
       `${facts.changeText(history, change)}, and a later attempt was granted with the same value`,
   },
   "live-key-deleted": {
+    mistake: "the lock deletes a key whose holder is still working",
     meaning: "The lock deleted a key on behalf of its owner, while the lease was still running.",
     fix: "Keep each value in its own handle, delete it only after its lease has ended, and never use it for a second attempt",
+    culprit: lines.lastWrite,
     // If a lock deletes its key at once, the lab cannot measure its lease.
     leadsTo: ["expired-grant", "wrong-expiry"],
     change: changes.ownDelete,
   },
   "retaken-key": {
+    mistake: "the renewal takes an expired key again, and hides the loss",
     meaning: "A renewal set an expired key again, and did not report the loss.",
     fix: "Renew only a key that still has this client's value, and report the loss if it is gone",
+    parts: ["extend", "heartbeat"],
+    culprit: lines.lastWrite,
     explains: OVERLONG_LEASE_CAUSES,
     evidence: ({ code, sentence }) => code === "retaken-key" && sentence,
   },
   "stopped-renewal": {
+    mistake: "the lock does not renew its key in time, and the work goes on",
     meaning:
       "The lock renews itself, but lets a key expire after one error reply, a long wait, a second resource in its process, or the failure of a minority of the nodes. Or its renewal comes after the TTL.",
     fix: "Give each lease its own renewal timer and owner value. After an error, renew again or stop the work",
+    culprit: lines.renewal,
     isLateness: true,
     evidence: stoppedRenewal,
     lapse: abandonedLease,
   },
   "renewal-after-release": {
+    mistake: "the renewal goes on after the work has ended",
     meaning: "The renewal goes on after the release, or after the job of a `withLock` has thrown.",
     fix: "Stop the renewal before sending the release, whether or not the release succeeds. A renewal that is still in flight must not schedule another",
+    culprit: lines.lastWrite,
     explains: ["no-recovery", "missing-release", "hung-call"],
     evidence: lingeringRenewal,
   },
   "orphan-renewal": {
+    mistake: "an acquire that gave up keeps renewing a key",
     meaning: "An acquire gave up, but its attempt still took the key and keeps renewing it.",
     fix: "When an acquire gives up, stop its attempts and its renewal, and delete a key that it gets too late",
+    culprit: lines.firstWrite,
     explains: ["no-recovery", "hung-call"],
     evidence: seen.orphanRenewal,
   },
   "late-attempt": {
+    mistake: "an acquire that gave up goes on trying",
     meaning: "An acquire gave up, but its retries went on, and took the key for nobody.",
     fix: "Check the deadline in the retry loop, before each attempt. A timeout or Promise.race does not stop that loop. Delete the key of an attempt that succeeds too late",
+    culprit: lines.firstWrite,
     explains: ["no-recovery", "hung-call"],
     evidence: ({ code, sentence }) => code === "late-attempt" && sentence,
   },
   "missing-release": {
+    mistake: "the key stays after the work has ended",
     meaning: "A key remained after its lease was released, or after the job of a `withLock` had thrown.",
     fix: "Send the release to every node with the key and value of its acquire, and fall back to EVAL after NOSCRIPT",
+    culprit: lines.withRole(lines.acquire),
     severity: {
       text: "bug if no fault was in the way or the lock promises to clean up, otherwise safeguard",
       of: (cited, run) =>
@@ -356,8 +407,10 @@ const ROWS = {
     evidence: unreleasedKey,
   },
   "missing-undo": {
+    mistake: "a failed attempt leaves its key behind",
     meaning: "A failed attempt left its key on a node.",
     fix: "Undo a failed attempt: send the release with its owner value to each node that you asked, even after a timeout or a broken connection",
+    culprit: lines.firstWrite,
     severity: {
       text: "bug if such keys keep the lock blocked or the lock promises to clean up, otherwise safeguard",
       of: (cited, run) => (citesBlockedCall(cited) ? "bug" : bugIfPromised("cleanup")(cited, run)),
@@ -367,8 +420,10 @@ const ROWS = {
 
   // Grants.
   "minority-grant": {
+    mistake: "the acquire succeeds although Redis has not granted the lock",
     meaning: "An acquire succeeded, although fewer nodes than the quorum had stored its key.",
     fix: "Count an error or a timeout as a refusal, require a majority of all configured nodes, and give every client the same node list. If the acquire fails, do not run the work",
+    culprit: lines.withRole(lines.citedCall),
     severity: {
       text: "bug; safeguard if the caller has a different node list and no restart guard",
       of: ofMinority,
@@ -395,8 +450,10 @@ const ROWS = {
       `${section.enteredText(entry)} with keys on ${listText(entry.voters)}; the quorum is ${entry.quorum}`,
   },
   "minority-extension": {
+    mistake: "a renewal counts although Redis has not confirmed it",
     meaning: "An extension succeeded, although fewer nodes than the quorum had extended its key.",
     fix: "Report an extension as successful only if a majority of all configured nodes extended the key",
+    culprit: lines.renewal,
     severity: {
       text: "bug; safeguard if the caller has a different node list and no restart guard",
       of: ofMinority,
@@ -407,8 +464,10 @@ const ROWS = {
     minority: (minority, run) => callMistake("unsupported", minority, run),
   },
   "expired-grant": {
+    mistake: "the acquire does not check how long it took",
     meaning: "An acquire succeeded after its keys had expired.",
     fix: "Read the clock again after the replies, and fail the attempt if no validity remains",
+    culprit: lines.withRole(lines.citedCall),
     severity: {
       text: "bug; safeguard after a jump of the caller's wall clock, or for a single-server lock that claims no deadline",
       of: ofLateGrant,
@@ -427,15 +486,21 @@ const ROWS = {
       `${facts.expiredText(loss)}, before the grant at ${formatMs(loss.hold.granted.atMs)} ms`,
   },
   "expired-extension": {
+    mistake: "an extension succeeds after the lease has ended",
     meaning: "An extension reached its quorum only after the lease had ended, and still succeeded.",
     fix: "Fail an extension whose quorum arrives after the old deadline",
+    culprit: lines.withRole(lines.citedCall),
     evidence: (evidence, run) => facts.isLate("extend-granted", evidence, run) && evidence.sentence,
   },
 
   // Leases that outlive their keys.
   "unnoticed-expiry": {
+    mistake: "the holder is not stopped when its key expires",
     meaning: "A lock that renews itself lost its keys, and the holder went on.",
-    fix: "Report the lock as lost one TTL after the last confirmed renewal was sent, less a drift allowance. A renewal is confirmed only if a majority of all nodes renewed the key; an error or a timeout does not count",
+    fix: "Start a timer with each confirmed renewal, and stop the work when it runs out. An error or a timeout confirms nothing",
+    quorumFix: "A renewal is confirmed only if a majority of all nodes renewed the key",
+    parts: ["heartbeat"],
+    culprit: lines.renewal,
     adapterFix:
       "If your lock does not promise to report a loss in time, leave validUntilMs out of the adapter's reply, because null makes that promise",
     // If the cause cites a grant, the lock itself claimed a lease beyond its key, which is a bug. A service shows only
@@ -457,36 +522,46 @@ const ROWS = {
       `${section.cutOffText(lapse)}; it worked for another ${lapse.lateMs} ms`,
   },
   "shortened-expiry": {
+    mistake: "an extension shortens the key's expiry",
     meaning: "An extension lowered the key's expiry, while the holder still relied on its old deadline.",
     fix: "Set the new expiry only if it is later than the current one",
+    culprit: lines.lastWrite,
     loss: outlived.loweredExpiry,
   },
   "unrenewed-expiry": {
+    mistake: "a call claims a new lease, but keeps the old expiry",
     meaning: "An acquire or an extension succeeded on an existing key, and left its expiry as it was.",
     fix: "Set the expiry again whenever an acquire succeeds, also on re-entry, or claim only the time that the key has left",
+    culprit: lines.withRole(lines.citedCall),
     explains: ["lease-outlives-keys", "unprotected-lease", "lease-overlap"],
     leadsTo: ["minority-extension"],
     loss: outlived.keptExpiry,
     minority: (minority, run) => callMistake("unrenewed", minority, run),
   },
   "old-vote": {
+    mistake: "the acquire counts a key of an earlier attempt",
     meaning:
       "An acquire counted a key from an earlier attempt as a vote. That key expires before the lease ends.",
     fix: "Use a new owner value for each attempt, and count only the keys that this attempt set",
+    culprit: lines.withRole(lines.citedCall),
     isShare: true,
     loss: overrun.oldVote,
   },
   "validity-from-replies": {
+    mistake: "the lease is counted from the reply, not from the request",
     meaning: "The lease is counted from the replies, and not from before the command was sent.",
     fix: "Read the clock before each attempt sends its first command, and add the TTL minus drift to that time",
+    culprit: lines.withRole(lines.lastWrite),
     explains: ["lease-outlives-keys", "unprotected-lease"],
     isShare: true,
     loss: (loss, run) => overrun.lateStart(loss, run) ?? renewalMistake("late-start", loss, run),
   },
   "lease-outlives-keys": {
+    mistake: "the lock claims more time than its key has",
     meaning:
       "The lease is longer than its keys last. For example, the lock has no drift allowance or uses a wall clock.",
     fix: "Time the lease on a monotonic clock from before the first command, and subtract a drift allowance",
+    culprit: lines.withRole(lines.lastWrite),
     severity: {
       text: "bug; safeguard after a jump of the caller's wall clock",
       of: withGoodClock(),
@@ -496,18 +571,21 @@ const ROWS = {
     loss: (loss, run) => outlived.overclaim(loss, run) ?? renewalMistake("overclaim", loss, run),
   },
   "cached-error": {
+    mistake: "the process keeps an old error, and never locks again",
     meaning: "One command failed, and the process keeps that error. It never locks again.",
     fix: "Do not keep a rejected promise, such as that of SCRIPT LOAD or of a connection. Clear it in a catch, so that the next call tries again",
     explains: ["no-recovery"],
     evidence: seen.cachedError,
   },
   "undecided-vote": {
+    mistake: "a call never returns if the votes are split",
     meaning: "Every node has answered and the votes are split, but the call never returns.",
     fix: "Fail the attempt as soon as a majority for it is impossible, or when every node has answered",
     explains: ["hung-call"],
     evidence: seen.undecidedCall,
   },
   "unbounded-wait": {
+    mistake: "a call waits for Redis without a time limit",
     meaning: "A call waits for slow or silent nodes without a time limit.",
     fix: "Give every command a timeout; with several nodes, ask them in parallel and stop once a quorum is reached or impossible",
     severity: {
@@ -523,6 +601,7 @@ const ROWS = {
   // Faults of the nodes.
   failover: {
     kind: "limit",
+    mistake: "a failover loses a held key",
     meaning: "A node lost the key in a failover, or it had two primaries that both granted the lock.",
     fix: "Keep a promoted or replaced server from voting for the maximum TTL, or check fencing tokens",
     fixIfFenced: "Keep a promoted or replaced server from voting for the maximum TTL",
@@ -544,6 +623,7 @@ const ROWS = {
   // `failover`.
   "restarted-empty": {
     kind: "limit",
+    mistake: "a restart loses a held key",
     meaning: "A node restarted without the key.",
     fix: "Use appendfsync always, or keep a restarted node from voting for the maximum TTL",
     hasFix: claims.hasGuard,
@@ -559,6 +639,7 @@ const ROWS = {
   },
   "key-removed": {
     kind: "limit",
+    mistake: "Redis evicts or flushes a held key",
     meaning: "A node evicted the key, or was flushed.",
     fix: "Use dedicated nodes with maxmemory-policy noeviction, and never flush them or delete their keys",
     severity: {
@@ -572,6 +653,7 @@ const ROWS = {
   },
   "clock-jump": {
     kind: "limit",
+    mistake: "a jump of a server's clock expires a held key",
     meaning: "The clock of a node jumped forward, so the key expired early.",
     fix: "Slew node clocks instead of stepping them, or check fencing tokens",
     fixIfFenced: "Slew node clocks instead of stepping them",
@@ -586,6 +668,7 @@ const ROWS = {
   },
   "clock-drift": {
     kind: "limit",
+    mistake: "a server's fast clock expires a held key",
     meaning: "The clock of a node ran faster than the drift allowance covers.",
     fix: "Subtract a drift allowance that covers the clocks' rate error",
     severity: {
@@ -599,6 +682,7 @@ const ROWS = {
   // Holders that were late.
   "holder-paused": {
     kind: "limit",
+    mistake: "a paused holder goes on after its lock has expired",
     meaning: "The holder was paused, and its lock expired during the pause.",
     fix: "Make the resource check fencing tokens; no lease can stop a paused client",
     hasFix: claims.isFenced,
@@ -630,12 +714,28 @@ const ROWS = {
     },
   },
   "late-holder": {
+    mistake: "a holder works on after its lock has expired",
     meaning:
       "In a capture, a holder outlasted its lock, and another client took it. Its work was slow, or it was paused.",
     fix: "Renew the lock during the work, or choose a TTL above the longest hold. That does not help against a pause, so make the resource check fencing tokens",
   },
+  "slow-heartbeat": {
+    kind: "limit",
+    mistake: "one failed renewal loses the lock",
+    meaning:
+      "The lock renews itself so rarely that its key expires after one failed renewal. The holder is not told.",
+    fix: "Renew every third of the TTL, or retry a failed renewal at once",
+    parts: ["heartbeat"],
+    culprit: lines.renewal,
+    severity: {
+      text: "safeguard",
+      of: () => "safeguard",
+    },
+    evidence: slowHeartbeat,
+  },
   "late-write": {
     kind: "limit",
+    mistake: "a write arrives after its lock has expired",
     meaning: "A write reached the resource after its lease had ended.",
     fix: "Make the resource check fencing tokens; a deadline check only narrows the window",
     severity: {
@@ -653,6 +753,7 @@ const ROWS = {
   // Critical sections of a service.
   "expired-early": {
     kind: "limit",
+    mistake: "a holder works on after the lab has expired its lock",
     meaning: "The lab expired the holder's key early, as `chaos --expire-early` does.",
     fix: "Make the resource check fencing tokens; no lease can stop a holder that does not know of its loss",
     hasFix: claims.isFenced,
@@ -666,6 +767,7 @@ const ROWS = {
   },
   "holder-cut-off": {
     kind: "limit",
+    mistake: "a holder that is cut off works on without its lock",
     meaning: "The holder could not reach the nodes, and lost its lock during its work.",
     fix: "Make the resource check fencing tokens; a holder that is cut off learns of its loss too late",
     hasFix: claims.isFenced,
@@ -681,6 +783,7 @@ const ROWS = {
         : section.isCutOff(lapse) && section.cutOffText(lapse),
   },
   "unlocked-section": {
+    mistake: "the work runs without the lock",
     meaning:
       "A section began without a grant. At other times, the service does lock this resource or one with a similar name. Or a `withLock` ran its job again after the release.",
     fix: "Enter only after a successful acquire, on every path: skip the work if it was refused, timed out or got an error",
@@ -695,6 +798,7 @@ const ROWS = {
       },
   },
   "wrong-key": {
+    mistake: "two holders lock different keys for one resource",
     meaning:
       "Two holders locked different keys for one resource. This is the cause even if a fault hit one of the holders.",
     fix: "Build the lock's key from the resource alone, in the same way in every instance",
@@ -702,12 +806,14 @@ const ROWS = {
       `${first.worker} locked ${keys[0]} and ${second.worker} locked ${keys[1]}, both for ${first.resource}`,
   },
   "early-release": {
+    mistake: "the lock is released before the work has ended",
     meaning:
       "The holder released the lock before it left its section. Usually the code does not await the work.",
     fix: "Await the work before the release, and print the leave line between the two",
     lapse: (lapse) => lapse.how === "released" && section.releaseText(lapse),
   },
   "ignored-loss": {
+    mistake: "the holder works on after it has lost its lock",
     meaning:
       "The holder worked for one more TTL after a renewal was refused, or after its lock had expired during a pause.",
     fix: "Check the result of every renewal, and stop the work as soon as one is refused",
@@ -723,6 +829,7 @@ const ROWS = {
     },
   },
   "stale-leader": {
+    mistake: "a leader does not step down when it loses its lock",
     meaning:
       "A leader lost its lock, and then ran beside its successor for one TTL. A leader keeps renewing, and its section never ends by itself, even while it is cut off.",
     fix: "Step down one TTL after the last confirmed renewal was sent, even if later ones fail or hang",
@@ -741,6 +848,7 @@ const ROWS = {
       },
   },
   "short-ttl": {
+    mistake: "the work takes longer than the lock lasts",
     meaning: "The lock expired during the work, although the holder was running and connected.",
     fix: "Renew the lock during the work, or choose a TTL above the longest critical section",
     isLateness: true,
@@ -903,6 +1011,7 @@ interface SymptomRow {
   readonly severity: Rating<Symptom>;
   /** Advice for a symptom without a proven cause. It names something that the history shows the lock to lack. */
   readonly fix?: (evidence: Evidence, run: KnownRun) => string;
+  readonly culprit?: lines.CulpritFinder;
 }
 
 const broken = (promise: LockPromise): SymptomRow => ({ promise, severity: bugIfPromised(promise) });
@@ -977,5 +1086,6 @@ export const SYMPTOMS: Readonly<Partial<Record<string, SymptomRow>>> = {
   "aborted-run": {
     severity: () => "bug",
     fix: (_evidence, { history }) => seen.abortFix(history),
+    culprit: lines.rejectedCommand,
   },
 };

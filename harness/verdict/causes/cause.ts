@@ -4,6 +4,7 @@ import type { Lateness } from "../checker.ts";
 import { type CauseCode, CAUSES, type Rules } from "./cause-table.ts";
 import { isFenced, type KnownRun, takesAdvice } from "./claims.ts";
 import { cite, type Facts } from "./facts.ts";
+import type { FixPart } from "./remedies/fix-code.ts";
 import { adapterClientOf } from "../../model/locks/libraries.ts";
 
 export interface Cause {
@@ -14,6 +15,10 @@ export interface Cause {
   readonly seqs: readonly number[];
   /** Set if the record calls for another fix than the usual one. */
   readonly fix?: string;
+  /** The code for that other fix. */
+  readonly parts?: readonly FixPart[];
+  /** Set if the record allows a narrower headline than the usual one. */
+  readonly mistake?: string;
   /** Set if a service was only late, which a stall may explain. */
   readonly lateness?: readonly Lateness[];
 }
@@ -29,6 +34,9 @@ export interface RatedCause extends Omit<Cause, "lateness"> {
   readonly severity: Severity;
   /** Empty if the record does not show what the lock lacks, because wrong advice costs more time than none. */
   readonly fix: string;
+  readonly parts: readonly FixPart[];
+  /** The headline. */
+  readonly mistake: string;
 }
 
 const isCauseCode = (code: string): code is CauseCode => code in CAUSES;
@@ -66,13 +74,26 @@ export function causesOf<Kind extends keyof Facts>(
   return causes;
 }
 
-export function rated({ code, cause, seqs, fix: own }: Cause, run: KnownRun): RatedCause {
-  const { kind = "bug", fix: whole, fixIfFenced = whole, adapterFix, hasFix, severity } = CAUSES[code];
-  const usual = isFenced(run) ? fixIfFenced : whole;
-  const advice = takesAdvice(run) && hasFix?.(run) !== true ? (own ?? usual) : "";
+export function rated(seen: Cause, run: KnownRun): RatedCause {
+  const { code, cause, seqs, mistake = CAUSES[code].mistake } = seen;
+  const { kind = "bug", hasFix, parts: usualParts, severity: rating } = CAUSES[code];
+  const fix = takesAdvice(run) && hasFix?.(run) !== true ? fixOf(seen, run) : "";
+  const parts = seen.parts ?? (seen.fix === undefined ? usualParts : undefined) ?? [];
+  const severity = rating?.of(cite(run.history, seqs), run) ?? "bug";
+  return { code, kind, mistake, cause, fix, parts, seqs, severity };
+}
+
+function fixOf({ code, fix: own }: Cause, run: KnownRun): string {
+  const { fix, fixIfFenced = fix, quorumFix, adapterFix } = CAUSES[code];
+  if (own === "") return own;
+  const hasQuorum = run.history.header.nodes.length > 1;
   const isAdapter = adapterClientOf(run.plan?.strategy ?? "") !== undefined;
-  const fix = isAdapter && advice !== "" && adapterFix !== undefined ? `${advice}. ${adapterFix}` : advice;
-  return { code, kind, cause, fix, seqs, severity: severity?.of(cite(run.history, seqs), run) ?? "bug" };
+  const sentences = [
+    own ?? (isFenced(run) ? fixIfFenced : fix),
+    own === undefined && hasQuorum ? quorumFix : undefined,
+    isAdapter ? adapterFix : undefined,
+  ];
+  return sentences.filter((one) => one !== undefined).join(". ");
 }
 
 interface Ranked {

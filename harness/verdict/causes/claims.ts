@@ -8,6 +8,7 @@ import { promisesFor } from "../../model/locks/lock-promises.ts";
 import { requestOf } from "../../evidence/leases/calls.ts";
 import type { Hold } from "../../evidence/leases/holds.ts";
 import { beganMs } from "../../evidence/outages.ts";
+import type { CallSite } from "../../model/call-site.ts";
 import { keyLossOf } from "../../model/faults/fault-catalogue.ts";
 import type { Fault } from "../../model/faults/fault.ts";
 import type { EventOf, HistoryEvent } from "../../model/history/event.ts";
@@ -22,6 +23,7 @@ import type { RunPlan } from "../../model/plan/run-plan.ts";
 export interface KnownRun {
   readonly history: History;
   readonly plan: RunPlan | undefined;
+  readonly callSites?: readonly CallSite[] | undefined;
 }
 
 /** The events that a cause or a piece of evidence cites, and the leases that they belong to. */

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { type At, down, up } from "../../model/history/history.fixture.ts";
 import { failingCauses } from "../findings.ts";
-import { causeAndFix } from "../../report/finding-text.ts";
+import { findingText } from "../../report/finding-text.ts";
 import { checkRun } from "../check-run.ts";
 import { found, rated } from "./cause.ts";
 import { storyOf } from "./story/story.ts";
@@ -47,7 +47,7 @@ test("a rival's script that read the key proves a bug, but no cause", () => {
   const [cause, ...others] = causesOf([...HELD, del(100, "W2 DEL", { value: "one", ...IN_SCRIPT })]);
 
   expect([cause, ...others]).toMatchObject([{ severity: "bug", isProven: false }]);
-  expect(causeAndFix(cause!).join("\n")).toMatch(/^Seen: .*W2 {2}DEL in a script/s);
+  expect(findingText(cause!).join("\n")).toMatch(/^Seen: .*W2 {2}DEL in a script/s);
 });
 
 test("a second acquire that keeps the first one's expiry is not blamed for its clock", () => {

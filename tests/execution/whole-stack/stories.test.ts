@@ -12,7 +12,7 @@ import { DEFAULT_SETTINGS } from "../../../harness/model/plan/lab-settings.ts";
 import type { RunPlan } from "../../../harness/model/plan/run-plan.ts";
 import type { WorkerPlan } from "../../../harness/model/workload/worker-plan.ts";
 import { fromEvidence } from "../../../harness/verdict/findings.ts";
-import { causeAndFix } from "../../../harness/report/finding-text.ts";
+import { findingText } from "../../../harness/report/finding-text.ts";
 import { measureLock } from "../../../harness/runner/measure-lock.ts";
 import { createSimulatedBackend } from "../../../harness/execution/simulation/engine/simulated-run.ts";
 import { WholeStack } from "../../../harness/execution/simulation/whole-stack/whole-stack.ts";
@@ -71,7 +71,7 @@ function findingOf(plan: RunPlan, history: History = stack.simulate(plan)): stri
   const [cause] = checkHistory(history, plan).causes;
   if (cause === undefined) return "no finding";
   expect(cause.commands.filter((line) => / ms {2}/.test(line)).length).toBeLessThanOrEqual(12);
-  return causeAndFix(cause).join("\n");
+  return findingText(cause).join("\n");
 }
 
 /** What a finding about the last acquire would say, if no row of the table matched it. */

@@ -7,6 +7,7 @@
 import { existsSync } from "node:fs";
 import { relative, resolve } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
+import type { Position } from "./source-lines.ts";
 
 type Formatter = (error: Error, sites: NodeJS.CallSite[]) => unknown;
 
@@ -20,6 +21,7 @@ const READS_STACKS = /\.stack\b|\bprepareStackTrace\b|[{,]\s*stack\s*[,}]/;
 
 /** The files of each bundle, by the line at which they begin. */
 const bundles = new Map<string, readonly { readonly line: number; readonly url: string }[]>();
+const needsNoCorrection = new WeakSet<Formatter>();
 let hasFrames = false;
 
 /** Gives errors their frames from now on, if this source may read them. */
@@ -41,17 +43,40 @@ export function noteBundle(name: string, source: string): void {
   noteSource(source);
 }
 
+/** A frame as V8 reports it, so its `file` may be a bundle. */
+export interface Frame extends Position {
+  /** The function is not running, but awaits the result of the frames before it. */
+  readonly isAsync: boolean;
+}
+
+/** The frames of the present stack, innermost first. */
+export function callerFrames(): readonly Frame[] {
+  return presentSites().map((site) => ({
+    file: site.getFileName() ?? "",
+    line: site.getLineNumber() ?? 0,
+    column: site.getColumnNumber() ?? 0,
+    isAsync: site.isAsync(),
+  }));
+}
+
 /** The file of each frame of the present stack, innermost first, without those of Node.js and the simulator. */
 export function callerFiles(): readonly string[] {
+  return presentSites()
+    .map((site) => inOwnFile(site).getFileName() ?? "")
+    .filter((one) => one !== "" && !one.startsWith(OWN_FOLDER) && !one.startsWith("node:"));
+}
+
+function presentSites(): readonly NodeJS.CallSite[] {
   const { stackTraceLimit } = Error;
   const format: unknown = Reflect.get(Error, "prepareStackTrace");
-  let files: readonly string[] = [];
-  Error.stackTraceLimit = CALLER_FRAMES_MAX;
-  Error.prepareStackTrace = (_, sites) => (files = sites.map((site) => inOwnFile(site).getFileName() ?? ""));
+  let present: readonly NodeJS.CallSite[] = [];
+  const keep: Formatter = (_, sites) => (present = sites);
+  needsNoCorrection.add(keep);
+  Object.assign(Error, { stackTraceLimit: CALLER_FRAMES_MAX, prepareStackTrace: keep });
   // V8 formats the stack when it is first read.
   Reflect.get(new Error(), "stack");
   Object.assign(Error, { stackTraceLimit, prepareStackTrace: format });
-  return files.filter((one) => one !== "" && !one.startsWith(OWN_FOLDER) && !one.startsWith("node:"));
+  return present;
 }
 
 export function packageOfFile(file: string): string | undefined {
@@ -74,10 +99,9 @@ export function callerSentence(): string | undefined {
 
 /** A library saves `Error.prepareStackTrace`, sets its own, and restores the saved one. Each gets corrected frames. */
 function interceptFormatter(): void {
-  const wrappers = new WeakSet<object>();
   const wrap = (format: Formatter): Formatter => {
     const wrapper: Formatter = (error, sites) => format(error, sites.map(inOwnFile));
-    wrappers.add(wrapper);
+    needsNoCorrection.add(wrapper);
     return wrapper;
   };
   const usual = wrap((error, sites) => [error, ...sites].map(String).join("\n    at "));
@@ -86,7 +110,7 @@ function interceptFormatter(): void {
     get: () => current,
     set: (format: Formatter | undefined) => {
       if (typeof format !== "function") current = usual;
-      else current = wrappers.has(format) ? format : wrap(format);
+      else current = needsNoCorrection.has(format) ? format : wrap(format);
     },
   });
 }

@@ -14,9 +14,11 @@ import { compiledFile } from "../../infra/paths.ts";
 import { lacksImport, loadFailure, userFile, withDefaults } from "../../infra/user-module.ts";
 import type { Lua } from "../redis/resp/lua.ts";
 import { noteBundle } from "./call-sites.ts";
+import { withUpstashHook } from "./client-hooks.ts";
 import { type ModuleLoader, type Modules, SHARED_IMPORTS } from "./module-loader.ts";
 import { exposeState, ModuleState } from "./module-state.ts";
 import { currentProcess } from "./node-process.ts";
+import { noteCompiled } from "./source-lines.ts";
 
 const LOAD_ADVICE =
   "\nIf Node.js loads it, this is a limit of the simulator. Test it with run --backend local.";
@@ -110,11 +112,14 @@ async function loadForeign(
       get modules(): Modules {
         return loader.modules;
       },
-      onBundle: noteBundle,
+      onBundle(name: string, source: string, mapUrl: string): void {
+        noteBundle(name, source);
+        noteCompiled(name, { url: mapUrl, folder: process.cwd() });
+      },
       sharedImports: SHARED_IMPORTS,
     };
     const timed: Instrument = async (path, source) =>
-      `${(await instrument?.(path, source)) ?? source}\n;__labModules.evaluated(${JSON.stringify(path)});`;
+      `${(await instrument?.(path, source)) ?? withUpstashHook(path, source)}\n;__labModules.evaluated(${JSON.stringify(path)});`;
     const bundle = await bundleModule(userFile(strategy, "lock"), host, timed).catch(fail);
     return async () => exportedCreate(withDefaults(await bundle().catch(fail)), strategy);
   }

@@ -10,13 +10,16 @@ import { fileURLToPath, pathToFileURL } from "node:url";
 import { transformSync } from "esbuild";
 import { toError } from "../../../model/errors.ts";
 import { type Code, compileCommonJs } from "../../infra/bundle.ts";
+import { mapLinkOf, SOURCE_MAP, withoutMapLink } from "../../infra/map-links.ts";
 import { withLazyTypes } from "../../infra/type-imports.ts";
 import { tsconfigTextOf, withDecoratorMetadata } from "../../infra/typescript.ts";
 import { builtinModule } from "./builtin-modules.ts";
 import { noteSource } from "./call-sites.ts";
+import { hookClient, withUpstashHook } from "./client-hooks.ts";
 import { ImportCosts } from "./import-costs.ts";
 import { escape, type NodeProcess, outsideTurn, runningProcess } from "./node-process.ts";
 import { privateGlobals } from "./private-globals.ts";
+import { noteCompiled } from "./source-lines.ts";
 
 const SHARED_PACKAGES = /^(ioredis|iovalkey|redis|@(node-)?redis\/.*|@nestjs\/common|reflect-metadata|rxjs)$/;
 /** The shared packages that may be ES modules. */
@@ -175,6 +178,7 @@ export class Modules {
       throw error;
     }
     module.loaded = true;
+    if (isShared(file)) hookClient(file, module.exports);
     this.evaluated(file);
     return module.exports;
   }
@@ -234,7 +238,7 @@ const packageOf: (folder: string) => string = memoized((folder) => {
 const compiled = memoized((file): { readonly code: Code; readonly usesMeta: boolean } => {
   const extension = extname(file);
   if (extension === ".node") escape(`it loads the native add-on ${file}`);
-  const text = readFileSync(file, "utf8") + reuseClientClass(file);
+  const text = withUpstashHook(file, readFileSync(file, "utf8")) + reuseClientClass(file);
   const source =
     extension === ".json" ? `module.exports = JSON.parse(${JSON.stringify(text.trim())});` : text;
   const mayImport = extension !== ".json" && /^(?!\s*(\/?\*|\/\/)).*\bimport\s*\(/m.test(source);
@@ -248,15 +252,20 @@ const compiled = memoized((file): { readonly code: Code; readonly usesMeta: bool
 function toCommonJs(sourcefile: string, source: string, isTyped: boolean): string {
   try {
     const decorated = isTyped ? withDecoratorMetadata(sourcefile, source) : undefined;
-    return transformSync(decorated === undefined ? source : withLazyTypes(decorated, "commonjs"), {
+    const input = decorated === undefined ? withoutMapLink(source) : withLazyTypes(decorated, "commonjs");
+    const { code } = transformSync(input, {
       sourcefile,
+      ...(!sourcefile.includes("node_modules") && SOURCE_MAP),
       ...(isTyped && { tsconfigRaw: tsconfigTextOf(sourcefile) }),
       loader: isTyped ? "ts" : "js",
       format: "cjs",
       target: `node${process.versions.node}`,
       supported: { "dynamic-import": false },
       define: { "import.meta": "__labMeta" },
-    }).code.replace(/^(const|let) (require|__filename|__dirname) = /gm, "var $2 = ");
+    });
+    const url = mapLinkOf(code);
+    if (url !== undefined) noteCompiled(sourcefile, { url, folder: dirname(sourcefile) });
+    return code.replace(/^(const|let) (require|__filename|__dirname) = /gm, "var $2 = ");
   } catch (error) {
     return escape(`it loads ${sourcefile} at run time, which failed: ${String(error)}`);
   }

@@ -5,13 +5,21 @@ import { toError } from "../../../model/errors.ts";
 import { isForeignLock } from "../../../model/locks/libraries.ts";
 import type { RunPlan } from "../../../model/plan/run-plan.ts";
 import { type SimulationResult, simulateIn } from "../engine/simulated-run.ts";
+import { withCallSites } from "./command-origins.ts";
 import type { Hooks } from "./load-client.ts";
 import type { ModuleLoader } from "./module-loader.ts";
 import { installVirtualApi } from "./node-api.ts";
 import { EscapeError } from "./node-process.ts";
 import { type Stack, StackEnvironment } from "./stack-environment.ts";
 import { withTimerOrigins } from "./timer-origins.ts";
-import { ANSWERED, type Answer, type ThreadRequest, type ThreadData, TURNS } from "./whole-stack.ts";
+import {
+  ANSWERED,
+  type Answer,
+  type RunRequest,
+  type ThreadRequest,
+  type ThreadData,
+  TURNS,
+} from "./whole-stack.ts";
 
 // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- Only WholeStack starts this thread.
 const { port, signals, hooksFile } = workerData as ThreadData;
@@ -66,9 +74,8 @@ async function loadStack(strategy: string): Promise<LoadedStack> {
  * A shared Redis client fills its caches in the first run, and the lock may patch it there. That run is discarded,
  * so that no history depends on the runs before it.
  */
-function runWarm(plan: RunPlan, stack: LoadedStack): SimulationResult {
-  activeLoader = stack.loader;
-  if (stack.isWarm) return run(plan, stack);
+function warmUp(plan: RunPlan, stack: LoadedStack): void {
+  if (stack.isWarm) return;
   try {
     run(plan, stack);
   } catch {
@@ -76,7 +83,13 @@ function runWarm(plan: RunPlan, stack: LoadedStack): SimulationResult {
   }
   stack.loader.stopSharingIfPatched();
   stack.isWarm = true;
-  return run(plan, stack);
+}
+
+function answerTo({ plan, isTraced }: RunRequest, stack: LoadedStack): Answer {
+  activeLoader = stack.loader;
+  warmUp(plan, stack);
+  if (isTraced) return withTimerOrigins(() => withCallSites(() => run(plan, stack)));
+  return { result: withTimerOrigins(() => run(plan, stack)), slowImports: stack.loader.costs.advice };
 }
 
 function run(plan: RunPlan, stack: LoadedStack): SimulationResult {
@@ -122,10 +135,11 @@ function serve(request: ThreadRequest): void {
       .catch(sendError);
     return;
   }
-  const stack = stacks.get(request.strategy);
+  const { strategy } = request.plan;
+  const stack = stacks.get(strategy);
   if (stack === undefined) {
-    loadStack(request.strategy).then((loaded) => {
-      stacks.set(request.strategy, loaded);
+    loadStack(strategy).then((loaded) => {
+      stacks.set(strategy, loaded);
       setImmediate(serve, request);
     }, sendError);
     return;
@@ -133,10 +147,7 @@ function serve(request: ThreadRequest): void {
   const before = process.getActiveResourcesInfo();
   let answer: Answer;
   try {
-    answer = {
-      result: withTimerOrigins(() => runWarm(request, stack)),
-      slowImports: stack.loader.costs.advice,
-    };
+    answer = answerTo(request, stack);
   } catch (error) {
     answer = failure(error);
   }

@@ -3,6 +3,7 @@
  * and which can be stopped if the lock loops. The caller blocks, so both kinds of simulation are synchronous.
  */
 import { MessageChannel, type MessagePort, receiveMessageOnPort, Worker } from "node:worker_threads";
+import type { CallSite } from "../../../model/call-site.ts";
 import { isWholeStack } from "../../../model/locks/libraries.ts";
 import { bundledFile } from "../../infra/paths.ts";
 import { InfrastructureError, revivedError, UsageError } from "../../../model/errors.ts";
@@ -36,10 +37,17 @@ export interface ThreadData {
 export const ANSWERED = 0;
 export const TURNS = 1;
 
-export type ThreadRequest = RunPlan | "report";
+export interface RunRequest {
+  readonly plan: RunPlan;
+  /** Whether to record where each command was sent. */
+  readonly isTraced: boolean;
+}
+
+export type ThreadRequest = RunRequest | "report";
 
 export interface Answer {
   readonly result?: SimulationResult;
+  readonly callSites?: readonly CallSite[];
   readonly slowImports?: string | undefined;
   readonly report?: unknown;
   readonly error?: Pick<Error, "name" | "message">;
@@ -74,11 +82,15 @@ export class WholeStack {
     if (!isWholeStack(plan.strategy)) return simulate(plan);
     const reason = whyNotOnWholeStack(plan);
     if (reason !== undefined) throw new UsageError(`${plan.strategy} cannot run this schedule: ${reason}`);
-    const { result, slowImports } = this.#ask(plan);
+    const { result, slowImports } = this.#ask({ plan, isTraced: false });
     this.slowImports = slowImports;
     if (result === undefined) throw new Error("the simulation thread sent no result");
     return result;
   };
+
+  /** Simulates a foreign lock, and records where it sends each command. */
+  readonly trace = (plan: RunPlan): Pick<Answer, "result" | "callSites"> =>
+    this.#ask({ plan, isTraced: true });
 
   report(): unknown {
     return this.#ask("report").report;
@@ -141,6 +153,7 @@ const usual = new WholeStack();
 
 /** `simulate` for every strategy. The thread starts on first use and does not keep the process alive. */
 export const simulateAny = usual.simulate;
+export const traceCommands = usual.trace;
 
 function whyNotAsProcedures({ strategy, workers }: RunPlan): string | undefined {
   return workers.some(({ client }) => client !== undefined)

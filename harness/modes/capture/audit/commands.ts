@@ -1,4 +1,5 @@
 /** Judges the commands of a lock: those that changed another holder's key, and those that could. */
+import { upperFirst } from "../../../model/letter-case.ts";
 import { mistakeIn } from "../../../verdict/causes/mistake.ts";
 import { durationText } from "../../../model/time-text.ts";
 import { isId } from "../../../evidence/keys/key-owner.ts";
@@ -90,6 +91,8 @@ function passedOnRisk(record: KindRecord): readonly Draft[] {
   return isPassedOn && first !== undefined ? riskFinding("unchecked-delete", { count, first }, record) : [];
 }
 
+const titleOf = (code: CauseCode): string => upperFirst(CAUSES[code].mistake);
+
 /** A mistake in the commands that has done no harm yet. */
 function riskFinding(
   code: CauseCode | undefined,
@@ -99,7 +102,17 @@ function riskFinding(
   const risk = code && CAUSES[code].risk;
   if (code === undefined || risk === undefined) return [];
   const story = [told(first, `${first.command} on ${kindName}`)];
-  return [{ code, level: "bug", count, ...risk, fix: risk.fix ?? CAUSES[code].fix, story }];
+  return [
+    {
+      code,
+      level: "bug",
+      count,
+      title: titleOf(code),
+      cause: risk.cause,
+      fix: risk.fix ?? CAUSES[code].fix,
+      story,
+    },
+  ];
 }
 
 function intrusionFinding({ count, first }: Tally<Intrusion>, record: KindRecord): Draft | undefined {
@@ -119,7 +132,7 @@ function intrusionFinding({ count, first }: Tally<Intrusion>, record: KindRecord
     code,
     level: caveat === undefined ? "harm" : "undecided",
     count,
-    title: `A client ${caveat === undefined ? "" : "may have "}${did} another holder's key`,
+    title: caveat === undefined ? titleOf(code) : `A client may have ${did} another holder's key`,
     cause: `${who(at)} ${did} ${record.kindName} with ${at.command}, while ${owner} held it. ${caveat ?? because}`,
     fix: refusal?.fix ?? usualFix,
     story: [

@@ -1,6 +1,7 @@
 /** The stored result of a search, its exit code, and the order of its findings. */
 import { z } from "zod";
 import { BACKEND_NAMES } from "../../../execution/backends/backend.ts";
+import { type CallSite, PLACE } from "../../../model/call-site.ts";
 import { UsageError } from "../../../model/errors.ts";
 import { RENEWALS } from "../../../model/locks/renewal.ts";
 import { allowanceOf } from "../../../model/plan/allowance.ts";
@@ -68,8 +69,12 @@ const PARAMETERS = z.object({
 
 const CAUSE = z.object({
   code: z.string(),
+  /** What the code does wrong. */
+  mistake: z.string().exactOptional(),
+  place: PLACE.exactOptional(),
   cause: z.string(),
   fix: z.string(),
+  fixCode: z.array(z.string()).readonly().exactOptional(),
   isProven: z.boolean().exactOptional(),
   /** The code of the finding that may have caused this one. `fix` is then empty. */
   mayFollowFrom: z.string().exactOptional(),
@@ -125,6 +130,8 @@ export const EXPLORE_REPORT = z.object({
   timedOut: z.literal(true).exactOptional(),
   /** Set if a search without `--schedules` ended early, because it had failed and found no further cause. */
   stoppedEarly: z.literal(true).exactOptional(),
+  /** Set if the search left schedules out, because the lock had crashed or run without end in several others. */
+  gaveUp: z.literal(true).exactOptional(),
   tally: z.object({
     scheduleCount: count,
     vacuousCount: count,
@@ -203,9 +210,14 @@ export type ExploreReport = Omit<DataOf<typeof EXPLORE_REPORT>, "tally"> & { rea
 export interface FoundPlace {
   readonly folder: string;
   readonly replay: string;
+  readonly callSites?: readonly CallSite[] | undefined;
 }
 
-export function foundFrom(index: number, counterexample: Counterexample, place: FoundPlace): Found {
+export function foundFrom(
+  index: number,
+  counterexample: Counterexample,
+  { callSites, ...place }: FoundPlace,
+): Found {
   const { finding, digest, isDeterministic, faultCountBefore, triesCount, causes, plan, cause } =
     counterexample;
   const { history } = counterexample.checked;
@@ -224,7 +236,7 @@ export function foundFrom(index: number, counterexample: Counterexample, place: 
     faults: { before: faultCountBefore, after: plan.faults.length },
     triesCount,
     story: causes,
-    diagnoses: diagnose(history, plan).filter((one) => !isLivenessBug || one.severity === "bug"),
+    diagnoses: diagnose(history, plan, callSites).filter((one) => !isLivenessBug || one.severity === "bug"),
     ...(cause === undefined && { steps: storyOf({ history, plan }, finding.evidence.seqs) }),
     ...place,
   };

@@ -4,11 +4,10 @@ import type { Finding } from "../../../verdict/findings.ts";
 import type { Tally } from "../explore-range.ts";
 import { isAtLeast, SEVERITY_NOUNS } from "../../../model/severity.ts";
 import { EXIT_CODES } from "../../../report/exit-code.ts";
-import { findingLines, harmText, kindText, consequenceText } from "../../../report/finding-text.ts";
-import { isLateHolder } from "../../../report/summary/dangers.ts";
+import { findingLines, harmText, headlineText, consequenceText } from "../../../report/finding-text.ts";
 import { lockText, noBugText } from "../../../report/summary/summary.ts";
 import { textTable } from "../../../report/table.ts";
-import { paragraphs, plainText, WIDTH_DEFAULT, wrapLines } from "../../../report/text.ts";
+import { paragraphs, WIDTH_DEFAULT, wrapLines } from "../../../report/text.ts";
 import {
   CODE_OF_KIND,
   type ExhaustiveReport,
@@ -47,6 +46,7 @@ function stoppedText({
   interrupted,
   timedOut,
   stoppedEarly,
+  gaveUp,
   question,
   shards,
   tally,
@@ -55,7 +55,13 @@ function stoppedText({
     return [
       `The search stopped when it found no further cause. To search on, add --schedules ${THOROUGH_SCHEDULES}.`,
     ];
-  if (!interrupted && timedOut !== true) return [];
+  const ran = `The search ran ${tally.scheduleCount} of ${countText(question.schedules, "schedule")}`;
+  if (gaveUp === true)
+    return [`${ran}, because the lock crashed or ran without end in several. Fix that, and search again.`];
+  if (!interrupted && timedOut !== true) {
+    const isShort = tally.failedIndex !== undefined && tally.scheduleCount < question.schedules;
+    return isShort && tally.causes === undefined ? [`${ran}, because it stops at its first finding.`] : [];
+  }
   if (interrupted && tally.scheduleCount === question.schedules)
     return [
       "Ctrl-C came after the last schedule, so the examples may be longer, and missing safeguards may not be listed.",
@@ -86,18 +92,10 @@ function subjectOf({ index, triesCount }: Found, { question, targeted }: Explore
 
 function safeguardLines(safeguards: readonly Found[]): readonly string[] {
   if (safeguards.length === 0) return [];
-  const item = ({ cause, replay }: Found): readonly string[] => [
-    ...textTable(
-      cause === undefined
-        ? []
-        : [
-            ["-", `${cause.code}${isLateHolder(cause) ? ` (${kindText(cause)})` : ""}: ${cause.cause}.`],
-            ...(cause.fix === "" ? [] : [["", `Fix: ${cause.fix}.`]]),
-          ],
-      { width: WIDTH_DEFAULT },
-    ),
-    `   ${plainText(replay)}`,
-  ];
+  const item = ({ cause, replay }: Found): readonly string[] => {
+    const findings = cause === undefined ? [] : [{ ...findingFrom(cause), commands: [] }];
+    return ["", ...findingLines({ findings, repeat: [`Replay: ${replay}`] }, { width: WIDTH_DEFAULT })];
+  };
   return [
     "Missing safeguards, which fail the search only with --fail-on safeguard:",
     ...safeguards.flatMap(item),
@@ -147,9 +145,12 @@ function findingsReason(findings: readonly Found[], exitCode: number): string | 
   return `${titleOf(decisive)}.${own.length > 1 ? ` The search has ${countText(own.length - 1, "more finding")}.` : ""}`;
 }
 
-function titleOf({ kind, cause, checker, headline = `"${checker}" was violated` }: Found): string {
+const harmIn = ({ checker, headline = `"${checker}" was violated` }: Found): string => headline;
+
+function titleOf(found: Found): string {
+  const { kind, cause, checker } = found;
   if (kind === "unchecked") return `Not decided (${cause?.code ?? checker})`;
-  return cause === undefined ? headline : harmText({ ...cause, harm: headline });
+  return cause === undefined ? harmIn(found) : harmText({ ...cause, harm: harmIn(found) });
 }
 
 function allowedLines({ allowed }: Tally): readonly string[] {
@@ -174,7 +175,11 @@ export function foundLines(
   }: { readonly subject: string; readonly isVerbose: boolean; readonly number?: number },
 ): readonly string[] {
   const { story } = found;
-  const harm = titleOf(found);
+  const findings = causesToShow(found, isVerbose).map((one, at) =>
+    at === 0 ? { ...one, harm: harmIn(found) } : one,
+  );
+  const [first] = findings;
+  const heading = first === undefined || found.kind === "unchecked" ? titleOf(found) : headlineText(first);
   const showsDetails = isVerbose || found.isDeterministic === false;
   const repeat = [
     ...(showsDetails ? wrap(`${subject}${details(found)}`) : []),
@@ -186,11 +191,8 @@ export function foundLines(
       ? []
       : wrap(`Real servers cannot replay it: ${found.whyNotOnServers}`)),
   ];
-  const numbered = number === undefined ? harm : `${number}. ${harm}`;
-  return findingLines(
-    { heading: numbered, findings: causesToShow(found, isVerbose), repeat },
-    { width: WIDTH_DEFAULT },
-  );
+  const numbered = number === undefined ? heading : `${number}. ${heading}`;
+  return findingLines({ heading: numbered, findings, repeat }, { width: WIDTH_DEFAULT });
 }
 
 /** A milder cause in the same run does not explain the finding. Without a cause, the evidence speaks for itself. */

@@ -4,7 +4,7 @@ import { countText } from "../../../model/number-text.ts";
 import type { TestCase } from "../../../report/ci/test-case.ts";
 import { conclusionLine } from "../../../report/conclusion.ts";
 import { EXIT_CODES } from "../../../report/exit-code.ts";
-import { causeAndFix, consequenceText } from "../../../report/finding-text.ts";
+import { consequenceText, findingText } from "../../../report/finding-text.ts";
 import type { CommandResult } from "../../../report/results/publish.ts";
 import type { ResultsFolder } from "../../../report/results/results-folder.ts";
 import { readStoredRun } from "../../../report/results/stored-results.ts";
@@ -108,7 +108,7 @@ function casesOf(
   const [first, ...others] = findings.map((found): TestCase => {
     const { checker, story, cause, diagnoses = [], replay } = found;
     const lines = [
-      ...(cause === undefined ? diagnoses : [cause]).map(findingFrom).flatMap(causeAndFix),
+      ...(cause === undefined ? diagnoses : [cause]).map(findingFrom).flatMap(findingText),
       ...story,
       replay,
       ...(found === findings[0] ? consequences.map(consequenceText) : []),
@@ -122,7 +122,14 @@ function casesOf(
         message: cause?.cause ?? story[0] ?? line,
         detail: lines.join("\n"),
       },
-      annotations: [{ level: "error", title: `${checker} broken by a schedule`, lines }],
+      annotations: [
+        {
+          level: "error",
+          title: `${checker} broken by a schedule`,
+          lines,
+          place: (cause ?? diagnoses[0])?.place,
+        },
+      ],
     };
   });
   const undecided = {

@@ -102,6 +102,17 @@ function cleanUpOutlines(nodes: readonly string[]): readonly Outline[] {
   ];
 }
 
+/** The errors end just before the key expires. A heartbeat of every third of the TTL has renewed the key before they begin. */
+function failedRenewalOutline(nodes: readonly string[]): Outline {
+  const errors = { kind: "errors", reply: "READONLY", forMs: 0.52 * TTL_MS } as const;
+  return {
+    name: "failed-renewal",
+    codes: ["slow-heartbeat"],
+    holderWorkMs: 1.5 * TTL_MS,
+    faults: nodes.map((node) => ({ when: after(granted("W1"), 0.45 * TTL_MS), fault: { ...errors, node } })),
+  };
+}
+
 /** Longer than most locks wait. Real servers have no time for it. */
 const LONG_PAUSE_MS = 30 * TTL_MS;
 
@@ -129,7 +140,7 @@ export function safeguardProbes({
   ...measured
 }: Pick<
   GeneratorOptions,
-  "strategy" | "seed" | "nodeCount" | "leaseMs" | "keyOutlivesLease" | "ttlRange" | "quarantineMs"
+  "strategy" | "seed" | "nodeCount" | "leaseMs" | "keyOutlivesLease" | "ttlRange" | "quarantineMs" | "renewal"
 > & {
   readonly backend?: BackendName;
 }): readonly Probe[] {
@@ -144,7 +155,8 @@ export function safeguardProbes({
     restartGuard: false,
   };
   const simulatedOnly = backend === undefined ? [LAST_ATTEMPT] : [];
-  return [...outlines(nodes), ...cleanUpOutlines(nodes), ...simulatedOnly].map(
+  const silentOnly = measured.renewal === "silent" ? [failedRenewalOutline(nodes)] : [];
+  return [...outlines(nodes), ...cleanUpOutlines(nodes), ...simulatedOnly, ...silentOnly].map(
     ({ name, codes, evidence, holderWorkMs, lastWorkerAtMs = 0, faults }) => {
       const plan = withPromises({
         version: 1,

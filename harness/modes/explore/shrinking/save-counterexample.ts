@@ -7,6 +7,8 @@ import { type ExecFlag, type ExternalFlags, replayArguments } from "../../flags.
 import { type Counterexample, forRealServers, foundRun } from "./counterexample.ts";
 import { REPEATED_VALUE } from "../repeated-values.ts";
 import { runFolder, type RunResult } from "../../../verdict/run-result.ts";
+import { withCallSites } from "../../../runner/call-sites.ts";
+import { causesAt } from "../check-schedule.ts";
 import { replayOf } from "../../../runner/replay-command.ts";
 import { NEEDS_EXACT_TIMES } from "../../../verdict/redis/api-contract.ts";
 import type { ResultsFolder } from "../../../report/results/results-folder.ts";
@@ -34,11 +36,12 @@ export function saveCounterexample(
     counterexample.checked.history.header.backend,
     ...replayArguments(options),
   ]);
-  const run = { ...foundRun(counterexample, replay), consequences };
+  const run = withCallSites({ ...foundRun(counterexample, replay), consequences });
+  const { callSites } = run;
   folder.writeRun(run);
   const { plan, isDeterministic } = counterexample;
   const found = {
-    ...foundFrom(index, counterexample, { folder: own, replay }),
+    ...foundFrom(index, withLine(counterexample, run), { folder: own, replay, callSites }),
     headline: headlineFor(counterexample, run),
   };
   if (!isWholeStack(plan.strategy) || isDeterministic === null) return found;
@@ -51,6 +54,12 @@ export function saveCounterexample(
   const replayOnServers = replayOf(join(folder.path, folderForServers), ["local"]);
   folder.writeRun({ ...foundRun(widened, replayOnServers), consequences });
   return { ...found, replayOnServers, folderForServers };
+}
+
+function withLine(counterexample: Counterexample, { callSites }: RunResult): Counterexample {
+  const { checked, cause } = counterexample;
+  const located = callSites && causesAt(checked, callSites).find(({ code }) => code === cause?.code);
+  return { ...counterexample, cause: located ?? cause };
 }
 
 function headlineFor({ finding, cause }: Counterexample, run: RunResult): string {

@@ -58,12 +58,13 @@ export function unnoticedExpiry(loss: Loss, { history }: KnownRun): Observed | u
     return {
       cause: `${callerOf(loss.hold.id)}'s acquire returned ${formatMs(loss.hold.granted.atMs - loss.key.fromMs)} ms after it had set its key. ${seen.cause}`,
       seqs: loss.seqs,
-      fix: "Read the clock before the acquire sends its command, and not after the reply. Abort the signal one TTL after that time, less a drift allowance",
+      fix: "Read the clock before the acquire sends its command, and not after the reply. Count the lease from that time",
+      parts: ["heartbeat"],
     };
   const isUndisturbed = eventsOf(history, "fault-applied").every((fault) => beganMs(fault) > loss.key.toMs);
   const fix =
-    "No fault had occurred, so renew the key well before it expires. Also report the lock as lost one TTL after the last confirmed renewal was sent. If your heartbeat is meant for a longer TTL, test it there with --ttl-ms";
-  return isUndisturbed ? { ...seen, fix } : seen;
+    "No fault had occurred, so renew the key well before it expires. Also stop the work if the renewals are not confirmed in time. If your heartbeat is meant for a longer TTL, test it there with --ttl-ms";
+  return isUndisturbed ? { ...seen, fix, parts: ["heartbeat"] } : seen;
 }
 
 /** Whether the key was never renewed, and the signal was late by no more than the acquire had waited for its reply. */

@@ -142,6 +142,7 @@ export function ignoredRefusal(evidence: Facts["evidence"], { history }: KnownRu
   return {
     cause: `at ${formatMs(renewal.commands[0].atMs)} ms, ${repliesText(renewal)}, and renewed nothing. ${sentence}`,
     seqs,
-    fix: `Count a renewal only if ${confirmed} that the key got its new expiry. A reply of 0 or nil is a no. End the lease one TTL after the last confirmed renewal was sent, less a drift allowance`,
+    fix: `Count a renewal only if ${confirmed} that the key got its new expiry. A reply of 0 or nil is a no`,
+    parts: ["heartbeat"],
   };
 }

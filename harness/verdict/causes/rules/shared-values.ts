@@ -118,8 +118,8 @@ const COMPARING: readonly CauseCode[] = ["unchecked-delete", "unchecked-extensio
 /** A comparison of the owner values would not help while they are equal, so its fix must first make them differ. */
 export function withRandomValue(cause: Cause | undefined): Cause | undefined {
   if (cause === undefined || !COMPARING.includes(cause.code)) return cause;
-  const { fix = CAUSES[cause.code].fix } = cause;
+  const { fix = CAUSES[cause.code].fix, parts = ["acquire"] } = cause;
   const first =
     "Store a new random value in each acquire, such as crypto.randomUUID(), because the holders now store the same one";
-  return { ...cause, fix: `${first}. ${fix}` };
+  return { ...cause, fix: `${first}. ${fix}`, parts };
 }

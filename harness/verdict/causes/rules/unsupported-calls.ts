@@ -24,6 +24,7 @@ import {
 } from "../../../evidence/rounds.ts";
 import type { History } from "../../../model/history/history.ts";
 import { listText } from "../../../model/list-text.ts";
+import { withoutAbsent } from "../../../model/without-absent.ts";
 import type { KnownRun } from "../claims.ts";
 import { changeText, type Minority, votesText } from "../facts.ts";
 import { borrowedLease, type Observed } from "./observations.ts";
@@ -33,7 +34,7 @@ import { lastAttempt, repliesText, replyText } from "../replies.ts";
 /** `unrenewed`: an idle extension whose key still existed. `unsupported`: any other miscounted or idle call. */
 type Mistake = "unsupported" | "unrenewed" | "misdirected";
 
-interface Explained extends Omit<Observed, "seqs"> {
+interface Explained extends Pick<Observed, "cause" | "fix" | "parts"> {
   readonly mistake: Mistake;
 }
 
@@ -53,8 +54,8 @@ export function callMistake(
 ): Observed | undefined {
   const explained = minority && explain(minority, run);
   if (minority === undefined || explained?.mistake !== mistake) return undefined;
-  const { cause, fix } = explained;
-  return { cause, seqs: minority.seqs, ...(fix !== undefined && { fix }) };
+  const { cause, fix, parts } = explained;
+  return withoutAbsent({ cause, seqs: minority.seqs, fix, parts });
 }
 
 function explain(minority: Minority, run: KnownRun): Explained | undefined {
@@ -157,6 +158,7 @@ function withoutWrite(success: Success): Explained {
     mistake: hasKeys(success) ? "unrenewed" : "unsupported",
     cause: `${cause}. ${ran}`,
     fix: `In every extension, set the expiry of the key that acquire stored, in a Lua script that first compares its value. ${fix}`,
+    parts: ["extend"],
   };
 }
 
@@ -193,6 +195,7 @@ function idleCall(
     mistake: "unrenewed",
     cause,
     fix: `In the extension, run PEXPIRE key ttl after the owner check${why}`,
+    parts: ["extend"],
   };
 }
 

@@ -52,7 +52,7 @@ export type ServedCommand = Omit<EventOf<"command-run">, "seq" | "atMs" | "resou
 
 export interface RespServerOptions {
   /** Reports each command of a worker that may be part of its lock, before the key events that it caused. */
-  readonly onCommand?: ((command: ServedCommand, keys: readonly string[]) => void) | undefined;
+  readonly onCommand?: ((command: ServedCommand, keys: readonly string[], words: Args) => void) | undefined;
   /** Reports every command with its arguments, in the order of MONITOR. */
   readonly onExecuted?: (command: ExecutedCommand) => void;
   readonly lua: Lua;
@@ -440,7 +440,7 @@ export class RespServer {
     if (keys.length === 0 && !isScript(named.command) && !KEYLESS.test(named.command)) return;
     const place = { kind: "command-run", node: this.#server.node.name, worker } as const;
     const served = Object.assign(place, answered, running, ran.length > 0 ? { ran } : {});
-    this.#reports.push(() => onCommand(Object.assign(served, this.#sendings.get(command)), keys));
+    this.#reports.push(() => onCommand(Object.assign(served, this.#sendings.get(command)), keys, command));
   }
 
   /** Rejects the command as a server does that is full, read-only, loading, busy or locked by a password. */

@@ -1,0 +1,97 @@
+/**
+ * Maps a stack frame back to the file that its author wrote. That can take two steps: from the code that the simulator
+ * has compiled to the file that it loaded, and from the project's own build output to its source.
+ */
+import { readFileSync, statSync } from "node:fs";
+import { SourceMap } from "node:module";
+import { dirname, relative, resolve } from "node:path";
+import { fileURLToPath } from "node:url";
+import type { SourceLine } from "../../../model/call-site.ts";
+import { mapLinkOf } from "../../infra/map-links.ts";
+
+/** Lines and columns count from 1. */
+export interface Position {
+  readonly file: string;
+  readonly line: number;
+  readonly column: number;
+}
+
+/** A source map, which is read only when a frame needs it. */
+interface MapLink {
+  readonly url: string;
+  /** The folder to which the link, and the paths of an inline map, are relative. */
+  readonly folder: string;
+}
+
+const TEXT_LENGTH_MAX = 160;
+
+/** By the name that the frames of the compiled code have. */
+const links = new Map<string, MapLink>();
+const maps = new WeakMap<MapLink, SourceMap | undefined>();
+
+/** Call for code that is not the text of the file which its frames name. */
+export function noteCompiled(name: string, link: MapLink): void {
+  links.set(name, link);
+}
+
+/** The position in the file that was loaded. `undefined` for code that the simulator has added. */
+export function loadedPosition(frame: Position): Position | undefined {
+  const link = links.get(frame.file);
+  return link === undefined ? frame : mapped(frame, link);
+}
+
+/** Follows the project's own source map. A source that has changed since the build may have other lines by now. */
+export function authoredPosition(loaded: Position): Position {
+  const url = mapLinkOf(readText(loaded.file) ?? "");
+  const source = url === undefined ? undefined : mapped(loaded, { url, folder: dirname(loaded.file) });
+  return source !== undefined && changedMs(source.file) <= changedMs(loaded.file) ? source : loaded;
+}
+
+export function sourceLineAt({ file, line }: Position): SourceLine | undefined {
+  const lines = readText(file)?.split(/\r\n|[\n\r\u2028\u2029]/) ?? [];
+  const excerpt = [line - 1, line, line + 1].flatMap((number) => {
+    const text = lines[number - 1]?.replaceAll("\t", "  ").trimEnd().slice(0, TEXT_LENGTH_MAX) ?? "";
+    return text === "" ? [] : { line: number, text };
+  });
+  if (!excerpt.some((one) => one.line === line)) return undefined;
+  return { file: relative(".", file).replaceAll("\\", "/"), line, excerpt };
+}
+
+function mapped({ line, column }: Position, link: MapLink): Position | undefined {
+  if (!maps.has(link)) maps.set(link, readMap(link));
+  const map = maps.get(link);
+  const entry = map?.findEntry(line - 1, column - 1);
+  // For a line without a mapping, findEntry returns one of an earlier line.
+  if (entry === undefined || !("generatedLine" in entry) || entry.generatedLine !== line - 1)
+    return undefined;
+  const { originalSource, originalLine, originalColumn } = entry;
+  const folder = isInline(link) ? link.folder : dirname(resolve(link.folder, link.url));
+  const path = originalSource.startsWith("file:") ? fileURLToPath(originalSource) : originalSource;
+  const file = resolve(folder, map?.payload.sourceRoot ?? "", path);
+  return { file, line: originalLine + 1, column: originalColumn + 1 };
+}
+
+const isInline = ({ url }: MapLink): boolean => url.startsWith("data:");
+
+/** A missing or damaged map only costs the mapping. */
+function readMap(link: MapLink): SourceMap | undefined {
+  const json = isInline(link)
+    ? Buffer.from(link.url.slice(link.url.indexOf(",") + 1), "base64").toString()
+    : readText(resolve(link.folder, link.url));
+  try {
+    // oxlint-disable-next-line typescript/no-unsafe-argument -- The constructor checks it.
+    return new SourceMap(JSON.parse(json ?? ""));
+  } catch {
+    return undefined;
+  }
+}
+
+function readText(file: string): string | undefined {
+  try {
+    return readFileSync(file, "utf8");
+  } catch {
+    return undefined;
+  }
+}
+
+const changedMs = (file: string): number => statSync(file, { throwIfNoEntry: false })?.mtimeMs ?? Infinity;

@@ -1,0 +1,163 @@
+/** Pastes the code that a fix prints over a faulty lock, as a user does, and searches the lock again. */
+import { readFileSync } from "node:fs";
+import { describe, expect, test } from "vitest";
+import { checkSchedule } from "../../harness/modes/explore/check-schedule.ts";
+import { safeguardProbes } from "../../harness/modes/explore/schedules/safeguard-probes.ts";
+import { at } from "../../harness/model/plan/builders.ts";
+import { CAUSES } from "../../harness/verdict/causes/cause-table.ts";
+import { FIX_PARTS, fixCodeOf } from "../../harness/verdict/causes/remedies/fix-code.ts";
+import { sample } from "../sample.ts";
+import type { Setup } from "./lock-table.fixture.ts";
+import { CLIENTS, useProject } from "./modules.fixture.ts";
+import { checkWithLines, measure, planOf, shownBySearch } from "./search.fixture.ts";
+
+const write = useProject();
+const EXAMPLE = readFileSync(new URL("../../examples/correct-lock/lock.mjs", import.meta.url), "utf8");
+const PARTS = fixCodeOf(FIX_PARTS, "ioredis", true).join("\n");
+const WITH_HEARTBEAT = EXAMPLE.slice(EXAMPLE.indexOf("export const create")).replace("export const ", "");
+const PLAIN = "create = () => ({ acquire, release });";
+const EXTENDING = `create = () => ({ acquire, release, extend: async (lease, ttlMs) => ((await extend(lease, ttlMs)) ? lease : null) });`;
+const SILENT = WITH_HEARTBEAT.replace(/ +signal: .*\n/, "");
+
+const acquireBy = (body: string, value = "crypto.randomUUID()") =>
+  `async function acquire(key, ttlMs) { const value = ${value}, sentAt = performance.now(); return (${body}) ? { key, value, sentAt } : null; }`;
+const SET_NX = `await redis.set(key, value, "PX", ttlMs, "NX")`;
+const releaseBy = (body: string) => `async function release({ key, value }) { ${body}; }`;
+const extendBy = (body: string) =>
+  `async function extend({ key, value }, ttlMs) { return Boolean(${body}); }`;
+const heartbeatBy = (share: number, beat: string) => `function heartbeat(lease, ttlMs) {
+  const lost = new AbortController(), timer = setInterval(async () => ${beat}, ${share} * ttlMs);
+  return { signal: lost.signal, stop: () => clearInterval(timer) }; }`;
+const TRUSTING = "(await extend(lease, ttlMs).catch(() => true)) || lost.abort()";
+// Its value is the time, which would be the next round's finding.
+const TIMED = acquireBy(SET_NX, "String(Date.now())");
+
+const PAUSED: Setup = {
+  workers: [{ workMs: 1000 }],
+  faults: [{ id: "f1", when: at(100), fault: { kind: "pause-worker", worker: "W1", forMs: 800 } }],
+};
+
+/** The cause, the schedule that shows it, the faulty functions, and what the lab calls. */
+const CASES = [
+  ["unchecked-delete", "late-release", TIMED + releaseBy("await redis.del(key)"), PLAIN],
+  ["unnoticed-expiry", "renewal-cut-off", heartbeatBy(0.4, TRUSTING), WITH_HEARTBEAT],
+  [
+    "get-then-del",
+    "release-late-request",
+    releaseBy("if ((await redis.get(key)) === value) await redis.del(key)"),
+    PLAIN,
+  ],
+  ["missing-release", "two-names", TIMED + releaseBy(""), PLAIN],
+  ["constant-value", "late-release", acquireBy(SET_NX, '"1"'), PLAIN],
+  [
+    "shared-owner",
+    "two-callers",
+    acquireBy(`${SET_NX} || (await redis.get(key)) === value`, "`${process.pid}`"),
+    PLAIN,
+  ],
+  [
+    "set-then-expire",
+    "acquire-errors",
+    acquireBy("(await redis.setnx(key, value)) && (await redis.pexpire(key, ttlMs))"),
+    PLAIN,
+  ],
+  ["no-expiry", "killed-holder", acquireBy("await redis.setnx(key, value)"), PLAIN],
+  [
+    "overwrite",
+    { workers: [{}, {}] },
+    acquireBy(`!(await redis.exists(key)) && (await redis.set(key, value, "PX", ttlMs))`),
+    PLAIN,
+  ],
+  ["unchecked-extension", "late-extension", TIMED + extendBy("await redis.pexpire(key, ttlMs)"), EXTENDING],
+  ["unrenewed-expiry", "extension-flushed-scripts", extendBy("(await redis.get(key)) === value"), EXTENDING],
+  ["retaken-key", PAUSED, extendBy(SET_NX) + heartbeatBy(0.5, TRUSTING), WITH_HEARTBEAT],
+] as const;
+
+/** Starts with the example. Each block then replaces the functions of the same names. */
+function lockOf(name: string, wrapper: string, ...blocks: readonly string[]): string {
+  const functions = new Map([PARTS, ...blocks].flatMap(declarationsIn));
+  return write(
+    `${name}.mjs`,
+    `${CLIENTS.ioredis}\n${[...functions.values()].join("\n")}\nexport const ${wrapper}`,
+  );
+}
+
+const declarationsIn = (source: string) =>
+  source.split(/(?=^const |async function |^function |(?<=\})function )/m).flatMap((text) => {
+    const name = /^(?:const|async function|function) (\w+)/.exec(text)?.[1];
+    return name === undefined ? [] : [[name, text] as const];
+  });
+
+const search = (strategy: string) => shownBySearch(measure({ strategy, seed: "1" }).options);
+
+test("the example has the code that the fixes print", () => {
+  expect(EXAMPLE).toContain(PARTS);
+});
+
+test("each cause whose usual fix is code has a case here", () => {
+  const withCode = Object.entries(CAUSES).flatMap(([code, { parts }]) => (parts ? [code] : []));
+
+  expect([...CASES.map(([code]) => code), "slow-heartbeat"]).toEqual(expect.arrayContaining(withCode));
+});
+
+test.each(sample(["node-redis"], ["ioredis", "node-redis", "upstash"] as const))(
+  "the code for %s passes a search",
+  (client) => {
+    const parts = fixCodeOf(FIX_PARTS, client, true).join("\n");
+
+    expect(
+      search(write(`${client}.mjs`, `${CLIENTS[client]}\n${parts}\nexport const ${WITH_HEARTBEAT}`)),
+    ).toEqual([]);
+  },
+);
+
+describe("the printed code", () => {
+  function fixed([code, schedule, faulty, wrapper]: (typeof CASES)[number]): string {
+    const { causes } = checkWithLines(planOf(lockOf(code, wrapper, faulty), { schedule }));
+    expect(causes).toMatchObject([{ code, fixCode: expect.any(Array) }]);
+    return lockOf(`${code}-fixed`, wrapper, faulty, causes[0]!.fixCode!.join("\n"));
+  }
+
+  test.each(CASES)("removes %s", (...row) => {
+    expect(checkSchedule(planOf(fixed(row), { schedule: row[1] })).finding).toBeUndefined();
+  });
+
+  test.each(sample(["unchecked-delete", "unnoticed-expiry"], CASES))("for %s leaves no bug", (...row) => {
+    expect(search(fixed(row))).toEqual([]);
+  });
+});
+
+test("the fix of a renewal by SET NX says that it can never renew", () => {
+  const [code, schedule, faulty, wrapper] = CASES.find(([one]) => one === "retaken-key")!;
+  const [finding] = checkWithLines(planOf(lockOf(code, wrapper, faulty), { schedule })).causes;
+
+  expect(finding?.fix).toMatch(/^SET NX can never renew its own key/);
+});
+
+describe("one failed renewal", () => {
+  function slowHeartbeatIn(strategy: string) {
+    const probes = safeguardProbes(measure({ strategy, seed: "1" }).options);
+    const { plan } = probes.find(({ codes }) => codes.includes("slow-heartbeat"))!;
+    return checkWithLines(plan, "safeguard").causes.find(({ code }) => code === "slow-heartbeat");
+  }
+
+  test.each([0.5, 0.8])("loses a lock that renews after %s of its TTL, until the fix is pasted", (share) => {
+    const faulty = heartbeatBy(share, TRUSTING);
+    const finding = slowHeartbeatIn(lockOf(`beat-${share}`, SILENT, faulty));
+
+    expect(finding).toMatchObject({ severity: "safeguard", place: { note: "the renewal that failed" } });
+    expect(finding?.fix).toContain("With this TTL of 2000 ms, renew every 666 ms");
+    expect(
+      slowHeartbeatIn(lockOf(`fixed-${share}`, SILENT, faulty, finding!.fixCode!.join("\n"))),
+    ).toBeUndefined();
+  });
+
+  test("is not blamed if the lock retries", () => {
+    const retrying = heartbeatBy(
+      0.5,
+      "extend(lease, ttlMs).catch(() => setTimeout(() => extend(lease, ttlMs).catch(() => 0), 50))",
+    );
+
+    expect(slowHeartbeatIn(lockOf("retrying", SILENT, retrying))).toBeUndefined();
+  });
+});
