@@ -53,6 +53,7 @@ describe.each(
     function expectVerdict(exitCode: number, text: string) {
       expect(exitCode, text).toBe(hasBug ? 1 : 0);
       expect(text.includes("without checking whose key") || text.includes("unchecked-delete")).toBe(hasBug);
+      expect(/> +\d+ \|.*\.del\(/.test(text), text).toBe(hasBug);
     }
 
     async function runInVitest(code: string) {

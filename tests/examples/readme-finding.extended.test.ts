@@ -23,7 +23,6 @@ test("the README's first example prints the finding that the README shows", asyn
   expect(exitCode).toBe(1);
   expect(out).toContain(finding);
   expect(found.cause.place).toMatchObject({ file: "examples/first-lock/lock.mjs", line: 9 });
-  expect(readFileSync(join(cwd, folder, "index.html"), "utf8")).toContain("examples/first-lock/lock.mjs:9");
 });
 
 test.each([

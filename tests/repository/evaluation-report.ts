@@ -5,7 +5,6 @@ import type { Evaluation } from "../../harness/modes/evaluate/evaluation.ts";
 import {
   answerMarkdown,
   evaluationMarkdown,
-  tableMarkdown,
 } from "../../harness/modes/evaluate/output/markdown.ts";
 import { shownRun } from "../../harness/modes/evaluate/output/page.ts";
 import { evaluationJson } from "../../harness/modes/evaluate/output/render.ts";
