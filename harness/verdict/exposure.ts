@@ -40,7 +40,16 @@ const count = z.int().min(0);
 
 export const EXPOSURE = z.object({
   /** By situation. `expired` counts the faults during which the lab expired a key early, so that no lease ran out. */
-  situations: z.record(z.string(), z.object({ met: count, harmed: count, expired: count.exactOptional() })),
+  situations: z.record(
+    z.string(),
+    z.object({
+      met: count,
+      harmed: count,
+      expired: count.exactOptional(),
+      /** The same incidents as `harmed`, by their `HarmKind`. Absent up to 0.13.0. */
+      harms: z.record(z.string(), count).exactOptional(),
+    }),
+  ),
   /** The runs in which two critical sections overlapped. */
   overlapCount: count,
   /** The runs in which a holder was late, by what had happened to it (late-holders.ts). */
@@ -57,6 +66,19 @@ export const EXPOSURE = z.object({
 });
 
 export type Exposure = DataOf<typeof EXPOSURE>;
+
+/**
+ * How a fault took part in a violation:
+ * - `alone`: it gave two holders, and no other fault explains that.
+ * - A situation: that other fault gave two holders.
+ * - `paused` or `cut-off`: a holder was late for this reason. `late`: for another reason, or an unknown one.
+ * - `delay`: a call or a recovery was late.
+ * - `outage`: an outage of another kind was active too, and may have done the harm.
+ * - `other`: any other check failed.
+ */
+export type HarmKind = Situation | "alone" | "paused" | "cut-off" | "late" | "delay" | "outage" | "other";
+
+type Counts = Exposure["situations"][string];
 
 interface JudgedRun {
   readonly history: History;
@@ -87,55 +109,110 @@ export function exposureOf(judged: JudgedRun): Exposure {
 function countSituations(run: JudgedRun): Exposure["situations"] {
   const { history, checkers } = run;
   const incidents = incidentsOf(run);
-  const blamed = new Set(harmsOf(run).flatMap((harm) => blamedFor(harm, incidents, history)));
+  const harms = harmsOf(run).map((harm) => ({ ...harm, blamed: blamedFor(harm, incidents, history) }));
   const isSaved = isDataSaved({ header: history.header, checkers });
-  const violations = violationSpans(run, isSaved);
+  const spans = violationSpans(run, isSaved);
   const expiries = eventsOf(history, "fault-applied").filter(({ faultKind }) => faultKind === "expire-early");
-  const situations: Record<string, { met: number; harmed: number; expired?: number }> = {};
+  const situations: Record<string, Counts> = {};
   for (const incident of incidents) {
-    const isBlamed = blamed.has(incident);
+    const isBlamed = harms.some(({ blamed }) => blamed.includes(incident));
     // A harmless incident counts only as what it tested. An empty restart that freed no lock tested only a crash.
     const situation = isBlamed ? incident.situation : testedBy(incident, incidents, history);
     if (situation === undefined) continue;
-    const counts = (situations[situation] ??= { met: 0, harmed: 0 });
-    counts.met += 1;
     // Flushed scripts harm only a lock that does not send them again, whether or not any work overlaps.
     const isCause = situation === "lost-scripts" ? unloadedScripts(history).length > 0 : isBlamed && !isSaved;
     const active = incident.active ?? incident;
-    if (isCause || violations.some((span) => touches(span, active))) counts.harmed += 1;
-    if (expiries.some(({ atMs }) => contains(active, atMs))) counts.expired = (counts.expired ?? 0) + 1;
+    const hasHarmed = isCause || spans.some((span) => isActiveIn(span, incident));
+    const violations = { harms: isSaved ? [] : harms, spans, incidents };
+    const kind = hasHarmed ? harmKindOf(incident, violations, history) : undefined;
+    situations[situation] = addCounts(situations[situation], {
+      met: 1,
+      harmed: kind === undefined ? 0 : 1,
+      ...(kind !== undefined && { harms: { [kind]: 1 } }),
+      ...(expiries.some(({ atMs }) => contains(active, atMs)) && { expired: 1 }),
+    });
   }
   return situations;
 }
 
+type BlamedHarm = Harm & { readonly blamed: readonly Incident[] };
+type ViolationSpan = SpanMs & { readonly checker: string };
+
+const LATENESS: readonly string[] = ["settling", "recovery", "progress"] satisfies CheckerId[];
+
+interface Violations {
+  readonly harms: readonly BlamedHarm[];
+  readonly spans: readonly ViolationSpan[];
+  readonly incidents: readonly Incident[];
+}
+
+const isActiveIn = (span: SpanMs, incident: Incident): boolean => touches(span, incident.active ?? incident);
+/** A fault between a holder and its servers. */
+const isOutage = ({ situation }: Incident): boolean => SITUATIONS[situation].stopsRenewal === true;
+
+function harmKindOf(incident: Incident, { harms, spans, incidents }: Violations, history: History): HarmKind {
+  const kinds = harms
+    .filter(({ blamed, evidence }) => blamed.includes(incident) || isActiveIn(evidence, incident))
+    .map((harm) => partIn(harm, incident, history));
+  const [first] = kinds;
+  if (first !== undefined) return kinds.includes("alone") ? "alone" : first;
+  const own = spans.filter((span) => isActiveIn(span, incident));
+  if (own.length === 0 || own.some(({ checker }) => !LATENESS.includes(checker))) return "other";
+  const hasOtherOutage = (span: SpanMs): boolean =>
+    incidents.some(
+      (other) => other.situation !== incident.situation && isOutage(other) && isActiveIn(span, other),
+    );
+  return own.every(hasOtherOutage) ? "outage" : "delay";
+}
+
+function partIn({ blamed, evidence, defeated }: BlamedHarm, incident: Incident, history: History): HarmKind {
+  const [strong] = blamed.filter((one) => !isMild(one));
+  if (strong !== undefined) return blamed.includes(incident) ? "alone" : strong.situation;
+  if (defeated !== "holder") return isOutage(incident) || !blamed.some(isOutage) ? "alone" : "outage";
+  const why = lateHolderIn(evidence, history);
+  if (why === "paused") return incident.situation === "short-pause" ? "alone" : why;
+  return why === "cut-off" ? why : "late";
+}
+
 /** When the run was in violation. A full list of evidence may have dropped some, which could lie anywhere. */
-function violationSpans({ checkers }: JudgedRun, isSaved: boolean): readonly SpanMs[] {
-  return checkers.flatMap(({ checker, verdict }): readonly SpanMs[] => {
+function violationSpans({ checkers }: JudgedRun, isSaved: boolean): readonly ViolationSpan[] {
+  return checkers.flatMap(({ checker, verdict }) => {
     if (verdict.kind !== "invalid" || (isSaved && TWO_HOLDERS.includes(checker))) return [];
-    return verdict.evidence.length < EVIDENCE_MAX ? verdict.evidence : [{ fromMs: 0, toMs: Infinity }];
+    const spans = verdict.evidence.length < EVIDENCE_MAX ? verdict.evidence : [{ fromMs: 0, toMs: Infinity }];
+    return spans.map(({ fromMs, toMs }) => ({ checker, fromMs, toMs }));
   });
+}
+
+function addCounts(left: Counts | undefined, right: Counts): Counts {
+  if (left === undefined) return right;
+  const expired = (left.expired ?? 0) + (right.expired ?? 0);
+  return {
+    met: left.met + right.met,
+    harmed: left.harmed + right.harmed,
+    ...(expired > 0 && { expired }),
+    ...((left.harms ?? right.harms) && { harms: addByName(left.harms, right.harms) }),
+  };
+}
+
+type ByName = Readonly<Record<string, number>>;
+
+function addByName(left: ByName = {}, right: ByName = {}): ByName {
+  const sum = { ...left };
+  for (const [name, own] of Object.entries(right)) sum[name] = own + (sum[name] ?? 0);
+  return sum;
 }
 
 export function addExposures(left: Exposure | undefined, right: Exposure | undefined): Exposure | undefined {
   if (left === undefined || right === undefined) return left ?? right;
   const situations = { ...left.situations };
-  for (const [name, { met, harmed, expired = 0 }] of Object.entries(right.situations)) {
-    const before = situations[name];
-    const expiredCount = expired + (before?.expired ?? 0);
-    situations[name] = {
-      met: met + (before?.met ?? 0),
-      harmed: harmed + (before?.harmed ?? 0),
-      ...(expiredCount > 0 && { expired: expiredCount }),
-    };
-  }
+  for (const [name, counts] of Object.entries(right.situations))
+    situations[name] = addCounts(situations[name], counts);
   const range = (name: "nodeCounts" | "ttlsMs"): [number, number] => [
     Math.min(left[name][0], right[name][0]),
     Math.max(left[name][1], right[name][1]),
   ];
   const overlapCount = left.overlapCount + right.overlapCount;
-  const lateHolders = { ...left.lateHolders };
-  for (const [why, runCount] of Object.entries(right.lateHolders ?? {}))
-    lateHolders[why] = runCount + (lateHolders[why] ?? 0);
+  const lateHolders = addByName(left.lateHolders, right.lateHolders);
   // If the two differ, the kind that comes first in `RENEWALS` wins.
   const renewal = RENEWALS.find((kind) => kind === left.renewal || kind === right.renewal);
   const renewalGap = tightestGap([left.renewalGap, right.renewalGap]);

@@ -64,7 +64,7 @@ test("the tutorial leads from an empty folder to a failing and then a passing pi
   expect(failing).toContain("unchecked-delete");
   expect(passing).toContain("30 schedules");
   expect(passing).not.toMatch(/was\s+damaged/);
-  expect(passing?.replaceAll(/\s+/g, " ")).toContain("must check this lock's fencing tokens");
+  expect(passing?.replaceAll(/\s+/g, " ")).toContain("Limit of every lease: check your tokens");
   expect(outputs[1]?.split("\n").slice(-20).join("\n")).toMatch(/Cause: W1's DEL.*Fix: Delete in a Lua/s);
   expect(onServers).toMatch(/real\s+Redis/);
 }, 900_000);

@@ -32,8 +32,10 @@ const run = (scenarios: readonly Scenario[], request: Partial<LabRequest> = {}) 
 const named = (id: string) => SCENARIOS.filter((scenario) => scenario.id === id);
 
 function rowsOf(runs: readonly RunResult[]) {
-  const { survived, open, untested } = runSummary(runs);
-  return { survived: survived.join(" ").toLowerCase(), open: open.join(" "), untested: untested.join("; ") };
+  const { faults = [], open } = runSummary(runs);
+  const withResult = (wanted: string) =>
+    faults.flatMap(({ fault, result }) => (result === wanted ? fault : []));
+  return { safe: withResult("safe"), open: open.join(" "), untested: withResult("not tested") };
 }
 
 /** The faults come 10 ms into W1's work. */
@@ -70,41 +72,33 @@ const flushes = ["A", "B", "C"].map((node): Fault => ({ kind: "flush-node", node
 const TINY_JUMP: Fault = { kind: "jump-clock", node: "A", byMs: 1 };
 const pause = (forMs: number): Fault[] => [{ kind: "pause-worker", worker: "W1", forMs }];
 
-test.each<[string, Fault[], string]>([
-  ["two empty restarts", restarts("AB"), "server crashes."],
-  ["three empty restarts", restarts("ABC"), "restarts that lose keys."],
-  ["three restarts after a TTL", restarts("ABC", { downForMs: 1000 }), "server crashes."],
-  ["a jump of 1 ms", [TINY_JUMP], "no fault met a lock in a way that could have hurt it."],
-  [
-    "one clock that jumps far",
-    [{ kind: "jump-clock", node: "A", byMs: 2000 }],
-    "the loss of too few keys to free the lock.",
-  ],
-  ["a jump of 1 ms and three flushes", [TINY_JUMP, ...flushes], "deleted or evicted keys."],
-  ["a jump of 1 ms and three restarts", [TINY_JUMP, ...restarts("ABC")], "restarts that lose keys."],
-  [
-    "restarts of flushed nodes",
-    [...flushes, ...restarts("ABC")],
-    "server crashes and deleted or evicted keys.",
-  ],
-  ["a short pause", pause(100), "short pauses."],
-])("says what the guarded lock survived in %s", async (_name, faults, survived) => {
-  expect(await rowsUnder(faults, { overrides: { restartGuard: true } })).toMatchObject({ survived });
+test.each<[string, Fault[], string[]]>([
+  ["two empty restarts", restarts("AB"), ["Redis is down"]],
+  ["three empty restarts", restarts("ABC"), ["Redis restarts empty"]],
+  ["three restarts after a TTL", restarts("ABC", { downForMs: 1000 }), ["Redis is down"]],
+  ["a jump of 1 ms", [TINY_JUMP], []],
+  ["one clock that jumps far", [{ kind: "jump-clock", node: "A", byMs: 2000 }], ["Minority loses the key"]],
+  ["a jump of 1 ms and three flushes", [TINY_JUMP, ...flushes], ["Key is deleted"]],
+  ["a jump of 1 ms and three restarts", [TINY_JUMP, ...restarts("ABC")], ["Redis restarts empty"]],
+  ["restarts of flushed nodes", [...flushes, ...restarts("ABC")], ["Redis is down", "Key is deleted"]],
+  ["a short pause", pause(100), ["Short pause"]],
+])("says what was safe for the guarded lock in %s", async (_name, faults, safe) => {
+  expect(await rowsUnder(faults, { overrides: { restartGuard: true } })).toMatchObject({ safe });
 });
 
 test("the harm of a flush does not make a tiny jump a tested one", async () => {
   const { open, untested } = await rowsUnder([TINY_JUMP, ...flushes], { overrides: { restartGuard: false } });
 
   expect(open).toContain("flushes the key (seen");
-  expect(untested).toContain("server clocks that jump ahead");
+  expect(untested).toContain("Server clock jumps");
 });
 
 test("a long pause is tested only if a rival enters during it", async () => {
   const [alone, overtaken] = [await rowsUnder(pause(1500), { rivalWaitMs: 0 }), await rowsUnder(pause(1500))];
 
-  expect(alone.untested).toContain("pauses past the TTL");
+  expect(alone.untested).toContain("Pause or work over 1 s");
   expect(alone.open).toContain("not seen here");
-  expect(overtaken.untested).not.toContain("pauses past the TTL");
+  expect(overtaken.untested).not.toContain("Pause or work over 1 s");
   expect(overtaken.open).toMatch(/pauses past the TTL \(seen in this run.*a limit of every lease/);
 });
 
@@ -114,7 +108,7 @@ test("a restart that switches persistence off loses keys", async () => {
   });
 
   expect(open).toContain("a restart loses a held key (seen in this run");
-  expect(untested).not.toContain("restarts that lose keys");
+  expect(untested).not.toContain("Redis restarts empty");
 });
 
 test("a deleted key is not taken for a late holder", async () => {
@@ -133,9 +127,9 @@ test("a lock that renews in silence is open to a cut link, and not to long work"
     how: "refuse",
     forMs: 2000,
   };
-  const { survived, open } = await rowsUnder([cut], { strategy: moduleOf("none"), workMs: 2500 });
+  const { safe, open } = await rowsUnder([cut], { strategy: moduleOf("none"), workMs: 2500 });
 
-  expect(survived).not.toContain("cut links");
+  expect(safe).not.toContain("Connection is cut");
   expect(open).toMatch(/cut off until its lock expires.*never tells its holder/);
   expect(open).toMatch(/pauses for more than 0\.6\d s.*a TTL of 1 s every 0\.3\d s/);
   expect(open).not.toContain("works past the TTL");
@@ -154,18 +148,18 @@ test("a stale write is not the harm of a DEL that came after it", { tags: "exten
   });
 });
 
-/** A situation, and the words with which "Still open" names it. */
+/** A row of the table, and the words with which "Still open" names its danger. */
 const OPEN_AS = {
-  "pauses past the ttl": "one pauses",
-  "restarts that lose keys": "a restart loses",
-  failovers: "a failover loses",
-  "server clocks that jump ahead": "clock jumps ahead",
-  "large clock drift": "clock runs fast",
-  "deleted or evicted keys": "(evicts|deletes)",
-  "delayed writes": "a write arrives",
+  "Pause or work over 1 s": "one pauses",
+  "Redis restarts empty": "a restart loses",
+  Failover: "a failover loses",
+  "Server clock jumps": "clock jumps ahead",
+  "Large clock drift": "clock runs fast",
+  "Key is deleted": "(evicts|deletes)",
+  "Write is delayed": "a write arrives",
 };
 
-test("in no scenario is a situation both survived and open, or both seen and not tested", {
+test("in no scenario is a situation both safe and open, or both seen and not tested", {
   tags: "extended",
 }, async () => {
   const runs = await run(SCENARIOS);
@@ -174,12 +168,12 @@ test("in no scenario is a situation both survived and open, or both seen and not
     ...SCENARIOS.map(({ id }) => runs.filter(({ scenario }) => scenario === id)),
   ];
   const conflicts = groups.flatMap((group) => {
-    const { survived, open, untested } = rowsOf(group);
+    const { safe, open, untested } = rowsOf(group);
     return Object.entries(OPEN_AS)
       .filter(
         ([words, danger]) =>
-          (survived.includes(words) && new RegExp(danger).test(open)) ||
-          (untested.toLowerCase().includes(words) && new RegExp(`${danger}[^(.]*\\(seen`).test(open)),
+          (safe.includes(words) && new RegExp(danger).test(open)) ||
+          (untested.includes(words) && new RegExp(`${danger}[^(.]*\\(seen`).test(open)),
       )
       .map(([words]) => `${group[0]!.scenario} ${group[0]!.variant}: ${words}`);
   });

@@ -2,10 +2,7 @@
 import { repriced } from "../../harness/modes/evaluate/stored-prices.ts";
 import { decisionOf, verdictOf } from "../../harness/modes/evaluate/answer/decision.ts";
 import type { Evaluation } from "../../harness/modes/evaluate/evaluation.ts";
-import {
-  answerMarkdown,
-  evaluationMarkdown,
-} from "../../harness/modes/evaluate/output/markdown.ts";
+import { answerMarkdown, evaluationMarkdown } from "../../harness/modes/evaluate/output/markdown.ts";
 import { shownRun } from "../../harness/modes/evaluate/output/page.ts";
 import { evaluationJson } from "../../harness/modes/evaluate/output/render.ts";
 import { resultsOf } from "../../harness/modes/evaluate/pricing/results.ts";

@@ -6,6 +6,7 @@ import type { RunView } from "../../harness/report/html/run-view.ts";
 import { TOUR, type TourStep } from "../../harness/modes/playground/tour.ts";
 import { ARTICLE_URL, type ArticleCase, KLEPPMANN_CASES, REPLY_URL } from "../../scenarios/kleppmann.ts";
 import { Checks, Command, Marked, Outcome, withCode } from "../shared/run.tsx";
+import { Table } from "./table.tsx";
 import { Timeline } from "../shared/timeline.tsx";
 
 type Runs = readonly RunView[];
@@ -66,17 +67,20 @@ export function Verdicts({ page: { verdicts } }: { readonly page: Page }): VNode
   );
 }
 
-export function ShortSummary({ page: { summary = [] } }: { readonly page: Page }): VNode | null {
+export function ShortSummary({ page: { summary = [], faults } }: { readonly page: Page }): VNode | null {
   if (summary.length === 0) return null;
   return (
-    <dl class="card short-summary">
-      {summary.map(([label, text]) => (
-        <>
-          {label !== "" && <dt>{label}</dt>}
-          <dd>{withCode(text)}</dd>
-        </>
-      ))}
-    </dl>
+    <>
+      {faults && <Table {...faults} />}
+      <dl class="card short-summary">
+        {summary.map(([label, text]) => (
+          <>
+            {label !== "" && <dt>{label}</dt>}
+            <dd>{withCode(text)}</dd>
+          </>
+        ))}
+      </dl>
+    </>
   );
 }
 

@@ -1,4 +1,5 @@
 /** `explore` in a terminal: opens the backend, shows the progress of a search, and returns its result. */
+import { adviceIn } from "../../model/locks/measured-advice.ts";
 import { probeAdapter, withAdapter } from "../../execution/adapter.ts";
 import { withPrintedWarnings } from "../../execution/backends/real/outside-use.ts";
 import type { Backend } from "../../execution/backends/backend.ts";
@@ -77,7 +78,10 @@ function showProgress(
   const pace = new SearchPace();
   let mayWarn = options.seconds === undefined;
   return {
-    say: (sentence) => print(output, sentence),
+    say(sentence) {
+      const text = options.verbose === true ? sentence : adviceIn(sentence);
+      if (text !== "") print(output, text);
+    },
     note: (sentence) => print(context.err, sentence),
     onStage: (awaited) => {
       liveLine(output, "");

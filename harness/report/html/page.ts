@@ -7,7 +7,7 @@ import { concludeRuns, type Conclusion, conclusionLine } from "../conclusion.ts"
 import { EXIT_CODES, resultWord } from "../exit-code.ts";
 import type { LabReport, RunResult } from "../../verdict/run-result.ts";
 import { runSummary } from "../summary/run-summary.ts";
-import { type SummaryRow, summaryRows } from "../summary/summary.ts";
+import { FAULT_HEAD, faultCells, type Summary, type SummaryRow, summaryRows } from "../summary/summary.ts";
 import { thresholdSentence } from "../threshold.ts";
 import { type RecordedTour, recordedTourOf } from "./recorded-tour.ts";
 import { type RunView, runViewOf } from "./run-view.ts";
@@ -25,6 +25,7 @@ export interface Page {
   /** The overall results, most important first. */
   readonly verdicts: readonly Headline[];
   readonly summary?: readonly SummaryRow[];
+  readonly faults?: TableView;
   readonly tour?: RecordedTour;
   readonly facts: readonly string[];
   readonly commands: readonly string[];
@@ -88,7 +89,7 @@ export function runsPage(report: Partial<LabReport> & { readonly runs: readonly 
         text: `Limit ${own.outcome}: ${thresholdSentence(own)}`,
       })),
     ],
-    summary: summaryRows(tour === undefined ? runSummary(runs) : articleSummary(runs, "fixes")),
+    ...summaryView(tour === undefined ? runSummary(runs) : articleSummary(runs, "fixes")),
     facts: [
       countText(runs.length, "run"),
       ...(skipped > 0 ? [`${skipped} skipped`] : []),
@@ -108,4 +109,10 @@ function titleOf(runs: readonly RunResult[]): string {
   if (ids.size === article.size && [...ids].every((id) => article.has(id)))
     return "Kleppmann's failure cases";
   return (ids.size === 1 ? runs[0]?.title : undefined) ?? `Results of ${countText(ids.size, "scenario")}`;
+}
+
+export function summaryView(summary: Summary): Pick<Page, "summary" | "faults"> {
+  const rows = faultCells(summary);
+  const faults = { title: "Faults", note: "The worst come first.", head: FAULT_HEAD, rows };
+  return { summary: summaryRows(summary), ...(rows.length > 0 && { faults }) };
 }

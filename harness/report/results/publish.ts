@@ -11,9 +11,9 @@ import { junitXml } from "../ci/junit.ts";
 import type { TestCase } from "../ci/test-case.ts";
 import { concludedMarkdown, type Conclusion, conclusionLine } from "../conclusion.ts";
 import { EXIT_CODES, mostSevere } from "../exit-code.ts";
-import type { Page } from "../html/page.ts";
+import { type Page, summaryView } from "../html/page.ts";
 import { layoutFor, type Output, outputForPeople, type Terminal } from "../terminal/output.ts";
-import { type Summary, summaryRows } from "../summary/summary.ts";
+import { FAULT_HEAD, faultCells, type Summary, summaryRows } from "../summary/summary.ts";
 import { textTable } from "../table.ts";
 import { type Layout, plainText, wrapLines } from "../text.ts";
 import type { Destination } from "./results-folder.ts";
@@ -51,6 +51,7 @@ interface CiReport {
 interface Flags {
   readonly json?: true | undefined;
   readonly quiet?: boolean | undefined;
+  readonly verbose?: boolean | undefined;
 }
 
 /** Returns the exit code. A report can fill many screens, so the conclusion is at both ends. */
@@ -78,22 +79,39 @@ export function publish(result: CommandResult, flags: Flags, terminal: Terminal)
 const NOTE_LINES_MAX = 4;
 
 /** The report, followed by the summary. A report of more than `NOTE_LINES_MAX` lines gets a blank line on each side. */
-function reportText({ text, verdict }: CommandResult, layout: Layout, { quiet }: Flags): string {
+function reportText({ text, verdict }: CommandResult, layout: Layout, flags: Flags): string {
   const { width, palette } = layout;
   const report = text(layout);
   if (verdict === undefined) return `${report}\n`;
   const { summary, hint = "" } = verdict;
-  const shown = quiet === true ? { ...summary, tested: [], survived: [], open: [], untested: [] } : summary;
-  const lines = [...textTable(summaryRows(shown), { width }), ...wrapLines(hint, width).map(palette.faint)];
+  const lines = [...summaryLines(summary, width, flags), ...wrapLines(hint, width).map(palette.faint)];
   const ending = lines.map((line) => `${line}\n`).join("");
   if (report === "") return ending;
-  return report.split("\n").length > NOTE_LINES_MAX ? `\n${report}\n\n${ending}` : `${report}\n${ending}`;
+  return report.split("\n").length > NOTE_LINES_MAX
+    ? `\n${report}\n\n${ending.replace(/^\n/, "")}`
+    : `${report}\n${ending}`;
+}
+
+function summaryLines(summary: Summary, width: number, { quiet, verbose = false }: Flags): readonly string[] {
+  const rows = summaryRows(summary, verbose);
+  if (quiet === true)
+    return textTable(
+      summaryRows({ tested: [], survived: [], open: [], untested: [], warnings: summary.warnings ?? [] }),
+      { width },
+    );
+  const faults = faultCells(summary);
+  const prose = textTable(rows, { width });
+  return faults.length === 0 ? prose : ["", ...textTable([FAULT_HEAD, ...faults], { width }), "", ...prose];
 }
 
 function markdownOf(verdict: CiReport & Conclusion): string {
   const rows = summaryRows(verdict.summary);
   if (rows.length === 0) return concludedMarkdown(verdict, verdict.details);
-  return concludedMarkdown(verdict, [{ kind: "table", head: ["Summary", ""], rows }, ...verdict.details]);
+  return concludedMarkdown(verdict, [
+    { kind: "table", head: FAULT_HEAD, rows: faultCells(verdict.summary) },
+    { kind: "table", head: ["Summary", ""], rows },
+    ...verdict.details,
+  ]);
 }
 
 /** Returns the path of the page, if one was written. `destination.problem` has the first write error. */
@@ -107,7 +125,7 @@ export function writeFiles(result: CommandResult): string | undefined {
   }
   return destination.writePage(() => ({
     ...page(),
-    ...(verdict && { summary: summaryRows(verdict.summary) }),
+    ...(verdict && summaryView(verdict.summary)),
   }));
 }
 

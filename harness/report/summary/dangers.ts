@@ -1,5 +1,4 @@
-/** The row "Still open" of a summary: what can break a lock that has passed, and why that is not its bug. */
-import { type Situation, SITUATION_NAMES, SITUATIONS } from "../../model/faults/situations.ts";
+/** What can break a lock that has passed, and the row "Still open" of `--verbose`, which says why that is not its bug. */
 import { groupBy } from "../../model/group-by.ts";
 import { isRenewing, type Renewal, type RenewalGap } from "../../model/locks/renewal.ts";
 import type { Severity } from "../../model/severity.ts";
@@ -16,6 +15,8 @@ export interface Danger {
   readonly severity: Severity;
   /** What the record showed. It is printed only if this file has no shorter words for the code. */
   readonly cause: string;
+  /** The fix of its finding, if it has one. */
+  readonly fix?: string;
 }
 
 const limit = (code: Code): Danger => ({ code, severity: "limit", cause: "" });
@@ -30,7 +31,7 @@ export const KEY_DELETED: Danger = limit("key-deleted");
 export const RENEWALS_STOPPED: Danger = { code: "stopped-renewal", severity: "safeguard", cause: "" };
 
 /** The codes in the table of causes, and those of dangers that have no entry there. */
-type Code =
+export type Code =
   | CauseCode
   | "outlasted"
   | "long-work"
@@ -70,32 +71,6 @@ export function lateHolder(why: string, renewal: Renewal | undefined): Danger {
   if (wasToldToStop) return limit("ignored-signal");
   const wasCutOffUnawares = why === "cut-off" && renewal === "silent";
   return limit(wasCutOffUnawares ? "holder-cut-off" : "long-work");
-}
-
-/** The situation that brings each danger about. A danger that needs no particular fault, such as long work, has none. */
-const SITUATION_BY_CODE: Readonly<Partial<Record<string, Situation>>> = {
-  outlasted: "long-pause",
-  "holder-paused": "long-pause",
-  "expired-early": "long-pause",
-  "holder-cut-off": "cut-link",
-  "late-write": "slow-write",
-  "restarted-empty": "empty-restart",
-  failover: "failover",
-  "key-removed": "lost-key",
-  "key-deleted": "lost-key",
-  "clock-jump": "clock-jump",
-  "clock-drift": "fast-clock",
-  "client-clock": "client-clock",
-  "expired-grant": "slow-link",
-  "volatile-counter": "lost-counter",
-} satisfies Partial<Record<Code, Situation>>;
-
-/** The situations that these dangers leave open. A summary does not call them survived. */
-export function openSituations(dangers: readonly Danger[], renewal?: Renewal): readonly Situation[] {
-  return [
-    ...dangers.flatMap(({ code }) => SITUATION_BY_CODE[code] ?? []),
-    ...SITUATION_NAMES.filter((name) => renewal === "silent" && SITUATIONS[name].stopsRenewal),
-  ];
 }
 
 const NEVER_TOLD =
@@ -167,7 +142,7 @@ export const isLateHolder = ({ code }: Pick<Danger, "code">): boolean =>
 
 export const NOT_SEEN = "not seen here";
 
-interface Circumstances {
+export interface Circumstances {
   /** Whether these dangers did harm: a text such as `seen in 3 runs`, or `NOT_SEEN`. `undefined` if that is unknown. */
   readonly seen?: (dangers: readonly Danger[]) => string | undefined;
   /** The resource checked fencing tokens, and no stale write got through. */

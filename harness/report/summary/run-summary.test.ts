@@ -53,11 +53,17 @@ const overlap = (severity: Severity): Partial<RunResult> => ({
 const conclusionOf = (run: RunResult): string =>
   concludeRuns({ runs: [run], thresholds: [], exitCode: 0 }).reason;
 
+/** The result and the advice of a fault's row. */
+function rowOf(runs: readonly RunResult[], fault: RegExp): string | undefined {
+  const row = runSummary(runs).faults?.find((one) => fault.test(one.fault));
+  return row && `${row.result}: ${row.advice}`;
+}
+
 describe("runSummary", () => {
   test("an allowed overlap is not survived, and the pass says that it happened", () => {
     const run = runWith(pause(ttlMs), overlap("limit"));
 
-    expect(runSummary([run]).survived.join()).toMatch(/^Nothing/);
+    expect(rowOf([run], /^Pause/)).toMatch(/^two holders: Limit of every lease/);
     expect(conclusionOf(run)).toMatch(/^No bug found in \.\/lock\.mjs\. .*overlapped/);
   });
 
@@ -101,15 +107,18 @@ describe("runSummary", () => {
     const runs = [runWith(pause(10), { outcome, notes: [note] })];
     const report = terminalReport(runs, { width: 200, palette: PLAIN_PALETTE, ascii: true });
 
-    expect({ inSummary: runSummary(runs).tested.includes(note), inReport: report.includes(note) }).toEqual(
-      places,
-    );
+    expect({
+      inSummary: runSummary(runs).measured?.includes(note) === true,
+      inReport: report.includes(note),
+    }).toEqual(places);
   });
 
-  test("a fault that did harm in one run of two is survived only some of the time", () => {
+  test("a fault that did harm in one run of two is not safe", () => {
     const runs = [runWith(restart(ttlMs)), runWith(restart(ttlMs), overlap("limit"))];
 
-    expect(runSummary(runs).survived).toEqual(["Only some of the time: server crashes."]);
+    expect(rowOf(runs.slice(0, 1), /is down/)).toBe("safe: ");
+    expect(rowOf(runs, /is down/)).toBe("no new harm: Harm needs a late holder too");
+    expect(rowOf(runs.slice(1), /is down/)).toBe("not known: Always came with a late holder");
   });
 
   test("a fault during which the lab expired the key is not survived", () => {
@@ -123,8 +132,8 @@ describe("runSummary", () => {
     } as const;
     const events = [...cut.events, { ...expiry, seq: 2, atMs: 5 }] as RunResult["events"];
 
-    expect(runSummary([cut]).survived).toEqual(["Cut links."]);
-    expect(runSummary([{ ...cut, events }]).survived.join()).toMatch(/^Not known for cut links/);
+    expect(rowOf([cut], /is cut/)).toBe("safe: ");
+    expect(rowOf([{ ...cut, events }], /is cut/)).toMatch(/^not known/);
   });
 
   test("an allowed bug is called a bug", () => {
@@ -132,6 +141,7 @@ describe("runSummary", () => {
 
     expect(conclusionOf(run)).not.toContain("No bug");
     expect(runSummary([run]).open[0]).toMatch(/^A bug that this command allows/);
+    expect(runSummary([run]).faults?.[0]).toMatchObject({ result: "bug" });
   });
 
   test("a failure names the lock, and has survived nothing", () => {

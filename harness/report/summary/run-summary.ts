@@ -30,34 +30,27 @@ import {
   isLateHolder,
   lateHoldersOf,
   NOT_SEEN,
-  openSituations,
   OUTLASTED,
   untestedRenewals,
 } from "./dangers.ts";
+import { faultRows } from "./fault-table.ts";
 import { dangersOf, runExposure } from "./run-dangers.ts";
 import {
   beyondSimulation,
   lockText,
   sentenceOf,
   serversText,
-  situationsIn,
-  situationsText,
-  survivedSentences,
   type Summary,
-  unmetIn,
   UNRECORDED_FAULTS,
 } from "./summary.ts";
 
 type Runs = readonly RunResult[];
-type OutcomeRows = Pick<Summary, "survived" | "open">;
+type OutcomeRows = Pick<Summary, "faults" | "survived" | "open">;
 
 const NAMES_MAX = 3;
 const DETAILED_SCENARIOS_MAX = 12;
 const SERVICE_WIDTH_MAX = 60;
 const UNRECORDED = [UNRECORDED_FAULTS, "work that was not logged"];
-const ERRORS_FROM_REDIS: Situation = "errors";
-const LOST_KEY =
-  "Two holders if a restart or a failover loses the key, unless the lock guards against that. It did no harm here, but one run can miss it.";
 
 const distinct = <Item>(items: readonly Item[]): readonly Item[] => [...new Set(items)];
 const scenariosOf = (runs: Runs): readonly string[] => distinct(runs.map(({ scenario }) => scenario));
@@ -79,9 +72,9 @@ export function runSummary(all: Runs, subject?: string): Summary {
   const hasPassed = ran.length > 0 && !all.some(isFailed);
   if (!hasPassed) return { tested, survived: [], open: [], untested: skipped, warnings };
   const measured = subject === undefined ? measuredTexts(all) : [];
-  const { survived, open } = isTour(judged) ? countedRows(judged) : detailedRows(judged, exposure);
+  const outcome = isTour(judged) ? countedRows(judged) : detailedRows(judged, exposure);
   const untested = [...untestedItems(judged, exposure), ...skipped, ...simulationItems(judged)];
-  return { tested: [...tested, ...measured], survived, open, untested, warnings };
+  return { tested, measured, ...outcome, untested, warnings };
 }
 
 /** A mutant is meant to break, and says nothing about the lock beside it. If only mutants ran, they stay. */
@@ -220,36 +213,55 @@ function logText({ header, events, summary, checkers }: RunResult): string {
 }
 
 function detailedRows(runs: Runs, exposure: Exposure | undefined): OutcomeRows {
-  const { texts, situations } = stillOpen(runs, exposure);
-  return { survived: [survivedText(runs, exposure, situations)], open: texts };
+  if (runs.every(isMutant)) return { survived: [], open: ["This lock is broken on purpose."] };
+  const renewal = renewalOf(runs, exposure);
+  const seen = runs.flatMap((run) => dangersOf(run, renewal).map((danger) => ({ ...danger, run })));
+  const inherent = runs.some(isLease) ? lateHoldersOf(renewal, exposure) : [];
+  const isFenced = runs.every(isProtectedByFencing);
+  const lock = {
+    isFenced,
+    renewal,
+    hasTokens: exposure?.hasTokens,
+    renewalGap: exposure?.renewalGap ?? runs[0]?.renewalGap,
+  };
+  const open = dangerTexts([...worstFirst(seen), ...withoutVagueRepeat(inherent, seen)], {
+    ...lock,
+    seen: (group) => sightingText(group, seen, runs),
+    isAdapter: adapterClientOf(soleStrategyOf(runs) ?? "") !== undefined,
+  });
+  if (runs.every(isLog))
+    return { survived: ["Only what happened in the recording. The lab injected no fault."], open };
+  const hasRedis = runs.some(({ header }) => header !== undefined && isRedis(header));
+  const faults = faultRows({
+    ...lock,
+    exposure,
+    seen: worstFirst(seen),
+    inherent,
+    // The lab does not control when a service asks for its lock, so a service can survive these by luck.
+    unproven: runs.some(isService) && !isFenced ? ["empty-restart", "failover"] : [],
+    impossible: hasRedis ? [] : ["errors"],
+    howToTest: (name) => (runs.some(isService) ? (CHAOS_FLAGS[name] ?? "") : "Run other scenarios"),
+  });
+  return { faults, survived: savedTexts(runs), open };
 }
 
-/** @param open the situations that the row "Still open" names. */
-function survivedText(runs: Runs, exposure: Exposure | undefined, open: readonly Situation[]): string {
-  if (runs.every(isLog)) return "Only what happened in the recording. The lab injected no fault.";
-  const harmless = situationsIn(exposure, ({ harmed }, name) => harmed === 0 && !open.includes(name));
-  const undecided = harmless.filter((name) => exposure?.situations[name]?.expired !== undefined);
-  const always = harmless.filter((name) => !undecided.includes(name));
-  const sometimes = situationsIn(
-    exposure,
-    ({ met, harmed }, name) => harmed > 0 && harmed < met && !open.includes(name),
-  );
+/** The options with which `chaos` tests each main situation. */
+const CHAOS_FLAGS: Readonly<Partial<Record<Situation, string>>> = {
+  "slow-link": "Add latency to --faults",
+  "cut-link": "Add partition to --faults",
+  errors: "Add errors to --faults",
+  "server-crash": "Add restart to --faults",
+  "worker-crash": "Add kill to --faults",
+  "long-pause": "Add pause to --faults",
+  "empty-restart": "Add restart to --faults",
+  failover: "Add failover to --faults",
+  "clock-jump": "Add clock-jump to --faults",
+};
+
+function savedTexts(runs: Runs): readonly string[] {
   const savedCount = runs.filter((run) => hasOverlap(run) && isDataSaved(run)).length;
-  const sentences = [
-    ...survivedSentences([...always, ...sometimes], exposure),
-    ...(undecided.length === 0
-      ? []
-      : [`Not known for ${situationsText(undecided)}, because the lab expired the key early.`]),
-    ...(savedCount === 0
-      ? []
-      : [`The data stayed correct in ${runsText(savedCount, runs.length)}, although work overlapped.`]),
-  ];
-  if (sentences.length > 0) return sentences.join(" ");
-  if (situationsIn(exposure, () => true).length > 0)
-    return "Nothing fully: each fault that met a lock came with a failed check.";
-  return runs.some(({ events }) => events.some(({ kind }) => kind === "fault-applied"))
-    ? "No fault met a lock in a way that could have hurt it."
-    : "No fault met a lock.";
+  if (savedCount === 0) return [];
+  return [`The data stayed correct in ${runsText(savedCount, runs.length)}, although work overlapped.`];
 }
 
 const runsText = (count: number, totalCount: number): string =>
@@ -278,34 +290,6 @@ interface SeenDanger extends Danger {
   readonly run: RunResult;
 }
 
-/** What can still break a lock that has passed. */
-interface StillOpen {
-  readonly texts: readonly string[];
-  readonly situations: readonly Situation[];
-}
-
-function stillOpen(runs: Runs, exposure: Exposure | undefined): StillOpen {
-  if (runs.every(isMutant)) return { texts: ["This lock is broken on purpose."], situations: [] };
-  const renewal = renewalOf(runs, exposure);
-  const seen = runs.flatMap((run) => dangersOf(run, renewal).map((danger) => ({ ...danger, run })));
-  const leaseDangers = runs.some(isLease) ? lateHoldersOf(renewal, exposure) : [];
-  const dangers = [...worstFirst(seen), ...withoutVagueRepeat(leaseDangers, seen)];
-  const isFenced = runs.every(isProtectedByFencing);
-  const luckyLosses = runs.some(isService) && !isFenced ? harmlessKeyLosses(exposure) : [];
-  const texts = dangerTexts(dangers, {
-    seen: (group) => sightingText(group, seen, runs),
-    isFenced,
-    hasTokens: exposure?.hasTokens,
-    isAdapter: adapterClientOf(soleStrategyOf(runs) ?? "") !== undefined,
-    renewal,
-    renewalGap: exposure?.renewalGap ?? runs[0]?.renewalGap,
-  });
-  return {
-    texts: luckyLosses.length > 0 ? [...texts, LOST_KEY] : texts,
-    situations: [...openSituations(dangers, renewal), ...luckyLosses],
-  };
-}
-
 /** A lock in PostgreSQL can end with its transaction, and need not be a lease. */
 const isLease = ({ header }: RunResult): boolean => header?.system !== "postgres";
 
@@ -315,14 +299,6 @@ const isProtectedByFencing = (run: RunResult): boolean =>
 /** If a run showed why a holder was late, `OUTLASTED` would only repeat that danger without its reason. */
 function withoutVagueRepeat(leaseDangers: readonly Danger[], seen: readonly Danger[]): readonly Danger[] {
   return seen.some(isLateHolder) ? leaseDangers.filter((danger) => danger !== OUTLASTED) : leaseDangers;
-}
-
-/** The lab does not control when a service asks for its lock, so a service can survive these by luck. */
-function harmlessKeyLosses(exposure: Exposure | undefined): readonly Situation[] {
-  return situationsIn(
-    exposure,
-    ({ harmed }, name) => harmed === 0 && (name === "empty-restart" || name === "failover"),
-  );
 }
 
 /** Says whether these dangers did harm, such as "seen in 2 runs". `undefined` if the record does not tell. */
@@ -356,13 +332,7 @@ function damageClause(runs: Runs): string {
 function untestedItems(runs: Runs, exposure: Exposure | undefined): readonly string[] {
   const noted = notesAfter(NOT_CHECKED, runs).map(noteAsItem);
   if (runs.every(isLog)) return [...unrecordedItems(runs), ...noted];
-  const isNoted = (name: Situation): boolean => noted.includes(situationsText([name]));
-  const situations = untestedSituations(runs, exposure).filter((name) => !isNoted(name));
-  return [
-    ...(situations.length === 0 ? [] : [situationsText(situations, exposure)]),
-    ...untestedRenewals(renewalOf(runs, exposure), runs[0]?.unrenewedForMs),
-    ...noted,
-  ];
+  return [...untestedRenewals(renewalOf(runs, exposure), runs[0]?.unrenewedForMs), ...noted];
 }
 
 const noteAsItem = (note: string): string => lowerFirst(firstSentence(note).replace(/\.$/, ""));
@@ -373,12 +343,4 @@ function unrecordedItems(logs: Runs): readonly string[] {
 
 function checksData({ checkers }: RunResult): boolean {
   return checkers.some(({ checker, verdict }) => checker === "stale" && verdict.kind !== "not-applicable");
-}
-
-function untestedSituations(runs: Runs, exposure: Exposure | undefined): readonly Situation[] {
-  // The cause of a violation can show a situation that no injected fault was counted for.
-  const shownByCauses = openSituations(runs.flatMap((run) => dangersOf(run, undefined)));
-  const untested = unmetIn(exposure).filter((name) => !shownByCauses.includes(name));
-  const hasRedis = runs.some(({ header }) => header !== undefined && isRedis(header));
-  return hasRedis ? untested : untested.filter((name) => name !== ERRORS_FROM_REDIS);
 }

@@ -1,12 +1,8 @@
 /**
- * The short summary of `run`, `explore`, `chaos` and `check`. Each answers the same four questions from its record:
+ * The short summary of `run`, `explore`, `chaos` and `check`. It says what was tested, what the lock survived, what is
+ * still open, and what was not tested. If the lab injected the faults, a table gives the last three (fault-table.ts).
  *
- *     Tested      ./lock.mjs, in 1000 schedules on one simulated Redis, with a TTL of 10 s.
- *     Survived    Slow links, cut links and errors from Redis.
- *     Still open  Two holders if one pauses past the TTL.
- *     Not tested  Failovers; real servers (--backend local).
- *
- * This file has the rows, and the phrases that the commands share. `publish` shows them in every kind of report.
+ * This file has the rows of prose, and the phrases that the commands share. `publish` shows them in every kind of report.
  */
 import { type Situation, SITUATION_NAMES, SITUATIONS } from "../../model/faults/situations.ts";
 import { listText } from "../../model/list-text.ts";
@@ -15,13 +11,28 @@ import { DEFAULT_STRATEGY } from "../../model/plan/resolve-plan.ts";
 import type { Severity } from "../../model/severity.ts";
 import { DEFAULT_SYSTEM } from "../../model/system-name.ts";
 import { timeText } from "../../model/time-text.ts";
+import { adviceIn } from "../../model/locks/measured-advice.ts";
 import type { Exposure } from "../../verdict/exposure.ts";
+import type { Outcome } from "./fault-outcomes.ts";
+
+export const FAULT_HEAD = ["Fault", "Result", "What to do"] as const;
+
+export interface FaultRow extends Outcome {
+  /** Empty if the row adds a second danger to the fault above it. */
+  readonly fault: string;
+}
+
+export const faultCells = ({ faults = [] }: Summary): readonly (readonly string[])[] =>
+  faults.map(({ fault, result, advice }) => [fault, result, advice]);
 
 /** A result that is no pass has findings instead of `survived` and `open`. */
 export interface Summary {
   /** Which lock, and where. Like `survived`, `open` and `warnings`, a list of short paragraphs. */
   readonly tested: readonly string[];
-  /** Only faults that met a lock. */
+  /** If set, it takes the place of `survived`, and only `--verbose` shows `open` and `measured`. */
+  readonly faults?: readonly FaultRow[];
+  /** The notes on what the lab measured about the lock. */
+  readonly measured?: readonly string[];
   readonly survived: readonly string[];
   readonly open: readonly string[];
   /** Noun phrases. */
@@ -32,28 +43,30 @@ export interface Summary {
 /** The label is empty if the row continues the one above. */
 export type SummaryRow = readonly [label: string, text: string];
 
-export function summaryRows({
-  tested,
-  survived,
-  open,
-  untested,
-  warnings = [],
-}: Summary): readonly SummaryRow[] {
+export function summaryRows(summary: Summary, isVerbose = true): readonly SummaryRow[] {
+  const { tested, faults, measured = [], survived, open, untested, warnings = [] } = summary;
   const rows = (label: string, texts: readonly string[]): readonly SummaryRow[] =>
     [...new Set(texts)].map((text, at) => [at === 0 ? label : "", text]);
   return [
-    ...rows("Tested", tested),
+    ...rows("Tested", [...tested, ...(isVerbose ? measured : measured.map(adviceIn).filter(Boolean))]),
     ...rows("Survived", survived),
-    ...rows("Still open", open),
+    ...rows("Still open", isVerbose || faults === undefined ? open : []),
     ...rows("Not tested", untested.length === 0 ? [] : [sentenceOf([...new Set(untested)].join("; "))]),
     ...rows("Warning", warnings),
   ];
 }
 
 export function joinSummaries(all: readonly Summary[]): Summary {
-  const part = (name: keyof Summary): readonly string[] => all.flatMap((one) => one[name] ?? []);
+  const [only, ...others] = all;
+  if (only !== undefined && others.length === 0) return only;
+  const part = (name: Exclude<keyof Summary, "faults">): readonly string[] =>
+    all.flatMap((one) => one[name] ?? []);
+  const faults = all.flatMap((one) => one.faults ?? []);
   return {
     tested: part("tested"),
+    // The table would hide the open items of a capture beside it.
+    ...(faults.length > 0 && all.every((one) => one.faults !== undefined) && { faults }),
+    measured: part("measured"),
     survived: part("survived"),
     open: part("open"),
     untested: part("untested"),
@@ -135,27 +148,4 @@ export function unmetIn(exposure: Exposure | undefined): readonly Situation[] {
   return SITUATION_NAMES.filter(
     (name) => (SITUATIONS[name].isMain ?? (name === "sudden-throw" && hasMet("failed-job"))) && !hasMet(name),
   );
-}
-
-/** @param exposure if a restart did harm in it, the crashes that did none are told apart from that restart. */
-export function situationsText(names: readonly Situation[], exposure?: Exposure): string {
-  const hasLostKey = (exposure?.situations["empty-restart"]?.harmed ?? 0) > 0;
-  return listText(
-    names.map((name) =>
-      name === "server-crash" && hasLostKey ? "crashes that lose no held key" : SITUATIONS[name].words,
-    ),
-  );
-}
-
-/**
- * A situation is survived outright only if no violation occurred while it was active.
- * @param names situations that were harmless at least once.
- */
-export function survivedSentences(names: readonly Situation[], exposure?: Exposure): readonly string[] {
-  const always = names.filter((name) => exposure?.situations[name]?.harmed === 0);
-  const sometimes = names.filter((name) => !always.includes(name));
-  return [
-    ...(always.length === 0 ? [] : [sentenceOf(situationsText(always, exposure))]),
-    ...(sometimes.length === 0 ? [] : [`Only some of the time: ${situationsText(sometimes)}.`]),
-  ];
 }

@@ -17,7 +17,7 @@ import {
   type Found,
   isConsequence,
 } from "./explore-report.ts";
-import { THOROUGH_SCHEDULES } from "./search-summary.ts";
+import { THOROUGH_SCHEDULES, unmetAllowancesText } from "./search-summary.ts";
 
 /** Unless `isVerbose`, a pass has only its summary, and a failure shows its findings alone. */
 export function exploreText(report: ExploreReport, isVerbose: boolean): string {
@@ -103,7 +103,7 @@ function safeguardLines(safeguards: readonly Found[]): readonly string[] {
 }
 
 type Counted = Omit<ExploreReport, "tally"> & {
-  readonly tally: Pick<Tally, "scheduleCount" | "vacuousCount">;
+  readonly tally: Pick<Tally, "scheduleCount" | "vacuousCount" | "exposure">;
 };
 
 /** Why a random search has its exit code. */
@@ -116,7 +116,7 @@ export function exploreReason(report: Counted): string {
     return "The time limit ended the search, and it had found nothing. Raise --seconds, or lower --schedules.";
   if (tally.vacuousCount === tally.scheduleCount) return "No schedule had contention.";
   const short = question.backend !== undefined && tally.scheduleCount < THOROUGH_SCHEDULES;
-  const clean = noBugText(lockText(question.strategy), question.failOn);
+  const clean = noBugText(lockText(question.strategy), question.failOn) + unmetAllowancesText(report);
   return short ? `${clean} This was a short search.` : clean;
 }
 

@@ -2,9 +2,14 @@
 import { join } from "node:path";
 import { listText } from "../../../model/list-text.ts";
 import { countText } from "../../../model/number-text.ts";
-import { conclusionHeadline, type Page, runViewsOf, type TableView } from "../../../report/html/page.ts";
+import {
+  conclusionHeadline,
+  type Page,
+  runViewsOf,
+  summaryView,
+  type TableView,
+} from "../../../report/html/page.ts";
 import { readStoredRun } from "../../../report/results/stored-results.ts";
-import { summaryRows } from "../../../report/summary/summary.ts";
 import {
   type ExhaustiveReport,
   type ExploreReport,
@@ -39,7 +44,7 @@ export function searchPage(report: ExploreReport | ExhaustiveReport, folder: str
   return {
     ...coverage,
     verdicts: [conclusionHeadline({ exitCode, reason })],
-    summary: summaryRows(searchSummary(report)),
+    ...summaryView(searchSummary(report)),
     commands: [command],
     tables: [
       // A finding with a story has told these steps already.

@@ -1,3 +1,4 @@
+import type { Summary } from "../../../report/summary/summary.ts";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -50,27 +51,47 @@ const searchAnnotations = (report: ExploreReport) => githubAnnotations(verdictOf
 const searchSummary = (report: ExploreReport) =>
   concludedMarkdown({ ...verdictOf(report), exitCode: report.exitCode }, verdictOf(report).details);
 
+const resultsIn = ({ faults = [] }: Summary) =>
+  Object.fromEntries(faults.map(({ fault, result, advice }) => [fault, `${result}: ${advice}`]));
+
 describe("a search that found nothing", () => {
   test("has survived only the situations that met a lock, and says when holders overlapped", () => {
     const situations = {
-      "cut-link": { met: 9, harmed: 2 },
+      "cut-link": { met: 9, harmed: 2, harms: { "long-pause": 2 } },
       "server-crash": { met: 4, harmed: 0 },
-      "long-pause": { met: 5, harmed: 4 },
+      "long-pause": { met: 5, harmed: 4, harms: { alone: 4 } },
       "empty-restart": { met: 3, harmed: 1 },
     };
     const exposure = { situations, overlapCount: 6, nodeCounts: [3, 5], ttlsMs: [1000, 1000] } as const;
     const { summary } = verdictOf({ ...CLEAN, tally: { ...CLEAN.tally, exposure } });
 
     expect(summary.tested.join()).toContain("100 schedules of faults on 3 to 5 simulated Redis servers");
-    expect(summary.survived).toEqual(["Crashes that lose no held key. Only some of the time: cut links."]);
+    expect(resultsIn(summary)).toMatchObject({
+      "Pause or work over 1 s": "two holders: Limit of every lease: use fencing tokens",
+      "Connection is cut": "no new harm: Harm needs a late holder too",
+      "Redis is down": "safe: ",
+      // Up to 0.13.0, a result does not say how a fault took part in the harm.
+      "Redis restarts empty": "check fails: For the evidence, open the report",
+      Failover: "not tested: Add --allow failover",
+    });
     expect(summary.open.join()).toContain("seen in 6 schedules");
-    expect(summary.untested[0]).toMatch(/^slow links, .*failovers/);
+    expect(summary.faults?.map(({ result }) => result).join()).toMatch(/^two holders,check.*safe,not tested/);
+  });
+
+  test("names a fault of --allow that no schedule tested in its verdict", () => {
+    const situations = { "clock-jump": { met: 1, harmed: 0 } };
+    const exposure = { situations, overlapCount: 0, nodeCounts: [3, 3], ttlsMs: [1000, 1000] } as const;
+    const question = { ...CLEAN.question, allow: ["clock-jump", "fail-over"] } as const;
+
+    expect(verdictOf({ ...CLEAN, question, tally: { ...CLEAN.tally, exposure } }).reason).toMatch(
+      /^No bug found .* No schedule tested --allow failover\.$/,
+    );
   });
 
   test.each([
-    ["missing-undo", 0, "Flushed scripts.", "a failed acquire leaves a key"],
-    ["unbounded-wait", 0, "Flushed scripts.", "a call waits"],
-    ["missing-release", 1, "Slow links.", "releases fail after Redis has lost its scripts"],
+    ["missing-undo", 0, "Scripts are flushed", "a failed acquire leaves a key"],
+    ["unbounded-wait", 0, "Scripts are flushed", "a call waits"],
+    ["missing-release", 1, "Redis is slow", "releases fail after Redis has lost its scripts"],
   ])("has not survived the fault that showed %s", (code, harmed, survived, open) => {
     const situations = { "slow-link": { met: 1, harmed: 0 }, "lost-scripts": { met: 1, harmed } };
     const probed = { situations, overlapCount: 0, nodeCounts: [1, 1], ttlsMs: [1000, 1000] } as const;
@@ -81,7 +102,7 @@ describe("a search that found nothing", () => {
       safeguards: [{ ...FOUND.found!, cause: { code, cause: "", fix: "", severity: "safeguard" } }],
     });
 
-    expect(summary.survived).toEqual([survived]);
+    expect(summary.faults?.filter(({ result }) => result === "safe")).toMatchObject([{ fault: survived }]);
     expect(summary.open.join()).toContain(open);
   });
 

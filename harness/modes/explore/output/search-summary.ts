@@ -11,42 +11,44 @@ import {
   dangerTexts,
   isLateHolder,
   lateHoldersOf,
-  openSituations,
   OUTLASTED,
   RENEWALS_STOPPED,
   untestedRenewals,
 } from "../../../report/summary/dangers.ts";
 import {
   beyondSimulation,
+  type FaultRow,
   lockText,
   sentenceOf,
   serversText,
   situationsIn,
-  situationsText,
-  survivedSentences,
   type Summary,
-  unmetIn,
 } from "../../../report/summary/summary.ts";
-import { addExposures, type Exposure } from "../../../verdict/exposure.ts";
+import { faultRows } from "../../../report/summary/fault-table.ts";
+import { faultName } from "../../../model/faults/fault-names.ts";
+import { type Allowance, ALLOWANCE_NAMES } from "../../../model/plan/allowance.ts";
+import type { Tally } from "../explore-range.ts";
+import { addExposures } from "../../../verdict/exposure.ts";
 import type { ExhaustiveReport, ExploreReport } from "./explore-report.ts";
 import type { Omission } from "../adapters/adapter-drafts.ts";
 
 /** The default in simulation. */
 export const THOROUGH_SCHEDULES = 1000;
 
-/** The search looks for these dangers with a slow link. A lock that has one did not survive slow links. */
-const SHOWN_BY_SLOW_LINK = new Set(["missing-undo", "unbounded-wait"]);
-
 export function searchSummary(report: ExploreReport | ExhaustiveReport): Summary {
   const summary = "bounds" in report ? exhaustiveSummary(report) : randomSummary(report);
-  return report.exitCode === EXIT_CODES.ok ? summary : { ...summary, survived: [], open: [], untested: [] };
+  return report.exitCode === EXIT_CODES.ok
+    ? summary
+    : { tested: summary.tested, survived: [], open: [], untested: [] };
 }
 
 function randomSummary(report: ExploreReport): Summary {
   return {
     tested: [testedText(report)],
-    survived: survivedTexts(report),
-    open: [...lockDangerTexts(report), ...beyondAssumptionsTexts(report), ...errorRetryTexts(report)],
+    ...(report.tally.exposure && { faults: faultsOf(report) }),
+    survived: [],
+    open: [...lockDangerTexts(report), ...beyondAssumptionsTexts(report)],
+    warnings: errorRetryTexts(report),
     untested: untestedItems(report),
   };
 }
@@ -68,46 +70,62 @@ function randomCountClause({ targeted }: ExploreReport): string {
   return `, ${targeted.generatedCount} of them random,`;
 }
 
-function survivedTexts(report: ExploreReport): readonly string[] {
-  if (report.tally.exposure === undefined) return [];
+function faultsOf(report: ExploreReport): readonly FaultRow[] {
   const exposure = addExposures(report.tally.exposure, report.probed);
-  const dangerous = dangerousSituations(report);
-  const survived = situationsIn(exposure, isSurvived).filter((name) => !dangerous.includes(name));
-  return [survivedSentences(survived, exposure).join(" ") || "No fault met a lock."];
+  const renewal = renewalOf(report);
+  const inherent = lateHoldersOf(renewal, report.tally.exposure);
+  return faultRows({
+    // The probes have a TTL of their own, which says nothing about the lock.
+    exposure: exposure && { ...exposure, ttlsMs: report.tally.exposure?.ttlsMs ?? exposure.ttlsMs },
+    renewal,
+    renewalGap: exposure?.renewalGap,
+    hasTokens: exposure?.hasTokens,
+    seen: [...missingSafeguards(report), ...inherent.filter((danger) => danger === RENEWALS_STOPPED)],
+    inherent,
+    howToTest: (name) => howToTest(name, report),
+  });
 }
 
-function dangerousSituations(report: ExploreReport): readonly Situation[] {
-  const dangers = dangersOf(report);
-  const open = openSituations(dangers, renewalOf(report));
-  return dangers.some(({ code }) => SHOWN_BY_SLOW_LINK.has(code)) ? [...open, "slow-link"] : open;
+/** The situation that each assumption keeps out of a search. */
+const LIFTED: Readonly<Record<Allowance, Situation>> = {
+  "clock-jump": "clock-jump",
+  drift: "fast-clock",
+  suspend: "suspension",
+  "restart-empty": "empty-restart",
+  "power-loss": "empty-restart",
+  "fail-over": "failover",
+  exchange: "replaced-server",
+  eviction: "lost-key",
+  flush: "lost-key",
+  "stale-disk": "empty-restart",
+};
+
+function howToTest(name: Situation, { question }: ExploreReport): string {
+  const allowance = ALLOWANCE_NAMES.find((one) => LIFTED[one] === name);
+  const isAllowed = question.allow.some((one) => LIFTED[one] === name);
+  return allowance === undefined || isAllowed ? "Raise --schedules" : `Add --allow ${faultName(allowance)}`;
 }
 
-/** Whether the situation was survived at least some of the time. */
-function isSurvived({ met, harmed }: Exposure["situations"][string], name: Situation): boolean {
-  const { defeats } = SITUATIONS[name];
-  // Harm is never chance here: the servers forgot a lease, or the lock did not send its scripts again.
-  if (defeats === "lease" || name === "lost-scripts") return harmed === 0;
-  // A search does not judge what a late holder does to the data.
-  if (defeats === "holder") return false;
-  return harmed < met;
+/** For the verdict's line: the faults of `--allow` that never freed a lock, so that no lock could have failed them. */
+export function unmetAllowancesText({
+  question,
+  tally,
+}: Pick<ExploreReport, "question"> & { readonly tally: Pick<Tally, "exposure"> }): string {
+  const { exposure } = tally;
+  const unmet = question.allow.filter(
+    (one) => exposure !== undefined && exposure.situations[LIFTED[one]] === undefined,
+  );
+  return unmet.length === 0 ? "" : ` No schedule tested --allow ${listText(unmet.map(faultName))}.`;
 }
 
 function untestedItems(report: ExploreReport): readonly string[] {
   const { strategy, backend = "simulated", unrenewedForMs } = report.question;
   const isShort = report.tally.scheduleCount < THOROUGH_SCHEDULES;
   return [
-    ...unmetItems(report),
     ...untestedRenewals(renewalOf(report), unrenewedForMs),
     ...(backend === "simulated" ? beyondSimulation(strategy) : serverItems(report)),
     ...(isShort ? [`rare races (--schedules ${THOROUGH_SCHEDULES})`] : []),
   ];
-}
-
-function unmetItems({ tally, probed }: ExploreReport): readonly string[] {
-  if (tally.exposure === undefined) return [];
-  const exposure = addExposures(tally.exposure, probed);
-  const text = situationsText(unmetIn(exposure), exposure);
-  return text === "" ? [] : [text];
 }
 
 const renewalOf = ({ question, tally }: ExploreReport): Renewal | undefined =>
@@ -169,7 +187,9 @@ function beyondAssumptionsTexts(report: ExploreReport): readonly string[] {
   const overlapCount = exposure?.overlapCount ?? 0;
   const texts: string[] = [];
   if (harmful.length > 0)
-    texts.push(`Two holders in schedules with ${situationsText(harmful)}. --fail-on allows that.`);
+    texts.push(
+      `Two holders in schedules with ${listText(harmful.map((name) => SITUATIONS[name].words))}. --fail-on allows that.`,
+    );
   if (overlapCount > 0) texts.push(`Work overlapped in ${countText(overlapCount, "schedule")}.`);
   return texts;
 }
