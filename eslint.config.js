@@ -84,7 +84,7 @@ export default defineConfig(
     "coverage/",
     "redlock-lab-results/",
     "reports/",
-    "examples/adapters/.venv/",
+    "**/.venv/",
     "examples/resilience-suite/",
   ]),
   {

@@ -1,6 +1,7 @@
 /**
  * `npm run track-record`: runs the scripts that confirm the entries of docs/track-record.md.
  * The lab only starts the servers. Each script judges its own run, and fails if the defect does not show.
+ * With `programs`, it runs `chaos` against published programs instead.
  */
 import { execFile, spawn } from "node:child_process";
 import { once } from "node:events";
@@ -8,6 +9,7 @@ import { promisify } from "node:util";
 import { packageFile } from "../../harness/execution/infra/paths.ts";
 import { EXIT_CODES } from "../../harness/report/exit-code.ts";
 import { openRig } from "../rig/rig.ts";
+import { PROGRAMS, runPrograms } from "./programs.ts";
 
 const SCRIPTS = ["redlock", "redlock-wait", "redis-semaphore", "redis-lock"];
 const SERVER_COUNT = 3;
@@ -18,11 +20,16 @@ const IN_LIBRARIES = {
   killSignal: "SIGKILL",
 } as const;
 
-async function main(names: readonly string[]): Promise<number> {
-  if (!names.every((name) => SCRIPTS.includes(name))) {
-    process.stderr.write(`Usage: npm run track-record -- [${SCRIPTS.join(" | ")}]\n`);
-    return EXIT_CODES.usage;
-  }
+async function main(words: readonly string[]): Promise<number> {
+  const [first, ...programs] = words;
+  if (first === "programs" && programs.every((name) => PROGRAMS.includes(name))) return runPrograms(programs);
+  if (words.every((name) => SCRIPTS.includes(name))) return runScripts(words.length > 0 ? words : SCRIPTS);
+  process.stderr.write(`Usage: npm run track-record -- [${SCRIPTS.join(" | ")}]\n`);
+  process.stderr.write(`       npm run track-record -- programs [${PROGRAMS.join(" | ")}]\n`);
+  return EXIT_CODES.usage;
+}
+
+async function runScripts(names: readonly string[]): Promise<number> {
   await promisify(execFile)("npm", ["ci", "--prefer-offline", "--no-audit"], IN_LIBRARIES);
   const { nodes, close } = await openRig();
   try {
@@ -41,5 +48,4 @@ async function main(names: readonly string[]): Promise<number> {
   }
 }
 
-const chosen = process.argv.slice(2);
-process.exitCode = await main(chosen.length > 0 ? chosen : SCRIPTS);
+process.exitCode = await main(process.argv.slice(2));
