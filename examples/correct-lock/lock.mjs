@@ -4,7 +4,8 @@ import { Redis } from "ioredis";
 
 const redis = new Redis(process.env.REDIS_URL).on("error", console.error);
 
-// Keep the result. Its random value shows whose key it is.
+// The random value shows whose key it is. If your acquire does more,
+// such as re-entry or a fencing token, keep that.
 async function acquire(key, ttlMs) {
   const value = crypto.randomUUID();
   const sentAt = performance.now();
@@ -20,6 +21,7 @@ async function release({ key, value }) {
 
 const EXTEND = `if redis.call('get', KEYS[1]) ~= ARGV[1] then return 0 end
   return redis.call('pexpire', KEYS[1], ARGV[2])`;
+// If this returns false, the lock is lost: stop the work.
 async function extend({ key, value }, ttlMs) {
   const reply = await redis.eval(EXTEND, 1, key, value, ttlMs);
   return reply === 1;

@@ -90,18 +90,18 @@ describe.each(
   });
 });
 
-const ELECTOR = (release: string) => `import { EventEmitter } from "node:events";
-${readFileSync(packageFile("examples/correct-lock/lock.mjs"), "utf8").split("// What the lab calls")[0]}
-class Elector extends EventEmitter {
-  constructor(_redis, key) { super(); this.key = key; }
+const ELECTOR = (
+  release: string,
+) => `${readFileSync(packageFile("examples/correct-lock/lock.mjs"), "utf8").split("// What the lab calls")[0]}
+class Elector {
+  constructor(key, { onDemoted }) { Object.assign(this, { key, onDemoted }); }
+  get isLeader() { return this.beat?.signal.aborted === false; }
   async start() {
-    while (!(this.lease = await acquire(this.key, 2000).catch(() => null))) await new Promise((done) => setTimeout(done, 200));
-    this.beat = heartbeat(this.lease, 2000);
-    if (this.beat.signal.aborted) return this.start();
-    this.beat.signal.addEventListener("abort", () => this.emit("demoted"));
-    this.emit("elected");
+    this.lease = await acquire(this.key, 2000);
+    this.beat = this.lease && heartbeat(this.lease, 2000);
+    this.beat?.signal.addEventListener("abort", this.onDemoted);
   }
-  async stop() { this.beat.stop(); await ${release}; }
+  async stop() { if (this.lease) { this.beat.stop(); await ${release}; } }
 }
 `;
 

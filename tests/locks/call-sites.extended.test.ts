@@ -1,5 +1,5 @@
 /** The line of a finding, for each client and each way to load code. A finding may have no line, but never a wrong one. */
-import { readFileSync } from "node:fs";
+import { readFileSync, utimesSync, writeFileSync } from "node:fs";
 import { basename } from "node:path";
 import { buildSync } from "esbuild";
 import { expect, test } from "vitest";
@@ -68,8 +68,8 @@ const COMMON_JS = PLAIN_DEL.replace(
   'const { Redis } = require("ioredis")',
 ).replace("export const ", "exports.");
 
-function built(): string {
-  const source = write("built.ts", TYPED);
+function built(name = "built"): string {
+  const source = write(`${name}.ts`, TYPED);
   const outfile = source.replace(/ts$/, "mjs");
   buildSync({ entryPoints: [source], outfile, sourcemap: true, minify: true });
   return outfile;
@@ -90,6 +90,21 @@ test.each([
 
   expect(basename(file)).toBe(name);
   expect(readFileSync(file, "utf8").split("\n")[line - 1]).toContain("FAULTY");
+});
+
+function builtAndThen(name: string, change: (map: string) => void): string {
+  const outfile = built(name);
+  change(`${outfile}.map`);
+  // The times of the files do not show the change.
+  utimesSync(outfile, Date.now() / 1000 + 60, Date.now() / 1000 + 60);
+  return outfile;
+}
+
+test.each<[string, (map: string) => void]>([
+  ["stale", () => write("stale.ts", `// New\n// lines\n${TYPED}`)],
+  ["odd", (map) => writeFileSync(map, readFileSync(map, "utf8").replace('"odd.ts"', "null"))],
+])("with a source map that is %s, the line is that of the build", (name, change) => {
+  expect(basename(findingIn(builtAndThen(name, change))!.place!.file)).toBe(`${name}.mjs`);
 });
 
 test("two lines that send the same command at once get no line", () => {

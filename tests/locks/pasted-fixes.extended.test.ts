@@ -70,6 +70,12 @@ const CASES = [
   ],
   ["unchecked-extension", "late-extension", TIMED + extendBy("await redis.pexpire(key, ttlMs)"), EXTENDING],
   ["unrenewed-expiry", "extension-flushed-scripts", extendBy("(await redis.get(key)) === value"), EXTENDING],
+  [
+    "unchecked-extension",
+    "release-errors",
+    extendBy("await redis.pexpire(key, ttlMs)") + heartbeatBy(0.4, TRUSTING),
+    WITH_HEARTBEAT,
+  ],
   ["retaken-key", PAUSED, extendBy(SET_NX) + heartbeatBy(0.5, TRUSTING), WITH_HEARTBEAT],
 ] as const;
 
@@ -113,9 +119,10 @@ test.each(sample(["node-redis"], ["ioredis", "node-redis", "upstash"] as const))
 
 describe("the printed code", () => {
   function fixed([code, schedule, faulty, wrapper]: (typeof CASES)[number]): string {
-    const { causes } = checkWithLines(planOf(lockOf(code, wrapper, faulty), { schedule }));
+    const name = `${code}-${CASES.findIndex((row) => row[2] === faulty)}`;
+    const { causes } = checkWithLines(planOf(lockOf(name, wrapper, faulty), { schedule }));
     expect(causes).toMatchObject([{ code, fixCode: expect.any(Array) }]);
-    return lockOf(`${code}-fixed`, wrapper, faulty, causes[0]!.fixCode!.join("\n"));
+    return lockOf(`${name}-fixed`, wrapper, faulty, causes[0]!.fixCode!.join("\n"));
   }
 
   test.each(CASES)("removes %s", (...row) => {
@@ -132,6 +139,14 @@ test("the fix of a renewal by SET NX says that it can never renew", () => {
   const [finding] = checkWithLines(planOf(lockOf(code, wrapper, faulty), { schedule })).causes;
 
   expect(finding?.fix).toMatch(/^SET NX can never renew its own key/);
+});
+
+test("the code does not replace an acquire that gives a fencing token", () => {
+  const wrapper = PLAIN.replace("release", "release, fencingToken: ({ sentAt }) => Math.ceil(sentAt)");
+  const lock = lockOf("fenced", wrapper, releaseBy("await redis.del(key)"));
+  const { causes } = checkWithLines(planOf(lock, { schedule: "late-release" }));
+
+  expect(causes.find(({ code }) => code === "unchecked-delete")?.fixCode?.[0]).toMatch(/^const RELEASE/);
 });
 
 describe("one failed renewal", () => {
@@ -152,10 +167,16 @@ describe("one failed renewal", () => {
     ).toBeUndefined();
   });
 
-  test("is not blamed if the lock retries", () => {
+  test("still loses a lock that retries only once, at once", () => {
+    const once = heartbeatBy(0.5, "extend(lease, ttlMs).catch(() => extend(lease, ttlMs)).catch(() => 0)");
+
+    expect(slowHeartbeatIn(lockOf("once", SILENT, once))).toBeDefined();
+  });
+
+  test("is not blamed if the lock retries later", () => {
     const retrying = heartbeatBy(
       0.5,
-      "extend(lease, ttlMs).catch(() => setTimeout(() => extend(lease, ttlMs).catch(() => 0), 50))",
+      "extend(lease, ttlMs).catch(() => setTimeout(() => extend(lease, ttlMs).catch(() => 0), 300))",
     );
 
     expect(slowHeartbeatIn(lockOf("retrying", SILENT, retrying))).toBeUndefined();

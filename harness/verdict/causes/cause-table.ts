@@ -260,9 +260,9 @@ const ROWS = {
     evidence: (evidence, run) => expiredCollection(evidence, run) ?? expiries.wrongExpiry(evidence, run),
   },
   overwrite: {
-    mistake: "the lock writes the key without making sure that it may",
+    mistake: "the lock can overwrite the key of another holder",
     meaning: "A command replaced the live key of another caller.",
-    fix: "Create the key only with SET key value NX PX ttl, and let its expiry end a lease",
+    fix: "Create the key only with SET key value NX PX ttl, which leaves a live key alone",
     parts: ["acquire"],
     culprit: lines.lastWrite,
     risk: {
@@ -381,7 +381,7 @@ const ROWS = {
   "orphan-renewal": {
     mistake: "an acquire that gave up keeps renewing a key",
     meaning: "An acquire gave up, but its attempt still took the key and keeps renewing it.",
-    fix: "When an acquire gives up, stop its attempts and its renewal, and delete a key that it gets too late",
+    fix: "When an acquire gives up, stop its attempts and its renewal, and release a key that it gets too late. Delete that key only if it has this attempt's value",
     culprit: lines.firstWrite,
     explains: ["no-recovery", "hung-call"],
     evidence: seen.orphanRenewal,
@@ -389,7 +389,7 @@ const ROWS = {
   "late-attempt": {
     mistake: "an acquire that gave up goes on trying",
     meaning: "An acquire gave up, but its retries went on, and took the key for nobody.",
-    fix: "Check the deadline in the retry loop, before each attempt. A timeout or Promise.race does not stop that loop. Delete the key of an attempt that succeeds too late",
+    fix: "Check the deadline in the retry loop, before each attempt. A timeout or Promise.race does not stop that loop. If an attempt succeeds too late, delete its key only if that key still has the attempt's value",
     culprit: lines.firstWrite,
     explains: ["no-recovery", "hung-call"],
     evidence: ({ code, sentence }) => code === "late-attempt" && sentence,
@@ -724,7 +724,7 @@ const ROWS = {
     mistake: "one failed renewal loses the lock",
     meaning:
       "The lock renews itself so rarely that its key expires after one failed renewal. The holder is not told.",
-    fix: "Renew every third of the TTL, or retry a failed renewal at once",
+    fix: "Renew every third of the TTL, or keep retrying a failed renewal until the key expires",
     parts: ["heartbeat"],
     culprit: lines.renewal,
     severity: {

@@ -27,7 +27,7 @@ const TEXT_LENGTH_MAX = 160;
 
 /** By the name that the frames of the compiled code have. */
 const links = new Map<string, MapLink>();
-const maps = new WeakMap<MapLink, SourceMap | undefined>();
+const maps = new WeakMap<MapLink, SourceMap>();
 
 /** Call for code that is not the text of the file which its frames name. */
 export function noteCompiled(name: string, link: MapLink): void {
@@ -44,7 +44,14 @@ export function loadedPosition(frame: Position): Position | undefined {
 export function authoredPosition(loaded: Position): Position {
   const url = mapLinkOf(readText(loaded.file) ?? "");
   const source = url === undefined ? undefined : mapped(loaded, { url, folder: dirname(loaded.file) });
-  return source !== undefined && changedMs(source.file) <= changedMs(loaded.file) ? source : loaded;
+  if (source === undefined) return loaded;
+  const { builtFrom, ...position } = source;
+  // tsc does not copy the sources into its maps.
+  const isUnchanged =
+    builtFrom === undefined
+      ? changedMs(source.file) < changedMs(loaded.file)
+      : builtFrom === readText(source.file);
+  return isUnchanged ? position : loaded;
 }
 
 export function sourceLineAt({ file, line }: Position): SourceLine | undefined {
@@ -57,7 +64,19 @@ export function sourceLineAt({ file, line }: Position): SourceLine | undefined {
   return { file: relative(".", file).replaceAll("\\", "/"), line, excerpt };
 }
 
-function mapped({ line, column }: Position, link: MapLink): Position | undefined {
+/** `builtFrom` is the text of the file at the time of the build, if the map has it. */
+type Mapped = Position & { readonly builtFrom: string | undefined };
+
+/** A missing or damaged map only costs the mapping. */
+function mapped(position: Position, link: MapLink): Mapped | undefined {
+  try {
+    return lookUp(position, link);
+  } catch {
+    return undefined;
+  }
+}
+
+function lookUp({ line, column }: Position, link: MapLink): Mapped | undefined {
   if (!maps.has(link)) maps.set(link, readMap(link));
   const map = maps.get(link);
   const entry = map?.findEntry(line - 1, column - 1);
@@ -68,22 +87,19 @@ function mapped({ line, column }: Position, link: MapLink): Position | undefined
   const folder = isInline(link) ? link.folder : dirname(resolve(link.folder, link.url));
   const path = originalSource.startsWith("file:") ? fileURLToPath(originalSource) : originalSource;
   const file = resolve(folder, map?.payload.sourceRoot ?? "", path);
-  return { file, line: originalLine + 1, column: originalColumn + 1 };
+  const { sources = [], sourcesContent = [] } = map?.payload ?? {};
+  const builtFrom = sourcesContent[sources.indexOf(originalSource)] ?? undefined;
+  return { file, line: originalLine + 1, column: originalColumn + 1, builtFrom };
 }
 
 const isInline = ({ url }: MapLink): boolean => url.startsWith("data:");
 
-/** A missing or damaged map only costs the mapping. */
-function readMap(link: MapLink): SourceMap | undefined {
+function readMap(link: MapLink): SourceMap {
   const json = isInline(link)
     ? Buffer.from(link.url.slice(link.url.indexOf(",") + 1), "base64").toString()
     : readText(resolve(link.folder, link.url));
-  try {
-    // oxlint-disable-next-line typescript/no-unsafe-argument -- The constructor checks it.
-    return new SourceMap(JSON.parse(json ?? ""));
-  } catch {
-    return undefined;
-  }
+  // oxlint-disable-next-line typescript/no-unsafe-argument -- The constructor checks it.
+  return new SourceMap(JSON.parse(json ?? ""));
 }
 
 function readText(file: string): string | undefined {

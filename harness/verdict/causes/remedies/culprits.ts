@@ -44,8 +44,8 @@ export const citedCall: CulpritFinder = ({ events }, history) => {
 
 /** A job that threw before it returned a promise has no hold, so its finding cites only the key. */
 export const acquire: CulpritFinder = (cited, history) => {
-  const [hold] = cited.holds;
-  return hold === undefined ? firstWrite(cited, history) : commandOfCall(hold.call, history);
+  if (cited.holds.length === 0) return firstWrite(cited, history);
+  return cited.holds.map(({ call }) => commandOfCall(call, history)).find(Boolean);
 };
 
 /** The first renewal that failed. If none reached a node, the last that succeeded, or else the acquire. */

@@ -68,7 +68,8 @@ function heartbeat(lease, ttlMs) {
 }`;
 
 const JAVASCRIPT: Readonly<Record<FixPart, (dialect: Dialect) => string>> = {
-  acquire: ({ set }) => `// Keep the result. Its random value shows whose key it is.
+  acquire: ({ set }) => `// The random value shows whose key it is. If your acquire does more,
+// such as re-entry or a fencing token, keep that.
 async function acquire(key, ttlMs) {
   const value = crypto.randomUUID();
   const sentAt = performance.now();
@@ -80,6 +81,7 @@ async function release({ key, value }) {
   await redis.${release};
 }`,
   extend: ({ extend }) => `const EXTEND = \`${EXTEND}\`;
+// If this returns false, the lock is lost: stop the work.
 async function extend({ key, value }, ttlMs) {
   const reply = await redis.${extend};
   return reply === 1;

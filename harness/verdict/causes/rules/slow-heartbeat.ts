@@ -22,10 +22,12 @@ export function slowHeartbeat(evidence: Facts["evidence"], { history }: KnownRun
   const [refused, ...retries] = renewalsOf(late.hold, history)
     .flatMap(({ commands }) => commands)
     .filter(({ node, seq, atMs }) => node === key.node && seq > written.seq && atMs < key.toMs);
-  if (refused?.reply !== "error" || retries.length > 0 || !isWellBy(key.toMs, history)) return undefined;
+  if (refused?.reply !== "error" || !isWellBy(key.toMs, history)) return undefined;
   const [gapMs, ttlMs] = [sentAtMs(refused) - written.atMs, key.toMs - written.atMs];
   // With a shorter gap, a second renewal was due in time. That it did not come is `stopped-renewal`.
   if (gapMs < ttlMs / 2) return undefined;
+  // A retry that follows at once meets the same error, and is no second chance.
+  if (retries.some(({ atMs }) => atMs > refused.atMs + ttlMs / 20)) return undefined;
   const { worker } = late.hold;
   return {
     cause: `${worker} renews a TTL of ${formatMs(ttlMs)} ms only after ${Math.round(gapMs)} ms. One renewal got an error, and the key expired before the next. ${worker} worked on, and wrote at ${formatMs(late.endMs + late.lateMs)} ms`,
