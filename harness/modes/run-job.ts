@@ -9,7 +9,7 @@ import { runsResult } from "../report/results/runs-result.ts";
 import { outputForPeople, paletteFor } from "../report/terminal/output.ts";
 import type { ReportLayout } from "../report/terminal/terminal-report.ts";
 import { checkThresholds } from "../report/threshold.ts";
-import { withLinesOfFindings } from "../runner/call-sites.ts";
+import { withLinesOfFindings } from "./call-sites.ts";
 import type { LabRequest, Progress } from "../runner/lab-request.ts";
 import type { LabReport, RunResult, Threshold } from "../verdict/run-result.ts";
 import type { CommandContext, Invocation } from "./context.ts";

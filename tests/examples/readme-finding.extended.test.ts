@@ -22,7 +22,7 @@ test("the README's first example prints the finding that the README shows", asyn
   expect(lock).toBe(read("examples/first-lock/lock.mjs"));
   expect(exitCode).toBe(1);
   expect(out).toContain(finding);
-  expect(found.cause.place).toMatchObject({ file: "examples/first-lock/lock.mjs", line: 9 });
+  expect(found).toMatchObject({ cause: { place: { file: "examples/first-lock/lock.mjs", line: 9 } } });
 });
 
 test.each([

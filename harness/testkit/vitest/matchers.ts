@@ -17,7 +17,7 @@ import { UsageError } from "../../model/errors.ts";
 import { digestOf, historyDigest } from "../../model/history/digest.ts";
 import type { RunResult } from "../../verdict/run-result.ts";
 import { violationsOf } from "../../verdict/violations.ts";
-import { withCallSites } from "../../runner/call-sites.ts";
+import { withCallSites } from "../../modes/call-sites.ts";
 import { labCommand } from "../../runner/replay-command.ts";
 import {
   evaluate,

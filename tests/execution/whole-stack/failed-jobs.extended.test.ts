@@ -8,7 +8,7 @@ import {
   systematicDraftsFor,
   systematicSchedule,
 } from "../../../harness/modes/explore/schedules/search-schedule.ts";
-import { situationsIn, situationsText, unmetIn } from "../../../harness/report/summary/summary.ts";
+import { situationsIn, unmetIn } from "../../../harness/report/summary/summary.ts";
 import { addExposures, exposureOf } from "../../../harness/verdict/exposure.ts";
 import { measureLock } from "../../../harness/runner/measure-lock.ts";
 import { useLockFolder } from "./locks.fixture.ts";
@@ -181,10 +181,10 @@ test("a summary claims a synchronous throw only if a job threw that way", () => 
   });
   const both = addExposures(early, late);
 
-  expect(situationsText(situationsIn(early, () => true))).toMatch(/async jobs that throw$/);
-  expect(situationsText(unmetIn(early))).toContain("jobs that throw synchronously");
-  expect(situationsText(situationsIn(both, () => true))).toContain("jobs that throw synchronously");
-  expect(situationsText(unmetIn(both))).not.toContain("jobs");
+  expect(situationsIn(early, () => true).at(-1)).toBe("failed-job");
+  expect(unmetIn(early)).toContain("sudden-throw");
+  expect(situationsIn(both, () => true)).toContain("sudden-throw");
+  expect(unmetIn(both).join()).not.toMatch(/job|throw/);
 });
 
 test.each([

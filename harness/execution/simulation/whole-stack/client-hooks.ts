@@ -87,6 +87,7 @@ function before(prototype: object, name: string, listener: (self: object, first:
   if (typeof method !== "function") return;
   Reflect.set(prototype, name, function (this: object, ...given: unknown[]): unknown {
     listener(this, given[0]);
-    return Reflect.apply(method, this, given);
+    const result: unknown = Reflect.apply(method, this, given);
+    return result;
   });
 }

@@ -7,7 +7,7 @@ import { type ExecFlag, type ExternalFlags, replayArguments } from "../../flags.
 import { type Counterexample, forRealServers, foundRun } from "./counterexample.ts";
 import { REPEATED_VALUE } from "../repeated-values.ts";
 import { runFolder, type RunResult } from "../../../verdict/run-result.ts";
-import { withCallSites } from "../../../runner/call-sites.ts";
+import { withCallSites } from "../../call-sites.ts";
 import { causesAt } from "../check-schedule.ts";
 import { replayOf } from "../../../runner/replay-command.ts";
 import { NEEDS_EXACT_TIMES } from "../../../verdict/redis/api-contract.ts";

@@ -31,7 +31,7 @@ export interface Remedy {
 export function remedyOf({ seqs, fix, parts: all = [], culprit: find }: Advice, run: KnownRun): Remedy {
   const { history, callSites } = run;
   const culprit = callSites && find?.(cite(history, seqs), history);
-  const site = culprit && callSites?.find((one) => one.seqs.includes(culprit.command.seq));
+  const site = culprit && callSites.find((one) => one.seqs.includes(culprit.command.seq));
   const located = withoutAbsent({ place: culprit && site && placeOf(culprit, site) });
   // A lock whose caller extends it has no use for a heartbeat.
   const parts = all.filter((part) => part !== "heartbeat" || !hasEvent(history, "extend-invoked"));
