@@ -101,7 +101,10 @@ function cleanText(all: readonly RunResult[]): string | undefined {
 function passText(run: RunResult): string {
   const { status, text, passedAs } = resultOf(run);
   const clean = cleanText([run]);
-  const warnings = (run.notes ?? []).filter((note) => note.startsWith(WARNING)).map(firstSentence);
+  const warnings = [
+    ...skippedText(run),
+    ...(run.notes ?? []).filter((note) => note.startsWith(WARNING)).map(firstSentence),
+  ];
   if (clean === undefined) {
     const harm = status === "broken" ? `${capitalised(whyTolerated(run))} this harm: ${text}.` : `${text}.`;
     return [harm, ...warnings].join(" ");
@@ -118,6 +121,11 @@ function passText(run: RunResult): string {
       ? [`Two holders overlapped, ${NO_BUG}.`]
       : [];
   return [clean, ...harm, ...warnings].join(" ");
+}
+
+function skippedText({ skippedExperiments = [] }: RunResult): readonly string[] {
+  const names = skippedExperiments.map(({ name }) => name);
+  return names.length === 0 ? [] : [`The lab did not test ${names.join(", or ")}.`];
 }
 
 /**

@@ -63,6 +63,8 @@ export interface RunResult {
   readonly setAside?: readonly SetAside[];
   /** The input that was skipped and the assumptions made in reading a log. */
   readonly notes?: readonly string[];
+  /** What the options of a chaos run that passed had asked for, and the lab did not run. Absent if there is none. */
+  readonly skippedExperiments?: readonly SkippedExperiment[];
   /** Whether a user's lock was measured to renew itself. Absent up to 0.10.0. */
   readonly renewal?: Renewal;
   /** How often it was measured to renew itself. */
@@ -81,6 +83,19 @@ export interface RunResult {
   readonly digest: string | undefined;
   readonly header: HistoryHeader | undefined;
   readonly events: readonly HistoryEvent[];
+}
+
+export interface SkippedExperiment {
+  /** The fault of `--faults` that the experiment belongs to. */
+  readonly fault: string;
+  /** Completes "The lab did not test", as in `stepping down when a lease runs out`. */
+  readonly name: string;
+  /** One sentence. */
+  readonly reason: string;
+  /** One sentence on how to run the experiment. */
+  readonly advice: string;
+  /** The command that follows the advice. Absent if the service itself must change. */
+  readonly command?: string;
 }
 
 export interface EarlierAttempt {

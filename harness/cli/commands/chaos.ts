@@ -2,7 +2,8 @@ import { InvalidArgumentError, Option } from "commander";
 import { TOPOLOGIES } from "../../execution/backends/real/live/setup.ts";
 import { MINUTE_MS } from "../../model/time-units.ts";
 import type { ChaosOptions } from "../../modes/chaos/chaos-result.ts";
-import { CHAOS_FAULTS, type ChaosFault } from "../../modes/chaos/options.ts";
+import { CHAOS_FAULTS, type ChaosFault, INSTANCES_MAX } from "../../modes/chaos/options.ts";
+import type { Changes } from "../../modes/chaos/judging/skipped.ts";
 import { faultName, findFault } from "../../model/faults/fault-names.ts";
 import { NODE_COUNT_MAX, SETTINGS_SCHEMA } from "../../model/plan/settings-schema.ts";
 import { repeatedVariable } from "../../modes/chaos/service-variables.ts";
@@ -75,7 +76,7 @@ export const CHAOS: Subcommand<ChaosOptions> = {
         "--env <name[=value]>",
         "pass a variable to the instances, without storing its value; repeatable",
       ).argParser(addVariable),
-      numberOption("--instances <n>", "copies of the service", { min: 2, max: 9 }).default(3),
+      numberOption("--instances <n>", "copies of the service", { min: 2, max: INSTANCES_MAX }).default(3),
       lockKeyOption(),
       durationOption("--timeout <time>", "longest wait for a lock, and for --verify", TIME).default(
         MINUTE_MS,
@@ -117,7 +118,9 @@ export const CHAOS: Subcommand<ChaosOptions> = {
   run: async (invocation, context) => {
     const { chaosResult } = await import("../../modes/chaos/chaos-result.ts");
     const { args: words, options } = invocation;
-    return await chaosResult({ words, replay: repeatCommand(options, words) }, invocation, context);
+    const commandWith = (changes: Changes): string =>
+      repeatCommand({ ...options, ...changes }, words);
+    return await chaosResult({ words, commandWith }, invocation, context);
   },
 };
 

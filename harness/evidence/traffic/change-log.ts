@@ -45,7 +45,8 @@ export class ChangeLog extends TrafficReader implements KeyLog {
 
   /** Adds an effect of the running command. */
   record(event: KeyEvent): void {
-    this.forgetRead(event.resource);
+    // A new expiry leaves the owner as it was read.
+    if (event.kind !== "key-raised") this.forgetRead(event.resource);
     const at = this.#events.findLastIndex(({ resource }) => resource === event.resource);
     const created = this.#events[at];
     // A script may create a key and then set its expiry. No client can see the key between the two commands, so the log

@@ -54,9 +54,10 @@ export class KeyKind {
   readonly handled = { own: 0, late: 0, stranger: 0 };
   /**
    * `checked` counts the deletes and renewals that presented the key's value. `bare` counts the deletes that neither
-   * presented it nor read the key in their script.
+   * presented it nor read the key in their script. `guarded` counts the holder's own deletes and rewrites of a key with
+   * a TTL, in a script that had read its value. Such a script may get the owner value in a form that the lab cannot read.
    */
-  readonly changes = { checked: 0, bare: 0 };
+  readonly changes = { checked: 0, bare: 0, guarded: 0 };
   /**
    * Counts the commands of instances that had not created the key:
    * - `asked`: attempts to take the key.
@@ -84,6 +85,11 @@ export class KeyKind {
 
   get isLock(): boolean {
     return this.isNamed || (this.hasTtl && isUsedAsLock(this.#usage));
+  }
+
+  /** Whether the service checks the owner before it changes such a key. That marks a lock, even one set without NX. */
+  get isOwnerChecked(): boolean {
+    return this.changes.checked + this.changes.guarded > 0;
   }
 
   /**
@@ -123,7 +129,7 @@ export class KeyKind {
    */
   get mayBeLock(): boolean {
     const isUsed = this.#isUsual(this.created.conditional) || this.#isUsual(this.handled.own);
-    return this.isNamed || isUsed || this.changes.checked > 0;
+    return this.isNamed || isUsed || this.isOwnerChecked;
   }
 
   get #usage(): Usage {

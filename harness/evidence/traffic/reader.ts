@@ -134,7 +134,7 @@ export class TrafficReader {
   }
 
   /**
-   * The latest command has changed this key, so its sender's separate read is used up. A command that changes nothing,
+   * The latest command has set or deleted this key, so its sender's separate read is used up. A command that changes nothing,
    * such as a refused SET NX from another caller in the same process, leaves the read in place.
    */
   forgetRead(name: string): void {

@@ -2,7 +2,7 @@
  * `redlock-lab chaos`: injects faults under a user's service, and reports like `run`.
  *
  * In the JSON, `service` is the command or the image, and the `notes` on what a pass did not test begin with
- * `Not checked:`. The results include the first 100 faults.
+ * `Not checked:`. `skippedExperiments` has what the options asked for and did not run. The results include the first 100 faults.
  */
 import { readdirSync, renameSync, rmSync } from "node:fs";
 import { basename, join } from "node:path";
@@ -46,9 +46,8 @@ const LABELS = {
 const DOCKER_RUN_NOTE =
   "A pause or a kill reaches only the docker client, not the container that it starts. Use --image NAME instead of docker run.";
 
-/** @param service `replay` is the command that repeats this run. */
 export async function chaosResult(
-  { words: service, replay }: { readonly words: readonly string[]; readonly replay: string },
+  { words: service, commandWith }: { readonly words: readonly string[] } & Pick<ChaosRequest, "commandWith">,
   { options, command }: Invocation<ChaosOptions>,
   context: CommandContext,
 ): Promise<CommandResult> {
@@ -78,6 +77,7 @@ export async function chaosResult(
       withheld: withheld.names,
       command: service,
       settings,
+      commandWith,
       say: (sentence) => say(plainText(sentence)),
     });
     if (outcome === undefined) return [];
@@ -86,7 +86,7 @@ export async function chaosResult(
       service: options.image ?? service.map(shellWord).join(" "),
       backend: backend.name,
       seed,
-      replay,
+      replay: commandWith({}),
       ...outcome,
       notes: [...notes, ...(outcome.notes ?? [])],
     };

@@ -88,19 +88,18 @@ import { upstashFor } from "../../execution/clients/module/stand-ins.ts";
 import { JobQueue } from "./judging/job-queue.ts";
 import { Mismatches } from "./judging/mismatches.ts";
 import { Nemesis } from "./faults/nemesis.ts";
-import type { ChaosSettings } from "./options.ts";
 import { Progress } from "./progress.ts";
-import { quarantineText } from "./judging/quarantines.ts";
+import { quarantineText, QuarantineWatch } from "./judging/quarantines.ts";
 import { type ChaosRecord, settledPart, withRestartsEnded } from "./watching/record.ts";
 import { watchForProof } from "./faults/proof-watch.ts";
 import { ReleasePauses } from "./faults/release-pause.ts";
 import { awaitRecovery } from "./faults/recovery.ts";
+import { type Rerun, skippedExperiments, skippedNote } from "./judging/skipped.ts";
 import { Targets, worthHitting } from "./faults/targets.ts";
 import { evaluateChaos, provesBug } from "./judging/verdict.ts";
 
-export interface ChaosRequest extends ServiceOptions {
+export interface ChaosRequest extends ServiceOptions, Rerun {
   readonly backend: Backend;
-  readonly settings: ChaosSettings;
   /** The names of the Upstash variables that the user has exported. The lab points them at its own endpoint. */
   readonly withheld?: readonly string[];
   readonly say: (sentence: string) => void;
@@ -108,7 +107,16 @@ export interface ChaosRequest extends ServiceOptions {
 
 export type ChaosOutcome = Pick<
   RunResult,
-  "outcome" | "reason" | "checkers" | "header" | "events" | "plan" | "summary" | "durationMs" | "notes"
+  | "outcome"
+  | "reason"
+  | "checkers"
+  | "header"
+  | "events"
+  | "plan"
+  | "summary"
+  | "durationMs"
+  | "notes"
+  | "skippedExperiments"
 > &
   Pick<RunEvaluation, "stallDoubt">;
 
@@ -187,6 +195,7 @@ class ChaosRun {
   readonly #aimParts: AimParts;
   readonly #commands: Commands;
   readonly #queue = new JobQueue((sentence) => this.#progress.say(sentence));
+  readonly #quarantines = new QuarantineWatch((sentence) => this.#progress.say(sentence));
   /** The time at which each node that is down now was killed. */
   readonly #downMs = new Map<string, number>();
   readonly #notes: string[] = [];
@@ -215,6 +224,7 @@ class ChaosRun {
       say: (sentence) => this.#progress.say(sentence),
     });
     closers.add(() => this.mismatches.close());
+    closers.add(() => this.#quarantines.close());
     this.#epochMs = this.#readEpoch();
     const { leases, pace } = this.#commands;
     const parts = { instances: this.#instances, leases, nowMs: () => cluster.clock.nowMs() };
@@ -259,6 +269,7 @@ class ChaosRun {
   record(event: TimedEvent): void {
     this.#expiry.noteEvent(event);
     this.#commands.pace.noteEvent(event);
+    this.#quarantines.note(event);
     if (event.kind === "node-down") {
       this.#downMs.set(event.node, event.atMs);
       this.#injections.nodeDownMs = event.atMs;
@@ -452,6 +463,7 @@ class ChaosRun {
       others: other.addresses,
       hasLines: this.#instances.hasLines(),
       silence: this.mismatches.stillStarting(this.#cluster.instances),
+      areAllSilent: this.mismatches.areAllSilent(this.#cluster.instances),
     });
     return `${why} ${this.#instances.logEnd()}`;
   }
@@ -557,14 +569,18 @@ class ChaosRun {
     const record = { ...this.#recordOf(verified, stalls), hasEndedEarly };
     const { lockKeys, calmShare: _calmShare, notes, ...result } = evaluateChaos(record);
     const summary = this.#countsText(record) + (lockKeys === "" ? "" : ` Lock keys: ${lockKeys}.`);
+    const skipped =
+      result.outcome === "matched" ? skippedExperiments(this.#nemesis.omissions(), this.#request) : [];
     return {
       ...result,
+      ...(skipped.length > 0 && { skippedExperiments: skipped }),
       plan: this.#plan(),
       summary,
       durationMs: record.endMs,
       notes: [
         ...(result.outcome === "inconclusive" ? this.#otherServerNotes(result.reason) : []),
         ...this.#runNotes(),
+        ...skipped.map(skippedNote),
         ...notes,
       ],
     };

@@ -32,3 +32,5 @@ export interface ChaosSettings extends Setup {
   readonly failOn?: Severity;
   readonly verbose?: boolean;
 }
+
+export const INSTANCES_MAX = 9;

@@ -70,6 +70,9 @@ const RUN = z.object({
     )
     .exactOptional(),
   notes: z.array(text).exactOptional(),
+  skippedExperiments: z
+    .array(z.object({ fault: text, name: text, reason: text, advice: text, command: text.exactOptional() }))
+    .exactOptional(),
   unrenewedForMs: z.number().exactOptional(),
   consequences: z.record(text, text).exactOptional(),
   callSites: z.array(CALL_SITE).exactOptional(),

@@ -55,7 +55,8 @@ export async function aim(
   { random, untilMs, paceMs, hit, missCount, accepts }: Wish,
 ): Promise<Target | undefined> {
   const { instances, leases, targets, nowMs } = parts;
-  const choosyUntilMs = Math.min(nowMs() + Math.max(CHOOSY_MS, 1.5 * paceMs), (nowMs() + untilMs) / 2);
+  const halfTimeMs = (nowMs() + untilMs) / 2;
+  const choosyUntilMs = Math.min(nowMs() + Math.max(CHOOSY_MS, 1.5 * paceMs), halfTimeMs);
   let linesUntilMs: number | undefined;
   while (nowMs() < untilMs) {
     const sinceMs = nowMs();
@@ -66,9 +67,13 @@ export async function aim(
       // hold, a lease that has just been renewed will do.
       const isFresh = (one: ServiceLease): boolean =>
         one.activeMs >= sinceMs && (one.fromMs >= sinceMs || nowMs() >= sinceMs + 2 * holdOf(one, all));
-      return (unhit.length > 0 && nowMs() < choosyUntilMs ? unhit : all).findLast(
-        (one) => isFresh(one) && leaseEndMs(one) > nowMs(),
-      );
+      const isChoosy = nowMs() < choosyUntilMs;
+      const live = (unhit.length > 0 && isChoosy ? unhit : all).filter((one) => leaseEndMs(one) > nowMs());
+      if (isChoosy) return live.findLast(isFresh);
+      // A holder may work under one lease for long, and never write its key again. A section that has just begun has
+      // the most work left, so an older one must do only when half of the time is gone.
+      const enteredMs = nowMs() < halfTimeMs ? sinceMs : -Infinity;
+      return live.findLast(isFresh) ?? live.findLast((one) => isWorkedUnder(one, instances, enteredMs));
     });
     if (lease === undefined) break;
     // The last fault may have blocked the lock until now. That time gave no chance to see an open section.
@@ -97,6 +102,15 @@ export async function aim(
     return { lease: lease.kind.isLock ? lease : (locks.at(-1) ?? lease), worker, section, holdMs, missCount };
   }
   return undefined;
+}
+
+/** Whether the holder is in a section that it entered during the lease, and not before `sinceMs`. */
+function isWorkedUnder(lease: ServiceLease, instances: Instances, sinceMs: number): boolean {
+  return instances
+    .openSections()
+    .some(
+      ({ worker, enter }) => worker === lease.worker && enter.beforeMs >= Math.max(sinceMs, lease.firstMs),
+    );
 }
 
 /** The usual time from grant to release on this kind of key. */

@@ -9,12 +9,11 @@ import type { Fault } from "../../../model/faults/fault.ts";
 import type { NodeName } from "../../../model/history/event.ts";
 import { BRIEF_ERRORS_SHARE } from "../../../model/locks/renewal.ts";
 import { timeText } from "../../../model/time-text.ts";
-import { MINUTE_MS } from "../../../model/time-units.ts";
 import type { ChaosSettings } from "../options.ts";
 import type { Progress } from "../progress.ts";
 import { leaseEndMs, type ServiceLease, ttlOf } from "../watching/leases.ts";
 import type { AimParts, Target } from "./aim.ts";
-import type { EarlyExpiry } from "./early-expiry.ts";
+import { type EarlyExpiry, RUN_OUT_MAX_MS } from "./early-expiry.ts";
 import type { Injections } from "./injections.ts";
 import { MARGIN_MS, type Pace } from "./pace.ts";
 
@@ -34,12 +33,10 @@ export interface RefusedHolder extends Holder {
   readonly healedMs: number;
 }
 
-/** A run with early expiry does not wait for a longer lease to run out. */
-const WAITED_TTL_MAX_MS = MINUTE_MS;
-
 /** @param refused the holder that the usual fault hit. */
 export async function testBriefErrors(parts: Parts, refused: RefusedHolder): Promise<void> {
-  if (!canTest(parts, refused) || (await reactionOf(parts, refused)) === "renewed") return;
+  if (!hasHeartbeat(parts, refused) || isTooLong(parts, refused)) return;
+  if ((await reactionOf(parts, refused)) === "renewed") return;
   const first = await nextHolder(parts, refused, "any");
   if (first === undefined) return;
   const wasNew = !first.lease.isRenewed;
@@ -49,9 +46,18 @@ export async function testBriefErrors(parts: Parts, refused: RefusedHolder): Pro
   if (second !== undefined) await refuseOneRenewal(parts, second, refused.nodes);
 }
 
-function canTest({ leases, expiry, settings }: Parts, { lease, section }: Holder): boolean {
+/** Whether the test was left out for its length, and the holder has not passed it by renewing since. */
+export function isHeartbeatUntested(parts: Parts, refused: RefusedHolder): boolean {
+  return (
+    hasHeartbeat(parts, refused) && isTooLong(parts, refused) && refused.lease.activeMs <= refused.healedMs
+  );
+}
+
+const isTooLong = ({ expiry }: Parts, { lease }: Holder): boolean =>
+  expiry.covers(lease) && ttlOf(lease) > RUN_OUT_MAX_MS;
+
+function hasHeartbeat({ leases, settings }: Parts, { lease, section }: Holder): boolean {
   if (section === undefined || settings.faultDuration !== undefined) return false;
-  if (expiry.covers(lease) && ttlOf(lease) > WAITED_TTL_MAX_MS) return false;
   return leases.recent().some(({ kind, isRenewed }) => kind === lease.kind && isRenewed);
 }
 

@@ -2,13 +2,14 @@
  * Tests whether an instance works without the lock when it cannot reach the nodes.
  *
  * A holder that is cut off may not show that. With early expiry its lease goes on by its own clock, so it may begin
- * further sections under it. The lab therefore also cuts off *bystanders*: instances that have released their last
- * lease, and so have no right to enter.
+ * further sections under it. The lab therefore also cuts off *bystanders*: instances whose last lease has ended, and
+ * which so have no right to enter.
  *
  * A client sees dropped traffic as a timeout, and a refused connection as a disconnect. A service may mishandle either.
  */
 import { timeText } from "../../../model/time-text.ts";
 import type { FaultOf } from "../../../model/faults/fault.ts";
+import { leaseEndMs } from "../watching/leases.ts";
 import type { AimParts } from "./aim.ts";
 import type { Injections } from "./injections.ts";
 import { MARGIN_MS, type Pace, RECONNECT_MS } from "./pace.ts";
@@ -29,14 +30,12 @@ const SETTLE_MS = 1000;
 
 /** Resolves to false if no instance was without a lease when the partition began. */
 export async function cutOffBystanders(parts: BystanderParts, cut: Cut): Promise<boolean> {
-  const { ids, instances, targets, injections, progress } = parts;
+  const { ids, instances, injections, progress } = parts;
   const { how, nodes, forMs } = cut;
-  const hasNoLease = (id: string): boolean =>
-    targets.recent().findLast(({ worker }) => worker === id)?.releasedMs !== Infinity;
   const isBystander = (id: string): boolean =>
     instances.isRunning(id) &&
     !instances.openSections().some(({ worker }) => worker === id) &&
-    hasNoLease(id);
+    hasNoLease(parts, id);
   for (let count = 0; count < TRIES_MAX; count++) {
     if (how === "refuse") await awaitRelease(parts);
     const first = await instances.until(forMs, () => ids.find(isBystander));
@@ -45,7 +44,7 @@ export async function cutOffBystanders(parts: BystanderParts, cut: Cut): Promise
     const hasHit = await injections.during("partition", [{ kind: "cut-link", ...cut, workers }], async () => {
       // They may have acquired just before the partition came into force.
       await instances.until(Math.min(forMs, MARGIN_MS));
-      if (!workers.some(hasNoLease)) return false;
+      if (!workers.some((id) => hasNoLease(parts, id))) return false;
       const rest = `${nodes.join(", ")} for ${timeText(forMs)}`;
       progress.say(
         how === "refuse"
@@ -59,6 +58,15 @@ export async function cutOffBystanders(parts: BystanderParts, cut: Cut): Promise
     if (hasHit) return true;
   }
   return false;
+}
+
+/** A lease ends at its release, at its expiry on the holder's clock, or with the process that had it. */
+function hasNoLease({ instances, targets, pace, nowMs }: BystanderParts, id: string): boolean {
+  const lease = targets.recent().findLast(({ worker }) => worker === id);
+  if (lease === undefined || leaseEndMs(lease) <= nowMs()) return true;
+  // An instance may have several processes. If it still renews the lease, the one that ended was not the holder.
+  const isSilent = nowMs() - lease.activeMs > pace.ms + MARGIN_MS;
+  return isSilent && instances.hasLostProcess(id, lease.activeMs);
 }
 
 /**

@@ -48,8 +48,8 @@ const EARLY_TTL_MS = 1000;
  * lock when its wait times out, and no wait would time out if the key went at once. This outlasts a wait of 30 s.
  */
 export const KEPT_MS = 32_000;
-/** The longest TTL of a renewed lease that the first partition waits for. */
-const RUN_OUT_MAX_MS = 60_000;
+/** The longest TTL of a renewed lease that a run with early expiry waits for. */
+export const RUN_OUT_MAX_MS = 60_000;
 const SWEEP_MS = 50;
 /** An orphan has been untouched for at least this long, and for `ORPHAN_HOLDS` times the longest hold. */
 const ORPHAN_MS = 1000;

@@ -22,11 +22,11 @@ import { faultName } from "../../../model/faults/fault-names.ts";
 import type { NodeName } from "../../../model/history/event.ts";
 import { majorityOf } from "../../../model/plan/lab-settings.ts";
 import { RandomStream } from "../../../model/random-stream.ts";
-import { NOT_CHECKED } from "../../../verdict/stall-notes.ts";
 import { aim, type AimParts, type Target } from "./aim.ts";
-import { type RefusedHolder, testBriefErrors } from "./brief-errors.ts";
+import { isHeartbeatUntested, type RefusedHolder, testBriefErrors } from "./brief-errors.ts";
 import { type Cut, cutOffBystanders } from "./bystander.ts";
 import { blockedText, keysText } from "../judging/coverage.ts";
+import type { Omissions } from "../judging/skipped.ts";
 import { type EarlyExpiry, KEPT_MS, TTL_MAX_MS } from "./early-expiry.ts";
 import { Forecast } from "../forecast.ts";
 import { type Injections, noticeMsOf, type Strike } from "./injections.ts";
@@ -132,6 +132,12 @@ export class Nemesis {
   readonly forecast: Forecast;
   readonly #parts: NemesisParts;
   readonly #hit = new Map<ChaosFault, Set<ServiceLease["kind"]>>();
+  readonly #skippedCuts: Cut["how"][] = [];
+  /** The lease that the first partition hit, if the lab expired it early. */
+  #cutShort: ServiceLease | undefined;
+  /** The holder that the first READONLY hit. */
+  #refused: RefusedHolder | undefined;
+  #hasAimedAtRelease = false;
   #endMs = 0;
   #laggingSinceMs = 0;
   /** The holder that the latest fault made late, and until when the next fault waits for it. */
@@ -179,6 +185,18 @@ export class Nemesis {
     const turn = { kind: "restart", random: seeded.fork("outage"), isFirst: true } as const;
     await this.#leaveGap(turn.random);
     await this.#untilHit(turn, (target) => this.#takeDown(target, turn));
+  }
+
+  /** Ask at the end of the run, which may yet show that the service renews its lock. */
+  omissions(): Omissions {
+    const { leases, releasePauses } = this.#parts;
+    const [cutShort, refused] = [this.#cutShort, this.#refused];
+    return {
+      cuts: this.#skippedCuts,
+      notRunOut: cutShort && isOfRenewedKind(cutShort, leases) ? cutShort : undefined,
+      untestedHeartbeat: refused && isHeartbeatUntested(this.#parts, refused) ? refused.lease : undefined,
+      hasMissedRelease: this.#hasAimedAtRelease && releasePauses.hits.length === 0,
+    };
   }
 
   /**
@@ -295,6 +313,7 @@ export class Nemesis {
     const checksData =
       settings.verify !== undefined || instances.logs.some(({ sections }) => sections.some(hasWritten));
     if (!checksData || targets.recent().every(({ releasedMs }) => releasedMs === Infinity)) return;
+    this.#hasAimedAtRelease = true;
     const untilMs = nowMs() + AT_RELEASE.withinMs;
     // Once one pause has hit, further ones must not make the run longer.
     const wantsMore = (): boolean =>
@@ -468,7 +487,7 @@ export class Nemesis {
     target: Target,
     turn: Turn,
   ): Promise<boolean> {
-    const { expiry, pace, nowMs } = this.#parts;
+    const { expiry, pace, settings, nowMs } = this.#parts;
     const { lease, worker } = target;
     const isInstant = kind === "restart" || kind === "clock";
     const nodes = this.#pickNodes(lease, turn, isInstant);
@@ -501,6 +520,7 @@ export class Nemesis {
     if (!(await this.#strike(turn, faults, { target, forMs, sentence, onEnd, runsOut }))) return false;
     this.hasRunOut ||= runsOut;
     if (kind !== "partition" || !turn.isFirst) return true;
+    if (!runsOut && expiry.covers(lease) && settings.faultDuration === undefined) this.#cutShort = lease;
     if (holder.isStalled && !expiry.covers(lease)) await this.#delayAcquires(lease, nodes, turn);
     await this.#cutOffBystanders(target, nodes, turn);
     return true;
@@ -514,10 +534,8 @@ export class Nemesis {
     const { cluster, leases, expiry, pace, settings } = this.#parts;
     const cutOff = async (ids: readonly string[], how: Cut["how"], nodes: Cut["nodes"]): Promise<void> => {
       const forMs = settings.faultDuration ?? this.#cutMs(lease, how, pace.bystanderMs(how));
-      if (await cutOffBystanders({ ...this.#parts, ids }, { how, nodes, forMs })) return;
-      this.notes.push(
-        `${NOT_CHECKED} Work without the lock after a ${how === "lose" ? "timeout" : "disconnect"}, because no instance was without a lease. Raise --instances.`,
-      );
+      if (!(await cutOffBystanders({ ...this.#parts, ids }, { how, nodes, forMs })))
+        this.#skippedCuts.push(how);
     };
     // The holder that was just cut off may still be resending the commands of its lost lease, so its next sections
     // could be taken to run under that lease.
@@ -632,6 +650,7 @@ export class Nemesis {
       });
     }
     if (!turn.isFirst || refused === undefined) return;
+    this.#refused = refused;
     const fromMs = nowMs();
     await this.#letLateHolderFinish();
     await testBriefErrors(this.#parts, refused);

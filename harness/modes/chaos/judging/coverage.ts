@@ -35,6 +35,8 @@ interface Start {
   readonly hasLines: boolean;
   /** Names the instances that have sent no command, if there are any. */
   readonly silence: string | undefined;
+  /** No instance has reached the lab's servers. */
+  readonly areAllSilent: boolean;
   /** The other Redis servers to which the service is connected. */
   readonly others?: readonly string[];
 }
@@ -60,7 +62,7 @@ export function locksElsewhereText(addresses: readonly string[], wasStopped: boo
 
 export function whyNoLock(
   leases: Leases,
-  { command, lockKeys, hasLines, silence, others = [] }: Start,
+  { command, lockKeys, hasLines, silence, areAllSilent, others = [] }: Start,
 ): string {
   const blocked = leases.blockedKey();
   if (blocked !== undefined) return blockedText(blocked);
@@ -77,6 +79,12 @@ export function whyNoLock(
       "If that server has only your data, the service may need a longer --timeout.",
       ...(hasLines ? [] : [`If it locks only during HTTP requests, ${load}`]),
       keys,
+    ].join(" ");
+  if (areAllSilent)
+    return [
+      `${NO_LOCK}: no instance has sent a command to the lab's Redis yet, so raise --timeout if the service starts slowly.`,
+      USE_OUR_NODES,
+      `If it connects only during HTTP requests, ${load}`,
     ].join(" ");
   return [
     hasLines

@@ -38,6 +38,8 @@ export interface NodeObservations {
   readonly stalls?: readonly StallEvent[];
   /** The lab expired keys early, so a lease may have lost its keys long before its `expiresMs`. */
   readonly expiresEarly?: boolean;
+  /** To see what another choice of key would show: these kinds count as if `--lock-key` had named them. */
+  readonly assumedLocks?: ReadonlySet<ServiceLease["kind"]>;
 }
 
 export interface Ungranted {
@@ -78,7 +80,7 @@ export class Grants {
       faults: observed.faults ?? [],
       stalls: this.#stalls,
     });
-    this.groups = learnProtectors(candidates, granted);
+    this.groups = learnProtectors(candidates, granted, observed.assumedLocks);
     for (const group of this.groups) this.#matchSections(group, candidates);
   }
 

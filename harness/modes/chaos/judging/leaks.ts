@@ -38,6 +38,22 @@ export function leakWarnings(record: ChaosRecord, locks: readonly ServiceLease[]
   });
 }
 
+/** One warning for each kind of lock that the service tries to release, and never does. */
+export function failedReleaseWarnings(
+  { failedReleases }: ChaosRecord,
+  locks: readonly ServiceLease[],
+): readonly string[] {
+  return [...groupBy(locks, ({ kind }) => kind).values()].flatMap((leases) => {
+    const hasTried = leases.some(({ key }) => failedReleases.has(key));
+    if (!hasTried || leases.some(({ releasedMs }) => releasedMs < Infinity)) return [];
+    return (
+      `${WARNING} Each release of ${keysText(leases)} found another value and deleted nothing. ` +
+      "So the key kept the other instances out until it expired. " +
+      "Release with exactly the value that the acquire stored, in the same encoding."
+    );
+  });
+}
+
 function leaksAmong(
   record: ChaosRecord,
   leases: readonly ServiceLease[],

@@ -7,7 +7,11 @@
  *
  * So each pair of key and resource is reduced to a *relation*, such as "`lock:` followed by the resource's id". The
  * relations that best accompany a resource's sections are its protectors.
+ *
+ * A job's data accompanies the job just as well as its lock does. So each relation also has a *rank*, from how the
+ * service uses its keys. A relation is no protector if one of a higher rank accompanies the same sections.
  */
+import type { KeyKind } from "../../../evidence/traffic/key-kind.ts";
 import { groupBy } from "../../../model/group-by.ts";
 import type { ServiceLease } from "../watching/leases.ts";
 import { HOLE, kindOfKey, kindOfResource, templateOf } from "../../../evidence/traffic/names.ts";
@@ -25,6 +29,8 @@ export interface Group {
   readonly sections: readonly ReportedSection[];
   /** The relations of its protectors, best first. Empty if it is never locked. */
   readonly protectors: readonly string[];
+  /** The leases of each other relation that could be the lock just as well as the best protector. */
+  readonly alternatives: readonly (readonly ServiceLease[])[];
 }
 
 export interface Pair {
@@ -37,6 +43,14 @@ interface Usage {
   /** The section that each lease fits best. */
   readonly fits: ReadonlyMap<ServiceLease, ReportedSection>;
   readonly byKey: ReadonlyMap<string, readonly ServiceLease[]>;
+  readonly assumedLocks: ReadonlySet<KeyKind>;
+}
+
+/** How one relation accompanies the sections of a group. */
+interface Relation extends Record<"score" | "steadyCount" | "misfitMs" | "rank", number> {
+  readonly relation: string;
+  readonly own: readonly Pair[];
+  readonly reached: ReadonlySet<ReportedSection>;
 }
 
 const GROUP_MIN = 5;
@@ -46,6 +60,7 @@ const GROUP_MIN = 5;
  */
 const OUTER_SHARE = 0.9;
 const WEIGHTS = { lock: 1, conditional: 0.4, other: 0.1 };
+const RANKS = { named: 2, lock: 1, onlyCreated: 0 };
 
 /**
  * The key's name, with the resource's id replaced by `HOLE` and any other id by `*`. `lock:17` for `order:17` and
@@ -54,7 +69,12 @@ const WEIGHTS = { lock: 1, conditional: 0.4, other: 0.1 };
 export const relationOf = ({ lease, section }: Pair): string =>
   kindOfKey(templateOf(lease.key, section.resource));
 
-export function learnProtectors(candidates: Candidates, leases: readonly ServiceLease[]): readonly Group[] {
+/** @param assumedLocks these kinds rank as if `--lock-key` had named them. */
+export function learnProtectors(
+  candidates: Candidates,
+  leases: readonly ServiceLease[],
+  assumedLocks: ReadonlySet<KeyKind> = new Set(),
+): readonly Group[] {
   const fits = new Map<ServiceLease, ReportedSection>();
   for (const [section, own] of candidates)
     for (const lease of own) {
@@ -62,16 +82,16 @@ export function learnProtectors(candidates: Candidates, leases: readonly Service
       if (best === undefined || misfitMs({ lease, section }) < misfitMs({ lease, section: best }))
         fits.set(lease, section);
     }
-  const usage = { candidates, fits, byKey: groupBy(leases, ({ key }) => key) };
+  const usage = { candidates, fits, byKey: groupBy(leases, ({ key }) => key), assumedLocks };
   const byResource = groupBy([...candidates.keys()], ({ resource }) => resource);
   const groups = groupBy([...candidates.keys()], ({ resource }) =>
     (byResource.get(resource)?.length ?? 0) < GROUP_MIN ? kindOfResource(resource) : resource,
   );
-  return [...groups].map(([name, sections]) => ({
-    name,
-    sections,
-    protectors: protectorsOf(sections, usage),
-  }));
+  return [...groups].map(([name, sections]) => {
+    const relations = relationsOf(sections, usage);
+    const protectors = protectorsOf(sections, relations, usage);
+    return { name, sections, protectors, alternatives: alternativesTo(protectors[0], relations) };
+  });
 }
 
 export function misfitMs({ lease: { fromMs, releasedMs }, section: { enter, leave } }: Pair): number {
@@ -79,11 +99,8 @@ export function misfitMs({ lease: { fromMs, releasedMs }, section: { enter, leav
   return Math.abs(enter.beforeMs - fromMs) + atEndMs;
 }
 
-/**
- * The relations that protect these sections, best first. After the best one, a further relation is added if most of its
- * sections have no protector yet. That happens if a second code path locks the same resource with another key.
- */
-function protectorsOf(sections: readonly ReportedSection[], usage: Usage): readonly string[] {
+/** The relations that accompany these sections and are not outranked, best first. */
+function relationsOf(sections: readonly ReportedSection[], usage: Usage): readonly Relation[] {
   const pairs = sections.flatMap((section) =>
     (usage.candidates.get(section) ?? [])
       .map((lease) => ({ section, lease }))
@@ -91,15 +108,62 @@ function protectorsOf(sections: readonly ReportedSection[], usage: Usage): reado
       // counts only if this section is its best fit, or if the two certainly overlap.
       .filter((pair) => usage.fits.get(pair.lease) === section || intersects(pair)),
   );
-  const ranked = [...groupBy(pairs, relationOf)]
-    .map(([relation, own]) => ({ relation, own, ...rate(relation, own) }))
+  const all = [...groupBy(pairs, relationOf)].map(([relation, own]) => ({
+    relation,
+    own,
+    reached: new Set(own.map(({ section }) => section)),
+    rank: own.reduce((rank, { lease }) => Math.max(rank, rankOf(lease.kind, usage)), RANKS.onlyCreated),
+    ...rate(relation, own),
+  }));
+  const locks = all.filter((one) => one.rank > RANKS.onlyCreated && mayExclude(one));
+  return all
+    .filter((one) => !locks.some((lock) => lock.rank > one.rank && accompanies(lock, one)))
     .sort((left, right) => right.score - left.score || left.misfitMs - right.misfitMs);
+}
+
+function rankOf(kind: KeyKind, { assumedLocks }: Usage): number {
+  if (kind.isNamed || assumedLocks.has(kind)) return RANKS.named;
+  return kind.isLock || kind.isOwnerChecked ? RANKS.lock : RANKS.onlyCreated;
+}
+
+/** Whether the relation accompanies nearly all sections of the other one. */
+function accompanies({ reached }: Relation, other: Relation): boolean {
+  const sharedCount = [...other.reached].filter((section) => reached.has(section)).length;
+  return sharedCount >= OUTER_SHARE * other.reached.size;
+}
+
+/** Whether two instances would use the same key. A key of one instance, such as its heartbeat, excludes nobody. */
+function mayExclude({ relation, own }: Relation): boolean {
+  const isShared = (pairs: readonly Pair[]): boolean =>
+    new Set(pairs.map(({ lease }) => lease.worker)).size > 1;
+  return relation.includes(HOLE) || [...groupBy(own, ({ lease }) => lease.key).values()].some(isShared);
+}
+
+function alternativesTo(
+  protector: string | undefined,
+  relations: readonly Relation[],
+): Group["alternatives"] {
+  const chosen = relations.find(({ relation }) => relation === protector);
+  if (chosen === undefined || chosen.rank === RANKS.named) return [];
+  return relations
+    .filter((one) => one !== chosen && one.rank >= chosen.rank && mayExclude(one) && accompanies(one, chosen))
+    .map(({ own }) => own.map(({ lease }) => lease));
+}
+
+/**
+ * The relations that protect these sections, best first. After the best one, a further relation is added if most of its
+ * sections have no protector yet. That happens if a second code path locks the same resource with another key.
+ */
+function protectorsOf(
+  sections: readonly ReportedSection[],
+  relations: readonly Relation[],
+  usage: Usage,
+): readonly string[] {
   const group = new Set(sections);
   const covered = new Set<ReportedSection>();
   const protectors: string[] = [];
   let hasLock = false;
-  for (const { relation, own, steadyCount } of ranked) {
-    const reached = new Set(own.map(({ section }) => section));
+  for (const { relation, own, reached, steadyCount } of relations) {
     const keys = new Set(own.map(({ lease }) => lease.key));
     const onKeys = [...keys].flatMap((key) => usage.byKey.get(key) ?? []);
     const forGroup = onKeys.filter((lease) => {
@@ -140,7 +204,11 @@ function rate(
     ),
   );
   const weightOf = ({ kind, creation }: ServiceLease): number =>
-    kind.isLock ? WEIGHTS.lock : creation === "conditional" ? WEIGHTS.conditional : WEIGHTS.other;
+    kind.isLock || kind.isOwnerChecked
+      ? WEIGHTS.lock
+      : creation === "conditional"
+        ? WEIGHTS.conditional
+        : WEIGHTS.other;
   const weight = [...new Set(steady.map(({ lease }) => lease))].reduce(
     (sum, lease) => sum + weightOf(lease),
     0,

@@ -13,7 +13,8 @@ import { checkRun, type RunEvaluation } from "../../../verdict/check-run.ts";
 import { diagnoseSections, undecidedOverstay } from "../../../verdict/service/section-causes.ts";
 import { caveatsOf, mayLimitExplainVerify, reasonWithStalls } from "./caveats.ts";
 import { keysText, missingCoverage, missingLocks } from "./coverage.ts";
-import { leakWarnings } from "./leaks.ts";
+import { failedReleaseWarnings, leakWarnings } from "./leaks.ts";
+import { otherChoices } from "./other-choices.ts";
 import type { ServiceLease, TimedEvent } from "../watching/leases.ts";
 import type { ChaosRecord } from "../watching/record.ts";
 import { type Proof, proveSections } from "./sections.ts";
@@ -70,9 +71,21 @@ function restsOnIgnoredLoss(history: History): boolean {
   return bugs.length > 0 && bugs.every(({ code }) => code === "ignored-loss");
 }
 
+/** A violation counts only if it remains with every other key that could be the lock. */
 function evaluateSections(logged: ChaosRecord): Evaluated {
-  const reported = { ...logged, sections: splitLists([...logged.sections]) };
-  const proof = prove(reported);
+  const record = { ...logged, sections: splitLists([...logged.sections]) };
+  const proof = prove(record);
+  const evaluated = evaluateProof(record, proof);
+  if (evaluated.outcome !== "violated") return evaluated;
+  for (const { assumedLocks, doubt } of otherChoices(proof)) {
+    const assumed = { ...record, assumedLocks, gaps: [doubt, ...record.gaps] };
+    const other = evaluateProof(assumed, prove(assumed));
+    if (other.outcome !== "violated") return other;
+  }
+  return evaluated;
+}
+
+function evaluateProof(reported: ChaosRecord, proof: Proof): Evaluated {
   const ended = endedAtRelease(reported, proof);
   if (ended.size === 0) return conclude(reported, proof);
   const record = { ...reported, sections: reported.sections.map((one) => ended.get(one) ?? one) };
@@ -151,6 +164,7 @@ function evaluate(record: ChaosRecord, proof: Proof): Evaluated {
     ...caveatsOf(record, evaluation),
     ...(isFenced || mayLimitExplainVerify(record, evaluation) ? [] : hintsFor(evaluation)),
     ...(hasPassed ? calmNote(record) : []),
+    ...failedReleaseWarnings(record, locks),
     ...leakWarnings(record, locks),
     ...uncheckedNotes(record, { proof, locks, hasPassed }),
   ];

@@ -19,6 +19,7 @@ import { touches } from "../../../evidence/reachability.ts";
 import { firstIndex } from "../../../model/binary-search.ts";
 import type { NodeName } from "../../../model/history/event.ts";
 import type { ClientCommand } from "../../../execution/systems/system.ts";
+import { FailedReleases } from "./failed-releases.ts";
 import { type FaultPeriod, isDuring } from "./fault-period.ts";
 import {
   creationOf,
@@ -46,6 +47,8 @@ export interface KeyObservations {
   /** The keys that an instance asked for while another held them. */
   readonly contested: ReadonlySet<string>;
   readonly keyEvents: readonly TimedEvent[];
+  /** The keys that a holder tried to release with another value than the stored one. */
+  readonly failedReleases: ReadonlySet<string>;
 }
 
 type KeySet = Extract<KeyChange, { kind: "key-set" }>;
@@ -66,6 +69,7 @@ export class Commands {
   readonly keyEvents: TimedEvent[] = [];
   readonly #lockKeys: readonly string[];
   readonly #contested = new Set<string>();
+  readonly #failedReleases = new FailedReleases();
   /** The latest command of each server. */
   readonly #running = new Map<string, Command>();
   /**
@@ -98,6 +102,10 @@ export class Commands {
     for (const key of keysNamedBy(sent.args)) this.leases.noteCommand(this.#nameOf(key, sent.database), sent);
     const command = { ...sent, signature: signatureOf(sent.args) };
     this.#running.set(serverOf(sent), command);
+    const held = this.#keysOf(sent, this.leases).flatMap(
+      (resource) => this.leases.heldAt({ ...sent, resource }) ?? [],
+    );
+    this.#failedReleases.noteCommand(command, held);
     if (this.#presentedBy(command, this.leases).length > 0) this.#withoutEffect.add(command);
   }
 
@@ -135,6 +143,7 @@ export class Commands {
     const change = this.leases.record(event);
     if (command === undefined || change === undefined) return;
     this.#withoutEffect.delete(command);
+    this.#failedReleases.noteEffect(command);
     if (change === "renewed") this.#renewalSignatures.add(command.signature);
     this.pace.noteCommand(this.leases.lockKindOf(event.resource), event.by?.worker, event.atMs);
   }
@@ -148,7 +157,12 @@ export class Commands {
     this.#addCommandsWithoutEffect(leases, faults);
     const events = [...keyEvents, ...this.#commandsAfterErrors(leases, faults)];
     events.sort((left, right) => left.atMs - right.atMs);
-    return { leases: leases.all(), contested: this.#contested, keyEvents: events };
+    return {
+      leases: leases.all(),
+      contested: this.#contested,
+      keyEvents: events,
+      failedReleases: this.#failedReleases.keys(),
+    };
   }
 
   /**

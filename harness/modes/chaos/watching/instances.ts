@@ -11,7 +11,7 @@ import { allEnded } from "../../../execution/infra/async.ts";
 import { InterruptedError, messageOf } from "../../../model/errors.ts";
 import { plainText } from "../../../report/text.ts";
 import type { Progress, Wait } from "../progress.ts";
-import { type ReportedSection, ServiceLog } from "./service-log.ts";
+import { type Exit, type ReportedSection, ServiceLog } from "./service-log.ts";
 
 export interface ServiceOptions {
   readonly command: readonly string[];
@@ -66,6 +66,8 @@ export class Instances {
   readonly #cluster: LiveCluster;
   readonly #options: ServiceOptions & Supervision;
   readonly #running = new Map<string, Running>();
+  /** The processes of each instance that have ended, for whatever reason. */
+  readonly #ended: (Pick<Exit, "bornMs" | "goneMs"> & { readonly id: string })[] = [];
   readonly #restarts = new Map<string, Promise<void>>();
   readonly #timers = [
     setInterval(() => this.#poll(), POLL_MS),
@@ -124,6 +126,11 @@ export class Instances {
     return this.#running.get(id)?.service.isEnding === false;
   }
 
+  /** Whether a process that the instance had at that time has ended since. */
+  hasLostProcess(id: string, atMs: number): boolean {
+    return this.#ended.some((one) => one.id === id && one.bornMs <= atMs && atMs <= one.goneMs);
+  }
+
   /** How long ago an instance was last started. */
   youngestAgeMs(): number {
     const nowMs = this.#nowMs();
@@ -142,6 +149,7 @@ export class Instances {
     this.#options.onEnd(id);
     await action(running.service);
     running.log.finish(stoppedMs);
+    this.#ended.push({ id, bornMs: running.bornMs, goneMs: this.#nowMs() });
     this.#running.delete(id);
   }
 
@@ -209,6 +217,7 @@ export class Instances {
     await service.kill();
     log.noteExit({ bornMs, aliveMs: seenMs, goneMs: Infinity });
     log.finish(seenMs);
+    this.#ended.push({ id, bornMs, goneMs: this.#nowMs() });
     this.#running.delete(id);
     await delay(RESTART_DELAY_MS);
     if (this.#timers.length > 0) this.start(id, "exit");
@@ -219,15 +228,19 @@ export class Instances {
    * in a loop. A holder can then die inside its section while the instance itself keeps running.
    */
   #watchChildren(): void {
-    for (const running of this.#running.values()) {
+    for (const [id, running] of this.#running) {
       const { service, log, children, seenMs } = running;
       if (service.isEnding) continue;
       running.seenMs = this.#nowMs();
       const pids = service.descendants();
       for (const pid of pids) if (!children.has(pid)) children.set(pid, seenMs);
-      for (const [pid, bornMs] of children)
-        if (!pids.includes(pid) && children.delete(pid))
-          log.noteExit({ bornMs, aliveMs: seenMs, goneMs: this.#nowMs() });
+      for (const [pid, bornMs] of children) {
+        if (pids.includes(pid)) continue;
+        children.delete(pid);
+        const exit = { bornMs, aliveMs: seenMs, goneMs: this.#nowMs() };
+        log.noteExit(exit);
+        this.#ended.push({ id, ...exit });
+      }
     }
   }
 

@@ -116,6 +116,7 @@ export class Leases {
     if (event.claimedValue === event.value) key.kind.changes.checked += 1;
     else if (event.by?.read !== "in-script" || actOf(event.by.readWith) === "probe")
       key.kind.changes.bare += 1;
+    if (isGuarded(held, event)) key.kind.changes.guarded += 1;
     if (this.#noteHandler(held, event) === "own") this.#release(held, event.atMs);
     key.onServers.set(serverOf(event), undefined);
     return "removed";
@@ -260,6 +261,7 @@ export class Leases {
   #renew(lease: ServiceLease, event: Exclude<KeyChange, { kind: "key-deleted" }>): "renewed" | undefined {
     const isFirstExpiry = event.atMs - (lease.votes.get(event.node) ?? 0) < FIRST_EXPIRY_MS;
     const isAgain = lease.isRenewed && event.atMs - lease.activeMs >= FIRST_EXPIRY_MS;
+    if (event.kind === "key-set" && isGuarded(lease, event)) lease.kind.changes.guarded += 1;
     this.#prolong(lease, event.atMs, event.expiresInMs);
     if (isFirstExpiry) return undefined;
     // A leader rewrites its key again and again, but an idempotency key is rewritten only once. So the first rewrite is
@@ -271,6 +273,7 @@ export class Leases {
     if (event.kind === "key-raised" && event.claimedValue === lease.value && !isCount(lease.value)) {
       lease.kind.changes.checked += 1;
       this.#noteHandler(lease, event);
+      this.#remember(lease);
     }
     return "renewed";
   }
@@ -347,6 +350,12 @@ export function creationOf({ by }: KeyChange): Creation {
   if (by?.condition === "NX" || by?.read === "in-script" || by?.read === "watched") return "conditional";
   const { act, returnsValue = false } = meaningOf(by?.command ?? "", []);
   return by?.within !== "script" && act === "write" && !returnsValue ? "blind" : "unclear";
+}
+
+/** Whether the holder changed its key in a script that had read the value. `readWith` is set for a weaker read. */
+function isGuarded({ worker, value, hasTtl }: ServiceLease, { by }: KeyChange): boolean {
+  const hasReadValue = by?.read === "in-script" && by.readWith === undefined;
+  return hasReadValue && by.worker === worker && hasTtl && !isCount(value);
 }
 
 /** A node has one vote. But during a planned failover, two of its servers accept writes and have different keys. */
