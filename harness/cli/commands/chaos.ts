@@ -118,8 +118,7 @@ export const CHAOS: Subcommand<ChaosOptions> = {
   run: async (invocation, context) => {
     const { chaosResult } = await import("../../modes/chaos/chaos-result.ts");
     const { args: words, options } = invocation;
-    const commandWith = (changes: Changes): string =>
-      repeatCommand({ ...options, ...changes }, words);
+    const commandWith = (changes: Changes): string => repeatCommand({ ...options, ...changes }, words);
     return await chaosResult({ words, commandWith }, invocation, context);
   },
 };

@@ -12,6 +12,8 @@ function deleteAfter(commands: string) {
     const sender = { sender: "worker", worker: client === "2" ? "W2" : "W1" } as const;
     log.begin({ client: client === "lua" ? undefined : client, sender, database: 0, args });
     if (args[0]?.toUpperCase() === "DEL") log.record(DELETED);
+    if (args[0] === "EXPIRE")
+      log.record({ kind: "key-raised", node: "A", resource: "k", value: "v", expiresInMs: 2000 });
   }
   return log.take().at(-1)!;
 }
@@ -23,6 +25,8 @@ test.each([
   ["2 GET k", undefined, {}],
   ["1 GET other", undefined, {}],
   ["1 GET k, 1 DEL k", undefined, {}],
+  ["1 GET k, 1 EXPIRE k 2", "separately", SEPARATELY],
+  ["1 EXPIRE k 2", undefined, {}],
   ["1 GET k, 1 MULTI", "separately", SEPARATELY],
   ["1 watch k, 1 get k, 1 multi", "watched", { claimedValue: "v" }],
   ["1 GET k, 3 SET k refused NX", "separately", SEPARATELY],

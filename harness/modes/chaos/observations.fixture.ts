@@ -26,6 +26,8 @@ interface Step {
   readonly connection: string;
   readonly args: readonly string[];
   readonly change: Change | undefined;
+  /** Replaces what the fixture would say of the command that made the change. */
+  readonly cause: Pick<KeyCause, "command" | "within" | "read"> | undefined;
 }
 
 /** The nodes' view of leases on `lock:orders`, each as its holder, its grant and its release, if any. */
@@ -107,6 +109,18 @@ export class Service {
   set(value: string, atMs: number, options: readonly string[] = ["NX"]): this {
     const change = { kind: "key-set", value, expiresInMs: this.ttlMs, cause: "command" } as const;
     return this.#send(["SET", this.key, value, ...options], atMs, change);
+  }
+
+  /** A script sets the key without NX. If `read` is given, the script has read the key first. */
+  setInScript(value: string, atMs: number, read?: "in-script"): this {
+    const change = { kind: "key-set", value, expiresInMs: this.ttlMs, cause: "command" } as const;
+    const cause = { command: "SET", within: "script", ...(read && { read }) } as const;
+    return this.#send(["EVALSHA", `set-${read}`, "1", this.key, value], atMs, change, cause);
+  }
+
+  /** A script that changes nothing. */
+  evaluate(source: string, value: string, atMs: number): this {
+    return this.#send(["EVAL", source, "1", this.key, value], atMs, undefined);
   }
 
   /** An attempt that finds the key taken. */
@@ -238,7 +252,7 @@ export class Service {
         database,
         connection,
         step,
-        ...(args[0]?.startsWith("EVAL") ? inScript : plain),
+        ...(sent.cause ?? (args[0]?.startsWith("EVAL") ? inScript : plain)),
       };
       if (change !== undefined)
         commands.record({ ...change, ...place, resource: key, by, ...(database > 0 && { database }) });
@@ -283,7 +297,7 @@ export class Service {
     };
   }
 
-  #send(args: readonly string[], atMs: number, change: Change | undefined): this {
+  #send(args: readonly string[], atMs: number, change: Change | undefined, cause?: Step["cause"]): this {
     const { key, database, connection } = this;
     for (const node of this.nodes)
       this.#steps.push({
@@ -296,6 +310,7 @@ export class Service {
         args,
         atMs,
         change,
+        cause,
       });
     return this;
   }

@@ -65,7 +65,7 @@ test.concurrent.for([
   },
 );
 
-test.concurrent("a service that takes no lock is first advised to get load", async ({
+test.concurrent("a service that sends no command is advised to raise --timeout, and then to get load", async ({
   expect,
   onTestFinished,
 }) => {
@@ -73,6 +73,6 @@ test.concurrent("a service that takes no lock is first advised to get load", asy
   onTestFinished(() => lab.remove());
 
   expect(await lab.ended, lab.text()).toBe(2);
-  expect(lab.text()).toMatch(/^Inconclusive \(exit code 2\): .*needs requests/m);
+  expect(lab.text()).toMatch(/^Inconclusive \(exit code 2\): .*no instance has sent a command.*--timeout/m);
   expect(lab.text()).toMatch(/^ {2}sh -c '.*curl.*' sh sleep 600$/m);
 });

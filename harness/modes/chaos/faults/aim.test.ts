@@ -58,3 +58,37 @@ test("a fault waits for the next enter line of a leader that is between two task
 
   expect(target?.section).toEqual({ worker: "W1" });
 });
+
+test.each([
+  ["enters a section", [{ worker: "W1", enter: { beforeMs: 9000 } }], 9000],
+  ["stays in an old section", [{ worker: "W1", enter: { beforeMs: 101 } }], 25_000],
+  ["does no work", [], undefined],
+])("a holder that never writes its key again, and %s", async (_name, sections, hitMs) => {
+  const service = new Service();
+  service.ttlMs = 60_000;
+  const { leases } = service.set("one", 100).observe();
+  let nowMs = 5000;
+  const instances = {
+    hasLines: () => true,
+    isRunning: () => true,
+    openSections: () => sections.filter(({ enter }) => enter.beforeMs <= nowMs),
+    until(limitMs: number, probe?: () => unknown) {
+      const untilMs = nowMs + limitMs;
+      while (nowMs < untilMs && probe?.() === undefined) nowMs += 10;
+      return Promise.resolve(probe?.());
+    },
+  };
+  const recent = () => leases;
+  const parts = { instances, leases: { recent }, targets: { recent }, nowMs: () => nowMs };
+
+  const target = await aim(parts as unknown as AimParts, {
+    random: RandomStream.fromSeed("1"),
+    untilMs: 45_000,
+    paceMs: 300,
+    hit: new Set(),
+    missCount: 0,
+    accepts: () => true,
+  });
+
+  expect(target && nowMs).toBe(hitMs);
+});

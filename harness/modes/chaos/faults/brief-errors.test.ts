@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
 import { Service } from "../observations.fixture.ts";
-import { testBriefErrors } from "./brief-errors.ts";
+import { isHeartbeatUntested, testBriefErrors } from "./brief-errors.ts";
 
 const TTL_MS = 1000;
 const HEALED_MS = 2000;
@@ -77,3 +77,21 @@ describe("testBriefErrors", () => {
     expect(endMs).toBeGreaterThanOrEqual(6000);
   });
 });
+
+test.each([
+  [61_000, 400, true],
+  [61_000, 2200, false],
+  [60_000, 400, false],
+])(
+  "with early expiry, a TTL of %d ms and a last renewal at %d ms, the heartbeat is untested: %s",
+  (ttlMs, renewedMs, isUntested) => {
+    const service = new Service();
+    service.ttlMs = ttlMs;
+    const { leases } = service.set("one", 100).renew("one", renewedMs).observe();
+    const parts = { leases: { recent: () => leases }, expiry: { covers: () => true }, settings: {} };
+    const refused = { lease: leases[0], section: {}, healedMs: HEALED_MS };
+    expect(
+      isHeartbeatUntested(...([parts, refused] as unknown as Parameters<typeof isHeartbeatUntested>)),
+    ).toBe(isUntested);
+  },
+);

@@ -1,7 +1,7 @@
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { QUARANTINE_KEY } from "../../../evidence/keys/guard-silences.ts";
 import type { TimedEvent } from "../watching/leases.ts";
-import { quarantineText } from "./quarantines.ts";
+import { quarantineText, QuarantineWatch } from "./quarantines.ts";
 
 const quarantined = (nodes: string): TimedEvent[] =>
   [...nodes].map((node) => ({
@@ -20,4 +20,18 @@ test.each([
   ["one that is long over explains nothing", "ABC", 70_000, false],
 ])("a quarantine: %s", (_, nodes, sinceMs, isNamed) => {
   expect(quarantineText(quarantined(nodes), { nodeCount: 5, sinceMs }) !== undefined).toBe(isNamed);
+});
+
+test.each([
+  ["ABC", ["The restart guard keeps A, B and C in quarantine for another 59 s"]],
+  ["AB", []],
+])("the progress names a quarantine of %s among five nodes once, if it blocks the lock", (nodes, starts) => {
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  const lines: string[] = [];
+  const watch = new QuarantineWatch((line) => lines.push(line));
+  const locked = quarantined("ABCDE").map((event) => ({ ...event, resource: "orders" }));
+  for (const event of [...locked, ...quarantined(nodes)]) watch.note(event);
+  vi.runAllTimers();
+  expect(lines.map((line) => line.split(", so")[0])).toEqual(starts);
 });

@@ -140,12 +140,19 @@ export class Commands {
     const command = this.#running.get(serverOf(named));
     const event = this.#withFirstValues(named);
     this.keyEvents.push(event);
+    const unknown =
+      this.leases.lockKindOf(event.resource) === undefined ? this.leases.heldAt(event) : undefined;
+    const writtenMs = unknown?.activeMs;
     const change = this.leases.record(event);
     if (command === undefined || change === undefined) return;
     this.#withoutEffect.delete(command);
     this.#failedReleases.noteEffect(command);
     if (change === "renewed") this.#renewalSignatures.add(command.signature);
-    this.pace.noteCommand(this.leases.lockKindOf(event.resource), event.by?.worker, event.atMs);
+    const kind = this.leases.lockKindOf(event.resource);
+    // A key that was set without NX shows only at its renewal that it is a lock. Its pace counts from the write before.
+    if (change === "renewed" && writtenMs !== undefined)
+      this.pace.noteCommand(kind, event.by?.worker, writtenMs);
+    this.pace.noteCommand(kind, event.by?.worker, event.atMs);
   }
 
   /** Derives the exact leases from the events in time order, with their refused renewals and their transfers. */
