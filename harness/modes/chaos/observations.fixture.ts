@@ -226,6 +226,11 @@ export class Service {
   }
 
   observe() {
+    return this.watch().finish(this.#faults);
+  }
+
+  /** The lab's view while the run lasts. */
+  watch(): Commands {
     const commands = new Commands(this.lockKeys);
     const steps = this.#steps.toSorted((left, right) => left.atMs - right.atMs);
     for (const [step, sent] of steps.entries()) {
@@ -257,7 +262,7 @@ export class Service {
       if (change !== undefined)
         commands.record({ ...change, ...place, resource: key, by, ...(database > 0 && { database }) });
     }
-    return commands.finish(this.#faults);
+    return commands;
   }
 
   /** Ends the run with a harmless fault and some correct turns on `lock:orders`. */

@@ -73,3 +73,17 @@ test.each([
 
   expect(commands.leases.blockedKey()).toBe(blocked);
 });
+
+test.each<[string, (service: Service) => Service]>([
+  ["renewal", (service) => service.setInScript("token", 400, "in-script")],
+  ["release", (service) => service.release("token", 400)],
+])("a lock that is set without NX can be aimed at from its first %s", (_name, then) => {
+  const taken = (): Service => new Service().setInScript("token", 100);
+  expect(taken().watch().leases.recent()).toEqual([]);
+  expect(then(taken()).watch().leases.recent()).toMatchObject([{ value: "token" }]);
+});
+
+test("the pace of a lock that is set without NX counts from its first write", () => {
+  const service = new Service().setInScript("token", 100).setInScript("token", 400, "in-script");
+  expect(service.watch().pace.ms).toBe(300);
+});

@@ -251,9 +251,10 @@ export class Leases {
   }
 
   #release(lease: ServiceLease, atMs: number): void {
-    if (!lease.hasTtl && lease.releasedMs === Infinity) {
-      lease.kind.unexpiringCount += 1;
-      this.#remember(lease);
+    if (lease.releasedMs === Infinity) {
+      if (!lease.hasTtl) lease.kind.unexpiringCount += 1;
+      // The release may be the first sign that this key is a lock.
+      if (!lease.hasTtl || !this.#recent.has(lease)) this.#remember(lease);
     }
     lease.releasedMs = Math.min(lease.releasedMs, atMs);
   }
