@@ -172,6 +172,7 @@ export async function runChaos(request: ChaosRequest): Promise<ChaosOutcome> {
         ? {}
         : upstashValues(withheld, await upstashFor({ url: cluster.dataUrl }, { closers }));
     run = new ChaosRun({ ...request, env: (lab) => ({ ...upstash, ...env(lab) }) }, cluster, closers);
+    closers.add(() => run?.quarantines.close());
     return await run.execute();
   } finally {
     await closers.closeAll();
@@ -181,6 +182,7 @@ export async function runChaos(request: ChaosRequest): Promise<ChaosOutcome> {
 class ChaosRun {
   /** What the service expects and the servers lack, such as Sentinels. It puts its hints before other explanations. */
   readonly mismatches: Mismatches;
+  readonly quarantines = new QuarantineWatch((sentence) => this.#progress.say(sentence));
   readonly #request: ChaosRequest;
   readonly #cluster: LiveCluster;
   readonly #instances: Instances;
@@ -195,7 +197,6 @@ class ChaosRun {
   readonly #aimParts: AimParts;
   readonly #commands: Commands;
   readonly #queue = new JobQueue((sentence) => this.#progress.say(sentence));
-  readonly #quarantines = new QuarantineWatch((sentence) => this.#progress.say(sentence));
   /** The time at which each node that is down now was killed. */
   readonly #downMs = new Map<string, number>();
   readonly #notes: string[] = [];
@@ -224,7 +225,6 @@ class ChaosRun {
       say: (sentence) => this.#progress.say(sentence),
     });
     closers.add(() => this.mismatches.close());
-    closers.add(() => this.#quarantines.close());
     this.#epochMs = this.#readEpoch();
     const { leases, pace } = this.#commands;
     const parts = { instances: this.#instances, leases, nowMs: () => cluster.clock.nowMs() };
@@ -269,7 +269,7 @@ class ChaosRun {
   record(event: TimedEvent): void {
     this.#expiry.noteEvent(event);
     this.#commands.pace.noteEvent(event);
-    this.#quarantines.note(event);
+    this.quarantines.note(event);
     if (event.kind === "node-down") {
       this.#downMs.set(event.node, event.atMs);
       this.#injections.nodeDownMs = event.atMs;

@@ -26,6 +26,7 @@ interface Step {
   readonly connection: string;
   readonly args: readonly string[];
   readonly change: Change | undefined;
+  readonly call?: readonly string[];
   /** Replaces what the fixture would say of the command that made the change. */
   readonly cause: Pick<KeyCause, "command" | "within" | "read"> | undefined;
 }
@@ -116,6 +117,12 @@ export class Service {
     const change = { kind: "key-set", value, expiresInMs: this.ttlMs, cause: "command" } as const;
     const cause = { command: "SET", within: "script", ...(read && { read }) } as const;
     return this.#send(["EVALSHA", `set-${read}`, "1", this.key, value], atMs, change, cause);
+  }
+
+  /** The latest script runs this command on another key before its change. */
+  calling(name: string): this {
+    Object.assign(this.#steps.at(-1) ?? {}, { call: [name, "queue"] });
+    return this;
   }
 
   /** A script that changes nothing. */
@@ -246,6 +253,8 @@ export class Service {
           : ({ sender: "worker", worker } as const);
       if (worker !== LAB)
         commands.begin({ ...sender, ...place, database, connection, args, client: "client" });
+      if (sent.call !== undefined)
+        commands.begin({ ...sender, ...place, database, connection, args: sent.call, client: undefined });
       const inScript = {
         command: change?.kind === "key-raised" ? "PEXPIRE" : "DEL",
         within: "script",

@@ -124,12 +124,12 @@ export function missingCoverage(
   record: ChaosRecord,
   { certain, protectedPairs, lostLeave }: Proof,
 ): string | undefined {
-  const { sections, events, pauses, verified, contested } = record;
+  const { sections, events, pauses, verified } = record;
   if (!events.some(({ kind }) => kind === "fault-applied")) return "No fault was injected.";
   if (sections.length === 0) return verified === undefined ? withoutLines(record) : undefined;
   if (new Set(sections.map(({ worker }) => worker)).size === 1)
     return "Only one instance entered a critical section. Give every instance work.";
-  const untested = protectedPairs.map((pairs) => whyUntested(pairs, contested)).find(Boolean);
+  const untested = protectedPairs.map((pairs) => whyUntested(pairs, record)).find(Boolean);
   if (untested !== undefined || verified !== undefined) return untested;
   // The lab may expire an orphaned key at the very end, to let an instance lock again. No line need follow that.
   const faultMs =
@@ -191,16 +191,16 @@ function withoutLines({ leases }: ChaosRecord): string {
 /**
  * Says why the run has not shown that these keys exclude a second instance, if it has not. The best proof is that
  * instances met at the keys. Otherwise the commands must show two things: the acquire is conditional, and every
- * instance would use the same key for the same resource.
+ * instance would use the same key for the same resource. A queue's script needs no NX, because only one worker gets the job.
  */
-function whyUntested(pairs: readonly Pair[], contested: ReadonlySet<string>): string | undefined {
+function whyUntested(pairs: readonly Pair[], { contested, dequeued }: ChaosRecord): string | undefined {
   const leases = pairs.map(({ lease }) => lease);
   const keys = keysText(leases);
   if (2 * leases.filter(({ creation }) => creation === "blind").length > leases.length)
     return `${keys} is set without a condition, so two instances that ask at once both get it. Create it with SET NX.`;
   if (contentionOf(pairs, contested).isUsual) return undefined;
   const noContention = `No two instances met at ${keys}, and the commands do not show that`;
-  if (leases.some(({ creation }) => creation !== "conditional"))
+  if (leases.some(({ creation, key }) => creation !== "conditional" && !dequeued.has(key)))
     return `${noContention} the acquire is conditional. ${MAKE_THEM_MEET}`;
   return followsFromResource(pairs)
     ? undefined

@@ -125,3 +125,16 @@ describe("a holder whose script changes nothing", () => {
     expect(isWarned(then)).toBe(false);
   });
 });
+
+test.each([
+  ["RPOPLPUSH", "matched"],
+  ["INCR", "inconclusive"],
+])("a lock without NX at which nobody met, in a script that also runs %s, is %s", (call, outcome) => {
+  const service = new Service().on("q:a:lock", "feed:a");
+  for (let turn = 0; turn < 6; turn++) {
+    const [worker, atMs, token] = [workerOf(turn), 1000 * turn + 100, `token-${turn}`];
+    service.by(worker).setInScript(token, atMs).calling(call);
+    service.work(worker, [atMs + 5, atMs + 50]).release(token, atMs + 55);
+  }
+  expect(evaluateChaos(service.record("field")).outcome).toBe(outcome);
+});

@@ -47,6 +47,8 @@ export interface KeyObservations {
   /** The keys that an instance asked for while another held them. */
   readonly contested: ReadonlySet<string>;
   readonly keyEvents: readonly TimedEvent[];
+  /** The keys that a script set after it had taken an item out of a collection, as a queue does with a job's lock. */
+  readonly dequeued: ReadonlySet<string>;
   /** The keys that a holder tried to release with another value than the stored one. */
   readonly failedReleases: ReadonlySet<string>;
 }
@@ -58,6 +60,7 @@ type RefusingNodes = Map<ServiceLease, Set<NodeName>>;
 
 /** Bounds the search among leases that share a value. */
 const SHARING_MAX = 100;
+const TAKES_ITEM = /^(?:[lrs]pop|rpoplpush|lmove|[lz]mpop|zpop(?:min|max)|[lsz]rem)$/i;
 
 export class Commands {
   /**
@@ -69,6 +72,9 @@ export class Commands {
   readonly keyEvents: TimedEvent[] = [];
   readonly #lockKeys: readonly string[];
   readonly #contested = new Set<string>();
+  readonly #dequeued = new Set<string>();
+  /** The scripts that have taken an item out of a collection. */
+  readonly #dequeuing = new WeakSet<Command>();
   readonly #failedReleases = new FailedReleases();
   /** The latest command of each server. */
   readonly #running = new Map<string, Command>();
@@ -98,7 +104,7 @@ export class Commands {
 
   begin(sent: ClientCommand): void {
     for (const key of this.#keysOf(sent, this.leases)) this.#noteRequest(key, sent);
-    if (sent.client === undefined) return;
+    if (sent.client === undefined) return this.#noteScriptCall(sent);
     for (const key of keysNamedBy(sent.args)) this.leases.noteCommand(this.#nameOf(key, sent.database), sent);
     const command = { ...sent, signature: signatureOf(sent.args) };
     this.#running.set(serverOf(sent), command);
@@ -107,6 +113,11 @@ export class Commands {
     );
     this.#failedReleases.noteCommand(command, held);
     if (this.#presentedBy(command, this.leases).length > 0) this.#withoutEffect.add(command);
+  }
+
+  #noteScriptCall(call: ClientCommand): void {
+    const script = this.#running.get(serverOf(call));
+    if (script !== undefined && TAKES_ITEM.test(call.args[0] ?? "")) this.#dequeuing.add(script);
   }
 
   #noteRequest(resource: string, sent: ClientCommand): void {
@@ -147,11 +158,11 @@ export class Commands {
     if (command === undefined || change === undefined) return;
     this.#withoutEffect.delete(command);
     this.#failedReleases.noteEffect(command);
+    if (change === "set" && this.#dequeuing.has(command)) this.#dequeued.add(event.resource);
     if (change === "renewed") this.#renewalSignatures.add(command.signature);
     const kind = this.leases.lockKindOf(event.resource);
-    // A key that was set without NX shows only at its renewal that it is a lock. Its pace counts from the write before.
-    if (change === "renewed" && writtenMs !== undefined)
-      this.pace.noteCommand(kind, event.by?.worker, writtenMs);
+    // A key that was set without NX shows only now that it is a lock. Its pace counts from the write before.
+    if (change !== "set" && writtenMs !== undefined) this.pace.noteCommand(kind, event.by?.worker, writtenMs);
     this.pace.noteCommand(kind, event.by?.worker, event.atMs);
   }
 
@@ -167,6 +178,7 @@ export class Commands {
     return {
       leases: leases.all(),
       contested: this.#contested,
+      dequeued: this.#dequeued,
       keyEvents: events,
       failedReleases: this.#failedReleases.keys(),
     };
