@@ -11,10 +11,11 @@ interface Behaviour {
   /** Whether W2's heartbeat ends at its first error. */
   readonly stops?: boolean;
   readonly faultDuration?: number;
+  readonly everyMs?: number;
 }
 
 /** W1 has met the usual fault. W2 takes the lock at 2500 ms, renews it every 300 ms, and works until 6000 ms. */
-async function runWith({ recovers = false, stops = false, faultDuration }: Behaviour) {
+async function runWith({ recovers = false, stops = false, faultDuration, everyMs = 300 }: Behaviour) {
   const [observed] = new Service().set("one", 100).renew("one", 400).observe().leases;
   const first = { ...observed!, fromMs: 1100, activeMs: 1400, expiresMs: 1400 + TTL_MS };
   const second = { ...observed!, worker: "W2", fromMs: 2500, activeMs: 2500, expiresMs: 2500 + TTL_MS };
@@ -25,7 +26,7 @@ async function runWith({ recovers = false, stops = false, faultDuration }: Behav
   const tick = (): void => {
     nowMs += 1;
     if (recovers && nowMs === 2200) Object.assign(first, { activeMs: nowMs, expiresMs: nowMs + TTL_MS });
-    const isDue = nowMs > 2500 && (nowMs - 2500) % 300 === 0;
+    const isDue = nowMs > 2500 && (nowMs - 2500) % everyMs === 0;
     if (!isDue || (stops && refusalsMs.length > 0)) return;
     if (isRefusing) refusalsMs.push(nowMs);
     else Object.assign(second, { activeMs: nowMs, expiresMs: nowMs + TTL_MS });
@@ -49,13 +50,13 @@ async function runWith({ recovers = false, stops = false, faultDuration }: Behav
       },
     },
     expiry: { covers: () => false },
-    pace: { ms: 300, excuseUntil: () => {} },
+    pace: { ms: 300, excuseUntil: () => {}, lastCommandMs: () => refusalsMs.at(-1) },
     settings: { faultDuration, timeout: 60_000 },
     progress: { say: () => {} },
   };
   const refused = { lease: first, worker: "W1", section: sections.W1, nodes: ["A"], healedMs: HEALED_MS };
-  await testBriefErrors(...([parts, refused] as unknown as Parameters<typeof testBriefErrors>));
-  return { refusalsMs, endMs: nowMs };
+  const trial = await testBriefErrors(...([parts, refused] as unknown as Parameters<typeof testBriefErrors>));
+  return { refusalsMs, endMs: nowMs, trial };
 }
 
 describe("testBriefErrors", () => {
@@ -68,7 +69,11 @@ describe("testBriefErrors", () => {
   });
 
   test("refuses one renewal of the next holder, and ends when it renews again", async () => {
-    expect(await runWith({})).toEqual({ refusalsMs: [2800], endMs: 3100 });
+    expect(await runWith({})).toEqual({ refusalsMs: [2800], endMs: 3100, trial: "decided" });
+  });
+
+  test("says so if the errors met no renewal", async () => {
+    expect(await runWith({ everyMs: 500 })).toEqual({ refusalsMs: [], endMs: 3000, trial: "too-seldom" });
   });
 
   test("waits until a holder whose heartbeat has stopped ends its work", async () => {

@@ -20,7 +20,7 @@ import { MARGIN_MS, type Pace } from "./pace.ts";
 interface Parts extends AimParts {
   readonly injections: Pick<Injections, "during">;
   readonly expiry: Pick<EarlyExpiry, "covers">;
-  readonly pace: Pick<Pace, "ms" | "excuseUntil">;
+  readonly pace: Pick<Pace, "ms" | "excuseUntil" | "lastCommandMs">;
   readonly settings: Pick<ChaosSettings, "faultDuration" | "timeout">;
   readonly progress: Pick<Progress, "say">;
 }
@@ -33,17 +33,29 @@ export interface RefusedHolder extends Holder {
   readonly healedMs: number;
 }
 
-/** @param refused the holder that the usual fault hit. */
-export async function testBriefErrors(parts: Parts, refused: RefusedHolder): Promise<void> {
-  if (!hasHeartbeat(parts, refused) || isTooLong(parts, refused)) return;
-  if ((await reactionOf(parts, refused)) === "renewed") return;
+/**
+ * What one brief error showed:
+ * - `decided`: the holder worked for long enough to show what its heartbeat does.
+ * - `too-short`: its job ended first.
+ * - `too-seldom`: it renews so seldom that it sent nothing during the errors.
+ */
+type Trial = "decided" | "too-short" | "too-seldom";
+
+/**
+ * Resolves to undefined if there was no trial.
+ * @param refused the holder that the usual fault hit.
+ */
+export async function testBriefErrors(parts: Parts, refused: RefusedHolder): Promise<Trial | undefined> {
+  if (!hasHeartbeat(parts, refused) || isTooLong(parts, refused)) return undefined;
+  if ((await reactionOf(parts, refused)) === "renewed") return undefined;
   const first = await nextHolder(parts, refused, "any");
-  if (first === undefined) return;
+  if (first === undefined) return undefined;
   const wasNew = !first.lease.isRenewed;
-  if ((await refuseOneRenewal(parts, first, refused.nodes)) || wasNew) return;
-  // That job ended too soon. A new one has the most work left.
+  const trial = await refuseOneRenewal(parts, first, refused.nodes);
+  if (trial !== "too-short" || wasNew) return trial;
+  // A new job has the most work left.
   const second = await nextHolder(parts, refused, "new");
-  if (second !== undefined) await refuseOneRenewal(parts, second, refused.nodes);
+  return second === undefined ? trial : await refuseOneRenewal(parts, second, refused.nodes);
 }
 
 /** Whether the test was left out for its length, and the holder has not passed it by renewing since. */
@@ -90,12 +102,12 @@ function nextHolder(parts: Parts, { lease }: Holder, age: "any" | "new"): Promis
   });
 }
 
-/** Resolves to whether the holder worked for long enough to show what its heartbeat does. */
-async function refuseOneRenewal(parts: Parts, holder: Holder, nodes: readonly NodeName[]): Promise<boolean> {
-  const { injections, instances, progress, nowMs } = parts;
+async function refuseOneRenewal(parts: Parts, holder: Holder, nodes: readonly NodeName[]): Promise<Trial> {
+  const { injections, instances, pace, progress, nowMs } = parts;
   const { lease, worker } = holder;
   const forMs = Math.round(lease.activeMs + BRIEF_ERRORS_SHARE * ttlOf(lease) - nowMs());
-  if (forMs <= 0) return false;
+  if (forMs <= 0) return "too-short";
+  const fromMs = nowMs();
   progress.say(
     `Making ${nodes.join(", ")} answer READONLY for ${timeText(forMs)}, to refuse one renewal of ${worker}.`,
   );
@@ -106,8 +118,10 @@ async function refuseOneRenewal(parts: Parts, holder: Holder, nodes: readonly No
       () => hasLeft(parts, holder) || undefined,
     ),
   );
+  const wasSilent = (pace.lastCommandMs(lease.kind, worker) ?? 0) <= fromMs;
   const reaction = await reactionOf(parts, { ...holder, nodes, healedMs: nowMs() });
-  return reaction === "silent" ? await outlastsExpiry(parts, holder) : reaction === "renewed";
+  if (reaction === "renewed") return wasSilent ? "too-seldom" : "decided";
+  return reaction === "silent" && (await outlastsExpiry(parts, holder)) ? "decided" : "too-short";
 }
 
 /**

@@ -137,6 +137,7 @@ export class Nemesis {
   #cutShort: ServiceLease | undefined;
   /** The holder that the first READONLY hit. */
   #refused: RefusedHolder | undefined;
+  #renewsTooSeldom = false;
   #hasAimedAtRelease = false;
   #endMs = 0;
   #laggingSinceMs = 0;
@@ -195,6 +196,7 @@ export class Nemesis {
       cuts: this.#skippedCuts,
       notRunOut: cutShort && isOfRenewedKind(cutShort, leases) ? cutShort : undefined,
       untestedHeartbeat: refused && isHeartbeatUntested(this.#parts, refused) ? refused.lease : undefined,
+      renewsTooSeldom: this.#renewsTooSeldom,
       hasMissedRelease: this.#hasAimedAtRelease && releasePauses.hits.length === 0,
     };
   }
@@ -653,7 +655,7 @@ export class Nemesis {
     this.#refused = refused;
     const fromMs = nowMs();
     await this.#letLateHolderFinish();
-    await testBriefErrors(this.#parts, refused);
+    this.#renewsTooSeldom = (await testBriefErrors(this.#parts, refused)) === "too-seldom";
     this.#endMs += nowMs() - fromMs;
   }
 

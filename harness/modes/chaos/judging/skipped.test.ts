@@ -8,7 +8,14 @@ import { evaluateChaos } from "./verdict.ts";
 
 function skippedFor(omitted: Partial<Omissions>, instances = 3) {
   return skippedExperiments(
-    { cuts: [], notRunOut: undefined, untestedHeartbeat: undefined, hasMissedRelease: false, ...omitted },
+    {
+      cuts: [],
+      notRunOut: undefined,
+      untestedHeartbeat: undefined,
+      renewsTooSeldom: false,
+      hasMissedRelease: false,
+      ...omitted,
+    },
     { settings: { instances } as ChaosSettings, commandWith: (changes) => JSON.stringify(changes) },
   );
 }

@@ -14,6 +14,8 @@ export interface Omissions {
   readonly notRunOut: ServiceLease | undefined;
   /** A lease that was not renewed after the `errors` fault, if the lab did not go on to test its heartbeat. */
   readonly untestedHeartbeat: ServiceLease | undefined;
+  /** The brief error that was to test a heartbeat met no renewal. */
+  readonly renewsTooSeldom: boolean;
   /** No pause at a release hit, although the run checks the data. */
   readonly hasMissedRelease: boolean;
 }
@@ -28,6 +30,13 @@ export interface Rerun {
 
 type Remedy = Pick<SkippedExperiment, "advice" | "command">;
 
+const RENEWING = "renewing after an error";
+const SELDOM_HEARTBEAT: SkippedExperiment = {
+  fault: "errors",
+  name: RENEWING,
+  reason: "The service renews so seldom that one failed renewal can cost it the lock.",
+  advice: "Make it renew three times in each TTL, and give it jobs that last three TTLs or longer.",
+};
 const LATE_COMMIT: SkippedExperiment = {
   fault: "pause",
   name: "a commit after the release",
@@ -36,11 +45,12 @@ const LATE_COMMIT: SkippedExperiment = {
 };
 
 export function skippedExperiments(omitted: Omissions, rerun: Rerun): readonly SkippedExperiment[] {
-  const { cuts, notRunOut, untestedHeartbeat, hasMissedRelease } = omitted;
+  const { cuts, notRunOut, untestedHeartbeat, renewsTooSeldom, hasMissedRelease } = omitted;
   return [
     ...(notRunOut === undefined ? [] : [steppingDown(notRunOut, rerun)]),
     ...cuts.map((how) => bystanderCut(how, rerun)),
     ...(untestedHeartbeat === undefined ? [] : [heartbeat(untestedHeartbeat, rerun)]),
+    ...(renewsTooSeldom ? [SELDOM_HEARTBEAT] : []),
     ...(hasMissedRelease ? [LATE_COMMIT] : []),
   ];
 }
@@ -63,7 +73,7 @@ function steppingDown(lease: ServiceLease, rerun: Rerun): SkippedExperiment {
 function heartbeat(lease: ServiceLease, rerun: Rerun): SkippedExperiment {
   return {
     fault: "errors",
-    name: "renewing after an error",
+    name: RENEWING,
     reason: tooLongText(lease),
     ...withFullTtl("errors", lease, rerun),
   };
