@@ -117,7 +117,7 @@ function relationsOf(sections: readonly ReportedSection[], usage: Usage): readon
   }));
   const locks = all.filter((one) => one.rank > RANKS.onlyCreated && mayExclude(one));
   return all
-    .filter((one) => !locks.some((lock) => lock.rank > one.rank && accompanies(lock, one)))
+    .filter((one) => !locks.some((lock) => outranks(lock, one)))
     .sort((left, right) => right.score - left.score || left.misfitMs - right.misfitMs);
 }
 
@@ -126,10 +126,16 @@ function rankOf(kind: KeyKind, { assumedLocks }: Usage): number {
   return kind.isLock || kind.isOwnerChecked ? RANKS.lock : RANKS.onlyCreated;
 }
 
-/** Whether the relation accompanies nearly all sections of the other one. */
-function accompanies({ reached }: Relation, other: Relation): boolean {
+/** A lower key that alone covers a section may be the lock of that section. Only `--lock-key` can rule that out. */
+function outranks(lock: Relation, other: Relation): boolean {
+  const share = lock.rank === RANKS.named ? OUTER_SHARE : 1;
+  return lock.rank > other.rank && accompanies(lock, other, share);
+}
+
+/** Whether the relation accompanies this share of the other one's sections. */
+function accompanies({ reached }: Relation, other: Relation, share = OUTER_SHARE): boolean {
   const sharedCount = [...other.reached].filter((section) => reached.has(section)).length;
-  return sharedCount >= OUTER_SHARE * other.reached.size;
+  return sharedCount >= share * other.reached.size;
 }
 
 /** Whether two instances would use the same key. A key of one instance, such as its heartbeat, excludes nobody. */

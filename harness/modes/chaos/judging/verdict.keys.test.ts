@@ -138,3 +138,38 @@ test.each([
   }
   expect(evaluateChaos(service.record("field")).outcome).toBe(outcome);
 });
+
+describe("a key per job that is left to expire, inside an outer lock", () => {
+  function batches(): Service {
+    const service = new Service();
+    for (let batch = 0; batch < 3; batch++) {
+      const [worker, atMs] = [workerOf(batch), 2000 * batch + 100];
+      service
+        .on("batch")
+        .by(worker)
+        .set(`b${batch}`, atMs)
+        .release(`b${batch}`, atMs + 900);
+      service
+        .by(workerOf(batch + 1))
+        .ask(atMs + 5)
+        .by(worker);
+      for (let job = 1; job <= 6; job++) {
+        const [id, jobMs] = [10 * batch + job, atMs + 100 * job];
+        service
+          .on(`job:${id}`, `task:${id}`)
+          .set(`j${id}`, jobMs)
+          .work(worker, [jobMs + 5, jobMs + 50]);
+      }
+    }
+    return service;
+  }
+
+  test("is not taken for the lock", () => {
+    expect(evaluateChaos(batches().record("field")).lockKeys).toBe("batch and lock:orders");
+  });
+
+  test("still protects a job that runs outside the outer lock", () => {
+    const service = batches().on("job:99", "task:99").by("W1").set("j99", 9000).work("W1", [9005, 9050]);
+    expect(codesOf(service)).toEqual([]);
+  });
+});
