@@ -37,6 +37,8 @@ export interface TableFacts extends Pick<Circumstances, "isFenced" | "hasTokens"
   readonly unproven?: readonly Situation[];
   /** The lock's servers cannot have these. */
   readonly impossible?: readonly Situation[];
+  /** Experiments that belong to a situation, and did not run. */
+  readonly skipped?: readonly { readonly situation: Situation | undefined; readonly name: string }[];
   /** How to test a situation that met no lock. */
   readonly howToTest: (name: Situation) => string;
 }
@@ -86,7 +88,11 @@ function isCovered(name: Situation, all: ReadonlyMap<Situation, readonly Outcome
 
 function outcomesOf(name: Situation, facts: TableFacts): readonly Outcome[] {
   const dangers = facts.seen.filter((danger) => situationOf(danger, facts) === name);
-  const ofDangers = dangers.map((danger) => outcomeOfDanger(danger, facts));
+  const skipped = (facts.skipped ?? []).filter(({ situation }) => situation === name);
+  const ofDangers = [
+    ...dangers.map((danger) => outcomeOfDanger(danger, facts)),
+    ...skipped.map((one): Outcome => ({ result: "not known", advice: `Not tested: ${one.name}` })),
+  ];
   const counted = countedOutcome(name, facts);
   if (counted === undefined) return worstOfEachRemedy(ofDangers);
   // A cause says more than a count, unless the count shows a worse harm.

@@ -136,6 +136,18 @@ describe("runSummary", () => {
     expect(rowOf([{ ...cut, events }], /is cut/)).toMatch(/^not known/);
   });
 
+  test("a fault is not safe if one of its experiments did not run", () => {
+    const skippedExperiments = [{ fault: "partition", name: "stepping down", reason: "", advice: "" }];
+    const cut = runWith(
+      { kind: "cut-link", how: "lose", workers: ["W1"], nodes: ["A"] },
+      { skippedExperiments },
+    );
+
+    expect(runSummary([cut]).faults?.filter(({ result }) => result !== "not tested")).toEqual([
+      { fault: "Connection is cut", result: "not known", advice: "Not tested: stepping down" },
+    ]);
+  });
+
   test("an allowed bug is called a bug", () => {
     const run = runWith(pause(ttlMs), overlap("bug"));
 

@@ -1,6 +1,6 @@
 /** The summary of a list of runs: scenarios, a chaos run, or the histories and logs that `check` has read. */
 import { lowerFirst } from "../../model/letter-case.ts";
-import type { Situation } from "../../model/faults/situations.ts";
+import { type Situation, SITUATIONS } from "../../model/faults/situations.ts";
 import { eventsOf } from "../../model/history/events-of.ts";
 import { hasCalls } from "../../model/history/history.ts";
 import { listText } from "../../model/list-text.ts";
@@ -239,11 +239,20 @@ function detailedRows(runs: Runs, exposure: Exposure | undefined): OutcomeRows {
     inherent,
     // The lab does not control when a service asks for its lock, so a service can survive these by luck.
     unproven: runs.some(isService) && !isFenced ? ["empty-restart", "failover"] : [],
+    skipped: runs
+      .flatMap(({ skippedExperiments = [] }) => skippedExperiments)
+      .map(({ fault, name }) => ({ situation: SITUATION_OF_EXPERIMENT[fault], name })),
     impossible: hasRedis ? [] : ["errors"],
     howToTest: (name) => (runs.some(isService) ? (CHAOS_FLAGS[name] ?? "") : "Run other scenarios"),
   });
   return { faults, survived: savedTexts(runs), open };
 }
+
+const SITUATION_OF_EXPERIMENT: Readonly<Partial<Record<string, Situation>>> = {
+  partition: "cut-link",
+  errors: "errors",
+  pause: "long-pause",
+};
 
 /** The options with which `chaos` tests each main situation. */
 const CHAOS_FLAGS: Readonly<Partial<Record<Situation, string>>> = {
@@ -332,7 +341,9 @@ function damageClause(runs: Runs): string {
 function untestedItems(runs: Runs, exposure: Exposure | undefined): readonly string[] {
   const noted = notesAfter(NOT_CHECKED, runs).map(noteAsItem);
   if (runs.every(isLog)) return [...unrecordedItems(runs), ...noted];
-  return [...untestedRenewals(renewalOf(runs, exposure), runs[0]?.unrenewedForMs), ...noted];
+  // The table has a row for these errors.
+  const others = noted.filter((item) => item !== SITUATIONS.errors.words);
+  return [...untestedRenewals(renewalOf(runs, exposure), runs[0]?.unrenewedForMs), ...others];
 }
 
 const noteAsItem = (note: string): string => lowerFirst(firstSentence(note).replace(/\.$/, ""));
