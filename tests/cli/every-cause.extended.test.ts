@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
 import type { ExploreReport } from "../../harness/modes/explore/output/explore-report.ts";
 import { type LockName, useLocks } from "../locks/modules.fixture.ts";
-import { redlockLab } from "./redlock-lab.fixture.ts";
+import { redlockLab, withoutFixCode } from "./redlock-lab.fixture.ts";
 import { releaseTest, sample } from "../sample.ts";
 
 const cwd = mkdtempSync(join(tmpdir(), "redlock-lab-causes-"));
@@ -23,13 +23,13 @@ const explore = (name: LockName, ...more: string[]) =>
   reportOf("explore", "--strategy", moduleOf(name), "--schedules", "20", "--threads", "1", ...more);
 
 test("explore detects one server, and reports two bugs with a schedule for each", async () => {
-  const { exitCode, err, report, findings } = await explore("two-bugs");
+  const { exitCode, report, findings } = await explore("two-bugs");
 
   expect({ exitCode, findings: findings?.toSorted() }).toEqual({
     exitCode: 1,
     findings: ["unchecked-delete", "wrong-expiry"],
   });
-  expect(err).toContain("--nodes 1");
+  expect(report.question.nodeCount).toBe(1);
   expect(report.found).toEqual(report.findings?.[0]);
   for (const { replay, cause } of report.findings ?? []) {
     const replayed = await redlockLab([...replay.split(" ").slice(3), "--json"], { cwd });
@@ -104,6 +104,6 @@ test.each<[LockName, number]>(
   );
 
   expect(exitCode, out).toBe(code);
-  expect(out.split("\n").length).toBeLessThan(40);
-  expect(out.match(/\(shared-owner, a bug\)$/gm) ?? []).toHaveLength(code);
+  expect(withoutFixCode(out).split("\n").length).toBeLessThan(40);
+  expect(out.match(/^Bug: .*\(shared-owner\)$/gm) ?? []).toHaveLength(code);
 });

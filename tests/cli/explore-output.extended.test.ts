@@ -5,7 +5,7 @@ import { describe, expect, test } from "vitest";
 import { reportFromJson } from "../../harness/modes/explore/output/explore-report.ts";
 import { searchPage } from "../../harness/modes/explore/output/search-page.ts";
 import { useLockFolder } from "../execution/whole-stack/locks.fixture.ts";
-import { redlockLab } from "./redlock-lab.fixture.ts";
+import { redlockLab, withoutFixCode } from "./redlock-lab.fixture.ts";
 import { releaseTest } from "../sample.ts";
 
 const { folder, lock } = useLockFolder();
@@ -24,9 +24,9 @@ describe.concurrent("a user's lock", () => {
 
     expect(exitCode, out).toBe(1);
     expect(out).toMatch(
-      /^Failed \(exit code 1\): .*\n\n.*\(unchecked-delete, a bug\)\nCause: [^]*^ {2}.* DEL [^]*^Fix: /m,
+      /^Failed \(exit code 1\): .*\n\nBug: .*\(unchecked-delete\)\n[^]*^Cause: [^]*^ {2}.* DEL [^]*^Fix: /m,
     );
-    expect(out.split("\n").length, out).toBeLessThanOrEqual(35);
+    expect(withoutFixCode(out).split("\n").length, out).toBeLessThanOrEqual(35);
     expect(readFileSync(join(folder, "ci/explore.xml"), "utf8")).toMatch(/<failure[^]*DEL/);
     const file = join(folder, "brief/explore.json");
     expect(
@@ -49,7 +49,7 @@ describe.concurrent("a user's lock", () => {
     const { exitCode, out } = await lab("run S01 --variant plain --fail-on bug", correct);
 
     expect(exitCode, out).toBe(0);
-    expect(out).toMatch(/^Passed \(exit code 0\): No bug found in [^]*^Still open +Two holders/m);
+    expect(out).toMatch(/^Passed \(exit code 0\): No bug found in [^]*^Pause.* two holders/m);
   });
 });
 

@@ -104,7 +104,7 @@ describe("a user's lock", () => {
     );
 
     expect(exitCode, out.slice(-3000)).toBe(3);
-    expect(out).toMatch(/\(hung-call, a bug\)\nSeen: .*W1#1/);
+    expect(out).toMatch(/\(hung-call\)\nSeen: .*W1#1/);
   });
 });
 
@@ -154,7 +154,7 @@ releaseTest("docs/reference/cli.md: redlock 5 violates mutual exclusion", async 
 
     expect(exitCode, out.slice(-3000)).toBe(1);
     // This library does not check the remaining validity time.
-    expect(out).toMatch(/\(expired-grant, a bug\)\nCause: .*W1\/1/);
+    expect(out).toMatch(/\(expired-grant\)\n[^]*\nCause: .*W1\/1/);
   } finally {
     rmSync(folder, { recursive: true, force: true });
   }

@@ -166,3 +166,6 @@ export function processesWith(variable: string): readonly FoundProcess[] {
       }
     });
 }
+
+/** A report without the blocks of code that follow its fixes. */
+export const withoutFixCode = (out: string): string => out.replaceAll(/\n\n(?: {4}\D.*\n\n?)+/g, "\n");

@@ -29,13 +29,25 @@ function pageIn(folder: string): Page {
   return JSON.parse(gunzipSync(Buffer.from(data, "base64")).toString()) as Page;
 }
 
-test.each([
-  "run S19",
-  "run kleppmann --strategy redlock",
-  "explore --schedules 10 --threads 1",
-  "check capture.txt",
-  "check app.log",
-])(
+test.each(["run S19", "explore --schedules 10 --threads 1"])(
+  "%s has the same table of faults in each report, and fits a screen",
+  { tags: "extended" },
+  async (command) => {
+    const folder = mkdtempSync(join(cwd, "out-"));
+    const env = { GITHUB_ACTIONS: "true", GITHUB_STEP_SUMMARY: `${folder}.md` };
+    const { out } = await inProcess([...command.split(" "), "--out", folder], { cwd, env });
+    const summary = out.slice(out.indexOf("Fault  "), out.indexOf("Results: ")).trimEnd().split("\n");
+    const printed = summary.slice(1, summary.indexOf("")).map((line) => line.split(/ {2,}/).join("|"));
+    const { rows } = pageIn(folder).faults!;
+
+    expect(printed).toEqual(rows.map((row) => row.join("|").replace(/\|$/, "")));
+    expect(readFileSync(env.GITHUB_STEP_SUMMARY, "utf8")).toContain(`| ${rows[0]![0]} | ${rows[0]![1]} |`);
+    expect(summary.length).toBeLessThanOrEqual(22);
+    expect(Math.max(...summary.map(({ length }) => length))).toBeLessThanOrEqual(80);
+  },
+);
+
+test.each(["run kleppmann --strategy redlock", "check capture.txt", "check app.log"])(
   "%s answers the four questions in the same order in each report",
   { tags: "extended" },
   async (command) => {

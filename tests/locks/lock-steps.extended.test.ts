@@ -100,10 +100,12 @@ describe("the summary", () => {
     const flushes = systematicDraftsFor(optionsFor(SHA)).filter(
       ({ faults }) => faults[0]?.fault.kind === "flush-scripts",
     );
-    const survived = (trait: Trait) => summaryOf(flushes, { ...SHA, trait }).survived.join(" ");
+    const resultFor = (trait: Trait) =>
+      summaryOf(flushes, { ...SHA, trait }).faults?.find(({ fault }) => fault === "Scripts are flushed")
+        ?.result;
 
-    expect(survived("correct")).toMatch(/flushed scripts/i);
-    expect(survived("no-script-fallback")).not.toMatch(/flushed scripts/i);
+    expect(resultFor("correct")).toBe("safe");
+    expect(resultFor("no-script-fallback")).toBe("check fails");
   });
 
   test("calls stopped renewals a missing safeguard, and no limit of every lease", () => {

@@ -234,7 +234,7 @@ test("every output shows a possible consequence without a fix, and as no failed 
   });
   expect(read("junit.xml").match(/<failure/g)).toHaveLength(1);
   for (const text of [out, read("junit.xml"), read("summary.md")])
-    expect(text).toMatch(/possible\s+consequence/);
+    expect(text).toMatch(/possible\s+consequence/i);
   for (const file of ["explore.json", "junit.xml", "summary.md", "explore-wrong-expiry-1/result.json"])
     expect(read(file)).not.toContain("in the right unit");
 });

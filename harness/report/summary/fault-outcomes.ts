@@ -42,6 +42,7 @@ const ENTRIES: Readonly<Partial<Record<string, Entry>>> = {
   "holder-cut-off": { situation: "cut-link" },
   "late-write": { situation: "slow-write" },
   "stopped-renewal": { remedy: "keep renewing" },
+  "unnoticed-expiry": { remedy: "stop work on a loss" },
   "slow-heartbeat": { situation: "errors", remedy: "renew every TTL / 3" },
   "restarted-empty": { situation: "empty-restart", remedy: "use appendfsync always" },
   failover: { situation: "failover", remedy: FENCE },

@@ -33,6 +33,8 @@ export interface TableFacts extends Pick<Circumstances, "isFenced" | "hasTokens"
   readonly seen: readonly Danger[];
   /** The dangers of every lease, whether or not they showed. */
   readonly inherent: readonly Danger[];
+  /** The lock may renew itself, although the record has no `renewal`. */
+  readonly mayRenew?: boolean;
   /** Harmless here, but perhaps by luck. */
   readonly unproven?: readonly Situation[];
   /** The lock's servers cannot have these. */
@@ -146,8 +148,8 @@ function partnerText(kind: string, { renewal }: TableFacts): string {
   return "a late holder";
 }
 
-function nameOf(name: Situation, { exposure, renewal, renewalGap }: TableFacts): string {
-  if (name !== "long-pause") return SITUATIONS[name].row;
+function nameOf(name: Situation, { exposure, renewal, renewalGap, mayRenew = false }: TableFacts): string {
+  if (name !== "long-pause" || mayRenew) return SITUATIONS[name].row;
   const [shortestMs, longestMs] = exposure?.ttlsMs ?? [0, Infinity];
   const hasOneTtl = shortestMs === longestMs;
   if (!isRenewing(renewal) || renewal === "hidden")
@@ -163,7 +165,7 @@ function nameOf(name: Situation, { exposure, renewal, renewalGap }: TableFacts):
 function nameOfOther({ code, severity }: Danger): string {
   if (severity === "bug") return "A bug that is allowed";
   if (code === "missing-release") return "A release fails";
-  return ["long-work", "stopped-renewal", "ignored-signal"].includes(code)
+  return ["long-work", "stopped-renewal", "unnoticed-expiry", "ignored-signal"].includes(code)
     ? "Work outlasts the lock"
     : "Other";
 }

@@ -242,6 +242,7 @@ function detailedRows(runs: Runs, exposure: Exposure | undefined): OutcomeRows {
     skipped: runs
       .flatMap(({ skippedExperiments = [] }) => skippedExperiments)
       .map(({ fault, name }) => ({ situation: SITUATION_OF_EXPERIMENT[fault], name })),
+    mayRenew: renewal === undefined && runs.some(isService),
     impossible: hasRedis ? [] : ["errors"],
     howToTest: (name) => (runs.some(isService) ? (CHAOS_FLAGS[name] ?? "") : "Run other scenarios"),
   });

@@ -46,7 +46,17 @@ export function causeRecap(runs: readonly RunResult[], layout: Layout): readonly
   const byCause = groupBy(worstFirst(failing), ({ code }) => code);
   return [...byCause.values()]
     .flatMap((group) => group.slice(0, 1))
-    .map((one) => findingLines({ findings: [{ ...one, commands: [], fixCode: [] }], repeat: [] }, layout));
+    .map((one) =>
+      findingLines(
+        {
+          findings: [
+            { ...one, commands: [], fixCode: [], ...(one.place && { place: { ...one.place, excerpt: [] } }) },
+          ],
+          repeat: [],
+        },
+        layout,
+      ),
+    );
 }
 
 const nameOf = ({ scenario, variant }: RunResult): string => `${scenario} ${variant}`;

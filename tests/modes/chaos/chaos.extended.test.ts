@@ -101,9 +101,7 @@ releaseTest("plain lines of a child process prove an overlap", async () => {
 test("--fail-on bug lists a paused holder as a limit, and passes", async () => {
   const lab = chaos(["--fail-on", "bug", "--duration", "2s"], [...COUNTER, "lines", "600"]);
   expect(await verdictsOf(lab, 0)).toMatchObject({ actual: "invalid" });
-  expect(lab.text().replaceAll(/\s+/g, " ")).toMatch(
-    /Still open Two holders .*seen in this run.*a limit of every lease/,
-  );
+  expect(lab.text().replaceAll(/\s+/g, " ")).toMatch(/ause[^:]* two holders Limit of every lease/);
 });
 
 test.each(

@@ -15,7 +15,7 @@ test.concurrent.for(
     ["--late-commit"],
     [
       ["", 0, /at its release[^]*^Passed/m],
-      ["--late-commit", 1, /^Update lost \(lost-update, a bug\)[^]*^Fix: Read and commit inside the lock/m],
+      ["--late-commit", 1, /^Bug: update lost \(lost-update\)[^]*^Fix: Read and commit inside the lock/m],
     ],
   ) as const,
 )("the order service with '%s' exits %d", async ([flag, exitCode, text], { expect, onTestFinished }) => {
