@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
 import type { ExploreReport } from "../../harness/modes/explore/output/explore-report.ts";
 import { type LockName, useLocks } from "../locks/modules.fixture.ts";
-import { redlockLab, withoutFixCode } from "./redlock-lab.fixture.ts";
+import { redlockLab, withoutCode } from "./redlock-lab.fixture.ts";
 import { releaseTest, sample } from "../sample.ts";
 
 const cwd = mkdtempSync(join(tmpdir(), "redlock-lab-causes-"));
@@ -104,6 +104,6 @@ test.each<[LockName, number]>(
   );
 
   expect(exitCode, out).toBe(code);
-  expect(withoutFixCode(out).split("\n").length).toBeLessThan(40);
+  expect(withoutCode(out).split("\n").length).toBeLessThan(40);
   expect(out.match(/^Bug: .*\(shared-owner\)$/gm) ?? []).toHaveLength(code);
 });

@@ -5,7 +5,7 @@ import { describe, expect, test } from "vitest";
 import { reportFromJson } from "../../harness/modes/explore/output/explore-report.ts";
 import { searchPage } from "../../harness/modes/explore/output/search-page.ts";
 import { useLockFolder } from "../execution/whole-stack/locks.fixture.ts";
-import { redlockLab, withoutFixCode } from "./redlock-lab.fixture.ts";
+import { redlockLab, withoutCode } from "./redlock-lab.fixture.ts";
 import { releaseTest } from "../sample.ts";
 
 const { folder, lock } = useLockFolder();
@@ -26,7 +26,7 @@ describe.concurrent("a user's lock", () => {
     expect(out).toMatch(
       /^Failed \(exit code 1\): .*\n\nBug: .*\(unchecked-delete\)\n[^]*^Cause: [^]*^ {2}.* DEL [^]*^Fix: /m,
     );
-    expect(withoutFixCode(out).split("\n").length, out).toBeLessThanOrEqual(35);
+    expect(withoutCode(out).split("\n").length, out).toBeLessThanOrEqual(35);
     expect(readFileSync(join(folder, "ci/explore.xml"), "utf8")).toMatch(/<failure[^]*DEL/);
     const file = join(folder, "brief/explore.json");
     expect(

@@ -167,5 +167,6 @@ export function processesWith(variable: string): readonly FoundProcess[] {
     });
 }
 
-/** A report without the blocks of code that follow its fixes. */
-export const withoutFixCode = (out: string): string => out.replaceAll(/\n\n(?: {4}\D.*\n\n?)+/g, "\n");
+/** A report without the user's lines, and without the blocks of code that follow its fixes. */
+export const withoutCode = (out: string): string =>
+  out.replaceAll(/^[ >]+\d+ \| .*\n/gm, "").replaceAll(/\n\n(?: {4}\D.*\n\n?)+/g, "\n");
