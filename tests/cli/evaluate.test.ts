@@ -59,7 +59,10 @@ test("merge writes the reports of a killed evaluation beside its trials", async 
   writeFileSync(join(cwd, "killed/evaluation.json"), JSON.stringify(checkpoint));
 
   expect((await lab("merge killed whole --out killed")).exitCode).toBe(64);
-  expect((await lab("merge killed --out killed")).exitCode).toBe(130);
+  expect(await lab("merge killed --out killed")).toMatchObject({
+    exitCode: 130,
+    err: expect.stringMatching(/--out\s\S*killed\s--resume/),
+  });
   expect(readdirSync(join(cwd, "killed"))).toEqual(readdirSync(join(cwd, "whole")));
   expect(stored("killed")).toMatchObject(checkpoint);
   expect((await lab(`${SLICE} --out killed --resume`)).exitCode).toBe(0);

@@ -1,6 +1,8 @@
 /** Derives everything that the repository says about the shipped run from that run and the example profile. */
 import { repriced } from "../../harness/modes/evaluate/stored-prices.ts";
 import { decisionOf, verdictOf } from "../../harness/modes/evaluate/answer/decision.ts";
+import type { AnswerLine } from "../../harness/modes/evaluate/answer/opening.ts";
+import { REMEDIES } from "../../harness/modes/evaluate/conditions.ts";
 import type { Evaluation } from "../../harness/modes/evaluate/evaluation.ts";
 import { answerMarkdown, evaluationMarkdown } from "../../harness/modes/evaluate/output/markdown.ts";
 import { shownRun } from "../../harness/modes/evaluate/output/page.ts";
@@ -31,12 +33,23 @@ export function shippedFiles(evaluation: Evaluation, readme: string): Readonly<R
   if (!README_PART.test(readme)) throw new Error("README.md lacks the comments that mark its answer.");
   const decision = decisionOf(resultsOf(evaluation).candidates, evaluation.parameters);
   // The heading of the section asks the question.
-  const answer = paragraphs(answerMarkdown({ ...decision, headline: verdictOf(decision.comparison) }));
+  const answer = paragraphs(
+    answerMarkdown({
+      ...decision,
+      lines: decision.lines.map(withoutRemedies),
+      headline: verdictOf(decision.comparison),
+    }),
+  );
   return {
     "reports/evaluation.json": evaluationJson(evaluation),
     "reports/evaluation.md": evaluationMarkdown(evaluation),
     "README.md": readme.replace(README_PART, () => `${answer}\n\n`),
   };
+}
+
+/** The README has room for the conditions only. Its link leads to the whole answer. */
+function withoutRemedies([label, text]: AnswerLine): AnswerLine {
+  return [label, Object.values(REMEDIES).reduce((rest, remedy) => rest.replace(` ${remedy}`, ""), text)];
 }
 
 /** The runs that show the findings of the matrix. */

@@ -9,11 +9,16 @@ import {
   type Column,
   costOf,
   countedPrices,
+  hasTotal,
   type Price,
   qualifies,
-  totalOf,
 } from "../../harness/modes/evaluate/pricing/comparison.ts";
 import { sum } from "../../harness/modes/evaluate/pricing/statistics.ts";
+
+interface Part {
+  readonly price: Price;
+  readonly cost: number;
+}
 
 const PARTS: Readonly<Record<Price, { readonly name: string; readonly background: string }>> = {
   costPerServerPerYear: { name: "Extra servers", background: "var(--chart-blue)" },
@@ -23,15 +28,15 @@ const PARTS: Readonly<Record<Price, { readonly name: string; readonly background
 };
 
 export function CostBars({ comparison: { columns, parameters, choice }, highlighted }: Decision): VNode {
-  const longest = Math.max(0, ...columns.map((column) => knownCost(column, parameters)));
-  const hasTotal = columns.some((column) => qualifies(column) && totalOf(column, parameters) >= 0);
-  if (longest === 0 && !hasTotal)
+  const drawn = columnsWithBar(columns, parameters);
+  const longest = Math.max(0, ...drawn.map((column) => knownCost(column, parameters)));
+  if (longest === 0 && !drawn.some((column) => hasTotal(column, parameters)))
     return (
       <p class="muted hint">No lock has a yearly cost yet. Check your numbers to see one bar for each.</p>
     );
   const needsNoLock = choice !== undefined && highlighted === undefined;
   const unit = parameters.currency === undefined ? "" : `, in ${parameters.currency}`;
-  const hasRange = columns.some(
+  const hasRange = drawn.some(
     (column) => knownCost(atLowDamage(column), parameters) < knownCost(column, parameters),
   );
   return (
@@ -55,7 +60,11 @@ export function CostBars({ comparison: { columns, parameters, choice }, highligh
           <span>
             {capital(column.title)} {column.isRunning && <span class="tag">you run this today</span>}
           </span>
-          <Bar column={column} parameters={parameters} longest={longest} />
+          <Bar
+            parts={drawn.includes(column) ? knownParts(column, parameters) : []}
+            parameters={parameters}
+            longest={longest}
+          />
           <span class="total">{barText(column, parameters)}</span>
         </div>
       ))}
@@ -65,14 +74,14 @@ export function CostBars({ comparison: { columns, parameters, choice }, highligh
 }
 
 function Bar(props: {
-  readonly column: Column;
+  readonly parts: readonly Part[];
   readonly parameters: Parameters;
   readonly longest: number;
 }): VNode {
-  const { column, parameters, longest } = props;
+  const { parts, parameters, longest } = props;
   return (
     <span class="bar">
-      {knownParts(column, parameters).map(({ price, cost }) => (
+      {parts.map(({ price, cost }) => (
         <span
           role="img"
           title={`${PARTS[price].name}: ${money(cost, parameters)}`}
@@ -83,12 +92,14 @@ function Bar(props: {
   );
 }
 
-/** A lock that is ruled out gets no bar, because a short one would look like the best choice. */
-function knownParts(
-  column: Column,
-  parameters: Parameters,
-): readonly { readonly price: Price; readonly cost: number }[] {
-  if (!qualifies(column)) return [];
+/** The reader compares the lengths. So a lock has no bar if it is ruled out, or if it lacks a total that others have. */
+function columnsWithBar(columns: readonly Column[], parameters: Parameters): readonly Column[] {
+  const qualified = columns.filter(qualifies);
+  const priced = qualified.filter((column) => hasTotal(column, parameters));
+  return priced.length > 0 ? priced : qualified;
+}
+
+function knownParts(column: Column, parameters: Parameters): readonly Part[] {
   return countedPrices(parameters)
     .map((price) => ({ price, cost: costOf(column, price, parameters) }))
     .filter(({ cost }) => cost > 0);
@@ -98,10 +109,10 @@ function knownCost(column: Column, parameters: Parameters): number {
   return sum(knownParts(column, parameters).map(({ cost }) => cost));
 }
 
-/** If a number is missing, the bar shows only a part of the cost, and its text says so. */
+/** If a number is missing, the text gives the part of the cost that is known. */
 function barText(column: Column, parameters: Parameters): string {
   if (!qualifies(column)) return "ruled out";
-  if (!Number.isNaN(totalOf(column, parameters))) return totalText(column, parameters);
+  if (hasTotal(column, parameters)) return totalText(column, parameters);
   const least = knownCost(atLowDamage(column), parameters);
   return least > 0 ? `${priceText(least)} or more` : "unknown";
 }

@@ -9,7 +9,7 @@ import {
   UPKEEP,
 } from "../../harness/modes/evaluate/answer/decision.ts";
 import { type Row, totalText } from "../../harness/modes/evaluate/answer/figures.ts";
-import type { AnswerLine } from "../../harness/modes/evaluate/answer/opening.ts";
+import { type AnswerLine, needOf } from "../../harness/modes/evaluate/answer/opening.ts";
 import type { Parameters } from "../../harness/modes/evaluate/evaluation.ts";
 import type { EvaluationPage } from "../../harness/modes/evaluate/output/page.ts";
 import { designTables } from "../../harness/modes/evaluate/output/tables.ts";
@@ -79,7 +79,9 @@ function Sheet({
         <div class="scrolls">{comparison.columns.length > 0 && <SetUps {...decision} />}</div>
         <Notes {...decision} />
       </div>
-      {highlighted !== undefined && <CostChart comparison={comparison} />}
+      {highlighted !== undefined && highlighted.design !== "database" && (
+        <CostChart comparison={comparison} />
+      )}
       <Fold id="assumptions" title="Assumptions and method">
         <div class="card">
           <ul>
@@ -124,11 +126,10 @@ function Advice(props: { readonly decision: Decision; readonly unfinished: reado
   );
 }
 
-/** The line that stands out. It names the lock, unless the team needs none. */
-function leadOf({ lines, comparison, highlighted }: Decision): AnswerLine | undefined {
-  const needsNoLock = comparison.choice !== undefined && highlighted === undefined;
-  const lock = lines.find(([label]) => label === "Lock");
-  return needsNoLock ? lines[0] : (lock ?? lines[0]);
+/** The line that stands out. It names the lock, unless the team needs none or should try something first. */
+function leadOf({ lines, comparison }: Decision): AnswerLine | undefined {
+  if (needOf(comparison.parameters) === "transactional") return lines[0];
+  return lines.find(([label]) => label === "Try this" || label === "Lock") ?? lines[0];
 }
 
 /** The first sentence is the advice, and the others explain it. */

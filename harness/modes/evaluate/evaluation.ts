@@ -6,6 +6,7 @@ import { SHOP_TOTALS_SCHEMA } from "../../model/history/event-schema.ts";
 import { messageFromIssues, parseInput, PLAIN_ERRORS } from "../../model/schema-errors.ts";
 import { CANDIDATE_NAMES, OWN_LOCK } from "./candidates.ts";
 import { FAULT_NAMES } from "./fault-list.ts";
+import { PRODUCT_NAMES, resolveProducts } from "./products.ts";
 import { renewalMs } from "./trials/renewal.ts";
 
 export const EVALUATION_FORMAT = "redlock-lab/evaluation/1";
@@ -91,11 +92,12 @@ const ASSUMPTIONS = {
   costPerServerPerYear: amount.optional(),
   /** The work of operating a system that is not in `alreadyRuns`. */
   costPerNewSystemPerYear: amount.optional(),
-  /** The candidates whose servers the team has, so that they cost nothing extra. */
+  /** The products or candidates whose servers the team has, so that they cost nothing extra. */
   alreadyRuns: z
     .array(
-      z.enum(CANDIDATE_NAMES, {
-        error: `expected "single" for one Redis, "replicated" for Redis with a replica, or another of ${CANDIDATE_NAMES.join(", ")}`,
+      z.enum([...PRODUCT_NAMES, ...CANDIDATE_NAMES], {
+        error: ({ input }) =>
+          `expected ${PRODUCT_NAMES.join(", ")}, or a candidate such as replicated, sentinel, etcd or zookeeper, not ${JSON.stringify(input)}; \`evaluate --help\` lists all candidates`,
       }),
     )
     .optional(),
@@ -134,6 +136,8 @@ const PARAMETERS_SCHEMA = SET_UP_SCHEMA.extend({
   hasNamedCandidates: z.boolean().optional(),
   /** Whether the user gave `purpose`, which has a default. Absent before 0.9.0. */
   hasNamedPurpose: z.boolean().optional(),
+  /** The product names that the profile gave. `alreadyRuns` has their candidates. Absent before 0.14.0. */
+  products: z.array(z.string()).optional(),
   /** The numbers that the team did not give, so that the lab's own are in their place. */
   defaulted: z.array(z.enum(LEASE_FIELDS)).optional(),
 });
@@ -288,6 +292,7 @@ export function parametersFrom(values: unknown): Parameters {
   }
   return {
     ...parameters,
+    ...resolveProducts(parameters),
     candidates: CANDIDATE_NAMES.filter((name) => candidates.includes(name)),
     faults: FAULT_NAMES.filter((name) => faults.includes(name)),
   };

@@ -52,6 +52,19 @@ test("a repeated key has its last value, with a warning", () => {
   });
 });
 
+test("a missing file is called a file", () => {
+  expect(() => readProfile(join(folder, "team.json"), () => undefined)).toThrow(
+    /no file .*team\.json.*example/,
+  );
+});
+
+test.each([
+  ['// A team\n{\n  "ttlMs": "10s" // short\n\n  "holdMs": 5\n}', "line 3: a comma is missing"],
+  ['{\r\n  "ttlMs": "10s",\r\n  holdMs: 5\r\n}', "line 3: Expected double-quoted property name"],
+])("a syntax error has its line: %j", (text, message) => {
+  expect(() => read(text)).toThrow(message);
+});
+
 test("a profile may have 1 MB, and no more", () => {
   expect(read("{}".padEnd(2 ** 20)).profile).toEqual({});
   expect(() => read("{}".padEnd(2 ** 20 + 1))).toThrow("larger than 1 MB");

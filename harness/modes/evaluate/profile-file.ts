@@ -1,5 +1,5 @@
 /** Reads a profile as people write it: with comments, trailing commas, units and any letter case. */
-import { closeSync, existsSync, openSync, readSync } from "node:fs";
+import { closeSync, openSync, readSync } from "node:fs";
 import stripJsonComments from "strip-json-comments";
 import { MILLISECONDS, numberFromText } from "../../model/parse-number.ts";
 import { PROFILE_FIELDS, profileFromJson } from "./evaluation.ts";
@@ -26,8 +26,10 @@ const EXAMPLE = "examples/profile.json";
 
 /** @throws UsageError naming every invalid field. */
 export function readProfile(file: string, warn: (line: string) => void): ReturnType<typeof profileFromJson> {
-  if (file === EXAMPLE && !existsSync(file))
-    throw new UsageError(`There is no ${file} in this folder. Copy the example: ${packageFile(EXAMPLE)}`);
+  if (statsOf(file) === undefined)
+    throw new UsageError(
+      `There is no file ${file}. To start a profile, copy the example: ${packageFile(EXAMPLE)}`,
+    );
   const json = readLooseJson(file, (key) =>
     warn(
       `The profile ${file} gives ${key} more than once. Only the last value counts, so remove the others.`,
@@ -54,9 +56,26 @@ function readLooseJson(file: string, onRepeat?: (key: string) => void): unknown 
   const text = reading(file, () => readLimited(file));
   if (text.trim() === "") throw new UsageError(`${file} is empty.`);
   const plain = stripJsonComments(text, { trailingCommas: true });
-  const json = reading(file, (): unknown => JSON.parse(plain));
+  const json = parseJson(plain, file);
   if (onRepeat !== undefined) for (const key of repeatedKeys(plain)) onRepeat(key);
   return json;
+}
+
+/** Blanks have replaced the comments, so a position in `text` is one in the file. */
+function parseJson(text: string, file: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch (cause) {
+    const message = cause instanceof Error ? cause.message : String(cause);
+    const [, problem = message, position] = /^(.*?)(?: in JSON)? at position (\d+)/.exec(message) ?? [];
+    if (position === undefined) throw new UsageError(`${file} is not valid JSON: ${problem}.`, { cause });
+    const before = text.slice(0, Number(position));
+    // The parser notices a missing comma only at the next value, which is often a line further down.
+    const lacksComma = problem.startsWith("Expected ','") && text[Number(position)] === '"';
+    const line = (lacksComma ? before.trimEnd() : before).split("\n").length;
+    const reason = lacksComma ? "a comma is missing after a value" : problem;
+    throw new UsageError(`${file} is not valid JSON in line ${line}: ${reason}.`, { cause });
+  }
 }
 
 /** Counts the bytes as it reads, because a pipe has no size. */

@@ -12,7 +12,7 @@ import { compare, qualifies, totalOf } from "./pricing/comparison.ts";
 import { estimate } from "./pricing/costs.ts";
 import { resultsOf } from "./pricing/results.ts";
 import { anyProfile, magnitude } from "./profiles.fixture.ts";
-import { candidates, EXAMPLE, highOf, resultOf, SHIPPED, withTitles } from "./shipped-run.fixture.ts";
+import { candidates, EXAMPLE, highOf, lineOf, resultOf, SHIPPED, withTitles } from "./shipped-run.fixture.ts";
 
 function answerFor(changes: Partial<Parameters>) {
   const { comparison, lines, breakEven, caveats, ...rest } = decisionOf(candidates, {
@@ -47,10 +47,12 @@ test.prop([anyProfile, anyServers, fc.option(magnitude(1000, 1e6), { nil: undefi
       .filter((own) => choice.perYear.cost! > 0 && totalOf(own, team) < totalOf(choice, team));
     const totals = figures.at(-1)!.slice(1).map(highOf);
 
+    const lowest = comparison.narrowWinner ?? choice;
+
     expect(cheaper.map(({ name }) => name)).toEqual([]);
     expect(choice.failsOpen).toBeUndefined();
-    expect(withTitles(lines[0]![1])).toMatch(new RegExp(`(use|keep) ${choice.title}[:.]`, "i"));
-    expect(totals[headings.indexOf(capital(choice.title))]).toBe(
+    expect(withTitles(lineOf({ lines }, "Lock")!)).toMatch(new RegExp(`(use|keep) ${choice.title}[:.]`, "i"));
+    expect(totals[headings.indexOf(capital(lowest.title))]).toBe(
       Math.min(...totals.filter((own) => own >= 0)),
     );
     expect(conclusionsOf(candidates, team).recommendation.cheapest).toBe(choice.name);
@@ -97,7 +99,7 @@ describe("a nightly job on one Redis that often restarts empty", () => {
 
   test("gets only a lock that it listed, and no rate for five servers that its own rates rule out", () => {
     expect(answerFor({ ...team, candidates: ["single", "redlock-3", "redlock-5"] }).text).toMatch(
-      /^Use Redlock on three.*Five servers do not pay/,
+      /that number, use Redlock on three.*Five servers do not pay/,
     );
   });
 });

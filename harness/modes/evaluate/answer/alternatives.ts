@@ -4,6 +4,7 @@ import {
   type Column,
   columnOf,
   type Comparison,
+  extraServers,
   hasUnpricedStop,
   measuredFor,
   qualifies,
@@ -11,6 +12,7 @@ import {
   totalOf,
 } from "../pricing/comparison.ts";
 import type { CandidateResult } from "../pricing/results.ts";
+import { outlastsTtl } from "../pricing/team-lease.ts";
 import { settingsOf } from "../settings.ts";
 import { needOf } from "./opening.ts";
 import { capital } from "./phrases.ts";
@@ -19,7 +21,6 @@ import { capital } from "./phrases.ts";
 const FREE_SAFETY_SETTING = "zookeeper-guarded";
 
 // `amounts` has yearly quantities, each under the name of the price that multiplies it.
-const extraServers = ({ amounts }: Column): number => amounts.costPerServerPerYear;
 const secondHolders = ({ amounts }: Column): number => amounts.costPerIncident;
 
 export function alternativesOf(comparison: Comparison, all: readonly CandidateResult[]): readonly string[] {
@@ -28,6 +29,7 @@ export function alternativesOf(comparison: Comparison, all: readonly CandidateRe
   const failOpenLocks = uncomparedFailOpenLocks(comparison, all);
   return [
     ...saferSettingText(choice, comparison),
+    ...uselessSettingText(choice, comparison),
     ...unpricedSettingText(choice, comparison),
     ...failOpenLocks.flatMap((lock) => failOpenText(lock, choice, parameters)),
   ];
@@ -46,6 +48,17 @@ function saferSettingText(choice: Column, { options, parameters }: Comparison): 
   return safer
     .filter(({ name }) => name === FREE_SAFETY_SETTING)
     .map(() => "ZooKeeper's guard is off by default, so set zookeeper.db.autocreate=false.");
+}
+
+/** Fsync keeps a lock through a restart, but a long job loses that lock anyway if it cannot renew it. */
+function uselessSettingText(choice: Column, { options, parameters }: Comparison): readonly string[] {
+  const hasDamage = (parameters.costPerIncident ?? 0) * secondHolders(choice) > 0;
+  if (!hasDamage || !outlastsTtl(parameters) || choice.name !== "single") return [];
+  const fsync = options.find(({ name }) => name === "single-fsync");
+  if (fsync === undefined || secondHolders(fsync) < secondHolders(choice)) return [];
+  return [
+    "Fsync cannot help here: your work outlasts the TTL, and the lock can expire while Redis is down and nobody can renew it.",
+  ];
 }
 
 /** A setting that saves damage by stopping all locking cannot win until that stop has a price. */

@@ -3,9 +3,8 @@ import { fc, test } from "@fast-check/vitest";
 import { describe, expect } from "vitest";
 import { type OwnSearch, type Parameters, profileFromJson, type Trial } from "../evaluation.ts";
 import { evaluationText } from "../output/render.ts";
-import { breakEvensOf } from "../pricing/break-evens.ts";
 import { unsafeFaults } from "../pricing/cell.ts";
-import { compare, totalOf } from "../pricing/comparison.ts";
+import { lockCaseOf } from "../pricing/comparison.ts";
 import { resultsOf } from "../pricing/results.ts";
 import { anyCase, anyProfile } from "../profiles.fixture.ts";
 import { settingsOf } from "../settings.ts";
@@ -46,29 +45,17 @@ describe("for any profile", () => {
 
       for (const [index, total] of totals.entries())
         expect(rows.reduce((sum, row) => sum + row[index]!, 0)).toBeCloseTo(total, 1);
-      const { choice, cheaperSetting = choice, columns } = comparison;
-      const advised = [choice, cheaperSetting].map((own) => totals[columns.indexOf(own!)]!);
+      const { choice, cheaperSetting = choice, narrowWinner = choice, columns } = comparison;
+      const advised = [choice, cheaperSetting, narrowWinner].map((own) => totals[columns.indexOf(own!)]!);
       expect(Math.min(...advised)).toBe(Math.min(...totals));
-      expect(settingsOf(cheaperSetting!.name)).toContain(choice!.name);
+      const lock = choiceOf(lockCaseOf(team), team)!;
+      expect(settingsOf(comparison.cheaperSetting?.name ?? lock.name)).toContain(lock.name);
       for (const answer of conclusionsOf(candidates, team).answers) {
         if (answer.case === "transactional") expect(resultOf(answer.choice!).design).toBe("database");
-        else expect(answer.choice).toBe(comparison.choice!.name);
+        else expect(answer.choice).toBe(lock.name);
       }
     },
   );
-
-  test.prop([anyTeam])("at a printed break-even its lock is cheapest, apart from rounding", (team) => {
-    for (const { rounded, choice } of breakEvensOf(
-      "costPerMinuteDown",
-      compare(candidates, "neither", team),
-    )) {
-      const changed = { ...team, costPerMinuteDown: rounded };
-
-      expect(totalOf(choice, changed)).toBeLessThanOrEqual(
-        1.000001 * totalOf(choiceOf("neither", changed)!, changed) + 4,
-      );
-    }
-  });
 });
 
 test.each<[Partial<Parameters>, string, boolean]>([
@@ -76,7 +63,8 @@ test.each<[Partial<Parameters>, string, boolean]>([
   [{ costPerMinuteDown: undefined, alreadyRuns: ["sentinel"] }, "sentinel", true],
   [{ costPerServerPerYear: undefined }, "single", true],
   [{ repairMs: undefined, alreadyRuns: ["replicated"] }, "replicated", true],
-  [{ failoverMs: undefined }, "replicated", true],
+  [{ failoverMs: undefined }, "redlock-3", true],
+  [{ failoverMs: undefined, alreadyRuns: ["replicated"] }, "replicated", true],
   [{ failoverMs: undefined, costPerMinuteDown: 1 }, "single", false],
   [{ repairMs: undefined, costPerMinuteDown: 0 }, "single", false],
 ])("a missing number is not zero, and is named if it could decide: %o", (changes, name, isOpen) => {
@@ -165,6 +153,14 @@ test("a crowded answer fits on the screen, and keeps every caveat", () => {
   expect(text.split("\n").length).toBeLessThanOrEqual(31);
   expect(caveats.length).toBeGreaterThan(1);
   for (const caveat of caveats) expect(text.replaceAll("\n", " ")).toContain(caveat);
+});
+
+test("a run that was interrupted before five servers is not told to name them", () => {
+  const finished = candidates.filter(({ name }) => ["single", "redlock-3"].includes(name));
+  const { headline, breakEven } = decisionOf(finished, EXAMPLE);
+
+  expect(headline).toContain("no trial of redlock-5 has finished");
+  expect(headline + breakEven).not.toContain("--candidates");
 });
 
 test("two times that round to the same value have the same unit", () => {
@@ -373,8 +369,10 @@ describe("a fault that the lab cannot inject", () => {
   });
 });
 
-test("lists the candidates if a name is unknown", () => {
-  expect(() => profileFromJson({ alreadyRuns: ["redis"] }, "p.json")).toThrow(/alreadyRuns.*replicated/);
+test("lists the products if a name is unknown", () => {
+  expect(() => profileFromJson({ alreadyRuns: ["mongo"] }, "p.json")).toThrow(
+    /alreadyRuns.*redis.*replicated.*"mongo"/,
+  );
 });
 
 test.each(["", "<b>", "US dollars", 5])("a profile cannot have the currency %j", (currency) => {

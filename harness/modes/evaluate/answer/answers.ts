@@ -8,10 +8,12 @@ import { unsafeFaults } from "../pricing/cell.ts";
 import { compare, type Comparison, lockCaseOf, measuredFor } from "../pricing/comparison.ts";
 import { isPriced, unpricedFaults } from "../pricing/costs.ts";
 import type { CandidateResult } from "../pricing/results.ts";
+import { productNotes } from "../products.ts";
 import { alternativesOf } from "./alternatives.ts";
 import { breakEvenText, caveatsOf, tiedRival } from "./caveats.ts";
 import { CONDITIONS, requestedCases, searchText, verdictOf } from "./decision.ts";
 import { fiveServersText } from "./five-servers.ts";
+import { type FreeFix, freeFixOf } from "./free-fix.ts";
 import { needOf, openingOf, openingText, PROTECTIONS, TRANSACTION } from "./opening.ts";
 import { faultsText, sentence } from "./phrases.ts";
 import { redlockServersText } from "./spare-servers.ts";
@@ -66,13 +68,14 @@ export function conclusionsOf(all: Candidates, parameters: Parameters): Conclusi
   const database =
     resource === "transactional" ? answers.find((answer) => answer.case === resource) : undefined;
   const own = all.find(({ name }) => name === OWN_LOCK);
+  const fix = freeFixOf(locks);
   return {
-    verdict: verdictOf(locks),
+    verdict: verdictOf(locks, fix),
     answers,
     recommendation: {
       purpose,
       rule: "The lowest yearly cost: extra servers, downtime, and any priced damage or new system. If restarts have no rate, the setting of the winner is chosen for one a year.",
-      redlock: redlockAdvice(locks, all),
+      redlock: redlockAdvice(locks, all, fix),
       cheapest: database?.choice ?? locks.choice?.name,
       cheapestLock: locks.choice?.name,
       assessments: all
@@ -83,10 +86,11 @@ export function conclusionsOf(all: Candidates, parameters: Parameters): Conclusi
         needOf(parameters) === "transactional"
           ? TRANSACTION
           : [
-              openingText(openingOf(locks, needOf(parameters))),
+              openingText(openingOf(locks, needOf(parameters), fix)),
               ...alternativesOf(locks, all),
               ...redlockServersText(locks),
-              ...caveatsOf(locks),
+              ...caveatsOf(locks, fix),
+              ...productNotes(parameters),
             ].join(" "),
     },
     fiveVersusOne: gainsOfMoreServers(all),
@@ -100,6 +104,7 @@ export function conclusionsOf(all: Candidates, parameters: Parameters): Conclusi
 export function answerOf(all: Candidates, forCase: Case, parameters: Parameters): Answer {
   const comparison = compare(all, forCase, parameters);
   const { choice, columns } = comparison;
+  const fix = freeFixOf(comparison);
   const isDatabase = forCase === "transactional";
   const prices = isDatabase ? [] : (["costPerMinuteDown", "costPerIncident"] as const);
   const breakEvens = prices.flatMap((price) => breakEvensOf(price, comparison));
@@ -114,7 +119,7 @@ export function answerOf(all: Candidates, forCase: Case, parameters: Parameters)
     choice: choice?.name,
     contenders: couldWin && choice ? [unlocked.name, choice.name] : undefined,
     tiedWith: tiedRival(comparison)?.name,
-    headline: openingText(openingOf(comparison, forCase)),
+    headline: openingText(openingOf(comparison, forCase, fix)),
     reasons: [
       // A program may show only this list, so it repeats what protects the data.
       ...(forCase === "efficiency" ? [] : [PROTECTIONS[forCase]]),
@@ -122,7 +127,8 @@ export function answerOf(all: Candidates, forCase: Case, parameters: Parameters)
       ...(choice?.needsManager === true ? ["Its failover needs a manager, such as Patroni."] : []),
       ...breakEvens.map((breakEven) => breakEvenText(breakEven, comparison)),
       ...fiveServersText(comparison),
-      ...caveatsOf(comparison),
+      ...caveatsOf(comparison, fix),
+      ...productNotes(parameters),
     ],
     details: columns.map(brokenText),
     breakEvens: breakEvens.map((breakEven) => ({ ...breakEven, choice: breakEven.choice.name })),
@@ -148,12 +154,17 @@ function nextCommand(parameters: Parameters): string {
 }
 
 /** Redlock for correctness needs a consensus lock beside it in the report. Any choice must rest on prices or on a limit. */
-function redlockAdvice(locks: Comparison, all: Candidates): Conclusions["recommendation"]["redlock"] {
+function redlockAdvice(
+  locks: Comparison,
+  all: Candidates,
+  fix: FreeFix | undefined,
+): Conclusions["recommendation"]["redlock"] {
   const { choice, columns, parameters, isOpen } = locks;
   if (choice === undefined || !columns.some(({ name }) => isRedlock(name))) return "undecided";
   if (parameters.resource === "transactional") return "do-not-use";
   if (isOpen && parameters.maxRecoveryMs === undefined) return "undecided";
   if (!isRedlock(choice.name)) return "do-not-use";
+  if (fix !== undefined && !isRedlock(fix.winner.name)) return "undecided";
   const hasConsensus = all.some((own) => own.design === "consensus" && own.notMeasured === undefined);
   return parameters.purpose === "efficiency" || hasConsensus ? "use" : "undecided";
 }

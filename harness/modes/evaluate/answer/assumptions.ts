@@ -3,6 +3,7 @@ import { CANDIDATES } from "../candidates.ts";
 import type { Parameters } from "../evaluation.ts";
 import { FAULT_NAMES, type FaultName } from "../fault-list.ts";
 import { failsOverAfterLease, outlastsTtl, teamLease, untriedLeaseText } from "../pricing/team-lease.ts";
+import { asTeamProduct } from "../products.ts";
 import { LAG_TEXT } from "./figures.ts";
 import { needOf } from "./opening.ts";
 import { duration, faultsText, figure, frequencyText, money, namesText } from "./phrases.ts";
@@ -52,7 +53,9 @@ function absentFaults(faults: readonly FaultName[]): readonly string[] {
 
 /** What the team said about itself. A forwarded report states it before any table. */
 export function inputsOf(parameters: Parameters): readonly string[] {
-  const running = CANDIDATES.filter(({ name }) => parameters.alreadyRuns?.includes(name));
+  const running = CANDIDATES.filter(({ name }) => parameters.alreadyRuns?.includes(name)).map((lock) =>
+    asTeamProduct(lock, parameters),
+  );
   return [
     ...(parameters.purpose === "efficiency" ? ["A duplicate only wastes work."] : []),
     ...(needOf(parameters) === "correctness" ? ["A second holder does damage."] : []),

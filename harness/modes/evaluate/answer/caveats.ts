@@ -3,11 +3,7 @@
  *
  * For example, the trials give the damage of a fault as a range, and the choice uses its upper end. This file applies the
  * rule again with the lower end, and says so only if the winner changes.
- *
- * For numbers that the profile lacks, it tries a longer TTL and hold, a failover of 30 s, and one fault a year of each
- * kind that can do priced damage.
  */
-import { faultName } from "../../../model/faults/fault-names.ts";
 import { groupBy } from "../../../model/group-by.ts";
 import { listText } from "../../../model/list-text.ts";
 import { isRedlock } from "../candidates.ts";
@@ -25,13 +21,11 @@ import {
   qualifies,
   riskCount,
 } from "../pricing/comparison.ts";
-import { estimate, missingNumbers, survivingTtlMs, unpricedFaults } from "../pricing/costs.ts";
+import { missingNumbers, survivingTtlMs } from "../pricing/costs.ts";
 import { failsOverAfterLease, outlastsTtl, teamLease, withLease } from "../pricing/team-lease.ts";
-import { settingsOf } from "../settings.ts";
+import type { FreeFix } from "./free-fix.ts";
+import { guessTexts, winsText } from "./guesses.ts";
 import { duration, faultsText, money, namesText, sentence } from "./phrases.ts";
-
-/** A value for a number that the profile lacks. The condition opens a sentence. */
-type Guess = readonly [condition: string, changed: Parameters];
 
 /** Yearly quantities, not money. Each is stored under the name of the price that multiplies it. */
 type Amounts = Partial<Column["amounts"]>;
@@ -39,27 +33,22 @@ type Amounts = Partial<Column["amounts"]>;
 const secondHolders = (count: number): Amounts => ({ costPerIncident: count });
 const downtime = (seconds: number): Amounts => ({ costPerMinuteDown: seconds / 60 });
 
-/** Sentinel's default. The trials use a much shorter time. */
-const USUAL_FAILOVER_MS = 30_000;
-const LONG_LEASES = [
-  { ttlMs: 60_000, holdMs: 10_000 },
-  { ttlMs: 600_000, holdMs: 60_000 },
-];
-
-export function caveatsOf(comparison: Comparison): readonly string[] {
+/** Leaves out what the line "Try this" says about `fix`. */
+export function caveatsOf(comparison: Comparison, fix?: FreeFix): readonly string[] {
   const { choice, isOpen } = comparison;
   const excluded = exclusionTexts(comparison);
   if (choice === undefined) return excluded;
   const doubts = isOpen
     ? missingText(comparison)
     : [
-        ...lowDamageText(comparison),
+        ...lowDamageText(comparison, fix),
         ...newSystemText(comparison),
-        ...expiryText(comparison),
+        ...(fix === undefined ? expiryText(comparison) : []),
         ...tieText(comparison),
         ...guessTexts(choice, comparison),
       ];
-  return [...excluded, ...safestText(choice, comparison), ...doubts];
+  const said = fix?.kind === "number" ? winsText(fix.guess.condition, fix.winner) : undefined;
+  return [...excluded, ...safestText(choice, comparison), ...doubts.filter((text) => text !== said)];
 }
 
 function exclusionTexts({ columns, parameters }: Comparison): readonly string[] {
@@ -140,7 +129,8 @@ function newSystemText(comparison: Comparison): readonly string[] {
 
 /**
  * With a TTL of 30 s, a failover of 31 s gives no second holder, and one of 30 s can. The damage jumps at that point,
- * so this prices the replicas with a TTL just across that point.
+ * so this chooses again with a TTL just across that point. It names only that TTL, because a much shorter or longer one
+ * can have a third winner.
  */
 function expiryText(comparison: Comparison): readonly string[] {
   const { parameters } = comparison;
@@ -153,38 +143,35 @@ function expiryText(comparison: Comparison): readonly string[] {
   if (defaulted?.includes("ttlMs") === true) return [];
   if (outlastsTtl(parameters)) return renewalText(comparison, survivingTtlMs(failoverMs));
   const hasExpired = failsOverAfterLease({ design: "primary-replica" }, parameters);
-  const rival = rivalAtReplicaTtl(choose(comparison), hasExpired ? outageMs : outageMs - 1);
-  if (rival === undefined || rival.name === comparison.choice?.name) return [];
-  const ttl = duration(teamLease(parameters).ttlMs);
-  return [
-    hasExpired
-      ? `The lock (${ttl}) expires before the replica takes over. Otherwise ${rival.title} would win.`
-      : sentence(
-          `${rival.title} wins if your TTL is under ${duration(outageMs)}, because the lock then expires before the replica takes over`,
-        ),
-  ];
+  const seconds = Math.ceil(outageMs / 1000) - (hasExpired ? 0 : 1);
+  if (1000 * seconds < teamLease(parameters).holdMs) return [];
+  const outcome = hasExpired ? "no longer expires" : "then expires";
+  return ttlText(comparison, seconds, `the lock ${outcome} before the replica takes over`);
 }
 
 /** A long job needs the opposite: a TTL that outlasts the failover. */
 function renewalText(comparison: Comparison, limitMs: number): readonly string[] {
-  const survives = teamLease(comparison.parameters).ttlMs >= limitMs;
-  const ttlMs = 1000 * (survives ? Math.floor(limitMs / 1000) : Math.ceil(limitMs / 1000));
-  const rival = rivalAtReplicaTtl(choose(comparison), survives ? ttlMs - 1 : ttlMs + 1);
-  if (rival === undefined || rival.name === comparison.choice?.name) return [];
-  const [side, outcome] = survives ? ["under", "expires in"] : ["over", "survives"];
-  return [
-    sentence(
-      `${rival.title} wins if your TTL is ${side} ${ttlMs / 1000} s, because the lock then ${outcome} a failover`,
-    ),
-  ];
+  const { ttlMs, holdMs } = teamLease(comparison.parameters);
+  const survives = ttlMs >= limitMs;
+  const seconds = Math.ceil(limitMs / 1000) - (survives ? 1 : 0);
+  if (1000 * seconds >= holdMs) return [];
+  return ttlText(comparison, seconds, `the lock then ${survives ? "expires in" : "survives"} a failover`);
 }
 
-function rivalAtReplicaTtl(comparison: Comparison, ttlMs: number): Column | undefined {
-  const changed = withLease(comparison.parameters, { ttlMs });
-  return rivalWith(comparison, (lock) => {
-    if (lock.design !== "primary-replica") return {};
-    return secondHolders(estimate(lock, changed).incidents?.high ?? NaN);
-  });
+/** Empty unless a Redis with a replica wins or loses by that TTL. */
+function ttlText(
+  { options, forCase, parameters, choice }: Comparison,
+  seconds: number,
+  reason: string,
+): readonly string[] {
+  const { choice: rival, isOpen } = compare(
+    options,
+    forCase,
+    withLease(parameters, { ttlMs: 1000 * seconds }),
+  );
+  if (rival === undefined || isOpen || rival.name === choice?.name) return [];
+  if (rival.design !== "primary-replica" && choice?.design !== "primary-replica") return [];
+  return [sentence(`${rival.title} wins if your TTL is ${seconds} s, because ${reason}`)];
 }
 
 /** The lock that wins once the data is protected, if that is another one. */
@@ -194,13 +181,14 @@ export function rivalWithoutDamage(comparison: Comparison): Column | undefined {
 }
 
 /** Names the lock that would win with the low end of the damage. */
-function lowDamageText(comparison: Comparison): readonly string[] {
+function lowDamageText(comparison: Comparison, fix: FreeFix | undefined): readonly string[] {
   const atLowEnd = rivalWith(choose(comparison), (own) => atLowDamage(own).amounts);
   if (atLowEnd === undefined) return [];
   const texts: string[] = [];
   if (atLowEnd.name !== rivalWithoutDamage(comparison)?.name)
     texts.push(`At the low end, ${atLowEnd.title} wins.`);
-  if (comparison.parameters.locksPerDay === undefined)
+  const isRequested = fix?.kind === "number" && fix.guess.fields === "locksPerDay";
+  if (comparison.parameters.locksPerDay === undefined && !isRequested)
     texts.push("Without locksPerDay, the lock counts as always held.");
   return texts;
 }
@@ -243,64 +231,19 @@ function rivalWith(comparison: Comparison, amountsOf: (column: Column) => Amount
   return isAsGood({ before, choice }, comparison.parameters) ? undefined : choice;
 }
 
-/** Names at most one guess of each kind. */
-function guessTexts(choice: Column, { options, forCase, parameters }: Comparison): readonly string[] {
-  const textOf = ([condition, changed]: Guess): readonly string[] => {
-    const winner = compare(options, forCase, changed).choice ?? choice;
-    return isSameAdvice(choice, winner, changed) ? [] : [`${condition}, ${winner.title} wins.`];
-  };
-  const kinds = [leaseGuesses(parameters), failoverGuesses(parameters), rateGuesses(choice, parameters)];
-  return kinds.flatMap((guesses) => guesses.flatMap(textOf).slice(0, 1));
-}
-
-/** Whether the winner is the choice itself, or an equally safe setting of its servers. */
-function isSameAdvice(choice: Column, winner: Column, parameters: Parameters): boolean {
-  const hasSameServers = settingsOf(choice.name).includes(winner.name);
-  return hasSameServers && riskCount(winner, parameters) === riskCount(choice, parameters);
-}
-
-function leaseGuesses(parameters: Parameters): readonly Guess[] {
-  const { defaulted = [] } = parameters;
-  if (defaulted.length === 0) return [];
-  return LONG_LEASES.map((lease) => [
-    `Give ${listText(defaulted)}: with ${listText(defaulted.map((name) => duration(lease[name])))}`,
-    withLease(parameters, Object.fromEntries(defaulted.map((name) => [name, lease[name]]))),
-  ]);
-}
-
-function failoverGuesses(parameters: Parameters): readonly Guess[] {
-  if (parameters.failoverMs !== undefined) return [];
-  return [
-    [
-      `Give failoverMs: with ${duration(USUAL_FAILOVER_MS)}`,
-      { ...parameters, failoverMs: USUAL_FAILOVER_MS },
-    ],
-  ];
-}
-
-function rateGuesses(choice: Column, parameters: Parameters): readonly Guess[] {
-  if (parameters.costPerIncident === undefined) return [];
-  return unpricedFaults(choice, parameters).map((fault) => {
-    const event =
-      fault === "empty-restart" && choice.isManaged === true ? "a planned failover" : faultsText([fault]);
-    return [
-      `If you have ${event} once a year (faultsPerYear.${faultName(fault)})`,
-      { ...parameters, faultsPerYear: { ...parameters.faultsPerYear, [fault]: 1 } },
-    ];
-  });
-}
-
 /** Names the numbers that could change the choice. */
-export function missingText({ isOpen, columns, parameters }: Comparison): readonly string[] {
-  if (!isOpen) return [];
-  const hasProviderFailover = columns.some((own) => own.isManaged === true && qualifies(own));
-  const missing = [
-    ...missingNumbers(parameters),
-    ...(hasProviderFailover && parameters.failoverMs === undefined ? ["failoverMs"] : []),
-  ];
+export function missingText(comparison: Comparison): readonly string[] {
+  if (!comparison.isOpen) return [];
+  const missing = missingFields(comparison);
   return missing.length === 0
     ? ["Another lock may cost less: a fault that has a rate in your profile was not measured."]
     : [`Another lock may cost less. To decide, give ${listText(missing)} in --profile.`];
+}
+
+export function missingFields({ columns, parameters }: Comparison): readonly string[] {
+  const hasProviderFailover = columns.some((own) => own.isManaged === true && qualifies(own));
+  const lacksFailover = hasProviderFailover && parameters.failoverMs === undefined;
+  return [...missingNumbers(parameters), ...(lacksFailover ? ["failoverMs"] : [])];
 }
 
 const PRICED: Readonly<Record<BreakEven["of"], string>> = {

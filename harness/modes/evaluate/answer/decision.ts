@@ -9,15 +9,18 @@ import { type Case, CASES } from "../pricing/assessment.ts";
 import { breakEvensOf } from "../pricing/break-evens.ts";
 import { type Column, compare, type Comparison, lockCaseOf } from "../pricing/comparison.ts";
 import type { CandidateResult } from "../pricing/results.ts";
+import { productNotes } from "../products.ts";
 import { alternativesOf } from "./alternatives.ts";
 import { leftOut } from "./assumptions.ts";
-import { breakEvenText, caveatsOf } from "./caveats.ts";
+import { breakEvenText, caveatsOf, missingFields } from "./caveats.ts";
 import { costRows, countedDamageText, operationRows, type Row } from "./figures.ts";
 import { fiveServersText, isRedlockOnFive } from "./five-servers.ts";
+import { type FreeFix, freeFixOf } from "./free-fix.ts";
 import { type AnswerLine, lockText, needOf, openingOf } from "./opening.ts";
-import { capital, faultsText } from "./phrases.ts";
+import { capital, duration, faultsText } from "./phrases.ts";
 import { type SafetyRow, safetyRows } from "./safety-rows.ts";
 import { atFullPrice, redlockServersText, savingWithoutRedlock } from "./spare-servers.ts";
+import { transactionText, withTransaction } from "./transaction.ts";
 import { cheaperFallbackText, fallbackOf } from "./fallback.ts";
 
 export interface Decision {
@@ -27,7 +30,7 @@ export interface Decision {
   /** The question, and its verdict. */
   readonly headline: string;
   readonly lines: readonly AnswerLine[];
-  /** The advised column. Undefined if there is none, or if the team needs no separate lock. */
+  /** The advised column. Undefined if there is none. */
   readonly highlighted: Column | undefined;
   readonly headings: readonly string[];
   /** The yearly costs. */
@@ -56,7 +59,7 @@ interface Comparisons {
   readonly main: Comparison;
   /** Decides the line "Otherwise", for a team that cannot meet a condition of the main choice. */
   readonly fallback: Comparison | undefined;
-  /** The table that the reader sees: `main`, with a column for the fallback's choice. */
+  /** The table that the reader sees: `main`, with a column for the fallback's choice or for a transaction. */
   readonly shown: Comparison;
 }
 
@@ -67,19 +70,23 @@ export function decisionOf(candidates: readonly CandidateResult[], parameters: P
   const bug = ownLock && bugOf(ownLock);
   const searchCaveats = ownLock && bug === undefined ? [searchText(ownLock)] : [];
   const needsLock = needOf(parameters) !== "transactional";
-  const lockCaveats = needsLock ? lockTexts(comparisons, candidates) : [];
+  const fix = freeFixOf(main);
+  const hasTransaction = shown.choice?.design === "database";
+  const lockCaveats = needsLock ? lockTexts(comparisons, candidates, fix) : [];
   return {
     comparison: shown,
     bug,
-    headline: `${QUESTION} ${verdictOf(main)}`,
-    lines: openingOf(main, needOf(parameters)),
-    highlighted: needsLock ? shown.choice : undefined,
+    headline: `${QUESTION} ${verdictOf(main, fix)}`,
+    lines: openingOf(main, needOf(parameters), fix),
+    highlighted: needsLock || hasTransaction ? shown.choice : undefined,
     headings: shown.columns.map(({ title }) => capital(title)),
     figures: costRows(shown),
     operations: operationRows(shown),
     risks: safetyRows(shown, candidates),
     breakEven: needsLock ? breakEvenTexts(comparisons).join(" ") : "",
     caveats: [
+      ...transactionText(shown, candidates),
+      ...productNotes(parameters),
       ...countedDamageText(shown, needsLock),
       ...searchCaveats,
       ...lockCaveats,
@@ -90,6 +97,8 @@ export function decisionOf(candidates: readonly CandidateResult[], parameters: P
 
 function comparisonsOf(candidates: readonly CandidateResult[], parameters: Parameters): Comparisons {
   const main = compare(candidates, lockCaseOf(parameters), parameters);
+  if (needOf(parameters) === "transactional")
+    return { main, fallback: undefined, shown: withTransaction(main, candidates) };
   const fallback = fallbackOf(main);
   const columns = main.options.filter(
     (lock) => main.columns.includes(lock) || lock.name === fallback?.choice?.name,
@@ -109,24 +118,31 @@ function breakEvenTexts({ main, fallback, shown }: Comparisons): readonly string
   return [...nearest.map((breakEven) => breakEvenText(breakEven, shown)), ...fiveServers];
 }
 
-function lockTexts({ main, shown }: Comparisons, candidates: readonly CandidateResult[]): readonly string[] {
+function lockTexts(
+  { main, shown }: Comparisons,
+  candidates: readonly CandidateResult[],
+  fix: FreeFix | undefined,
+): readonly string[] {
   return [
     ...cheaperFallbackText(main),
     ...alternativesOf(shown, candidates),
     ...redlockServersText(shown),
-    ...caveatsOf(shown),
+    ...caveatsOf(shown, fix),
     ...otherCaseTexts(shown),
   ];
 }
 
 /** Answers "Is Redlock worth five servers?". */
-export function verdictOf(comparison: Comparison): string {
+export function verdictOf(comparison: Comparison, fix = freeFixOf(comparison)): string {
   const { choice, columns, parameters } = comparison;
   if (parameters.resource === "transactional") return "No: one database needs no separate lock.";
   const redlockOnFive = columns.find(isRedlockOnFive);
-  if (redlockOnFive === undefined) return "Not measured: add redlock-5 to --candidates.";
+  if (redlockOnFive === undefined) return `Not measured: ${absenceText("redlock-5", parameters)}.`;
   if (choice === undefined) return "Undecided.";
-  if (dependsOnMissingNumber(choice, comparison)) return "It depends on a number that is missing.";
+  if (fix?.kind === "number") return requestText(fix.guess.fields);
+  if (fix?.kind === "ttl")
+    return `${isRedlockOnFive(choice) ? "Not yet" : "No"}: try a TTL of ${duration(fix.ttlMs)} first.`;
+  if (dependsOnMissingNumber(choice, comparison)) return missingNumberText(comparison);
   if (fiveWinOnlyIfFree(choice, comparison)) return "No, unless your servers have another use.";
   const unmeasuredFault = redlockOnFive.perYear.assumed?.fault;
   if (unmeasuredFault !== undefined) return `Not measured under ${faultsText([unmeasuredFault])}.`;
@@ -134,7 +150,23 @@ export function verdictOf(comparison: Comparison): string {
     return isRedlock(choice.name) ? "No: three servers are enough." : "No, not with these numbers.";
   return columns.some(({ name }) => name === "redlock-3")
     ? "Yes, with these numbers."
-    : "Not measured against three: add redlock-3 to --candidates.";
+    : `Not measured against three: ${absenceText("redlock-3", parameters)}.`;
+}
+
+/** A candidate that was asked for has no trials if the run was interrupted, for example. */
+function absenceText(name: string, { candidates }: Parameters): string {
+  return candidates.includes(name) ? `no trial of ${name} has finished` : `add ${name} to --candidates`;
+}
+
+function missingNumberText(comparison: Comparison): string {
+  const [field, ...others] = missingFields(comparison);
+  return field === undefined || others.length > 0
+    ? "It depends on a number that is missing."
+    : requestText(field);
+}
+
+function requestText(fields: string): string {
+  return `It depends: give ${fields} in your profile.`;
 }
 
 function dependsOnMissingNumber(choice: Column, comparison: Comparison): boolean {

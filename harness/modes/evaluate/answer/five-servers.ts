@@ -28,10 +28,11 @@ export function isRedlockOnFive({ name, servers }: Pick<Column, "name" | "server
 
 /** Empty unless Redlock on three servers wins. */
 export function fiveServersText(comparison: Comparison): readonly string[] {
-  const { choice, columns, isOpen } = comparison;
+  const { choice, columns, isOpen, parameters } = comparison;
   if (choice?.name !== "redlock-3" || isOpen) return [];
   const five = columns.filter(isRedlockOnFive);
-  if (five.length === 0) return ["To see when five servers win, add redlock-5 to --candidates."];
+  if (five.length === 0 && !parameters.candidates.includes("redlock-5"))
+    return ["To see when five servers win, add redlock-5 to --candidates."];
   if (!five.some(qualifies)) return [];
   if (cellOf(choice, FAULT) === undefined)
     return [`To see when five servers win, measure the fault ${FAULT}.`];

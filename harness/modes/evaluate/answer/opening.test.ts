@@ -35,7 +35,9 @@ test.prop([anyTeam], { seed: 1, numRuns: 100 })(
     const { lines, figures, headings, comparison } = decide(team);
     const [, ...totals] = figures.at(-1)!;
     const quotes = headings.map((title, at) => `${title}: ${totals[at]!} a year`.toLowerCase());
-    const text = withTitles(lines.join()).toLowerCase();
+    const text = withTitles(lines.filter(([label]) => label !== "Try this").join())
+      .toLowerCase()
+      .replace(/must stay at \S+/, "");
     const running = candidates.filter(({ name }) => team.alreadyRuns!.includes(name));
 
     expect(text).toContain(quotes[comparison.columns.indexOf(comparison.choice!)]);
@@ -152,7 +154,7 @@ test.prop([anyTeam], { numRuns: 60 })(
     const [now = "", later = now] = lineOf({ lines }, "Lock")!.split("After that, ");
 
     expect(advised(now)).toBe(comparison.choice);
-    const settings = [advised(now), comparison.cheaperSetting ?? advised(now)];
+    const settings = [advised(now), comparison.narrowWinner ?? comparison.cheaperSetting ?? advised(now)];
     expect(lowest({ ...comparison, columns: settings })).toBeCloseTo(lowest(comparison), 1);
     expect(totalOf(advised(later), harmless.parameters)).toBeLessThan(lowest(harmless) + 0.05);
   },

@@ -22,7 +22,7 @@ import { RUN_FILES, runFolder } from "../../../verdict/run-result.ts";
 import { jsonText } from "../../../report/text.ts";
 import { resultFromHistory } from "../../../verdict/check-run.ts";
 import { assertAllShards, WHOLE } from "../../../runner/lab-request.ts";
-import { replayOf } from "../../../runner/replay-command.ts";
+import { replayOf, shellWord } from "../../../runner/replay-command.ts";
 import type { CommandContext } from "../../context.ts";
 import { oneLine } from "../../../report/failure.ts";
 import { fileAt, isSamePlace, readJson, refuseOtherFile } from "../../../report/results/read-file.ts";
@@ -124,9 +124,10 @@ export function evaluationResult(
     text: () => evaluationText(evaluation, quiet ? "quiet" : verbose ? "verbose" : "normal"),
     page: () => storedEvaluationPage(evaluation, folder.path),
     footer: verbose && !json ? [`All trials: ${join(folder.path, EVALUATION_FILE)}`] : [],
-    warning:
-      gap &&
-      `Some cells lack evidence; --resume tries them again. ${gap.candidate} under ${faultName(gap.fault)}: ${oneLine(gap.reason ?? "")}`,
+    warning: evaluation.interrupted
+      ? `To finish the evaluation, repeat your command with --out ${shellWord(folder.path)} --resume.`
+      : gap &&
+        `Some cells lack evidence; --resume tries them again. ${gap.candidate} under ${faultName(gap.fault)}: ${oneLine(gap.reason ?? "")}`,
   };
 }
 

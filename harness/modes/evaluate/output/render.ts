@@ -45,7 +45,7 @@ const wrap = (text: string): readonly string[] => wrapLines(text, WIDTH_DEFAULT)
  *   `efficiency`. Each has its `breakEvens`, its `unpriced` faults and, for a tie, `tiedWith`. The transactional answer
  *   names the cheapest database technique that lost no commit.
  * - `recommendation.redlock` is `do-not-use` for a transactional resource. Otherwise it is `undecided` if a missing
- *   number could decide, or if Redlock won for correctness and neither etcd nor ZooKeeper was measured.
+ *   number or a longer TTL could decide, or if Redlock won for correctness and neither etcd nor ZooKeeper was measured.
  *
  * From `resultsOf`:
  * - `candidates`. Each has its result for each fault in `cells`, and its yearly figures in `perYear`, whose

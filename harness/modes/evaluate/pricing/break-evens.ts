@@ -5,7 +5,15 @@
  * third line is lower there.
  */
 import type { Parameters } from "../evaluation.ts";
-import { choose, type Column, type Comparison, countedPrices, type Price, rivalsOf } from "./comparison.ts";
+import {
+  choose,
+  type Column,
+  type Comparison,
+  countedPrices,
+  type Price,
+  rivalsOf,
+  withUnratedRestart,
+} from "./comparison.ts";
 import { sum } from "./statistics.ts";
 
 export interface BreakEven {
@@ -29,29 +37,48 @@ export interface Flip {
 const ASSUMED_SHARE_MAX = 0.05;
 /** Amounts that differ by less are equal, apart from rounding errors. */
 const AMOUNT_MIN = 1e-9;
+/** The table rounds its costs, so two locks can take turns near a break-even. The winner is checked at these distances. */
+const JUST_INSIDE = [0.001, 0.01];
+const FURTHER_OUT = [1, 1.05, 1.2, 1.5, 2];
 
-/** The ends of the range of one price in which the choice wins. The end that is nearer to the team's price is first. */
+/** The nearest price on each side of the team's at which another lock wins. The nearer of the two is first. */
 export function breakEvensOf(of: Price, comparison: Comparison): readonly BreakEven[] {
-  const { parameters, cheaperSetting } = comparison;
-  const choice = cheaperSetting ?? comparison.choice;
-  const flips = flipsOf(of, { ...comparison, choice });
+  const { parameters, cheaperSetting, narrowWinner } = comparison;
+  const flips = flipsOf(of, { ...comparison, choice: narrowWinner ?? cheaperSetting ?? comparison.choice });
   const own = parameters[of] ?? 0;
   const distance = ({ value }: Flip): number => (own === 0 ? value : Math.max(value / own, own / value));
-  return flips
-    .filter(({ under, over }) => under === choice || over === choice)
+  const all = flips
     .toSorted((left, right) => distance(left) - distance(right))
-    .map((flip): BreakEven => {
-      const side = flip.under === choice ? "over" : "under";
-      return { of, side, value: flip.value, rounded: roundedPrice(flip, side, flips), choice: flip[side] };
-    })
-    .filter((breakEven) => breakEven.choice !== comparison.choice && holds(breakEven, comparison));
+    .flatMap((flip) => breakEvenAt({ of, flip, flips }, comparison) ?? []);
+  return all.filter((breakEven) => breakEven === all.find(({ side }) => side === breakEven.side));
 }
 
-/** At that price, a setting of the team's own servers may join the rivals, and be cheaper still. */
-function holds({ of, rounded, choice }: BreakEven, comparison: Comparison): boolean {
-  const parameters = { ...comparison.parameters, [of]: rounded };
-  const winner = choose({ ...comparison, parameters }).choice ?? choice;
-  return exactCost(choice, parameters) <= exactCost(winner, parameters) + AMOUNT_MIN;
+/** The lines only suggest a price. The whole rule may keep the choice a little longer, or prefer a safer setting. */
+function breakEvenAt(
+  { of, flip, flips }: { readonly of: Price; readonly flip: Flip; readonly flips: readonly Flip[] },
+  comparison: Comparison,
+): BreakEven | undefined {
+  const side = flip.value >= (comparison.parameters[of] ?? 0) ? "over" : "under";
+  for (const factor of FURTHER_OUT) {
+    const value = side === "over" ? flip.value * factor : flip.value / factor;
+    const rounded = roundedPrice({ ...flip, value }, side, flips);
+    const choice = newWinner({ of, side, rounded }, comparison);
+    if (choice !== undefined) return { of, side, value, rounded, choice };
+  }
+  return undefined;
+}
+
+function newWinner(
+  { of, side, rounded }: Pick<BreakEven, "of" | "side" | "rounded">,
+  comparison: Comparison,
+): Column | undefined {
+  const [winner, ...others] = JUST_INSIDE.map((share) => {
+    const price = rounded * (side === "over" ? 1 + share : 1 - share);
+    const parameters = { ...comparison.parameters, [of]: price };
+    return withUnratedRestart(choose({ ...comparison, parameters })).choice;
+  });
+  const isSteady = others.every((other) => other === winner);
+  return isSteady && winner?.name !== comparison.choice?.name ? winner : undefined;
 }
 
 /** Every change of the choice as one price rises. Empty if another number is missing. */

@@ -5,11 +5,12 @@
  * on three servers is hardly ever down, but its servers cost 1,800 USD. So the replica wins.
  *
  * A missing number is not zero. Without the failover time, the replica costs 1,200 USD or more, so either could win.
- * Of the columns that could win, the choice is then the one that the team runs, or else the one with the fewest servers.
+ * The team then keeps what it runs for now. It is never told to buy a lock without a total, if another lock has one.
  *
  * A column shows the cheapest setting of its servers. If lost data is costly, one Redis therefore competes with fsync.
  */
 import { CANDIDATES, extraServersOf, isNewSystem, needsRestartedServer, OWN_LOCK } from "../candidates.ts";
+import { asTeamProduct } from "../products.ts";
 import { settingsOf } from "../settings.ts";
 import type { Parameters } from "../evaluation.ts";
 import { assess, type Assessment, type Case, missesRecoveryLimit, needsRepair } from "./assessment.ts";
@@ -55,12 +56,16 @@ export interface Comparison extends CostTable {
   readonly isOpen: boolean;
   /** The winner by the totals alone, if the choice is a safer setting of its servers: see `withUnratedRestart`. */
   readonly cheaperSetting: Column | undefined;
+  /** The winner by the totals alone, if it saves too little to be worth new servers: see `nearlyAsCheap`. */
+  readonly narrowWinner: Column | undefined;
 }
 
 const USUAL_COLUMNS = ["single", "replicated", "redlock-3", "redlock-5"];
 /** Less downtime a year than this is no reason to change a setting. */
 const SAVED_SECONDS_MIN = 1;
 const WASTE_MAX = 0.1;
+/** A saving of up to this share of the range of the damage is no reason to buy servers. */
+const UNCERTAIN_SHARE = 0.01;
 /** Costs are whole, unless a server costs less than this. The profile then counts in thousands, for example. */
 const WHOLE_FROM = 100;
 
@@ -137,20 +142,20 @@ export function lockCaseOf({ purpose, resource }: Parameters): Case {
 export function columnOf(result: CandidateResult, forCase: Case, parameters: Parameters): Column {
   const { alreadyRuns = [], faultsPerServerPerYear, repairMs } = parameters;
   const perYear = estimate(result, { ...parameters, isFenced: forCase === "fenceable" });
-  const assessed = { ...result, ...assess(result, forCase, parameters), perYear };
-  const extraServers = extraServersOf(result, alreadyRuns);
+  const assessed = { ...asTeamProduct(result, parameters), ...assess(result, forCase, parameters), perYear };
+  const newServers = extraServersOf(result, alreadyRuns);
   // Without these two numbers, the estimate leaves out the crashes.
   const year = faultsPerServerPerYear === undefined || repairMs === undefined ? undefined : perYear;
   return {
     ...assessed,
     amounts: {
-      costPerServerPerYear: extraServers,
+      costPerServerPerYear: newServers,
       costPerMinuteDown: (year?.downtimeSeconds ?? NaN) / 60,
       costPerIncident: year?.incidents?.high ?? NaN,
       costPerNewSystemPerYear: Number(isNewSystem(result, alreadyRuns)),
     },
     exclusion: exclusionOf(assessed, forCase, parameters),
-    isRunning: result.name === OWN_LOCK ? extraServers === 0 : alreadyRuns.includes(result.name),
+    isRunning: result.name === OWN_LOCK ? newServers === 0 : alreadyRuns.includes(result.name),
   };
 }
 
@@ -189,10 +194,12 @@ export function qualifies({ exclusion }: Column): boolean {
 export function choose(table: CostTable): Comparison {
   const { parameters, groups, options } = table;
   const rivals = rivalsOf(table);
-  const choice = choiceAmong(rivals, table);
+  const best = choiceAmong(rivals, table);
   const isOpen =
-    choice !== undefined &&
-    rivals.some((from) => from !== choice && leastSaving({ from, to: choice }, parameters) < 0);
+    best !== undefined &&
+    rivals.some((from) => from !== best && leastSaving({ from, to: best }, parameters) < 0);
+  const kept = best === undefined || isOpen ? undefined : nearlyAsCheap(best, rivals, parameters);
+  const choice = kept ?? best;
   const shown = groups.map((names) => {
     const settings = rivals.filter(({ name }) => names.includes(name));
     return (
@@ -207,12 +214,26 @@ export function choose(table: CostTable): Comparison {
     choice,
     isOpen,
     cheaperSetting: undefined,
+    narrowWinner: kept && best,
   };
+}
+
+/**
+ * Suppose that the team's etcd costs 55 to 20,009,187, and five new servers cost 5,000 to 20,005,003. They save 0.02% at
+ * the high end, and cost more at the low end. So the team keeps etcd.
+ */
+function nearlyAsCheap(best: Column, rivals: readonly Column[], parameters: Parameters): Column | undefined {
+  if (needsNoServer(best)) return undefined;
+  const present = cheapest(rivals.filter(needsNoServer), parameters);
+  if (present === undefined) return undefined;
+  const [low, high] = [totalOf(atLowDamage(best), parameters), totalOf(best, parameters)];
+  const isWithinUncertainty = totalOf(present, parameters) - high <= UNCERTAIN_SHARE * (high - low);
+  return isWithinUncertainty && totalOf(atLowDamage(present), parameters) < low ? present : undefined;
 }
 
 /** The team buys no servers while a setting of its own could cost less, at some price of downtime. */
 function choiceAmong(rivals: readonly Column[], { options, parameters }: CostTable): Column | undefined {
-  const best = cheapest(rivals, parameters);
+  const best = cheapest(withoutUnpricedPurchases(rivals, parameters), parameters);
   if (best === undefined || needsNoServer(best)) return best;
   const mayWin = options
     .filter((own) => qualifies(own) && needsNoServer(own) && hasUnpricedStop(own, parameters))
@@ -220,8 +241,22 @@ function choiceAmong(rivals: readonly Column[], { options, parameters }: CostTab
   return (mayWin ? cheapest(rivals.filter(needsNoServer), parameters) : undefined) ?? best;
 }
 
-function needsNoServer({ amounts }: Column): boolean {
-  return amounts.costPerServerPerYear === 0;
+/** If no lock has a total, the numbers that the team gave must do. */
+function withoutUnpricedPurchases(rivals: readonly Column[], parameters: Parameters): readonly Column[] {
+  if (!isPriced(parameters) || !rivals.some((own) => hasTotal(own, parameters))) return rivals;
+  return rivals.filter((own) => hasTotal(own, parameters) || needsNoServer(own));
+}
+
+export function hasTotal(column: Column, parameters: Parameters): boolean {
+  return !Number.isNaN(totalOf(column, parameters));
+}
+
+export function extraServers({ amounts }: Column): number {
+  return amounts.costPerServerPerYear;
+}
+
+function needsNoServer(column: Column): boolean {
+  return extraServers(column) === 0;
 }
 
 /**

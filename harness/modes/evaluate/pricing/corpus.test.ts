@@ -8,6 +8,9 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, describe, expect, test } from "vitest";
+import { conclusionsOf } from "../answer/answers.ts";
+import { REMEDIES } from "../conditions.ts";
+import { parametersFrom } from "../evaluation.ts";
 import { decisionOf } from "../answer/decision.ts";
 import { candidates, lineOf, SHIPPED } from "../shipped-run.fixture.ts";
 import { repriced } from "../stored-prices.ts";
@@ -109,16 +112,83 @@ describe("the answer", () => {
   });
 
   test("gives a long job the TTL from which a replica is enough", () => {
-    const advice = decide("probe-failover-ends-lease").caveats.join();
-    const seconds = Number(/replica wins if your TTL is over (\d+) s/.exec(advice)![1]);
-    const choiceAt = (ttl: number) => choiceFor("probe-failover-ends-lease", { ttlMs: 1000 * ttl });
+    const advice = lineOf(decide("probe-failover-ends-lease"), "Try this")!;
+    const seconds = Number(/^Raise the TTL to (\d+) s/.exec(advice)![1]);
 
-    expect([seconds - 1, seconds + 1].map(choiceAt)).toEqual(["redlock-3", "replicated"]);
+    expect(choiceFor("probe-failover-ends-lease", { ttlMs: 1000 * seconds })).toBe("replicated");
   });
 
-  test("highlights no lock if none is needed, and counts every retired server", () => {
+  test("offers a longer TTL before new servers, with its price", () => {
+    const { headline, lines } = decide("flash-sale");
+
+    expect(headline).toContain("try a TTL of 20 s first");
+    expect(lines.map(([label]) => label).slice(1, 3)).toEqual(["Try this", "Lock"]);
+    expect(lineOf({ lines }, "Try this")).toMatch(/1,004 CNY.*dead holder.*20 s instead of 10 s/);
+    expect(lineOf(decide("flash-ttl-60"), "Try this")).toBeUndefined();
+  });
+
+  test("offers no TTL of days to a job that renews its lock", () => {
+    const parameters = parametersOf("two-day-job", { failoverMs: "30s" });
+
+    expect(lineOf(decisionOf(candidates, parameters), "Try this")).toBeUndefined();
+  });
+
+  test("asks in its headline for a number that could save a server", () => {
+    expect(decide("two-day-job").headline).toContain("give failoverMs");
+    expect(conclusionsOf(candidates, parametersOf("two-day-job")).recommendation.redlock).toBe("undecided");
+  });
+
+  test("names no TTL at which the winner stays the same", () => {
+    expect(decide("flash-ttl-60").caveats.join()).not.toContain("your TTL");
+  });
+
+  test("keeps the team's servers only while new ones save less than the uncertainty", () => {
+    expect(lineOf(decide("etcd-10m"), "Lock")).toMatch(/^Keep etcd.*less than the uncertainty/);
+    expect(choiceFor("etcd-10m", { faultsPerYear: { partition: 0.001 } })).not.toBe("etcd");
+  });
+
+  test("says why fsync does not help a job that outlasts its TTL", () => {
+    expect(decide("git-hold-61m").caveats.join()).toContain("Fsync cannot help");
+    expect(lineOf(decide("git-hold-61m"), "Try this")).toContain("turn on fsync");
+    expect(decide("git-hold-59m").caveats.join()).not.toContain("Fsync cannot help");
+  });
+
+  test("has a remedy for each condition of a lock, also beside a fallback", () => {
+    const conditions = candidates.flatMap((own) => (own.design === "database" ? [] : own.conditions));
+
+    expect(conditions.filter((own) => !(own in REMEDIES))).toEqual([]);
+    expect(lineOf(decide("lru-reviews"), "Otherwise")).toMatch(/keep one Redis.*If eviction must stay on/);
+    expect(lineOf(decide("etcd-10m"), "Otherwise")).toContain("upgrade it");
+  });
+
+  test.each([
+    ["Redis", "one Redis", '"redis" counts as one server'],
+    ["VALKEY", "one Valkey", "not measure Valkey: one Redis stands in"],
+    ["ElastiCache", "ElastiCache", "not measure ElastiCache"],
+    ["cluster", "Redis Cluster", "Sentinel stands in"],
+    ["Postgres", "a PostgreSQL advisory lock", ""],
+    ["PostgreSQL", "a PostgreSQL advisory lock", ""],
+    ["MySQL", "a MySQL named lock", "not measure MySQL"],
+    ["Consul", "Consul", "etcd stands in"],
+  ])("speaks of the team's %s, and names what stands in for it", (product, title, note) => {
+    const parameters = parametersOf("mysql-only", { alreadyRuns: [product] });
+    const { lines, caveats } = decisionOf(candidates, parameters);
+
+    expect(lineOf({ lines }, "Lock")).toMatch(new RegExp(`^Keep (your )?${title}`));
+    expect(lines.join()).not.toContain("etcd");
+    expect(caveats.join()).toContain(note);
+    expect(parametersFrom(JSON.parse(JSON.stringify(parameters)))).toEqual(parameters);
+  });
+
+  test("prefers the measured product if the team runs both", () => {
+    const parameters = parametersOf("mysql-only", { alreadyRuns: ["mysql", "postgres"] });
+
+    expect(JSON.stringify(decisionOf(candidates, parameters).lines)).not.toContain("MySQL");
+  });
+
+  test("highlights the transaction if no lock is needed, and counts every retired server", () => {
     expect(decide("five-for-ledger")).toMatchObject({
-      highlighted: undefined,
+      highlighted: { title: "a transaction" },
       breakEven: "",
       lines: expect.arrayContaining([["Today", "Retiring your Redlock servers saves 6,000 USD a year."]]),
     });

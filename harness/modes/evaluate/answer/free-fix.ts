@@ -1,0 +1,58 @@
+/**
+ * Finds what a team should try before it pays for the choice. The HTML report bundles this file.
+ *
+ * For example, 12 s of work outlast a TTL of 10 s, so a failover can end the lock, and three new servers win. With a TTL
+ * of 20 s, the team's own Redis is enough. The choice stays that for the profile as it was given, because it must be safe
+ * for a team that changes nothing.
+ */
+import { type Column, compare, type Comparison, extraServers, totalOf } from "../pricing/comparison.ts";
+import { survivingTtlMs } from "../pricing/costs.ts";
+import { outlastsTtl, teamLease, withLease } from "../pricing/team-lease.ts";
+import { type Guess, workloadGuesses } from "./guesses.ts";
+
+export type FreeFix =
+  | { readonly kind: "ttl"; readonly ttlMs: number; readonly winner: Column; readonly after: Comparison }
+  | { readonly kind: "number"; readonly guess: Guess; readonly winner: Column };
+
+/** Work takes longer on a bad day. */
+const TTL_PER_HOLD = 1.5;
+/** A dead holder blocks the others for one TTL, so a much longer one is not free. */
+const TTL_GROWTH_MAX = 10;
+const ROUND_TTLS_MS = [1000, 60_000, 3_600_000].flatMap((unit) =>
+  [1, 2, 3, 5, 10, 15, 20, 30, 45].map((count) => count * unit),
+);
+
+export function freeFixOf(comparison: Comparison): FreeFix | undefined {
+  const { choice, parameters } = comparison;
+  if (choice === undefined || choice.design === "database" || parameters.resource === "transactional")
+    return undefined;
+  return longerTtl(choice, comparison) ?? missingNumber(choice, comparison);
+}
+
+function longerTtl(choice: Column, { options, forCase, parameters }: Comparison): FreeFix | undefined {
+  if (!outlastsTtl(parameters) || parameters.defaulted?.includes("ttlMs") === true) return undefined;
+  const lease = teamLease(parameters);
+  const ttlsMs = [TTL_PER_HOLD * lease.holdMs, survivingTtlMs(parameters.failoverMs ?? 0)]
+    .flatMap((leastMs) => ROUND_TTLS_MS.find((roundMs) => roundMs >= leastMs) ?? [])
+    .filter((ttlMs) => ttlMs > lease.ttlMs && ttlMs <= TTL_GROWTH_MAX * lease.ttlMs)
+    .toSorted((left, right) => left - right);
+  for (const ttlMs of ttlsMs) {
+    const after = compare(options, forCase, withLease(parameters, { ttlMs }));
+    const winner = after.choice;
+    if (winner === undefined || winner.name === choice.name || after.isOpen) continue;
+    const isCheaper = totalOf(winner, parameters) < totalOf(choice, parameters);
+    if (isCheaper && extraServers(winner) <= extraServers(choice))
+      return { kind: "ttl", ttlMs, winner, after };
+  }
+  return undefined;
+}
+
+function missingNumber(choice: Column, { options, forCase, parameters }: Comparison): FreeFix | undefined {
+  if (extraServers(choice) === 0) return undefined;
+  for (const guess of workloadGuesses(parameters)) {
+    const { choice: winner, isOpen } = compare(options, forCase, guess.changed);
+    if (winner !== undefined && !isOpen && extraServers(winner) < extraServers(choice))
+      return { kind: "number", guess, winner };
+  }
+  return undefined;
+}
