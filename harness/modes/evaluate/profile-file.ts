@@ -68,7 +68,7 @@ function parseJson(text: string, file: string): unknown {
   } catch (cause) {
     const message = cause instanceof Error ? cause.message : String(cause);
     const [, problem = message, position] = /^(.*?)(?: in JSON)? at position (\d+)/.exec(message) ?? [];
-    if (position === undefined) throw new UsageError(`${file} is not valid JSON: ${problem}.`, { cause });
+    if (position === undefined) throw new UsageError(`${file} cannot be read: ${problem}.`, { cause });
     const before = text.slice(0, Number(position));
     // The parser notices a missing comma only at the next value, which is often a line further down.
     const lacksComma = problem.startsWith("Expected ','") && text[Number(position)] === '"';
