@@ -5,6 +5,7 @@
  * of 20 s, the team's own Redis is enough. The choice stays that for the profile as it was given, because it must be safe
  * for a team that changes nothing.
  */
+import type { Parameters } from "../evaluation.ts";
 import { type Column, compare, type Comparison, extraServers, totalOf } from "../pricing/comparison.ts";
 import { survivingTtlMs } from "../pricing/costs.ts";
 import { outlastsTtl, teamLease, withLease } from "../pricing/team-lease.ts";
@@ -18,6 +19,8 @@ export type FreeFix =
 const TTL_PER_HOLD = 1.5;
 /** A dead holder blocks the others for one TTL, so a much longer one is not free. */
 const TTL_GROWTH_MAX = 10;
+/** If it saves no server, a longer TTL must save this share of a server's price to be worth that wait. */
+const SAVED_SHARE_MIN = 0.1;
 const ROUND_TTLS_MS = [1000, 60_000, 3_600_000].flatMap((unit) =>
   [1, 2, 3, 5, 10, 15, 20, 30, 45].map((count) => count * unit),
 );
@@ -40,11 +43,19 @@ function longerTtl(choice: Column, { options, forCase, parameters }: Comparison)
     const after = compare(options, forCase, withLease(parameters, { ttlMs }));
     const winner = after.choice;
     if (winner === undefined || winner.name === choice.name || after.isOpen) continue;
-    const isCheaper = totalOf(winner, parameters) < totalOf(choice, parameters);
-    if (isCheaper && extraServers(winner) <= extraServers(choice))
-      return { kind: "ttl", ttlMs, winner, after };
+    if (savesEnough({ choice, winner }, parameters)) return { kind: "ttl", ttlMs, winner, after };
   }
   return undefined;
+}
+
+function savesEnough(
+  { choice, winner }: Record<"choice" | "winner", Column>,
+  parameters: Parameters,
+): boolean {
+  const savedServers = extraServers(choice) - extraServers(winner);
+  if (savedServers < 0) return false;
+  const leastSaving = savedServers > 0 ? 0 : SAVED_SHARE_MIN * (parameters.costPerServerPerYear ?? 0);
+  return totalOf(choice, parameters) - totalOf(winner, parameters) > leastSaving;
 }
 
 function missingNumber(choice: Column, { options, forCase, parameters }: Comparison): FreeFix | undefined {

@@ -127,6 +127,37 @@ describe("the answer", () => {
     expect(lineOf(decide("flash-ttl-60"), "Try this")).toBeUndefined();
   });
 
+  test("says that work which outlasts the longer TTL must still renew its lock", () => {
+    const longJob = decisionOf(candidates, parametersOf("flash-sale", { holdMs: "2h" }));
+
+    expect(lineOf(longJob, "Try this")).toMatch(/^Raise the TTL to 60 s.*must still renew/);
+    expect(lineOf(longJob, "Otherwise")).toContain("If it cannot renew");
+    expect(decide("flash-sale").lines.join()).not.toMatch(/still renew|cannot renew/);
+  });
+
+  test("warns if a dead holder would block for longer than the team's limit", () => {
+    const adviceWith = (maxRecoveryMs: string) =>
+      lineOf(decisionOf(candidates, parametersOf("flash-sale", { holdMs: "3m", maxRecoveryMs })), "Try this");
+
+    expect(adviceWith("45s")).toContain("That wait is longer than your maxRecoveryMs.");
+    expect(adviceWith("60s")).toMatch(/instead of 10 s. The work/);
+  });
+
+  test("offers no longer TTL that saves no server and hardly any money", () => {
+    const parameters = parametersOf("flash-sale", {
+      alreadyRuns: ["redlock-5"],
+      ttlMs: "10m",
+      holdMs: "30m",
+      locksPerDay: 10_000,
+      failoverMs: "10s",
+      faultsPerServerPerYear: 1,
+      costPerMinuteDown: 50,
+      costPerIncident: 10_000_000,
+    });
+
+    expect(lineOf(decisionOf(candidates, parameters), "Try this")).toBeUndefined();
+  });
+
   test("offers no TTL of days to a job that renews its lock", () => {
     const parameters = parametersOf("two-day-job", { failoverMs: "30s" });
 
