@@ -115,11 +115,21 @@ function relationsOf(sections: readonly ReportedSection[], usage: Usage): readon
     rank: own.reduce((rank, { lease }) => Math.max(rank, rankOf(lease.kind, usage)), RANKS.onlyCreated),
     ...rate(relation, own),
   }));
-  const locks = all.filter((one) => one.rank > RANKS.onlyCreated && mayExclude(one));
-  return all
+  const claims = all.filter((one) => isClaim(one) && mayExclude(one));
+  const possible = all.filter((one) => !isBlind(one) || !claims.some((claim) => accompanies(claim, one)));
+  const locks = possible.filter((one) => one.rank > RANKS.onlyCreated && mayExclude(one));
+  return possible
     .filter((one) => !locks.some((lock) => outranks(lock, one)))
     .sort((left, right) => right.score - left.score || left.misfitMs - right.misfitMs);
 }
+
+/** A key with a TTL that only one instance can create. It is a lock even if it is left to expire. */
+const isClaim = ({ own }: Relation): boolean =>
+  own.every(({ lease }) => lease.creation === "conditional" && lease.hasTtl);
+
+/** A plain SET keeps nobody out. So beside a claim, such a key is only a status, even if its owner is checked. */
+const isBlind = ({ own, rank }: Relation): boolean =>
+  rank !== RANKS.named && own.every(({ lease }) => lease.creation === "blind");
 
 function rankOf(kind: KeyKind, { assumedLocks }: Usage): number {
   if (kind.isNamed || assumedLocks.has(kind)) return RANKS.named;

@@ -35,7 +35,8 @@ const SELDOM_HEARTBEAT: SkippedExperiment = {
   fault: "errors",
   name: RENEWING,
   reason: "The service renews so seldom that one failed renewal can cost it the lock.",
-  advice: "Make it renew three times in each TTL, and give it jobs that last three TTLs or longer.",
+  advice:
+    "Make it renew three times in each TTL, and in this test give it jobs that last three TTLs or longer.",
 };
 const LATE_COMMIT: SkippedExperiment = {
   fault: "pause",

@@ -38,6 +38,34 @@ describe("a queue that sets a job's lock without NX", () => {
   });
 });
 
+describe("a claim that is left to expire, beside a status key whose owner is checked", () => {
+  /** The service clears its status in the middle of its work. */
+  function claiming(): Service {
+    const service = new Service();
+    for (let turn = 0; turn < 8; turn++) {
+      const [worker, atMs] = [workerOf(turn), 3000 * turn + 100];
+      service
+        .on("claim:digest", "digest")
+        .by(worker)
+        .set(`id-${turn}`, atMs)
+        .work(worker, [atMs + 10, atMs + 200]);
+      service.by(workerOf(turn + 1)).ask(atMs + 20);
+      service
+        .on("status:digest")
+        .by(worker)
+        .set(`id-${turn}`, atMs + 5, [])
+        .release(`id-${turn}`, atMs + 50);
+    }
+    return service;
+  }
+
+  test("is the lock, so the early end of the status is no bug", () => {
+    const { outcome, lockKeys } = evaluateChaos(claiming().record("field"));
+
+    expect([outcome, lockKeys]).toEqual(["matched", "claim:digest and lock:orders"]);
+  });
+});
+
 describe("two keys that are used alike", () => {
   /** `job:a` fits the sections better, but misses a second section in turn 6. `claim:a` misses the `unclaimed` turns. */
   function twoKeys(lockKeys: readonly string[], unclaimed: readonly number[] = []): Service {
