@@ -4,7 +4,7 @@ import { RENEWAL_TEXTS } from "./renewal.ts";
 /** Facts that a summary repeats, or that call for no action. Any other sentence stays, so that no advice is lost. */
 const PLAIN_FACTS = [
   /^Measured: the lock uses the key .* (?:\(--nodes 1\)|on several servers)\.(?= |$)/,
-  /A holder that dies blocks others .*?\.(?= |$)/,
+  /A holder that dies blocks others for (?:one TTL|[\d.]+ \w+, whatever TTL the lab asks for)\./,
   /The key itself lives longer than that\./,
   /The lab scales its pauses .*?\.(?= |$)/,
   /The lock has a restart guard: .*?\.(?= |$)/,

@@ -40,7 +40,7 @@ const PRODUCTS: Readonly<Record<string, Product>> = {
   postgresql: { runs: "postgres-advisory" },
   mysql: {
     runs: "postgres-advisory",
-    note: "We did not measure MySQL: one PostgreSQL server stands in for it, with an advisory lock for GET_LOCK.",
+    note: "We did not measure MySQL: PostgreSQL stands in for it, and an advisory lock for GET_LOCK.",
     words: [
       ["PostgreSQL advisory lock", "MySQL named lock"],
       ["PostgreSQL", "MySQL"],

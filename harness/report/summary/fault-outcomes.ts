@@ -63,7 +63,7 @@ const ENTRIES: Readonly<Partial<Record<string, Entry>>> = {
 /** The renewals fail, and the key expires. */
 export const NEVER_TOLD: Outcome = {
   result: "two holders",
-  advice: "Add a signal that stops the work on a loss",
+  advice: "Add a `signal` that aborts on a lost lock",
 };
 export const TOLD_TO_STOP: Outcome = {
   result: "lock lost",

@@ -3,7 +3,7 @@
  *
  *     Fault                   Result       What to do
  *     Pause of over 5 s       two holders  Limit of every lease: use fencing tokens
- *     Small clock drift       no new harm  Harm needs a late holder too
+ *     Small clock drift       no new harm  Harmless without a late holder
  *     Holder is killed        safe
  *     Failover                not tested   Add --allow failover
  *
@@ -113,6 +113,8 @@ function countedOutcome(name: Situation, facts: TableFacts): Outcome | undefined
   }
   if (counts.harmed > 0) return harmfulOutcome(name, counts, facts);
   if (counts.expired !== undefined) return { result: "not known", advice: "The lab expired the key early" };
+  // A longer outage would have failed the renewals.
+  if (renewal === "reported" && SITUATIONS[name].stopsRenewal) return { ...TOLD_TO_STOP, result: "not seen" };
   if (renewal === "silent" && SITUATIONS[name].stopsRenewal) return { ...NEVER_TOLD, result: "not seen" };
   if (limit !== undefined) return { result: "not seen", advice: outcomeOfDanger(limit, facts).advice };
   if (unproven.includes(name)) return { result: "not seen", advice: "One run can miss it: try more seeds" };
@@ -133,10 +135,13 @@ function harmfulOutcome(name: Situation, counts: Counts, facts: TableFacts): Out
   if (isOutage && has("cut-off") && facts.renewal === "reported") return TOLD_TO_STOP;
   if (has("other")) return { result: "check fails", advice: "For the evidence, open the report" };
   if (has("delay")) return outcomeOfDelay(facts.seen);
-  const partners = [...new Set(kinds.map((kind) => partnerText(kind, facts)))];
-  const others = partners.join(" or ");
+  const partners = [...new Set(kinds.map((kind) => partnerText(kind, facts)))].sort();
+  const others = partners
+    .join(" or ")
+    .replace("an outage", isOutage ? "another outage" : "$&")
+    .replace(/ or an? /, " or ");
   return harmed < met
-    ? { result: "no new harm", advice: `Harm needs ${others}${partners.length === 1 ? " too" : ""}` }
+    ? { result: "no new harm", advice: `Harmless without ${others}` }
     : { result: "not known", advice: `Always came with ${others}` };
 }
 

@@ -117,7 +117,7 @@ describe("runSummary", () => {
     const runs = [runWith(restart(ttlMs)), runWith(restart(ttlMs), overlap("limit"))];
 
     expect(rowOf(runs.slice(0, 1), /is down/)).toBe("safe: ");
-    expect(rowOf(runs, /is down/)).toBe("no new harm: Harm needs a late holder too");
+    expect(rowOf(runs, /is down/)).toBe("no new harm: Harmless without a late holder");
     expect(rowOf(runs.slice(1), /is down/)).toBe("not known: Always came with a late holder");
   });
 

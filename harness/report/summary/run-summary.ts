@@ -263,7 +263,7 @@ const CHAOS_FLAGS: Readonly<Partial<Record<Situation, string>>> = {
   "server-crash": "Add restart to --faults",
   "worker-crash": "Add kill to --faults",
   "long-pause": "Add pause to --faults",
-  "empty-restart": "Add restart to --faults",
+  "empty-restart": "Add restart, with --persistence none",
   failover: "Add failover to --faults",
   "clock-jump": "Add clock-jump to --faults",
 };

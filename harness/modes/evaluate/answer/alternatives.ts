@@ -57,7 +57,7 @@ function uselessSettingText(choice: Column, { options, parameters }: Comparison)
   const fsync = options.find(({ name }) => name === "single-fsync");
   if (fsync === undefined || secondHolders(fsync) < secondHolders(choice)) return [];
   return [
-    "Fsync cannot help here: your work outlasts the TTL, and the lock can expire while Redis is down and nobody can renew it.",
+    "Fsync cannot help at your present TTL: your work outlasts the TTL, and the lock can expire while Redis is down and nobody can renew it.",
   ];
 }
 

@@ -96,7 +96,7 @@ describe("a restart without a rate", () => {
 describe("the answer", () => {
   test("begins its conditions with the renewal if the work outlasts the TTL", () => {
     expect(lineOf(decide("no-renewal"), "Only if")).toMatch(/^The holder renews/);
-    expect(lineOf(decide("no-renewal"), "Otherwise")).toMatch(/^If it cannot renew/);
+    expect(lineOf(decide("no-renewal"), "Otherwise")).toMatch(/^If the holder cannot renew/);
     expect(lineOf(decide("bank-files"), "Only if")).not.toContain("renews");
   });
 
@@ -131,7 +131,7 @@ describe("the answer", () => {
     const longJob = decisionOf(candidates, parametersOf("flash-sale", { holdMs: "2h" }));
 
     expect(lineOf(longJob, "Try this")).toMatch(/^Raise the TTL to 60 s.*must still renew/);
-    expect(lineOf(longJob, "Otherwise")).toContain("If it cannot renew");
+    expect(lineOf(longJob, "Otherwise")).toContain("If the holder cannot renew");
     expect(decide("flash-sale").lines.join()).not.toMatch(/still renew|cannot renew/);
   });
 

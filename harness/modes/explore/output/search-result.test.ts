@@ -68,7 +68,7 @@ describe("a search that found nothing", () => {
     expect(summary.tested.join()).toContain("100 schedules of faults on 3 to 5 simulated Redis servers");
     expect(resultsIn(summary)).toMatchObject({
       "Pause or work over 1 s": "two holders: Limit of every lease: use fencing tokens",
-      "Connection is cut": "no new harm: Harm needs a late holder too",
+      "Connection is cut": "no new harm: Harmless without a late holder",
       "Redis is down": "safe: ",
       // Up to 0.13.0, a result does not say how a fault took part in the harm.
       "Redis restarts empty": "check fails: For the evidence, open the report",
