@@ -52,7 +52,7 @@ test("the stock service fails under a pause, and leaves the usual results", asyn
 
   expect(await verdictsOf(lab, 1)).toMatchObject({ actual: "invalid" });
   expect(lab.text()).toMatch(
-    /\(holder-paused, [^]*^Cause[^]* lab +pauses W\d for [1-9]\d+ ms[^]*^Fix: [^]*^Repeat: npx --no-install redlock-lab chaos /m,
+    /\(holder-paused\)[^]*^Cause[^]* lab +pauses W\d for [1-9]\d+ ms[^]*^Fix: [^]*^Repeat: npx --no-install redlock-lab chaos /m,
   );
   expect(lab.text()).not.toMatch(/checkers/i);
   const result = readFileSync(join(lab.out, "result.json"), "utf8");
@@ -182,7 +182,7 @@ releaseTest("--env is expanded for each instance, and a run without a lock quote
   const service = ["sh", "-c", 'echo "$NAME cannot connect"; sleep 60'];
   const lab = chaos(["--timeout", "3s", "--env", "NAME=shop-${CHAOS_INSTANCE}"], service);
   expect(await lab.ended, lab.text()).toBe(2);
-  expect(lab.text()).toMatch(/may\s+still\s+be\s+starting/);
+  expect(lab.text()).toMatch(/no\s+instance\s+has\s+sent\s+a\s+command[^]*--timeout/);
   expect(lab.text()).toMatch(/ends\s+with:\s+shop-W1\s+cannot\s+connect/);
   expect(readFileSync(join(lab.out, "chaos-service-1/logs/W2.log"), "utf8")).toContain("shop-W2");
 });
