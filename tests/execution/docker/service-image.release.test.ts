@@ -93,7 +93,6 @@ const SERVICE = `--image ${IMAGE} --fail-on bug --env HOLD_MS`;
 test.concurrent.for([
   ["a correct service", `${SERVICE} --faults pause,kill,restart --fault-duration 2s`, 0, "Killed W"],
   ["a bug", `${SERVICE} --json -- node /shapes.mjs bug-bare-del`, 1, "unchecked-delete"],
-  ["an exit after a fault", `${SERVICE} -- node /shapes.mjs exiting-leader`, 0, "were started again"],
   ["lines without a time", `--image ${IMAGE} --json -- node /counter.mjs lines 1000`, 1, "section-overlap"],
   [
     "Sentinel with TLS",
@@ -120,6 +119,14 @@ test.concurrent("the values of --env reach the container, but not the results", 
   const stored = files.map(({ parentPath, name }) => readFileSync(join(parentPath, name), "utf8")).join();
   context.expect(stored).toContain(`exited (${SECRET.length})`);
   context.expect(stored + lab.text()).not.toContain(SECRET);
+});
+
+// While other containers start, Docker passes lines on late. The lab then cannot tell whether an exit lost a leave line.
+test("an exit after a fault", async (context) => {
+  const lab = chaos(`${SERVICE} -- node /shapes.mjs exiting-leader`, context);
+
+  expect(await lab.ended, lab.text()).toBe(0);
+  expect(lab.text()).toContain("were started again");
 });
 
 test("a pause freezes the container, and nothing remains after kill -9", async (context) => {
