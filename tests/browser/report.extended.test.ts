@@ -218,6 +218,32 @@ test("an evaluation has a bar for each lock, which says if a part of its cost is
   await expect.poll(() => page.locator(".choice, #costs").count()).toBe(0);
 });
 
+test("a lock without a total has no bar, and the first screen asks for the missing number", async () => {
+  const profile = {
+    resource: "neither",
+    ttlMs: "5m",
+    holdMs: "2d",
+    locksPerDay: 0.4,
+    repairMs: "10m",
+    faultsPerServerPerYear: 4,
+    costPerServerPerYear: 600,
+    costPerMinuteDown: 0.5,
+    costPerIncident: 3000,
+  };
+  writeFileSync(join(cwd, "long-job.json"), JSON.stringify(profile));
+  const command = "evaluate --from --profile long-job.json --out long-job";
+  expect(await redlockLab(command.split(" "), { cwd })).toMatchObject({ exitCode: 0 });
+  const page = await open("long-job", { width: 1280, height: 720 });
+  const partsOf = (title: string) =>
+    page.locator("#bars .lock", { hasText: title }).locator(".bar span").count();
+  const { y, height } = (await page.getByText("Give failoverMs: with 30 s").first().boundingBox())!;
+
+  expect(y + height).toBeLessThan(720);
+  expect(await page.locator("#bars .total").allTextContents()).toContain("1,200 or more");
+  expect(await partsOf("Managed Redis")).toBe(0);
+  expect(await partsOf("Redlock on three servers")).toBeGreaterThan(0);
+});
+
 test.each([
   { width: 1280, advice: "#answer .lead dd" },
   { width: 390, advice: "#reminder" },

@@ -17,6 +17,7 @@ import { type FreeFix, freeFixOf } from "./free-fix.ts";
 import { needOf, openingOf, openingText, PROTECTIONS, TRANSACTION } from "./opening.ts";
 import { faultsText, sentence } from "./phrases.ts";
 import { redlockServersText } from "./spare-servers.ts";
+import { transactionText, withTransaction } from "./transaction.ts";
 
 export interface Answer {
   readonly case: Case;
@@ -84,7 +85,7 @@ export function conclusionsOf(all: Candidates, parameters: Parameters): Conclusi
         .map((result) => assess(result, locks.forCase, parameters)),
       text:
         needOf(parameters) === "transactional"
-          ? TRANSACTION
+          ? [TRANSACTION, ...transactionText(withTransaction(locks, all), all)].join(" ")
           : [
               openingText(openingOf(locks, needOf(parameters), fix)),
               ...alternativesOf(locks, all),
@@ -130,7 +131,8 @@ export function answerOf(all: Candidates, forCase: Case, parameters: Parameters)
       ...caveatsOf(comparison, fix),
       ...productNotes(parameters),
     ],
-    details: columns.map(brokenText),
+    // A column may have the title of the team's own product, which no trial ran on.
+    details: all.filter(({ name }) => columns.some((own) => own.name === name)).map(brokenText),
     breakEvens: breakEvens.map((breakEven) => ({ ...breakEven, choice: breakEven.choice.name })),
     unpriced: choice === undefined ? [] : unpricedFaults(choice, parameters),
     next: `npx --no-install redlock-lab ${nextCommand(parameters)}`,

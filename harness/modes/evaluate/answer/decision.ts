@@ -13,7 +13,7 @@ import { productNotes } from "../products.ts";
 import { alternativesOf } from "./alternatives.ts";
 import { leftOut } from "./assumptions.ts";
 import { breakEvenText, caveatsOf, missingFields } from "./caveats.ts";
-import { costRows, countedDamageText, operationRows, type Row } from "./figures.ts";
+import { costRows, countedDamageText, operationRows, questionMarkText, type Row } from "./figures.ts";
 import { fiveServersText, isRedlockOnFive } from "./five-servers.ts";
 import { type FreeFix, freeFixOf } from "./free-fix.ts";
 import { type AnswerLine, lockText, needOf, openingOf } from "./opening.ts";
@@ -87,6 +87,7 @@ export function decisionOf(candidates: readonly CandidateResult[], parameters: P
     caveats: [
       ...transactionText(shown, candidates),
       ...productNotes(parameters),
+      ...(needsLock && main.isOpen ? [] : questionMarkText(shown)),
       ...countedDamageText(shown, needsLock),
       ...searchCaveats,
       ...lockCaveats,
@@ -136,15 +137,20 @@ function lockTexts(
 export function verdictOf(comparison: Comparison, fix = freeFixOf(comparison)): string {
   const { choice, columns, parameters } = comparison;
   if (parameters.resource === "transactional") return "No: one database needs no separate lock.";
-  const redlockOnFive = columns.find(isRedlockOnFive);
-  if (redlockOnFive === undefined) return `Not measured: ${absenceText("redlock-5", parameters)}.`;
+  if (!columns.some(isRedlockOnFive)) return `Not measured: ${absenceText("redlock-5", parameters)}.`;
   if (choice === undefined) return "Undecided.";
-  if (fix?.kind === "number") return requestText(fix.guess.fields);
-  if (fix?.kind === "ttl")
-    return `${isRedlockOnFive(choice) ? "Not yet" : "No"}: try a TTL of ${duration(fix.ttlMs)} first.`;
+  if (fix === undefined) return verdictByCost(choice, comparison);
+  if (fix.kind === "number") return requestText(fix.guess.fields);
+  const ttl = duration(fix.ttlMs);
+  if (isRedlockOnFive(fix.winner)) return `${verdictByCost(fix.winner, fix.after)} Try a TTL of ${ttl}.`;
+  return `${isRedlockOnFive(choice) ? "Not yet" : "No"}: try a TTL of ${ttl}.`;
+}
+
+function verdictByCost(choice: Column, comparison: Comparison): string {
+  const { columns, parameters } = comparison;
   if (dependsOnMissingNumber(choice, comparison)) return missingNumberText(comparison);
   if (fiveWinOnlyIfFree(choice, comparison)) return "No, unless your servers have another use.";
-  const unmeasuredFault = redlockOnFive.perYear.assumed?.fault;
+  const unmeasuredFault = columns.find(isRedlockOnFive)?.perYear.assumed?.fault;
   if (unmeasuredFault !== undefined) return `Not measured under ${faultsText([unmeasuredFault])}.`;
   if (!isRedlockOnFive(choice))
     return isRedlock(choice.name) ? "No: three servers are enough." : "No, not with these numbers.";

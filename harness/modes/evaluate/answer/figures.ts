@@ -10,10 +10,12 @@ import {
   type Comparison,
   costOf,
   countedPrices,
+  hasTotal,
   type Price,
   qualifies,
   totalOf,
 } from "../pricing/comparison.ts";
+import { isPriced } from "../pricing/costs.ts";
 import { REPLICA_LAG_MS } from "../pricing/team-faults.ts";
 import { guardWaitMs, outlastsTtl, teamLease } from "../pricing/team-lease.ts";
 import { downtimeText, duration, figure, priceText, stopText } from "./phrases.ts";
@@ -64,6 +66,14 @@ export function totalText(column: Column, parameters: Parameters): string {
 function rangeText(column: Column, costAt: (end: Column) => number): string {
   const [low, high] = [priceText(costAt(atLowDamage(column))), priceText(costAt(column))];
   return low === high || high === "?" ? high : `${low} to ${high}`;
+}
+
+/** Only the team knows how long its provider's failover takes, so a managed lock has no total without that time. */
+export function questionMarkText({ columns, parameters }: Comparison): readonly string[] {
+  if (!isPriced(parameters) || parameters.failoverMs !== undefined) return [];
+  const managed = columns.filter((own) => own.isManaged === true && qualifies(own));
+  if (managed.every((own) => hasTotal(own, parameters))) return [];
+  return [`A "?" depends on your provider's failover time, which you did not give.`];
 }
 
 /** A fault without a rate costs nothing here, so this names the others. Otherwise a 0 would read as "safe". */

@@ -18,7 +18,7 @@ export function transactionText({ choice }: Comparison, all: readonly CandidateR
   const technique = all.find(({ name, design }) => design === "database" && name === choice?.name);
   if (technique === undefined) return [];
   return [
-    `A transaction adds no server and no downtime: if your database is down, work stops with any lock. Its other rows were measured with ${technique.title}.`,
+    `A transaction adds no server and no downtime: if your database is down, work stops with any lock. Its other figures come from trials of ${technique.title}.`,
   ];
 }
 

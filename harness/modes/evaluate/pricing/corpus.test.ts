@@ -121,10 +121,41 @@ describe("the answer", () => {
   test("offers a longer TTL before new servers, with its price", () => {
     const { headline, lines } = decide("flash-sale");
 
-    expect(headline).toContain("try a TTL of 20 s first");
+    expect(headline).toContain("No: try a TTL of 20 s.");
     expect(lines.map(([label]) => label).slice(1, 3)).toEqual(["Try this", "Lock"]);
     expect(lineOf({ lines }, "Try this")).toMatch(/1,004 CNY.*dead holder.*20 s instead of 10 s/);
     expect(lineOf(decide("flash-ttl-60"), "Try this")).toBeUndefined();
+  });
+
+  test("does not put five servers off if they also win with the longer TTL", () => {
+    const team = { ttlMs: "1s", holdMs: "2m", costPerMinuteDown: 1e6, costPerIncident: 1e8 };
+    const headlineWith = (changes: object) =>
+      decisionOf(candidates, parametersOf("flash-sale", { ...team, ...changes })).headline;
+
+    expect(headlineWith({})).toMatch(/Yes, with these numbers\. Try a TTL of /);
+    expect(headlineWith({ costPerMinuteDown: 500 })).toMatch(/Not yet: try a TTL of /);
+  });
+
+  test.each(["lru-reviews", "workflow-rows"])("says once why the table of %s has a question mark", (name) => {
+    const mentions = (changes: object) =>
+      decisionOf(candidates, parametersOf(name, changes)).caveats.filter((text) => text.includes('"?"'));
+
+    expect(mentions({})).toEqual([expect.stringContaining("failover time")]);
+    expect(mentions({ failoverMs: "30s" })).toEqual([]);
+  });
+
+  test("says in the JSON, too, that a transaction adds no cost", () => {
+    const { text } = conclusionsOf(candidates, parametersOf("workflow-rows")).recommendation;
+
+    expect(text).toContain("adds no server and no downtime");
+  });
+
+  test("credits no trial to a product that was not measured", () => {
+    const { answers } = conclusionsOf(candidates, parametersOf("mysql-only"));
+    const details = answers.flatMap((answer) => answer.details).join();
+
+    expect(details).toContain("A PostgreSQL advisory lock broke");
+    expect(details).not.toContain("MySQL");
   });
 
   test("says that work which outlasts the longer TTL must still renew its lock", () => {
