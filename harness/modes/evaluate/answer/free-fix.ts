@@ -19,6 +19,8 @@ export type FreeFix =
 const TTL_PER_HOLD = 1.5;
 /** A dead holder blocks the others for one TTL, so a much longer one is not free. */
 const TTL_GROWTH_MAX = 10;
+/** A wait of this length is worth offering, however short the team's TTL is. */
+const SHORT_WAIT_MS = 60_000;
 /** If it saves no server, a longer TTL must save this share of a server's price to be worth that wait. */
 const SAVED_SHARE_MIN = 0.1;
 const ROUND_TTLS_MS = [1000, 60_000, 3_600_000].flatMap((unit) =>
@@ -35,9 +37,10 @@ export function freeFixOf(comparison: Comparison): FreeFix | undefined {
 function longerTtl(choice: Column, { options, forCase, parameters }: Comparison): FreeFix | undefined {
   if (!outlastsTtl(parameters) || parameters.defaulted?.includes("ttlMs") === true) return undefined;
   const lease = teamLease(parameters);
+  const longestMs = Math.max(TTL_GROWTH_MAX * lease.ttlMs, SHORT_WAIT_MS);
   const ttlsMs = [TTL_PER_HOLD * lease.holdMs, survivingTtlMs(parameters.failoverMs ?? 0)]
     .flatMap((leastMs) => ROUND_TTLS_MS.find((roundMs) => roundMs >= leastMs) ?? [])
-    .filter((ttlMs) => ttlMs > lease.ttlMs && ttlMs <= TTL_GROWTH_MAX * lease.ttlMs)
+    .filter((ttlMs) => ttlMs > lease.ttlMs && ttlMs <= longestMs)
     .toSorted((left, right) => left - right);
   for (const ttlMs of ttlsMs) {
     const after = compare(options, forCase, withLease(parameters, { ttlMs }));

@@ -128,7 +128,7 @@ describe("the answer", () => {
   });
 
   test("does not put five servers off if they also win with the longer TTL", () => {
-    const team = { ttlMs: "1s", holdMs: "2m", costPerMinuteDown: 1e6, costPerIncident: 1e8 };
+    const team = { faultsPerServerPerYear: 15, costPerMinuteDown: 1e6, costPerIncident: 1e9 };
     const headlineWith = (changes: object) =>
       decisionOf(candidates, parametersOf("flash-sale", { ...team, ...changes })).headline;
 
@@ -142,6 +142,10 @@ describe("the answer", () => {
 
     expect(mentions({})).toEqual([expect.stringContaining("failover time")]);
     expect(mentions({ failoverMs: "30s" })).toEqual([]);
+  });
+
+  test("advises the row lock that was measured, because a plain transaction can lose an update", () => {
+    expect(lineOf(decide("workflow-rows"), "First")).toContain("SELECT FOR UPDATE");
   });
 
   test("says in the JSON, too, that a transaction adds no cost", () => {
@@ -187,6 +191,12 @@ describe("the answer", () => {
     });
 
     expect(lineOf(decisionOf(candidates, parameters), "Try this")).toBeUndefined();
+  });
+
+  test("offers a TTL of seconds even if the team's own is far shorter", () => {
+    const { headline } = decisionOf(candidates, parametersOf("flash-sale", { ttlMs: "1s" }));
+
+    expect(headline).toContain("try a TTL of 20 s");
   });
 
   test("offers no TTL of days to a job that renews its lock", () => {
