@@ -80,8 +80,9 @@ const SERIAL_TESTS = [
 ];
 
 /**
- * The slowest cases have a lock that never stops sending, or a TTL of one hour. Their histories are at least fifty times
- * as long as usual. On a slow machine, beside three other files, one such case takes up to eleven minutes.
+ * The slowest release test searches the leader recipe. It takes about fifteen minutes on a slow machine with two cores.
+ * A lock that never stops sending, or that has a TTL of one hour, takes up to eleven minutes there. Its histories are
+ * at least fifty times as long as usual.
  */
 const TEST_TIMEOUTS_MS = { core: 240_000, extended: 600_000, release: 1_200_000 };
 
