@@ -7,6 +7,7 @@ import { processContext } from "./process-context.ts";
 import { createProgram } from "./program.ts";
 import { addSecretsOfArguments, addSecretsOfVariables } from "../model/secrets/given-secrets.ts";
 import { masked } from "../model/secrets/mask.ts";
+import { UnnamedServerError } from "../model/unnamed-server-error.ts";
 import type { Output } from "../report/terminal/output.ts";
 
 /**
@@ -31,7 +32,10 @@ export async function main(
     await program.parseAsync(argv, { from: "user" });
     return exitCode;
   } catch (cause) {
-    return explainFailure(cause, context);
+    if (!(cause instanceof UnnamedServerError)) return explainFailure(cause, context);
+    const { allowingText } = await import("./allowing-command.ts");
+    context.err.write(`redlock-lab: ${await allowingText(cause, argv, context.env)}\n`);
+    return EXIT_CODES.usage;
   }
 }
 

@@ -22,8 +22,8 @@ export class AdapterError extends UsageError {}
 /** An adapter failed before its run began: in `hello`, in `init` or in the warm-up. */
 export class AdapterStartError extends AdapterError {}
 
-/** The lab has stopped a user's code, to protect a Redis of the user's. No search may go on after it. */
-export class OtherRedisError extends UsageError {}
+/** The lab has stopped a user's code, to protect a server of the user's. No search may go on after it. */
+export class StoppedCodeError extends UsageError {}
 
 /** The lab is in doubt, and asks the user to choose. The message has a line for each choice. */
 export class ChoiceError extends UsageError {}

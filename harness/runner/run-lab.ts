@@ -2,7 +2,7 @@
 import pLimit from "p-limit";
 import type { Checkers } from "../verdict/checker.ts";
 import {
-  OtherRedisError,
+  StoppedCodeError,
   InterruptedError,
   messageOf,
   toError,
@@ -242,7 +242,7 @@ async function matches(request: RunRequest): Promise<boolean> {
   try {
     return (await runOne(request)).outcome === "matched";
   } catch (cause) {
-    if (cause instanceof OtherRedisError) throw cause;
+    if (cause instanceof StoppedCodeError) throw cause;
     if (cause instanceof InterruptedError || cause instanceof UsageError) return false;
     throw cause;
   }

@@ -187,18 +187,20 @@ describe("the lab refuses", () => {
   });
 
   test("an adapter that connects to another Redis server for each command, beside a neighbour", async () => {
+    const url = await ownServer();
     const source = `import { once } from "node:events";
       import { connect } from "node:net";
       import { createInterface } from "node:readline";
       console.log(JSON.stringify({ type: "hello", protocol: 1, topology: "single" }));
       for await (const line of createInterface({ input: process.stdin })) {
-        const socket = connect(${withNeighbour(await ownServer())}, "127.0.0.1");
+        const socket = connect(${withNeighbour(url)}, "127.0.0.1");
         await once(socket.end(${JSON.stringify("*1\r\n$4\r\nPING\r\n")}).resume(), "close");
         console.log(JSON.stringify({ id: JSON.parse(line).id, type: "ok" }));
       }`;
-    const result = await run("local", ["--exec", `node ${write("dialling.mjs", source)}`]);
+    const adapter = `node ${write("dialling.mjs", source)}`;
+    const result = await run("local", ["--exec", adapter, "--allow-server", new URL(url).host]);
 
-    expect(result).toMatchObject({ exitCode: 64, err: expect.stringContaining("another Redis server") });
+    expect(result).toMatchObject({ exitCode: 64, err: expect.stringContaining("another server") });
   });
 
   test.each([

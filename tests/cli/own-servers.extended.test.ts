@@ -50,10 +50,6 @@ async function commandsReceived(): Promise<readonly string[]> {
   return names.filter((name) => name !== "config|resetstat");
 }
 
-/** The lab's own PING is how it recognises the server. */
-const commandsBesidePing = async (): Promise<readonly string[]> =>
-  (await commandsReceived()).filter((name) => name !== "ping");
-
 async function lab(command: string, last: readonly string[], env: Record<string, string> = {}) {
   const { exitCode, out, err } = await redlockLab([...command.split(" "), ...last], { cwd, env });
   return { exitCode, text: (out + err).replaceAll(/\s+/g, " ") };
@@ -182,7 +178,7 @@ describe("a module with a fixed address is stopped before its first command", ()
   ])("by %s", async (command) => {
     const { exitCode, text } = await lab(command, ["--strategy", lockWith(BY_URL, fixed())]);
 
-    expect([exitCode, await commandsBesidePing()], text).toEqual([64, []]);
+    expect([exitCode, await commandsReceived()], text).toEqual([64, []]);
     expect(text).toContain(address);
     expect(text).not.toContain(PASSWORD);
   });
@@ -193,7 +189,7 @@ describe("a module with a fixed address is stopped before its first command", ()
     const strategy = lockWith(fixed(), clientOf("dataUrl"));
     const schedule = write("sentinel.json", JSON.stringify({ ...plan, system: "sentinel", strategy }));
     const stopped = await lab("replay --backend local", [schedule]);
-    expect([stopped.exitCode, await commandsBesidePing()], stopped.text).toEqual([64, []]);
+    expect([stopped.exitCode, await commandsReceived()], stopped.text).toEqual([64, []]);
 
     const allowed = await lab("replay --backend local --allow-server", [address, schedule]);
     expect(allowed).toEqual({ exitCode: 64, text: expect.stringContaining("without storing it") });
@@ -207,14 +203,14 @@ describe("a module with a fixed address is stopped before its first command", ()
     const kit = await useLab({ backend: "local", nodes: 1, strategy });
     kit.inject(crashNode("A", { downForMs: 1500 }));
 
-    await expect(kit.verdict()).rejects.toThrow(`--allow-server ${address}`);
-    expect(await commandsBesidePing()).toEqual([]);
+    await expect(kit.verdict()).rejects.toThrow(`add "${address}" to the option allowServers`);
+    expect(await commandsReceived()).toEqual([]);
   });
 
   test("if it connects only when it closes", async () => {
     const { outcome } = await lockOnce(textbookLock({ close: `return ${fixed()}.del("orders");` }));
 
-    expect([outcome, await commandsBesidePing()]).toEqual(["refused", []]);
+    expect([outcome, await commandsReceived()]).toEqual(["refused", []]);
   });
 });
 
@@ -264,11 +260,11 @@ describe("a connection that opens after the warm-up is stopped, and the printed 
   )("%s", async (_name, send) => {
     const lock = textbookLock({ top, onAcquire: `if (key === "orders") { ${send}; }` });
     const stopped = await lockOnce(lock, env);
-    expect([stopped.outcome, await commandsBesidePing()], stopped.text).toEqual(["refused", []]);
+    expect([stopped.outcome, await commandsReceived()], stopped.text).toEqual(["refused", []]);
 
-    const allowed = await lockOnce(lock, {}, [/--allow-server (\S+)/.exec(stopped.text)![1]!]);
+    const allowed = await lockOnce(lock, {}, [/add "(\S+)" to the option/.exec(stopped.text)![1]!]);
     expect(allowed.outcome, allowed.text).toBe("locked");
-    expect(await commandsBesidePing()).toContain("set");
+    expect(await commandsReceived()).toContain("set");
   });
 
   test("but not one to another store", async () => {
@@ -304,7 +300,7 @@ const SPAWNERS = {
 test.each(["thread", "process"] as const)("a module's %s is stopped before it connects", async (kind) => {
   const { exitCode, text } = await lab(LOCAL, ["--strategy", SPAWNERS[kind](CONSUMER())]);
 
-  expect([exitCode, await commandsBesidePing()], text).toEqual([64, []]);
+  expect([exitCode, await commandsReceived()], text).toEqual([64, []]);
   expect(text).toContain(`--allow-server ${address}`);
 });
 
@@ -426,7 +422,7 @@ describe("an adapter with a fixed address is stopped", () => {
       exitCode: 64,
       text: expect.stringContaining(`--allow-server ${address}`),
     });
-    expect(await commandsBesidePing()).toEqual([]);
+    expect(await commandsReceived()).toEqual([]);
   });
 
   test("if it connects in the middle of a run", async () => {
@@ -445,7 +441,7 @@ describe("an adapter with a fixed address is stopped", () => {
       exitCode: 64,
       text: expect.stringContaining(`--allow-server ${address}`),
     });
-    expect(await commandsBesidePing()).toEqual([]);
+    expect(await commandsReceived()).toEqual([]);
   });
 });
 
@@ -472,7 +468,41 @@ describe("a service", () => {
       exitCode: 64,
       text: expect.stringContaining(`--allow-server ${address}`),
     });
-    expect(await commandsBesidePing()).toEqual([]);
+    expect(await commandsReceived()).toEqual([]);
+  });
+
+  test("gets one printed command for all its servers, and that command works", async () => {
+    const second = await startRedisServers(1);
+    onTestFinished(() => second.close());
+    const both = `(${clientOf(JSON.stringify(second.urls[0]))}, ${fixed()})`;
+    const words = [
+      ...`${CHAOS} 3s --env PAGE=20 --env QUEUE=invoices -- node`.split(" "),
+      SERVICE,
+      lockWith(BY_URL, both),
+    ];
+    const stopped = await redlockLab(words, { cwd });
+    expect([stopped.exitCode, await commandsReceived()], stopped.err).toEqual([64, []]);
+    expect(stopped.err).toContain("First export QUEUE.");
+
+    const printed = /^ {2}npx --no-install redlock-lab (.*)/m.exec(stopped.err)![1]!;
+    const allowed = await lab(printed, [], { QUEUE: "invoices" });
+    expect(allowed.exitCode, allowed.text).toBe(0);
+  });
+
+  test("has no verdict if only its --verify is refused", async () => {
+    const verify = `node -e 'net.connect(${new URL(url).port}, "127.0.0.1")'`;
+    const { exitCode, text } = await lab(`${CHAOS} 3s --verify`, [
+      verify,
+      "--",
+      "node",
+      SERVICE,
+      lockWith(BY_URL, BY_URL),
+    ]);
+
+    expect({ exitCode, text }).toEqual({
+      exitCode: 64,
+      text: expect.stringContaining(`--allow-server ${address}`),
+    });
   });
 
   test("gets the lab's servers in exported variables", async () => {
@@ -485,7 +515,7 @@ describe("a service", () => {
     expect([exitCode, await commandsReceived()], text).toEqual([0, []]);
   });
 
-  test("reaches an address that --env passes, which gets no PING", async () => {
+  test("reaches an address that --env passes", async () => {
     const service = [SERVICE, lockWith(BY_URL, BY_CACHE)];
     const { exitCode, text } = await lab(`${CHAOS} 3s --env CACHE_URL -- node`, service, exported());
 
@@ -494,7 +524,7 @@ describe("a service", () => {
     expect(Number(await own.get("tokens"))).toBeGreaterThan(7000);
   });
 
-  test("of useCluster is killed, and fails its test", async () => {
+  test("of useCluster ends, and fails its test", async () => {
     let finish = (): Promise<void> => Promise.resolve();
     const context = {
       onTestFinished: (close: (test: never) => Promise<void>) => (finish = () => close(undefined as never)),
@@ -503,6 +533,6 @@ describe("a service", () => {
     const status = await cluster.spawn("W1", ["node", SERVICE, lockWith(BY_URL, fixed())]).exited;
 
     await expect(finish()).rejects.toThrow(address);
-    expect([status, await commandsBesidePing()]).toEqual(["SIGKILL", []]);
+    expect([status === 0, await commandsReceived()]).toEqual([false, []]);
   });
 });

@@ -184,8 +184,8 @@ test("the settings that a service prints as it fails reach no output, and no log
   const stored = storedText(join(cwd, "out"));
   expect(context.printed.out + context.printed.err + stored).not.toContain("SECRET");
   expect(stored).toMatch(/^bad: /m);
-  expect(readFileSync(join(cwd, "out/chaos-service-1/result.json"), "utf8")).toContain(
-    "bad: postgres://shop:***@127.0.0.1:1/shop *** *** 5432",
+  expect(readFileSync(join(cwd, "out/chaos-service-1/result.json"), "utf8")).toMatch(
+    /bad: postgres:\/\/shop:\*\*\*@127.0.0.1:1\/shop \*\*\*\d+\*\*\* \*\*\*\d+\*\*\* 5432/,
   );
 });
 

@@ -1,10 +1,9 @@
-/** `cluster.proxy`: faults on the link to a user's own server, and the guard of a Redis behind it. */
-import { once } from "node:events";
-import { createServer } from "node:net";
-import { describe, expect, onTestFinished, test } from "vitest";
+/** `cluster.proxy`: faults on the link to a user's own server. */
+import { renameSync, writeFileSync } from "node:fs";
+import { expect, test } from "vitest";
 import type { TcpAddress } from "../../harness/execution/backends/real/live/proxied-servers.ts";
 import { addressOfNode, addressText } from "../../harness/execution/infra/resp/server-address.ts";
-import { OtherRedisError, UsageError } from "../../harness/model/errors.ts";
+import { UsageError } from "../../harness/model/errors.ts";
 import { HOUR_MS } from "../../harness/model/time-units.ts";
 import {
   cutLink,
@@ -16,7 +15,6 @@ import {
 } from "../../harness/testkit/vitest.ts";
 import { startServer } from "../coordinator/deployment.fixture.ts";
 import { needsLinux } from "../platform.ts";
-import { releaseTest } from "../sample.ts";
 import { type Connection, connectTo, freeAddress, startTcpServer } from "./links.fixture.ts";
 
 const SMALL = { nodes: 1, instances: 2 };
@@ -96,72 +94,43 @@ test("a link is slowed, reset, cut and healed by its server's name", async () =>
   await expectEcho(toQueue);
 });
 
+test("a spawned service reaches a slow proxy at once", needsLinux("the connection guard"), async () => {
+  const [cluster, server] = await Promise.all([useCluster(SMALL), startTcpServer()]);
+  const { host, port } = await cluster.proxy("W1", server.address);
+  await cluster.inject(slowResource("W1", { latencyMs: HOUR_MS }));
+
+  const script = `require("net").connect(${port}, "${host}", () => process.exit(0))`;
+
+  expect(await cluster.spawn("W1", [process.execPath, "-e", script]).exited).toBe(0);
+});
+
+test("a server that proxy() names gets only what the test sends, and need not run yet", async () => {
+  const [cluster, server, down] = await Promise.all([useCluster(SMALL), startTcpServer(), freeAddress()]);
+  await expectEcho(await cluster.proxy("W1", server.address));
+
+  expect(server.received()).toBe("hello");
+  expect(await cluster.proxy("W2", down)).toHaveProperty("port");
+});
+
 test(
-  "a spawned service reaches a slow proxy without a probe",
+  "a service may reach a server that proxy() names after its start",
   needsLinux("the connection guard"),
   async () => {
-    const [cluster, server] = await Promise.all([useCluster(SMALL), startTcpServer()]);
-    const { host, port } = await cluster.proxy("W1", server.address);
-    await cluster.inject(slowResource("W1", { latencyMs: HOUR_MS }));
+    const [cluster, redis] = await Promise.all([useCluster(SMALL), startServer()]);
+    const file = `${cluster.env("W1")["CHAOS_DATA_DIR"]}/port`;
+    const script = `const wait = setInterval(() => {
+    if (!fs.existsSync("${file}")) return;
+    clearInterval(wait);
+    for (const port of [${redis.port}, Number(fs.readFileSync("${file}"))]) net.connect(port, "127.0.0.1").resume().end();
+  }, 10)`;
+    const service = cluster.spawn("W1", [process.execPath, "-e", script]);
+    const { port } = await cluster.proxy("W1", { host: "127.0.0.1", port: redis.port });
+    writeFileSync(`${file}.new`, String(port));
+    renameSync(`${file}.new`, file);
 
-    const script = `require("net").connect(${port}, "${host}", () => process.exit(0))`;
-
-    expect(await cluster.spawn("W1", [process.execPath, "-e", script]).exited).toBe(0);
+    expect(await service.exited, service.output()).toBe(0);
   },
 );
-
-describe("a Redis of the user's", () => {
-  test("gets no proxy under any spelling of its address, also if it wants a password", async () => {
-    const [cluster, redis] = await Promise.all([useCluster(SMALL), startServer()]);
-    const { port } = redis;
-
-    for (const host of ["127.0.0.1", "localhost", "LOCALHOST"])
-      await expect(cluster.proxy("W1", { host, port }), host).rejects.toThrow(OtherRedisError);
-    await redis.ask("CONFIG", "SET", "requirepass", "secret");
-    await expect(cluster.proxy("W1", { host: "127.0.0.1", port })).rejects.toThrow(
-      `allowServers: ["127.0.0.1:${port}"]`,
-    );
-    await expect(cluster.inject(cutLink("W1", "resource"))).rejects.toThrow("W1 has no link to resource");
-  });
-
-  test("gets one if allowServers names it, and another Redis still gets none", async () => {
-    const [allowed, other] = await Promise.all([startServer(), startServer()]);
-    const cluster = await useCluster({ ...SMALL, allowServers: [`localhost:${allowed.port}`] });
-
-    const client = connectTo(await cluster.proxy("W1", { host: "127.0.0.1", port: allowed.port }));
-    client.send("PING\r\n");
-
-    await expect.poll(client.received).toBe("+PONG\r\n");
-    await expect(cluster.proxy("W2", { host: "127.0.0.1", port: other.port })).rejects.toThrow(
-      OtherRedisError,
-    );
-  });
-
-  test("may start behind a port forwarder that closes now, so only PostgreSQL's answer gets a proxy", async () => {
-    const [cluster, forwarder, postgres] = await Promise.all([
-      useCluster(SMALL),
-      freeAddress(),
-      freeAddress(),
-    ]);
-    for (const address of [forwarder, postgres]) {
-      const server = createServer((socket) => {
-        socket.on("error", () => undefined);
-        socket.on("data", (bytes) => socket.end(address === postgres && bytes.length === 8 ? "N" : ""));
-      });
-      onTestFinished(() => void server.close());
-      await once(server.listen(address), "listening");
-    }
-
-    await expect(cluster.proxy("W1", forwarder)).rejects.toThrow("closed the connection without a reply");
-    expect(await cluster.proxy("W1", postgres)).toHaveProperty("port");
-  });
-
-  releaseTest("may be what a silent server is, so that gets no proxy", async () => {
-    const [cluster, silent] = await Promise.all([useCluster(SMALL), startTcpServer("")]);
-
-    await expect(cluster.proxy("W1", silent.address)).rejects.toThrow("cannot tell whether it is a Redis");
-  });
-});
 
 test("rejects a link that it cannot open, and a fault on a link that is not there", async () => {
   const [cluster, { address }, down] = await Promise.all([
@@ -173,8 +142,6 @@ test("rejects a link that it cannot open, and a fault on a link that is not ther
   await cluster.proxy("W1", address);
 
   for (const [call, words] of [
-    // A Redis could start there later.
-    [() => cluster.proxy("W2", down), "cannot connect"],
     [() => cluster.proxy("W1", down), "already has a link called resource"],
     [() => cluster.proxy("W3", address), "no instance W3"],
     [() => cluster.proxy("W2", { ...address, name: "A" }), "name is wrong"],

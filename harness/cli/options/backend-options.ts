@@ -43,7 +43,7 @@ export function execOption(): Option {
 export function allowServerOption(): Option {
   const option = new Option(
     "--allow-server <host:port>",
-    "let your code change this Redis; repeatable",
+    "let your code reach this server, and change its data; repeatable",
   ).argParser((address, earlier: readonly string[] | undefined) => [...(earlier ?? []), address]);
   // The kits have the same name for it.
   option.attributeName = (): string => "allowServers";

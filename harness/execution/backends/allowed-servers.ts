@@ -4,19 +4,19 @@ import type { Backend } from "./backend.ts";
 
 export interface AllowedServers {
   /**
-   * Your own Redis servers that the code under test may reach, each as `host:port`. It can change any key there.
+   * Your own servers that the code under test may reach, each as `host:port`. It can change any data there.
    * `*` turns the connection guard off.
    */
   readonly allowServers?: readonly string[] | undefined;
 }
 
-const ADDRESS = /^(\*|\/.+|([\w.-]+|\[[\da-f:.]+\]):\d{1,5})$/i;
+const ADDRESS = /^(\*|[/@].+|([\w.-]+|\[[\da-f:.]+\]):\d{1,5})$/i;
 
 /** @throws UsageError, which does not quote the address, because a URL may have a password. */
 export function checkAllowedServers({ allowServers = [] }: AllowedServers): void {
   if (allowServers.every((address) => ADDRESS.test(address))) return;
   throw new UsageError(
-    "An allowed server must be host:port, such as localhost:6379, or the absolute path of a Unix socket. Leave out redis:// and any login.",
+    "An allowed server must be host:port, such as localhost:5432, or the absolute path of a Unix socket. Leave out the protocol, such as redis://, and any login.",
   );
 }
 

@@ -11,6 +11,7 @@
 import { listText } from "../../model/list-text.ts";
 import { addressOfNode } from "../infra/resp/server-address.ts";
 import { addressInUrl, type ServerSet } from "../infra/server-set.ts";
+import { BETWEEN_URLS } from "../infra/variable-servers.ts";
 
 /** A variable without a value is to be unset. */
 export type Variables = Readonly<Record<string, string | undefined>>;
@@ -85,7 +86,6 @@ const REDIS_URL = /^(redis|valkey)[\w+-]*:\/\//i;
 /** Other servers have this scheme too, but mostly in a variable such as DOCKER_HOST. */
 const isSocketUrl = (name: string, part: string): boolean =>
   /UR[LI]S?$/.test(name) && part.startsWith("unix://");
-const BETWEEN_URLS = /([\s,;]+)(?=[\w+-]+:\/\/)/;
 
 /** The new values of the other inherited variables that hold a Redis URL, or a list of them. */
 export function redirectedVariables(

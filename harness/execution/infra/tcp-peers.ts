@@ -2,7 +2,6 @@
 import { spawnSync } from "node:child_process";
 import { setImmediate } from "node:timers/promises";
 import { PATIENCE_MS } from "../../model/patience.ts";
-import { hostText } from "./guard/socket-address.ts";
 import { descendantsOf, procFile, socketsOf } from "./proc-files.ts";
 import { signalProcess } from "./supervisor/supervised.ts";
 
@@ -11,6 +10,7 @@ const SEARCH_LIMIT_MS = 5_000;
 /** After this many rounds that showed a new connection, more rounds would show the same servers. */
 const SIGHTINGS_MAX = 4;
 const NAP_MS = 0.02;
+const MAPPED_IPV4 = Buffer.from("00000000000000000000ffff", "hex");
 
 /**
  * Yields the peers of connections that the children hold while they do `work`. This process must lead its group.
@@ -84,6 +84,13 @@ function connectionCount(): string | undefined {
 export function addressFromHex(field: string): string {
   const [hex = "", port = ""] = field.split(":");
   return `${hostText(Buffer.from(hex, "hex").swap32())}:${Number.parseInt(port, 16)}`;
+}
+
+function hostText(bytes: Buffer): string {
+  if (bytes.length === 4) return bytes.join(".");
+  if (bytes.subarray(0, MAPPED_IPV4.length).equals(MAPPED_IPV4)) return hostText(bytes.subarray(-4));
+  const groups = bytes.toString("hex").replace(/.{4}(?!$)/g, "$&:");
+  return new URL(`tcp://[${groups}]`).hostname;
 }
 
 function peersByLsof(group: number): readonly string[] {

@@ -24,6 +24,9 @@ const URL_LOGIN = /:\/\/[^:/\s]*:((?:(?!:\/\/).)+)@/gs;
 const BARE_LOGIN = /^(?:\w+=)?[\w.-]*:(?!\/\/)(.+)@(?:tcp\(|(?!sha256:)[\w.-]+:\d)/gs;
 /** As in a connection string, a query or a shell command. */
 const ASSIGNMENT = /(?<![\w.-])([\w.-]+)=(?=(?:"([^"]*)"|'([^']*)'|([^\s;,&]+)))/g;
+/** In a connection string, only a semicolon ends a value, as in `Host=db;Password=abc 9`. */
+const LAST_FIELD = /(?<==[^\s;]*;)\s*((?:[Pp]assword|[Pp]wd|(?<=;)PASSWORD|(?<=;)PWD)=)([^;'"]+)/g;
+const FIELD = /(?<![\w$-])((?:password|pwd)=)([^;'"=]+);(?=[\w ]+=|['"]|$)/gi;
 const OPTION_WITH_VALUE = /(?<!\S)(--[\w.-]+) (?:"([^"]*)"|'([^']*)'|([^\s-]\S*))/g;
 /** Where common clients take a password. Each pattern finds the text before it, the password, and a closing quote. */
 const CLIENT_PASSWORDS = [
@@ -50,7 +53,7 @@ export function addSecretsOfArguments(argv: readonly string[]): void {
     const value = program[at + 1] ?? "";
     if (!word.startsWith("--") || value.startsWith("-") || !isNamedSecret(word, value)) continue;
     addNamed(word, " ", value);
-    addSecretArgument(word, value);
+    addSecretArgument(word);
   }
   addClientPasswords(program.join(" "));
 }
@@ -105,15 +108,39 @@ function addSecretsIn(text: string): void {
     const logins = [...part.matchAll(URL_LOGIN), ...part.matchAll(BARE_LOGIN)];
     for (const [, password = ""] of logins) addPassword(":", password, "@");
   }
-  for (const [, name = "", ...value] of text.matchAll(ASSIGNMENT)) addNamed(name, "=", value.join(""));
-  for (const [, name = "", ...value] of text.matchAll(OPTION_WITH_VALUE)) addNamed(name, " ", value.join(""));
+  for (const [, name = "", value = ""] of [...text.matchAll(FIELD), ...text.matchAll(LAST_FIELD)])
+    addPassword(name, value, "");
+  for (const match of text.matchAll(ASSIGNMENT)) addNamed(match[1] ?? "", "=", valueIn(match));
+  for (const match of text.matchAll(OPTION_WITH_VALUE)) addNamed(match[1] ?? "", " ", valueIn(match));
   addClientPasswords(text);
 }
 
+function valueIn({ input, index, 2: double, 3: single, 4: bare = "" }: RegExpExecArray): string {
+  return double ?? single ?? withoutClosers(bare, input.slice(0, index));
+}
+
+/**
+ * In `psql "host=db password=abc"`, the last quote closes the first, and is no part of the password. A mask in its
+ * place would break the printed command.
+ * @param before the text in front of the value.
+ */
+function withoutClosers(value: string, before: string): string {
+  const count = (character: string): number => before.split(character).length - 1;
+  const open = ["'", '"', "`"].filter((quote) => count(quote) % 2 === 1);
+  if (count("(") > count(")")) open.push(")");
+  const ends = open.map((closer) => value.lastIndexOf(closer)).filter((end) => end >= 0);
+  const end = Math.min(value.length, ...ends);
+  // A quote in the middle of a word may be a part of the password.
+  return /\w/.test(value.slice(end)) ? value : value.slice(0, end).replace(/\\$/, "");
+}
+
 function addClientPasswords(command: string): void {
-  for (const { groups = {} } of CLIENT_PASSWORDS.flatMap((pattern) => [...command.matchAll(pattern)])) {
+  for (const { groups = {}, index, 0: all } of CLIENT_PASSWORDS.flatMap((one) => [
+    ...command.matchAll(one),
+  ])) {
     const { before = "", password = "", quote = "" } = groups;
-    addPassword(before, password, quote);
+    const start = command.slice(0, index + all.length - password.length);
+    addPassword(before, quote === "" ? withoutClosers(password, start) : password, quote);
   }
 }
 

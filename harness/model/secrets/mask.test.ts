@@ -13,6 +13,9 @@ test.for([
   ["redis://:one,two@a:1", "redis://:***@a:1"],
   ["https://token@example.com/a", "https://***@example.com/a"],
   ["a:6380,password=abc=,ssl=True", "a:6380,password=***,ssl=True"],
+  ["Server=a;Password=abc 9;User Id=b", "Server=a;Password=***;User Id=b"],
+  ['"Server=a;Password=abc 9;"', '"Server=a;Password=***;"'],
+  ["PGPASSWORD=abc psql; echo done", "PGPASSWORD=*** psql; echo done"],
   ["Server=a;Pwd=abc;Database=b", "Server=a;Pwd=***;Database=b"],
   ['{"url":"postgres://u:abc@db","mail":"a@b"}', '{"url":"postgres://u:***@db","mail":"a@b"}'],
 ] as const)("hides the unknown password in %s", async ([text, expected]) => {
@@ -71,7 +74,7 @@ test("a plain password is hidden in its place and in quotes, but the lab's own w
 
   expect(masked("W1 took the lock 1 time")).toBe("W1 took the lock 1 time");
   expect(maskedQuote("redlock cannot log in to 127.0.0.1 with lock or 1.")).toBe(
-    "redlock cannot log in to 127.0.0.1 with *** or ***.",
+    "redlock cannot log in to 127.0.0.1 with ***1*** or ***2***.",
   );
 });
 
@@ -87,6 +90,14 @@ test.for([
   [["--verify", 'curl -H "Authorization: Bearer lock" a'], 'curl -H "Authorization: Bearer ***" a'],
   [["--verify", "curl -H 'X-Api-Key: Zx81kq' a"], "curl -H 'X-Api-Key: ***' a"],
   [["--verify", "app --password '$ecret'"], "app --password '***'"],
+  [["--verify", 'psql "host=a password=Zx81kq" -c x'], 'psql "host=a password=***" -c x'],
+  [["--verify", "psql 'host=a password=Zx81kq'"], "psql 'host=a password=***'"],
+  [["--verify", "sh -c 'redis-cli -a Zx81kq'"], "sh -c 'redis-cli -a ***'"],
+  [["--verify", 'test "$(app --token Zx81kq)" = 1'], 'test "$(app --token ***)" = 1'],
+  [["--verify", "sh -c 'mysql -pZx81kq'; true"], "sh -c 'mysql -p***'; true"],
+  [["--verify", "app 'Host=a;Password=abc 9;'"], "app 'Host=a;Password=***;'"],
+  [["--verify", "app 'Host=a; Password=abc 9'"], "app 'Host=a; Password=***'"],
+  [["--verify", "A=1; PASSWORD=abc ./check.sh"], "A=1; PASSWORD=*** ./check.sh"],
   [["--nodes", "redis://:$ECRET@a:1"], "redis://:***@a:1"],
   [["--", "env", "STRIPE_KEY=sk_live_Zx81kq"], "STRIPE_KEY=***"],
   [["--", "curl", "-u", "admin:Zx81kq"], "admin:***"],
@@ -115,7 +126,18 @@ test.for([
 ] as const)("--env %s=%s is quoted as %s", async ([name, value, expected]) => {
   const { maskedQuote, addServiceVariable } = await load();
   addServiceVariable(name, value);
-  expect(maskedQuote(`got ${value}.`)).toBe(`got ${expected}.`);
+  expect(maskedQuote(`got ${value}.`)).toBe(`got ${expected.replace("***", "***1***")}.`);
+});
+
+test("in a program's output, each value has a mask of its own, which a second masking keeps", async () => {
+  const { maskedQuote, addServiceVariable } = await load();
+  addServiceVariable("FIRST", "orders");
+  addServiceVariable("SECOND", "invoices");
+  addServiceVariable("PASSWORD", "1");
+  const hidden = maskedQuote("orders invoices orders ftp://u:one@a ftp://u:two@a");
+
+  expect(hidden).toBe("***1*** ***2*** ***1*** ftp://u:***3***@a ftp://u:***4***@a");
+  expect(maskedQuote(hidden)).toBe(hidden);
 });
 
 test("a value of --env that may name a key stays in the results", async () => {

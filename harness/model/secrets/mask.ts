@@ -8,21 +8,38 @@
  * |---|---|---|
  * | In the place of a password, in any text | All, also unknown ones | `redis://:***@db`, `password=***` |
  * | Anywhere, in any text | Known ones that cannot be a word of the lab | `Xy7@k2pq`, but not `lock` |
- * | As a word, in the output of the user's program | All known ones | `cannot log in with ***` |
+ * | As a word, in the output of the user's program | All known ones | `cannot log in with ***1***` |
+ *
+ * In a program's output, each hidden text has a number of its own. Two of them may be the names of two locks.
  *
  * `given-secrets.ts` finds the known secrets. They belong to the process, and are never forgotten.
  */
 const MASK = "***";
 
-/** Neither pattern crosses a quotation mark or a backslash, so a line of JSON stays valid. */
-const LOGIN = /(?<=:\/\/)(?:([^\s"\\/?#:]*:)(?!\d+[/?,;')])(?:(?!:\/\/)[^\s"\\])+|[^\s"'\\/?#:,]+)(?=@)/g;
-const PASSWORD_FIELD = /((?:password|passwd|(?<=;)pwd)=)[^\s"'\\&;,]+/gi;
-const MAY_HAVE_PASSWORD = /@|(?:password|passwd|pwd)=/i;
+/** A text that is hidden, from its first character to just after its last. */
+export interface Span {
+  readonly from: number;
+  readonly to: number;
+}
 
-/** Each known text, and what replaces it. */
-const everywhere = new Map<string, string>();
-const inQuotes = new Set<string>();
+/** No pattern crosses a quotation mark or a backslash, so a line of JSON stays valid. Each has the secret in a group. */
+const UNKNOWN_PASSWORDS = [
+  /(?<=:\/\/)[^\s"\\/?#:]*:(?!\d+[/?,;')])((?:(?!:\/\/)[^\s"\\])+)(?=@)/dg,
+  /(?<=:\/\/)([^\s"'\\/?#:,]+)(?=@)/dg,
+  /(?:password|passwd|(?<=;)pwd)=([^\s"'`\\&;,]+)/dgi,
+  // In a connection string, such as `Password=abc 9;Database=shop`, a blank does not end the value.
+  /(?<![\w$-])(?:password|pwd)=([^"'\\;=\n]+);(?=[\w ]+=|["'\\]|$)/dgim,
+];
+const MAY_HAVE_PASSWORD = /@|(?:password|passwd|pwd)=/i;
+const NUMBERED_MASK = /\*\*\*\d+\*\*\*/g;
+const IS_MASK = /^\*\*\*\d+\*\*\*$/;
+
+/** The sources of regular expressions, each of which matches one known secret, with that secret's length. */
+const everywhere = new Map<string, number>();
+const inQuotes = new Map<string, number>();
+const secretOptions = new Set<string>();
 const shellReferences = new Set<string>();
+const maskNumbers = new Map<string, number>();
 let patterns: { readonly everywhere: RegExp; readonly inQuotes: RegExp } | undefined;
 
 const DISTINCT_LENGTH_MIN = 6;
@@ -43,22 +60,22 @@ export function addSecret(secret: string): void {
 /** Hides a secret between these two texts, however plain it is. */
 export function addSecretInPlace(before: string, secret: string, after: string): void {
   if (secret === "") return;
-  for (const spell of SPELLINGS)
-    everywhere.set(spell(before + secret + after), spell(before) + MASK + spell(after));
+  for (const spell of SPELLINGS) {
+    const [start, hidden, end] = [before, secret, after].map((part) => RegExp.escape(spell(part)));
+    everywhere.set(`${hidden}(?<=${start}${hidden})(?=${end})`, spell(secret).length);
+  }
   patterns = undefined;
 }
 
-/** In a printed command, a shell would replace a bare mask by the names of files. */
-export function addSecretArgument(option: string, secret: string): void {
-  if (secret === "") return;
-  everywhere.set(`${option} ${secret}`, `${option} '${MASK}'`);
-  patterns = undefined;
+/** In a printed command, a shell would replace a bare mask by the names of files. So the mask gets quotes there. */
+export function addSecretArgument(option: string): void {
+  secretOptions.add(option);
 }
 
 /** A value that may be a secret, or just as well the name of a key. Only a program's output hides it. */
 export function addPrivateValue(value: string): void {
   if (value.trim() === "") return;
-  for (const spell of SPELLINGS) inQuotes.add(spell(value));
+  for (const spell of SPELLINGS) inQuotes.set(RegExp.escape(spell(value)), spell(value).length);
   patterns = undefined;
 }
 
@@ -72,31 +89,81 @@ const SPELLINGS: readonly ((text: string) => string)[] = [
 
 function knownPatterns(): NonNullable<typeof patterns> {
   patterns ??= {
-    everywhere: new RegExp(anyOf(everywhere.keys()), "g"),
+    everywhere: new RegExp(`(${anyOf(everywhere)})`, "dg"),
     // The `1` in `127.0.0.1` is no word.
-    inQuotes: new RegExp(String.raw`(?<!\w|\w[.-])(?:${anyOf(inQuotes)})(?!\w|[.-]\w)`, "g"),
+    inQuotes: new RegExp(String.raw`(?<!\w|\w[.-])(${anyOf(inQuotes)})(?!\w|[.-]\w)`, "dg"),
   };
   return patterns;
 }
 
 /** The longest comes first, because one secret may contain another. */
-function anyOf(texts: Iterable<string>): string {
-  const sorted = [...texts].sort((left, right) => right.length - left.length);
-  return sorted.length === 0 ? "(?!)" : sorted.map((text) => RegExp.escape(text)).join("|");
+function anyOf(sources: ReadonlyMap<string, number>): string {
+  const sorted = [...sources].sort(([, left], [, right]) => right - left);
+  return sorted.length === 0 ? "(?!)" : sorted.map(([source]) => source).join("|");
 }
 
 /** Call it before a text is cut, wrapped or escaped. After that, a secret may no longer be recognisable. */
 export function masked(text: string): string {
-  const rest =
-    everywhere.size === 0
-      ? text
-      : text.replace(knownPatterns().everywhere, (known) => everywhere.get(known) ?? MASK);
-  if (!MAY_HAVE_PASSWORD.test(rest)) return rest;
-  return rest.replace(LOGIN, withoutLastPart).replace(PASSWORD_FIELD, withoutLastPart);
+  let hidden = withMasks(text, joined(secretsAnywhere(text)), () => MASK);
+  for (const option of secretOptions) hidden = hidden.replaceAll(`${option} ${MASK}`, `${option} '${MASK}'`);
+  return hidden;
 }
 
-function withoutLastPart(match: string, start = ""): string {
-  return isReference(match.slice(start.length)) ? match : start + MASK;
+/** For what a user's program has printed. */
+export function maskedQuote(text: string): string {
+  return withMasks(text, secretsInQuote(text), maskOf);
+}
+
+/** What `maskedQuote` hides, in order. */
+export function secretsInQuote(text: string): readonly Span[] {
+  const passwords = secretsAnywhere(text).filter(({ from, to }) => !IS_MASK.test(text.slice(from, to)));
+  const found = [...passwords, ...spansOf(text, knownPatterns().inQuotes)];
+  if (found.length === 0) return found;
+  // A text may be masked twice, and the number of a mask may equal a secret.
+  const masks = [...text.matchAll(NUMBERED_MASK)];
+  const isInMask = ({ from, to }: Span): boolean =>
+    masks.some(({ index, 0: mask }) => index < from && to < index + mask.length);
+  return joined(found.filter((span) => !isInMask(span)));
+}
+
+/** The same text always gets the same mask, and no other text gets it. */
+export function maskOf(secret: string): string {
+  return `${MASK}${maskNumbers.getOrInsert(secret, maskNumbers.size + 1)}${MASK}`;
+}
+
+function secretsAnywhere(text: string): readonly Span[] {
+  const known = everywhere.size === 0 ? [] : spansOf(text, knownPatterns().everywhere);
+  if (!MAY_HAVE_PASSWORD.test(text)) return known;
+  const unknown = UNKNOWN_PASSWORDS.flatMap((pattern) => spansOf(text, pattern));
+  return [...known, ...unknown.filter(({ from, to }) => !isReference(text.slice(from, to)))];
+}
+
+function spansOf(text: string, pattern: RegExp): readonly Span[] {
+  return [...text.matchAll(pattern)].map(({ indices }) => {
+    const [from = 0, to = 0] = indices?.[1] ?? [];
+    return { from, to };
+  });
+}
+
+/** Sorts the spans, and joins those that overlap. */
+function joined(spans: readonly Span[]): readonly Span[] {
+  const result: Span[] = [];
+  for (const span of spans.toSorted((left, right) => left.from - right.from)) {
+    const last = result.at(-1);
+    if (last === undefined || last.to <= span.from) result.push(span);
+    else result[result.length - 1] = { from: last.from, to: Math.max(last.to, span.to) };
+  }
+  return result;
+}
+
+function withMasks(text: string, spans: readonly Span[], mask: (secret: string) => string): string {
+  let hidden = "";
+  let done = 0;
+  for (const { from, to } of spans) {
+    hidden += text.slice(done, from) + mask(text.slice(from, to));
+    done = to;
+  }
+  return hidden + text.slice(done);
 }
 
 /** Outside a shell command, a word such as `$ecret` may be a password. */
@@ -108,11 +175,6 @@ export function addShellReference(reference: string): void {
 export function isReference(text: string): boolean {
   if (shellReferences.has(text)) return true;
   return /^\$(?:\{\w+(?::\?)?\}|[A-Z]+(?:_[A-Z]+)+|[A-Z]*PASSWORD|\([a-z]+(?: .*)?)$/.test(text);
-}
-
-/** For what a user's program has printed. */
-export function maskedQuote(text: string): string {
-  return masked(text).replace(knownPatterns().inQuotes, MASK);
 }
 
 /** A replay needs these as they are. They hold a schedule, or name a file, and never hold an address. */

@@ -161,7 +161,12 @@ export async function runChaos(request: ChaosRequest): Promise<ChaosOutcome> {
     );
     run = new ChaosRun(request, cluster, closers);
     closers.add(() => run?.quarantines.close());
-    return await run.execute();
+    const [outcome] = await Promise.allSettled([run.execute()]);
+    // A refused connection may have caused any other result, even a failure of --verify.
+    const refusal = await cluster.refusal.whole();
+    if (refusal !== undefined) throw refusal;
+    if (outcome.status === "rejected") throw outcome.reason;
+    return outcome.value;
   } finally {
     await closers.closeAll();
   }
@@ -294,7 +299,7 @@ class ChaosRun {
   #refusal(): Error | undefined {
     const waitMs = this.#injections.periods.length === 0 ? LISTING_MS : 0;
     const question = this.#choice.questionAfter(waitMs, this.#cluster.clock.nowMs());
-    return this.#cluster.refusal ?? this.#notifications.refusal ?? question;
+    return this.#cluster.refusal.error ?? this.#notifications.refusal ?? question;
   }
 
   /** @throws UsageError unless the lab knows the lock. A named key may still appear later, beside another. */
@@ -318,8 +323,7 @@ class ChaosRun {
 
   /** @throws the cause, unless the record so far is still worth a verdict. */
   async #noteEarlyEnd(cause: unknown): Promise<void> {
-    // The lab has killed the instances, which may have caused another error first.
-    if (this.#cluster.refusal !== undefined) throw this.#cluster.refusal;
+    if (this.#cluster.refusal.error !== undefined) throw this.#cluster.refusal.error;
     if (cause instanceof BugProvedError) {
       this.#hasEndedEarly = true;
       this.#progress.say("The run has proved a bug, so it ends here.");

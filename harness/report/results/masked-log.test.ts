@@ -13,5 +13,5 @@ test("a stored log loses an inherited password that consists of plain words", as
   addSecretsOfVariables({ DB_PASSWORD: "correct-horse-battery" });
   await maskLog(file);
 
-  expect(readFileSync(file, "utf8")).toBe("bad settings: ***\n");
+  expect(readFileSync(file, "utf8")).toMatch(/^bad settings: \*\*\*\d+\*\*\*\n$/);
 });

@@ -2,7 +2,7 @@
 import { createReadStream, createWriteStream } from "node:fs";
 import { rename, rm } from "node:fs/promises";
 import { pipeline } from "node:stream/promises";
-import { maskedQuote } from "../../model/secrets/mask.ts";
+import { maskedLines } from "./masked-lines.ts";
 
 /** A longer line is masked in pieces, so that memory stays bounded. */
 const LINE_CHARS_MAX = 16_000_000;
@@ -12,8 +12,8 @@ export async function maskLog(file: string): Promise<void> {
   const copy = `${file}.masked`;
   const found = { hasSecret: false };
   async function* maskedPieces(): AsyncGenerator<string> {
-    for await (const piece of wholeLines(createReadStream(file, "utf8"))) {
-      const hidden = maskedQuote(piece);
+    for await (const piece of wholeRecords(createReadStream(file, "utf8"))) {
+      const hidden = maskedLines(piece);
       found.hasSecret ||= hidden !== piece;
       yield hidden;
     }
@@ -22,10 +22,10 @@ export async function maskLog(file: string): Promise<void> {
   await (found.hasSecret ? rename(copy, file) : rm(copy));
 }
 
-async function* wholeLines(chunks: AsyncIterable<string>): AsyncGenerator<string> {
+async function* wholeRecords(chunks: AsyncIterable<string>): AsyncGenerator<string> {
   let rest = "";
   for await (const chunk of chunks) {
-    const end = rest.length > LINE_CHARS_MAX ? chunk.length : chunk.lastIndexOf("\n") + 1;
+    const end = rest.length > LINE_CHARS_MAX ? chunk.length : startOfLastRecord(chunk);
     if (end > 0) {
       yield rest + chunk.slice(0, end);
       rest = "";
@@ -33,4 +33,9 @@ async function* wholeLines(chunks: AsyncIterable<string>): AsyncGenerator<string
     rest += chunk.slice(end);
   }
   yield rest;
+}
+
+/** An indented line may be a field of the record before it. @returns 0 if no record starts after a newline. */
+function startOfLastRecord(chunk: string): number {
+  return ([...chunk.matchAll(/\n[^ ]/g)].at(-1)?.index ?? -1) + 1;
 }

@@ -8,6 +8,7 @@ import { outputOf, setOnly } from "../../execution/backends/real/live/service.ts
 import { nodeCountOf, TOPOLOGIES } from "../../execution/backends/real/live/setup.ts";
 import { lendVariables } from "../../execution/clients/lent-variables.ts";
 import { Closers, SerialQueue } from "../../execution/infra/async.ts";
+import { withHostNames } from "../../execution/infra/host-names.ts";
 import { UsageError } from "../../model/errors.ts";
 import { type Fault, faultDurationMs, LEADER } from "../../model/faults/fault.ts";
 import { PORT_MAX } from "../../model/network.ts";
@@ -66,13 +67,14 @@ export interface Cluster {
   /**
    * Puts an instance's link to your own server behind Toxiproxy. Link faults then take the server's name in place of a
    * node, and `slowResource` delays the instance's requests to all such servers.
-   * The server must be running, because the lab sends it PING. A Redis needs `allowServers`.
+   * The instances may then change any data on that server.
    * @returns the address that the instance's client must use.
    */
   readonly proxy: (instance: string, server: ProxiedServer) => Promise<{ host: string; port: number }>;
   /**
    * Starts a command with those variables. `pause` and `crashWorker` then act on all of its processes.
-   * If it tries to connect to another Redis, the lab kills it and fails the test. An address in `env` is allowed.
+   * If it tries to connect to a server that you have not named, the lab kills it and fails the test. An address in
+   * `env` is allowed, and so is a listener of the test's own process.
    */
   readonly spawn: (instance: string, command: readonly string[], env?: Record<string, string>) => Service;
   /**
@@ -248,7 +250,8 @@ class TestCluster implements Cluster {
     this.#isClosed = true;
     await this.#queue.take(() => Promise.resolve());
     for (const timer of this.#timers) clearTimeout(timer);
-    if (this.#live.refusal !== undefined) throw this.#live.refusal;
+    const refusal = await this.#live.refusal.whole();
+    if (refusal !== undefined) throw await withHostNames(refusal, process.env);
     if (this.#timerFailures.length > 0) throw this.#timerFailures[0];
   }
 
@@ -257,7 +260,7 @@ class TestCluster implements Cluster {
   }
 
   #assertOpen(): void {
-    if (this.#live.refusal !== undefined) throw this.#live.refusal;
+    if (this.#live.refusal.error !== undefined) throw this.#live.refusal.error;
     if (this.#isClosed)
       throw new UsageError("The cluster's test has ended. Await every call, or raise the test timeout.");
   }

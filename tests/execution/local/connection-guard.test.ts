@@ -2,28 +2,23 @@
 import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { createServer, type Server, type Socket } from "node:net";
+import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { createInterface } from "node:readline";
 import { text } from "node:stream/consumers";
-import { createServer as createTlsServer } from "node:tls";
 import { afterAll, describe, expect, onTestFinished, test } from "vitest";
 import { startGuarded } from "../../../harness/execution/infra/guard/connection-guard.ts";
 import { guardSupport, requireGuard } from "../../../harness/execution/infra/guard/guard-support.ts";
 import { compiledFile } from "../../../harness/execution/infra/paths.ts";
 import { reservePorts } from "../../../harness/execution/infra/port-reservation.ts";
-import { RunClock } from "../../../harness/execution/infra/run-clock.ts";
 import { ServerSet } from "../../../harness/execution/infra/server-set.ts";
-import { StallWatch } from "../../../harness/execution/infra/stalls/stall-watch.ts";
+import type { UnnamedServerError } from "../../../harness/model/unnamed-server-error.ts";
 import { needsLinux } from "../../platform.ts";
-import { makeCertificate } from "../../servers/self-signed-certificate.fixture.ts";
 import { optionalProgram } from "../../servers/other-servers.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "guard-"));
 afterAll(() => rmSync(folder, { recursive: true }));
-
-const PING = expect.stringMatching(/^(\*1\r\n\$4\r\nPING\r\n)+\s*$/) as unknown;
-const PONG = "+PONG\r\n";
 
 async function freePort(): Promise<number> {
   const { ports, release } = await reservePorts(1);
@@ -31,56 +26,60 @@ async function freePort(): Promise<number> {
   return ports[0]!;
 }
 
-async function standIn({ reply = PONG, path = "", tls = false, tlsOptions = {}, delayMs = 0 } = {}) {
-  const received: string[] = [];
-  const serve = (socket: Socket): void => {
-    socket.on("error", () => undefined);
-    socket.once("data", (bytes) => {
-      received.push(String(bytes));
-      setTimeout(() => socket.end(reply), delayMs);
-    });
-  };
-  const { key, certificate: cert } = makeCertificate();
-  const server: Server = tls ? createTlsServer({ key, cert, ...tlsOptions }, serve) : createServer(serve);
-  const port = await freePort();
-  await once(path === "" ? server.listen(port, "127.0.0.1") : server.listen(path), "listening");
-  onTestFinished(() => void server.close());
-  return { port, received, address: path === "" ? `127.0.0.1:${port}` : path };
+/** A server of the user's, in a process of its own. `end` stops it, and gives a line for each connection that it got. */
+async function standIn({ path = "", host = "127.0.0.1", port = 0 } = {}) {
+  const place = path === "" ? { host, port: port === 0 ? await freePort() : port } : { path };
+  const source = `const server = net.createServer(async (socket) => {
+      console.log("got " + await require("stream/consumers").text(socket.end()).catch(() => ""));
+    }).listen(${JSON.stringify(place)}, () => console.log("listening"));
+    process.stdin.resume().on("end", () => setImmediate(() => server.close()));`;
+  const server = spawn(process.execPath, ["-e", source]);
+  onTestFinished(() => void server.kill());
+  const lines = createInterface(server.stdout)[Symbol.asyncIterator]();
+  await lines.next();
+  const end = (): Promise<string[]> => (server.stdin.end(), Array.fromAsync(lines));
+  return { port: place.port ?? 0, end, address: path === "" ? `${host}:${place.port}` : path };
 }
 
-async function start(command: readonly string[], permitted: readonly string[] = []) {
+interface Setting {
+  readonly permitted?: readonly string[];
+  readonly env?: Record<string, string>;
+}
+
+async function start(command: readonly string[], { permitted = [], env = {} }: Setting = {}) {
   const support = await guardSupport();
   requireGuard(support, "the program");
-  const stops: string[] = [];
+  const refused: string[] = [];
   const { pid, exited, stdio } = startGuarded(
     command,
-    { env: process.env, stdio: ["ignore", "pipe", "ignore"] },
+    { env: { PATH: process.env["PATH"], ...env }, stdio: ["ignore", "pipe", "ignore"] },
     {
       support,
       subject: "It",
-      permitted: new ServerSet(permitted),
-      advice: () => "",
-      onStop: ({ message }) => void stops.push(message),
+      permitted: () => new ServerSet(permitted),
+      dataName: "",
+      onStop: (error) => void refused.push(...(error as UnnamedServerError).addresses),
     },
   );
-  return { pid, exited, stops, output: text(stdio[1]!) };
+  return { pid, exited, refused, output: text(stdio[1]!) };
 }
 
 /** Resolves when the command and its descendants have ended. */
-async function run(command: readonly string[], permitted?: readonly string[]) {
-  const { exited, stops, output } = await start(command, permitted);
-  return { status: await exited, output: (await output).trim(), stops };
+async function run(command: readonly string[], setting?: Setting) {
+  const { exited, refused, output } = await start(command, setting);
+  return { status: await exited, output: (await output).trim(), refused };
 }
 
 const node = (source: string): readonly string[] => [process.execPath, "-e", source];
 const flush = (target: string): string =>
-  `net.connect(${target}).on("error", (error) => console.log(error.code)).resume().write("FLUSHDB")`;
+  `net.connect(${target}).on("error", (error) => console.log(error.code)).resume().end("FLUSHDB")`;
 const flushPort = (port: number): string => flush(`${port}, "127.0.0.1"`);
-const stoppedAt = (address: string): unknown => [
-  expect.stringContaining(`another Redis server, at ${address}.`),
-];
+const listening = (target: string, then: string): string =>
+  `net.createServer((socket) => socket.on("data", (bytes) => (console.log(String(bytes)), process.exit())))
+    .listen(${target}, () => ${then})`;
+const WENT_ON = { status: 0, output: "", refused: [] };
 
-describe("another Redis gets only the lab's PING", needsLinux("seccomp"), () => {
+describe("a server that nobody has named gets no connection", needsLinux("seccomp"), () => {
   test.each<[string, (port: number) => readonly string[]]>([
     ["from a process", (port) => node(flushPort(port))],
     [
@@ -94,170 +93,197 @@ describe("another Redis gets only the lab's PING", needsLinux("seccomp"), () => 
       (port) => ["sh", "-c", 'setsid "$@" &', "sh", ...node(flushPort(port))],
     ],
   ])("%s", async (_name, commandFor) => {
-    const redis = await standIn();
-    const { stops } = await run(commandFor(redis.port));
+    const server = await standIn();
+    const { refused, output } = await run(commandFor(server.port));
 
-    expect([stops, redis.received]).toEqual([stoppedAt(redis.address), [PING]]);
+    expect([refused, output, await server.end()]).toEqual([[server.address], "ECONNREFUSED", []]);
   });
 
-  test("over TLS", async () => {
-    const redis = await standIn({ tls: true, reply: "-NOAUTH Authentication required.\r\n" });
-    const source = `tls.connect(${redis.port}, "127.0.0.1", { rejectUnauthorized: false }).write("FLUSHDB")`;
+  test("by the address 0.0.0.0", async () => {
+    const { port, end } = await standIn();
+    const { refused } = await run(node(flush(`${port}, "0.0.0.0"`)));
 
-    expect(await run(node(source))).toEqual({
-      status: "SIGKILL",
-      output: "",
-      stops: stoppedAt(redis.address),
-    });
-    expect(redis.received).toEqual([PING]);
+    expect([refused, await end()]).toEqual([[`0.0.0.0:${port}`], []]);
   });
 
   test("by the relative path of a Unix socket", async () => {
-    const redis = await standIn({ path: join(folder, "redis.sock") });
-    const { stops } = await run(node(`process.chdir("${folder}"); ${flush('"redis.sock"')}`));
+    const server = await standIn({ path: join(folder, "redis.sock") });
+    const { refused } = await run(node(`process.chdir("${folder}"); ${flush('"redis.sock"')}`));
 
-    expect([stops, redis.received]).toEqual([stoppedAt(redis.address), [PING]]);
+    expect([refused, await server.end()]).toEqual([[server.address], []]);
+  });
+
+  test("by an abstract socket, until the printed address is allowed", async () => {
+    const server = await standIn({ path: `\0guard-${process.pid}` });
+    const command = node(flush(JSON.stringify(server.address)));
+    const { refused } = await run(command);
+
+    expect(refused).toEqual([`@guard-${process.pid}`]);
+    expect([await run(command, { permitted: refused }), await server.end()]).toEqual([
+      WENT_ON,
+      ["got FLUSHDB"],
+    ]);
   });
 
   test("from a static Go program", { tags: "extended" }, async () => {
-    const redis = await standIn();
+    const server = await standIn();
     const source = `package main
       import "net"
-      func main() { if c, err := net.Dial("tcp", "${redis.address}"); err == nil { c.Write([]byte("FLUSHDB")) } }`;
+      func main() { if c, err := net.Dial("tcp", "${server.address}"); err == nil { c.Write([]byte("FLUSHDB")) } }`;
     writeFileSync(join(folder, "main.go"), source);
     const env = { ...process.env, CGO_ENABLED: "0" };
     execFileSync(optionalProgram("go"), ["build", "-o", "flush", "main.go"], { cwd: folder, env });
-    const { stops } = await run([join(folder, "flush")]);
+    const { refused } = await run([join(folder, "flush")]);
 
-    expect([stops, redis.received]).toEqual([stoppedAt(redis.address), [PING]]);
+    expect([refused, await server.end()]).toEqual([[server.address], []]);
   });
 
-  test("if it starts after a refused attempt", async () => {
+  test("if it starts on a port that was closed", async () => {
     const port = await freePort();
     const retry = `const again = () => ${flushPort(port).replace("console.log(error.code)", `{ fs.writeFileSync("${folder}/refused", ""); setTimeout(again, 10); }`)}; again()`;
-    const { stops, exited } = await start(node(retry));
+    const { refused, pid = 0 } = await start(node(retry));
+    onTestFinished(() => void process.kill(pid));
     await expect.poll(() => existsSync(join(folder, "refused"))).toBe(true);
-    const redis = createServer((socket) => socket.resume().end(PONG)).listen(port, "127.0.0.1");
-    onTestFinished(() => void redis.close());
+    expect(refused).toEqual([]);
+    const server = await standIn({ port });
 
-    expect([await exited, stops]).toEqual(["SIGKILL", stoppedAt(`127.0.0.1:${port}`)]);
+    await expect.poll(() => refused).toContain(server.address);
+    expect(await server.end()).toEqual([]);
   });
 
-  test("and nothing at all if the lab dies while a call is held", async () => {
-    const [redis, support] = [await standIn(), await guardSupport()];
+  test("if it takes over a port of the program's own", async () => {
+    const port = await freePort();
+    const [closed, taken] = [join(folder, "closed"), join(folder, "taken")];
+    const source = `const own = net.createServer((socket) => (socket.resume().end(), own.close(() => fs.writeFileSync("${closed}", ""))));
+      own.listen(${port}, "127.0.0.1", () => ${flushPort(port)});
+      const wait = setInterval(() => fs.existsSync("${taken}") && (clearInterval(wait), ${flushPort(port)}), 10);`;
+    const { refused, exited } = await start(node(source));
+    await expect.poll(() => existsSync(closed)).toBe(true);
+    const server = await standIn({ port });
+    writeFileSync(taken, "");
+    await exited;
+
+    expect([refused, await server.end()]).toEqual([[server.address], []]);
+  });
+
+  test("through a forwarder that the program has started", async () => {
+    const [server, port] = [await standIn(), await freePort()];
+    const source = `net.createServer((socket) => net.connect(${server.port}, "127.0.0.1").on("error", () => process.exit()))
+      .listen(${port}, "127.0.0.1", () => ${flushPort(port)})`;
+
+    expect([(await run(node(source))).refused, await server.end()]).toEqual([[server.address], []]);
+  });
+
+  test.each(["REDIS_MASTER_PORT=tcp", "HTTPS_PROXY=http", "UPSTASH_URL=https", "BROKER=sentinel"])(
+    "although the inherited variable %s://… names it",
+    async (variable) => {
+      const server = await standIn();
+      const [name = "", scheme] = variable.split("=");
+      const { refused } = await run(node(flushPort(server.port)), {
+        env: { [name]: `${scheme}://${server.address}` },
+      });
+
+      expect([refused, await server.end()]).toEqual([[server.address], []]);
+    },
+  );
+
+  test("also if the lab dies while a call is held", async () => {
+    const [server, support] = [await standIn(), await guardSupport()];
     requireGuard(support, "the program");
     const lab = `const { startHeld } = await import("${compiledFile("harness/execution/infra/guard/held-process.ts")}");
       const decide = () => process.kill(process.pid, "SIGKILL");
-      startHeld(${JSON.stringify(node(`${flushPort(redis.port)}; ${flushPort(redis.port)}`))},
-        { env: {}, stdio: ["ignore", 1, 2] }, { ...${JSON.stringify(support)}, decide });`;
+      startHeld(${JSON.stringify(node(`${flushPort(server.port)}; ${flushPort(server.port)}`))},
+        { env: {}, stdio: ["ignore", 1, 2] }, { ...${JSON.stringify(support)}, list: [], decide });`;
     const { stdout } = spawn(process.execPath, ["--input-type=module", "-e", lab]);
 
-    expect([await text(stdout), redis.received]).toEqual(["ENOSYS\nENOSYS\n", []]);
+    expect([await text(stdout), await server.end()]).toEqual(["ENOSYS\nENOSYS\n", []]);
   });
 });
 
-describe("a server that may be a Redis gets no command", needsLinux("seccomp"), () => {
-  test.each([
-    ["if it wants a client certificate", { tls: true, tlsOptions: { requestCert: true } }],
-    ["also with TLS 1.2", { tls: true, tlsOptions: { requestCert: true, maxVersion: "TLSv1.2" } }],
-    ["if it is busy", { delayMs: 3500 }],
-  ])("%s", async (_name, options) => {
-    const { port, address, received } = await standIn(options);
-    const { status, stops } = await run(node(flushPort(port)));
+describe("a connection goes on, and its server gets nothing from the lab", needsLinux("seccomp"), () => {
+  test.each<[string, (port: number) => Setting]>([
+    ["that is allowed", (port) => ({ permitted: [`localhost:${port}`] })],
+    [
+      "in an inherited URL",
+      (port) => ({ env: { DATABASE_URL: `postgres://shop:pw@localhost:${port}/shop` } }),
+    ],
+  ])("to a server %s", async (_name, settingFor) => {
+    const { port, end } = await standIn();
 
-    expect([status, stops]).toEqual(["SIGKILL", [expect.stringContaining("cannot tell whether")]]);
-    expect(stops[0]).toContain(`--allow-server ${address}`);
-    expect(received).not.toContain("FLUSHDB");
+    expect([await run(node(flushPort(port)), settingFor(port)), await end()]).toEqual([
+      WENT_ON,
+      ["got FLUSHDB"],
+    ]);
   });
 
-  test("through a tunnel that the program has started", async () => {
+  test("from a child to its parent's port", async () => {
     const port = await freePort();
     const client = `child_process.spawn(process.execPath, ["-e", ${JSON.stringify(flushPort(port))}])`;
-    const source = `process.title = "ssh";
-      net.createServer((socket) => socket.resume().end(${JSON.stringify(PONG)})).listen(${port}, "127.0.0.1", () => ${client})`;
 
-    expect((await run(node(source))).stops).toEqual(stoppedAt(`127.0.0.1:${port}`));
-  });
-});
-
-describe("other connections go on", needsLinux("seccomp"), () => {
-  test.each([false, true])("to a server that closes without a reply (TLS: %s)", async (tls) => {
-    const { port } = await standIn({ reply: "", tls });
-
-    expect(await run(node(flushPort(port)))).toMatchObject({ status: 0, stops: [] });
+    expect(await run(node(listening(`${port}, "127.0.0.1"`, client)))).toEqual({
+      ...WENT_ON,
+      output: "FLUSHDB",
+    });
   });
 
-  test("from a child to its parent's port, which gets no PING", async () => {
+  test("to the port of another guarded program", async () => {
     const port = await freePort();
-    const client = `child_process.spawn(process.execPath, ["-e", ${JSON.stringify(flushPort(port))}])`;
-    const source = `net.createServer((socket) => socket.on("data", (bytes) => (console.log(String(bytes)), process.exit())))
-      .listen(${port}, "127.0.0.1", () => ${client})`;
+    const ready = join(folder, "ready");
+    const other = await start(node(listening(`${port}, "127.0.0.1"`, `fs.writeFileSync("${ready}", "")`)));
+    await expect.poll(() => existsSync(ready)).toBe(true);
 
-    expect(await run(node(source))).toEqual({ status: 0, output: "FLUSHDB", stops: [] });
+    expect([(await run(node(flushPort(port)))).refused, await other.output]).toEqual([[], "FLUSHDB\n"]);
   });
 
-  test("to an allowed Redis, which gets no PING", async () => {
-    const redis = await standIn();
+  test("to a port of the test's process", async () => {
+    const port = await freePort();
+    const mock = createServer((socket) => socket.resume()).listen(port, "127.0.0.1");
+    onTestFinished(() => void mock.close());
+    await once(mock, "listening");
 
-    expect(await run(node(flushPort(redis.port)), [`localhost:${redis.port}`])).toMatchObject({ status: 0 });
-    expect(redis.received).toEqual(["FLUSHDB"]);
-  });
-
-  test("to another store, which is asked only once, also from an orphan", async () => {
-    const store = await standIn({ reply: "ERROR\r\n" });
-    const twice = node(`${flushPort(store.port)}; ${flushPort(store.port)}`);
-
-    expect(await run(["sh", "-c", '"$@" &', "sh", ...twice])).toEqual({ status: 0, output: "", stops: [] });
-    expect(store.received).toEqual([PING, "FLUSHDB", "FLUSHDB"]);
+    expect(await run(node(flushPort(port)))).toEqual(WENT_ON);
   });
 
   test.each([
     ["port", (port: number) => `${port}, "127.0.0.1"`],
     ["Unix socket", () => JSON.stringify(join(folder, "own.sock"))],
-  ])("to the program's own %s, which gets no PING", async (_name, targetFor) => {
+    ["relative Unix socket", () => '"relative.sock"'],
+    ["abstract socket", () => JSON.stringify(`\0own-${process.pid}`)],
+  ])("to the program's own %s", async (_name, targetFor) => {
     const target = targetFor(await freePort());
-    const source = `net.createServer((socket) => socket.on("data", (bytes) => (console.log(String(bytes)), process.exit())))
-      .listen(${target}, () => ${flush(target)})`;
+    const source = `process.chdir("${folder}"); ${listening(target, flush(target))}`;
 
-    expect(await run(node(source))).toEqual({ status: 0, output: "FLUSHDB", stops: [] });
+    expect(await run(node(source))).toEqual({ ...WENT_ON, output: "FLUSHDB" });
   });
 
-  test("by UDP, although Redis has that port for TCP", async () => {
-    const redis = await standIn();
-    const source = `dgram.createSocket("udp4").connect(${redis.port}, "127.0.0.1", (error) => process.exit(error ? 1 : 0))`;
+  test("by UDP, although a server has that port for TCP", async () => {
+    const { port, end } = await standIn();
+    const source = `dgram.createSocket("udp4").connect(${port}, "127.0.0.1", (error) => process.exit(error ? 1 : 0))`;
 
-    expect([await run(node(source)), redis.received]).toEqual([{ status: 0, output: "", stops: [] }, []]);
+    expect([await run(node(source)), await end()]).toEqual([WENT_ON, []]);
+  });
+});
+
+describe("where nothing listens", needsLinux("seccomp"), () => {
+  test("a call fails as it would without the guard, and the run goes on", async () => {
+    const port = await freePort();
+    const targets = [`${port}, "127.0.0.1"`, `${port}, "::1"`, `"${folder}/missing.sock"`, '"\\0missing"'];
+    const { output, refused } = await run(node(targets.map(flush).join(";")));
+
+    expect([output.split("\n").toSorted(), refused]).toEqual([
+      ["ECONNREFUSED", "ECONNREFUSED", "ECONNREFUSED", "ENOENT"],
+      [],
+    ]);
   });
 
-  test("or fail as they would without the guard", async () => {
-    const source = `${flushPort(await freePort())}; ${flush(JSON.stringify(join(folder, "missing.sock")))}`;
-    const { output } = await run(node(source));
+  test("a closed port and a listed server need no answer from a lab that is busy", async () => {
+    const [server, closed, done] = [await standIn(), await freePort(), join(folder, "done")];
+    const source = `${flushPort(closed)}; ${flushPort(server.port)}; process.on("exit", () => fs.writeFileSync("${done}", ""))`;
+    const { exited } = await start(node(source), { permitted: [server.address] });
+    // This blocks the test's event loop, and with it the lab.
+    execFileSync("timeout", ["60", "sh", "-c", `until [ -e ${done} ]; do sleep 0.02; done`]);
 
-    expect(output.split("\n").toSorted()).toEqual(["ECONNREFUSED", "ENOENT"]);
-  });
-
-  test("but not to a container engine", async () => {
-    const engine = await standIn({
-      path: join(folder, "docker.sock"),
-      reply: "HTTP/1.1 400 Bad Request\r\n",
-    });
-    const command = node(flush(JSON.stringify(engine.address)));
-
-    expect((await run(command)).stops).toEqual([expect.stringContaining(`--allow-server ${engine.address}`)]);
-    expect(await run(command, [engine.address])).toMatchObject({ status: 0, stops: [] });
-  });
-
-  test("and a long wait for the lab's decision is a stall", async () => {
-    const store = await standIn({ reply: "ERROR\r\n", delayMs: 200 });
-    const [stalls, clock] = [new StallWatch("guard-test"), new RunClock(process.hrtime.bigint())];
-    stalls.start();
-    const { pid, exited } = await start(node(flushPort(store.port)));
-    stalls.add({ role: "worker", process: "W1", pid });
-    await exited;
-    const { events } = await stalls.finish(clock, []);
-
-    const held = events.filter((event) => event.process === "W1" && event.cause === "stopped");
-    expect(Math.max(...held.map(({ lostMs }) => lostMs))).toBeGreaterThan(150);
+    expect([await exited, await server.end()]).toEqual([0, ["got FLUSHDB"]]);
   });
 });
 

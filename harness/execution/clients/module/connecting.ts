@@ -25,21 +25,13 @@ export function notConnectedError(name: string, advice: string): UsageError {
 /** For a lock that is on the lab's Redis for data, or on an allowed server. */
 export function unreachedText(addresses: readonly string[], dataUrl = ""): string {
   const names = addresses.map((one) =>
-    one === addressInUrl(dataUrl) ? "the lab's Redis for data" : `another Redis server, at ${one}`,
+    one === addressInUrl(dataUrl) ? "the lab's Redis for data" : `another server, at ${one}`,
   );
   return `It used ${listText(names)}, which no fault reaches.`;
 }
 
-/** The remedy for code that connects to another Redis. Allowing the server comes last, because the code can harm it. */
-function otherRedisAdvice(address: string, dataName: string): string {
-  return (
-    `Take the lock on REDIS_URL, and keep other data on ${dataName}, the lab's empty Redis. ` +
-    `If the code needs your server, and may change any key there, add --allow-server ${address} (the option allowServers in Vitest).`
-  );
-}
+/** How a module finds the lab's Redis for data. */
+export const MODULE_DATA = "the dataUrl that create() receives";
 
-export const moduleAdvice = (address: string): string =>
-  otherRedisAdvice(address, "the dataUrl that create() receives");
-
-/** For an adapter or a service. */
-export const programAdvice = (address: string): string => otherRedisAdvice(address, "CHAOS_DATA_URL");
+/** How an adapter or a service finds it. */
+export const PROGRAM_DATA = "CHAOS_DATA_URL";

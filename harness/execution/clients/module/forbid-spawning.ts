@@ -16,7 +16,7 @@ export function forbidSpawning({ strategy, whyUnguarded }: WorkerInit): void {
   const check = (what: "process" | "thread", file: unknown): void => {
     if (OF_THE_LAB.test(String(file))) return;
     const sentence = unguardedText(`a ${what} for ${strategy}`, whyUnguarded);
-    stopWorker({ kind: "fault", because: "other-redis", sentence });
+    stopWorker({ kind: "fault", because: "stopped-code", sentence });
   };
   for (const name of BLOCKING_STARTERS) precede(childProcess, name, (file) => check("process", file));
   // All other functions of `child_process` call this method, with options that name the file.

@@ -5,12 +5,11 @@
  * connect only after a fault, so the guard lasts as long as the worker. It kills the worker before the client's first
  * command leaves. An error would not do: the client would try again, or the lock would be blamed for it.
  *
- * ../../infra/guard stops most such connections earlier. This file reads what the module sends, so it also finds Redis
- * behind HTTP or a client certificate, and works on any system.
+ * ../../infra/guard refuses most such connections earlier. This file reads what the module sends, so it works on any
+ * system. It also finds a Redis behind a server that the module may reach for other reasons, such as the test's own.
  */
 import { ServerSet } from "../../infra/server-set.ts";
 import { nodeAddresses, permittedServers, stopWorker, type WorkerInit } from "../worker-protocol.ts";
-import { moduleAdvice } from "./connecting.ts";
 import { forbidSpawning } from "./forbid-spawning.ts";
 import { connectionReader, type Filter, interceptWrites, type Peer } from "./outgoing-commands.ts";
 import { flushSkipper } from "./skip-flush.ts";
@@ -28,7 +27,7 @@ export async function guardConnections(init: WorkerInit, observe: Observer): Pro
   const filterFor = (peer: Peer): Filter | undefined => {
     if (peer.some((address) => external.has(address))) return flushSkipper(() => stopFlush(strategy));
     if (peer.some((address) => permitted.has(address))) return undefined;
-    const read = connectionReader(() => stopConnection(strategy, peer));
+    const read = connectionReader(() => stopConnection(peer));
     return (bytes) => {
       read(bytes);
       return bytes;
@@ -45,14 +44,11 @@ export async function guardConnections(init: WorkerInit, observe: Observer): Pro
   });
 }
 
-function stopConnection(strategy: string, [address]: Peer): void {
-  const sentence =
-    `${strategy} connected to another Redis server, at ${address}. The lab stopped it before its first command there. ` +
-    moduleAdvice(address);
-  stopWorker({ kind: "fault", because: "other-redis", sentence });
+function stopConnection([address]: Peer): void {
+  stopWorker({ kind: "fault", because: "unnamed-server", sentence: address });
 }
 
 function stopFlush(strategy: string): void {
   const sentence = `${strategy} tried to flush one of your external nodes. The lab could not skip that flush, so it stopped the module first. Remove the flush.`;
-  stopWorker({ kind: "fault", because: "other-redis", sentence });
+  stopWorker({ kind: "fault", because: "stopped-code", sentence });
 }

@@ -12,7 +12,7 @@ import type { Supervisor } from "../../infra/supervisor/supervisor.ts";
 import { AdapterError, InfrastructureError, type UsageError } from "../../../model/errors.ts";
 import { PATIENCE_MS } from "../../../model/patience.ts";
 import { labVariables, redirectedVariables, redisUrlsOf, type Variables } from "../lab-variables.ts";
-import { programAdvice } from "../module/connecting.ts";
+import { PROGRAM_DATA } from "../module/connecting.ts";
 import { upstashFor } from "../module/upstash-server.ts";
 import { permittedServers, type ServerChoice } from "../worker-protocol.ts";
 import {
@@ -34,7 +34,7 @@ const DRAIN_MS = 100;
 interface AdapterServers {
   /** Replaces these variables of the environment. */
   readonly env: Variables;
-  readonly permitted: ServerSet;
+  readonly permitted: () => ServerSet;
 }
 
 /** @param closers end the Upstash interface that this starts. */
@@ -45,7 +45,10 @@ export async function adapterServers(choice: ServerChoice, closers: Closers): Pr
   const upstashUrl = await upstashFor({ ...nodes[0], url }, closers);
   const permitted = permittedServers(choice);
   const redirected = redirectedVariables(process.env, { dataUrl, permitted });
-  return { env: { ...redirected, ...labVariables({ urls, dataUrl, upstashUrl }) }, permitted };
+  return {
+    env: { ...redirected, ...labVariables({ urls, dataUrl, upstashUrl }) },
+    permitted: () => permitted,
+  };
 }
 
 interface AdapterOptions extends Pick<AdapterServers, "env"> {
@@ -56,7 +59,7 @@ interface AdapterOptions extends Pick<AdapterServers, "env"> {
 }
 
 export class AdapterProcess {
-  /** Resolves at the first crash, protocol violation or connection to another Redis. Open requests then stay unanswered. */
+  /** Resolves at the first crash, protocol violation or refused connection. Open requests then stay unanswered. */
   readonly failure: Promise<UsageError>;
   readonly #failure = Promise.withResolvers<UsageError>();
   readonly #pid: number;
@@ -86,11 +89,12 @@ export class AdapterProcess {
     const onStop = (error: UsageError): void => {
       this.#hasFailed = true;
       this.#failure.resolve(error);
+      signalGroup(this.#pid, "SIGKILL");
     };
     const child =
       guard === undefined
         ? startPlain(words, options)
-        : startGuarded(words, options, { ...guard, subject: "The adapter", advice: programAdvice, onStop });
+        : startGuarded(words, options, { ...guard, subject: "The adapter", dataName: PROGRAM_DATA, onStop });
     const [stdin, stdout, stderr] = child.stdio;
     if (child.pid === undefined || stdin === undefined || stdout === undefined || stderr === undefined)
       throw new InfrastructureError("The adapter could not be started: /bin/sh does not run.");

@@ -33,7 +33,7 @@ async function tryGuard(): Promise<GuardSupport> {
   try {
     const compiler = requireProgram(await findCompiler()).path;
     const holdPath = await compileC(HOLD, { compiler, cacheDir: cacheFolder() });
-    const holding = { holdPath, decide: () => Promise.resolve({ kind: "stop" } as const) };
+    const holding = { holdPath, list: [], decide: () => Promise.resolve({ kind: "allow" } as const) };
     await startHeld(["/bin/sh", "-c", ":"], { env: {}, stdio: ["ignore", "ignore", "ignore"] }, holding)
       .exited;
     return { kind: "on", holdPath };
@@ -42,11 +42,11 @@ async function tryGuard(): Promise<GuardSupport> {
   }
 }
 
-export const GUARD_OFF_ADVICE = `If your code uses no Redis of yours, or may change any key there, add --allow-server '${ANY_SERVER}' (the option allowServers in Vitest).`;
+export const GUARD_OFF_ADVICE = `If your code may change the data on any server that it can reach, add --allow-server '${ANY_SERVER}' (the option allowServers in Vitest).`;
 
 /** @param subject what the lab would start, such as "the adapter". */
 export const unguardedText = (subject: string, reason: string): string =>
-  `The lab did not start ${subject}, because it cannot keep it away from your own Redis servers here. ${reason} ${GUARD_OFF_ADVICE}`;
+  `The lab did not start ${subject}, because it cannot keep it away from your own servers here. ${reason} ${GUARD_OFF_ADVICE}`;
 
 /** @throws UsageError unless the guard runs, or the user has turned it off. */
 export function requireGuard(support: GuardSupport, subject: string): void {

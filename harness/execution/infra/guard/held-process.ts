@@ -1,4 +1,4 @@
-/** The lab's end of hold.c: starts a command under it, and passes each held `connect` to a decision. */
+/** The lab's end of hold.c: starts a command under it, gives it the list, and answers what the list does not. */
 import { randomUUID } from "node:crypto";
 import { closeSync, openSync, readSync, unlinkSync } from "node:fs";
 import type { Socket } from "node:net";
@@ -9,7 +9,6 @@ import { getSystemErrorName } from "node:util";
 import { InfrastructureError } from "../../../model/errors.ts";
 import { PATIENCE_MS } from "../../../model/patience.ts";
 import { FOLDER_PREFIX } from "../paths.ts";
-import { allDescendantsOf } from "../proc-files.ts";
 import { noteHold } from "../stalls/stall-watch.ts";
 import { signalProcess } from "../supervisor/supervised.ts";
 import { type ExitStatus, type StartedProcess, type StartOptions, startPlain } from "./started-process.ts";
@@ -17,27 +16,29 @@ import { type ExitStatus, type StartedProcess, type StartOptions, startPlain } f
 export interface HeldConnect {
   /** The id of the thread that waits. */
   readonly thread: number;
-  /** A `struct sockaddr`. Empty if the caller's memory cannot be read. */
-  readonly sockaddr: Buffer;
-  /** The process of hold.c. The command and its orphans are its children. */
-  readonly holder: number;
+  /** `host:port`, or a Unix socket as the caller has written it. Empty if the caller's memory cannot be read. */
+  readonly address: string;
+  /** The TCP listener at that address, as `socket:[inode]`. The inode is -1 if it is not on this machine. */
+  readonly listener: string;
 }
 
+/** `entry` is an address or a listener. hold.c adds it to its list, and does not ask about it again. */
 export type Decision =
-  /** If it is lasting, the lab is not asked about this address again. */
-  | { readonly kind: "allow"; readonly isLasting: boolean }
-  | { readonly kind: "fail"; readonly errno: number }
-  /** Kills the command and its descendants. */
-  | { readonly kind: "stop" };
+  { readonly kind: "allow"; readonly entry?: string } | { readonly kind: "fail"; readonly errno: number };
 
 interface Holding {
   readonly holdPath: string;
+  /** The addresses that hold.c allows without asking. */
+  readonly list: readonly string[];
   readonly decide: (connect: HeldConnect) => Promise<Decision>;
 }
 
+/** The processes of hold.c that run. Each command and its orphans are the children of one. */
+export const holders = new Set<number>();
+
 const START_POLL_MS = 0.2;
 /** `struct answer` in hold.c. */
-const ANSWER = { bytes: 128, id: 0, error: 8, addressSize: 12, address: 16 };
+const ANSWER = { bytes: 128, id: 0, error: 8, entry: 12 };
 
 /**
  * The command leads a session of its own. The result has its id and its exit status, and not those of hold.c.
@@ -63,6 +64,7 @@ export function startHeld(
       );
     // The holder exits with its last descendant, so an answer may find it gone.
     channel.on("error", () => undefined);
+    channel.write(Buffer.concat(holding.list.map((entry) => answerBytes(0n, { kind: "allow", entry }))));
     const pid = commandIdIn(report);
     const exited =
       pid === undefined
@@ -93,7 +95,7 @@ function commandIdIn(report: number): number | undefined {
   const why =
     code === "EBUSY"
       ? "Another program already filters these system calls, as WSL does with mirrored networking."
-      : "It needs Linux 5.5 or newer, and a sandbox that allows seccomp.";
+      : "It needs Linux 5.5 or newer, and a sandbox that allows seccomp and sock_diag.";
   throw new InfrastructureError(`The guard does not start: ${failedStep} failed with ${code}. ${why}`);
 }
 
@@ -117,13 +119,12 @@ function serve(
 ): Promise<ExitStatus> {
   const exit = Promise.withResolvers<ExitStatus>();
   let hasExited = false;
-  const answer = async ([id = "", thread, hex = ""]: readonly string[]): Promise<void> => {
-    const sockaddr = Buffer.from(hex, "hex");
+  holders.add(holder);
+  const answer = async ([id = "", thread, listener = "", ...address]: readonly string[]): Promise<void> => {
     const fromNs = process.hrtime.bigint();
-    const decision = await decide({ thread: Number(thread), sockaddr, holder });
+    const decision = await decide({ thread: Number(thread), listener, address: address.join(" ") });
     noteHold(pid, fromNs);
-    if (decision.kind !== "stop") channel.write(answerBytes(BigInt(id), decision, sockaddr));
-    else for (const one of allDescendantsOf(holder)) signalProcess(one, "SIGKILL");
+    channel.write(answerBytes(BigInt(id), decision));
   };
   const lines = createInterface({ input: channel }).on("error", () => undefined);
   lines.on("line", (line) => {
@@ -134,20 +135,18 @@ function serve(
   });
   // Someone has killed the holder, so the command can no longer connect.
   channel.once("close", () => {
+    holders.delete(holder);
     if (!hasExited) signalProcess(-pid, "SIGKILL");
     exit.resolve("SIGKILL");
   });
   return exit.promise;
 }
 
-function answerBytes(id: bigint, decision: Exclude<Decision, { kind: "stop" }>, sockaddr: Buffer): Buffer {
+function answerBytes(id: bigint, decision: Decision): Buffer {
   const bytes = Buffer.alloc(ANSWER.bytes);
   bytes.writeBigUInt64LE(id, ANSWER.id);
   if (decision.kind === "fail") bytes.writeInt32LE(decision.errno, ANSWER.error);
-  else if (decision.isLasting) {
-    bytes.writeUInt32LE(sockaddr.length, ANSWER.addressSize);
-    sockaddr.copy(bytes, ANSWER.address);
-  }
+  else bytes.write(decision.entry ?? "", ANSWER.entry);
   return bytes;
 }
 

@@ -1,6 +1,7 @@
 /*
- * hold FD COMMAND...: runs the command under a seccomp filter. Each connect() of the command and its descendants then
- * waits until the lab has answered on the socket FD. held-process.ts is the other end. See seccomp_unotify(2).
+ * hold FD COMMAND...: runs the command under a seccomp filter, and answers each connect() of the command and its
+ * descendants. A call to a listed address or listener goes on, and one to a closed local port is refused. For any other,
+ * it asks the lab on the socket FD. held-process.ts is the other end. See seccomp_unotify(2).
  *
  * If the lab dies, this process exits, and the kernel fails every held or later connect() with ENOSYS.
  *
@@ -10,13 +11,18 @@
  * It is valid C23, but avoids the new keywords: the user's compiler builds it.
  */
 #define _GNU_SOURCE
+#include <arpa/inet.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/audit.h>
 #include <linux/filter.h>
+#include <linux/inet_diag.h>
+#include <linux/netlink.h>
 #include <linux/seccomp.h>
+#include <linux/sock_diag.h>
 #include <poll.h>
 #include <sched.h>
+#include <search.h>
 #include <signal.h>
 #include <stdbool.h>
 #include <stddef.h>
@@ -29,6 +35,7 @@
 #include <sys/signalfd.h>
 #include <sys/socket.h>
 #include <sys/syscall.h>
+#include <sys/un.h>
 #include <sys/wait.h>
 #include <sys/xattr.h>
 #include <unistd.h>
@@ -43,30 +50,28 @@
 
 /* Since Linux 5.19. A signal handler then does not interrupt a connect() that the lab is deciding on. */
 #define WAIT_KILLABLE_RECV (1UL << 5)
-#define ADDRESS_BYTES_MAX 112
-#define REMEMBERED_MAX 256
+#define TEXT_MAX 116
 
-struct address {
-  uint32_t size;
-  unsigned char bytes[ADDRESS_BYTES_MAX];
+union address {
+  struct sockaddr any;
+  struct sockaddr_in ipv4;
+  struct sockaddr_in6 ipv6;
+  struct sockaddr_un path;
 };
 
-/* held-process.ts repeats this layout. */
+/* held-process.ts repeats this layout. The error 0 lets the call go on. The entry is added to the list. */
 struct answer {
   uint64_t id;
-  /* 0 lets the call go on. */
   int32_t error;
-  /* Unless it is empty, later calls for this address go on at once. So a busy lab delays no reconnect. */
-  struct address lasting;
+  char entry[TEXT_MAX];
 };
 
 static int lab, listener;
-static struct address remembered[REMEMBERED_MAX];
-static size_t remembered_count;
+static void *list;
 
 /* Why the command did not start. The child shares these, and the descriptors, until its exec. */
-static const char *failed_step = "";
-static int failed_errno;
+static const char *failed_step = "sock_diag";
+static int failed_errno = ENOSYS;
 
 #define LOAD(field) BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, field))
 #define RETURN(action) BPF_STMT(BPF_RET | BPF_K, action)
@@ -122,6 +127,7 @@ static int run_command(void *command) {
 /* Returns when the command runs, or has failed to start. */
 static pid_t start(char **command) {
   static _Alignas(16) char stack[1 << 20];
+  failed_errno = 0;
   prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0);
   pid_t pid = clone(run_command, stack + sizeof stack, CLONE_VM | CLONE_VFORK | CLONE_FILES | SIGCHLD, command);
   if (pid < 0) fail_start("clone");
@@ -136,46 +142,104 @@ static bool may_be_stream(const struct seccomp_notif *call) {
   return strstr(protocol, "TCP") != NULL || strstr(protocol, "UNIX") != NULL;
 }
 
-/* Empty if the caller's memory cannot be read. */
-static struct address address_of(const struct seccomp_notif *call) {
-  struct address address = {0};
-  size_t given = (socklen_t)call->data.args[2];
-  size_t size = given < ADDRESS_BYTES_MAX ? given : ADDRESS_BYTES_MAX;
+/* Returns the address's size, or 0 if the caller's memory cannot be read. It unwraps an IPv4 address inside IPv6. */
+static size_t read_address(const struct seccomp_notif *call, union address *address) {
+  size_t given = (socklen_t)call->data.args[2], size = given < sizeof *address ? given : sizeof *address;
   char path[64];
   snprintf(path, sizeof path, "/proc/%u/mem", call->pid);
   int memory = open(path, O_RDONLY);
-  if (memory < 0) return address;
-  if (pread(memory, address.bytes, size, call->data.args[1]) == (ssize_t)size) address.size = size;
+  if (pread(memory, address, size, call->data.args[1]) != (ssize_t)size) size = 0;
   close(memory);
-  return address;
+  if (address->any.sa_family == AF_INET6 && IN6_IS_ADDR_V4MAPPED(&address->ipv6.sin6_addr))
+    address->ipv4 = (struct sockaddr_in){AF_INET, address->ipv6.sin6_port, {address->ipv6.sin6_addr.s6_addr32[3]}};
+  return size;
 }
 
-static bool is_remembered(const struct address *address) {
-  for (size_t index = 0; index < remembered_count && index < REMEMBERED_MAX; index++)
-    if (memcmp(&remembered[index], address, sizeof *address) == 0) return true;
-  return false;
+/* `host:port` as in a URL, a path, or `@name` for an abstract socket. Returns false if it is no server's address. */
+static bool write_text(const union address *address, size_t size, char *text) {
+  char host[INET6_ADDRSTRLEN];
+  int family = address->any.sa_family, port = ntohs(address->ipv4.sin_port);
+  if (family == AF_INET) sprintf(text, "%s:%d", inet_ntoa(address->ipv4.sin_addr), port);
+  if (family == AF_INET6) sprintf(text, "[%s]:%d", inet_ntop(family, &address->ipv6.sin6_addr, host, sizeof host), port);
+  const char *path = address->path.sun_path;
+  for (size_t at = 0; family == AF_UNIX && at + sizeof(sa_family_t) < size; at++) {
+    if (path[0] != 0 && path[at] == 0) break;
+    text[at] = path[at] == 0 || path[at] == '\n' || path[at] == '\r' ? '@' : path[at];
+  }
+  return text[0] != 0;
 }
+
+/* A host without IPv6 cannot bind to ::1, but its programs still try that address for localhost. */
+static bool is_local(union address address) {
+  if (address.any.sa_family == AF_UNIX) return false;
+  if (address.any.sa_family == AF_INET6 && IN6_IS_ADDR_LOOPBACK(&address.ipv6.sin6_addr)) return true;
+  address.ipv4.sin_port = 0;
+  int probe = socket(address.any.sa_family, SOCK_DGRAM, 0);
+  bool is_bound = bind(probe, &address.any, sizeof address) == 0;
+  close(probe);
+  return is_bound;
+}
+
+/* The inode of the TCP listener at a local address: 0 if there is none, -1 on an error. /proc/net/tcp takes 40 ms. */
+static long listener_at(union address address) {
+  struct {
+    struct nlmsghdr head;
+    union {
+      struct inet_diag_req_v2 asked;
+      struct inet_diag_msg found;
+      struct nlmsgerr failed;
+    };
+  } message = {.head = {NLMSG_LENGTH(sizeof message.asked), SOCK_DIAG_BY_FAMILY, NLM_F_REQUEST}};
+  message.asked = (struct inet_diag_req_v2){address.any.sa_family, IPPROTO_TCP};
+  message.asked.id = (struct inet_diag_sockid){address.ipv4.sin_port, .idiag_cookie = {~0U, ~0U}};
+  uint32_t *host = message.asked.id.idiag_src;
+  bool is_ipv4 = address.any.sa_family == AF_INET;
+  if (is_ipv4) host[0] = address.ipv4.sin_addr.s_addr;
+  else memcpy(host, &address.ipv6.sin6_addr, sizeof address.ipv6.sin6_addr);
+  /* A connect() to 0.0.0.0 or :: reaches the loopback address. */
+  if (IN6_IS_ADDR_UNSPECIFIED(host)) host[is_ipv4 ? 0 : 3] = htonl(is_ipv4 ? INADDR_LOOPBACK : 1);
+  int kernel = socket(AF_NETLINK, SOCK_DGRAM, NETLINK_SOCK_DIAG);
+  bool has_reply = send(kernel, &message, message.head.nlmsg_len, 0) > 0 && recv(kernel, &message, sizeof message, 0) > 0;
+  close(kernel);
+  if (has_reply && message.head.nlmsg_type != NLMSG_ERROR) return message.found.idiag_inode;
+  return has_reply && message.failed.error == -ENOENT ? 0 : -1;
+}
+
+/* A kernel that cannot look listeners up says that there is none, so every local port would seem closed. */
+static bool finds_listeners(void) {
+  union address address = {.ipv4 = {AF_INET, 0, {htonl(INADDR_LOOPBACK)}}};
+  socklen_t size = sizeof address;
+  int own = socket(AF_INET, SOCK_STREAM, 0);
+  bool listens = bind(own, &address.any, size) == 0 && listen(own, 0) == 0;
+  bool is_found = listens && getsockname(own, &address.any, &size) == 0 && listener_at(address) > 0;
+  close(own);
+  return is_found;
+}
+
+static int compare(const void *left, const void *right) { return strcmp(left, right); }
 
 static void take_call(void) {
   struct seccomp_notif call = {0};
   if (ioctl(listener, SECCOMP_IOCTL_NOTIF_RECV, &call) < 0) return;
-  struct address address = address_of(&call);
-  if (is_remembered(&address) || !may_be_stream(&call)) {
-    respond(call.id, 0);
-    return;
-  }
+  union address address = {0};
+  char text[TEXT_MAX] = "", owner[TEXT_MAX];
+  size_t size = read_address(&call, &address);
+  bool is_server = may_be_stream(&call) && (size == 0 || write_text(&address, size, text));
+  if (!is_server || tfind(text, &list, compare)) return (void)respond(call.id, 0);
+  long inode = size > 0 && is_local(address) ? listener_at(address) : -1;
+  /* The call must not go on, because a server could start before it does. */
+  if (inode == 0) return (void)respond(call.id, ECONNREFUSED);
+  sprintf(owner, "socket:[%ld]", inode);
+  if (tfind(owner, &list, compare)) return (void)respond(call.id, 0);
   /* What was read of a caller that has died meanwhile means nothing. */
   if (ioctl(listener, SECCOMP_IOCTL_NOTIF_ID_VALID, &call.id) < 0 && errno == ENOENT) return;
-  char hex[2 * ADDRESS_BYTES_MAX + 1] = "";
-  for (size_t index = 0; index < address.size; index++) sprintf(hex + 2 * index, "%02x", address.bytes[index]);
-  dprintf(lab, "connect %llu %u %s\n", (unsigned long long)call.id, call.pid, hex);
+  dprintf(lab, "connect %llu %u %s %s\n", (unsigned long long)call.id, call.pid, owner, text);
 }
 
 static void take_answer(void) {
   struct answer answer;
   if (recv(lab, &answer, sizeof answer, MSG_WAITALL) != sizeof answer) exit(EXIT_FAILURE);
-  if (answer.lasting.size > 0 && !is_remembered(&answer.lasting))
-    remembered[remembered_count++ % REMEMBERED_MAX] = answer.lasting;
+  if (answer.entry[0] != 0) tsearch(strndup(answer.entry, TEXT_MAX), &list, compare);
   respond(answer.id, answer.error);
 }
 
@@ -220,7 +284,7 @@ int main(int count, char **words) {
   int report = lab + 1;
   fcntl(lab, F_SETFD, FD_CLOEXEC);
   fcntl(report, F_SETFD, FD_CLOEXEC);
-  pid_t command = start(words + 2);
+  pid_t command = finds_listeners() ? start(words + 2) : -1;
   /* The lab pauses and kills each process that has the run's label in its environment. */
   for (char **variable = environ; *variable != NULL; variable++) memset(*variable, 0, strlen(*variable));
   for (int descriptor = 0; descriptor < lab; descriptor++) close(descriptor);

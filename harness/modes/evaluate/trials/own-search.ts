@@ -14,7 +14,7 @@ import { NODES_MAX } from "../../explore/schedules/generate-schedule.ts";
 import {
   InfrastructureError,
   InterruptedError,
-  OtherRedisError,
+  StoppedCodeError,
   UnsupportedError,
   UsageError,
 } from "../../../model/errors.ts";
@@ -80,7 +80,7 @@ export async function searchOwnLock({ own, seed }: Parameters, place: Place): Pr
     writeFiles(exploreResult(report, { folder, options, nowMs: context.nowMs() }));
     return summaryOf(report);
   } catch (cause) {
-    if (cause instanceof OtherRedisError) throw cause;
+    if (cause instanceof StoppedCodeError) throw cause;
     if (!(cause instanceof Error && EXPECTED_ERRORS.some((kind) => cause instanceof kind))) throw cause;
     return { schedules: 0, bugs: [], whyUndecided: `The search failed: ${oneLine(cause.message)}` };
   }

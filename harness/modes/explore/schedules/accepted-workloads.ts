@@ -3,7 +3,7 @@
  * that it was not made for, so these runs on healthy nodes find out what it accepts.
  */
 import type { Backend } from "../../../execution/backends/backend.ts";
-import { OtherRedisError, UsageError } from "../../../model/errors.ts";
+import { StoppedCodeError, UsageError } from "../../../model/errors.ts";
 import type { EventOf } from "../../../model/history/event.ts";
 import { eventsOf, hasEvent } from "../../../model/history/events-of.ts";
 import type { History } from "../../../model/history/history.ts";
@@ -82,7 +82,7 @@ function* playHealthy(
   try {
     return yield* playedPatiently(healthy);
   } catch (error) {
-    if (error instanceof UsageError && !(error instanceof OtherRedisError)) return undefined;
+    if (error instanceof UsageError && !(error instanceof StoppedCodeError)) return undefined;
     throw error;
   }
 }

@@ -3,9 +3,10 @@ import { chmodSync, mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { redirectedVariables, type Variables, withGiven } from "../../../clients/lab-variables.ts";
 import { inheritedVariables } from "../../../clients/lent-variables.ts";
-import { programAdvice } from "../../../clients/module/connecting.ts";
+import { PROGRAM_DATA } from "../../../clients/module/connecting.ts";
 import { type GuardSupport, guardSupport, requireGuard } from "../../../infra/guard/guard-support.ts";
-import { addressesInVariables, ServerSet } from "../../../infra/server-set.ts";
+import { ServerSet } from "../../../infra/server-set.ts";
+import { addressesInVariables } from "../../../infra/variable-servers.ts";
 import { allEnded, type Closers } from "../../../infra/async.ts";
 import { reservePorts } from "../../../infra/port-reservation.ts";
 import type { ToxicFault } from "../../../infra/proxy/link-faults.ts";
@@ -43,7 +44,8 @@ import { FaultInjector } from "../fault-injector.ts";
 import { type ServerBackend, watchNodes } from "../real-run.ts";
 import { createAccess, directPortCount, Endpoints } from "./endpoints.ts";
 import { type NamedServer, ProxiedServers, type TcpAddress } from "./proxied-servers.ts";
-import { type RunningService, type ServiceSpec, setOnly } from "./service.ts";
+import { Refusal } from "./refusal.ts";
+import type { RunningService, ServiceSpec } from "./service.ts";
 import { ServiceContainer, type ServiceImage } from "./service-container.ts";
 import { ServiceProcess } from "./service-process.ts";
 import { groupOf, type Setup } from "./setup.ts";
@@ -88,10 +90,11 @@ export class LiveCluster {
   readonly dataUrl: string;
   /** Knows the servers and the instances. It measures nothing until it is started. */
   readonly stalls: StallWatch;
-  /** Set once the connection guard has left the run without a verdict. The lab has then killed all processes. */
-  refusal: UsageError | undefined;
-  /** Why a failure of `--verify` may be the guard's fault. A stall excuses an overlap, but cannot undo its damage. */
-  #verifyDoubt: UsageError | undefined;
+  /** What the connection guard has refused. The other instances run the same code, so all of them end. */
+  readonly refusal = new Refusal(() => {
+    // The closers kill each process again, and report a failure.
+    for (const service of this.#services) service.kill().catch(() => undefined);
+  });
   readonly #parts: Parts;
   readonly #services: RunningService[] = [];
   readonly #injector: FaultInjector;
@@ -197,7 +200,7 @@ export class LiveCluster {
       ...endpoints.addresses,
       ...proxied.addresses,
       ...allowServers,
-      ...addressesInVariables(setOnly(given)),
+      ...addressesInVariables(given),
     ]);
   }
 
@@ -209,7 +212,7 @@ export class LiveCluster {
       throw new UsageError(
         `The slowResource of ${instance} would miss this link. Call proxy() before you inject it.`,
       );
-    return await this.#parts.proxied.open(instance, server, this.#permitted({}));
+    return await this.#parts.proxied.open(instance, server);
   }
 
   /** Starts a process. Worker faults on `instance` then act on it. */
@@ -220,24 +223,12 @@ export class LiveCluster {
     const started = new ServiceProcess({ ...spec, env }, context.supervisor, {
       support: guard,
       subject: instance ?? "The command of --verify",
-      permitted: this.#permitted(spec.env ?? {}),
-      advice: programAdvice,
-      onStop: (error) => this.#refuse(error),
-      onSlowProbe: (address, heldMs) => {
-        if (instance === undefined) return;
-        this.#verifyDoubt ??= new UsageError(
-          `--verify failed, but the lab may have caused that. It held ${instance} for ${heldMs} ms to learn whether ${address} is a Redis, and a lease may have expired meanwhile. If that server is no Redis, reset your data, and add --allow-server ${address}.`,
-        );
-      },
+      permitted: (): ServerSet => this.#permitted(spec.env ?? {}),
+      dataName: PROGRAM_DATA,
+      onStop: (error): void => this.refusal.add(error),
     });
-    if (instance === undefined) void started.exited.then((status) => this.#noteVerified(status));
-    else this.stalls.add({ role: "worker", process: instance, pid: started.pid });
+    if (instance !== undefined) this.stalls.add({ role: "worker", process: instance, pid: started.pid });
     return this.#adopt(instance, started);
-  }
-
-  #noteVerified(status: number | string): void {
-    const hasFailed = typeof status === "number" && status !== 0;
-    if (hasFailed && this.#verifyDoubt !== undefined) this.#refuse(this.#verifyDoubt);
   }
 
   /** Like `spawn`, but starts a container. */
@@ -264,13 +255,6 @@ export class LiveCluster {
     if (instance !== undefined) this.#processes.set(instance, started);
     this.#services.push(started);
     return started;
-  }
-
-  /** The other instances run the same code, so the run cannot go on. */
-  #refuse(error: UsageError): void {
-    this.refusal ??= error;
-    // The closers kill each process again, and report a failure.
-    for (const service of this.#services) service.kill().catch(() => undefined);
   }
 
   /** Resolves when the fault is in force. It lasts until `heal`, whatever duration it states. */

@@ -1,5 +1,5 @@
 /** Leads a user's module or adapter to the lab's servers, and prepares it in a real worker. */
-import { OtherRedisError, UsageError } from "../../../../model/errors.ts";
+import { StoppedCodeError, UsageError } from "../../../../model/errors.ts";
 import { adapterClientOf } from "../../../../model/locks/libraries.ts";
 import {
   labVariables,
@@ -40,7 +40,7 @@ export async function prepareForeignLock(
     };
     return await prepareWatched(init, () => prepareModule(init, undefined, host));
   } catch (cause) {
-    const mayLackData = cause instanceof UsageError && !(cause instanceof OtherRedisError);
+    const mayLackData = cause instanceof UsageError && !(cause instanceof StoppedCodeError);
     if (mayLackData && hint !== undefined) cause.message += `\n${hint}`;
     throw cause;
   }

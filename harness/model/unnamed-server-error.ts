@@ -1,0 +1,51 @@
+/** The user's code has tried to reach servers that the user has not named. The lab asks whether it may. */
+import { StoppedCodeError } from "./errors.ts";
+import { listText } from "./list-text.ts";
+
+interface Attempt {
+  /** Names the code at the start of a sentence, as in "The adapter". */
+  readonly subject: string;
+  /** How that code finds the lab's Redis for data. */
+  readonly dataName: string;
+  /** Each is `host:port` or a Unix socket. */
+  readonly addresses: readonly string[];
+}
+
+/** Its message is for the kits. The command line prints `problem`, and then a whole command. */
+export class UnnamedServerError extends StoppedCodeError implements Attempt {
+  readonly subject: string;
+  readonly dataName: string;
+  readonly addresses: readonly string[];
+  /** Ends in the middle of a sentence, which the remedy completes. */
+  readonly problem: string;
+
+  constructor({ subject, dataName, addresses: given }: Attempt) {
+    const addresses = [...new Set(given)];
+    const problem = problemText({ subject, dataName, addresses });
+    super(
+      `${problem}, add ${listText(addresses.map((one) => JSON.stringify(one)))} to the option allowServers.`,
+    );
+    this.subject = subject;
+    this.dataName = dataName;
+    this.addresses = addresses;
+    this.problem = problem;
+  }
+
+  /** The same attempt, with these addresses. */
+  at(addresses: readonly string[]): UnnamedServerError {
+    return new UnnamedServerError({ subject: this.subject, dataName: this.dataName, addresses });
+  }
+}
+
+const REMOTE_IP_ADDRESS = /^(?!127\.|0\.0\.0\.0|\[::1?\])([\d.]+|\[.*\]):\d+$/;
+
+function problemText({ subject, dataName, addresses }: Attempt): string {
+  const [servers, one] = addresses.length === 1 ? ["that server", "it"] : ["those servers", "one"];
+  const hostAdvice = "If a server's IP address can change, allow its host name instead.";
+  return [
+    `${subject} tried to connect to ${listText(addresses)}. You have not allowed ${servers}, so the lab sent nothing there and ended the run.`,
+    `If ${one} is your own Redis, use the lab's instead: REDIS_URL for the lock, and ${dataName} for other data.`,
+    ...(addresses.some((address) => REMOTE_IP_ADDRESS.test(address)) ? [hostAdvice] : []),
+    `If your code may change the data on ${servers}`,
+  ].join("\n");
+}
