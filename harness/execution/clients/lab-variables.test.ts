@@ -1,6 +1,7 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { addressesInVariables, ServerSet } from "../infra/server-set.ts";
+import { ServerSet } from "../infra/server-set.ts";
+import { addressesInVariables } from "../infra/variable-servers.ts";
 import { labVariables, redirectedVariables, withGiven } from "./lab-variables.ts";
 
 const dataUrl = "redis://127.0.0.1:20000";

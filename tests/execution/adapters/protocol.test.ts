@@ -26,7 +26,7 @@ async function acquire(script: string, limitMs?: number): Promise<unknown> {
   onTestFinished(() => closers.closeAll());
   const adapter = AdapterProcess.supervised(
     `echo my-log >&2; ${script}; sleep 600`,
-    { supervisor, closers, support: await guardSupport(), env: {}, permitted: new ServerSet([]) },
+    { supervisor, closers, support: await guardSupport(), env: {}, permitted: () => new ServerSet([]) },
     limitMs,
   );
   await adapter.hello();

@@ -13,7 +13,7 @@ import { guardSupport, requireGuard } from "../../../harness/execution/infra/gua
 import { compiledFile } from "../../../harness/execution/infra/paths.ts";
 import { reservePorts } from "../../../harness/execution/infra/port-reservation.ts";
 import { ServerSet } from "../../../harness/execution/infra/server-set.ts";
-import type { UnnamedServerError } from "../../../harness/model/unnamed-server-error.ts";
+import { UnnamedServerError } from "../../../harness/model/unnamed-server-error.ts";
 import { needsLinux } from "../../platform.ts";
 import { optionalProgram } from "../../servers/other-servers.ts";
 
@@ -58,7 +58,8 @@ async function start(command: readonly string[], { permitted = [], env = {} }: S
       subject: "It",
       permitted: () => new ServerSet(permitted),
       dataName: "",
-      onStop: (error) => void refused.push(...(error as UnnamedServerError).addresses),
+      onStop: (error) =>
+        void refused.push(...(error instanceof UnnamedServerError ? error.addresses : [error.message])),
     },
   );
   return { pid, exited, refused, output: text(stdio[1]!) };
