@@ -11,7 +11,7 @@ interface Attempt {
   readonly addresses: readonly string[];
 }
 
-/** Its message is for the kits. The command line prints `problem`, and then a whole command. */
+/** Its message is for the kits. The command line prints `problem`, and then a command or its flags. */
 export class UnnamedServerError extends StoppedCodeError implements Attempt {
   readonly subject: string;
   readonly dataName: string;
@@ -40,12 +40,12 @@ export class UnnamedServerError extends StoppedCodeError implements Attempt {
 const REMOTE_IP_ADDRESS = /^(?!127\.|0\.0\.0\.0|\[::1?\])([\d.]+|\[.*\]):\d+$/;
 
 function problemText({ subject, dataName, addresses }: Attempt): string {
-  const [servers, one] = addresses.length === 1 ? ["that server", "it"] : ["those servers", "one"];
+  const servers = addresses.length === 1 ? "that server" : "those servers";
   const hostAdvice = "If a server's IP address can change, allow its host name instead.";
   return [
     `${subject} tried to connect to ${listText(addresses)}. You have not allowed ${servers}, so the lab sent nothing there and ended the run.`,
-    `If ${one} is your own Redis, use the lab's instead: REDIS_URL for the lock, and ${dataName} for other data.`,
+    `For Redis, use the lab's servers: REDIS_URL for the lock, and ${dataName} for other data.`,
     ...(addresses.some((address) => REMOTE_IP_ADDRESS.test(address)) ? [hostAdvice] : []),
-    `If your code may change the data on ${servers}`,
+    `To let your code reach ${servers} and change the data there`,
   ].join("\n");
 }

@@ -471,7 +471,7 @@ describe("a service", () => {
     expect(await commandsReceived()).toEqual([]);
   });
 
-  test("gets one printed command for all its servers, and that command works", async () => {
+  test("gets the flags for all its servers at once, and they work", async () => {
     const second = await startRedisServers(1);
     onTestFinished(() => second.close());
     const both = `(${clientOf(JSON.stringify(second.urls[0]))}, ${fixed()})`;
@@ -482,10 +482,9 @@ describe("a service", () => {
     ];
     const stopped = await redlockLab(words, { cwd });
     expect([stopped.exitCode, await commandsReceived()], stopped.err).toEqual([64, []]);
-    expect(stopped.err).toContain("First export QUEUE.");
 
-    const printed = /^ {2}npx --no-install redlock-lab (.*)/m.exec(stopped.err)![1]!;
-    const allowed = await lab(printed, [], { QUEUE: "invoices" });
+    const flags = /^ {2}(--allow-server .*)/m.exec(stopped.err)![1]!;
+    const allowed = await lab(`chaos ${flags}`, words.slice(1));
     expect(allowed.exitCode, allowed.text).toBe(0);
   });
 

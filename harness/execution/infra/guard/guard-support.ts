@@ -42,7 +42,7 @@ async function tryGuard(): Promise<GuardSupport> {
   }
 }
 
-export const GUARD_OFF_ADVICE = `If your code may change the data on any server that it can reach, add --allow-server '${ANY_SERVER}' (the option allowServers in Vitest).`;
+export const GUARD_OFF_ADVICE = `To let your code reach any server and change the data there, add --allow-server '${ANY_SERVER}' (the option allowServers in Vitest).`;
 
 /** @param subject what the lab would start, such as "the adapter". */
 export const unguardedText = (subject: string, reason: string): string =>
