@@ -28,7 +28,7 @@ test.each([
   const command = new Command();
   for (const option of Object.values(CHAOS.options).flat()) command.addOption(option);
   const options = command.parse(args, { from: "user" }).opts<ChaosOptions>();
-  expect(repeatCommand(options, ["node", "my app.js"])).toBe(
+  expect(repeatCommand(options, ["node", "my app.js"], {})).toBe(
     `npx --no-install redlock-lab chaos ${words} -- node 'my app.js'`,
   );
 });

@@ -7,6 +7,7 @@ import { CHAOS_FAULTS, type ChaosFault, INSTANCES_MAX } from "../../modes/chaos/
 import type { Changes } from "../../modes/chaos/judging/skipped.ts";
 import { faultName, findFault } from "../../model/faults/fault-names.ts";
 import { NODE_COUNT_MAX, SETTINGS_SCHEMA } from "../../model/plan/settings-schema.ts";
+import type { Variables } from "../../execution/clients/lab-variables.ts";
 import { repeatedVariable } from "../../modes/chaos/service-variables.ts";
 import { allowServerOption, backendOption, dockerOptions } from "../options/backend-options.ts";
 import {
@@ -122,13 +123,14 @@ export const CHAOS: Subcommand<ChaosOptions> = {
   run: async (invocation, context) => {
     const { chaosResult } = await import("../../modes/chaos/chaos-result.ts");
     const { args: words, options } = invocation;
-    const commandWith = (changes: Changes): string => repeatCommand({ ...options, ...changes }, words);
+    const commandWith = (changes: Changes): string =>
+      repeatCommand({ ...options, ...changes }, words, context.env);
     return await chaosResult({ words, commandWith }, invocation, context);
   },
 };
 
 /** Names the seed and the faults even if they are the defaults, and leaves out the options for output. */
-export function repeatCommand(options: ChaosOptions, service: readonly string[]): string {
+export function repeatCommand(options: ChaosOptions, service: readonly string[], env: Variables): string {
   const { seed, faults, instances, nodes, persistence, duration, faultDuration, timeout, verify, failOn } =
     options;
   const { image, backend, redisImage, toxiproxyImage, topology, tls, password } = options;
@@ -171,7 +173,7 @@ export function repeatCommand(options: ChaosOptions, service: readonly string[])
   );
   return [
     lab,
-    ...(options.env ?? []).flatMap((variable) => ["--env", repeatedVariable(variable)]),
+    ...(options.env ?? []).flatMap((variable) => ["--env", repeatedVariable(variable, env)]),
     ...(service.length === 0 ? [] : ["--", ...service.map(shellWord)]),
   ].join(" ");
 }

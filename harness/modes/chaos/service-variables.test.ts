@@ -39,7 +39,19 @@ test.each([
   ["A=secret-${PORT}", '"A=${A:?}"'],
   ["a.b=secret-${PORT}", '"a.b=$(printenv a.b)"'],
 ])("--env %s is repeated as %s", (variable, word) => {
-  expect(repeatedVariable(variable)).toBe(word);
+  expect(repeatedVariable(variable, {})).toBe(word);
+});
+
+test.each(["A=test", "A=test-${PORT}"])(
+  "a repeat of --env %s takes no other value from the shell",
+  (variable) => {
+    expect(repeatedVariable(variable, { A: "production" })).toBe("'A=***'");
+    expect(() => serviceVariables(["A=***"], { A: "production" })).toThrow("Put your value");
+  },
+);
+
+test.each(["A", "A=test"])("a repeat of --env %s takes the same value from the shell", (variable) => {
+  expect(repeatedVariable(variable, { A: "test" })).toBe("A");
 });
 
 test("a service may use REDIS_HOST for its data", () => {

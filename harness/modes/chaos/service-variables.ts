@@ -20,6 +20,9 @@ const OPTIONS: readonly (readonly [string, Setup])[] = [
   ["--password", { password: true }],
 ];
 
+/** In a repeated command, this stands for a value that the user must put back. */
+const HIDDEN = "***";
+
 const REFERENCE = /\$\{(\w+)\}/g;
 /** Also matches a shell's forms, such as `${CHAOS_X:-1}`. The lab does not expand them, so it must refuse them. */
 const CHAOS_REFERENCE = /\$\{(CHAOS_\w*)(\}?)/g;
@@ -50,6 +53,7 @@ export function serviceVariables(
       throw new UsageError(
         `--env ${name} names a variable that is not set. Export it, or write --env ${name}=VALUE.`,
       );
+    if (value === HIDDEN) throw new UsageError(`Put your value in place of ${HIDDEN} after --env ${name}.`);
     if (!isPassedOn) checkReferences({ name, value }, labNames);
     return { name, value, isPassedOn };
   });
@@ -91,15 +95,19 @@ function checkReferences(
  * value. But a value that is passed on is not expanded. So a value with a reference needs one of two other forms:
  * - If it has only the lab's references and separators, it holds no secret, and is repeated as it is.
  * - Otherwise the shell puts the exported value after the name.
+ *
+ * If the shell already exports another value, such as a production database's URL, the word must not take that one.
  */
-export function repeatedVariable(variable: string): string {
+export function repeatedVariable(variable: string, exported: Readonly<NodeJS.ProcessEnv>): string {
   const name = variableName(variable);
   const value = variable.slice(name.length + 1);
   const rest = value.replaceAll(REFERENCE, (text, used: string) =>
     used.startsWith("CHAOS_") || LAB_VARIABLES.includes(used) ? "" : text,
   );
+  if (variable === name) return shellWord(name);
+  if (rest !== value && /^(rediss?:\/\/)?[:,@/]*$/.test(rest)) return shellWord(variable);
+  if ((exported[name] ?? value) !== value) return shellWord(`${name}=${HIDDEN}`);
   if (rest === value) return shellWord(name);
-  if (/^(rediss?:\/\/)?[:,@/]*$/.test(rest)) return shellWord(variable);
   return /^\w+$/.test(name) ? `"${name}=\${${name}:?}"` : `"${name}=$(printenv ${name})"`;
 }
 
