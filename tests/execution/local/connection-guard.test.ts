@@ -277,6 +277,14 @@ describe("where nothing listens", needsLinux("seccomp"), () => {
     ]);
   });
 
+  test("the socket file of a killed server is refused, and the run goes on", async () => {
+    const path = join(folder, "stale.sock");
+    await run(node(`net.createServer().listen("${path}", () => process.kill(process.pid, "SIGKILL"))`));
+    const source = `process.chdir("${folder}"); ${flush(`"${path}"`)}; ${flush('"stale.sock"')}`;
+
+    expect(await run(node(source))).toEqual({ ...WENT_ON, output: "ECONNREFUSED\nECONNREFUSED" });
+  });
+
   test("a closed port and a listed server need no answer from a lab that is busy", async () => {
     const [server, closed, done] = [await standIn(), await freePort(), join(folder, "done")];
     const source = `${flushPort(closed)}; ${flushPort(server.port)}; process.on("exit", () => fs.writeFileSync("${done}", ""))`;

@@ -64,7 +64,7 @@ async function decisionOn(call: HeldConnect, listed: ServerSet): Promise<Decisio
   return (await listed.leadsTo(address)) ? { kind: "allow", entry: address } : undefined;
 }
 
-/** A file without a listener in the table still counts as a server, because its listener may be in a container. */
+/** hold.c has refused a stale file. Any other file counts as a server, because the table lacks listeners in containers. */
 function decisionOnUnixSocket(address: string, thread: number): Decision | undefined {
   if (address.startsWith("/") && !existsSync(address)) return { kind: "fail", errno: constants.errno.ENOENT };
   const rows = procFile(thread, "net/unix").matchAll(/^(?:\S+ +){6}(\d+) (.+)$/gm);

@@ -216,6 +216,22 @@ static bool finds_listeners(void) {
   return is_found;
 }
 
+/*
+ * Whether no socket is bound to this file, as after its server was killed. The kernel refuses a datagram socket with
+ * another error if a stream socket is bound there, even in a container. That server notices nothing.
+ */
+static bool is_stale(const struct seccomp_notif *call, const char *text) {
+  char path[64 + TEXT_MAX];
+  snprintf(path, sizeof path, "/proc/%u/%s/%s", call->pid, text[0] == '/' ? "root" : "cwd", text);
+  int file = open(path, O_PATH), probe = socket(AF_UNIX, SOCK_DGRAM, 0);
+  struct sockaddr_un address = {.sun_family = AF_UNIX};
+  sprintf(address.sun_path, "/proc/self/fd/%d", file);
+  bool is_refused = connect(probe, (struct sockaddr *)&address, sizeof address) < 0 && errno == ECONNREFUSED;
+  close(probe);
+  close(file);
+  return is_refused;
+}
+
 static int compare(const void *left, const void *right) { return strcmp(left, right); }
 
 static void take_call(void) {
@@ -226,6 +242,7 @@ static void take_call(void) {
   size_t size = read_address(&call, &address);
   bool is_server = may_be_stream(&call) && (size == 0 || write_text(&address, size, text));
   if (!is_server || tfind(text, &list, compare)) return (void)respond(call.id, 0);
+  if (address.any.sa_family == AF_UNIX && is_stale(&call, text)) return (void)respond(call.id, ECONNREFUSED);
   long inode = size > 0 && is_local(address) ? listener_at(address) : -1;
   /* The call must not go on, because a server could start before it does. */
   if (inode == 0) return (void)respond(call.id, ECONNREFUSED);
