@@ -47,6 +47,9 @@ export const OTHER_PROTOCOLS: ReadonlyMap<string, number> = new Map(
 const REDIS_PORT = 6379;
 const THIS_MACHINE = /^(localhost|0\.0\.0\.0|\[::1?\])(?=:\d+$)/;
 
+/** DNS may give one of a name's IP addresses at a time, so a name is looked up again within these limits. */
+const LOOKUPS = { countMax: 32, limitMs: 2000 };
+
 /** Every IP address that a host name has had in this process. A client may still use one that DNS no longer gives. */
 const ipAddressesSeen = new Map<string, Set<string>>();
 
@@ -79,21 +82,41 @@ export class ServerSet {
     return this.with((await Promise.all(this.addresses.map(ipAddressesOf))).flat());
   }
 
+  /** Adds the IP addresses that the host names are known to have, without asking DNS. */
+  known(): ServerSet {
+    return this.with(this.addresses.flatMap((one) => [...(ipAddressesSeen.get(one) ?? [])]));
+  }
+
+  /** Call it before the code starts. A later lookup would block that code's `connect`, perhaps inside its lock. */
+  async lookUpNewNames(): Promise<void> {
+    const unknown = this.addresses.filter((one) => (ipAddressesSeen.get(one)?.size ?? 0) === 0);
+    await Promise.all(unknown.map(ipAddressesOf));
+  }
+
   /** Like `has`, but a host name also stands for its IP addresses. If none is known to fit, it asks DNS again. */
   async leadsTo(address: string): Promise<boolean> {
-    if (this.has(address)) return true;
+    if (this.known().has(address)) return true;
     const port = address.slice(address.lastIndexOf(":"));
     const named = this.addresses.filter((one) => one.endsWith(port));
-    if (named.some((one) => ipAddressesSeen.get(one)?.has(spelled(address)) === true)) return true;
     // One name that DNS is slow to answer must not delay the others.
     const matches = named.map(async (one) => {
-      if (!(await ipAddressesOf(one)).includes(spelled(address))) throw new Error("It leads elsewhere.");
+      if (!(await resolvesTo(one, spelled(address)))) throw new Error("It leads elsewhere.");
     });
     return await Promise.any(matches).then(
       () => true,
       () => false,
     );
   }
+}
+
+async function resolvesTo(named: string, address: string): Promise<boolean> {
+  const untilMs = performance.now() + LOOKUPS.limitMs;
+  for (let count = 0; count < LOOKUPS.countMax && performance.now() < untilMs; count++) {
+    const found = await ipAddressesOf(named);
+    if (found.includes(address)) return true;
+    if (found.length === 0) break;
+  }
+  return false;
 }
 
 async function ipAddressesOf(address: string): Promise<readonly string[]> {

@@ -56,6 +56,8 @@ import { LiveCluster } from "../../execution/backends/real/live/live-cluster.ts"
 import type { RunEvaluation } from "../../verdict/check-run.ts";
 import { unknown, VALID, type Verdict } from "../../verdict/checker.ts";
 import { Closers } from "../../execution/infra/async.ts";
+import { ServerSet } from "../../execution/infra/server-set.ts";
+import { addressesInVariables } from "../../execution/infra/variable-servers.ts";
 import type { MeasuredStalls } from "../../execution/infra/stalls/stall-watch.ts";
 import { InfrastructureError, InterruptedError } from "../../model/errors.ts";
 import { FAULTS_MAX } from "../../model/plan/plan-schema.ts";
@@ -141,6 +143,7 @@ export async function runChaos(request: ChaosRequest): Promise<ChaosOutcome> {
   } = request;
   const closers = new Closers();
   let run: ChaosRun | undefined;
+  await new ServerSet(addressesInVariables(request.env({}))).lookUpNewNames();
   try {
     const cluster = await LiveCluster.open(
       {

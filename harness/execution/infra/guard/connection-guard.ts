@@ -52,7 +52,11 @@ export function startGuarded(
     if (decision === undefined) guarded.onStop(errorFor(call, guarded));
     return decision ?? REFUSED;
   };
-  return startHeld(command, options, { holdPath: support.holdPath, list: listed().addresses, decide });
+  return startHeld(command, options, {
+    holdPath: support.holdPath,
+    list: listed().known().addresses,
+    decide,
+  });
 }
 
 /** @returns `undefined` if the call would reach a server that nobody has named. */

@@ -3,6 +3,7 @@ import { messageOf, UsageError } from "../../../model/errors.ts";
 import { compileC } from "../compile-c.ts";
 import { cacheFolder } from "../paths.ts";
 import { findCompiler, requireProgram } from "../programs.ts";
+import { ServerSet } from "../server-set.ts";
 import { startHeld } from "./held-process.ts";
 
 /** As an allowed server, this turns the guard off. */
@@ -22,8 +23,10 @@ const HOLD = {
 
 let ofThisMachine: Promise<GuardSupport> | undefined;
 
+/** Also looks up the allowed host names, so that no `connect` waits for DNS. */
 export async function guardSupport(allowServers: readonly string[] = []): Promise<GuardSupport> {
   if (allowServers.includes(ANY_SERVER)) return { kind: "off" };
+  await new ServerSet(allowServers).lookUpNewNames();
   ofThisMachine ??= tryGuard();
   return await ofThisMachine;
 }
