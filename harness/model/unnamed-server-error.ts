@@ -2,6 +2,10 @@
 import { StoppedCodeError } from "./errors.ts";
 import { listText } from "./list-text.ts";
 
+export const ADAPTER_SUBJECT = "The adapter";
+/** Keeps the message readable if the code scans addresses. */
+const ADDRESSES_MAX = 20;
+
 interface Attempt {
   /** Names the code at the start of a sentence, as in "The adapter". */
   readonly subject: string;
@@ -35,6 +39,12 @@ export class UnnamedServerError extends StoppedCodeError implements Attempt {
   at(addresses: readonly string[]): UnnamedServerError {
     return new UnnamedServerError({ subject: this.subject, dataName: this.dataName, addresses });
   }
+
+  /** The same attempt, with the addresses of a later error too. */
+  and(later: Error): UnnamedServerError {
+    const more = later instanceof UnnamedServerError ? later.addresses : [];
+    return this.at([...new Set([...this.addresses, ...more])].slice(0, ADDRESSES_MAX));
+  }
 }
 
 const REMOTE_IP_ADDRESS = /^(?!127\.|0\.0\.0\.0|\[::1?\])([\d.]+|\[.*\]):\d+$/;
@@ -42,9 +52,13 @@ const REMOTE_IP_ADDRESS = /^(?!127\.|0\.0\.0\.0|\[::1?\])([\d.]+|\[.*\]):\d+$/;
 function problemText({ subject, dataName, addresses }: Attempt): string {
   const servers = addresses.length === 1 ? "that server" : "those servers";
   const hostAdvice = "If a server's IP address can change, allow its host name instead.";
+  // An allowed server may be a Redis, so the lab would refuse an adapter's lock there in the next run.
+  const store = subject === ADAPTER_SUBJECT ? addresses.find((address) => /:\d+$/.test(address)) : undefined;
+  const storeAdvice = `If the lock is in another store than Redis, export that store's URL, as in DATABASE_URL=postgres://${store}. That also allows it.`;
   return [
     `${subject} tried to connect to ${listText(addresses)}. You have not allowed ${servers}, so the lab sent nothing there and ended the run.`,
     `For Redis, use the lab's servers: REDIS_URL for the lock, and ${dataName} for other data.`,
+    ...(store === undefined ? [] : [storeAdvice]),
     ...(addresses.some((address) => REMOTE_IP_ADDRESS.test(address)) ? [hostAdvice] : []),
     `To let your code reach ${servers} and change the data there`,
   ].join("\n");

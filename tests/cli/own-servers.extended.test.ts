@@ -422,6 +422,7 @@ describe("an adapter with a fixed address is stopped", () => {
       exitCode: 64,
       text: expect.stringContaining(`--allow-server ${address}`),
     });
+    expect(text).toContain(`DATABASE_URL=postgres://${address}`);
     expect(await commandsReceived()).toEqual([]);
   });
 
@@ -444,6 +445,25 @@ describe("an adapter with a fixed address is stopped", () => {
     expect(await commandsReceived()).toEqual([]);
   });
 });
+
+test.each([
+  ["a module", `${LOCAL} --strategy`, String],
+  ["an adapter", `${LOCAL} --exec`, adapted],
+])(
+  "%s gets one command for the servers that it opens together, and that command works",
+  async (_name, command, wrap) => {
+    const second = await startRedisServers(1);
+    onTestFinished(() => second.close());
+    const both = `(${clientOf(JSON.stringify(second.urls[0]))}, ${fixed()})`;
+    const stopped = await redlockLab([...command.split(" "), wrap(lockWith(BY_URL, both))], { cwd });
+    expect([stopped.exitCode, await commandsReceived()], stopped.err).toEqual([64, []]);
+
+    const printed = /^ {2}npx --no-install redlock-lab (.*)/m.exec(stopped.err)![1]!;
+    const words = printed.match(/'[^']*'|\S+/g)!.map((word) => word.replaceAll("'", ""));
+    const allowed = await redlockLab(words, { cwd });
+    expect(allowed.exitCode, allowed.out + allowed.err).toBe(0);
+  },
+);
 
 describe("a service", () => {
   const SERVICE = write(

@@ -6,11 +6,18 @@ import type { Closers } from "../../infra/async.ts";
 import { jsonLine } from "../../infra/json-lines.ts";
 import { type Guarded, startGuarded } from "../../infra/guard/connection-guard.ts";
 import { type ExitStatus, startPlain, whenClosed } from "../../infra/guard/started-process.ts";
+import { Refusal } from "../../infra/refusal.ts";
 import type { ServerSet } from "../../infra/server-set.ts";
 import { RUN_LABEL, signalGroup } from "../../infra/supervisor/supervised.ts";
 import type { Supervisor } from "../../infra/supervisor/supervisor.ts";
-import { AdapterError, InfrastructureError, type UsageError } from "../../../model/errors.ts";
+import {
+  AdapterError,
+  InfrastructureError,
+  type StoppedCodeError,
+  type UsageError,
+} from "../../../model/errors.ts";
 import { PATIENCE_MS } from "../../../model/patience.ts";
+import { ADAPTER_SUBJECT } from "../../../model/unnamed-server-error.ts";
 import { labVariables, redirectedVariables, redisUrlsOf, type Variables } from "../lab-variables.ts";
 import { PROGRAM_DATA } from "../module/connecting.ts";
 import { upstashFor } from "../module/upstash-server.ts";
@@ -73,6 +80,10 @@ export class AdapterProcess {
     { readonly request: AdapterRequest; readonly resolve: (reply: Reply) => void }
   >();
   readonly #leases = new Map<number, AbortController>();
+  readonly #refusal: Refusal = new Refusal(() => {
+    if (this.#refusal.error !== undefined) this.#failure.resolve(this.#refusal.error);
+    signalGroup(this.#pid, "SIGKILL");
+  });
   #hello: Hello | undefined;
   #hasFailed = false;
   #lastId = 0;
@@ -86,15 +97,19 @@ export class AdapterProcess {
     this.failure = this.#failure.promise;
     const words = ["/bin/sh", "-c", command];
     const options = { env: { ...process.env, ...env }, stdio: ["pipe", "pipe", "pipe"] } as const;
-    const onStop = (error: UsageError): void => {
+    const onStop = (error: StoppedCodeError): void => {
       this.#hasFailed = true;
-      this.#failure.resolve(error);
-      signalGroup(this.#pid, "SIGKILL");
+      this.#refusal.add(error);
     };
     const child =
       guard === undefined
         ? startPlain(words, options)
-        : startGuarded(words, options, { ...guard, subject: "The adapter", dataName: PROGRAM_DATA, onStop });
+        : startGuarded(words, options, {
+            ...guard,
+            subject: ADAPTER_SUBJECT,
+            dataName: PROGRAM_DATA,
+            onStop,
+          });
     const [stdin, stdout, stderr] = child.stdio;
     if (child.pid === undefined || stdin === undefined || stdout === undefined || stderr === undefined)
       throw new InfrastructureError("The adapter could not be started: /bin/sh does not run.");
@@ -180,6 +195,8 @@ export class AdapterProcess {
     this.#stdout.pause();
     const open = [...this.#open].map(([id, { request }]) => `  request: ${quote({ id, ...request })}`);
     void delay(DRAIN_MS).then(() => {
+      // A refused connection may be the cause of this failure.
+      if (this.#refusal.error !== undefined) return;
       const log = this.#stderr.trimEnd().replaceAll(/^(?=.)/gm, "  ");
       const stderr = log === "" ? "Its standard error is empty." : `Its standard error ends with:\n${log}`;
       this.#failure.resolve(new AdapterError([`The adapter ${what}`, ...open, stderr].join("\n")));
