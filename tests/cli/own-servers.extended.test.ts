@@ -9,6 +9,7 @@ import { afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test
 import { probeAdapter } from "../../harness/execution/adapter.ts";
 import { listen, upstashFor } from "../../harness/execution/clients/module/upstash-server.ts";
 import { Closers } from "../../harness/execution/infra/async.ts";
+import { reservePorts } from "../../harness/execution/infra/port-reservation.ts";
 import { findRedisServer, requireProgram } from "../../harness/execution/infra/programs.ts";
 import { crashNode, useCluster, useLab } from "../../harness/testkit/vitest.ts";
 import { startExternalCluster } from "../execution/external/external-cluster.fixture.ts";
@@ -465,6 +466,22 @@ test.each([
   },
 );
 
+/** A client for data whose code also tries a port without a listener, and the note about that port. */
+async function withClosedPort() {
+  const { ports, release } = await reservePorts(1);
+  onTestFinished(() => release());
+  const closed = `127.0.0.1:${ports[0]}`;
+  const note = `refused your code's connections to ${closed},`;
+  return { client: `(${clientOf(`"${closed}"`)}, ${BY_URL})`, note };
+}
+
+test("a module's result names a closed port that it has tried", async () => {
+  const { client, note } = await withClosedPort();
+  const { exitCode, text } = await lab(LOCAL, ["--strategy", lockWith(BY_URL, client)]);
+
+  expect({ exitCode, text }).toEqual({ exitCode: 0, text: expect.stringContaining(note) });
+});
+
 describe("a service", () => {
   const SERVICE = write(
     "service.mjs",
@@ -506,6 +523,13 @@ describe("a service", () => {
     const flags = /^ {2}(--allow-server .*)/m.exec(stopped.err)![1]!;
     const allowed = await lab(`chaos ${flags}`, words.slice(1));
     expect(allowed.exitCode, allowed.text).toBe(0);
+  });
+
+  test("has a result that names a closed port that it has tried", async () => {
+    const { client, note } = await withClosedPort();
+    const { exitCode, text } = await lab(`${CHAOS} 3s -- node`, [SERVICE, lockWith(BY_URL, client)]);
+
+    expect({ exitCode, text }).toEqual({ exitCode: 0, text: expect.stringContaining(note) });
   });
 
   test("has no verdict if only its --verify is refused", async () => {

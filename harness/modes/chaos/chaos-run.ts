@@ -56,6 +56,7 @@ import { LiveCluster } from "../../execution/backends/real/live/live-cluster.ts"
 import type { RunEvaluation } from "../../verdict/check-run.ts";
 import { unknown, VALID, type Verdict } from "../../verdict/checker.ts";
 import { Closers } from "../../execution/infra/async.ts";
+import { closedPortNotes } from "../../execution/infra/closed-ports.ts";
 import { ServerSet } from "../../execution/infra/server-set.ts";
 import { addressesInVariables } from "../../execution/infra/variable-servers.ts";
 import type { MeasuredStalls } from "../../execution/infra/stalls/stall-watch.ts";
@@ -554,6 +555,7 @@ class ChaosRun {
       ...this.#nemesis.ledger.notes,
       ...(exits.length > 0 ? [exited] : []),
       ...this.#notes,
+      ...closedPortNotes(this.#cluster.closedPorts),
       ...(this.#commands.keyEvents.length > KEY_EVENTS_MAX
         ? [`Faults stopped after ${KEY_EVENTS_MAX} key changes.`]
         : []),

@@ -28,6 +28,8 @@ export interface Guarded extends Pick<UnnamedServerError, "subject" | "dataName"
   readonly permitted: () => ServerSet;
   /** Called for each call that the guard refuses. The run then has no verdict, and the caller must end the code. */
   readonly onStop: (error: StoppedCodeError) => void;
+  /** Receives each unlisted local address that was refused because nothing listens there. The run goes on. */
+  readonly closedPorts?: Set<string>;
 }
 
 /** The C library looks up hosts and users there, and writes to the system's log. */
@@ -52,11 +54,11 @@ export function startGuarded(
     if (decision === undefined) guarded.onStop(errorFor(call, guarded));
     return decision ?? REFUSED;
   };
-  return startHeld(command, options, {
-    holdPath: support.holdPath,
-    list: listed().known().addresses,
-    decide,
-  });
+  const onClosedPort = (address: string): void => {
+    if (!listed().has(address)) guarded.closedPorts?.add(address);
+  };
+  const list = listed().known().addresses;
+  return startHeld(command, options, { holdPath: support.holdPath, list, decide, onClosedPort });
 }
 
 /** @returns `undefined` if the call would reach a server that nobody has named. */

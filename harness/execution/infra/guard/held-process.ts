@@ -31,6 +31,7 @@ interface Holding {
   /** The addresses that hold.c allows without asking. */
   readonly list: readonly string[];
   readonly decide: (connect: HeldConnect) => Promise<Decision>;
+  readonly onClosedPort?: (address: string) => void;
 }
 
 /** The processes of hold.c that run. Each command and its orphans are the children of one. */
@@ -115,7 +116,7 @@ function awaitLine(file: number): string {
 function serve(
   channel: Socket,
   { pid, holder }: { readonly pid: number; readonly holder: number },
-  { decide }: Holding,
+  { decide, onClosedPort }: Holding,
 ): Promise<ExitStatus> {
   const exit = Promise.withResolvers<ExitStatus>();
   let hasExited = false;
@@ -130,6 +131,7 @@ function serve(
   lines.on("line", (line) => {
     const [kind, ...words] = line.split(" ");
     if (kind === "connect") return void answer(words);
+    if (kind === "closed") return onClosedPort?.(words.join(" "));
     hasExited = true;
     exit.resolve(kind === "exit" ? Number(words[0]) : signalName(Number(words[0])));
   });

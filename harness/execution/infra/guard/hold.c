@@ -51,6 +51,7 @@
 /* Since Linux 5.19. A signal handler then does not interrupt a connect() that the lab is deciding on. */
 #define WAIT_KILLABLE_RECV (1UL << 5)
 #define TEXT_MAX 116
+#define CLOSED_PORTS_MAX 20
 
 union address {
   struct sockaddr any;
@@ -234,6 +235,16 @@ static bool is_stale(const struct seccomp_notif *call, const char *text) {
 
 static int compare(const void *left, const void *right) { return strcmp(left, right); }
 
+/* Tells the lab once of each closed port. The limit keeps a scan from filling the socket, which would block all calls. */
+static void report_closed(const char *text) {
+  static void *reported;
+  static int count;
+  if (count == CLOSED_PORTS_MAX || tfind(text, &reported, compare)) return;
+  count++;
+  tsearch(strdup(text), &reported, compare);
+  dprintf(lab, "closed %s\n", text);
+}
+
 static void take_call(void) {
   struct seccomp_notif call = {0};
   if (ioctl(listener, SECCOMP_IOCTL_NOTIF_RECV, &call) < 0) return;
@@ -244,6 +255,7 @@ static void take_call(void) {
   if (!is_server || tfind(text, &list, compare)) return (void)respond(call.id, 0);
   if (address.any.sa_family == AF_UNIX && is_stale(&call, text)) return (void)respond(call.id, ECONNREFUSED);
   long inode = size > 0 && is_local(address) ? listener_at(address) : -1;
+  if (inode == 0) report_closed(text);
   /* The call must not go on, because a server could start before it does. */
   if (inode == 0) return (void)respond(call.id, ECONNREFUSED);
   sprintf(owner, "socket:[%ld]", inode);

@@ -95,6 +95,8 @@ export class LiveCluster {
     // The closers kill each process again, and report a failure.
     for (const service of this.#services) service.kill().catch(() => undefined);
   });
+  /** The local addresses without a listener that the instances have tried. */
+  readonly closedPorts = new Set<string>();
   readonly #parts: Parts;
   readonly #services: RunningService[] = [];
   readonly #injector: FaultInjector;
@@ -225,6 +227,7 @@ export class LiveCluster {
       subject: instance ?? "The command of --verify",
       permitted: (): ServerSet => this.#permitted(spec.env ?? {}),
       dataName: PROGRAM_DATA,
+      closedPorts: this.closedPorts,
       onStop: (error): void => this.refusal.add(error),
     });
     if (instance !== undefined) this.stalls.add({ role: "worker", process: instance, pid: started.pid });
