@@ -3,7 +3,9 @@ import { setImmediate } from "node:timers/promises";
 import { type AllowedServers, withAllowedServers } from "./backends/allowed-servers.ts";
 import type { Backend, BackendName } from "./backends/backend.ts";
 import type { ExternalOptions } from "./backends/external/external-cluster.ts";
+import { exportedServerNotes } from "./infra/variable-servers.ts";
 import { UsageError } from "../model/errors.ts";
+import { isForeignLock } from "../model/locks/libraries.ts";
 
 /** Docker images. Default: those named in the environment, or the official ones. */
 export interface ImageOptions {
@@ -31,7 +33,21 @@ export function imageNames(
 
 /** @throws UsageError if an option does not apply to the backend. */
 export async function createBackend(name: BackendName, options: BackendOptions): Promise<Backend> {
-  return withAllowedServers(await backendNamed(name, options), options);
+  const backend = await backendNamed(name, options);
+  return withAllowedServers(withExportedServerNotes(backend, options), options);
+}
+
+/** Before the first run of a user's lock on real servers, says which exported URLs let that lock reach a server. */
+function withExportedServerNotes(backend: Backend, { notify }: BackendOptions): Backend {
+  if (backend.isDeterministic || notify === undefined) return backend;
+  const untold = [...exportedServerNotes(process.env)];
+  return {
+    ...backend,
+    play: (plan, context) => {
+      if (isForeignLock(plan.strategy)) for (const note of untold.splice(0)) notify(note);
+      return backend.play(plan, context);
+    },
+  };
 }
 
 async function backendNamed(name: BackendName, options: BackendOptions): Promise<Backend> {

@@ -525,6 +525,17 @@ describe("a service", () => {
     expect(allowed.exitCode, allowed.text).toBe(0);
   });
 
+  test.each<[string, string, (lock: string) => readonly string[]]>([
+    ["a service", `${CHAOS} 3s -- node`, (lock) => [SERVICE, lock]],
+    ["a module", `${LOCAL} --strategy`, (lock) => [lock]],
+    ["an adapter", "conform --", (lock) => [adapted(lock)]],
+  ])("the user of %s is told once of a server in an exported URL", async (_name, command, wordsFor) => {
+    const env = { DATABASE_URL: `postgres://shop:${PASSWORD}@${address}/shop` };
+    const { text } = await lab(command, wordsFor(lockWith(BY_URL, BY_URL)), env);
+
+    expect(text.split(`DATABASE_URL (${address})`), text).toHaveLength(2);
+  });
+
   test("has a result that names a closed port that it has tried", async () => {
     const { client, note } = await withClosedPort();
     const { exitCode, text } = await lab(`${CHAOS} 3s -- node`, [SERVICE, lockWith(BY_URL, client)]);

@@ -3,6 +3,7 @@ import { allowServerWords, labCommand, shellWord } from "../../runner/replay-com
 import { durationOption } from "../options/option-values.ts";
 import type { Subcommand } from "../subcommand.ts";
 import type { AllowedServers } from "../../execution/backends/allowed-servers.ts";
+import { exportedServerNotes } from "../../execution/infra/variable-servers.ts";
 import { allowServerOption } from "../options/backend-options.ts";
 
 export const CONFORM: Subcommand<AllowedServers & { readonly timeout: number }> = {
@@ -19,10 +20,11 @@ export const CONFORM: Subcommand<AllowedServers & { readonly timeout: number }> 
     ],
   },
   help: ["\nExits with 0 if the adapter conforms, and with 64 if it does not."],
-  run: async ({ args: words, options }, { out }) => {
+  run: async ({ args: words, options }, { out, env }) => {
     const { checkConformance } = await import("../../runner/conformance.ts");
     // One word is a shell command line, as for --exec.
     const command = (words.length === 1 ? words : words.map(shellWord)).join(" ");
+    for (const note of exportedServerNotes(env)) out.write(`${note}\n`);
     await checkConformance(command, {
       limitMs: options.timeout,
       allowServers: options.allowServers,

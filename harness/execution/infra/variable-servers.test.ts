@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { addressesInVariables, serversOfOtherProtocols } from "./variable-servers.ts";
+import { addressesInVariables, exportedServerNotes, serversOfOtherProtocols } from "./variable-servers.ts";
 
 test.for([
   ["postgres://shop:p@ss@db/shop", ["db:5432"]],
@@ -33,4 +33,13 @@ test.for([
   [{ DB_HOST: "db", A: "orders" }, []],
 ] as const)("--env %j allows %j", ([variables, expected]) => {
   expect([...new Set(addressesInVariables(variables))]).toEqual(expected);
+});
+
+test("the note on exported URLs names a database first, and no part of a login", () => {
+  const inherited = { API: "https://pay/key", DB: "postgres://shop:pw@db/shop", ODD: "mysql://shop:12/3@db" };
+
+  expect(exportedServerNotes(inherited)).toEqual([
+    expect.stringMatching(/: DB \(db:5432\), ODD and API \(pay:443\)\.$/),
+  ]);
+  expect(exportedServerNotes({ CACHE: "redis://cache" })).toEqual([]);
 });

@@ -14,6 +14,7 @@ import { type ChaosOutcome, type ChaosRequest, runChaos } from "./chaos-run.ts";
 import { attempt } from "../../report/results/run-files.ts";
 import { connectToEngine } from "../../execution/infra/docker/engine.ts";
 import { findImage } from "../../execution/infra/docker/images.ts";
+import { exportedServerNotes } from "../../execution/infra/variable-servers.ts";
 import { InfrastructureError, InterruptedError, messageOf, UsageError } from "../../model/errors.ts";
 import { repeatNotes, withAttempts } from "../../runner/attempts.ts";
 import { shellWord } from "../../runner/replay-command.ts";
@@ -59,7 +60,11 @@ export async function chaosResult(
     const logFolder = join(folder, runFolder(LABELS), "logs");
     attempt(logFolder, () => clearLogs(logFolder));
     onPlanned(1);
-    for (const note of notes) say(note);
+    // A container inherits no variable, and --env replaces an inherited value.
+    const inherited = Object.entries(image === undefined ? context.env : {}).filter(
+      ([name]) => !(name in env({})),
+    );
+    for (const note of [...notes, ...exportedServerNotes(Object.fromEntries(inherited))]) say(note);
     const outcome = await repeatedOutcomeOf({
       backend,
       signal,
