@@ -173,24 +173,17 @@ test.each([
   expect(await lab.ended, lab.text()).toBe(exitCode);
 });
 
-test(
-  "a failed --verify is no accusation after a slow probe of the guard",
-  needsLinux("seccomp"),
-  async () => {
-    const { ports, release } = await reservePorts(1);
-    const store = createServer((socket) => {
-      socket.on("error", () => undefined).resume();
-      setTimeout(() => socket.end("ERROR\r\n"), 400);
-    });
-    await once(store.listen(ports[0], "127.0.0.1"), "listening");
-    onTestFinished(() => void store.close(() => void release()));
-    const service = ["sh", "-c", `"$1" -e 'net.connect(${ports[0]}, "127.0.0.1").resume()'; exec "$@"`, "sh"];
-    const lab = chaos([...SHORT_PAUSES, "--verify", "false"], [...service, ...COUNTER, "lines", "60000"]);
+test("a failed --verify is no accusation after a refused connection", needsLinux("seccomp"), async () => {
+  const { ports, release } = await reservePorts(1);
+  const store = createServer((socket) => socket.destroy());
+  await once(store.listen(ports[0], "127.0.0.1"), "listening");
+  onTestFinished(() => void store.close(() => void release()));
+  const service = ["sh", "-c", `"$1" -e 'net.connect(${ports[0]}, "127.0.0.1").resume()'; exec "$@"`, "sh"];
+  const lab = chaos([...SHORT_PAUSES, "--verify", "false"], [...service, ...COUNTER, "lines", "60000"]);
 
-    expect(await lab.ended, lab.text()).toBe(64);
-    expect(lab.text()).toMatch(new RegExp(`--allow-server\\s+127.0.0.1:${ports[0]}`));
-  },
-);
+  expect(await lab.ended, lab.text()).toBe(64);
+  expect(lab.text()).toMatch(new RegExp(`--allow-server\\s+127.0.0.1:${ports[0]}`));
+});
 
 releaseTest("--nodes sets the number of servers that an instance gets", async () => {
   const lab = chaos(["--nodes", "2", "--timeout", "3s"], ["sh", "-c", 'echo "$REDIS_URLS"; sleep 60']);
