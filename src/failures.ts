@@ -1,10 +1,10 @@
 /** Builds the errors for failed acquires, failed extensions and ended locks. */
 import { targetText } from "./arguments.ts";
-import type { Attempt } from "./core/acquire.ts";
+import type { Attempt } from "./core/acquisition.ts";
 import type { ExtendOutcome } from "./core/extend.ts";
-import { EVICTIONS_HIDDEN } from "./core/gate/lost-keys.ts";
+import { EVICTIONS_HIDDEN } from "./core/guard/loss.ts";
 import type { Ending } from "./core/lease.ts";
-import { SILENT } from "./core/round.ts";
+import { SILENT } from "./core/votes.ts";
 import { majorityOf } from "./core/rules.ts";
 import type { ResumeOutcome, Transfer } from "./core/transfer.ts";
 import { causeText, RedlockError, type RedlockErrorCode } from "./errors.ts";

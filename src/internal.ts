@@ -1,7 +1,8 @@
 /** The one non-public module that the lab imports. It is not part of the package's API. */
-export type { AcquireOutcome, AcquireRequest } from "./core/acquire.ts";
+export type { AcquireOutcome, AcquireRequest } from "./core/acquisition.ts";
 export { sendOf } from "./core/effects.ts";
-export { extend, type ExtendOutcome, renew, type RenewalEnd } from "./core/extend.ts";
+export { extend, type ExtendOutcome } from "./core/extend.ts";
+export { renew, type RenewalEnd } from "./core/renew.ts";
 export {
   EVICTIONS_KEY,
   GUARD_KEY,
@@ -16,8 +17,10 @@ export {
 export { Lease } from "./core/lease.ts";
 export { acquireQueued, releaseQueued } from "./core/queue/queueing.ts";
 export { type Held, release, type ReleaseOutcome } from "./core/release.ts";
-export { NOT_WAITED_FOR, Round } from "./core/round.ts";
-export { backoffMs, majorityOf, deadlineOf, type Rules } from "./core/rules.ts";
+export { NOT_WAITED_FOR } from "./core/votes.ts";
+export { Round } from "./core/round.ts";
+export { backoffMs } from "./core/timeouts.ts";
+export { majorityOf, deadlineOf, type Rules } from "./core/rules.ts";
 export { SuspendWatch } from "./core/suspend-watch.ts";
 export { undo } from "./core/undo.ts";
 export { Waiters } from "./core/queue/waiters.ts";
@@ -67,7 +70,7 @@ export {
   SCRIPT_QUARANTINED,
 } from "./redis/commands/scripts.ts";
 export { factsFromAnswers } from "./redis/server-info.ts";
-export { replyFromWire } from "./redis/commands/wire.ts";
+export { replyFromWire } from "./redis/commands/replies.ts";
 export { Driver } from "./runtime/driver.ts";
 export type { World } from "./runtime/run.ts";
 export { validitySignal } from "./validity-signal.ts";

@@ -1,6 +1,7 @@
 /** The handle of an acquired lock. */
 import { type Resources, targetText } from "./arguments.ts";
-import { CROWD_COUNT, extend, type ExtendOutcome, renew } from "./core/extend.ts";
+import { CROWD_COUNT, renew } from "./core/renew.ts";
+import { extend, type ExtendOutcome } from "./core/extend.ts";
 import type { Ending } from "./core/lease.ts";
 import { type QueuedGrant, leave, releaseQueued } from "./core/queue/queueing.ts";
 import type { Held, ReleaseOutcome } from "./core/release.ts";
@@ -235,9 +236,9 @@ export class Lock implements AsyncDisposable {
     const { driver, nodes, rules, waiters } = this.#around;
     assertTransferable(nodes);
     this.#throwIfOver();
-    const unproven = nodes.filter((node) => node.isUnproven?.(lease.value) === true).map(({ name }) => name);
+    const inDoubt = nodes.filter((node) => node.isInDoubt?.() === true).map(({ name }) => name);
     // Assigned first, because an abort listener may call `transfer` or `release` synchronously.
-    this.#transferText = textFromTransfer(transferOf(this.#held, rules, unproven), rules);
+    this.#transferText = textFromTransfer(transferOf(this.#held, rules, inDoubt), rules);
     this.#release = Promise.resolve({ kind: "expired", votes: [] });
     lease.end("transferred");
     this.#stopRenewal?.();

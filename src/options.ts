@@ -1,7 +1,8 @@
 /** The options of the coordinator and its methods, with defaults and validation. */
 import { assertKnownOptions, propertyOf, shown } from "./arguments.ts";
-import { MembershipConflicts, membershipOf } from "./core/guard/guard-record.ts";
-import { type NodeSetup, whyLocksCannotBeKept } from "./core/guard/held-locks.ts";
+import { MembershipConflicts } from "./core/configuration/membership-conflicts.ts";
+import { membershipOf } from "./core/guard/guard-record.ts";
+import { type NodeSetup, whyLocksCannotBeKept } from "./core/configuration/held-locks.ts";
 import { LABEL_MAX_LENGTH } from "./core/owner-value.ts";
 import { driftAllowanceMs, majorityOf, type Rules } from "./core/rules.ts";
 import { misuse } from "./errors.ts";

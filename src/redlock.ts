@@ -3,7 +3,7 @@
  * the outcome into a `Lock` or an error. To follow an acquire, read `acquire`, `#acquire` and `#run`.
  */
 import { resourceFrom, type Resources, targetFrom, targetText } from "./arguments.ts";
-import type { AcquireRequest, Attempt } from "./core/acquire.ts";
+import type { AcquireRequest, Attempt } from "./core/acquisition.ts";
 import { quarantineMsOf } from "./core/guard/guard-record.ts";
 import { acquireQueued, type QueuedOutcome } from "./core/queue/queueing.ts";
 import { awaitQuorum, trustFirstUse } from "./core/readiness.ts";

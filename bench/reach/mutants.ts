@@ -6,6 +6,7 @@ import ts from "typescript";
 import { z } from "zod";
 import { packageFile } from "../../harness/execution/infra/paths.ts";
 import * as scripts from "../../src/redis/commands/scripts.ts";
+import * as setupScripts from "../../src/redis/commands/setup-scripts.ts";
 import { type CompiledFile, coordinatorFiles, type LuaEdit } from "./instrumented-stack.ts";
 
 export interface Mutant {
@@ -28,7 +29,7 @@ export interface MutantSet {
 }
 
 const MUTATED =
-  /^(core\/|runtime\/|redis\/(guard-writer|plain-acquires|fact-finder|merged-extensions)|diagnostics\/reconfigure)/;
+  /^(core\/|runtime\/|redis\/(guard\/|commands\/(write$|merged-extensions))|diagnostics\/reconfigure)/;
 /** These mostly change messages or produce code that would not compile. */
 const EXCLUDED_MUTATORS = ["StringLiteral", "ObjectLiteral"];
 /** Evaluated once, before any switch is set. */
@@ -55,7 +56,7 @@ const BUGS = z.array(
 
 const LUA_LINES = [
   ...new Set(
-    Object.entries(scripts).flatMap(([name, text]) =>
+    Object.entries({ ...scripts, ...setupScripts }).flatMap(([name, text]) =>
       name.endsWith("_SCRIPT") ? String(text).split("\n") : [],
     ),
   ),

@@ -1,7 +1,8 @@
 /** The procedures on nodes that may have lost data. */
 import { describe, expect, test } from "vitest";
 import type { GuardTerms, NodeReply } from "../ports/command.ts";
-import { acquire, type AcquireOutcome } from "./acquire.ts";
+import { acquire } from "./acquire.ts";
+import type { AcquireOutcome } from "./acquisition.ts";
 import { extend, type ExtendOutcome } from "./extend.ts";
 import { membershipOf } from "./guard/guard-record.ts";
 import { Lease } from "./lease.ts";

@@ -1,7 +1,8 @@
 import { describe, expect, test } from "vitest";
 import type { SentCommand } from "../ports/command.ts";
 import type { TokenSource } from "../ports/effect.ts";
-import { acquire, type AcquireOutcome, type AcquireRequest } from "./acquire.ts";
+import { acquire } from "./acquire.ts";
+import type { AcquireOutcome, AcquireRequest } from "./acquisition.ts";
 import { rulesOf } from "./rules.fixture.ts";
 import { BROKEN, CUT, type FateOf, PROMPT, UNHEARD, VirtualWorld } from "./virtual-world.fixture.ts";
 

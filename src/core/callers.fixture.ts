@@ -1,5 +1,5 @@
 /** One process with its lines, in the virtual world; each caller has a number. */
-import type { AcquireRequest } from "./acquire.ts";
+import type { AcquireRequest } from "./acquisition.ts";
 import { acquireQueued, type QueuedGrant, type QueuedOutcome, releaseQueued } from "./queue/queueing.ts";
 import type { ReleaseOutcome } from "./release.ts";
 import { rulesOf } from "./rules.fixture.ts";

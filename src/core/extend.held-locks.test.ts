@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
 import { GRANTED, type NodeReply } from "../ports/command.ts";
 import { extend } from "./extend.ts";
-import { TERMS } from "./gate/gate.fixture.ts";
-import { MembershipConflicts } from "./guard/guard-record.ts";
+import { TERMS } from "./guard/gate.fixture.ts";
+import { MembershipConflicts } from "./configuration/membership-conflicts.ts";
 import { Lease } from "./lease.ts";
 import { Round } from "./round.ts";
 import { rulesOf } from "./rules.fixture.ts";

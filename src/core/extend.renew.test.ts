@@ -1,6 +1,7 @@
 import { describe, expect, test } from "vitest";
 import { acquire } from "./acquire.ts";
-import { extend, type ExtendOutcome, renew, type Renewal, type RenewalEnd } from "./extend.ts";
+import { extend, type ExtendOutcome } from "./extend.ts";
+import { renew, type Renewal, type RenewalEnd } from "./renew.ts";
 import type { Lease } from "./lease.ts";
 import { rulesOf } from "./rules.fixture.ts";
 import { CUT, type FateOf, PROMPT, VirtualWorld } from "./virtual-world.fixture.ts";

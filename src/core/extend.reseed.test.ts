@@ -1,5 +1,6 @@
 import { describe, expect, test } from "vitest";
-import { acquire, type Grant } from "./acquire.ts";
+import { acquire } from "./acquire.ts";
+import type { Grant } from "./acquisition.ts";
 import { extend, type ExtendOutcome } from "./extend.ts";
 import { release } from "./release.ts";
 import { rulesOf } from "./rules.fixture.ts";

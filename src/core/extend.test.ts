@@ -2,6 +2,7 @@ import { describe, expect, test } from "vitest";
 import { acquire } from "./acquire.ts";
 import { extend, type ExtendOutcome } from "./extend.ts";
 import { Lease } from "./lease.ts";
+import { Round } from "./round.ts";
 import { rulesOf } from "./rules.fixture.ts";
 import { BROKEN, CUT, type FateOf, PROMPT, UNHEARD, VirtualWorld } from "./virtual-world.fixture.ts";
 
@@ -280,5 +281,48 @@ describe("extend, when nodes deny an ACL permission", () => {
     const renewal = extendAt(world, 102, lease, 1000, true);
     world.runUntil(200);
     expect(renewal()?.kind).toBe("extended");
+  });
+});
+
+describe("unproven keys", () => {
+  const MAY_HOLD = { kind: "refused", reason: "quarantined", leftMs: 1, mayHold: true } as const;
+
+  /** The nodes that each extension to node A has named as unproven. */
+  function unprovenIn(world: VirtualWorld): readonly unknown[] {
+    const toFirst = world.sent.filter(({ nodeIndex }) => nodeIndex === 0).map(({ command }) => command);
+    return toFirst.flatMap((command) => (command.kind === "extend" ? [command.unproven] : []));
+  }
+
+  test("a key whose acquire got no vote is unproven until an extension gets one", () => {
+    const { world, lease } = holding(
+      () => PROMPT,
+      ({ nodeIndex }) => (nodeIndex === 4 ? UNHEARD : PROMPT),
+    );
+    for (const atMs of [100, 200]) extendAt(world, atMs, lease);
+
+    expect(unprovenIn(world)).toEqual([["E"], undefined]);
+  });
+
+  test.each([
+    ["a grant", { kind: "granted" }, false],
+    ["a withdrawn vote", MAY_HOLD, true],
+    ["a broken connection", { kind: "unknown", cause: "closed", mayHaveRun: true }, true],
+  ] as const)("a re-seed that ends with %s leaves the key unproven: %#", (_what, reply, isUnproven) => {
+    const { lease } = holding(() => PROMPT);
+    const answer = new Round(rulesOf().nodeNames, 100);
+    lease.awaitProof(4, answer);
+    expect([lease.isUnproven(3), lease.isUnproven(4)]).toEqual([false, true]);
+
+    answer.settle(4, reply, 101);
+
+    expect(lease.isUnproven(4)).toBe(isUnproven);
+  });
+
+  test("a re-seed without the guard proves nothing, although it is granted", () => {
+    const { world, lease } = holding(() => PROMPT);
+    world.nodes[4]?.clear();
+    for (const atMs of [100, 200, 300]) extendAt(world, atMs, lease);
+
+    expect(unprovenIn(world)).toEqual([undefined, ["E"], undefined]);
   });
 });

@@ -1,5 +1,6 @@
 /** The holder's view of its lock. */
 import type { Target } from "../ports/command.ts";
+import { Reseeds } from "./reseeds.ts";
 import type { Round } from "./round.ts";
 
 /** The reason why a lease ended. */
@@ -24,6 +25,9 @@ export class Lease implements Target {
   #reseeds: Reseeds | undefined;
   /** Extensions with `despiteQuarantine`. Those that can no longer run are dropped with the next one. */
   #keepingRounds: readonly Round[] | undefined;
+  readonly #acquired: Round | undefined;
+  /** By node, the round whose grant proves its key, if that is not the acquire. */
+  #proofs: Map<number, Round | undefined> | undefined;
   /** The latest completed round. */
   round: Round | undefined;
 
@@ -37,6 +41,7 @@ export class Lease implements Target {
     },
   ) {
     this.round = lock.round;
+    this.#acquired = lock.round;
     this.resource = lock.resource;
     this.others = lock.others;
     this.value = lock.value;
@@ -59,6 +64,18 @@ export class Lease implements Target {
   noteReseed(nodeIndex: number, answer: Round): void {
     this.#reseeds ??= new Reseeds();
     this.#reseeds.note(nodeIndex, answer);
+  }
+
+  /** Whether the node's key was set without a vote, and has had none since. guard/loss.ts says why that matters. */
+  isUnproven(nodeIndex: number): boolean {
+    if (this.#proofs?.has(nodeIndex) === true)
+      return this.#proofs.get(nodeIndex)?.replyOf(nodeIndex)?.kind !== "granted";
+    return this.#acquired !== undefined && this.#acquired.replyOf(nodeIndex)?.kind !== "granted";
+  }
+
+  /** From now on, only this round's grant proves the node's key. Without a round, nothing does. */
+  awaitProof(nodeIndex: number, round: Round | undefined): void {
+    (this.#proofs ??= new Map()).set(nodeIndex, round);
   }
 
   noteKeepingRound(round: Round): void {
@@ -108,41 +125,4 @@ export class Lease implements Target {
 function mayRunLate(round: Round): boolean {
   const reply = round.replyOf(0);
   return reply === undefined || (reply.kind === "unknown" && reply.mayHaveRun);
-}
-
-/** The re-seeds of one value, by node. */
-export class Reseeds {
-  readonly #latest = new Map<number, Round>();
-  /** Nodes whose connection broke with a re-seed in flight. */
-  readonly #broken = new Set<number>();
-  /** Nodes that an earlier re-seed may have given the value. */
-  readonly #seeded = new Set<number>();
-
-  /** Whether a re-seed is unanswered. Each node has at most one in flight. */
-  isSilent(nodeIndex: number): boolean {
-    const latest = this.#latest.get(nodeIndex);
-    return latest !== undefined && latest.replyOf(nodeIndex) === undefined;
-  }
-
-  note(nodeIndex: number, answer: Round): void {
-    if (this.isUnderWay(nodeIndex)) this.#broken.add(nodeIndex);
-    if (this.canHold(nodeIndex)) this.#seeded.add(nodeIndex);
-    this.#latest.set(nodeIndex, answer);
-  }
-
-  wereSentTo(nodeIndex: number): boolean {
-    return this.#latest.has(nodeIndex);
-  }
-
-  canHold(nodeIndex: number): boolean {
-    const reply = this.#latest.get(nodeIndex)?.replyOf(nodeIndex);
-    const wasSet = reply?.kind === "granted" || (reply?.kind === "refused" && reply.mayHold === true);
-    return wasSet || this.#seeded.has(nodeIndex) || this.isSilent(nodeIndex) || this.isUnderWay(nodeIndex);
-  }
-
-  /** Whether a re-seed may still run on a broken connection. */
-  isUnderWay(nodeIndex: number): boolean {
-    const reply = this.#latest.get(nodeIndex)?.replyOf(nodeIndex);
-    return this.#broken.has(nodeIndex) || (reply?.kind === "unknown" && reply.mayHaveRun);
-  }
 }

@@ -3,8 +3,10 @@ import { type GuardTerms, isCrossSlot, type LockCommand } from "../ports/command
 import type { Procedure } from "../ports/effect.ts";
 import { generateValue, now, sleepUntil } from "./effects.ts";
 import { GUARD_KEY } from "./guard/guard-record.ts";
-import { askAll, askForVotes, awaitDecision, awaitVotes, limitOf, Round } from "./round.ts";
-import { quorumTimeoutMs, type Rules } from "./rules.ts";
+import { askAll, askForVotes, awaitDecision, awaitVotes, limitOf } from "./asking.ts";
+import { Round } from "./round.ts";
+import { quorumTimeoutMs } from "./timeouts.ts";
+import type { Rules } from "./rules.ts";
 
 /** Set for one millisecond, so it needs no rollback. A write also finds nodes that are read-only or out of memory. */
 const READY_KEY = "redlock:ready";

@@ -3,8 +3,10 @@ import type { RefusalReason } from "../ports/command.ts";
 import type { Procedure } from "../ports/effect.ts";
 import { detach, now } from "./effects.ts";
 import type { Lease } from "./lease.ts";
-import { awaitDecision, type Limit, limitOf, type Round } from "./round.ts";
-import { replyTimeoutMs, type Rules, type Tally, tally } from "./rules.ts";
+import { awaitDecision, type Limit, limitOf } from "./asking.ts";
+import type { Round } from "./round.ts";
+import { replyTimeoutMs } from "./timeouts.ts";
+import { type Rules, type Tally, tally } from "./rules.ts";
 import { areSettled, type EndedValue, followDeletes, sendDeletes } from "./undo.ts";
 
 /** How a release ended. */

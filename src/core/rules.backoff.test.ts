@@ -1,6 +1,6 @@
 import { fc, test } from "@fast-check/vitest";
 import { describe, expect } from "vitest";
-import { backoffMs } from "./rules.ts";
+import { backoffMs } from "./timeouts.ts";
 
 const backoffs = fc
   .record({ baseMs: fc.integer({ min: 1, max: 1000 }), capMs: fc.integer({ min: 1, max: 100_000 }) })

@@ -12,15 +12,17 @@
  */
 import type { AcquireCommand, Target } from "../ports/command.ts";
 import type { Procedure } from "../ports/effect.ts";
-import { type AcquireOutcome, type AcquireRequest, issueTokensFor, type Failure } from "./acquire.ts";
+import type { AcquireOutcome, AcquireRequest, Failure } from "./acquisition.ts";
+import { issueTokensFor } from "./tokens.ts";
 import { detach, generateValue, now } from "./effects.ts";
 import { followSwap } from "./queue/hand-off.ts";
 import { Lease } from "./lease.ts";
 import { withLabel } from "./owner-value.ts";
 import type { Held, ReleaseOutcome } from "./release.ts";
-import { askAll, awaitDecision, limitOf, isVote, Round } from "./round.ts";
+import { askAll, awaitDecision, limitOf } from "./asking.ts";
+import { isVote, Round } from "./round.ts";
 import { deadlineOf, type Rules, tally } from "./rules.ts";
-import { type EndedValue, followDeletes, isUnderWay, sendDeletes, undo } from "./undo.ts";
+import { canHold, type EndedValue, followDeletes, isUnderWay, sendDeletes, undo } from "./undo.ts";
 
 /** A lock between its sender and a receiver. */
 export interface Transfer extends Target {
@@ -33,19 +35,19 @@ export interface Transfer extends Target {
 
 /**
  * Describes a held lock. End its lease in the same step, so that it sends no further re-seed.
- * @param unproven the nodes whose key may have replaced a lost one.
+ * @param inDoubt the nodes that may have lost a single key. An unproven key may have replaced it.
  */
 export function transferOf(
   { lease, acquired, longestTtlMs }: Held,
   { nodeNames }: Rules,
-  unproven: readonly string[] = [],
+  inDoubt: readonly string[] = [],
 ): Transfer {
   const { resource, others, value, reseeds } = lease;
   if (lease.mayBeKeptLate) return { resource, others, value, ttlMs: longestTtlMs, uncounted: nodeNames };
   // Without a re-seed, only the acquire sets the value, and it runs at most once.
   const uncounted = nodeNames.filter(
     (name, nodeIndex) =>
-      unproven.includes(name) ||
+      (inDoubt.includes(name) && lease.isUnproven(nodeIndex) && canHold({ acquired, reseeds }, nodeIndex)) ||
       (reseeds?.wereSentTo(nodeIndex) === true &&
         (reseeds.isSilent(nodeIndex) || isUnderWay({ acquired, reseeds }, nodeIndex))),
   );
@@ -77,7 +79,7 @@ export function* resume(transfer: Transfer, request: ResumeRequest, rules: Rules
       kind: "acquire",
       replaces,
       mustReplace: true,
-      uncounted,
+      unproven: uncounted,
       guard,
       ...fresh,
     };

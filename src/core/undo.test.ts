@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
 import { FOREIGN, GRANTED, HELD, type NodeReply } from "../ports/command.ts";
-import { Reseeds } from "./lease.ts";
+import { Reseeds } from "./reseeds.ts";
 import { Round } from "./round.ts";
 import { rulesOf } from "./rules.fixture.ts";
 import { undo } from "./undo.ts";

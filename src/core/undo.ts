@@ -14,9 +14,10 @@ import type {
 } from "../ports/command.ts";
 import type { DetachedResult, Effect, Procedure } from "../ports/effect.ts";
 import { detach, randomFraction, now, receive, send, sleepUntil } from "./effects.ts";
-import type { Reseeds } from "./lease.ts";
+import type { Reseeds } from "./reseeds.ts";
 import { Round } from "./round.ts";
-import { type Backoff, backoffMs, type Rules } from "./rules.ts";
+import { backoffMs } from "./timeouts.ts";
+import type { Backoff, Rules } from "./rules.ts";
 
 /** The owner value of an ended lease or a failed attempt. */
 export interface EndedValue extends Target {
@@ -210,7 +211,10 @@ function unconfirmedCount({ ended, round }: Deletes): number {
 }
 
 /** A node that refused the value, or was never sent it, does not hold it. */
-function canHold({ acquired, reseeds }: EndedValue, nodeIndex: number): boolean {
+export function canHold(
+  { acquired, reseeds }: Pick<EndedValue, "acquired" | "reseeds">,
+  nodeIndex: number,
+): boolean {
   if (reseeds?.canHold(nodeIndex) === true) return true;
   const reply = acquired.replyOf(nodeIndex);
   if (reply?.kind === "refused") return reply.mayHold === true;

@@ -1,6 +1,7 @@
 /** Explains a refused acquire with the holder's label, or with application data that is stored under the lock's name. */
 import { labelOf } from "../core/owner-value.ts";
-import { replyTimeoutMs, type Rules } from "../core/rules.ts";
+import { replyTimeoutMs } from "../core/timeouts.ts";
+import type { Rules } from "../core/rules.ts";
 import type { Waiters } from "../core/queue/waiters.ts";
 import { RedlockError } from "../errors.ts";
 import { acquireFailureMessage, votesText } from "../failures.ts";

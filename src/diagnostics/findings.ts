@@ -1,5 +1,5 @@
 /** Derives findings from the nodes' probe results, without I/O. */
-import { SAFE_EVICTION_POLICY } from "../core/gate/server.ts";
+import { SAFE_EVICTION_POLICY } from "../core/guard/server.ts";
 import { EVICTION_CHOICES } from "../failures.ts";
 import type { NodeFacts, NodeReport } from "../ports/node.ts";
 

@@ -6,8 +6,8 @@ import {
   quarantineMsOf,
   recordFromText,
 } from "../core/guard/guard-record.ts";
-import { isStillDurable } from "../core/guard/guard-repair.ts";
-import { holds, raises, termsIn } from "../core/guard/guard-survey.ts";
+import { isStillDurable } from "../core/configuration/guard-repair.ts";
+import { holds, raises, termsIn } from "../core/configuration/guard-survey.ts";
 import type { GuardTerms } from "../ports/command.ts";
 import type { GuardState, LockNode } from "../ports/node.ts";
 import type { Finding } from "./findings.ts";

@@ -1,8 +1,8 @@
 /** Moves the nodes' guards to this client's node list and maximum TTL. */
-import { SAFE_EVICTION_POLICY } from "../core/gate/server.ts";
+import { SAFE_EVICTION_POLICY } from "../core/guard/server.ts";
 import { GUARD_KEY, quarantineMsOf } from "../core/guard/guard-record.ts";
-import { isStillDurable, repairOf } from "../core/guard/guard-repair.ts";
-import { holds } from "../core/guard/guard-survey.ts";
+import { isStillDurable, repairOf } from "../core/configuration/guard-repair.ts";
+import { holds } from "../core/configuration/guard-survey.ts";
 import { misuse, RedlockError } from "../errors.ts";
 import type { GuardTerms } from "../ports/command.ts";
 import type { GuardReset, GuardState, LockNode } from "../ports/node.ts";

@@ -1,5 +1,6 @@
 /** Schedules probes: at first use, and again until every node has answered. */
-import { isOfEarlierProcess, type MembershipConflicts, recordFromText } from "../core/guard/guard-record.ts";
+import type { MembershipConflicts } from "../core/configuration/membership-conflicts.ts";
+import { isOfEarlierProcess, recordFromText } from "../core/guard/guard-record.ts";
 import { misuse } from "../errors.ts";
 import type { MonotonicClock } from "../ports/effect.ts";
 import type { LockNode, NodeReport } from "../ports/node.ts";

@@ -90,8 +90,8 @@ export interface LockNode {
    * honours `mustReplace`: locks are transferred and resumed only if every node has it.
    */
   noteTransfer?(lock: Target & { readonly value: string }): void;
-  /** Whether the key with this value may have replaced a lost one. The node then does not count for a resume. */
-  isUnproven?(value: string): boolean;
+  /** Whether the server may have lost a single key. A key that it got without a vote then does not count for a resume. */
+  isInDoubt?(): boolean;
   /**
    * Called with one map for all nodes of a list, so that no two of them use the same server. The latest map counts.
    * @param guard present if the restart guard is on. The node then watches its server's clock before the first command.

@@ -1,7 +1,8 @@
 /** Wakes a waiter when a held key disappears, so that it finds the short pauses of `src/core/queue/turns.ts`. */
-import type { Attempt, WakeUps } from "../core/acquire.ts";
+import type { Attempt, WakeUps } from "../core/acquisition.ts";
 import type { Polls } from "../core/queue/polls.ts";
-import { quorumTimeoutMs, type Rules } from "../core/rules.ts";
+import { quorumTimeoutMs } from "../core/timeouts.ts";
+import type { Rules } from "../core/rules.ts";
 import { resourcesOf, type Target } from "../ports/command.ts";
 import type { Waiter } from "../ports/effect.ts";
 import type { LockNode } from "../ports/node.ts";

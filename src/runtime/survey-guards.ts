@@ -1,6 +1,6 @@
 /** Asks the nodes for their guards, on behalf of a client that wants to write one. */
 import { recordFromText } from "../core/guard/guard-record.ts";
-import { verdictFrom } from "../core/guard/guard-survey.ts";
+import { verdictFrom } from "../core/configuration/guard-survey.ts";
 import { majorityOf } from "../core/rules.ts";
 import type { GuardTerms, GuardVerdict } from "../ports/command.ts";
 import type { GuardReport, LockNode } from "../ports/node.ts";

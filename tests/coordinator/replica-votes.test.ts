@@ -3,6 +3,7 @@ import { Redis } from "ioredis";
 import { expect, onTestFinished, test } from "vitest";
 import { DEFAULTS, scriptsFrom } from "../../src/compat/drop-in/api.ts";
 import * as scripts from "../../src/redis/commands/scripts.ts";
+import * as setupScripts from "../../src/redis/commands/setup-scripts.ts";
 import { LONG_MS, proxyTo, startServer } from "./deployment.fixture.ts";
 
 const { acquireScript, extendScript } = scriptsFrom({}, DEFAULTS);
@@ -13,10 +14,10 @@ test.each([
   ["an acquire of /drop-in", acquireScript.value, PLAIN, 1],
   ["an extension of /drop-in", extendScript.value, PLAIN, 1],
   ["an extension", scripts.EXTEND_SCRIPT, PLAIN, 1],
-  ["a re-seed", scripts.REPLACE_SCRIPT, PLAIN, 1],
+  ["a re-seed", setupScripts.REPLACE_SCRIPT, PLAIN, 1],
   ["a guarded extension", scripts.GUARDED_EXTEND_SCRIPT, GUARDED, 1],
-  ["a guarded re-seed", scripts.GUARDED_REPLACE_SCRIPT, GUARDED, 1],
-  ["a merged extension", scripts.GUARDED_EXTEND_EACH_SCRIPT, GUARDED, "y"],
+  ["a guarded re-seed", setupScripts.GUARDED_REPLACE_SCRIPT, GUARDED, 1],
+  ["a merged extension", setupScripts.GUARDED_EXTEND_EACH_SCRIPT, GUARDED, "y"],
 ] as const)(
   "%s that finds a longer TTL keeps it, and only a master grants it",
   async (_, script, call, granted) => {

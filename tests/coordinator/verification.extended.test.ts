@@ -3,12 +3,12 @@ import { execFile } from "node:child_process";
 import { join } from "node:path";
 import { isDeepStrictEqual, promisify } from "node:util";
 import { expect, test } from "vitest";
-import { ACQUIRE, gateOf, MASTER, serverOf } from "../../src/core/gate/gate.fixture.ts";
+import { ACQUIRE, MASTER, serverOf, TestNode } from "../../src/core/guard/gate.fixture.ts";
 import { admissionOf } from "../../src/core/guard/guard-admission.ts";
 import { membershipOf, recordText } from "../../src/core/guard/guard-record.ts";
-import { repairOf } from "../../src/core/guard/guard-repair.ts";
-import { verdictFrom } from "../../src/core/guard/guard-survey.ts";
-import { GRANTED, type GuardTerms, type GuardVerdict } from "../../src/ports/command.ts";
+import { repairOf } from "../../src/core/configuration/guard-repair.ts";
+import { verdictFrom } from "../../src/core/configuration/guard-survey.ts";
+import type { GuardTerms, GuardVerdict } from "../../src/ports/command.ts";
 import type { GuardState } from "../../src/ports/node.ts";
 import { optionalProgram } from "../servers/other-servers.ts";
 import { releaseTest } from "../sample.ts";
@@ -101,16 +101,9 @@ function verdictOf({ verdict: kind, verdictTtl, pause }: Row): GuardVerdict | un
 
 /** The quarantine that the gate asks for after a promotion. */
 function promotionMs(terms: GuardTerms): unknown {
-  const [gate, command] = [gateOf(), { ...ACQUIRE, guard: terms }];
   const replication = { ...MASTER, promotedFrom: { id: "earlier", offset: 0 } };
-  const reading = gate.promotions.note({ runId: RUN_ID, replication, askedAtMs: 0 }, terms, 0);
-  const facts = { pollCount: 0, replication: reading };
-  const ruling = gate.judge(
-    { command, written: command, connection: serverOf(RUN_ID), sentAtMs: 0, facts },
-    GRANTED,
-    0,
-  );
-  return "quarantineMs" in ruling && ruling.quarantineMs;
+  const vote = new TestNode().vote({ ...ACQUIRE, guard: terms }, serverOf(RUN_ID, { replication }));
+  return vote !== undefined && "leftMs" in vote && vote.leftMs;
 }
 
 function admitted(row: Row): Decisions {

@@ -18,10 +18,20 @@ test("ARCHITECTURE.md lists every file of the gate for an auditor, and no missin
   const guide = readFileSync(join(root, "ARCHITECTURE.md"), "utf8");
   const section = guide.split(/\n#+ /).find((one) => one.startsWith("What an auditor must read"));
   const paths = guide.match(/\bsrc\/[\w./-]+[.]ts/g) ?? [];
-  const files = readdirSync(join(root, "src", "core", "gate")).filter(
+  const files = readdirSync(join(root, "src", "core", "guard")).filter(
     (name) => !/[.](test|fixture)[.]/.test(name),
   );
 
-  expect(files.filter((name) => section?.includes(`src/core/gate/${name}`) !== true)).toEqual([]);
+  expect(files.filter((name) => section?.includes(`src/core/guard/${name}`) !== true)).toEqual([]);
   expect(paths.filter((path) => !existsSync(join(root, path)))).toEqual([]);
+});
+
+test("the auditor's list has at most 2,500 lines", () => {
+  const guide = readFileSync(join(root, "ARCHITECTURE.md"), "utf8");
+  const section = guide.split(/\n#+ /).find((one) => one.startsWith("What an auditor must read"));
+  const texts = section
+    ?.match(/\bsrc\/[\w./-]+[.]ts/g)
+    ?.map((path) => readFileSync(join(root, path), "utf8"));
+
+  expect(texts?.join("").match(/\n/g)?.length).toBeLessThanOrEqual(2500);
 });

@@ -74,6 +74,11 @@ async function measureRun(
       baseline,
       pick: ({ opsPerS }) => opsPerS,
     }),
+    ...compare(load, {
+      figure: `CPU us/op at ${CONCURRENCY}${suffix}`,
+      baseline,
+      pick: ({ cpuPerOpUs }) => cpuPerOpUs,
+    }),
     ...compare(sequential, {
       figure: `sequential p50 ms${suffix}`,
       baseline: "raw",

@@ -2,7 +2,7 @@
 /* oxlint-disable max-params -- The signatures are those of redlock 5. */
 import { EventEmitter } from "node:events";
 import { describeGiven, isNodeRedisClient, propertyOf } from "../../arguments.ts";
-import { aligned, CROWD_COUNT } from "../../core/extend.ts";
+import { aligned, CROWD_COUNT } from "../../core/renew.ts";
 import { Lease } from "../../core/lease.ts";
 import type { Held } from "../../core/release.ts";
 import { Round } from "../../core/round.ts";

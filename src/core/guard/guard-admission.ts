@@ -1,6 +1,6 @@
 /**
  * Decides what a client does about a server's guard: on a new connection, and when a vote was refused for the guard.
- * `hasLostKeys` comes from the `VoteGate`, and `src/redis/guard/admission.ts` gathers the other facts and acts.
+ * admission.ts gathers the facts, and acts.
  */
 import type { GuardTerms, GuardVerdict } from "../../ports/command.ts";
 import {
@@ -11,7 +11,7 @@ import {
   quarantineMsOf,
   recordFromText,
 } from "./guard-record.ts";
-import { raises } from "./guard-survey.ts";
+import { raises } from "../configuration/guard-survey.ts";
 
 /** The facts about one server, and the client that has read them. */
 export interface Candidate {
@@ -52,6 +52,15 @@ export type Admission =
   | { readonly kind: "mismatched"; readonly guard: string }
   /** The server needs a new guard, and this one, here or on another node, forbids the client to write it. */
   | { readonly kind: "opposed"; readonly guard: string };
+
+/** An admission that writes, with what it rests on. */
+export interface GuardChange {
+  readonly admission: Extract<Admission, { kind: "adopt" | "quarantine" }>;
+  readonly candidate: Candidate;
+  readonly verdict: GuardVerdict | undefined;
+  /** Added to a quarantine. Behind Sentinel, a former master's votes may still count, and a restart erases every sign of that. */
+  readonly marginMs: number;
+}
 
 /** @param verdict the survey of all guards, once `survey` has been returned for this candidate. */
 export function admissionOf(candidate: Candidate, verdict?: GuardVerdict): Admission {

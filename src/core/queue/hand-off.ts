@@ -5,7 +5,8 @@
 import type { DetachedResult, Effect, Procedure } from "../../ports/effect.ts";
 import { detach, Notifier, notify, receive } from "../effects.ts";
 import type { Round } from "../round.ts";
-import { replyTimeoutMs, type Rules } from "../rules.ts";
+import { replyTimeoutMs } from "../timeouts.ts";
+import type { Rules } from "../rules.ts";
 import { type EndedValue, mayComeLate, undo } from "../undo.ts";
 
 /** Makes an attempt replace a released value as if the key were free. */

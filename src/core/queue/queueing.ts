@@ -4,7 +4,8 @@
  */
 import { resourcesOf } from "../../ports/command.ts";
 import type { Effect, Procedure } from "../../ports/effect.ts";
-import { acquire, type AcquireRequest, type Failure, type Grant, type QueueHooks } from "../acquire.ts";
+import { acquire, type QueueHooks } from "../acquire.ts";
+import type { AcquireRequest, Failure, Grant } from "../acquisition.ts";
 import { detach, randomFraction, notify, now, receive, sleepUntil } from "../effects.ts";
 import { HandOff } from "./hand-off.ts";
 import type { Lease } from "../lease.ts";
@@ -16,8 +17,10 @@ import {
   type ReleaseOutcome,
   ReleaseReplies,
 } from "../release.ts";
-import { limitOf, Round } from "../round.ts";
-import { backoffMs, roundLimitMs, type Rules, replyTimeoutMs } from "../rules.ts";
+import { limitOf } from "../asking.ts";
+import { Round } from "../round.ts";
+import { backoffMs, roundLimitMs, replyTimeoutMs } from "../timeouts.ts";
+import type { Rules } from "../rules.ts";
 import { BEHIND_CAUSE, YIELD_LEAST_MS } from "./renewals.ts";
 import type { Turns } from "./turns.ts";
 import { undo } from "../undo.ts";

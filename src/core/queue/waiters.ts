@@ -7,7 +7,7 @@
  * Order has two exceptions: a blocked multi-resource waiter can be overtaken, and a caller that fails
  * for reasons of its own rejoins at the tail.
  */
-import type { Failure } from "../acquire.ts";
+import type { Failure } from "../acquisition.ts";
 import { Notifier } from "../effects.ts";
 import type { HandOff } from "./hand-off.ts";
 import type { Lease } from "../lease.ts";

@@ -2,15 +2,12 @@
  * Joins guarded extensions into one script call. A process that holds thousands of locks would otherwise send the
  * guard's script, and have the server check the guard, once for every lock.
  */
+import { GUARDED_EXTEND_SCRIPT, SCRIPT_FOREIGN, SCRIPT_GRANTED, SCRIPT_MISSING } from "./scripts.ts";
 import {
   GUARDED_EXTEND_EACH_SCRIPT,
-  GUARDED_EXTEND_SCRIPT,
   KEEPING_EXTEND_EACH_SCRIPT,
   KEEPING_EXTEND_SCRIPT,
-  SCRIPT_FOREIGN,
-  SCRIPT_GRANTED,
-  SCRIPT_MISSING,
-} from "./scripts.ts";
+} from "./setup-scripts.ts";
 import type { WireCommand } from "./wire.ts";
 
 /** The positions in the arguments of a guarded extension of one key. The script and the key count come first. */

@@ -1,6 +1,7 @@
 import { describe, expect, test } from "vitest";
 import type { LockCommand } from "../../ports/command.ts";
-import { CommandEncoder, replyFromWire } from "./wire.ts";
+import { replyFromWire } from "./replies.ts";
+import { CommandEncoder } from "./wire.ts";
 
 const CONTEXT = { runId: "r", durability: "" } as unknown as Parameters<CommandEncoder["encode"]>[1];
 const lock = { resource: "orders", value: "v1" };

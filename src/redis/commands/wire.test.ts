@@ -1,5 +1,6 @@
 import { describe, expect, test } from "vitest";
-import { replyFromFailure, replyFromWire, wireFromCommand } from "./wire.ts";
+import { replyFromFailure, replyFromWire } from "./replies.ts";
+import { wireFromCommand } from "./wire.ts";
 import { DELETE_SCRIPT, EXTEND_SCRIPT, GUARDED_ACQUIRE_SCRIPT, GUARDED_EXTEND_SCRIPT } from "./scripts.ts";
 
 const HERE = { runId: "r1", durability: "volatile" } as const;

@@ -36,10 +36,10 @@ describe("CommandWriter", () => {
     const writer = new CommandWriter(client);
     writer.writeLast(() => writer.write({ name: "INFO", args: ["replication"] }, ignoring));
     writer.write(command("a"), ignoring);
-    writer.writeBehind({ name: "MGET", args: ["guard"] }, ignoring);
+    writer.write({ name: "MGET", args: ["guard"] }, ignoring);
     await nextTick();
     expect(writes).toHaveLength(1);
-    expect(queue.map(({ args }) => args[0])).toEqual(["app:a", "replication", "app:guard"]);
+    expect(queue.map(({ args }) => args[0])).toEqual(["app:a", "app:guard", "replication"]);
   });
 
   test("writes the commands of one tick together, in order, in the same event loop turn", async () => {
@@ -80,29 +80,6 @@ describe("CommandWriter", () => {
     expect(writes).toEqual([]);
     await new Promise((resolve) => setImmediate(resolve));
     expect(writes).toEqual([text("a") + text("b")]);
-  });
-
-  test("a shared trailing query is written once, and every caller gets the reply", async () => {
-    const { client, writes, queue } = fakeClient();
-    const writer = new CommandWriter(client);
-    const answers: unknown[] = [];
-    const failures: string[] = [];
-    const asking = {
-      onAnswer: (answer: unknown) => answers.push(answer),
-      onFailure: ({ message }: Error) => failures.push(message),
-    };
-    for (const key of ["a", "b"]) {
-      writer.write(command(key), ignoring);
-      writer.writeBehind(command("last"), asking);
-    }
-    await nextTick();
-    expect(writes).toEqual([text("a") + text("b") + text("last")]);
-    queue[2]?.resolve(1);
-    queue[2]?.reject(new Error("broken"));
-    expect([answers, failures]).toEqual([
-      [1, 1],
-      ["broken", "broken"],
-    ]);
   });
 
   test("pending commands can be flushed at once", async () => {

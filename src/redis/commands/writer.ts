@@ -14,7 +14,7 @@ import { answerAt, extendEach, haveSameGuard, isMergeableExtension, UNMERGED } f
 import { rememberLatest } from "./remember-latest.ts";
 import { DELETE_SCRIPT, SCRIPT_GRANTED } from "./scripts.ts";
 import { isServerError } from "../server-errors.ts";
-import { type WireCommand, wireText, withText } from "./wire.ts";
+import { type EncodedCommand, type WireCommand, wireText, withText } from "./wire.ts";
 
 /** Compares each key with the value at its position in ARGV. Returns a `1` for each deleted key, and a `0` for others and repeats. */
 const DELETE_EACH_SCRIPT = `
@@ -63,7 +63,6 @@ export class CommandWriter {
   readonly #collector: Collector;
   #waiting: BufferedCommand[] = [];
   readonly #isBusy: () => boolean;
-  #behind: { readonly command: WireCommand; readonly recipients: Recipient[] } | undefined;
   #last: (() => void)[] = [];
   #text = "";
 
@@ -99,16 +98,7 @@ export class CommandWriter {
       (this.#isBusy() ? setRealImmediate : nextRealTick)(this.flush);
   }
 
-  /**
-   * Appends a read to the next write. All callers share one reply.
-   * @param command must be the same in every call.
-   */
-  writeBehind(command: WireCommand, recipient: Recipient): void {
-    this.#behind ??= { command, recipients: [] };
-    this.#behind.recipients.push(recipient);
-  }
-
-  /** Calls back just before the next write, so that the commands which the callback writes follow all others but that read. */
+  /** Calls back just before the next write, so that the commands which the callback writes follow all others. */
   writeLast(writeCommands: () => void): void {
     this.#schedule();
     this.#last.push(writeCommands);
@@ -121,12 +111,8 @@ export class CommandWriter {
 
   /** Writes the buffer now. Call it before closing the connection. */
   readonly flush = (): void => {
-    const behind = this.#behind;
-    const last = this.#last;
-    this.#behind = undefined;
-    for (const writeCommands of last) writeCommands();
+    for (const writeCommands of this.#last) writeCommands();
     this.#last = [];
-    if (behind !== undefined) this.write(behind.command, recipientForAll(behind.recipients));
     const waiting = this.#merged(this.#waiting);
     this.#waiting = [];
     // oxlint-disable-next-line typescript/unbound-method -- The scope gives it its receiver.
@@ -201,6 +187,37 @@ export class CommandWriter {
   }
 }
 
+/** Writes a command together with its fallback. Sent later, the fallback could run after its own undo. */
+export function writeEncoded(
+  writer: Pick<CommandWriter, "write">,
+  encoded: EncodedCommand,
+  recipient: Recipient,
+): void {
+  const { orElse } = encoded;
+  if (orElse === undefined) {
+    writer.write(encoded, recipient);
+    return;
+  }
+  // On one connection answers and failures come in order.
+  let isDone = false;
+  writer.write(encoded, {
+    onAnswer: (answer) => {
+      isDone = answer === "OK";
+    },
+    onFailure: () => undefined,
+  });
+  writer.write(orElse, {
+    onAnswer: (answer) => {
+      recipient.onAnswer(isDone ? "OK" : answer);
+    },
+    onFailure: (failure) => {
+      // If the connection broke, the fallback may still run.
+      if (isDone && isServerError(failure)) recipient.onAnswer("OK");
+      else recipient.onFailure(failure);
+    },
+  });
+}
+
 function canShareCall(first: BufferedCommand, next: BufferedCommand): boolean {
   if (first.mergesAs !== next.mergesAs) return false;
   return first.mergesAs === "delete" || haveSameGuard(first.command, next.command);
@@ -223,19 +240,6 @@ function deleteEach(deletes: readonly WireCommand[]): WireCommand {
   encodedCalls.unshift({ deletes, call });
   if (encodedCalls.length > ENCODED_CALLS_MAX) encodedCalls.pop();
   return call;
-}
-
-function recipientForAll(recipients: readonly Recipient[]): Recipient {
-  const [only] = recipients;
-  if (only !== undefined && recipients.length === 1) return only;
-  return {
-    onAnswer: (answer) => {
-      for (const recipient of recipients) recipient.onAnswer(answer);
-    },
-    onFailure: (failure) => {
-      for (const recipient of recipients) recipient.onFailure(failure);
-    },
-  };
 }
 
 /** The part of a command that ioredis uses. */

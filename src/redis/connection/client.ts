@@ -2,7 +2,7 @@
 import { Socket } from "node:net";
 import { addAbortSignal } from "node:stream";
 import { Redis } from "ioredis";
-import { REPLACED } from "../../core/gate/sentinel-view.ts";
+import { REPLACED } from "../../core/setups/sentinel/sentinel-view.ts";
 import { GUARD_KEY } from "../../core/guard/guard-record.ts";
 import {
   clearRealInterval,

@@ -3,7 +3,7 @@
  * learned there.
  */
 import type { Redis } from "ioredis";
-import { isDurableGuard, SAFE_EVICTION_POLICY, type Server } from "../../core/gate/server.ts";
+import { isDurableGuard, SAFE_EVICTION_POLICY, type Server } from "../../core/guard/server.ts";
 import { GUARD_KEY } from "../../core/guard/guard-record.ts";
 import { failureText, isCommandDenied, isServerError, isTransientError } from "../server-errors.ts";
 import {

@@ -4,7 +4,7 @@
  */
 import type { Socket } from "node:net";
 import type { Command, Redis } from "ioredis";
-import { BACKEND_CHANGED, judgeProxiedGrant } from "../../core/gate/proxied-grant.ts";
+import { BACKEND_CHANGED, judgeProxiedGrant } from "../../core/setups/proxy/proxied-grant.ts";
 import { GUARD_KEY } from "../../core/guard/guard-record.ts";
 import { type AcquireCommand, type NodeReply, resourcesOf } from "../../ports/command.ts";
 import { isServerError } from "../server-errors.ts";

@@ -1,23 +1,16 @@
 /** Tells the user why a node's guard is weaker than it could be. Nothing here decides a vote. */
-import type { Redis } from "ioredis";
-import { isDurableGuard } from "../../core/gate/server.ts";
+import { isDurableGuard, type Server } from "../../core/guard/server.ts";
 import { GUARD_KEY } from "../../core/guard/guard-record.ts";
 import { FALLBACK_CHOICES } from "../../failures.ts";
 import type { ServerConnection } from "../connection/handshake.ts";
 import { failureText } from "../server-errors.ts";
+import type { NodeLine } from "./node-line.ts";
 
 const GUARDED_FROM_HERE =
   "the restart guard falls back to client-side tracking, so each newly seen server process (or connection) " +
   `is quarantined for one maximum TTL, and FLUSHALL is not detected. ${FALLBACK_CHOICES}`;
 
-interface GuardWarningsOptions {
-  readonly client: Redis;
-  readonly wantsScripts: boolean;
-  /** Reports each message once. */
-  readonly warn: (message: string) => void;
-  /** The same, for a message that two holders are possible. */
-  readonly warnOfRisk: (message: string) => void;
-}
+type GuardWarningsOptions = NodeLine & { readonly wantsScripts: boolean };
 
 /** The warnings of one node. */
 export class GuardWarnings {
@@ -26,7 +19,7 @@ export class GuardWarnings {
   readonly #options: GuardWarningsOptions;
   readonly #warned = new Set<string>();
   /** The connection whose guard was read for a downgrade since the guard last changed. */
-  #downgradeCheckedOn: ServerConnection | undefined;
+  #downgradeCheckedOn: Server | undefined;
 
   constructor(options: GuardWarningsOptions) {
     this.#options = options;
@@ -56,7 +49,7 @@ export class GuardWarnings {
   }
 
   /** Call before a command that rewrites a durable guard unless the connection is durable too. */
-  ofDowngrade(connection: ServerConnection): void {
+  ofDowngrade(connection: Server & Partial<ServerConnection>): void {
     if (connection.mayDowngrade !== true || this.#downgradeCheckedOn === connection) return;
     this.#downgradeCheckedOn = connection;
     const { client, warn } = this.#options;
@@ -72,7 +65,7 @@ export class GuardWarnings {
   }
 
   /** Call before replacing a guard, if a majority of the guards is durable. */
-  ofVolatileGuard({ isDeclaredDurable }: ServerConnection, replaced: string): void {
+  ofVolatileGuard({ isDeclaredDurable }: Server, replaced: string): void {
     if (isDeclaredDurable || isDurableGuard(replaced)) return;
     this.#options.warn(
       "gets a volatile guard among durable ones, so its next restart costs a quarantine: if it is durable too, give this client the durable option",

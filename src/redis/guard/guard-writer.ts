@@ -1,9 +1,10 @@
 /** Reads and writes one node's guard outside the lock commands: admissions, raises and resets. */
-import type { Redis } from "ioredis";
-import { guardToWrite } from "../../core/gate/server.ts";
-import type { Admission } from "../../core/guard/guard-admission.ts";
+import { CLOSED } from "../../core/guard/server-port.ts";
+import { guardToWrite, type Server } from "../../core/guard/server.ts";
+import type { GuardChange } from "../../core/guard/guard-admission.ts";
 import {
   GUARD_KEY,
+  keyOf,
   QUARANTINE_KEY,
   quarantineMsOf,
   RAISE_KEY,
@@ -14,31 +15,27 @@ import type { GuardTerms } from "../../ports/command.ts";
 import type { GuardReport, GuardReset, GuardState } from "../../ports/node.ts";
 import type { ServerConnection } from "../connection/handshake.ts";
 import { askWithin, whyNoAnswerText } from "../queries.ts";
+import { ADMIT_SCRIPT } from "../commands/scripts.ts";
 import {
-  ADMIT_SCRIPT,
   END_DURABILITY_SCRIPT,
   RAISE_SCRIPT,
   RECONFIGURED,
   RESET_GUARD_SCRIPT,
-} from "../commands/scripts.ts";
+} from "../commands/setup-scripts.ts";
 import { failureText, isServerError, isTransientError } from "../server-errors.ts";
-
-interface GuardWriterOptions {
-  readonly client: Redis;
-  /** Reports each message once. */
-  readonly warn: (message: string) => void;
-}
-
-const CLOSED = "the connection was closed";
+import type { GuardWarnings } from "./guard-warnings.ts";
+import type { NodeLine } from "./node-line.ts";
 
 /** The writer of one node's guard. */
 export class GuardWriter {
-  readonly #options: GuardWriterOptions;
+  readonly #line: NodeLine;
+  readonly #warnings: GuardWarnings;
   /** The raises that were sent since the guard last changed. */
   readonly #raises = new Set<string>();
 
-  constructor(options: GuardWriterOptions) {
-    this.#options = options;
+  constructor(line: NodeLine, warnings: GuardWarnings) {
+    this.#line = line;
+    this.#warnings = warnings;
   }
 
   /**
@@ -47,19 +44,18 @@ export class GuardWriter {
    * @throws the server's or the connection's error.
    */
   async admit(
-    admission: Extract<Admission, { kind: "adopt" | "quarantine" }>,
-    { guard, terms }: { readonly guard: string; readonly terms: GuardTerms },
-    connection: ServerConnection,
+    server: Server,
+    { admission, candidate, verdict, marginMs }: GuardChange,
   ): Promise<number | undefined> {
-    const record = guardToWrite(
-      { ...terms, longestLifetimeMs: admission.longestLifetimeMs },
-      connection,
-      guard,
-    );
+    const { guard, terms } = candidate;
+    this.#warnings.ofDowngrade(server);
+    if (verdict?.kind === "majority" && verdict.isDurable === true)
+      this.#warnings.ofVolatileGuard(server, guard);
+    const record = guardToWrite({ ...terms, longestLifetimeMs: admission.longestLifetimeMs }, server, guard);
     const isAdopted = admission.kind === "adopt";
-    const lengthMs = isAdopted ? quarantineMsOf(terms) : admission.quarantineMs;
+    const lengthMs = isAdopted ? quarantineMsOf(terms) : admission.quarantineMs + marginMs;
     const when = isAdopted ? "never" : admission.isForced ? "always" : "if-found";
-    const writing = this.#options.client.eval(
+    const writing = this.#line.client.eval(
       ADMIT_SCRIPT,
       2,
       GUARD_KEY,
@@ -82,7 +78,7 @@ export class GuardWriter {
     this.#raises.add(keyOf(terms));
     const from = termsText({ ...terms, longestLifetimeMs: Math.min(ownMs, otherMs) });
     const step = ownMs > otherMs ? "raise" : "record";
-    const { client, warn } = this.#options;
+    const { client, warn } = this.#line;
     client.eval(RAISE_SCRIPT, 2, GUARD_KEY, RAISE_KEY, from, quarantineMsOf(terms), step).then(
       (answer) => {
         const targets = String(answer).split(" ");
@@ -111,7 +107,7 @@ export class GuardWriter {
     limitMs: number,
     server: () => Promise<Pick<GuardState, "runId" | "isDurable" | "isDeclaredDurable">>,
   ): Promise<GuardReport> {
-    const { client } = this.#options;
+    const { client } = this.#line;
     return askWithin<GuardReport>({
       client,
       limitMs,
@@ -153,7 +149,7 @@ export class GuardWriter {
     connection: ServerConnection,
     findObjection?: () => Promise<string | undefined>,
   ): Promise<string | undefined> {
-    const { client } = this.#options;
+    const { client } = this.#line;
     const { terms, quarantineMs, limitMs, isExact = false, isRoutine = false, isWaitOnly = false } = reset;
     const keys = [GUARD_KEY, isWaitOnly ? WAIT_KEY : QUARANTINE_KEY];
     const record = terms === undefined ? "" : guardToWrite(terms, connection);
@@ -175,8 +171,3 @@ export class GuardWriter {
 }
 
 const NO_EXPIRY = -1;
-
-/** Identifies a configuration, including its part in a raise. */
-export function keyOf(terms: GuardTerms): string {
-  return `${termsText(terms)} ${String(terms.otherLifetimeMs)}`;
-}

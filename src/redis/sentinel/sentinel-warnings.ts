@@ -1,6 +1,6 @@
 /** Says how the configured list of Sentinels differs from the group that answers. Each text follows the node's name. */
-import type { SentinelGroup } from "../../core/gate/sentinel-group.ts";
-import { REMEDY } from "../../core/gate/sentinel-view.ts";
+import type { SentinelGroup } from "../../core/setups/sentinel/sentinel-group.ts";
+import { REMEDY } from "../../core/setups/sentinel/sentinel-view.ts";
 import { hostAndPortText, type SentinelPlace } from "../address/endpoint.ts";
 
 const RISK = "During a failover or a partition, two clients can then hold a lock";

@@ -6,8 +6,8 @@
  * subscriber can miss them, and cannot tell that it has.
  */
 import type { Redis } from "ioredis";
-import { SentinelGroup } from "../../core/gate/sentinel-group.ts";
-import { type SentinelAnswer, SentinelView } from "../../core/gate/sentinel-view.ts";
+import { SentinelGroup } from "../../core/setups/sentinel/sentinel-group.ts";
+import { type SentinelAnswer, SentinelView } from "../../core/setups/sentinel/sentinel-view.ts";
 import { clearRealInterval, setRealImmediate, setRealInterval } from "../../runtime/real-timers.ts";
 import { systemClock } from "../../runtime/system.ts";
 import type { SocketAddress } from "../connection/connector.ts";

@@ -1,15 +1,15 @@
 /**
- * Why a guard may be read behind the SET and not before it (see `PlainAcquires`): the coordinator's own
+ * Why a guard may be read behind the SET and not before it (see guard-keys.ts): the coordinator's own
  * code against the simulated node, where anything may happen between any two of its commands.
  */
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { runIdOf, SimulatedNode } from "../../../harness/execution/simulation/redis/simulated-node.ts";
+import { Future, start } from "../../../src/core/future.ts";
+import type { Voter } from "../../../src/core/guard/ballot.ts";
+import { serverOf, TestNode } from "../../../src/core/guard/gate.fixture.ts";
 import type { AcquireCommand, NodeReply } from "../../../src/ports/command.ts";
-import { PlainAcquires } from "../../../src/redis/commands/plain-acquires.ts";
-import type { ServerConnection } from "../../../src/redis/connection/handshake.ts";
-import { replyFromWire, type WireCommand } from "../../../src/redis/commands/wire.ts";
-import type { Recipient } from "../../../src/redis/commands/writer.ts";
+import { replyFromWire } from "../../../src/redis/commands/replies.ts";
 
 const LONGEST_MS = 100;
 const guard = { membership: '["A"]', longestLifetimeMs: LONGEST_MS };
@@ -37,13 +37,15 @@ const between: fc.Arbitrary<Between> = fc.oneof(
 class Environment {
   plainCount = 0;
   grantedCount = 0;
+  /** An exception would only fail the gate's future. */
+  wrongCount = 0;
   #nowMs = 0;
   #forgotAtMs = -Infinity;
   #rivalCount = 0;
   readonly #node: SimulatedNode;
   readonly #onTheWay: (() => void)[] = [];
-  readonly #connection: ServerConnection;
-  readonly #plain: PlainAcquires;
+  readonly #server = serverOf(runIdOf("A", 1));
+  readonly #client = new TestNode();
 
   constructor() {
     this.#node = new SimulatedNode({
@@ -53,11 +55,10 @@ class Environment {
       record: () => undefined,
       guard,
     });
-    const write = (command: WireCommand, recipient: Recipient): void => {
-      this.#onTheWay.push(() => recipient.onAnswer(this.#run(command)));
-    };
-    this.#plain = new PlainAcquires({ write, writeBehind: write });
-    this.#connection = { runId: runIdOf("A", 1), durability: "volatile" } as ServerConnection;
+    const { port } = this.#client;
+    const read = (resource: string): unknown => this.#node.answer({ kind: "read", resource });
+    port.readGuardKeys = () => this.#later(() => ["redlock:guard", "redlock:quarantine"].map(read));
+    port.checkGuard = (_server, { value }) => this.#later(() => this.#checkGuard(value));
   }
 
   happen(event: Between): void {
@@ -81,40 +82,41 @@ class Environment {
   /** Sends an acquire as a node does, and checks the vote when it comes. */
   acquire(command: AcquireCommand): void {
     const sentAtMs = this.#nowMs;
-    const onAnswer = (answer: unknown): void => {
-      if (replyFromWire("acquire", answer).kind !== "granted") return;
+    const ballot = this.#client.open(command, this.#server, sentAtMs);
+    const isPlain = ballot.clearance.kind === "plain";
+    const count = (vote: NodeReply): void => {
+      if (!isPlain || vote.kind !== "granted") return;
       this.grantedCount += 1;
-      // Every lease on a lost key has expired by now.
-      expect(this.#nowMs - this.#forgotAtMs).toBeGreaterThanOrEqual(LONGEST_MS);
       // The value is there, or the holder's deadline has passed.
       const isThere = this.#node.answer({ kind: "read", resource: command.resource }) === command.value;
-      expect(isThere || this.#nowMs - sentAtMs >= command.ttlMs).toBe(true);
+      const isSound = isThere || this.#nowMs - sentAtMs >= command.ttlMs;
+      // Every lease on a lost key has expired by now.
+      if (!isSound || this.#nowMs - this.#forgotAtMs < LONGEST_MS) this.wrongCount += 1;
     };
-    const onReply = (reply: NodeReply): void => {
-      expect(reply).toMatchObject({ kind: "refused", mayHold: true });
-    };
-    const onFailure = (failure: Error): never => {
-      throw failure;
-    };
-    const connection = this.#connection;
-    if (this.#plain.send(command, { connection, onAnswer, onReply, onFailure })) {
-      this.plainCount += 1;
-      return;
-    }
-    const reply = replyFromWire("acquire", this.#node.answer(command));
-    this.#plain.noteReply(reply, { written: command, connection });
+    const voter: Voter = { command, untilMs: Infinity, reply: undefined, count };
+    ballot.voters.push(voter);
+    if (isPlain) this.plainCount += 1;
+    const answered = this.#later(() => {
+      voter.reply = replyFromWire(
+        "acquire",
+        this.#node.answer(isPlain ? { ...command, guard: undefined } : command),
+      );
+    });
+    start(this.#client.gate.judge(ballot, answered));
   }
 
-  /** The coordinator's commands, translated for the simulated node. */
-  #run({ name, args }: WireCommand): unknown {
-    const [resource = "", value = "", , ttlMs] = args;
-    if (name === "SET") return this.#node.answer({ kind: "acquire", resource, value, ttlMs: Number(ttlMs) });
-    if (name === "MGET") return args.map((key) => this.#node.answer({ kind: "read", resource: key }));
-    const [, , , , , own = ""] = args;
-    const probe = { kind: "acquire", resource: "looked at", value: own, ttlMs: 1, guard } as const;
+  /** Runs when it is delivered. */
+  #later<Value>(run: () => Value): Future<Value> {
+    const answer = new Future<Value>();
+    this.#onTheWay.push(() => answer.resolve(run()));
+    return answer;
+  }
+
+  #checkGuard(value: string): NodeReply {
+    const probe = { kind: "acquire", resource: "looked at", value, ttlMs: 1, guard } as const;
     const answer = this.#node.answer(probe);
     this.#node.answer({ ...probe, kind: "delete" });
-    return Array.isArray(answer) ? answer : ["quarantined", "0"];
+    return replyFromWire("acquire", Array.isArray(answer) ? answer : ["quarantined", "0"]);
   }
 }
 
@@ -128,6 +130,10 @@ test("a plain acquire gets no vote from a node that may have lost a live lock", 
   await fc.assert(
     fc.property(moves, (generated) => {
       const environment = new Environment();
+      // A first script and its read make the next acquires plain.
+      environment.acquire({ kind: "acquire", resource: "first", value: "first", ttlMs: 1, guard });
+      environment.deliver();
+      environment.deliver();
       for (const [index, move] of generated.entries()) {
         if (move === "deliver") environment.deliver();
         else if (move !== "acquire") environment.happen(move);
@@ -140,6 +146,7 @@ test("a plain acquire gets no vote from a node that may have lost a live lock", 
             guard,
           });
       }
+      expect(environment.wrongCount).toBe(0);
       plainCount += environment.plainCount;
       grantedCount += environment.grantedCount;
     }),

@@ -4,7 +4,7 @@ import { fc } from "@fast-check/vitest";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import type { RespValue } from "../../../harness/execution/infra/resp/resp-reader.ts";
 import { openRespRig } from "../../../harness/execution/simulation/redis/resp/resp-rig.fixture.ts";
-import { SCRIPTS } from "../../../src/redis/commands/scripts.ts";
+import { SCRIPTS } from "../../../src/redis/commands/setup-scripts.ts";
 import { needsLinux } from "../../platform.ts";
 import { type ContractRig, openContractRig } from "./contract-rig.ts";
 import { CLOCK_START_MS } from "./contract-step.ts";

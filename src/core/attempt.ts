@@ -1,0 +1,69 @@
+/** One attempt to acquire a lock, in the five steps of "Distributed Locks with Redis". See docs/internals/coordinator.md. */
+import type { AcquireCommand } from "../ports/command.ts";
+import type { Procedure } from "../ports/effect.ts";
+import type { AcquireOutcome, AcquireRequest } from "./acquisition.ts";
+import { askForVotes, awaitVotes } from "./asking.ts";
+import { failureOf } from "./attempt-failure.ts";
+import { detach, generateValue, now } from "./effects.ts";
+import { Lease } from "./lease.ts";
+import { withLabel } from "./owner-value.ts";
+import type { Swap } from "./queue/hand-off.ts";
+import { Round } from "./round.ts";
+import { deadlineOf, type Rules, tally, type Tally } from "./rules.ts";
+import { quorumTimeoutMs } from "./timeouts.ts";
+import { issueTokensFor } from "./tokens.ts";
+import { undo } from "./undo.ts";
+
+/** Runs one round with a fresh value, and undoes it on failure or interruption. */
+export function* attempt(
+  request: AcquireRequest,
+  { attemptCount, swap }: { readonly attemptCount: number; readonly swap: Swap | undefined },
+  rules: Rules,
+): Procedure<AcquireOutcome> {
+  const { resource, others, ttlMs } = request;
+  const { guard, driftFactor } = rules;
+  const value = withLabel(yield* generateValue(), request.label);
+
+  // 1. Read the clock before any command is sent.
+  const round = new Round(rules.nodeNames, yield* now(), rules.conflicts);
+  const deadlineMs = deadlineOf({ startedAtMs: round.startedAtMs, ttlMs, driftFactor });
+  const untilMs = Math.min(round.startedAtMs + quorumTimeoutMs(rules, ttlMs), deadlineMs);
+  const replaces = swap?.begin(round);
+  const ended = { resource, others, ttlMs, value, acquired: round };
+  request.onAttempt?.({ round, attemptCount });
+  try {
+    // 2. Set the same key and value on all nodes in parallel, with a short timeout.
+    const command: AcquireCommand = { kind: "acquire", resource, others, value, ttlMs, replaces, guard };
+    yield askForVotes(round, { command, untilMs }, rules);
+    const decision = yield* awaitVotes(round, { rules, untilMs, deadlineMs }, () => decide(round, rules));
+    if (swap !== undefined) yield swap.decided();
+
+    // 3. Require a quorum, and time left after any fencing tokens have been issued.
+    const issued = decision === "won" ? yield* issueTokensFor(request, deadlineMs) : undefined;
+    const grantedAtMs = issued?.kind === "drawn" ? yield* now() : Infinity;
+    if (issued?.kind === "drawn" && grantedAtMs < deadlineMs && !round.isVetoed) {
+      // 4. The lock is valid for its TTL, less elapsed time and drift.
+      const lease = new Lease({ resource, others, value, deadlineMs, ttlMs, round, grantedAtMs });
+      round.lease = lease;
+      return { kind: "granted", lease, round, fencingTokens: issued.tokens, attemptCount };
+    }
+
+    // 5. Otherwise unlock all nodes, including those that did not answer.
+    const failure = failureOf(
+      round,
+      { request, attemptCount, decision, issued, isCut: untilMs === deadlineMs },
+      rules,
+    );
+    yield detach(undo(ended, rules));
+    return failure;
+  } catch (interruption) {
+    yield detach(undo(ended, rules));
+    throw interruption;
+  }
+}
+
+/** With a conflict open, a quorum is not enough: the silent nodes may still confirm or end the conflict. */
+function decide(round: Round, { quorum }: Rules): Tally {
+  if (!round.isVetoed) return tally({ yes: round.grantedCount, silent: round.silentCount, quorum });
+  return round.hasConflict || round.silentCount === 0 ? "lost" : "undecided";
+}

@@ -1,0 +1,175 @@
+/** Answers the gate's questions from a real server. */
+import type { Redis } from "ioredis";
+import { Future } from "../../core/future.ts";
+import { RECORD_TTL_MS } from "../../core/guard/evictions.ts";
+import type { GuardChange } from "../../core/guard/guard-admission.ts";
+import { EVICTIONS_KEY, GUARD_KEY, QUARANTINE_KEY } from "../../core/guard/guard-record.ts";
+import type { ClockReading } from "../../core/guard/server-clock.ts";
+import {
+  CLOSED,
+  type EvictionCounts,
+  type EvictionRecord,
+  type ServerPort,
+} from "../../core/guard/server-port.ts";
+import type { Server } from "../../core/guard/server.ts";
+import type { AcquireCommand, GuardTerms, GuardVerdict, NodeReply } from "../../ports/command.ts";
+import { clearRealTimeout, setRealTimeout } from "../../runtime/real-timers.ts";
+import { systemClock } from "../../runtime/system.ts";
+import { replyFromFailure, replyFromWire } from "../commands/replies.ts";
+import { checkGuard, withText } from "../commands/wire.ts";
+import { twemproxyOf } from "../connection/client.ts";
+import { failureText, isServerError, unknownReply } from "../server-errors.ts";
+import { counterFrom, evictionPolicyFrom, replicationFrom, timeMsFrom } from "../server-info.ts";
+import type { GuardWriter } from "./guard-writer.ts";
+import { futureOf, ignoreRefusal, type NodeLine, askBehind } from "./node-line.ts";
+
+const READ_GUARD = [withText({ name: "MGET", args: [GUARD_KEY, QUARANTINE_KEY] })];
+/** Redis 6 takes only one section in each call. */
+const SECTIONS = ["stats", "memory"];
+const DIRECT = {
+  time: [withText({ name: "TIME", args: [] })],
+  info: SECTIONS.map((section) => withText({ name: "INFO", args: [section] })),
+};
+/** twemproxy forwards neither command, and routes a script by its key. */
+const PROXIED = {
+  time: [withText({ name: "EVAL", args: ["return redis.call('TIME')", "1", GUARD_KEY] })],
+  info: SECTIONS.map((section) =>
+    withText({ name: "EVAL", args: ["return redis.call('INFO', ARGV[1])", "1", GUARD_KEY, section] }),
+  ),
+};
+
+/** The port of one node. */
+export class ServerReader implements ServerPort {
+  readonly nowMs: ServerPort["nowMs"];
+  readonly isOpenOn: ServerPort["isOpenOn"];
+  readonly report: ServerPort["report"];
+  readonly #line: NodeLine;
+  readonly #client: Redis;
+  readonly #guardWriter: GuardWriter;
+  readonly #pauses = new Set<Future<void>>();
+
+  constructor(line: NodeLine, guardWriter: GuardWriter, report: ServerPort["report"]) {
+    this.nowMs = line.nowMs;
+    this.isOpenOn = line.isOpenOn;
+    this.report = report;
+    this.#line = line;
+    this.#client = line.client;
+    this.#guardWriter = guardWriter;
+  }
+
+  pause(forMs: number): Future<void> {
+    const pause = new Future<void>();
+    const endsAtMs = systemClock.machineMs() + forMs;
+    let timer: NodeJS.Timeout | undefined;
+    // A timer counts from the start of the event loop's turn, so it can fire early.
+    const check = (): void => {
+      const leftMs = endsAtMs - systemClock.machineMs();
+      if (leftMs > 0) timer = setRealTimeout(check, Math.ceil(leftMs)).unref();
+      else pause.resolve();
+    };
+    this.#pauses.add(pause);
+    pause.whenEnded(() => {
+      clearRealTimeout(timer);
+      this.#pauses.delete(pause);
+    });
+    check();
+    return pause;
+  }
+
+  close(): void {
+    for (const pause of this.#pauses) pause.reject(new Error(CLOSED));
+  }
+
+  /**
+   * Of the client's two clocks, the wall clock is read later at the question, and earlier at the reply. A pause between
+   * them can then never look like a frozen process.
+   */
+  readClock(): Future<ClockReading | undefined> {
+    const askedAtMs = systemClock.machineMs();
+    const askedWallMs = Date.now() - askedAtMs;
+    return askBehind(this.#line, { commands: this.#commands.time }, ([answer]) => {
+      const wallMs = Date.now();
+      const answeredAtMs = systemClock.machineMs();
+      const serverMs = timeMsFrom(answer);
+      if (serverMs === undefined) return undefined;
+      return { serverMs, askedAtMs, answeredAtMs, askedWallMs, answeredWallMs: wallMs - answeredAtMs };
+    });
+  }
+
+  readGuardKeys(server: Server): Future<readonly unknown[] | undefined> {
+    return askBehind(this.#line, { server, commands: READ_GUARD }, ([keys]) =>
+      Array.isArray(keys) ? keys : undefined,
+    );
+  }
+
+  checkGuard(server: Server, command: AcquireCommand): Future<NodeReply> {
+    const reply = new Future<NodeReply>();
+    if (!this.isOpenOn(server)) reply.reject(new Error(CLOSED));
+    else
+      this.#line.writer.write(checkGuard(command, server), {
+        onAnswer: (answer) => reply.resolve(replyFromWire("acquire", answer)),
+        // The SET has run, even though the script failed.
+        onFailure: (failure) =>
+          isServerError(failure)
+            ? reply.resolve(unknownReply(failureText(failure.message), { mayHaveRun: true }))
+            : reply.reject(failure),
+      });
+    return reply;
+  }
+
+  readEvictions(server: Server, withPolicy: boolean): Future<EvictionCounts> {
+    const commands = this.#commands.info.slice(0, withPolicy ? 2 : 1);
+    return askBehind(this.#line, { server, commands }, ([stats, memory]) => ({
+      count: counterFrom(stats, "evicted_keys"),
+      commandCount: counterFrom(stats, "total_commands_processed"),
+      memory: withPolicy ? { policy: evictionPolicyFrom(memory) } : undefined,
+    }));
+  }
+
+  /** A record that this user may not read counts as missing. */
+  readEvictionRecord(): Future<EvictionRecord | undefined> {
+    const asking = Promise.all([this.#client.get(EVICTIONS_KEY), this.#client.pttl(EVICTIONS_KEY)]);
+    return futureOf(
+      asking.then(([text, leftMs]) => (text === null ? undefined : { text, leftMs }), ignoreRefusal),
+    );
+  }
+
+  /** After a failure, the next new client waits and tries again. */
+  recordEviction(text: string): void {
+    this.#client.set(EVICTIONS_KEY, text, "PX", RECORD_TTL_MS).catch((failure: unknown) => {
+      if (!isServerError(failure) || !failure.message.startsWith("NOPERM")) return;
+      this.#line.warn(
+        `has evicted keys, and this user may not record that in ${EVICTIONS_KEY}: every new client leaves the node out ` +
+          "for one maximum TTL. Add the key to the user's ACL",
+      );
+    });
+  }
+
+  readGuard(terms: GuardTerms): ReturnType<ServerPort["readGuard"]> {
+    this.#guardWriter.prepareRaise(terms);
+    // Each vote checks for a promotion too, so this reading may fail.
+    const asking = Promise.all([
+      this.#client.get(GUARD_KEY),
+      this.#client.call("INFO", "replication").catch(() => undefined),
+    ]);
+    return futureOf(
+      asking.then(([guard, info]) => ({ guard: guard ?? "", replication: replicationFrom(info) })),
+    );
+  }
+
+  survey(terms: GuardTerms): Future<GuardVerdict | undefined> {
+    return futureOf(Promise.resolve(terms.survey?.()));
+  }
+
+  writeGuard(server: Server, change: GuardChange): Future<number | undefined> {
+    return futureOf(this.#guardWriter.admit(server, change));
+  }
+
+  replyTo(failure: unknown): ReturnType<ServerPort["replyTo"]> {
+    return replyFromFailure(failure, this.#line.disconnectReason());
+  }
+
+  get #commands(): typeof DIRECT {
+    return twemproxyOf(this.#client)?.isDetected === true ? PROXIED : DIRECT;
+  }
+}
