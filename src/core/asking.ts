@@ -1,29 +1,38 @@
 /** Sends the command of a round, and waits until its caller's rule decides it. */
 import type { GuardCommand, LockCommand } from "../ports/command.ts";
-import type { Effect, Grace, Procedure } from "../ports/effect.ts";
+import type { Effect, Grace, Procedure, SendAll } from "../ports/effect.ts";
 import { now } from "./effects.ts";
 import type { Round } from "./round.ts";
 import type { Rules } from "./rules.ts";
 import { replyTimeoutMs } from "./timeouts.ts";
 
+interface Asked extends Pick<SendAll, "unproven"> {
+  readonly command: LockCommand | GuardCommand;
+  readonly untilMs: number;
+}
+
 /** Sends one command to every node without waiting. */
 export function askAll(
   round: Round,
-  { command, untilMs }: { readonly command: LockCommand | GuardCommand; readonly untilMs: number },
+  { command, untilMs, unproven }: Asked,
+  isAwaited?: () => boolean,
 ): Effect {
-  return { kind: "send-all", nodeCount: round.nodeCount, command, untilMsOf: () => untilMs, record: round };
+  const { nodeCount } = round;
+  return {
+    kind: "send-all",
+    nodeCount,
+    command,
+    untilMsOf: () => untilMs,
+    record: round,
+    unproven,
+    isAwaited,
+  };
 }
 
 /** Like `askAll`, for a round of votes. A node that is reconnecting may hold the command while the round is awaited. */
-export function askForVotes(
-  round: Round,
-  { command, untilMs }: { readonly command: LockCommand; readonly untilMs: number },
-  rules: Rules,
-): Effect {
-  const { nodeCount } = round;
-  const isAwaited =
-    rules.awaitsReconnect === true ? () => !round.isDecided && round.waiter !== undefined : undefined;
-  return { kind: "send-all", nodeCount, command, untilMsOf: () => untilMs, record: round, isAwaited };
+export function askForVotes(round: Round, asked: Asked, rules: Rules): Effect {
+  const isAwaited = (): boolean => !round.isDecided && round.waiter !== undefined;
+  return askAll(round, asked, rules.awaitsReconnect === true ? isAwaited : undefined);
 }
 
 /** The end of a wait for replies. */

@@ -48,11 +48,20 @@ export function send(
 }
 
 /** One of the sends that a `send-all` stands for. */
-export function sendOf(
-  { command, untilMsOf, record }: SendAll,
-  nodeIndex: number,
-): Extract<Effect, { kind: "send" }> {
-  return { kind: "send", nodeIndex, command, untilMs: untilMsOf(nodeIndex), record };
+export function sendOf(effect: SendAll, nodeIndex: number): Extract<Effect, { kind: "send" }> {
+  const { untilMsOf, record } = effect;
+  return {
+    kind: "send",
+    nodeIndex,
+    command: commandOf(effect, nodeIndex),
+    untilMs: untilMsOf(nodeIndex),
+    record,
+  };
+}
+
+/** The command of a `send-all` for one node. */
+export function commandOf({ command, unproven }: SendAll, nodeIndex: number): SentCommand {
+  return unproven?.includes(nodeIndex) === true ? Object.assign({}, command, { isUnproven: true }) : command;
 }
 
 /** Waits until the mailbox is notified, or until `untilMs`. */

@@ -287,11 +287,24 @@ describe("extend, when nodes deny an ACL permission", () => {
 describe("unproven keys", () => {
   const MAY_HOLD = { kind: "refused", reason: "quarantined", leftMs: 1, mayHold: true } as const;
 
-  /** The nodes that each extension to node A has named as unproven. */
-  function unprovenIn(world: VirtualWorld): readonly unknown[] {
-    const toFirst = world.sent.filter(({ nodeIndex }) => nodeIndex === 0).map(({ command }) => command);
-    return toFirst.flatMap((command) => (command.kind === "extend" ? [command.unproven] : []));
+  /** For each extension, whether node E was told that its key is unproven. */
+  function unprovenIn(world: VirtualWorld): readonly boolean[] {
+    const toLast = world.sent.filter(({ nodeIndex }) => nodeIndex === 4).map(({ command }) => command);
+    return toLast.flatMap((command) => (command.kind === "extend" ? [command.isUnproven === true] : []));
   }
+
+  test("a rebuilt lease never proves a key, and sets none under the guard", () => {
+    const { world, lease } = holding(() => PROMPT);
+    const rebuilt = new Lease({ resource: lease.resource, value: lease.value, deadlineMs: lease.deadlineMs });
+    const guard = { membership: "[]", longestLifetimeMs: 1000 };
+    for (const atMs of [100, 200, 300]) {
+      if (atMs === 300) world.nodes[4]?.clear();
+      world.start(1, extend(rebuilt, { ttlMs: 1000 }, { ...rulesOf(), guard }), () => undefined);
+      world.runUntil(atMs);
+    }
+
+    expect([unprovenIn(world), world.nodes[4]?.size]).toEqual([[true, true, true], 0]);
+  });
 
   test("a key whose acquire got no vote is unproven until an extension gets one", () => {
     const { world, lease } = holding(
@@ -300,7 +313,7 @@ describe("unproven keys", () => {
     );
     for (const atMs of [100, 200]) extendAt(world, atMs, lease);
 
-    expect(unprovenIn(world)).toEqual([["E"], undefined]);
+    expect(unprovenIn(world)).toEqual([true, false]);
   });
 
   test.each([
@@ -323,6 +336,6 @@ describe("unproven keys", () => {
     world.nodes[4]?.clear();
     for (const atMs of [100, 200, 300]) extendAt(world, atMs, lease);
 
-    expect(unprovenIn(world)).toEqual([undefined, ["E"], undefined]);
+    expect(unprovenIn(world)).toEqual([false, true, false]);
   });
 });

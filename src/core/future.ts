@@ -70,3 +70,9 @@ export function start<Result>(steps: Steps<Result>): Future<Result> {
   advance();
   return result;
 }
+
+/** Starts steps that nobody awaits. Their failure is a bug, so it is thrown at whoever has resumed them. */
+export function launch(steps: Steps<void>): void {
+  const result = start(steps);
+  result.whenEnded(() => result.value);
+}

@@ -66,11 +66,15 @@ export class Lease implements Target {
     this.#reseeds.note(nodeIndex, answer);
   }
 
-  /** Whether the node's key was set without a vote, and has had none since. guard/loss.ts says why that matters. */
+  /** Whether the application has built it from a value. Another lease may then have that value too. */
+  get isRebuilt(): boolean {
+    return this.#acquired === undefined;
+  }
+
+  /** Whether the node's key may have been set without a vote, and has had none since. guard/loss.ts says why that matters. */
   isUnproven(nodeIndex: number): boolean {
-    if (this.#proofs?.has(nodeIndex) === true)
-      return this.#proofs.get(nodeIndex)?.replyOf(nodeIndex)?.kind !== "granted";
-    return this.#acquired !== undefined && this.#acquired.replyOf(nodeIndex)?.kind !== "granted";
+    const proof = this.#proofs?.has(nodeIndex) === true ? this.#proofs.get(nodeIndex) : this.#acquired;
+    return this.isRebuilt || proof?.replyOf(nodeIndex)?.kind !== "granted";
   }
 
   /** From now on, only this round's grant proves the node's key. Without a round, nothing does. */

@@ -63,6 +63,8 @@ interface Reseed {
 function* reseedNode({ nodeIndex, guard, raise }: Reseed, lease: Lease, rules: Rules): Procedure<void> {
   const nowMs = yield* now();
   if (lease.isOver(nowMs) || lease.reseeds?.isSilent(nodeIndex) === true) return;
+  // The other lease with this value would take the new key for a proven one.
+  if (lease.isRebuilt && rules.guard !== undefined) return;
   const { resource, others, value } = lease;
   const ttlMs = coveringTtlMs(lease.deadlineMs - nowMs, rules.driftFactor);
   // The node may have lost only some of the resources.

@@ -79,11 +79,11 @@ export function* resume(transfer: Transfer, request: ResumeRequest, rules: Rules
       kind: "acquire",
       replaces,
       mustReplace: true,
-      unproven: uncounted,
       guard,
       ...fresh,
     };
-    yield askAll(round, { command, untilMs });
+    const unproven = uncounted.map((name) => rules.nodeNames.indexOf(name));
+    yield askAll(round, { command, untilMs, unproven });
     const decision = yield* awaitDecision(
       round,
       limitOf({ fromMs: round.startedAtMs, untilMs }, rules, deadlineMs),

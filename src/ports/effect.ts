@@ -86,6 +86,8 @@ export interface SendAll {
   readonly nodeCount: number;
   readonly command: SentCommand;
   readonly untilMsOf: (nodeIndex: number) => number;
+  /** The nodes that get the command with `isUnproven`. They are indexes, because a node may know itself by another name. */
+  readonly unproven?: readonly number[] | undefined;
   /** See `LockNode.send`. */
   readonly isAwaited?: (() => boolean) | undefined;
   readonly record: ReplyRecord;

@@ -1,4 +1,5 @@
 /** Performs the effects of one procedure. The driver starts a `Run` for each, and decides when to interrupt it. */
+import { commandOf } from "../core/effects.ts";
 import type { NodeReply } from "../ports/command.ts";
 import type {
   DetachedResult,
@@ -215,7 +216,8 @@ export class Run<Result> implements Waiter, SetMember {
   }
 
   #send(effect: Extract<Effect, { kind: "send" | "send-all" }>, nodeIndex: number, untilMs: number): void {
-    const { command, record } = effect;
+    const { record } = effect;
+    const command = effect.kind === "send-all" ? commandOf(effect, nodeIndex) : effect.command;
     const { world, arrivals } = this.#context;
     const settle = (reply: NodeReply): void => {
       record.settle(nodeIndex, reply, arrivals.nowMs());

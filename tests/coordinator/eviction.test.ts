@@ -278,6 +278,27 @@ test("a guarded /drop-in names the eviction too", async () => {
   });
 });
 
+test("a /drop-in key that was set without a vote does not count, whatever another Redlock calls its server", async () => {
+  const servers = await Promise.all([startServer(), startServer(), startEvicting()]);
+  const clients = servers.map(({ url }) => new Redis(url));
+  onTestFinished(() => clients.forEach((client) => client.disconnect()));
+  const settings = {
+    restartGuard: { maxTtlMs: LONG_MS, ...TRUST },
+    retryCount: 0,
+    nodeTimeoutMs: NODE_TIMEOUT_MS,
+  };
+  const [, redlock] = [new DropIn(clients.toReversed(), settings), new DropIn(clients, settings)];
+  const [, second, evicting] = servers;
+  const lock = await redlock.acquire(["job"], LONG_MS);
+  await expect.poll(() => evicting.ask("EXISTS", "job")).toBe(1);
+  await evictAll(evicting);
+  const extended = await lock.extend(LONG_MS);
+  await expect.poll(() => evicting.ask("EXISTS", "job")).toBe(1);
+  await second.ask("DEL", "job");
+
+  await expect(extended.extend(LONG_MS)).rejects.toMatchObject({ code: "lost" });
+});
+
 test("without the restart guard, the server keeps granting, and a listener does not hide the warning", async () => {
   const warn = vi.spyOn(process, "emitWarning").mockReturnValue();
   onTestFinished(() => warn.mockRestore());

@@ -25,7 +25,7 @@ export class ClockWatch {
     this.#port = port;
   }
 
-  /** A server that has denied `TIME` is asked again only after the next handshake. */
+  /** A server that has denied `TIME` has no protection against its clock. It is asked again after the next handshake. */
   read(terms: GuardTerms, { isHandshake = false } = {}): Future<void> | undefined {
     return this.own.latest === "denied" && !isHandshake ? undefined : start(this.#read(terms));
   }

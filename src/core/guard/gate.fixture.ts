@@ -103,7 +103,7 @@ export class TestNode {
 
   constructor({ givenAs = "server", wantsScripts = true, neverEvicts = false }: Options = {}) {
     this.setups = new OtherSetups({ port: this.port, givenAs, wantsScripts });
-    this.gate = new Gate({ node: "A", neverEvicts, port: this.port, setups: this.setups });
+    this.gate = new Gate({ neverEvicts, port: this.port, setups: this.setups });
   }
 
   /** @returns why the connection cannot be used yet, if it cannot. */

@@ -1,6 +1,6 @@
 import * as fc from "fast-check";
 import { describe, expect, test, vi } from "vitest";
-import { GRANTED, HELD, type LockCommand, type NodeReply } from "../../ports/command.ts";
+import { GRANTED, HELD, type LockCommand, MISSING, type NodeReply } from "../../ports/command.ts";
 import { Future, start } from "../future.ts";
 import { RECORD_TTL_MS } from "./evictions.ts";
 import type { EvictionRecord } from "./server-port.ts";
@@ -12,7 +12,7 @@ const guard = { membership: '["A"]', longestLifetimeMs: MAX_TTL_MS };
 const SERVER = serverOf("first");
 const ACQUIRE = { kind: "acquire", resource: "orders", value: "own", ttlMs: 1000, guard } as const;
 const EXTEND = { ...ACQUIRE, kind: "extend" } as const;
-const UNPROVEN = { ...EXTEND, unproven: ["A"] } as const;
+const UNPROVEN = { ...EXTEND, isUnproven: true } as const;
 const WAITING = { reason: "quarantined", hasEvicted: true };
 
 interface Step {
@@ -180,7 +180,7 @@ test("after an eviction, an extension counts only if its key is proven", () => {
   vote(keys, ACQUIRE, { atMs: 0, count: 0 });
 
   expect(vote(keys, EXTEND, { atMs: 2, count: 1 })).toBe(GRANTED);
-  expect(vote(keys, { ...EXTEND, unproven: ["B"] }, { atMs: 2, count: 1 })).toBe(GRANTED);
+  expect(vote(keys, UNPROVEN, { atMs: 2, count: 1, reply: MISSING })).toBe(MISSING);
   expect(vote(keys, UNPROVEN, { atMs: 2, count: 1 })).toMatchObject(WAITING);
   expect(vote(keys, UNPROVEN, { atMs: MAX_TTL_MS + 2, count: 1 })).toBe(GRANTED);
 });

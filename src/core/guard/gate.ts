@@ -14,7 +14,7 @@
  * The gate does no I/O. It asks a `ServerPort`.
  */
 import type { GuardTerms, NodeReply } from "../../ports/command.ts";
-import { type Future, start, type Steps } from "../future.ts";
+import { type Future, launch, start, type Steps } from "../future.ts";
 import { Admissions } from "./admission.ts";
 import { type Ballot, mayHold, type Motion, type Voter } from "./ballot.ts";
 import { ClockWatch } from "./clock-watch.ts";
@@ -28,7 +28,6 @@ import type { Objection, SetupCheck, Setups } from "./setups.ts";
 
 /** The fixed facts about a node, and whom the gate asks. */
 export interface GateOptions {
-  readonly node: string;
   /** The option of that name. */
   readonly neverEvicts: boolean;
   readonly port: ServerPort;
@@ -57,16 +56,14 @@ export class Gate {
   readonly evictions: Evictions;
   readonly admissions: Admissions;
   readonly #guardKeys: GuardKeys;
-  readonly #node: string;
   readonly #port: ServerPort;
   readonly #setups: Setups;
 
-  constructor({ node, neverEvicts, port, setups }: GateOptions) {
+  constructor({ neverEvicts, port, setups }: GateOptions) {
     this.clock = new ClockWatch(port, setups.marginMs);
     this.evictions = new Evictions(port, neverEvicts);
     this.admissions = new Admissions(port, setups);
     this.#guardKeys = new GuardKeys(port);
-    this.#node = node;
     this.#port = port;
     this.#setups = setups;
   }
@@ -93,6 +90,7 @@ export class Gate {
 
   *#judgeReplies(ballot: Ballot, answered: Future<void>): Steps<void> {
     const { server, terms } = ballot;
+    // The clock is read after the guard's keys, so that it shows a gain which has expired their quarantine.
     const guardKeys = this.#guardKeys.readBehind(ballot);
     const needsCount = terms !== undefined && this.evictions.isDueAtSend(server, ballot.sentAtMs);
     const readings = {
@@ -140,7 +138,7 @@ export class Gate {
 
   #isCountOverdue({ terms, voters }: Ballot): boolean {
     if (terms === undefined || !this.evictions.isDueAtReply(this.#port.nowMs())) return false;
-    return voters.some(({ command }) => isNewKey(command, this.#node));
+    return voters.some(({ command }) => isNewKey(command));
   }
 
   #singleLosses({ terms, sentAtMs }: Ballot): readonly Loss[] {
@@ -154,13 +152,13 @@ export class Gate {
     if ("cause" in verdict) {
       this.#cast(cast, reply.kind === "unknown" ? reply : { ...verdict.reply, mayHaveRun: mayHold(reply) });
     } else if (verdict.length === 0) this.#cast(cast, reply);
-    else start(this.#rule(cast, reply, verdict));
+    else launch(this.#rule(cast, reply, verdict));
   }
 
   *#rule(cast: Cast, reply: NodeReply, losses: readonly Loss[]): Steps<void> {
     const { ballot, voter } = cast;
     const nowMs = this.#port.nowMs();
-    const ruling = ruleOn(voter, reply, { node: this.#node, nowMs, losses });
+    const ruling = ruleOn(voter, reply, { nowMs, losses });
     // For half of the round, the clocks that a new client has not read yet may still show that this one is not ahead.
     const mayChange =
       "clockGainMs" in ruling && this.clock.expectsOthers && 2 * nowMs < ballot.sentAtMs + voter.untilMs;
@@ -182,7 +180,7 @@ export class Gate {
   /** None of these voters gets a grant. Each waits for the admission only while its round has time. */
   #admit(ballot: Ballot, voters: readonly Voter[], readings: Readings): void {
     const admitted = start(this.#admitAndJudge(ballot, refusedGuardIn(voters[0]?.reply), readings));
-    for (const voter of voters) start(this.#awaitAdmission({ ballot, voter }, admitted));
+    for (const voter of voters) launch(this.#awaitAdmission({ ballot, voter }, admitted));
   }
 
   *#admitAndJudge(ballot: Ballot, guard: string | undefined, readings: Readings): Steps<Admitted> {

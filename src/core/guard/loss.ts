@@ -9,7 +9,7 @@
  * | A clock's gain | clock-watch.ts | As long as the clock has gained, and at most one maximum TTL |
  *
  * Until then, the server could vote for a second holder. So its grant counts only afterwards: it waits if its round can,
- * and is refused otherwise.
+ * and is refused otherwise. A gain also expires a quarantine key early, so the client keeps a node's clock across its restarts.
  *
  * An eviction or a gain takes single keys. A key that is still there shows that nobody else has had this server's vote, so
  * its extension counts. That is not true of a key that was set without a vote, as by a re-seed. Such a key may have taken
@@ -37,17 +37,17 @@ export const EVICTIONS_HIDDEN = "its INFO is denied, or does not show whether it
 
 /** The losses of one node, as of one write. */
 export interface Losses {
-  readonly node: string;
   readonly nowMs: number;
   readonly losses: readonly Loss[];
 }
 
 /** @returns the reply itself if it counts, or a wait, or a refusal. */
 export function ruleOn({ command, untilMs }: Voter, reply: NodeReply, found: Losses): NodeReply | Wait {
-  const { node, nowMs } = found;
+  const { nowMs } = found;
   // An error or a wrong configuration says more than a loss.
   if (reply.kind === "unknown" || (reply.kind === "refused" && reply.reason === "mismatched")) return reply;
-  const losses = found.losses.filter(({ cause }) => cause === "failback" || isNewKey(command, node));
+  const isNew = isNewKey(command) && (command.kind !== "extend" || mayHold(reply));
+  const losses = found.losses.filter(({ cause }) => cause === "failback" || isNew);
   // The server has already refused a script after a restart or a flush.
   let leftMs = "leftMs" in reply ? reply.leftMs : 0;
   let gain: Extract<Loss, { cause: "clock" }> | undefined;
@@ -70,8 +70,7 @@ export function ruleOn({ command, untilMs }: Voter, reply: NodeReply, found: Los
 }
 
 /** Whether the command's key may take, or may have taken, the place of a lost one. A resume counts like an extension. */
-export function isNewKey(command: LockCommand | GuardCommand, node: string): boolean {
-  if (command.kind !== "acquire" && command.kind !== "extend") return false;
-  if (command.kind === "acquire" && command.mustReplace !== true) return true;
-  return command.unproven?.includes(node) === true;
+export function isNewKey(command: LockCommand | GuardCommand): boolean {
+  if (command.kind === "acquire") return command.mustReplace !== true || command.isUnproven === true;
+  return command.kind === "extend" && command.isUnproven === true;
 }

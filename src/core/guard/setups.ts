@@ -1,7 +1,7 @@
 /**
  * How the gate hears of all that is not an independent master: replicas, Sentinel, durable nodes, the client-side fallback,
- * and the options `firstUse` and `heldLocks`. ../setups has them. With five plain masters and the default options, `clear`
- * changes nothing, and the other methods can only withhold a vote.
+ * and the options `firstUse` and `heldLocks`. ../setups has them. With five plain masters and the default options, they can
+ * only withhold a vote, or free a command that names no guard from the gate's judgement.
  */
 import type { GuardTerms, NodeReply } from "../../ports/command.ts";
 import type { Steps } from "../future.ts";

@@ -59,6 +59,7 @@ export class NodeGuard {
   #watchedTerms: GuardTerms | undefined;
   /** The configuration in the latest guarded command, unless the node has refused it. */
   #terms: GuardTerms | undefined;
+  #queriedAtMs = -Infinity;
 
   constructor(line: NodeLine, options: NodeGuardOptions) {
     const { node, givenAs, wantsScripts, neverEvicts, look } = options;
@@ -69,7 +70,7 @@ export class NodeGuard {
     this.#reader = new ServerReader(line, this.writer, (reply) => this.report(reply));
     this.#setupReader = new SetupReader(line, { look, readRole: (): Promise<unknown> => this.#readRole() });
     this.setups = new OtherSetups({ port: this.#setupReader, givenAs, wantsScripts });
-    this.gate = new Gate({ node, neverEvicts, port: this.#reader, setups: this.setups });
+    this.gate = new Gate({ neverEvicts, port: this.#reader, setups: this.setups });
     // A claim names its server by the `run_id` first.
     this.#claims = new ClaimHolder(node, (server) => {
       if (this.#claims.isOn(server)) options.onContested(server.slice(0, server.indexOf(" ")));
@@ -121,10 +122,15 @@ export class NodeGuard {
 
   noteQuery(): void {
     const { latest } = this.gate.clock.own;
-    const isRecent =
-      typeof latest === "object" && systemClock.machineMs() - latest.answeredAtMs <= QUERY_PAUSE_MS;
-    if (!isRecent && this.#watchedTerms !== undefined && this.#options.connection() !== undefined)
-      this.gate.clock.read(this.#watchedTerms);
+    const nowMs = systemClock.machineMs();
+    const readAtMs = Math.max(
+      this.#queriedAtMs,
+      typeof latest === "object" ? latest.answeredAtMs : -Infinity,
+    );
+    const terms = this.#options.connection() && this.#watchedTerms;
+    if (terms === undefined || nowMs - readAtMs <= QUERY_PAUSE_MS) return;
+    this.#queriedAtMs = nowMs;
+    this.gate.clock.read(terms);
   }
 
   /** @returns why the connection cannot be used yet, if it cannot. */
