@@ -136,7 +136,7 @@ export class Redlock implements AsyncDisposable {
     }
     this.#nodes = nodes;
     const claims: ServerClaims = new Map();
-    for (const node of nodes) node.join?.(claims, this.#rules.guard, nodes.length);
+    for (const node of nodes) node.join?.(claims, this.#rules.guard);
     this.#label = options.label;
     const turns = options.turnTaking === false ? undefined : new Turns(isClockFaked);
     this.#waiters = new Waiters(turns, isClockFaked);

@@ -113,17 +113,9 @@ function mismatch(effect: Effect, resumption: Resumption): Error {
 /** A mailbox with one flag. `post`, followed by the `notify` effect, wakes its waiter. */
 export class Notifier implements Mailbox {
   waiter: Waiter | undefined;
-  #isNotified = false;
-
-  get isNotified(): boolean {
-    return this.#isNotified;
-  }
-
-  clearNotification(): void {
-    this.#isNotified = false;
-  }
+  isNotified = false;
 
   post(): void {
-    this.#isNotified = true;
+    this.isNotified = true;
   }
 }

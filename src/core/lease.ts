@@ -19,9 +19,10 @@ export class Lease implements Target {
   otherTtlCount = 0;
   /** When the keys expire if every extension has run, even one that got no reply. */
   keysExpireAtMs: number;
+  /** The one listener, called synchronously when the lease is raised or ended. */
+  onChange: (() => void) | undefined;
   #deadlineMs: number;
   #ending: Ending | undefined;
-  #onChange: (() => void) | undefined;
   #reseeds: Reseeds | undefined;
   /** Extensions with `despiteQuarantine`. Those that can no longer run are dropped with the next one. */
   #keepingRounds: readonly Round[] | undefined;
@@ -109,7 +110,7 @@ export class Lease implements Target {
   raise(deadlineMs: number, nowMs: number): boolean {
     if (this.isOver(nowMs)) return false;
     this.#deadlineMs = Math.max(this.#deadlineMs, deadlineMs);
-    this.#onChange?.();
+    this.onChange?.();
     return true;
   }
 
@@ -117,12 +118,7 @@ export class Lease implements Target {
   end(ending: Ending): void {
     if (this.#ending !== undefined) return;
     this.#ending = ending;
-    this.#onChange?.();
-  }
-
-  /** Sets the one listener, called synchronously when the lease is raised or ended. */
-  set onChange(listener: (() => void) | undefined) {
-    this.#onChange = listener;
+    this.onChange?.();
   }
 }
 

@@ -117,11 +117,8 @@ export class ReleaseReplies {
 
   /** The silent nodes that are worth a wait. One that has not even answered the acquire is probably cut off. */
   #expectedCount(acquired: Round): number {
-    let count = 0;
-    for (let nodeIndex = 0; nodeIndex < this.#round.nodeCount; nodeIndex++)
-      if (this.#round.replyOf(nodeIndex) === undefined && acquired.replyOf(nodeIndex) !== undefined)
-        count += 1;
-    return count;
+    return this.#round.nodesWhere((at, reply) => reply === undefined && acquired.replyOf(at) !== undefined)
+      .length;
   }
 
   #goneCount(): number {

@@ -1,5 +1,5 @@
 /** Gives a held lock's key back to the nodes that lack it. Such a key is unproven until the node has voted for it. */
-import type { AcquireCommand, ExtendCommand, RefusalReason } from "../ports/command.ts";
+import type { AcquireCommand, ExtendCommand } from "../ports/command.ts";
 import type { DetachedResult, Procedure } from "../ports/effect.ts";
 import { now, receive, send } from "./effects.ts";
 import type { Lease } from "./lease.ts";
@@ -12,7 +12,7 @@ export function* reseedQuarantined(lease: Lease, rules: Rules): Procedure<void> 
   // A lock that was taken during a quarantine needs its key there too, if another node has restarted since.
   // A lock that can be kept must find its key instead.
   const latest = rules.guard?.keepsHeldLocks === true ? undefined : lease.round;
-  for (const nodeIndex of latest === undefined ? [] : refusersOf(latest, "quarantined")) {
+  for (const nodeIndex of latest?.refusers("quarantined") ?? []) {
     if (lease.reseeds?.wereSentTo(nodeIndex) !== true) yield* reseedNode({ nodeIndex }, lease, rules);
   }
 }
@@ -35,9 +35,9 @@ export function* reseed(
   const seen = new Set<number>();
   try {
     do {
-      for (const nodeIndex of refusersOf(round, "missing", "quarantined").filter((at) => !seen.has(at))) {
+      for (const nodeIndex of round.refusers("missing", "quarantined").filter((at) => !seen.has(at))) {
         seen.add(nodeIndex);
-        const isMissing = refusersOf(round, "missing").includes(nodeIndex);
+        const isMissing = round.refusers("missing").includes(nodeIndex);
         yield* reseedNode(isMissing ? { nodeIndex, guard: rules.guard } : { nodeIndex, raise }, lease, rules);
       }
     } while (round.silentCount > 0 && (yield* receive(round, untilMs)) === "reply");
@@ -77,15 +77,6 @@ function* reseedNode({ nodeIndex, guard, raise }: Reseed, lease: Lease, rules: R
   yield send(answer, nodeIndex, { command, untilMs });
   if (raise !== undefined)
     yield send(new Round(rules.nodeNames, nowMs), nodeIndex, { command: raise, untilMs });
-}
-
-function refusersOf(round: Round, ...reasons: readonly RefusalReason[]): readonly number[] {
-  const nodes: number[] = [];
-  for (let nodeIndex = 0; nodeIndex < round.nodeCount; nodeIndex++) {
-    const reply = round.replyOf(nodeIndex);
-    if (reply?.kind === "refused" && reasons.includes(reply.reason)) nodes.push(nodeIndex);
-  }
-  return nodes;
 }
 
 /** A TTL that reaches the deadline on the fastest permitted clock. */

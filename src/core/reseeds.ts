@@ -1,4 +1,5 @@
 import type { Round } from "./round.ts";
+import { hasBroken } from "./votes.ts";
 
 /** The re-seeds of one value, by node. */
 export class Reseeds {
@@ -32,7 +33,6 @@ export class Reseeds {
 
   /** Whether a re-seed may still run on a broken connection. */
   isUnderWay(nodeIndex: number): boolean {
-    const reply = this.#latest.get(nodeIndex)?.replyOf(nodeIndex);
-    return this.#broken.has(nodeIndex) || (reply?.kind === "unknown" && reply.mayHaveRun);
+    return this.#broken.has(nodeIndex) || hasBroken(this.#latest.get(nodeIndex)?.replyOf(nodeIndex));
   }
 }

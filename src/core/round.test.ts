@@ -27,7 +27,7 @@ describe("Round", () => {
   test("keeps a node's first reply and ignores a repeated one", () => {
     const round = new Round(["A"], 0);
     round.settle(0, GRANTED, 2);
-    round.clearNotification();
+    round.isNotified = false;
     round.settle(0, HELD, 9);
     expect(round.isNotified).toBe(false);
     expect(round.votes).toEqual([{ node: "A", kind: "granted", roundTripMs: 2 }]);

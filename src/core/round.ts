@@ -9,6 +9,7 @@ export class Round implements ReplyRecord {
   /** Monotonic time before the first command left. */
   readonly startedAtMs: number;
   waiter: Waiter | undefined;
+  isNotified = false;
   /** The caller has stopped waiting because the outcome is known. */
   isDecided = false;
   /** A node replied that it is guarded for another node list. */
@@ -23,7 +24,6 @@ export class Round implements ReplyRecord {
   #replyCount = 0;
   #grantedCount = 0;
   #unknownCount = 0;
-  #isNotified = false;
   #shouldNotify: ((nodeIndex: number) => boolean) | undefined;
 
   /** @param conflicts receives every reply, late ones too; only for commands that check the guard. */
@@ -37,14 +37,6 @@ export class Round implements ReplyRecord {
 
   get nodeCount(): number {
     return this.#nodeNames.length;
-  }
-
-  get isNotified(): boolean {
-    return this.#isNotified;
-  }
-
-  clearNotification(): void {
-    this.#isNotified = false;
   }
 
   /** Filters which replies notify, so that the waiter wakes once per round instead of once per node. */
@@ -64,7 +56,7 @@ export class Round implements ReplyRecord {
       this.hasConflict = true;
       if (this.lease?.isOver(atMs) === false) this.lease.end("lost");
     }
-    if (this.#shouldNotify === undefined || this.#shouldNotify(nodeIndex)) this.#isNotified = true;
+    if (this.#shouldNotify === undefined || this.#shouldNotify(nodeIndex)) this.isNotified = true;
   }
 
   /** Whether a membership conflict, seen in this round or another, forbids winning it. */
@@ -74,6 +66,14 @@ export class Round implements ReplyRecord {
 
   replyOf(nodeIndex: number): NodeReply | undefined {
     return this.#replies[nodeIndex];
+  }
+
+  /** The indexes of the nodes that match. */
+  nodesWhere(matches: (nodeIndex: number, reply: NodeReply | undefined) => boolean): readonly number[] {
+    const nodes: number[] = [];
+    for (let nodeIndex = 0; nodeIndex < this.nodeCount; nodeIndex++)
+      if (matches(nodeIndex, this.#replies[nodeIndex])) nodes.push(nodeIndex);
+    return nodes;
   }
 
   /** Nodes that have not answered yet. */
@@ -109,17 +109,21 @@ export class Round implements ReplyRecord {
 
   /** Nodes that denied the command by ACL. */
   get deniedCount(): number {
-    return this.#count((reply) => reply.kind === "unknown" && reply.isDenied === true);
+    return this.nodesWhere((_, reply) => reply?.kind === "unknown" && reply.isDenied === true).length;
   }
 
   refusedCount(...reasons: readonly RefusalReason[]): number {
-    if (this.answerCount === this.#grantedCount) return 0;
-    return this.#count((reply) => reply.kind === "refused" && reasons.includes(reply.reason));
+    return this.answerCount === this.#grantedCount ? 0 : this.refusers(...reasons).length;
+  }
+
+  /** The indexes of the nodes that refused for one of these reasons. */
+  refusers(...reasons: readonly RefusalReason[]): readonly number[] {
+    return this.nodesWhere((_, reply) => reply?.kind === "refused" && reasons.includes(reply.reason));
   }
 
   /** Nodes that were reachable and allowed to vote by their guard. */
   get voterCount(): number {
-    return this.#count(isVote);
+    return this.#replies.filter(isVote).length;
   }
 
   /** The ends of the reported quarantines on the caller's clock, earliest first. */
@@ -159,12 +163,6 @@ export class Round implements ReplyRecord {
 
   #repliedAtMs(nodeIndex: number): number {
     return this.#atMs[nodeIndex] ?? this.startedAtMs;
-  }
-
-  #count(matches: (reply: NodeReply) => boolean): number {
-    let count = 0;
-    for (const reply of this.#replies) if (reply !== undefined && matches(reply)) count += 1;
-    return count;
   }
 }
 

@@ -18,6 +18,7 @@ import type { Reseeds } from "./reseeds.ts";
 import { Round } from "./round.ts";
 import { backoffMs } from "./timeouts.ts";
 import type { Backoff, Rules } from "./rules.ts";
+import { hasBroken } from "./votes.ts";
 
 /** The owner value of an ended lease or a failed attempt. */
 export interface EndedValue extends Target {
@@ -109,9 +110,8 @@ function track(deletes: Deletes, { quorum, blockingDeletes }: Rules): (() => voi
  * attempt leaves no key on a node that has stayed silent: either it was never sent, or the delete is right behind it.
  */
 function blocksOthers({ ended, round, confirmedLater = [] }: Deletes, quorum: number): boolean {
-  const unconfirmed = Array.from({ length: round.nodeCount }, (_, nodeIndex) => nodeIndex).filter(
-    (nodeIndex) =>
-      (round.replyOf(nodeIndex)?.kind ?? "unknown") === "unknown" && !confirmedLater.includes(nodeIndex),
+  const unconfirmed = round.nodesWhere(
+    (nodeIndex, reply) => (reply?.kind ?? "unknown") === "unknown" && !confirmedLater.includes(nodeIndex),
   );
   const hasKey = (nodeIndex: number): boolean =>
     canHold(ended, nodeIndex) && (ended.wasHeld === true || ended.acquired.replyOf(nodeIndex) !== undefined);
@@ -125,11 +125,7 @@ function blocksOthers({ ended, round, confirmedLater = [] }: Deletes, quorum: nu
 
 /** Nodes on which repetition has yet to start. */
 function nodesToRepeat(deletes: Deletes, repeated: readonly number[]): readonly number[] {
-  const nodes: number[] = [];
-  for (let nodeIndex = 0; nodeIndex < deletes.round.nodeCount; nodeIndex++) {
-    if (mustRepeatAt(deletes, nodeIndex) && !repeated.includes(nodeIndex)) nodes.push(nodeIndex);
-  }
-  return nodes;
+  return deletes.round.nodesWhere((at) => mustRepeatAt(deletes, at) && !repeated.includes(at));
 }
 
 function mustRepeatAt({ round, ended }: Deletes, nodeIndex: number): boolean {
@@ -203,11 +199,7 @@ function mustRepeat(answer: NodeReply | undefined, late: Late): boolean {
 }
 
 function unconfirmedCount({ ended, round }: Deletes): number {
-  let count = 0;
-  for (let nodeIndex = 0; nodeIndex < round.nodeCount; nodeIndex++) {
-    if (round.replyOf(nodeIndex) === undefined && canHold(ended, nodeIndex)) count += 1;
-  }
-  return count;
+  return round.nodesWhere((nodeIndex, reply) => reply === undefined && canHold(ended, nodeIndex)).length;
 }
 
 /** A node that refused the value, or was never sent it, does not hold it. */
@@ -223,10 +215,7 @@ export function canHold(
 
 /** Whether a command that sets the value may still run on some node. */
 export function mayComeLate(ended: EndedValue): boolean {
-  for (let nodeIndex = 0; nodeIndex < ended.acquired.nodeCount; nodeIndex++) {
-    if (isUnderWay(ended, nodeIndex)) return true;
-  }
-  return false;
+  return ended.acquired.nodesWhere((nodeIndex) => isUnderWay(ended, nodeIndex)).length > 0;
 }
 
 /** Whether a connection broke with the acquire or a re-seed in flight. */
@@ -235,8 +224,4 @@ export function isUnderWay(
   nodeIndex: number,
 ): boolean {
   return reseeds?.isUnderWay(nodeIndex) === true || hasBroken(acquired.replyOf(nodeIndex));
-}
-
-function hasBroken(reply: NodeReply | undefined): boolean {
-  return reply?.kind === "unknown" && reply.mayHaveRun;
 }

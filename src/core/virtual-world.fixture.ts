@@ -153,7 +153,7 @@ export class VirtualWorld {
           resumeLater(mine, pausedUntilMs, resumption);
         } else if (wait === mine) {
           wait = undefined;
-          if (resumption.kind === "reply") mine.record?.clearNotification();
+          if (resumption.kind === "reply" && mine.record !== undefined) mine.record.isNotified = false;
           advance(resumption);
         }
       });
@@ -184,7 +184,7 @@ export class VirtualWorld {
           return { kind: "done" };
         case "receive": {
           if (effect.record.isNotified) {
-            effect.record.clearNotification();
+            effect.record.isNotified = false;
             return { kind: "reply" };
           }
           const mine: Wait = { resume: advance, record: effect.record };

@@ -34,3 +34,8 @@ export function voteFrom(reply: NodeReply, node: string, roundTripMs: number): V
   }
   return { node, kind: reply.kind, reason: reply.reason, roundTripMs };
 }
+
+/** Whether the connection broke with the command in flight, so that it may still run. */
+export function hasBroken(reply: NodeReply | undefined): boolean {
+  return reply?.kind === "unknown" && reply.mayHaveRun;
+}

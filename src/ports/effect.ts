@@ -6,10 +6,8 @@ import type { NodeReply, SentCommand } from "./command.ts";
 
 /** An object on which a procedure waits, for replies or for another procedure. */
 export interface Mailbox {
-  /** True while a wake-up is pending. */
-  readonly isNotified: boolean;
-  /** Called by the driver when it resumes the procedure. */
-  clearNotification(): void;
+  /** True while a wake-up is pending. The driver clears it when it resumes the procedure. */
+  isNotified: boolean;
   /** The waiting procedure, for a driver that stores it here. */
   waiter?: Waiter | undefined;
 }

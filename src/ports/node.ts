@@ -95,9 +95,8 @@ export interface LockNode {
   /**
    * Called with one map for all nodes of a list, so that no two of them use the same server. The latest map counts.
    * @param guard present if the restart guard is on. The node then watches its server's clock before the first command.
-   * @param nodeCount the length of the list.
    */
-  join?(claims: ServerClaims, guard?: GuardTerms, nodeCount?: number): void;
+  join?(claims: ServerClaims, guard?: GuardTerms): void;
   /** Reads the guard keys within `limitMs`. Never rejects, and fails at once during an outage. */
   readGuard?(limitMs: number): Promise<GuardReport>;
   /** Quarantines the node and replaces its guard, atomically. Never rejects. @returns why it failed, or `undefined`. */

@@ -28,7 +28,7 @@ export class KeyWatcher implements WakeUps {
   /** Each waiter reads at its own times, so no two wake together. */
   readonly spreadMs = 0;
   /** It wakes only a procedure that is waiting, so no notification is ever pending. */
-  readonly isNotified = false;
+  isNotified = false;
   waiter: Waiter | undefined;
   readonly #world: World;
   readonly #rules: Rules;
@@ -53,10 +53,6 @@ export class KeyWatcher implements WakeUps {
 
   get seesHolder(): boolean {
     return this.#isReading && this.#attempt !== undefined && this.#nodesHolding(this.#attempt).length > 0;
-  }
-
-  clearNotification(): void {
-    // None is pending.
   }
 
   /** Call at the start of each attempt. */
@@ -110,10 +106,8 @@ export class KeyWatcher implements WakeUps {
 
   /** The nodes that voted `held`, if a quorum did. After an outage or a split vote, the backoff must run its course. */
   #nodesHolding({ round }: Attempt): readonly LockNode[] {
-    const holding = this.#world.nodes.filter((_, nodeIndex) => {
-      const reply = round.replyOf(nodeIndex);
-      return reply?.kind === "refused" && reply.reason === "held";
-    });
+    const held = round.refusers("held");
+    const holding = this.#world.nodes.filter((_, nodeIndex) => held.includes(nodeIndex));
     return holding.length < this.#rules.quorum ? [] : holding;
   }
 

@@ -52,7 +52,7 @@ describe("ReleaseListener", () => {
     expect(wakeUp.isNotified).toBe(false);
     emit("C orders", "v1");
     expect(wakeUp.isNotified).toBe(true);
-    wakeUp.clearNotification();
+    wakeUp.isNotified = false;
     emit("D orders, E orders", "v1");
     expect(wakeUp.isNotified).toBe(false);
     expect(wake).toHaveBeenCalledTimes(1);

@@ -8,6 +8,7 @@ import type { LockNode } from "../ports/node.ts";
  * wait. It cannot hear a release that came before the subscription, so it also notifies once a quorum has subscribed.
  */
 export class ReleaseListener implements Mailbox {
+  isNotified = false;
   readonly #nodes: readonly LockNode[];
   readonly #target: Target;
   readonly #quorum: number;
@@ -18,7 +19,6 @@ export class ReleaseListener implements Mailbox {
   readonly #latestValues = new Map<LockNode, string>();
   /** The nodes that have confirmed the subscriptions since the last such notification. A reconnect confirms them again. */
   readonly #subscribed = new Set<LockNode>();
-  #isNotified = false;
 
   constructor(nodes: readonly LockNode[], target: Target, quorum: number) {
     this.#nodes = nodes;
@@ -33,14 +33,6 @@ export class ReleaseListener implements Mailbox {
   set waiter(waiter: Waiter | undefined) {
     this.#waiter = waiter;
     if (waiter !== undefined && !this.#isListening) this.#listen();
-  }
-
-  get isNotified(): boolean {
-    return this.#isNotified;
-  }
-
-  clearNotification(): void {
-    this.#isNotified = false;
   }
 
   end(): void {
@@ -80,7 +72,7 @@ export class ReleaseListener implements Mailbox {
   }
 
   #notify(): void {
-    this.#isNotified = true;
+    this.isNotified = true;
     this.#waiter?.wake();
   }
 }

@@ -106,7 +106,7 @@ export class Run<Result> implements Waiter, SetMember {
   wake(): void {
     const wait = this.#wait;
     if (wait?.kind !== "receive") return;
-    wait.record.clearNotification();
+    wait.record.isNotified = false;
     this.#resume(wait, REPLY);
   }
 
@@ -197,7 +197,7 @@ export class Run<Result> implements Waiter, SetMember {
         return DONE;
       case "receive":
         if (effect.record.isNotified) {
-          effect.record.clearNotification();
+          effect.record.isNotified = false;
           return REPLY;
         }
         effect.record.waiter = this;

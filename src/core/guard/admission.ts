@@ -5,7 +5,7 @@
  */
 import { GRANTED, type GuardTerms, type NodeReply } from "../../ports/command.ts";
 import { type Future, start, type Steps } from "../future.ts";
-import type { Motion } from "./ballot.ts";
+import { type Motion, unknownFor } from "./ballot.ts";
 import { admissionOf, type Candidate } from "./guard-admission.ts";
 import { describeGuard, keyOf, mismatchReply } from "./guard-record.ts";
 import { CLOSED, type ServerPort } from "./server-port.ts";
@@ -25,8 +25,6 @@ const UNDECIDED = "it needs a new guard, and too few nodes answered to confirm t
 const CHANGED = "its guard changed while this client was replacing it";
 /** An idle client asks the other nodes again after a pause, which doubles. */
 const PAUSE = { firstMs: 250, longestMs: 30_000 };
-
-const unknownFor = (cause: string): NodeReply => ({ kind: "unknown", cause, mayHaveRun: false });
 
 /** The admissions of one node. Inside this class, `granted` stands for no objection, and is not a vote. */
 export class Admissions {

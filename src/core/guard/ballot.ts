@@ -61,3 +61,8 @@ export function purposeOf(command: LockCommand | GuardCommand): Purpose {
 export function mayHold(reply: NodeReply): boolean {
   return reply.kind === "unknown" ? reply.mayHaveRun : reply.kind === "granted" || reply.mayHold === true;
 }
+
+/** No vote, for a command that has not run. */
+export function unknownFor(cause: string): Extract<NodeReply, { kind: "unknown" }> {
+  return { kind: "unknown", cause, mayHaveRun: false };
+}

@@ -9,7 +9,7 @@ import type { GuardCommand, GuardTerms, LockCommand, NodeReply } from "../../por
 import type { GivenAs } from "../../ports/node.ts";
 import { whyLocksCannotBeKept } from "../configuration/held-locks.ts";
 import { type Future, start, type Steps } from "../future.ts";
-import type { Ballot, Clearance, Motion, Voter } from "../guard/ballot.ts";
+import { type Ballot, type Clearance, type Motion, unknownFor, type Voter } from "../guard/ballot.ts";
 import type { Loss } from "../guard/loss.ts";
 import type { Server } from "../guard/server.ts";
 import type { Objection, SetupCheck, Setups } from "../guard/setups.ts";
@@ -36,8 +36,6 @@ const FREE: Clearance = { kind: "free" };
 const UNGUARDED: Clearance = { kind: "unguarded" };
 const ADMIT: Clearance = { kind: "admit" };
 const GUARDED_BEFORE = "the node was not found unguarded on this connection";
-
-const unknownFor = (cause: string): Objection["reply"] => ({ kind: "unknown", cause, mayHaveRun: false });
 
 /** The other set-ups of one node. */
 export class OtherSetups implements Setups {

@@ -26,10 +26,6 @@ export function isCleanup({ kind }: SentCommand): boolean {
 export class HeldCommands {
   #commands: HeldCommand[] = [];
 
-  get count(): number {
-    return this.#commands.length;
-  }
-
   push(held: HeldCommand): void {
     this.#commands.push(held);
   }

@@ -11,9 +11,10 @@ import type { GuardCommand, GuardTerms, LockCommand, NodeReply } from "../../por
 import { queueRealMicrotask } from "../../runtime/real-timers.ts";
 import type { ServerConnection } from "../connection/handshake.ts";
 import type { Settle } from "./held-commands.ts";
+import type { Recipient } from "./quick-command.ts";
 import { replyFromWire } from "./replies.ts";
 import { type CommandEncoder, type Encoded, unguarded, type WireCommand } from "./wire.ts";
-import type { CommandWriter, Recipient } from "./writer.ts";
+import type { CommandWriter } from "./writer.ts";
 
 /** What a node does with its commands. */
 export interface ExchangeEnds {

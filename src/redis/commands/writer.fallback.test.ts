@@ -1,6 +1,7 @@
 import { describe, expect, test } from "vitest";
 import type { WireCommand } from "./wire.ts";
-import { type Recipient, writeEncoded } from "./writer.ts";
+import type { Recipient } from "./quick-command.ts";
+import { writeEncoded } from "./writer.ts";
 
 const TAKE: WireCommand = { name: "SET", args: ["orders", "v1", "PX", "1000", "NX"] };
 const SWAP = { name: "SET", args: ["orders", "v1", "PX", "1000", "IFEQ", "v0"], orElse: TAKE } as const;

@@ -1,6 +1,7 @@
 import type { Redis } from "ioredis";
 import { describe, expect, test } from "vitest";
-import { CommandWriter, type SendableCommand, type WritableClient } from "./writer.ts";
+import type { SendableCommand } from "./quick-command.ts";
+import { CommandWriter, type WritableClient } from "./writer.ts";
 
 /** A client that records writes, and refuses them once it is disconnected. */
 function fakeClient(keyPrefix?: string) {
@@ -13,6 +14,12 @@ function fakeClient(keyPrefix?: string) {
       // As the server reads them.
       write: (text: string, encoding: BufferEncoding) => writes.push(Buffer.from(text, encoding).toString()),
     } as unknown as Redis["stream"],
+    commandQueue: {
+      get length() {
+        return queue.length;
+      },
+      push: ({ command }) => queue.push(command as SendableCommand),
+    },
     sendCommand: (command, collector) => {
       if (client.isDisconnected) {
         command.reject(new Error("away"));
@@ -80,6 +87,35 @@ describe("CommandWriter", () => {
     expect(writes).toEqual([]);
     await new Promise((resolve) => setImmediate(resolve));
     expect(writes).toEqual([text("a") + text("b")]);
+  });
+
+  test("a run of SETs is written as it is, and each gets its own reply or failure", () => {
+    const { client, writes, queue } = fakeClient();
+    const writer = new CommandWriter(client);
+    const keys = Array.from({ length: 10 }, (_, index) => `k${String(index)}`);
+    const heard: string[] = [];
+    const writeAll = () => {
+      for (const key of keys) {
+        writer.write(command(key), {
+          onAnswer: (answer) => heard.push(`${key} ${String(answer)}`),
+          onFailure: ({ message }) => heard.push(`${key} ${message}`),
+        });
+      }
+      writer.flush();
+    };
+    writeAll();
+    expect(writes).toEqual([keys.map(text).join("")]);
+    expect(new Set(queue).size).toBe(2);
+    for (const [index, one] of queue.entries()) {
+      if (index % 3 === 2) one.reject(new Error(String(index)));
+      else one.resolve(index);
+    }
+    expect(heard.splice(0)).toEqual(keys.map((key, index) => `${key} ${String(index)}`));
+
+    client.isDisconnected = true;
+    writeAll();
+    expect(writes).toHaveLength(1);
+    expect(heard.map((line) => line.split(" ")[0])).toEqual(keys);
   });
 
   test("pending commands can be flushed at once", async () => {

@@ -2,19 +2,24 @@
  * Coalesces each tick's commands into one socket write, because system calls dominate under load. A busy node also
  * waits until pending replies are read, so that the commands they trigger share the write.
  *
- * Consecutive single-key deletes in a write become one script call. Only a delete that this call performed counts. Every
- * other is sent again alone, which is safe at any later time because its value has ended. A denied key or a sharding
- * proxy therefore changes no reply. Consecutive extensions share a call too: see `merged-extensions.ts`.
+ * A long run of commands of one kind shares its work. Its text is encoded once for all nodes, and a tracer sees one command.
+ *
+ * - `SET`s stay separate commands, but share one record in the queue of ioredis.
+ * - Single-key deletes become one script call. Only a delete that this call performed counts. Every other is sent again
+ *   alone, which is safe at any later time because its value has ended. A denied key or a sharding proxy therefore changes no
+ *   reply.
+ * - Extensions share a call too: see `merged-extensions.ts`.
  */
 import type { Redis } from "ioredis";
 import { nextRealTick, setRealImmediate } from "../../runtime/real-timers.ts";
 import type { Scope } from "../../runtime/run.ts";
 import { captureScope } from "../../runtime/system.ts";
+import { isServerError } from "../server-errors.ts";
 import { answerAt, extendEach, haveSameGuard, isMergeableExtension, UNMERGED } from "./merged-extensions.ts";
+import { QuickCommand, type Recipient, type SendableCommand } from "./quick-command.ts";
 import { rememberLatest } from "./remember-latest.ts";
 import { DELETE_SCRIPT, SCRIPT_GRANTED } from "./scripts.ts";
-import { isServerError } from "../server-errors.ts";
-import { type EncodedCommand, type WireCommand, wireText, withText } from "./wire.ts";
+import { type EncodedCommand, type WireCommand, wireText } from "./wire.ts";
 
 /** Compares each key with the value at its position in ARGV. Returns a `1` for each deleted key, and a `0` for others and repeats. */
 const DELETE_EACH_SCRIPT = `
@@ -27,22 +32,17 @@ if #own > 0 then redis.call('DEL', unpack(own)) end
 return table.concat(marks)`.trim();
 
 /** Fewer commands save too little to pay for the longer script. */
-const MERGED_MIN = 8;
-/** The server does nothing else while it runs the script. */
-const MERGED_MAX = 100;
-
-/** Receives a command's result. Exactly one method is called, asynchronously. */
-export interface Recipient {
-  onAnswer(answer: unknown): void;
-  /** Receives a server or connection error. */
-  onFailure(failure: Error): void;
-}
+const RUN_MIN = 8;
+/** The server does nothing else while it runs a script. */
+const RUN_MAX = 100;
 
 /** The part of an ioredis client that is needed. */
 export interface WritableClient {
   readonly options: { readonly keyPrefix?: string | undefined };
   readonly stream: Redis["stream"];
-  /** Puts a command into the queue of those that wait for an answer, and its text into `collector`. */
+  /** The commands that wait for an answer. */
+  readonly commandQueue: { readonly length: number; push(item: { command: unknown }): unknown };
+  /** Puts a command into that queue, and its text into `collector`. Otherwise it rejects the command at once. */
   sendCommand(command: SendableCommand, collector: Collector): unknown;
 }
 
@@ -53,6 +53,18 @@ interface Collector {
   write(text: string): void;
 }
 
+/** A command in the buffer. Without a key prefix, all nodes of a round share this object. */
+interface Outgoing {
+  readonly command: WireCommand;
+  /** One write carries the commands of many callers, and a tracer must see each in its own context. */
+  readonly scope: Scope;
+  readonly kind: "set" | "delete" | "extension" | "alone";
+  /** Its encoding, once a node has needed it. */
+  text?: string | undefined;
+  /** The latest run that began with it, and that run's encoding. */
+  shared?: { readonly run: readonly Outgoing[]; readonly call: Outgoing } | undefined;
+}
+
 /** Buffers one client's commands. Commands sent directly on the client may overtake those of the same tick. */
 export class CommandWriter {
   /** Set it for each connection. It turns itself off if a delete succeeds only alone. */
@@ -61,8 +73,10 @@ export class CommandWriter {
   mergesExtensions = true;
   readonly #client: WritableClient;
   readonly #collector: Collector;
-  #waiting: BufferedCommand[] = [];
   readonly #isBusy: () => boolean;
+  #waiting: Outgoing[] = [];
+  /** One for each waiting command. */
+  #recipients: Recipient[] = [];
   #last: (() => void)[] = [];
   #text = "";
 
@@ -73,20 +87,45 @@ export class CommandWriter {
     this.#collector = {
       isPipeline: true,
       destination: { redis: client },
-      write: (text) => {
-        this.#text += text;
-      },
+      write: (text) => (this.#text += text),
     };
   }
 
   /** Writes a command at the end of the tick. */
   write(command: WireCommand, recipient: Recipient): void {
-    this.#add(new BufferedCommand(withKeyPrefix(command, this.#client.options.keyPrefix ?? ""), recipient));
+    const prefixed = withKeyPrefix(command, this.#client.options.keyPrefix ?? "");
+    // A command that has its text is a constant, which many callers send.
+    this.#add(prefixed.text === undefined ? outgoingOfRound(prefixed) : outgoing(prefixed), recipient);
   }
 
-  #add(command: BufferedCommand): void {
+  /** Calls back just before the next write, so that the commands which the callback writes follow all others. */
+  writeLast(writeCommands: () => void): void {
+    this.#schedule();
+    this.#last.push(writeCommands);
+  }
+
+  /** Writes the buffer now. Call it before closing the connection. */
+  readonly flush = (): void => {
+    for (const writeCommands of this.#last) writeCommands();
+    const waiting = this.#waiting;
+    const recipients = this.#recipients;
+    this.#last = [];
+    this.#waiting = [];
+    this.#recipients = [];
+    for (let from = 0; from < waiting.length;) {
+      const to = this.#endOfRun(waiting, from);
+      this.#sendRun(waiting.slice(from, to), recipients.slice(from, to));
+      from = to;
+    }
+    const text = this.#text;
+    this.#text = "";
+    if (text !== "") this.#client.stream.write(text, "latin1");
+  };
+
+  #add(command: Outgoing, recipient: Recipient): void {
     this.#schedule();
     this.#waiting.push(command);
+    this.#recipients.push(recipient);
   }
 
   /**
@@ -98,92 +137,84 @@ export class CommandWriter {
       (this.#isBusy() ? setRealImmediate : nextRealTick)(this.flush);
   }
 
-  /** Calls back just before the next write, so that the commands which the callback writes follow all others. */
-  writeLast(writeCommands: () => void): void {
-    this.#schedule();
-    this.#last.push(writeCommands);
+  /** The index after the run that starts at `from`. A short run is cut to one command. */
+  #endOfRun(waiting: readonly Outgoing[], from: number): number {
+    let to = from + 1;
+    while (to - from < RUN_MAX && this.#canShare(waiting[from], waiting[to])) to += 1;
+    return to - from < RUN_MIN ? from + 1 : to;
   }
 
-  /** The number of commands in the buffer. */
-  get waitingCount(): number {
-    return this.#waiting.length;
+  #canShare(first: Outgoing | undefined, next: Outgoing | undefined): boolean {
+    if (next === undefined || first?.kind !== next.kind) return false;
+    if (next.kind === "extension") return this.mergesExtensions && haveSameGuard(first.command, next.command);
+    return next.kind === "delete" ? this.mergesDeletes : next.kind === "set";
   }
 
-  /** Writes the buffer now. Call it before closing the connection. */
-  readonly flush = (): void => {
-    for (const writeCommands of this.#last) writeCommands();
-    this.#last = [];
-    const waiting = this.#merged(this.#waiting);
-    this.#waiting = [];
+  #sendRun(run: readonly Outgoing[], recipients: readonly Recipient[]): void {
+    const [first] = run;
+    if (first === undefined) return;
+    if (run.length === 1) this.#send(first, recipients);
+    else if (first.kind === "set") this.#sendSets(sharedBy(first, run), recipients);
+    else if (first.kind === "delete") this.#send(sharedBy(first, run), [this.#ofDeletes(run, recipients)]);
+    else this.#send(sharedBy(first, run), [this.#ofExtensions(recipients)]);
+  }
+
+  #send(one: Outgoing, recipients: readonly Recipient[]): void {
+    one.text ??= wireText(one.command);
     // oxlint-disable-next-line typescript/unbound-method -- The scope gives it its receiver.
-    for (const command of waiting) command.scope.runInAsyncScope(this.#collect, this, command);
-    const text = this.#text;
-    this.#text = "";
-    if (text !== "") this.#client.stream.write(text, "latin1");
-  };
-
-  #collect(command: BufferedCommand): void {
-    this.#client.sendCommand(new QuickCommand(command), this.#collector);
+    one.scope.runInAsyncScope(this.#collect, this, new QuickCommand(one.command, one.text, recipients));
   }
 
-  /** Replaces each long run of deletes or extensions by one call. The order is unchanged. */
-  #merged(commands: readonly BufferedCommand[]): readonly BufferedCommand[] {
-    if (commands.length < MERGED_MIN) return commands;
-    const merged: BufferedCommand[] = [];
-    let run: BufferedCommand[] = [];
-    const endRun = (): void => {
-      if (run.length < MERGED_MIN) merged.push(...run);
-      else merged.push(run[0]?.mergesAs === "delete" ? this.#deleteCall(run) : this.#extendCall(run));
-      run = [];
-    };
-    for (const command of commands) {
-      const [first] = run;
-      if (run.length === MERGED_MAX || (first !== undefined && !canShareCall(first, command))) endRun();
-      const isOn = command.mergesAs === "delete" ? this.mergesDeletes : this.mergesExtensions;
-      (isOn && command.mergesAs !== undefined ? run : merged).push(command);
+  #collect(command: QuickCommand): void {
+    this.#client.sendCommand(command, this.#collector);
+  }
+
+  /** ioredis checks the connection for the first, which has the text of all. If it rejects that one, none is written. */
+  #sendSets(sets: Outgoing, recipients: readonly Recipient[]): void {
+    const { commandQueue } = this.#client;
+    const queuedCount = commandQueue.length;
+    const others = { command: new QuickCommand(sets.command, "", recipients.slice(1)) };
+    this.#send(sets, recipients.slice(0, 1));
+    const isQueued = commandQueue.length > queuedCount;
+    for (let count = 1; count < recipients.length; count++) {
+      if (isQueued) commandQueue.push(others);
+      else others.command.reject(new Error("the connection cannot be written to"));
     }
-    endRun();
-    return merged;
   }
 
-  #extendCall(run: readonly BufferedCommand[]): BufferedCommand {
-    return new BufferedCommand(extendEach(run.map(({ command }) => command)), {
-      onAnswer: (answer) => {
-        for (const [index, { recipient }] of run.entries()) recipient.onAnswer(answerAt(answer, index));
-      },
+  #ofExtensions(recipients: readonly Recipient[]): Recipient {
+    return {
+      onAnswer: (answer) => recipients.forEach((one, index) => one.onAnswer(answerAt(answer, index))),
       onFailure: (failure) => {
         const isRejected = isServerError(failure);
         if (isRejected) this.mergesExtensions = false;
-        for (const { recipient } of run) recipient.onFailure(isRejected ? UNMERGED : failure);
+        for (const one of recipients) one.onFailure(isRejected ? UNMERGED : failure);
       },
-    });
+    };
   }
 
-  #deleteCall(run: readonly BufferedCommand[]): BufferedCommand {
+  #ofDeletes(run: readonly Outgoing[], recipients: readonly Recipient[]): Recipient {
     const onAnswer = (answer: unknown): void => {
       const deleted = typeof answer === "string" && answer.length === run.length ? answer : "";
-      for (const [index, one] of run.entries()) {
-        if (deleted[index] === "1") one.recipient.onAnswer(SCRIPT_GRANTED);
-        else this.#sendAlone(one);
-      }
+      recipients.forEach((one, index) => {
+        if (deleted[index] === "1") one.onAnswer(SCRIPT_GRANTED);
+        else if (run[index] !== undefined) this.#sendAlone(run[index], one);
+      });
     };
     const onFailure = (failure: Error): void => {
-      if (isServerError(failure)) for (const one of run) this.#sendAlone(one);
-      else for (const { recipient } of run) recipient.onFailure(failure);
+      if (isServerError(failure)) onAnswer("");
+      else for (const one of recipients) one.onFailure(failure);
     };
-    return new BufferedCommand(deleteEach(run.map(({ command }) => command)), { onAnswer, onFailure });
+    return { onAnswer, onFailure };
   }
 
-  #sendAlone({ command, recipient }: BufferedCommand): void {
-    const alone = new BufferedCommand(command, {
-      onAnswer: (answer) => {
-        if (answer === SCRIPT_GRANTED) this.mergesDeletes = false;
-        recipient.onAnswer(answer);
-      },
-      onFailure: (failure) => recipient.onFailure(failure),
-    });
-    alone.mergesAs = undefined;
-    this.#add(alone);
+  #sendAlone({ command, scope }: Outgoing, recipient: Recipient): void {
+    const onAnswer = (answer: unknown): void => {
+      if (answer === SCRIPT_GRANTED) this.mergesDeletes = false;
+      recipient.onAnswer(answer);
+    };
+    const onFailure = (failure: Error): void => recipient.onFailure(failure);
+    this.#add({ command, scope, kind: "alone" }, { onAnswer, onFailure });
   }
 }
 
@@ -218,121 +249,34 @@ export function writeEncoded(
   });
 }
 
-function canShareCall(first: BufferedCommand, next: BufferedCommand): boolean {
-  if (first.mergesAs !== next.mergesAs) return false;
-  return first.mergesAs === "delete" || haveSameGuard(first.command, next.command);
+function outgoing(command: WireCommand): Outgoing {
+  return { command, scope: captureScope(), kind: kindOf(command), text: command.text, shared: undefined };
 }
 
-/**
- * The latest calls. Without a key prefix all nodes share their command objects, so a call is encoded once. A `WeakMap` would
- * carry every delete into V8's old generation.
- */
-const encodedCalls: { readonly deletes: readonly WireCommand[]; readonly call: WireCommand }[] = [];
-const ENCODED_CALLS_MAX = 16;
+const outgoingOfRound = rememberLatest(outgoing);
 
-function deleteEach(deletes: readonly WireCommand[]): WireCommand {
-  const known = encodedCalls.find((one) => one.deletes[0] === deletes[0]);
-  if (known?.deletes.length === deletes.length && known.deletes.every((one, at) => one === deletes[at]))
-    return known.call;
-  const argsAt = (index: number): string[] => deletes.map(({ args }) => args[index] ?? "");
-  const args = [DELETE_EACH_SCRIPT, String(deletes.length), ...argsAt(2), ...argsAt(3)];
-  const call = withText({ name: "EVAL", args });
-  encodedCalls.unshift({ deletes, call });
-  if (encodedCalls.length > ENCODED_CALLS_MAX) encodedCalls.pop();
+function kindOf(command: WireCommand): Outgoing["kind"] {
+  if (command.name !== "EVAL") return command.name === "SET" ? "set" : "alone";
+  if (command.args[0] === DELETE_SCRIPT) return "delete";
+  return isMergeableExtension(command) ? "extension" : "alone";
+}
+
+/** What is written for a run. The first node encodes it for the others. */
+function sharedBy(first: Outgoing, run: readonly Outgoing[]): Outgoing {
+  const { shared } = first;
+  if (shared?.run.length === run.length && shared.run.every((one, at) => one === run[at])) return shared.call;
+  const call = outgoing(commandOfRun(first, run));
+  first.shared = { run, call };
   return call;
 }
 
-/** The part of a command that ioredis uses. */
-export interface SendableCommand {
-  readonly name: string;
-  readonly args: readonly unknown[];
-  /** Receives the raw reply. Instrumentation may wrap it. */
-  resolve(answer: unknown): void;
-  /** Called with the server's error, or when the connection breaks or cannot be written to. */
-  reject(failure: Error): void;
-  readonly promise: Promise<unknown> | undefined;
-  /** Whether its tracing channel has seen it. */
-  readonly isTraced: boolean;
-  setReplyContext(context: object): void;
-  /** The RESP encoding. */
-  toWritable(stream: object): string | Buffer;
-}
-
-const LOWER_CASE: Readonly<Record<WireCommand["name"], string>> = {
-  SET: "set",
-  EVAL: "eval",
-  EXISTS: "exists",
-  GET: "get",
-  MGET: "mget",
-  INFO: "info",
-  DELEX: "delex",
-  DELIFEQ: "delifeq",
-  PUBLISH: "publish",
-  TIME: "time",
-};
-
-/** All nodes of a round share its context. */
-const scopeOfRound = rememberLatest<WireCommand, Scope>(captureScope);
-
-/** A command in the buffer. If it is merged with others, ioredis never sees it. */
-class BufferedCommand {
-  readonly command: WireCommand;
-  readonly recipient: Recipient;
-  /** One write carries the commands of many callers, and a tracer must see each in its own context. */
-  readonly scope: Scope;
-  /** Encoded at once, while the encoding for the previous node is cached, unless it may not be needed. */
-  readonly text: string | undefined;
-  mergesAs: "delete" | "extension" | undefined;
-
-  constructor(command: WireCommand, recipient: Recipient) {
-    this.command = command;
-    this.recipient = recipient;
-    // A command that has its text is a constant, which many callers send.
-    this.scope = command.text === undefined ? scopeOfRound(command) : captureScope();
-    this.mergesAs = command.name === "EVAL" ? mergeKindOf(command) : undefined;
-    this.text = command.text ?? (this.mergesAs === undefined ? wireText(command) : undefined);
-  }
-}
-
-/**
- * A minimal ioredis command. The original allocates promises and closures that cost more than the rest of a lock. This
- * one supports RESP 2 only and bypasses the tracing channel.
- */
-class QuickCommand implements SendableCommand {
-  /** Lower case, as in the tables of ioredis. */
-  readonly name: string;
-  readonly args: readonly string[];
-  readonly isTraced = true;
-  readonly promise = undefined;
-  readonly #buffered: BufferedCommand;
-
-  constructor(buffered: BufferedCommand) {
-    this.name = LOWER_CASE[buffered.command.name];
-    this.args = buffered.command.args;
-    this.#buffered = buffered;
-  }
-
-  /** Not methods: tracers replace these two, and call the originals without `this`. */
-  readonly resolve = (answer: unknown): void => {
-    this.#buffered.recipient.onAnswer(textFromAnswer(answer));
-  };
-
-  readonly reject = (failure: Error): void => {
-    this.#buffered.recipient.onFailure(failure);
-  };
-
-  toWritable(): string {
-    return this.#buffered.text ?? wireText(this.#buffered.command);
-  }
-
-  setReplyContext(): void {
-    // Replies are not mapped.
-  }
-}
-
-function mergeKindOf(script: WireCommand): BufferedCommand["mergesAs"] {
-  if (script.args[0] === DELETE_SCRIPT) return "delete";
-  return isMergeableExtension(script) ? "extension" : undefined;
+function commandOfRun({ kind, command: first }: Outgoing, run: readonly Outgoing[]): WireCommand {
+  const commands = run.map(({ command }) => command);
+  if (kind === "set") return { name: "SET", args: first.args, text: wireText(...commands) };
+  if (kind === "extension") return extendEach(commands);
+  const argsAt = (index: number): string[] => commands.map(({ args }) => args[index] ?? "");
+  const args = [DELETE_EACH_SCRIPT, String(run.length), ...argsAt(2), ...argsAt(3)];
+  return { name: "EVAL", args };
 }
 
 /** Prefixes the command's keys or channel. */
@@ -343,17 +287,4 @@ function withKeyPrefix(command: WireCommand, prefix: string): WireCommand {
     name === "EVAL" ? [2, Number(args[1])] : [0, name === "MGET" ? args.length : 1];
   const isKey = (index: number): boolean => index >= firstKey && index < firstKey + keyCount;
   return { name, args: args.map((arg, index) => (isKey(index) ? `${prefix}${arg}` : arg)) };
-}
-
-const [LETTER_O, LETTER_K] = Buffer.from("OK");
-
-/** Every granted SET has this reply, and `toString` is a call into Node.js. */
-function isOk(answer: Buffer): boolean {
-  return answer.length === 2 && answer[0] === LETTER_O && answer[1] === LETTER_K;
-}
-
-/** Converts buffers to strings, recursively. */
-function textFromAnswer(answer: unknown): unknown {
-  if (Buffer.isBuffer(answer)) return isOk(answer) ? "OK" : answer.toString();
-  return Array.isArray(answer) ? answer.map(textFromAnswer) : answer;
 }

@@ -17,7 +17,6 @@ export class GuardWarnings {
   /** The server's error, once it has denied a script on this connection. */
   scriptDenial: string | undefined;
   readonly #options: GuardWarningsOptions;
-  readonly #warned = new Set<string>();
   /** The connection whose guard was read for a downgrade since the guard last changed. */
   #downgradeCheckedOn: Server | undefined;
 
@@ -77,9 +76,7 @@ export class GuardWarnings {
     this.#downgradeCheckedOn = undefined;
   }
 
-  #once(what: string, reason: string): void {
-    if (this.#warned.has(what)) return;
-    this.#warned.add(what);
-    this.#options.warnOfRisk(`${reason}: ${GUARDED_FROM_HERE}`);
+  #once(topic: string, reason: string): void {
+    this.#options.warnOfRisk(`${reason}: ${GUARDED_FROM_HERE}`, topic);
   }
 }

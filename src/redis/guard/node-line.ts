@@ -17,8 +17,8 @@ export interface NodeLine {
   readonly disconnectReason: () => string;
   /** Reports each message once. */
   readonly warn: (message: string) => void;
-  /** The same, for a message that two holders are possible. */
-  readonly warnOfRisk: (message: string) => void;
+  /** The same, for a message that two holders are possible. Of the messages with one topic, it reports the first. */
+  readonly warnOfRisk: (message: string, topic?: string) => void;
 }
 
 interface Question {

@@ -54,7 +54,7 @@ function* stopIfWatched(step: LabEffect["kind"] | "return", { watchedSteps }: Dr
 
 /** The commands of a tick are written when it ends. They must leave before the worker blocks, but no reply may be read. */
 function* awaitEndOfTick(): Procedure<void> {
-  const mailbox: Mailbox = { isNotified: false, clearNotification: () => undefined };
+  const mailbox: Mailbox = { isNotified: false };
   setImmediate(() => mailbox.waiter?.wake());
   yield { kind: "receive", record: mailbox, untilMs: Infinity };
 }

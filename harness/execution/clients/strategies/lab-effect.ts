@@ -136,10 +136,6 @@ class SingleReply implements ReplyRecord {
     this.reply = reply;
     this.isNotified = true;
   }
-
-  clearNotification(): void {
-    this.isNotified = false;
-  }
 }
 
 /** Sends another command in a send's place and waits for its reply; `undefined`: none came until its time. */

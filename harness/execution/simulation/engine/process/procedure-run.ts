@@ -200,7 +200,7 @@ class ProcedureRun<Result> implements Waiter, Sleeper {
 
   #receive(record: Mailbox, untilMs: number): Resumption | undefined {
     if (record.isNotified) {
-      record.clearNotification();
+      record.isNotified = false;
       return REPLY;
     }
     this.#waitsForRecord = record;
@@ -211,7 +211,7 @@ class ProcedureRun<Result> implements Waiter, Sleeper {
 
   /** Called when the awaited mailbox has a notification. */
   wake(): void {
-    this.#waitsForRecord?.clearNotification();
+    if (this.#waitsForRecord !== undefined) this.#waitsForRecord.isNotified = false;
     this.#resume(REPLY);
   }
 

@@ -1,4 +1,4 @@
-/** A single idle server gets the start of a long burst at once. Several nodes get all of it in one write. */
+/** A burst of acquires reaches each node in one write, and the gate judges all of it. */
 import { Socket } from "node:net";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { createNodes } from "../../src/index.ts";
@@ -26,22 +26,26 @@ function watchWrites() {
       .map((text) => [...text.matchAll(/\*\d+\r\n\$\d+\r\n(\w+)/g)].map(([, name]) => name));
 }
 
-test("one node gets 32 acquires before the tick ends, with its clock and its guard read behind them", async () => {
+test("one node gets a burst in one write, with its clock and its guard read behind it", async () => {
   const { redlock } = await openOn(1);
   const writes = watchWrites();
 
-  const acquiring = NAMES.map((name) => redlock.acquire(name, 60_000));
-  const [early, ...others] = writes();
+  await Promise.all(NAMES.map((name) => redlock.acquire(name, 60_000)));
 
+  const [write, ...others] = writes();
   expect(others).toEqual([]);
-  expect(early?.slice(0, 32)).toEqual(Array(32).fill("SET"));
-  expect(early?.slice(32)).toEqual(expect.arrayContaining(["TIME", "MGET"]));
-  await Promise.all(acquiring);
-  expect(
-    writes()
-      .flat()
-      .filter((name) => name === "SET"),
-  ).toHaveLength(NAMES.length);
+  expect(write?.slice(0, NAMES.length)).toEqual(NAMES.map(() => "SET"));
+  expect(write?.slice(NAMES.length)).toEqual(expect.arrayContaining(["TIME", "MGET"]));
+});
+
+test("each lock of a burst gets its own vote", async () => {
+  const { redlock, servers } = await openOn(1);
+  const taken = ["job0", "job41", "job99"];
+  for (const name of taken) await servers[0]!.ask("SET", name, "rival");
+
+  const locks = await Promise.all(NAMES.map((name) => redlock.tryAcquire(name, 60_000)));
+
+  expect(NAMES.filter((_, index) => locks[index] === undefined)).toEqual(taken);
 });
 
 test("no vote of such a burst counts after the server has lost its data", async () => {
