@@ -480,7 +480,7 @@ export class Redlock implements AsyncDisposable {
       if (checking !== undefined) request.waitMs = waitMs - (await checking);
       this.#throwIfClosed();
       const observe = this.#observers.areListening
-        ? this.#observeAcquire(targetText(target), ttlMs)
+        ? observeAcquire(this.#lockContext, { resource: targetText(target), ttlMs })
         : undefined;
       const procedure = this.#afterFirstUse(procedureFor(request));
       const acquiring = this.#driver.run(procedure, { isInterruptible: true, abort });
@@ -548,10 +548,6 @@ export class Redlock implements AsyncDisposable {
       this.#isFirstUse = false;
     }
     return yield* procedure;
-  }
-
-  #observeAcquire(resource: string, ttlMs: number): ReturnType<typeof observeAcquire> {
-    return observeAcquire({ observers: this.#observers, clock: this.#world.clock }, { resource, ttlMs });
   }
 
   #throwIfClosed(): void {

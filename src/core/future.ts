@@ -11,7 +11,9 @@ type Ending<Value> = { readonly value: Value } | { readonly failure: unknown };
 /** A value that comes later. Only the first ending counts, and nobody has to handle a failure. */
 export class Future<Value> {
   #ending: Ending<Value> | undefined;
-  #listeners: (() => void)[] | undefined;
+  /** Nearly every future has one listener, and an array would cost more than the future. */
+  #onEnd: (() => void) | undefined;
+  #laterListeners: (() => void)[] | undefined;
 
   resolve(value: Value): void {
     this.#end({ value });
@@ -23,8 +25,9 @@ export class Future<Value> {
 
   /** Calls back at once if it has ended. */
   whenEnded(listener: () => void): void {
-    if (this.#ending === undefined) (this.#listeners ??= []).push(listener);
-    else listener();
+    if (this.#ending !== undefined) listener();
+    else if (this.#onEnd === undefined) this.#onEnd = listener;
+    else (this.#laterListeners ??= []).push(listener);
   }
 
   /** Waits until this or the timer has ended, and then ends the timer. @returns whether this has ended. */
@@ -49,7 +52,8 @@ export class Future<Value> {
   #end(ending: Ending<Value>): void {
     if (this.#ending !== undefined) return;
     this.#ending = ending;
-    for (const listener of this.#listeners ?? []) listener();
+    this.#onEnd?.();
+    this.#laterListeners?.forEach((listener) => listener());
   }
 }
 
@@ -73,6 +77,6 @@ export function start<Result>(steps: Steps<Result>): Future<Result> {
 
 /** Starts steps that nobody awaits. Their failure is a bug, so it is thrown at whoever has resumed them. */
 export function launch(steps: Steps<void>): void {
-  const result = start(steps);
-  result.whenEnded(() => result.value);
+  const advance = (): void => steps.next().value?.whenEnded(advance);
+  advance();
 }

@@ -153,7 +153,7 @@ export class TestNode {
     const count = (counted: NodeReply): void => void (vote = counted);
     ballot.voters.push({ command, untilMs: atMs + 1000, reply: isWritten ? reply : undefined, count });
     const replies = new Future<void>();
-    start(this.gate.judge(ballot, replies));
+    this.gate.judge(ballot, replies);
     this.nowMs = Math.max(this.nowMs, repliedAtMs);
     replies.resolve();
     return vote;

@@ -1,7 +1,7 @@
 import * as fc from "fast-check";
 import { describe, expect, test, vi } from "vitest";
 import { GRANTED, HELD, type LockCommand, MISSING, type NodeReply } from "../../ports/command.ts";
-import { Future, start } from "../future.ts";
+import { Future } from "../future.ts";
 import { RECORD_TTL_MS } from "./evictions.ts";
 import type { EvictionRecord } from "./server-port.ts";
 import { answered, failed, guardOf, serverOf, TERMS, TestNode } from "./gate.fixture.ts";
@@ -224,7 +224,7 @@ describe("after the clock has jumped", () => {
     const count = vi.fn();
     const ballot = keys.open(ACQUIRE, SERVER, 0);
     ballot.voters.push({ command: ACQUIRE, untilMs: 1000, reply: GRANTED, count });
-    start(keys.gate.judge(ballot, answered(undefined)));
+    keys.gate.judge(ballot, answered(undefined));
     expect([keys.pauses.map(({ forMs }) => forMs), count.mock.calls]).toEqual([[600], []]);
 
     keys.pauses[0]?.pause.resolve();

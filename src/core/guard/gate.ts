@@ -80,12 +80,12 @@ export class Gate {
    * Call just before the write leaves, unless the ballot is `free`. Each voter with a reply is counted in the end.
    * @param answered ends when each voter has its reply, or has failed.
    */
-  *judge(ballot: Ballot, answered: Future<void>): Steps<void> {
+  judge(ballot: Ballot, answered: Future<void>): void {
     const { clearance } = ballot;
     ballot.sentAtMs = this.#port.nowMs();
     if (clearance.kind === "admit") this.#admit(ballot, ballot.voters, NO_READINGS);
-    else if (clearance.kind === "withheld") yield* this.#withhold(ballot, clearance.reply);
-    else yield* this.#judgeReplies(ballot, answered);
+    else if (clearance.kind === "withheld") launch(this.#withhold(ballot, clearance.reply));
+    else launch(this.#judgeReplies(ballot, answered));
   }
 
   *#judgeReplies(ballot: Ballot, answered: Future<void>): Steps<void> {

@@ -37,7 +37,7 @@ const LOWER_CASE: Readonly<Record<WireCommand["name"], string>> = {
   TIME: "time",
 };
 
-/** Takes one reply for each recipient, in order. It supports RESP 2 only, and bypasses the tracing channel. */
+/** It supports RESP 2 only, and bypasses the tracing channel. */
 export class QuickCommand implements SendableCommand {
   /** Lower case, as in the tables of ioredis. */
   readonly name: string;
@@ -45,21 +45,19 @@ export class QuickCommand implements SendableCommand {
   readonly isTraced = true;
   readonly promise = undefined;
   readonly #text: string;
-  readonly #recipients: readonly Recipient[];
-  #nextIndex = 0;
+  readonly #recipient: Recipient;
 
-  constructor({ name, args }: WireCommand, text: string, recipients: readonly Recipient[]) {
+  constructor({ name, args }: WireCommand, text: string, recipient: Recipient) {
     this.name = LOWER_CASE[name];
     this.args = args;
     this.#text = text;
-    this.#recipients = recipients;
+    this.#recipient = recipient;
   }
 
   /** Not methods: tracers replace these two, and call the originals without `this`. */
-  readonly resolve = (answer: unknown): void =>
-    this.#recipients[this.#nextIndex++]?.onAnswer(textFromAnswer(answer));
+  readonly resolve = (answer: unknown): void => this.#recipient.onAnswer(textFromAnswer(answer));
 
-  readonly reject = (failure: Error): void => this.#recipients[this.#nextIndex++]?.onFailure(failure);
+  readonly reject = (failure: Error): void => this.#recipient.onFailure(failure);
 
   toWritable(): string {
     return this.#text;

@@ -2,7 +2,7 @@
  * The next write to one node. Each command joins the ballot of the commands that are like it. Just before the write leaves,
  * the gate gets each ballot, and its questions follow the commands. The gate judges when all replies have come.
  */
-import { Future, launch } from "../../core/future.ts";
+import { Future } from "../../core/future.ts";
 import { type Ballot, purposeOf, termsOf, type Voter } from "../../core/guard/ballot.ts";
 import type { Gate } from "../../core/guard/gate.ts";
 import { canBePlain } from "../../core/guard/guard-keys.ts";
@@ -145,6 +145,6 @@ export class NextWrite {
   /** A later command must not join, because it would follow the gate's questions. */
   #judge(share: Share): void {
     this.#shares = this.#shares.filter((other) => other !== share);
-    if (share.ballot.voters.length > 0) launch(this.#guard.gate.judge(share.ballot, share.answered));
+    if (share.ballot.voters.length > 0) this.#guard.gate.judge(share.ballot, share.answered);
   }
 }

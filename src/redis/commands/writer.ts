@@ -112,11 +112,14 @@ export class CommandWriter {
     this.#last = [];
     this.#waiting = [];
     this.#recipients = [];
-    for (let from = 0; from < waiting.length;) {
-      const to = this.#endOfRun(waiting, from);
-      this.#sendRun(waiting.slice(from, to), recipients.slice(from, to));
-      from = to;
-    }
+    let sentCount = 0;
+    recipients.forEach((recipient, from) => {
+      const first = waiting[from];
+      if (first === undefined || from < sentCount) return;
+      sentCount = this.#endOfRun(waiting, from);
+      if (sentCount === from + 1) this.#send(first, recipient);
+      else this.#sendRun(first, waiting.slice(from, sentCount), recipients.slice(from, sentCount));
+    });
     const text = this.#text;
     this.#text = "";
     if (text !== "") this.#client.stream.write(text, "latin1");
@@ -150,19 +153,17 @@ export class CommandWriter {
     return next.kind === "delete" ? this.mergesDeletes : next.kind === "set";
   }
 
-  #sendRun(run: readonly Outgoing[], recipients: readonly Recipient[]): void {
-    const [first] = run;
-    if (first === undefined) return;
-    if (run.length === 1) this.#send(first, recipients);
-    else if (first.kind === "set") this.#sendSets(sharedBy(first, run), recipients);
-    else if (first.kind === "delete") this.#send(sharedBy(first, run), [this.#ofDeletes(run, recipients)]);
-    else this.#send(sharedBy(first, run), [this.#ofExtensions(recipients)]);
+  #sendRun(first: Outgoing, run: readonly Outgoing[], recipients: readonly Recipient[]): void {
+    const call = sharedBy(first, run);
+    if (first.kind === "set") this.#sendSets(call, recipients);
+    else if (first.kind === "delete") this.#send(call, this.#ofDeletes(run, recipients));
+    else this.#send(call, this.#ofExtensions(recipients));
   }
 
-  #send(one: Outgoing, recipients: readonly Recipient[]): void {
+  #send(one: Outgoing, recipient: Recipient): void {
     one.text ??= wireText(one.command);
     // oxlint-disable-next-line typescript/unbound-method -- The scope gives it its receiver.
-    one.scope.runInAsyncScope(this.#collect, this, new QuickCommand(one.command, one.text, recipients));
+    one.scope.runInAsyncScope(this.#collect, this, new QuickCommand(one.command, one.text, recipient));
   }
 
   #collect(command: QuickCommand): void {
@@ -173,8 +174,13 @@ export class CommandWriter {
   #sendSets(sets: Outgoing, recipients: readonly Recipient[]): void {
     const { commandQueue } = this.#client;
     const queuedCount = commandQueue.length;
-    const others = { command: new QuickCommand(sets.command, "", recipients.slice(1)) };
-    this.#send(sets, recipients.slice(0, 1));
+    let index = 0;
+    const inOrder: Recipient = {
+      onAnswer: (answer) => recipients[index++]?.onAnswer(answer),
+      onFailure: (failure) => recipients[index++]?.onFailure(failure),
+    };
+    const others = { command: new QuickCommand(sets.command, "", inOrder) };
+    this.#send(sets, inOrder);
     const isQueued = commandQueue.length > queuedCount;
     for (let count = 1; count < recipients.length; count++) {
       if (isQueued) commandQueue.push(others);
