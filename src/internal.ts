@@ -1,6 +1,18 @@
 /** The one non-public module that the lab imports. It is not part of the package's API. */
 export type { AcquireOutcome, AcquireRequest } from "./core/acquisition.ts";
-export { sendOf } from "./core/effects.ts";
+export { survey } from "./core/configuration/guard-survey.ts";
+export { commandOf, sendOf } from "./core/effects.ts";
+export { Future, start } from "./core/future.ts";
+export { purposeOf, termsOf, type Voter } from "./core/guard/ballot.ts";
+export { RECORD_TTL_MS } from "./core/guard/evictions.ts";
+export { Gate } from "./core/guard/gate.ts";
+export type { GuardChange } from "./core/guard/guard-admission.ts";
+export { canBePlain } from "./core/guard/guard-keys.ts";
+export type { ClockReading } from "./core/guard/server-clock.ts";
+export { CLOSED, type ServerPort } from "./core/guard/server-port.ts";
+export type { Replication, Server } from "./core/guard/server.ts";
+export { OtherSetups } from "./core/setups/other-setups.ts";
+export type { SetupPort } from "./core/setups/setup-port.ts";
 export { extend, type ExtendOutcome } from "./core/extend.ts";
 export { renew, type RenewalEnd } from "./core/renew.ts";
 export {
@@ -36,6 +48,7 @@ export {
   type ExtendCommand,
   type GuardCommand,
   type GuardTerms,
+  type GuardVerdict,
   type LockCommand,
   resourcesOf,
   type SentCommand,
@@ -58,7 +71,7 @@ export type {
   TokenSource,
   MonotonicClock,
 } from "./ports/effect.ts";
-export type { NodeFacts, LockNode } from "./ports/node.ts";
+export type { GuardReport, NodeFacts, LockNode } from "./ports/node.ts";
 export { ReconnectPauses, CONNECTION_OPTIONS } from "./redis/connection/connection-policy.ts";
 export { endpointFromEntry, readAddress } from "./redis/address/parse-endpoint.ts";
 export {
@@ -69,10 +82,12 @@ export {
   SCRIPT_MISSING,
   SCRIPT_QUARANTINED,
 } from "./redis/commands/scripts.ts";
-export { factsFromAnswers } from "./redis/server-info.ts";
+export { type AdmitArguments, admitArgumentsOf } from "./redis/commands/wire.ts";
+export { factsFromAnswers, replicationFrom } from "./redis/server-info.ts";
 export { replyFromWire } from "./redis/commands/replies.ts";
 export { Driver } from "./runtime/driver.ts";
 export type { World } from "./runtime/run.ts";
+export { SURVEY_LIMIT_MS } from "./runtime/survey-guards.ts";
 export { validitySignal } from "./validity-signal.ts";
 
 interface Runtime {

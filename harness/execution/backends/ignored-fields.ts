@@ -58,8 +58,6 @@ function ignoredFieldsOf(
         "replica",
         "with snapshotAgeMs, the node has only its first replica. Remove replica",
       );
-    case "back-up-node":
-      return ignoredIf(isProcedures, "node", NO_SOCKETS);
     case "rewind-counter":
       if (isForeignLock(strategy)) return [["lostCount", `${strategy} does not use the lab's counter`]];
       return ignoredIf(

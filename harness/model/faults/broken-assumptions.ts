@@ -8,9 +8,15 @@
  * Each `by…` function is the `breaks` of a row in fault-catalogue.ts.
  */
 import type { Allowance } from "../plan/allowance.ts";
-import { longestLifetimeMs, type RunPlan, usesFallback } from "../plan/run-plan.ts";
+import {
+  longestLifetimeMs,
+  readsClocks,
+  type RunPlan,
+  usesFallback,
+  waitsAfterEviction,
+} from "../plan/run-plan.ts";
 import { isSafeFailover, isSafeRedirect } from "../plan/server-groups.ts";
-import { isGainSeen } from "./clock-gains.ts";
+import { isBeforeWork, isFrozenWhileIdle, isGainSeen } from "./clock-gains.ts";
 import type { FaultOf } from "./fault.ts";
 import { lostInRestart } from "./key-loss.ts";
 import {
@@ -24,9 +30,18 @@ import type { Trigger } from "./trigger.ts";
 
 export type Assumption = Allowance | "nothing";
 
-export function byJump(fault: FaultOf<"jump-clock">, plan: RunPlan): Assumption {
-  const isForward = fault.byMs > 0;
-  return isForward && !isGainSeen(fault, plan) ? "clock-jump" : "nothing";
+export function byJump(fault: FaultOf<"jump-clock">, plan: RunPlan, when: Trigger): Assumption {
+  const cutsNoKey = fault.byMs <= 0 || (readsClocks(plan) && isBeforeWork(when, plan));
+  return cutsNoKey || isGainSeen(fault, plan) ? "nothing" : "clock-jump";
+}
+
+/** A stopped clock harms only a holder. */
+export function bySuspension(fault: FaultOf<"suspend-worker">, plan: RunPlan): Assumption {
+  return plan.settings.noticesSuspension || isFrozenWhileIdle(fault, plan) ? "nothing" : "suspend";
+}
+
+export function byEviction(_fault: unknown, plan: RunPlan): Assumption {
+  return waitsAfterEviction(plan) && plan.deployment === undefined ? "nothing" : "eviction";
 }
 
 export function byNodeRate(fault: FaultOf<"skew-clock">, plan: RunPlan): Assumption {

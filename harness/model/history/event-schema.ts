@@ -163,6 +163,8 @@ export const WORKER_EVENTS = [
     ...inCall,
     hold: name,
     outcome: z.enum(["released", "expired", "unconfirmed"]),
+    /** The release has found the lock lost, so `using` would reject. */
+    wasLost: z.literal(true).exactOptional(),
     votes,
   }),
   // One step in passing a lock to another process. Each `received` ends in `resumed`, `released` or `failed`.

@@ -144,6 +144,11 @@ export function isWholeStack(name: string): boolean {
   return name === COORDINATOR.name || isLockPath(name) || lockLibraryOf(name) !== undefined;
 }
 
+/** Whether the simulator runs this plan on the whole stack. */
+export function needsWholeStack(plan: { readonly strategy: string; readonly asProcedures?: true }): boolean {
+  return isWholeStack(plan.strategy) && !(plan.strategy === COORDINATOR.name && plan.asProcedures === true);
+}
+
 /** Whether it is a user's module or a library, which runs in the worker's own process. */
 export const isInProcessLock = (strategy: string): boolean =>
   isForeignLock(strategy) && adapterClientOf(strategy) === undefined;

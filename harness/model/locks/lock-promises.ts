@@ -29,7 +29,7 @@ export function promisesFor(plan: RunPlan): readonly LockPromise[] {
     ...(hasConflict || lacksTokens || mayStandBack(plan) ? [] : (["progress"] as const)),
     ...(startsLate ? [] : (["time-limits"] as const)),
     "cleanup",
-    ...(strategy === COORDINATOR.name ? (["api"] as const) : []),
+    ...(strategy === COORDINATOR.name && plan.asProcedures !== true ? (["api"] as const) : []),
   ];
 }
 

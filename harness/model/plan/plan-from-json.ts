@@ -26,6 +26,7 @@ const FRAME_SCHEMA = z.looseObject({
   system: slug.optional(),
   topology: z.enum(GROUP_KINDS).optional(),
   strategy: z.string().min(1).default("redlock"),
+  asProcedures: z.literal(true).optional(),
   settings: PARTIAL_SETTINGS_SCHEMA,
 });
 
@@ -36,7 +37,7 @@ const FRAME_SCHEMA = z.looseObject({
 export function planFromJson(json: unknown, source: string): RunPlan {
   const data = parseInput(FRAME_SCHEMA, json, `${source} is not a valid schedule`);
   const { version, scenario, variant, seed, nodes, system, strategy, settings: given, ...rest } = data;
-  const { topology, ...unchecked } = rest;
+  const { topology, asProcedures, ...unchecked } = rest;
   const settings = { ...DEFAULT_SETTINGS, ...withoutAbsent(given) };
   return atSource(source, () => {
     checkSettings(settings);
@@ -60,6 +61,7 @@ export function planFromJson(json: unknown, source: string): RunPlan {
       settings,
       ...systemField(system),
       ...(topology !== undefined && { topology }),
+      ...(asProcedures && { asProcedures }),
     });
   });
 }

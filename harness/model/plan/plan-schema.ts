@@ -383,6 +383,13 @@ export const FAULT_SCHEMA = z.discriminatedUnion("kind", [
     node: name,
   }),
   strictObject({
+    /** An operator denies `TIME` in the ACL, or sets a `maxmemory-policy` that evicts. Simulation only. */
+    kind: z.literal("configure-node"),
+    node: name,
+    to: z.enum(["deny-time", "evict"]),
+    forMs,
+  }),
+  strictObject({
     /** Stops replication to one replica, counted from 1. */
     kind: z.literal("hold-replication"),
     node: name,

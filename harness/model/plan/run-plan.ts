@@ -32,6 +32,11 @@ export interface RunPlan extends Timeline {
   readonly topology?: GroupKind;
   /** The client: `redlock`, another built-in name, or the path of a module. */
   readonly strategy: string;
+  /**
+   * The simulator drives the coordinator's procedures and its guard directly, without sockets or Lua. That is much
+   * faster, and works in a browser. Real servers run the whole coordinator anyway.
+   */
+  readonly asProcedures?: true;
   readonly settings: LabSettings;
 }
 

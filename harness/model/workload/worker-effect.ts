@@ -97,7 +97,12 @@ export type WorkerResumption =
   | { readonly kind: "was-read"; readonly accepted: boolean; readonly saw: string | null }
   | { readonly kind: "replica-answered"; readonly isHeld: boolean }
   | { readonly kind: "written"; readonly accepted: boolean }
-  | { readonly kind: "released"; readonly outcome: ReleaseKind; readonly votes?: readonly Vote[] };
+  | {
+      readonly kind: "released";
+      readonly outcome: ReleaseKind;
+      readonly votes?: readonly Vote[];
+      readonly wasLost?: true;
+    };
 
 export type WorkerProcedure<Result = void> = Generator<WorkerEffect, Result, WorkerResumption>;
 

@@ -324,9 +324,10 @@ export function extendedEvent(
 }
 
 function releasedEvent(
-  { outcome, votes }: AnswerOf<"released">,
+  { outcome, votes, wasLost }: AnswerOf<"released">,
   { worker, call, hold }: Omit<Asked, "resource">,
 ): WorkerEvent {
   if (votes === undefined) return { kind: "release-returned", worker, call, hold, outcome };
+  if (wasLost === true) return { kind: "release-returned", worker, call, hold, outcome, votes, wasLost };
   return { kind: "release-returned", worker, call, hold, outcome, votes };
 }

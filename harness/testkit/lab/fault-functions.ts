@@ -167,6 +167,11 @@ export function backUpNode(node: NodeName, options: Moment = {}): Injection {
   return injection({ ...options, kind: "back-up-node", node });
 }
 
+/** Denies `TIME` in the node's ACL, or turns its eviction on. */
+export function configureNode(node: NodeName, options: Options<"configure-node", "node">): Injection {
+  return injection({ ...options, kind: "configure-node", node });
+}
+
 /** Stops replication to one of the node's replicas. */
 export function holdReplication(node: NodeName, options: Options<"hold-replication", "node">): Injection {
   return injection({ ...options, kind: "hold-replication", node });

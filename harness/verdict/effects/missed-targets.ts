@@ -96,6 +96,7 @@ const TARGETS: Readonly<Record<FaultKind, Target>> = {
   "fail-over": REPLACED_SERVER,
   "fail-back": REPLACED_SERVER,
   "back-up-node": LATER_WORK,
+  "configure-node": LATER_WORK,
   "hold-replication": LATER_WORK,
   "hold-sentinels": LATER_WORK,
   "redirect-address": CONNECTION,

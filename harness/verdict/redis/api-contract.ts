@@ -89,7 +89,8 @@ const RULES: Readonly<Record<string, Rule>> = {
 };
 
 export const checkApiContract: Checker = (history, _demands, plan) => {
-  if (plan?.strategy !== "coordinator") return notApplicable("it needs a plan for the strategy coordinator");
+  if (plan?.strategy !== "coordinator" || plan.asProcedures === true)
+    return notApplicable("it needs a plan for the strategy coordinator");
   if (history.header.backend !== "simulated") return notApplicable(NEEDS_EXACT_TIMES);
   // If the run was aborted, its calls were cut short, and the liveness rules would blame them wrongly. `settling`
   // reports the abort. The safety rules still apply to what happened before it.

@@ -12,6 +12,8 @@ import { endOfRun, type SpanMs } from "../../evidence/moment.ts";
 import { blocksUntilMs, longestTtlOf, ownersOf, wasCutOff } from "../../evidence/keys/key-owners.ts";
 import { touches } from "../../evidence/reachability.ts";
 import { without } from "../../evidence/spans.ts";
+import type { CoverageRequirements, RunPlan } from "../../model/plan/run-plan.ts";
+import { findExcessCosts } from "./defence-costs.ts";
 import { areOfDifferentCallers, unhinderedSpans } from "./unhindered.ts";
 
 /** A span in which nothing blocked a call. */
@@ -20,19 +22,21 @@ interface Opportunity {
   readonly span: SpanMs;
 }
 
-export function checkProgress(history: History): Verdict {
+export function checkProgress(history: History, _demands?: CoverageRequirements, plan?: RunPlan): Verdict {
+  return verdictFromEvidence([...findMissedLocks(history), ...findExcessCosts(history, plan)]);
+}
+
+function findMissedLocks(history: History): readonly Evidence[] {
   const failed = acquiresOf(history).filter(isUnsuccessful);
-  if (failed.length === 0) return verdictFromEvidence([]);
+  if (failed.length === 0) return [];
   const timelineEndMs = endOfTimeline(history);
-  return verdictFromEvidence(
-    failed.flatMap((call) =>
-      unhinderedSpans(call, timelineEndMs, history)
-        .flatMap((span) => without(span, blockingKeys({ call, span }, history)))
-        .map((span) => ({ call, span }))
-        .filter((opportunity) => hasTimeEnough(opportunity, history))
-        .slice(0, 1)
-        .map(noProgressEvidence),
-    ),
+  return failed.flatMap((call) =>
+    unhinderedSpans(call, timelineEndMs, history)
+      .flatMap((span) => without(span, blockingKeys({ call, span }, history)))
+      .map((span) => ({ call, span }))
+      .filter((opportunity) => hasTimeEnough(opportunity, history))
+      .slice(0, 1)
+      .map(noProgressEvidence),
   );
 }
 

@@ -11,6 +11,7 @@
 import type { GuardTerms, GuardVerdict } from "../../ports/command.ts";
 import type { GuardReport, GuardState } from "../../ports/node.ts";
 import { accepts, isOfEarlierProcess, recordFromText } from "../guard/guard-record.ts";
+import { Future } from "../future.ts";
 import { majorityOf } from "../rules.ts";
 
 /** @returns `undefined` while the remaining nodes must be awaited. */
@@ -62,4 +63,42 @@ export function raises(terms: GuardTerms, found: GuardTerms): boolean {
 /** The configuration in the node's guard, if it has a readable one. */
 export function termsIn({ guard }: Pick<GuardState, "guard">): GuardTerms | undefined {
   return recordFromText(guard ?? "")?.terms;
+}
+
+/**
+ * Collects the nodes' guards until they decide.
+ * @param grace until it ends, a verdict that allows a write waits for the remaining nodes, which may have another list.
+ *   The verdict ends it.
+ */
+export function survey(
+  readings: readonly Future<GuardReport>[],
+  terms: GuardTerms,
+  grace: Future<void>,
+): Future<GuardVerdict> {
+  const result = new Future<GuardVerdict>();
+  const reports: GuardReport[] = [];
+  let isGraceOver = false;
+  const decide = (): void => {
+    const verdict = verdictFrom(reports, readings.length, terms);
+    if (verdict === undefined) return;
+    if (verdict.kind !== "opposed" && reports.length < readings.length && !isGraceOver) return;
+    const isDurable = reports.filter(hasDurableGuard).length >= majorityOf(readings.length);
+    result.resolve(isDurable && verdict.kind === "majority" ? { isDurable, ...verdict } : verdict);
+    grace.resolve();
+  };
+  grace.whenEnded(() => {
+    isGraceOver = true;
+    decide();
+  });
+  for (const reading of readings) {
+    reading.whenEnded(() => {
+      reports.push(reading.value);
+      decide();
+    });
+  }
+  return result;
+}
+
+function hasDurableGuard(report: GuardReport): boolean {
+  return report.kind === "read" && recordFromText(report.guard ?? "")?.durability === "durable";
 }

@@ -2,6 +2,7 @@
 import { CLOSED } from "../../core/guard/server-port.ts";
 import { guardToWrite, type Server } from "../../core/guard/server.ts";
 import type { GuardChange } from "../../core/guard/guard-admission.ts";
+import { admitArgumentsOf } from "../commands/wire.ts";
 import {
   GUARD_KEY,
   keyOf,
@@ -43,28 +44,14 @@ export class GuardWriter {
    * @returns the rest of the quarantine, or `undefined` if another client has written another guard.
    * @throws the server's or the connection's error.
    */
-  async admit(
-    server: Server,
-    { admission, candidate, verdict, marginMs }: GuardChange,
-  ): Promise<number | undefined> {
+  async admit(server: Server, change: GuardChange): Promise<number | undefined> {
+    const { candidate, verdict } = change;
     const { guard, terms } = candidate;
     this.#warnings.ofDowngrade(server);
     if (verdict?.kind === "majority" && verdict.isDurable === true)
       this.#warnings.ofVolatileGuard(server, guard);
-    const record = guardToWrite({ ...terms, longestLifetimeMs: admission.longestLifetimeMs }, server, guard);
-    const isAdopted = admission.kind === "adopt";
-    const lengthMs = isAdopted ? quarantineMsOf(terms) : admission.quarantineMs + marginMs;
-    const when = isAdopted ? "never" : admission.isForced ? "always" : "if-found";
-    const writing = this.#line.client.eval(
-      ADMIT_SCRIPT,
-      2,
-      GUARD_KEY,
-      QUARANTINE_KEY,
-      record,
-      lengthMs,
-      guard,
-      when,
-    );
+    const args = admitArgumentsOf(server, change);
+    const writing = this.#line.client.eval(ADMIT_SCRIPT, 2, GUARD_KEY, QUARANTINE_KEY, ...args);
     this.repeatRaises();
     this.prepareRaise(terms);
     const answer = await writing;

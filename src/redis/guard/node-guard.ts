@@ -17,11 +17,12 @@ import type {
   ServerClaim,
   ServerClaims,
 } from "../../ports/node.ts";
+import { promiseOf } from "../../runtime/futures.ts";
 import { systemClock } from "../../runtime/system.ts";
 import type { PutOff, ServerConnection } from "../connection/handshake.ts";
 import { GuardWarnings } from "./guard-warnings.ts";
 import { GuardWriter } from "./guard-writer.ts";
-import { type NodeLine, promiseOf } from "./node-line.ts";
+import type { NodeLine } from "./node-line.ts";
 import { ServerReader } from "./server-reader.ts";
 import { SetupReader } from "./setup-reader.ts";
 

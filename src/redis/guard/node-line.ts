@@ -58,18 +58,3 @@ export function ignoreRefusal(failure: unknown): undefined {
   if (!isRefusal(failure)) throw failure;
   return undefined;
 }
-
-/** Ends as the promise does. */
-export function futureOf<Value>(promise: Promise<Value>): Future<Value> {
-  const future = new Future<Value>();
-  promise.then(
-    (value) => future.resolve(value),
-    (failure: unknown) => future.reject(failure),
-  );
-  return future;
-}
-
-/** Ends as the future does. */
-export function promiseOf<Value>(future: Future<Value>): Promise<Value> {
-  return new Promise<void>((resolve) => future.whenEnded(resolve)).then(() => future.value);
-}

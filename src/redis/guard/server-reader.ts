@@ -13,6 +13,7 @@ import {
 } from "../../core/guard/server-port.ts";
 import type { Server } from "../../core/guard/server.ts";
 import type { AcquireCommand, GuardTerms, GuardVerdict, NodeReply } from "../../ports/command.ts";
+import { futureOf } from "../../runtime/futures.ts";
 import { clearRealTimeout, setRealTimeout } from "../../runtime/real-timers.ts";
 import { systemClock } from "../../runtime/system.ts";
 import { replyFromFailure, replyFromWire } from "../commands/replies.ts";
@@ -21,7 +22,7 @@ import { twemproxyOf } from "../connection/client.ts";
 import { failureText, isServerError, unknownReply } from "../server-errors.ts";
 import { counterFrom, evictionPolicyFrom, replicationFrom, timeMsFrom } from "../server-info.ts";
 import type { GuardWriter } from "./guard-writer.ts";
-import { futureOf, ignoreRefusal, type NodeLine, askBehind } from "./node-line.ts";
+import { ignoreRefusal, type NodeLine, askBehind } from "./node-line.ts";
 
 const READ_GUARD = [withText({ name: "MGET", args: [GUARD_KEY, QUARANTINE_KEY] })];
 /** Redis 6 takes only one section in each call. */

@@ -6,13 +6,14 @@ import { CLOSED } from "../../core/guard/server-port.ts";
 import type { Replication, Server } from "../../core/guard/server.ts";
 import type { SetupPort } from "../../core/setups/setup-port.ts";
 import type { NodeLook } from "../../ports/node.ts";
+import { futureOf } from "../../runtime/futures.ts";
 import { RECORD_PROMOTION_SCRIPT } from "../commands/setup-scripts.ts";
 import { withText } from "../commands/wire.ts";
 import { ManagedClient } from "../connection/client.ts";
 import type { SentinelWatch } from "../sentinel/sentinel-watch.ts";
 import { isServerError, isTransientError } from "../server-errors.ts";
 import { infoFieldsFrom, replicationFrom } from "../server-info.ts";
-import { askBehind, futureOf, ignoreRefusal, type NodeLine } from "./node-line.ts";
+import { askBehind, ignoreRefusal, type NodeLine } from "./node-line.ts";
 
 const MILLIS_PER_SECOND = 1000;
 /** The default of `repl-backlog-ttl`. */

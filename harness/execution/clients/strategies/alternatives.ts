@@ -1,4 +1,5 @@
 /** Locks on one master: what Redlock is weighed against. */
+import { COORDINATOR } from "../../../model/locks/libraries.ts";
 import type { LabSettings } from "../../../model/plan/lab-settings.ts";
 import { intercept, perform } from "./lab-effect.ts";
 import type { Strategy } from "./strategy.ts";
@@ -7,6 +8,9 @@ export const REDLOCK: Strategy = {
   name: "redlock",
   summary: "Our core algorithm, simulated without Lua.",
 };
+
+/** The coordinator in a plan with `asProcedures`. */
+export const COORDINATOR_PROCEDURES: Strategy = { ...COORDINATOR, awaitsLoss: true };
 
 const ON_ONE_MASTER: Pick<Strategy, "settings" | "rules"> = {
   settings: (settings) => ({ ...settings, nodeCount: 1, quorum: 1 }),

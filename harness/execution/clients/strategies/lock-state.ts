@@ -122,9 +122,10 @@ export class LockState {
     return this.#context.calls.release({ lease, acquired, longestTtlMs });
   }
 
-  takeRelease({ kind, round }: ReleaseOutcome): Released {
+  takeRelease({ kind, round, wasLost }: ReleaseOutcome): Released {
     this.#lock = undefined;
-    return { kind: "released", outcome: kind, votes: round.votes };
+    const isReported = wasLost === true && this.#context.calls.awaitsLoss;
+    return { kind: "released", outcome: kind, votes: round.votes, ...(isReported && { wasLost }) };
   }
 }
 

@@ -45,6 +45,8 @@ export interface Strategy extends Client {
   readonly clock?: "wall";
   /** Renewal ignores `maxHoldMs`. */
   readonly renewsForEver?: true;
+  /** A release finds out whether the lock was lost, as that of `using` does. */
+  readonly awaitsLoss?: true;
   /** The rules of all calls. */
   readonly rules?: (rules: Rules) => Rules;
   readonly acquire?: (
@@ -62,6 +64,7 @@ export interface StrategyCalls {
   readonly extend: (lease: Lease, ttlMs: number) => LabProcedure<ExtendOutcome>;
   readonly release: (held: Held) => LabProcedure<ReleaseOutcome>;
   readonly renewsForEver: boolean;
+  readonly awaitsLoss: boolean;
 }
 
 /** @param visibleCount how many nodes the worker has a connection to at the moment. */
@@ -85,11 +88,13 @@ export function callsOf(strategy: Strategy, given: Rules, visibleCount: () => nu
       const shipped = (own: Rules) => extend(lease, { ttlMs }, own);
       return strategy.extend?.({ ...call(shipped), lease, ttlMs }) ?? shipped(rules);
     },
-    release: (held) => {
+    release: (asked) => {
+      const held = strategy.awaitsLoss === true ? { ...asked, awaitsLoss: true } : asked;
       const shipped = (own: Rules, as = held) => releaseOf(as, waiters, own);
       return strategy.release?.({ ...call(shipped), shipped, held }) ?? shipped(rules);
     },
     renewsForEver: strategy.renewsForEver ?? false,
+    awaitsLoss: strategy.awaitsLoss ?? false,
   };
 }
 

@@ -2,11 +2,13 @@
 import { type RedlockOptions, type Rules, rulesFrom } from "../../../../src/internal.ts";
 import { outrunReplicasOf } from "../../../model/faults/fault.ts";
 import type { NodeName } from "../../../model/history/event.ts";
+import { COORDINATOR } from "../../../model/locks/libraries.ts";
 import { majorityOf } from "../../../model/plan/lab-settings.ts";
-import { longestLifetimeMs, type RunPlan } from "../../../model/plan/run-plan.ts";
+import { longestLifetimeMs, readsClocks, type RunPlan } from "../../../model/plan/run-plan.ts";
 import type { RandomStream } from "../../../model/random-stream.ts";
 import { ProtectedResource } from "../../../model/workload/protected-resource.ts";
 import { RETRY, type WorkerPlan } from "../../../model/workload/worker-plan.ts";
+import { COORDINATOR_PROCEDURES } from "../../clients/strategies/alternatives.ts";
 import { SimulatedNode, wholeSeconds } from "../redis/simulated-node.ts";
 import { simulatedStrategyOf } from "../../systems/registry.ts";
 import type { Environment } from "./fault-injector.ts";
@@ -26,14 +28,16 @@ export interface EnvironmentParts
 /** Node clocks start at a random phase within a second, which decides when background syncs run. */
 const WALL_START_COUNT = 1000;
 
-export function createEnvironment(parts: EnvironmentParts): Environment {
+export function createEnvironment(given: EnvironmentParts): Environment {
+  const parts = { ...given, plan: withEqualClocks(given.plan) };
   const { plan, queue, random, record, script, beforeEffect, runDueActions } = parts;
   const { settings } = plan;
   const rules = rulesFor(plan.nodes, settings.quorum, plan);
   const nodes = plan.nodes.map((name) => openNode(name, rules, parts));
   const counter = new TokenCounter();
   const resource = new ProtectedResource(settings);
-  const strategy = simulatedStrategyOf(plan.strategy);
+  const isCoordinator = plan.strategy === COORDINATOR.name && plan.asProcedures === true;
+  const strategy = isCoordinator ? COORDINATOR_PROCEDURES : simulatedStrategyOf(plan.strategy);
   const inRun = {
     // The shop needs tokens even though the resource does not check them.
     settings: plan.workload === undefined ? settings : { ...settings, fencing: true },
@@ -46,6 +50,7 @@ export function createEnvironment(parts: EnvironmentParts): Environment {
     strategy,
     resource,
     counter,
+    wallStartMs: plan.clockPhaseMs ?? 0,
   };
   const workers = plan.workers.map(
     (worker) =>
@@ -55,6 +60,11 @@ export function createEnvironment(parts: EnvironmentParts): Environment {
       ),
   );
   return { nodes, workers, counter };
+}
+
+/** The coordinator compares the clocks, so they differ only by the plan's faults. */
+function withEqualClocks(plan: RunPlan): RunPlan {
+  return readsClocks(plan) ? { clockPhaseMs: 0, ...plan } : plan;
 }
 
 export function openNode(
@@ -73,7 +83,7 @@ export function openNode(
     wallStartMs,
     hasVariedRunId: sharedStartMs !== undefined,
     replicaCount,
-    mayEvict: plan.faults.some(({ fault }) => fault.kind === "evict-key" && fault.node === name),
+    mayEvict: evictsFromStart(name, plan),
     keepsSnapshots: plan.faults.some(({ fault }) => "snapshotAgeMs" in fault && fault.node === name),
     // The shortest that the restart guard allows.
     backlogTtlS: wholeSeconds(longestLifetimeMs(plan)) + 1,
@@ -83,6 +93,12 @@ export function openNode(
   });
   for (const replica of outrunReplicasOf(name, plan.faults)) replication.lag(replica);
   return new VirtualNode({ name, server, replication, record, endsConnections, afterCommand: runDueActions });
+}
+
+function evictsFromStart(name: NodeName, { faults }: RunPlan): boolean {
+  const own = faults.map(({ fault }) => fault).filter((fault) => "node" in fault && fault.node === name);
+  const isTurnedOnLater = own.some((fault) => fault.kind === "configure-node" && fault.to === "evict");
+  return own.some(({ kind }) => kind === "evict-key") && !isTurnedOnLater;
 }
 
 /**
@@ -102,7 +118,15 @@ export function rulesFor(names: readonly NodeName[], quorum: number, plan: RunPl
   const { retryBaseMs, retryCapMs } = RETRY;
   const nodes = names.map((name) => ({ name }));
   const restartGuard = restartGuardOf(plan);
-  return rulesFrom(nodes, { quorum, nodeTimeoutMs, driftFactor, restartGuard, retryBaseMs, retryCapMs });
+  const rules = rulesFrom(nodes, {
+    quorum,
+    nodeTimeoutMs,
+    driftFactor,
+    restartGuard,
+    retryBaseMs,
+    retryCapMs,
+  });
+  return { ...rules, guard: rules.guard && { ...rules.guard, driftFactor, quorum, isInUse: () => true } };
 }
 
 /** Guard keys exist before a run starts, so workers never use `firstUse: "trust"`. */

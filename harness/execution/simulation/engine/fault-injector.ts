@@ -166,6 +166,9 @@ export function applyToNode(fault: NodeFault, node: VirtualNode): void {
     case "hold-sync":
       node.server.holdSync(true);
       return;
+    case "configure-node":
+      node.server.configure(fault.to, true);
+      return;
     case "jump-clock":
       node.server.jumpClock(fault.byMs);
       return;
@@ -211,6 +214,9 @@ export function healNode(fault: NodeFault, node: VirtualNode): void {
       return;
     case "hold-sync":
       node.server.holdSync(false);
+      return;
+    case "configure-node":
+      node.server.configure(fault.to, false);
       return;
     case "skew-clock":
       node.server.setClockRate(1);

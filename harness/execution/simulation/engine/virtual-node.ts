@@ -7,6 +7,7 @@ import type { Origin } from "../redis/command-causes.ts";
 import { needsOf, redisCommandOf, rejectionOf } from "../redis/error-replies.ts";
 import type { Restart, SimulatedNode } from "../redis/simulated-node.ts";
 import type { LabCommand, LabReply } from "../../clients/strategies/lab-effect.ts";
+import type { Question } from "./guard/question.ts";
 import type { Replication } from "./replication.ts";
 
 /** The node's end of a connection. */
@@ -24,7 +25,9 @@ type DataFault = FaultOf<
 
 /** A received command and its reply callback. */
 export interface NodeRequest extends Origin {
-  readonly command: LabCommand;
+  /** Absent if the request has only questions. */
+  readonly command: LabCommand | undefined;
+  readonly questions?: readonly Question[] | undefined;
   /** The connections that `end-connection` kills. */
   readonly others?: readonly NodeEnd[] | undefined;
   answer(reply: LabReply): void;
@@ -198,6 +201,12 @@ export class VirtualNode {
 
   #run(request: NodeRequest): void {
     const { command, others } = request;
+    if (command === undefined) {
+      this.#answerQuestions(request);
+      this.#parts.afterCommand();
+      request.answer(GRANTED);
+      return;
+    }
     if (command.kind === "end-connection") {
       request.answer(this.#end(others));
       return;
@@ -209,8 +218,20 @@ export class VirtualNode {
         ? this.server.execute(command, request)
         : { kind: "unknown", cause: error.message, code: error.reply, mayHaveRun: false };
     this.#parts.afterCommand();
+    this.#answerQuestions(request);
     if (command.kind !== "acquire-replicated" || reply.kind !== "granted") request.answer(reply);
     else this.#parts.replication.whenAcknowledged(command.replicaCount, () => request.answer(reply));
+  }
+
+  /** A fault may have come between the command and its questions. */
+  #answerQuestions(request: NodeRequest): void {
+    if (request.questions === undefined || !this.server.isUp) return;
+    const { errors } = this.server;
+    for (const question of request.questions) {
+      const error = errors.size === 0 ? undefined : rejectionOf(errors, needsOf(question.name));
+      if (error === undefined) this.server.ask(question.run, request);
+      else question.reject(error.message);
+    }
   }
 
   /** CLIENT KILL. */

@@ -3,6 +3,7 @@
  * allocated again in every run.
  */
 import type { Rules } from "../../../../src/internal.ts";
+import { COORDINATOR } from "../../../model/locks/libraries.ts";
 import type { EventBody, HoldId } from "../../../model/history/event.ts";
 import type { LabSettings } from "../../../model/plan/lab-settings.ts";
 import type { RandomStream } from "../../../model/random-stream.ts";
@@ -16,6 +17,7 @@ import { worker } from "../../../model/workload/worker-procedure.ts";
 import type { LabEffect } from "../../clients/strategies/lab-effect.ts";
 import { callsOf, type Strategy, type StrategyCalls } from "../../clients/strategies/strategy.ts";
 import type { EventQueue } from "./event-queue.ts";
+import { guardLinks } from "./guard/worker-guard.ts";
 import { Link } from "./network/link.ts";
 import { SideChannel } from "./network/side-channel.ts";
 import type { MessageScript } from "./network/wire.ts";
@@ -38,6 +40,8 @@ export interface SimulationContext {
   readonly strategy: Strategy;
   readonly resource: ProtectedResource;
   readonly counter: TokenCounter;
+  /** The first reading of a wall clock that is right. */
+  readonly wallStartMs: number;
 }
 
 interface Own {
@@ -60,6 +64,8 @@ export class VirtualWorker implements WorkerContext {
   readonly #random: RandomStream;
   readonly #backoff: RandomStream;
   readonly #quorum: number;
+  /** The process's wall clock less that of the nodes, at the start. */
+  readonly #wallOriginMs: number;
   #issueToken: IssueToken | undefined;
   #replicaChannel: SideChannel | undefined;
   #valueCount = 0;
@@ -86,10 +92,28 @@ export class VirtualWorker implements WorkerContext {
     this.#backoff = random.fork("backoff");
     this.#quorum = rules.quorum;
     this.resourceChannel = this.#channelTo("resource");
+    this.#wallOriginMs = process.wallMs() - context.wallStartMs;
+    if (plan.client?.startUp !== "late") this.#startGuard({ isWarm: true });
+  }
+
+  /** A late client's guard starts with its worker, and so knows nothing of the time before. */
+  #startGuard({ isWarm }: { readonly isWarm: boolean }): void {
+    const { guard: terms, nodeTimeoutMs } = this.calls.rules;
+    if (terms === undefined) return;
+    const { strategy } = this.#context;
+    guardLinks(this.links, {
+      terms,
+      nodeTimeoutMs,
+      isWarm,
+      isCoordinator: strategy.name === COORDINATOR.name,
+      clock: strategy.clock === "wall" ? this.process : this.clock,
+      wallMs: () => this.process.wallMs() - this.#wallOriginMs,
+    });
   }
 
   start(plan: WorkerPlan): void {
     const { fencing } = this.#context.settings;
+    if (plan.client?.startUp === "late") this.#startGuard({ isWarm: false });
     startWorker(worker(plan, { fencing, needsToken: fencing }), this);
   }
 

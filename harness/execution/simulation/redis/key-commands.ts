@@ -11,16 +11,16 @@ import {
   type GuardRecord,
   type GuardTerms,
   type LockCommand,
+  recordFromText,
   recordText,
   resourcesOf,
   SCRIPT_FOREIGN,
   SCRIPT_GRANTED,
   SCRIPT_HELD,
-  SCRIPT_MISMATCHED,
   SCRIPT_MISSING,
 } from "../../../../src/internal.ts";
 import type { NodeEvent, NodeName } from "../../../model/history/event.ts";
-import { type GuardRefusal, guardRefusal } from "./guard-refusal.ts";
+import { admit, checkGuard, type GuardRefusal, type ScriptKeys } from "./guard-scripts.ts";
 import type { KeySpace } from "../../../evidence/commands/key-space.ts";
 import { NO_EXPIRY, NO_KEY, type NodeCommand, type NodeFailure, type ScriptCommand } from "./node-command.ts";
 
@@ -51,10 +51,6 @@ export class KeyCommands {
   readonly #keys: KeySpace;
   readonly #record: (body: NodeEvent) => void;
   readonly #runId: () => string;
-  /** Subtracted from the maximum TTL to give the quarantine. */
-  #quarantineShorterByMs = 0;
-  /** Stands for a `master_replid` that differs from the one stored in `redlock:replication`. */
-  #hasNewReplicationId = false;
   #ownRecord: (Omit<GuardRecord, "durability"> & { readonly text: string }) | undefined;
   readonly #cachedScripts = new Set<ReturnType<typeof scriptOf>>();
 
@@ -76,12 +72,23 @@ export class KeyCommands {
     return this.#runScript(command, wallMs);
   }
 
-  /** Like `lock`, but shortens the quarantine by the server's uptime. */
-  lockByUptime(command: LockCommand, wallMs: number, uptimeMs: number): LockAnswer {
-    this.#quarantineShorterByMs = uptimeMs;
-    const answer = this.lock(command, wallMs);
-    this.#quarantineShorterByMs = 0;
-    return answer;
+  /** Like `lock`, but first gives a new process its guard, with a quarantine that is shorter by the server's uptime. */
+  lockByUptime(command: AcquireCommand | ExtendCommand, wallMs: number, uptimeMs: number): LockAnswer {
+    const { guard } = command;
+    const found = this.read(GUARD_KEY, wallMs) ?? "";
+    if (guard !== undefined && recordFromText(found)?.runId !== this.#runId()) {
+      const leftMs = guard.longestLifetimeMs - uptimeMs;
+      admit(this.keysAt(wallMs), [this.#recordFor(guard), leftMs, found, leftMs > 0 ? "always" : "never"]);
+    }
+    return this.lock(command, wallMs);
+  }
+
+  keysAt(wallMs: number): ScriptKeys {
+    return {
+      read: (name) => this.read(name, wallMs),
+      lifetime: (name) => this.lifetime(name, wallMs),
+      write: (resource, value, ttlMs) => this.#set({ resource, value, expiresInMs: ttlMs ?? null }, wallMs),
+    };
   }
 
   /** `survey` reports whether a guard exists. `trust` writes a missing guard without a quarantine. */
@@ -103,10 +110,6 @@ export class KeyCommands {
 
   callCached(script: ScriptCommand, wallMs: number): LockAnswer | NodeFailure {
     return this.#cachedScripts.has(scriptOf(script)) ? this.#runScript(script, wallMs) : NO_SCRIPT;
-  }
-
-  changeReplicationId(): void {
-    this.#hasNewReplicationId = true;
   }
 
   flushScripts(): "OK" {
@@ -175,7 +178,7 @@ export class KeyCommands {
 
   #acquire(command: AcquireCommand, wallMs: number): LockAnswer {
     const { value, ttlMs, guard, others, replaces } = command;
-    const refusal = this.#refusal(guard, wallMs);
+    const refusal = this.refusal(guard, wallMs);
     if (refusal !== undefined) return refusal;
     const isScript = guard !== undefined || others !== undefined || replaces !== undefined;
     const resources = resourcesOf(command);
@@ -192,25 +195,8 @@ export class KeyCommands {
     return isScript ? SCRIPT_GRANTED : OK;
   }
 
-  #refusal(guard: GuardTerms | undefined, wallMs: number): GuardRefusal | undefined {
-    if (guard === undefined) return undefined;
-    const quarantineMs = guard.longestLifetimeMs - this.#quarantineShorterByMs;
-    const refusal = guardRefusal(
-      guard,
-      {
-        runId: this.#runId(),
-        record: this.#recordFor(guard),
-        quarantineMs,
-        wasPromoted: this.#hasNewReplicationId,
-      },
-      {
-        read: (name) => this.read(name, wallMs),
-        lifetime: (name) => this.lifetime(name, wallMs),
-        write: (resource, value, ttlMs) => this.#set({ resource, value, expiresInMs: ttlMs ?? null }, wallMs),
-      },
-    );
-    if (refusal?.[0] !== SCRIPT_MISMATCHED) this.#hasNewReplicationId = false;
-    return refusal;
+  refusal(guard: GuardTerms | undefined, wallMs: number): GuardRefusal | undefined {
+    return guard && checkGuard(this.keysAt(wallMs), this.#recordFor(guard), guard);
   }
 
   #runScript(command: ScriptCommand, wallMs: number): LockAnswer {
@@ -219,7 +205,7 @@ export class KeyCommands {
 
   #extend(command: ExtendCommand, wallMs: number): LockAnswer {
     const { value, ttlMs, guard } = command;
-    const refusal = this.#refusal(guard, wallMs);
+    const refusal = this.refusal(guard, wallMs);
     if (refusal !== undefined) return refusal;
     const resources = resourcesOf(command);
     for (const resource of resources) {

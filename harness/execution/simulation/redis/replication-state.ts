@@ -45,6 +45,19 @@ export class ReplicationState {
     };
   }
 
+  /** The lines of `INFO replication`. */
+  infoLines(runId: string, isReplica: boolean): readonly string[] {
+    const { idChangeCount, hasPreviousId, hasBacklog, replicaCount } = this.read();
+    const idOf = (count: number): string => String(count).padStart(8, "f") + runId.slice(8);
+    return [
+      ...(isReplica ? ["role:slave", "slave_read_only:1"] : ["role:master"]),
+      `connected_slaves:${replicaCount}`,
+      `master_replid:${idOf(idChangeCount)}`,
+      `master_replid2:${hasPreviousId ? idOf(idChangeCount - 1) : "0".repeat(40)}`,
+      `repl_backlog_active:${Number(hasBacklog)}`,
+    ];
+  }
+
   /** A replica attaches and leaves. A new backlog begins a new history. */
   attachBriefly(): void {
     if (this.#replicaCount > 0) return;

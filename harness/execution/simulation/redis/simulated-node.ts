@@ -16,6 +16,7 @@ import type { KeyCommand, LabReply } from "../../clients/strategies/lab-effect.t
 import { BackgroundSync } from "./background-sync.ts";
 import { CommandCauses, type Origin } from "./command-causes.ts";
 import type { ErrorReply } from "./error-replies.ts";
+import type { GuardRefusal, ScriptKeys } from "./guard-scripts.ts";
 import { KeyCommands } from "./key-commands.ts";
 import {
   type FoundKey,
@@ -83,7 +84,7 @@ export interface NodeAccess {
   readonly answer: (command: NodeCommand) => NodeAnswer;
   readonly replication: () => ReplicationState;
   readonly runId: () => string;
-  readonly evictionPolicy: string;
+  readonly evictionPolicy: () => string;
   /** The keys that this process has evicted. */
   readonly evictedCount: () => number;
   readonly uptimeS: () => number;
@@ -91,7 +92,23 @@ export interface NodeAccess {
   /** The true time in which the wall clock advances by this much. */
   readonly durationMs: (wallMs: number) => number;
   readonly time: () => readonly string[];
+  readonly deniesTime: () => boolean;
   readonly isAlive: (key: StoredKey) => boolean;
+}
+
+/** What a question of the restart guard can see and do. */
+export interface GuardedServer {
+  readonly keys: ScriptKeys;
+  /** The check at the start of a guarded script. */
+  readonly refusal: (terms: GuardTerms) => GuardRefusal | undefined;
+  readonly runId: string;
+  /** `undefined` while `TIME` is denied. */
+  readonly clockMs: number | undefined;
+  readonly uptimeMs: number;
+  readonly evictedCount: number;
+  readonly evictionPolicy: string;
+  readonly replication: ReplicationState;
+  readonly isReplica: boolean;
 }
 
 export class SimulatedNode {
@@ -100,6 +117,8 @@ export class SimulatedNode {
   readonly errors = new Set<ErrorReply>();
   /** While this is set, such a key is deleted within the command that writes it. */
   isDiscarded: ((key: string) => boolean) | undefined;
+  #mayEvict: boolean;
+  #deniesTime = false;
   #persistence: Persistence;
   readonly #nowMs: () => number;
   readonly #record: (body: NodeEvent) => void;
@@ -117,7 +136,6 @@ export class SimulatedNode {
   #isSyncHeld = false;
   readonly #counters = new Counters();
   readonly #causes = new CommandCauses();
-  readonly #evictionPolicy: string;
   #evictedCount = 0;
   #isUp = true;
   #startCount: number;
@@ -143,7 +161,7 @@ export class SimulatedNode {
     this.name = name;
     this.#runIdPrefix = options.hasVariedRunId === true ? "simulated" : "";
     this.#startCount = options.firstStartCount ?? 1;
-    this.#evictionPolicy = options.mayEvict === true ? "volatile-ttl" : "noeviction";
+    this.#mayEvict = options.mayEvict === true;
     this.#persistence = persistence;
     this.#nowMs = nowMs;
     this.#record = record;
@@ -183,6 +201,36 @@ export class SimulatedNode {
     return this.#isUp;
   }
 
+  /** An operator changes the eviction policy or the ACL, or takes that back. */
+  configure(to: FaultOf<"configure-node">["to"], isOn: boolean): void {
+    if (to === "evict") this.#mayEvict = isOn;
+    else this.#deniesTime = isOn;
+  }
+
+  get evictionPolicy(): string {
+    return this.#mayEvict ? "volatile-ttl" : "noeviction";
+  }
+
+  /** Answers a question of a worker's restart guard, at one reading of the clock. Only while up. */
+  ask<Answer>(question: (server: GuardedServer) => Answer, origin: Origin): Answer {
+    const wallMs = this.#beginCommand();
+    this.#causes.begin({ kind: "info" }, origin);
+    const answer = question({
+      keys: this.#commands.keysAt(wallMs),
+      refusal: (terms) => this.#commands.refusal(terms, wallMs),
+      runId: this.#askRunId(),
+      clockMs: this.#deniesTime ? undefined : this.#clock.wallMs(this.#nowMs()),
+      uptimeMs: this.#uptimeS(wallMs) * SECOND_MS,
+      evictedCount: this.#evictedCount,
+      evictionPolicy: this.evictionPolicy,
+      replication: this.#replication,
+      isReplica: this.errors.has("READONLY"),
+    });
+    this.#causes.end();
+    this.#sync?.settle(wallMs);
+    return answer;
+  }
+
   /** Connects the node's one protocol front end. */
   attach(front: NodeFront): NodeAccess {
     this.#front = front;
@@ -201,12 +249,13 @@ export class SimulatedNode {
       answer: (command) => this.#answerAt(command, this.#wallMs()),
       replication: () => this.#replication,
       runId: this.#askRunId,
-      evictionPolicy: this.#evictionPolicy,
+      evictionPolicy: () => this.evictionPolicy,
       evictedCount: () => this.#evictedCount,
       isAlive: (key) => this.isAlive(key),
       wallMs: () => this.#wallMs(),
       durationMs: (wallMs) => wallMs / this.#clockRate,
       time: () => timeParts(this.#clock.wallMs(this.#nowMs())),
+      deniesTime: () => this.#deniesTime,
       uptimeS: () => this.#uptimeS(this.#wallMs()),
     };
   }
@@ -295,12 +344,7 @@ export class SimulatedNode {
 
   /** A node that was a replica is promoted again. */
   endErrors(reply: ErrorReply): void {
-    if (this.errors.delete(reply) && reply === "READONLY" && this.#isUp) this.#promote();
-  }
-
-  #promote(): void {
-    this.#commands.changeReplicationId();
-    this.#replication.promote();
+    if (this.errors.delete(reply) && reply === "READONLY" && this.#isUp) this.#replication.promote();
   }
 
   /** A replica attaches, copies the data and leaves. Only while up. */
@@ -321,7 +365,7 @@ export class SimulatedNode {
     this.#front?.onDemotion();
     this.load(keys);
     this.#sync?.restart(wallMs);
-    this.#promote();
+    this.#replication.promote();
     this.recordUp();
   }
 

@@ -4,7 +4,7 @@
  */
 import { MessageChannel, type MessagePort, receiveMessageOnPort, Worker } from "node:worker_threads";
 import type { CallSite } from "../../../model/call-site.ts";
-import { isWholeStack } from "../../../model/locks/libraries.ts";
+import { needsWholeStack } from "../../../model/locks/libraries.ts";
 import { bundledFile } from "../../infra/paths.ts";
 import { InfrastructureError, revivedError, UsageError } from "../../../model/errors.ts";
 import type { RunPlan } from "../../../model/plan/run-plan.ts";
@@ -99,7 +99,7 @@ export class WholeStack {
    * @throws UnsupportedError if the plan needs a feature that the lock lacks.
    */
   readonly simulate = (plan: RunPlan): SimulationResult => {
-    if (!isWholeStack(plan.strategy)) return simulate(plan);
+    if (!needsWholeStack(plan)) return simulate(plan);
     const reason = whyNotOnWholeStack(plan);
     if (reason !== undefined) throw new UsageError(`${plan.strategy} cannot run this schedule: ${reason}`);
     const { result, slowImports } = this.#ask({ plan, isTraced: false });
@@ -208,9 +208,9 @@ export const simulateAny = usual.simulate;
 export const traceCommands = usual.trace;
 
 function whyNotAsProcedures({ strategy, workers }: RunPlan): string | undefined {
-  return workers.some(({ client }) => client !== undefined)
-    ? `${strategy} has one caller per process.`
-    : undefined;
+  const options = workers.flatMap(({ client = {} }) => Object.entries(client));
+  const isOnlyLate = options.every(([name, value]) => name === "startUp" && value === "late");
+  return isOnlyLate ? undefined : `${strategy} has one caller per process.`;
 }
 
 /**
@@ -224,7 +224,6 @@ export function createSimulatedBackend(): Backend {
     ...backend,
     whySlow: () => usual.slowImports,
     whyNot: (plan) =>
-      backend.whyNot(plan) ??
-      (isWholeStack(plan.strategy) ? whyNotOnWholeStack(plan) : whyNotAsProcedures(plan)),
+      backend.whyNot(plan) ?? (needsWholeStack(plan) ? whyNotOnWholeStack(plan) : whyNotAsProcedures(plan)),
   };
 }

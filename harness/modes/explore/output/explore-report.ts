@@ -41,6 +41,8 @@ const PARAMETERS = z.object({
   allow: z.array(z.string().transform(allowanceOf)),
   strategy: z.string(),
   faultsMax: count,
+  /** For the coordinator: how many schedules of its guard run beside each of `schedules`. */
+  guardSchedules: count.exactOptional(),
   nodeCount: count.exactOptional(),
   /** The measured numbers of nodes that the lock accepts. */
   nodeCounts: z.array(count).readonly().exactOptional(),

@@ -63,7 +63,7 @@ function testedText(report: ExploreReport): string {
   const { strategy, backend = "simulated", allow } = question;
   const servers = serversText(tally.exposure, { backends: [backend] });
   const lifted = allow.length === 0 ? "" : ` (--allow ${allow.join(", ")})`;
-  const schedules = `${countText(tally.scheduleCount, "schedule")} of faults${lifted}${randomCountClause(report)}`;
+  const schedules = `${countText(tally.scheduleCount, "schedule")} of faults${guardCountClause(report)}${lifted}${randomCountClause(report)}`;
   return sentenceOf(`${lockText(strategy)}, in ${schedules} ${servers}`);
 }
 
@@ -291,4 +291,8 @@ function exhaustiveSummary({ strategy, bounds }: ExhaustiveReport): Summary {
     open: [LATE_HOLDER_TEXT],
     untested: ["more workers, nodes or faults than above", "real servers"],
   };
+}
+
+function guardCountClause({ question: { guardSchedules = 0 }, tally }: ExploreReport): string {
+  return guardSchedules === 0 ? "" : ` and ${guardSchedules * tally.scheduleCount} more of its guard`;
 }

@@ -151,6 +151,7 @@ type NotInSwarm =
   | "evict-key"
   | "delete-key"
   | "back-up-node"
+  | "configure-node"
   | "hold-sentinels"
   | "redirect-address"
   | "rewind-counter";

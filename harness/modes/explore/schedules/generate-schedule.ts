@@ -162,7 +162,9 @@ export function planFrom(
     failOn = "bug",
     leaseMs,
     quarantineMs,
-  }: Pick<GeneratorOptions, "allow" | "strategy" | "failOn" | "leaseMs" | "quarantineMs">,
+    asProcedures,
+  }: Pick<GeneratorOptions, "allow" | "strategy" | "failOn" | "leaseMs" | "quarantineMs"> &
+    Pick<RunPlan, "asProcedures">,
 ): RunPlan {
   const stepsClocks = failOn !== "bug" || allow.includes("clock-jump");
   const measured = { ...draft, settings: { ...draft.settings, ...withoutAbsent({ quarantineMs }) } };
@@ -177,11 +179,12 @@ export function planFrom(
       { ...probeOf(settings, isWholeStack(strategy) ? calmFromMs(draft) : HEALED_MS), ...draft.probe },
     ],
     ...(draft.deployment && { deployment: draft.deployment }),
+    ...(asProcedures && { asProcedures }),
     faults,
     limitMs: LIMIT_MS,
   };
   const within = withinEnvelope(readsClocks(plan) ? withClockGains(plan) : plan, allow);
-  const variesUsage = strategy === COORDINATOR.name && leaseMs === undefined;
+  const variesUsage = strategy === COORDINATOR.name && leaseMs === undefined && asProcedures !== true;
   return withPromises(variesUsage ? withinEnvelope(withVariedUsage(within, allow), allow) : within);
 }
 
@@ -291,7 +294,7 @@ function withInterruptedCall(draft: Draft): Arbitrary<Draft> {
 /**
  * Chaining is harmless here because fast-check's own shrinking is not used.
  */
-function randomDraftOf(
+export function randomDraftOf(
   { allow, faultsMax, nodeCount, nodeCounts }: Omit<GeneratorOptions, "seed">,
   isGuarded: boolean,
 ): Arbitrary<Draft> {

@@ -2,6 +2,7 @@
  * The schedules of a search in simulation. Each index has a generated schedule. For a user's lock, some of these get a
  * second resource, or a last acquire by each process. The first indices also have a systematic schedule each. That
  * schedule replaces none, so a search of 50 schedules runs the first 50 of its seed, as any longer search does.
+ * The coordinator has no systematic schedules. Each of its indices has many schedules of its guard instead.
  */
 import { excessOf, isRunaway, type CheckedSchedule, checkSchedule } from "../check-schedule.ts";
 import { runErrorPaths } from "./error-paths.ts";
@@ -15,6 +16,7 @@ import type { Draft } from "../patterns/pattern.ts";
 import { MEASURED_NODE_COUNT } from "./accepted-workloads.ts";
 import { withSecondResource } from "../patterns/foreign-patterns.ts";
 import { generateSchedule, type GeneratorOptions, planFrom } from "./generate-schedule.ts";
+import { guardSchedule } from "./guard-schedules.ts";
 import { fittedToLock } from "./scale-schedule.ts";
 import { withStartOutage } from "./step-drafts.ts";
 import { withSurvivorProbes } from "./survivor-probes.ts";
@@ -24,6 +26,8 @@ export interface ScheduleOptions extends GeneratorOptions {
   /** Set if the lock was measured to keep two resources apart. */
   readonly severalResources?: true;
   readonly isElection?: true;
+  /** The schedules of the coordinator's guard in each index. */
+  readonly guardSchedules?: number;
   readonly failOn?: Severity | undefined;
   readonly accept?: readonly string[] | undefined;
 }
@@ -54,7 +58,19 @@ export function checkIndex(index: number, options: ScheduleOptions): CheckedInde
   };
 }
 
+/** The worst finding among the guard's schedules of this index, if there is one. */
+function checkGuard(index: number, options: ScheduleOptions): readonly CheckedSchedule[] {
+  const { guardSchedules: count = 0, failOn, accept } = options;
+  const failing: CheckedSchedule[] = [];
+  for (let number = index * count; number < (index + 1) * count; number += 1) {
+    const checked = checkSchedule(guardSchedule(number, options), failOn, accept);
+    if (checked.finding !== undefined) failing.push(checked);
+  }
+  return failing.sort((left, right) => rankOf(left) - rankOf(right)).slice(0, 1);
+}
+
 function checkSystematic(index: number, options: ScheduleOptions): readonly CheckedSchedule[] {
+  if (options.guardSchedules !== undefined) return checkGuard(index, options);
   return [...systematicDraftsFor(options).keys()]
     .filter((place) => place % SYSTEMATIC_INDEX_COUNT === index)
     .flatMap((place) => systematicSchedule(place, options) ?? [])

@@ -1,7 +1,7 @@
 /** Stores a counterexample as a run, and a version of it for real servers. */
 import { join } from "node:path";
 import { whyNotOnLocal } from "../../../execution/backends/capabilities.ts";
-import { isWholeStack } from "../../../model/locks/libraries.ts";
+import { needsWholeStack } from "../../../model/locks/libraries.ts";
 import { harmOf, headlineOf } from "../../../verdict/headline.ts";
 import { type ExecFlag, type ExternalFlags, replayArguments } from "../../flags.ts";
 import { type Counterexample, forRealServers, foundRun } from "./counterexample.ts";
@@ -45,7 +45,7 @@ export function saveCounterexample(
     ...foundFrom(index, withLine(counterexample, run), { folder: own, replay, callSites }),
     headline: headlineFor(counterexample, run),
   };
-  if (!isWholeStack(plan.strategy) || isDeterministic === null) return found;
+  if (!needsWholeStack(plan) || isDeterministic === null) return found;
   const reason = found.checker === "redis:api" ? NEEDS_EXACT_TIMES : whyNotOnLocal(plan);
   if (reason !== undefined) return { ...found, whyNotOnServers: reason };
   const widened = forRealServers(counterexample, hasOwnVariant ? `${variant}-for-servers` : undefined);

@@ -5,6 +5,7 @@
 import type { NodeReply } from "../../../../../src/internal.ts";
 import type { LabCommand, LabReply } from "../../../clients/strategies/lab-effect.ts";
 import type { Callback, EventQueue, QueueEvent } from "../event-queue.ts";
+import { DISCONNECTED, type Question } from "../guard/question.ts";
 import type { VirtualProcess } from "../process/virtual-process.ts";
 import type { NodeRequest, VirtualNode } from "../virtual-node.ts";
 import type { Wire } from "./wire.ts";
@@ -27,16 +28,27 @@ export interface ConnectionParts {
 
 const GONE: NodeReply = { kind: "unknown", cause: "the connection was closed", mayHaveRun: true };
 
+const NO_HANDLER: ReplyHandler = { onReply: () => undefined };
+
+interface Extras {
+  /** The connections that `end-connection` kills. */
+  readonly others?: readonly Connection[];
+  /** They run behind the command. */
+  readonly questions?: readonly Question[];
+}
+
 /** A command and its reply. The same object is the arrival event of both. */
 class Exchange implements QueueEvent, NodeRequest {
-  readonly command: LabCommand;
+  readonly command: LabCommand | undefined;
+  readonly questions: readonly Question[] | undefined;
   readonly handler: ReplyHandler;
   readonly others: readonly Connection[] | undefined;
   readonly connection: Connection;
   reply: LabReply | undefined = undefined;
   isSettled = false;
 
-  constructor(connection: Connection, asked: Pick<Exchange, "command" | "handler" | "others">) {
+  constructor(connection: Connection, asked: Pick<Exchange, "command" | "handler" | "others" | "questions">) {
+    this.questions = asked.questions;
     this.command = asked.command;
     this.handler = asked.handler;
     this.others = asked.others;
@@ -91,9 +103,18 @@ export class Connection {
     return this.#outstandingCount;
   }
 
-  /** @param others the connections that `end-connection` kills. */
-  send(command: LabCommand, handler: ReplyHandler, others?: readonly Connection[]): void {
-    const exchange = new Exchange(this, { command, handler, others });
+  /** Sends a question of the restart guard alone. */
+  ask(question: Question): void {
+    this.send(undefined, NO_HANDLER, { questions: [question] });
+  }
+
+  send(command: LabCommand | undefined, handler: ReplyHandler, extras?: Extras): void {
+    const exchange = new Exchange(this, {
+      command,
+      handler,
+      others: extras?.others,
+      questions: extras?.questions,
+    });
     this.#outstanding.push(exchange);
     this.#outstandingCount += 1;
     this.#requests.send(exchange);
@@ -160,6 +181,7 @@ export class Connection {
     this.#outstandingCount -= 1;
     while (this.#outstanding[0]?.isSettled === true) this.#outstanding.shift();
     exchange.handler.onReply(reply, this.#parts.place);
+    exchange.questions?.forEach((question) => question.deliver());
   }
 
   #lose(): void {
@@ -169,9 +191,12 @@ export class Connection {
     for (const exchange of lost) exchange.isSettled = true;
     this.#parts.onLost(
       this,
-      lost.map(({ command }) => command),
+      lost.flatMap(({ command }) => command ?? []),
     );
-    for (const { handler } of lost) handler.onReply(GONE, this.#parts.place);
+    for (const { handler, questions = [] } of lost) {
+      handler.onReply(GONE, this.#parts.place);
+      for (const { result } of questions) result.reject(DISCONNECTED);
+    }
   }
 }
 

@@ -6,6 +6,7 @@ import type { NodeName } from "../../../../model/history/event.ts";
 import type { RandomStream } from "../../../../model/random-stream.ts";
 import type { LabCommand } from "../../../clients/strategies/lab-effect.ts";
 import type { EventQueue } from "../event-queue.ts";
+import type { LinkGuard } from "../guard/link-guard.ts";
 import type { VirtualProcess } from "../process/virtual-process.ts";
 import type { VirtualNode } from "../virtual-node.ts";
 import { type ReplyHandler, Connection } from "./connection.ts";
@@ -96,12 +97,23 @@ export class Link extends FaultyLink {
   readonly #brokenUnder = new Map<string, readonly Connection[]>();
   readonly #pauses = new ReconnectPauses();
   #disconnectReason = "not connected";
+  #guard: LinkGuard | undefined;
 
   /** Starts connected: workers warm up before a scenario begins. */
   constructor(parts: LinkParts) {
     super(parts);
     this.#parts = parts;
     this.#connect();
+  }
+
+  get node(): VirtualNode {
+    return this.#parts.node;
+  }
+
+  /** From now on, the guard judges each command that names one. */
+  guardBy(guard: LinkGuard, start: { readonly isWarm: boolean }): void {
+    this.#guard = guard;
+    if (this.#connection !== undefined && this.node.isListening) guard.open(this.#connection, start);
   }
 
   get isConnected(): boolean {
@@ -116,7 +128,9 @@ export class Link extends FaultyLink {
   send(command: LabCommand, handler: ReplyHandler, untilMsOf: (place: number) => number = atOnce): void {
     const connection = this.#connection;
     if (connection !== undefined && connection.outstandingCount < OUTSTANDING_MAX) {
-      this.#write(command, handler, connection);
+      const { place } = this.#parts;
+      const isGuarded = this.#guard?.send({ command, handler, untilMs: untilMsOf(place), place }) === true;
+      if (!isGuarded) this.#write(command, handler, connection);
     } else {
       this.#sendLater(command, handler, untilMsOf(this.#parts.place));
     }
@@ -154,7 +168,7 @@ export class Link extends FaultyLink {
   #endConnection(command: EndConnectionCommand, handler: ReplyHandler, connection: Connection): void {
     const broken = this.#brokenUnder.get(command.value);
     if (broken?.every((one) => one.isOfSameServer(connection)) === true) {
-      connection.send(command, handler, broken);
+      connection.send(command, handler, { others: broken });
     } else {
       this.#refuse(handler, NOT_ENDED);
     }
@@ -173,6 +187,7 @@ export class Link extends FaultyLink {
     const reply = this.reply;
     const connection = new Connection({ queue, process, node, place, request, reply, onLost: this.#lose });
     this.#connection = connection;
+    this.#guard?.open(connection, { isWarm: false });
     this.#sendHeld(connection);
   }
 
@@ -193,6 +208,7 @@ export class Link extends FaultyLink {
     }
     if (this.#connection !== connection) return;
     this.#connection = undefined;
+    this.#guard?.close();
     this.#disconnectReason = "the connection was closed";
     this.#tryLater();
   };

@@ -2,7 +2,14 @@
  * Drives one procedure in a virtual process: the synchronous counterpart of `src/runtime`. It performs effects
  * until the procedure waits. A process that is paused between two effects performs the second when it resumes.
  */
-import type { Mailbox, NodeReply, ReplyRecord, Resumption, Waiter } from "../../../../../src/internal.ts";
+import {
+  commandOf,
+  type Mailbox,
+  type NodeReply,
+  type ReplyRecord,
+  type Resumption,
+  type Waiter,
+} from "../../../../../src/internal.ts";
 import { DONE } from "../../../../model/workload/worker-effect.ts";
 import {
   type LabEffect,
@@ -190,11 +197,12 @@ class ProcedureRun<Result> implements Waiter, Sleeper {
     );
   }
 
-  #sendAll({ record, nodeCount, command, untilMsOf }: EffectOf<"send-all">): void {
+  #sendAll(effect: EffectOf<"send-all">): void {
+    const { record, nodeCount, untilMsOf } = effect;
     const { links } = this.#context;
     const handler = new RoundReplyHandler(this.#context, record);
     for (let nodeIndex = 0; nodeIndex < nodeCount; nodeIndex += 1) {
-      links[nodeIndex]?.send(command, handler, untilMsOf);
+      links[nodeIndex]?.send(commandOf(effect, nodeIndex), handler, untilMsOf);
     }
   }
 

@@ -478,7 +478,10 @@ export class RespServer {
     if (isFromScript && Object.hasOwn(SESSION_COMMANDS, name)) {
       throw new CommandError("ERR This Redis command is not allowed from script");
     }
-    if (this.#options.deniedCommands?.includes(name) === true) {
+    if (
+      this.#options.deniedCommands?.includes(name) === true ||
+      (name === "time" && this.#server.node.deniesTime())
+    ) {
       const reason = `User default has no permissions to run the '${name}' command`;
       throw new CommandError(isFromScript ? `ERR ACL failure in script: ${reason}` : `NOPERM ${reason}`);
     }

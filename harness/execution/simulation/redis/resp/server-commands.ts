@@ -21,8 +21,7 @@ const DATABASE_COUNT = 16;
 const LOADING = ["loading:1", "loading_eta_seconds:1"];
 
 function info(requested: Args, { server: { node, replicationInfo } }: CommandContext): Reply {
-  const { idChangeCount, hasPreviousId, hasBacklog, wasReplica, replicaCount } = node.replication().read();
-  const replicationId = (count: number): string => String(count).padStart(8, "f") + node.runId().slice(8);
+  const { wasReplica } = node.replication().read();
   const sections = {
     Server: [
       `redis_version:${VERSION}`,
@@ -30,19 +29,14 @@ function info(requested: Args, { server: { node, replicationInfo } }: CommandCon
       `run_id:${node.runId()}`,
       `uptime_in_seconds:${node.uptimeS()}`,
     ],
-    Memory: ["maxmemory:0", `maxmemory_policy:${node.evictionPolicy}`],
+    Memory: ["maxmemory:0", `maxmemory_policy:${node.evictionPolicy()}`],
     Persistence: [
       ...(node.errors.has("LOADING") ? LOADING : ["loading:0"]),
       `aof_enabled:${Number(node.persistence() !== "none")}`,
     ],
     Stats: [`total_net_repl_input_bytes:${Number(wasReplica)}`, `evicted_keys:${node.evictedCount()}`],
-    Replication: replicationInfo?.() ?? [
-      ...(node.errors.has("READONLY") ? ["role:slave", "slave_read_only:1"] : ["role:master"]),
-      `connected_slaves:${replicaCount}`,
-      `master_replid:${replicationId(idChangeCount)}`,
-      `master_replid2:${hasPreviousId ? replicationId(idChangeCount - 1) : "0".repeat(40)}`,
-      `repl_backlog_active:${Number(hasBacklog)}`,
-    ],
+    Replication:
+      replicationInfo?.() ?? node.replication().infoLines(node.runId(), node.errors.has("READONLY")),
     Cluster: ["cluster_enabled:0"],
   };
   const names = requested.map((name) => name.toLowerCase());
@@ -61,7 +55,7 @@ function configGet(patterns: Args, { server: { node, keyspaceEvents } }: Command
     save: "",
     "repl-backlog-ttl": String(node.replication().backlogTtlS),
     maxmemory: "0",
-    "maxmemory-policy": node.evictionPolicy,
+    "maxmemory-policy": node.evictionPolicy(),
     "notify-keyspace-events": keyspaceEvents,
   };
   const globs = patterns.map((pattern) => globPattern(pattern.toLowerCase()));
