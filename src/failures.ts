@@ -214,7 +214,7 @@ export const EVICTION_REMEDY = `An eviction may remove a lock, so the server gra
 
 /** What a clock's gain costs, and how to avoid it. */
 export const CLOCK_REMEDY =
-  "A clock that jumps forward or runs fast expires locks early, so its server grants no new lock for up to one maximum TTL. " +
+  "A clock that jumps forward or runs fast expires locks early, so for one maximum TTL each acquire waits as long as the clock has gained. " +
   "Synchronise the clocks of all nodes and clients, and correct them slowly: maxslewrate 500 in chrony.conf";
 
 const QUARANTINED =
@@ -227,7 +227,8 @@ function whyUnavailable(votes: readonly Vote[], veto: string | undefined): strin
   if (2 * votes.filter(isCrossSlot).length >= Math.max(1, votes.length))
     return "too many nodes reject these keys";
   const { leftMs, choices } = quarantineIn(votes);
-  if (votes.some(hasGained)) return `too few nodes can vote, because of their clocks${choices}`;
+  if (votes.some(hasGained))
+    return `too few nodes can vote yet, because of their clocks; a waitMs of ${String(workingWaitMs(leftMs))} would have worked${choices}`;
   // A full cache evicts all the time, so no wait is long enough.
   if (votes.some(hasEvicted)) return `${QUARANTINED}${choices}`;
   if (leftMs !== undefined)
@@ -235,6 +236,11 @@ function whyUnavailable(votes: readonly Vote[], veto: string | undefined): strin
   return votes.some(isSilent)
     ? "too few nodes answered within nodeTimeoutMs (unless you set it, a tenth of the TTL, from 50 to 1000 ms)"
     : "too few nodes answered";
+}
+
+/** The wait that the slowest vote needs, with room for the round that finds it. */
+function workingWaitMs(leftMs = 0): number {
+  return 100 * Math.ceil(leftMs / 100) + 1000;
 }
 
 /** The longest quarantine in the votes, and the choices if the client tracks one itself or a server has lost single keys. */

@@ -16,6 +16,7 @@ export type { SetupPort } from "./core/setups/setup-port.ts";
 export { extend, type ExtendOutcome } from "./core/extend.ts";
 export { renew, type RenewalEnd } from "./core/renew.ts";
 export {
+  CLOCK_KEY,
   EVICTIONS_KEY,
   GUARD_KEY,
   GUARD_KEYS,

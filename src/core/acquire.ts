@@ -5,7 +5,6 @@ import { areKeysRejected } from "./attempt-failure.ts";
 import { attempt } from "./attempt.ts";
 import { now, randomFraction, receive, sleepUntil } from "./effects.ts";
 import { type HandOff, withHandOff } from "./queue/hand-off.ts";
-import type { Round } from "./round.ts";
 import type { Rules } from "./rules.ts";
 import { backoffMs } from "./timeouts.ts";
 
@@ -29,6 +28,8 @@ export interface QueueHooks {
 
 /** Reached only with a wait of days and almost no backoff. */
 const ATTEMPTS_MAX = 1_000_000;
+/** So many attempts are repeated, even without `waitMs`, if the client cuts them off. */
+const CUTS_MAX = 2;
 
 /** Retries until granted or out of time. The last backoff is shortened, so that an attempt starts at the wait limit. */
 export function* acquire(
@@ -37,11 +38,13 @@ export function* acquire(
   queue?: QueueHooks,
 ): Procedure<AcquireOutcome> {
   const giveUpAtMs = queue?.giveUpAtMs ?? (yield* now()) + request.waitMs;
+  let cutCount = 0;
   for (let attemptCount = 1; ; attemptCount++) {
     const handOff = queue?.handOff;
-    const attempting = attempt(request, { attemptCount, swap: handOff }, rules);
+    const attempting = attempt(request, { attemptCount, swap: handOff, giveUpAtMs }, rules);
     const outcome = yield* handOff === undefined ? attempting : withHandOff(attempting, handOff, rules);
     if (outcome.kind === "granted") return outcome;
+    if (wasCutOff(outcome) && ++cutCount <= CUTS_MAX) continue;
     if (queue !== undefined) yield* queue.afterFailure(outcome);
     const failedAtMs = yield* now();
     if (failedAtMs >= giveUpAtMs || attemptCount >= ATTEMPTS_MAX || isFinal(outcome, rules)) {
@@ -49,7 +52,7 @@ export function* acquire(
     }
     // Replies that were read after a pause overstate what is left of a quarantine.
     const staleMs = Math.max(0, failedAtMs - outcome.round.startedAtMs - rules.nodeTimeoutMs);
-    const eligibleAtMs = Math.max(failedAtMs, quorumEligibleAtMs(outcome.round, rules) - staleMs);
+    const eligibleAtMs = Math.max(failedAtMs, outcome.round.quorumEligibleAtMs(rules.quorum) - staleMs);
     const fraction = yield* randomFraction();
     const pauseMs =
       queue?.pauseMs(attemptCount, fraction) ?? backoffMs(rules.backoff, attemptCount, fraction);
@@ -75,11 +78,10 @@ function isFinal({ code, round }: Failure, rules: Rules): boolean {
   return code === "misuse" || (code === "unavailable" && areKeysRejected(round, rules));
 }
 
-/** The time at which enough quarantines have ended for a quorum. */
-function quorumEligibleAtMs({ nodeCount, quarantineEndsMs }: Round, rules: Rules): number {
-  if (quarantineEndsMs.length === 0) return -Infinity;
-  const others = nodeCount - quarantineEndsMs.length;
-  return quarantineEndsMs[rules.quorum - others - 1] ?? -Infinity;
+/** Whether the client itself has replaced a connection on which this attempt was waiting. */
+function wasCutOff({ code, round }: Failure): boolean {
+  const cut = round.nodesWhere((_, reply) => reply?.kind === "unknown" && reply.isCutOff === true);
+  return code === "unavailable" && cut.length > 0;
 }
 
 const SPREAD_MS = 10;

@@ -106,7 +106,7 @@ function* awaitQuorumThenRest<Decision extends string>(
   const first = yield* awaitDecision<Decision | "heard-quorum">(round, limit, () => {
     const decision = decide(round);
     if (decision !== "undecided" || round.answerCount < rules.quorum) return decision;
-    return round.voterCount >= rules.quorum ? "heard-quorum" : decision;
+    return round.voterCount + round.lateCount >= rules.quorum ? "heard-quorum" : decision;
   });
   if (first !== "heard-quorum") return first;
   round.isDecided = false;

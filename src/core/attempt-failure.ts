@@ -21,7 +21,12 @@ export function failureOf(round: Round, failed: FailedAttempt, rules: Rules): Fa
   const cause = issued?.kind === "failed" ? issued.cause : undefined;
   const isLate = decision === "won" || (decision === "undecided" && isCut);
   const spansSlots = request.others !== undefined && areKeysRejected(round, rules);
-  const isOwn = isLate || spansSlots || (code === "misuse" && round.finalCauses.length > 0);
+  // Another caller may be able to wait longer.
+  const isOwn =
+    isLate ||
+    spansSlots ||
+    hasLateQuorum(round, rules) ||
+    (code === "misuse" && round.finalCauses.length > 0);
   return { kind: "failed", code, round, attemptCount, cause, isOwn };
 }
 
@@ -39,6 +44,11 @@ function failureCodeOf(round: Round, { decision, issued }: FailedAttempt, rules:
   const unheard = decision === "undecided" ? round.silentCount : 0;
   // A node that was not awaited might have voted `held`.
   const mightVote = round.voterCount + round.silentCount - unheard;
-  if (mightVote >= rules.quorum) return "contended";
+  if (hasLateQuorum(round, rules)) return "unavailable";
+  if (mightVote + round.lateCount >= rules.quorum) return "contended";
   return round.nodeCount - round.neverCount < rules.quorum ? "misuse" : "unavailable";
+}
+
+function hasLateQuorum({ grantedCount, lateCount }: Round, { quorum }: Rules): boolean {
+  return grantedCount < quorum && grantedCount + lateCount >= quorum;
 }

@@ -5,6 +5,7 @@ import type { AcquireOutcome, AcquireRequest } from "./acquisition.ts";
 import { askForVotes, awaitVotes } from "./asking.ts";
 import { failureOf } from "./attempt-failure.ts";
 import { detach, generateValue, now } from "./effects.ts";
+import { awaitLateVotes } from "./late-votes.ts";
 import { Lease } from "./lease.ts";
 import { withLabel } from "./owner-value.ts";
 import type { Swap } from "./queue/hand-off.ts";
@@ -14,10 +15,17 @@ import { quorumTimeoutMs } from "./timeouts.ts";
 import { issueTokensFor } from "./tokens.ts";
 import { undo } from "./undo.ts";
 
+interface Turn {
+  readonly attemptCount: number;
+  readonly swap: Swap | undefined;
+  /** The end of the caller's `waitMs`. */
+  readonly giveUpAtMs: number;
+}
+
 /** Runs one round with a fresh value, and undoes it on failure or interruption. */
 export function* attempt(
   request: AcquireRequest,
-  { attemptCount, swap }: { readonly attemptCount: number; readonly swap: Swap | undefined },
+  { attemptCount, swap, giveUpAtMs }: Turn,
   rules: Rules,
 ): Procedure<AcquireOutcome> {
   const { resource, others, ttlMs } = request;
@@ -37,21 +45,39 @@ export function* attempt(
     yield askForVotes(round, { command, untilMs }, rules);
     const decision = yield* awaitVotes(round, { rules, untilMs, deadlineMs }, () => decide(round, rules));
     if (swap !== undefined) yield swap.decided();
+    const needsLateVotes = decision !== "won" && round.lateCount > 0;
+    const late = needsLateVotes ? yield* awaitLateVotes(round, { command, giveUpAtMs }, rules) : undefined;
+    const last = late ?? { round, decision, deadlineMs };
 
     // 3. Require a quorum, and time left after any fencing tokens have been issued.
-    const issued = decision === "won" ? yield* issueTokensFor(request, deadlineMs) : undefined;
+    const issued = last.decision === "won" ? yield* issueTokensFor(request, last.deadlineMs) : undefined;
     const grantedAtMs = issued?.kind === "drawn" ? yield* now() : Infinity;
-    if (issued?.kind === "drawn" && grantedAtMs < deadlineMs && !round.isVetoed) {
+    if (
+      issued?.kind === "drawn" &&
+      grantedAtMs < last.deadlineMs &&
+      !round.isVetoed &&
+      !last.round.isVetoed
+    ) {
       // 4. The lock is valid for its TTL, less elapsed time and drift.
-      const lease = new Lease({ resource, others, value, deadlineMs, ttlMs, round, grantedAtMs });
+      const lease = new Lease({
+        resource,
+        others,
+        value,
+        deadlineMs: last.deadlineMs,
+        ttlMs,
+        round,
+        grantedAtMs,
+      });
       round.lease = lease;
+      last.round.lease = lease;
       return { kind: "granted", lease, round, fencingTokens: issued.tokens, attemptCount };
     }
 
     // 5. Otherwise unlock all nodes, including those that did not answer.
+    const isCut = untilMs === deadlineMs;
     const failure = failureOf(
-      round,
-      { request, attemptCount, decision, issued, isCut: untilMs === deadlineMs },
+      last.round,
+      { request, attemptCount, decision: last.decision, issued, isCut },
       rules,
     );
     yield detach(undo(ended, rules));
@@ -64,6 +90,8 @@ export function* attempt(
 
 /** With a conflict open, a quorum is not enough: the silent nodes may still confirm or end the conflict. */
 function decide(round: Round, { quorum }: Rules): Tally {
-  if (!round.isVetoed) return tally({ yes: round.grantedCount, silent: round.silentCount, quorum });
-  return round.hasConflict || round.silentCount === 0 ? "lost" : "undecided";
+  const { grantedCount: yes, silentCount, lateCount } = round;
+  if (round.isVetoed) return round.hasConflict || silentCount === 0 ? "lost" : "undecided";
+  // While a node is silent, it may complete a quorum with the late votes.
+  return tally({ yes, silent: silentCount === 0 ? 0 : silentCount + lateCount, quorum });
 }

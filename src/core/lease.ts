@@ -2,6 +2,7 @@
 import type { Target } from "../ports/command.ts";
 import { Reseeds } from "./reseeds.ts";
 import type { Round } from "./round.ts";
+import { hasBroken, isLate } from "./votes.ts";
 
 /** The reason why a lease ended. */
 export type Ending = "released" | "lost" | "expired" | "transferred";
@@ -74,8 +75,22 @@ export class Lease implements Target {
 
   /** Whether the node's key may have been set without a vote, and has had none since. guard/loss.ts says why that matters. */
   isUnproven(nodeIndex: number): boolean {
-    const proof = this.#proofs?.has(nodeIndex) === true ? this.#proofs.get(nodeIndex) : this.#acquired;
-    return this.isRebuilt || proof?.replyOf(nodeIndex)?.kind !== "granted";
+    return this.isRebuilt || this.#proofOf(nodeIndex)?.replyOf(nodeIndex)?.kind !== "granted";
+  }
+
+  /** The nodes that judge this round's extension like a new lock. Their grant then proves their key, as a late vote will. */
+  unprovenIn(round: Round): readonly number[] {
+    return round.nodesWhere((nodeIndex) => {
+      const proof = this.#proofOf(nodeIndex);
+      proof?.countLateVotes(round.startedAtMs);
+      if (!this.isUnproven(nodeIndex)) return false;
+      if (!isLate(proof?.replyOf(nodeIndex))) this.awaitProof(nodeIndex, round);
+      return true;
+    });
+  }
+
+  #proofOf(nodeIndex: number): Round | undefined {
+    return this.#proofs?.has(nodeIndex) === true ? this.#proofs.get(nodeIndex) : this.#acquired;
   }
 
   /** From now on, only this round's grant proves the node's key. Without a round, nothing does. */
@@ -124,5 +139,5 @@ export class Lease implements Target {
 
 function mayRunLate(round: Round): boolean {
   const reply = round.replyOf(0);
-  return reply === undefined || (reply.kind === "unknown" && reply.mayHaveRun);
+  return reply === undefined || hasBroken(reply);
 }

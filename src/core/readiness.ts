@@ -18,7 +18,7 @@ export interface Readiness {
   readonly round: Round;
 }
 
-/** Polls for at most `waitMs`. Each round awaits all nodes, so that a slow node can still report a conflict. */
+/** Polls for at most `waitMs`, and sleeps through a quarantine. Each round awaits all nodes, so that a slow node can still report a conflict. */
 export function* awaitQuorum(
   waitMs: number,
   rules: Rules,
@@ -37,7 +37,9 @@ export function* awaitQuorum(
     yield* awaitVotes(round, { rules, untilMs, deadlineMs }, ({ silentCount }) =>
       silentCount === 0 ? "heard" : "undecided",
     );
-    if (round.voterCount >= rules.quorum && !round.isVetoed) return { kind: "ready", round };
+    const readyAtMs = round.isVetoed ? Infinity : round.lateVotesCountAtMs(rules.quorum - round.voterCount);
+    if (readyAtMs > -Infinity && readyAtMs <= giveUpAtMs) yield sleepUntil(readyAtMs);
+    if (readyAtMs <= giveUpAtMs) return { kind: "ready", round };
     if (round.deniedCount > 0 && command.kind === "acquire") {
       // The ACL may list its keys one by one. Extending a value that no key has changes nothing, but checks the guard.
       command = { kind: "extend", resource: GUARD_KEY, ...trial };
@@ -48,7 +50,8 @@ export function* awaitQuorum(
     const nowMs = yield* now();
     const possibleCount = round.nodeCount - round.neverCount - round.votes.filter(isCrossSlot).length;
     if (nowMs >= giveUpAtMs || possibleCount < rules.quorum) return { kind: "unavailable", round };
-    yield sleepUntil(Math.min(nowMs + POLL_INTERVAL_MS, giveUpAtMs));
+    const pollAtMs = Math.max(nowMs + POLL_INTERVAL_MS, round.quorumEligibleAtMs(rules.quorum));
+    yield sleepUntil(Math.min(pollAtMs, giveUpAtMs));
   }
 }
 

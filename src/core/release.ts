@@ -3,9 +3,9 @@ import type { RefusalReason } from "../ports/command.ts";
 import type { Procedure } from "../ports/effect.ts";
 import { detach, now } from "./effects.ts";
 import type { Lease } from "./lease.ts";
-import { awaitDecision, type Limit, limitOf } from "./asking.ts";
-import type { Round } from "./round.ts";
-import { replyTimeoutMs } from "./timeouts.ts";
+import { askAll, awaitDecision, type Limit, limitOf } from "./asking.ts";
+import { Round } from "./round.ts";
+import { quorumTimeoutMs, replyTimeoutMs } from "./timeouts.ts";
 import { type Rules, type Tally, tally } from "./rules.ts";
 import { areSettled, type EndedValue, followDeletes, sendDeletes } from "./undo.ts";
 
@@ -56,10 +56,32 @@ export function* deleteAndConfirm(
   const limit = limitOf({ fromMs: round.startedAtMs, untilMs }, rules);
   const replies = new ReleaseReplies(round, DELETE_REFUSALS, rules);
   yield* replies.awaitFor(held, limit);
-  const wasLost = !wasOver && (yield* replies.proveLossOf(held));
+  const isMissing = !wasOver && (yield* replies.proveLossOf(held));
+  const wasLost = isMissing && !(yield* keptRivalsOut(round, held, rules));
   const outcome = { kind: outcomeOf(wasOver, replies.areConfirmed, round), round, wasLost };
   if (!areSettled(deletes)) yield detach(followDeletes(deletes, rules));
   return outcome;
+}
+
+/**
+ * Whether so many of the nodes that lacked the key are in quarantine that no rival can have had a quorum. A quarantine
+ * outlasts the lease, so it has lasted since the loss. Extending the ended value changes nothing, but checks the guard.
+ */
+function* keptRivalsOut(deletes: Round, held: Held, rules: Rules): Procedure<boolean> {
+  const { guard } = rules;
+  if (guard === undefined || held.awaitsLoss !== true) return false;
+  const { resource, others, value } = held.lease;
+  const missing = deletes.refusers("missing");
+  const neededCount = deletes.refusedCount(...DELETE_REFUSALS) - (deletes.nodeCount - rules.quorum);
+  const round = new Round(rules.nodeNames, yield* now());
+  const untilMs = round.startedAtMs + quorumTimeoutMs(rules, held.longestTtlMs);
+  yield askAll(round, { command: { kind: "extend", resource, others, value, ttlMs: 1, guard }, untilMs });
+  const decision = yield* awaitDecision(round, limitOf({ fromMs: round.startedAtMs, untilMs }, rules), () => {
+    const yes = round.refusers("quarantined").filter((nodeIndex) => missing.includes(nodeIndex)).length;
+    const silent = missing.filter((nodeIndex) => round.replyOf(nodeIndex) === undefined).length;
+    return tally({ yes, silent, quorum: neededCount });
+  });
+  return decision === "won";
 }
 
 /** The value to delete after a lease has ended. */
@@ -106,8 +128,12 @@ export class ReleaseReplies {
   }
 
   #confirmation(): Tally {
-    const { grantedCount, silentCount } = this.#round;
-    return tally({ yes: grantedCount + this.#goneCount(), silent: silentCount, quorum: this.#quorum });
+    const { grantedCount, lateCount, silentCount } = this.#round;
+    return tally({
+      yes: grantedCount + lateCount + this.#goneCount(),
+      silent: silentCount,
+      quorum: this.#quorum,
+    });
   }
 
   #loss(silentCount = this.#round.silentCount): Tally {

@@ -2,7 +2,7 @@
 import type { NodeReply, RefusalReason, Vote } from "../ports/command.ts";
 import type { ReplyRecord, Waiter } from "../ports/effect.ts";
 import type { MembershipConflicts } from "./configuration/membership-conflicts.ts";
-import { aged, NOT_WAITED_FOR, SILENT, voteFrom } from "./votes.ts";
+import { aged, countsAtMs, isLate, NOT_WAITED_FOR, SILENT, voteFrom } from "./votes.ts";
 
 /** The replies to one fan-out. A late reply updates its own round and never counts for another (S65). */
 export class Round implements ReplyRecord {
@@ -24,6 +24,7 @@ export class Round implements ReplyRecord {
   #replyCount = 0;
   #grantedCount = 0;
   #unknownCount = 0;
+  #lateCount = 0;
   #shouldNotify: ((nodeIndex: number) => boolean) | undefined;
 
   /** @param conflicts receives every reply, late ones too; only for commands that check the guard. */
@@ -52,6 +53,7 @@ export class Round implements ReplyRecord {
     this.#replyCount += 1;
     if (reply.kind === "granted") this.#grantedCount += 1;
     else if (reply.kind === "unknown") this.#unknownCount += 1;
+    else if (isLate(reply)) this.#lateCount += 1;
     if (this.#conflicts?.noteReply(this.#nodeNames[nodeIndex] ?? "", reply, atMs) === true) {
       this.hasConflict = true;
       if (this.lease?.isOver(atMs) === false) this.lease.end("lost");
@@ -85,6 +87,27 @@ export class Round implements ReplyRecord {
     return this.#grantedCount;
   }
 
+  get lateCount(): number {
+    return this.#lateCount;
+  }
+
+  /** The time from which this many late votes count; `Infinity` if there are fewer. */
+  lateVotesCountAtMs(count: number): number {
+    const times = Array.from(this.#replies, countsAtMs).sort((left, right) => left - right);
+    return count <= 0 ? -Infinity : (times[count - 1] ?? Infinity);
+  }
+
+  /** Turns the late votes whose time has come into grants. */
+  countLateVotes(nowMs: number): void {
+    if (this.#lateCount === 0) return;
+    for (const [nodeIndex, reply] of this.#replies.entries()) {
+      if (reply === undefined || !("clockGainMs" in reply) || countsAtMs(reply) > nowMs) continue;
+      this.#replies[nodeIndex] = { kind: "granted", clockGainMs: reply.clockGainMs ?? 0 };
+      this.#lateCount -= 1;
+      this.#grantedCount += 1;
+    }
+  }
+
   /** Nodes that gave no usable answer. */
   get unknownCount(): number {
     return this.#unknownCount;
@@ -116,14 +139,22 @@ export class Round implements ReplyRecord {
     return this.answerCount === this.#grantedCount ? 0 : this.refusers(...reasons).length;
   }
 
-  /** The indexes of the nodes that refused for one of these reasons. */
+  /** The indexes of the nodes that refused for one of these reasons. A late vote is no refusal. */
   refusers(...reasons: readonly RefusalReason[]): readonly number[] {
-    return this.nodesWhere((_, reply) => reply?.kind === "refused" && reasons.includes(reply.reason));
+    return this.nodesWhere(
+      (_, reply) => reply?.kind === "refused" && reasons.includes(reply.reason) && !isLate(reply),
+    );
   }
 
   /** Nodes that were reachable and allowed to vote by their guard. */
   get voterCount(): number {
     return this.#replies.filter(isVote).length;
+  }
+
+  /** The earliest time at which enough quarantines have ended for a quorum. */
+  quorumEligibleAtMs(quorum: number): number {
+    const endsMs = this.quarantineEndsMs;
+    return endsMs[quorum - (this.nodeCount - endsMs.length) - 1] ?? -Infinity;
   }
 
   /** The ends of the reported quarantines on the caller's clock, earliest first. */

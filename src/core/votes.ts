@@ -1,5 +1,5 @@
 /** Turns replies into the votes that a caller sees. */
-import type { NodeReply, Vote } from "../ports/command.ts";
+import { GRANTED, type NodeReply, type Vote } from "../ports/command.ts";
 
 /** The cause of a missing vote. Histories store this text and the next, so rewording them changes digests. */
 export const SILENT = "no answer yet";
@@ -19,9 +19,7 @@ export function voteFrom(reply: NodeReply, node: string, roundTripMs: number): V
     return code === undefined ? { node, kind, cause, roundTripMs } : { node, kind, cause, code, roundTripMs };
   }
   if (reply.kind === "granted") {
-    return reply.guardedBy === undefined
-      ? { node, kind: reply.kind, roundTripMs }
-      : { node, ...reply, roundTripMs };
+    return reply === GRANTED ? { node, kind: reply.kind, roundTripMs } : { node, ...reply, roundTripMs };
   }
   if (reply.reason === "quarantined") {
     const vote = { node, kind: reply.kind, reason: reply.reason, leftMs: reply.leftMs, roundTripMs };
@@ -38,4 +36,14 @@ export function voteFrom(reply: NodeReply, node: string, roundTripMs: number): V
 /** Whether the connection broke with the command in flight, so that it may still run. */
 export function hasBroken(reply: NodeReply | undefined): boolean {
   return reply?.kind === "unknown" && reply.mayHaveRun;
+}
+
+/** The time from which a late vote counts; `Infinity` for any other reply. */
+export function countsAtMs(reply: NodeReply | undefined): number {
+  return reply?.kind === "refused" ? (reply.countsAtMs ?? Infinity) : Infinity;
+}
+
+/** Whether the node has set the key, and its vote counts only after a clock's gain has been waited out. */
+export function isLate(reply: NodeReply | undefined): boolean {
+  return countsAtMs(reply) < Infinity;
 }

@@ -12,15 +12,16 @@ import { failureText, isCommandDenied, isDeniedInScript, isServerError } from ".
 
 const KEY_PREFIX = "redlock:fencing:";
 const CLOSED = "the connection was closed";
-const NEEDS = `It needs Lua scripts, and the permissions +eval +time +incr +get +set +ping ~${KEY_PREFIX}*`;
+const NEEDS = `It needs Lua scripts, and the permissions +eval +incr +get +set +ping ~${KEY_PREFIX}*`;
 
 /**
- * Increments the counter, and raises it to the server's time in microseconds. The token is written and returned as text,
+ * Increments the counter, and raises it to the server's time in microseconds. If a script may not call TIME, the client's
+ * time in ARGV stands in. The token is written and returned as text,
  * because Lua prints only 14 digits of a number, and rounds numbers above 2^53.
  */
 const NEXT_TOKEN = `
-local time = redis.call('TIME')
-local now = time[1] .. string.format('%06d', time[2])
+local time = redis.pcall('TIME')
+local now = time.err and ARGV[1] or time[1] .. string.format('%06d', time[2])
 if redis.call('INCR', KEYS[1]) < tonumber(now) then
   redis.call('SET', KEYS[1], now)
 end
@@ -40,7 +41,7 @@ export interface RedisCounter extends TokenSource {
  * counter that was lost goes on above its old tokens. A store needs 64 bits for a token.
  *
  * A token can still repeat if the server loses the counter while its clock is behind the last token: the clock was set
- * back, or a replica with a slower clock was promoted.
+ * back, or a replica with a slower clock was promoted. If the server denies `TIME` to scripts, the clients' clocks count instead.
  * @param address any address that `createNodes` accepts, but not one of the lock's nodes.
  * @throws RedlockError `misuse` for an invalid address or option.
  */
@@ -71,7 +72,8 @@ class IoredisCounter implements RedisCounter {
     try {
       if (this.#client.isBackingOff) throw new Error("waiting to retry the login");
       this.#client.hurry();
-      return BigInt(String(await this.#client.eval(NEXT_TOKEN, 1, `${KEY_PREFIX}${resource}`)));
+      const nowUs = `${Date.now()}000`;
+      return BigInt(String(await this.#client.eval(NEXT_TOKEN, 1, `${KEY_PREFIX}${resource}`, nowUs)));
     } catch (cause) {
       const why = isServerError(cause) ? refusalText(cause.message) : this.#disconnectReason;
       throw new Error(`the fencing counter failed: ${why}`, { cause });

@@ -4,6 +4,7 @@
  * Suppose that C's clock jumps by 600 ms, and so expires W1's key 600 ms early. The coordinator counts no new vote of C
  * until that key would have expired. This file reads that from the keys and the faults alone, not from the clients' rule.
  */
+import { idleReadingMs } from "../../model/faults/clock-gains.ts";
 import type { NodeName } from "../../model/history/event.ts";
 import { eventsAmong } from "../../model/history/events-of.ts";
 import { type History, oncePerHistory } from "../../model/history/history.ts";
@@ -24,8 +25,8 @@ export interface EarlyExpiry extends ClockWait {
 
 /** Every holder gives up this much for the resolution of expiry, besides its share of the TTL. */
 const GRAIN_MS = 2;
-/** An idle client reads a clock with each heartbeat, so it may notice a gain this much later. */
-const NOTICED_WITHIN_MS = 1000;
+/** The time of a round, in addition to the pause between an idle client's readings. */
+const READING_MS = 250;
 
 /** The keys that a clock has expired earlier than the drift allowance covers. A quarantine is such a key too. */
 export function earlyExpiries(history: History): readonly EarlyExpiry[] {
@@ -59,7 +60,7 @@ export const clockWaits = oncePerHistory((history): readonly ClockWait[] => {
   // A user's module that has the guard may be built on the coordinator, so it may wait too.
   const rateMax = waitsAfterClockGain === true ? 1 : 1 + driftFactor;
   const changes = eventsAmong(history, ["clock-jumped", "clock-rate-set"]);
-  return changes.flatMap((change) => {
+  const afterGains = changes.flatMap((change) => {
     const { node, atMs: fromMs, seq } = change;
     const isJump = change.kind === "clock-jumped";
     if (isJump ? change.byMs <= 0 : change.rate <= rateMax) return [];
@@ -67,6 +68,8 @@ export const clockWaits = oncePerHistory((history): readonly ClockWait[] => {
       (next) => next.kind === "clock-rate-set" && next.node === node && next.seq > seq,
     );
     const lastGainMs = isJump ? fromMs : (nextRate?.atMs ?? Infinity);
-    return [{ node, fromMs, toMs: lastGainMs + NOTICED_WITHIN_MS + longestLifetimeMs }];
+    return [
+      { node, fromMs, toMs: lastGainMs + idleReadingMs(longestLifetimeMs) + READING_MS + longestLifetimeMs },
+    ];
   });
 });

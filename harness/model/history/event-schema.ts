@@ -19,6 +19,8 @@ const votes = z
         node: name,
         /** The client guards this node from its own memory, and not with a guard on the server. */
         guardedBy: z.literal("process").exactOptional(),
+        /** The client counted this vote only after a wait, because the server's clock had gained this much. */
+        clockGainMs: duration.exactOptional(),
         roundTripMs: ms,
       }),
       strictObject({

@@ -18,6 +18,7 @@ import { PROBE } from "../../model/plan/promises.ts";
 import type { CoverageRequirements, RunPlan } from "../../model/plan/run-plan.ts";
 import { type Evidence, formatMs, unknown, VALID, type Verdict, verdictFromEvidence } from "../checker.ts";
 import { upperMedian } from "../../model/quantile.ts";
+import { defenceMs } from "../redis/defence-costs.ts";
 import { jobStep } from "../redis/failed-jobs.ts";
 import { isElection } from "../../evidence/leases/election.ts";
 
@@ -48,7 +49,7 @@ export function checkSettling(
     // A `withLock` that retries its job takes as long as those retries do.
     const isRetry = call.kind === "release" && jobStep(history, call.hold, "ran-again") !== undefined;
     if (isRetry && call.returned !== undefined) continue;
-    const evaluated = evaluate(call, history, turnPauseMs(call, plan));
+    const evaluated = evaluate(call, history, turnPauseMs(call, plan) + defenceMs(call, history, plan));
     if (hasHung(call, history)) late.unshift(slowCallEvidence(evaluated, "hung-call", history));
     // A follower waits for its own timers, for as long as it likes.
     else if (call.kind === "acquire" && isElection(history)) continue;

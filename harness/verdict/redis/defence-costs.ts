@@ -4,18 +4,19 @@
  * Suppose that every clock steps forward by 250 ms, and W1 then asks for a free lock of 2 s. It may wait for those 250 ms,
  * but it must get the lock. The bounds are those of docs/reference/guarantees.md, and come from the plan's faults alone.
  */
-import { type AcquireCall, acquiresOf } from "../../evidence/leases/calls.ts";
+import { type AcquireCall, acquiresOf, type Call } from "../../evidence/leases/calls.ts";
 import { holdsOf } from "../../evidence/leases/holds.ts";
 import { endOfRun } from "../../evidence/moment.ts";
 import type { Fault } from "../../model/faults/fault.ts";
 import type { EventOf } from "../../model/history/event.ts";
 import { eventsOf } from "../../model/history/events-of.ts";
 import type { History } from "../../model/history/history.ts";
+import { isForeignLock } from "../../model/locks/libraries.ts";
 import { readsClocks, type RunPlan } from "../../model/plan/run-plan.ts";
 import { type Evidence, formatMs } from "../checker.ts";
 
 /** An acquire waits for a gain for this share of its TTL, or for its `waitMs`. */
-export const PATIENCE_SHARE = 1 / 2;
+const PATIENCE_SHARE = 1 / 2;
 /** A round that finds the gain, and the uncertainty of its readings. */
 const ROUND_COUNT = 2;
 
@@ -23,6 +24,19 @@ export function findExcessCosts(history: History, plan: RunPlan | undefined): re
   if (plan === undefined || !readsClocks(plan) || plan.deployment?.behind !== undefined) return [];
   return [...longClockWaits(history, plan), ...needlessLosses(history, plan)];
 }
+
+/** By how much a defence may prolong the call: an acquire waits for a gain, and a release asks for quarantines. */
+export function defenceMs(call: Call, history: History, plan: RunPlan | undefined): number {
+  const { longestLifetimeMs, nodeTimeoutMs } = history.header;
+  if (longestLifetimeMs === undefined || plan === undefined) return 0;
+  if (call.kind === "release") return plan.faults.length > 0 && readsClocks(plan) ? nodeTimeoutMs : 0;
+  const hasClockFault = plan.faults.some(({ fault }) => MOVES_CLOCK.test(fault.kind));
+  const mayWait =
+    call.kind === "acquire" && hasClockFault && (readsClocks(plan) || isForeignLock(plan.strategy));
+  return mayWait ? PATIENCE_SHARE * ttlOf(call, history) + nodeTimeoutMs : 0;
+}
+
+const MOVES_CLOCK = /-clock$|^suspend-worker$/;
 
 /** The acquires that only the clock rule has refused, although they could have waited for every gain of the run. */
 function longClockWaits(history: History, plan: RunPlan): readonly Evidence[] {
@@ -42,7 +56,7 @@ function longClockWaits(history: History, plan: RunPlan): readonly Evidence[] {
   });
 }
 
-function ttlOf({ invoked }: AcquireCall, { events }: History): number {
+function ttlOf({ invoked }: Call, { events }: History): number {
   const event = events[invoked.seq];
   return event?.kind === "acquire-invoked" ? event.ttlMs : 0;
 }

@@ -13,6 +13,7 @@ import {
   type DeleteCommand,
   FOREIGN,
   GRANTED,
+  type GuardTerms,
   HELD,
   type LockCommand,
   MISSING,
@@ -146,6 +147,11 @@ export class ClientLink {
     const report = reply.kind === "granted" ? undefined : await this.#facts;
     const isSentinel = report?.kind === "told" && report.facts.mode === "sentinel";
     return isSentinel ? notSent(`The server cannot run lock commands: ${SENTINEL_HINT}`) : reply;
+  }
+
+  /** Has the dedicated connection watch its server's clock from the start, as a node of the main API does. */
+  watchUnder(terms: GuardTerms, claims: ServerClaims): void {
+    void this.#dedicated?.then((node) => node?.join?.(claims, terms));
   }
 
   /** Reads the guard keys on the dedicated connection. Never rejects. */

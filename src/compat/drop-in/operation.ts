@@ -2,9 +2,11 @@
 import { propertyOf, targetFrom } from "../../arguments.ts";
 import { acquire } from "../../core/acquire.ts";
 import { extend } from "../../core/extend.ts";
+import { PATIENCE_SHARE } from "../../core/late-votes.ts";
 import { trustFirstUse } from "../../core/readiness.ts";
 import { type Held, deleteAndConfirm } from "../../core/release.ts";
 import { deadlineOf, driftAllowanceMs, type Rules } from "../../core/rules.ts";
+import { countsAtMs } from "../../core/votes.ts";
 import type { RedlockErrorCode } from "../../errors.ts";
 import { CLOCK_REMEDY, closedError, codeOfExtension, EVICTION_REMEDY } from "../../failures.ts";
 import { assertTtl, rulesFrom } from "../../options.ts";
@@ -79,12 +81,16 @@ export function prepare(call: Pick<Call, "clients" | "settings" | "keys" | "ttlM
   if (guard === undefined) return rules;
   const links = [...clients].map(linkOf);
   links.forEach((link, index) => link.openDedicated(names?.[index] ?? defaultNodeName(index)));
-  const awaitsReconnect = settings.nodeTimeoutMs === undefined;
-  return {
-    ...rules,
-    awaitsReconnect,
-    guard: { ...guard, driftFactor, survey: () => surveyGuards(links, guard) },
+  const state = guardStateOf(links, rules);
+  const terms = {
+    ...guard,
+    driftFactor,
+    survey: () => surveyGuards(links, guard),
+    isInUse: () => state.hasLocked,
   };
+  if (!state.hasLocked) for (const link of links) link.watchUnder(terms, state.claims);
+  const awaitsReconnect = settings.nodeTimeoutMs === undefined;
+  return { ...rules, ...(state.conflicts && { conflicts: state.conflicts }), awaitsReconnect, guard: terms };
 }
 
 function kindOf(client: Client): GivenAs {
@@ -117,9 +123,8 @@ export class Operation {
   constructor(call: Call) {
     this.#call = call;
     this.#links = [...call.clients].map(linkOf);
-    const rules = prepare(call);
-    this.#guardState = guardStateOf(this.#links, rules);
-    this.#rules = withState(rules, this.#guardState);
+    this.#rules = prepare(call);
+    this.#guardState = this.#rules.guard && guardStateOf(this.#links, this.#rules);
   }
 
   async acquire(): Promise<Held> {
@@ -250,7 +255,7 @@ export class Operation {
 
   /** Runs one round. Its entry in `attempts` resolves when every client has voted, or at the node timeout. */
   #attempt<Result>(kind: LockCommand["kind"], procedure: Procedure<Result>): Promise<Result> {
-    const { clients, keys, settings } = this.#call;
+    const { clients, keys, settings, ttlMs } = this.#call;
     const { quorum, nodeTimeoutMs } = this.#rules;
     const silent = new Set(clients);
     const stats: ExecutionStats = {
@@ -285,7 +290,10 @@ export class Operation {
     const running = this.#run(procedure, this.#abort, (client, command, reply) => {
       // The second answer of a quarantined server replaces its refusal.
       if ("despiteQuarantine" in command && stats.votesAgainst.delete(client)) silent.add(client);
-      if (command.kind === kind) vote(client, reply.error ?? errorOf(reply, keys.length));
+      const isAwaited =
+        kind === "acquire" && countsAtMs(reply) <= systemClock.nowMs() + PATIENCE_SHARE * ttlMs;
+      if (command.kind === kind)
+        vote(client, isAwaited ? undefined : (reply.error ?? errorOf(reply, keys.length)));
     });
     return running;
   }
@@ -345,19 +353,15 @@ function pause(delayMs: number, signal: AbortSignal | undefined): Promise<void> 
   });
 }
 
-function guardStateOf(links: readonly ClientLink[], { guard, conflicts }: Rules): GuardState | undefined {
+function guardStateOf(links: readonly ClientLink[], { guard, conflicts }: Rules): GuardState {
+  const fresh = { conflicts, claims: new Map(), isFirstUse: true, hasLocked: false };
   const [first] = links;
-  if (guard === undefined || first === undefined) return undefined;
+  if (first === undefined) return fresh;
   const states = guardStates.get(first) ?? new Map<string, GuardState>();
-  const key = links.map(({ id }) => id).join() + guard.membership;
-  const state = states.get(key) ?? { conflicts, claims: new Map(), isFirstUse: true, hasLocked: false };
+  const key = links.map(({ id }) => id).join() + guard?.membership;
+  const state = states.get(key) ?? fresh;
   guardStates.set(first, states.set(key, state));
   return state;
-}
-
-function withState(rules: Rules, state: GuardState | undefined): Rules {
-  if (state?.conflicts === undefined || rules.guard === undefined) return rules;
-  return { ...rules, conflicts: state.conflicts, guard: { ...rules.guard, isInUse: () => state.hasLocked } };
 }
 
 /** Builds a target without validating it: redlock 5 takes names of any length, and any number of them. */
@@ -382,7 +386,7 @@ function quarantineText({
   const wait = `It can vote again in ${Math.ceil(leftMs)} ms.`;
   if (hasEvicted === true) return `The server has evicted keys. ${wait} ${EVICTION_REMEDY}.`;
   if (clockGainMs !== undefined)
-    return `The server's clock may have gained ${Math.round(clockGainMs)} ms. ${wait} ${CLOCK_REMEDY}.`;
+    return `The server's clock may have gained ${Math.round(clockGainMs)} ms, and an acquire waits for at most half of its duration. ${CLOCK_REMEDY}.`;
   return `The server is new or may have lost keys. ${wait}`;
 }
 

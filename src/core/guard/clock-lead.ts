@@ -9,7 +9,10 @@ import type { GuardTerms } from "../../ports/command.ts";
 import { majorityOf } from "../rules.ts";
 import { type Gain, GRAIN_MS, type Offset, type ServerClock } from "./server-clock.ts";
 
-/** If the client's wall clock has gained more than this between two readings, the client may have been frozen between them. */
+/**
+ * If the client's wall clock has gained more than this since a node's reading, the client may have been frozen. Or it
+ * shares the host whose clock has jumped. So that reading counts until the node's next one tells which.
+ */
 const FROZEN_MS = 100;
 
 /** A lead, and whether a node that has not been read yet could change it. */
@@ -32,14 +35,13 @@ export function leadOf(clock: ServerClock, { clocks, terms, nowMs }: Comparison)
   if (leastMs - slowestMs(clocks, own.wallMs) <= GRAIN_MS) return undefined;
   const offsets: Offset[] = [];
   let unreadCount = 0;
+  let isProvisional = false;
   for (const { latest, serverMs } of clocks) {
     if (latest === "denied") continue;
-    const isOutdated =
-      latest !== undefined && latest.askedAtMs < own.askedAtMs && own.wallMs - latest.wallMs > FROZEN_MS;
-    if (latest === undefined || isOutdated) unreadCount += 1;
+    isProvisional ||= latest === undefined || own.wallMs - latest.wallMs > FROZEN_MS;
+    if (latest === undefined) unreadCount += 1;
     else offsets.push(highest(latest, serverMs - nowMs));
   }
-  const isProvisional = unreadCount > 0;
   const median = medianOf(offsets, unreadCount, own.wallMs);
   // If all nodes answer, a quorum must be left without a lead. A node that denies `TIME` has none.
   const leadingMax = clocks.size - (terms.quorum ?? majorityOf(clocks.size));

@@ -13,10 +13,8 @@ import type { Loss } from "./loss.ts";
 import type { EvictionCounts, EvictionRecord, ServerPort } from "./server-port.ts";
 import { SAFE_EVICTION_POLICY, type Server } from "./server.ts";
 
-/** A server that cannot evict is believed for this long. Its policy may be changed at any time. */
-const TRUSTED_AT_SEND_MS = 100;
-/** The client or the command may have been delayed. This is longer, so that a slow link adds no round trip. */
-const TRUSTED_AT_REPLY_MS = 1000;
+/** The count shows every eviction. The policy matters only if the count is hidden or was reset, so it is read less often. */
+const POLICY_PAUSE_MS = 1000;
 /** A server that denies `INFO` is asked rarely, because each denial goes into its ACL log. */
 const SILENT_PAUSE_MS = 60_000;
 
@@ -41,7 +39,7 @@ export class Evictions {
   /** The connection of the latest reading. */
   #server: Server | undefined;
   #count: number | undefined;
-  #policyAtMs = -Infinity;
+  #policyDueAtMs = -Infinity;
 
   /** @param neverEvicts the option of that name. It stands in for a policy that the server does not show. */
   constructor(port: ServerPort, neverEvicts: boolean) {
@@ -66,32 +64,22 @@ export class Evictions {
     return server !== this.#server;
   }
 
-  /** Whether a command that is written now needs the count behind it. */
-  isDueAtSend(server: Server, nowMs: number): boolean {
-    return this.mayEvict || this.#isPolicyDue(server, nowMs);
-  }
-
-  /** Whether a command without the count behind it needs one after all. */
-  isDueAtReply(nowMs: number): boolean {
-    return this.mayEvict || nowMs - this.#policyAtMs >= TRUSTED_AT_REPLY_MS;
-  }
-
   *read(server: Server): Steps<void> {
     const port = this.#port;
     const askedAtMs = port.nowMs();
-    const counting = port.readEvictions(server, this.#isPolicyDue(server, askedAtMs));
+    const isPolicyDue = this.isUnread(server) || askedAtMs >= this.#policyDueAtMs;
+    if (!isPolicyDue && this.#count === undefined) return;
+    const counting = port.readEvictions(server, isPolicyDue);
     // Without a `run_id`, a record could be that of an earlier process.
     const mayHaveRecord = server.runId !== undefined;
     // A new connection nearly always needs the record, and a second round trip could cost it its first lock.
     const first = mayHaveRecord && this.isUnread(server) ? port.readEvictionRecord() : undefined;
-    const counts = yield* counting;
+    let counts = yield* counting;
+    // The count has just been hidden, so the policy decides.
+    if (counts.count === undefined && !isPolicyDue) counts = yield* port.readEvictions(server, true);
     const isNew = counts.count !== undefined && !this.#isKnown(server, counts.count);
     const record = mayHaveRecord && isNew ? yield* first ?? port.readEvictionRecord() : undefined;
     this.#note(server, { askedAtMs, record, ...counts });
-  }
-
-  #isPolicyDue(server: Server, nowMs: number): boolean {
-    return this.isUnread(server) || nowMs - this.#policyAtMs >= TRUSTED_AT_SEND_MS;
   }
 
   #note(server: Server, reading: EvictionReading): void {
@@ -112,7 +100,8 @@ export class Evictions {
     if (memory === undefined) return;
     const isDeclaredSafe = memory.policy === undefined && this.#neverEvicts && !this.#couldEvict;
     this.mayEvict = !isDeclaredSafe && memory.policy !== SAFE_EVICTION_POLICY;
-    this.#policyAtMs = isDeclaredSafe && count === undefined ? askedAtMs + SILENT_PAUSE_MS : askedAtMs;
+    if (count !== undefined) this.#policyDueAtMs = askedAtMs + POLICY_PAUSE_MS;
+    else this.#policyDueAtMs = isDeclaredSafe ? askedAtMs + SILENT_PAUSE_MS : -Infinity;
     // A policy that is merely hidden says nothing of the past, once the server shows it.
     this.#couldEvict ||= this.mayEvict && (memory.policy !== undefined || count !== undefined);
   }

@@ -76,6 +76,8 @@ export class TestNode {
     },
     isOpenOn: () => true,
     readClock: () => answered(undefined),
+    readGainRecord: () => answered(null),
+    recordGain: () => undefined,
     readGuardKeys: () => answered(undefined),
     checkGuard: () => answered<NodeReply>({ kind: "refused", reason: "quarantined", leftMs: 0 }),
     readEvictions: () => answered({ count: 0, memory: { policy: "noeviction" } }),

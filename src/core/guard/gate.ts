@@ -9,19 +9,20 @@
  * 2. If the guard is missing or that of another process, the server was flushed or restarted. admission.ts quarantines it.
  * 3. Have all readings come? If not, no reply counts.
  * 4. Until when may the server have lost a key? Each cause answers with a time.
- * 5. For each reply, the rule in loss.ts says: count, wait or refuse.
+ * 5. For each reply, the rule in loss.ts says: count, count later or refuse.
  *
  * The gate does no I/O. It asks a `ServerPort`.
  */
 import type { GuardTerms, NodeReply } from "../../ports/command.ts";
 import { type Future, launch, start, type Steps } from "../future.ts";
+import { isLate } from "../votes.ts";
 import { Admissions } from "./admission.ts";
 import { type Ballot, mayHold, type Motion, type Voter } from "./ballot.ts";
 import { ClockWatch } from "./clock-watch.ts";
 import { Evictions } from "./evictions.ts";
 import { GuardKeys } from "./guard-keys.ts";
 import { quarantineMsOf } from "./guard-record.ts";
-import { isNewKey, type Loss, ruleOn } from "./loss.ts";
+import { type Loss, ruleOn } from "./loss.ts";
 import type { ServerPort } from "./server-port.ts";
 import type { Server } from "./server.ts";
 import type { Objection, SetupCheck, Setups } from "./setups.ts";
@@ -92,11 +93,10 @@ export class Gate {
     const { server, terms } = ballot;
     // The clock is read after the guard's keys, so that it shows a gain which has expired their quarantine.
     const guardKeys = this.#guardKeys.readBehind(ballot);
-    const needsCount = terms !== undefined && this.evictions.isDueAtSend(server, ballot.sentAtMs);
     const readings = {
       setups: this.#setups.prepare(ballot),
       clock: terms && this.clock.read(terms),
-      evictions: needsCount ? start(this.evictions.read(server)) : undefined,
+      evictions: terms && start(this.evictions.read(server)),
     };
     yield* answered;
     if (guardKeys !== undefined) yield* this.#guardKeys.check(ballot, guardKeys);
@@ -112,7 +112,7 @@ export class Gate {
 
   /** Reads without a command. Otherwise an idle client would date a loss from its next acquire, and wait long after it. */
   watch(server: Server, terms: GuardTerms): void {
-    this.clock.read(terms);
+    this.clock.watch(terms);
     if (this.evictions.mayEvict) start(this.evictions.read(server));
   }
 
@@ -129,16 +129,10 @@ export class Gate {
       if (other?.cause === "objection") return other;
       if (readings.clock !== undefined) yield* readings.clock;
       if (readings.evictions !== undefined) yield* readings.evictions;
-      else if (claimsVote && this.#isCountOverdue(ballot)) yield* this.evictions.read(ballot.server);
       return other === undefined ? this.#singleLosses(ballot) : [other, ...this.#singleLosses(ballot)];
     } catch (failure) {
       return { cause: "objection", reply: this.#port.replyTo(failure) };
     }
-  }
-
-  #isCountOverdue({ terms, voters }: Ballot): boolean {
-    if (terms === undefined || !this.evictions.isDueAtReply(this.#port.nowMs())) return false;
-    return voters.some(({ command }) => isNewKey(command));
   }
 
   #singleLosses({ terms, sentAtMs }: Ballot): readonly Loss[] {
@@ -152,25 +146,20 @@ export class Gate {
     if ("cause" in verdict) {
       this.#cast(cast, reply.kind === "unknown" ? reply : { ...verdict.reply, mayHaveRun: mayHold(reply) });
     } else if (verdict.length === 0) this.#cast(cast, reply);
-    else launch(this.#rule(cast, reply, verdict));
+    else this.#rule(cast, reply, verdict);
   }
 
-  *#rule(cast: Cast, reply: NodeReply, losses: readonly Loss[]): Steps<void> {
+  #rule(cast: Cast, reply: NodeReply, losses: readonly Loss[]): void {
     const { ballot, voter } = cast;
     const nowMs = this.#port.nowMs();
-    const ruling = ruleOn(voter, reply, { nowMs, losses });
+    const vote = ruleOn(voter, reply, { nowMs, losses });
     // For half of the round, the clocks that a new client has not read yet may still show that this one is not ahead.
-    const mayChange =
-      "clockGainMs" in ruling && this.clock.expectsOthers && 2 * nowMs < ballot.sentAtMs + voter.untilMs;
-    try {
-      if (ruling.kind === "wait" || mayChange)
-        yield* this.#port.pause("forMs" in ruling ? ruling.forMs : COMPARE_AGAIN_MS);
-    } catch (failure) {
-      this.#cast(cast, this.#port.replyTo(failure));
-      return;
-    }
-    if (mayChange) this.#count(cast, reply, this.#singleLosses(ballot));
-    else this.#cast(cast, ruling.kind === "wait" ? reply : ruling);
+    const hasTime = 2 * nowMs < ballot.sentAtMs + voter.untilMs && this.#port.isOpenOn(ballot.server);
+    if (isLate(vote) && this.clock.expectsOthers && hasTime)
+      this.#port
+        .pause(COMPARE_AGAIN_MS)
+        .whenEnded(() => this.#count(cast, reply, this.#singleLosses(ballot)));
+    else this.#cast(cast, vote);
   }
 
   #cast({ ballot, voter }: Cast, vote: NodeReply): void {

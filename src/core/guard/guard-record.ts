@@ -14,6 +14,8 @@ export const QUARANTINE_KEY = "redlock:quarantine";
 export const REPLICATION_KEY = "redlock:replication";
 /** A server's count of evicted keys, and since when it has had that count. */
 export const EVICTIONS_KEY = "redlock:evictions";
+/** A gain of the server's clock that some client has watched. */
+export const CLOCK_KEY = "redlock:clock";
 /** The maximum TTLs to which the guard may be raised, separated by spaces. */
 export const RAISE_KEY = "redlock:raise";
 /** Expires with the last lock of a node list that `redlock.reconfigure()` has replaced on a minority. */
@@ -24,6 +26,7 @@ export const GUARD_KEYS: readonly string[] = [
   QUARANTINE_KEY,
   REPLICATION_KEY,
   EVICTIONS_KEY,
+  CLOCK_KEY,
   RAISE_KEY,
   WAIT_KEY,
 ];

@@ -8,8 +8,8 @@
  * | An eviction | evictions.ts | The same |
  * | A clock's gain | clock-watch.ts | As long as the clock has gained, and at most one maximum TTL |
  *
- * Until then, the server could vote for a second holder. So its grant counts only afterwards: it waits if its round can,
- * and is refused otherwise. A gain also expires a quarantine key early, so the client keeps a node's clock across its restarts.
+ * Until then, the server could vote for a second holder, so its grant is refused. After a gain it is a *late vote*, for
+ * which the caller may wait: see ../late-votes.ts. A gain also expires a quarantine key early, so the client keeps a node's clock across its restarts.
  *
  * An eviction or a gain takes single keys. A key that is still there shows that nobody else has had this server's vote, so
  * its extension counts. That is not true of a key that was set without a vote, as by a re-seed. Such a key may have taken
@@ -21,16 +21,9 @@ import { mayHold, type Voter } from "./ballot.ts";
 /** One answer to the question. Times are on the client's monotonic clock. */
 export type Loss =
   | { readonly cause: "failback" | "eviction"; readonly untilMs: number }
-  /** A grant that was cast before `untilMs` counts then. One that is cast after `endsAtMs` need not wait. */
-  | { readonly cause: "clock"; readonly untilMs: number; readonly endsAtMs: number; readonly gainMs: number }
+  | { readonly cause: "clock"; readonly untilMs: number; readonly gainMs: number }
   /** The server may evict keys, and does not say whether it has. */
   | { readonly cause: "hidden" };
-
-/** The grant counts after this time. */
-export interface Wait {
-  readonly kind: "wait";
-  readonly forMs: number;
-}
 
 /** The cause of a missing vote. */
 export const EVICTIONS_HIDDEN = "its INFO is denied, or does not show whether it evicts keys";
@@ -41,8 +34,8 @@ export interface Losses {
   readonly losses: readonly Loss[];
 }
 
-/** @returns the reply itself if it counts, or a wait, or a refusal. */
-export function ruleOn({ command, untilMs }: Voter, reply: NodeReply, found: Losses): NodeReply | Wait {
+/** @returns the reply itself if it counts, or a late vote, or a refusal. */
+export function ruleOn({ command }: Voter, reply: NodeReply, found: Losses): NodeReply {
   const { nowMs } = found;
   // An error or a wrong configuration says more than a loss.
   if (reply.kind === "unknown" || (reply.kind === "refused" && reply.reason === "mismatched")) return reply;
@@ -64,9 +57,8 @@ export function ruleOn({ command, untilMs }: Voter, reply: NodeReply, found: Los
   } as const;
   if (losses.some(({ cause }) => cause === "eviction")) return { ...refusal, leftMs, hasEvicted: true };
   if (losses.some(({ cause }) => cause === "failback")) return { ...refusal, leftMs };
-  if (gain === undefined || reply.kind !== "granted") return reply;
-  if (gain.untilMs < untilMs) return { kind: "wait", forMs: gain.untilMs - nowMs };
-  return { ...refusal, leftMs: gain.endsAtMs - nowMs, clockGainMs: gain.gainMs };
+  if (gain === undefined || reply.kind !== "granted" || gain.untilMs <= nowMs) return reply;
+  return { ...refusal, leftMs: gain.untilMs - nowMs, countsAtMs: gain.untilMs, clockGainMs: gain.gainMs };
 }
 
 /** Whether the command's key may take, or may have taken, the place of a lost one. A resume counts like an extension. */

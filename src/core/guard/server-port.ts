@@ -38,6 +38,9 @@ export interface ServerPort {
   isOpenOn(server: Server): boolean;
   /** `undefined` if the server denies `TIME`. */
   readClock(): Future<ClockReading | undefined>;
+  /** The text of `CLOCK_KEY`; `undefined` if the server denies that read. */
+  readGainRecord(): Future<string | null | undefined>;
+  recordGain(text: string, ttlMs: number): void;
   /** The values of the guard key and the quarantine key; `undefined` if the server denies that read. */
   readGuardKeys(server: Server): Future<readonly unknown[] | undefined>;
   /** Runs the script's check of the guard for this command, and nothing else. It never grants. */

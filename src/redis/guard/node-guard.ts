@@ -18,7 +18,6 @@ import type {
   ServerClaims,
 } from "../../ports/node.ts";
 import { promiseOf } from "../../runtime/futures.ts";
-import { systemClock } from "../../runtime/system.ts";
 import type { PutOff, ServerConnection } from "../connection/handshake.ts";
 import { GuardWarnings } from "./guard-warnings.ts";
 import { GuardWriter } from "./guard-writer.ts";
@@ -26,8 +25,8 @@ import type { NodeLine } from "./node-line.ts";
 import { ServerReader } from "./server-reader.ts";
 import { SetupReader } from "./setup-reader.ts";
 
-/** A waiter's queries keep the connection busy, so it sends no heartbeat. They read the clock this often instead. */
-const QUERY_PAUSE_MS = 1000;
+/** Clocks differ by milliseconds, and are corrected in small steps. An acquire waits for those without a word. */
+const REPORTED_GAIN_MS = 1000;
 
 /** The nodes of one coordinator share their claims, and so find each other's clocks. */
 const clocksByList = new WeakMap<ServerClaims, Set<ServerClock>>();
@@ -60,7 +59,6 @@ export class NodeGuard {
   #watchedTerms: GuardTerms | undefined;
   /** The configuration in the latest guarded command, unless the node has refused it. */
   #terms: GuardTerms | undefined;
-  #queriedAtMs = -Infinity;
 
   constructor(line: NodeLine, options: NodeGuardOptions) {
     const { node, givenAs, wantsScripts, neverEvicts, look } = options;
@@ -116,22 +114,14 @@ export class NodeGuard {
     this.writer.prepareRaise(terms);
   }
 
-  /** A new client compares its nodes' clocks, so it reads each before its first command. */
   noteHandshake(): void {
-    if (this.#watchedTerms !== undefined) this.gate.clock.read(this.#watchedTerms, { isHandshake: true });
+    if (this.#watchedTerms !== undefined) this.gate.clock.noteHandshake(this.#watchedTerms);
   }
 
+  /** A waiter's queries keep the connection busy, so it sends no heartbeat. */
   noteQuery(): void {
-    const { latest } = this.gate.clock.own;
-    const nowMs = systemClock.machineMs();
-    const readAtMs = Math.max(
-      this.#queriedAtMs,
-      typeof latest === "object" ? latest.answeredAtMs : -Infinity,
-    );
     const terms = this.#options.connection() && this.#watchedTerms;
-    if (terms === undefined || nowMs - readAtMs <= QUERY_PAUSE_MS) return;
-    this.#queriedAtMs = nowMs;
-    this.gate.clock.read(terms);
+    if (terms !== undefined) this.gate.clock.watch(terms);
   }
 
   /** @returns why the connection cannot be used yet, if it cannot. */
@@ -202,6 +192,7 @@ export class NodeGuard {
       warn(`does not vote, as ${EVICTIONS_HIDDEN}. ${HIDDEN_EVICTIONS_REMEDY}`);
     if (reply.kind !== "refused") return;
     if (reply.reason === "quarantined" && reply.guardedBy === undefined) {
+      if ((reply.clockGainMs ?? Infinity) < REPORTED_GAIN_MS) return;
       this.#options.emit({ kind: "node-quarantined", node: this.#options.node, leftMs: reply.leftMs });
       if (reply.hasEvicted === true) warn(`has evicted keys. ${EVICTION_REMEDY}`);
       if (reply.clockGainMs !== undefined)

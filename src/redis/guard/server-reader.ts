@@ -3,7 +3,7 @@ import type { Redis } from "ioredis";
 import { Future } from "../../core/future.ts";
 import { RECORD_TTL_MS } from "../../core/guard/evictions.ts";
 import type { GuardChange } from "../../core/guard/guard-admission.ts";
-import { EVICTIONS_KEY, GUARD_KEY, QUARANTINE_KEY } from "../../core/guard/guard-record.ts";
+import { CLOCK_KEY, EVICTIONS_KEY, GUARD_KEY, QUARANTINE_KEY } from "../../core/guard/guard-record.ts";
 import type { ClockReading } from "../../core/guard/server-clock.ts";
 import {
   CLOSED,
@@ -25,6 +25,9 @@ import type { GuardWriter } from "./guard-writer.ts";
 import { ignoreRefusal, type NodeLine, askBehind } from "./node-line.ts";
 
 const READ_GUARD = [withText({ name: "MGET", args: [GUARD_KEY, QUARANTINE_KEY] })];
+const READ_GAIN = [withText({ name: "GET", args: [CLOCK_KEY] })];
+const TIME_DENIED =
+  "denies TIME, so a jump of its clock goes unnoticed, and two clients can then hold a lock. Grant this user +time";
 /** Redis 6 takes only one section in each call. */
 const SECTIONS = ["stats", "memory"];
 const DIRECT = {
@@ -92,9 +95,20 @@ export class ServerReader implements ServerPort {
       const wallMs = Date.now();
       const answeredAtMs = systemClock.machineMs();
       const serverMs = timeMsFrom(answer);
-      if (serverMs === undefined) return undefined;
+      if (serverMs === undefined) return void this.#line.warnOfRisk(TIME_DENIED);
       return { serverMs, askedAtMs, answeredAtMs, askedWallMs, answeredWallMs: wallMs - answeredAtMs };
     });
+  }
+
+  readGainRecord(): Future<string | null | undefined> {
+    return askBehind(this.#line, { commands: READ_GAIN }, ([text]) =>
+      typeof text === "string" || text === null ? text : undefined,
+    );
+  }
+
+  /** After a failure, the next reading finds no record, and tries again. */
+  recordGain(text: string, ttlMs: number): void {
+    this.#client.set(CLOCK_KEY, text, "PX", ttlMs).catch(() => undefined);
   }
 
   readGuardKeys(server: Server): Future<readonly unknown[] | undefined> {

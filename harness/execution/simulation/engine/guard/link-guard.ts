@@ -75,7 +75,7 @@ export class LinkGuard {
     this.#open = { connection, server };
     this.#heardAtMs = this.#port.nowMs();
     this.gate.evictions.noteOpen(server);
-    const questions = this.#collect(() => this.gate.clock.read(terms, { isHandshake: true }));
+    const questions = this.#collect(() => this.gate.clock.noteHandshake(terms));
     if (isWarm) for (const question of questions) answerAtOnce(question, node);
     else for (const question of questions) this.#sendQuestion(question);
     if (!isWarm) start(this.gate.admissions.admitIdle(server, terms));

@@ -10,6 +10,10 @@ export class TextbookPort extends VirtualPort {
     return answered(undefined);
   }
 
+  override readGainRecord(): Future<undefined> {
+    return answered(undefined);
+  }
+
   override readEvictions(): ReturnType<ServerPort["readEvictions"]> {
     return answered({ count: 0, memory: { policy: "noeviction" } });
   }

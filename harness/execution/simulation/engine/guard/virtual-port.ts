@@ -2,6 +2,7 @@
 import {
   type AcquireCommand,
   admitArgumentsOf,
+  CLOCK_KEY,
   type ClockReading,
   CLOSED,
   EVICTIONS_KEY,
@@ -73,6 +74,14 @@ export class VirtualPort implements ServerPort, SetupPort {
     const answeredAtMs = this.nowMs();
     const answeredWallMs = this.#line.wallMs() - answeredAtMs;
     return { serverMs, askedAtMs, answeredAtMs, askedWallMs, answeredWallMs };
+  }
+
+  readGainRecord(): Future<string | null | undefined> {
+    return this.ask("get", ({ keys }) => keys.read(CLOCK_KEY));
+  }
+
+  recordGain(text: string, ttlMs: number): void {
+    this.ask("set", ({ keys }) => keys.write(CLOCK_KEY, text, ttlMs));
   }
 
   readGuardKeys(server: Server): Future<readonly unknown[]> {

@@ -1,0 +1,67 @@
+/**
+ * Lets one witness of a clock's gain protect every client. It can only delay a vote.
+ *
+ * Suppose that W1 has watched the clock jump by 25 s. It stores that in `CLOCK_KEY`. W2 starts later, and has no earlier
+ * reading, but finds the record behind its write. A record that is missing, denied or unreadable costs only that protection.
+ *
+ *     <gain> <the server's time when it was written> <for how long it matters>
+ *
+ * All three are whole milliseconds. A record from the server's future is ignored, because its clock has been set back by an
+ * unknown time. A witness that is still running then writes it again.
+ */
+import type { Future } from "../future.ts";
+import { type ClockReading, type Gain, GRAIN_MS } from "./server-clock.ts";
+import type { ServerPort } from "./server-port.ts";
+
+const RECORD = /^(\d+) (\d+) (\d+)$/;
+
+/** What this client knows by itself. */
+interface Witness {
+  readonly gain: Gain | undefined;
+  /** No gain matters for longer. */
+  readonly windowMs: number;
+}
+
+/** The record of one node, as one client knows it. */
+export class GainRecord {
+  /** Each denial goes into the server's ACL log, so the read is not tried again on that connection. */
+  isDenied = false;
+  readonly #port: ServerPort;
+  #known: Pick<Gain, "byMs" | "endsAtMs"> | undefined;
+
+  constructor(port: ServerPort) {
+    this.#port = port;
+  }
+
+  /** Call just before the clock is read. */
+  ask(): Future<string | null | undefined> | undefined {
+    return this.isDenied ? undefined : this.#port.readGainRecord();
+  }
+
+  gainAt(nowMs: number): Gain | undefined {
+    if (this.#known === undefined || this.#known.endsAtMs <= nowMs) return undefined;
+    const { byMs, endsAtMs } = this.#known;
+    return { byMs, endsAtMs, countsAtMs: Math.min(nowMs + byMs, endsAtMs) };
+  }
+
+  /** Takes the answer to `ask`, and replaces the record if this client knows of a longer wait. */
+  note(text: string | null | undefined, reading: ClockReading, { gain, windowMs }: Witness): void {
+    const { serverMs, askedAtMs, answeredAtMs } = reading;
+    this.isDenied = text === undefined;
+    const [, byMs = 0, writtenAtMs = Infinity, forMs = 0] = text
+      ? (RECORD.exec(text)?.map(Number) ?? [])
+      : [];
+    const leftMs = Math.min(forMs, windowMs) - (serverMs - writtenAtMs);
+    this.#known = writtenAtMs <= serverMs ? { byMs, endsAtMs: answeredAtMs + leftMs } : undefined;
+    if (gain === undefined || this.isDenied) return;
+    // The server may have answered at once, so the gain includes the round trip. A very slow one would overstate it.
+    const roundTripMs = answeredAtMs - askedAtMs;
+    const isCovered = gain.countsAtMs <= (this.gainAt(answeredAtMs)?.countsAtMs ?? -Infinity) + GRAIN_MS;
+    if (isCovered || roundTripMs > gain.byMs) return;
+    const lastsMs = Math.ceil(gain.endsAtMs - askedAtMs);
+    this.#port.recordGain(
+      [Math.ceil(gain.byMs + roundTripMs), Math.floor(serverMs), lastsMs].join(" "),
+      lastsMs,
+    );
+  }
+}
