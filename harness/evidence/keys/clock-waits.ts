@@ -8,6 +8,7 @@ import { idleReadingMs } from "../../model/faults/clock-gains.ts";
 import type { NodeName } from "../../model/history/event.ts";
 import { eventsAmong } from "../../model/history/events-of.ts";
 import { type History, oncePerHistory } from "../../model/history/history.ts";
+import { acquiresOf } from "../leases/calls.ts";
 import type { SpanMs } from "../moment.ts";
 import type { KeyLife } from "./key-life.ts";
 import { keyLives } from "./key-lives.ts";
@@ -72,4 +73,18 @@ export const clockWaits = oncePerHistory((history): readonly ClockWait[] => {
       { node, fromMs, toMs: lastGainMs + idleReadingMs(longestLifetimeMs) + READING_MS + longestLifetimeMs },
     ];
   });
+  return [...afterGains, ...reportedWaits(history)];
 });
+
+/**
+ * A new client takes a clock's lead for a gain, however old it is. Only its votes show that. The `progress` checker holds
+ * each such claim to the run's faults.
+ */
+function reportedWaits(history: History): readonly ClockWait[] {
+  return acquiresOf(history).flatMap(({ invoked, returned }) => {
+    const end = history.events[returned?.moment.seq ?? -1];
+    if (end?.kind !== "acquire-granted" && end?.kind !== "acquire-failed") return [];
+    const late = end.votes?.filter((vote) => "clockGainMs" in vote) ?? [];
+    return late.map(({ node }) => ({ node, fromMs: invoked.atMs, toMs: end.atMs }));
+  });
+}

@@ -38,21 +38,24 @@ export function defenceMs(call: Call, history: History, plan: RunPlan | undefine
 
 const MOVES_CLOCK = /-clock$|^suspend-worker$/;
 
-/** The acquires that only the clock rule has refused, although they could have waited for every gain of the run. */
+/** The acquires that have waited for more than the run's gains, or have failed although they could have waited for all. */
 function longClockWaits(history: History, plan: RunPlan): readonly Evidence[] {
   const runMs = endOfRun(history.events).atMs;
   const delaysMs = plan.faults.map(({ fault }) => longestDelayMs(fault, runMs));
   const boundMs = delaysMs.reduce((sum, one) => sum + one, ROUND_COUNT * history.header.nodeTimeoutMs);
   return acquiresOf(history).flatMap((call) => {
-    const failure = history.events[call.returned?.moment.seq ?? -1];
-    if (failure?.kind !== "acquire-failed" || !isRefusedForClocks(failure, history)) return [];
+    const end = history.events[call.returned?.moment.seq ?? -1];
+    if (end?.kind !== "acquire-failed" && end?.kind !== "acquire-granted") return [];
     const waitMs = hasWholeWait(call, history, plan) ? call.waitMs : 0;
-    if (boundMs >= Math.max(PATIENCE_SHARE * ttlOf(call, history), waitMs)) return [];
+    const couldWait = boundMs < Math.max(PATIENCE_SHARE * ttlOf(call, history), waitMs);
+    const gaveUp = couldWait && end.kind === "acquire-failed" && isRefusedForClocks(end, history);
+    const overstates = end.votes?.some((vote) => "clockGainMs" in vote && (vote.clockGainMs ?? 0) > boundMs);
+    if (!gaveUp && overstates !== true) return [];
     const sentence =
-      `acquire ${call.id} of ${call.worker}, invoked at ${formatMs(call.invoked.atMs)} ms, failed because of a clock, ` +
-      `although the lock was free and a wait of ${formatMs(boundMs)} ms covers every gain`;
+      `acquire ${call.id} of ${call.worker}, invoked at ${formatMs(call.invoked.atMs)} ms, ` +
+      `${gaveUp ? "failed because of a clock" : "left a node out for longer"}, although a wait of ${formatMs(boundMs)} ms covers every gain`;
     const { atMs: fromMs, seq } = call.invoked;
-    return [{ code: "no-progress", sentence, fromMs, toMs: failure.atMs, seqs: [seq, failure.seq] }];
+    return [{ code: "no-progress", sentence, fromMs, toMs: end.atMs, seqs: [seq, end.seq] }];
   });
 }
 
@@ -80,6 +83,7 @@ function longestDelayMs(fault: Fault, runMs: number): number {
       return ROUND_COUNT * (fault.latencyMs + (fault.jitterMs ?? 0));
     case "pause-worker":
     case "stall-node":
+    case "suspend-worker":
       return ROUND_COUNT * fault.forMs;
     default:
       return 0;

@@ -11,6 +11,7 @@ import type { ServerPort } from "./server-port.ts";
 const CONNECTING_MS = 2000;
 /** An idle client reads a clock this often in each maximum TTL. Some services bill each command. */
 const IDLE_READING_COUNT = 3;
+const BUSY_PAUSE_MS = 500;
 /** Each denial of `TIME` goes into the server's ACL log, so the pause before the next try doubles. */
 const DENIED_PAUSE = { firstMs: 1000, longestMs: 30_000 };
 
@@ -45,10 +46,10 @@ export class ClockWatch {
     return this.#hasPaused(this.#deniedPauseMs) ? start(this.#read(terms, true)) : undefined;
   }
 
-  /** Call while nothing is written. */
-  watch(terms: GuardTerms): void {
-    const pauseMs = Math.max(this.#deniedPauseMs, this.own.windowMs(terms) / IDLE_READING_COUNT);
-    if (this.#hasPaused(pauseMs)) start(this.#read(terms, false));
+  /** Call while nothing is written. A client that holds a lock is the best witness of a gain that expires its key. */
+  watch(terms: GuardTerms, isIdle: boolean): void {
+    const pauseMs = isIdle ? this.own.windowMs(terms) / IDLE_READING_COUNT : BUSY_PAUSE_MS;
+    if (this.#hasPaused(Math.max(pauseMs, this.#deniedPauseMs))) start(this.#read(terms, false));
   }
 
   /** As of the latest reading: a gain that this client or another has watched, or a lead over the other nodes. The longest counts. */

@@ -111,8 +111,8 @@ export class Gate {
   }
 
   /** Reads without a command. Otherwise an idle client would date a loss from its next acquire, and wait long after it. */
-  watch(server: Server, terms: GuardTerms): void {
-    this.clock.watch(terms);
+  watch(server: Server, terms: GuardTerms, isIdle: boolean): void {
+    this.clock.watch(terms, isIdle);
     if (this.evictions.mayEvict) start(this.evictions.read(server));
   }
 

@@ -19,8 +19,11 @@ import { Slots } from "./slots.ts";
 /** After this share of its lock's remaining time, a renewal starts anyway. Those ahead may have much longer TTLs. */
 const WAIT_SHARE = 3 / 4;
 
-/** A renewal is late if its start is delayed by more than this share of its TTL. */
-const LATE_SHARE = 1 / 20;
+/**
+ * A renewal is late if its start is delayed by more than this share of its TTL. Its write and its reply may each be delayed
+ * as much, and the three delays together then use up the two thirds of the TTL that it has.
+ */
+const LATE_SHARE = 2 / 9;
 /** Up to this many late renewals do not count as an overload. */
 const LATE_COUNT_MAX = 100;
 /** A late renewal counts until the next one is due, but for at most 1 s. So one blocked event loop delays acquires only briefly. */

@@ -38,6 +38,8 @@ interface NodeGuardOptions {
   readonly neverEvicts: boolean;
   /** The connection that is in use, if any. */
   readonly connection: () => ServerConnection | undefined;
+  /** False while its coordinator holds or awaits a lock. */
+  readonly isIdle: () => boolean;
   readonly look: (resource: string, limitMs: number) => Promise<NodeLook>;
   readonly emit: (event: NodeEvent) => void;
   /** Another node has reached the server with this `run_id`, which this node has. */
@@ -77,7 +79,7 @@ export class NodeGuard {
     line.client.on("pong", () => {
       const connection = options.connection();
       if (connection !== undefined && this.#watchedTerms !== undefined)
-        this.gate.watch(connection, this.#watchedTerms);
+        this.gate.watch(connection, this.#watchedTerms, options.isIdle());
     });
   }
 
@@ -121,7 +123,7 @@ export class NodeGuard {
   /** A waiter's queries keep the connection busy, so it sends no heartbeat. */
   noteQuery(): void {
     const terms = this.#options.connection() && this.#watchedTerms;
-    if (terms !== undefined) this.gate.clock.watch(terms);
+    if (terms !== undefined) this.gate.clock.watch(terms, true);
   }
 
   /** @returns why the connection cannot be used yet, if it cannot. */

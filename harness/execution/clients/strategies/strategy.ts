@@ -65,6 +65,7 @@ export interface StrategyCalls {
   readonly release: (held: Held) => LabProcedure<ReleaseOutcome>;
   readonly renewsForEver: boolean;
   readonly awaitsLoss: boolean;
+  readonly isHolding: (nowMs: number) => boolean;
 }
 
 /** @param visibleCount how many nodes the worker has a connection to at the moment. */
@@ -95,6 +96,7 @@ export function callsOf(strategy: Strategy, given: Rules, visibleCount: () => nu
     },
     renewsForEver: strategy.renewsForEver ?? false,
     awaitsLoss: strategy.awaitsLoss ?? false,
+    isHolding: (nowMs) => waiters.hasHolder(nowMs),
   };
 }
 

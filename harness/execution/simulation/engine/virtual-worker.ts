@@ -105,6 +105,7 @@ export class VirtualWorker implements WorkerContext {
       terms,
       nodeTimeoutMs,
       isWarm,
+      isIdle: () => !this.calls.isHolding(this.clock.nowMs()),
       isCoordinator: strategy.name === COORDINATOR.name,
       clock: strategy.clock === "wall" ? this.process : this.clock,
       wallMs: () => this.process.wallMs() - this.#wallOriginMs,

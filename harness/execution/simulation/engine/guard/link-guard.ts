@@ -34,6 +34,7 @@ export interface LinkGuardParts extends Pick<PortLine, "clock" | "wallMs" | "sur
   readonly terms: GuardTerms;
   /** False for textbook Redlock, which has only the quarantine. */
   readonly isCoordinator: boolean;
+  readonly isIdle: () => boolean;
 }
 
 /** One command on its way to a vote. */
@@ -146,7 +147,7 @@ export class LinkGuard {
   #beat(server: Server): void {
     this.#parts.clock.at(this.#port.nowMs() + HEARTBEAT_MS, () => {
       if (this.#open?.server !== server) return;
-      this.gate.watch(server, this.#parts.terms);
+      this.gate.watch(server, this.#parts.terms, this.#parts.isIdle());
       this.#beat(server);
     });
   }
